@@ -1,32 +1,34 @@
-// The client of a cluster. It sends each request to a suitable coordinator, tries another one if
-// there is no answer, and reports the fate of every request (client/requests.ts).
+// The client of a cluster. It sends each request to a suitable coordinator, tries another
+// coordinator if there is no response, and reports the outcome of every request
+// (client/requests.ts).
 //
 // Rules:
-//  C1. Values, contexts and keys of an answer are views into the received message and must not be
-//      changed. Keys, values and contexts of a request must not change until it has ended.
-//  C2. Every request rejects only with ClusterError. Requests that are known to be impossible are
-//      refused before anything is sent.
-//  C3. A retry has the id of its request, so that a write is applied only once.
+//  C1. The values, contexts and keys in a response are views into the received message and must not
+//      be modified. The keys, values and contexts of a request must not be modified until it has
+//      completed.
+//  C2. Requests reject only with ClusterError. Requests that cannot possibly succeed are rejected
+//      before anything is sent.
+//  C3. A retry reuses the id of its request, so that a write is applied only once.
 
 import {
   type ClientOptions,
   type ClientRuntime,
   checkTimeout,
   type DeleteOptions,
-  limitsOf,
   NO_LEVEL,
   READ_MODE,
   type ReadOptions,
   type RequestOptions,
+  resolveClientLimits,
   type WriteOptions,
 } from "./client/options.ts";
-import type { DoneAnswer, ResultOf } from "./client/pending.ts";
+import type { FinalResponse, ResultConverter } from "./client/pending.ts";
 import { ClientRequests } from "./client/requests.ts";
 import { type KeyspaceRoutes, Routes, requireBytes } from "./client/routes.ts";
 import { ClusterError } from "./errors.ts";
 import { keepsSiblings } from "./keyspace.ts";
 import type { Ownership } from "./ownership/ownership.ts";
-import { type Consistency, toReadable } from "./replication/consistency.ts";
+import { type Consistency, toReadConsistency } from "./replication/consistency.ts";
 import type { NodeId } from "./runtime.ts";
 import type { RequestId } from "./versioning/dvv-set.ts";
 import {
@@ -51,43 +53,46 @@ export interface ScanRange {
 
 const NO_BYTES = new Uint8Array(0);
 const NO_OPTIONS: ReadOptions & WriteOptions = {};
-const CLIENT_BOUND = Number.MAX_SAFE_INTEGER;
+const CLIENT_ID_BOUND = Number.MAX_SAFE_INTEGER;
 
 export class ClusterClient {
   readonly #routes: Routes;
   readonly #requests: ClientRequests;
   readonly #clock: ClientRuntime["clock"];
   readonly #timeoutMs: number;
-  readonly #client: number;
+  readonly #clientId: number;
   #lastId = 0;
-  /** The last given mode, and the same mode with defaults: most requests repeat it. */
-  #partOfMode: Partial<ReadMode> = READ_MODE;
-  #mode: ReadMode = READ_MODE;
+  /** The last `mode` option, and the same with defaults filled in; most requests repeat it. */
+  #lastModeOption: Partial<ReadMode> = READ_MODE;
+  #lastMode: ReadMode = READ_MODE;
 
   /** @throws ClusterError CLUSTER_SETTINGS */
   constructor(runtime: ClientRuntime, options: ClientOptions) {
-    const limits = limitsOf(options);
+    const limits = resolveClientLimits(options);
     this.#clock = runtime.clock;
     this.#timeoutMs = limits.timeoutMs;
     this.#routes = new Routes(options);
-    this.#client = 1 + runtime.random.nextBelow(CLIENT_BOUND);
+    this.#clientId = 1 + runtime.random.nextBelow(CLIENT_ID_BOUND);
     this.#requests = new ClientRequests(runtime, this.#routes, { ...options, ...limits });
   }
 
-  /** The number of requests without an answer. */
+  /** The number of requests that are waiting for a response. */
   get pending(): number {
     return this.#requests.size;
   }
 
-  /** Switches to another ring, also for further attempts of open requests. */
+  /**
+   * Switches to another ring (an assignment of keys to nodes). Further attempts of pending requests
+   * also use the new ring.
+   */
   useOwnership(ownership: Ownership): void {
-    this.#routes.use(ownership);
+    this.#routes.setOwnership(ownership);
   }
 
   get(keyspace: string, key: Uint8Array, options: ReadOptions = NO_OPTIONS): Promise<GetResult> {
     try {
       const { consistency = NO_LEVEL, timeoutMs = this.#timeoutMs } = options;
-      const routes = this.#checked("read", keyspace, key, NO_BYTES, consistency, timeoutMs);
+      const routes = this.#validateRequest("read", keyspace, key, NO_BYTES, consistency, timeoutMs);
       const message: GetMessage = {
         kind: Kind.get,
         attempt: this.#requests.nextAttempt(),
@@ -96,9 +101,9 @@ export class ClusterClient {
         timeoutMs,
         key,
         consistency,
-        mode: this.#modeOf(options.mode),
+        mode: this.#resolveMode(options.mode),
       };
-      return this.#begin(routes, message, consistency, getResult);
+      return this.#begin(routes, message, consistency, toGetResult);
     } catch (error) {
       return Promise.reject(error);
     }
@@ -110,14 +115,16 @@ export class ClusterClient {
     value: Uint8Array,
     options: WriteOptions = NO_OPTIONS,
   ): Promise<WriteResult> {
-    // Inside the client, no value means a delete. `null` is refused like any other wrong type.
+    // Internally, an undefined value means a delete, so map it to `null`, which fails the type
+    // check.
     return this.#write(keyspace, key, value ?? (null as never), options);
   }
 
   /**
-   * Also succeeds when the key has no value. Where siblings are kept, a delete removes only the
-   * values of its context, so without that option the key is read first, within the same
-   * `timeoutMs`. `context: undefined` is the context of a read that found nothing: it removes none.
+   * Deletes a key; also succeeds if the key has no value. In a keyspace with siblings, a delete
+   * removes only the values covered by its context, so without the `context` option the key is read
+   * first, within the same `timeoutMs`. `context: undefined` is the context of a read that found
+   * nothing, so it removes no values.
    */
   delete(
     keyspace: string,
@@ -126,13 +133,20 @@ export class ClusterClient {
   ): Promise<WriteResult> {
     try {
       const { consistency = NO_LEVEL, timeoutMs = this.#timeoutMs, blind } = options;
-      const routes = this.#checked("write", keyspace, key, undefined, consistency, timeoutMs);
+      const routes = this.#validateRequest(
+        "write",
+        keyspace,
+        key,
+        undefined,
+        consistency,
+        timeoutMs,
+      );
       if ("context" in options || blind === true || !keepsSiblings(routes.keyspace)) {
         return this.#write(keyspace, key, undefined, options);
       }
       // The key is needed again after the read, when the caller may have reused its buffer.
-      const ownKey = new Uint8Array(key);
-      return this.#readAndDelete(keyspace, ownKey, { ...options, consistency, timeoutMs });
+      const keyCopy = new Uint8Array(key);
+      return this.#readAndDelete(keyspace, keyCopy, { ...options, consistency, timeoutMs });
     } catch (error) {
       return Promise.reject(error);
     }
@@ -144,15 +158,19 @@ export class ClusterClient {
     options: WriteOptions & Required<RequestOptions>,
   ): Promise<WriteResult> {
     const endMs = this.#clock.nowMs() + options.timeoutMs;
-    const reading = { consistency: toReadable(options.consistency), timeoutMs: options.timeoutMs };
-    const { context } = await this.get(keyspace, key, reading);
+    const readOptions = {
+      consistency: toReadConsistency(options.consistency),
+      timeoutMs: options.timeoutMs,
+    };
+    const { context } = await this.get(keyspace, key, readOptions);
     const timeoutMs = Math.max(1, endMs - this.#clock.nowMs());
     return this.#write(keyspace, key, undefined, { ...options, context, timeoutMs });
   }
 
   /**
-   * Only for linearizable keyspaces. `expected` undefined means no value; `value` undefined
-   * deletes. Finding another value than expected is a result, not an error.
+   * Sets the key to `value` if it currently has the value `expected`. Requires a linearizable
+   * keyspace. An undefined `expected` means that the key must be absent; an undefined `value`
+   * deletes the key. A mismatch is reported in the result, not as an error.
    */
   compareAndSet(
     keyspace: string,
@@ -163,20 +181,22 @@ export class ClusterClient {
   ): Promise<SwapResult> {
     try {
       const { timeoutMs = this.#timeoutMs } = options;
-      const routes = this.#checked("write", keyspace, key, value, NO_LEVEL, timeoutMs);
+      const routes = this.#validateRequest("write", keyspace, key, value, NO_LEVEL, timeoutMs);
       if (expected !== undefined) requireBytes("expected value", expected);
       if (routes.keyspace.conflicts !== "linearizable") {
-        const cure = "use a keyspace that is linearizable";
-        const message = `keyspace ${JSON.stringify(keyspace)} has no compare-and-set: ${cure}`;
+        const advice = "use a linearizable keyspace";
+        const message =
+          `keyspace ${JSON.stringify(keyspace)} does not ` + `support compare-and-set; ${advice}`;
         throw new ClusterError("CLUSTER_KEYSPACE", message);
       }
-      const asked = this.#asked(keyspace, timeoutMs);
+      const header = this.#createHeader(keyspace, timeoutMs);
       const id = this.#nextId();
       const kind = Kind.compareAndSet;
       const { aloneMs, writes } = this.#requests;
-      const openFrom = writes.from(id.number);
-      const message = { ...asked, kind, key, expected, value, id, openFrom, aloneMs };
-      return this.#begin(routes, message, NO_LEVEL, swapResult);
+      // `openFrom` and `aloneMs` help to deduplicate retries; see `#write`.
+      const openFrom = writes.getLowestPending(id.number);
+      const message = { ...header, kind, key, expected, value, id, openFrom, aloneMs };
+      return this.#begin(routes, message, NO_LEVEL, toSwapResult);
     } catch (error) {
       return Promise.reject(error);
     }
@@ -189,13 +209,20 @@ export class ClusterClient {
   ): Promise<ManyResult> {
     try {
       const { consistency = NO_LEVEL, timeoutMs = this.#timeoutMs } = options;
-      const routes = this.#checked("read", keyspace, NO_BYTES, NO_BYTES, consistency, timeoutMs);
+      const routes = this.#validateRequest(
+        "read",
+        keyspace,
+        NO_BYTES,
+        NO_BYTES,
+        consistency,
+        timeoutMs,
+      );
       for (const key of keys) routes.checkKey(key);
-      const asked = this.#asked(keyspace, timeoutMs);
-      const mode = this.#modeOf(options.mode);
+      const header = this.#createHeader(keyspace, timeoutMs);
+      const mode = this.#resolveMode(options.mode);
       const kind = Kind.getMany;
-      const message = { ...asked, kind, keys, consistency, mode };
-      return this.#begin(routes, message, consistency, manyResult);
+      const message = { ...header, kind, keys, consistency, mode };
+      return this.#begin(routes, message, consistency, toManyResult);
     } catch (error) {
       return Promise.reject(error);
     }
@@ -210,24 +237,31 @@ export class ClusterClient {
     try {
       const { consistency = NO_LEVEL, timeoutMs = this.#timeoutMs } = options;
       const { from = NO_BYTES, to, pageKeys: limit = 100 } = range;
-      const routes = this.#checked("read", keyspace, from, NO_BYTES, consistency, timeoutMs);
+      const routes = this.#validateRequest(
+        "read",
+        keyspace,
+        from,
+        NO_BYTES,
+        consistency,
+        timeoutMs,
+      );
       if (to !== undefined) routes.checkKey(to);
       if (!Number.isSafeInteger(limit) || limit < 1) {
-        const message = `pageKeys is ${limit}: give an integer from 1`;
+        const message = `pageKeys must be a positive integer, got ${limit}`;
         throw new ClusterError("CLUSTER_SETTINGS", message);
       }
-      const asked = this.#asked(keyspace, timeoutMs);
+      const header = this.#createHeader(keyspace, timeoutMs);
       const kind = Kind.scan;
-      const message = { ...asked, kind, from, to, limit, consistency };
-      return this.#begin(routes, message, consistency, scanPage);
+      const message = { ...header, kind, from, to, limit, consistency };
+      return this.#begin(routes, message, consistency, toScanPage);
     } catch (error) {
       return Promise.reject(error);
     }
   }
 
   /**
-   * Reads the keys of a range page by page. There is no snapshot: each key is as of the time when
-   * it was read. After an error, continue from `next` of the last page.
+   * Reads the keys of a range page by page. There is no snapshot: each key has the value that it
+   * had when it was read. After an error, resume from the `next` of the last page.
    */
   async *scan(
     keyspace: string,
@@ -257,20 +291,29 @@ export class ClusterClient {
     try {
       const { consistency = NO_LEVEL, timeoutMs = this.#timeoutMs } = options;
       const { context, wantsValues = false } = options;
-      const routes = this.#checked("write", keyspace, key, value, consistency, timeoutMs);
+      const routes = this.#validateRequest("write", keyspace, key, value, consistency, timeoutMs);
       if (context !== undefined) requireBytes("context", context);
-      const asked = this.#asked(keyspace, timeoutMs);
+      const header = this.#createHeader(keyspace, timeoutMs);
       const id = this.#nextId();
       const { aloneMs, writes } = this.#requests;
-      const change = { key, value, context, id, openFrom: writes.from(id.number), aloneMs };
-      const message = { ...asked, kind: Kind.put, ...change, consistency, wantsValues };
-      return this.#begin(routes, message, consistency, writeResult);
+      const change = {
+        key,
+        value,
+        context,
+        id,
+        // The lowest number of any pending write; writes with lower numbers are never retried.
+        openFrom: writes.getLowestPending(id.number),
+        // How long this attempt remains the only one, unless it is rejected.
+        aloneMs,
+      };
+      const message = { ...header, kind: Kind.put, ...change, consistency, wantsValues };
+      return this.#begin(routes, message, consistency, toWriteResult);
     } catch (error) {
       return Promise.reject(error);
     }
   }
 
-  #checked(
+  #validateRequest(
     operation: "read" | "write",
     keyspace: string,
     key: Uint8Array,
@@ -278,7 +321,7 @@ export class ClusterClient {
     consistency: Consistency,
     timeoutMs: number,
   ): KeyspaceRoutes {
-    const routes = this.#routes.of(keyspace);
+    const routes = this.#routes.getKeyspaceRoutes(keyspace);
     routes.checkKey(key);
     if (value !== undefined) routes.checkValue(value);
     if (timeoutMs !== this.#timeoutMs) checkTimeout("timeoutMs", timeoutMs);
@@ -290,93 +333,102 @@ export class ClusterClient {
     routes: KeyspaceRoutes,
     message: ClientMessage,
     consistency: Consistency,
-    resultOf: ResultOf<T>,
+    toResult: ResultConverter<T>,
   ): Promise<T> {
-    return this.#requests.begin(routes, message, routes.isLocal(consistency), resultOf);
+    return this.#requests.begin(routes, message, routes.isLocal(consistency), toResult);
   }
 
-  /** The fields common to all messages. */
-  #asked(keyspace: string, timeoutMs: number) {
+  /**
+   * Returns the fields common to all request messages. `epoch` is the version of the client's ring.
+   */
+  #createHeader(keyspace: string, timeoutMs: number) {
     const { epoch } = this.#routes;
     return { attempt: this.#requests.nextAttempt(), epoch, keyspace, timeoutMs };
   }
 
   #nextId(): RequestId {
-    return { client: this.#client, number: this.#lastId++ };
+    return { client: this.#clientId, number: this.#lastId++ };
   }
 
-  /** Caches the last mode, since most requests of a client repeat it. */
-  #modeOf(mode: Partial<ReadMode> | undefined): ReadMode {
+  /**
+   * Fills in the defaults of a read mode. Caches the last result, because most requests repeat it.
+   */
+  #resolveMode(mode: Partial<ReadMode> | undefined): ReadMode {
     if (mode === undefined) return READ_MODE;
-    if (mode !== this.#partOfMode) {
-      this.#partOfMode = mode;
-      this.#mode = { ...READ_MODE, ...mode };
+    if (mode !== this.#lastModeOption) {
+      this.#lastModeOption = mode;
+      this.#lastMode = { ...READ_MODE, ...mode };
     }
-    return this.#mode;
+    return this.#lastMode;
   }
 }
 
 /** The fields that all results have. */
-interface Answered {
+interface BaseResult {
+  /** The primary and fallback replicas that responded, and their data centres. */
   readonly answeredBy: AnsweredBy;
-  /** The node that answered. */
+  /** The node that coordinated the request and sent the response. */
   readonly coordinator: NodeId;
-  /** The number of coordinators that were asked, at least 1. */
+  /** The number of attempts that were sent, at least 1. */
   readonly attempts: number;
 }
 
-export interface GetResult extends Answered {
+export interface GetResult extends BaseResult {
   /** All siblings; empty when the key has no value. */
   readonly values: readonly Uint8Array[];
-  /** Pass it to a write that overwrites these values; undefined when the key was never written. */
+  /** Pass this to a write to overwrite these values; undefined if the key was never written. */
   readonly context: Uint8Array | undefined;
 }
 
-export interface WriteResult extends Answered {
+export interface WriteResult extends BaseResult {
   /** With `wantsValues`, the values on the coordinating replica after the write. */
   readonly values: readonly Uint8Array[];
   readonly context: Uint8Array | undefined;
 }
 
-export interface SwapResult extends Answered {
+export interface SwapResult extends BaseResult {
   readonly isSwapped: boolean;
-  /** The value found instead of the expected one; undefined for none, and when it swapped. */
+  /** The value found instead of the expected one; undefined if absent, or if the swap succeeded. */
   readonly found: Uint8Array | undefined;
 }
 
-export interface ManyResult extends Answered {
+export interface ManyResult extends BaseResult {
   /** One entry per key, in the given order; a key that could not be read has an error. */
   readonly entries: readonly ManyEntry[];
 }
 
-export interface ScanPage extends Answered {
+export interface ScanPage extends BaseResult {
   /** The keys that have a value, in ascending order. */
   readonly entries: readonly ManyEntry[];
   /** The first key that was not read, to be used as the next `from`. Undefined at the end. */
   readonly next: Uint8Array | undefined;
 }
 
-function getResult(answer: DoneAnswer, attempts: number, coordinator: NodeId): GetResult {
-  const { values, context, answeredBy } = answer as AnswerMessage;
+function toGetResult(response: FinalResponse, attempts: number, coordinator: NodeId): GetResult {
+  const { values, context, answeredBy } = response as AnswerMessage;
   return { values, context, answeredBy, coordinator, attempts };
 }
 
-function writeResult(answer: DoneAnswer, attempts: number, coordinator: NodeId): WriteResult {
-  const { values, context, answeredBy } = answer as AnswerMessage;
+function toWriteResult(
+  response: FinalResponse,
+  attempts: number,
+  coordinator: NodeId,
+): WriteResult {
+  const { values, context, answeredBy } = response as AnswerMessage;
   return { values, context, answeredBy, coordinator, attempts };
 }
 
-function swapResult(answer: DoneAnswer, attempts: number, coordinator: NodeId): SwapResult {
-  const { isSwapped, values, answeredBy } = answer as AnswerMessage;
+function toSwapResult(response: FinalResponse, attempts: number, coordinator: NodeId): SwapResult {
+  const { isSwapped, values, answeredBy } = response as AnswerMessage;
   return { isSwapped, found: isSwapped ? undefined : values[0], answeredBy, coordinator, attempts };
 }
 
-function manyResult(answer: DoneAnswer, attempts: number, coordinator: NodeId): ManyResult {
-  const { entries, answeredBy } = answer as ManyAnswerMessage;
+function toManyResult(response: FinalResponse, attempts: number, coordinator: NodeId): ManyResult {
+  const { entries, answeredBy } = response as ManyAnswerMessage;
   return { entries, answeredBy, coordinator, attempts };
 }
 
-function scanPage(answer: DoneAnswer, attempts: number, coordinator: NodeId): ScanPage {
-  const { entries, next, answeredBy } = answer as ManyAnswerMessage;
+function toScanPage(response: FinalResponse, attempts: number, coordinator: NodeId): ScanPage {
+  const { entries, next, answeredBy } = response as ManyAnswerMessage;
   return { entries, next, answeredBy, coordinator, attempts };
 }

@@ -1,8 +1,8 @@
-// A batch in one flat buffer, without an object per operation.
+// A write batch in one flat buffer, without an object per operation.
 //
-// Engines with a log read the operations where they are packed, by number: a view of each key and
-// value would cost more than its record. Like a record, an operation begins at a multiple of 4, and
-// its value follows the key, so that it is copied word by word.
+// Engines with a log read the operations in place, by index: creating a view of each key and value
+// would cost more than writing its log record. Like a log record, an operation begins at a multiple
+// of 4, and its value follows the key, so that it can be copied in 32-bit words.
 //
 // Invariants:
 //  I1. `ends` has 3 numbers per operation: start of the key, start of the value, end of the value.
@@ -13,16 +13,16 @@ import { checkBatch, checkBytes } from "./check-bytes.ts";
 import { type Batch, type BatchVisitor, KEY_BYTES_MAX } from "./engine.ts";
 import {
   checkLimits,
+  createRecordBuffer,
   hashKey,
   LOGGED_VALUE_BYTES_MAX,
-  newRecordBuffer,
   type RecordBuffer,
   recordBytes,
 } from "./storage/record.ts";
 
 const DELETE_MARK = 0xffff_ffff;
 const EMPTY = new Uint8Array(0);
-/** Longer keys are copied by the runtime's own function. */
+/** Keys up to this length are copied by a loop, longer ones by `TypedArray.set`. */
 const LOOP_BYTES_MAX = 64;
 
 /** The operations of a batch as plain data, for another thread. */
@@ -32,15 +32,15 @@ export interface PackedBatch<Memory extends ArrayBufferLike = ArrayBuffer> {
 }
 
 export class WriteBatch implements Batch {
-  #buffer = newRecordBuffer(1024);
-  #used = 0;
+  #buffer = createRecordBuffer(1024);
+  #usedBytes = 0;
   #ends = new Uint32Array(3 * 16);
   #count = 0;
   #byteLength = 0;
   #keyBytesMax = 0;
   #valueBytesMax = 0;
 
-  /** Returns the batch itself, or a copy of one that is packed in another way. */
+  /** Returns the batch itself if it is a WriteBatch, and otherwise a WriteBatch copy of it. */
   static of(batch: Batch): WriteBatch {
     if (batch instanceof WriteBatch) return batch;
     checkBatch(batch);
@@ -60,7 +60,7 @@ export class WriteBatch implements Batch {
     return this.#byteLength;
   }
 
-  /** Keys and values, until the batch changes. */
+  /** The buffer with the keys and values; valid until the batch changes. */
   get buffer(): RecordBuffer {
     return this.#buffer;
   }
@@ -69,9 +69,9 @@ export class WriteBatch implements Batch {
     checkBytes("value", value);
     const { length } = value;
     this.#append(key, length);
-    this.#buffer.bytes.set(value, this.#used);
-    this.#used += length;
-    this.#ends[this.#count * 3 - 1] = this.#used;
+    this.#buffer.bytes.set(value, this.#usedBytes);
+    this.#usedBytes += length;
+    this.#ends[this.#count * 3 - 1] = this.#usedBytes;
     this.#byteLength += length;
     if (length > this.#valueBytesMax) this.#valueBytesMax = length;
     return this;
@@ -101,12 +101,14 @@ export class WriteBatch implements Batch {
     return end === DELETE_MARK ? 0 : end - this.#ends[i * 3 + 1]!;
   }
 
-  /** The hash of key `i` by which an index finds it. */
+  /** Returns the hash of key `i`, as used by hash indexes. */
   keyHash(i: number): number {
     return hashKey(this.#buffer.bytes, this.keyStart(i), this.keyLength(i));
   }
 
-  /** The size of the records of all operations in a log. Throws ENGINE_LIMIT like `checkLimits`. */
+  /**
+   * Returns the total size of the operations' log records. Throws ENGINE_LIMIT like `checkLimits`.
+   */
   recordBytes(): number {
     if (this.#keyBytesMax > KEY_BYTES_MAX || this.#valueBytesMax > LOGGED_VALUE_BYTES_MAX) {
       this.forEach((key, value = EMPTY) => {
@@ -133,9 +135,9 @@ export class WriteBatch implements Batch {
     }
   }
 
-  /** A copy of the operations. */
+  /** Returns a copy of the operations as plain data. */
   pack(): PackedBatch {
-    const bytes = new Uint8Array((this.#used + 3) & ~3);
+    const bytes = new Uint8Array((this.#usedBytes + 3) & ~3);
     bytes.set(this.#buffer.bytes.subarray(0, bytes.length));
     return { bytes, ends: this.#ends.slice(0, this.#count * 3) };
   }
@@ -144,14 +146,14 @@ export class WriteBatch implements Batch {
     return new WriteBatch().load(packed);
   }
 
-  /** Replaces the operations by a copy of the packed ones. */
+  /** Replaces the operations with a copy of the packed ones. */
   load({ bytes, ends }: PackedBatch<ArrayBufferLike>): this {
     this.clear();
-    if (bytes.length > this.#buffer.bytes.length) this.#buffer = newRecordBuffer(bytes.length);
+    if (bytes.length > this.#buffer.bytes.length) this.#buffer = createRecordBuffer(bytes.length);
     if (ends.length > this.#ends.length) this.#ends = new Uint32Array(ends.length);
     this.#buffer.bytes.set(bytes);
     this.#ends.set(ends);
-    this.#used = bytes.length;
+    this.#usedBytes = bytes.length;
     this.#count = ends.length / 3;
     for (let i = 0; i < this.#count; i++) {
       const keyLength = this.keyLength(i);
@@ -164,7 +166,7 @@ export class WriteBatch implements Batch {
   }
 
   clear(): void {
-    this.#used = 0;
+    this.#usedBytes = 0;
     this.#count = 0;
     this.#byteLength = 0;
     this.#keyBytesMax = 0;
@@ -174,13 +176,13 @@ export class WriteBatch implements Batch {
   /** Reserves space for the operation, copies its key, and stores where key and value start. */
   #append(key: Uint8Array, valueLength: number): void {
     checkBytes("key", key);
-    // Not by a mask: from 2 GiB on it would give a negative number.
-    const start = this.#used + (-this.#used & 3);
+    // Rounds up by adding: masking the offset would give a negative number from 2 GiB on.
+    const start = this.#usedBytes + (-this.#usedBytes & 3);
     const needed = start + key.length + valueLength;
     assert(needed < DELETE_MARK, "I2: a batch stays below 4 GiB");
     if (needed > this.#buffer.bytes.length) {
-      const larger = newRecordBuffer(Math.max(needed, this.#buffer.bytes.length * 2));
-      larger.bytes.set(this.#buffer.bytes.subarray(0, this.#used));
+      const larger = createRecordBuffer(Math.max(needed, this.#buffer.bytes.length * 2));
+      larger.bytes.set(this.#buffer.bytes.subarray(0, this.#usedBytes));
       this.#buffer = larger;
     }
     if (this.#count * 3 === this.#ends.length) {
@@ -191,9 +193,9 @@ export class WriteBatch implements Batch {
     const { bytes } = this.#buffer;
     if (key.length > LOOP_BYTES_MAX) bytes.set(key, start);
     else for (let i = 0; i < key.length; i++) bytes[start + i] = key[i]!;
-    this.#used = start + key.length;
+    this.#usedBytes = start + key.length;
     this.#ends[this.#count * 3] = start;
-    this.#ends[this.#count * 3 + 1] = this.#used;
+    this.#ends[this.#count * 3 + 1] = this.#usedBytes;
     this.#byteLength += key.length;
     if (key.length > this.#keyBytesMax) this.#keyBytesMax = key.length;
     this.#count++;

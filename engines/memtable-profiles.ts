@@ -1,8 +1,8 @@
-// The two profiles that all log-structured merge trees have.
+// The two memtable tuning profiles that all LSM engines share.
 
 import type { EngineProfile } from "./engine.ts";
 
-/** The sizes of a setting for memtables, which share the cache with the blocks that are read. */
+/** Describes an engine's memtable size setting. Memtables share the cache budget with blocks. */
 interface MemtableSizes {
   readonly setting: string;
   readonly range: { readonly default: number; readonly min: number; readonly max: number };
@@ -10,22 +10,25 @@ interface MemtableSizes {
   readonly smallBytes: number;
 }
 
-/** Each is left out if, within the range, it is not larger or smaller than the default. */
-export function memtableProfiles(sizes: MemtableSizes): EngineProfile[] {
+/**
+ * Returns the large and small memtable profiles. A profile is omitted if its size, clamped to the
+ * range, is not larger (or smaller, respectively) than the default.
+ */
+export function createMemtableProfiles(sizes: MemtableSizes): EngineProfile[] {
   const { setting, range } = sizes;
-  const within = (bytes: number) => Math.min(range.max, Math.max(range.min, Math.floor(bytes)));
+  const clamp = (bytes: number) => Math.min(range.max, Math.max(range.min, Math.floor(bytes)));
   const large = {
     name: "large-memtables",
     why: "writes cause fewer flushes and merges, but less of the cache is left for reads",
-    settings: { [setting]: within(sizes.largeBytes) },
+    settings: { [setting]: clamp(sizes.largeBytes) },
   };
   const small = {
     name: "small-memtables",
     why: "more of the cache is left for reads, but writes cause more flushes and merges",
-    settings: { [setting]: within(sizes.smallBytes) },
+    settings: { [setting]: clamp(sizes.smallBytes) },
   };
   return [
-    ...(within(sizes.largeBytes) > range.default ? [large] : []),
-    ...(within(sizes.smallBytes) < range.default ? [small] : []),
+    ...(clamp(sizes.largeBytes) > range.default ? [large] : []),
+    ...(clamp(sizes.smallBytes) < range.default ? [small] : []),
   ];
 }

@@ -1,16 +1,16 @@
-// Finds engines by name: our own, the adapters, and users' modules.
+// Resolves engines by name: the built-in engines, the adapters for native stores, and user modules.
 //
-// Engines are loaded on demand, so that unused ones cost nothing, and missing optional packages
-// only matter when needed.
+// Engines are loaded on demand, so that unused ones cost nothing, and a missing optional package is
+// only an error for the engine that needs it.
 
 import { checkOptions } from "./check-options.ts";
-import { malformedDeclaration } from "./declarations.ts";
+import { findMalformedDeclaration } from "./declarations.ts";
 import type { Capabilities, Engine, EngineModule } from "./engine.ts";
 import { EngineError } from "./errors.ts";
 import { completeOptions, ENGINE_CACHE_BYTES_DEFAULT, type OpenEngineOptions } from "./options.ts";
-import { firstLine, importUserModule, missingFile } from "./user-module.ts";
+import { describeMissingFile, firstLine, importUserModule } from "./user-module.ts";
 
-const OWN: Readonly<Record<string, () => Promise<EngineModule>>> = {
+const BUILT_IN_ENGINES: Readonly<Record<string, () => Promise<EngineModule>>> = {
   hashlog: async () => (await import("./hashlog/hashlog.ts")).hashlogModule,
   lsm: async () => (await import("./lsm/lsm.ts")).lsmModule,
   memory: async () => (await import("./memory/memory.ts")).memoryModule,
@@ -21,9 +21,9 @@ const OWN: Readonly<Record<string, () => Promise<EngineModule>>> = {
   sqlite: async () => (await import("./native/sqlite.ts")).sqliteModule,
 };
 
-/** The names that `loadEngine` accepts without a path, in the order of tables. */
+/** Returns the built-in engine names that `loadEngine` accepts, in the order used in reports. */
 export function engineNames(): readonly string[] {
-  return Object.keys(OWN);
+  return Object.keys(BUILT_IN_ENGINES);
 }
 
 /**
@@ -32,24 +32,28 @@ export function engineNames(): readonly string[] {
  * module exports an EngineModule as `default` or as `engine`.
  *
  * Throws ENGINE_UNKNOWN when the name is unknown, or the module exports no EngineModule; and
- * ENGINE_UNAVAILABLE when it does not load, where `errorPosition` finds the position in its cause.
+ * ENGINE_UNAVAILABLE when the module fails to load. Pass the error's `cause` to `findErrorPosition`
+ * for the source location.
  */
 export async function loadEngine(nameOrPathOrPackage: string): Promise<EngineModule> {
-  const own = Object.hasOwn(OWN, nameOrPathOrPackage) ? OWN[nameOrPathOrPackage] : undefined;
-  if (own !== undefined) return loadOwn(nameOrPathOrPackage, own);
+  const builtIn = Object.hasOwn(BUILT_IN_ENGINES, nameOrPathOrPackage)
+    ? BUILT_IN_ENGINES[nameOrPathOrPackage]
+    : undefined;
+  if (builtIn !== undefined) return loadBuiltIn(nameOrPathOrPackage, builtIn);
   const exports = await importUserModule(nameOrPathOrPackage, (cause, message) => {
-    const what = `engine ${nameOrPathOrPackage} does not load: ${message}`;
-    return new EngineError("ENGINE_UNAVAILABLE", what, { cause });
+    const detail = `cannot load engine ${nameOrPathOrPackage}: ${message}`;
+    return new EngineError("ENGINE_UNAVAILABLE", detail, { cause });
   });
-  if (exports === undefined) throw unknownEngine(nameOrPathOrPackage);
+  if (exports === undefined) throw createUnknownEngineError(nameOrPathOrPackage);
   return checkModule(exports.engine ?? exports.default, nameOrPathOrPackage);
 }
 
 /**
  * Loads and opens an engine. Defaults: durability `os`, 32 MiB of cache, one write at a time.
  *
- * Throws ENGINE_UNSUPPORTED for a durability that the engine lacks, and ENGINE_OPTION for a missing
- * `dir`, an option of the wrong type, or a misspelled one. Other fields of `options` are allowed.
+ * Throws ENGINE_UNSUPPORTED for a durability that the engine does not support, and ENGINE_OPTION
+ * for a missing `dir`, an option of the wrong type, or a misspelled one. Other fields of `options`
+ * are allowed.
  */
 export async function openEngine(name: string, options: OpenEngineOptions): Promise<Engine> {
   const module = await loadEngine(name);
@@ -57,35 +61,41 @@ export async function openEngine(name: string, options: OpenEngineOptions): Prom
   if (!module.supports.durability.includes(durability)) {
     throw new EngineError(
       "ENGINE_UNSUPPORTED",
-      `engine ${module.name} cannot give durability ${durability}; ` +
-        `it gives ${module.supports.durability.join(", ")}`,
+      `engine ${module.name} does not support durability ${durability}; use one of: ` +
+        `${module.supports.durability.join(", ")}`,
     );
   }
   checkOptions(options);
   return module.open(completeOptions({ ...options, durability }));
 }
 
-/** lz4-napi has its native part in an optional package, which may be missing. */
-async function loadOwn(name: string, load: () => Promise<EngineModule>): Promise<EngineModule> {
+/**
+ * Loads a built-in engine. This can fail because the native binary of lz4-napi is in an optional
+ * package, which may be missing.
+ */
+async function loadBuiltIn(name: string, load: () => Promise<EngineModule>): Promise<EngineModule> {
   try {
     return await load();
   } catch (cause) {
     throw new EngineError(
       "ENGINE_UNAVAILABLE",
-      `engine ${name} does not load: ${firstLine(cause)} ` +
-        "(were the packages installed with --omit=optional?)",
+      `cannot load engine ${name}: ${firstLine(cause)} (were the ` +
+        "packages installed with --omit=optional?)",
       { cause },
     );
   }
 }
 
-/** The abilities that every manifest must declare. */
-type Claim = Exclude<
+/**
+ * The capabilities that every engine module must declare in `supports`. The excluded capabilities
+ * are optional; engine.ts describes them all.
+ */
+type RequiredCapability = Exclude<
   keyof Capabilities,
   "osOnceFlushed" | "weakSyncOn" | "compactsOnWrites" | "threads"
 >;
 
-const CAPABILITY_TYPES: Readonly<Record<Claim, "boolean" | "number" | "object">> = {
+const CAPABILITY_TYPES: Readonly<Record<RequiredCapability, "boolean" | "number" | "object">> = {
   durability: "object",
   scan: "boolean",
   snapshot: "boolean",
@@ -102,36 +112,41 @@ const CAPABILITY_TYPES: Readonly<Record<Claim, "boolean" | "number" | "object">>
   maxValueBytes: "number",
 };
 
-/** Throws ENGINE_UNKNOWN with the missing part, so that it is noticed before a run. */
+/**
+ * Validates a user's module before a run starts. Throws ENGINE_UNKNOWN, naming the invalid field.
+ */
 function checkModule(candidate: unknown, specifier: string): EngineModule {
-  const refuse = (what: string): EngineError =>
-    new EngineError("ENGINE_UNKNOWN", `${specifier} exports no EngineModule: ${what}`);
+  const invalid = (detail: string): EngineError =>
+    new EngineError(
+      "ENGINE_UNKNOWN",
+      `${specifier} does not export a valid EngineModule: ${detail}`,
+    );
   if (typeof candidate !== "object" || candidate === null) {
-    throw refuse("neither `engine` nor the default export is an object");
+    throw invalid("neither `engine` nor the default export is an object");
   }
   const module = candidate as Partial<EngineModule>;
-  if (typeof module.name !== "string" || module.name === "") throw refuse("`name` is missing");
-  if (typeof module.description !== "string") throw refuse("`description` is missing");
-  if (typeof module.version !== "function") throw refuse("`version` is not a function");
-  if (typeof module.open !== "function") throw refuse("`open` is not a function");
+  if (typeof module.name !== "string" || module.name === "") throw invalid("`name` is missing");
+  if (typeof module.description !== "string") throw invalid("`description` is missing");
+  if (typeof module.version !== "function") throw invalid("`version` is not a function");
+  if (typeof module.open !== "function") throw invalid("`open` is not a function");
   const supports: Partial<Capabilities> | undefined = module.supports;
-  if (typeof supports !== "object" || supports === null) throw refuse("`supports` is missing");
+  if (typeof supports !== "object" || supports === null) throw invalid("`supports` is missing");
   for (const [name, type] of Object.entries(CAPABILITY_TYPES)) {
     const value = supports[name as keyof Capabilities];
-    if (typeof value !== type) throw refuse(`\`supports.${name}\` must be a ${type}`);
+    if (typeof value !== type) throw invalid(`\`supports.${name}\` must be a ${type}`);
   }
   if (!Array.isArray(supports.durability) || supports.durability.length === 0) {
-    throw refuse("`supports.durability` must name at least one level");
+    throw invalid("`supports.durability` must name at least one level");
   }
-  const wrong = malformedDeclaration(module as EngineModule, ENGINE_CACHE_BYTES_DEFAULT);
-  if (wrong !== undefined) throw refuse(wrong);
+  const problem = findMalformedDeclaration(module as EngineModule, ENGINE_CACHE_BYTES_DEFAULT);
+  if (problem !== undefined) throw invalid(problem);
   return module as EngineModule;
 }
 
-function unknownEngine(name: string): EngineError {
+function createUnknownEngineError(name: string): EngineError {
   const names = engineNames().join(", ");
-  const known = `there are ${names}, or a path or package of your own`;
-  const missing = missingFile(name);
-  const why = missing === undefined ? `; ${known}` : `: ${missing}`;
-  return new EngineError("ENGINE_UNKNOWN", `no engine "${name}"${why}`);
+  const advice = `use one of ${names}, or the path or package name of your own engine`;
+  const missing = describeMissingFile(name);
+  const suffix = missing === undefined ? `; ${advice}` : `: ${missing}`;
+  return new EngineError("ENGINE_UNKNOWN", `unknown engine "${name}"${suffix}`);
 }

@@ -1,5 +1,5 @@
-// The entry point of reports: it turns a result into a report.
+// The entry point of the reports package, which turns results into reports.
 
 export { writeReport } from "./files/write.ts";
 export { parseResult, resultJsonSchema } from "./model/result.ts";
-export { type FigureTrend, trendHtml } from "./page/trend-page.ts";
+export { type MetricTrend, renderTrendPage } from "./page/trend-page.ts";

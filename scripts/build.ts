@@ -2,10 +2,10 @@
 //
 //  1. Empty the output folder.
 //  2. Let tsc emit .js and .d.ts, which also rewrites `.ts` in import paths.
-//  3. Copy other files (style sheets, property files) to the same place in dist/.
+//  3. Copy other files (style sheets, property files) to the same relative path in dist/.
 //  4. Rewrite `new URL("./x.ts", import.meta.url)`, which tsc leaves alone, to `.js`.
 //  5. Check that every such URL names a file in dist/, that no other source path is left, and that
-//     the command line can be executed.
+//     the CLI entry point is executable.
 //
 // `node scripts/build.ts [FOLDER]`; the default folder is `dist`.
 
@@ -21,16 +21,16 @@ import {
 } from "node:fs";
 import { dirname, extname, join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
-import { moduleUrls, rewriteModuleUrls, sourcePaths } from "./module-urls.ts";
+import { findModuleUrls, findSourcePaths, rewriteModuleUrls } from "./module-urls.ts";
 
 const ROOT = fileURLToPath(new URL("..", import.meta.url));
 const SHIPPED_FOLDERS = ["engines", "cluster", "workloads", "bench", "reports"];
-const COMMAND = "bench/cli/main.js";
+const CLI_ENTRY_POINT = "bench/cli/main.js";
 
-/** Programs in other languages, which are built in a clone. */
+/** Benchmark programs in other languages. They are built in a clone and not published. */
 const NOT_SHIPPED = join(ROOT, "bench", "rivals");
 
-/** Documentation is not published; all other files beside the code are read at run time. */
+/** Sources and documentation are not copied. All other files are assets, read at run time. */
 const NOT_ASSETS = new Set([".ts", ".md"]);
 
 function fail(message: string): never {
@@ -38,20 +38,20 @@ function fail(message: string): never {
   process.exit(1);
 }
 
-function filesBelow(folder: string): string[] {
+function listFilesRecursively(folder: string): string[] {
   if (!existsSync(folder)) return [];
   const entries = readdirSync(folder, { recursive: true, withFileTypes: true });
   return entries.filter((entry) => entry.isFile()).map((e) => join(e.parentPath, e.name));
 }
 
-/** Else nothing is written that an earlier check has compiled. */
-const WHOLE = ["--incremental", "false", "--tsBuildInfoFile", "null"];
+/** Disables incremental builds, in which tsc would skip files that a type check has compiled. */
+const NO_INCREMENTAL = ["--incremental", "false", "--tsBuildInfoFile", "null"];
 
 function compile(out: string): void {
   const manifest = fileURLToPath(import.meta.resolve("typescript/package.json"));
   const compiler = join(dirname(manifest), "bin", "tsc");
-  // The script of the reports has the types of a browser, and all other code those of Node.
-  const page = ["tsconfig.page.json", "--noEmit", "false", "--rootDir", ROOT, ...WHOLE];
+  // The reports' page script is compiled with browser types, and all other code with Node types.
+  const page = ["tsconfig.page.json", "--noEmit", "false", "--rootDir", ROOT, ...NO_INCREMENTAL];
   for (const project of [["tsconfig.build.json"], page]) {
     const args = [compiler, "-p", ...project, "--outDir", out];
     const { status } = spawnSync(process.execPath, args, { cwd: ROOT, stdio: "inherit" });
@@ -61,7 +61,7 @@ function compile(out: string): void {
 
 function copyAssets(out: string): void {
   for (const folder of SHIPPED_FOLDERS) {
-    for (const file of filesBelow(join(ROOT, folder))) {
+    for (const file of listFilesRecursively(join(ROOT, folder))) {
       if (NOT_ASSETS.has(extname(file)) || file.startsWith(NOT_SHIPPED)) continue;
       cpSync(file, join(out, file.slice(ROOT.length)));
     }
@@ -69,8 +69,8 @@ function copyAssets(out: string): void {
 }
 
 /**
- * tsc emits package.json because it is imported for the version. Other fields are removed, also the
- * name, by which the program finds the folder of its package.
+ * Trims the package.json that tsc emits because the code imports it for the version. The name is
+ * removed too, since the program finds its package folder by the manifest with that name.
  */
 function trimManifest(file: string): void {
   if (!existsSync(file)) return;
@@ -78,15 +78,16 @@ function trimManifest(file: string): void {
   writeFileSync(file, `${JSON.stringify({ version, type }, null, 2)}\n`);
 }
 
-function finish(file: string): void {
+function rewriteAndCheckUrls(file: string): void {
   const text = readFileSync(file, "utf8");
   const rewritten = rewriteModuleUrls(text);
   if (rewritten !== text) writeFileSync(file, rewritten);
-  for (const path of sourcePaths(rewritten)) {
-    fail(`${file} names ${path}: write new URL("${path}", import.meta.url)`);
+  for (const path of findSourcePaths(rewritten)) {
+    fail(`${file} refers to the source file ${path}; use new URL("${path}", import.meta.url)`);
   }
-  for (const path of moduleUrls(rewritten)) {
-    if (!existsSync(resolve(dirname(file), path))) fail(`${file}: there is no ${path} beside it`);
+  for (const path of findModuleUrls(rewritten)) {
+    if (!existsSync(resolve(dirname(file), path)))
+      fail(`${file} refers to ${path}, which does not exist`);
   }
 }
 
@@ -96,12 +97,12 @@ function main(): void {
   compile(out);
   trimManifest(join(out, "package.json"));
   copyAssets(out);
-  for (const file of filesBelow(out)) if (file.endsWith(".js")) finish(file);
+  for (const file of listFilesRecursively(out)) if (file.endsWith(".js")) rewriteAndCheckUrls(file);
 
-  const command = join(out, COMMAND);
-  if (!existsSync(command)) fail(`${COMMAND} is missing`);
+  const command = join(out, CLI_ENTRY_POINT);
+  if (!existsSync(command)) fail(`${CLI_ENTRY_POINT} is missing`);
   if (!readFileSync(command, "utf8").startsWith("#!/usr/bin/env node\n")) {
-    fail(`${COMMAND} must begin with #!/usr/bin/env node`);
+    fail(`${CLI_ENTRY_POINT} must begin with #!/usr/bin/env node`);
   }
   chmodSync(command, 0o755);
 }

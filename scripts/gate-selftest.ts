@@ -1,24 +1,25 @@
-// Tests the gate with real runs on this machine: one pair compares a version with itself, the other
-// with a copy that has a known slowdown. Exits 0 only if the slowdown is called regressed and the
-// first pair is not.
+// Tests the regression gate with real runs on this machine. One comparison is of a version with
+// itself, the other with a copy that has a known slowdown. Exits with 0 only if the gate reports a
+// regression for the slowdown, and none for the identical versions.
 //
-// `npm run -s gate:selftest` takes two minutes on an idle machine. `-- --slowdown 0` switches the
-// slowdown off and must exit 1; `-- --pairs 30` counts the verdicts of 30 pairs of each kind.
+// `npm run -s gate:selftest` takes two minutes on an idle machine. `-- --slowdown 0` disables the
+// slowdown and must exit with 1; `-- --pairs 30` counts the verdicts of 30 comparisons of each
+// kind.
 
 import path from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
-import { DEFAULT_RULES } from "../bench/methods/gate/judge.ts";
-import { judgementText } from "../bench/methods/gate/judgement-text.ts";
-import { parseWanted } from "../bench/methods/gate/run-set.ts";
-import { runTrial, together } from "../bench/methods/gate/trial.ts";
+import { DEFAULT_RULES } from "../bench/methods/gate/evaluation.ts";
+import { formatGateText } from "../bench/methods/gate/evaluation-text.ts";
+import { parseMetricRequest } from "../bench/methods/gate/run-set.ts";
+import { createConcurrentMeasurer, runTrial } from "../bench/methods/gate/trial.ts";
 import { DataDir } from "../bench/system/data-dir.ts";
 import type { GateVerdict } from "../reports/model/gate.ts";
 
 const MAX_RUNS = 20;
-const HOME = fileURLToPath(new URL("..", import.meta.url));
+const ROOT = fileURLToPath(new URL("..", import.meta.url));
 const ENGINE = fileURLToPath(new URL("./slowed-engine.ts", import.meta.url));
-const WORDS = [
+const ARGS = [
   ...["engines", "--engines", ENGINE, "--durability", "os", "--benchmarks", "readrandom"],
   ...["--records", "5000"],
 ];
@@ -35,51 +36,63 @@ const pairs = Number(values.pairs);
 const maxRuns = Number(values.runs);
 const core = values.core === undefined ? undefined : Number(values.core);
 if (!(pairs >= 1 && maxRuns >= 6 && Number(values.slowdown) >= 0)) {
-  process.stderr.write("usage: --slowdown 0.2, --pairs 1 or more, --runs 6 or more\n");
+  process.stderr.write(
+    "usage: [--slowdown FRACTION (>= 0)] [--pairs N (>= 1)] [--runs N (>= 6)]\n",
+  );
   process.exit(64);
 }
 const interrupt = new AbortController();
-// The folder is shared with concurrent runs, and `DataDir` keeps them from removing its data.
-const room = new DataDir(path.join(HOME, "results"));
+// The folder is shared with concurrent runs; `DataDir` prevents them from removing this run's data.
+const dataDir = new DataDir(path.join(ROOT, "results"));
 for (const signal of ["SIGINT", "SIGTERM"] as const) process.on(signal, () => interrupt.abort());
 
-/** @param slowdown of head; 0.2 makes it a fifth slower */
-async function verdictOn(slowdown: string): Promise<GateVerdict> {
+/**
+ * @param slowdown how much slower the candidate (`head`) is than the baseline (`base`); 0.2 makes
+ *        it 20% slower
+ */
+async function runGate(slowdown: string): Promise<GateVerdict> {
   let runs = 0;
-  const runOf = (slower: string) => {
-    const env = { RINGBENCH_SLOWDOWN: slower };
-    return { dir: HOME, words: WORDS, env, signal: interrupt.signal };
+  const createRunOptions = (fraction: string) => {
+    const env = { RINGBENCH_SLOWDOWN: fraction };
+    return { dir: ROOT, args: ARGS, env, signal: interrupt.signal };
   };
-  const measure = together({ base: runOf("0"), head: runOf(slowdown) }, core);
-  const judgement = await runTrial({
+  const measure = createConcurrentMeasurer(
+    { base: createRunOptions("0"), head: createRunOptions(slowdown) },
+    core,
+  );
+  const evaluation = await runTrial({
     rules: { ...DEFAULT_RULES, isPaired: true },
-    ...{ wanted: [parseWanted("opsPerSec")!], allowDifferent: false, maxRuns },
+    // The metrics to compare.
+    wanted: [parseMetricRequest("opsPerSec")!],
+    // Both sides must have the same machine and settings.
+    allowDifferent: false,
+    maxRuns,
     measure: (sides, round) => {
       runs++;
       return measure(sides, round);
     },
   });
-  if (judgement === undefined) process.exit(130);
-  if (pairs === 1) process.stdout.write(judgementText(judgement));
-  else process.stdout.write(`slower by ${slowdown}: ${judgement.verdict}, ${runs} runs of each\n`);
-  return judgement.verdict;
+  if (evaluation === undefined) process.exit(130);
+  if (pairs === 1) process.stdout.write(formatGateText(evaluation));
+  else process.stdout.write(`slowdown ${slowdown}: ${evaluation.verdict}, ${runs} runs per side\n`);
+  return evaluation.verdict;
 }
 
 const same: GateVerdict[] = [];
 const slowed: GateVerdict[] = [];
 for (let pair = 0; pair < pairs; pair++) {
-  same.push(await verdictOn("0"));
-  slowed.push(await verdictOn(values.slowdown));
+  same.push(await runGate("0"));
+  slowed.push(await runGate(values.slowdown));
 }
-const found = slowed.filter((verdict) => verdict === "regressed").length;
-const alarms = same.filter((verdict) => verdict === "regressed").length;
+const detected = slowed.filter((verdict) => verdict === "regressed").length;
+const falseAlarms = same.filter((verdict) => verdict === "regressed").length;
 process.stdout.write(
-  `the same version twice: ${same.at(-1)}; slower by ${values.slowdown}: ${slowed.at(-1)}\n`,
+  `identical versions: ${same.at(-1)}; slowdown ${values.slowdown}: ${slowed.at(-1)}\n`,
 );
 if (pairs > 1) {
   process.stdout.write(
-    `${found} of ${pairs} slowdowns found, ${alarms} of ${pairs} false alarms\n`,
+    `${detected} of ${pairs} slowdowns detected, ${falseAlarms} of ${pairs} false alarms\n`,
   );
 }
-process.exitCode = found === pairs && alarms === 0 ? 0 : 1;
-room.close();
+process.exitCode = detected === pairs && falseAlarms === 0 ? 0 : 1;
+dataDir.close();

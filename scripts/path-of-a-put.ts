@@ -3,7 +3,7 @@
 //   npm run -s path:put -- [put | get]
 //
 // It starts a cluster of one node with `lsm` in this process and calls it through gRPC. Steps:
-//  1. Some requests warm the node up, so that one-time initialization is not counted.
+//  1. A few requests warm the node up, so that one-time initialization is not counted.
 //  2. V8 counts the calls of all functions during each of several more requests.
 //  3. A file is on the path if one of its functions was called during every request, which excludes
 //     timers of the node.
@@ -15,9 +15,9 @@ import os from "node:os";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
 import { Client, credentials, type MethodDefinition, type ServiceDefinition } from "@grpc/grpc-js";
-import { freePorts, HOST } from "../bench/faults/free-ports.ts";
+import { findFreePorts, HOST } from "../bench/faults/free-ports.ts";
 import { systemTimer } from "../bench/measure/timer.ts";
-import { realWorld } from "../bench/stores/real-runtime.ts";
+import { createRuntimeWithoutNetwork } from "../bench/stores/real-runtime.ts";
 import { parseNodeConfig } from "../cluster/server/node-config.ts";
 import { NodeProcess } from "../cluster/server/node-process.ts";
 import { PROTO } from "../cluster/transport/grpc/definition.ts";
@@ -25,47 +25,56 @@ import { loadEngine } from "../engines/registry.ts";
 import { systemClock } from "../engines/storage/machine.ts";
 import { Random } from "../workloads/random.ts";
 
-const WARM_UP = 20;
-const COUNTED = 10;
-/** The search for a free port starts here; runs side by side start at different ones. */
+const WARMUP_REQUESTS = 20;
+const COUNTED_REQUESTS = 10;
+/** The search for a free port starts here; concurrent runs start at different ports. */
 const FIRST_PORT = 20_000 + (process.pid % 20_000);
 const ROOT = path.join(import.meta.dirname, "..");
 const COUNTED_FOLDERS = /^(cluster|engines)\//;
 
 async function startNode(dir: string): Promise<NodeProcess> {
-  const [port] = await freePorts(FIRST_PORT, 1);
+  const [port] = await findFreePorts(FIRST_PORT, 1);
   const address = `${HOST}:${port}`;
   const config = parseNodeConfig(
     JSON.stringify({
-      ...{ id: "n1", listen: address, dir, engine: "lsm" },
+      id: "n1",
+      listen: address,
+      dir,
+      engine: "lsm",
       nodes: [{ id: "n1", address }],
       keyspaces: [{ name: "data", replicas: { dc1: 1 } }],
     }),
   );
   return NodeProcess.start({
-    ...{ config, engine: await loadEngine("lsm"), turns: systemTimer, ringRandom: new Random(1) },
-    runtime: realWorld("n1", { clock: systemClock, timer: systemTimer }),
-    ...{ onEvent: () => {}, warn: () => {}, onDrain: () => {} },
+    config,
+    engine: await loadEngine("lsm"),
+    // Schedules callbacks for the next event-loop tick.
+    turns: systemTimer,
+    ringRandom: new Random(1),
+    runtime: createRuntimeWithoutNetwork("n1", { clock: systemClock, timer: systemTimer }),
+    onEvent: () => {},
+    warn: () => {},
+    onDrain: () => {},
     onFailure: (error) => {
       throw error;
     },
   });
 }
 
-function ask(client: Client, name: "Put" | "Get", request: object): Promise<void> {
+function sendRequest(client: Client, name: "Put" | "Get", request: object): Promise<void> {
   const service = PROTO["ringbench.v1.KeyValue"] as ServiceDefinition;
   const method = service[name] as MethodDefinition<object, object>;
-  const { path: at, requestSerialize, responseDeserialize } = method;
+  const { path: methodPath, requestSerialize, responseDeserialize } = method;
   return new Promise((resolve, reject) => {
-    client.makeUnaryRequest(at, requestSerialize, responseDeserialize, request, (error) => {
+    client.makeUnaryRequest(methodPath, requestSerialize, responseDeserialize, request, (error) => {
       if (error === null) resolve();
       else reject(error);
     });
   });
 }
 
-/** The functions called since the previous call of this function, by file. */
-async function calledFunctions(session: inspector.Session): Promise<Map<string, Set<string>>> {
+/** Returns the names of the functions called since the previous call of this function, by file. */
+async function takeCalledFunctions(session: inspector.Session): Promise<Map<string, Set<string>>> {
   const { result } = await session.post("Profiler.takePreciseCoverage");
   const called = new Map<string, Set<string>>();
   for (const { url, functions } of result) {
@@ -91,20 +100,20 @@ session.connect();
 try {
   await session.post("Profiler.enable");
   await session.post("Profiler.startPreciseCoverage", { callCount: true, detailed: false });
-  for (let i = 0; i < WARM_UP; i++) await ask(client, "Put", { key, value });
+  for (let i = 0; i < WARMUP_REQUESTS; i++) await sendRequest(client, "Put", { key, value });
   const request = isGet ? { key } : { key, value };
-  const once = () => ask(client, isGet ? "Get" : "Put", request);
-  await once();
-  await calledFunctions(session);
+  const sendOnce = () => sendRequest(client, isGet ? "Get" : "Put", request);
+  await sendOnce();
+  await takeCalledFunctions(session);
   let onPath: Map<string, Set<string>> | undefined;
-  for (let i = 0; i < COUNTED; i++) {
-    await once();
-    const called = await calledFunctions(session);
+  for (let i = 0; i < COUNTED_REQUESTS; i++) {
+    await sendOnce();
+    const called = await takeCalledFunctions(session);
     onPath ??= called;
     for (const [file, names] of onPath) {
-      const both = new Set([...names].filter((name) => called.get(file)?.has(name)));
-      if (both.size === 0) onPath.delete(file);
-      else onPath.set(file, both);
+      const common = new Set([...names].filter((name) => called.get(file)?.has(name)));
+      if (common.size === 0) onPath.delete(file);
+      else onPath.set(file, common);
     }
   }
   const files = [...onPath!].sort(([a], [b]) => (a < b ? -1 : 1));

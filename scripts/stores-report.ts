@@ -1,9 +1,11 @@
-// Measures how much of a store's speed is left when ringbench sends the load: the same requests by
-// the bare driver (bare-store.ts) and by `ycsb run` take turns, on servers that are started here.
+// Measures the fraction of a store's throughput that remains when ringbench generates the load. The
+// bare driver (bare-store.ts) and `ycsb run` send the same requests in alternating runs, to servers
+// that this script starts.
 //
-// `npm run -s stores:report` takes ten minutes on an otherwise idle machine. Stores can be chosen:
-// `npm run -s stores:report -- redis etcd postgres cassandra`. With `--seeds 100` before them it
-// judges so many runs of each healthy store at its strongest level instead, and must find nothing.
+// `npm run -s stores:report` takes ten minutes on an otherwise idle machine. To select stores: `npm
+// run -s stores:report -- redis etcd postgres cassandra`. With `--seeds 100` before the stores, it
+// instead checks the consistency of 100 fault-free runs of each store at its strongest level, and
+// must find no violation.
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { chmodSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -18,22 +20,25 @@ const BARE = fileURLToPath(new URL("./bare-store.ts", import.meta.url));
 const PAIRS = 5;
 const IN_FLIGHT = 50;
 const RECORDS = 20_000;
-/** A run takes some seconds. */
+/** The operations per run, chosen so that a run takes a few seconds. */
 const OPERATIONS: Readonly<Record<string, number>> = {
-  ...{ redis: 500_000, etcd: 60_000, postgres: 60_000, cassandra: 10_000 },
+  redis: 500_000,
+  etcd: 60_000,
+  postgres: 60_000,
+  cassandra: 10_000,
 };
 
-function start(program: string, ...words: string[]): ChildProcess {
-  return spawn(program, words, { stdio: ["ignore", "pipe", "ignore"] });
+function start(program: string, ...args: string[]): ChildProcess {
+  return spawn(program, args, { stdio: ["ignore", "pipe", "ignore"] });
 }
 
-async function outputOf(child: ChildProcess): Promise<string> {
+async function collectOutput(child: ChildProcess): Promise<string> {
   let text = "";
   child.stdout!.on("data", (chunk) => {
     text += chunk;
   });
   const code = await new Promise((resolve) => child.once("close", resolve));
-  if (code !== 0) throw new Error(`it ended with ${code}: ${child.spawnargs.join(" ")}`);
+  if (code !== 0) throw new Error(`command exited with code ${code}: ${child.spawnargs.join(" ")}`);
   return text;
 }
 
@@ -45,34 +50,38 @@ async function measureBoth(store: string, address: string): Promise<string[]> {
   const operations = OPERATIONS[store]!;
   const sizes = { recordcount: RECORDS, operationcount: operations, fieldcount: 1 };
   const flags = Object.entries(sizes).flatMap(([name, value]) => ["-p", `${name}=${value}`]);
-  const ycsb = async (phase: string): Promise<number> => {
-    const words = ["--store", address, "--preset", "workloadb", ...flags];
-    const more = ["-threads", `${IN_FLIGHT}`, "--json"];
-    const text = await outputOf(start(process.execPath, MAIN, "ycsb", phase, ...words, ...more));
+  const runYcsb = async (phase: string): Promise<number> => {
+    const args = ["--store", address, "--preset", "workloadb", ...flags];
+    const extraArgs = ["-threads", `${IN_FLIGHT}`, "--json"];
+    const text = await collectOutput(
+      start(process.execPath, MAIN, "ycsb", phase, ...args, ...extraArgs),
+    );
     return JSON.parse(text).rows[0].opsPerSec;
   };
-  await ycsb("load");
+  await runYcsb("load");
   const [ours, bare]: [number[], number[]] = [[], []];
   for (let pair = 0; pair < PAIRS; pair++) {
-    const words = [BARE, address, `${operations}`, `${IN_FLIGHT}`];
-    bare.push(Number(await outputOf(start(process.execPath, ...words))));
-    ours.push(await ycsb("run"));
+    const args = [BARE, address, `${operations}`, `${IN_FLIGHT}`];
+    bare.push(Number(await collectOutput(start(process.execPath, ...args))));
+    ours.push(await runYcsb("run"));
   }
-  const ratios = ours.map((each, pair) => each / bare[pair]!);
-  const round = (value: number) => Math.round(value).toLocaleString("en");
-  return [round(median(ours)), round(median(bare)), median(ratios).toFixed(2)];
+  const ratios = ours.map((rate, pair) => rate / bare[pair]!);
+  const formatRounded = (value: number) => Math.round(value).toLocaleString("en");
+  return [formatRounded(median(ours)), formatRounded(median(bare)), median(ratios).toFixed(2)];
 }
 
-/** With as many connections as the load has clients, where the drivers have one. */
-async function redisBenchmark(address: string): Promise<string> {
+/** Runs redis-benchmark, which opens one connection per client; the drivers share a single one. */
+async function runRedisBenchmark(address: string): Promise<string> {
   const { port } = new URL(address);
   const load = ["-t", "set,get", "-n", "300000", "-r", `${RECORDS}`, "-d", "100", "--csv"];
-  const text = await outputOf(start("redis-benchmark", "-p", port, "-c", `${IN_FLIGHT}`, ...load));
+  const text = await collectOutput(
+    start("redis-benchmark", "-p", port, "-c", `${IN_FLIGHT}`, ...load),
+  );
   const [set, get] = [...text.matchAll(/^"(?:SET|GET)","([\d.]+)"/gm)].map(([, rate]) => rate);
   return `redis-benchmark with ${IN_FLIGHT} connections: SET ${set}, GET ${get}`;
 }
 
-/** As in an experiment file. */
+/** The strongest consistency settings of each store, in the syntax of an experiment file. */
 const STRONGEST: Readonly<Record<string, string>> = {
   redis: "reads: primary, writes: async",
   etcd: "reads: linearizable, writes: quorum",
@@ -80,8 +89,13 @@ const STRONGEST: Readonly<Record<string, string>> = {
   cassandra: "reads: SERIAL, writes: LWT",
 };
 
-/** Returns how many runs broke a promise. */
-async function judge(store: string, address: string, dir: string, seeds: number): Promise<number> {
+/** Returns the number of runs that violated a consistency guarantee. */
+async function checkRuns(
+  store: string,
+  address: string,
+  dir: string,
+  seeds: number,
+): Promise<number> {
   const file = join(dir, "healthy.yaml");
   const sizes = "records: 100, operations: 5000, warmup: 0, value: 20";
   writeFileSync(
@@ -93,23 +107,26 @@ load: { clients: ${store === "cassandra" ? 8 : 16} }
 `,
   );
   const out = join(dir, "out");
-  const text = await outputOf(start(process.execPath, MAIN, "run", file, "--out", out, "--json"));
+  const text = await collectOutput(
+    start(process.execPath, MAIN, "run", file, "--out", out, "--json"),
+  );
   const rows: readonly Pick<Row, "staleness">[] = JSON.parse(text).rows;
-  const isSound = ({ staleness }: Pick<Row, "staleness">) => {
+  const isConsistent = ({ staleness }: Pick<Row, "staleness">) => {
+    // `gone` counts the acknowledged writes that were lost.
     const { staleReads, gone, linearizable } = staleness!;
     return staleReads === 0 && gone === 0 && linearizable?.verdict === true;
   };
-  return rows.filter((row) => !isSound(row)).length;
+  return rows.filter((row) => !isConsistent(row)).length;
 }
 
 async function report(store: string, seeds: number): Promise<void> {
   const dir = mkdtempSync(join(tmpdir(), "ringbench-stores-"));
   // PostgreSQL runs as another user.
   chmodSync(dir, 0o711);
-  // Else Cassandra would sync each write, and the disk would be measured.
+  // Otherwise Cassandra would sync each write, and the run would measure the disk.
   const level = store === "cassandra" ? ["--durability", "memory"] : [];
-  const words = ["stores", "up", store, ...level, "--dir", join(dir, "data"), "--json"];
-  const servers = start(process.execPath, MAIN, ...words);
+  const args = ["stores", "up", store, ...level, "--dir", join(dir, "data"), "--json"];
+  const servers = start(process.execPath, MAIN, ...args);
   const ended = new Promise((resolve) => servers.once("exit", resolve));
   try {
     const line = await new Promise<string>((resolve, reject) => {
@@ -119,12 +136,13 @@ async function report(store: string, seeds: number): Promise<void> {
     const { address } = JSON.parse(line);
     if (seeds > 0) {
       console.log(
-        `${store}: ${await judge(store, address, dir, seeds)} of ${seeds} broke a promise`,
+        `${store}: ${await checkRuns(store, address, dir, seeds)} of ` +
+          `${seeds} runs violated a guarantee`,
       );
       return;
     }
     console.log(`| ${[store, ...(await measureBoth(store, address))].join(" | ")} |`);
-    if (store === "redis") console.log(await redisBenchmark(address));
+    if (store === "redis") console.log(await runRedisBenchmark(address));
   } finally {
     servers.kill("SIGINT");
     await ended;
@@ -132,11 +150,12 @@ async function report(store: string, seeds: number): Promise<void> {
   }
 }
 
-const { values, positionals: asked } = parseArgs({
+const { values, positionals: selected } = parseArgs({
   options: { seeds: { type: "string", default: "0" } },
   allowPositionals: true,
 });
 const seeds = Number(values.seeds);
 if (seeds === 0)
-  console.log("| store | ringbench, ops/s | bare driver | share |\n|---|---|---|---|");
-for (const store of asked.length > 0 ? asked : Object.keys(OPERATIONS)) await report(store, seeds);
+  console.log("| store | ringbench, ops/s | bare driver, ops/s | ratio |\n|---|---|---|---|");
+for (const store of selected.length > 0 ? selected : Object.keys(OPERATIONS))
+  await report(store, seeds);

@@ -1,10 +1,10 @@
-// The package as a stranger gets it: installed into an empty folder, and run there by the Node that
-// runs this test.
+// Tests the package as a new user gets it: installed into an empty folder, and run there by the
+// Node that runs this test.
 //
-// CI tries the main job and every export (RINGBENCH_INSTALL=1), from the tarball and from the
-// address of a repository, by the commands of the README. Nightly runs do that with every version
-// of npm. They also look closer at the tarball, installed without optional dependencies, so that it
-// is proved that the native engines may be absent.
+// With RINGBENCH_INSTALL=1, CI follows the README's commands to install from the tarball and from a
+// Git URL, then runs the default benchmark and imports every export. Nightly runs do that with
+// every version of npm. They also inspect the tarball, installed without optional dependencies to
+// prove that the native engines may be absent.
 
 import { execFile, spawnSync } from "node:child_process";
 import {
@@ -24,7 +24,7 @@ import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { RELEASES } from "./promises/releases.ts";
-import { olderNode } from "./skips/skips.ts";
+import { findOlderNode } from "./skips/skips.ts";
 import { installNpm, NPM_VERSIONS, readCommands } from "./support/npm-versions.ts";
 import { readText } from "./tidy/checkout.ts";
 
@@ -34,35 +34,37 @@ const PACKAGE = JSON.parse(readFileSync(join(ROOT, "package.json"), "utf8")) as 
   exports: Record<string, string | Record<string, string>>;
 };
 
-let room: string;
+let tempDir: string;
 let installed: string;
 
-/** Our Node first on the PATH, and nothing of the npm that may have started this test. */
-function environment(): NodeJS.ProcessEnv {
+/**
+ * Returns an environment with this test's Node first on the PATH, and no inherited npm variables.
+ */
+function createTestEnvironment(): NodeJS.ProcessEnv {
   const path = `${dirname(process.execPath)}${delimiter}${process.env.PATH}`;
-  return { ...machineEnvironment(), PATH: path };
+  return { ...createUserEnvironment(), PATH: path };
 }
 
-/** As a user's shell: with the Node of the machine, which may be an old one. */
-function machineEnvironment(): NodeJS.ProcessEnv {
+/** Returns the environment of a user's shell, with the system's Node, which may be old. */
+function createUserEnvironment(): NodeJS.ProcessEnv {
   const inherited = Object.entries(process.env).filter(
     ([name]) =>
       !/^(npm_(lifecycle|package|command|execpath|node)|npm_config_local_prefix)/i.test(name) &&
       !/^(VITEST|NODE_OPTIONS|NODE_PATH|INIT_CWD|RINGBENCH_|NO_COLOR|FORCE_COLOR)/.test(name),
   );
   const folders = (process.env.PATH ?? "").split(delimiter);
-  const own = folders.filter((folder) => !/node_modules|node-gyp-bin/.test(folder));
-  return { ...Object.fromEntries(inherited), PATH: own.join(delimiter), NO_COLOR: "1" };
+  const systemFolders = folders.filter((folder) => !/node_modules|node-gyp-bin/.test(folder));
+  return { ...Object.fromEntries(inherited), PATH: systemFolders.join(delimiter), NO_COLOR: "1" };
 }
 
 const isNightly = process.env.RINGBENCH_NIGHTLY === "1";
 const whenNightly = describe.skipIf(!isNightly);
 
-/** Runs a command to its end and gives what it printed; a failure shows both streams. */
+/** Runs a command to completion and returns its stdout. A failure shows both streams. */
 function run(cwd: string, command: string, ...args: string[]): string {
   const { status, stdout, stderr, error } = spawnSync(command, args, {
     cwd,
-    env: environment(),
+    env: createTestEnvironment(),
     encoding: "utf8",
     stdio: ["ignore", "pipe", "pipe"],
     maxBuffer: 64 * 1024 * 1024,
@@ -71,16 +73,20 @@ function run(cwd: string, command: string, ...args: string[]): string {
   throw new Error(`${command} ${args.join(" ")}: ${error ?? status}\n${stdout}\n${stderr}`);
 }
 
-function ringbench(...args: string[]): string {
-  return run(room, join(room, "node_modules", ".bin", "ringbench"), ...args);
+function runRingbench(...args: string[]): string {
+  return run(tempDir, join(tempDir, "node_modules", ".bin", "ringbench"), ...args);
 }
 
-// Installing takes minutes on a busy machine, in which vitest must hear of this process.
+// Installing takes minutes on a busy machine. It is asynchronous so that this process keeps
+// responding to vitest.
 const execute = promisify(execFile);
 
-/** Requires all exports, and compiles and judges the example, in a CommonJS folder of the home. */
-async function judgeCompiled(home: string): Promise<void> {
-  const project = join(home, "common");
+/**
+ * In a CommonJS subfolder, requires all exports, then compiles the example engine and runs the
+ * conformance suite on it.
+ */
+async function checkCommonJsProject(projectDir: string): Promise<void> {
+  const project = join(projectDir, "common");
   mkdirSync(join(project, "src"), { recursive: true });
   writeFileSync(join(project, "package.json"), '{ "type": "commonjs" }\n');
   const requires = Object.keys(PACKAGE.exports).map((entry) => {
@@ -90,44 +96,54 @@ async function judgeCompiled(home: string): Promise<void> {
   const { stdout } = await execute(process.execPath, ["all.js"], { cwd: project });
   expect(stdout).toBe("all\n");
 
-  const example = join(home, "node_modules", "ringbench", "docs", "examples", "tiny-engine.ts");
+  const example = join(
+    projectDir,
+    "node_modules",
+    "ringbench",
+    "docs",
+    "examples",
+    "tiny-engine.ts",
+  );
   cpSync(example, join(project, "src", "mine.ts"));
   const compiler = join(ROOT, "node_modules", "typescript", "bin", "tsc");
   const types = ["--types", "node", "--typeRoots", join(ROOT, "node_modules", "@types")];
   const folders = ["--rootDir", "src", "--outDir", "dist"];
-  const words = ["--module", "nodenext", ...types, ...folders, "src/mine.ts"];
-  await execute(process.execPath, [compiler, ...words], { cwd: project });
+  const compilerArgs = ["--module", "nodenext", ...types, ...folders, "src/mine.ts"];
+  await execute(process.execPath, [compiler, ...compilerArgs], { cwd: project });
   expect(readFileSync(join(project, "dist", "mine.js"), "utf8")).toContain("require(");
   const conform = ["conform", "dist/mine.js", "--filter", "basics", "--no-bench", "--json"];
-  const command = join(home, "node_modules", ".bin", "ringbench");
-  const judged = await execute(command, conform, { cwd: project, env: environment() });
-  expect(JSON.parse(judged.stdout)).toMatchObject({ failed: 0 });
+  const command = join(projectDir, "node_modules", ".bin", "ringbench");
+  const conformance = await execute(command, conform, {
+    cwd: project,
+    env: createTestEnvironment(),
+  });
+  expect(JSON.parse(conformance.stdout)).toMatchObject({ failed: 0 });
 }
 
 /** Compiles and runs the program and the test of docs/library.md. */
-async function runLibraryExamples(home: string): Promise<void> {
+async function runLibraryExamples(projectDir: string): Promise<void> {
   const blocks = [...readText("docs/library.md").matchAll(/```ts\n([\s\S]*?)```/g)];
   const [program, check] = blocks.map(([, code]) => {
     return code!.replace('"workloadb"', '{ name: "workloadb", records: 100, operations: 500 }');
   });
   const node = (...args: string[]) => {
-    return execute(process.execPath, args, { cwd: home, env: environment() });
+    return execute(process.execPath, args, { cwd: projectDir, env: createTestEnvironment() });
   };
   const compiler = join(ROOT, "node_modules", "typescript", "bin", "tsc");
-  // The project has no types of Node, so the declarations must not need them.
+  // The project does not have @types/node, so the declarations must not depend on it.
   const compile = () => node(compiler, "--strict", "--noEmit", "--module", "nodenext", "bench.mts");
-  writeFileSync(join(home, "bench.mts"), program!.replace("repeat", "repaet"));
+  writeFileSync(join(projectDir, "bench.mts"), program!.replace("repeat", "repaet"));
   await expect(compile()).rejects.toMatchObject({ stdout: expect.stringContaining("repaet") });
-  writeFileSync(join(home, "bench.mts"), program!);
+  writeFileSync(join(projectDir, "bench.mts"), program!);
   await compile();
   const { stdout, stderr } = await node("bench.mts");
   expect(stderr).toBe("");
   expect(stdout.match(/^(lsm|hashlog) \d/gm)).toHaveLength(6);
   expect(stdout).toMatch(/results\/[\w-]+\/report\.html\n$/);
 
-  symlinkSync(join(ROOT, "node_modules", "vitest"), join(home, "node_modules", "vitest"));
+  symlinkSync(join(ROOT, "node_modules", "vitest"), join(projectDir, "node_modules", "vitest"));
   const runTest = (limit: string) => {
-    writeFileSync(join(home, "limit.test.mts"), check!.replace("< 5 ms", `< ${limit}`));
+    writeFileSync(join(projectDir, "limit.test.mts"), check!.replace("< 5 ms", `< ${limit}`));
     return node(join(ROOT, "node_modules", "vitest", "vitest.mjs"), "run", "limit.test.mts");
   };
   await runTest("100000 s");
@@ -135,74 +151,75 @@ async function runLibraryExamples(home: string): Promise<void> {
   await expect(runTest("0.001 ns")).rejects.toMatchObject(failed);
 }
 
-const isInstalled = process.env.RINGBENCH_INSTALL === "1";
-const SOURCES = ["a tarball", "the address of a repository"] as const;
+const isInstallEnabled = process.env.RINGBENCH_INSTALL === "1";
+const SOURCES = ["a tarball", "a Git URL"] as const;
 
 const INSTALLS = NPM_VERSIONS.flatMap((npm) => SOURCES.map((source) => ({ npm, source }))).filter(
-  // Other runs install twice, and give the harder source to the strictest npm.
+  // Outside nightly runs there are only two installs: the tarball with npm 10, and the Git URL with
+  // npm 12, which refuses Git dependencies and install scripts unless the project allows them.
   ({ npm, source }) => isNightly || npm === (source === "a tarball" ? 10 : 12),
 );
 const README_COMMANDS = readCommands(readText("README.md"), "## In another project");
-/** From a git address, npm first installs the development packages of a clone, and builds it. */
+/** With a Git URL, npm first installs the dev dependencies of a clone, and builds it. */
 const INSTALL_TIMEOUT_MS = 1_800_000;
 const README_ADDRESS = "git+file:///path/to/a/clone";
 
-/** Makes a project in `home`, and runs all but the last of the README's commands there. */
-async function installByReadme(source: string, home: string, env: NodeJS.ProcessEnv) {
-  mkdirSync(home);
+/** Creates a project in `projectDir`, and runs all but the last of the README's commands there. */
+async function installFromReadme(source: string, projectDir: string, env: NodeJS.ProcessEnv) {
+  mkdirSync(projectDir);
   let address = `"git+file://${ROOT}"`;
   if (source === "a tarball") {
-    await execute("npm", ["pack", "--pack-destination", home], { cwd: ROOT, env });
+    await execute("npm", ["pack", "--pack-destination", projectDir], { cwd: ROOT, env });
     address = `./ringbench-${PACKAGE.version}.tgz`;
   }
-  writeFileSync(join(home, "package.json"), '{ "private": true, "type": "module" }\n');
+  writeFileSync(join(projectDir, "package.json"), '{ "private": true, "type": "module" }\n');
   const script = README_COMMANDS.slice(0, -1).join("\n").replace(README_ADDRESS, address);
-  await execute("sh", ["-ec", script], { cwd: home, env });
-  // Without the package, npx would ask the registry for somebody else's.
-  expect(existsSync(join(home, "node_modules", ".bin", "ringbench"))).toBe(true);
+  await execute("sh", ["-ec", script], { cwd: projectDir, env });
+  // Without the package, npx would fetch an unrelated one of that name from the registry.
+  expect(existsSync(join(projectDir, "node_modules", ".bin", "ringbench"))).toBe(true);
 }
 
-const whenInstalled = describe.skipIf(!isInstalled).each(INSTALLS);
+const whenInstalled = describe.skipIf(!isInstallEnabled).each(INSTALLS);
 
 whenInstalled("installed by npm $npm from $source (RINGBENCH_INSTALL)", ({ npm, source }) => {
   let dir = "";
-  let home = "";
+  let projectDir = "";
   let env: NodeJS.ProcessEnv = {};
-  const shell = (command: string) => execute("sh", ["-ec", command], { cwd: home, env });
+  const shell = (command: string) => execute("sh", ["-ec", command], { cwd: projectDir, env });
 
   beforeAll(async () => {
     dir = mkdtempSync(join(tmpdir(), "ringbench-install-"));
-    home = join(dir, "project");
-    env = await installNpm(npm, join(dir, "npm"), machineEnvironment());
-    await installByReadme(source, home, env);
+    projectDir = join(dir, "project");
+    env = await installNpm(npm, join(dir, "npm"), createUserEnvironment());
+    await installFromReadme(source, projectDir, env);
   }, INSTALL_TIMEOUT_MS);
   afterAll(() => rmSync(dir, { recursive: true, force: true }));
 
-  test("the project has a Node of its own", async () => {
+  test("the project has its own Node", async () => {
     expect((await shell("npm --version")).stdout).toMatch(new RegExp(`^${npm}\\.`));
     expect((await shell("node_modules/.bin/node --version")).stdout).toMatch(/^v26\./);
   });
 
-  test("the main job runs, and leaves its report", async () => {
+  test("the default benchmark runs and writes its report", async () => {
     const size = "--seconds 12 --quorum-operations 200 --out report";
     const { stdout } = await shell(`${README_COMMANDS.at(-1)} ${size}`);
     expect(stdout).toContain("workloada");
-    const result = readFileSync(join(home, "report", "result.json"), "utf8");
+    const result = readFileSync(join(projectDir, "report", "result.json"), "utf8");
     const { rows } = JSON.parse(result) as { rows: { engine: string }[] };
-    // Seven engines, and clusters with several R and W.
+    // The rows name seven engines, plus clusters with several read and write quorums.
     expect(new Set(rows.map(({ engine }) => engine)).size).toBeGreaterThan(7);
-    expect(existsSync(join(home, "report", "report.html"))).toBe(true);
+    expect(existsSync(join(projectDir, "report", "report.html"))).toBe(true);
   });
 
-  test("help names pages that are there", async () => {
-    const command = join(home, "node_modules", ".bin", "ringbench");
+  test("help refers to docs pages that exist", async () => {
+    const command = join(projectDir, "node_modules", ".bin", "ringbench");
     const { stdout } = await execute(command, ["gate", "--help"], {
-      cwd: home,
-      env: environment(),
+      cwd: projectDir,
+      env: createTestEnvironment(),
     });
     const [page = ""] = /\S+gate\.md/.exec(stdout) ?? [];
     expect(page).toBe("node_modules/ringbench/docs/gate.md");
-    expect(existsSync(join(home, page))).toBe(true);
+    expect(existsSync(join(projectDir, page))).toBe(true);
   });
 
   test.each(RELEASES)("every export of $commit can be imported", async ({ exports }) => {
@@ -210,24 +227,24 @@ whenInstalled("installed by npm $npm from $source (RINGBENCH_INSTALL)", ({ npm, 
       const names = values.map((name) => `${name} as ${name}${i}`).join(", ");
       return `import { ${names} } from "ringbench${subpath.slice(1)}";`;
     });
-    writeFileSync(join(home, "imports.js"), `${lines.join("\n")}\nconsole.log("all");\n`);
-    const { stdout } = await execute(process.execPath, ["imports.js"], { cwd: home });
+    writeFileSync(join(projectDir, "imports.js"), `${lines.join("\n")}\nconsole.log("all");\n`);
+    const { stdout } = await execute(process.execPath, ["imports.js"], { cwd: projectDir });
     expect(stdout).toBe("all\n");
   });
 
-  test("a project by `npm init` has an engine, compiled by tsc to CommonJS", async () => {
-    await judgeCompiled(home);
+  test("a user engine that tsc compiles to CommonJS passes conformance tests", async () => {
+    await checkCommonJsProject(projectDir);
   });
 
-  test("the examples of the library compile and run", () => runLibraryExamples(home));
+  test("the examples in docs/library.md compile and run", () => runLibraryExamples(projectDir));
 
-  const old = olderNode(process.env);
-  test.skipIf(old === undefined)(
-    "an older Node is told what it needs (needs an older Node)",
+  const oldNode = findOlderNode(process.env);
+  test.skipIf(oldNode === undefined)(
+    "an older Node gets an error with the required version (needs an older Node)",
     async () => {
       const program = ["--input-type=module", "-e", 'import "ringbench";'];
-      const refused = execute(old!, program, { cwd: home });
-      await expect(refused).rejects.toThrow("ringbench needs Node 24 or newer, and this is ");
+      const importing = execute(oldNode!, program, { cwd: projectDir });
+      await expect(importing).rejects.toThrow("ringbench requires Node 24 or newer, found ");
     },
   );
 });
@@ -236,31 +253,31 @@ const EXAMPLES = ["c-engine.ts", "tiny-engine.ts", "tiny-policy.ts", "tiny-store
 
 beforeAll(() => {
   if (!isNightly) return;
-  room = mkdtempSync(join(tmpdir(), "ringbench-pack-"));
-  installed = join(room, "node_modules", "ringbench");
-  run(ROOT, "npm", "pack", "--silent", "--pack-destination", room);
-  const tarball = join(room, `ringbench-${PACKAGE.version}.tgz`);
-  writeFileSync(join(room, "package.json"), '{ "private": true, "type": "module" }\n');
-  const quick = ["--no-audit", "--no-fund", "--prefer-offline", "--omit=optional"];
-  run(room, "npm", "install", "--prefix", room, ...quick, tarball);
-  for (const name of EXAMPLES) cpSync(join(ROOT, "docs", "examples", name), join(room, name));
+  tempDir = mkdtempSync(join(tmpdir(), "ringbench-pack-"));
+  installed = join(tempDir, "node_modules", "ringbench");
+  run(ROOT, "npm", "pack", "--silent", "--pack-destination", tempDir);
+  const tarball = join(tempDir, `ringbench-${PACKAGE.version}.tgz`);
+  writeFileSync(join(tempDir, "package.json"), '{ "private": true, "type": "module" }\n');
+  const installFlags = ["--no-audit", "--no-fund", "--prefer-offline", "--omit=optional"];
+  run(tempDir, "npm", "install", "--prefix", tempDir, ...installFlags, tarball);
+  for (const name of EXAMPLES) cpSync(join(ROOT, "docs", "examples", name), join(tempDir, name));
 });
 
 afterAll(() => {
   if (!isNightly) return;
-  rmSync(room, { recursive: true, force: true });
+  rmSync(tempDir, { recursive: true, force: true });
 });
 
 whenNightly("nightly: the tarball", () => {
-  /** Files of the installed package, without those that npm puts in by itself. */
-  function files(): string[] {
+  /** Lists the files of the installed package. */
+  function listInstalledFiles(): string[] {
     return readdirSync(installed, { recursive: true, withFileTypes: true })
       .filter((entry) => entry.isFile())
       .map((entry) => relative(installed, join(entry.parentPath, entry.name)));
   }
 
-  test("holds the code of the package, its licence, its manual, and nothing else", () => {
-    const rest = files().filter(
+  test("contains only the package's code, licence and docs", () => {
+    const rest = listInstalledFiles().filter(
       (path) =>
         !/^dist\/(engines|cluster|workloads|bench|reports)\//.test(path) &&
         !/^(docs\/.*|engines\/\w+\/FORMAT)\.md$/.test(path),
@@ -270,76 +287,78 @@ whenNightly("nightly: the tarball", () => {
       ...["c-engine.c", ...EXAMPLES].map((name) => `docs/examples/${name}`),
       "package.json",
     ]);
-    const sources = files().filter((path) => /(?<!\.d)\.ts$|\.test\.|\bmicro\//.test(path));
+    const sources = listInstalledFiles().filter((path) =>
+      /(?<!\.d)\.ts$|\.test\.|\bmicro\//.test(path),
+    );
     expect(sources.sort()).toEqual(EXAMPLES.map((name) => `docs/examples/${name}`));
   });
 
-  test("holds no path of this machine", () => {
+  test("contains no paths of the build machine", () => {
     const machine = [ROOT, `${homedir()}/`];
-    for (const path of files()) {
+    for (const path of listInstalledFiles()) {
       const text = readFileSync(join(installed, path), "utf8");
       for (const found of machine) expect(text, path).not.toContain(found);
     }
   });
 
-  test("holds every file that package.json exports", () => {
+  test("contains every file that package.json exports", () => {
     const targets = Object.values(PACKAGE.exports).flatMap((target) =>
       typeof target === "string" ? [target] : Object.values(target),
     );
     for (const target of targets) expect(existsSync(join(installed, target)), target).toBe(true);
   });
 
-  test("left the optional native engines out", () => {
+  test("installs without the optional native engines", () => {
     for (const name of ["classic-level", "lmdb", "@nxtedition/rocksdb"]) {
-      expect(existsSync(join(room, "node_modules", name)), name).toBe(false);
+      expect(existsSync(join(tempDir, "node_modules", name)), name).toBe(false);
     }
   });
 });
 
 whenNightly("nightly: as a library", () => {
-  test("its modules load, and its declarations are found and mean something", () => {
+  test("its modules load, and its type declarations catch a type error", () => {
     const program = `
       import { EngineError, type Engine } from "ringbench";
       import * as conformance from "ringbench/conformance";
       const name = (engine: Engine): string => engine.name;
       console.log(name({ name: "x" } as Engine), typeof EngineError, typeof conformance);
     `;
-    writeFileSync(join(room, "use.ts"), program);
-    expect(run(room, process.execPath, "use.ts")).toBe("x function object\n");
+    writeFileSync(join(tempDir, "use.ts"), program);
+    expect(run(tempDir, process.execPath, "use.ts")).toBe("x function object\n");
 
-    // So do the examples of the documentation, as strictly as our own code.
+    // The examples in the docs must also compile under the repository's strict settings.
     const project = {
       extends: join(ROOT, "tsconfig.json"),
       compilerOptions: { typeRoots: [join(ROOT, "node_modules", "@types")] },
       include: [],
       files: ["use.ts", ...EXAMPLES],
     };
-    writeFileSync(join(room, "tsconfig.json"), JSON.stringify(project));
+    writeFileSync(join(tempDir, "tsconfig.json"), JSON.stringify(project));
     const compiler = join(ROOT, "node_modules", "typescript", "bin", "tsc");
-    const check = () => run(room, process.execPath, compiler, "-p", room);
+    const check = () => run(tempDir, process.execPath, compiler, "-p", tempDir);
     check();
-    writeFileSync(join(room, "use.ts"), program.replace("engine.name", "engine.nickname"));
+    writeFileSync(join(tempDir, "use.ts"), program.replace("engine.name", "engine.nickname"));
     expect(check).toThrow("nickname");
   });
 });
 
 whenNightly("nightly: the lsm engine", () => {
-  test("says in one line what it misses when optional packages were left out", () => {
+  test("names the missing optional package in a one-line error", () => {
     const program = `
       import { loadEngine } from "ringbench";
       await loadEngine("lsm").catch(({ code, message }) => console.log(code, message));
     `;
-    writeFileSync(join(room, "absent.ts"), program);
-    const said = run(room, process.execPath, "absent.ts");
-    expect(said).toMatch(
-      /^ENGINE_UNAVAILABLE engine lsm does not load: .*--omit=optional\?\); .*\n$/,
+    writeFileSync(join(tempDir, "absent.ts"), program);
+    const output = run(tempDir, process.execPath, "absent.ts");
+    expect(output).toMatch(
+      /^ENGINE_UNAVAILABLE cannot load engine lsm: .*--omit=optional\?\); .*\n$/,
     );
-    // From here on it is there: the native part of lz4-napi, for this machine.
+    // The remaining tests need lz4-napi's native binding for this machine, so install it now.
     const bindings = join("node_modules", "@antoniomuso");
-    cpSync(join(ROOT, bindings), join(room, bindings), { recursive: true });
+    cpSync(join(ROOT, bindings), join(tempDir, bindings), { recursive: true });
   });
 
-  test("flushes and compacts on a worker thread out of the package", () => {
+  test("flushes and compacts on a worker thread from the installed package", () => {
     const program = `
       import { openEngine, type EngineEvent } from "ringbench";
       const ended: string[] = [];
@@ -351,35 +370,35 @@ whenNightly("nightly: the lsm engine", () => {
       const key = (i: number) => new TextEncoder().encode(String(i));
       for (let i = 0; i < 5_000; i++) await engine.put(key(i), new Uint8Array(100).fill(i));
       await engine.compact();
-      const wrong = Array.from({ length: 5_000 }, async (_, i) => (await engine.get(key(i)))?.[99]);
-      const found = (await Promise.all(wrong)).filter((byte, i) => byte === (i & 255)).length;
+      const reads = Array.from({ length: 5_000 }, async (_, i) => (await engine.get(key(i)))?.[99]);
+      const found = (await Promise.all(reads)).filter((byte, i) => byte === (i & 255)).length;
       await engine.close();
       console.log(workers, found, ended.includes("flush"), ended.includes("compaction"));
     `;
-    writeFileSync(join(room, "lsm.ts"), program);
-    expect(run(room, process.execPath, "lsm.ts")).toBe("1 5000 true true\n");
+    writeFileSync(join(tempDir, "lsm.ts"), program);
+    expect(run(tempDir, process.execPath, "lsm.ts")).toBe("1 5000 true true\n");
   });
 });
 
-whenNightly("nightly: an engine of the user's own", () => {
-  test("conforms, run by its file name; and a folder is verified", () => {
+whenNightly("nightly: a user-defined engine", () => {
+  test("conforms when given by file name, and `verify` checks a store", () => {
     const filter = ["--filter", "basics", "--no-bench", "--json"];
-    const { passed, failed } = JSON.parse(ringbench("conform", "./tiny-engine.ts", ...filter));
+    const { passed, failed } = JSON.parse(runRingbench("conform", "./tiny-engine.ts", ...filter));
     expect({ failed }).toEqual({ failed: 0 });
     expect(passed).toBeGreaterThan(5);
-    expect(ringbench("verify", "lsm-data")).toMatch(/^clean$/m);
+    expect(runRingbench("verify", "lsm-data")).toMatch(/^clean$/m);
   });
 });
 
-whenNightly("nightly: a store of the user's own", () => {
-  test("conforms", () => {
-    const address = `./tiny-store.ts#files://${room}/records`;
-    expect(ringbench("stores", "conform", "--store", address)).toMatch(/^(pass .*\n){5}$/);
+whenNightly("nightly: a user-defined store", () => {
+  test("passes the conformance checks for stores", () => {
+    const address = `./tiny-store.ts#files://${tempDir}/records`;
+    expect(runRingbench("stores", "conform", "--store", address)).toMatch(/^(pass .*\n){5}$/);
   });
 });
 
 whenNightly("nightly: the Level adapter", () => {
-  test("opens, writes and reads out of the package", () => {
+  test("opens, writes and reads from the installed package", () => {
     const program = `
       import { RingbenchLevel } from "ringbench/level";
       const db = new RingbenchLevel<string, string>("level-data", { engine: "lsm" });
@@ -387,13 +406,13 @@ whenNightly("nightly: the Level adapter", () => {
       console.log(await db.get("a"), await db.keys().all());
       await db.close();
     `;
-    writeFileSync(join(room, "level.ts"), program);
-    expect(run(room, process.execPath, "level.ts")).toBe("1 [ 'a' ]\n");
+    writeFileSync(join(tempDir, "level.ts"), program);
+    expect(run(tempDir, process.execPath, "level.ts")).toBe("1 [ 'a' ]\n");
   });
 });
 
 whenNightly("nightly: the conformance suite", () => {
-  test("runs a case that starts another process out of the package", () => {
+  test("runs a case that starts another process, from the installed package", () => {
     const program = `
       import { loadEngine, nodeFileSystem } from "ringbench";
       import { conformanceCases, runConformanceCase } from "ringbench/conformance";
@@ -406,21 +425,21 @@ whenNightly("nightly: the conformance suite", () => {
         console.log((await runConformanceCase(one, engine, options)).outcome);
       }
     `;
-    writeFileSync(join(room, "conform.ts"), program);
-    mkdirSync(join(room, "conformance"));
-    expect(run(room, process.execPath, "conform.ts")).toMatch(/^(passed\n)+$/);
+    writeFileSync(join(tempDir, "conform.ts"), program);
+    mkdirSync(join(tempDir, "conformance"));
+    expect(run(tempDir, process.execPath, "conform.ts")).toMatch(/^(passed\n)+$/);
   });
 });
 
 whenNightly("nightly: as a command", () => {
   test("--version prints the version of the package", () => {
-    expect(ringbench("--version").trim()).toBe(PACKAGE.version);
+    expect(runRingbench("--version").trim()).toBe(PACKAGE.version);
   });
 
   test("compares two engines", () => {
     const benchmarks = ["fillrandom", "readrandom"];
     const engines = ["hashlog", "memory"];
-    const output = ringbench(
+    const output = runRingbench(
       ...["engines", "--engines", engines.join(","), "--suite", "db_bench"],
       ...["--benchmarks", benchmarks.join(","), "--records", "2000", "--json"],
     );
@@ -436,11 +455,11 @@ whenNightly("nightly: as a command", () => {
 
   test("reports an absent native engine in one line, without a row", () => {
     const args = ["engines", "--engines", "lmdb", "--records", "10", "--json"];
-    const command = join(room, "node_modules", ".bin", "ringbench");
+    const command = join(tempDir, "node_modules", ".bin", "ringbench");
     const all = ["--suite", "db_bench", "--benchmarks", "fillrandom"];
     const { status, stdout, stderr } = spawnSync(command, [...args, ...all], {
-      cwd: room,
-      env: environment(),
+      cwd: tempDir,
+      env: createTestEnvironment(),
       encoding: "utf8",
     });
     expect(stderr).toContain("lmdb");

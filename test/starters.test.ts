@@ -1,5 +1,5 @@
-// The starter projects as a stranger gets them: made from the tarball with the Node of the machine,
-// committed, cloned, and run there by the steps of their own workflows.
+// Tests the starter projects as a new user gets them. Each is generated from the tarball with the
+// system's Node, committed, cloned, and then run with the steps of its own CI workflow.
 
 import { execFile } from "node:child_process";
 import fs from "node:fs";
@@ -14,10 +14,10 @@ import { readText } from "./tidy/checkout.ts";
 
 const ROOT = fileURLToPath(new URL("..", import.meta.url));
 
-let room: string;
+let tempDir: string;
 
-/** As a user's shell: with the Node of the machine, and nothing of the job that runs this test. */
-function environment(): NodeJS.ProcessEnv {
+/** Returns the environment of a user's shell: the system's Node, and no test-runner variables. */
+function createUserEnvironment(): NodeJS.ProcessEnv {
   const inherited = Object.entries(process.env).filter(
     ([name]) =>
       !/^npm_(lifecycle|package|command|execpath|node|config_local_prefix)/i.test(name) &&
@@ -27,12 +27,13 @@ function environment(): NodeJS.ProcessEnv {
   return {
     ...Object.fromEntries(inherited),
     PATH: folders.filter((folder) => !/node_modules|node-gyp-bin/.test(folder)).join(":"),
-    ...{ npm_config_prefer_offline: "true", npm_config_audit: "false" },
+    npm_config_prefer_offline: "true",
+    npm_config_audit: "false",
   };
 }
 
 /** Returns the standard output of a command; a failure has both streams and the exit code. */
-async function shell(cwd: string, command: string, env = environment()): Promise<string> {
+async function shell(cwd: string, command: string, env = createUserEnvironment()): Promise<string> {
   const options = { cwd, env };
   return (await promisify(execFile)("sh", ["-ec", command], options)).stdout;
 }
@@ -41,9 +42,9 @@ const COMMIT =
   "git add -A; git -c user.name=a -c user.email=a@example.org -c commit.gpgsign=false commit -qm a";
 const LOCK = "npm install --package-lock-only";
 
-function ringbenchNew(cwd: string, words: string): Promise<string> {
-  const bin = path.join(room, "node_modules", ".bin");
-  return shell(cwd, `"${process.execPath}" "${bin}/ringbench" new ${words}`);
+function runRingbenchNew(cwd: string, args: string): Promise<string> {
+  const bin = path.join(tempDir, "node_modules", ".bin");
+  return shell(cwd, `"${process.execPath}" "${bin}/ringbench" new ${args}`);
 }
 
 interface Step {
@@ -54,7 +55,7 @@ interface Step {
 /** Runs the commands of the only workflow in a fresh clone; returns the clone and the output. */
 async function runWorkflow(repository: string): Promise<{ clone: string; out: string }> {
   const clone = `${repository}-clone`;
-  await shell(room, `git clone -q "${repository}" "${clone}"`);
+  await shell(tempDir, `git clone -q "${repository}" "${clone}"`);
   const folder = path.join(clone, ".github", "workflows");
   const { jobs } = parse(fs.readFileSync(path.join(folder, fs.readdirSync(folder)[0]!), "utf8"));
   let out = "";
@@ -67,7 +68,7 @@ async function runWorkflow(repository: string): Promise<{ clone: string; out: st
 function edit(file: string, ...changes: (readonly [string, string])[]): void {
   let text = fs.readFileSync(file, "utf8");
   for (const [before, after] of changes) {
-    if (!text.includes(before)) throw new Error(`${file} lacks ${before}`);
+    if (!text.includes(before)) throw new Error(`${file} does not contain ${before}`);
     text = text.replace(before, after);
   }
   fs.writeFileSync(file, text);
@@ -79,94 +80,102 @@ const STORE = `exports.Store = class extends Map {
   }
 };
 `;
-/** A read takes a millisecond instead of a microsecond. */
+/** Makes a read take a millisecond instead of a microsecond. */
 const SLOWDOWN = "Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1);";
 
-const isInstalled = process.env.RINGBENCH_INSTALL === "1";
+const isInstallEnabled = process.env.RINGBENCH_INSTALL === "1";
 
-/** Each installs three times, beside all other tests. */
-const LONG = { timeout: 1_800_000 };
+/** Each test installs packages three times, concurrently with all other tests. */
+const LONG_TIMEOUT = { timeout: 1_800_000 };
 
-describe.skipIf(!isInstalled)("starters from the tarball (RINGBENCH_INSTALL)", LONG, () => {
-  beforeAll(async () => {
-    room = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-starters-"));
-    // A copy is packed, since other tests build in the checkout at the same time.
-    const copy = path.join(room, "sources");
-    const listed = await shell(ROOT, "git ls-files -z --cached --others --exclude-standard");
-    for (const file of listed.split("\0").filter((name) => name !== "")) {
-      if (fs.existsSync(path.join(ROOT, file))) {
-        fs.cpSync(path.join(ROOT, file), path.join(copy, file));
+describe.skipIf(!isInstallEnabled)(
+  "starters from the tarball (RINGBENCH_INSTALL)",
+  LONG_TIMEOUT,
+  () => {
+    beforeAll(async () => {
+      tempDir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-starters-"));
+      // Pack a copy, because other tests build in the checkout at the same time.
+      const copy = path.join(tempDir, "sources");
+      const listed = await shell(ROOT, "git ls-files -z --cached --others --exclude-standard");
+      for (const file of listed.split("\0").filter((name) => name !== "")) {
+        if (fs.existsSync(path.join(ROOT, file))) {
+          fs.cpSync(path.join(ROOT, file), path.join(copy, file));
+        }
       }
-    }
-    await shell(ROOT, `"${process.execPath}" scripts/build.ts "${copy}/dist"`);
-    fs.writeFileSync(path.join(copy, "scripts", "prepare.js"), "");
-    await shell(copy, "npm pack --pack-destination ..");
-    await shell(room, "echo {} > package.json; npm install --omit=optional ./ringbench-*.tgz");
-    // The projects must need neither where they were.
-    await shell(room, "rm -r sources; mkdir packed; mv ringbench-*.tgz packed");
-  });
-  afterAll(() => fs.rmSync(room, { recursive: true, force: true }));
-
-  test.concurrent("the CI of an engine is green, and leaves a report", async ({ expect }) => {
-    await ringbenchNew(room, "engine mine");
-    const dir = path.join(room, "mine");
-    await shell(dir, `${LOCK}; git init -q; ${COMMIT}`);
-    const { clone, out } = await runWorkflow(dir);
-    expect(out).toMatch(/^pass +R6 /m);
-    const [report] = fs.globSync("results/*/report.html", { cwd: clone });
-    expect(fs.readFileSync(path.join(clone, report!), "utf8")).toContain("mine");
-    expect(await shell(clone, "git status --porcelain")).toBe("");
-
-    // The one in CommonJS has the same packages.
-    await ringbenchNew(room, "engine common --type commonjs");
-    const common = path.join(room, "common");
-    fs.renameSync(path.join(clone, "node_modules"), path.join(common, "node_modules"));
-    expect(await shell(common, "npm test -- --filter basics")).toMatch(/^pass .*basics/m);
-    expect(fs.readFileSync(path.join(common, "dist", "engine.js"), "utf8")).toContain("require(");
-  });
-
-  const withEachNpm = test.skipIf(process.env.RINGBENCH_NIGHTLY !== "1").for(NPM_VERSIONS);
-
-  withEachNpm("nightly: the manual's commands work with npm %i", async (npm, { expect }) => {
-    // Outside of `room`, where npx would find the ringbench that is installed there.
-    const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-manual-"));
-    try {
-      fs.cpSync(path.join(room, "packed"), dir, { recursive: true });
-      const env = await installNpm(npm, path.join(dir, "npm"), environment());
-      const commands = readCommands(readText("docs/starting-a-project.md"), "# Starting a project");
-      expect(await shell(dir, commands.join("\n"), env)).toMatch(/^pass +R6 /m);
-      expect(await shell(dir, "mine/node_modules/.bin/node --version")).toMatch(/^v26\./);
-      expect(fs.globSync("mine/results/*/report.html", { cwd: dir })).toHaveLength(1);
-    } finally {
-      fs.rmSync(dir, { recursive: true, force: true });
-    }
-  });
-
-  test.concurrent("the CI of a gate is green, and finds a slowdown", async ({ expect }) => {
-    const dir = path.join(room, "store");
-    fs.mkdirSync(dir);
-    fs.writeFileSync(path.join(dir, "index.js"), STORE);
-    await shell(dir, `npm init -y; git init -q -b main; ${COMMIT}`);
-    await ringbenchNew(dir, "gate .");
-    const home = path.join(dir, "perf-gate");
-    edit(
-      path.join(home, "gated-engine.js"),
-      ["// const { Store }", "const { Store }"],
-      ["new Map()", "new Store()"],
-    );
-    const short = "readrandom --operations 100000000 --warmup 10 --max-time 0.2";
-    edit(path.join(home, "gate.sh"), ["fillrandom,readrandom", short]);
-    await shell(home, `${LOCK}; ${COMMIT}`);
-    // The commit that adds the gate has no base, so no noise can fail it.
-    const { clone, out } = await runWorkflow(dir);
-    expect(out).toMatch(/^new/m);
-
-    await shell(clone, "git switch -q -c slower");
-    edit(path.join(clone, "index.js"), ["return", `${SLOWDOWN}\n    return`]);
-    await shell(clone, COMMIT);
-    await expect(shell(path.join(clone, "perf-gate"), "npm run gate")).rejects.toMatchObject({
-      code: 1,
-      stdout: expect.stringMatching(/readrandom opsPerSec .* regressed/),
+      await shell(ROOT, `"${process.execPath}" scripts/build.ts "${copy}/dist"`);
+      fs.writeFileSync(path.join(copy, "scripts", "prepare.js"), "");
+      await shell(copy, "npm pack --pack-destination ..");
+      await shell(tempDir, "echo {} > package.json; npm install --omit=optional ./ringbench-*.tgz");
+      // The projects must not depend on the sources or on the tarball's original location.
+      await shell(tempDir, "rm -r sources; mkdir packed; mv ringbench-*.tgz packed");
     });
-  });
-});
+    afterAll(() => fs.rmSync(tempDir, { recursive: true, force: true }));
+
+    test.concurrent("the engine starter passes its CI and writes a report", async ({ expect }) => {
+      await runRingbenchNew(tempDir, "engine mine");
+      const dir = path.join(tempDir, "mine");
+      await shell(dir, `${LOCK}; git init -q; ${COMMIT}`);
+      const { clone, out } = await runWorkflow(dir);
+      // R6 is the durability rule of the conformance suite (docs/own-engine.md).
+      expect(out).toMatch(/^pass +R6 /m);
+      const [report] = fs.globSync("results/*/report.html", { cwd: clone });
+      expect(fs.readFileSync(path.join(clone, report!), "utf8")).toContain("mine");
+      expect(await shell(clone, "git status --porcelain")).toBe("");
+
+      // The CommonJS starter has the same dependencies, so reuse the installed ones.
+      await runRingbenchNew(tempDir, "engine common --type commonjs");
+      const common = path.join(tempDir, "common");
+      fs.renameSync(path.join(clone, "node_modules"), path.join(common, "node_modules"));
+      expect(await shell(common, "npm test -- --filter basics")).toMatch(/^pass .*basics/m);
+      expect(fs.readFileSync(path.join(common, "dist", "engine.js"), "utf8")).toContain("require(");
+    });
+
+    const withEachNpm = test.skipIf(process.env.RINGBENCH_NIGHTLY !== "1").for(NPM_VERSIONS);
+
+    withEachNpm("nightly: the manual's commands work with npm %i", async (npm, { expect }) => {
+      // Use a separate directory, or npx would find the ringbench installed for the other tests.
+      const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-manual-"));
+      try {
+        fs.cpSync(path.join(tempDir, "packed"), dir, { recursive: true });
+        const env = await installNpm(npm, path.join(dir, "npm"), createUserEnvironment());
+        const commands = readCommands(
+          readText("docs/starting-a-project.md"),
+          "# Starting a project",
+        );
+        expect(await shell(dir, commands.join("\n"), env)).toMatch(/^pass +R6 /m);
+        expect(await shell(dir, "mine/node_modules/.bin/node --version")).toMatch(/^v26\./);
+        expect(fs.globSync("mine/results/*/report.html", { cwd: dir })).toHaveLength(1);
+      } finally {
+        fs.rmSync(dir, { recursive: true, force: true });
+      }
+    });
+
+    test.concurrent("the gate starter passes its CI and detects a slowdown", async ({ expect }) => {
+      const dir = path.join(tempDir, "store");
+      fs.mkdirSync(dir);
+      fs.writeFileSync(path.join(dir, "index.js"), STORE);
+      await shell(dir, `npm init -y; git init -q -b main; ${COMMIT}`);
+      await runRingbenchNew(dir, "gate .");
+      const gateDir = path.join(dir, "perf-gate");
+      edit(
+        path.join(gateDir, "gated-engine.js"),
+        ["// const { Store }", "const { Store }"],
+        ["new Map()", "new Store()"],
+      );
+      const short = "readrandom --operations 100000000 --warmup 10 --max-time 0.2";
+      edit(path.join(gateDir, "gate.sh"), ["fillrandom,readrandom", short]);
+      await shell(gateDir, `${LOCK}; ${COMMIT}`);
+      // The commit that adds the gate has no baseline, so noise cannot make it fail.
+      const { clone, out } = await runWorkflow(dir);
+      expect(out).toMatch(/^new/m);
+
+      await shell(clone, "git switch -q -c slower");
+      edit(path.join(clone, "index.js"), ["return", `${SLOWDOWN}\n    return`]);
+      await shell(clone, COMMIT);
+      await expect(shell(path.join(clone, "perf-gate"), "npm run gate")).rejects.toMatchObject({
+        code: 1,
+        stdout: expect.stringMatching(/readrandom opsPerSec .* regressed/),
+      });
+    });
+  },
+);

@@ -1,45 +1,47 @@
-// Lint as a test. Each rule is a pure function in test/tidy/, tested there on planted violations;
-// here the rules meet the checkout. A failure lists `file:line: what is wrong: what to do instead`.
+// Lint rules as a test. Each rule is a pure function in test/tidy/, tested there on deliberate
+// violations; here the rules are applied to the checkout. A failure lists `file:line: what is
+// wrong: what to do instead`.
 
 import { describe, expect, test } from "vitest";
 import { checkSkipNames } from "./skips/skips.ts";
-import { entryFiles, readCheckout, readText } from "./tidy/checkout.ts";
+import { BANS, DEFAULT_EXPORT_FILES, TEST_ONLY_EXPORT_FILES } from "./tidy/bans.ts";
+import { findEntryFiles, readCheckout, readText } from "./tidy/checkout.ts";
 import { checkExports } from "./tidy/export-rules.ts";
-import { BANS, DEFAULT_EXPORT_HOMES, FOR_TESTS } from "./tidy/homes.ts";
-import { checkHost, HOST_HOMES } from "./tidy/host-rules.ts";
+import { checkHost, HOST_EXEMPTIONS } from "./tidy/host-rules.ts";
 import {
-  checkApart,
-  checkCircles,
   checkDirections,
-  checkFolderCircles,
+  checkFolderCycles,
+  checkImportCycles,
   checkOptional,
   checkPackages,
+  checkUnreachable,
   type Manifest,
 } from "./tidy/import-rules.ts";
 import { checkBans, checkSyntax } from "./tidy/name-rules.ts";
+import { parseSourceFiles } from "./tidy/parse-source-files.ts";
 import { listProblems, type Problem } from "./tidy/problem.ts";
-import { readFacts } from "./tidy/read-facts.ts";
 import { checkSizes } from "./tidy/size-rules.ts";
 import { checkCursorMovements, checkLineLength, checkText } from "./tidy/text-rules.ts";
+import { checkVocabulary, KEPT_NAMES } from "./tidy/vocabulary-rules.ts";
 
 const texts = readCheckout();
 const sources = new Map([...texts].filter(([path]) => path.endsWith(".ts")));
-const facts = readFacts(sources);
+const parsedFiles = parseSourceFiles(sources);
 const packageJson = readText("package.json");
 const manifest = JSON.parse(packageJson) as Manifest;
 
 function expectNone(problems: readonly Problem[]): void {
   const list = listProblems(problems);
-  if (list.length > 0) expect.fail(`${list.length} to mend\n${list.join("\n")}\n`);
+  if (list.length > 0) expect.fail(`${list.length} to fix\n${list.join("\n")}\n`);
 }
 
 describe("the checkout is tidy", () => {
-  test("it was read", () => {
+  test("all source files were read", () => {
     expect(sources.has("engines/engine.ts")).toBe(true);
-    expect(facts.length).toBe(sources.size);
+    expect(parsedFiles.length).toBe(sources.size);
   });
 
-  test("no open ends, stray characters, machine paths or registry hosts", () => {
+  test("no to-do markers, stray characters, machine paths or registry hosts", () => {
     expectNone([...texts].flatMap(([path, text]) => checkText(path, text)));
   });
 
@@ -52,67 +54,76 @@ describe("the checkout is tidy", () => {
   });
 
   test("no file is over 600 lines, and no function over 70", () => {
-    expectNone(checkSizes(facts));
+    expectNone(checkSizes(parsedFiles));
   });
 
   test("no enum, namespace, default export or export *", () => {
-    expectNone(checkSyntax(facts, DEFAULT_EXPORT_HOMES));
+    expectNone(checkSyntax(parsedFiles, DEFAULT_EXPORT_FILES));
   });
 
-  test("a test that may be skipped says for want of what", () => {
-    expectNone(checkSkipNames(facts));
+  test("no identifier or file name contains a word banned by vocabulary-rules.ts", () => {
+    expectNone(checkVocabulary(parsedFiles, KEPT_NAMES));
+  });
+
+  test("a test that can be skipped names its prerequisite", () => {
+    expectNone(checkSkipNames(parsedFiles));
   });
 
   test("imports point one way between the top-level folders", () => {
-    expectNone(checkDirections(facts));
+    expectNone(checkDirections(parsedFiles));
   });
 
-  test("no circle of imports", () => {
-    expectNone(checkCircles(facts));
-    expectNone(checkFolderCircles(facts));
+  test("no import cycles", () => {
+    expectNone(checkImportCycles(parsedFiles));
+    expectNone(checkFolderCycles(parsedFiles));
   });
 
-  test("an agent has no way to the commands of faults, which only the runner may run", () => {
+  test("a remote load generator (agent) cannot import the code that runs fault commands", () => {
     expect(sources.has("bench/faults/command.ts")).toBe(true);
     expect(sources.has("bench/cli/commands/agent.ts")).toBe(true);
     for (const agent of ["bench/agents/agent.ts", "bench/cli/agent-main.ts"]) {
-      expectNone(checkApart(facts, agent, "bench/faults/command.ts"));
+      expectNone(checkUnreachable(parsedFiles, agent, "bench/faults/command.ts"));
     }
   });
 
-  test("a worker starts without the schemas of results, which are slow to load", () => {
+  test("a worker starts without the result schemas, which are slow to load", () => {
     const [worker, schemas] = ["bench/run/execute-run.ts", "reports/model/result.ts"];
     expect([sources.has(worker), sources.has(schemas)]).toEqual([true, true]);
-    const atStart = facts.map((file) => {
+    const atStart = parsedFiles.map((file) => {
       return { ...file, imports: file.imports.filter(({ kind }) => kind !== "dynamic") };
     });
-    expectNone(checkApart(atStart, worker, schemas));
+    expectNone(checkUnreachable(atStart, worker, schemas));
   });
 
-  test("clock, chance, timers, files, network, processes and threads stay in their homes", () => {
-    expectNone(checkBans(facts, BANS));
+  test("only designated modules use clocks, randomness, I/O, processes and threads", () => {
+    expectNone(checkBans(parsedFiles, BANS));
   });
 
-  test("the library does not print, exit, handle signals or change its caller", () => {
-    expectNone(checkHost(facts, HOST_HOMES));
+  test("the library does not print, exit, handle signals or modify its host process", () => {
+    expectNone(checkHost(parsedFiles, HOST_EXEMPTIONS));
   });
 
   test("no dead exports and no dead files", () => {
-    const files = [...entryFiles(packageJson + readText(".ci/run")), "vitest.config.ts"];
-    expectNone(checkExports(facts, { files, forTests: FOR_TESTS.map(({ path }) => path) }));
+    const files = [...findEntryFiles(packageJson + readText(".ci/run")), "vitest.config.ts"];
+    expectNone(
+      checkExports(parsedFiles, {
+        files,
+        forTests: TEST_ONLY_EXPORT_FILES.map(({ path }) => path),
+      }),
+    );
   });
 
   test("packages are declared where they are used, and used where they are declared", () => {
-    expectNone(checkPackages(facts, manifest));
+    expectNone(checkPackages(parsedFiles, manifest));
   });
 
   test("optional native engines are imported dynamically, in engines/native/", () => {
-    expectNone(checkOptional(facts, manifest, "engines/native/"));
+    expectNone(checkOptional(parsedFiles, manifest, "engines/native/"));
   });
 
-  test("packages that users install are imported dynamically too, each in one place", () => {
+  test("peer dependencies are imported dynamically too, each in one place", () => {
     const { "@napi-rs/canvas": canvas = "", ...drivers } = manifest.peerDependencies ?? {};
-    const shipped = facts.filter(({ path }) => !/^(test|scripts)\//.test(path));
+    const shipped = parsedFiles.filter(({ path }) => !/^(test|scripts)\//.test(path));
     for (const [optionalDependencies, home] of [
       [drivers, "bench/stores/served/"],
       [{ "@napi-rs/canvas": canvas }, "reports/files/draw-charts.ts"],

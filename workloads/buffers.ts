@@ -8,10 +8,13 @@ import type { Random } from "./random.ts";
 
 const POOL_BYTES_MIN = 4 * 1024 * 1024;
 
-/** Bytes of one compressible piece, as in db_bench. */
+/** The size of one compressible piece, as in db_bench. */
 const PIECE_BYTES = 100;
 
-/** Compressed size / original size of all values but YCSB's; db_bench has the same default. */
+/**
+ * The default ratio of compressed to original size for all workloads except YCSB's. db_bench has
+ * the same default.
+ */
 export const DEFAULT_COMPRESSION_RATIO = 0.5;
 
 const SPACE = 32;
@@ -23,14 +26,15 @@ const PRINTABLE_COUNT = 95;
  *
  * @param bytesMin minimum size of the pool in bytes, rounded up to whole cells; at least 4 MiB.
  */
-export function ycsbPool(random: Random, cellBytes: number, bytesMin: number): Uint8Array {
+export function createYcsbPool(random: Random, cellBytes: number, bytesMin: number): Uint8Array {
   const cells = Math.ceil(Math.max(bytesMin, POOL_BYTES_MIN) / Math.max(1, cellBytes));
   const pool = new Uint8Array(cells * cellBytes);
   for (let cell = 0; cell < cells; cell++) {
     const end = (cell + 1) * cellBytes;
     for (let at = cell * cellBytes; at < end; at += 6) {
       const word = random.nextInt32();
-      // YCSB's masks. The next cell replaces bytes beyond the end, and the pool ignores them.
+      // These are YCSB's masks. Bytes written past the end of a cell are overwritten by the next
+      // cell, or dropped at the end of the pool.
       pool[at] = (word & 31) + SPACE;
       pool[at + 1] = ((word >> 5) & 63) + SPACE;
       pool[at + 2] = ((word >> 10) & 95) + SPACE;
@@ -43,19 +47,23 @@ export function ycsbPool(random: Random, cellBytes: number, bytesMin: number): U
 }
 
 /**
- * Creates pieces of 100 bytes like db_bench: the first `ratio` of each is random and printable, and
- * is repeated until the piece is full.
+ * Creates a pool of 100-byte pieces, as db_bench does. The first fraction `ratio` of each piece is
+ * random and printable, and is repeated until the piece is full.
  *
  * @param ratio 0 to 1; at least one byte of a piece is random.
  * @param bytesMin minimum size of the pool in bytes; at least 4 MiB.
  */
-export function compressiblePool(random: Random, ratio: number, bytesMin: number): Uint8Array {
+export function createCompressiblePool(
+  random: Random,
+  ratio: number,
+  bytesMin: number,
+): Uint8Array {
   const pool = new CompressiblePool(random, ratio, bytesMin);
   pool.fillTo(pool.bytes.length);
   return pool.bytes;
 }
 
-/** The same pool, of which a short run fills the beginning only. */
+/** A lazily filled pool of compressible bytes, so that a short run fills only the beginning. */
 export class CompressiblePool {
   readonly bytes: Uint8Array;
   private readonly random: Random;
@@ -91,23 +99,29 @@ function fillPieces(pool: Uint8Array, random: Random, ratio: number): void {
 }
 
 /**
- * Views of `length` bytes into a pool, at random multiples of `unit`, which clients use as values
- * without copying. 0 <= length <= pool length.
+ * Returns `count` views of `length` bytes into a pool, at random offsets that are multiples of
+ * `unit`. Clients use them as values without copying. Requires 0 <= length <= pool length.
  */
-export function poolViews(
+export function createPoolViews(
   random: Random,
   pool: Uint8Array,
   options: { readonly length: number; readonly unit: number; readonly count: number },
 ): Uint8Array[] {
-  const places = Math.floor((pool.length - options.length) / Math.max(1, options.unit)) + 1;
+  const offsetCount = Math.floor((pool.length - options.length) / Math.max(1, options.unit)) + 1;
   return Array.from({ length: options.count }, () => {
-    const start = random.nextBelow(places) * options.unit;
+    const start = random.nextBelow(offsetCount) * options.unit;
     return pool.subarray(start, start + options.length);
   });
 }
 
-/** One view of each length at a random place; lengths must not exceed the pool. */
-export function sizedViews(random: Random, pool: Uint8Array, lengths: Float64Array): Uint8Array[] {
+/**
+ * Returns one view of each length, at a random offset. No length may exceed the size of the pool.
+ */
+export function createSizedViews(
+  random: Random,
+  pool: Uint8Array,
+  lengths: Float64Array,
+): Uint8Array[] {
   return Array.from(lengths, (length) => {
     const start = random.nextBelow(pool.length - length + 1);
     return pool.subarray(start, start + length);

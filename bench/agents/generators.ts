@@ -1,28 +1,33 @@
-// Sends the load of one benchmark from several threads, each of which uses the engine by itself.
+// Sends the load of one benchmark from several threads, each of which accesses the engine directly.
 //
-//  1. The clients of the run are shared out over the threads, in order. This thread, which opened
-//     the engine, is the first.
-//  2. The others attach to the engine, make their part of the workload anew, and wait at a gate.
-//  3. When all are there, the gate opens, and all run their part, each with a clock and a recorder
-//     of its own.
-//  4. Their figures are merged: nothing is estimated, as histograms are added up by their buckets.
+// 1. The clients of the run are divided among the threads, in order. This thread, which opened the
+//    engine, is the first.
+// 2. The other threads attach to the engine, rebuild their part of the workload, and wait at a
+//    barrier.
+// 3. When all threads are ready, the barrier opens, and each runs its part with its own clock and
+//    recorder.
+// 4. Their metrics are merged exactly, by adding the histograms bucket by bucket.
 
 import { once } from "node:events";
 import { Worker } from "node:worker_threads";
 import type { Engine, EngineHandle } from "../../engines/engine.ts";
 import { EngineError } from "../../engines/errors.ts";
 import {
-  workerEntry,
-  workerEnvironment,
-  workerExecArgv,
+  createWorkerEntry,
+  getWorkerEnvironment,
+  getWorkerExecArgv,
 } from "../../engines/threads/worker-entry.ts";
 import type { RunOptions } from "../measure/phase.ts";
 import type { Progress } from "../measure/progress.ts";
-import { hasOwnParts, type Measured, type SharedWorkload } from "../measure/shared-workload.ts";
-import { type LoadPart, PartRunner, partsOf } from "./load-part.ts";
+import {
+  hasFixedClientOperations,
+  type MeasuredOutcome,
+  type SharedWorkload,
+} from "../measure/shared-workload.ts";
+import { divideLoad, type LoadPart, PartRunner } from "./load-part.ts";
 import { type GeneratorPart, mergeGenerators } from "./merge-generators.ts";
 
-/** The part of a run that one thread has. */
+/** One thread's part of a run. */
 export interface GeneratorTask {
   readonly part: LoadPart;
   /** Name or path of the engine's module. */
@@ -31,110 +36,120 @@ export interface GeneratorTask {
   readonly control: RunControl;
 }
 
-/** How the threads of a run keep together. */
+/** Shared memory through which the threads of a run synchronise. */
 export interface RunControl {
-  /** `Place.gate` is 1 when all may begin. */
-  readonly words: Int32Array<SharedArrayBuffer>;
-  /** Finished operations of each generator, for the progress of all. */
+  /** Barriers, the warm-up counter and the stop flag, indexed by `Slot`. */
+  readonly flags: Int32Array<SharedArrayBuffer>;
+  /** Number of operations that each generator has finished, for the combined progress report. */
   readonly finished: Float64Array<SharedArrayBuffer>;
-  /** Operations that no client has taken yet. Absent where each client has its own. */
-  readonly left?: BigInt64Array<SharedArrayBuffer>;
-  /** Operations that a client takes at a time. */
-  readonly taken: number;
+  /**
+   * Number of operations that no client has claimed yet. Absent if each client has a fixed quota.
+   */
+  readonly unclaimed?: BigInt64Array<SharedArrayBuffer>;
+  /** Number of operations that a client claims at a time. */
+  readonly claimSize: number;
 }
 
-const TAKEN_MAX = 256;
+const CLAIM_SIZE_MAX = 256;
 
 /**
- * Shares the operations as clients come to them, so that the run does not end with a slow thread
- * that works alone. Some workloads need a fixed part for each client.
+ * Creates the shared state of a run. Clients claim operations on demand, so that the run does not
+ * end with one slow thread working alone. Workloads that need a fixed quota per client are the
+ * exception.
  */
-function controlOf({ operations, clients }: RunOptions, shared: SharedWorkload, cores: number) {
-  const words = new Int32Array(new SharedArrayBuffer(16));
+function createRunControl(
+  { operations, clients }: RunOptions,
+  shared: SharedWorkload,
+  cores: number,
+) {
+  const flags = new Int32Array(new SharedArrayBuffer(16));
   const finished = new Float64Array(new SharedArrayBuffer(8 * cores));
-  const taken = Math.min(TAKEN_MAX, Math.max(1, Math.floor(operations / clients / 16)));
-  if (operations === 0 || hasOwnParts(shared)) return { words, finished, taken };
-  const left = new BigInt64Array(new SharedArrayBuffer(8));
-  left[0] = BigInt(operations);
-  return { words, finished, taken, left };
+  const claimSize = Math.min(CLAIM_SIZE_MAX, Math.max(1, Math.floor(operations / clients / 16)));
+  if (operations === 0 || hasFixedClientOperations(shared)) return { flags, finished, claimSize };
+  const unclaimed = new BigInt64Array(new SharedArrayBuffer(8));
+  unclaimed[0] = BigInt(operations);
+  return { flags, finished, claimSize, unclaimed };
 }
 
-/** For `RunOptions.take`. */
-export function takerOf({ left, taken }: RunControl): { readonly take?: () => number } {
-  if (left === undefined) return {};
-  const asked = BigInt(taken);
-  return { take: () => Math.max(0, Math.min(taken, Number(Atomics.sub(left, 0, asked)))) };
+/** Returns the `take` option of RunOptions, which claims operations from the shared counter. */
+export function createTakeOption({ unclaimed, claimSize }: RunControl): {
+  readonly take?: () => number;
+} {
+  if (unclaimed === undefined) return {};
+  const claim = BigInt(claimSize);
+  return { take: () => Math.max(0, Math.min(claimSize, Number(Atomics.sub(unclaimed, 0, claim)))) };
 }
 
-const Place = { gate: 0, warm: 1, measure: 2, stop: 3 } as const;
+const Slot = { beginBarrier: 0, warmedUpCount: 1, measureBarrier: 2, stop: 3 } as const;
 
-function open(words: Int32Array, place: number): void {
-  Atomics.store(words, place, 1);
-  Atomics.notify(words, place);
+function openBarrier(flags: Int32Array, slot: number): void {
+  Atomics.store(flags, slot, 1);
+  Atomics.notify(flags, slot);
 }
 
-async function pass(words: Int32Array, place: number): Promise<void> {
-  await Atomics.waitAsync(words, place, 0).value;
+async function waitAtBarrier(flags: Int32Array, slot: number): Promise<void> {
+  await Atomics.waitAsync(flags, slot, 0).value;
 }
 
-/** Resolves when all threads are there. */
-export function untilAllBegin({ words }: RunControl): Promise<void> {
-  return pass(words, Place.gate);
+/** Resolves when all threads are ready to begin. */
+export function waitForBegin({ flags }: RunControl): Promise<void> {
+  return waitAtBarrier(flags, Slot.beginBarrier);
 }
 
-/** Call it after the warm-up. Resolves when all threads have done so. */
-export async function untilAllAreWarm({ words, finished }: RunControl): Promise<void> {
-  if (Atomics.add(words, Place.warm, 1) + 1 === finished.length) open(words, Place.measure);
-  else await pass(words, Place.measure);
+/** Call after the warm-up. Resolves when all threads have finished their warm-up. */
+export async function waitForWarmup({ flags, finished }: RunControl): Promise<void> {
+  if (Atomics.add(flags, Slot.warmedUpCount, 1) + 1 === finished.length)
+    openBarrier(flags, Slot.measureBarrier);
+  else await waitAtBarrier(flags, Slot.measureBarrier);
 }
 
-export function isStopped({ words }: RunControl): boolean {
-  return Atomics.load(words, Place.stop) === 1;
+export function isStopped({ flags }: RunControl): boolean {
+  return Atomics.load(flags, Slot.stop) === 1;
 }
 
-/** Lets every thread end soon, wherever it is. */
-function stopAll({ words }: RunControl): void {
-  for (const place of [Place.stop, Place.gate, Place.measure]) open(words, place);
+/** Sets the stop flag and opens all barriers, so that every thread finishes soon. */
+function stopAll({ flags }: RunControl): void {
+  for (const slot of [Slot.stop, Slot.beginBarrier, Slot.measureBarrier]) openBarrier(flags, slot);
 }
 
-export type GeneratorAnswer =
+export type GeneratorResponse =
   | { readonly kind: "ready" | "released" }
   | { readonly kind: "done"; readonly result: GeneratorPart }
   | { readonly kind: "failed"; readonly message: string };
 
-const CODE = new URL(
+const THREAD_ENTRY = new URL(
   import.meta.url.endsWith(".ts") ? "./generator-thread.ts" : "./generator-thread.js",
   import.meta.url,
 );
 
-/** Threads beside this one. They keep what V8 has compiled for them, from engine to engine. */
+/** The worker threads. They are reused across engines, so that they keep V8's compiled code. */
 export class GeneratorThreads {
   readonly #threads: Thread[] = [];
 
-  /** The thread with this index, which starts if there is none. */
-  at(index: number): Worker {
+  /** Returns the thread with this index, starting it if necessary. */
+  getOrStart(index: number): Worker {
     this.#threads[index] ??= newThread();
     return this.#threads[index].worker;
   }
 
-  /** Resolves when all have let go of their engine. */
+  /** Resolves when all threads have detached from their engine. */
   async release(): Promise<void> {
     await Promise.all(
-      this.#threads.map(async ({ worker, gone }) => {
+      this.#threads.map(async ({ worker, exited }) => {
         worker.postMessage("release");
-        await Promise.race([once(worker, "message"), gone]);
+        await Promise.race([once(worker, "message"), exited]);
       }),
     );
   }
 
-  /** Resolves when all have let go of their engine, and have ended. */
+  /** Resolves when all threads have detached from their engine and exited. */
   async end(): Promise<void> {
     for (const { worker } of this.#threads) worker.postMessage("end");
-    await Promise.all(this.#threads.splice(0).map(({ gone }) => gone));
+    await Promise.all(this.#threads.splice(0).map(({ exited }) => exited));
   }
 }
 
-/** Sends the load of one engine. */
+/** Sends the load for one engine from several threads. */
 export class Generators {
   readonly #cores: number;
   readonly #engine: string;
@@ -143,8 +158,8 @@ export class Generators {
   readonly #runner = new PartRunner();
 
   /**
-   * @param cores number of threads with this one
-   * @param threads those that stay when this ends; the default is new ones
+   * @param cores number of threads, including this one
+   * @param threads existing threads to use, which outlive this object; the default is new threads
    */
   constructor(cores: number, engine: string, threads?: GeneratorThreads) {
     this.#cores = cores;
@@ -153,16 +168,16 @@ export class Generators {
     this.#threads = threads ?? new GeneratorThreads();
   }
 
-  /** Works as `runPhase`, but makes the workload from its description. */
-  async run(options: RunOptions, shared: SharedWorkload): Promise<Measured> {
+  /** Like `runPhase`, but each thread builds the workload from its description. */
+  async run(options: RunOptions, shared: SharedWorkload): Promise<MeasuredOutcome> {
     const { engine, clock, timer, signal, watch } = options;
     const handle = engine.share!();
-    const control: RunControl = controlOf(options, shared, this.#cores);
-    const [own, ...others] = partsOf(options, shared, this.#cores);
+    const control: RunControl = createRunControl(options, shared, this.#cores);
+    const [own, ...others] = divideLoad(options, shared, this.#cores);
     const threads = others.map((part, i) => {
       return this.#start(i, { part, engine: this.#engine, handle, control });
     });
-    // One that fails ends the others.
+    // If one thread fails, stop all the others.
     const results = Promise.all(threads.map(({ result }) => result));
     const stop = () => stopAll(control);
     results.catch(stop);
@@ -171,14 +186,18 @@ export class Generators {
     try {
       this.#runner.prepare(own!);
       await Promise.race([Promise.all(threads.map(({ ready }) => ready)), results]);
-      open(control.words, Place.gate);
+      openBarrier(control.flags, Slot.beginBarrier);
       const first = await this.#runner.run(own!, {
-        ...{ engine, clock, timer, signal, ...(watch && { watch }) },
-        ...takerOf(control),
-        warmedUp: () => untilAllAreWarm(control),
+        engine,
+        clock,
+        timer,
+        signal,
+        ...(watch && { watch }),
+        ...createTakeOption(control),
+        warmupFinished: () => waitForWarmup(control),
         onProgress: (progress) => {
           control.finished[0] = progress.finished;
-          options.onProgress?.(wholeOf(progress, control.finished));
+          options.onProgress?.(combineProgress(progress, control.finished));
         },
       });
       return mergeGenerators([first, ...(await results)], options);
@@ -194,25 +213,25 @@ export class Generators {
     index: number,
     task: GeneratorTask,
   ): { ready: Promise<void>; result: Promise<GeneratorPart> } {
-    const worker = this.#threads.at(index);
+    const worker = this.#threads.getOrStart(index);
     const ready = Promise.withResolvers<void>();
     const result = Promise.withResolvers<GeneratorPart>();
     const end = (error: Error) => result.reject(error);
-    const onExit = () => end(new Error("a load generator has ended before its time"));
-    const hear = (answer: GeneratorAnswer) => {
-      if (answer.kind === "ready") ready.resolve();
-      else if (answer.kind === "done") result.resolve(answer.result);
-      else if (answer.kind === "failed") end(new Error(answer.message));
+    const onExit = () => end(new Error("a load generator thread exited unexpectedly"));
+    const onMessage = (response: GeneratorResponse) => {
+      if (response.kind === "ready") ready.resolve();
+      else if (response.kind === "done") result.resolve(response.result);
+      else if (response.kind === "failed") end(new Error(response.message));
     };
-    worker.on("message", hear).on("error", end).on("exit", onExit);
+    worker.on("message", onMessage).on("error", end).on("exit", onExit);
     worker.postMessage(task);
     const done = result.promise.finally(() => {
-      worker.off("message", hear).off("error", end).off("exit", onExit);
+      worker.off("message", onMessage).off("error", end).off("exit", onExit);
     });
     return { ready: ready.promise, result: done };
   }
 
-  /** Resolves when all threads have let go of the engine. */
+  /** Resolves when all threads have detached from the engine. */
   close(): Promise<void> {
     return this.#ownsThreads ? this.#threads.end() : this.#threads.release();
   }
@@ -220,40 +239,46 @@ export class Generators {
 
 interface Thread {
   readonly worker: Worker;
-  readonly gone: Promise<unknown>;
+  /** Resolves when the thread has exited. */
+  readonly exited: Promise<unknown>;
 }
 
 function newThread(): Thread {
-  const worker = new Worker(workerEntry(CODE), {
-    execArgv: workerExecArgv(),
-    env: workerEnvironment(),
+  const worker = new Worker(createWorkerEntry(THREAD_ENTRY), {
+    execArgv: getWorkerExecArgv(),
+    env: getWorkerEnvironment(),
     trackUnmanagedFds: false,
   });
-  const gone = new Promise((resolve) => worker.once("exit", resolve));
-  return { worker, gone };
+  const exited = new Promise((resolve) => worker.once("exit", resolve));
+  return { worker, exited };
 }
 
-/** The progress of all generators, of which all but the first tell only how far they are. */
-function wholeOf(own: Progress, finished: Float64Array): Progress {
-  const all = finished.reduce((sum, each) => sum + each, 0);
-  const share = own.finished === 0 ? 1 : all / own.finished;
+/**
+ * Extrapolates the combined progress from this thread's. The other threads report only how many
+ * operations they have finished.
+ */
+function combineProgress(own: Progress, finished: Float64Array): Progress {
+  const all = finished.reduce((sum, count) => sum + count, 0);
+  const scale = own.finished === 0 ? 1 : all / own.finished;
   return {
-    ...{ finished: all, elapsedNs: own.elapsedNs, opsPerSec: own.opsPerSec * share },
-    succeeded: (own.succeeded ?? own.finished) * share,
+    finished: all,
+    elapsedNs: own.elapsedNs,
+    opsPerSec: own.opsPerSec * scale,
+    succeeded: (own.succeeded ?? own.finished) * scale,
     total: Math.max(own.total === 0 ? 0 : all, own.total * finished.length),
   };
 }
 
-/** The refusal of an engine that cannot be used from several threads. */
-export function cannotShare(engine: string): EngineError {
-  const why = "one thread at a time can use it";
+/** Creates the error for an engine that cannot be used from several threads. */
+export function createSingleThreadError(engine: string): EngineError {
+  const reason = "only one thread at a time can use this engine";
   return new EngineError(
     "ENGINE_UNSUPPORTED",
-    `engine ${engine}: ${why}; leave out --cores, or it`,
+    `engine ${engine}: ${reason}; remove --cores, or choose another engine`,
   );
 }
 
 /** Whether the engine can be used from several threads. */
-export function canShare({ supports }: Pick<Engine, "supports">): boolean {
+export function supportsThreads({ supports }: Pick<Engine, "supports">): boolean {
   return (supports.threads ?? "none") !== "none";
 }

@@ -1,10 +1,11 @@
-// Divides the load of a run into parts, each of which a load generator makes from plain data.
+// Divides the load of a run into parts. Each part is plain data, from which one load generator
+// builds its workload.
 
 import { systemClock } from "../../engines/storage/machine.ts";
 import { encodeBase64 } from "../../reports/hdr/codec.ts";
 import type { Lane, Workload, WorkloadClient } from "../../workloads/workload.ts";
-import { shareOut } from "../measure/loop.ts";
-import type { Offer } from "../measure/offer.ts";
+import type { LoadModel } from "../measure/load-model.ts";
+import { divideOperations } from "../measure/loop.ts";
 import { type RunOptions, runPhase } from "../measure/phase.ts";
 import { makeWorkload, type SharedWorkload } from "../measure/shared-workload.ts";
 import type { MeasuredStore } from "../measure/store.ts";
@@ -13,9 +14,11 @@ import type { GeneratorPart } from "./merge-generators.ts";
 
 export interface LoadPart {
   readonly workload: SharedWorkload;
+  /** The index of this part's load generator, and the number of generators. */
   readonly lane: Lane;
-  /** Its logical clients among those of the whole run. */
+  /** This part's range of logical clients, and the total number in the run. */
   readonly clients: { readonly first: number; readonly count: number; readonly all: number };
+  /** The options of the phase. `offer` is the load model: open or closed loop. */
   readonly phase: Pick<
     RunOptions,
     | ("operations" | "warmupOperations" | "latency" | "notFoundFails" | "maxSeconds" | "offer")
@@ -23,8 +26,8 @@ export interface LoadPart {
   >;
 }
 
-/** Shares clients out over `count` generators, in order, and operations over the clients. */
-export function partsOf(
+/** Divides the clients among `count` generators, in order, and the operations among the clients. */
+export function divideLoad(
   options: RunOptions<MeasuredStore>,
   workload: SharedWorkload,
   count: number,
@@ -32,51 +35,58 @@ export function partsOf(
   const { clients: all, operations, warmupOperations } = options;
   const { latency, notFoundFails, maxSeconds, offer, spin, keepsFailed } = options;
   let next = 0;
-  return shareOut(all, count).map((clients, index) => {
+  return divideOperations(all, count).map((clients, index) => {
     const first = next;
     next += clients;
-    const shareOf = (total: number) => {
-      const shares = shareOut(total, all).slice(first, next);
-      return shares.reduce((sum, each) => sum + each, 0);
+    const countForPart = (total: number) => {
+      const shares = divideOperations(total, all).slice(first, next);
+      return shares.reduce((sum, quota) => sum + quota, 0);
     };
     return {
-      ...{ workload, lane: { index, count }, clients: { first, count: clients, all } },
+      workload,
+      lane: { index, count },
+      clients: { first, count: clients, all },
       phase: {
-        ...{ latency, notFoundFails, operations: shareOf(operations) },
-        warmupOperations: shareOf(warmupOperations),
+        latency,
+        notFoundFails,
+        operations: countForPart(operations),
+        warmupOperations: countForPart(warmupOperations),
         ...(maxSeconds === undefined ? {} : { maxSeconds }),
         ...(spin === true ? { spin } : {}),
         ...(keepsFailed === true ? { keepsFailed } : {}),
-        offer: partOf(offer, clients / all),
+        offer: scaleLoadModel(offer, clients / all),
       },
     };
   });
 }
 
-function partOf(offer: Offer, share: number): Offer {
-  if (offer.kind === "closed") return offer;
-  const { ratePerSec, change } = offer;
-  const changing = change && { change: { ...change, toPerSec: change.toPerSec * share } };
-  return { ...offer, ratePerSec: ratePerSec * share, ...changing };
+function scaleLoadModel(model: LoadModel, fraction: number): LoadModel {
+  if (model.kind === "closed") return model;
+  const { ratePerSec, change } = model;
+  const changing = change && { change: { ...change, toPerSec: change.toPerSec * fraction } };
+  return { ...model, ratePerSec: ratePerSec * fraction, ...changing };
 }
 
-type Surroundings = Pick<RunOptions<MeasuredStore>, "engine"> &
+type LocalRunOptions = Pick<RunOptions<MeasuredStore>, "engine"> &
   Partial<
     Pick<
       RunOptions,
-      "clock" | "timer" | "signal" | "watch" | "onProgress" | "status" | "warmedUp" | "take"
+      "clock" | "timer" | "signal" | "watch" | "onProgress" | "status" | "warmupFinished" | "take"
     >
   >;
 
-/** Runs parts on this thread. Clients go on from run to run of the same workload. */
+/**
+ * Runs load parts on this thread. Clients continue their sequences across runs of the same
+ * workload.
+ */
 export class PartRunner {
   readonly #running = new Map<string, { workload: Workload; runClients: WorkloadClient[] }>();
 
-  /** Makes the workload and its clients, which may take some time. */
+  /** Builds the workload and its clients, which may take some time. */
   prepare({ workload: shared, lane, clients }: LoadPart) {
     const key = JSON.stringify(shared);
-    const known = this.#running.get(key);
-    if (known !== undefined) return known;
+    const cached = this.#running.get(key);
+    if (cached !== undefined) return cached;
     const workload = makeWorkload(shared, lane);
     const runClients = Array.from({ length: clients.count }, (_, i) => {
       return workload.runClient(clients.first + i, clients.all);
@@ -85,15 +95,21 @@ export class PartRunner {
     return { workload, runClients };
   }
 
-  async run(part: LoadPart, surroundings: Surroundings): Promise<GeneratorPart> {
+  async run(part: LoadPart, localOptions: LocalRunOptions): Promise<GeneratorPart> {
     const before = performance.eventLoopUtilization();
     const { latencies, ...outcome } = await runPhase({
-      ...{ clock: systemClock, timer: systemTimer, signal: new AbortController().signal },
-      ...{ phase: "run", clients: part.clients.count, lane: part.lane, ...part.phase },
-      ...{ ...surroundings, ...this.prepare(part) },
+      clock: systemClock,
+      timer: systemTimer,
+      signal: new AbortController().signal,
+      phase: "run",
+      clients: part.clients.count,
+      lane: part.lane,
+      ...part.phase,
+      ...localOptions,
+      ...this.prepare(part),
     });
     const busy = performance.eventLoopUtilization(before).utilization;
-    const isElsewhere = "isElsewhere" in surroundings.engine;
+    const isElsewhere = "isElsewhere" in localOptions.engine;
     return { outcome, latencies: latencies && encodeBase64(latencies), busy, isElsewhere };
   }
 }

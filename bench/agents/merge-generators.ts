@@ -1,51 +1,64 @@
-// Adds up what several generators measured at the same time: they are one run with all clients.
+// Merges the measurements of several concurrent load generators into one run with all their
+// clients.
 
-import { succeededOf } from "../../reports/analysis/latencies.ts";
+import { countSucceeded } from "../../reports/analysis/latencies.ts";
 import { decodeBase64, encodeBase64 } from "../../reports/hdr/codec.ts";
 import { Histogram } from "../../reports/hdr/histogram.ts";
 import type { Interval, Loop, OperationResult } from "../../reports/model/result.ts";
 import { mergeCosts } from "../measure/costs.ts";
 import { encodeByName, HistogramMap, type IntervalPart } from "../measure/interval.ts";
 import type { RunOptions, RunOutcome } from "../measure/phase.ts";
-import type { Measured } from "../measure/shared-workload.ts";
+import type { MeasuredOutcome } from "../measure/shared-workload.ts";
 
 export interface GeneratorPart {
   readonly outcome: Omit<RunOutcome, "latencies">;
-  /** Latencies over all operations, encoded. */
+  /** The encoded overall latencies. */
   readonly latencies: string | undefined;
-  /** Part of the time in which the thread had work, 0 to 1. */
+  /** Fraction of the time in which the thread was busy, 0 to 1. */
   readonly busy: number;
-  /** Whether other processes do the work of the store. */
+  /** Whether the store runs in other processes. */
   readonly isElsewhere: boolean;
 }
 
-/** A thread that always has work, and does most of it outside of the store, limits the figure. */
+/**
+ * A generator is the bottleneck if it is almost always busy and spends most of that time outside
+ * the store.
+ */
 const BUSY_MIN = 0.95;
-const STORE_SHARE_MIN = 0.5;
+const STORE_FRACTION_MIN = 0.5;
 
 /**
- * @param parts those of all generators, the first with the figures of the engine
- * @param asked of all together
+ * Merges the results of all generators. The second argument holds the requested totals for the
+ * entire run.
+ *
+ * @param parts the result of each generator; the first includes the engine's statistics
  */
 export function mergeGenerators(
   parts: readonly GeneratorPart[],
   { clients, operations }: Pick<RunOptions, "clients" | "operations">,
-): Measured {
+): MeasuredOutcome {
   const outcomes = parts.map(({ outcome }) => outcome);
   const { cutShortOf: _, ...first } = outcomes[0]!;
   const failed = outcomes.find(({ failure }) => failure !== undefined);
-  const invalidReason = outcomes.find((each) => each.invalidReason !== undefined)?.invalidReason;
-  const done = sum(outcomes.map((each) => each.operations));
-  const isCut = done < operations && outcomes.some((each) => each.cutShortOf !== undefined);
+  const invalidReason = outcomes.find(
+    (outcome) => outcome.invalidReason !== undefined,
+  )?.invalidReason;
+  const done = sum(outcomes.map((outcome) => outcome.operations));
+  const isCutShort =
+    done < operations && outcomes.some((outcome) => outcome.cutShortOf !== undefined);
   const all: Histogram = mergeHistograms(parts.map(({ latencies }) => latencies));
   const costs = outcomes.flatMap(({ watched }) => watched?.costs ?? []);
   const warmups = outcomes.map(({ warmup }) => warmup);
-  const inserts = outcomes.map((each) => {
-    return sum(each.perOperation.filter((it) => nameOf(it) === "INSERT").map(({ count }) => count));
+  const inserts = outcomes.map((outcome) => {
+    return sum(
+      outcome.perOperation
+        .filter((result) => getOperationName(result) === "INSERT")
+        .map(({ count }) => count),
+    );
   });
   return {
     ...first,
-    // The measurement begins at the same time for all, and ends with the last one.
+    // All generators begin measuring at the same time, and the run ends when the last one finishes.
     elapsedNs: Math.max(...outcomes.map(({ elapsedNs }) => elapsedNs)),
     operations: done,
     errors: sum(outcomes.map(({ errors }) => errors)),
@@ -66,11 +79,12 @@ export function mergeGenerators(
     partial: outcomes.some(({ partial }) => partial),
     ...(failed === undefined ? {} : { failure: failed.failure }),
     ...(invalidReason === undefined ? {} : { invalidReason }),
-    ...(isCut ? { cutShortOf: operations } : {}),
+    ...(isCutShort ? { cutShortOf: operations } : {}),
     notes: [...new Set(outcomes.flatMap(({ notes }) => notes))],
     ...(costs.length === 0 ? {} : { watched: { ...first.watched, costs: mergeCosts(costs) } }),
-    generators: parts.map(generatorOf),
-    insertedInARow: parts.length * Math.min(...inserts),
+    generators: parts.map(summarizeGenerator),
+    // Generators take record numbers round-robin, so the slowest one limits the gap-free prefix.
+    contiguousInserts: parts.length * Math.min(...inserts),
   };
 }
 
@@ -79,39 +93,45 @@ function mergeLoops(loops: readonly Loop[], clients: number): Loop {
   const [first] = open;
   if (first === undefined) return { ...loops[0]!, clients };
   const toPerSec = sum(open.map(({ change }) => change?.toPerSec ?? 0));
-  // The figures are as good as the worst generator.
+  // The result is only as trustworthy as its worst generator, so report that generator's lateness.
   const [worst] = open.toSorted(
     (a, b) =>
       Number(b.invalid) - Number(a.invalid) || (b.latenessNs?.p99 ?? 0) - (a.latenessNs?.p99 ?? 0),
   );
   return {
-    ...{ ...worst!, clients, ratePerSec: sum(open.map(({ ratePerSec }) => ratePerSec)) },
+    ...worst!,
+    clients,
+    ratePerSec: sum(open.map(({ ratePerSec }) => ratePerSec)),
     ...(first.change && { change: { ...first.change, toPerSec } }),
   };
 }
 
-function generatorOf({ outcome, busy, isElsewhere }: GeneratorPart) {
+function summarizeGenerator({ outcome, busy, isElsewhere }: GeneratorPart) {
   const { elapsedNs, perOperation } = outcome;
   const inStoreNs = sum(perOperation.map(({ count, service }) => count * (service?.mean ?? 0)));
   const isTimed = perOperation.some(({ service }) => service !== undefined);
-  const isOutside = isElsewhere || (isTimed && inStoreNs < STORE_SHARE_MIN * elapsedNs);
+  const isOutside = isElsewhere || (isTimed && inStoreNs < STORE_FRACTION_MIN * elapsedNs);
   const isBottleneck = busy >= BUSY_MIN && isOutside;
-  const opsPerSec = elapsedNs > 0 ? (succeededOf(outcome) * 1e9) / elapsedNs : 0;
+  const opsPerSec = elapsedNs > 0 ? (countSucceeded(outcome) * 1e9) / elapsedNs : 0;
   return { opsPerSec, busy, isBottleneck };
 }
 
-/** Merges intervals of about the same time. The warm-up and the measurement are apart. */
+/**
+ * Merges intervals that cover about the same time. Warm-up and measured intervals are merged
+ * separately.
+ */
 function mergeIntervals(all: readonly (readonly IntervalPart[])[]): Interval[] {
   return [true, false].flatMap((isWarmup) => {
     const parts = all.map((intervals) => intervals.filter(({ warmup }) => warmup === isWarmup));
     const longest = parts.reduce((a, b) => (b.length > a.length ? b : a));
-    const startOf = (part: readonly Interval[], i: number) => part[i]!.startMs - part[0]!.startMs;
+    const getOffsetMs = (part: readonly Interval[], i: number) =>
+      part[i]!.startMs - part[0]!.startMs;
     const groups = longest.map((): IntervalPart[] => []);
     for (const part of parts) {
       for (const [i, interval] of part.entries()) {
-        const middleMs = startOf(part, i) + interval.durationMs / 2;
-        const place = longest.findLastIndex((_, at) => startOf(longest, at) <= middleMs);
-        groups[place]!.push(interval);
+        const middleMs = getOffsetMs(part, i) + interval.durationMs / 2;
+        const groupIndex = longest.findLastIndex((_, at) => getOffsetMs(longest, at) <= middleMs);
+        groups[groupIndex]!.push(interval);
       }
     }
     return groups.filter((group) => group.length > 0).map(mergeInterval);
@@ -144,24 +164,28 @@ function mergeByName(parts: readonly Interval["serviceHistograms"][]): Histogram
 function mergePerOperation(
   outcomes: readonly Pick<RunOutcome, "perOperation">[],
 ): OperationResult[] {
-  const names = [...new Set(outcomes.flatMap((each) => each.perOperation.map(nameOf)))];
+  const names = [
+    ...new Set(outcomes.flatMap((outcome) => outcome.perOperation.map(getOperationName))),
+  ];
   return names.map((name) =>
     mergeOperation(
-      outcomes.flatMap((each) => each.perOperation.filter((it) => nameOf(it) === name)),
+      outcomes.flatMap((outcome) =>
+        outcome.perOperation.filter((result) => getOperationName(result) === name),
+      ),
     ),
   );
 }
 
-function nameOf({ operation }: OperationResult): string {
+function getOperationName({ operation }: OperationResult): string {
   return operation;
 }
 
 function mergeOperation(results: readonly OperationResult[]): OperationResult {
   const returns: Record<string, number> = {};
-  for (const [name, count] of results.flatMap((each) => Object.entries(each.returns))) {
+  for (const [name, count] of results.flatMap((result) => Object.entries(result.returns))) {
     returns[name] = (returns[name] ?? 0) + count;
   }
-  const merged = histogramOf(results);
+  const merged = mergeServiceTimes(results);
   const responses = mergeHistograms(results.map(({ responseHistogram }) => responseHistogram));
   return {
     operation: results[0]!.operation,
@@ -176,8 +200,8 @@ function mergeOperation(results: readonly OperationResult[]): OperationResult {
   };
 }
 
-/** Service times of several results together. */
-function histogramOf(results: readonly OperationResult[]): Histogram {
+/** Merges the service time histograms of several results. */
+function mergeServiceTimes(results: readonly OperationResult[]): Histogram {
   return mergeHistograms(results.map(({ serviceHistogram }) => serviceHistogram));
 }
 

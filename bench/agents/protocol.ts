@@ -1,9 +1,11 @@
-// The protocol between a runner and an agent: JSON messages on one gRPC stream.
+// The protocol between a runner (the coordinating process) and an agent (a remote load generator):
+// JSON messages on one gRPC stream.
 //
 //  runner   hello   clock ...   prepare          begin          measure         (stop)
 //  agent    hello   clock ...            ready           warm           progress ...    done
 //
-// After `done` the runner may prepare the next load on the same stream. `failed` answers anything.
+// After `done` the runner may prepare the next load on the same stream. The agent may respond to
+// any request with `failed`.
 
 import { z } from "zod";
 import type { Progress } from "../measure/progress.ts";
@@ -13,37 +15,40 @@ import type { LoadPart } from "./load-part.ts";
 import type { GeneratorPart } from "./merge-generators.ts";
 
 /** A running cluster. */
-export interface ClusterPlace {
+export interface ClusterDestination {
   readonly addresses: readonly string[];
   readonly cluster: MeasuredCluster;
 }
 
-/** A store that people run, whose records are there. */
-export interface StorePlace {
+/** An external database that already holds the records. */
+export interface StoreDestination {
+  /**
+   * `space` is the namespace of the benchmark's keys; `read` and `write` are consistency levels.
+   */
   readonly store: Pick<StoreUse, "space" | "read" | "write" | "scans"> & {
     readonly address: string;
-    /** Whether the runner has loaded the records, so that the store is known to take writes. */
+    /** Whether the runner has loaded the records, which proves that the store accepts writes. */
     readonly isLoaded?: boolean;
   };
 }
 
-/** The cluster or store that gets the load. */
-export type LoadPlace = ClusterPlace | StorePlace;
+/** The cluster or database that receives the load. */
+export type LoadDestination = ClusterDestination | StoreDestination;
 
 /** The load of one agent. */
-export type AgentLoad = LoadPlace & { readonly part: LoadPart };
+export type AgentLoad = LoadDestination & { readonly part: LoadPart };
 
 export type AgentRequest =
   | { readonly kind: "hello"; readonly version: string }
   | { readonly kind: "clock" }
   | { readonly kind: "prepare"; readonly load: AgentLoad }
-  /** The time is that of the agent's own clock. */
+  /** `atMs` is a time on the agent's own clock. */
   | { readonly kind: "begin"; readonly atMs: number }
   /** All agents have warmed up. */
   | { readonly kind: "measure" }
   | { readonly kind: "stop" };
 
-export type AgentAnswer =
+export type AgentResponse =
   | { readonly kind: "hello"; readonly version: string }
   | { readonly kind: "clock"; readonly nowMs: number }
   | { readonly kind: "ready" }
@@ -53,20 +58,23 @@ export type AgentAnswer =
   | { readonly kind: "done"; readonly part: GeneratorPart }
   | { readonly kind: "failed"; readonly message: string };
 
-const asBytes = (message: unknown) => Buffer.from(JSON.stringify(message));
-const fromBytes = (bytes: Buffer) => JSON.parse(bytes.toString());
+const serialize = (message: unknown) => Buffer.from(JSON.stringify(message));
+const deserialize = (bytes: Buffer) => JSON.parse(bytes.toString());
 
 export const AGENT_SERVICE = {
   Run: {
     path: "/ringbench.v1.Agent/Run",
-    ...{ requestStream: true, responseStream: true },
-    ...{ requestSerialize: asBytes, requestDeserialize: fromBytes },
-    ...{ responseSerialize: asBytes, responseDeserialize: fromBytes },
+    requestStream: true,
+    responseStream: true,
+    requestSerialize: serialize,
+    requestDeserialize: deserialize,
+    responseSerialize: serialize,
+    responseDeserialize: deserialize,
   },
 } as const;
 
 const count = z.int().nonnegative();
-const names = z.record(z.string(), count);
+const countsByName = z.record(z.string(), count);
 const consistency = z.object({
   level: z.string().optional(),
   count: count.optional(),
@@ -74,29 +82,47 @@ const consistency = z.object({
 });
 
 /**
- * Describes the loads that an agent accepts. A workload is named, and has sizes and properties; it
- * has no path that the agent would open.
+ * The schema of the loads that an agent accepts. A workload consists of a name, sizes and
+ * properties, and never contains a path that the agent would open.
  */
 const partSchema = z.strictObject({
   workload: z.strictObject({
-    name: z.string().refine((name) => name !== "trace", "a trace is a file of the runner"),
+    name: z
+      .string()
+      .refine(
+        (name) => name !== "trace",
+        "agents cannot replay a trace, because the file is on the runner's machine",
+      ),
     options: z.strictObject({
-      ...{ records: count, operations: count, valueBytes: count, seed: count, clients: count },
+      records: count,
+      operations: count,
+      valueBytes: count,
+      seed: count,
+      clients: count,
+      // Number of data centres.
       centres: count.optional(),
       compressionRatio: z.number().min(0).max(1).optional(),
       properties: z
         .record(z.string(), z.string())
-        .refine((all) => !("fieldlengthhistogram" in all), "a histogram is a file of the runner")
+        .refine(
+          (all) => !("fieldlengthhistogram" in all),
+          "agents do not support fieldlengthhistogram, because the file is on the runner's machine",
+        )
         .optional(),
     }),
   }),
+  // The index of this load generator, and the number of generators.
   lane: z.strictObject({ index: count, count }),
   clients: z.strictObject({ first: count, count, all: count }),
   phase: z.strictObject({
-    ...{ operations: count, warmupOperations: count },
-    ...{ latency: z.boolean(), notFoundFails: z.boolean() },
+    operations: count,
+    warmupOperations: count,
+    latency: z.boolean(),
+    notFoundFails: z.boolean(),
     maxSeconds: z.number().optional(),
+    // Whether an open loop busy-waits instead of using timers.
     spin: z.boolean().optional(),
+    // The load model.
     offer: z.looseObject({ kind: z.enum(["closed", "open"]) }),
   }),
 });
@@ -105,8 +131,14 @@ const clusterLoad = z.strictObject({
   part: partSchema,
   addresses: z.array(z.string().regex(/^([\w.-]+@)?[^\s/@]+:\d+$/)).min(1),
   cluster: z.strictObject({
-    ...{ nodes: names, replicas: names, conflicts: z.string(), sloppy: z.boolean() },
-    ...{ read: consistency, write: consistency, fanOut: z.string(), repair: z.string() },
+    nodes: countsByName,
+    replicas: countsByName,
+    conflicts: z.string(),
+    sloppy: z.boolean(),
+    read: consistency,
+    write: consistency,
+    fanOut: z.string(),
+    repair: z.string(),
     wanMs: z.number(),
     latency: z.string().optional(),
   }),
@@ -115,8 +147,11 @@ const clusterLoad = z.strictObject({
 const storeLoad = z.strictObject({
   part: partSchema,
   store: z.strictObject({
-    ...{ space: z.string(), read: z.string(), write: z.string(), scans: z.boolean() },
-    // Without a module of the user's own.
+    space: z.string(),
+    read: z.string(),
+    write: z.string(),
+    scans: z.boolean(),
+    // "#" is rejected, because it would name a custom store module to load.
     address: z.string().regex(/^[a-z][a-z\d+-]*:\/\/[^\s#]+$/),
     isLoaded: z.boolean().optional(),
   }),

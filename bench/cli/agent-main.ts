@@ -1,9 +1,9 @@
-// The entry of agents that a runner starts: the command line with only the verb `agent`, as the
-// full one would import itself in a circle.
+// Entry point of the load agents that a runner spawns. It registers only the `agent` command,
+// because importing the full command table would create an import cycle.
 
 import module from "node:module";
 
 module.enableCompileCache?.();
 const { runProgram } = await import("./program.ts");
-const { agentVerb } = await import("./commands/agent.ts");
-await runProgram({ agent: { about: "", load: async () => agentVerb } });
+const { createAgentCommand } = await import("./commands/agent.ts");
+await runProgram({ agent: { about: "", load: async () => createAgentCommand } });

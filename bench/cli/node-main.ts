@@ -1,9 +1,9 @@
-// The entry of node processes: the command line with only the verb `node`. Code that starts nodes
-// names this file, since the full command line would import itself in a circle.
+// Entry point of node processes. It registers only the `node` command. Code that starts nodes
+// refers to this file, because referring to the full CLI would create an import cycle.
 
 import module from "node:module";
 
 module.enableCompileCache?.();
 const { runProgram } = await import("./program.ts");
-const { nodeVerb } = await import("./commands/node.ts");
-await runProgram({ node: { about: "", load: async () => nodeVerb } });
+const { createNodeCommand } = await import("./commands/node.ts");
+await runProgram({ node: { about: "", load: async () => createNodeCommand } });

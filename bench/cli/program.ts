@@ -1,57 +1,57 @@
-// The command line: runs the verb and converts its outcome to an exit code.
+// The CLI driver: runs the selected command, and converts its outcome to an exit code.
 
 import { Command, CommanderError, Help, type Option } from "commander";
-import { answerToOwnName } from "../../engines/conformance/own-name.ts";
+import { registerSelfImports } from "../../engines/conformance/self-imports.ts";
 import type { Result } from "../../reports/model/result.ts";
-import { quoted, unknownName } from "../../workloads/nearest.ts";
-import { failureOf } from "../run/failure.ts";
-import { ringbenchVersion, withPagePaths } from "../system/package-info.ts";
+import { describeUnknownName, quoteInput } from "../../workloads/nearest.ts";
+import { toFailure } from "../run/failure.ts";
+import { getRingbenchVersion, resolveDocPaths } from "../system/package-info.ts";
 import { Exit, UsageError } from "../system/usage.ts";
-import { type CliContext, printingText, processContext } from "./context.ts";
+import { type CliContext, createProcessContext, withSanitizedOutput } from "./context.ts";
 import { explainDbBenchFlags } from "./flags/db-bench-names.ts";
 import { RepeatedFlags } from "./flags/repeated-flags.ts";
 import { explainBinding, explainYcsbCommand, explainYcsbFlag } from "./flags/ycsb-names.ts";
 import { addSchemaFlag, printSchema, SchemaRequest } from "./schema-flag.ts";
 
 const EXIT_CODES = `
-Exit codes: 0 success; 1 a check failed; 2 inconclusive; 64 wrong usage; 70 runtime failure;
+Exit codes: 0 success; 1 a check failed; 2 inconclusive; 64 usage error; 70 runtime failure;
 130 interrupted, with partial results.`;
 
-/** A command that stands in a file (`saved-command.ts`). */
+/** A command read from a file (`saved-command.ts`), to be run after the current command returns. */
 export interface NextCommand {
-  /** As `ycsb load`. */
-  readonly verb: string;
-  wordsFor(command: Command): readonly string[];
-  /** Puts a place in the file before a message. */
+  /** The command's name, such as `ycsb load`. */
+  readonly commandName: string;
+  toArgs(command: Command): readonly string[];
+  /** Prefixes a message with the relevant position in the file. */
   locate(message: string): string;
-  /** The result that is compared with the new one, if the command is from there. */
+  /** The result that the command reruns, if any; the new result is compared with it. */
   readonly earlier?: Result;
-  /** A command that runs first. If it fails, this one does not run. */
+  /** A command that runs first. If it fails, this command does not run. */
   readonly before?: NextCommand;
 }
 
-/** Creates the command of a verb, which passes its exit code, or what comes next, to `done`. */
-type MakeVerb = (context: CliContext, done: (next: Exit | NextCommand) => void) => Command;
+/** Creates a command, which passes its exit code, or the command to run next, to `done`. */
+type CommandFactory = (context: CliContext, done: (next: Exit | NextCommand) => void) => Command;
 
-interface Verb {
+interface CommandEntry {
   readonly about: string;
-  readonly load: () => Promise<MakeVerb>;
+  readonly load: () => Promise<CommandFactory>;
 }
 
-/** Verbs by name, loaded on demand. */
-export type Verbs = Readonly<Record<string, Verb>>;
+/** Commands by name, loaded on demand. */
+export type CommandTable = Readonly<Record<string, CommandEntry>>;
 
-/** These verbs print stored data, which is not escaped when the output is a file or a program. */
-const DATA_VERBS: ReadonlySet<string> = new Set(["get", "scan"]);
+/** These commands print stored data, which is not escaped when the output is a file or a pipe. */
+const DATA_COMMANDS: ReadonlySet<string> = new Set(["get", "scan"]);
 
-/** Runs the arguments of this process and sets its exit code. */
-export async function runProgram(verbs: Verbs): Promise<void> {
+/** Runs the command line of this process, and sets its exit code. */
+export async function runProgram(commands: CommandTable): Promise<void> {
   watchOutput();
-  answerToOwnName({
+  registerSelfImports({
     "ringbench/store": new URL("../stores/served/public.ts", import.meta.url).href,
   });
   const argv = process.argv.slice(2);
-  process.exitCode = await main(argv, processContext(argv), verbs);
+  process.exitCode = await main(argv, createProcessContext(argv), commands);
 }
 
 /** Handles write errors of standard output and error: a full disk, or a closed pipe. */
@@ -59,7 +59,7 @@ function watchOutput(): void {
   process.stdout.on("error", (error: NodeJS.ErrnoException) => {
     // The reader may close the pipe early, which is not an error.
     if (error.code === "EPIPE") process.exit(process.exitCode ?? Exit.ok);
-    process.stderr.write(`ringbench: standard output cannot be written: ${error.message}\n`);
+    process.stderr.write(`ringbench: cannot write to standard output: ${error.message}\n`);
     process.exit(Exit.failed);
   });
   process.stderr.on("error", (error: NodeJS.ErrnoException) => {
@@ -68,95 +68,117 @@ function watchOutput(): void {
 }
 
 /**
- * Runs a command line without the program's name. Prints errors, and returns the exit code.
+ * Runs a command line, given without the program name. Prints errors, and returns the exit code.
  *
- * @param from has more words of it
+ * @param from the saved command that is being run, if any; it supplies further arguments
  */
 export async function main(
   argv: readonly string[],
   given: CliContext,
-  verbs: Verbs,
+  commands: CommandTable,
   from?: NextCommand,
 ): Promise<Exit> {
-  const isData = DATA_VERBS.has(argv[0]!) && process.stdout.isTTY !== true;
-  const context = { ...printingText(given, isData) };
+  const isData = DATA_COMMANDS.has(argv[0]!) && process.stdout.isTTY !== true;
+  const context = { ...withSanitizedOutput(given, isData) };
   let next = Exit.ok as Exit | NextCommand;
-  const program = new Command("ringbench");
+  const program = createRootCommand();
   const done = (given: Exit | NextCommand): void => {
     next = given;
   };
-  program
-    .description(
-      "Compares key-value stores: storage engines, replicated clusters, other databases.",
-    )
-    .version(ringbenchVersion(), "-V, --version", "print the version")
-    .helpCommand(false)
-    // Arguments are omitted, so that most descriptions fit on one line.
-    .configureHelp({ subcommandTerm: (verb) => verb.name() })
-    .addHelpText("after", EXIT_CODES);
-  const chosen = argv.find((word) => word !== "--");
-  for (const [name, { about, load }] of Object.entries(verbs)) {
-    const verb = name === chosen ? (await load())(context, done) : new Command(name);
-    program.addCommand(verb.description(about));
+  const chosen = argv.find((arg) => arg !== "--");
+  for (const [name, { about, load }] of Object.entries(commands)) {
+    const child = name === chosen ? (await load())(context, done) : new Command(name);
+    program.addCommand(child.description(about));
   }
-  const { words: asked, isWhole } = readHelpRequest(argv);
-  for (const command of commandsOf(program)) {
-    addSchemaFlag(command, verbOf(command));
-    quiet(command, context, isWhole ? (text) => text : shortenHelp(command));
+  const { args: userArgs, isFullHelp } = readHelpRequest(argv);
+  for (const command of walkCommands(program)) {
+    addSchemaFlag(command, getFullCommandName(command));
+    redirectParserOutput(command, context, isFullHelp ? (text) => text : shortenHelp(command));
   }
-  const repeated = new RepeatedFlags(commandsOf(program));
+  const repeated = new RepeatedFlags(walkCommands(program));
   program.hook("preAction", async (_, command) => {
     const notes = repeated.notes();
-    // A command from a file is a second pass over flags whose notes the first pass has printed.
+    // A saved command parses the flags a second time; the first pass has already printed the notes.
     if (notes.length === 0 || from !== undefined) return;
-    // Reports list the settings in the recorded command, so it must not have overridden values.
-    context.argv = [...verbOf(command).split(" "), ...command.args, ...repeated.toArgs()];
+    // Reports list the settings of the recorded command, so it must not contain overridden values.
+    context.argv = [
+      ...getFullCommandName(command).split(" "),
+      ...command.args,
+      ...repeated.toArgs(),
+    ];
     await printOnce(context, notes);
   });
   try {
-    if (argv.length === 0) throw new UsageError("no verb; ringbench --help lists them");
-    const words = argv[0] === "ycsb" ? ycsbArguments(asked) : asked;
-    const filed = from?.wordsFor(commandOf(program, argv)) ?? [];
-    await program.parseAsync([...words, ...filed], { from: "user" });
+    if (argv.length === 0)
+      throw new UsageError("no command given; run `ringbench --help` to list the commands");
+    const args = argv[0] === "ycsb" ? normalizeYcsbArgs(userArgs) : userArgs;
+    const savedArgs = from?.toArgs(findSelectedCommand(program, argv)) ?? [];
+    await program.parseAsync([...args, ...savedArgs], { from: "user" });
     if (typeof next === "number") return next;
-    if (from !== undefined) throw new UsageError("the file that it names has a command too");
-    const { before, earlier, verb } = next;
-    // Its figures were not asked for.
+    if (from !== undefined)
+      throw new UsageError("a saved command cannot refer to a file with another saved command");
+    const { before, earlier, commandName } = next;
+    // The preparatory command runs silently, since the user did not request its results.
     const silent = { ...given, out: () => {} };
-    const ended = before && (await main(before.verb.split(" "), silent, verbs, before));
-    if (ended) return ended;
-    const again = { ...given, argv: context.argv, ...(earlier && { earlier }) };
-    return main(verb.split(" "), again, verbs, next);
+    const beforeExit =
+      before && (await main(before.commandName.split(" "), silent, commands, before));
+    if (beforeExit) return beforeExit;
+    const nextContext = { ...given, argv: context.argv, ...(earlier && { earlier }) };
+    return main(commandName.split(" "), nextContext, commands, next);
   } catch (error) {
     if (error instanceof CommanderError && error.exitCode === 0) return Exit.ok;
     if (error instanceof SchemaRequest) {
       await printSchema(context, error.document);
       return Exit.ok;
     }
-    const failure = failureOf(explainParseError(error, program, argv));
+    const failure = toFailure(explainParseError(error, program, argv));
     context.warn(from?.locate(failure.line) ?? failure.line);
     return failure.exit;
   }
 }
 
-/** Prints nothing in a process that was restarted for a memory limit, since its parent has. */
+/** Creates the `ringbench` command with its help and version, but without subcommands. */
+function createRootCommand(): Command {
+  const program = new Command("ringbench");
+  program
+    .description(
+      "Compares key-value stores: storage engines, replicated clusters, other databases.",
+    )
+    .version(getRingbenchVersion(), "-V, --version", "print the version")
+    .helpCommand(false)
+    // Arguments are omitted, so that most descriptions fit on one line.
+    .configureHelp({ subcommandTerm: (child) => child.name() })
+    .addHelpText("after", EXIT_CODES);
+  return program;
+}
+
+/**
+ * Prints nothing in a process that was restarted for a memory limit, since its parent has already
+ * printed the notes.
+ */
 async function printOnce(context: CliContext, notes: readonly string[]): Promise<void> {
   const { isRestarted } = await import("./restart.ts");
   if (isRestarted()) return;
   for (const note of notes) context.warn(note);
 }
 
-function* commandsOf(command: Command): Generator<Command> {
+function* walkCommands(command: Command): Generator<Command> {
   yield command;
-  for (const child of command.commands) yield* commandsOf(child);
+  for (const child of command.commands) yield* walkCommands(child);
 }
 
-/** Makes the parser throw errors, which are then printed in one line at a single place. */
-function quiet(command: Command, context: CliContext, shorten: (text: string) => string): void {
+/**
+ * Makes the parser throw errors instead of printing them, so that `main` prints each as one line.
+ */
+function redirectParserOutput(
+  command: Command,
+  context: CliContext,
+  shorten: (text: string) => string,
+): void {
   command
     .exitOverride()
     .configureOutput({
-      writeOut: (text) => context.out(withPagePaths(shorten(text))),
+      writeOut: (text) => context.out(resolveDocPaths(shorten(text))),
       writeErr: () => {},
       outputError: () => {},
     })
@@ -164,13 +186,13 @@ function quiet(command: Command, context: CliContext, shorten: (text: string) =>
 }
 
 /**
- * Converts an error of the parser to a UsageError in our words, with the nearest valid name. Also
- * explains YCSB's flags, which the parser rejects. Other errors are returned unchanged.
+ * Converts a parser error to a UsageError with ringbench's wording, suggesting the closest valid
+ * name. Also explains YCSB's flags, which the parser rejects. Other errors are returned unchanged.
  */
 function explainParseError(error: unknown, program: Command, argv: readonly string[]): unknown {
   if (!(error instanceof CommanderError)) return error;
-  const command = commandOf(program, argv);
-  const line = lineOf(error, command, argv);
+  const command = findSelectedCommand(program, argv);
+  const line = describeParseError(error, command, argv);
   return new UsageError(
     line ??
       error.message
@@ -180,7 +202,7 @@ function explainParseError(error: unknown, program: Command, argv: readonly stri
   );
 }
 
-function lineOf(
+function describeParseError(
   error: CommanderError,
   command: Command,
   argv: readonly string[],
@@ -193,83 +215,98 @@ function lineOf(
     case "commander.unknownOption":
       return explainUnknownFlag(command, given.split("=")[0]!, argv);
     case "commander.optionMissingArgument":
-      return `${given} lacks its value`;
+      return `${given} requires a value`;
     case "commander.missingMandatoryOptionValue":
-      return `${given} is missing: ${descriptionOf(command, given)}`;
+      return `${given} is required: ${getFlagDescription(command, given)}`;
     case "commander.missingArgument":
-      return `${name} needs <${given}>: ${argumentOf(command, given)}`;
+      return `${name} requires <${given}>: ${getArgumentDescription(command, given)}`;
     case "commander.excessArguments": {
       const extra = command.args[command.registeredArguments.length] ?? "";
       const isBinding = command.parent?.name() === "ycsb" && /^[a-z][\w-]*$/.test(extra);
-      const fix = isBinding ? explainBinding(extra) : `\`${helpOf(command)}\` says what it takes`;
-      return `unexpected ${quoted(extra)} after ${name}; ${fix}`;
+      const advice = isBinding
+        ? explainBinding(extra)
+        : `see \`${formatHelpCommand(command)}\` for usage`;
+      return `unexpected ${quoteInput(extra)} after ${name}; ${advice}`;
     }
     case "commander.help":
-      return `${name} needs one of ${verbsOf(command).join(", ")}`;
+      return `${name} requires a subcommand: ${listSubcommands(command).join(", ")}`;
     default:
       return undefined;
   }
 }
 
-const DB_BENCH_COMMAND = "the benchmarks of db_bench run with `ringbench engines --benchmarks ...`";
+const DB_BENCH_ADVICE = "to run db_bench's benchmarks, use `ringbench engines --benchmarks ...`";
 
 function explainUnknownCommand(command: Command, given: string): string {
   const isDbBench = command.parent === null && /db[-_]bench$/.test(given);
-  const advice = isDbBench ? DB_BENCH_COMMAND : explainYcsbCommand(verbOf(command), given);
-  if (advice !== undefined) return `unknown verb ${quoted(given)}; ${advice}`;
-  return unknownName("verb", given, [...verbsOf(command), "--help"], helpOf(command));
+  const advice = isDbBench
+    ? DB_BENCH_ADVICE
+    : explainYcsbCommand(getFullCommandName(command), given);
+  if (advice !== undefined) return `unknown command ${quoteInput(given)}; ${advice}`;
+  return describeUnknownName(
+    "command",
+    given,
+    [...listSubcommands(command), "--help"],
+    formatHelpCommand(command),
+  );
 }
 
-/** A flag of another tool gets its translation, since the nearest name may mean something else. */
+/**
+ * A flag from another tool is translated, since the most similar ringbench flag may mean something
+ * else.
+ */
 function explainUnknownFlag(command: Command, flag: string, argv: readonly string[]): string {
-  const known = flagsOf(command);
+  const known = listVisibleFlags(command);
   const isDbBench = command.parent === null && argv.some((arg) => /^--?benchmarks\b/.test(arg));
   const advice = isDbBench
-    ? DB_BENCH_COMMAND
-    : (explainYcsbFlag(verbOf(command), flag, known) ?? explainDbBenchFlags(command, flag, argv));
-  if (advice !== undefined) return `unknown flag ${quoted(flag)}; ${advice}`;
-  return unknownName("flag", flag, known, `${helpOf(command)} --all`);
+    ? DB_BENCH_ADVICE
+    : (explainYcsbFlag(getFullCommandName(command), flag, known) ??
+      explainDbBenchFlags(command, flag, argv));
+  if (advice !== undefined) return `unknown flag ${quoteInput(flag)}; ${advice}`;
+  return describeUnknownName("flag", flag, known, `${formatHelpCommand(command)} --all`);
 }
 
-function verbsOf(command: Command): string[] {
-  return command.commands.map((each) => each.name());
+function listSubcommands(command: Command): string[] {
+  return command.commands.map((candidate) => candidate.name());
 }
 
 /** Flags as users type them, in the long form if there is one. */
-function flagsOf(command: Command): string[] {
+function listVisibleFlags(command: Command): string[] {
   const shown = command.options.filter(({ hidden }) => !hidden);
   const flags = shown.map((option) => option.long ?? option.short ?? "");
   return [...flags.filter((flag) => flag !== ""), "--help"];
 }
 
-/** The words that select a command: `ycsb run`. */
-export function verbOf(command: Command): string {
+/** Returns the full name of a command, such as `ycsb run`. */
+export function getFullCommandName(command: Command): string {
   const { parent } = command;
-  return parent?.parent ? `${verbOf(parent)} ${command.name()}` : command.name();
+  return parent?.parent ? `${getFullCommandName(parent)} ${command.name()}` : command.name();
 }
 
-/** Returns the command that lists the verbs and the flags: `ringbench ycsb run --help`. */
-function helpOf(command: Command): string {
-  const words = ["--help"];
-  for (let each: Command | null = command; each !== null; each = each.parent) {
-    words.unshift(each.name());
+/** Returns the command line that prints a command's help, such as `ringbench ycsb run --help`. */
+function formatHelpCommand(command: Command): string {
+  const args = ["--help"];
+  for (let candidate: Command | null = command; candidate !== null; candidate = candidate.parent) {
+    args.unshift(candidate.name());
   }
-  return words.join(" ");
+  return args.join(" ");
 }
 
-function descriptionOf(command: Command, flags: string): string {
+function getFlagDescription(command: Command, flags: string): string {
   return command.options.find((option) => option.flags === flags)?.description ?? "";
 }
 
-function argumentOf(command: Command, given: string): string {
-  return command.registeredArguments.find((each) => each.name() === given)?.description ?? "";
+function getArgumentDescription(command: Command, given: string): string {
+  return (
+    command.registeredArguments.find((candidate) => candidate.name() === given)?.description ?? ""
+  );
 }
 
 /** Finds the command that the arguments select. */
-function commandOf(program: Command, argv: readonly string[]): Command {
+function findSelectedCommand(program: Command, argv: readonly string[]): Command {
   let command = program;
-  for (const word of argv) {
-    const child = command.commands.find((each) => each.name() === word);
+  for (const arg of argv) {
+    const child = command.commands.find((candidate) => candidate.name() === arg);
     if (child === undefined) break;
     command = child;
   }
@@ -280,21 +317,24 @@ function commandOf(program: Command, argv: readonly string[]): Command {
 const LONG_FLAGS: readonly string[] = ["-threads", "-target", "-db", "-load"];
 const SHORT_FLAGS: readonly string[] = ["-P", "-p", "-s", "-l", "-t"];
 
-/** Throws UsageError for a word with one dash and several letters that is not a flag of YCSB. */
-function ycsbArguments(argv: readonly string[]): string[] {
-  return argv.map((word) => {
-    if (LONG_FLAGS.includes(word)) return `-${word}`;
+/**
+ * Converts YCSB's single-dash long flags. Throws UsageError for an argument with one dash and
+ * several letters that is not a YCSB flag.
+ */
+function normalizeYcsbArgs(argv: readonly string[]): string[] {
+  return argv.map((arg) => {
+    if (LONG_FLAGS.includes(arg)) return `-${arg}`;
     // Some users write "-pname=value" for "-p name=value".
-    if (!/^-[A-Za-z]{2,}/.test(word) || /^-[Pp]/.test(word)) return word;
+    if (!/^-[A-Za-z]{2,}/.test(arg) || /^-[Pp]/.test(arg)) return arg;
     const known = [...LONG_FLAGS, ...SHORT_FLAGS];
-    const advice = explainYcsbFlag("ycsb", word.split("=")[0]!, known);
-    if (advice !== undefined) throw new UsageError(`unknown flag ${quoted(word)}; ${advice}`);
-    throw new UsageError(unknownName("flag", word, known));
+    const advice = explainYcsbFlag("ycsb", arg.split("=")[0]!, known);
+    if (advice !== undefined) throw new UsageError(`unknown flag ${quoteInput(arg)}; ${advice}`);
+    throw new UsageError(describeUnknownName("flag", arg, known));
   });
 }
 
 /** Flags in the short help, by command. Commands not listed here show all flags. */
-const COMMON: Readonly<Record<string, readonly string[]>> = {
+const COMMON_FLAGS: Readonly<Record<string, readonly string[]>> = {
   choose: [
     ...["--reads", "--updates", "--inserts", "--scans", "--value", "--data", "--memory"],
     ...["--clients", "--durability", "--like", "--trace", "--need", "--engines", "--seconds"],
@@ -330,15 +370,15 @@ const COMMON: Readonly<Record<string, readonly string[]>> = {
 const EXAMPLES_MAX = 3;
 
 interface HelpRequest {
-  /** The arguments without `--all`, which has a meaning only together with `--help`. */
-  readonly words: readonly string[];
-  readonly isWhole: boolean;
+  /** The arguments without `--all`, which is only meaningful together with `--help`. */
+  readonly args: readonly string[];
+  readonly isFullHelp: boolean;
 }
 
 function readHelpRequest(argv: readonly string[]): HelpRequest {
   const isHelp = argv.includes("--help") || argv.includes("-h");
-  if (!isHelp || !argv.includes("--all")) return { words: argv, isWhole: false };
-  return { words: argv.filter((word) => word !== "--all"), isWhole: true };
+  if (!isHelp || !argv.includes("--all")) return { args: argv, isFullHelp: false };
+  return { args: argv.filter((arg) => arg !== "--all"), isFullHelp: true };
 }
 
 /**
@@ -346,18 +386,22 @@ function readHelpRequest(argv: readonly string[]): HelpRequest {
  * everything. Returns a function that shortens the text after the flags.
  */
 function shortenHelp(command: Command): (text: string) => string {
-  const name = verbOf(command);
-  const common = COMMON[name];
+  const name = getFullCommandName(command);
+  const common = COMMON_FLAGS[name];
   if (common === undefined) return (text) => text;
-  const whole = new Help();
+  const fullHelp = new Help();
   const isCommon = ({ long, short }: Option) =>
     common.includes(long ?? "") || common.includes(short ?? "") || long === "--help";
-  command.configureHelp({ visibleOptions: (of) => whole.visibleOptions(of).filter(isCommon) });
+  command.configureHelp({
+    visibleOptions: (target) => fullHelp.visibleOptions(target).filter(isCommon),
+  });
   return (text) => {
     const [, examples] = /(?:^|\n)Examples:\n([\s\S]*?)(?:\n\n|\n?$)/.exec(text) ?? [];
     if (examples === undefined) return text;
     // An example may continue on a second line.
-    const few = examples.split(/\n(?= {2}\$)/).slice(0, EXAMPLES_MAX);
-    return `\nExamples:\n${few.join("\n")}\n\nAll flags: ringbench ${name} --help --all\n`;
+    const firstExamples = examples.split(/\n(?= {2}\$)/).slice(0, EXAMPLES_MAX);
+    return (
+      `\nExamples:\n${firstExamples.join("\n")}\n\nAll flags: ` + `ringbench ${name} --help --all\n`
+    );
   };
 }

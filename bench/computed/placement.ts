@@ -1,16 +1,16 @@
-// How evenly a ring spreads keys over equal nodes, each of which is in a rack of its own. The two
-// figures are those of the papers:
+// Computes how evenly a ring distributes keys over identical nodes, each in its own rack. The two
+// metrics come from these papers:
 //
-//   spread       Lamping and Veach, "A Fast, Minimal Memory, Consistent Hash Algorithm", 2014,
-//                Figure 2: standard deviation of the owned shares / their mean
-//   efficiency   DeCandia et al., "Dynamo", SOSP 2007, Figure 8: mean load / load of the busiest
-//                node
+// - spread: the standard deviation of the nodes' shares of the ring, divided by their mean (Lamping
+//   and Veach, "A Fast, Minimal Memory, Consistent Hash Algorithm", 2014, Figure 2).
+// - efficiency: the mean load divided by the load of the busiest node (DeCandia et al., "Dynamo",
+//   SOSP 2007, Figure 8).
 
 import { fixedPartitions } from "../../cluster/ring/fixed-partitions.ts";
 import { plan } from "../../cluster/ring/plan.ts";
 import { randomTokens } from "../../cluster/ring/random-tokens.ts";
 import { RING_POSITIONS, type Ring, type RingNode } from "../../cluster/ring/ring.ts";
-import { type RingStrategy, walkViolations } from "../../cluster/ring/strategy.ts";
+import { countWalkViolations, type RingStrategy } from "../../cluster/ring/strategy.ts";
 import type { RandomStream } from "../../cluster/runtime.ts";
 import type { PlacementSettings } from "../spec/computed.ts";
 
@@ -20,14 +20,14 @@ const CENTRE = "dc1";
 type Evenness = Readonly<Record<"spread" | "efficiency", number>>;
 
 /**
- * Returns the means over all rings.
+ * Returns the mean of each metric over `settings.rings` randomly generated rings.
  *
- * @param strategy the default is that of the settings
+ * @param strategy overrides the strategy named in the settings
  */
 export function computePlacement(
   settings: PlacementSettings,
   random: RandomStream,
-  strategy = strategyOf(settings),
+  strategy = createStrategy(settings),
 ): Evenness {
   const { nodes, rings } = settings;
   const members = Array.from({ length: nodes }, (_, i): RingNode => {
@@ -37,36 +37,39 @@ export function computePlacement(
   for (let i = 0; i < rings; i++) {
     const rules = { replicas: { [CENTRE]: REPLICAS } };
     const { ring, imbalance } = plan(undefined, members, rules, strategy, random.split(i));
-    spread += spreadOf(ring) / rings;
+    spread += computeSpread(ring) / rings;
     efficiency += 1 / imbalance.replicas.heaviest / rings;
   }
   return { spread, efficiency };
 }
 
-function strategyOf({ strategy, nodes, tokens }: PlacementSettings): RingStrategy {
-  if (strategy === "plain-random") return plainRandom(tokens);
+function createStrategy({ strategy, nodes, tokens }: PlacementSettings): RingStrategy {
+  if (strategy === "plain-random") return createPlainRandomStrategy(tokens);
   if (strategy === "random-tokens") return randomTokens(tokens);
   return fixedPartitions(2 ** Math.ceil(Math.log2(nodes * tokens)));
 }
 
-/** Every token is drawn at random, whatever the others are. No cluster is planned so. */
-function plainRandom(tokensPerNode: number): RingStrategy {
+/**
+ * A baseline strategy that draws every token independently at random. Real clusters never use it.
+ */
+function createPlainRandomStrategy(tokensPerNode: number): RingStrategy {
   return {
     name: "random-tokens",
-    violations: walkViolations,
+    // Counts the placement rules that are broken when replicas are chosen by walking the ring.
+    violations: countWalkViolations,
     place: (_current, nodes, _rules, random) => {
-      const ownerOf = new Map<number, number>();
-      while (ownerOf.size < nodes.length * tokensPerNode) {
+      const ownerByToken = new Map<number, number>();
+      while (ownerByToken.size < nodes.length * tokensPerNode) {
         const token = random.nextBelow(RING_POSITIONS);
-        if (!ownerOf.has(token)) ownerOf.set(token, ownerOf.size % nodes.length);
+        if (!ownerByToken.has(token)) ownerByToken.set(token, ownerByToken.size % nodes.length);
       }
-      const tokens = Uint32Array.from(ownerOf.keys()).sort();
-      return { tokens, owners: Uint16Array.from(tokens, (token) => ownerOf.get(token)!) };
+      const tokens = Uint32Array.from(ownerByToken.keys()).sort();
+      return { tokens, owners: Uint16Array.from(tokens, (token) => ownerByToken.get(token)!) };
     },
   };
 }
 
-function spreadOf(ring: Ring): number {
+function computeSpread(ring: Ring): number {
   const { length } = ring.nodes;
   const shares = new Float64Array(length);
   ring.owners.forEach((owner, vnode) => {

@@ -1,4 +1,5 @@
-// Parses the output of db_bench: reports on standard output, and progress on standard error.
+// Parses the output of db_bench: reports on standard output, and progress on standard error. The
+// `Native` types hold the values as db_bench printed them.
 
 import type { Interval, Latency } from "../../reports/model/result.ts";
 import type { Progress } from "../measure/progress.ts";
@@ -9,11 +10,13 @@ export interface NativeReport {
   readonly operations: number;
   /** Additional text of the report, such as "62 of 100 found". */
   readonly message: string;
-  /** Bytes of keys and values that were returned, or written; undefined if it does not tell. */
+  /**
+   * Bytes of keys and values that were read or written; undefined if db_bench does not report them.
+   */
   readonly bytes: number | undefined;
   /** Gets that found a key, and all gets; for mixgraph and random reads only. */
   readonly found: { readonly hits: number; readonly reads: number } | undefined;
-  /** The time that it then waited for compactions, if it tells. */
+  /** Time spent waiting for compactions after the benchmark, if reported. */
   settlingSeconds?: number;
   readonly histograms: NativeHistogram[];
   readonly stats: NativeStats;
@@ -23,7 +26,7 @@ export interface NativeHistogram {
   /** Operation of the histogram: read, write, seek, delete or op. */
   readonly what: string;
   count: number;
-  /** Microseconds, as `min` and `max`. */
+  /** In microseconds, like `min` and `max`. */
   average: number;
   min: number;
   max: number;
@@ -37,7 +40,7 @@ interface NativeBucket {
   readonly count: number;
 }
 
-/** Statistics since the previous ones, or since the store was opened. */
+/** Statistics since the previous report, or since the store was opened. */
 interface NativeStats {
   /** Has a resolution of a hundredth of a GB. */
   compactionWrittenBytes?: number;
@@ -48,10 +51,10 @@ interface NativeStats {
 
 const THROUGHPUT =
   /^(\w+) +: +[\d.]+ micros\/op (\d+) ops\/sec ([\d.]+) seconds (\d+) operations;(.*)$/;
-/** db_bench prints this for a benchmark that it leaves out (`Benchmark::Run`). */
+/** db_bench prints this for a benchmark that it skips (`Benchmark::Run`). */
 const SKIPPED = /^\w+ +: skipped \((.*)\)$/;
 const MEGABYTES = /^ *([\d.]+) MB\/s/;
-/** Lines that look like settings of db_bench, but are of the machine or said elsewhere. */
+/** Header lines that look like settings, but describe the machine or are reported elsewhere. */
 const NOT_SETTINGS: ReadonlySet<string> = new Set(["RocksDB", "Date", "CPU", "CPUCache"]);
 const SETTING = /^([A-Z][\w ]*): +(\S.*)$/;
 const BUCKET = /^[[(] *(\d+), *(\d+) \] +(\d+)(?: |$)/;
@@ -63,7 +66,7 @@ const UNITS: Readonly<Record<string, number>> = {
   TB: 2 ** 40,
 };
 
-/** Events of the output besides the end of a benchmark, each reported as its line is read. */
+/** Callbacks for events other than the end of a benchmark. Each is called as its line is read. */
 export interface OutputListener {
   /** The program has announced a benchmark with `DB path`. */
   onBegin?(): void;
@@ -76,13 +79,14 @@ export interface OutputListener {
  * Parses standard output line by line: settings up to a line of dashes, then for each benchmark a
  * line of throughput, histograms, and the requested statistics.
  *
- * I1. A benchmark ends with the last line of its statistics ("Interval stall") or, as only RocksDB
- *     prints them, with the first line of the next one ("DB path"), or the end of the output.
+ * A benchmark ends at the last line of its statistics ("Interval stall"). Only RocksDB prints
+ * those, so otherwise it ends at the first line of the next benchmark ("DB path") or at the end of
+ * the output.
  */
 export class DbBenchOutput {
   /** Warnings that precede the first benchmark. */
   readonly warnings: string[] = [];
-  /** Names and values, as `Keys: 16 bytes each`. */
+  /** The settings in the header, such as `Keys: 16 bytes each`. */
   readonly settings: string[] = [];
   readonly #onReport: (report: NativeReport) => void;
   readonly #listener: OutputListener;
@@ -95,7 +99,7 @@ export class DbBenchOutput {
     this.#listener = listener;
   }
 
-  line(text: string): void {
+  parseLine(text: string): void {
     const throughput = THROUGHPUT.exec(text);
     if (throughput?.[1] === "waitforcompaction") {
       if (this.#report === undefined) return;
@@ -108,10 +112,10 @@ export class DbBenchOutput {
     if (throughput !== null || skipped !== null || isBegin) this.end();
     if (isBegin) this.#listener.onBegin?.();
     if (throughput !== null) {
-      this.#report = reportOf(throughput);
+      this.#report = parseReport(throughput);
       this.#listener.onTimed?.("benchmark");
     } else if (skipped !== null) this.#listener.onSkipped?.(skipped[1]!);
-    else if (this.#report === undefined) this.#readHead(text);
+    else if (this.#report === undefined) this.#readHeader(text);
     else if (!readHistogram(this.#report, text)) {
       readStats(this.#report.stats, text);
       if (text.startsWith("Interval stall:")) this.end();
@@ -125,7 +129,7 @@ export class DbBenchOutput {
     if (ended !== undefined) this.#onReport(ended);
   }
 
-  #readHead(text: string): void {
+  #readHeader(text: string): void {
     const warning = /^WARNING: (.*)$/.exec(text);
     if (warning !== null) this.warnings.push(warning[1]!.trim());
     else if (/^-{8}/.test(text)) this.#isPastSettings = true;
@@ -135,10 +139,13 @@ export class DbBenchOutput {
   }
 }
 
-/** With more operations per second than this, they say more of the time than its three decimals. */
+/**
+ * Above this rate, operations / rate is more precise than the printed time, which has three
+ * decimals.
+ */
 const FINE_RATE_MIN = 10_000;
 
-function reportOf([, name, rate, time, count, rest]: RegExpExecArray): NativeReport {
+function parseReport([, name, rate, time, count, rest]: RegExpExecArray): NativeReport {
   const message = rest!.replace(MEGABYTES, "").trim();
   const megabytes = MEGABYTES.exec(rest!);
   const operations = Number(count);
@@ -149,13 +156,13 @@ function reportOf([, name, rate, time, count, rest]: RegExpExecArray): NativeRep
     operations,
     bytes: megabytes === null ? undefined : Math.round(Number(megabytes[1]) * seconds * UNITS.MB!),
     message: message.replace(/^\( *(.*?) *\)$/, "$1"),
-    found: foundOf(message),
+    found: parseFound(message),
     histograms: [],
     stats: {},
   };
 }
 
-function foundOf(message: string): NativeReport["found"] {
+function parseFound(message: string): NativeReport["found"] {
   const plain = /\((\d+) of (\d+) found\)/.exec(message);
   // Mixgraph counts gets and seeks together, so the hits of gets are unknown.
   return plain === null ? undefined : { hits: Number(plain[1]), reads: Number(plain[2]) };
@@ -191,9 +198,9 @@ function readHistogram(report: NativeReport, text: string): boolean {
 
 function readStats(stats: NativeStats, text: string): void {
   const compaction = /^Interval compaction: ([\d.]+) GB write/.exec(text);
-  if (compaction !== null) stats.compactionWrittenBytes = bytesOf(compaction[1]!, "GB");
+  if (compaction !== null) stats.compactionWrittenBytes = parseBytes(compaction[1]!, "GB");
   const ingest = /^Interval writes: .*ingest: ([\d.]+) (\w+),/.exec(text);
-  if (ingest !== null) stats.ingestedBytes = bytesOf(ingest[1]!, ingest[2]!);
+  if (ingest !== null) stats.ingestedBytes = parseBytes(ingest[1]!, ingest[2]!);
   const stalls = /^Stalls\(count\): .*interval (\d+) total count/.exec(text);
   if (stalls !== null) stats.stalls = Number(stalls[1]);
   const stall = /^Interval stall: (\d+):(\d+):([\d.]+) H:M:S/.exec(text);
@@ -203,50 +210,56 @@ function readStats(stats: NativeStats, text: string): void {
   }
 }
 
-function bytesOf(number: string, unit: string): number {
+function parseBytes(number: string, unit: string): number {
   return Math.round(Number(number) * (UNITS[unit] ?? Number.NaN));
 }
 
-const NS = 1000;
+const NS_PER_US = 1000;
 
 /**
- * Latencies over one or several histograms; undefined when they are empty.
+ * Summarises one or several histograms. Returns undefined if they are empty.
  *
- * db_bench measures whole microseconds and prints buckets, each 1.5 times as wide as the one
+ * db_bench measures integer microseconds and prints buckets, each 1.5 times as wide as the one
  * before. Percentiles are interpolated within their bucket as db_bench does
  * (HistogramStat::Percentile of RocksDB), so they equal those that it prints, and also give p95,
  * which it does not.
  */
-export function nativeLatency(histograms: readonly NativeHistogram[]): Latency | undefined {
+export function computeNativeLatency(histograms: readonly NativeHistogram[]): Latency | undefined {
   const used = histograms.filter(({ count }) => count > 0);
   if (used.length === 0) return undefined;
-  const count = used.reduce((sum, each) => sum + each.count, 0);
+  const count = used.reduce((sum, histogram) => sum + histogram.count, 0);
   const buckets = mergeBuckets(used);
-  const min = Math.min(...used.map((each) => each.min));
-  const max = Math.max(...used.map((each) => each.max));
+  const min = Math.min(...used.map((histogram) => histogram.min));
+  const max = Math.max(...used.map((histogram) => histogram.max));
   const at = (percentile: number) =>
-    NS * Math.min(max, Math.max(min, percentileOf(buckets, count, percentile)));
+    NS_PER_US * Math.min(max, Math.max(min, interpolatePercentile(buckets, count, percentile)));
   return {
-    mean: (NS * used.reduce((sum, each) => sum + each.average * each.count, 0)) / count,
+    mean:
+      (NS_PER_US * used.reduce((sum, histogram) => sum + histogram.average * histogram.count, 0)) /
+      count,
     p50: at(50),
     p95: at(95),
     p99: at(99),
     p999: at(99.9),
-    max: NS * max,
+    max: NS_PER_US * max,
   };
 }
 
 /** Merges equal buckets of several histograms, in ascending order. */
 function mergeBuckets(histograms: readonly NativeHistogram[]): NativeBucket[] {
   const merged = new Map<number, NativeBucket>();
-  for (const bucket of histograms.flatMap((each) => each.buckets)) {
+  for (const bucket of histograms.flatMap((histogram) => histogram.buckets)) {
     const count = bucket.count + (merged.get(bucket.to)?.count ?? 0);
     merged.set(bucket.to, { ...bucket, count });
   }
   return [...merged.values()].sort((a, b) => a.to - b.to);
 }
 
-function percentileOf(buckets: readonly NativeBucket[], count: number, percentile: number): number {
+function interpolatePercentile(
+  buckets: readonly NativeBucket[],
+  count: number,
+  percentile: number,
+): number {
   const threshold = (count * percentile) / 100;
   let below = 0;
   for (const { from, to, count: inside } of buckets) {
@@ -256,14 +269,14 @@ function percentileOf(buckets: readonly NativeBucket[], count: number, percentil
   return buckets.at(-1)?.to ?? 0;
 }
 
-const TICK =
+const PROGRESS_LINE =
   /thread (\d+): \((\d+),(\d+)\) ops and \(([\d.]+),[\d.]+\) ops\/second in \(([\d.]+),([\d.]+)\)/;
 
 /**
  * Parses the progress of one benchmark: db_bench prints about one line per second and thread on
  * standard error, with the operations since the last line and since the start.
  */
-export class DbBenchTicks {
+export class DbBenchProgress {
   readonly #threads: number;
   readonly #expected: number;
   readonly #finished: number[];
@@ -277,11 +290,13 @@ export class DbBenchTicks {
     this.#rates = new Array<number>(threads).fill(0);
   }
 
-  /** Progress after this line, if it contains any. Lines of a concurrent writer are ignored. */
-  line(text: string): Progress | undefined {
-    const tick = TICK.exec(text);
-    if (tick === null) return undefined;
-    const [thread, operations, all, rate, seconds, sinceStart] = tick.slice(1).map(Number);
+  /**
+   * Returns the progress if the line is a progress line. Lines of a concurrent writer are ignored.
+   */
+  parseLine(text: string): Progress | undefined {
+    const match = PROGRESS_LINE.exec(text);
+    if (match === null) return undefined;
+    const [thread, operations, all, rate, seconds, sinceStart] = match.slice(1).map(Number);
     if (thread! >= this.#threads) return undefined;
     this.#finished[thread!] = all!;
     this.#rates[thread!] = rate!;
@@ -295,8 +310,11 @@ export class DbBenchTicks {
     };
   }
 
-  /** Intervals of the row; empty with several threads, since their lines cover different times. */
-  intervals(operations: number, seconds: number): Interval[] {
+  /**
+   * Returns the intervals for the result row; empty with several threads, whose lines cover
+   * different times.
+   */
+  finishIntervals(operations: number, seconds: number): Interval[] {
     if (this.#threads > 1) return [];
     const last = this.#intervals.at(-1);
     const startMs = last === undefined ? 0 : last.startMs + last.durationMs;

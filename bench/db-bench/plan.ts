@@ -1,22 +1,25 @@
-// Plans the calls of RocksDB's own db_bench, so that it runs the same benchmarks as our suite.
+// Plans the invocations of RocksDB's own db_bench, so that it runs the same benchmarks as our
+// suite.
 //
-// Steps, for each benchmark in the given order, on one folder:
-//  1. If it needs a filled store and there is none, an untimed fill of every key precedes it.
-//  2. A benchmark shares the process of the previous one if its flags are the same, since flags
-//     apply to a whole process. A fill needs a new process if the previous one uses an existing
-//     store, because db_bench would then not empty it.
-//  3. Every other process uses the data that the previous one left. It has another seed: with the
-//     same one `readrandom` would draw just the keys that `fillrandom` wrote, and find all.
-//  4. After writes it waits for the end of their compactions, as our engines do.
+// The benchmarks run in the given order, on one directory:
+// 1. If a benchmark needs a filled store and there is none, an untimed fill of every key precedes
+//    it.
+// 2. Flags apply to an entire process, so a benchmark shares the previous benchmark's process only
+//    if their flags are the same. A fill needs a new process if the previous process uses an
+//    existing store, because db_bench would then not empty it.
+// 3. Any other new process reuses the data of the previous one, with a different seed. With the
+//    same seed, `readrandom` would draw exactly the keys that `fillrandom` wrote, and find all of
+//    them.
+// 4. After writes, db_bench waits for the resulting compactions to finish, as our engines do.
 
 import { DEFAULT_COMPRESSION_RATIO } from "../../workloads/buffers.ts";
 import { type DbBenchmark, findDbBenchmark } from "../../workloads/db-bench/benchmarks.ts";
 import {
-  MIXGRAPH_KEY_LAW,
-  MIXGRAPH_RANGE_LAW,
-  MIXGRAPH_SCAN_LAW,
-  MIXGRAPH_SHARES,
-  MIXGRAPH_VALUE_LAW,
+  MIXGRAPH_KEY_DISTRIBUTION,
+  MIXGRAPH_PROPORTIONS,
+  MIXGRAPH_RANGE_DISTRIBUTION,
+  MIXGRAPH_SCAN_DISTRIBUTION,
+  MIXGRAPH_VALUE_DISTRIBUTION,
 } from "../../workloads/db-bench/mixgraph.ts";
 import { OperationKind } from "../../workloads/workload.ts";
 import type { SuiteSettings } from "../run/suite.ts";
@@ -24,20 +27,23 @@ import type { SuiteSettings } from "../run/suite.ts";
 /** Size of keys in bytes, as in our suite. */
 export const NATIVE_KEY_BYTES = 16;
 
-/** db_bench adds a small number for each benchmark and thread of a process. */
+/**
+ * Distance between the seeds of processes. db_bench adds a small offset to the seed for each
+ * benchmark and thread.
+ */
 const SEED_STEP = 1_000_003;
 
 export interface PlannedBenchmark {
   /** The benchmark in our suite; undefined for an untimed fill. */
   readonly benchmark: DbBenchmark | undefined;
-  /** db_bench's name. */
+  /** The benchmark's name in db_bench. */
   readonly nativeName: string;
   readonly threads: number;
-  /** Whether it is followed by a wait for the end of its compactions. */
-  readonly settles: boolean;
+  /** Whether the benchmark is followed by a wait for its compactions to finish. */
+  readonly waitsForCompactions: boolean;
 }
 
-/** One call of db_bench. */
+/** One invocation of db_bench. */
 export interface PlannedProcess {
   readonly flags: readonly string[];
   readonly benchmarks: readonly PlannedBenchmark[];
@@ -57,38 +63,52 @@ export function planDbBench(
   dir: string,
   cacheBytes: number,
 ): PlannedProcess[] {
-  const common = commonFlags(settings, dir, cacheBytes);
-  const drafts: Draft[] = [];
+  const common = buildCommonFlags(settings, dir, cacheBytes);
+  const drafts: ProcessDraft[] = [];
   let filled = false;
-  const add = (benchmark: PlannedBenchmark, own: readonly string[], fresh: boolean): void => {
+  const add = (
+    benchmark: PlannedBenchmark,
+    specificFlags: readonly string[],
+    needsEmptyStore: boolean,
+  ): void => {
     const last = drafts.at(-1);
-    const joins = last?.own.join(" ") === own.join(" ") && !(fresh && last.usesExisting);
-    if (joins) last.benchmarks.push(benchmark);
-    else drafts.push({ own, usesExisting: !fresh, benchmarks: [benchmark] });
+    const sharesProcess =
+      last?.specificFlags.join(" ") === specificFlags.join(" ") &&
+      !(needsEmptyStore && last.usesExisting);
+    if (sharesProcess) last.benchmarks.push(benchmark);
+    else drafts.push({ specificFlags, usesExisting: !needsEmptyStore, benchmarks: [benchmark] });
   };
   const benchmarks = settings.benchmarks.map(findDbBenchmark);
   for (const [i, benchmark] of benchmarks.entries()) {
-    const fresh = benchmark.store === "empty";
-    if (!fresh && !filled) {
-      const settles = !benchmark.unsettled;
-      const fill = { benchmark: undefined, nativeName: "filluniquerandom", threads: 1, settles };
+    const needsEmptyStore = benchmark.store === "empty";
+    if (!needsEmptyStore && !filled) {
+      // An `unsettled` benchmark deliberately starts while compactions are still pending.
+      const waitsForCompactions = !benchmark.unsettled;
+      const fill = {
+        benchmark: undefined,
+        nativeName: "filluniquerandom",
+        threads: 1,
+        waitsForCompactions,
+      };
       add(fill, [`--num=${settings.workload.records}`, "--threads=1"], true);
     }
-    const threads = threadsOf(benchmark, settings);
-    const own = ownFlags(benchmark, settings, threads);
+    const threads = countThreads(benchmark, settings);
+    const specificFlags = buildBenchmarkFlags(benchmark, settings, threads);
     const nativeName = NATIVE_NAMES[benchmark.name] ?? benchmark.name;
-    const settles = leavesWork(benchmark) && benchmarks[i + 1]?.unsettled !== true;
-    add({ benchmark, nativeName, threads, settles }, own, fresh);
-    filled = !fresh || benchmark.divisor === 1;
+    const waitsForCompactions =
+      mayLeaveCompactions(benchmark) && benchmarks[i + 1]?.unsettled !== true;
+    add({ benchmark, nativeName, threads, waitsForCompactions }, specificFlags, needsEmptyStore);
+    // A fill with a `divisor` above 1 writes only that fraction (1 / divisor) of the keys.
+    filled = !needsEmptyStore || benchmark.divisor === 1;
   }
-  return drafts.map(({ own, usesExisting, benchmarks }, i) => ({
+  return drafts.map(({ specificFlags, usesExisting, benchmarks }, i) => ({
     benchmarks,
     flags: [
-      `--benchmarks=${benchmarks.flatMap(nativeNames).join(",")}`,
+      `--benchmarks=${benchmarks.flatMap(listNativeBenchmarks).join(",")}`,
       `--use_existing_db=${usesExisting ? 1 : 0}`,
       // With 0, db_bench would use the current time.
       `--seed=${Math.max(1, settings.seed) + i * SEED_STEP}`,
-      ...own,
+      ...specificFlags,
       ...common,
     ],
   }));
@@ -96,29 +116,38 @@ export function planDbBench(
 
 const NATIVE_NAMES: Readonly<Record<string, string>> = { readafterwrites: "readrandom" };
 
-/** Each benchmark is followed by the statistics since the previous ones. */
-function nativeNames({ nativeName, settles }: PlannedBenchmark): string[] {
-  return settles ? [nativeName, "waitforcompaction", "stats"] : [nativeName, "stats"];
+/**
+ * Returns the entries of `--benchmarks` for one benchmark. The final `stats` prints the statistics
+ * since the previous `stats`.
+ */
+function listNativeBenchmarks({ nativeName, waitsForCompactions }: PlannedBenchmark): string[] {
+  return waitsForCompactions ? [nativeName, "waitforcompaction", "stats"] : [nativeName, "stats"];
 }
 
-/** Whether compactions may run after it. */
-function leavesWork({ kind, order, unsettled, writerBeside }: DbBenchmark): boolean {
+/** Whether compactions may still be pending after the benchmark. */
+function mayLeaveCompactions({
+  kind,
+  order,
+  unsettled,
+  hasConcurrentWriter,
+}: DbBenchmark): boolean {
   const isReading = kind === OperationKind.read || kind === OperationKind.scan;
-  return !isReading || order === "mixgraph" || unsettled || writerBeside;
+  return !isReading || order === "mixgraph" || unsettled || hasConcurrentWriter;
 }
 
-interface Draft {
-  readonly own: readonly string[];
+interface ProcessDraft {
+  /** The flags that are specific to these benchmarks, as opposed to the common flags. */
+  readonly specificFlags: readonly string[];
   readonly usesExisting: boolean;
   readonly benchmarks: PlannedBenchmark[];
 }
 
 /** Scans and compactions use a single thread, as in our suite. */
-function threadsOf(benchmark: DbBenchmark, settings: PlanSettings): number {
+function countThreads(benchmark: DbBenchmark, settings: PlanSettings): number {
   return benchmark.shape === "scan" || benchmark.shape === "compaction" ? 1 : settings.clients;
 }
 
-function commonFlags(settings: PlanSettings, dir: string, cacheBytes: number): string[] {
+function buildCommonFlags(settings: PlanSettings, dir: string, cacheBytes: number): string[] {
   return [
     `--db=${dir}`,
     `--key_size=${NATIVE_KEY_BYTES}`,
@@ -130,46 +159,51 @@ function commonFlags(settings: PlanSettings, dir: string, cacheBytes: number): s
     `--histogram=${settings.latency === false ? 0 : 1}`,
     "--stats_interval_seconds=1",
     "--stats_dump_period_sec=0",
-    // A seek reads the record that it finds, as ours does, and not only its key.
+    // Make a seek read the record that it finds, not only its key, as our suite does.
     "--seek_nexts=1",
-    ...(settings.benchmarks.includes("mixgraph") ? mixgraphFlags() : []),
+    ...(settings.benchmarks.includes("mixgraph") ? buildMixgraphFlags() : []),
   ];
 }
 
-function mixgraphFlags(): string[] {
-  const range = MIXGRAPH_RANGE_LAW;
+function buildMixgraphFlags(): string[] {
+  const range = MIXGRAPH_RANGE_DISTRIBUTION;
   return [
     `--keyrange_num=${range.ranges}`,
     `--keyrange_dist_a=${range.a}`,
     `--keyrange_dist_b=${range.b}`,
     `--keyrange_dist_c=${range.c}`,
     `--keyrange_dist_d=${range.d}`,
-    `--key_dist_a=${MIXGRAPH_KEY_LAW.a}`,
-    `--key_dist_b=${MIXGRAPH_KEY_LAW.b}`,
-    `--value_k=${MIXGRAPH_VALUE_LAW.k}`,
-    `--value_sigma=${MIXGRAPH_VALUE_LAW.sigma}`,
-    `--mix_max_value_size=${MIXGRAPH_VALUE_LAW.max}`,
-    `--iter_k=${MIXGRAPH_SCAN_LAW.k}`,
-    `--iter_sigma=${MIXGRAPH_SCAN_LAW.sigma}`,
-    `--mix_max_scan_len=${MIXGRAPH_SCAN_LAW.max}`,
-    `--mix_get_ratio=${MIXGRAPH_SHARES.get}`,
-    `--mix_put_ratio=${MIXGRAPH_SHARES.put}`,
-    `--mix_seek_ratio=${MIXGRAPH_SHARES.scan}`,
+    `--key_dist_a=${MIXGRAPH_KEY_DISTRIBUTION.a}`,
+    `--key_dist_b=${MIXGRAPH_KEY_DISTRIBUTION.b}`,
+    `--value_k=${MIXGRAPH_VALUE_DISTRIBUTION.k}`,
+    `--value_sigma=${MIXGRAPH_VALUE_DISTRIBUTION.sigma}`,
+    `--mix_max_value_size=${MIXGRAPH_VALUE_DISTRIBUTION.max}`,
+    `--iter_k=${MIXGRAPH_SCAN_DISTRIBUTION.k}`,
+    `--iter_sigma=${MIXGRAPH_SCAN_DISTRIBUTION.sigma}`,
+    `--mix_max_scan_len=${MIXGRAPH_SCAN_DISTRIBUTION.max}`,
+    `--mix_get_ratio=${MIXGRAPH_PROPORTIONS.get}`,
+    `--mix_put_ratio=${MIXGRAPH_PROPORTIONS.put}`,
+    `--mix_seek_ratio=${MIXGRAPH_PROPORTIONS.scan}`,
   ];
 }
 
-/** Flags that differ between benchmarks. db_bench counts operations per thread. */
-function ownFlags(benchmark: DbBenchmark, settings: PlanSettings, threads: number): string[] {
+/** Returns the flags that differ between benchmarks. db_bench counts operations per thread. */
+function buildBenchmarkFlags(
+  benchmark: DbBenchmark,
+  settings: PlanSettings,
+  threads: number,
+): string[] {
   const { divisor, synced } = benchmark;
-  const wanted = settings.workload.operations / divisor;
-  const each = Math.max(1, Math.ceil(Math.floor(Math.max(1, wanted)) / threads));
-  // db_bench divides the number of keys by `divisor`, which must not give 0.
+  const total = settings.workload.operations / divisor;
+  const perThread = Math.max(1, Math.ceil(Math.floor(Math.max(1, total)) / threads));
+  // db_bench divides the number of keys by `divisor`, and the result must not be 0.
   const flags = [`--num=${Math.max(divisor, settings.workload.records)}`, `--threads=${threads}`];
-  // `compact` ignores these, but with them it shares the process of its neighbours, as in engines.
-  flags.push(`--reads=${each}`, `--writes=${each}`, `--deletes=${each}`);
+  // `compact` ignores these flags, but passing them lets it share a process with adjacent
+  // benchmarks, as it does with our engines.
+  flags.push(`--reads=${perThread}`, `--writes=${perThread}`, `--deletes=${perThread}`);
   if (!synced && settings.durability === "memory") flags.push("--disable_wal=1");
   if (settings.durability === "sync" || settings.durability === "group") flags.push("--sync=1");
-  if (benchmark.writerBeside && settings.writerOpsPerSec !== undefined) {
+  if (benchmark.hasConcurrentWriter && settings.writerOpsPerSec !== undefined) {
     const bytes = settings.writerOpsPerSec * (NATIVE_KEY_BYTES + settings.workload.valueBytes);
     flags.push(`--benchmark_write_rate_limit=${Math.max(1, Math.round(bytes))}`);
   }

@@ -1,36 +1,40 @@
-// Runs a program that takes db_bench's flags and prints its lines, as a store in a comparison: in
-// separate processes but with the same benchmarks, keys, values, compression, filter, cache and
-// durability. It is RocksDB's own db_bench, or a rival that the user names.
+// Adapts a program with db_bench's flags and output format, so that it can be compared with our
+// engines. It runs in separate processes, but with the same benchmarks, keys, values, compression,
+// filter, cache and durability. The program is RocksDB's own db_bench, or one that the user passes
+// with --rival.
 //
-// Steps, for each planned process (plan.ts):
-//  1. Start it on the folder of the run, and show its progress.
-//  2. Convert each benchmark to a row as soon as it is reported, with what was observed from
-//     outside (monitor.ts).
-//  3. On an interrupt, kill it; the current benchmark gets no row.
-//  4. One that ends without a report of each benchmark has failed, whatever its exit code.
+// For each planned process (plan.ts):
+// 1. Start it on the run's directory, and show its progress.
+// 2. Convert each benchmark to a result row as soon as it is reported, adding the resource usage
+//    that monitor.ts observed.
+// 3. On an interrupt, kill the process; the current benchmark gets no row.
+// 4. A process that exits without reporting every benchmark has failed, whatever its exit code.
 
 import path from "node:path";
 import { EngineError } from "../../engines/errors.ts";
 import { nodeFileSystem } from "../../engines/storage/machine.ts";
 import type { Row } from "../../reports/model/result.ts";
-import { measuredNow } from "../measure/result.ts";
+import { stampMeasuredAt } from "../measure/result.ts";
 import type { RunSettings } from "../plan/combinations.ts";
-import type { StoreBeside, StoreRun, SuiteSettings } from "../run/suite.ts";
+import type { ExternalStore, StoreRun, SuiteSettings } from "../run/suite.ts";
 import { ProgramMonitor } from "./monitor.ts";
-import { DbBenchOutput, DbBenchTicks, type NativeReport } from "./output.ts";
+import { DbBenchOutput, DbBenchProgress, type NativeReport } from "./output.ts";
 import { type PlannedBenchmark, type PlannedProcess, planDbBench } from "./plan.ts";
-import { type Program, runProgram } from "./program.ts";
-import { nativeRow } from "./row.ts";
+import { type BenchmarkProgram, runProgram } from "./program.ts";
+import { buildNativeRow } from "./row.ts";
 
 interface DbBenchStoreOptions {
   /** Engine name for the rows. */
   readonly name: string;
-  readonly program: Program;
-  /** Size of the block cache in bytes; the default is that of the engines beside it. */
+  readonly program: BenchmarkProgram;
+  /**
+   * Size of the block cache in bytes. The default is the same as for the engines it is compared
+   * with.
+   */
   readonly cacheBytes?: number | undefined;
 }
 
-export class DbBenchStore implements StoreBeside {
+export class DbBenchStore implements ExternalStore {
   readonly name: string;
   readonly #options: DbBenchStoreOptions;
   readonly #warnings = new Set<string>();
@@ -44,10 +48,10 @@ export class DbBenchStore implements StoreBeside {
     return [...this.#warnings];
   }
 
-  lackOf({ offer, waitForCompactions }: RunSettings): string | undefined {
-    if (offer.kind === "open") return "it has no open loop";
-    if (waitForCompactions) return "its writes do not wait for compactions";
-    return offer.thinkMs === undefined ? undefined : "its clients have no think time";
+  findUnsupportedReason({ offer, waitForCompactions }: RunSettings): string | undefined {
+    if (offer.kind === "open") return "it does not support open-loop load";
+    if (waitForCompactions) return "it cannot make its writes wait for compactions";
+    return offer.thinkMs === undefined ? undefined : "it does not support think time";
   }
 
   async *execute(settings: SuiteSettings, run: StoreRun): AsyncGenerator<Row, void, undefined> {
@@ -58,9 +62,9 @@ export class DbBenchStore implements StoreBeside {
     try {
       for (const planned of planDbBench(settings, dir, cacheBytes)) {
         if (run.signal.aborted) return;
-        const call = new Call({ store, settings, run, planned, dir });
-        yield* call.rows();
-        for (const warning of call.warnings) this.#warnings.add(warning);
+        const invocation = new Invocation({ store, settings, run, planned, dir });
+        yield* invocation.rows();
+        for (const warning of invocation.warnings) this.#warnings.add(warning);
       }
     } finally {
       run.dataDir.emptyDir(folder);
@@ -68,7 +72,7 @@ export class DbBenchStore implements StoreBeside {
   }
 }
 
-interface CallOptions {
+interface InvocationOptions {
   readonly store: DbBenchStoreOptions & { readonly cacheBytes: number };
   readonly settings: SuiteSettings;
   readonly run: StoreRun;
@@ -76,26 +80,29 @@ interface CallOptions {
   readonly dir: string;
 }
 
-/** One process from start to end. */
-class Call {
-  readonly #options: CallOptions;
+/** One invocation of the program, from start to exit. */
+class Invocation {
+  readonly #options: InvocationOptions;
   readonly #output: DbBenchOutput;
   readonly #monitor = new ProgramMonitor();
-  /** Rows are completed when they are taken, after all output that came with them was read. */
+  /**
+   * Functions that complete a row. They are called only when the row is consumed, after all the
+   * output that arrived with it has been read.
+   */
   readonly #rows: (() => Row)[] = [];
   /** Index of the current benchmark. */
   #position = 0;
-  #ticks: DbBenchTicks;
+  #progressParser: DbBenchProgress;
   #wake: () => void = () => {};
 
-  constructor(options: CallOptions) {
+  constructor(options: InvocationOptions) {
     this.#options = options;
-    this.#output = new DbBenchOutput((report) => this.#reported(report), {
+    this.#output = new DbBenchOutput((report) => this.#handleReport(report), {
       onBegin: () => this.#monitor.noteBegin(),
       onTimed: (part) => this.#monitor.noteEnd(part),
-      onSkipped: (reason) => this.#skipped(reason),
+      onSkipped: (reason) => this.#handleSkip(reason),
     });
-    this.#ticks = this.#begin();
+    this.#progressParser = this.#beginBenchmark();
   }
 
   get warnings(): readonly string[] {
@@ -109,9 +116,9 @@ class Call {
       flags: planned.flags,
       signal: run.signal,
       onStart: (pid) => this.#monitor.start(pid),
-      onOutput: (line) => this.#output.line(line),
+      onOutput: (line) => this.#output.parseLine(line),
       onErrorOutput: (line) => {
-        const progress = this.#ticks.line(line);
+        const progress = this.#progressParser.parseLine(line);
         if (progress !== undefined) run.progress.update(progress);
       },
     }).finally(() => {
@@ -133,30 +140,34 @@ class Call {
     if (missing === undefined || run.signal.aborted) return;
     const { nativeName: name } = missing;
     const example = `${name} : 2.5 micros/op 400000 ops/sec 2.5 seconds 1000000 operations;`;
-    const cure = `it is to print one as db_bench does: "${example}"`;
-    throw new EngineError("ENGINE_IO", `${store.name} ended without a line of ${name}; ${cure}`);
+    const advice = `it must print one in db_bench's format: "${example}"`;
+    throw new EngineError(
+      "ENGINE_IO",
+      `${store.name} exited without printing a result line for ${name}; ${advice}`,
+    );
   }
 
   get #current(): PlannedBenchmark | undefined {
     return this.#options.planned.benchmarks[this.#position];
   }
 
-  #begin(): DbBenchTicks {
+  #beginBenchmark(): DbBenchProgress {
     const current = this.#current;
-    if (current === undefined) return new DbBenchTicks(0, 0);
+    if (current === undefined) return new DbBenchProgress(0, 0);
     const { benchmark, threads } = current;
     const label = benchmark === undefined ? "fill" : benchmark.name;
     this.#options.run.progress.begin(
       `${this.#options.store.name} ${label}`,
       benchmark !== undefined,
     );
-    return new DbBenchTicks(threads, this.#options.settings.workload.operations);
+    return new DbBenchProgress(threads, this.#options.settings.workload.operations);
   }
 
-  #reported(report: NativeReport): void {
+  #handleReport(report: NativeReport): void {
     const benchmark = this.#current?.benchmark;
-    const row = benchmark === undefined ? undefined : this.#rowOf(report);
-    // The program opens or empties its store before these, outside of the time that it reports.
+    const row = benchmark === undefined ? undefined : this.#buildRow(report);
+    // Before these benchmarks the program opens or empties its store, which is not part of the
+    // reported time.
     const hasSetup = this.#position === 0 || benchmark?.store === "empty";
     const complete = this.#monitor.finishBenchmark(report.seconds * 1e9, hasSetup);
     this.#advance(row);
@@ -164,25 +175,25 @@ class Call {
     this.#wake();
   }
 
-  #skipped(reason: string): void {
+  #handleSkip(reason: string): void {
     const { run, store } = this.#options;
     const name = this.#current?.benchmark?.name ?? "fill";
-    run.progress.leftOut(`${store.name} ${name} is left out: ${reason}`);
+    run.progress.reportSkipped(`skipping ${store.name} ${name}: ${reason}`);
     this.#advance(undefined);
   }
 
   #advance(row: Row | undefined): void {
     this.#options.run.progress.end(row);
     this.#position++;
-    this.#ticks = this.#begin();
+    this.#progressParser = this.#beginBenchmark();
   }
 
-  #rowOf(report: NativeReport): Row {
+  #buildRow(report: NativeReport): Row {
     const { benchmark, threads } = this.#current!;
     const { workload, durability } = this.#options.settings;
     const { records, valueBytes, conditions } = workload;
     const { name, program, cacheBytes } = this.#options.store;
-    const row = nativeRow(report, {
+    const row = buildNativeRow(report, {
       engine: name,
       version: program.version,
       benchmark: benchmark!,
@@ -192,28 +203,30 @@ class Call {
       valueBytes,
       cacheBytes,
       threads,
-      disk: folderFiles(this.#options.dir),
-      intervals: this.#ticks.intervals(report.operations, report.seconds),
-      notes: this.#notes(threads),
+      disk: measureDirectory(this.#options.dir),
+      intervals: this.#progressParser.finishIntervals(report.operations, report.seconds),
+      notes: this.#buildNotes(threads),
     });
-    // Rows are compared only with those of equal conditions.
-    return { ...row, ...measuredNow(), ...(conditions && { conditions }) };
+    // A row is compared only with rows that have the same conditions.
+    return { ...row, ...stampMeasuredAt(), ...(conditions && { conditions }) };
   }
 
-  #notes(threads: number): string[] {
+  #buildNotes(threads: number): string[] {
     const { program } = this.#options.store;
     const { settings } = this.#output;
     const notes = [...program.notes];
-    if (settings.length > 0) notes.push(`its settings: ${settings.join("; ")}`);
+    if (settings.length > 0) notes.push(`reported settings: ${settings.join("; ")}`);
     if (this.#options.settings.workload.seconds !== undefined)
-      notes.push("it has no limit of time");
-    if (threads > 1) notes.push(`${threads} threads of the system`);
+      notes.push("the time limit does not apply to this program");
+    if (threads > 1) notes.push(`${threads} operating system threads`);
     return [...notes, ...this.warnings];
   }
 }
 
-/** Number and size of the files in a folder, without those that vanish during the count. */
-function folderFiles(dir: string): { readonly files: number; readonly bytes: number } {
+/**
+ * Counts the files in a directory and their total size, ignoring files that are deleted meanwhile.
+ */
+function measureDirectory(dir: string): { readonly files: number; readonly bytes: number } {
   let files = 0;
   let bytes = 0;
   for (const name of nodeFileSystem.listSync(dir)) {

@@ -1,25 +1,25 @@
-// Describes the machine of a measurement, and reasons to doubt its figures.
+// Describes the machine on which a measurement runs, and any reasons to distrust its results.
 
 import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import type { Environment } from "../../reports/model/result.ts";
 import { measureClock } from "../measure/clock.ts";
-import { gitState, ringbenchVersion } from "../system/package-info.ts";
-import { type Check, good, poor, unknown } from "./check.ts";
+import { getGitState, getRingbenchVersion } from "../system/package-info.ts";
+import { createGoodCheck, createPoorCheck, createUnknownCheck, type DoctorCheck } from "./check.ts";
 
 const GOVERNOR_FILE = "/sys/devices/system/cpu/cpu0/cpufreq/scaling_governor";
 const HUGE_PAGES_FILE = "/sys/kernel/mm/transparent_hugepage/enabled";
 const MOUNTS_FILE = "/proc/self/mounts";
 
-/** @param dataDir folder of the engines' data, which may not exist yet. */
+/** @param dataDir the engines' data directory, which need not exist yet */
 export function captureEnvironment(dataDir: string): Environment {
   const cpus = os.cpus();
   const clock = measureClock();
   const governor = readLine(GOVERNOR_FILE);
   const hugePages = /\[(\w+)\]/.exec(readLine(HUGE_PAGES_FILE) ?? "")?.[1];
-  const fileSystem = fileSystemOf(dataDir);
-  const facts = {
+  const fileSystem = findFileSystemType(dataDir);
+  const info = {
     cpuModel: cpus[0]?.model.trim() || "unknown",
     cores: Math.max(1, os.availableParallelism()),
     memoryBytes: os.totalmem(),
@@ -30,19 +30,20 @@ export function captureEnvironment(dataDir: string): Environment {
     ...(fileSystem === undefined ? {} : { fileSystem }),
     node: process.version,
     v8: process.versions.v8,
-    ringbench: ringbenchVersion(),
-    ...gitState(),
+    ringbench: getRingbenchVersion(),
+    ...getGitState(),
     clockCostNs: clock.costNs,
     clockStepNs: clock.stepNs,
     loadAverage: os.loadavg()[0] ?? 0,
   };
-  return { ...facts, warnings: warningsOf(facts) };
+  return { ...info, warnings: listWarnings(info) };
 }
 
-/** Bytes available to this user on the disk of a folder. */
-export function freeBytesAt(dir: string): number {
+/** Returns the bytes available to this user on the file system that contains `dir`. */
+export function readFreeBytes(dir: string): number {
   const { bavail, bsize, frsize } = fs.statfsSync(dir);
-  // Blocks are counted in units of `frsize` (statvfs(3)), which older versions of Node lack.
+  // Blocks are counted in units of `frsize` (statvfs(3)), which older versions of Node do not
+  // report.
   return bavail * (frsize || bsize);
 }
 
@@ -55,15 +56,15 @@ function readLine(file: string): string | undefined {
   }
 }
 
-/** Type of the file system that contains a path, or its nearest existing parent. */
-function fileSystemOf(target: string): string | undefined {
+/** Returns the type of the file system that contains a path, or its nearest existing parent. */
+function findFileSystemType(target: string): string | undefined {
   let mounts: string;
   try {
     mounts = fs.readFileSync(MOUNTS_FILE, "utf8");
   } catch {
     return undefined;
   }
-  const real = nearestExisting(path.resolve(target));
+  const real = findNearestExisting(path.resolve(target));
   let longest = -1;
   let type: string | undefined;
   for (const line of mounts.split("\n")) {
@@ -73,7 +74,7 @@ function fileSystemOf(target: string): string | undefined {
       String.fromCharCode(Number.parseInt(octal, 8)),
     );
     const inside = real === mount || real.startsWith(mount.endsWith("/") ? mount : `${mount}/`);
-    // If two file systems are mounted on the same path, the later one counts.
+    // If two file systems are mounted on the same path, the later mount hides the earlier one.
     if (inside && mount.length >= longest) {
       longest = mount.length;
       type = kind;
@@ -82,7 +83,7 @@ function fileSystemOf(target: string): string | undefined {
   return type;
 }
 
-function nearestExisting(target: string): string {
+function findNearestExisting(target: string): string {
   for (let dir = target; ; dir = path.dirname(dir)) {
     if (fs.existsSync(dir)) return fs.realpathSync(dir);
     if (dir === path.dirname(dir)) return dir;
@@ -91,83 +92,89 @@ function nearestExisting(target: string): string {
 
 // Checks of the environment, used both for the warnings of a report and by `doctor`.
 
-type Facts = Omit<Environment, "warnings">;
+type MachineInfo = Omit<Environment, "warnings">;
 
 /** File systems in memory, which do not survive a power failure. */
 const IN_MEMORY: ReadonlySet<string> = new Set(["tmpfs", "ramfs"]);
-/** The root of a container. With `podman run --rm` it is `volatile`: a sync does nothing. */
+/**
+ * The root file systems of containers. `podman run --rm` mounts them `volatile`, so a sync does
+ * nothing.
+ */
 const OVERLAYS: ReadonlySet<string> = new Set(["overlay", "fuse.fuse-overlayfs"]);
 const CLOCK_STEP_MAX_NS = 1000;
 
-/** One line for each reason to doubt the figures. */
-function warningsOf(facts: Facts): string[] {
-  const warnings = environmentChecks(facts)
+/** Returns one warning for each reason to distrust the results. */
+function listWarnings(info: MachineInfo): string[] {
+  const warnings = runEnvironmentChecks(info)
     .filter(({ state }) => state === "poor")
     .map(({ found }) => found);
-  if (facts.gitDirty === true) warnings.push("the checkout differs from its commit");
+  if (info.gitDirty === true) warnings.push("the checkout has uncommitted changes");
   return warnings;
 }
 
-export function environmentChecks(facts: Facts): Check[] {
+export function runEnvironmentChecks(info: MachineInfo): DoctorCheck[] {
   return [
-    checkGovernor(facts),
-    checkLoadAverage(facts),
-    checkCores(facts),
-    checkFileSystem(facts),
-    checkClock(facts),
+    checkGovernor(info),
+    checkLoadAverage(info),
+    checkCores(info),
+    checkFileSystem(info),
+    checkClock(info),
   ];
 }
 
-function checkGovernor({ governor }: Facts): Check {
-  if (governor === undefined) return unknown("governor", "none is to be seen from here");
-  if (governor === "performance") return good("governor", governor);
-  return poor(
+function checkGovernor({ governor }: MachineInfo): DoctorCheck {
+  if (governor === undefined)
+    return createUnknownCheck("governor", "no CPU governor is visible on this system");
+  if (governor === "performance") return createGoodCheck("governor", governor);
+  return createPoorCheck(
     "governor",
-    `the CPU governor is ${governor}: the clock rate follows the load`,
+    `the CPU governor is ${governor}: the clock rate varies with the load`,
     "echo performance | sudo tee /sys/devices/system/cpu/cpu*/cpufreq/scaling_governor",
   );
 }
 
-function checkLoadAverage({ loadAverage, cores }: Facts): Check {
+function checkLoadAverage({ loadAverage, cores }: MachineInfo): DoctorCheck {
   const found = `load average ${loadAverage.toFixed(1)} on ${cores} cores`;
-  if (loadAverage <= cores / 2) return good("load average", found);
-  return poor(
+  if (loadAverage <= cores / 2) return createGoodCheck("load average", found);
+  return createPoorCheck(
     "load average",
     `the machine was busy before the run: ${found}`,
-    "wait until it has fallen, a minute or two after the work has ended: uptime",
+    "wait for the load average to fall, which takes a minute or two " +
+      "after other work ends; check with: uptime",
   );
 }
 
-function checkCores({ cores }: Facts): Check {
-  if (cores > 1) return good("cores", `${cores}`);
-  return poor(
+function checkCores({ cores }: MachineInfo): DoctorCheck {
+  if (cores > 1) return createGoodCheck("cores", `${cores}`);
+  return createPoorCheck(
     "cores",
-    "one core: background work of the engines takes turns with the load generator",
-    "a machine with two cores or more",
+    "only one core: the engines' background work competes with the load generator",
+    "use a machine with at least two cores",
   );
 }
 
-function checkFileSystem({ fileSystem }: Facts): Check {
-  if (fileSystem === undefined) return unknown("file system", "its type is not to be seen");
+function checkFileSystem({ fileSystem }: MachineInfo): DoctorCheck {
+  if (fileSystem === undefined)
+    return createUnknownCheck("file system", "cannot determine the file system type");
   if (OVERLAYS.has(fileSystem)) {
-    return poor(
+    return createPoorCheck(
       "file system",
-      `the data lies on ${fileSystem}, not on a volume: writes cost more, and syncs may be ignored`,
-      "give the container a volume (-v ringbench:/data), and name it by --dir",
+      `the data is on ${fileSystem}, not on a volume: writes are slower, and syncs may be ignored`,
+      "mount a volume in the container (-v ringbench:/data), and select it with --dir",
     );
   }
-  if (!IN_MEMORY.has(fileSystem)) return good("file system", fileSystem);
-  return poor(
+  if (!IN_MEMORY.has(fileSystem)) return createGoodCheck("file system", fileSystem);
+  return createPoorCheck(
     "file system",
-    `the data lies on ${fileSystem}: no durability level means anything there`,
-    "name a folder on a disk by --dir; these are there: df -hT",
+    `the data is on ${fileSystem}, which is in memory: durability levels have no effect there`,
+    "use --dir to select a directory on a disk; list the file systems with: df -hT",
   );
 }
 
-function checkClock({ clockStepNs }: Facts): Check {
-  const found = `the clock moves in steps of ${Math.round(clockStepNs)} ns`;
-  if (clockStepNs <= CLOCK_STEP_MAX_NS) return good("clock", found);
-  return poor(
+function checkClock({ clockStepNs }: MachineInfo): DoctorCheck {
+  const found = `the clock resolution is ${Math.round(clockStepNs)} ns`;
+  if (clockStepNs <= CLOCK_STEP_MAX_NS) return createGoodCheck("clock", found);
+  return createPoorCheck(
     "clock",
     found,
     "echo tsc | sudo tee /sys/devices/system/clocksource/clocksource0/current_clocksource",

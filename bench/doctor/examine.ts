@@ -1,13 +1,13 @@
-// Examines within about five seconds whether this machine is fit for benchmarks:
+// Checks, in about five seconds, whether this machine is suitable for benchmarks:
 //
-//  1. read the settings and the counters of the kernel;
-//  2. measure timers, disk and CPU in turn, since they would disturb each other;
-//  3. read the counters again: the difference shows the activity of other processes.
+// 1. Read the kernel's settings and counters.
+// 2. Measure timers, disk and CPU one after another, since they would disturb each other.
+// 3. Read the counters again. The difference shows the activity of other processes.
 
 import type { Environment } from "../../reports/model/result.ts";
-import type { Check } from "./check.ts";
-import { environmentChecks } from "./environment.ts";
-import { countedChecks, settingChecks, takeSample } from "./kernel-checks.ts";
+import type { DoctorCheck } from "./check.ts";
+import { runEnvironmentChecks } from "./environment.ts";
+import { runCounterChecks, runSettingChecks, takeSample } from "./kernel-checks.ts";
 import { checkLogMapping } from "./log-mapping.ts";
 import {
   checkFreeSpace,
@@ -17,43 +17,43 @@ import {
   type ExaminedMachine,
 } from "./measured-checks.ts";
 
-export interface Examination {
+export interface ExamineOptions {
   readonly machine: ExaminedMachine;
   readonly environment: Omit<Environment, "warnings">;
-  /** An empty folder on the disk to measure; files remain in it. */
+  /** An empty directory on the disk to measure. The checks leave files in it. */
   readonly dir: string;
   /** Free bytes on that disk. */
   readonly freeBytes: number;
   /** Ends the examination early; the remaining checks are unknown. */
   readonly signal: AbortSignal;
   /** Called before each measurement. */
-  readonly onStep: (what: string) => void;
+  readonly onStep: (description: string) => void;
 }
 
-export async function examine(examination: Examination): Promise<Check[]> {
-  const { machine, environment, dir, signal, onStep } = examination;
+export async function examineMachine(options: ExamineOptions): Promise<DoctorCheck[]> {
+  const { machine, environment, dir, signal, onStep } = options;
   const { clock, files } = machine;
   const startNs = clock.now();
   const before = takeSample(files);
-  const step = (what: string) => {
-    if (!signal.aborted) onStep(what);
+  const step = (description: string) => {
+    if (!signal.aborted) onStep(description);
   };
-  step("how late timers are");
+  step("timer latency");
   const timer = await checkTimer(machine, signal);
-  step("how long the disk takes");
+  step("disk sync latency");
   const sync = await checkSync(machine, signal, dir);
-  step("how even the CPU is");
+  step("CPU noise");
   const noise = await checkNoise(machine, signal);
   const after = takeSample(files);
-  // Causes precede their effects.
+  // List the likely causes before the measurements that they affect.
   return [
-    ...countedChecks(before, after, clock.now() - startNs),
-    ...environmentChecks(environment),
-    ...settingChecks(files),
+    ...runCounterChecks(before, after, clock.now() - startNs),
+    ...runEnvironmentChecks(environment),
+    ...runSettingChecks(files),
     noise,
     timer,
     sync,
     checkLogMapping(files, dir),
-    checkFreeSpace(examination.freeBytes),
+    checkFreeSpace(options.freeBytes),
   ];
 }

@@ -1,90 +1,101 @@
-// A process of the suite as its parent sees it. A machine that is busy may take long to start Node
-// and to load an engine, so only the silence of an engine at work is held against it.
+// The parent's handle on a child process of the fault suite. A busy machine may take a long time to
+// start Node and load an engine, so silence counts as a hang only while the engine itself is
+// running.
 
 import { type Child, HangFailure } from "../../engines/conformance/process.ts";
-import { ENGINE_WORKS, SUITE_WORKS } from "./messages.ts";
+import { ENGINE_RUNNING, SUITE_RUNNING } from "./messages.ts";
 
-export interface Limits {
-  /** For Node to start, to load an engine and to make the first store. */
+export interface FaultSuiteLimits {
+  /** Time allowed for Node to start, load the engine and create the first store. */
   readonly startMs: number;
-  /** For an engine to answer. */
+  /** Time allowed for a running engine to respond. */
   readonly hangMs: number;
-  /** Deaths and hangs after which the rest of a fault is left out. */
+  /** Number of crashes and hangs after which the remaining cases of a fault are skipped. */
   readonly failuresMax: number;
 }
 
-export const LIMITS: Limits = { startMs: 60_000, hangMs: 2000, failuresMax: 20 };
+export const FAULT_SUITE_LIMITS: FaultSuiteLimits = {
+  startMs: 60_000,
+  hangMs: 2000,
+  failuresMax: 20,
+};
 
 export class EngineChild {
   readonly #child: Child;
-  readonly #limits: Limits;
-  #isAtWork = false;
-  /** A process that the child has watched by strace, and that would outlive it. */
-  #watchedPid: number | undefined;
+  readonly #limits: FaultSuiteLimits;
+  #isEngineRunning = false;
+  /** A process that the child runs under strace, and that would otherwise outlive it. */
+  #tracedPid: number | undefined;
 
-  constructor(child: Child, limits: Limits) {
+  constructor(child: Child, limits: FaultSuiteLimits) {
     this.#child = child;
     this.#limits = limits;
   }
 
-  /** All that it has said so far, without who works. */
-  get answers(): readonly string[] {
-    return this.#child.lines.filter((line) => workerIn(line) === undefined);
-  }
-
-  /** Whether the engine has got to work; else nothing that happens is its fault. */
-  get isAtWork(): boolean {
-    return this.#isAtWork;
+  /**
+   * All lines that the child has printed so far, except the status lines that report whether the
+   * suite or the engine is running.
+   */
+  get responses(): readonly string[] {
+    return this.#child.lines.filter((line) => parseStatusLine(line) === undefined);
   }
 
   /**
-   * The next line that is an answer. Throws HangFailure when the engine is silent for too long,
-   * another ConformanceFailure when the process has ended, and NotReady when the engine did not
-   * get to work.
+   * Whether the engine is running, rather than the suite's own code. Only then is a failure
+   * attributed to the engine.
    */
-  async nextAnswer(startMs = this.#limits.startMs): Promise<string> {
+  get isEngineRunning(): boolean {
+    return this.#isEngineRunning;
+  }
+
+  /**
+   * Returns the next line that is not a status line. Throws HangFailure if the engine is silent for
+   * too long, another ConformanceFailure if the process has exited, and StartTimeoutError if the
+   * engine did not start in time.
+   */
+  async readResponse(startMs = this.#limits.startMs): Promise<string> {
     for (;;) {
       const line = await this.#nextLine(startMs);
-      const worker = workerIn(line);
-      if (worker === undefined) return line;
-      this.#isAtWork = worker.isEngine;
-      this.#watchedPid = worker.pid;
+      const status = parseStatusLine(line);
+      if (status === undefined) return line;
+      this.#isEngineRunning = status.isEngine;
+      this.#tracedPid = status.pid;
     }
   }
 
-  tell(question: object): void {
-    this.#child.tell(JSON.stringify(question));
+  send(request: object): void {
+    this.#child.send(JSON.stringify(request));
   }
 
   async kill(): Promise<void> {
-    if (this.#watchedPid !== undefined) killIfThere(this.#watchedPid);
+    if (this.#tracedPid !== undefined) killIfRunning(this.#tracedPid);
     await this.#child.kill();
   }
 
   async #nextLine(startMs: number): Promise<string> {
-    if (this.#isAtWork) return this.#child.nextLine(this.#limits.hangMs);
+    if (this.#isEngineRunning) return this.#child.nextLine(this.#limits.hangMs);
     try {
       return await this.#child.nextLine(startMs);
     } catch (error) {
-      throw error instanceof HangFailure ? new NotReady(startMs) : error;
+      throw error instanceof HangFailure ? new StartTimeoutError(startMs) : error;
     }
   }
 }
 
-function workerIn(line: string) {
-  const [who, pid] = line.split(" by ");
-  if (who !== SUITE_WORKS && who !== ENGINE_WORKS) return undefined;
-  return { isEngine: who === ENGINE_WORKS, pid: pid === undefined ? undefined : Number(pid) };
+function parseStatusLine(line: string) {
+  const [state, pid] = line.split(" by ");
+  if (state !== SUITE_RUNNING && state !== ENGINE_RUNNING) return undefined;
+  return { isEngine: state === ENGINE_RUNNING, pid: pid === undefined ? undefined : Number(pid) };
 }
 
-export class NotReady extends Error {
+export class StartTimeoutError extends Error {
   constructor(startMs: number) {
-    super(`it did not start and make its first store within ${startMs / 1000} s`);
-    this.name = "NotReady";
+    super(`the engine did not start and create its first store within ${startMs / 1000} s`);
+    this.name = "StartTimeoutError";
   }
 }
 
-function killIfThere(pid: number): void {
+function killIfRunning(pid: number): void {
   try {
     process.kill(pid, "SIGKILL");
   } catch (error) {

@@ -1,33 +1,37 @@
-// `engines --suite faults`: hurts the stores of several engines in the same ways, and counts what
-// becomes of them.
+// `engines --suite faults`: injects the same faults into the stores of several engines, and counts
+// the outcomes.
 //
-// Every engine has a process that tries its cases, and is replaced when it dies or hangs. The time
-// is shared evenly over engines and faults, so a slow engine has fewer cases and not more time. The
-// start of an engine is a cost of all its faults, and what one fault leaves is for those after it.
+// Each engine runs its cases in a child process, which is replaced if it crashes or hangs. The time
+// is divided evenly among engines and faults, so a slow engine runs fewer cases instead of taking
+// longer. An engine's startup time is charged to all its faults, and time that one fault does not
+// use passes to the following faults.
 
 import fs from "node:fs";
 import path from "node:path";
 import { ConformanceFailure } from "../../engines/conformance/expect.ts";
-import { EndFailure, HangFailure, launch } from "../../engines/conformance/process.ts";
+import { HangFailure, launchChild, ProcessExitFailure } from "../../engines/conformance/process.ts";
 import type { Durability, EngineModule, EngineOptions } from "../../engines/engine.ts";
 import type { Clock } from "../../engines/storage/machine.ts";
 import type { FaultName } from "../../reports/model/fault-kinds.ts";
 import type { FaultRow } from "../../reports/model/fault-result.ts";
-import { EngineChild, type Limits, NotReady } from "./engine-child.ts";
-import type { CaseAnswer, EngineQuestion, EngineTask, FaultScope, NotTried } from "./messages.ts";
-import { OutsideCases, PROGRAM } from "./outside.ts";
+import { EngineChild, type FaultSuiteLimits, StartTimeoutError } from "./engine-child.ts";
+import { ENGINE_PROCESS_PATH, ExternalWriterCases } from "./external-writer.ts";
+import type { CaseRequest, EngineTask, FaultCaseResult, FaultScope, NotTried } from "./messages.ts";
 
-const INTERRUPTED = "it was interrupted";
-const TIME_OVER = "the time was over; give more with --time";
-/** Cases that no engine could tell from a sound store, and that are not among those of a fault. */
-const NOT_AMONG: Partial<Record<FaultName, string>> = {
+const INTERRUPTED = "the run was interrupted";
+const TIME_LIMIT_REACHED = "the time limit was reached; increase --time";
+/**
+ * Notes on the cases that a fault excludes, because no engine could distinguish them from an intact
+ * store.
+ */
+const EXCLUDED_CASE_NOTES: Partial<Record<FaultName, string>> = {
   "older file":
-    "an open log that was replaced by itself at an earlier moment, or a whole folder of that " +
-    "moment, cannot be told from a sound one, and is not counted",
+    "rolling back an open log, or the entire directory, to an earlier state is undetectable, " +
+    "so these cases are not counted",
 };
 
-export interface TriedEngine {
-  /** For the rows; two modules may have the same. */
+export interface FaultSuiteEngine {
+  /** The name shown in the result rows. Two modules may have the same name. */
   readonly name: string;
   readonly specifier: string;
   readonly module: Pick<EngineModule, "version">;
@@ -38,19 +42,22 @@ export interface FaultSuiteOptions {
   readonly durability: Durability;
   readonly seed: number;
   readonly faults: readonly FaultName[];
-  /** For each fault of an engine, with its part of the start. The last case may end later. */
-  readonly secondsEach: number;
-  readonly limits: Limits;
-  /** For each fault of an engine; the default is no limit. */
+  /**
+   * The time budget per engine and fault, including a share of the engine's startup. The last case
+   * may overrun it.
+   */
+  readonly secondsPerFault: number;
+  readonly limits: FaultSuiteLimits;
+  /** The maximum number of cases per engine and fault; unlimited by default. */
   readonly casesMax?: number;
-  /** The only case to try; by default all from the first on. */
+  /** The number of a single case to run. By default, all cases run in order. */
   readonly only?: number;
-  /** An existing folder. */
+  /** An existing directory. */
   readonly dir: string;
   readonly clock: Clock;
   readonly signal: AbortSignal;
-  /** The command that shows a case again. */
-  readonly commandOf: (engine: string, fault: FaultName, n: number) => string;
+  /** Returns the command that reproduces a case. */
+  readonly formatReproCommand: (engine: string, fault: FaultName, n: number) => string;
   readonly onRow: (row: FaultRow) => void;
 }
 
@@ -59,106 +66,136 @@ type Counts = Pick<
   | ("cases" | "detected" | "recovered" | "prefix" | "wrongValue" | "missingKey")
   | ("resurrected" | "crash" | "hang")
 >;
-type Counted = Exclude<keyof Counts, "cases">;
+type CountedOutcome = Exclude<keyof Counts, "cases">;
 
-interface Seen extends Omit<CaseAnswer, "outcome"> {
-  readonly outcome: Counted;
+interface ObservedCase extends Omit<FaultCaseResult, "outcome"> {
+  readonly outcome: CountedOutcome;
 }
 
-const HARMLESS: ReadonlySet<Counted> = new Set(["detected", "recovered", "prefix"]);
+/**
+ * The engine reported the damage (`detected`), kept all data (`recovered`), or lost only its latest
+ * writes where that is allowed (`prefix`).
+ */
+const HARMLESS: ReadonlySet<CountedOutcome> = new Set(["detected", "recovered", "prefix"]);
 
-/** Tries all faults on one engine. Rejects when its first store cannot be made in time. */
-export async function hurtEngine(
-  engine: TriedEngine,
+/** Runs all faults against one engine. Rejects if its initial store cannot be created in time. */
+export async function runFaultSuiteOnEngine(
+  engine: FaultSuiteEngine,
   options: FaultSuiteOptions,
 ): Promise<FaultRow[]> {
-  const patient = new Patient(engine, options);
+  const runner = new EngineFaultRunner(engine, options);
   const rows: FaultRow[] = [];
   try {
-    if (!(await patient.isReady())) throw new Error(`no store was made: ${TIME_OVER}`);
+    if (!(await runner.ensureStarted()))
+      throw new Error(`cannot create the initial store: ${TIME_LIMIT_REACHED}`);
     for (const [i, fault] of options.faults.entries()) {
       if (options.signal.aborted) break;
-      const row = await patient.rowOf(fault, options.faults.length - i);
+      const row = await runner.runFault(fault, options.faults.length - i);
       rows.push(row);
       options.onRow(row);
     }
     return rows;
   } finally {
-    await patient.close();
+    await runner.close();
   }
 }
 
 /** Counts the outcomes of the cases of one fault. */
 class Tally {
   readonly counts: Counts = {
-    ...{ cases: 0, detected: 0, recovered: 0, prefix: 0 },
-    ...{ wrongValue: 0, missingKey: 0, resurrected: 0, crash: 0, hang: 0 },
+    cases: 0,
+    detected: 0,
+    recovered: 0,
+    prefix: 0,
+    wrongValue: 0,
+    missingKey: 0,
+    resurrected: 0,
+    crash: 0,
+    hang: 0,
   };
-  /** Cases that would change nothing, or that nobody could tell from a sound store. */
-  idle = 0;
+  /**
+   * The number of skipped cases, which would change nothing or be indistinguishable from an intact
+   * store.
+   */
+  skipped = 0;
   example: FaultRow["example"];
-  #isInvented = false;
+  #exampleHasUnwrittenValue = false;
 
-  /** @param isTold whether it is an example even if all is well */
-  add({ outcome, what, isInvented = false }: Seen, isTold: boolean, command: () => string): void {
+  /**
+   * @param isAlwaysExample whether to keep the case as the example even if its outcome is harmless
+   */
+  add(
+    { outcome, what, hasUnwrittenValue = false }: ObservedCase,
+    isAlwaysExample: boolean,
+    command: () => string,
+  ): void {
     this.counts.cases++;
     this.counts[outcome]++;
-    if (HARMLESS.has(outcome) && !isTold) return;
-    // A value that nobody wrote says more than an old one.
-    if (this.example !== undefined && (!isInvented || this.#isInvented)) return;
-    this.#isInvented = isInvented;
+    if (HARMLESS.has(outcome) && !isAlwaysExample) return;
+    // Keep the first example, except that a value that was never written replaces a less serious
+    // one.
+    if (this.example !== undefined && (!hasUnwrittenValue || this.#exampleHasUnwrittenValue))
+      return;
+    this.#exampleHasUnwrittenValue = hasUnwrittenValue;
     this.example = { what, command: command() };
   }
 }
 
-/** One engine with the process that tries its cases. */
-class Patient {
-  readonly #engine: TriedEngine;
+/** Runs the fault cases of one engine, and manages the child process that executes them. */
+class EngineFaultRunner {
+  readonly #engine: FaultSuiteEngine;
   readonly #options: FaultSuiteOptions;
   readonly #dir: string;
-  readonly #outside: OutsideCases;
-  /** When the time of all faults is over. */
+  readonly #externalWriter: ExternalWriterCases;
+  /** The deadline for all faults of this engine. */
   readonly #endNs: number;
   #child: EngineChild | undefined;
   #scopes: Readonly<Record<string, FaultScope>> = {};
 
-  constructor(engine: TriedEngine, options: FaultSuiteOptions) {
+  constructor(engine: FaultSuiteEngine, options: FaultSuiteOptions) {
     this.#engine = engine;
     this.#options = options;
-    this.#endNs = options.clock.now() + options.faults.length * options.secondsEach * 1e9;
-    // As the kernel names it, and so strace.
+    this.#endNs = options.clock.now() + options.faults.length * options.secondsPerFault * 1e9;
+    // Resolve symbolic links, because strace prints real paths.
     this.#dir = fs.realpathSync(fs.mkdtempSync(path.join(options.dir, "engine-")));
-    this.#outside = new OutsideCases(this.#taskIn(this.#dir), options.dir, options.limits);
+    this.#externalWriter = new ExternalWriterCases(
+      this.#createTask(this.#dir),
+      options.dir,
+      options.limits,
+    );
   }
 
-  async rowOf(fault: FaultName, faultsLeft: number): Promise<FaultRow> {
+  async runFault(fault: FaultName, faultsLeft: number): Promise<FaultRow> {
     const { clock, durability, only } = this.#options;
     const tally = new Tally();
-    let end: string | undefined = TIME_OVER;
-    if (await this.isReady()) {
+    let end: string | undefined = TIME_LIMIT_REACHED;
+    if (await this.ensureStarted()) {
       const now = clock.now();
-      end = await this.#tryCases(fault, now + (this.#endNs - now) / faultsLeft, tally);
+      end = await this.#runCases(fault, now + (this.#endNs - now) / faultsLeft, tally);
     }
     const { possible } = this.#scopes[fault]!;
-    const idle = only === undefined ? tally.idle : 0;
-    const note = this.#noteOf(fault, tally, end);
+    const excludedCases = only === undefined ? tally.skipped : 0;
+    const note = this.#formatNote(fault, tally, end);
     return {
-      ...{ engine: this.#engine.name, engineVersion: this.#engine.module.version() },
-      ...{ durability, fault, ...tally.counts },
-      ...(possible === Number.MAX_SAFE_INTEGER ? {} : { possible: possible - idle }),
+      engine: this.#engine.name,
+      engineVersion: this.#engine.module.version(),
+      durability,
+      fault,
+      ...tally.counts,
+      ...(possible === Number.MAX_SAFE_INTEGER ? {} : { possible: possible - excludedCases }),
       ...(note === "" ? {} : { note }),
       ...(tally.example === undefined ? {} : { example: tally.example }),
     };
   }
 
   async close(): Promise<void> {
-    await this.#end();
+    await this.#stopChild();
     fs.rmSync(this.#dir, { recursive: true, force: true });
   }
 
-  /** Returns why not all cases were tried; undefined if they were. */
-  async #tryCases(fault: FaultName, endNs: number, tally: Tally): Promise<string | undefined> {
-    const { clock, signal, casesMax, only, limits, commandOf } = this.#options;
+  /** Returns the reason for stopping early, or undefined if all cases ran. */
+  async #runCases(fault: FaultName, endNs: number, tally: Tally): Promise<string | undefined> {
+    const { clock, signal, casesMax, only, limits, formatReproCommand } = this.#options;
     const { specifier } = this.#engine;
     const { counts } = tally;
     const { possible } = this.#scopes[fault]!;
@@ -166,56 +203,63 @@ class Patient {
     const last = only === undefined ? possible : Math.min(only + 1, possible);
     for (let n = first; n < last && counts.cases !== casesMax; n++) {
       if (signal.aborted) return INTERRUPTED;
-      if (!(await this.isReady()) || (n > first && clock.now() > endNs)) return TIME_OVER;
-      const seen = await this.#try(fault, n);
-      if (seen === undefined) tally.idle++;
+      if (!(await this.ensureStarted()) || (n > first && clock.now() > endNs))
+        return TIME_LIMIT_REACHED;
+      const seen = await this.#runCase(fault, n);
+      if (seen === undefined) tally.skipped++;
       else if ("notTried" in seen) return seen.notTried;
-      else tally.add(seen, only !== undefined, () => commandOf(specifier, fault, n));
+      else tally.add(seen, only !== undefined, () => formatReproCommand(specifier, fault, n));
       if (counts.crash + counts.hang < limits.failuresMax) continue;
-      return `the rest was left out after ${limits.failuresMax} deaths and hangs`;
+      return `the remaining cases were skipped after ${limits.failuresMax} crashes and hangs`;
     }
     return undefined;
   }
 
-  /** @param end why not all cases were tried */
-  #noteOf(fault: FaultName, { counts, idle }: Tally, end: string | undefined): string {
+  /** @param end the reason for stopping early, if any */
+  #formatNote(fault: FaultName, { counts, skipped }: Tally, end: string | undefined): string {
     const { how, notTried = end, possible } = this.#scopes[fault]!;
-    const notes = [NOT_AMONG[fault]];
-    if (counts.cases > 0) notes.unshift(how, end === TIME_OVER ? undefined : end);
+    const notes = [EXCLUDED_CASE_NOTES[fault]];
+    if (counts.cases > 0) notes.unshift(how, end === TIME_LIMIT_REACHED ? undefined : end);
     else if (notTried !== undefined) notes.unshift(`not tried: ${notTried}`);
-    else if (idle > 0) notes.unshift("no case: each would leave a store like a sound one");
-    else if (possible === 0) notes.unshift("no case: the store has no file that is large enough");
+    else if (skipped > 0)
+      notes.unshift("no cases: each would be indistinguishable from an intact store");
+    else if (possible === 0)
+      notes.unshift("no cases: no file of the store is large enough for this fault");
     return notes.filter((note) => note !== undefined).join("; ");
   }
 
-  /** Undefined where there is no such case. */
-  async #try(fault: FaultName, n: number): Promise<Seen | NotTried | undefined> {
+  /** Resolves to undefined if the case does not exist. */
+  async #runCase(fault: FaultName, n: number): Promise<ObservedCase | NotTried | undefined> {
     try {
-      const question = this.#scopes[fault]!.isOutside
-        ? await this.#outside.play(fault, n)
+      const request = this.#scopes[fault]!.hasExternalWriter
+        ? await this.#externalWriter.runWriter(fault, n)
         : { fault, n };
-      if (question === undefined || "notTried" in question) return question;
-      return await this.#ask(question);
+      if (request === undefined || "notTried" in request) return request;
+      return await this.#sendRequest(request);
     } catch (error) {
       if (!(error instanceof ConformanceFailure)) throw error;
-      if (error instanceof EndFailure && error.isAsked) return { notTried: INTERRUPTED };
+      if (error instanceof ProcessExitFailure && error.isInterrupted)
+        return { notTried: INTERRUPTED };
       const outcome = error instanceof HangFailure ? "hang" : "crash";
       return { outcome, what: `case ${n}: ${error.message}` };
     }
   }
 
-  async #ask(question: EngineQuestion): Promise<CaseAnswer | NotTried | undefined> {
+  async #sendRequest(request: CaseRequest): Promise<FaultCaseResult | NotTried | undefined> {
     try {
-      this.#child!.tell(question);
-      return JSON.parse(await this.#child!.nextAnswer()) ?? undefined;
+      this.#child!.send(request);
+      return JSON.parse(await this.#child!.readResponse()) ?? undefined;
     } catch (error) {
-      await this.#end();
+      await this.#stopChild();
       throw error;
     }
   }
 
-  /** Starts the engine if it does not run. False when the time is over, also before it is ready. */
-  async isReady(): Promise<boolean> {
+  /**
+   * Starts the engine process unless it is running. Returns false if the deadline has passed, or
+   * passes during startup.
+   */
+  async ensureStarted(): Promise<boolean> {
     const { clock, dir: tempDir, limits } = this.#options;
     const leftMs = (this.#endNs - clock.now()) / 1e6;
     if (leftMs <= 0) return false;
@@ -223,25 +267,26 @@ class Patient {
     const dir = path.join(this.#dir, "cases");
     fs.rmSync(dir, { recursive: true, force: true });
     fs.mkdirSync(dir, { recursive: true });
-    const task = { ...this.#taskIn(dir), task: "try" };
-    this.#child = new EngineChild(launch(task, tempDir, PROGRAM), limits);
+    // The task "try" runs one case per request.
+    const task = { ...this.#createTask(dir), task: "try" };
+    this.#child = new EngineChild(launchChild(task, tempDir, ENGINE_PROCESS_PATH), limits);
     try {
-      const scopes = await this.#child.nextAnswer(Math.min(leftMs, limits.startMs));
+      const scopes = await this.#child.readResponse(Math.min(leftMs, limits.startMs));
       this.#scopes = JSON.parse(scopes);
       return true;
     } catch (error) {
-      await this.#end();
-      if (error instanceof NotReady && leftMs < limits.startMs) return false;
+      await this.#stopChild();
+      if (error instanceof StartTimeoutError && leftMs < limits.startMs) return false;
       throw error;
     }
   }
 
-  async #end(): Promise<void> {
+  async #stopChild(): Promise<void> {
     await this.#child?.kill();
     this.#child = undefined;
   }
 
-  #taskIn(dir: string): Omit<EngineTask, "task"> {
+  #createTask(dir: string): Omit<EngineTask, "task"> {
     const { durability, seed } = this.#options;
     const { specifier, settings } = this.#engine;
     return { specifier, durability, settings, seed, dir };

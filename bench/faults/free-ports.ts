@@ -9,24 +9,24 @@ import type { Timer } from "../measure/timer.ts";
 
 export const HOST = "127.0.0.1";
 /**
- * Where this user's processes agree on ports. It is the same for all of them, whatever TMPDIR says,
- * since they share the ports too.
+ * The lock directory through which this user's processes coordinate their choice of ports. It
+ * ignores TMPDIR, because processes with different TMPDIR values still share the same ports.
  */
 export const PORTS_DIR = `/tmp/ringbench-ports-${process.getuid?.()}`;
 const PORT_MAX = 65_535;
-const LOOK_EVERY_NS = 50e6;
-/** Number of tries before the user is informed. */
-const LOOKS_IN_SILENCE = 40;
+const POLL_INTERVAL_NS = 50e6;
+/** The number of failed attempts after which `onWait` is called. */
+const ATTEMPTS_BEFORE_NOTICE = 40;
 
 /**
  * Takes a lock that must be held from the search for free ports until the nodes listen there.
  * Otherwise, two processes of this user could choose the same ports.
  *
- * @param onWait called once if another process holds the lock for long, since its stores may take
+ * @param onWait called once if another process holds the lock for a long time; its stores may take
  *   minutes to open.
  */
 export async function lockPorts(timer: Timer, onWait?: () => void): Promise<FolderLock> {
-  for (let looks = 1; ; looks++) {
+  for (let attempts = 1; ; attempts++) {
     try {
       nodeFileSystem.makeDirSync(PORTS_DIR);
       return nodeFileSystem.lockSync(PORTS_DIR);
@@ -35,37 +35,46 @@ export async function lockPorts(timer: Timer, onWait?: () => void): Promise<Fold
       // File systems without locks must not prevent starting a cluster.
       if (!isHeld) return { release: () => {} };
     }
-    if (looks === LOOKS_IN_SILENCE) onWait?.();
-    await new Promise<void>((resolve) => void timer.after(LOOK_EVERY_NS, resolve));
+    if (attempts === ATTEMPTS_BEFORE_NOTICE) onWait?.();
+    await new Promise<void>((resolve) => void timer.after(POLL_INTERVAL_NS, resolve));
   }
 }
 
 /** Returns the ports that are in use. */
-export async function takenPorts(ports: readonly number[]): Promise<number[]> {
+export async function findPortsInUse(ports: readonly number[]): Promise<number[]> {
   const taken: number[] = [];
   for (const port of ports) if (!(await isFree(port))) taken.push(port);
   return taken;
 }
 
-/** The ports from `first` on. Rejects with ClusterError CLUSTER_SETTINGS if one is in use. */
-export async function portsFrom(first: number, count: number): Promise<number[]> {
+/**
+ * Returns `count` consecutive ports, starting at `first`. Rejects with ClusterError
+ * CLUSTER_SETTINGS if any of them is in use.
+ */
+export async function requirePortRange(first: number, count: number): Promise<number[]> {
   const ports = Array.from({ length: count }, (_, i) => first + i);
-  const taken = await takenPorts(ports.filter((port) => port <= PORT_MAX));
+  const taken = await findPortsInUse(ports.filter((port) => port <= PORT_MAX));
   if (taken.length === 0 && first + count - 1 <= PORT_MAX) return ports;
-  const why = taken.length === 0 ? `ports end at ${PORT_MAX}` : `taken: ${taken.join(", ")}`;
-  const cure = "give another first port, or none to take the next that are free";
-  const what = `the cluster needs the ports ${first} to ${first + count - 1}`;
-  throw new ClusterError("CLUSTER_SETTINGS", `${what}, ${why}; ${cure}`);
+  const why =
+    taken.length === 0
+      ? `the highest port is ${PORT_MAX}`
+      : `these ports are in use: ${taken.join(", ")}`;
+  const advice = "choose another first port, or omit it to use the next free ports";
+  const what = `the cluster requires ports ${first} to ${first + count - 1}`;
+  throw new ClusterError("CLUSTER_SETTINGS", `${what}, but ${why}; ${advice}`);
 }
 
-/** The first free ports from `first` on. */
-export async function freePorts(first: number, count: number): Promise<number[]> {
+/** Returns the first `count` free ports at or above `first`. */
+export async function findFreePorts(first: number, count: number): Promise<number[]> {
   const ports: number[] = [];
   for (let port = first; ports.length < count && port <= PORT_MAX; port++) {
     if (await isFree(port)) ports.push(port);
   }
   if (ports.length === count) return ports;
-  throw new ClusterError("CLUSTER_SETTINGS", `no ${count} ports are free from ${first} on`);
+  throw new ClusterError(
+    "CLUSTER_SETTINGS",
+    `cannot find ${count} free ports at or above ${first}`,
+  );
 }
 
 function isFree(port: number): Promise<boolean> {

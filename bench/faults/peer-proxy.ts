@@ -1,66 +1,76 @@
-// An HTTP proxy for one server, through which it reaches its peers. Each peer has one address for
-// all others, which does not tell who asks. Here that is known, so that a request or a connection
-// takes the link between these two, which can be cut (server-links.ts).
+// An HTTP proxy through which one server reaches its peers. A peer advertises the same address to
+// all servers, so the address alone does not identify the sender. With one proxy per server the
+// sender is known, and each request or connection is routed over the link between the two servers,
+// which can be cut (server-links.ts).
 
 import http from "node:http";
 import net from "node:net";
 import type { Duplex } from "node:stream";
 import { HOST } from "./free-ports.ts";
 
-/** The port of the link to the peer that listens there; undefined if there is none. */
-type LinkTo = (peerPort: number) => Promise<number> | undefined;
+/** Each request gets its own connection, because some responses never end. */
+const CONNECTION_OPTIONS = { agent: false, noDelay: true };
+
+/**
+ * Returns the port of the link to the peer that listens on `peerPort`, or undefined for an unknown
+ * peer.
+ */
+type FindLinkPort = (peerPort: number) => Promise<number> | undefined;
 
 export class PeerProxy {
   readonly #server: http.Server;
   readonly #tunnels = new Set<Duplex>();
 
-  private constructor(linkTo: LinkTo) {
+  private constructor(findLinkPort: FindLinkPort) {
     this.#server = http.createServer(async (request, response) => {
       const { method, headers, url } = request;
-      // Proxies are asked for whole addresses.
-      const to = URL.canParse(url!) ? new URL(url!) : undefined;
-      const port = to && (await linkTo(Number(to.port)));
+      // Requests to a proxy carry an absolute URL.
+      const targetUrl = URL.canParse(url!) ? new URL(url!) : undefined;
+      const port = targetUrl && (await findLinkPort(Number(targetUrl.port)));
       if (port === undefined) {
         response.destroy();
         return;
       }
-      const onward = http.request({
-        ...{ host: HOST, port, path: to!.pathname + to!.search },
-        // A connection of its own for each, since some answers never end.
-        ...{ method, headers, agent: false, noDelay: true },
+      const upstreamRequest = http.request({
+        host: HOST,
+        port,
+        path: targetUrl!.pathname + targetUrl!.search,
+        method,
+        headers,
+        ...CONNECTION_OPTIONS,
       });
-      onward.on("error", () => response.destroy());
-      response.on("close", () => onward.destroy());
-      onward.on("response", (answer) => {
-        answer.on("error", () => response.destroy());
-        response.writeHead(answer.statusCode!, answer.headers);
+      upstreamRequest.on("error", () => response.destroy());
+      response.on("close", () => upstreamRequest.destroy());
+      upstreamRequest.on("response", (upstreamResponse) => {
+        upstreamResponse.on("error", () => response.destroy());
+        response.writeHead(upstreamResponse.statusCode!, upstreamResponse.headers);
         response.flushHeaders();
-        answer.pipe(response);
+        upstreamResponse.pipe(response);
       });
-      request.pipe(onward);
+      request.pipe(upstreamRequest);
     });
     this.#server.keepAliveTimeout = 0;
-    this.#server.on("connect", async ({ url }, near, head) => {
-      this.#tunnels.add(near);
-      near.on("close", () => this.#tunnels.delete(near));
-      near.on("error", () => near.destroy());
-      const port = await linkTo(Number(url!.slice(url!.lastIndexOf(":") + 1)));
-      if (port === undefined || near.destroyed) {
-        near.destroy();
+    this.#server.on("connect", async ({ url }, clientSocket, head) => {
+      this.#tunnels.add(clientSocket);
+      clientSocket.on("close", () => this.#tunnels.delete(clientSocket));
+      clientSocket.on("error", () => clientSocket.destroy());
+      const port = await findLinkPort(Number(url!.slice(url!.lastIndexOf(":") + 1)));
+      if (port === undefined || clientSocket.destroyed) {
+        clientSocket.destroy();
         return;
       }
-      const far = net.connect({ host: HOST, port, noDelay: true });
-      far.on("error", () => near.destroy());
-      far.on("close", () => near.destroy());
-      near.on("close", () => far.destroy());
-      near.write("HTTP/1.1 200 OK\r\n\r\n");
-      far.write(head);
-      near.pipe(far).pipe(near);
+      const upstreamSocket = net.connect({ host: HOST, port, noDelay: true });
+      upstreamSocket.on("error", () => clientSocket.destroy());
+      upstreamSocket.on("close", () => clientSocket.destroy());
+      clientSocket.on("close", () => upstreamSocket.destroy());
+      clientSocket.write("HTTP/1.1 200 OK\r\n\r\n");
+      upstreamSocket.write(head);
+      clientSocket.pipe(upstreamSocket).pipe(clientSocket);
     });
   }
 
-  static async open(linkTo: LinkTo): Promise<PeerProxy> {
-    const proxy = new PeerProxy(linkTo);
+  static async open(findLinkPort: FindLinkPort): Promise<PeerProxy> {
+    const proxy = new PeerProxy(findLinkPort);
     await new Promise<void>((resolve) => proxy.#server.listen(0, HOST, resolve));
     return proxy;
   }
@@ -72,7 +82,7 @@ export class PeerProxy {
   async close(): Promise<void> {
     const closed = new Promise((resolve) => this.#server.close(resolve));
     this.#server.closeAllConnections();
-    for (const near of this.#tunnels) near.destroy();
+    for (const clientSocket of this.#tunnels) clientSocket.destroy();
     await closed;
   }
 }

@@ -1,17 +1,17 @@
-// The links between servers on this machine. Each goes through a proxy of its own, so that it can
-// be cut without the rights of an administrator.
+// The network links between servers on this machine. Each link passes through its own TCP proxy, so
+// that it can be cut without root privileges.
 
 import type { Clock } from "../../engines/storage/machine.ts";
 import { Random } from "../../workloads/random.ts";
 import type { Timer } from "../measure/timer.ts";
-import { Cuts } from "./cuts.ts";
 import { HOST } from "./free-ports.ts";
+import { ServerPartitions } from "./server-partitions.ts";
 import { TcpProxy } from "./tcp-proxy.ts";
 
-export interface LinkWorld {
+export interface ServerLinkDeps {
   readonly clock: Clock;
   readonly timer: Timer;
-  /** Tells the user one line. */
+  /** Prints a one-line warning for the user. */
   readonly warn?: (line: string) => void;
 }
 
@@ -20,30 +20,30 @@ interface Link {
   readonly proxy: Promise<TcpProxy>;
 }
 
-export class ServerLinks extends Cuts {
+export class ServerLinks extends ServerPartitions {
   readonly #ports: ReadonlyMap<string, number>;
-  readonly #world: LinkWorld;
+  readonly #deps: ServerLinkDeps;
   readonly #links = new Map<string, Link>();
 
-  /** @param ports where the servers listen, by their names */
-  constructor(ports: ReadonlyMap<string, number>, world: LinkWorld) {
+  /** @param ports the port on which each server listens, by server name */
+  constructor(ports: ReadonlyMap<string, number>, deps: ServerLinkDeps) {
     super();
     this.#ports = ports;
-    this.#world = world;
+    this.#deps = deps;
   }
 
-  /** The port at which one server reaches another. */
-  async portFor(from: string, to: string): Promise<number> {
+  /** Returns the proxy port through which `from` reaches `to`, and opens the proxy on first use. */
+  async getLinkPort(from: string, to: string): Promise<number> {
     const key = `${from} ${to}`;
     let link = this.#links.get(key);
     if (link === undefined) {
       const target = { host: HOST, port: this.#ports.get(to)! };
-      const proxy = TcpProxy.open({ ...this.#world, target, random: new Random(1) });
+      const proxy = TcpProxy.open({ ...this.#deps, target, random: new Random(1) });
       link = { ends: [from, to], proxy };
       this.#links.set(key, link);
     }
     const proxy = await link.proxy;
-    proxy.set({ isCut: this.areApart(from, to) });
+    proxy.set({ isCut: this.arePartitioned(from, to) });
     return proxy.port;
   }
 
@@ -52,9 +52,9 @@ export class ServerLinks extends Cuts {
     await Promise.all(proxies.map((proxy) => proxy.close()));
   }
 
-  protected async setAll(): Promise<void> {
+  protected async applyPartitions(): Promise<void> {
     for (const { ends, proxy } of this.#links.values()) {
-      (await proxy).set({ isCut: this.areApart(...ends) });
+      (await proxy).set({ isCut: this.arePartitioned(...ends) });
     }
   }
 }

@@ -1,13 +1,14 @@
-// Connects a benchmark to a program, as cli/terminal/measuring.ts connects it to a terminal.
+// Runs a benchmark on behalf of a library caller; cli/terminal/measuring.ts is the equivalent for
+// the terminal. Invariants:
 //
-//  I1. Benchmarks of one thread run one after the other, since they would slow each other down.
-//  I2. A call rejects where the command would exit with 64 or 70, and only there.
+//  I1. Benchmarks started from one thread run sequentially, since they would slow each other down.
+//  I2. A call rejects if and only if the command would exit with 64 (usage) or 70 (failure).
 
 import { EngineError } from "../../engines/errors.ts";
 import { systemClock } from "../../engines/storage/machine.ts";
-import { nodeProblem } from "../../engines/storage/node-version.ts";
+import { findNodeVersionProblem } from "../../engines/storage/node-version.ts";
 import { findPlatformProblem } from "../../engines/storage/platform.ts";
-import { unknownName } from "../../workloads/nearest.ts";
+import { describeUnknownName } from "../../workloads/nearest.ts";
 import { systemTimer } from "../measure/timer.ts";
 import type { ExperimentRun } from "../plan/plan.ts";
 import type { Method } from "../run/benchmark.ts";
@@ -15,7 +16,7 @@ import type { BenchContext } from "../run/context.ts";
 import type { BenchEvent } from "../run/events.ts";
 import { describeFailedRows } from "../run/failed-rows.ts";
 import { type Outcome, planBenchmark, runBenchmark } from "../run/lifecycle.ts";
-import { type Field, specName } from "../spec/fields.ts";
+import { type Field, getSpecName } from "../spec/fields.ts";
 import { checkCanLimitMemory } from "../system/memory-group.ts";
 import { Exit } from "../system/usage.ts";
 import { BenchError, createUsageError } from "./error.ts";
@@ -42,22 +43,29 @@ interface Options {
 /** Settles when all calls so far have ended. */
 let queue: Promise<unknown> = Promise.resolve();
 
-export class Call {
+export class LibraryCall {
   readonly #options: Options;
+  /** Option and spec field names, which replace the matching flags in error messages. */
   readonly #names: readonly string[];
   /** Aborted, with the error as its reason, if `onEvent` throws. */
   readonly #listenerFailure = new AbortController();
   #hasEnded = false;
 
-  /** Throws BenchError for wrong options. @param extra those that not every function has */
+  /**
+   * @param extra the options that this function accepts in addition to the common ones
+   * @throws BenchError if the options are invalid
+   */
   constructor(options: Options, extra: readonly OptionName[], fields: readonly Field[] = []) {
     const known: readonly OptionName[] = ["signal", "onEvent", "out", "dir", ...extra];
     checkOptions(options, known);
     this.#options = options;
-    this.#names = [...known, ...fields.map(specName)];
+    this.#names = [...known, ...fields.map(getSpecName)];
   }
 
-  /** @param describeFailure returns why an outcome is a failure; by default any failed row is */
+  /**
+   * @param describeFailure returns the reason if the outcome is a failure. By default, any failed
+   *        row makes it one.
+   */
   async measure<Details>(
     method: Method<Details>,
     describeFailure = ({ result }: Outcome<Details>) => describeFailedRows(result),
@@ -75,6 +83,7 @@ export class Call {
     throw new BenchError(reason, { code: "RUN_FAILED", exitCode: Exit.failed, result });
   }
 
+  /** Lists the runs without measuring. `leftOut` gives the reasons for skipped combinations. */
   plan(method: Method<unknown>) {
     return this.#enqueue((context) => {
       return planBenchmark(method, context, async ({ runs, leftOut }, describe) => ({
@@ -92,7 +101,7 @@ export class Call {
     const { signal: listenerFailure } = this.#listenerFailure;
     const signal = AbortSignal.any([listenerFailure, this.#options.signal ?? []].flat());
     const earlier = queue;
-    // A call that is aborted measures nothing, so it need not wait for its turn.
+    // An aborted call measures nothing, so it does not need to wait for earlier calls.
     const done = waitUnlessAborted(earlier, signal).then(() => {
       checkPlatform();
       return work(this.#createContext(signal));
@@ -107,7 +116,7 @@ export class Call {
     return value;
   }
 
-  #failLate(error: unknown): void {
+  #handleListenerRejection(error: unknown): void {
     if (this.#hasEnded) throw error;
     this.#listenerFailure.abort(error);
   }
@@ -120,14 +129,15 @@ export class Call {
       timer: systemTimer,
       signal,
       out,
-      // The result has its spec, so this command repeats it.
+      // The result contains its own spec, so this command reproduces it.
       argv: ["run", "result.json"],
       allowMemoryLimits: async () => checkCanLimitMemory(),
       emit: (event) => {
         try {
           const returned: unknown = failure.signal.aborted ? undefined : onEvent?.(event);
-          // Nothing waits for an asynchronous listener, but its error counts while the call lasts.
-          if (returned instanceof Promise) returned.catch((error) => this.#failLate(error));
+          // An async listener is not awaited, but its rejection fails a call that is still running.
+          if (returned instanceof Promise)
+            returned.catch((error) => this.#handleListenerRejection(error));
         } catch (error) {
           failure.abort(error);
         }
@@ -142,20 +152,21 @@ function checkOptions(options: unknown, known: readonly OptionName[]): void {
   }
   for (const [name, value] of Object.entries(options)) {
     const option = known.find((each) => each === name);
-    if (option === undefined) throw createUsageError(unknownName("option", name, known));
+    if (option === undefined) throw createUsageError(describeUnknownName("option", name, known));
     if (value === undefined) continue;
     if (option === "signal" && !(value instanceof AbortSignal)) {
       throw createUsageError("the option signal must be an AbortSignal, such as controller.signal");
     }
     if (value === "")
-      throw createUsageError(`the option ${name} is empty: name a folder, or omit it`);
+      throw createUsageError(`the option ${name} is empty; specify a folder, or omit the option`);
     const type = OPTION_TYPES[option];
     if (typeof value !== type) throw createUsageError(`the option ${name} must be a ${type}`);
   }
 }
 
 function checkPlatform(): void {
-  const problem = findPlatformProblem(process.platform) ?? nodeProblem(process.versions.node);
+  const problem =
+    findPlatformProblem(process.platform) ?? findNodeVersionProblem(process.versions.node);
   if (problem !== undefined) throw new EngineError("ENGINE_UNAVAILABLE", problem);
 }
 

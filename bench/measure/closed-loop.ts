@@ -1,19 +1,20 @@
-// Closed loop: each logical client sends its next operation when the last one was answered, at once
-// or after a pause.
+// Closed loop: each logical client sends its next operation when the previous one has completed,
+// either immediately or after a think time.
 //
 // Steps of a round, for the clients that are ready:
 //  1. Generate every operation.
 //  2. Send them one after the other. The clock is read once before the first and once after each:
 //     nothing lies between two sends, so the end of one is the beginning of the next.
-//  3. Record immediate answers, and make those clients ready again, or let them pause.
-//  4. If clients still wait, let the microtasks run (a store that groups the writes of a turn works
-//     there), and then, if necessary, the event loop.
+//  3. Record the operations that completed synchronously, and make those clients ready again, or
+//     let them pause.
+//  4. If clients still wait, let the microtasks run (a store that groups the writes of an
+//     event-loop tick commits them there), and then, if necessary, the event loop.
 //
 // So the store is never charged for generating keys or recording latencies. A single client needs
 // no rounds, and reads the clock twice per operation.
 //
-// I1. A client is ready, waits for a promise, sleeps before a retry or its next operation, or has
-//     no operations left.
+// Invariant: a client is ready, waits for a promise, sleeps before a retry or its next operation,
+//     or has no operations left.
 
 import assert from "node:assert/strict";
 import type { Clock } from "../../engines/storage/machine.ts";
@@ -22,11 +23,11 @@ import {
   type LoopOptions,
   type OperationLoop,
   type SettledBatch,
-  Sleepers,
-  Waiting,
+  SleepingClients,
+  WaitingClients,
 } from "./loop.ts";
 import type { Recorder } from "./recorder.ts";
-import { isSeveralSteps, newOperation, type Outcome, PENDING, type Target } from "./target.ts";
+import { isMultiStep, newOperation, type Outcome, PENDING, type Target } from "./target.ts";
 import type { Timer } from "./timer.ts";
 
 export class ClosedLoop implements OperationLoop {
@@ -36,20 +37,20 @@ export class ClosedLoop implements OperationLoop {
   readonly #clients: readonly WorkloadClient[];
   readonly #operations: Operation[];
   readonly #quotas: Float64Array;
-  readonly #take: LoopOptions["take"];
+  readonly #takeQuota: LoopOptions["take"];
   readonly #sentNs: Float64Array;
   readonly #doneNs: Float64Array;
-  readonly #answers: Int8Array;
-  /** Marks clients that send their current operation again. */
+  readonly #results: Int8Array;
+  /** Set for clients that are retrying their current operation. */
   readonly #retrying: Uint8Array;
   /** The first `#readyCount` clients are ready; a round takes them all and fills `#spare`. */
   #ready: Int32Array;
   #spare: Int32Array;
   #readyCount = 0;
-  readonly #waiting: Waiting;
-  readonly #sleeping: Sleepers;
+  readonly #waiting: WaitingClients;
+  readonly #sleeping: SleepingClients;
   readonly #thinkNs: number;
-  readonly #turns: Turns;
+  readonly #scheduler: StepScheduler;
   #stopping = false;
   #finished = 0;
   #resolve: (() => void) | undefined;
@@ -57,27 +58,27 @@ export class ClosedLoop implements OperationLoop {
 
   constructor(options: LoopOptions) {
     const count = options.clients.length;
-    assert(count > 0 && options.quotas.length === count, "one quota a client");
+    assert(count > 0 && options.quotas.length === count, "each client must have exactly one quota");
     this.#clock = options.clock;
     this.#target = options.target;
     this.#recorder = options.recorder;
     this.#clients = options.clients;
     this.#operations = Array.from({ length: count }, newOperation);
     const { take } = options;
-    this.#take = take;
+    this.#takeQuota = take;
     this.#quotas = Float64Array.from(options.quotas, (quota) => take?.() ?? quota);
     this.#sentNs = new Float64Array(count);
     this.#doneNs = new Float64Array(count);
-    this.#answers = new Int8Array(count);
+    this.#results = new Int8Array(count);
     this.#retrying = new Uint8Array(count);
     this.#ready = new Int32Array(count);
     this.#spare = new Int32Array(count);
-    this.#sleeping = new Sleepers(options.timer);
+    this.#sleeping = new SleepingClients(options.timer);
     this.#thinkNs = options.thinkNs ?? 0;
-    this.#waiting = new Waiting(count, this.#settled);
+    this.#waiting = new WaitingClients(count, this.#onSettled);
     const { clock, timer, sliceNs } = options;
     const waiting = this.#waiting;
-    this.#turns = new Turns({ clock, timer, waiting, sliceNs, run: this.#runRounds });
+    this.#scheduler = new StepScheduler({ clock, timer, waiting, sliceNs, run: this.#runRounds });
     for (let client = 0; client < count; client++) this.#makeReady(client);
   }
 
@@ -93,35 +94,35 @@ export class ClosedLoop implements OperationLoop {
     this.#stopping = true;
     if (this.#sleeping.size === 0) return;
     this.#sleeping.cancelAll();
-    this.#turns.wake();
+    this.#scheduler.wake();
   }
 
   run(): Promise<void> {
     return new Promise((resolve, reject) => {
       this.#resolve = resolve;
       this.#reject = reject;
-      this.#turns.begin();
+      this.#scheduler.begin();
     });
   }
 
   readonly #runRounds = (): void => {
     try {
-      this.#rounds();
+      this.#sendRounds();
     } catch (error) {
       this.#reject?.(error);
     }
   };
 
-  /** Runs rounds until a client waits, the slice ends, or no client is ready. */
-  #rounds(): void {
+  /** Runs rounds until a client has to wait, the time slice ends, or no client is ready. */
+  #sendRounds(): void {
     const single = this.#clients.length === 1;
     // Checked before each send too: a promise settled since the last round may have been fatal, and
     // a client that always waits would otherwise continue forever.
     while (this.#readyCount > 0 && !this.#stopping && this.#target.fatal === undefined) {
-      const nowNs = single ? this.#sendAlone() : this.#round();
+      const nowNs = single ? this.#sendSingleClient() : this.#sendRound();
       if (this.#target.fatal !== undefined) break;
-      if (nowNs >= this.#turns.sliceEndNs) {
-        this.#turns.yieldToEventLoop();
+      if (nowNs >= this.#scheduler.sliceEndNs) {
+        this.#scheduler.yieldToEventLoop();
         return;
       }
       if (this.#waiting.outstanding > 0) break;
@@ -129,7 +130,7 @@ export class ClosedLoop implements OperationLoop {
     const fatal = this.#target.fatal !== undefined;
     const idle = this.#waiting.outstanding + this.#sleeping.size === 0;
     if (fatal || idle) this.#end();
-    else if (this.#readyCount > 0 && !this.#stopping) this.#turns.letMicrotasksRun();
+    else if (this.#readyCount > 0 && !this.#stopping) this.#scheduler.letMicrotasksRun();
   }
 
   #end(): void {
@@ -140,15 +141,15 @@ export class ClosedLoop implements OperationLoop {
   }
 
   /** The tight loop for a single client. Returns the last reading of the clock. */
-  #sendAlone(): number {
+  #sendSingleClient(): number {
     const clock = this.#clock;
     const target = this.#target;
     const recorder = this.#recorder;
     const client = this.#clients[0]!;
     const operation = this.#operations[0]!;
-    // So `#conclude` has every answer if there is a pause after it.
+    // With a think time, every operation must go through `#conclude`, which starts the pause.
     const finishFromKind = this.#thinkNs > 0 ? 0 : target.finishFromKind;
-    const sliceEndNs = this.#turns.sliceEndNs;
+    const sliceEndNs = this.#scheduler.sliceEndNs;
     let left = this.#quotas[0]!;
     let doneNs = 0;
     this.#readyCount = 0;
@@ -156,19 +157,20 @@ export class ClosedLoop implements OperationLoop {
       if (this.#retrying[0] === 0) client.next(operation);
       else this.#retrying[0] = 0;
       const sentNs = clock.now();
-      const answer = target.start(0, operation);
+      const result = target.start(0, operation);
       doneNs = clock.now();
-      if (answer === PENDING) {
+      if (result === PENDING) {
         this.#quotas[0] = left;
         this.#sentNs[0] = sentNs;
         this.#waiting.add(0, target.pending);
         return doneNs;
       }
-      recorder.record(operation.kind, answer, sentNs, sentNs, doneNs);
-      if (answer > 1 || operation.kind >= finishFromKind) {
+      recorder.record(operation.kind, result, sentNs, sentNs, doneNs);
+      // Outcomes above 1 are errors. Kinds from `finishFromKind` upwards need `target.finish`.
+      if (result > 1 || operation.kind >= finishFromKind) {
         this.#quotas[0] = left;
         this.#sentNs[0] = sentNs;
-        if (!this.#conclude(0, answer, doneNs)) return doneNs;
+        if (!this.#conclude(0, result, doneNs)) return doneNs;
         left = this.#quotas[0]!;
         if (target.fatal !== undefined) break;
       } else {
@@ -183,7 +185,7 @@ export class ClosedLoop implements OperationLoop {
   }
 
   /** Sends one operation for each of several clients. Returns the last reading of the clock. */
-  #round(): number {
+  #sendRound(): number {
     const count = this.#readyCount;
     const ready = this.#ready;
     this.#ready = this.#spare;
@@ -193,8 +195,8 @@ export class ClosedLoop implements OperationLoop {
     const lastNs = this.#send(ready, count);
     for (let i = 0; i < count; i++) {
       const client = ready[i]!;
-      const answer = this.#answers[client]!;
-      if (answer !== PENDING) this.#record(client, answer as Outcome, this.#doneNs[client]!);
+      const result = this.#results[client]!;
+      if (result !== PENDING) this.#record(client, result as Outcome, this.#doneNs[client]!);
     }
     return lastNs;
   }
@@ -214,9 +216,9 @@ export class ClosedLoop implements OperationLoop {
     for (let i = 0; i < count; i++) {
       const client = ready[i]!;
       this.#sentNs[client] = nowNs;
-      const answer = target.start(client, this.#operations[client]!);
-      this.#answers[client] = answer;
-      if (answer === PENDING) this.#waiting.add(client, target.pending);
+      const result = target.start(client, this.#operations[client]!);
+      this.#results[client] = result;
+      if (result === PENDING) this.#waiting.add(client, target.pending);
       nowNs = clock.now();
       this.#doneNs[client] = nowNs;
     }
@@ -253,8 +255,8 @@ export class ClosedLoop implements OperationLoop {
   }
 
   #hasMore(client: number): boolean {
-    if (this.#quotas[client]! === 0 && this.#take !== undefined) {
-      this.#quotas[client] = this.#take();
+    if (this.#quotas[client]! === 0 && this.#takeQuota !== undefined) {
+      this.#quotas[client] = this.#takeQuota();
     }
     return this.#quotas[client]! > 0;
   }
@@ -263,7 +265,7 @@ export class ClosedLoop implements OperationLoop {
     if (this.#stopping) return;
     this.#sleeping.add(client, delayNs, () => {
       this.#makeReady(client);
-      this.#turns.wake();
+      this.#scheduler.wake();
     });
   }
 
@@ -271,62 +273,64 @@ export class ClosedLoop implements OperationLoop {
     if (this.#quotas[client]! > 0) this.#ready[this.#readyCount++] = client;
   }
 
-  readonly #settled = (batch: SettledBatch, value: unknown, failed: boolean): void => {
+  readonly #onSettled = (batch: SettledBatch, value: unknown, failed: boolean): void => {
     const nowNs = this.#clock.now();
     try {
       for (let i = 0; i < batch.count; i++) {
         const client = batch.clients[i]!;
         const operation = this.#operations[client]!;
-        const answer = failed
+        const result = failed
           ? this.#target.fail(client, operation, value)
           : this.#target.resume(client, operation, value);
-        if (answer === PENDING) this.#waiting.add(client, this.#target.pending);
-        else this.#record(client, answer, isSeveralSteps(operation) ? this.#clock.now() : nowNs);
+        if (result === PENDING) this.#waiting.add(client, this.#target.pending);
+        else this.#record(client, result, isMultiStep(operation) ? this.#clock.now() : nowNs);
       }
     } catch (error) {
       this.#reject?.(error);
     }
-    this.#turns.wake();
+    this.#scheduler.wake();
   };
 }
 
-/** Default nanoseconds of sending before the event loop gets its turn. */
+/** Default length of a time slice: how long the loop sends before it yields to the event loop. */
 const SLICE_NS = 4e6;
 
 /**
- * Number of microtasks that a store may need to answer within one turn of the event loop, for its
- * own chain of promises. A client that waits longer waits for the disk or the network.
+ * Number of microtask rounds that a store's own promise chain may need to respond within one
+ * event-loop tick. A client that waits longer is waiting for the disk or the network.
  */
-const HOPS = 4;
+const MICROTASK_HOPS = 4;
 
-interface TurnsOptions {
+interface StepSchedulerOptions {
   readonly clock: Clock;
   readonly timer: Timer;
-  readonly waiting: Waiting;
-  /** Nanoseconds of sending before the event loop gets its turn; the default is 4 ms. */
+  readonly waiting: WaitingClients;
+  /** Length of a time slice, after which the loop yields to the event loop. Default: 4 ms. */
   readonly sliceNs?: number | undefined;
-  /** Sends rounds of operations, and schedules the next turn if there is to be one. */
+  /** Sends rounds of operations, and schedules the next step if there is more to do. */
   readonly run: () => void;
 }
 
 /**
- * Schedules when a closed loop continues: after microtasks, or in a new turn of the event loop.
+ * Schedules the next step of a closed loop: after the pending microtasks, or in the next event-loop
+ * tick.
  *
- * I1. `#scheduled` is true exactly while a call of `#turn` is queued or a chain of `#hop` runs.
+ * Invariants:
+ * I1. `#scheduled` is true exactly while a call of `#step` is queued or a chain of `#hop` runs.
  * I2. While operations are sent, the event loop runs at least once per slice plus one round.
  */
-class Turns {
-  /** End of the slice, after which the event loop must run. */
+class StepScheduler {
+  /** End of the current time slice, after which the event loop must run. */
   sliceEndNs = 0;
   readonly #clock: Clock;
   readonly #timer: Timer;
-  readonly #waiting: Waiting;
+  readonly #waiting: WaitingClients;
   readonly #run: () => void;
   readonly #sliceNs: number;
   #scheduled = false;
   #hopsLeft = 0;
 
-  constructor(options: TurnsOptions) {
+  constructor(options: StepSchedulerOptions) {
     this.#clock = options.clock;
     this.#timer = options.timer;
     this.#waiting = options.waiting;
@@ -334,42 +338,42 @@ class Turns {
     this.#sliceNs = options.sliceNs ?? SLICE_NS;
   }
 
-  /** Begins a slice and a turn immediately. */
+  /** Begins a new time slice and runs a step immediately. */
   readonly begin = (): void => {
     this.sliceEndNs = this.#clock.now() + this.#sliceNs;
-    this.#turn();
+    this.#step();
   };
 
-  /** Schedules a turn after the other batches that settle in this turn of the microtasks. */
+  /** Schedules a step after the other batches that settle in this round of microtasks. */
   wake(): void {
     if (this.#scheduled) return;
     this.#scheduled = true;
     if (this.#clock.now() >= this.sliceEndNs) this.#timer.nextTurn(this.begin);
-    else this.#timer.microtask(this.#turn);
+    else this.#timer.microtask(this.#step);
   }
 
-  /** Schedules a turn after the event loop has run. */
+  /** Schedules a step after the event loop has run. */
   yieldToEventLoop(): void {
-    assert(!this.#scheduled, "I1: two turns are queued");
+    assert(!this.#scheduled, "a step is already queued (invariant I1)");
     this.#scheduled = true;
     this.#timer.nextTurn(this.begin);
   }
 
-  /** Schedules a turn as soon as no client waits, or after the event loop has run. */
+  /** Schedules a step as soon as no client is waiting, or else after the event loop has run. */
   letMicrotasksRun(): void {
-    assert(!this.#scheduled, "I1: two turns are queued");
+    assert(!this.#scheduled, "a step is already queued (invariant I1)");
     this.#scheduled = true;
-    this.#hopsLeft = HOPS;
+    this.#hopsLeft = MICROTASK_HOPS;
     this.#timer.microtask(this.#hop);
   }
 
-  readonly #turn = (): void => {
+  readonly #step = (): void => {
     this.#scheduled = false;
     this.#run();
   };
 
   readonly #hop = (): void => {
-    if (this.#waiting.outstanding === 0) this.#turn();
+    if (this.#waiting.outstanding === 0) this.#step();
     else if (--this.#hopsLeft > 0) this.#timer.microtask(this.#hop);
     else this.#timer.nextTurn(this.begin);
   };

@@ -1,18 +1,19 @@
-// Measures what a part of a run cost this machine: processor time, memory, and bytes to and from
-// the device. The figures are those of the whole process: the store with all its threads, and the
-// harness.
+// Measures the resources that a part of a run used on this machine: CPU time, memory, and bytes
+// read from and written to the storage device. The values cover the whole process: the store with
+// all its threads, and the harness.
 //
-//  - Memory is what /proc/self/status tells: anonymous memory (RssAnon), and pages that are shared
-//    with files or other processes (RssFile and RssShmem, together SHR in `top`). The file that
-//    lmdb maps is among the shared ones, and so is the program of Node itself.
-//  - Device bytes are those of /proc/self/io, where the kernel counts whole pages. A write counts
-//    when it changes a page in memory that was clean, although the device gets it later. If the
-//    file is deleted before that, the device never does, and the kernel says so in another figure,
-//    which we subtract: leveldb at `os` deletes up to half of what it wrote that early.
-//  - File systems keep files in blocks of many pages, and the kernel counts a whole block when one
-//    page of it changes. So written bytes are at most those that went through write calls, and one
-//    page more for each call. What our own engines write through a mapping is among the calls
-//    (mapped-tail.ts); what others write so is not.
+// - Memory comes from /proc/self/status: anonymous memory (RssAnon), and pages that are shared with
+//   files or other processes (RssFile and RssShmem, together SHR in `top`). The shared pages
+//   include the file that lmdb maps, and the Node executable itself.
+// - Device bytes come from /proc/self/io, where the kernel counts complete pages. A write is
+//   counted when it dirties a clean page, although the page reaches the device later. If the file
+//   is deleted first, the page is never written, and the kernel reports it in
+//   `cancelled_write_bytes`, which we subtract: at durability `os`, leveldb deletes up to half of
+//   its writes that early.
+// - File systems cache files in blocks of many pages, and the kernel counts the entire block when
+//   one of its pages changes. Written bytes are therefore capped at the bytes passed to write
+//   calls, plus one page per call. The memory-mapped writes of our own engines are included in
+//   those calls (mapped-tail.ts); the memory-mapped writes of other engines are not.
 
 import type { FileSystem } from "../../engines/storage/filesystem.ts";
 import { nodeFileSystem } from "../../engines/storage/machine.ts";
@@ -22,32 +23,35 @@ import type { Row } from "../../reports/model/result.ts";
 export interface Costs {
   /** Processor time of the process with all its threads, user and system, in nanoseconds. */
   readonly cpuNs: number;
-  /** Largest anonymous and shared memory seen, in bytes; absent where the system does not tell. */
+  /** Peak anonymous and shared memory in bytes; absent if the system does not report them. */
   readonly peakAnonymousBytes?: number;
   readonly peakSharedBytes?: number;
-  /** Bytes that the process caused to be read from and written to the device, where it tells. */
+  /**
+   * Bytes that the process caused to be read from and written to the device, if the system reports
+   * them.
+   */
   readonly deviceBytesRead?: number;
   readonly deviceBytesWritten?: number;
-  /** The device figures come from this file: "/proc/self/io". */
+  /** The file that the device bytes were read from: "/proc/self/io". */
   readonly deviceSource?: string;
 }
 
-/** The system tells these figures of a process, in files like those of /proc/self. */
-export interface ProcessAccounts {
+/** Access to the resource counters of a process: its CPU time, and its files under /proc/self. */
+export interface ProcessCounters {
   /** User and system time in microseconds, as `process.cpuUsage` returns them. */
   cpuUsage(): { readonly user: number; readonly system: number };
   readonly files: Pick<FileSystem, "readFileSync">;
 }
 
-const MEMORY = "/proc/self/status";
-const DEVICE = "/proc/self/io";
+const STATUS_PATH = "/proc/self/status";
+const IO_PATH = "/proc/self/io";
 
-/** Those of this process, with all that this thread has written. */
-export const ownAccounts: ProcessAccounts = {
+/** The counters of this process, including the memory-mapped writes of this thread. */
+export const ownProcessCounters: ProcessCounters = {
   cpuUsage: () => process.cpuUsage(),
   files: {
     readFileSync: (path) => {
-      if (path === DEVICE) countMappedWrites();
+      if (path === IO_PATH) countMappedWrites();
       return nodeFileSystem.readFileSync(path);
     },
   },
@@ -58,67 +62,67 @@ const PAGE_BYTES = 4096;
 interface DeviceBytes {
   readonly read: number;
   readonly written: number;
-  /** Upper limit for the written bytes; undefined where the system does not tell. */
-  readonly most: number | undefined;
+  /** Upper bound for the written bytes; undefined if the system does not report write calls. */
+  readonly writtenMax: number | undefined;
 }
 
-/** Measures from its construction to `end`, which may be asked again and again. */
+/** Measures resource usage from its construction until `end`, which may be called repeatedly. */
 export class CostMeter {
-  readonly #accounts: ProcessAccounts;
-  readonly #cpuFromNs: number;
-  readonly #deviceFrom: DeviceBytes | undefined;
+  readonly #counters: ProcessCounters;
+  readonly #cpuAtStartNs: number;
+  readonly #deviceAtStart: DeviceBytes | undefined;
   #anonymousBytes: number | undefined;
   #sharedBytes: number | undefined;
 
-  constructor(accounts: ProcessAccounts = ownAccounts) {
-    this.#accounts = accounts;
+  constructor(counters: ProcessCounters = ownProcessCounters) {
+    this.#counters = counters;
     this.sample();
-    this.#deviceFrom = this.#deviceBytes();
-    this.#cpuFromNs = this.#cpuNs();
+    this.#deviceAtStart = this.#readDeviceBytes();
+    this.#cpuAtStartNs = this.#cpuNs();
   }
 
-  /** Looks for a new peak of memory. Call it about ten times a second: it takes some 30 µs. */
+  /** Updates the peak memory. Call it about ten times per second; it takes about 30 µs. */
   sample(): void {
-    const memory = parseMemory(this.#read(MEMORY));
+    const memory = parseMemory(this.#read(STATUS_PATH));
     if (memory === undefined) return;
     this.#anonymousBytes = Math.max(this.#anonymousBytes ?? 0, memory.anonymousBytes);
     this.#sharedBytes = Math.max(this.#sharedBytes ?? 0, memory.sharedBytes);
   }
 
   end(): Costs {
-    const cpuNs = this.#cpuNs() - this.#cpuFromNs;
-    const device = this.#deviceBytes();
+    const cpuNs = this.#cpuNs() - this.#cpuAtStartNs;
+    const device = this.#readDeviceBytes();
     this.sample();
-    return { cpuNs, ...this.#memoryCosts(), ...deviceCosts(this.#deviceFrom, device) };
+    return { cpuNs, ...this.#getMemoryCosts(), ...computeDeviceCosts(this.#deviceAtStart, device) };
   }
 
-  #memoryCosts(): Pick<Costs, "peakAnonymousBytes" | "peakSharedBytes"> {
+  #getMemoryCosts(): Pick<Costs, "peakAnonymousBytes" | "peakSharedBytes"> {
     if (this.#anonymousBytes === undefined || this.#sharedBytes === undefined) return {};
     return { peakAnonymousBytes: this.#anonymousBytes, peakSharedBytes: this.#sharedBytes };
   }
 
   #cpuNs(): number {
-    const { user, system } = this.#accounts.cpuUsage();
+    const { user, system } = this.#counters.cpuUsage();
     return 1000 * (user + system);
   }
 
-  #deviceBytes(): DeviceBytes | undefined {
-    const text = this.#read(DEVICE);
-    const read = numberOf(text, "read_bytes");
-    const written = numberOf(text, "write_bytes");
-    const cancelled = numberOf(text, "cancelled_write_bytes");
+  #readDeviceBytes(): DeviceBytes | undefined {
+    const text = this.#read(IO_PATH);
+    const read = parseField(text, "read_bytes");
+    const written = parseField(text, "write_bytes");
+    const cancelled = parseField(text, "cancelled_write_bytes");
     if (read === undefined || written === undefined || cancelled === undefined) return undefined;
-    const passed = numberOf(text, "wchar");
-    const calls = numberOf(text, "syscw");
-    const isKnown = passed !== undefined && calls !== undefined;
-    const most = isKnown ? passed + PAGE_BYTES * calls : undefined;
-    return { read, written: written - cancelled, most };
+    const writeCallBytes = parseField(text, "wchar");
+    const calls = parseField(text, "syscw");
+    const isKnown = writeCallBytes !== undefined && calls !== undefined;
+    const writtenMax = isKnown ? writeCallBytes + PAGE_BYTES * calls : undefined;
+    return { read, written: written - cancelled, writtenMax };
   }
 
-  /** Undefined where there is no such file, as on macOS, or it may not be read. */
+  /** Returns undefined if the file does not exist, as on macOS, or is not readable. */
   #read(path: string): string | undefined {
     try {
-      return new TextDecoder().decode(this.#accounts.files.readFileSync(path));
+      return new TextDecoder().decode(this.#counters.files.readFileSync(path));
     } catch {
       return undefined;
     }
@@ -130,39 +134,46 @@ export interface ResidentMemory {
   readonly sharedBytes: number;
 }
 
-/** Parses /proc/PID/status. A process that has exited has no memory there. */
+/**
+ * Parses /proc/PID/status. Returns undefined if it has no memory fields, as for an exited process.
+ */
 export function parseMemory(status: string | undefined): ResidentMemory | undefined {
-  const anonymous = numberOf(status, "RssAnon");
-  const file = numberOf(status, "RssFile");
-  const shared = numberOf(status, "RssShmem");
+  const anonymous = parseField(status, "RssAnon");
+  const file = parseField(status, "RssFile");
+  const shared = parseField(status, "RssShmem");
   if (anonymous === undefined || file === undefined || shared === undefined) return undefined;
   return { anonymousBytes: 1024 * anonymous, sharedBytes: 1024 * (file + shared) };
 }
 
-function deviceCosts(from: DeviceBytes | undefined, to: DeviceBytes | undefined): Partial<Costs> {
+function computeDeviceCosts(
+  from: DeviceBytes | undefined,
+  to: DeviceBytes | undefined,
+): Partial<Costs> {
   if (from === undefined || to === undefined) return {};
-  const most = to.most === undefined ? Number.POSITIVE_INFINITY : to.most - (from.most ?? 0);
+  const writtenMax =
+    to.writtenMax === undefined ? Number.POSITIVE_INFINITY : to.writtenMax - (from.writtenMax ?? 0);
   return {
     deviceBytesRead: to.read - from.read,
-    // A part takes back what earlier ones wrote and it deletes, as later ones will with this one's.
-    // In a long part both are small, since the kernel writes everything out within half a minute.
-    deviceBytesWritten: Math.max(0, Math.min(most, to.written - from.written)),
-    deviceSource: DEVICE,
+    // Deleting a file cancels writes made before this measurement, just as later deletes cancel
+    // writes made during it. In a long measurement both errors are small, because the kernel writes
+    // dirty pages back within half a minute.
+    deviceBytesWritten: Math.max(0, Math.min(writtenMax, to.written - from.written)),
+    deviceSource: IO_PATH,
   };
 }
 
-/** The number after a name at the start of a line. */
-function numberOf(text: string | undefined, name: string): number | undefined {
+/** Parses the number in a line of the form "name: 123". */
+function parseField(text: string | undefined, name: string): number | undefined {
   const match = new RegExp(`^${name}:\\s+(\\d+)`, "m").exec(text ?? "");
   return match === null ? undefined : Number(match[1]);
 }
 
-/** The costs of a row, which also have the bytes that users wrote. */
+/** The costs in a result row, which also include the bytes that clients wrote. */
 type RowCosts = NonNullable<Row["costs"]>;
 
 const PEAKS: readonly string[] = ["peakAnonymousBytes", "peakSharedBytes"];
 
-/** Adds up what was spent, and takes the greatest memory. */
+/** Merges costs: counters are summed, and memory peaks take the maximum. */
 export function mergeCosts(all: readonly RowCosts[]): RowCosts {
   const merged: Record<string, number | string> = {};
   for (const [name, value] of all.flatMap((costs) =>
@@ -175,11 +186,14 @@ export function mergeCosts(all: readonly RowCosts[]): RowCosts {
   return merged as unknown as RowCosts;
 }
 
-/** The part of a workload in what an engine did for several of them together. */
-export function scaleCosts(costs: RowCosts, part: number): RowCosts {
+/**
+ * Scales the counters, but not the memory peaks, to attribute a fraction of shared work to one
+ * workload.
+ */
+export function scaleCosts(costs: RowCosts, fraction: number): RowCosts {
   const scaled = Object.entries(costs).map(([name, value]) => {
-    const isSpent = typeof value === "number" && !PEAKS.includes(name);
-    return [name, isSpent ? Math.round(value * part) : value];
+    const isCounter = typeof value === "number" && !PEAKS.includes(name);
+    return [name, isCounter ? Math.round(value * fraction) : value];
   });
   return Object.fromEntries(scaled) as RowCosts;
 }

@@ -1,5 +1,5 @@
-// Shared parts of the schedulers: options, the division of operations among logical clients, and
-// waiting clients.
+// Code shared by the closed and the open loop: their options, the division of operations among
+// logical clients, and the tracking of waiting clients.
 
 import assert from "node:assert/strict";
 import type { Clock } from "../../engines/storage/machine.ts";
@@ -14,33 +14,35 @@ export interface LoopOptions {
   readonly target: Target;
   readonly recorder: Recorder;
   readonly clients: readonly WorkloadClient[];
-  /** Number of operations per client; Infinity until the loop is stopped. */
+  /** Number of operations per client; Infinity to run until the loop is stopped. */
   readonly quotas: readonly number[];
-  /** Gives a client its next operations instead, 0 when none are left. */
+  /**
+   * Replaces `quotas`: returns how many more operations a client may send, or 0 if none are left.
+   */
   readonly take?: (() => number) | undefined;
   /** Nanoseconds of sending before a closed loop yields to the event loop; the default is 4 ms. */
   readonly sliceNs?: number | undefined;
-  /** Pause of a client in closed loop before its next operation; the default is none. */
+  /** Think time of a closed-loop client before its next operation. Default: 0. */
   readonly thinkNs?: number;
 }
 
 /** A scheduler that drives the clients. */
 export interface OperationLoop {
-  /** Resolves when all operations are answered; rejects with `target.fatal`. */
+  /** Resolves when all operations have completed; rejects with `target.fatal`. */
   run(): Promise<void>;
-  /** Sends no new operations; `run` resolves when the current ones are answered. */
+  /** Stops sending new operations; `run` resolves when those in flight have completed. */
   stop(): void;
-  /** Number of answered operations, without retries. */
+  /** Number of completed operations, not counting retries. */
   readonly finished: number;
-  /** Number of requests that are under way. */
+  /** Number of requests in flight. */
   readonly outstanding: number;
 }
 
-/** Divides operations among clients as equally as possible; the first ones get the remainder. */
-export function shareOut(operations: number, clients: number): number[] {
-  const each = Math.floor(operations / clients);
+/** Divides operations among clients as evenly as possible; the first clients get the remainder. */
+export function divideOperations(operations: number, clients: number): number[] {
+  const perClient = Math.floor(operations / clients);
   const rest = operations % clients;
-  return Array.from({ length: clients }, (_, client) => each + (client < rest ? 1 : 0));
+  return Array.from({ length: clients }, (_, client) => perClient + (client < rest ? 1 : 0));
 }
 
 /** Clients that waited for the same promise, in the order in which they began to wait. */
@@ -50,7 +52,7 @@ export interface SettledBatch {
   readonly count: number;
 }
 
-/** `failed` tells whether `value` is a rejection. */
+/** If `failed` is true, `value` is the reason for the rejection. */
 type OnSettled = (batch: SettledBatch, value: unknown, failed: boolean) => void;
 
 class Batch implements SettledBatch {
@@ -82,11 +84,12 @@ class Batch implements SettledBatch {
  * A group commit gives all writers of the group the same promise. Each distinct promise gets one
  * continuation, which finishes all its clients. Batches are pooled, so only `then` allocates.
  *
+ * Invariants:
  * I1. A client is in at most one batch.
  * I2. A batch is in the pool, or its promise is unsettled, or it is being passed to `onSettled`.
  * I3. `outstanding` is the sum of the clients in batches that are not in the pool.
  */
-export class Waiting {
+export class WaitingClients {
   readonly #capacity: number;
   readonly #onSettled: OnSettled;
   readonly #pool: Batch[] = [];
@@ -114,7 +117,7 @@ export class Waiting {
       this.#newest = batch;
       promise.then(batch.onValue, batch.onError);
     }
-    assert(batch.count < this.#capacity, "I1: a client waits twice");
+    assert(batch.count < this.#capacity, "a client is waiting twice (invariant I1)");
     batch.add(client);
   }
 
@@ -128,7 +131,7 @@ export class Waiting {
 }
 
 /** Logical clients that sleep before a retry, or before their next operation. */
-export class Sleepers {
+export class SleepingClients {
   readonly #timer: Timer;
   /** Cancels the sleep of each client. */
   readonly #cancels = new Map<number, () => void>();
@@ -162,28 +165,37 @@ export class Sleepers {
 interface PhaseSize {
   readonly workload: Workload;
   readonly phase: "load" | "run";
-  /** Operations of the run phase, 0 until the time is up; the load phase ignores it. */
+  /**
+   * Number of operations in the run phase, or 0 to run until the time limit. The load phase ignores
+   * it.
+   */
   readonly operations: number;
   readonly clients: number;
 }
 
-/** Total number of operations, 0 without an end, and the number for each client that has any. */
-export function quotasOf(size: PhaseSize): { readonly total: number; readonly quotas: number[] } {
+/**
+ * Returns the total number of operations (0 if unlimited), and the quota of each client that has
+ * work.
+ */
+export function computeQuotas(size: PhaseSize): {
+  readonly total: number;
+  readonly quotas: number[];
+} {
   const { workload, phase, operations, clients } = size;
   if (phase === "run" && operations === 0) {
     return { total: 0, quotas: new Array<number>(clients).fill(Number.POSITIVE_INFINITY) };
   }
   if (phase === "run") {
     const count = Math.max(1, Math.min(clients, operations));
-    return { total: operations, quotas: shareOut(operations, count) };
+    return { total: operations, quotas: divideOperations(operations, count) };
   }
-  const loads = loadCounts(workload, clients);
+  const loads = computeLoadCounts(workload, clients);
   const total = loads.reduce((sum, count) => sum + count, 0);
   const count = Math.max(1, Math.min(clients, total));
-  return { total, quotas: count === clients ? loads : loadCounts(workload, count) };
+  return { total, quotas: count === clients ? loads : computeLoadCounts(workload, count) };
 }
 
 /** Number of records that each client loads. */
-function loadCounts(workload: Workload, clients: number): number[] {
+function computeLoadCounts(workload: Workload, clients: number): number[] {
   return Array.from({ length: clients }, (_, client) => workload.loadCount(client, clients));
 }

@@ -1,18 +1,20 @@
-// Open loop: operations are due by a schedule, whatever the store does. None is skipped, and the
-// response time counts from the due time, so a stall affects every operation due during it.
+// Open loop: operations become due according to a schedule, regardless of how fast the store is. No
+// operation is skipped, and the response time is measured from the due time, so a stall affects
+// every operation that is due during it.
 //
-// Steps of a turn:
-//  1. While an operation is due and its client is free, generate and send it.
-//  2. If clients wait, let the microtasks run.
-//  3. Sleep until the next operation is due: with a timer while it is far away, with turns of the
-//     event loop when it is near, and finally by spinning on the clock if no client waits. A store
-//     in other processes may need this core; then only timers are used, and operations that become
-//     due during a sleep are sent together.
+// Each step of the loop does the following:
+// 1. While an operation is due and its client is free, generate and send it.
+// 2. If clients are waiting, let the microtasks run.
+// 3. Wait until the next operation is due: with a timer while it is far away, with event-loop ticks
+//    when it is near, and finally by spinning on the clock if no client is waiting. A store in
+//    other processes may need this core; in that case only timers are used, and operations that
+//    become due during a sleep are sent together.
 //
 // The lateness of the generator itself is recorded separately (lateness.ts).
 //
+// Invariants:
 // I1. A client is free (in the dispatch), waits for a promise, or sleeps before a retry.
-// I2. At most one call of `#turn` is queued; `#queued` tells its kind.
+// I2. At most one call of `#step` is queued; `#queued` records how it was queued.
 
 import assert from "node:assert/strict";
 import type { Clock } from "../../engines/storage/machine.ts";
@@ -23,25 +25,26 @@ import {
   type LoopOptions,
   type OperationLoop,
   type SettledBatch,
-  Sleepers,
-  Waiting,
+  SleepingClients,
+  WaitingClients,
 } from "./loop.ts";
 import type { Recorder } from "./recorder.ts";
 import type { Dispatch } from "./schedule.ts";
-import { isSeveralSteps, newOperation, type Outcome, PENDING, type Target } from "./target.ts";
+import { isMultiStep, newOperation, type Outcome, PENDING, type Target } from "./target.ts";
 import type { Timer } from "./timer.ts";
 
-/** Nanoseconds of sending before the event loop gets its turn. */
+/** Length of a time slice: how long the loop sends before it yields to the event loop. */
 const SLICE_NS = 4e6;
-/** Default delay of timers in nanoseconds; they are set earlier by this much. */
+/** Default for how late a timer may fire, in nanoseconds. Timers are set this much earlier. */
 const TIMER_SLACK_NS = 1.2e6;
 /**
- * If the next operation is due within this time, the loop spins on the clock. Before that, the
- * event loop gets a turn unless the operation is due within SPIN_AT_ONCE_NS.
+ * If the next operation is due within this time, the loop spins on the clock. After a send, it
+ * first yields to the event loop, unless the operation is due within SPIN_AT_ONCE_NS.
  */
 const SPIN_NS = 2e5;
 const SPIN_AT_ONCE_NS = 5e3;
-const HOPS = 4;
+/** Number of microtask rounds that a store may need to respond within one event-loop tick. */
+const MICROTASK_HOPS = 4;
 
 type Queued = "nothing" | "microtask" | "nextTurn" | "timer";
 
@@ -49,7 +52,10 @@ export interface OpenLoopOptions extends Omit<LoopOptions, "quotas"> {
   readonly dispatch: Dispatch;
   /** Whether to wait only by spinning, without timers, which keeps a core busy. */
   readonly spin?: boolean;
-  /** `ended` is called once after this many answers; these operations are excluded. */
+  /**
+   * The first `operations` completions are warm-up and are not measured; `ended` is called once
+   * after them.
+   */
   readonly warmup?: { readonly operations: number; readonly ended: (nowNs: number) => void };
 }
 
@@ -65,16 +71,18 @@ export class OpenLoop implements OperationLoop {
   readonly #clients: readonly WorkloadClient[];
   readonly #dispatch: Dispatch;
   readonly #spin: boolean;
-  /** Whether to wait only with timers. */
+  /**
+   * Whether to wait only with timers, because the store runs in other processes (`isElsewhere`).
+   */
   readonly #sleeps: boolean;
   readonly #warmup: OpenLoopOptions["warmup"];
   readonly #operations: Operation[];
   readonly #dueNs: Float64Array;
   readonly #sentNs: Float64Array;
   readonly #freeNs: Float64Array;
-  readonly #waiting: Waiting;
-  readonly #sleeping: Sleepers;
-  /** Time at which the store last returned the thread. */
+  readonly #waiting: WaitingClients;
+  readonly #sleeping: SleepingClients;
+  /** Time at which the store last returned control of the thread. */
   #heldUntilNs = 0;
   /** Time at which the generator last woke up. */
   #wokenNs = 0;
@@ -104,8 +112,8 @@ export class OpenLoop implements OperationLoop {
     this.#dueNs = new Float64Array(count);
     this.#sentNs = new Float64Array(count);
     this.#freeNs = new Float64Array(count);
-    this.#sleeping = new Sleepers(options.timer);
-    this.#waiting = new Waiting(count, this.#settled);
+    this.#sleeping = new SleepingClients(options.timer);
+    this.#waiting = new WaitingClients(count, this.#onSettled);
   }
 
   /** Lateness of the generator in nanoseconds, for every operation after the warm-up. */
@@ -143,12 +151,12 @@ export class OpenLoop implements OperationLoop {
     return new Promise((resolve, reject) => {
       this.#resolve = resolve;
       this.#reject = reject;
-      this.#turn();
+      this.#step();
     });
   }
 
-  readonly #turn = (): void => {
-    this.#noteWoken();
+  readonly #step = (): void => {
+    this.#recordWakeUp();
     this.#queued = "nothing";
     try {
       this.#sendDue();
@@ -175,7 +183,7 @@ export class OpenLoop implements OperationLoop {
       if (nowNs >= sliceEndNs) break;
     }
     if (this.#waiting.outstanding > alreadyWaiting) this.#letMicrotasksRun();
-    else this.#rest(nowNs);
+    else this.#waitForNext(nowNs);
   }
 
   /** Sends one due operation. Returns the last reading of the clock. */
@@ -183,20 +191,20 @@ export class OpenLoop implements OperationLoop {
     const operation = this.#operations[client]!;
     this.#clients[client]!.next(operation);
     const sentNs = this.#clock.now();
-    const couldNs = Math.max(dueNs, this.#freeNs[client]!, this.#heldUntilNs);
-    this.#lateness.add(dueNs, couldNs, sentNs);
-    if (this.#sleeps) this.#workLateness.add(dueNs, Math.max(couldNs, this.#wokenNs), sentNs);
+    const earliestNs = Math.max(dueNs, this.#freeNs[client]!, this.#heldUntilNs);
+    this.#lateness.add(dueNs, earliestNs, sentNs);
+    if (this.#sleeps) this.#workLateness.add(dueNs, Math.max(earliestNs, this.#wokenNs), sentNs);
     this.#dueNs[client] = dueNs;
     return this.#start(client, sentNs);
   }
 
   #start(client: number, sentNs: number): number {
     this.#sentNs[client] = sentNs;
-    const answer = this.#target.start(client, this.#operations[client]!);
+    const result = this.#target.start(client, this.#operations[client]!);
     const doneNs = this.#clock.now();
     this.#heldUntilNs = doneNs;
-    if (answer === PENDING) this.#waiting.add(client, this.#target.pending);
-    else this.#conclude(client, answer, doneNs);
+    if (result === PENDING) this.#waiting.add(client, this.#target.pending);
+    else this.#conclude(client, result, doneNs);
     return doneNs;
   }
 
@@ -206,6 +214,7 @@ export class OpenLoop implements OperationLoop {
     const dueNs = this.#dueNs[client]!;
     const sentNs = this.#sentNs[client]!;
     this.#recorder.record(operation.kind, outcome, dueNs, sentNs, doneNs);
+    // Outcomes above 1 are errors. Kinds from `finishFromKind` upwards need `target.finish`.
     if (outcome > 1 || operation.kind >= target.finishFromKind) {
       const delayNs = outcome > 1 ? target.retryDelayNs(client, operation, outcome) : -1;
       if (delayNs >= 0) {
@@ -231,18 +240,18 @@ export class OpenLoop implements OperationLoop {
     });
   }
 
-  readonly #settled = (batch: SettledBatch, value: unknown, failed: boolean): void => {
+  readonly #onSettled = (batch: SettledBatch, value: unknown, failed: boolean): void => {
     const nowNs = this.#clock.now();
-    this.#noteWoken();
+    this.#recordWakeUp();
     try {
       for (let i = 0; i < batch.count; i++) {
         const client = batch.clients[i]!;
         const operation = this.#operations[client]!;
-        const answer = failed
+        const result = failed
           ? this.#target.fail(client, operation, value)
           : this.#target.resume(client, operation, value);
-        if (answer === PENDING) this.#waiting.add(client, this.#target.pending);
-        else this.#conclude(client, answer, isSeveralSteps(operation) ? this.#clock.now() : nowNs);
+        if (result === PENDING) this.#waiting.add(client, this.#target.pending);
+        else this.#conclude(client, result, isMultiStep(operation) ? this.#clock.now() : nowNs);
       }
     } catch (error) {
       this.#reject?.(error);
@@ -250,24 +259,24 @@ export class OpenLoop implements OperationLoop {
     this.#wake();
   };
 
-  /** Records the end of a sleep, caused by a timer or an earlier answer. */
-  #noteWoken(): void {
+  /** Records the end of a sleep, whether the timer fired or a response arrived first. */
+  #recordWakeUp(): void {
     if (this.#sleeps && this.#queued === "timer") this.#wokenNs = this.#clock.now();
   }
 
-  /** Schedules a turn after the other batches that settle in this turn of the microtasks. */
+  /** Schedules a step after the other batches that settle in this round of microtasks. */
   #wake(): void {
     if (this.#queued === "microtask" || this.#queued === "nextTurn") return;
     this.#cancelTimer?.();
     this.#cancelTimer = undefined;
     this.#queued = "microtask";
-    this.#timer.microtask(this.#turn);
+    this.#timer.microtask(this.#step);
   }
 
   #letMicrotasksRun(): void {
-    assert(this.#queued === "nothing", "I2: two turns are queued");
+    assert(this.#queued === "nothing", "a step is already queued (invariant I2)");
     this.#queued = "microtask";
-    this.#hopsLeft = HOPS;
+    this.#hopsLeft = MICROTASK_HOPS;
     this.#timer.microtask(this.#hop);
   }
 
@@ -276,15 +285,15 @@ export class OpenLoop implements OperationLoop {
       this.#timer.microtask(this.#hop);
       return;
     }
-    // The store used the microtasks in between, for instance for a grouped write.
+    // The store was running in the intervening microtasks, for example to commit grouped writes.
     this.#heldUntilNs = this.#clock.now();
     this.#queued = "nothing";
-    this.#rest(this.#heldUntilNs);
+    this.#waitForNext(this.#heldUntilNs);
   };
 
-  /** Waits until the next operation is due, or a waiting client is answered. */
-  #rest(nowNs: number): void {
-    assert(this.#queued === "nothing", "I2: two turns are queued");
+  /** Waits until the next operation is due, or a waiting client gets its response. */
+  #waitForNext(nowNs: number): void {
+    assert(this.#queued === "nothing", "a step is already queued (invariant I2)");
     const dueNs = this.#stopping ? Number.POSITIVE_INFINITY : this.#dispatch.dueNs();
     const fatal = this.#target.fatal;
     if (dueNs === Number.POSITIVE_INFINITY || fatal !== undefined) {
@@ -296,11 +305,11 @@ export class OpenLoop implements OperationLoop {
     const waitNs = dueNs - nowNs;
     if (this.#spin || (!this.#sleeps && waitNs <= 2 * this.#slackNs)) {
       this.#queued = "nextTurn";
-      this.#timer.nextTurn(this.#turn);
+      this.#timer.nextTurn(this.#step);
       return;
     }
     this.#queued = "timer";
     const earlyNs = this.#sleeps ? 0 : this.#slackNs;
-    this.#cancelTimer = this.#timer.after(waitNs - earlyNs, this.#turn);
+    this.#cancelTimer = this.#timer.after(waitNs - earlyNs, this.#step);
   }
 }

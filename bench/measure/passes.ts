@@ -1,5 +1,5 @@
-// Benchmarks of db_bench that are not loops over operations: a pass over the whole store, writes in
-// batches, a compaction, and reads with a concurrent writer.
+// The db_bench benchmarks that do not fit the usual operation loop: a scan of the entire store,
+// batched writes, a compaction, and reads with a concurrent writer.
 
 import { WriteBatch } from "../../engines/batch.ts";
 import type { Cursor } from "../../engines/engine.ts";
@@ -7,14 +7,14 @@ import { encodeBase64 } from "../../reports/hdr/codec.ts";
 import { Histogram } from "../../reports/hdr/histogram.ts";
 import { formatCount, formatRate } from "../../reports/text/format.ts";
 import { OperationKind, type Workload, type WorkloadClient } from "../../workloads/workload.ts";
-import { shareOut } from "./loop.ts";
-import type { Offer } from "./offer.ts";
+import type { LoadModel } from "./load-model.ts";
+import { divideOperations } from "./loop.ts";
 import { type RunOptions, type RunOutcome, runPhase } from "./phase.ts";
 import { Recorder } from "./recorder.ts";
 import { Stopwatch } from "./stopwatch.ts";
 import { newOperation, Outcome, readChunk } from "./target.ts";
 
-/** Nanoseconds between reports of progress, which also let the event loop run. */
+/** Nanoseconds between progress reports. The event loop also runs at each report. */
 const REPORT_NS = 1e8;
 
 interface PassOptions
@@ -22,15 +22,19 @@ interface PassOptions
     RunOptions,
     "engine" | "clock" | "timer" | "signal" | "latency" | "maxSeconds" | "onProgress" | "watch"
   > {
-  /** Expected number of operations, for progress and to detect an early end. */
+  /** Expected number of operations, used to report progress and to detect an early end. */
   readonly expected: number;
 }
 
 /**
- * Recorder, progress and time limit for benchmarks with their own loop.
+ * Provides the recorder, progress reports and the time limit for benchmarks that have their own
+ * loop.
  *
- * I1. `beat` is called after every step, and lets the event loop run at least every REPORT_NS.
- * I2. `#resting` is the number of clients that wait for `#turn`; the others have a step under way.
+ * Invariants:
+ * I1. `checkpoint` is called after every step, and lets the event loop run at least every
+ *     REPORT_NS.
+ * I2. `#yielding` is the number of clients that are waiting for `#nextTick`. Every other client has
+ *     a step in progress.
  */
 class Pass {
   readonly recorder: Recorder;
@@ -39,15 +43,19 @@ class Pass {
   #reportNs: number;
   #timeIsUp = false;
   #clients: number;
-  #resting = 0;
-  #turn: Promise<void> | undefined;
-  readonly #unfollow: (() => void) | undefined;
+  #yielding = 0;
+  #nextTick: Promise<void> | undefined;
+  readonly #untrack: (() => void) | undefined;
 
-  /** Starts the row. @param clients number of callers of `beat` */
+  /**
+   * Starts the measurement.
+   *
+   * @param clients number of clients that call `checkpoint`
+   */
   constructor(options: PassOptions, clients: number) {
     this.#options = options;
     this.#clients = clients;
-    this.#unfollow = options.timer.follow?.(() => this.#clients - this.#resting);
+    this.#untrack = options.timer.trackInFlight?.(() => this.#clients - this.#yielding);
     options.watch?.begin(options.engine);
     options.watch?.beginMeasurement();
     this.#stopwatch = new Stopwatch(options.clock, options.timer.reference);
@@ -57,57 +65,61 @@ class Pass {
     this.recorder = new Recorder({ latency, openLoop: false, startNs, notFoundFails: false });
   }
 
-  /** Whether the pass was interrupted or its time is up, so that no further step may begin. */
-  get over(): boolean {
+  /**
+   * Whether the pass was interrupted or reached its time limit, so that no further step may begin.
+   */
+  get isOver(): boolean {
     return this.#timeIsUp || this.#options.signal.aborted;
   }
 
-  /** Call after each step, and await the promise if there is one, which lets the event loop run. */
-  beat(nowNs: number): Promise<void> | undefined {
-    if (this.#turn === undefined && nowNs < this.#reportNs) return undefined;
-    this.#resting++;
-    this.#turn ??= this.#report(nowNs);
-    return this.#turn;
+  /** Call after each step. If it returns a promise, await it to let the event loop run. */
+  checkpoint(nowNs: number): Promise<void> | undefined {
+    if (this.#nextTick === undefined && nowNs < this.#reportNs) return undefined;
+    this.#yielding++;
+    this.#nextTick ??= this.#report(nowNs);
+    return this.#nextTick;
   }
 
   /** Call when a client has no further steps. */
-  left(): void {
+  removeClient(): void {
     this.#clients--;
   }
 
   async #report(nowNs: number): Promise<void> {
     const { expected, maxSeconds, onProgress, watch, timer } = this.#options;
     this.#reportNs = nowNs + REPORT_NS;
-    this.recorder.beat(nowNs);
+    this.recorder.onHeartbeat(nowNs);
     const elapsedNs = nowNs - this.#stopwatch.startNs;
     const finished = this.recorder.operations;
     const opsPerSec = (finished * 1e9) / elapsedNs;
     const progress = { finished, total: expected, elapsedNs, opsPerSec };
     onProgress?.(progress);
-    watch?.beat(nowNs, progress, () => this.recorder.recentP99Ns());
+    watch?.onHeartbeat(nowNs, progress, () => this.recorder.getRecentP99Ns());
     if (maxSeconds !== undefined && elapsedNs >= maxSeconds * 1e9) this.#timeIsUp = true;
     await new Promise<void>((resolve) => timer.nextTurn(resolve));
-    this.#turn = undefined;
-    this.#resting = 0;
+    this.#nextTick = undefined;
+    this.#yielding = 0;
   }
 
-  /** Ends the row. */
-  outcome(clients: number, notes: readonly string[]): RunOutcome {
+  /** Ends the measurement and returns its outcome. */
+  finish(clients: number, notes: readonly string[]): RunOutcome {
     const { expected, signal, watch } = this.#options;
-    this.#unfollow?.();
+    this.#untrack?.();
     const endNs = this.#stopwatch.stop();
     const watched = watch?.end();
     const recording = this.recorder.finish(endNs);
-    const short = recording.operations < expected;
-    const cut = this.#timeIsUp && !signal.aborted && short;
-    const ended = `the time limit ended it after ${recording.operations} of ${expected}`;
+    const isShort = recording.operations < expected;
+    const isCutShort = this.#timeIsUp && !signal.aborted && isShort;
+    const progress = `${recording.operations} of ${expected} operations`;
+    const timeLimitNote = `stopped at the time limit after ${progress}`;
     return {
       ...recording,
       ...this.#stopwatch.check(recording),
       loop: { kind: "closed", clients },
-      partial: signal.aborted && short,
-      ...(cut ? { cutShortOf: expected } : {}),
-      notes: [...notes, ...(cut ? [ended] : [])],
+      partial: signal.aborted && isShort,
+      // `cutShortOf` records the requested number of operations.
+      ...(isCutShort ? { cutShortOf: expected } : {}),
+      notes: [...notes, ...(isCutShort ? [timeLimitNote] : [])],
       ...(watched === undefined ? {} : { watched }),
     };
   }
@@ -123,29 +135,30 @@ interface ScanPassOptions extends PassOptions {
  * Scans a store from one end to the other (db_bench's readseq and readreverse).
  *
  * Every record counts as an operation. Stores return records in chunks, so the latency of a record
- * is the time of its chunk divided by the number of records; a note in the row says so.
+ * is the time of its chunk divided by the number of records; the result row has a note about this.
  */
 export async function runScanPass(options: ScanPassOptions): Promise<RunOutcome> {
   const { clock, engine, reverse, limit } = options;
   const pass = new Pass(options, 1);
   const reader = new Reader(engine.scan({ reverse, limit }));
   try {
-    while (!pass.over) {
+    while (!pass.isOver) {
       const sentNs = clock.now();
       const next = reader.read();
       const count = typeof next === "number" ? next : await next;
       const doneNs = clock.now();
       if (count === 0) break;
       pass.recorder.recordShared(OperationKind.scan, count, sentNs, doneNs);
-      const turn = pass.beat(doneNs);
-      if (turn !== undefined) await turn;
+      const tick = pass.checkpoint(doneNs);
+      if (tick !== undefined) await tick;
     }
   } finally {
     await reader.close();
   }
   const note =
-    "each record of the scan is an operation; its latency is an equal share of its chunk's";
-  return pass.outcome(1, [note]);
+    "each scanned record counts as one operation; its latency is the latency of its chunk " +
+    "divided by the number of records in the chunk";
+  return pass.finish(1, [note]);
 }
 
 class Reader {
@@ -169,7 +182,7 @@ class Reader {
 }
 
 interface BatchPassOptions extends PassOptions {
-  /** The workload must issue only inserts and updates of whole records. */
+  /** The workload must issue only inserts and full-record updates. */
   readonly workload: Workload;
   /** Number of logical clients, each with one batch at a time. */
   readonly clients: number;
@@ -180,27 +193,29 @@ interface BatchPassOptions extends PassOptions {
 /**
  * Writes puts in batches (db_bench's fillbatch).
  *
- * Each client repeats these steps as soon as its last batch was answered:
+ * Each client repeats these steps as soon as its previous batch has completed:
  *  1. Fill a batch from the operations of the workload.
  *  2. Write it.
  *  3. Record every put with the latency of the batch, which acknowledges all its puts together.
  *
- * A failed batch ends the run: batches are atomic, so there are no single failures to count.
+ * A failed batch ends the run: batches are atomic, so there are no individual failures to count.
  */
 export async function runBatchPass(options: BatchPassOptions): Promise<RunOutcome> {
   const { workload, expected, batchSize } = options;
   const clients = Math.max(1, Math.min(options.clients, Math.ceil(expected / batchSize)));
-  const quotas = shareOut(expected, clients);
-  const each = quotas.map((quota, i) => ({ quota, client: workload.runClient(i, clients) }));
+  const quotas = divideOperations(expected, clients);
+  const assignments = quotas.map((quota, i) => ({ quota, client: workload.runClient(i, clients) }));
   const pass = new Pass(options, clients);
-  const writers = each.map(({ quota, client }) => writeBatches(pass, options, client, quota));
-  // All writers must have ended before the store is closed after a failure.
-  const ended = await Promise.allSettled(
-    writers.map((writer) => writer.finally(() => pass.left())),
+  const writers = assignments.map(({ quota, client }) =>
+    writeBatches(pass, options, client, quota),
   );
-  for (const each of ended) if (each.status === "rejected") throw each.reason;
-  const note = `${batchSize} puts to a batch; the latency of a put is its batch's`;
-  return pass.outcome(clients, [note]);
+  // Even after a failure, all writers must finish before the store is closed.
+  const ended = await Promise.allSettled(
+    writers.map((writer) => writer.finally(() => pass.removeClient())),
+  );
+  for (const writer of ended) if (writer.status === "rejected") throw writer.reason;
+  const note = `${batchSize} puts per batch; each put is recorded with the latency of its batch`;
+  return pass.finish(clients, [note]);
 }
 
 async function writeBatches(
@@ -213,7 +228,7 @@ async function writeBatches(
   const { recorder } = pass;
   const operation = newOperation();
   const batch = new WriteBatch();
-  for (let left = quota; left > 0 && !pass.over; left -= batch.count) {
+  for (let left = quota; left > 0 && !pass.isOver; left -= batch.count) {
     batch.clear();
     const size = Math.min(left, batchSize);
     for (let i = 0; i < size; i++) {
@@ -227,15 +242,15 @@ async function writeBatches(
     for (let i = 0; i < size; i++) {
       recorder.record(operation.kind, Outcome.ok, sentNs, sentNs, doneNs);
     }
-    const turn = pass.beat(doneNs);
-    if (turn !== undefined) await turn;
+    const tick = pass.checkpoint(doneNs);
+    if (tick !== undefined) await tick;
   }
 }
 
-const BEAT_NS = 1e8;
+const HEARTBEAT_NS = 1e8;
 
 /**
- * Compacts the whole store as a single operation (db_bench's compact). It cannot be interrupted.
+ * Compacts the entire store as a single operation (db_bench's compact). It cannot be interrupted.
  */
 export async function runCompaction(
   options: Pick<RunOptions, "engine" | "clock" | "timer" | "latency" | "onProgress" | "watch">,
@@ -246,22 +261,22 @@ export async function runCompaction(
   const stopwatch = new Stopwatch(clock, timer.reference);
   const { startNs } = stopwatch;
   let cancel = () => {};
-  const beat = (): void => {
+  const heartbeat = (): void => {
     const nowNs = clock.now();
     const progress = { finished: 0, total: 1, elapsedNs: nowNs - startNs, opsPerSec: 0 };
     options.onProgress?.(progress);
-    watch?.beat(nowNs, progress);
-    cancel = timer.after(BEAT_NS, beat);
+    watch?.onHeartbeat(nowNs, progress);
+    cancel = timer.after(HEARTBEAT_NS, heartbeat);
   };
-  beat();
+  heartbeat();
   let doneNs = startNs;
-  const unfollow = timer.follow?.(() => Number.POSITIVE_INFINITY);
+  const untrack = timer.trackInFlight?.(() => Number.POSITIVE_INFINITY);
   try {
     await engine.compact();
     doneNs = stopwatch.stop();
   } finally {
     cancel();
-    unfollow?.();
+    untrack?.();
   }
   const elapsedNs = doneNs - startNs;
   const watched = watch?.end();
@@ -293,11 +308,11 @@ const SLICE_NS = 1e5;
  * Runs a phase with a concurrent writer (db_bench's readwhilewriting). The writer is an additional
  * client, which appears only in the notes of the row.
  *
- * On one thread the two alternate: each sends for a slice of SLICE_NS, like threads that share a
- * core. If the store answers puts with promises, these wait for the slice of the readers, so slices
- * are short; switching costs some percent of the time.
+ * The readers and the writer run on one thread and alternate in time slices of SLICE_NS, like
+ * threads that share a core. An asynchronous put has to wait for the readers' slice to end, so
+ * slices are short. Switching costs a few percent of the time.
  */
-export async function runBesideWriter(
+export async function runWithConcurrentWriter(
   options: RunOptions,
   writer: Workload,
   writerOpsPerSec: number | undefined,
@@ -307,19 +322,21 @@ export async function runBesideWriter(
   const stopReaders = () => readers.abort();
   options.signal.addEventListener("abort", stopReaders);
   if (options.signal.aborted) stopReaders();
-  const writing = runPhase(writerOptions(options, writer, writerOpsPerSec, ended.signal));
-  // A failed writer stops the readers; its error is reported after both have ended.
+  const writing = runPhase(createWriterOptions(options, writer, writerOpsPerSec, ended.signal));
+  // If the writer fails, stop the readers. Its error is reported after both have finished.
   writing.catch(stopReaders);
   try {
     const outcome = await runPhase({ ...options, sliceNs: SLICE_NS, signal: readers.signal });
     ended.abort();
-    const beside = await writing;
-    const rate = beside.elapsedNs > 0 ? (beside.operations * 1e9) / beside.elapsedNs : 0;
+    const writerOutcome = await writing;
+    const rate =
+      writerOutcome.elapsedNs > 0 ? (writerOutcome.operations * 1e9) / writerOutcome.elapsedNs : 0;
     const limit = writerOpsPerSec === undefined ? "unlimited" : `limited to ${writerOpsPerSec}/s`;
     const note =
-      `beside it one writer overwrote ${formatCount(beside.operations)} keys, ` +
+      `one concurrent writer overwrote ${formatCount(writerOutcome.operations)} keys at ` +
       `${formatRate(rate)} ops/s (${limit})`;
-    const failed = beside.errors === 0 ? [] : [`${beside.errors} of the writer's puts failed`];
+    const failed =
+      writerOutcome.errors === 0 ? [] : [`${writerOutcome.errors} of the writer's puts failed`];
     return { ...outcome, notes: [...outcome.notes, note, ...failed] };
   } finally {
     ended.abort();
@@ -328,14 +345,14 @@ export async function runBesideWriter(
   }
 }
 
-function writerOptions(
+function createWriterOptions(
   options: RunOptions,
   workload: Workload,
   opsPerSec: number | undefined,
   signal: AbortSignal,
 ): RunOptions {
   const { engine, clock, timer } = options;
-  const offer: Offer =
+  const offer: LoadModel =
     opsPerSec === undefined
       ? { kind: "closed" }
       : { kind: "open", arrivals: "constant", ratePerSec: opsPerSec, schedule: "shared" };
@@ -347,7 +364,8 @@ function writerOptions(
     clients: 1,
     operations: 0,
     warmupOperations: 0,
-    // Forces an exact clock: a sparse one (clock.ts) would miss the readers' slice.
+    // This forces an exact clock: a SparseClock (clock.ts) would miss the time that passes during
+    // the readers' slice.
     latency: true,
     sliceNs: SLICE_NS,
     notFoundFails: false,

@@ -1,37 +1,49 @@
-// Time that can stand still, for a measurement that makes room for others and then goes on.
+// A clock and timer that can be paused, so that a measurement can yield the machine to other
+// measurements and resume later.
 //
-// A loop sends all its requests from callbacks of its timer. To pause it, callbacks are held back,
-// the requests that are under way are answered, and then the clock stops. After `resume` the loop
-// goes on as if nothing had happened.
+// A load loop sends all its requests from timer callbacks. To pause it, this class holds back the
+// callbacks, waits for the requests in flight to complete, and then stops the clock. After
+// `resume`, the loop continues as if no time had passed.
 //
+// Invariants:
 // I1. The clock is stopped only while callbacks are held back.
-// I2. At most one pause is waiting, and none after `resume`.
+// I2. At most one pause is pending, and none after `resume`.
 
 import assert from "node:assert";
 import type { Clock } from "../../engines/storage/machine.ts";
 import type { ReferenceClocks } from "./stopwatch.ts";
 import type { Timer } from "./timer.ts";
 
-/** Timers of the system may be early by this many nanoseconds. */
+/** System timers may fire early by this many nanoseconds. */
 const EARLY_NS = 1e6;
-/** How often to look whether requests have been answered, after looking in every turn so long. */
-const REQUEST_NS = 1e6;
-const ENDLESS_NS = 2e7;
+/**
+ * A pause checks for requests in flight on every event-loop tick for this long, and then polls at
+ * this interval.
+ */
+const DRAIN_POLL_NS = 1e6;
+/** Poll interval while a loop cannot be paused, which it reports as Infinity requests. */
+const UNPAUSABLE_POLL_NS = 2e7;
 
 export class PausableTime implements Clock, Timer {
   readonly reference: ReferenceClocks | undefined;
   readonly #clock: Clock;
   readonly #timer: Timer;
-  readonly #senders = new Set<() => number>();
-  #held: (() => void)[] = [];
+  readonly #inFlightCounters = new Set<() => number>();
+  #heldCallbacks: (() => void)[] = [];
   #isRunning = true;
-  /** Time spent in pauses, and the start of the current one. */
+  /** Total time spent in earlier pauses. `#pausedAtNs` is the start of the current pause. */
   #pausesNs = 0;
   #pausedAtNs: number | undefined;
-  /** Counts the calls of `pause` and `resume`, so that a waiting pause sees that it is outdated. */
+  /**
+   * Counts the calls of `pause` and `resume`, so that a pending pause can detect that it was
+   * superseded.
+   */
   #generation = 0;
 
-  /** @param reference is kept by the caller, since it is a check on this class. */
+  /**
+   * @param reference independent clocks against which the elapsed time is checked; the caller
+   *        starts and stops them
+   */
   constructor(clock: Clock, timer: Timer, reference?: ReferenceClocks) {
     this.reference = reference;
     this.#clock = clock;
@@ -44,12 +56,12 @@ export class PausableTime implements Clock, Timer {
 
   microtask(callback: () => void): void {
     if (this.#isRunning) this.#timer.microtask(callback);
-    else this.#held.push(callback);
+    else this.#heldCallbacks.push(callback);
   }
 
   nextTurn(callback: () => void): void {
     if (this.#isRunning) this.#timer.nextTurn(callback);
-    else this.#held.push(callback);
+    else this.#heldCallbacks.push(callback);
   }
 
   after(delayNs: number, callback: () => void): () => void {
@@ -58,7 +70,7 @@ export class PausableTime implements Clock, Timer {
     const fire = (): void => {
       if (isCancelled) return;
       const leftNs = dueNs - this.now();
-      if (!this.#isRunning) this.#held.push(fire);
+      if (!this.#isRunning) this.#heldCallbacks.push(fire);
       else if (leftNs > EARLY_NS) cancel = this.#timer.after(leftNs, fire);
       else callback();
     };
@@ -69,51 +81,51 @@ export class PausableTime implements Clock, Timer {
     };
   }
 
-  follow(underWay: () => number): () => void {
-    this.#senders.add(underWay);
-    return () => this.#senders.delete(underWay);
+  trackInFlight(countInFlight: () => number): () => void {
+    this.#inFlightCounters.add(countInFlight);
+    return () => this.#inFlightCounters.delete(countInFlight);
   }
 
   /**
-   * Resolves to true when no request is under way and the clock has stopped, or to false if
-   * `resume` or another `pause` was called before that.
+   * Resolves to true when no request is in flight and the clock has stopped, or to false if
+   * `resume` or another `pause` was called first.
    *
-   * @param beforeStop is called immediately before the clock stops.
+   * @param beforeStop called immediately before the clock stops
    */
   async pause(beforeStop?: () => void): Promise<boolean> {
     const generation = ++this.#generation;
-    while (this.#underWay() === Number.POSITIVE_INFINITY) {
-      await this.#wait(ENDLESS_NS);
+    while (this.#countInFlight() === Number.POSITIVE_INFINITY) {
+      await this.#wait(UNPAUSABLE_POLL_NS);
       if (generation !== this.#generation) return false;
     }
     this.#isRunning = false;
-    // A callback that was queued before may still send requests in the next turn.
+    // A callback that is already queued may still send requests in the next event-loop tick.
     const startNs = this.#clock.now();
     do {
-      const isLong = this.#clock.now() - startNs > REQUEST_NS;
-      if (isLong) await this.#wait(REQUEST_NS);
+      const isLong = this.#clock.now() - startNs > DRAIN_POLL_NS;
+      if (isLong) await this.#wait(DRAIN_POLL_NS);
       else await new Promise<void>((resolve) => this.#timer.nextTurn(resolve));
       if (generation !== this.#generation) return false;
-    } while (this.#underWay() > 0);
-    assert(!this.#isRunning, "I1: the clock stops while callbacks run");
+    } while (this.#countInFlight() > 0);
+    assert(!this.#isRunning, "cannot stop the clock while callbacks are running (invariant I1)");
     beforeStop?.();
     this.#pausedAtNs ??= this.#clock.now();
     return true;
   }
 
-  /** Continues after a pause, or cancels one that is still waiting. */
+  /** Resumes after a pause, or cancels a pause that is still pending. */
   resume(): void {
     this.#generation++;
     if (this.#pausedAtNs !== undefined) this.#pausesNs += this.#clock.now() - this.#pausedAtNs;
     this.#pausedAtNs = undefined;
     this.#isRunning = true;
-    const held = this.#held;
-    this.#held = [];
+    const held = this.#heldCallbacks;
+    this.#heldCallbacks = [];
     for (const callback of held) this.#timer.nextTurn(callback);
   }
 
-  #underWay(): number {
-    return [...this.#senders].reduce((sum, underWay) => sum + underWay(), 0);
+  #countInFlight(): number {
+    return [...this.#inFlightCounters].reduce((sum, countInFlight) => sum + countInFlight(), 0);
   }
 
   #wait(delayNs: number): Promise<void> {

@@ -1,30 +1,31 @@
-// Creates rows from recordings, and a result from rows, with the machine and the command that
-// reproduces it.
+// Builds result rows from recordings, and a result from rows, together with the machine description
+// and the command that reproduces it.
 
 import type { Capabilities, Durability, Engine, EngineStats } from "../../engines/engine.ts";
 import { wallClockMs } from "../../engines/storage/machine.ts";
-import { succeededOf } from "../../reports/analysis/latencies.ts";
-import { withEnvironment } from "../../reports/analysis/provenance.ts";
+import { countSucceeded } from "../../reports/analysis/latencies.ts";
+import { addEnvironmentHash } from "../../reports/analysis/provenance.ts";
 import { encodeBase64 } from "../../reports/hdr/codec.ts";
 import { RESULT_SCHEMA_VERSION } from "../../reports/model/document.ts";
 import type { Environment, Result, Row } from "../../reports/model/result.ts";
-import { compactionLeftText } from "../../reports/text/format.ts";
-import { jsonWithoutPasswords, withoutPasswords } from "../system/without-passwords.ts";
+import { describePendingCompaction } from "../../reports/text/format.ts";
+import { redactPasswords, toRedactedJson } from "../system/without-passwords.ts";
 import { mergeCosts } from "./costs.ts";
-import { steadinessOf } from "./levels.ts";
 import type { RunOutcome } from "./phase.ts";
-import { statsDelta } from "./stats-delta.ts";
+import { computeStatsDelta } from "./stats-delta.ts";
+import { evaluateSteadiness } from "./steady-state.ts";
 import type { StoreModule } from "./store.ts";
 
-export interface ResultFacts {
+export interface ResultInputs {
   readonly kind: Result["kind"];
   readonly title: string;
   /** Milliseconds since the epoch. */
   readonly startedAtMs: number;
   /** The default is now. */
   readonly finishedAtMs?: number;
+  /** The invocations that contributed rows, if the run was interrupted and resumed. */
   readonly sessions?: Result["sessions"];
-  /** Arguments of the program. */
+  /** The command-line arguments. */
   readonly argv: readonly string[];
   readonly seed: number;
   readonly environment: Environment;
@@ -32,85 +33,95 @@ export interface ResultFacts {
   readonly skipped: readonly { readonly engine: string; readonly reason: string }[];
   readonly rows: readonly Row[];
   readonly partial: boolean;
+  /** The recommended engine for each workload. */
   readonly choices?: Result["choices"];
+  /** The recommended quorum or settings. */
   readonly answer?: Result["answer"];
+  /** The experiment's expectations, evaluated against the rows. */
   readonly claims?: Result["claims"];
+  /** The address of the published result that this result reproduces. */
   readonly repeats?: Result["repeats"];
+  /** How this reproduction compares with the original. */
   readonly agreement?: Result["agreement"];
   readonly experiment?: Result["experiment"];
   readonly engineDefaults?: Result["engineDefaults"];
   readonly modules?: Result["modules"];
 }
 
-export function makeResult(facts: ResultFacts): Result {
-  const { engineDefaults = {} } = facts;
+export function makeResult(inputs: ResultInputs): Result {
+  const { engineDefaults = {} } = inputs;
   return {
     schemaVersion: RESULT_SCHEMA_VERSION,
-    kind: facts.kind,
-    title: facts.title,
-    startedAt: new Date(facts.startedAtMs).toISOString(),
-    finishedAt: new Date(facts.finishedAtMs ?? wallClockMs()).toISOString(),
-    ...(facts.sessions && { sessions: facts.sessions }),
-    partial: facts.partial,
-    command: ["ringbench", ...facts.argv.map(withoutPasswords)],
-    seed: facts.seed,
-    environment: facts.environment,
-    ...(facts.experiment === undefined
+    kind: inputs.kind,
+    title: inputs.title,
+    startedAt: new Date(inputs.startedAtMs).toISOString(),
+    finishedAt: new Date(inputs.finishedAtMs ?? wallClockMs()).toISOString(),
+    ...(inputs.sessions && { sessions: inputs.sessions }),
+    partial: inputs.partial,
+    command: ["ringbench", ...inputs.argv.map(redactPasswords)],
+    seed: inputs.seed,
+    environment: inputs.environment,
+    ...(inputs.experiment === undefined
       ? {}
-      : { experiment: JSON.parse(jsonWithoutPasswords(facts.experiment)) }),
+      : { experiment: JSON.parse(toRedactedJson(inputs.experiment)) }),
     ...(Object.keys(engineDefaults).length > 0 && { engineDefaults }),
-    ...(facts.modules === undefined ? {} : { modules: facts.modules }),
-    // Plain data, in which addresses of stores may be anywhere.
-    config: JSON.parse(jsonWithoutPasswords(facts.config)),
-    skipped: facts.skipped.map(({ engine, reason }) => ({ engine, reason })),
-    rows: facts.rows.map((row) => withEnvironment(row, facts.environment)),
-    ...(facts.choices === undefined ? {} : { choices: facts.choices }),
-    ...(facts.answer === undefined ? {} : { answer: facts.answer }),
-    ...(facts.claims === undefined ? {} : { claims: facts.claims }),
-    ...(facts.repeats === undefined ? {} : { repeats: facts.repeats }),
-    ...(facts.agreement === undefined ? {} : { agreement: facts.agreement }),
+    ...(inputs.modules === undefined ? {} : { modules: inputs.modules }),
+    // The config is plain data that may contain store addresses anywhere, so strip passwords from
+    // all of it.
+    config: JSON.parse(toRedactedJson(inputs.config)),
+    skipped: inputs.skipped.map(({ engine, reason }) => ({ engine, reason })),
+    rows: inputs.rows.map((row) => addEnvironmentHash(row, inputs.environment)),
+    ...(inputs.choices === undefined ? {} : { choices: inputs.choices }),
+    ...(inputs.answer === undefined ? {} : { answer: inputs.answer }),
+    ...(inputs.claims === undefined ? {} : { claims: inputs.claims }),
+    ...(inputs.repeats === undefined ? {} : { repeats: inputs.repeats }),
+    ...(inputs.agreement === undefined ? {} : { agreement: inputs.agreement }),
   };
 }
 
-/** Dates a row whose run has just ended in real time. */
-export function measuredNow(): Pick<Row, "measuredAt"> {
+/** Returns the current time as the `measuredAt` of a row that has just finished in real time. */
+export function stampMeasuredAt(): Pick<Row, "measuredAt"> {
   return { measuredAt: new Date(wallClockMs()).toISOString() };
 }
 
 /** Formats a time as a folder name that sorts by time and is valid on every file system. */
-export function timestampName(ms: number): string {
+export function formatTimestampName(ms: number): string {
   return new Date(ms)
     .toISOString()
     .replace(/\.\d+Z$/, "Z")
     .replaceAll(":", "-");
 }
 
-/** What a store did after its last operation, as its writes had left it for later. */
+/**
+ * Deferred work (syncs and compactions) that a store completed after the last measured operation.
+ */
 export interface Settling {
   /** Time until all writes were synced. */
   readonly syncNs: number;
-  /** Time of the compactions and merges, and of their sync. */
+  /** Time spent on compactions and merges, including their sync. */
   readonly compactionNs: number;
-  /** Bytes that it had yet to compact when it stopped getting on, or the wait was ended. */
+  /**
+   * Bytes still to be compacted when the store stopped making progress or the wait was cancelled.
+   */
   readonly leftBytes: number;
   readonly costs: NonNullable<Row["costs"]>;
 }
 
 /**
- * Ends a measured part, and lets the store do what it has left for later. Undefined if nothing was
- * written since last time, and nothing is left to compact.
+ * Ends a measured part, and lets the store finish its deferred work. Resolves to undefined if
+ * nothing was written since the previous call and nothing is left to compact.
  *
- * @param isUnsettled leaves that work for later once more; the default is false.
+ * @param isUnsettled defers that work again instead of waiting for it. Default: false.
  */
 export type Settle = (
   store: Pick<Engine, "durability" | "supports" | "stats" | "flush">,
   isUnsettled?: boolean,
 ) => Promise<Settling | undefined>;
 
-interface RowFacts {
+interface RowInputs {
   readonly module: Pick<StoreModule, "name" | "version" | "cluster">;
   readonly engine: Pick<Engine, "stats" | "supports">;
-  /** The engine's figures before the row; absent if it was opened for the row. */
+  /** The engine's statistics before the measurement; absent if it was opened for this row. */
   readonly statsBefore?: EngineStats;
   readonly benchmark: string;
   /** 1-based number of the repeat. */
@@ -121,93 +132,109 @@ interface RowFacts {
   readonly valueBytes: number;
   readonly cacheBytes: number;
   readonly notes: readonly string[];
-  /** Whether flushed data had to survive a loss of power; the default is a scratch store. */
+  /**
+   * Whether flushed data had to survive a power loss. The default is false: a scratch store, which
+   * is discarded after the run.
+   */
   readonly isKept?: boolean;
   readonly settling?: Settling | undefined;
-  /** Bytes that the store had yet to compact when it was measured, although it was waited for. */
+  /** Bytes still to be compacted when the measurement began, despite waiting for compactions. */
   readonly leftBytes?: number | undefined;
-  /** Whether faults were injected, so that no figure can be steady. */
-  readonly isDisturbed?: boolean;
+  /** Whether faults were injected, in which case no steady state is expected. */
+  readonly hasFaults?: boolean;
 }
 
 /** Describes how this engine's durability differs from the usual meaning of its level. */
-function durabilityNote(
+function describeDurability(
   durability: Durability,
   { osOnceFlushed, weakSyncOn = [] }: Capabilities,
   platform: string,
   isKept: boolean,
 ): string | undefined {
   if (durability === "os" && osOnceFlushed !== undefined) {
-    if (isKept) return `it works at ${osOnceFlushed}, since the store was flushed before`;
-    return `measured as a scratch store; one that is flushed syncs like ${osOnceFlushed}`;
+    if (isKept)
+      return (
+        `effectively runs at durability ${osOnceFlushed}, because ` +
+        "the store has been flushed before"
+      );
+    return (
+      "measured as a scratch store; once flushed, a store syncs " +
+      `as at durability ${osOnceFlushed}`
+    );
   }
   const isSynced = durability === "group" || durability === "sync";
   if (!isSynced || !weakSyncOn.includes(platform)) return undefined;
-  return "its syncs end in the cache of the drive, and cost less than those that reach the disk";
+  return (
+    "its syncs reach only the drive's cache, so they are cheaper " +
+    "than syncs that reach stable storage"
+  );
 }
 
 export function makeRow(
-  facts: RowFacts,
+  inputs: RowInputs,
   outcome: RunOutcome & Pick<Row, "generators" | "lostAgents">,
   platform: string = process.platform,
 ): Row {
   const { elapsedNs, operations, loop, generators, lostAgents = [] } = outcome;
-  const succeeded = succeededOf(outcome);
-  const isChanging = facts.isDisturbed === true || (loop.kind === "open" && "change" in loop);
-  const note = durabilityNote(
-    facts.durability,
-    facts.engine.supports,
+  const succeeded = countSucceeded(outcome);
+  const isChanging = inputs.hasFaults === true || (loop.kind === "open" && "change" in loop);
+  const note = describeDurability(
+    inputs.durability,
+    inputs.engine.supports,
     platform,
-    facts.isKept === true,
+    inputs.isKept === true,
   );
-  const stats = statsDelta(facts.statsBefore ?? {}, facts.engine.stats());
+  const stats = computeStatsDelta(inputs.statsBefore ?? {}, inputs.engine.stats());
   const row: Row = {
-    engine: facts.module.name,
-    engineVersion: facts.module.version(),
-    benchmark: facts.benchmark,
-    run: facts.run,
-    durability: facts.durability,
+    engine: inputs.module.name,
+    engineVersion: inputs.module.version(),
+    benchmark: inputs.benchmark,
+    run: inputs.run,
+    durability: inputs.durability,
     ...(note === undefined ? {} : { durabilityNote: note }),
-    records: facts.records,
+    records: inputs.records,
     operations,
     succeeded,
-    concurrency: facts.concurrency,
-    valueBytes: facts.valueBytes,
-    cacheBytes: facts.cacheBytes,
-    ...(facts.module.cluster === undefined ? {} : { cluster: facts.module.cluster }),
+    concurrency: inputs.concurrency,
+    valueBytes: inputs.valueBytes,
+    cacheBytes: inputs.cacheBytes,
+    ...(inputs.module.cluster === undefined ? {} : { cluster: inputs.module.cluster }),
     loop,
     ...(generators && { cores: generators.length + lostAgents.length, generators }),
     ...(lostAgents.length === 0 ? {} : { lostAgents }),
     elapsedNs,
     opsPerSec: elapsedNs > 0 ? (succeeded * 1e9) / elapsedNs : 0,
-    ...latenciesOf(outcome),
+    ...toLatencyFields(outcome),
     errors: outcome.errors,
     ...(outcome.errorSamples.length === 0 ? {} : { errorSamples: outcome.errorSamples }),
     warmup: outcome.warmup,
     partial: outcome.partial,
     ...markInvalid(outcome.invalidReason),
     ...(outcome.cutShortOf === undefined ? {} : { cutShortOf: outcome.cutShortOf }),
-    notes: [...facts.notes, ...outcome.notes],
+    notes: [...inputs.notes, ...outcome.notes],
     perOperation: outcome.perOperation,
     intervals: outcome.intervals,
     ...outcome.watched,
-    ...(isChanging ? {} : steadinessOf({ ...outcome, ...outcome.watched })),
+    ...(isChanging ? {} : evaluateSteadiness({ ...outcome, ...outcome.watched })),
     ...describeLogMapping(stats),
     stats: { ...stats },
   };
-  return withSettling(row, facts.settling, facts.leftBytes);
+  return withSettling(row, inputs.settling, inputs.leftBytes);
 }
 
 function describeLogMapping({ writes = 0, mappedWrites }: EngineStats): Pick<Row, "logMapped"> {
   return mappedWrites === undefined ? {} : { logMapped: 2 * mappedWrites > writes };
 }
 
-/** An invalid row has a `failure` too, which keeps it out of every comparison, claim and gate. */
+/**
+ * An invalid row has a `failure` too, which excludes it from comparisons, from the evaluation of an
+ * experiment's claims, and from the regression gate.
+ */
 export function markInvalid(reason: string | undefined): Pick<Row, "invalid" | "failure"> {
   return reason === undefined ? {} : { invalid: true, failure: `the row is invalid: ${reason}` };
 }
 
-/** Ends a command that cannot go on without the row. */
+/** Thrown when a row is invalid and the command cannot continue without it. */
 export class InvalidRowError extends Error {
   readonly code = "MEASUREMENT_INVALID";
 
@@ -218,23 +245,24 @@ export class InvalidRowError extends Error {
 }
 
 /**
- * Adds what a store did after the last operation of a row.
+ * Adds the deferred work that a store completed after the last operation of a row.
  *
- * @param leftBytes what it had yet to compact before, although it was waited for
+ * @param leftBytes bytes still to be compacted when the measurement began, despite waiting
  */
 export function withSettling(row: Row, settling: Settling | undefined, leftBytes = 0): Row {
   const compactionLeftBytes = Math.max(leftBytes, settling?.leftBytes ?? 0);
-  const settled = { ...row, ...settledOf(settling, row) };
+  const settled = { ...row, ...toSettledFields(settling, row) };
   if (compactionLeftBytes === 0) return settled;
-  const notes = [...row.notes, compactionLeftText(compactionLeftBytes)];
+  const notes = [...row.notes, describePendingCompaction(compactionLeftBytes)];
   return { ...settled, compactionLeftBytes, notes };
 }
 
 /**
- * Where operations failed, the histogram of all others is kept too: those by operation have the
- * failed ones together with records that were not found, as YCSB does.
+ * Returns the latency fields of a row. If operations failed, the overall histogram is stored too.
+ * It cannot be rebuilt from the per-operation histograms, which, as in YCSB, combine failures with
+ * reads that found nothing.
  */
-export function latenciesOf({
+export function toLatencyFields({
   latencyNs,
   latencies,
   errors,
@@ -248,46 +276,52 @@ export function latenciesOf({
 }
 
 /**
- * The share of the time, 0 to 1, in which a store answered. An open loop sends at a given rate, so
- * that this is the share of operations. In closed loop a client that is refused at once asks again
- * at once, and one that gets no answer does not ask: there it is the share of their time.
+ * Returns the fraction of time, 0 to 1, in which the store was available.
+ *
+ * An open loop sends at a fixed rate, so this is the fraction of operations that succeeded. In
+ * closed loop, a rejected client retries immediately and a blocked client sends nothing, which
+ * distorts the counts. There it is the fraction of client time spent on successful operations.
  */
-export function availabilityOf(
+export function computeAvailability(
   outcome: Pick<
     RunOutcome,
     "loop" | "operations" | "errors" | "failedNs" | "latencies" | "elapsedNs"
   >,
 ): number {
   const { loop, operations, failedNs = 0, latencies, elapsedNs } = outcome;
-  const succeeded = succeededOf(outcome);
+  const succeeded = countSucceeded(outcome);
   if (loop.kind === "open" || !latencies?.totalCount) return succeeded / operations;
-  const answeredNs = latencies.mean * latencies.totalCount;
-  // What a client does between two operations takes the same time whatever became of them.
-  const betweenNs = Math.max(0, loop.clients * elapsedNs - answeredNs - failedNs) / operations;
-  const awayNs = failedNs + (operations - succeeded) * betweenNs;
-  return 1 - awayNs / (answeredNs + failedNs + operations * betweenNs);
+  const succeededNs = latencies.mean * latencies.totalCount;
+  // A client's overhead between two operations is the same whether they succeed or fail.
+  const betweenNs = Math.max(0, loop.clients * elapsedNs - succeededNs - failedNs) / operations;
+  const unavailableNs = failedNs + (operations - succeeded) * betweenNs;
+  return 1 - unavailableNs / (succeededNs + failedNs + operations * betweenNs);
 }
 
-/** A read-modify-write is also counted as its update. */
-export const WRITES: readonly string[] = ["UPDATE", "INSERT", "DELETE"];
+/**
+ * The operations that write. A read-modify-write needs no entry, because its write is also counted
+ * as an UPDATE.
+ */
+export const WRITE_OPERATION_NAMES: readonly string[] = ["UPDATE", "INSERT", "DELETE"];
 
-/** Number of operations with these names. */
-export function countOf(
+/** Returns the number of operations with these names. */
+export function countRowOperations(
   { perOperation }: Pick<Row, "perOperation">,
   names: readonly string[],
 ): number {
-  const asked = perOperation.filter(({ operation }) => names.includes(operation));
-  return asked.reduce((sum, { count }) => sum + count, 0);
+  const matching = perOperation.filter(({ operation }) => names.includes(operation));
+  return matching.reduce((sum, { count }) => sum + count, 0);
 }
 
-function settledOf(settling: Settling | undefined, row: Row): Pick<Row, "settled" | "costs"> {
+function toSettledFields(settling: Settling | undefined, row: Row): Pick<Row, "settled" | "costs"> {
   const { elapsedNs, costs } = row;
-  // A writer beside readers is in no operation of the row.
-  const wrote = countOf(row, WRITES) > 0 || (costs?.userBytesWritten ?? 0) > 0;
+  // A concurrent writer's puts are not among the row's operations, so check the written bytes too.
+  const wrote =
+    countRowOperations(row, WRITE_OPERATION_NAMES) > 0 || (costs?.userBytesWritten ?? 0) > 0;
   if (settling === undefined || !wrote) return {};
   const ns = settling.syncNs + settling.compactionNs;
   return {
-    settled: { ms: ns / 1e6, opsPerSec: (succeededOf(row) * 1e9) / (elapsedNs + ns) },
+    settled: { ms: ns / 1e6, opsPerSec: (countSucceeded(row) * 1e9) / (elapsedNs + ns) },
     costs: mergeCosts([costs ?? [], settling.costs].flat()),
   };
 }

@@ -13,7 +13,10 @@ import { Random } from "../../workloads/random.ts";
 export interface Dispatch {
   /** Due time of the next operation whose client is free; Infinity when there is none. */
   dueNs(): number;
-  /** Returns its client, which becomes busy. Requires that `dueNs` is not Infinity. */
+  /**
+   * Takes the next due operation and returns its client, which becomes busy. `dueNs` must not be
+   * Infinity.
+   */
   take(): number;
   /** Marks the client as free. */
   release(client: number): void;
@@ -34,7 +37,7 @@ export class SharedQueue implements Dispatch {
   #nextNs: number;
   taken = 0;
 
-  /** @param limit total number of operations; Infinity for no end. */
+  /** @param limit total number of operations; Infinity if unlimited */
   constructor(arrivals: ArrivalTimes, clients: number, limit: number) {
     this.#arrivals = arrivals;
     this.#limit = limit;
@@ -48,7 +51,7 @@ export class SharedQueue implements Dispatch {
   }
 
   take(): number {
-    assert(this.#freeCount > 0, "a client is free");
+    assert(this.#freeCount > 0, "no client is free");
     const client = this.#free[this.#head]!;
     this.#head = (this.#head + 1) % this.#free.length;
     this.#freeCount--;
@@ -67,8 +70,8 @@ export class SharedQueue implements Dispatch {
     let count = 0;
     while (this.#nextNs <= nowNs) {
       count++;
-      const more = this.taken + count < this.#limit;
-      this.#nextNs = more ? this.#arrivals.next() : Number.POSITIVE_INFINITY;
+      const hasMore = this.taken + count < this.#limit;
+      this.#nextNs = hasMore ? this.#arrivals.next() : Number.POSITIVE_INFINITY;
     }
     return count;
   }
@@ -90,7 +93,7 @@ export class ClientSchedules implements Dispatch {
    * @param ratePerSec rate of each client.
    */
   constructor(startNs: readonly number[], ratePerSec: number, quotas: readonly number[]) {
-    assert(startNs.length === quotas.length, "one start a client");
+    assert(startNs.length === quotas.length, "each client must have exactly one start time");
     this.#periodNs = 1e9 / ratePerSec;
     this.#quotas = quotas;
     this.#startNs = Float64Array.from(startNs);
@@ -100,14 +103,14 @@ export class ClientSchedules implements Dispatch {
   }
 
   dueNs(): number {
-    return this.#heapCount > 0 ? this.#dueOf(this.#heap[0]!) : Number.POSITIVE_INFINITY;
+    return this.#heapCount > 0 ? this.#getDueNs(this.#heap[0]!) : Number.POSITIVE_INFINITY;
   }
 
   take(): number {
-    assert(this.#heapCount > 0, "a client is free");
+    assert(this.#heapCount > 0, "no client is free");
     const client = this.#heap[0]!;
     this.#heapCount--;
-    if (this.#heapCount > 0) this.#sink(this.#heap[this.#heapCount]!);
+    if (this.#heapCount > 0) this.#siftDown(this.#heap[this.#heapCount]!);
     this.#sent[client] = this.#sent[client]! + 1;
     this.taken++;
     return client;
@@ -115,15 +118,15 @@ export class ClientSchedules implements Dispatch {
 
   release(client: number): void {
     if (this.#sent[client]! >= this.#quotas[client]!) return;
-    const due = this.#dueOf(client);
-    let at = this.#heapCount++;
-    while (at > 0) {
-      const parent = (at - 1) >> 1;
-      if (this.#dueOf(this.#heap[parent]!) <= due) break;
-      this.#heap[at] = this.#heap[parent]!;
-      at = parent;
+    const due = this.#getDueNs(client);
+    let index = this.#heapCount++;
+    while (index > 0) {
+      const parent = (index - 1) >> 1;
+      if (this.#getDueNs(this.#heap[parent]!) <= due) break;
+      this.#heap[index] = this.#heap[parent]!;
+      index = parent;
     }
-    this.#heap[at] = client;
+    this.#heap[index] = client;
   }
 
   backlog(nowNs: number): number {
@@ -135,35 +138,35 @@ export class ClientSchedules implements Dispatch {
     return count;
   }
 
-  #dueOf(client: number): number {
+  #getDueNs(client: number): number {
     return this.#startNs[client]! + this.#sent[client]! * this.#periodNs;
   }
 
   /** Places a client at the top of the heap and moves it down to its position. */
-  #sink(client: number): void {
-    const due = this.#dueOf(client);
-    let at = 0;
+  #siftDown(client: number): void {
+    const due = this.#getDueNs(client);
+    let index = 0;
     for (;;) {
-      let child = 2 * at + 1;
+      let child = 2 * index + 1;
       if (child >= this.#heapCount) break;
       const right = child + 1;
       if (
         right < this.#heapCount &&
-        this.#dueOf(this.#heap[right]!) < this.#dueOf(this.#heap[child]!)
+        this.#getDueNs(this.#heap[right]!) < this.#getDueNs(this.#heap[child]!)
       ) {
         child = right;
       }
-      if (this.#dueOf(this.#heap[child]!) >= due) break;
-      this.#heap[at] = this.#heap[child]!;
-      at = child;
+      if (this.#getDueNs(this.#heap[child]!) >= due) break;
+      this.#heap[index] = this.#heap[child]!;
+      index = child;
     }
-    this.#heap[at] = client;
+    this.#heap[index] = client;
   }
 }
 
 /**
- * Due times of the offered load in nanoseconds, in ascending order. None is ever skipped: a delayed
- * operation is sent late, and its response time counts from its due time.
+ * Due times of the offered load in nanoseconds, in ascending order. No operation is ever skipped: a
+ * delayed operation is sent late, and its response time counts from its due time.
  */
 export interface ArrivalTimes {
   /** Returns the next due time; the sequence never ends. */
@@ -177,7 +180,7 @@ export class ConstantArrivals implements ArrivalTimes {
   #count = 0;
 
   constructor(startNs: number, ratePerSec: number) {
-    assert(ratePerSec > 0, "a rate is above 0");
+    assert(ratePerSec > 0, "the rate must be greater than 0");
     this.#startNs = startNs;
     this.#periodNs = 1e9 / ratePerSec;
   }
@@ -194,7 +197,7 @@ export class PoissonArrivals implements ArrivalTimes {
   #dueNs: number;
 
   constructor(startNs: number, ratePerSec: number, seed: number) {
-    assert(ratePerSec > 0, "a rate is above 0");
+    assert(ratePerSec > 0, "the rate must be greater than 0");
     this.#meanGapNs = 1e9 / ratePerSec;
     this.#random = new Random(seed).split("arrivals");
     this.#dueNs = startNs;
@@ -207,11 +210,14 @@ export class PoissonArrivals implements ArrivalTimes {
   }
 }
 
-interface Stretch {
+interface RateSegment {
   readonly startNs: number;
-  /** Number of operations that are due before the stretch. */
+  /** Number of operations that are due before the segment. */
   readonly startCount: number;
-  /** Operations per nanosecond at its start; below, their increase per nanosecond. */
+  /**
+   * Operations per nanosecond at the start of the segment. `growth` is the increase of this rate
+   * per nanosecond.
+   */
   readonly rate: number;
   readonly growth: number;
 }
@@ -223,39 +229,39 @@ interface Stretch {
  */
 export class ChangingArrivals implements ArrivalTimes {
   readonly #counts: ArrivalTimes;
-  readonly #stretches: readonly Stretch[];
+  readonly #segments: readonly RateSegment[];
   #current = 0;
 
-  /** @param counts due times, measured in the expected number of earlier operations. */
+  /** @param counts due times, each expressed as the expected number of earlier operations */
   constructor(
     counts: ArrivalTimes,
     startNs: number,
     ratePerSec: number,
     change: { readonly toPerSec: number; readonly overMs: number; readonly steps?: number },
   ) {
-    assert(ratePerSec > 0 && change.toPerSec > 0, "a rate is above 0");
+    assert(ratePerSec > 0 && change.toPerSec > 0, "the rate must be greater than 0");
     this.#counts = counts;
-    this.#stretches = stretchesOf(startNs, ratePerSec / 1e9, change.toPerSec / 1e9, change);
+    this.#segments = buildRateSegments(startNs, ratePerSec / 1e9, change.toPerSec / 1e9, change);
   }
 
   next(): number {
     const count = this.#counts.next();
-    while (count >= (this.#stretches[this.#current + 1]?.startCount ?? Number.POSITIVE_INFINITY)) {
+    while (count >= (this.#segments[this.#current + 1]?.startCount ?? Number.POSITIVE_INFINITY)) {
       this.#current++;
     }
-    const { startNs, startCount, rate, growth } = this.#stretches[this.#current]!;
-    const more = count - startCount;
-    // The root of rate * t + growth / 2 * t^2 = more, in the form that allows a growth of 0.
-    return startNs + (2 * more) / (rate + Math.sqrt(rate * rate + 2 * growth * more));
+    const { startNs, startCount, rate, growth } = this.#segments[this.#current]!;
+    const extra = count - startCount;
+    // Solves rate * t + growth / 2 * t^2 = extra for t, in a form that also works when growth is 0.
+    return startNs + (2 * extra) / (rate + Math.sqrt(rate * rate + 2 * growth * extra));
   }
 }
 
-function stretchesOf(
+function buildRateSegments(
   startNs: number,
   from: number,
   to: number,
   { overMs, steps }: { readonly overMs: number; readonly steps?: number },
-): Stretch[] {
+): RateSegment[] {
   const overNs = overMs * 1e6;
   const endNs = startNs + overNs;
   if (steps === undefined) {
@@ -263,12 +269,12 @@ function stretchesOf(
     const last = { startNs: endNs, startCount: ((from + to) / 2) * overNs, rate: to, growth: 0 };
     return [{ startNs, startCount: 0, rate: from, growth }, last];
   }
-  const stretches: Stretch[] = [];
+  const segments: RateSegment[] = [];
   let startCount = 0;
   for (let step = 0; step < steps; step++) {
     const rate = from + ((to - from) * step) / (steps - 1);
-    stretches.push({ startNs: startNs + (overNs * step) / steps, startCount, rate, growth: 0 });
+    segments.push({ startNs: startNs + (overNs * step) / steps, startCount, rate, growth: 0 });
     startCount += (rate * overNs) / steps;
   }
-  return stretches;
+  return segments;
 }

@@ -1,6 +1,7 @@
-// Manages one store in one folder during a start: fills it, and opens it as each run requires.
+// Manages one store in one directory for a series of benchmarks: loads it, and opens it with the
+// durability that each benchmark requires.
 //
-// I1. At most one engine is open.
+// Invariant: at most one engine is open.
 
 import assert from "node:assert/strict";
 import { DURABILITIES, type Durability, type EngineOptions } from "../../engines/engine.ts";
@@ -12,13 +13,18 @@ export interface SessionOptions<S extends MeasuredStore> {
   readonly module: StoreModule<S>;
   readonly durability: Durability;
   readonly cacheBytes: number;
-  /** While it is measured; it is filled by one client. */
+  /**
+   * Write grouping during the measurement. Loading uses a single client and does not group writes.
+   */
   readonly writeGrouping: EngineOptions["writeGrouping"];
   readonly settings: Readonly<Record<string, string | number | boolean>>;
   readonly dir: string;
-  /** Whether a store must be there already, if it is one that can stay. Default: false. */
+  /**
+   * Whether the store must already exist. Ignored for engines that are not persistent. Default:
+   * false.
+   */
   readonly mustExist?: boolean;
-  /** Whether what is flushed must survive a loss of power. Default: false. */
+  /** Whether flushed data must survive a power loss. Default: false. */
   readonly isKept?: boolean;
   /** Receives the engine's events. */
   readonly watch: Watch;
@@ -33,21 +39,24 @@ export class StoreSession<S extends MeasuredStore> {
   }
 
   /** Returns the engine, reopened if necessary; the default durability is that of the session. */
-  async engine(durability: Durability = this.#options.durability): Promise<S> {
+  async getEngine(durability: Durability = this.#options.durability): Promise<S> {
     if (this.#engine !== undefined && this.#engine.durability !== durability) await this.close();
     this.#engine ??= await this.#open(durability, this.#options.writeGrouping);
     return this.#engine;
   }
 
   /**
-   * Opens the engine for records that are not measured: with the weakest durability that survives
-   * reopening, followed by a flush. Then closes it.
+   * Loads records without measuring: opens the engine with the weakest durability that survives
+   * reopening, calls `load`, and flushes. A persistent engine is then closed.
    */
   async fill(load: (engine: S) => Promise<unknown>): Promise<void> {
     await this.close();
     const { module, durability } = this.#options;
     const persists = module.supports.persistent;
-    const engine = await this.#open(persists ? weakest(module, durability) : durability, "one");
+    const engine = await this.#open(
+      persists ? findWeakestDurability(module, durability) : durability,
+      "one",
+    );
     this.#engine = engine;
     await load(engine);
     await engine.flush();
@@ -61,19 +70,24 @@ export class StoreSession<S extends MeasuredStore> {
   }
 
   #open(durability: Durability, writeGrouping: EngineOptions["writeGrouping"]): Promise<S> {
-    assert(this.#engine === undefined, "I1: an engine is open");
+    assert(this.#engine === undefined, "an engine is already open");
     const { module, dir, cacheBytes, settings, watch } = this.#options;
     const { mustExist = false, isKept = false } = this.#options;
     return module.open(
       completeOptions({
-        ...{ dir, durability, cacheBytes, writeGrouping, settings },
+        dir,
+        durability,
+        cacheBytes,
+        writeGrouping,
+        settings,
         errorIfMissing: mustExist && module.supports.persistent,
-        ...{ onEvent: watch.opened(), scratch: !isKept },
+        onEvent: watch.createEventListener(),
+        scratch: !isKept,
       }),
     );
   }
 }
 
-function weakest(module: StoreModule, wanted: Durability): Durability {
-  return DURABILITIES.find((level) => module.supports.durability.includes(level)) ?? wanted;
+function findWeakestDurability(module: StoreModule, requested: Durability): Durability {
+  return DURABILITIES.find((level) => module.supports.durability.includes(level)) ?? requested;
 }

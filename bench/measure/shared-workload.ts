@@ -1,8 +1,8 @@
-// A workload as plain data, from which every load generator makes its own.
+// A workload described as plain data, from which each load generator builds its own instance.
 
 import type { Row } from "../../reports/model/result.ts";
 import type { WorkloadOptions } from "../../workloads/catalogue.ts";
-import { workloadNamed } from "../../workloads/catalogue.ts";
+import { createWorkloadByName } from "../../workloads/catalogue.ts";
 import { findDbBenchmark } from "../../workloads/db-bench/benchmarks.ts";
 import {
   type DbBenchOptions,
@@ -15,15 +15,15 @@ import { PRESETS } from "../../workloads/ycsb/presets.ts";
 import { readTrace } from "../system/trace-file.ts";
 import type { RunOptions, RunOutcome } from "./phase.ts";
 
-/** A workload of YCSB by all its properties. */
-export interface SharedCore {
+/** A YCSB core workload, described by its complete set of properties. */
+export interface SharedCoreWorkload {
   readonly core: ResolvedProperties;
   readonly options: Omit<CoreWorkloadOptions, "lane">;
 }
 
 export type SharedWorkload =
   | { readonly dbBench: DbBenchOptions }
-  | SharedCore
+  | SharedCoreWorkload
   | {
       readonly name: string;
       readonly options: Omit<WorkloadOptions, "trace">;
@@ -31,41 +31,46 @@ export type SharedWorkload =
       readonly trace?: string | undefined;
     };
 
-/** What one or several generators measured. */
-export type Measured = RunOutcome &
+/** The outcome of a phase, measured by one or several load generators. */
+export type MeasuredOutcome = RunOutcome &
   Pick<Row, "generators" | "lostAgents"> & {
     /**
-     * Inserted records without a gap between their numbers, if several generators inserted some.
-     * Each has every nth number, and they are not equally fast.
+     * Length of the gap-free prefix of inserted record numbers, if several generators inserted
+     * records. Each of n generators uses every nth number, and they advance at different speeds.
      */
-    readonly insertedInARow?: number;
+    readonly contiguousInserts?: number;
   };
 
-/** Works as `Generators.run`. */
-export type MeasureShared = (options: RunOptions, shared: SharedWorkload) => Promise<Measured>;
+/** Runs a phase on several load generators; see `Generators.run`. */
+export type MeasureShared = (
+  options: RunOptions,
+  shared: SharedWorkload,
+) => Promise<MeasuredOutcome>;
 
 /**
- * Describes a workload to other processes, which take it by name. As all properties are given, it
- * may be any of YCSB's names.
+ * Describes a YCSB workload for other processes, which look workloads up by name. All properties in
+ * effect (`inForce`) are passed explicitly, so the name of any YCSB preset will do.
  */
-export function namedWorkload({ core, client, inForce }: ResolvedProperties): SharedWorkload {
+export function toNamedWorkload({ core, client, inForce }: ResolvedProperties): SharedWorkload {
   const { fieldlengthhistogram: _, ...properties } = inForce;
   const { recordCount: records, operationCount: operations, seed } = core;
   const options = { records, operations, seed, clients: client.threadCount, properties };
   return { name: PRESETS[0]!.name, options: { ...options, valueBytes: core.fieldLengthBytes } };
 }
 
-/** Whether each client has operations of its own, as when all of them together visit every key. */
-export function hasOwnParts(shared: SharedWorkload): boolean {
+/**
+ * Whether each client has a fixed set of operations, as when the clients together visit every key.
+ */
+export function hasFixedClientOperations(shared: SharedWorkload): boolean {
   if (!("dbBench" in shared)) return "name" in shared && shared.trace !== undefined;
   return findDbBenchmark(shared.dbBench.benchmark).order === "sequential";
 }
 
 export function makeWorkload(shared: SharedWorkload, lane?: Lane): Workload {
   if ("dbBench" in shared) return new DbBenchWorkload(shared.dbBench);
-  const one = lane === undefined ? {} : { lane };
-  if ("core" in shared) return new CoreWorkload(shared.core, { ...shared.options, ...one });
+  const laneOption = lane === undefined ? {} : { lane };
+  if ("core" in shared) return new CoreWorkload(shared.core, { ...shared.options, ...laneOption });
   const { name, options, trace } = shared;
   const replayed = trace === undefined ? {} : { trace: readTrace(trace) };
-  return workloadNamed(name, { ...options, ...replayed, ...one });
+  return createWorkloadByName(name, { ...options, ...replayed, ...laneOption });
 }

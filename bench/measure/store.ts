@@ -1,5 +1,5 @@
-// The measured stores: storage engines, with the code that drives them, and clusters, which provide
-// their own.
+// The stores under test: storage engines, whose driver is in this file, and clusters, which provide
+// their own driver.
 
 import type {
   Engine,
@@ -15,21 +15,35 @@ import type { Clock } from "../../engines/storage/machine.ts";
 import type { ClusterSettings } from "../../reports/model/result.ts";
 import { type Operation, OperationKind, type Workload } from "../../workloads/workload.ts";
 import { DataDir } from "../system/data-dir.ts";
-import { Extra, type Recorder } from "./recorder.ts";
-import { Outcome, PENDING, readChunk, scanOn, type Target, type TargetAnswer } from "./target.ts";
-import { type Abilities, refuseLacking, type Wishes } from "./wishes.ts";
+import { ExtraMeasurement, type Recorder } from "./recorder.ts";
+import {
+  finishScan,
+  Outcome,
+  PENDING,
+  readChunk,
+  type Target,
+  type TargetResult,
+} from "./target.ts";
+import {
+  checkWorkloadRequirements,
+  type StoreFeatures,
+  type WorkloadRequirements,
+} from "./workload-requirements.ts";
 
-/** Methods of every open store. */
-type StoreLife = Pick<Engine, "durability" | "supports" | "stats" | "flush" | "close">;
+/** The members that every open store has. */
+type OpenStore = Pick<Engine, "durability" | "supports" | "stats" | "flush" | "close">;
 
 /** A store other than an engine. */
-export interface OtherMeasured extends StoreLife {
-  /** Whether it runs in processes of its own, so that the costs of this one are not the store's. */
+export interface NonEngineStore extends OpenStore {
+  /**
+   * Whether the store runs in other processes, so that this process's resource usage is not the
+   * store's.
+   */
   readonly isElsewhere?: true;
-  newTarget(parts: TargetParts): Target;
+  newTarget(parts: TargetOptions): Target;
 }
 
-export type MeasuredStore = Engine | OtherMeasured;
+export type MeasuredStore = Engine | NonEngineStore;
 
 /** Background work of an engine, or an unreachable node in a cluster of processes. */
 export type WatchedEvent = Omit<EngineEvent, "kind"> & {
@@ -39,7 +53,7 @@ export type WatchedEvent = Omit<EngineEvent, "kind"> & {
 /** A store that can be opened. */
 export interface StoreModule<S extends MeasuredStore = MeasuredStore>
   extends Pick<EngineModule, "name" | "version" | "supports"> {
-  /** Notes for all its rows. */
+  /** Notes to add to each of the store's result rows. */
   readonly notes?: readonly string[];
   /** Settings of a cluster; absent for an engine. */
   readonly cluster?: ClusterSettings;
@@ -47,7 +61,7 @@ export interface StoreModule<S extends MeasuredStore = MeasuredStore>
 }
 
 /** Creates the target that drives the store. */
-export function targetOf(store: MeasuredStore, parts: TargetParts): Target {
+export function createStoreDriver(store: MeasuredStore, parts: TargetOptions): Target {
   return "newTarget" in store ? store.newTarget(parts) : new EngineTarget(store, parts);
 }
 
@@ -55,7 +69,7 @@ export function targetOf(store: MeasuredStore, parts: TargetParts): Target {
  * Opens an engine in a new folder and closes it again. Only this reveals that a native package is
  * missing, or that the engine rejects its settings. Rejects with the engine's error.
  */
-export async function openOnce(
+export async function probeEngine(
   name: string,
   dataParent: string,
   options: Partial<EngineOptions>,
@@ -71,51 +85,63 @@ export async function openOnce(
   }
 }
 
-// Common parts of all targets: recording the steps of a read-modify-write as separate operations,
-// checking values, retrying inserts, acknowledgements.
+// Code shared by all drivers (implementations of `Target`): recording the steps of a
+// read-modify-write as separate operations, verifying values, retrying inserts, and acknowledging
+// inserts to the workload.
 //
-//  I1. Between a PENDING and the matching `resume` or `fail`, `phases[client]` identifies the
-//  awaited step.
+// Invariant: between a PENDING result and the matching `resume` or `fail`, `phases[client]`
+// identifies the awaited step.
 
-/** The step that a client waits for. Only clusters read just for the context. */
-export const Phase = {
-  ...{ single: 0, readToMerge: 1, writeMerged: 2, readToWrite: 3 },
-  /** A write that may find another value than the read before it. */
+/**
+ * The step that a client is waiting for. `readToWrite`, a read that only fetches the causal
+ * context, is used only by clusters.
+ */
+export const OperationStep = {
+  single: 0,
+  readToMerge: 1,
+  writeMerged: 2,
+  readToWrite: 3,
+  /** A conditional write, which may find that the value has changed since the preceding read. */
   compareAndSet: 4,
 } as const;
 
-const NEVER: Promise<unknown> = new Promise(() => {});
+const NEVER_SETTLED: Promise<unknown> = new Promise(() => {});
 
-/** Retries of failed inserts in the load phase (three properties of YCSB). */
+/** How failed inserts are retried in the load phase. These correspond to three YCSB properties. */
 export interface InsertRetry {
   /** Number of retries. */
   readonly limit: number;
-  /** Draws the pause before the next retry, in nanoseconds. */
+  /** Returns a randomised delay before the next retry, in nanoseconds. */
   delayNs(): number;
-  /** Whether the client continues with the next record after the last retry; else the run ends. */
+  /**
+   * Whether the client continues with the next record after the last retry fails. If false, the run
+   * ends.
+   */
   readonly keepGoing: boolean;
 }
 
-export interface TargetParts {
+export interface TargetOptions {
   readonly workload: Workload;
   readonly clients: number;
   readonly clock: Clock;
   readonly recorder: Recorder;
   /** Present in the load phase only. */
   readonly insertRetry?: InsertRetry;
-  /** Whether inserts may find records of an earlier run, and replace them. */
+  /** Whether inserts may overwrite the records of an earlier run. */
   readonly replaces?: boolean;
 }
 
 export abstract class StoreTarget implements Target {
-  pending: Promise<unknown> = NEVER;
+  pending: Promise<unknown> = NEVER_SETTLED;
   readonly finishFromKind: number;
   fatal: unknown;
   protected readonly workload: Workload;
-  protected readonly wishes: Wishes;
+  /** The optional features that the workload requires, such as compare-and-set. */
+  protected readonly requirements: WorkloadRequirements;
   protected readonly clock: Clock;
   /** Whether values are checked after reads. */
   protected readonly checks: boolean;
+  /** The OperationStep that each client is waiting for. */
   protected readonly phases: Uint8Array;
   /** Number of records in the last scan, by client. */
   protected readonly rows: Uint32Array;
@@ -125,15 +151,15 @@ export abstract class StoreTarget implements Target {
   protected readonly stepNs: Float64Array;
   readonly #recorder: Recorder;
   readonly #insertRetry: InsertRetry | undefined;
-  readonly #tries: Uint32Array;
+  readonly #retries: Uint32Array;
 
   /**
    * Throws STORE_UNSUPPORTED for a workload that the store cannot run.
    *
-   * @param checks false for a store that keeps no data.
+   * @param checks whether to verify values; false for a store that keeps no data
    */
-  constructor(parts: TargetParts, checks: boolean, can: Abilities) {
-    this.wishes = refuseLacking(parts.workload, can);
+  constructor(parts: TargetOptions, checks: boolean, capabilities: StoreFeatures) {
+    this.requirements = checkWorkloadRequirements(parts.workload, capabilities);
     this.workload = parts.workload;
     this.clock = parts.clock;
     this.checks = checks && parts.workload.check !== undefined;
@@ -143,17 +169,17 @@ export abstract class StoreTarget implements Target {
     this.stepNs = new Float64Array(parts.clients);
     this.#recorder = parts.recorder;
     this.#insertRetry = parts.insertRetry;
-    this.#tries = new Uint32Array(parts.clients);
+    this.#retries = new Uint32Array(parts.clients);
     this.finishFromKind = this.checks ? OperationKind.read : OperationKind.insert;
   }
 
-  abstract start(client: number, operation: Operation): TargetAnswer;
-  abstract resume(client: number, operation: Operation, value: unknown): TargetAnswer;
+  abstract start(client: number, operation: Operation): TargetResult;
+  abstract resume(client: number, operation: Operation, value: unknown): TargetResult;
   /** Whether no operation can succeed after this error. */
   protected abstract isFatal(error: unknown): boolean;
 
-  fail(client: number, _operation: Operation, error: unknown): TargetAnswer {
-    this.phases[client] = Phase.single;
+  fail(client: number, _operation: Operation, error: unknown): TargetResult {
+    this.phases[client] = OperationStep.single;
     if (this.isFatal(error)) this.fatal = error;
     this.#recorder.recordError(error);
     return Outcome.error;
@@ -177,7 +203,7 @@ export abstract class StoreTarget implements Target {
       if (outcome === Outcome.ok && rows > 0) {
         const perRow = (doneNs - sentNs) / rows;
         this.#recorder.recordExtra(
-          Extra.scanPerRecord,
+          ExtraMeasurement.scanPerRecord,
           outcome,
           intendedNs,
           sentNs,
@@ -195,11 +221,11 @@ export abstract class StoreTarget implements Target {
     const retry = this.#insertRetry;
     if (retry === undefined || outcome !== Outcome.error) return -1;
     if (operation.kind !== OperationKind.insert || this.fatal !== undefined) return -1;
-    if (this.#tries[client]! < retry.limit) {
-      this.#tries[client] = this.#tries[client]! + 1;
+    if (this.#retries[client]! < retry.limit) {
+      this.#retries[client] = this.#retries[client]! + 1;
       return retry.delayNs();
     }
-    this.#tries[client] = 0;
+    this.#retries[client] = 0;
     if (!retry.keepGoing) this.fatal = this.#recorder.lastError;
     return -1;
   }
@@ -224,17 +250,18 @@ export abstract class StoreTarget implements Target {
     const sentNs = this.clock.now();
     let outcome: Outcome = Outcome.error;
     if (value !== undefined && value.length > 0) {
-      const same = check(operation.keyNumber, operation.key, value);
-      outcome = same ? Outcome.ok : Outcome.unexpectedState;
+      const matches = check(operation.keyNumber, operation.key, value);
+      outcome = matches ? Outcome.ok : Outcome.unexpectedState;
     }
-    this.#recorder.recordExtra(Extra.verify, outcome, sentNs, sentNs, this.clock.now());
+    this.#recorder.recordExtra(ExtraMeasurement.verify, outcome, sentNs, sentNs, this.clock.now());
   }
 }
 
 // Drives a storage engine.
 //
 // A record is one value with all its fields. Updating a field therefore reads, merges and writes
-// the whole record, and reading a field reads all of it. A note in the result says so.
+// the whole record, and reading a field reads all of it. The benchmark's report has a note about
+// this.
 //
 // As in YCSB, a read-modify-write consists of a read and a write, which are recorded as READ and
 // UPDATE, and together as READ-MODIFY-WRITE.
@@ -250,16 +277,16 @@ const FATAL_CODES: ReadonlySet<string> = new Set([
 
 class EngineTarget extends StoreTarget {
   readonly #engine: Engine;
-  /** Whether the engine keeps no data (`null`), so that its answers cannot be parsed. */
-  readonly #blind: boolean;
+  /** Whether the engine keeps no data (the `null` engine), so that its values cannot be parsed. */
+  readonly #keepsNoData: boolean;
 
-  constructor(engine: Engine, parts: TargetParts) {
+  constructor(engine: Engine, parts: TargetOptions) {
     super(parts, engine.supports.persistent, { comparesAndSets: false, expires: false });
     this.#engine = engine;
-    this.#blind = !engine.supports.persistent;
+    this.#keepsNoData = !engine.supports.persistent;
   }
 
-  start(client: number, operation: Operation): TargetAnswer {
+  start(client: number, operation: Operation): TargetResult {
     try {
       switch (operation.kind) {
         case OperationKind.read:
@@ -282,17 +309,18 @@ class EngineTarget extends StoreTarget {
     }
   }
 
-  resume(client: number, operation: Operation, value: unknown): TargetAnswer {
+  resume(client: number, operation: Operation, value: unknown): TargetResult {
     const phase = this.phases[client]!;
-    this.phases[client] = Phase.single;
+    this.phases[client] = OperationStep.single;
     try {
-      if (phase === Phase.readToMerge) {
+      if (phase === OperationStep.readToMerge) {
         return this.#mergeAndWrite(client, operation, value as Uint8Array | undefined);
       }
     } catch (error) {
       return this.fail(client, operation, error);
     }
-    if (phase === Phase.writeMerged) this.recordStep(client, operation, OperationKind.update);
+    if (phase === OperationStep.writeMerged)
+      this.recordStep(client, operation, OperationKind.update);
     if (operation.kind === OperationKind.scan) this.rows[client] = value as number;
     if (operation.kind !== OperationKind.read) return Outcome.ok;
     if (this.checks) this.values[client] = value as Uint8Array | undefined;
@@ -303,7 +331,7 @@ class EngineTarget extends StoreTarget {
     return !(error instanceof EngineError) || FATAL_CODES.has(error.code);
   }
 
-  #read(client: number, operation: Operation): TargetAnswer {
+  #read(client: number, operation: Operation): TargetResult {
     const value = this.#engine.get(operation.key);
     if (value instanceof Promise) {
       this.pending = value;
@@ -313,17 +341,17 @@ class EngineTarget extends StoreTarget {
     return value === undefined ? Outcome.notFound : Outcome.ok;
   }
 
-  #write(acknowledged: MaybePromise<void>): TargetAnswer {
+  #write(acknowledged: MaybePromise<void>): TargetResult {
     if (acknowledged === undefined) return Outcome.ok;
     this.pending = acknowledged;
     return PENDING;
   }
 
-  #readToMerge(client: number, operation: Operation): TargetAnswer {
+  #readToMerge(client: number, operation: Operation): TargetResult {
     this.stepNs[client] = this.clock.now();
     const record = this.#engine.get(operation.key);
     if (record instanceof Promise) {
-      this.phases[client] = Phase.readToMerge;
+      this.phases[client] = OperationStep.readToMerge;
       this.pending = record;
       return PENDING;
     }
@@ -334,7 +362,7 @@ class EngineTarget extends StoreTarget {
     client: number,
     operation: Operation,
     record: Uint8Array | undefined,
-  ): TargetAnswer {
+  ): TargetResult {
     if (operation.kind === OperationKind.readModifyWrite) {
       const outcome = record === undefined ? Outcome.notFound : Outcome.ok;
       this.recordStep(client, operation, OperationKind.read, outcome);
@@ -342,13 +370,13 @@ class EngineTarget extends StoreTarget {
     }
     const field = operation.field;
     if (field >= 0 && record === undefined) return Outcome.notFound;
-    const whole = field < 0 || this.#blind;
-    const value = whole
+    const replacesRecord = field < 0 || this.#keepsNoData;
+    const value = replacesRecord
       ? operation.value
       : this.workload.mergeField(record!, field, operation.value);
     const acknowledged = this.#engine.put(operation.key, value);
     if (acknowledged !== undefined) {
-      this.phases[client] = Phase.writeMerged;
+      this.phases[client] = OperationStep.writeMerged;
       this.pending = acknowledged;
       return PENDING;
     }
@@ -356,14 +384,14 @@ class EngineTarget extends StoreTarget {
     return Outcome.ok;
   }
 
-  #scan(client: number, operation: Operation): TargetAnswer {
+  #scan(client: number, operation: Operation): TargetResult {
     const cursor = this.#engine.scan({ gte: operation.key, limit: operation.scanLength });
     let rows = 0;
     try {
       for (;;) {
         const chunk = cursor.next();
         if (chunk instanceof Promise) {
-          this.pending = scanOn(cursor, chunk, rows);
+          this.pending = finishScan(cursor, chunk, rows);
           return PENDING;
         }
         if (chunk === undefined) break;

@@ -1,26 +1,29 @@
-// All timers of the program: ways to schedule a callback, from the soonest to the latest.
+// The timer abstraction: the ways to schedule a callback, from the soonest to the latest.
 //
-// Schedulers receive a Timer as an argument, so that tests run in virtual time.
+// The load loops receive a Timer as an argument, so that tests can run in virtual time.
 
 import { RAW_REFERENCE, type ReferenceClocks } from "./stopwatch.ts";
 
 /** Schedules callbacks, each of which runs once. */
 export interface Timer {
-  /** Maximum delay of `after` in nanoseconds; the default is a little over a millisecond. */
+  /** How late `after` may fire, in nanoseconds. The default is a little over a millisecond. */
   readonly slackNs?: number;
-  /** Real time, against which measurements check their clock; absent in virtual time. */
+  /** Real-time clocks against which measurements check their own clock; absent in virtual time. */
   readonly reference?: ReferenceClocks | undefined;
-  /** Runs in this turn of the event loop, after the microtasks that are already queued. */
+  /** Runs the callback in this event-loop tick, after the microtasks that are already queued. */
   microtask(callback: () => void): void;
-  /** Runs in the next turn of the event loop, after input and output. */
+  /** Runs the callback in the next event-loop tick, after I/O, like `setImmediate`. */
   nextTurn(callback: () => void): void;
-  /** Runs after `delayNs`, late by up to the slack. Returns a function that cancels it. */
+  /**
+   * Runs the callback after `delayNs`, at most `slackNs` late. Returns a function that cancels it.
+   */
   after(delayNs: number, callback: () => void): () => void;
   /**
-   * Tells the number of requests that a loop has under way, so that its time can be stopped when
-   * there are none; Infinity asks not to be stopped. Returns a function to call at the end.
+   * Registers a function that counts a loop's requests in flight, so that a pausable timer can stop
+   * the clock when there are none. A count of Infinity prevents pausing. Returns a function that
+   * unregisters it.
    */
-  follow?(underWay: () => number): () => void;
+  trackInFlight?(countInFlight: () => number): () => void;
 }
 
 /** 24.8 days; for longer delays `setTimeout` calls back immediately. */
@@ -28,26 +31,26 @@ const TIMEOUT_MS_MAX = 2 ** 31 - 1;
 
 // `queueMicrotask` wraps its callback in an AsyncResource, which costs five times as much as a
 // continuation of a resolved promise.
-const kept = Promise.resolve();
+const resolvedPromise = Promise.resolve();
 
 export const systemTimer: Timer = {
   reference: RAW_REFERENCE,
   microtask(callback: () => void): void {
-    void kept.then(callback);
+    void resolvedPromise.then(callback);
   },
   nextTurn(callback: () => void): void {
     setImmediate(callback);
   },
   after(delayNs: number, callback: () => void): () => void {
     const delayMs = Math.max(1, Math.floor(delayNs / 1e6));
-    if (delayMs > TIMEOUT_MS_MAX) return afterLong(delayMs, callback);
+    if (delayMs > TIMEOUT_MS_MAX) return scheduleLongDelay(delayMs, callback);
     const handle = setTimeout(callback, delayMs);
     return () => clearTimeout(handle);
   },
 };
 
 /** Splits the delay into steps that `setTimeout` supports. */
-function afterLong(delayMs: number, callback: () => void): () => void {
+function scheduleLongDelay(delayMs: number, callback: () => void): () => void {
   let leftMs = delayMs;
   let handle: NodeJS.Timeout;
   const wait = (): void => {

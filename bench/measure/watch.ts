@@ -1,40 +1,49 @@
-// Observes one engine during a suite: its events, about once a second its figures, and what the
-// measured part of a row costs. It adds no work to single operations.
+// Observes one engine during a suite: logs its events, samples its statistics about once a second,
+// and measures the resource usage of the measured part of each result row. It adds no work to
+// individual operations.
 //
-//  - To open an engine, pass `opened()` to it.
-//  - To run a row, call `begin`, then `beat` about ten times per second, and `end`.
-//  - Call `beginMeasurement` after `begin`, or when the warm-up is over.
-//  - An observer (`--watch`) is called about once a second with the latest sample.
+// - When opening an engine, pass `createEventListener()` as its `onEvent`.
+// - For each row, call `begin`, then `onHeartbeat` about ten times per second, and finally `end`.
+// - Call `beginMeasurement` after `begin`, or when the warm-up is over.
+// - An observer (`--watch`) is called about once a second with the latest sample.
 
 import type { Engine, EngineStats } from "../../engines/engine.ts";
 import type { Clock } from "../../engines/storage/machine.ts";
 import type { Row } from "../../reports/model/result.ts";
-import { CostMeter, type Costs, type ProcessAccounts } from "./costs.ts";
+import { CostMeter, type Costs, type ProcessCounters } from "./costs.ts";
 import { ProcessCosts } from "./process-costs.ts";
 import type { Progress } from "./progress.ts";
-import type { OtherMeasured, WatchedEvent } from "./store.ts";
-import { EventLog, type OpenEvent, SampleSeries, type Spent } from "./watch-series.ts";
+import type { NonEngineStore, WatchedEvent } from "./store.ts";
+import { EventLog, type OpenEvent, SampleSeries, type UsageSoFar } from "./watch-series.ts";
 
-/** Slightly less than a second, since beats may be early. */
+/** Slightly less than a second, since heartbeats may be early. */
 const STATE_EVERY_NS = 0.99e9;
 
-/** Observations that a row keeps; empty ones are absent. */
-export type Watched = Pick<Row, "events" | "eventsDropped" | "samples" | "samplingMs" | "costs">;
+/** The observations that are stored in a result row. Empty fields are omitted. */
+export type WatchedFields = Pick<
+  Row,
+  "events" | "eventsDropped" | "samples" | "samplingMs" | "costs"
+>;
 
-type WatchedStore = Pick<Engine, "stats"> & Pick<OtherMeasured, "isElsewhere">;
+type WatchedStore = Pick<Engine, "stats"> & Pick<NonEngineStore, "isElsewhere">;
 
-/** The state of a running row for an observer. */
+/** The state of a running measurement, as passed to an observer. */
 export interface LiveState {
-  /** Progress with the rate since the previous state. */
+  /**
+   * The progress of the row. Its rate covers only the time since the previous state was reported.
+   */
   readonly progress: Progress;
   /** Mean rate since the start of the row. */
   readonly meanOpsPerSec: number;
   /** 99th percentile of the last completed interval; undefined without latencies. */
   readonly p99Ns: number | undefined;
   readonly stats: EngineStats;
-  /** Age of the figures: an engine that reports them slowly is not asked every second. */
+  /**
+   * Age of `stats`. An engine that is slow to report its statistics is sampled less than once a
+   * second.
+   */
   readonly statsAgeMs: number;
-  /** Figures of the previous state, or of the start of the row. */
+  /** The statistics of the previous state, or those at the start of the row. */
   readonly previousStats: EngineStats | undefined;
   /** Background work in progress, the oldest first. */
   readonly work: readonly { readonly kind: string; readonly detail: string; ms: number }[];
@@ -48,30 +57,37 @@ export class Watch {
   readonly #clock: Clock;
   readonly #events: EventLog;
   readonly #samples: SampleSeries;
-  /** Processes that the store runs in, set by who has started them; else it is this one. */
-  processes: readonly ProcessAccounts[] | undefined;
-  readonly #accounts: ProcessAccounts | undefined;
+  /**
+   * The processes that run the store, set by the code that started them. Undefined means this
+   * process.
+   */
+  processes: readonly ProcessCounters[] | undefined;
+  readonly #counters: ProcessCounters | undefined;
   #meter: CostMeter | ProcessCosts | undefined;
-  /** Bytes that users had written when the measurement began. */
-  #userBytesFrom: number | undefined;
+  /** Bytes that clients had written when the measurement began. */
+  #userBytesAtStart: number | undefined;
   #engine: WatchedStore | undefined;
   #last: { readonly succeeded: number; readonly elapsedNs: number } | undefined;
   #stateDueNs = 0;
-  /** Figures of the last sample, and below those of the last state. */
+  /**
+   * Statistics of the latest sample. `#lastStats` holds those of the state that was last reported.
+   */
   #stats: EngineStats = {};
   #statsNs = 0;
   #lastStats: EngineStats | undefined;
 
-  /** @param accounts what the system tells about this process; the default is what it does tell */
-  constructor(clock: Clock, accounts?: ProcessAccounts) {
+  /**
+   * @param counters the resource counters of this process; the default reads them from the system
+   */
+  constructor(clock: Clock, counters?: ProcessCounters) {
     this.#clock = clock;
-    this.#accounts = accounts;
+    this.#counters = counters;
     this.#events = new EventLog(clock);
     this.#samples = new SampleSeries(clock);
   }
 
-  /** Returns the `onEvent` for an engine that is about to be opened. */
-  opened(): (event: WatchedEvent) => void {
+  /** Returns the `onEvent` callback for an engine that is about to be opened. */
+  createEventListener(): (event: WatchedEvent) => void {
     return this.#events.listen();
   }
 
@@ -88,23 +104,27 @@ export class Watch {
     this.#events.beginRow(rowStartNs);
   }
 
-  /** Starts the costs of the row, which exclude the warm-up. */
+  /** Starts measuring resource usage, which excludes the warm-up. */
   beginMeasurement(): void {
     const engine = this.#engine;
     if (engine === undefined) return;
-    this.#userBytesFrom = userBytesOf(engine);
+    this.#userBytesAtStart = readUserBytes(engine);
     if (this.processes !== undefined) this.#meter = new ProcessCosts(this.processes);
-    else if (engine.isElsewhere !== true) this.#meter = new CostMeter(this.#accounts);
+    else if (engine.isElsewhere !== true) this.#meter = new CostMeter(this.#counters);
   }
 
-  /** Call about ten times per second. `p99Ns` is called only for an observer. */
-  beat(nowNs: number, progress: Progress, p99Ns: () => number | undefined = () => undefined): void {
+  /** Call about ten times per second. `p99Ns` is called only if there is an observer. */
+  onHeartbeat(
+    nowNs: number,
+    progress: Progress,
+    p99Ns: () => number | undefined = () => undefined,
+  ): void {
     const engine = this.#engine;
     if (engine === undefined) return;
     this.#meter?.sample();
     if (this.#samples.isDue(nowNs)) {
-      const spent = () => spentIn(this.#meter?.end());
-      const stats = this.#samples.take(nowNs, () => engine.stats(), spent);
+      const readUsage = () => toUsage(this.#meter?.end());
+      const stats = this.#samples.take(nowNs, () => engine.stats(), readUsage);
       if (stats !== undefined) {
         this.#stats = stats;
         this.#statsNs = nowNs;
@@ -112,63 +132,68 @@ export class Watch {
     }
     if (this.onState === undefined || nowNs < this.#stateDueNs) return;
     this.#stateDueNs = nowNs + STATE_EVERY_NS;
-    this.onState(this.#stateOf(nowNs, progress, p99Ns()));
+    this.onState(this.#createLiveState(nowNs, progress, p99Ns()));
     this.#last = { succeeded: progress.finished, ...progress };
     this.#lastStats = this.#stats;
   }
 
   /** Ends the row. */
-  end(): Watched {
+  end(): WatchedFields {
     const engine = this.#engine;
     if (engine === undefined) return {};
-    // First, since all that follows is work of the harness.
+    // Stop the meter first, because everything below is work of the harness.
     const costs = this.#meter?.end();
     this.#meter = undefined;
     this.#engine = undefined;
     const { events, dropped } = this.#events.endRow();
-    const spent = () => spentIn(costs);
-    const stats = this.#samples.take(this.#clock.now(), () => engine.stats(), spent);
+    const readUsage = () => toUsage(costs);
+    const stats = this.#samples.take(this.#clock.now(), () => engine.stats(), readUsage);
     const { samples, costMs } = this.#samples.end();
-    const said = samples.some(({ stats }) => Object.keys(stats).length > 0);
+    const hasStats = samples.some(({ stats }) => Object.keys(stats).length > 0);
     return {
       ...(events.length === 0 ? {} : { events }),
       ...(dropped === 0 ? {} : { eventsDropped: dropped }),
-      ...(said ? { samples, samplingMs: costMs } : {}),
-      ...(costs === undefined ? {} : { costs: { ...costs, ...this.#userBytes(stats) } }),
+      ...(hasStats ? { samples, samplingMs: costMs } : {}),
+      ...(costs === undefined ? {} : { costs: { ...costs, ...this.#computeUserBytes(stats) } }),
     };
   }
 
-  #userBytes(stats: EngineStats | undefined): Pick<NonNullable<Row["costs"]>, "userBytesWritten"> {
-    const from = this.#userBytesFrom;
+  #computeUserBytes(
+    stats: EngineStats | undefined,
+  ): Pick<NonNullable<Row["costs"]>, "userBytesWritten"> {
+    const from = this.#userBytesAtStart;
     const to = stats?.userBytesWritten;
     return from === undefined || to === undefined ? {} : { userBytesWritten: to - from };
   }
 
-  #stateOf(nowNs: number, progress: Progress, p99Ns: number | undefined): LiveState {
+  #createLiveState(nowNs: number, progress: Progress, p99Ns: number | undefined): LiveState {
     const { finished, succeeded = finished, elapsedNs } = progress;
     const sinceNs = elapsedNs - (this.#last?.elapsedNs ?? 0);
     const since = succeeded - (this.#last?.succeeded ?? 0);
     return {
-      progress: { ...progress, opsPerSec: rate(since, sinceNs) },
-      meanOpsPerSec: rate(succeeded, elapsedNs),
+      progress: { ...progress, opsPerSec: computeRate(since, sinceNs) },
+      meanOpsPerSec: computeRate(succeeded, elapsedNs),
       p99Ns,
       stats: this.#stats,
       statsAgeMs: (nowNs - this.#statsNs) / 1e6,
       previousStats: this.#lastStats,
-      work: this.#events.open.map((event) => workOf(event, nowNs)),
+      work: this.#events.open.map((event) => describeWork(event, nowNs)),
       ended: this.#events.endedByKind,
     };
   }
 }
 
-function spentIn(costs: Costs | undefined): Spent {
+function toUsage(costs: Costs | undefined): UsageSoFar {
   if (costs === undefined) return {};
   const { cpuNs, deviceBytesRead, deviceBytesWritten } = costs;
   return { cpuNs, ...(deviceBytesRead !== undefined && { deviceBytesRead, deviceBytesWritten }) };
 }
 
-/** Undefined when the engine does not count them, or fails to say: that must not end the run. */
-function userBytesOf(engine: WatchedStore): number | undefined {
+/**
+ * Returns undefined if the engine does not count these bytes, or if reading its statistics fails,
+ * which must not end the run.
+ */
+function readUserBytes(engine: WatchedStore): number | undefined {
   try {
     return engine.stats().userBytesWritten;
   } catch {
@@ -176,10 +201,13 @@ function userBytesOf(engine: WatchedStore): number | undefined {
   }
 }
 
-function workOf({ kind, detail, startNs }: OpenEvent, nowNs: number): LiveState["work"][number] {
+function describeWork(
+  { kind, detail, startNs }: OpenEvent,
+  nowNs: number,
+): LiveState["work"][number] {
   return { kind, detail: detail ?? "", ms: (nowNs - startNs) / 1e6 };
 }
 
-function rate(count: number, ns: number): number {
+function computeRate(count: number, ns: number): number {
   return ns > 0 ? (count * 1e9) / ns : 0;
 }

@@ -17,25 +17,29 @@ import { Random } from "../../workloads/random.ts";
 import type { MicroBenchmark } from "./micro-benchmark.ts";
 
 const OPERATIONS = 5000;
-/** Several keys in turn, so that the CPU cannot learn the branches of one. */
+/**
+ * The benchmarks cycle through many keys, so that the branch predictor cannot learn a single one.
+ */
 const KEYS = 500;
 const VALUE = new Uint8Array(100).fill(7);
+/** Base of the actors' epochs. An actor is a node together with an epoch (its incarnation). */
 const EPOCH = 2 ** 47;
 const LATER_MS = 1_700_000_000_200;
 const CLIENT = 2 ** 46;
 
 /**
  * Encoding, decoding and merging the versions of one key: two actors with a value of 100 B each,
- * and the requests of two overwritten writes per actor.
+ * and the request ids of two overwritten writes per actor, which are kept to recognise retries.
  */
-export async function versionBenchmarks(): Promise<MicroBenchmark[]> {
+export async function createVersionBenchmarks(): Promise<MicroBenchmark[]> {
   return (["dvv", "vector-clock", "lww"] as const).flatMap((name) => {
     const policy = createPolicy(name);
     const keys = Array.from({ length: KEYS }, (_, key) => key);
     const first = keys.map((key) => writeAt(policy, key, "node-1", 3 + (key % 3)));
     const second = keys.map((key) => writeAt(policy, key, "node-2", 3 + (key % 2)));
     const both = keys.map((key) => policy.merge(first[key]!, second[key]!));
-    // A later write of the first actor that has seen both values, for a replica that has both.
+    // A later write by the first actor that supersedes both siblings, to be applied to a replica
+    // that holds both.
     const later = keys.map((key) => {
       const result = policy.update(both[key]!, {
         value: VALUE,
@@ -44,14 +48,14 @@ export async function versionBenchmarks(): Promise<MicroBenchmark[]> {
         actor: { node: "node-1", epoch: EPOCH + key },
         nowWallMs: 1_700_000_000_100,
       });
-      if (result.outcome === "refused") throw new Error("a write was refused");
+      if (result.outcome === "refused") throw new Error("the conflict policy rejected a write");
       return result.set;
     });
     const bytes = both.map((set) => policy.encode(set));
     const sent = later.map((set) => policy.encode(set));
-    const replica = replicaWith(policy);
-    const stored = bytes.map((each) => replica.apply(undefined, each, LATER_MS).record);
-    const bytesEach = bytes.reduce((sum, { length }) => sum + length, 0) / KEYS;
+    const replica = createReplica(policy);
+    const stored = bytes.map((encoded) => replica.apply(undefined, encoded, LATER_MS).record);
+    const meanBytes = bytes.reduce((sum, { length }) => sum + length, 0) / KEYS;
     const benchmark = (what: string, run: (key: number) => unknown): MicroBenchmark => ({
       name: `${name}: ${what}`,
       operations: OPERATIONS,
@@ -60,7 +64,7 @@ export async function versionBenchmarks(): Promise<MicroBenchmark[]> {
       },
     });
     return [
-      benchmark(`encode ${bytesEach.toFixed(0)} B`, (key) => policy.encode(both[key]!)),
+      benchmark(`encode ${meanBytes.toFixed(0)} B`, (key) => policy.encode(both[key]!)),
       benchmark("decode", (key) => policy.decode(bytes[key]!)),
       benchmark("merge two siblings", (key) => policy.merge(first[key]!, second[key]!)),
       benchmark("merge a later write", (key) => policy.merge(both[key]!, later[key]!)),
@@ -71,14 +75,14 @@ export async function versionBenchmarks(): Promise<MicroBenchmark[]> {
   });
 }
 
-function replicaWith(policy: ConflictPolicy): ReplicaVersions {
+function createReplica(policy: ConflictPolicy): ReplicaVersions {
   const files = new MemoryDisk().mount();
-  const place = { files, dir: "/epochs", node: "node-3" };
-  const epochs = new ActorEpochs({ ...place, random: new Random(1), nowWallMs: 0 });
+  const location = { files, dir: "/epochs", node: "node-3" };
+  const epochs = new ActorEpochs({ ...location, random: new Random(1), nowWallMs: 0 });
   return new ReplicaVersions({ policy, epochs });
 }
 
-/** Writes at one actor, each with the context of the previous one. */
+/** Applies `writes` writes at one actor, each with the context of the previous write. */
 function writeAt(policy: ConflictPolicy, key: number, node: string, writes: number): DvvSet {
   let set: DvvSet | undefined;
   for (let i = 0; i < writes; i++) {
@@ -89,7 +93,7 @@ function writeAt(policy: ConflictPolicy, key: number, node: string, writes: numb
       actor: { node, epoch: EPOCH + key },
       nowWallMs: 1_700_000_000_000 + i,
     });
-    if (result.outcome === "refused") throw new Error("a write was refused");
+    if (result.outcome === "refused") throw new Error("the conflict policy rejected a write");
     set = result.set;
   }
   return set!;
@@ -99,7 +103,7 @@ const RING_NODES = 24;
 const CALLS = 10_000;
 
 /** Finding the vnode and the replicas of a key. */
-export async function ringBenchmarks(): Promise<MicroBenchmark[]> {
+export async function createRingBenchmarks(): Promise<MicroBenchmark[]> {
   const random = new Random(1);
   const nodes = Array.from({ length: RING_NODES }, (_, i) => {
     return { id: `n${i}`, capacity: 1, rack: `r${i % 6}`, dc: "a" };
@@ -116,7 +120,7 @@ export async function ringBenchmarks(): Promise<MicroBenchmark[]> {
     const label = `${strategy.name}, ${ring.tokens.length} vnodes`;
     return [
       {
-        name: `look-up: ${label}`,
+        name: `lookup: ${label}`,
         operations: CALLS,
         run() {
           for (let i = 0; i < CALLS; i++) found[0]! += ring.lookup(positions[i]!);
@@ -136,24 +140,24 @@ export async function ringBenchmarks(): Promise<MicroBenchmark[]> {
 const EVENTS = 100_000;
 const NODES = ["a", "b", "c", "d", "e"];
 
-/** The schedule and the network of the simulator, without a product on top. */
-export async function simulationBenchmarks(): Promise<MicroBenchmark[]> {
+/** The simulator's scheduler and network alone, without any cluster code. */
+export async function createSimulationBenchmarks(): Promise<MicroBenchmark[]> {
   return [
     {
-      name: "an event, 1,000 of them waiting",
+      name: "run a simulated event, with 1,000 events queued",
       operations: EVENTS,
       async run() {
         const scheduler = new Scheduler(new Random(1));
-        let left = EVENTS;
-        const again = (): void => {
-          if (left-- > 1000) scheduler.schedule(1 + (left % 97), again, "plain");
+        let remaining = EVENTS;
+        const reschedule = (): void => {
+          if (remaining-- > 1000) scheduler.schedule(1 + (remaining % 97), reschedule, "plain");
         };
-        for (let i = 0; i < 1000; i++) scheduler.schedule(i, again, "plain");
+        for (let i = 0; i < 1000; i++) scheduler.schedule(i, reschedule, "plain");
         await scheduler.run(Number.MAX_SAFE_INTEGER);
       },
     },
     {
-      name: "a datagram between five nodes, traced",
+      name: "deliver and log a simulated message (5 nodes)",
       operations: EVENTS,
       async run() {
         const random = new Random(1);
@@ -162,11 +166,11 @@ export async function simulationBenchmarks(): Promise<MicroBenchmark[]> {
         const network = new SimulatedNetwork(scheduler, random.split("network"), counts);
         const trace = new RunTrace();
         const datagram = new Uint8Array(16);
-        let left = EVENTS;
+        let remaining = EVENTS;
         for (const [i, node] of NODES.entries()) {
           const receive = (from: string): boolean => {
-            trace.add(scheduler.nowUs, i, 1, left);
-            if (left-- > 0) network.send(node, from, datagram);
+            trace.add(scheduler.nowUs, i, 1, remaining);
+            if (remaining-- > 0) network.send(node, from, datagram);
             return true;
           };
           network.attach(node, receive, "plain");

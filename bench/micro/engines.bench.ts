@@ -1,4 +1,4 @@
-// Hot paths of our engines, and reads through the interface for Level databases.
+// Hot paths of the built-in engines, and reads through the Level-compatible interface.
 
 import { registerHooks } from "node:module";
 import { tmpdir } from "node:os";
@@ -10,8 +10,8 @@ import { openEngine } from "../../engines/registry.ts";
 import { KeyIndex } from "../../engines/storage/key-index.ts";
 import { systemClock } from "../../engines/storage/machine.ts";
 import {
+  createRecordBuffer,
   encodeRecord,
-  newRecordBuffer,
   RecordKind,
   recordBytes,
   verifyRecord,
@@ -25,7 +25,7 @@ const KEY_BYTES = 16;
 const PROBES = 10_000;
 
 /** Probing and filling the index that our engines share. */
-export async function indexBenchmarks(): Promise<MicroBenchmark[]> {
+export async function createIndexBenchmarks(): Promise<MicroBenchmark[]> {
   const random = new Random(1);
   const keys = Array.from({ length: KEYS }, () => randomKey(random));
   const absent = Array.from({ length: PROBES }, () => randomKey(random));
@@ -34,22 +34,22 @@ export async function indexBenchmarks(): Promise<MicroBenchmark[]> {
   let next = 0;
   return [
     {
-      name: `find a key that is there, of ${KEYS}`,
+      name: `find an existing key among ${KEYS}`,
       operations: PROBES,
       run() {
-        // The step has no common factor with the number of keys: each probe is far from the last.
+        // The step is coprime with the number of keys, so each probe is far from the previous one.
         for (let i = 0; i < PROBES; i++) index.find(keys[(next = (next + 7919) % KEYS)]!);
       },
     },
     {
-      name: "find a key that is not there",
+      name: "find a missing key",
       operations: PROBES,
       run() {
         for (let i = 0; i < PROBES; i++) index.find(absent[i]!);
       },
     },
     {
-      name: `insert, from nothing to ${PROBES}`,
+      name: `insert ${PROBES} keys into an empty index`,
       operations: PROBES,
       run() {
         const fresh = new KeyIndex();
@@ -69,9 +69,9 @@ const LOG_VALUE = new Uint8Array(100).fill(9);
 const FILE = 3;
 
 /** Encoding and verifying a log record of our engines, with 16 B of key and 100 B of value. */
-export async function recordBenchmarks(): Promise<MicroBenchmark[]> {
+export async function createRecordBenchmarks(): Promise<MicroBenchmark[]> {
   const length = recordBytes(KEY.length, LOG_VALUE.length);
-  const buffer = newRecordBuffer(LOG_RECORDS * length);
+  const buffer = createRecordBuffer(LOG_RECORDS * length);
   const encodeAll = () => {
     for (let i = 0; i < LOG_RECORDS; i++) {
       const at = i * length;
@@ -82,13 +82,13 @@ export async function recordBenchmarks(): Promise<MicroBenchmark[]> {
   return [
     { name: "encode a record of 116 B", operations: LOG_RECORDS, run: encodeAll },
     {
-      name: "verify it",
+      name: "verify a record",
       operations: LOG_RECORDS,
       run() {
         for (let i = 0; i < LOG_RECORDS; i++) {
           const at = i * length;
           if (!verifyRecord(buffer, at, length, FILE, at))
-            throw new Error(`record ${i} is damaged`);
+            throw new Error(`record ${i} is corrupt`);
         }
       },
     },
@@ -96,13 +96,17 @@ export async function recordBenchmarks(): Promise<MicroBenchmark[]> {
 }
 
 const DELETES = 300_000;
-/** More turns of the microtask queue than flush and compaction have steps. */
-const TURNS = 20_000;
+/** Enough microtask ticks for an inline flush and compaction to finish. */
+const SETTLE_TICKS = 20_000;
 
-/** The first key of an `lsm` store behind deletes, after a read that has had them compacted. */
-export async function deletesBenchmarks(): Promise<MicroBenchmark[]> {
+/**
+ * Seeking the first live key of an `lsm` store past many deleted keys, after an earlier read has
+ * triggered their compaction.
+ */
+export async function createDeleteBenchmarks(): Promise<MicroBenchmark[]> {
   const dir = new DataDir(tmpdir()).emptyDir("deletes");
-  // The memtable has room for all deletes, so that no ordinary flush or compaction drops them.
+  // The memtable is large enough for all tombstones, so that no regular flush or compaction drops
+  // them.
   const engine = await openEngine("lsm", { dir, background: "inline", cacheBytes: 2 ** 28 });
   const numbers = Array.from({ length: DELETES }, (_, i) => Buffer.from(String(i).padStart(16)));
   for (const key of numbers) await engine.put(key, VALUE);
@@ -115,49 +119,59 @@ export async function deletesBenchmarks(): Promise<MicroBenchmark[]> {
     await cursor.close();
   };
   await seek();
-  for (let turn = 0; turn < TURNS; turn++) await undefined;
-  return [{ name: `a seek behind ${DELETES}, compacted`, operations: 1, run: seek }];
+  for (let tick = 0; tick < SETTLE_TICKS; tick++) await undefined;
+  return [{ name: `seek past ${DELETES} compacted deletes`, operations: 1, run: seek }];
 }
 
 const SCANNED = 100_000;
 const SEEKS = 1000;
 
-/** The same records in a store that fits into its cache, and that reads have had unpacked. */
-async function unpackedTree(keys: readonly Uint8Array[]): Promise<Engine> {
+/**
+ * Creates an `lsm` store that fits in its cache, and reads every key so that its tables are cached
+ * in decoded ("unpacked") form.
+ */
+async function createUnpackedStore(keys: readonly Uint8Array[]): Promise<Engine> {
   const dir = new DataDir(tmpdir()).emptyDir("unpacked");
   const engine = await openEngine("lsm", { dir, background: "inline", cacheBytes: 2 ** 26 });
   for (const key of keys) await engine.put(key, VALUE);
   await engine.compact();
   for (const key of keys) await engine.get(key);
-  for (let turn = 0; turn < TURNS; turn++) await undefined;
+  for (let tick = 0; tick < SETTLE_TICKS; tick++) await undefined;
   return engine;
 }
 
-/** Reads of `lsm`, from several tables of level 0 and a memtable, and from unpacked tables. */
-export async function treeBenchmarks(): Promise<MicroBenchmark[]> {
+/** Reads of `lsm`: from several level-0 tables and a memtable, and from unpacked tables. */
+export async function createLsmReadBenchmarks(): Promise<MicroBenchmark[]> {
   const dir = new DataDir(tmpdir()).emptyDir("tree");
   const engine = await openEngine("lsm", { dir, background: "inline", cacheBytes: 2 ** 24 });
   const random = new Random(1);
   const keys = Array.from({ length: SCANNED }, () => randomKey(random));
   for (const key of keys) await engine.put(key, VALUE);
-  const unpacked = await unpackedTree(keys);
-  return [...readsOf("", engine, keys), ...readsOf(" of unpacked tables", unpacked, keys)];
+  const unpacked = await createUnpackedStore(keys);
+  return [
+    ...createReadBenchmarks("", engine, keys),
+    ...createReadBenchmarks(" (unpacked tables)", unpacked, keys),
+  ];
 }
 
-function readsOf(where: string, engine: Engine, keys: readonly Uint8Array[]): MicroBenchmark[] {
+function createReadBenchmarks(
+  nameSuffix: string,
+  engine: Engine,
+  keys: readonly Uint8Array[],
+): MicroBenchmark[] {
   let at = 0;
   const next = (): Uint8Array => keys[(at = (at + 797) % SCANNED)]!;
   const absent = new Uint8Array(KEY_BYTES);
   return [
     {
-      name: `get${where}`,
+      name: `get${nameSuffix}`,
       operations: SEEKS,
       run() {
         for (let i = 0; i < SEEKS; i++) engine.get(next());
       },
     },
     {
-      name: `get an absent key${where}`,
+      name: `get an absent key${nameSuffix}`,
       operations: SEEKS,
       run() {
         for (let i = 0; i < SEEKS; i++) {
@@ -168,19 +182,20 @@ function readsOf(where: string, engine: Engine, keys: readonly Uint8Array[]): Mi
       },
     },
     {
-      name: `scan, a record${where}`,
+      name: `scan, per record${nameSuffix}`,
       operations: SCANNED,
       async run() {
         const cursor = engine.scan();
         for (let chunk = await cursor.next(); chunk !== undefined; chunk = await cursor.next()) {
           for (let i = 0; i < chunk.count; i++) {
-            if (chunk.key(i).length + chunk.value(i).length === 0) throw new Error("no record");
+            if (chunk.key(i).length + chunk.value(i).length === 0)
+              throw new Error("the scan returned an empty record");
           }
         }
       },
     },
     {
-      name: `seek, and one record${where}`,
+      name: `seek and read one record${nameSuffix}`,
       operations: SEEKS,
       async run() {
         for (let i = 0; i < SEEKS; i++) {
@@ -194,8 +209,11 @@ function readsOf(where: string, engine: Engine, keys: readonly Uint8Array[]): Mi
 
 const LOGGED = 100_000;
 
-/** Puts that the kernel has when they return, and gets of what merges of `hashlog` have written. */
-export async function logBenchmarks(): Promise<MicroBenchmark[]> {
+/**
+ * Puts at durability `os`, which reach the kernel before they return, and gets from the merged
+ * segments of `hashlog`.
+ */
+export async function createLogBenchmarks(): Promise<MicroBenchmark[]> {
   const random = new Random(1);
   const keys = Array.from({ length: LOGGED }, () => randomKey(random));
   const open = (name: string): Promise<Engine> => {
@@ -212,7 +230,7 @@ export async function logBenchmarks(): Promise<MicroBenchmark[]> {
         if (done !== undefined) await done;
       }
     };
-    benchmarks.push({ name: `put of ${name} at os`, operations: SEEKS, run });
+    benchmarks.push({ name: `${name} put at durability os`, operations: SEEKS, run });
   }
   const merged = await open("hashlog");
   for (const key of keys) await merged.put(key, VALUE);
@@ -220,14 +238,14 @@ export async function logBenchmarks(): Promise<MicroBenchmark[]> {
   const run = (): void => {
     for (let i = 0; i < SEEKS; i++) merged.get(keys[(at = (at + 797) % LOGGED)]!);
   };
-  return [...benchmarks, { name: "get of hashlog after a merge", operations: SEEKS, run }];
+  return [...benchmarks, { name: "hashlog get after a merge", operations: SEEKS, run }];
 }
 
 const LARGE_VALUES = 3000;
 const LARGE_VALUE = Buffer.alloc(10_000, 7);
 
-/** Large values of `lsm`, which are in files of their own. */
-export async function valuesBenchmarks(): Promise<MicroBenchmark[]> {
+/** Reads of large values, which `lsm` stores in separate files. */
+export async function createLargeValueBenchmarks(): Promise<MicroBenchmark[]> {
   const dir = new DataDir(tmpdir()).emptyDir("values");
   const engine = await openEngine("lsm", { dir });
   const keys = Array.from({ length: LARGE_VALUES }, (_, i) => Buffer.from(String(i).padStart(16)));
@@ -236,14 +254,14 @@ export async function valuesBenchmarks(): Promise<MicroBenchmark[]> {
   let at = 0;
   return [
     {
-      name: "get of 10 kB",
+      name: "get a 10 kB value",
       operations: LARGE_VALUES,
       run() {
         for (let i = 0; i < LARGE_VALUES; i++) engine.get(keys[(at = (at + 797) % LARGE_VALUES)]!);
       },
     },
     {
-      name: "scan, a value of 10 kB",
+      name: "scan, per 10 kB value",
       operations: LARGE_VALUES,
       async run() {
         const cursor = engine.scan();
@@ -263,17 +281,19 @@ const BYTES = { keyEncoding: "view", valueEncoding: "view" } as const;
 type Benchmarks = Promise<readonly MicroBenchmark[]>;
 
 /**
- * Reads through `ringbench/level` compared with classic-level. The engine `leveldb` wraps
- * classic-level with hardly more than a check, and is called directly without an adapter.
+ * Reads through `ringbench/level` compared with classic-level. The baseline is the `leveldb`
+ * engine, a thin wrapper around classic-level, called without the Level adapter.
  */
-export async function levelBenchmarks(): Promise<MicroBenchmark[]> {
+export async function createLevelBenchmarks(): Promise<MicroBenchmark[]> {
   const data = new DataDir(tmpdir());
   const keys = Array.from({ length: RECORDS }, (_, i) => `key${String(i).padStart(13, "0")}`);
-  const ours = ["hashlog", "memory", "lsm"].map((engine) => adapterBenchmarks(data, engine, keys));
-  return (await Promise.all([...ours, baseline(data, keys)])).flat();
+  const builtIn = ["hashlog", "memory", "lsm"].map((engine) =>
+    createAdapterBenchmarks(data, engine, keys),
+  );
+  return (await Promise.all([...builtIn, createBaselineBenchmarks(data, keys)])).flat();
 }
 
-async function adapterBenchmarks(
+async function createAdapterBenchmarks(
   data: DataDir,
   engine: string,
   keys: readonly string[],
@@ -290,7 +310,7 @@ async function adapterBenchmarks(
       name: `${engine}: getSync`,
       operations: GETS,
       run() {
-        for (let i = 0; i < GETS; i++) db.getSync(encoded[(at = stepFrom(at))]!);
+        for (let i = 0; i < GETS; i++) db.getSync(encoded[(at = getNextIndex(at))]!);
       },
     },
     {
@@ -305,7 +325,7 @@ async function adapterBenchmarks(
   ];
 }
 
-async function baseline(data: DataDir, keys: readonly string[]): Benchmarks {
+async function createBaselineBenchmarks(data: DataDir, keys: readonly string[]): Benchmarks {
   const engine: Engine = await openEngine("leveldb", { dir: data.emptyDir("leveldb") });
   const encoded = keys.map((key) => Buffer.from(key));
   for (const key of encoded) await engine.put(key, VALUE);
@@ -316,7 +336,7 @@ async function baseline(data: DataDir, keys: readonly string[]): Benchmarks {
       name: "classic-level: getSync",
       operations: GETS,
       run() {
-        for (let i = 0; i < GETS; i++) engine.get(encoded[(at = stepFrom(at))]!);
+        for (let i = 0; i < GETS; i++) engine.get(encoded[(at = getNextIndex(at))]!);
       },
     },
     {
@@ -331,22 +351,26 @@ async function baseline(data: DataDir, keys: readonly string[]): Benchmarks {
   ];
 }
 
-/** The step has no common factor with the number of records, so each get is far from the last. */
-function stepFrom(at: number): number {
+/** The step is coprime with the number of records, so each get is far from the previous one. */
+function getNextIndex(at: number): number {
   return (at + 7919) % RECORDS;
 }
 
 const CHECKED_RECORDS = 200_000;
-/** So few that most runs are over before another process gets the core. */
+/** Small enough that most runs finish before the process is preempted. */
 const CHECKED_GETS = 50;
-const CHECK = /checksumWords\(buffer\.words, word \+ 1, .* === buffer\.words\[word\]! &&/;
+const CHECKSUM_COMPARISON =
+  /checksumWords\(buffer\.words, word \+ 1, .* === buffer\.words\[word\]! &&/;
 
-/** Reads of 100 B from files that the kernel has in memory, with their checksum and without. */
-export async function checkBenchmarks(): Promise<MicroBenchmark[]> {
+/** Reads of 100 B values from the page cache, with and without checksum verification. */
+export async function createChecksumBenchmarks(): Promise<MicroBenchmark[]> {
   const data = new DataDir(tmpdir());
   const keys = Array.from({ length: CHECKED_RECORDS }, (_, i) => Buffer.from(`${i}`.padStart(16)));
-  const gets = async (name: string, module: EngineModule): Promise<MicroBenchmark> => {
-    // The smallest cache holds next to none of the records.
+  const createGetBenchmark = async (
+    name: string,
+    module: EngineModule,
+  ): Promise<MicroBenchmark> => {
+    // The smallest possible cache holds almost none of the records.
     const engine = await module.open(completeOptions({ dir: data.emptyDir(name), cacheBytes: 1 }));
     for (const key of keys) await engine.put(key, VALUE);
     let at = 0;
@@ -359,28 +383,28 @@ export async function checkBenchmarks(): Promise<MicroBenchmark[]> {
       },
     };
   };
-  return inTurns([
-    await gets("hashlog get", hashlogModule),
-    await gets("hashlog get, not verified", await withoutCheck()),
+  return interleave([
+    await createGetBenchmark("hashlog get", hashlogModule),
+    await createGetBenchmark("hashlog get, not verified", await loadHashlogWithoutChecksums()),
   ]);
 }
 
 /**
- * Runs all whenever one is to run, each time in the other order, so that a busy moment of the
- * machine hits them alike.
+ * Interleaves the benchmarks, so that background load affects them equally. Running one of them
+ * runs all, in alternating order, and saves the other timings for their next calls.
  */
-function inTurns(benchmarks: readonly MicroBenchmark[]): MicroBenchmark[] {
+function interleave(benchmarks: readonly MicroBenchmark[]): MicroBenchmark[] {
   const durations: number[][] = benchmarks.map(() => []);
   const order = [...benchmarks.entries()];
   const runAll = () => {
-    for (const [i, each] of order.reverse()) {
+    for (const [i, benchmark] of order.reverse()) {
       const startNs = systemClock.now();
-      each.run();
+      benchmark.run();
       durations[i]!.push((systemClock.now() - startNs) / 1e6);
     }
   };
-  return benchmarks.map((each, i) => ({
-    ...each,
+  return benchmarks.map((benchmark, i) => ({
+    ...benchmark,
     run() {
       if (durations[i]!.length === 0) runAll();
       return { overriddenDuration: durations[i]!.pop()! };
@@ -388,16 +412,16 @@ function inTurns(benchmarks: readonly MicroBenchmark[]): MicroBenchmark[] {
   }));
 }
 
-/** Loads the engine once more, with a line of its source taken away. */
-async function withoutCheck(): Promise<EngineModule> {
+/** Loads a second copy of `hashlog`, with the checksum comparison removed from its source. */
+async function loadHashlogWithoutChecksums(): Promise<EngineModule> {
   const query = "?unchecked";
   const engines = new URL("../../engines/", import.meta.url).href;
   registerHooks({
     resolve(specifier, context, next) {
       const found = next(specifier, context);
       const { parentURL = "" } = context;
-      const isAsked = parentURL === import.meta.url || parentURL.endsWith(query);
-      return isAsked && found.url.startsWith(engines)
+      const isFromPatchedCopy = parentURL === import.meta.url || parentURL.endsWith(query);
+      return isFromPatchedCopy && found.url.startsWith(engines)
         ? { ...found, url: found.url + query }
         : found;
     },
@@ -405,8 +429,12 @@ async function withoutCheck(): Promise<EngineModule> {
       const loaded = next(url, context);
       if (!url.endsWith(`/record.ts${query}`)) return loaded;
       const source = String(loaded.source);
-      if (!CHECK.test(source)) throw new Error("record.ts verifies in another way now");
-      return { ...loaded, source: source.replace(CHECK, "") };
+      if (!CHECKSUM_COMPARISON.test(source))
+        throw new Error(
+          "cannot find the checksum comparison in record.ts; update " +
+            "the CHECKSUM_COMPARISON pattern",
+        );
+      return { ...loaded, source: source.replace(CHECKSUM_COMPARISON, "") };
     },
   });
   return (await import("../../engines/hashlog/hashlog.ts")).hashlogModule;

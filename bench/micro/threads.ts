@@ -1,14 +1,16 @@
 // Measures how much faster two threads are than one: `npm run -s bench:threads [ENGINE...]`.
 //
-// A machine seldom does twice as much on two cores: they share caches, memory and heat. So each
-// round runs one thread, two threads, and two processes that have nothing in common, and a loop
-// that only computes does the same. Each engine reads random keys, all of which its cache holds.
+// Two cores rarely double the throughput, because they share caches, memory and a thermal budget.
+// For reference, each round therefore runs one thread, two threads and two independent processes,
+// and a pure CPU loop is measured in the same way. Each engine reads random keys, all of which fit
+// in its cache.
 //
-//  1. Two processes per subject open it, and fill it. Each then runs when it is asked to.
-//  2. The rounds take turns, so that a machine whose speed changes affects all columns alike. The
-//     first does not count.
-//  3. The medians of the rounds are printed. CPU time per operation tells also on a busy machine
-//     whether threads get in each other's way.
+//  1. For each subject (an engine or the loop), two processes open and fill their own instance.
+//     Each then runs on request.
+//  2. Every round runs all three configurations, so that drift in the machine's speed affects all
+//     columns equally. The first round is a warm-up.
+//  3. The medians over the rounds are printed. CPU time per operation reveals contention between
+//     threads even on a busy machine.
 
 import { type ChildProcess, fork } from "node:child_process";
 import { once } from "node:events";
@@ -22,7 +24,7 @@ import { Generators } from "../agents/generators.ts";
 import { loadInBatches } from "../measure/load.ts";
 import { makeWorkload } from "../measure/shared-workload.ts";
 import { systemTimer } from "../measure/timer.ts";
-import { loadMeasured } from "../stores/measured-engine.ts";
+import { loadMeasuredEngine } from "../stores/measured-engine.ts";
 
 const LOOP = "loop";
 const ENGINES = ["null", "hashlog", "memory", "lsm"];
@@ -37,14 +39,15 @@ interface Speed {
   readonly cpuNs: number;
 }
 
+/** The code under measurement: an engine or the CPU loop. */
 interface Subject {
-  /** Runs all operations on so many threads. */
+  /** Runs all operations on the given number of threads. */
   run(threads: number): Promise<unknown>;
   close(): Promise<void>;
 }
 
 async function openEngine(name: string, dir: string): Promise<Subject> {
-  const module = await loadMeasured(name);
+  const module = await loadMeasuredEngine(name);
   const writeGrouping = "tick";
   const engine = await module.open(
     completeOptions({ dir, cacheBytes: CACHE_BYTES, writeGrouping }),
@@ -53,8 +56,8 @@ async function openEngine(name: string, dir: string): Promise<Subject> {
   const shared = { dbBench: { benchmark: "readrandom", ...sizes } };
   const workload = makeWorkload(shared);
   const signal = new AbortController().signal;
-  const parts = { engine, workload, clock: systemClock, timer: systemTimer, signal };
-  await loadInBatches(parts);
+  const runOptions = { engine, workload, clock: systemClock, timer: systemTimer, signal };
+  await loadInBatches(runOptions);
   await engine.flush();
   if (engine.supports.compact) await engine.compact();
   const generators = [1, 2].map((threads) => new Generators(threads, name));
@@ -62,26 +65,32 @@ async function openEngine(name: string, dir: string): Promise<Subject> {
     run: (threads) =>
       generators[threads - 1]!.run(
         {
-          ...{ ...parts, phase: "run", offer: { kind: "closed" }, clients: CLIENTS },
-          ...{ operations: OPERATIONS, warmupOperations: 0, latency: true, notFoundFails: false },
+          ...runOptions,
+          phase: "run",
+          offer: { kind: "closed" },
+          clients: CLIENTS,
+          operations: OPERATIONS,
+          warmupOperations: 0,
+          latency: true,
+          notFoundFails: false,
         },
         shared,
       ),
     close: async () => {
-      for (const each of generators) await each.close();
+      for (const generator of generators) await generator.close();
       await engine.close();
     },
   };
 }
 
-/** Uses neither memory nor anything else that cores share. */
+/** A pure CPU loop, which uses neither memory nor any other resource that cores share. */
 function compute(operations: number): number {
   let x = 1;
   for (let i = 0; i < operations * 100; i++) x = (Math.imul(x, 1_664_525) + 1_013_904_223) | 0;
   return x;
 }
 
-function openLoop(): Subject {
+function openCpuLoop(): Subject {
   const worker = new Worker(new URL(import.meta.url));
   return {
     run: async (threads) => {
@@ -96,7 +105,7 @@ function openLoop(): Subject {
 }
 
 async function serve(name: string, dir: string): Promise<void> {
-  const subject = name === LOOP ? openLoop() : await openEngine(name, dir);
+  const subject = name === LOOP ? openCpuLoop() : await openEngine(name, dir);
   process.on("message", async (threads: number) => {
     if (threads === 0) {
       await subject.close();
@@ -113,17 +122,20 @@ async function serve(name: string, dir: string): Promise<void> {
   process.send?.("open");
 }
 
-async function runIn(child: ChildProcess, threads: number): Promise<Speed> {
-  const answer = once(child, "message");
+async function runInChild(child: ChildProcess, threads: number): Promise<Speed> {
+  const response = once(child, "message");
   child.send(threads);
-  return (await answer)[0];
+  return (await response)[0];
 }
 
-function medianOf(values: readonly number[]): number {
+function computeMedian(values: readonly number[]): number {
   return values.toSorted((a, b) => a - b)[values.length >> 1]!;
 }
 
-/** One thread, two threads and two processes, in operations per second and CPU time of each. */
+/**
+ * Returns the CPU time per operation of one thread, two threads and two processes, and the
+ * speed-ups of the last two over one thread.
+ */
 async function measure(name: string, dir: string) {
   const children: ChildProcess[] = [];
   for (const folder of ["a", "b"]) {
@@ -134,37 +146,39 @@ async function measure(name: string, dir: string) {
   const [first, second] = children as [ChildProcess, ChildProcess];
   const rounds: (readonly Speed[])[] = [];
   for (let round = 0; round <= ROUNDS; round++) {
-    const one = await runIn(first, 1);
-    const two = await runIn(first, 2);
-    const apart = await Promise.all([runIn(first, 1), runIn(second, 1)]);
-    const opsPerSec = apart[0].opsPerSec + apart[1].opsPerSec;
-    const processes = { opsPerSec, cpuNs: (apart[0].cpuNs + apart[1].cpuNs) / 2 };
+    const one = await runInChild(first, 1);
+    const two = await runInChild(first, 2);
+    const separate = await Promise.all([runInChild(first, 1), runInChild(second, 1)]);
+    const opsPerSec = separate[0].opsPerSec + separate[1].opsPerSec;
+    const processes = { opsPerSec, cpuNs: (separate[0].cpuNs + separate[1].cpuNs) / 2 };
     if (round > 0) rounds.push([one, two, processes]);
   }
   for (const child of children) {
     child.send(0);
     await once(child, "exit");
   }
-  const column = (of: (round: readonly Speed[]) => number) => medianOf(rounds.map(of));
+  const computeColumn = (select: (round: readonly Speed[]) => number) =>
+    computeMedian(rounds.map(select));
   return {
-    cpuNs: [0, 1, 2].map((at) => column((round) => round[at]!.cpuNs)),
-    threads: column(([one, two]) => two!.opsPerSec / one!.opsPerSec),
-    processes: column(([one, , apart]) => apart!.opsPerSec / one!.opsPerSec),
+    cpuNs: [0, 1, 2].map((at) => computeColumn((round) => round[at]!.cpuNs)),
+    threads: computeColumn(([one, two]) => two!.opsPerSec / one!.opsPerSec),
+    processes: computeColumn(([one, , separate]) => separate!.opsPerSec / one!.opsPerSec),
   };
 }
 
 async function main(engines: readonly string[]): Promise<void> {
   const dir = mkdtempSync(path.join(tmpdir(), "ringbench-threads-"));
-  const cells = (texts: readonly unknown[]) => texts.map((text) => `${text}`.padStart(14)).join("");
+  const formatCells = (texts: readonly unknown[]) =>
+    texts.map((text, column) => `${text}`.padStart(column < 4 ? 14 : 21)).join("");
   console.log(
-    cells([
+    formatCells([
       "",
-      "CPU per op: 1",
+      "CPU/op 1 thr.",
       "2 threads",
       "2 processes",
-      "2 threads / 1",
-      "processes / 1",
-      "of the loop",
+      "2-thread speedup",
+      "2-process speedup",
+      "engine/loop speedup",
     ]),
   );
   try {
@@ -173,7 +187,7 @@ async function main(engines: readonly string[]): Promise<void> {
       const { cpuNs, threads, processes } = await measure(name, dir);
       loop ??= threads;
       const ratios = [threads, processes, threads / loop].map((ratio) => ratio.toFixed(2));
-      console.log(cells([name, ...cpuNs.map((ns) => `${ns.toFixed(0)} ns`), ...ratios]));
+      console.log(formatCells([name, ...cpuNs.map((ns) => `${ns.toFixed(0)} ns`), ...ratios]));
     }
   } finally {
     rmSync(dir, { recursive: true, force: true });

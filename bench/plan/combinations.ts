@@ -1,23 +1,23 @@
-// Expands the lists of settings in an experiment file to single runs.
+// Expands the lists of settings in an experiment file into individual runs.
 //
-//  1. For each target, one value of each list is combined with one of every other. Lists without a
-//     meaning for the target are left out, so that no two runs are the same: a single engine has no
-//     quorums, and a running cluster has fixed settings.
-//  2. A combination becomes a run, with all settings filled in that follow from others.
+//  1. For each target, build the Cartesian product of the lists. Lists that do not apply to the
+//     target are skipped, so that no two runs are identical: a single engine has no quorums, and a
+//     running cluster has fixed settings.
+//  2. Convert each combination to a run, filling in all derived settings.
 
 import type { Consistency } from "../../cluster/replication/consistency.ts";
 import { COMPUTATIONS } from "../../reports/analysis/computed.ts";
-import { defaultCompressionRatio } from "../../workloads/catalogue.ts";
-import { CENTRE } from "../measure/centres.ts";
-import { closedOffer, type Offer } from "../measure/offer.ts";
+import { getDefaultCompressionRatio } from "../../workloads/catalogue.ts";
+import { DEFAULT_CENTRE } from "../measure/centres.ts";
+import { createClosedLoadModel, type LoadModel } from "../measure/load-model.ts";
 import type { Computation } from "../spec/computed.ts";
 import type { Path } from "../spec/experiment-error.ts";
-import { hasEffect } from "../spec/idle.ts";
 import type { OneOfEach } from "../spec/kinds.ts";
 import type { PartSettings } from "../spec/table.ts";
 import type { TargetKind } from "../spec/targets.ts";
+import { hasEffect } from "../spec/unused-settings.ts";
 import type { ByCentre, MeasuredCluster } from "../stores/measured-cluster.ts";
-import { schemeOf } from "../stores/served/scheme.ts";
+import { parseScheme } from "../stores/served/scheme.ts";
 import { parseEngineSetting } from "../system/quantity.ts";
 import type {
   Conditions,
@@ -35,18 +35,18 @@ type WorkloadLists = Unnamed<Groups["workload"][number]>;
 type LoadLists = Unnamed<Groups["load"][number]>;
 type StoreLists = Unnamed<NonNullable<Groups["store"]>[number]>;
 
-/** Groups of settings whose entries can have names, beside engines. */
+/** The groups of settings, other than engines, whose entries can have an alias (`as`). */
 export const NAMED_GROUPS = ["cluster", "keyspace", "consistency", "workload", "load"] as const;
 
-/** Names of the chosen entries, by their places in the file. */
+/** The aliases of the chosen entries, keyed by their path in the file. */
 type EntryNames = {
-  readonly [Place in `${(typeof NAMED_GROUPS)[number] | "store"}.as`]?: string;
+  readonly [Key in `${(typeof NAMED_GROUPS)[number] | "store"}.as`]?: string;
 };
 
 export interface Combination extends EntryNames {
   readonly target: TargetKind;
   readonly engine: string;
-  /** Name of its entry in the file. */
+  /** The alias of the engine's entry in the file. */
   readonly as?: string;
   readonly engineSettings: Readonly<Record<string, string | number | boolean>>;
   readonly durability: Groups["durability"][number];
@@ -56,9 +56,12 @@ export interface Combination extends EntryNames {
   readonly properties: Readonly<Record<string, string | number | boolean>>;
   readonly load: OneOfEach<Omit<LoadLists, "highest">> & Pick<LoadLists, "highest">;
   readonly store?: PlannedStore;
-  /** Decides over all others. */
+  /**
+   * For target `computed`: the algorithm to evaluate, without a store. If present, all other fields
+   * are ignored.
+   */
   readonly computed?: Computation;
-  /** These are absent for a single engine, and for another database. */
+  /** The following four fields are absent for a single engine; a database has only `faults`. */
   readonly cluster?: OneOfEach<Unnamed<Groups["cluster"][number]>>;
   readonly keyspace?: OneOfEach<Unnamed<Groups["keyspace"][number]>>;
   readonly consistency?: OneOfEach<Unnamed<Groups["consistency"][number]>>;
@@ -70,209 +73,222 @@ export interface Combination extends EntryNames {
   };
 }
 
-export function combinationsFor(
+export function listCombinations(
   target: SettingChoice<TargetKind>,
   settings: PartSettings,
 ): SettingChoice<Combination>[] {
-  const named = [{ value: { target: target.value }, places: target.places }];
-  const lists = listsFor(target.value, settings);
+  const named = [{ value: { target: target.value }, paths: target.paths }];
+  const lists = listDimensions(target.value, settings);
   return lists.reduce(
-    (some, others) => beside(some, others),
+    (some, others) => crossJoin(some, others),
     named,
   ) as SettingChoice<Combination>[];
 }
 
-function listsFor(target: TargetKind, settings: PartSettings): SettingChoice<object>[][] {
+function listDimensions(target: TargetKind, settings: PartSettings): SettingChoice<object>[][] {
   const { engine, durability, cache, cluster, keyspace, consistency, workload, load } = settings;
   const memory = hasEffect("memory", target) ? settings.memory : undefined;
-  // A running cluster does not change, whatever lists of its settings the file has.
-  const given = (choices: SettingChoice<object>[]) => {
+  // A running cluster cannot be reconfigured, so only the first value of each list is used.
+  const firstIfRemote = (choices: SettingChoice<object>[]) => {
     return target === "remote" ? choices.slice(0, 1) : choices;
   };
   if (target === "store") {
     return [
-      engine.flatMap((one, i) => engines(one, ["engine", i])).slice(0, 1),
+      engine.flatMap((entry, i) => expandEngine(entry, ["engine", i])).slice(0, 1),
       combine({ durability, cache: cache.slice(0, 1), memory }, []),
-      groups("store", settings.store ?? [], storesOf),
-      timelines(settings.faults),
-      ...loads(workload, load),
+      expandGroup("store", settings.store ?? [], expandStores),
+      expandFaultTimelines(settings.faults),
+      ...expandWorkloadsAndLoads(workload, load),
     ];
   }
   if (target === "computed") {
     return [
-      engine.flatMap((one, i) => engines(one, ["engine", i])).slice(0, 1),
+      engine.flatMap((entry, i) => expandEngine(entry, ["engine", i])).slice(0, 1),
       combine({ durability: durability.slice(0, 1), cache: cache.slice(0, 1) }, []),
-      computations(settings),
-      ...loads(workload, load),
+      expandComputations(settings),
+      ...expandWorkloadsAndLoads(workload, load),
     ];
   }
-  const ofClusters = [
-    given(groups("cluster", cluster, combine)),
-    given(groups("keyspace", keyspace, combine)),
-    groups("consistency", consistency, combine),
-    timelines(settings.faults),
+  const clusterDimensions = [
+    firstIfRemote(expandGroup("cluster", cluster, combine)),
+    firstIfRemote(expandGroup("keyspace", keyspace, combine)),
+    expandGroup("consistency", consistency, combine),
+    expandFaultTimelines(settings.faults),
   ];
   return [
-    given(engine.flatMap((one, i) => engines(one, ["engine", i]))),
-    given(combine({ durability, cache, memory }, [])),
-    ...(target === "engine" ? [] : ofClusters),
-    ...loads(workload, load),
+    firstIfRemote(engine.flatMap((entry, i) => expandEngine(entry, ["engine", i]))),
+    firstIfRemote(combine({ durability, cache, memory }, [])),
+    ...(target === "engine" ? [] : clusterDimensions),
+    ...expandWorkloadsAndLoads(workload, load),
   ];
 }
 
-function loads(workload: Groups["workload"], load: Groups["load"]): SettingChoice<object>[][] {
+function expandWorkloadsAndLoads(
+  workload: Groups["workload"],
+  load: Groups["load"],
+): SettingChoice<object>[][] {
   return [
-    workload.flatMap(({ as, ...one }, i) => {
-      const named = [{ value: nameOfEntry("workload", as), places: [] }];
-      return beside(named, workloads(one, ["workload", i]));
+    workload.flatMap(({ as, ...lists }, i) => {
+      const named = [{ value: toAliasField("workload", as), paths: [] }];
+      return crossJoin(named, expandWorkload(lists, ["workload", i]));
     }),
-    groups("load", load, ({ highest, ...others }, path) =>
+    expandGroup("load", load, ({ highest, ...others }, path) =>
       combine({ ...others, ...(highest === undefined ? {} : { highest: [highest] }) }, path),
     ),
   ];
 }
 
-function computations(settings: PartSettings): SettingChoice<object>[] {
+function expandComputations(settings: PartSettings): SettingChoice<object>[] {
   const { placement = [], detection = [], staleness = [] } = settings;
-  const of = (kind: Computation["kind"], all: readonly Lists[]) => {
+  const expand = (kind: Computation["kind"], all: readonly Lists[]) => {
     return all
       .flatMap((lists, i) => combine(lists, [kind, i]))
-      .map(({ value, places }) => ({ value: { computed: { kind, ...value } }, places }));
+      .map(({ value, paths }) => ({ value: { computed: { kind, ...value } }, paths }));
   };
   return [
-    ...of("placement", placement),
-    ...of("detection", detection),
-    ...of("staleness", staleness),
+    ...expand("placement", placement),
+    ...expand("detection", detection),
+    ...expand("staleness", staleness),
   ];
 }
 
-function storesOf({ address, start, ...lists }: StoreLists, path: Path) {
-  const one = { ...(address === undefined ? {} : { address }), ...(start && { start }) };
-  return combine(lists, path).map(({ value, places }) => {
-    return { value: { ...one, ...value }, places };
+function expandStores({ address, start, ...lists }: StoreLists, path: Path) {
+  const location = { ...(address === undefined ? {} : { address }), ...(start && { start }) };
+  return combine(lists, path).map(({ value, paths }) => {
+    return { value: { ...location, ...value }, paths };
   });
 }
 
-function groups<T extends { readonly as?: string }, Value>(
+function expandGroup<T extends { readonly as?: string }, Value>(
   name: string,
   list: readonly T[],
   choose: (lists: Unnamed<T>, path: Path) => SettingChoice<Value>[],
 ): SettingChoice<object>[] {
   return list.flatMap(({ as, ...lists }, i) => {
-    const named = nameOfEntry(name, as);
-    return choose(lists, [name, i]).map(({ value, places }) => {
-      return { value: { [name]: value, ...named }, places };
+    const named = toAliasField(name, as);
+    return choose(lists, [name, i]).map(({ value, paths }) => {
+      return { value: { [name]: value, ...named }, paths };
     });
   });
 }
 
-function nameOfEntry(group: string, as: string | undefined): EntryNames {
+function toAliasField(group: string, as: string | undefined): EntryNames {
   return as === undefined ? {} : { [`${group}.as`]: as };
 }
 
-function engines({ name, own, as }: Groups["engine"][number], path: Path): SettingChoice<object>[] {
+/** `own` holds the engine-specific settings. */
+function expandEngine(
+  { name, own, as }: Groups["engine"][number],
+  path: Path,
+): SettingChoice<object>[] {
   const named = { engine: name, ...(as !== undefined && { as }) };
-  return combine(own, path).map(({ value, places }) => {
-    return { value: { ...named, engineSettings: value }, places: [path, ...places] };
+  return combine(own, path).map(({ value, paths }) => {
+    return { value: { ...named, engineSettings: value }, paths: [path, ...paths] };
   });
 }
 
-function workloads({ properties, ...lists }: WorkloadLists, path: Path): SettingChoice<object>[] {
-  const plain = combine(lists, path).map(({ value, places }) => {
-    return { value: { workload: value }, places };
+function expandWorkload(
+  { properties, ...lists }: WorkloadLists,
+  path: Path,
+): SettingChoice<object>[] {
+  const plain = combine(lists, path).map(({ value, paths }) => {
+    return { value: { workload: value }, paths };
   });
-  const set = combine(properties, [...path, "properties"]).map(({ value, places }) => {
-    return { value: { properties: value }, places };
+  const propertyChoices = combine(properties, [...path, "properties"]).map(({ value, paths }) => {
+    return { value: { properties: value }, paths };
   });
-  return beside(plain, set);
+  return crossJoin(plain, propertyChoices);
 }
 
-function timelines(faults: PartSettings["faults"]): SettingChoice<object>[] {
+function expandFaultTimelines(faults: PartSettings["faults"]): SettingChoice<object>[] {
   const named: [string, Timeline, Path][] = Array.isArray(faults)
     ? [[faults.length === 0 ? "none" : "all", faults, ["faults"]]]
     : Object.entries(faults).map(([name, timeline]) => [name, timeline, ["faults", name]]);
   return named.map(([name, timeline, path]) => {
-    return { value: { faults: { name, timeline, path } }, places: [path] };
+    return { value: { faults: { name, timeline, path } }, paths: [path] };
   });
 }
 
-// Step 2
+// Step 2: converting a combination to a run.
 
 /** A run without the fields in which its repeats differ. */
 export type RunSettings = Omit<PlannedRun, "index" | "repeat" | "seed">;
 
-const REPLICAS = 3;
-const OPERATIONS = 100_000;
-const SLOW_FACTOR = 10;
+const DEFAULT_REPLICAS = 3;
+const DEFAULT_OPERATIONS = 100_000;
+const DEFAULT_SLOW_FACTOR = 10;
 const QUORUM: Consistency = { level: "QUORUM" };
 
 export function makeRun(combination: Combination, addresses: readonly string[] | undefined) {
   const { target, durability, cache, memory, load, store, computed } = combination;
-  if (computed !== undefined) return computedRun(computed);
-  const engine = store === undefined ? combination.engine : nameOf(store);
+  if (computed !== undefined) return makeComputedRun(computed);
+  const engine = store === undefined ? combination.engine : getStoreName(store);
   const as = store === undefined ? combination.as : combination["store.as"];
-  const cluster = clusterOf(combination);
+  const cluster = buildCluster(combination);
   const run: RunSettings = {
     target,
     ...(target === "remote" && addresses !== undefined ? { addresses } : {}),
     engine,
     ...(as !== undefined && { as }),
     // A running cluster has its own settings.
-    engineSettings: target === "remote" || store ? {} : engineSettingsOf(combination),
+    engineSettings: target === "remote" || store ? {} : parseEngineSettings(combination),
     ...(store && { store }),
     durability,
     cacheBytes: cache,
     ...(memory !== undefined && { memoryBytes: memory }),
     ...(cluster === undefined ? {} : { cluster }),
-    workload: workloadOf(combination),
-    ...loadOf(load, target),
+    workload: buildWorkload(combination),
+    ...buildLoad(load, target),
     ...(isCold(combination) && { cold: true }),
-    faults: (combination.faults?.timeline ?? []).map(faultOf),
+    faults: (combination.faults?.timeline ?? []).map(buildFault),
   };
   return run;
 }
 
-/** The fields for a store and its operations say that there are none. */
-function computedRun(computed: Computation): RunSettings {
+/** Creates the run for a computation. The store and workload fields hold placeholders. */
+function makeComputedRun(computed: Computation): RunSettings {
   const none = { records: 0, operations: 0, warmupOperations: 0, valueBytes: 0, properties: {} };
   return {
-    ...{
-      target: "computed",
-      computed,
-      engine: COMPUTATIONS[computed.kind].how,
-      engineSettings: {},
-      cacheBytes: 0,
-    },
-    ...{ durability: "memory", workload: { name: computed.kind, ...none }, faults: [] },
-    ...{ clients: 1, offer: closedOffer() },
+    target: "computed",
+    computed,
+    engine: COMPUTATIONS[computed.kind].source,
+    engineSettings: {},
+    cacheBytes: 0,
+    durability: "memory",
+    workload: { name: computed.kind, ...none },
+    faults: [],
+    clients: 1,
+    offer: createClosedLoadModel(),
   };
 }
 
-/** Others have files that are not ours to close, or none. */
+/** Only some targets support a cold start; the rest have no files that ringbench can reopen. */
 function isCold({ target, workload }: Combination): boolean {
   return workload.cold === true && hasEffect("workload.cold", target);
 }
 
-/** Other beginnings of addresses, of the same stores. */
-const SAME_STORES: Readonly<Record<string, string>> = {
-  ...{ rediss: "redis", etcds: "etcd", postgresql: "postgres" },
+/** Alternative URL schemes, mapped to the store that they refer to. */
+const SCHEME_ALIASES: Readonly<Record<string, string>> = {
+  rediss: "redis",
+  etcds: "etcd",
+  postgresql: "postgres",
 };
 
-/** Reports name a store by its kind, with TLS or without. */
-function nameOf({ address = "", start, nodes = 1 }: PlannedStore): string {
+/** Returns the name of a store in reports: its kind, regardless of whether it uses TLS. */
+function getStoreName({ address = "", start, nodes = 1 }: PlannedStore): string {
   if (start === "redis" && nodes > 1) return "redis-cluster";
-  const scheme = schemeOf(address);
-  return start ?? SAME_STORES[scheme] ?? scheme;
+  const scheme = parseScheme(address);
+  return start ?? SCHEME_ALIASES[scheme] ?? scheme;
 }
 
-function engineSettingsOf({ engineSettings }: Combination): RunSettings["engineSettings"] {
+function parseEngineSettings({ engineSettings }: Combination): RunSettings["engineSettings"] {
   const values = Object.entries(engineSettings).map(([name, value]) => {
     return [name, typeof value === "string" ? parseEngineSetting(name, value) : value];
   });
   return Object.fromEntries(values);
 }
 
-function clusterOf({
+function buildCluster({
   target,
   cluster,
   keyspace,
@@ -280,16 +296,22 @@ function clusterOf({
 }: Combination): MeasuredCluster | undefined {
   if (cluster === undefined || keyspace === undefined || consistency === undefined) return;
   const { conflicts } = keyspace;
-  const nodes = byCentre(cluster.nodes, [CENTRE]);
+  const nodes = expandPerDataCentre(cluster.nodes, [DEFAULT_CENTRE]);
   const replicas =
     keyspace.n === undefined
-      ? Object.fromEntries(Object.entries(nodes).map(([dc, n]) => [dc, Math.min(REPLICAS, n)]))
-      : byCentre(keyspace.n, Object.keys(nodes));
-  // Linearizable keys are decided by votes, so R, W and read repair have no meaning.
+      ? Object.fromEntries(
+          Object.entries(nodes).map(([dc, n]) => [dc, Math.min(DEFAULT_REPLICAS, n)]),
+        )
+      : expandPerDataCentre(keyspace.n, Object.keys(nodes));
+  // Linearizable keys go through consensus, so R, W and read repair do not apply.
   const { level, r, w, pr, pw, fanOut, repair } =
     conflicts === "linearizable"
       ? {
-          ...{ level: undefined, r: undefined, w: undefined, pr: 0, pw: 0 },
+          level: undefined,
+          r: undefined,
+          w: undefined,
+          pr: 0,
+          pw: 0,
           ...({ fanOut: "all", repair: "background" } as const),
         }
       : consistency;
@@ -298,113 +320,134 @@ function clusterOf({
     replicas,
     conflicts,
     sloppy: keyspace.quorum === "sloppy",
-    read: { ...(r === undefined ? levelOf(level) : waitingFor(r)), ...primariesOf(pr) },
-    write: { ...(w === undefined ? levelOf(level) : waitingFor(w)), ...primariesOf(pw) },
+    read: {
+      ...(r === undefined ? toLevelConsistency(level) : toConsistency(r)),
+      ...toPrimariesConsistency(pr),
+    },
+    write: {
+      ...(w === undefined ? toLevelConsistency(level) : toConsistency(w)),
+      ...toPrimariesConsistency(pw),
+    },
     fanOut,
     repair,
     wanMs: cluster.wan,
-    // Only messages in virtual time have configurable latencies.
+    // Message latency is configurable only in simulation.
     ...(target === "sim" && cluster.latency !== undefined ? { latency: cluster.latency } : {}),
   };
 }
 
-function levelOf(level: Consistency["level"] | undefined): Consistency {
+function toLevelConsistency(level: Consistency["level"] | undefined): Consistency {
   return level === undefined ? QUORUM : { level };
 }
 
-function waitingFor(asked: number | NonNullable<Consistency["level"]>): Consistency {
-  return typeof asked === "number" ? { count: asked } : { level: asked };
+function toConsistency(requested: number | NonNullable<Consistency["level"]>): Consistency {
+  return typeof requested === "number" ? { count: requested } : { level: requested };
 }
 
-function primariesOf(count: number): Consistency {
+function toPrimariesConsistency(count: number): Consistency {
   return count === 0 ? {} : { primaries: count };
 }
 
-function byCentre(given: number | ByCentre, centres: readonly string[]): Record<string, number> {
+function expandPerDataCentre(
+  given: number | ByCentre,
+  centres: readonly string[],
+): Record<string, number> {
   if (typeof given !== "number") return given;
   return Object.fromEntries(centres.map((dc) => [dc, given]));
 }
 
-/** The JIT compiler needs this many operations; more would only take time. */
-const WARMUP_SHARE = 0.05;
+/** The warm-up is 5 % of the operations, capped at what the JIT compiler needs. */
+const WARMUP_FRACTION = 0.05;
 const WARMUP_OPERATIONS_MAX = 20_000;
 
-export function defaultWarmup(operations: number): number {
-  return Math.min(WARMUP_OPERATIONS_MAX, Math.floor(operations * WARMUP_SHARE));
+export function computeDefaultWarmup(operations: number): number {
+  return Math.min(WARMUP_OPERATIONS_MAX, Math.floor(operations * WARMUP_FRACTION));
 }
 
-function workloadOf(combination: Combination): RunWorkload {
+function buildWorkload(combination: Combination): RunWorkload {
   const { target, workload, properties } = combination;
   const { name, records, time, value, warmup, cold: _, ...others } = workload;
-  const { operations = time === undefined ? OPERATIONS : 0, compressionRatio, ...more } = others;
-  // A run that names the default is the same run, for journals, kept stores and comparisons.
+  const {
+    operations = time === undefined ? DEFAULT_OPERATIONS : 0,
+    compressionRatio,
+    ...more
+  } = others;
+  // Omit a ratio that equals the default, so that the run counts as identical to one without a
+  // ratio when a benchmark is resumed, a loaded store is reused, or results are compared.
   const isDefault =
-    compressionRatio === undefined || compressionRatio === defaultCompressionRatio(name);
-  const known = knownTo(target, "workload", { ...more, ...(!isDefault && { compressionRatio }) });
-  const { trace: __, ...told } = known;
+    compressionRatio === undefined || compressionRatio === getDefaultCompressionRatio(name);
+  const applicable = keepApplicable(target, "workload", {
+    ...more,
+    ...(!isDefault && { compressionRatio }),
+  });
+  const { trace: __, ...conditions } = applicable;
   return {
     name,
     records,
     operations,
-    warmupOperations: isCold(combination) ? 0 : (warmup ?? defaultWarmup(operations)),
+    warmupOperations: isCold(combination) ? 0 : (warmup ?? computeDefaultWarmup(operations)),
     ...(time === undefined ? {} : { seconds: time / 1000 }),
     valueBytes: value,
     properties: Object.fromEntries(Object.entries(properties).map(([key, v]) => [key, String(v)])),
-    ...known,
-    ...conditionsIn(told),
+    ...applicable,
+    ...toConditionsField(conditions),
   };
 }
 
-/** Rows name these settings as they are, so that a new one needs no field of its own. */
-function conditionsIn(told: Conditions): { readonly conditions?: Conditions } {
-  return Object.keys(told).length === 0 ? {} : { conditions: told };
+/**
+ * Copies settings into `conditions`, which rows record generically, so that a new setting does not
+ * need its own row field.
+ */
+function toConditionsField(conditions: Conditions): { readonly conditions?: Conditions } {
+  return Object.keys(conditions).length === 0 ? {} : { conditions };
 }
 
-/** What the target does not know would be in its rows, but in none of their figures. */
-function knownTo<Values extends object>(
+/** Drops the settings that the target ignores, so that rows do not list them as conditions. */
+function keepApplicable<Values extends object>(
   target: TargetKind,
   group: "workload" | "load",
   values: Values,
 ): Values {
-  const known = Object.entries(values).filter(([name, value]) => {
+  const applicable = Object.entries(values).filter(([name, value]) => {
     return value !== undefined && value !== false && hasEffect(`${group}.${name}`, target);
   });
-  return Object.fromEntries(known) as Values;
+  return Object.fromEntries(applicable) as Values;
 }
 
-/** What a part whose lists have one value each asks of an engine. */
-export function onlyRun(part: PartSettings): RunSettings {
-  return makeRun(onlyCombination(part), undefined);
+/** Returns the only engine run for settings in which every list has exactly one value. */
+export function getSingleRun(part: PartSettings): RunSettings {
+  return makeRun(getSingleCombination(part), undefined);
 }
 
-export function onlyLoad(part: PartSettings): PlannedLoad {
-  return loadOf(onlyCombination(part).load, "engine");
+export function getSingleLoad(part: PartSettings): PlannedLoad {
+  return buildLoad(getSingleCombination(part).load, "engine");
 }
 
-export function onlyCombination(part: PartSettings): Combination {
-  return combinationsFor({ value: "engine", places: [] }, part)[0]!.value;
+export function getSingleCombination(part: PartSettings): Combination {
+  return listCombinations({ value: "engine", paths: [] }, part)[0]!.value;
 }
 
-function loadOf(
+/** In the result, `offer` is the load model: a closed loop, or an open loop with its rate. */
+function buildLoad(
   { rate, arrivals, highest, thinkTime, ...others }: Combination["load"],
   target: TargetKind,
 ): PlannedLoad {
-  const known = knownTo(target, "load", others);
-  const { clients: _, cores: __, waitForCompactions: ___, ...told } = known;
+  const applicable = keepApplicable(target, "load", others);
+  const { clients: _, cores: __, waitForCompactions: ___, ...conditions } = applicable;
   return {
-    ...known,
-    ...conditionsIn(told),
-    offer: offerOf({ rate, arrivals, highest, thinkTime }),
+    ...applicable,
+    ...toConditionsField(conditions),
+    offer: buildLoadModel({ rate, arrivals, highest, thinkTime }),
   };
 }
 
-type AskedOffer = {
+type LoadModelSettings = {
   readonly [Name in "rate" | "arrivals" | "highest" | "thinkTime"]: Combination["load"][Name];
 };
 
-function offerOf({ rate, arrivals, highest, thinkTime }: AskedOffer): Offer {
+function buildLoadModel({ rate, arrivals, highest, thinkTime }: LoadModelSettings): LoadModel {
   const first = highest?.from ?? rate;
-  if (first === undefined) return closedOffer(thinkTime);
+  if (first === undefined) return createClosedLoadModel(thinkTime);
   const open = { kind: "open", arrivals, schedule: "shared" } as const;
   if (typeof first === "number") return { ...open, ratePerSec: first };
   const { from, to, over, steps } = first;
@@ -414,13 +457,14 @@ function offerOf({ rate, arrivals, highest, thinkTime }: AskedOffer): Offer {
 
 type FileFault = NonNullable<Combination["faults"]>["timeline"][number];
 
-function faultOf({ kind, of = [], at, for: forMs, factor, run, undo }: FileFault): RunFault {
+/** `of` names the affected nodes or data centres. */
+function buildFault({ kind, of = [], at, for: forMs, factor, run, undo }: FileFault): RunFault {
   return {
     kind,
     atMs: at,
     ...(forMs === undefined ? {} : { forMs }),
     of,
-    ...(kind === "slow" ? { factor: factor ?? SLOW_FACTOR } : {}),
+    ...(kind === "slow" ? { factor: factor ?? DEFAULT_SLOW_FACTOR } : {}),
     ...(run && { run }),
     ...(undo && { undo }),
   };
@@ -432,44 +476,47 @@ function faultOf({ kind, of = [], at, for: forMs, factor, run, undo }: FileFault
 export interface SettingChoice<T> {
   readonly value: T;
   /** Paths of the chosen values in the file. */
-  readonly places: readonly Path[];
+  readonly paths: readonly Path[];
 }
 
 type Lists = Readonly<Record<string, unknown>>;
 
-/** Larger numbers of combinations are a mistake, and would fill the memory. */
+/** More combinations than this are almost certainly an error, and would exhaust memory. */
 const CHOICES_MAX = 100_000;
 
-/** One choice for each value of a list. */
-function each<T>(values: readonly T[], path: Path): SettingChoice<T>[] {
-  return values.map((value, i) => ({ value, places: [[...path, i]] }));
+/** Returns one choice for each value of a list. */
+function toChoices<T>(values: readonly T[], path: Path): SettingChoice<T>[] {
+  return values.map((value, i) => ({ value, paths: [[...path, i]] }));
 }
 
-/** All ways to take one value of each list; absent lists stay absent. */
+/** Returns the Cartesian product of the lists. Undefined lists are omitted. */
 function combine<T extends Lists>(lists: T, path: Path): SettingChoice<OneOfEach<T>>[] {
-  let choices: SettingChoice<object>[] = [{ value: {}, places: [] }];
+  let choices: SettingChoice<object>[] = [{ value: {}, paths: [] }];
   for (const [name, values] of Object.entries(lists)) {
     if (values === undefined) continue;
-    const named = each(values as readonly unknown[], [...path, name]).map((choice) => {
+    const named = toChoices(values as readonly unknown[], [...path, name]).map((choice) => {
       return { ...choice, value: { [name]: choice.value } };
     });
-    choices = beside(choices, named);
+    choices = crossJoin(choices, named);
   }
   return choices as SettingChoice<OneOfEach<T>>[];
 }
 
-/** Combines each of `some` with each of `others`, which vary first. Throws RangeError. */
-function beside<A, B>(
-  some: readonly SettingChoice<A>[],
-  others: readonly SettingChoice<B>[],
+/**
+ * Returns the Cartesian product of two lists of choices, with the second varying fastest. Throws
+ * RangeError if it would exceed CHOICES_MAX.
+ */
+function crossJoin<A, B>(
+  left: readonly SettingChoice<A>[],
+  right: readonly SettingChoice<B>[],
 ): SettingChoice<A & B>[] {
-  if (some.length * others.length > CHOICES_MAX) {
-    throw new RangeError(`over ${CHOICES_MAX} combinations`);
+  if (left.length * right.length > CHOICES_MAX) {
+    throw new RangeError(`the experiment has more than ${CHOICES_MAX} combinations`);
   }
-  return some.flatMap((one) =>
-    others.map((other) => ({
-      value: { ...one.value, ...other.value },
-      places: [...one.places, ...other.places],
+  return left.flatMap((a) =>
+    right.map((b) => ({
+      value: { ...a.value, ...b.value },
+      paths: [...a.paths, ...b.paths],
     })),
   );
 }

@@ -1,17 +1,17 @@
-// `publish --check`: what is wrong with a contribution, and what it lacks.
+// `publish --check`: reports the errors in a contributed result, and any missing information.
 
-import { addressOf } from "../../reports/analysis/address.ts";
-import { publishedText } from "../../reports/files/published-text.ts";
-import { digestOf } from "../../reports/model/digest.ts";
+import { getResultAddress } from "../../reports/analysis/address.ts";
+import { formatPublishedResult } from "../../reports/files/published-text.ts";
+import { hashJsonValue } from "../../reports/model/digest.ts";
 import { parseJson, ReportError } from "../../reports/model/document.ts";
-import type { Checked } from "../../reports/model/publish.ts";
+import type { CheckedResultFile } from "../../reports/model/publish.ts";
 import { isPublished, type Published, parsePublished } from "../../reports/model/published.ts";
 import { parseResult, type Result } from "../../reports/model/result.ts";
 import { readInput } from "../system/input-file.ts";
-import { fileProblems, type Site } from "./site.ts";
-import { contradictionsOf, gapsOf, whyNotRepeated } from "./soundness.ts";
+import { findPublishedFileProblems, type Site } from "./site.ts";
+import { findRepeatBlocker, findResultContradictions, findResultGaps } from "./validate-result.ts";
 
-/** A result as a command has written it, or as a site has it. */
+/** A result file, either as written by a benchmark command or in its published form. */
 export interface Contribution extends Partial<Published> {
   readonly result: Result;
   readonly file: string;
@@ -25,44 +25,59 @@ export function readContribution(file: string): Contribution {
   return { file, text, result: parseResult(text, file) };
 }
 
-/** Reasons to refuse it. Throws ReportError for a damaged histogram. */
-export function problemsOf(contribution: Contribution, site: Site | undefined): string[] {
+/**
+ * Returns the reasons to reject a contribution. Throws ReportError for a corrupt histogram. A
+ * result's "address" is its identifier on the site.
+ */
+export function findContributionProblems(
+  contribution: Contribution,
+  site: Site | undefined,
+): string[] {
   const { file, result, publisher, isSealed = true } = contribution;
+  // `isSealed` is whether the checksum of a published file matches its contents.
   const licence = site?.settings.licence;
-  const there =
-    site?.fileOf(addressOf(result)) === file ? undefined : site?.read(addressOf(result));
+  const existing =
+    site?.getResultFile(getResultAddress(result)) === file
+      ? undefined
+      : site?.read(getResultAddress(result));
   return [
-    ...contradictionsOf(result),
-    ...(publisher === undefined ? [] : fileProblems(file, { result, publisher, isSealed })),
+    ...findResultContradictions(result),
+    ...(publisher === undefined
+      ? []
+      : findPublishedFileProblems(file, { result, publisher, isSealed })),
     ...(publisher === undefined || licence === undefined || publisher.licence === licence
       ? []
-      : [`its data are under ${publisher.licence}, and the site takes ${licence}`]),
-    ...(there === undefined || isSameRun(result, there.result)
+      : [`its data is licensed under ${publisher.licence}, but the site requires ${licence}`]),
+    ...(existing === undefined || isSameRun(result, existing.result)
       ? []
-      : [`the site has this run as ${addressOf(result)}, with other figures`]),
+      : [`the site already has this run as ${getResultAddress(result)}, with different values`]),
   ];
 }
 
-/** Whether two results have the same figures, as far as every site keeps them. */
+/** Whether two results have the same values in the fields that every site retains. */
 export function isSameRun(left: Result, right: Result): boolean {
   const [ours, theirs] = [left, right].map((result) => {
-    const text = publishedText(result, { makerOf: [], licence: "" });
+    // The publisher's details (the stores that it develops, and the licence) are irrelevant here.
+    const text = formatPublishedResult(result, { makerOf: [], licence: "" });
     const { rows } = parsePublished(text, "a result").result;
-    return digestOf(rows.map(({ perOperation: _, stats: __, costs: ___, ...row }) => row));
+    return hashJsonValue(rows.map(({ perOperation: _, stats: __, costs: ___, ...row }) => row));
   });
   return ours === theirs;
 }
 
-export function check(file: string, site: Site | undefined): Checked {
+export function checkContribution(file: string, site: Site | undefined): CheckedResultFile {
   try {
     const contribution = readContribution(file);
     const { result, publisher } = contribution;
-    const problems = problemsOf(contribution, site);
-    const isSound = problems.length === 0;
-    const why = whyNotRepeated(result);
+    const problems = findContributionProblems(contribution, site);
+    const isValid = problems.length === 0;
+    const why = findRepeatBlocker(result);
     return {
-      ...{ file, isSound, problems, missing: isSound ? gapsOf(result, publisher) : [] },
-      ...{ isRepeatable: isSound && why === undefined },
+      file,
+      isSound: isValid,
+      problems,
+      missing: isValid ? findResultGaps(result, publisher) : [],
+      isRepeatable: isValid && why === undefined,
       ...(why !== undefined && { whyNotRepeatable: why }),
     };
   } catch (error) {
@@ -74,10 +89,13 @@ export function check(file: string, site: Site | undefined): Checked {
   }
 }
 
-/** Nothing if the notices of the site are sound. */
-export function checkNotices(site: Site | undefined): Checked[] {
+/**
+ * Returns a failed check if the site's notices (which mark results as corrected or withdrawn) are
+ * invalid, and otherwise an empty array.
+ */
+export function checkNotices(site: Site | undefined): CheckedResultFile[] {
   try {
-    site?.notices();
+    site?.readNotices();
     return [];
   } catch (error) {
     if (!(error instanceof ReportError)) throw error;

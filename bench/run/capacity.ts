@@ -1,24 +1,26 @@
-// How many stores a machine has room for at once, when they are measured side by side.
+// Estimates the machine's capacity for stores that are measured concurrently.
 
 import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
-import { freeBytesAt } from "../doctor/environment.ts";
+import { readFreeBytes } from "../doctor/environment.ts";
 
-/** Compactions write a second copy before they remove the first. */
-export const DISK_COPIES = 2.5;
-/** The page cache and the programs need the rest. */
-const MEMORY_SHARE = 1 / 4;
+/**
+ * Disk space needed per byte of data. Compactions write a second copy before removing the first.
+ */
+export const DISK_SPACE_FACTOR = 2.5;
+/** Fraction of the memory available to stores. The page cache and the programs need the rest. */
+const MEMORY_FRACTION = 1 / 4;
 
-export function freeDiskBytes(dir: string): number {
-  return freeBytesAt(existingFolder(dir));
+export function getFreeDiskBytes(dir: string): number {
+  return readFreeBytes(findExistingAncestor(dir));
 }
 
-export function existingFolder(dir: string): string {
-  return fs.existsSync(dir) ? dir : existingFolder(path.dirname(path.resolve(dir)));
+export function findExistingAncestor(dir: string): string {
+  return fs.existsSync(dir) ? dir : findExistingAncestor(path.dirname(path.resolve(dir)));
 }
 
-/** Bytes of data and caches that several stores may have together. */
-export function roomBytes(dir: string): number {
-  return Math.min(os.totalmem() * MEMORY_SHARE, freeDiskBytes(dir) / DISK_COPIES);
+/** Returns the total bytes of data and caches that concurrent stores may use. */
+export function computeCapacityBytes(dir: string): number {
+  return Math.min(os.totalmem() * MEMORY_FRACTION, getFreeDiskBytes(dir) / DISK_SPACE_FACTOR);
 }

@@ -1,10 +1,10 @@
-// The benchmarks of RocksDB's db_bench, with the same names and semantics: a fill begins with an
-// empty store, and all others find what the benchmarks before them have left.
+// The benchmarks of RocksDB's db_bench, with the same names and semantics: a fill starts with an
+// empty store, and every other benchmark uses the data that the previous benchmarks left.
 
 import {
+  countDbBenchOperations,
   DB_BENCHMARK_NAMES,
   type DbBenchmark,
-  dbBenchOperations,
   findDbBenchmark,
 } from "../../workloads/db-bench/benchmarks.ts";
 import type { DbBenchOptions } from "../../workloads/db-bench/db-bench-workload.ts";
@@ -14,7 +14,8 @@ import { markFoundKeys } from "./found-keys.ts";
 import type { Suite, SuiteSettings } from "./suite.ts";
 
 /**
- * Distance between the seeds of benchmarks, so that runs with neighbouring seeds share no streams.
+ * Distance between the seeds of benchmarks, so that runs with neighbouring seeds share no random
+ * number streams.
  */
 const SEED_STEP = 1_000_003;
 
@@ -24,39 +25,45 @@ export const dbBenchSuite: Suite = {
   defaults: ["fillrandom", "readrandom", "readseq"],
   defaultValueBytes: 100,
   warmupScope: "only before reads and seeks at random keys, which change nothing",
+  // Flags a store as not comparable if it found a different number of keys than the other stores.
   mark: markFoundKeys,
-  plan(settings, place) {
+  plan(settings, position) {
     const { benchmarks, durability, workload, writerOpsPerSec: opsPerSec } = settings;
-    const { benchmark: name, seed, ...sizes } = optionsOf(settings, place);
+    const { benchmark: name, seed, ...sizes } = buildOptions(settings, position);
     const benchmark = findDbBenchmark(name);
     const writer = {
-      seed: seedAt(settings, place + benchmarks.length),
+      seed: deriveSeed(settings, position + benchmarks.length),
       ...(opsPerSec === undefined ? {} : { opsPerSec }),
     };
     return {
-      ...{ seed, durability: benchmark.synced ? "sync" : durability },
+      seed,
+      durability: benchmark.synced ? "sync" : durability,
+      // The store's state when the run starts: empty, or as the previous benchmark left it.
       finds: benchmark.store === "empty" ? "empty" : "as-left",
+      // Whether the run starts without waiting for pending compactions.
       isUnsettled: benchmark.unsettled,
       workload: {
-        ...{ ...workload, ...sizes, name },
+        ...workload,
+        ...sizes,
+        name,
         warmupOperations: isWarmedUp(benchmark) ? workload.warmupOperations : 0,
-        dbBench: benchmark.writerBeside ? { writer } : {},
+        dbBench: benchmark.hasConcurrentWriter ? { writer } : {},
       },
-      notes: notesOf(benchmark, { ...sizes, durability }),
+      notes: listNotes(benchmark, { ...sizes, durability }),
     };
   },
 };
 
-function optionsOf({ workload, ...settings }: SuiteSettings, place: number): DbBenchOptions {
+function buildOptions({ workload, ...settings }: SuiteSettings, position: number): DbBenchOptions {
   const { records, valueBytes } = workload;
-  const benchmark = settings.benchmarks[place]!;
-  const operations = dbBenchOperations(findDbBenchmark(benchmark), workload.operations);
-  return { benchmark, records, operations, seed: seedAt(settings, place), valueBytes };
+  const benchmark = settings.benchmarks[position]!;
+  const operations = countDbBenchOperations(findDbBenchmark(benchmark), workload.operations);
+  return { benchmark, records, operations, seed: deriveSeed(settings, position), valueBytes };
 }
 
-/** The random stream depends on the place, as reads must not repeat the order of a fill. */
-function seedAt({ seed }: Pick<SuiteSettings, "seed">, place: number): number {
-  return (seed + SEED_STEP * (place + 1)) % Number.MAX_SAFE_INTEGER;
+/** The seed depends on the benchmark's position, so that reads do not repeat a fill's key order. */
+function deriveSeed({ seed }: Pick<SuiteSettings, "seed">, position: number): number {
+  return (seed + SEED_STEP * (position + 1)) % Number.MAX_SAFE_INTEGER;
 }
 
 /** Only benchmarks that do not change the store are warmed up. */
@@ -65,7 +72,7 @@ function isWarmedUp({ shape, kind, order }: DbBenchmark): boolean {
   return shape === "operations" && reads && order !== "mixgraph";
 }
 
-function notesOf(
+function listNotes(
   { divisor, synced }: DbBenchmark,
   {
     records,
@@ -77,12 +84,12 @@ function notesOf(
   if (divisor > 1) {
     const keys = Math.max(1, Math.floor(records / divisor));
     notes.push(
-      `${operations} operations on ${keys} keys: ` +
-        `1/${divisor} of what was asked for, as in db_bench`,
+      `${operations} operations on ${keys} keys: 1/${divisor} of ` +
+        "the requested number, as in db_bench",
     );
   }
   if (synced && durability !== "sync") {
-    notes.push(`at durability sync; the run is at ${durability}`);
+    notes.push(`uses durability sync, although the run was configured with ${durability}`);
   }
   return notes;
 }

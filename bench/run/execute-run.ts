@@ -1,18 +1,21 @@
-// Executes a start: one store on any target, and the runs on it, each to a row.
+// Executes a trial: a sequence of runs on one store, on any target. Each run produces one row. A
+// run's `finds` is the state that it requires of the store: "filled" with its records, "empty", or
+// "as-left" by the previous run. A "kept" store has a directory that outlives the trial.
 //
-//  1. The records are loaded without measuring, unless the store holds exactly those of the run.
-//     An engine whose folder stays is loaded in its first start only.
-//  2. For a cold run the store is closed, its files leave the memory, and it is opened anew.
-//  3. The workload runs, and faults are injected at their times.
-//  4. In a cluster, every written key is then read at ALL: a write that no replica has is lost.
-//  5. The row contains the measured staleness and the prediction of the model.
+//  1. The records are loaded without measuring, unless the store already holds exactly the run's
+//     records. An engine with a persistent directory is loaded only in its first trial.
+//  2. For a cold run the store is closed, its files are evicted from the page cache, and it is
+//     reopened.
+//  3. The workload runs, and faults are injected at their scheduled times.
+//  4. In a cluster, every written key is then read at level ALL. A write that no replica has is
+//     lost.
+//  5. The row records the measured staleness and the model's prediction.
 
 import assert from "node:assert";
 import type { HistoryEvent } from "../../cluster/checking/history.ts";
-import type { Engine, EngineStats } from "../../engines/engine.ts";
-import { engineNames } from "../../engines/registry.ts";
+import type { Engine } from "../../engines/engine.ts";
 import type { Clock } from "../../engines/storage/machine.ts";
-import { faultText, levelWords } from "../../reports/analysis/groups.ts";
+import { formatExternalLevels } from "../../reports/analysis/groups.ts";
 import type { Row, Staleness } from "../../reports/model/result.ts";
 import { TraceWorkload } from "../../workloads/patterns/trace.ts";
 import { Random } from "../../workloads/random.ts";
@@ -21,46 +24,47 @@ import { GeneratorThreads } from "../agents/generators.ts";
 import { checkCompactions } from "../measure/background-failure.ts";
 import { loadInBatches } from "../measure/load.ts";
 import { type RunOptions, runPhase } from "../measure/phase.ts";
-import { type RunProgress, SILENT } from "../measure/progress.ts";
+import { type RunProgress, SILENT_PROGRESS } from "../measure/progress.ts";
 import {
-  availabilityOf,
-  countOf,
-  makeRow,
-  measuredNow,
+  countRowOperations,
   type Settle,
   type Settling,
-  WRITES,
+  WRITE_OPERATION_NAMES,
 } from "../measure/result.ts";
-import { type Measured, makeWorkload, type SharedWorkload } from "../measure/shared-workload.ts";
+import {
+  type MeasuredOutcome,
+  makeWorkload,
+  type SharedWorkload,
+} from "../measure/shared-workload.ts";
 import type { InsertRetry, MeasuredStore } from "../measure/store.ts";
 import type { Timer } from "../measure/timer.ts";
-import { expectTree } from "../measure/tree-model.ts";
 import { type LiveState, Watch } from "../measure/watch.ts";
-import { withoutDebt } from "../measure/without-debt.ts";
+import { throttleToCompactions } from "../measure/without-debt.ts";
 import type {
   KeptFolder,
   PlannedRun,
-  PlannedStart,
+  PlannedTrial,
   RecordChanges,
   RunWorkload,
 } from "../plan/planned-run.ts";
-import { isVirtual, type TargetKind } from "../spec/targets.ts";
+import type { TargetKind } from "../spec/targets.ts";
 import { EVENTS_MAX, HistoryLog } from "../staleness/history-log.ts";
 import { DataDir } from "../system/data-dir.ts";
 import type { OnOutput } from "../system/usage.ts";
-import { toldFaults, withCommands } from "../targets/command-faults.ts";
+import { withCommandFaults } from "../targets/command-faults.ts";
 import {
-  engineTarget,
-  type JudgedStore,
+  type CheckedStore,
+  createEngineTarget,
   type RunTarget,
-  type RunTargetParts,
-  sharedWorkloadOf,
+  type RunTargetOptions,
+  toSharedWorkload,
 } from "../targets/run-target.ts";
-import { makeCold } from "./cold.ts";
-import { readAtTheEnd } from "./final-reads.ts";
-import { beginRun, closeStore, endLoad, openStore } from "./kept-stores.ts";
+import { evictFromPageCache } from "./cold.ts";
+import { runFinalReads } from "./final-reads.ts";
+import { markRunStarted, markStoreClosed, markStoreLoaded, markStoreOpen } from "./kept-stores.ts";
 import { addNetworkModel } from "./network-model.ts";
-import { foundNotes, hasOneClient, measureShape, writesAll } from "./shapes.ts";
+import { buildRunRow, type RowContext, type RunMetadata } from "./run-row.ts";
+import { measureShape, writesAllRecords } from "./shapes.ts";
 
 /** Observes a run and can interrupt it. */
 export interface RunObserver {
@@ -71,106 +75,116 @@ export interface RunObserver {
   readonly onState?: ((state: LiveState) => void) | undefined;
   /** Collects the store's events for the row; without it, the row has none. */
   readonly watch?: Watch;
-  /** Receives all requests to a cluster and their answers, for checkers. */
+  /** Receives all requests to a cluster and their responses, for checkers. */
   readonly onHistory?: (events: readonly HistoryEvent[]) => void;
-  /** Called before and after the measured part; see `Settle`. */
+  /**
+   * Waits for the store's background work, such as compactions, before and after the measured part.
+   */
   readonly settle?: Settle;
   /**
-   * Called after each run of a sample. What the engine did after the run is only here, and in no
-   * row, since it may belong to several.
+   * Called after each run of a sample trial (see `isSample` in `StoreState` below). The engine's
+   * background work after the run is reported only here and not in a row, because several runs may
+   * have caused it.
    */
-  readonly onKept?: (account: StoreAccount) => void;
+  readonly onStoreActivity?: (activity: StoreActivity) => void;
   /** Receives what workers write to stdout and stderr; without it, their output is dropped. */
   readonly onOutput?: OnOutput | undefined;
   /** Prints the status lines of YCSB. */
   readonly status?: RunOptions["status"] | undefined;
 }
 
-/** Changes that the runs of a start have made to their store, warm-ups included. */
-export interface StoreAccount extends RecordChanges {
+/** The changes that the runs of a trial have made to their store, including the warm-ups. */
+export interface StoreActivity extends RecordChanges {
   /** Time that it took to open the store. */
   readonly openMs: number;
   readonly writes: number;
-  /** What the store did after the last run; absent if nothing was left for it to do. */
+  /** The store's background work after the last run; absent if there was none. */
   readonly settling?: Settling | undefined;
-  /** The most that it had yet to compact after a wait for it. */
+  /** The largest compaction debt that remained after waiting for compactions. */
   readonly leftBytes: number;
 }
 
 /** Resolves to a partial row when the signal of the observer is aborted. */
 export type ExecuteRun = (run: PlannedRun, observer: RunObserver) => Promise<Row>;
 
-/** Environment of a run in real time. */
-interface RealTime extends Pick<RunTargetParts, "agents" | "threads" | "credentials" | "tls"> {
+/** The environment of a run in real time, as opposed to virtual time. */
+interface RealTimeEnvironment
+  extends Pick<RunTargetOptions, "agents" | "threads" | "credentials" | "tls"> {
   readonly clock: Clock;
   readonly timer: Timer;
-  /** Parent of the temporary folder for data. */
+  /** The parent of the temporary data directory. */
   readonly dataParent: string;
-  /** Whether faults may be commands of the user; the default is false. */
+  /** Whether faults may run user-supplied commands. Default: false. */
   readonly allowsCommands?: boolean;
 }
 
-const REST_NS = 1e9;
+const REPLICATION_WAIT_NS = 1e9;
 const LOADING_CLIENTS = 64;
 
-/** Those of clusters and servers load when they are asked for; threads in virtual time never do. */
+/** Cluster and server targets are imported lazily, so virtual-time threads never load them. */
 const TARGETS = {
-  engine: engineTarget,
-  process: async (parts) => (await import("../targets/cluster-target.ts")).inProcessTarget(parts),
-  processes: async (parts) => (await import("../targets/process-target.ts")).processesTarget(parts),
-  remote: async (parts) => (await import("../targets/process-target.ts")).remoteTarget(parts),
-  store: async (parts) => (await import("../targets/store-target.ts")).storeTarget(parts),
-} as const satisfies Partial<Record<TargetKind, (parts: RunTargetParts) => Promise<RunTarget>>>;
+  engine: createEngineTarget,
+  process: async (parts) =>
+    (await import("../targets/cluster-target.ts")).createInProcessTarget(parts),
+  processes: async (parts) =>
+    (await import("../targets/process-target.ts")).createProcessesTarget(parts),
+  remote: async (parts) => (await import("../targets/process-target.ts")).createRemoteTarget(parts),
+  store: async (parts) => (await import("../targets/store-target.ts")).createStoreTarget(parts),
+} as const satisfies Partial<Record<TargetKind, (parts: RunTargetOptions) => Promise<RunTarget>>>;
 
-/** Works as `executeStart`, wherever the store is. */
-export type ExecuteStart = (
-  start: PlannedStart,
+/** Executes a trial like `executeRealTimeTrial`, in whichever process or thread the store runs. */
+export type TrialExecutor = (
+  trial: PlannedTrial,
   observer: RunObserver,
 ) => AsyncGenerator<Row, void, undefined>;
 
 /**
- * Executes a start in real time. Yields a row for each run; when the signal is aborted, that of the
- * current one is partial, and the last. Rejects with EngineError, ClusterError, StoreError or
- * WorkloadError.
+ * Executes a trial in real time and yields one row per run. If the signal is aborted, the current
+ * run yields a partial row and no further run starts. Rejects with EngineError, ClusterError,
+ * StoreError or WorkloadError.
  */
-export async function* executeStart(
-  { rehearsal = [], ...start }: PlannedStart,
+export async function* executeRealTimeTrial(
+  { rehearsal = [], ...trial }: PlannedTrial,
   observer: RunObserver,
-  real: RealTime,
+  environment: RealTimeEnvironment,
 ): AsyncGenerator<Row, void, undefined> {
   const { signal } = observer;
-  const small = { runs: rehearsal };
-  // Their code is compiled in the rehearsal too.
+  const rehearsalTrial = { runs: rehearsal };
+  // The rehearsal (unmeasured runs that warm up the JIT compiler) uses the same generator threads,
+  // so that their code is compiled too.
   const threads = new GeneratorThreads();
   try {
     for await (const _row of executeRuns(
-      small,
-      { signal, progress: SILENT },
-      { ...real, threads },
+      rehearsalTrial,
+      { signal, progress: SILENT_PROGRESS },
+      { ...environment, threads },
     ));
-    yield* executeRuns(start, observer, { ...real, threads });
+    yield* executeRuns(trial, observer, { ...environment, threads });
   } finally {
     await threads.end();
   }
 }
 
 async function* executeRuns(
-  { runs, kept, isSample = false }: PlannedStart,
+  { runs, kept, isSample = false }: PlannedTrial,
   observer: RunObserver,
-  { clock, timer, dataParent, allowsCommands = false, ...from }: RealTime,
+  { clock, timer, dataParent, allowsCommands = false, ...loadSource }: RealTimeEnvironment,
 ): AsyncGenerator<Row, void, undefined> {
   const { signal, progress, onOutput } = observer;
   const watch = new Watch(clock);
   watch.onState = observer.onState;
   const dataDir = new DataDir(dataParent);
-  const warn = (line: string) => progress.leftOut(line);
+  const warn = (line: string) => progress.reportSkipped(line);
   let folder = kept;
   try {
-    for (let left = runs; left.length > 0; ) {
-      const run = left[0]!;
-      if (folder !== undefined) openStore(folder, isSample);
+    for (let remaining = runs; remaining.length > 0; ) {
+      const run = remaining[0]!;
+      if (folder !== undefined) markStoreOpen(folder, isSample);
       const kind = run.target;
-      assert(kind !== "sim" && kind !== "computed", "threads without a clock execute these");
+      assert(
+        kind !== "sim" && kind !== "computed",
+        "simulated and computed runs must execute in a virtual-time thread",
+      );
       const parts = {
         run,
         kept: folder,
@@ -181,63 +195,77 @@ async function* executeRuns(
         watch,
         warn,
         onOutput,
-        ...from,
+        ...loadSource,
       };
-      const target = withCommands(await TARGETS[kind](parts), run.faults, {
-        ...{ timer, signal, dir: dataDir.path, mayRun: allowsCommands, warn },
+      const target = withCommandFaults(await TARGETS[kind](parts), run.faults, {
+        timer,
+        signal,
+        dir: dataDir.path,
+        mayRun: allowsCommands,
+        warn,
       });
-      const how = { kept: folder, isSample };
-      const ended = yield* executeOnOneFilling(target, left, { ...observer, watch }, how);
-      if (folder !== undefined) closeStore(folder);
-      left = signal.aborted ? [] : left.slice(ended);
-      // A fill that is measured would leave other records than those of any load.
-      folder &&= left[0]?.finds === "empty" ? undefined : { dir: folder.dir };
+      const storeOptions = { kept: folder, isSample };
+      const completedCount = yield* executeOnSameDataSet(
+        target,
+        remaining,
+        { ...observer, watch },
+        storeOptions,
+      );
+      if (folder !== undefined) markStoreClosed(folder);
+      remaining = signal.aborted ? [] : remaining.slice(completedCount);
+      // A measured fill must not use the kept store, because it leaves different records than a
+      // load does.
+      folder &&= remaining[0]?.finds === "empty" ? undefined : { dir: folder.dir };
     }
   } finally {
     dataDir.close();
   }
 }
 
-/** Executes a run on a target that exists, as in virtual time (worker/run-thread.ts). */
-export function executeOn(target: RunTarget, run: PlannedRun, observer: RunObserver): Promise<Row> {
-  const execute = () => onlyRow(executeOnOneFilling(target, [run], observer));
-  return target.live?.(execute) ?? execute();
+/** Executes a run on an existing target, as is needed in virtual time (worker/run-thread.ts). */
+export function executeOnTarget(
+  target: RunTarget,
+  run: PlannedRun,
+  observer: RunObserver,
+): Promise<Row> {
+  const execute = () => awaitSingleRow(executeOnSameDataSet(target, [run], observer));
+  return target.runInVirtualTime?.(execute) ?? execute();
 }
 
-/** Resolves when the start is over. */
-export async function onlyRow(rows: AsyncIterable<Row>): Promise<Row> {
+/** Waits for a single-run trial to finish and returns its row. */
+export async function awaitSingleRow(rows: AsyncIterable<Row>): Promise<Row> {
   let only: Row | undefined;
   for await (const row of rows) only = row;
   return only!;
 }
 
 /**
- * Yields the rows of all runs up to one that has to find other records, and returns their number.
- * Closes the store.
+ * Executes runs on one loaded data set, stopping before the first run that needs different records.
+ * Yields their rows, returns their number, and closes the store.
  */
-export async function* executeOnOneFilling(
+export async function* executeOnSameDataSet(
   target: RunTarget,
   runs: readonly PlannedRun[],
   observer: RunObserver,
-  { kept, isSample = false }: Partial<Omit<OnStore, "account">> = {},
+  { kept, isSample = false }: Partial<Omit<StoreState, "activity">> = {},
 ): AsyncGenerator<Row, number, undefined> {
   const changes = kept?.changes ?? { inserted: 0, deleted: 0 };
-  const account = { ...changes, openMs: 0, writes: 0, leftBytes: 0 };
-  const on = { account, kept, isSample };
+  const activity = { ...changes, openMs: 0, writes: 0, leftBytes: 0 };
+  const storeState = { activity, kept, isSample };
   try {
-    let held: string | undefined;
+    let heldRecords: string | undefined;
     for (const [i, run] of runs.entries()) {
-      const execution = new Execution(run, observer, target, on);
-      if (i > 0 && (observer.signal.aborted || !execution.canFollow(held))) return i;
-      if (i === 0 && run.finds !== "empty" && target.isLeft !== true) await execution.load();
-      const row = await execution.toRow(runs[i + 1]);
-      held = execution.leaves(row);
+      const execution = new Execution(run, observer, target, storeState);
+      if (i > 0 && (observer.signal.aborted || !execution.canFollow(heldRecords))) return i;
+      if (i === 0 && run.finds !== "empty" && target.isPreloaded !== true) await execution.load();
+      const row = await execution.execute(runs[i + 1]);
+      heldRecords = execution.identifyRemainingRecords(row);
       yield row;
       if (execution.failure !== undefined) throw execution.failure;
     }
     return runs.length;
   } catch (error) {
-    // It is the cause of all others.
+    // Report an exceeded memory limit first, because it is the cause of any other error.
     target.checkMemory?.();
     throw error;
   } finally {
@@ -245,16 +273,11 @@ export async function* executeOnOneFilling(
   }
 }
 
-/** Facts about a run that its row has beside the figures. */
-interface Around {
-  readonly statsBefore: EngineStats;
-  readonly settling?: Settling | undefined;
-  readonly leftBytes?: number | undefined;
-  readonly seen: Staleness | undefined;
-}
-
-/** The row without what its plan says of it, for results whose rows have that in common. */
-export function withoutPlan({
+/**
+ * Removes the target, engine settings and availability from a row, for results in which all rows
+ * share the same plan.
+ */
+export function stripPlanFields({
   target: _target,
   engineSettings: _settings,
   availability: _availability,
@@ -263,12 +286,13 @@ export function withoutPlan({
   return row;
 }
 
-/** The account of the store, which each run adds to. */
-interface OnStore {
-  readonly account: { -readonly [Key in keyof StoreAccount]: StoreAccount[Key] };
+/** The state of the store that the runs of a trial share and update. */
+interface StoreState {
+  readonly activity: { -readonly [Key in keyof StoreActivity]: StoreActivity[Key] };
   readonly kept: KeptFolder | undefined;
+  /** Whether this is one of several trials on a kept store, each of which ends with `kill -9`. */
   readonly isSample: boolean;
-  /** Bytes of keys and values that were loaded; absent for those of an earlier start. */
+  /** Bytes of keys and values that were loaded; absent if an earlier trial loaded them. */
   loadedBytes?: number;
 }
 
@@ -279,47 +303,56 @@ class Execution {
   readonly #shared: SharedWorkload;
   readonly #workload: Workload;
   readonly #history: HistoryLog;
-  readonly #on: OnStore;
-  /** Those of the warm-up, which go on with the measured part. */
+  readonly #storeState: StoreState;
+  /** The clients created for the warm-up, which the measured part continues to use. */
   #clients: readonly WorkloadClient[] | undefined;
-  /** What happened to the store before, for the row. */
+  /** Notes for the row on what happened to the store before the run. */
   readonly #notes: string[] = [];
   /** The fatal error that ended the run, if its row is kept. */
   failure: unknown;
 
-  constructor(run: PlannedRun, observer: RunObserver, target: RunTarget, on: OnStore) {
+  constructor(run: PlannedRun, observer: RunObserver, target: RunTarget, storeState: StoreState) {
     this.#run = run;
     this.#observer = observer;
     this.#target = target;
-    this.#on = on;
-    this.#shared = sharedWorkloadOf(run, target.judged?.oracle.centres, on.account);
+    this.#storeState = storeState;
+    this.#shared = toSharedWorkload(run, target.checked?.oracle.centres, storeState.activity);
     this.#workload = makeWorkload(this.#shared);
-    // Whoever asked for the history gets all of it.
+    // A caller that requests the history gets all events, without a limit.
     const eventsMax = observer.onHistory === undefined ? EVENTS_MAX : undefined;
     this.#history = new HistoryLog(target.clock, eventsMax);
   }
 
-  /** @param held the records that the run before it has left */
-  canFollow(held: string | undefined): boolean {
+  /**
+   * Returns whether this run can reuse the store of the previous run.
+   * @param heldRecords identifies the records that the previous run left in the store
+   */
+  canFollow(heldRecords: string | undefined): boolean {
     const { finds = "filled" } = this.#run;
-    if (finds === "filled") return held === this.#records;
-    return finds === "as-left" && held !== undefined;
+    if (finds === "filled") return heldRecords === this.#records;
+    return finds === "as-left" && heldRecords !== undefined;
   }
 
-  /** Names the records in the store after the run; undefined if others cannot use them. */
-  leaves({ cutShortOf }: Row): string | undefined {
+  /**
+   * Identifies the records in the store after the run; undefined if later runs cannot reuse them.
+   */
+  identifyRemainingRecords({ cutShortOf }: Row): string | undefined {
     const { finds = "filled" } = this.#run;
     const { kinds } = this.#workload;
     const isUsable = {
       filled: () => !kinds.includes(OperationKind.insert) && !kinds.includes(OperationKind.delete),
-      empty: () => cutShortOf === undefined && writesAll(this.#workload),
+      // `cutShortOf` is set if a time limit ended the fill early.
+      empty: () => cutShortOf === undefined && writesAllRecords(this.#workload),
       "as-left": () => true,
     };
-    // Judges need to see how the records were written.
-    return isUsable[finds]() && this.#target.judged === undefined ? this.#records : undefined;
+    // A store with consistency checks is never reused: the checker must see the initial writes.
+    return isUsable[finds]() && this.#target.checked === undefined ? this.#records : undefined;
   }
 
-  /** Names the records of the workload. Some stores need an index for those that are scanned. */
+  /**
+   * Identifies the workload's records. Scans make a different data set, because some stores need an
+   * index for them.
+   */
   get #records(): string {
     const { dataSet, kinds } = this.#workload;
     const isIndexed = this.#run.target === "store" && kinds.includes(OperationKind.scan);
@@ -328,110 +361,124 @@ class Execution {
 
   async load(): Promise<void> {
     const { progress, onHistory } = this.#observer;
-    const { module, judged } = this.#target;
-    if (judged !== undefined && (onHistory ?? judged.promise) !== undefined) {
-      judged.oracle.history = this.#history;
+    const { module, checked } = this.#target;
+    if (checked !== undefined && (onHistory ?? checked.promise) !== undefined) {
+      checked.oracle.history = this.#history;
     }
     progress.begin(`${this.#label} load`, false);
     await this.#target.fill(async (store) => {
       await this.#fill(store);
-      if (module.cluster !== undefined) await this.#rest();
+      if (module.cluster !== undefined) await this.#waitForReplication();
     });
-    if (this.#on.kept !== undefined && !this.#observer.signal.aborted) endLoad(this.#on.kept);
+    if (this.#storeState.kept !== undefined && !this.#observer.signal.aborted)
+      markStoreLoaded(this.#storeState.kept);
     progress.end(undefined);
   }
 
-  /** @param next the run after it, which may want to find compactions under way */
-  async toRow(next: PlannedRun | undefined): Promise<Row> {
+  /**
+   * Executes the run and returns its row.
+   * @param next the following run, which may need to start with compactions still in progress
+   */
+  async execute(next: PlannedRun | undefined): Promise<Row> {
     const { progress, onHistory, settle } = this.#observer;
-    const { judged, clock } = this.#target;
-    const { kept } = this.#on;
+    const { checked, clock } = this.#target;
+    const { kept } = this.#storeState;
     if (kept !== undefined) {
-      beginRun(kept, this.#workload, this.#run.workload.dbBench?.writer !== undefined);
+      markRunStarted(kept, this.#workload, this.#run.workload.dbBench?.writer !== undefined);
       this.#notes.push(...(kept.notes ?? []));
     }
     const startNs = clock.now();
     const opened = await this.#target.open(this.#run.durability);
-    this.#on.account.openMs ||= (clock.now() - startNs) / 1e6;
+    this.#storeState.activity.openMs ||= (clock.now() - startNs) / 1e6;
     const before = await settle?.(opened, this.#run.isUnsettled);
-    const store = await this.#cooled(opened);
+    const store = await this.#reopenIfCold(opened);
     progress.begin(this.#label, true);
     await this.#warmUp(store);
     const statsBefore = store.stats();
-    judged?.oracle.reset();
+    checked?.oracle.reset();
     const outcome = await this.#measure(store);
     this.failure = outcome.failure;
     this.#target.checkMemory?.();
-    // A run that failed by itself has a partial row, which says why.
+    // A run that has already failed produces a partial row with its own reason.
     if (outcome.failure === undefined) checkCompactions(store.stats());
     const settling = await settle?.(store, next?.isUnsettled);
-    await this.#target.recovered?.();
-    const unread = judged === undefined ? 0 : await readAtTheEnd(judged, () => this.#rest());
-    if (judged !== undefined) onHistory?.(this.#history.events);
-    const told = unread === 0 ? {} : { unread };
-    const seen = judged && { ...this.#staleness(judged), ...told };
+    await this.#target.recover?.();
+    const unread =
+      checked === undefined ? 0 : await runFinalReads(checked, () => this.#waitForReplication());
+    if (checked !== undefined) onHistory?.(this.#history.events);
+    const unreadField = unread === 0 ? {} : { unread };
+    const staleness = checked && { ...this.#computeStaleness(checked), ...unreadField };
     const settled = { settling, leftBytes: before?.leftBytes };
-    if (this.#on.isSample) this.#tell(settled);
-    const around = { statsBefore, seen, ...(this.#on.isSample ? {} : settled) };
-    const row = this.#rowOf(store, outcome, around, unread);
+    if (this.#storeState.isSample) this.#reportActivity(settled);
+    const metadata = { statsBefore, staleness, ...(this.#storeState.isSample ? {} : settled) };
+    const row = buildRunRow(this.#createRowContext(), store, outcome, metadata, unread);
     progress.end(row);
     return row;
   }
 
-  /** Opens the store anew for a cold run, once no compaction reads and writes its files. */
-  async #cooled(opened: MeasuredStore): Promise<MeasuredStore> {
+  /**
+   * For a cold run, closes the store so that no compaction touches its files, evicts them from the
+   * page cache, and reopens it.
+   */
+  async #reopenIfCold(opened: MeasuredStore): Promise<MeasuredStore> {
     if (!this.#isCold) return opened;
-    this.#notes.push(makeCold(await this.#target.shut!()));
+    this.#notes.push(evictFromPageCache(await this.#target.closeTemporarily!()));
     return this.#target.open(this.#run.durability);
   }
 
-  /** An empty store has nothing to read. */
+  /** A run on an empty store is never cold, because there is nothing to read. */
   get #isCold(): boolean {
     return this.#run.cold === true && this.#run.finds !== "empty";
   }
 
-  #tell({ settling, leftBytes = 0 }: Pick<Around, "settling" | "leftBytes">): void {
-    const { account } = this.#on;
-    account.settling = settling;
-    account.leftBytes = Math.max(account.leftBytes, leftBytes, settling?.leftBytes ?? 0);
-    this.#observer.onKept?.({ ...account });
+  #reportActivity({ settling, leftBytes = 0 }: Pick<RunMetadata, "settling" | "leftBytes">): void {
+    const { activity } = this.#storeState;
+    activity.settling = settling;
+    activity.leftBytes = Math.max(activity.leftBytes, leftBytes, settling?.leftBytes ?? 0);
+    this.#observer.onStoreActivity?.({ ...activity });
   }
 
   get #label(): string {
     const { name, cluster } = this.#target.module;
-    return `${name}${levelWords(cluster)} ${this.#benchmark}`;
+    return `${name}${formatExternalLevels(cluster)} ${this.#benchmark}`;
   }
 
   get #benchmark(): string {
     return this.#run.isLoad === true ? "load" : this.#workload.name;
   }
 
-  /** Waits until writes have reached the replicas beyond W. */
-  #rest(): Promise<void> {
-    return new Promise((resolve) => this.#target.timer.after(REST_NS, resolve));
+  /** Waits for writes to reach the replicas that were not part of the write quorum. */
+  #waitForReplication(): Promise<void> {
+    return new Promise((resolve) => this.#target.timer.after(REPLICATION_WAIT_NS, resolve));
   }
 
   /** Loads the records without measuring. */
   async #fill(store: MeasuredStore): Promise<void> {
     const { target } = this.#run;
-    // Servers take the writes of many clients together, and one client would wait for each.
+    // Load servers with many clients: they batch concurrent writes, whereas a single client would
+    // wait for each write.
     const clients = Math.max(this.#run.clients, target === "store" ? LOADING_CLIENTS : 0);
-    const phase = this.#phase(store);
-    // So an engine has the same files, however many clients are measured.
+    const phase = this.#createPhaseOptions(store);
+    // Load engines in batches, so that their files do not depend on the number of measured clients.
     if (target === "engine") {
-      this.#on.loadedBytes = await loadInBatches({ ...phase, engine: store as Engine });
+      this.#storeState.loadedBytes = await loadInBatches({ ...phase, engine: store as Engine });
       return;
     }
     await runPhase({
-      ...{ ...phase, phase: "load", operations: 0, warmupOperations: 0, latency: false },
-      ...{ clients, offer: { kind: "closed" } },
+      ...phase,
+      phase: "load",
+      operations: 0,
+      warmupOperations: 0,
+      latency: false,
+      clients,
+      offer: { kind: "closed" },
       insertRetry: { limit: 3, delayNs: () => 1e8, keepGoing: false },
-      // An earlier run may have left its records, with the stamps of its stale reads.
+      // An earlier run may have left records that still carry its staleness-check stamps.
       replaces: target === "remote",
     });
   }
 
-  /** Warms up for the time that the run says, if it does. */
+  /** Runs the time-based warm-up, if the run has one. */
   async #warmUp(store: MeasuredStore): Promise<void> {
     const { warmupSeconds = 0 } = this.#run.workload;
     if (warmupSeconds === 0) return;
@@ -440,145 +487,93 @@ class Execution {
     await this.#measure(store, warmupSeconds);
   }
 
-  async #measure(store: MeasuredStore, maxSeconds = this.#run.workload.seconds): Promise<Measured> {
+  async #measure(
+    store: MeasuredStore,
+    maxSeconds = this.#run.workload.seconds,
+  ): Promise<MeasuredOutcome> {
     const { workload, clients, offer, latency = true, isLoad, keepsFailed, spin } = this.#run;
     const { status } = this.#observer;
     const { clock, timer } = this.#target;
     const isWaiting = this.#run.waitForCompactions === true;
-    const engine = isWaiting ? withoutDebt(store as Engine, timer, clock) : store;
+    const engine = isWaiting ? throttleToCompactions(store as Engine, timer, clock) : store;
     const run: RunOptions<MeasuredStore> = {
-      ...{ ...this.#phase(engine), phase: isLoad ? "load" : "run", clients, offer, latency },
-      ...sharesOf(workload, this.#workload),
+      ...this.#createPhaseOptions(engine),
+      phase: isLoad ? "load" : "run",
+      clients,
+      offer,
+      latency,
+      ...splitOperations(workload, this.#workload),
       onBegin: () => this.#target.injectFaults(this.#run.faults),
       ...(this.#clients && { runClients: this.#clients }),
       ...(maxSeconds === undefined ? {} : { maxSeconds }),
-      ...(isLoad && insertRetryOf(this.#run)),
+      ...(isLoad && createInsertRetry(this.#run)),
       ...(keepsFailed && { keepsFailed }),
       ...(spin && { spin }),
       ...(status && { status }),
     };
-    // Only engines have other shapes, or several generators.
+    // Only engines support special benchmark shapes (shapes.ts) or several load generators.
     const engineRun = run as unknown as RunOptions;
-    const outcome: Measured = await (measureShape(engineRun, workload) ??
+    const outcome: MeasuredOutcome = await (measureShape(engineRun, workload) ??
       this.#target.measure?.(engineRun, this.#shared, this.#run) ??
       runPhase(run));
-    const { account } = this.#on;
-    // Later inserts replace those behind a gap.
-    account.inserted += outcome.insertedInARow ?? countOf(outcome, ["INSERT"]);
-    account.deleted += countOf(outcome, ["DELETE"]);
-    account.writes += countOf(outcome, WRITES);
+    const { activity } = this.#storeState;
+    // Count only consecutive inserts: later runs insert the keys after a gap again.
+    activity.inserted += outcome.contiguousInserts ?? countRowOperations(outcome, ["INSERT"]);
+    activity.deleted += countRowOperations(outcome, ["DELETE"]);
+    activity.writes += countRowOperations(outcome, WRITE_OPERATION_NAMES);
     return outcome;
   }
 
-  #phase(store: MeasuredStore) {
+  #createPhaseOptions(store: MeasuredStore) {
     const { signal, progress, watch } = this.#observer;
     const { clock, timer } = this.#target;
     const { kinds } = this.#workload;
     return {
-      ...{ engine: store, workload: this.#workload, clock, timer, signal },
-      // db_bench asks for keys that were never written, and others for those that were deleted.
+      engine: store,
+      workload: this.#workload,
+      clock,
+      timer,
+      signal,
+      // A missing key is expected if the workload reads keys that were never written (db_bench,
+      // some traces) or that may have been deleted.
       notFoundFails:
         this.#run.workload.dbBench === undefined &&
         !kinds.includes(OperationKind.delete) &&
         !(this.#workload instanceof TraceWorkload && this.#workload.trace.missCount > 0) &&
-        !this.#on.isSample,
+        !this.#storeState.isSample,
       onProgress: progress.update.bind(progress),
-      onMeasurement: () => this.#target.judged?.oracle.reset(),
+      onMeasurement: () => this.#target.checked?.oracle.reset(),
       ...(watch && { watch }),
     };
   }
 
-  #rowOf(
-    store: MeasuredStore,
-    outcome: Measured,
-    { seen, ...around }: Around,
-    unread: number,
-  ): Row {
-    const { repeat, workload, clients, target, faults, engineSettings } = this.#run;
-    const { cacheBytes, memoryBytes } = this.#run;
-    // A trace has sizes of its own.
-    const isTrace = workload.trace !== undefined;
-    const valueBytes = isTrace ? this.#workload.recordBytesMax : workload.valueBytes;
-    const { module, durability = this.#run.durability } = this.#target;
-    const notes = [...(module.notes ?? []), ...(this.#run.notes ?? []), ...this.#notes];
-    if (workload.dbBench !== undefined) notes.push(...foundNotes(this.#workload, outcome));
-    if (this.#workload instanceof TraceWorkload) notes.push(...this.#workload.notes);
-    if (unread > 0) notes.push(`${unread} keys could not be read when all was over`);
-    if (target !== "sim" && faults.some(({ kind }) => kind === "partition")) {
-      const why = "nodes send each other everything through ringbench, which can cut it off";
-      notes.push(`all of it is slower than without a partition: ${why}`);
-    }
-    const told = toldFaults(faults);
-    const lastedMs = outcome.warmup.ms + outcome.elapsedNs / 1e6;
-    for (const fault of told.filter(({ atMs }) => atMs > lastedMs)) {
-      notes.push(`the run was over before ${faultText(fault)}`);
-    }
-    const row = makeRow(
-      {
-        ...{ module, engine: store, ...around, benchmark: this.#benchmark },
-        ...{ run: repeat, durability, records: workload.records },
-        concurrency: hasOneClient(this.#workload) ? 1 : clients,
-        ...{ valueBytes, cacheBytes, notes, isDisturbed: faults.length > 0 },
-        isKept: this.#on.isSample,
-      },
-      outcome,
-    );
-    const full = {
-      ...row,
-      ...{ target, engineSettings },
-      ...(!isVirtual(this.#run) && measuredNow()),
-      ...(isExternal(this.#run) && { external: true }),
-      ...(this.#isCold && { cold: true }),
-      ...(memoryBytes !== undefined && { memoryBytes }),
-      ...(this.#run.waitForCompactions === true && { waitForCompactions: true }),
-      ...this.#conditions,
-      ...this.#dataBytes,
-      ...(faults.length === 0 ? {} : { faults: told }),
-      ...(row.operations === 0 ? {} : { availability: availabilityOf(outcome) }),
-      ...(seen === undefined ? {} : { staleness: seen }),
-    } as Row;
-    const isModelled = this.#run.waitForCompactions === true && this.#run.engine === "lsm";
-    return isModelled ? { ...full, model: expectTree(full, this.#isUniform) } : full;
+  #createRowContext(): RowContext {
+    return {
+      run: this.#run,
+      target: this.#target,
+      workload: this.#workload,
+      benchmark: this.#benchmark,
+      storeNotes: this.#notes,
+      isCold: this.#isCold,
+      storeState: this.#storeState,
+    };
   }
 
-  /** Whether all keys are written equally often. */
-  get #isUniform(): boolean {
-    const { dbBench, core, properties } = this.#run.workload;
-    const { requestdistribution, skew } = { ...properties, ...core?.core.inForce };
-    return dbBench !== undefined || requestdistribution === "uniform" || Number(skew) === 0;
-  }
-
-  get #conditions(): Pick<Row, "conditions"> {
-    const { conditions, workload } = this.#run;
-    const all = { ...workload.conditions, ...conditions };
-    return Object.keys(all).length === 0 ? {} : { conditions: all };
-  }
-
-  /** What was loaded, if the runs have neither added nor removed records. */
-  get #dataBytes(): Pick<Row, "dataBytes"> {
-    const { loadedBytes, account } = this.#on;
-    const isSame = account.inserted + account.deleted === 0;
-    return !loadedBytes || !isSame ? {} : { dataBytes: loadedBytes };
-  }
-
-  #staleness({ oracle, promise, keepsWrites }: JudgedStore): Staleness {
-    const figures = addNetworkModel(oracle.figures(), this.#run, this.#target);
-    if (promise === undefined) return figures;
+  #computeStaleness({ oracle, promise, keepsWrites }: CheckedStore): Staleness {
+    const measured = addNetworkModel(oracle.computeStaleness(), this.#run, this.#target);
+    if (promise === undefined) return measured;
     oracle.history = undefined;
     this.#history.keepAtMost(EVENTS_MAX);
     const kept = keepsWrites === true && { keepsWrites };
-    const linearizable = promise.judge(this.#history);
-    return { ...figures, promise: promise.name, ...kept, linearizable };
+    const linearizable = promise.check(this.#history);
+    return { ...measured, promise: promise.name, ...kept, linearizable };
   }
 }
 
-/** A database or a running cluster has no engine of the user, whatever the run's default is. */
-function isExternal({ target, engine }: PlannedRun): boolean {
-  return target !== "store" && target !== "remote" && !engineNames().includes(engine);
-}
-
 /** Each pause lasts 0.8 to 1.2 times the mean, as in YCSB. */
-function insertRetryOf({ insertRetry, seed }: PlannedRun): { readonly insertRetry?: InsertRetry } {
+function createInsertRetry({ insertRetry, seed }: PlannedRun): {
+  readonly insertRetry?: InsertRetry;
+} {
   if (insertRetry === undefined) return {};
   const { limit, keepGoing, pauseSec } = insertRetry;
   const random = new Random(seed).split("retries");
@@ -586,8 +581,11 @@ function insertRetryOf({ insertRetry, seed }: PlannedRun): { readonly insertRetr
   return { insertRetry: { limit, keepGoing, delayNs } };
 }
 
-/** A workload may have fewer operations than were asked for, which also shortens the warm-up. */
-function sharesOf(
+/**
+ * Splits the operations between warm-up and measurement. A workload may have fewer operations than
+ * requested, which shortens both in proportion.
+ */
+function splitOperations(
   { operations, warmupOperations, dbBench, core }: RunWorkload,
   { operationCount }: Workload,
 ) {

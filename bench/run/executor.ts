@@ -1,55 +1,68 @@
 // Creates the executors of a benchmark, whose trials share the machine in time slices.
 
 import { Random } from "../../workloads/random.ts";
-import type { PlannedRun, PlannedStart } from "../plan/planned-run.ts";
+import type { PlannedRun, PlannedTrial } from "../plan/planned-run.ts";
 import type { MemoryGroup } from "../system/memory-group.ts";
 import type { HostContext } from "./context.ts";
-import { type ExecuteRun, type ExecuteStart, onlyRow } from "./execute-run.ts";
+import { awaitSingleRow, type ExecuteRun, type TrialExecutor } from "./execute-run.ts";
 import { executeTrial, type LoadSource } from "./execute-trial.ts";
 import type { KeptStores } from "./kept-stores.ts";
-import { Turns } from "./worker/time-slices.ts";
+import { TimeSliceScheduler } from "./worker/time-slices.ts";
 
 export interface ExecutorOptions {
-  /** The parent of the temporary folders for data. */
+  /** The parent of the temporary data directories. */
   readonly dataParent: string;
-  /** Determines the order of time slices. Default: 0. */
+  /** Seeds the random order in which trials get their time slices. Default: 0. */
   readonly seed?: number;
+  /** The remote load generators, and the credentials for a running cluster. */
   readonly source?: LoadSource | undefined;
-  /** The stores of engines that outlast the benchmark. Default: none. */
+  /** The engine stores that are kept after the benchmark for reuse. Default: none. */
   readonly stores?: KeptStores | undefined;
-  /** Returns the memory limit that a store has in all its trials. Default: one for each trial. */
-  readonly findGroup?: (trial: PlannedStart) => MemoryGroup | undefined;
-  /** After this time the process of an engine is killed, and its trial fails. Default: no limit. */
+  /**
+   * Returns the memory-limit cgroup that all trials of a store share. Default: a new cgroup per
+   * trial.
+   */
+  readonly findGroup?: (trial: PlannedTrial) => MemoryGroup | undefined;
+  /** After this time an engine's process is killed and its trial fails. Default: no limit. */
   readonly limitMs?: number;
 }
 
-/** Trials that are executed concurrently by one executor never run at the same moment. */
-export function createExecutor(context: HostContext, options: ExecutorOptions): ExecuteStart {
+/** Concurrent trials of one executor alternate in time slices, so they never run simultaneously. */
+export function createExecutor(context: HostContext, options: ExecutorOptions): TrialExecutor {
   const { clock, timer, executeTrial: execute = executeTrial } = context;
   const { seed = 0, stores, findGroup, ...shared } = options;
-  const turns = new Turns(new Random(seed).split("turns"));
+  const timeSlices = new TimeSliceScheduler(new Random(seed).split("turns"));
   return (trial, observer) => {
-    const executeOne = (each: PlannedStart) => {
-      return execute(each, observer, { ...shared, clock, timer, turns, group: findGroup?.(trial) });
+    const executeOne = (plannedTrial: PlannedTrial) => {
+      return execute(plannedTrial, observer, {
+        ...shared,
+        clock,
+        timer,
+        timeSlices,
+        group: findGroup?.(trial),
+      });
     };
     if (stores === undefined || trial.runs[0]!.target !== "engine") return executeOne(trial);
-    const tell = (line: string) => observer.progress.leftOut(line);
-    return stores.on(trial, { seed, tell }, executeOne);
+    const notify = (line: string) => observer.progress.reportSkipped(line);
+    return stores.executeOnKeptStore(trial, { seed, notify }, executeOne);
   };
 }
 
-/** Works as `createExecutor`, for trials of a single run. */
+/** Like `createExecutor`, but for trials with a single run. */
 export function createRunExecutor(context: HostContext, options: ExecutorOptions): ExecuteRun {
   const execute = createExecutor(context, options);
   return (run, observer) => {
     const rehearsal = run.cold ? [planRehearsal(run)] : [];
-    return onlyRow(execute({ runs: [run], rehearsal }, observer));
+    return awaitSingleRow(execute({ runs: [run], rehearsal }, observer));
   };
 }
 
 const REHEARSED_OPERATIONS_MAX = 20_000;
 
-/** A cold store is not warmed up, but V8 still has to compile the code. */
+/**
+ * Plans a small unmeasured run, because a cold run has no warm-up but V8 still has to compile the
+ * code.
+ */
 function planRehearsal({ cold: _, ...run }: PlannedRun): PlannedRun {
   const count = Math.min(run.workload.records, REHEARSED_OPERATIONS_MAX);
   const workload = { ...run.workload, records: count, operations: count, seconds: 0.2 };

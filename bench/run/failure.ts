@@ -1,4 +1,5 @@
-// Converts an error to a stable code, an exit code and a message of one line.
+// Converts an error to a stable error code, an exit code and a one-line message. The `GATE_` errors
+// come from the performance regression gate.
 
 import { HistoryError } from "../../cluster/checking/history.ts";
 import { ClusterError, type ClusterErrorCode } from "../../cluster/errors.ts";
@@ -15,13 +16,13 @@ import type { LatencyFileError } from "../staleness/latency-file.ts";
 import type { StoreErrorCode } from "../system/store-error.ts";
 import { Exit, UsageError } from "../system/usage.ts";
 
-const ENGINE_USAGE: ReadonlySet<EngineErrorCode> = new Set([
+const ENGINE_USAGE_ERRORS: ReadonlySet<EngineErrorCode> = new Set([
   "ENGINE_UNKNOWN",
   "ENGINE_OPTION",
   "ENGINE_UNSUPPORTED",
 ]);
 
-const CLUSTER_USAGE: ReadonlySet<ClusterErrorCode> = new Set([
+const CLUSTER_USAGE_ERRORS: ReadonlySet<ClusterErrorCode> = new Set([
   "CLUSTER_SETTINGS",
   "CLUSTER_KEYSPACE",
   "CLUSTER_CONTEXT",
@@ -34,7 +35,7 @@ const WORKLOAD_FAILURES: ReadonlySet<WorkloadErrorCode> = new Set([
 ]);
 
 const GATE_EXITS: Readonly<Record<GateErrorCode, Exit>> = {
-  GATE_INCOMPARABLE: Exit.cannotTell,
+  GATE_INCOMPARABLE: Exit.inconclusive,
   GATE_METRIC: Exit.usage,
   GATE_HISTORY_FOREIGN: Exit.usage,
   GATE_HISTORY_FAILED: Exit.failed,
@@ -42,21 +43,26 @@ const GATE_EXITS: Readonly<Record<GateErrorCode, Exit>> = {
   GATE_RUN: Exit.failed,
 };
 
-type OtherError = InvalidRowError | LatencyFileError | StrayCallError;
+type LazyModuleError = InvalidRowError | LatencyFileError | StrayCallError;
 
 /**
- * Errors of modules that take long to load and that most commands do not need. They are known by
- * their codes, since this file is part of every start.
+ * Exit codes for the errors of modules that are slow to load and that most commands do not need.
+ * These errors are recognised by code rather than by class, because every command imports this
+ * file.
  */
-const OTHER_EXITS: Readonly<Record<ReportErrorCode | StoreErrorCode | OtherError["code"], Exit>> = {
+const LAZY_MODULE_EXITS: Readonly<
+  Record<ReportErrorCode | StoreErrorCode | LazyModuleError["code"], Exit>
+> = {
   MEASUREMENT_INVALID: Exit.failed,
   REPORT_JSON: Exit.failed,
   REPORT_VERSION: Exit.failed,
   REPORT_SCHEMA: Exit.failed,
   REPORT_HISTOGRAM: Exit.failed,
+  // A result failed its consistency checks; `bad` is the exit code of a negative verdict.
   REPORT_UNSOUND: Exit.bad,
   REPORT_PACKAGE: Exit.failed,
   PBS_LATENCY_FILE: Exit.usage,
+  // Code under simulation used a real timer, file or socket.
   SIMULATION_STRAY_CALL: Exit.failed,
   STORE_ADDRESS: Exit.usage,
   STORE_LEVEL: Exit.usage,
@@ -67,96 +73,105 @@ const OTHER_EXITS: Readonly<Record<ReportErrorCode | StoreErrorCode | OtherError
   STORE_UNREACHABLE: Exit.failed,
   STORE_PASSWORD: Exit.failed,
   STORE_CERTIFICATE: Exit.failed,
+  // The namespace contains keys that ringbench did not write.
   STORE_FOREIGN: Exit.failed,
   STORE_EMPTY: Exit.failed,
   STORE_READ_ONLY: Exit.failed,
   STORE_FULL: Exit.failed,
+  // The connection was lost.
   STORE_LOST: Exit.failed,
   STORE_TIMEOUT: Exit.failed,
   STORE_REPLICAS: Exit.failed,
+  // A compare-and-set update kept conflicting and was abandoned.
   STORE_OUTRUN: Exit.failed,
   STORE_REFUSED: Exit.failed,
 };
 
 export interface Failure {
   readonly exit: Exit;
-  /** The stable code of the error: `USAGE` for wrong input, and `FAILED` if it has none. */
+  /** The stable error code: `USAGE` for invalid input, and `FAILED` if the error has no code. */
   readonly code: string;
-  /** One line without the program's name. */
+  /** The one-line message, without the program's name. */
   readonly line: string;
 }
 
 /** A failure reported by another thread. */
-export class ToldFailure extends Error {
+export class ForwardedFailure extends Error {
   readonly failure: Failure;
 
   constructor(failure: Failure) {
     super(failure.line);
-    this.name = "ToldFailure";
+    this.name = "ForwardedFailure";
     this.failure = failure;
   }
 }
 
-export function failureOf(error: unknown): Failure {
-  if (error instanceof ToldFailure) return error.failure;
+export function toFailure(error: unknown): Failure {
+  if (error instanceof ForwardedFailure) return error.failure;
   if (error instanceof UsageError) return { exit: Exit.usage, code: "USAGE", line: error.message };
   const exit = findExitCode(error);
   if (exit === undefined) {
     const message = error instanceof Error ? error.message : String(error);
-    return { exit: Exit.failed, code: "FAILED", line: oneLine(`failed: ${message}`) };
+    return { exit: Exit.failed, code: "FAILED", line: joinLines(`failed: ${message}`) };
   }
   const coded = error as CodedError;
   const { code } = coded;
-  if (error instanceof WorkloadError) return { exit, code, line: oneLine(error.message) };
-  return { exit, code, line: error instanceof EngineError ? engineLine(error) : codedLine(coded) };
+  if (error instanceof WorkloadError) return { exit, code, line: joinLines(error.message) };
+  return {
+    exit,
+    code,
+    line: error instanceof EngineError ? formatEngineError(error) : formatCodedError(coded),
+  };
 }
 
-/** Undefined for an error that has no stable code. */
+/** Returns undefined for an error that has no stable code. */
 function findExitCode(error: unknown): Exit | undefined {
   const usageIf = (isUsage: boolean) => (isUsage ? Exit.usage : Exit.failed);
   if (error instanceof WorkloadError) return usageIf(!WORKLOAD_FAILURES.has(error.code));
   if (error instanceof GateError) return GATE_EXITS[error.code];
-  if (error instanceof EngineError) return usageIf(ENGINE_USAGE.has(error.code));
+  if (error instanceof EngineError) return usageIf(ENGINE_USAGE_ERRORS.has(error.code));
   if (error instanceof HistogramError) return Exit.failed;
-  if (error instanceof ClusterError) return usageIf(CLUSTER_USAGE.has(error.code));
+  if (error instanceof ClusterError) return usageIf(CLUSTER_USAGE_ERRORS.has(error.code));
   if (error instanceof HistoryError || error instanceof RingError) return Exit.usage;
   if (error instanceof VersioningError) return usageIf(error.code === "VERSION_CONTEXT");
-  return isOther(error) ? OTHER_EXITS[error.code] : undefined;
+  return isLazyModuleError(error) ? LAZY_MODULE_EXITS[error.code] : undefined;
 }
 
 type CodedError = Error & { readonly code: string };
 
-function isOther(error: unknown): error is Error & { readonly code: keyof typeof OTHER_EXITS } {
-  return error instanceof Error && Object.hasOwn(OTHER_EXITS, (error as CodedError).code);
+function isLazyModuleError(
+  error: unknown,
+): error is Error & { readonly code: keyof typeof LAZY_MODULE_EXITS } {
+  return error instanceof Error && Object.hasOwn(LAZY_MODULE_EXITS, (error as CodedError).code);
 }
 
-function codedLine(error: CodedError): string {
-  return oneLine(`${error.code}: ${error.message}`);
+function formatCodedError(error: CodedError): string {
+  return joinLines(`${error.code}: ${error.message}`);
 }
 
-/** Code, file and offset, each once, and the message. */
-function engineLine(error: EngineError): string {
+/** Formats the code and message, adding the file and offset unless the message contains them. */
+function formatEngineError(error: EngineError): string {
   const file = error.file === undefined || error.message.includes(error.file) ? "" : error.file;
   const offset = error.offset === undefined ? "" : `offset ${error.offset}`;
-  const place = error.code === "ENGINE_UNAVAILABLE" ? codePlace(error.cause) : "";
-  const known = error.message.includes(offset) ? [file] : [file, offset];
-  const where = [...known, place].filter(Boolean).join(", ");
-  return oneLine(`${error.code}: ${error.message}${where === "" ? "" : ` (${where})`}`);
+  const location = error.code === "ENGINE_UNAVAILABLE" ? findSourceLocation(error.cause) : "";
+  const missingParts = error.message.includes(offset) ? [file] : [file, offset];
+  const where = [...missingParts, location].filter(Boolean).join(", ");
+  return joinLines(`${error.code}: ${error.message}${where === "" ? "" : ` (${where})`}`);
 }
 
 /**
- * The position at which code failed: for a syntax error the file and line that Node prints before
- * the stack, otherwise the first line of the stack outside Node. Empty when unknown.
+ * Returns the source location of an error: for a syntax error, the file and line that Node prints
+ * before the stack trace, and otherwise the first stack frame outside Node. Empty if unknown.
  */
-function codePlace(error: unknown): string {
+function findSourceLocation(error: unknown): string {
   if (!(error instanceof Error) || error.stack === undefined) return "";
   const lines = error.stack.split("\n");
-  const unreadable = /^(?:file:\/\/)?(\/.*:\d+)$/.exec(lines[0]!);
-  if (unreadable !== null) return `at ${unreadable[1]}`;
+  const syntaxErrorMatch = /^(?:file:\/\/)?(\/.*:\d+)$/.exec(lines[0]!);
+  if (syntaxErrorMatch !== null) return `at ${syntaxErrorMatch[1]}`;
   const frame = lines.find((line) => /^\s+at .*:\d+:\d+\)?$/.test(line) && !line.includes("node:"));
   return frame?.trim().replace("file://", "") ?? "";
 }
 
-function oneLine(text: string): string {
+function joinLines(text: string): string {
   return text.replace(/\s*[\r\n]+\s*/g, "; ").trim();
 }

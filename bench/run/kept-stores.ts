@@ -1,18 +1,19 @@
-// Filled stores that stay in a folder of the user, for later commands: `--keep DIR`.
+// Loaded stores that are kept in a user-chosen directory for later commands to reuse: `--keep DIR`.
 //
-//  I1. A folder with files of others is refused. In a folder of ours, only stores with a
-//      description are ever changed or removed.
-//  I2. One command uses the folder at a time. The lock ends with its process.
-//  I3. A store is described as filled only once its load was flushed. Whatever changes its records
-//      is described before it begins. So a process may end at any time.
-//  I4. Engines are measured as in a folder that ends with its run, where they sync only what they
-//      are asked to. So a store that was open when the machine lost power is not used again.
+// Invariants:
+//  I1. A directory with foreign files is rejected. In a directory that ringbench created, only
+//      stores with a description file are ever changed or removed.
+//  I2. Only one command uses the directory at a time. The lock is released when its process exits.
+//  I3. A store is recorded as filled only after its load was flushed, and any change to its records
+//      is recorded before it begins. A process can therefore be killed at any time.
+//  I4. Engines run as they would in a temporary directory, where they sync only when requested. A
+//      store that was open when the machine lost power is therefore never reused.
 
 import fs from "node:fs";
 import path from "node:path";
 import { EngineError } from "../../engines/errors.ts";
 import { type FolderLock, LOCK_NAME } from "../../engines/storage/filesystem.ts";
-import { bootOf } from "../../engines/storage/log-file.ts";
+import { getBootId } from "../../engines/storage/log-file.ts";
 import { nodeFileSystem } from "../../engines/storage/machine.ts";
 import { saveFile } from "../../engines/storage/save-file.ts";
 import { hash64 } from "../../engines/storage/xxhash.ts";
@@ -21,32 +22,38 @@ import { formatBytes } from "../../reports/text/format.ts";
 import { OperationKind, type Workload } from "../../workloads/workload.ts";
 import { makeWorkload } from "../measure/shared-workload.ts";
 import { newOperation } from "../measure/target.ts";
-import type { KeptFolder, PlannedRun, PlannedStart } from "../plan/planned-run.ts";
+import type { KeptFolder, PlannedRun, PlannedTrial } from "../plan/planned-run.ts";
 import { combineHashes, hashCode } from "../plan/user-modules.ts";
-import { loadMeasured } from "../stores/measured-engine.ts";
+import { loadMeasuredEngine } from "../stores/measured-engine.ts";
 import { makeFolders } from "../system/data-dir.ts";
 import { UsageError } from "../system/usage.ts";
-import { sharedWorkloadOf, withSettings } from "../targets/run-target.ts";
-import { sizeOf, syncFiles } from "./data-files.ts";
+import { toSharedWorkload, withSettings } from "../targets/run-target.ts";
+import { measureDiskUsage, syncFiles } from "./data-files.ts";
 
-/** Marks the folder as made by ringbench. */
-const MARK = "ringbench-stores";
-const DESCRIPTION = "ringbench-store.json";
-const DATA = "data";
+/** The file that marks the directory as created by ringbench. */
+const MARKER_FILE = "ringbench-stores";
+const DESCRIPTION_FILE = "ringbench-store.json";
+const DATA_FOLDER = "data";
 
-/** What became of the loaded records: each state is further from them than the one before. */
+/**
+ * The state of a store's records, ordered from most to least like a fresh load. "changed" means
+ * that records were inserted or deleted.
+ */
 const STATES = ["filled", "updated", "changed", "loading"] as const;
 type State = (typeof STATES)[number];
 
 interface Description {
   readonly state: State;
-  /** What makes the files of the store, by the words for people. */
+  /** The parameters that determine the store's files. The keys appear in messages to the user. */
   readonly contents: Readonly<Record<string, string | number>>;
-  /** Of some records, which differ by all other properties of a workload. */
+  /** A hash of sampled records, which detects differences in all other workload properties. */
   readonly digest: string;
-  /** That of the load, which decides how large the files of some engines are. */
+  /** The cache size during the load, which determines the file sizes of some engines. */
   readonly cacheBytes?: number;
-  /** The start of the machine since which not all of its files are synced; absent if they are. */
+  /**
+   * Identifies the boot in which the store was left with unsynced files; absent if all files are
+   * synced.
+   */
   readonly openSince?: number | undefined;
 }
 
@@ -54,126 +61,144 @@ interface FoundStore extends Description {
   readonly dir: string;
 }
 
-/** What decides which store a run can use: not what it measures, nor for how long. */
-type Filling = Pick<
+/** The settings that determine which stores a run can reuse. */
+type LoadSettings = Pick<
   PlannedRun,
   "engine" | "engineSettings" | "durability" | "cacheBytes" | "workload" | "clients"
 >;
 
-interface Command {
-  /** That of the whole command, since each run may have one of its own. */
+interface CommandContext {
+  /**
+   * The seed of the whole command. A run's own seed would not do, because it may differ per run.
+   */
   readonly seed: number;
-  /** Tells the user one line. */
-  readonly tell: (line: string) => void;
+  /** Shows the user a one-line message. */
+  readonly notify: (line: string) => void;
 }
 
 export interface KeptStore extends KeptFolder {
-  /** Whether it has been used as the run will use it: the first updates change its speed. */
-  readonly isWorn: boolean;
+  /**
+   * Whether the store has already seen the kind of use that the run will make of it. This matters
+   * because the first updates change a store's speed.
+   */
+  readonly isPreconditioned: boolean;
 }
 
 export class KeptStores {
   readonly #dir: string;
   readonly #lock: FolderLock;
-  /** Folders of the stores that are in use. */
-  readonly #taken = new Set<string>();
+  /** The directories of the stores that are in use. */
+  readonly #inUse = new Set<string>();
 
   /**
-   * Makes the folder if necessary. Throws UsageError for one that has files of others, or that
-   * another command uses.
+   * Creates the directory if necessary. Throws UsageError if it contains foreign files or is in use
+   * by another command.
    */
   constructor(dir: string) {
     this.#dir = dir;
     makeFolders(dir);
-    const there = fs.readdirSync(dir).filter((name) => name !== LOCK_NAME);
-    if (there.length > 0 && !there.includes(MARK)) {
-      const what = `--keep ${dir} has files that ringbench did not put there`;
-      throw new UsageError(`${what}: name a new folder`);
+    const entries = fs.readdirSync(dir).filter((name) => name !== LOCK_NAME);
+    if (entries.length > 0 && !entries.includes(MARKER_FILE)) {
+      const problem = `--keep ${dir} contains files that ringbench did not create`;
+      throw new UsageError(`${problem}; use a new or empty directory`);
     }
     this.#lock = lockFolder(dir);
-    saveFile(path.join(dir, MARK), "Stores of `ringbench --keep`, each in a folder of its own.\n");
+    saveFile(
+      path.join(dir, MARKER_FILE),
+      "Stores of `ringbench --keep`, each in a folder of its own.\n",
+    );
   }
 
   /**
-   * Returns a store with the records of the run, or an empty one for them, which nobody else gets
-   * before its `release`. Undefined for an engine that keeps nothing.
+   * Returns a store that has the run's records, or an empty store to load them into. The caller has
+   * exclusive use of it until `release`. Returns undefined for a non-persistent engine.
    */
-  async take(run: Filling, { seed, tell }: Command): Promise<KeptStore | undefined> {
-    const engine = await loadMeasured(run.engine);
+  async take(run: LoadSettings, { seed, notify }: CommandContext): Promise<KeptStore | undefined> {
+    const engine = await loadMeasuredEngine(run.engine);
     if (!engine.supports.persistent) {
-      tell(`${run.engine} keeps nothing in files, and is loaded each time`);
+      notify(`${run.engine} is not persistent, so it is loaded each time`);
       return undefined;
     }
-    const workload = makeWorkload(sharedWorkloadOf({ ...run, seed }));
+    const workload = makeWorkload(toSharedWorkload({ ...run, seed }));
     const { compressionRatio } = run.workload;
     const code = hashCode([run]);
-    const asked = {
+    const requested = {
       contents: {
-        ...{ engine: run.engine, version: engine.version() },
-        ...{ settings: withSettings("", run.engineSettings).trim() || "none" },
-        ...{ durability: run.durability, records: workload.recordCount },
-        ...{ "bytes of a value": workload.recordBytesMax, seed },
+        engine: run.engine,
+        version: engine.version(),
+        settings: withSettings("", run.engineSettings).trim() || "none",
+        durability: run.durability,
+        records: workload.recordCount,
+        "bytes of a value": workload.recordBytesMax,
+        seed,
         // Absent at the default, as in the stores of earlier releases.
         ...(compressionRatio !== undefined && { "compression ratio": compressionRatio }),
         // An edited engine or policy may write other files.
         ...(code.length > 0 && { code: combineHashes(code).slice(0, 10) }),
       },
-      digest: digestOf(workload),
+      digest: hashSampledRecords(workload),
       cacheBytes: run.cacheBytes,
     };
-    const free = this.#stores().filter(({ dir }) => !this.#taken.has(dir));
-    const found = free.find((store) => isUsable(store) && differences(store, asked).length === 0);
-    const dir = found?.dir ?? this.#replace(free, asked, tell);
-    this.#taken.add(dir);
-    const data = path.join(dir, DATA);
-    if (found === undefined) return { dir: data, isWorn: false };
-    // Its last process was killed.
-    if (found.openSince !== undefined) closeStore({ dir: data });
+    const free = this.#listStores().filter(({ dir }) => !this.#inUse.has(dir));
+    const found = free.find(
+      (store) => isUsable(store) && listDifferences(store, requested).length === 0,
+    );
+    const dir = found?.dir ?? this.#createStoreFolder(free, requested, notify);
+    this.#inUse.add(dir);
+    const data = path.join(dir, DATA_FOLDER);
+    if (found === undefined) return { dir: data, isPreconditioned: false };
+    // The last process that used the store was killed, so sync its files now.
+    if (found.openSince !== undefined) markStoreClosed({ dir: data });
     const isUpdated = found.state === "updated";
     const { cacheBytes = run.cacheBytes } = found;
     const notes = [
       ...(isUpdated ? [NOT_FRESH] : []),
-      ...(cacheBytes === run.cacheBytes ? [] : [`loaded with ${formatBytes(cacheBytes)} of cache`]),
+      ...(cacheBytes === run.cacheBytes
+        ? []
+        : [`the store was loaded with a cache size of ${formatBytes(cacheBytes)}`]),
     ];
-    tell([`${run.engine} has its records in ${dir}`, ...notes].join("; "));
-    const isWorn = isUpdated || stateAfter(workload) === "filled";
-    return { dir: data, changes: { inserted: 0, deleted: 0 }, notes, isWorn };
+    notify([`${run.engine} reuses the store in ${dir}`, ...notes].join("; "));
+    const isPreconditioned = isUpdated || getStateAfter(workload) === "filled";
+    return { dir: data, changes: { inserted: 0, deleted: 0 }, notes, isPreconditioned };
   }
 
   release({ dir }: KeptFolder): void {
-    this.#taken.delete(path.dirname(dir));
+    this.#inUse.delete(path.dirname(dir));
   }
 
-  /** Executes a start of an engine on its store, unless that begins empty. */
-  async *on(
-    start: PlannedStart,
-    command: Command,
-    execute: (start: PlannedStart) => AsyncGenerator<Row, void, undefined>,
+  /**
+   * Executes an engine's trial on a kept store, unless the trial must start with an empty store.
+   */
+  async *executeOnKeptStore(
+    trial: PlannedTrial,
+    command: CommandContext,
+    execute: (trial: PlannedTrial) => AsyncGenerator<Row, void, undefined>,
   ): AsyncGenerator<Row, void, undefined> {
-    const [first] = start.runs;
+    const [first] = trial.runs;
+    // `finds` is the state that the run requires of the store at its start.
     const kept = first?.finds === "empty" ? undefined : await this.take(first!, command);
     try {
-      yield* execute(kept === undefined ? start : { ...start, kept });
+      yield* execute(kept === undefined ? trial : { ...trial, kept });
     } finally {
       if (kept !== undefined) this.release(kept);
     }
   }
 
   /**
-   * Removes stores whose load did not end, and lets other commands use the folder. Returns what is
-   * in it, for people.
+   * Removes incompletely loaded stores and unlocks the directory. Returns a summary of its contents
+   * for the user.
    */
   close(): string {
-    const stores = this.#stores();
-    const whole = stores.filter(({ state }) => state !== "loading");
+    const stores = this.#listStores();
+    const loaded = stores.filter(({ state }) => state !== "loading");
     for (const { dir, state } of stores) if (state === "loading") remove(dir);
     this.#lock.release();
-    const bytes = formatBytes(sizeOf(this.#dir)).replaceAll("\u202f", " ");
-    const count = whole.length === 1 ? "1 store" : `${whole.length} stores`;
-    return `${this.#dir} keeps ${count}, ${bytes}`;
+    const bytes = formatBytes(measureDiskUsage(this.#dir)).replaceAll("\u202f", " ");
+    const count = loaded.length === 1 ? "1 store" : `${loaded.length} stores`;
+    return `${this.#dir} contains ${count}, ${bytes}`;
   }
 
-  #stores(): FoundStore[] {
+  #listStores(): FoundStore[] {
     return fs.readdirSync(this.#dir).flatMap((name) => {
       const dir = path.join(this.#dir, name);
       const description = readDescription(dir);
@@ -181,77 +206,83 @@ export class KeptStores {
     });
   }
 
-  /** Makes a folder for a new store, in the place of those that nobody can use any more. */
-  #replace(
+  /** Creates the directory for a new store, and removes the stores that are no longer usable. */
+  #createStoreFolder(
     free: readonly FoundStore[],
-    asked: Omit<Description, "state">,
-    tell: Command["tell"],
+    requested: Omit<Description, "state">,
+    notify: CommandContext["notify"],
   ): string {
-    const { engine } = asked.contents;
+    const { engine } = requested.contents;
     const [nearest] = free
       .filter(({ contents }) => contents.engine === engine)
-      .map((store) => ({ store, reasons: differences(store, asked) }))
+      .map((store) => ({ store, reasons: listDifferences(store, requested) }))
       .toSorted((a, b) => a.reasons.length - b.reasons.length);
     if (nearest !== undefined) {
       const { store, reasons } = nearest;
-      const why = reasons.length > 0 ? `has ${reasons.join(", ")}` : explainUnusable(store);
-      tell(`${engine} is loaded anew: ${store.dir} ${why}`);
+      const reason = reasons.length > 0 ? `has ${reasons.join(", ")}` : explainUnusable(store);
+      notify(`reloading ${engine}: ${store.dir} ${reason}`);
     }
     for (const store of free) if (!isUsable(store)) remove(store.dir);
-    // The user's own engine is named by its file.
+    // The name of a user-supplied engine is a file path.
     const prefix = path.join(this.#dir, path.basename(String(engine)));
     let number = 1;
     while (fs.existsSync(`${prefix}-${number}`)) number++;
     const dir = `${prefix}-${number}`;
     fs.mkdirSync(dir);
-    describe(dir, { ...asked, state: "loading" });
+    writeDescription(dir, { ...requested, state: "loading" });
     return dir;
   }
 }
 
 const NOT_FRESH = "not fresh: earlier runs have updated its records";
 
-const CUT = "was open when the machine lost power";
-const SPENT: Readonly<Record<State, string>> = {
-  ...{ filled: CUT, updated: CUT },
-  ...{ changed: "has inserts or deletes of a run", loading: "was not loaded to its end" },
+const POWER_LOSS = "was open when the machine lost power";
+const UNUSABLE_REASONS: Readonly<Record<State, string>> = {
+  filled: POWER_LOSS,
+  updated: POWER_LOSS,
+  changed: "was changed by a run's inserts or deletes",
+  loading: "was not completely loaded",
 };
 
 function explainUnusable({ state, openSince }: Description): string {
-  // Without a boot id, as on macOS, a killed run cannot be told from a loss of power.
-  const isUnknown = SPENT[state] === CUT && openSince === 0;
-  return isUnknown ? "was left open, and the machine may have lost power since" : SPENT[state];
+  // Without a boot id, as on macOS, a killed run cannot be distinguished from a power loss.
+  const isUnknown = UNUSABLE_REASONS[state] === POWER_LOSS && openSince === 0;
+  return isUnknown
+    ? "was left open, and the machine may have lost power since"
+    : UNUSABLE_REASONS[state];
 }
 
 function isUsable({ state, openSince }: Description): boolean {
-  // 0 stands for an unknown start.
-  const isWhole =
-    openSince === undefined || (openSince > 0 && openSince === bootOf(nodeFileSystem));
-  return isWhole && (state === "filled" || state === "updated");
+  // 0 means that the boot id is unknown.
+  const isIntact =
+    openSince === undefined || (openSince > 0 && openSince === getBootId(nodeFileSystem));
+  return isIntact && (state === "filled" || state === "updated");
 }
 
-/** In what the contents of a store differ from those that are asked for, for people. */
-function differences(
+/** Describes for the user how the contents of a store differ from the requested contents. */
+function listDifferences(
   { contents, digest }: Omit<Description, "state">,
-  asked: Omit<Description, "state">,
+  requested: Omit<Description, "state">,
 ): string[] {
-  const named = Object.keys({ ...asked.contents, ...contents })
-    .filter((what) => contents[what] !== asked.contents[what])
+  const named = Object.keys({ ...requested.contents, ...contents })
+    .filter((parameter) => contents[parameter] !== requested.contents[parameter])
     .map(
-      (what) => `${what} ${contents[what] ?? "default"}, not ${asked.contents[what] ?? "default"}`,
+      (parameter) =>
+        `${parameter} ${contents[parameter] ?? "default"}, not ` +
+        `${requested.contents[parameter] ?? "default"}`,
     );
-  return named.length > 0 || digest === asked.digest ? named : ["other keys or values"];
+  return named.length > 0 || digest === requested.digest ? named : ["different keys or values"];
 }
 
 const SAMPLES = 1000;
 
-/** Of records from all parts of the load. */
-function digestOf(workload: Workload): string {
+/** Hashes about SAMPLES records, taken from all parts of the load. */
+function hashSampledRecords(workload: Workload): string {
   const count = Math.ceil(workload.loadCount(0, 1) / SAMPLES);
   const client = workload.loadClient(0, count);
   const operation = newOperation();
   let digest = 0n;
-  for (let left = workload.loadCount(0, count); left > 0; left--) {
+  for (let remaining = workload.loadCount(0, count); remaining > 0; remaining--) {
     client.next(operation);
     digest = hash64(operation.value, hash64(operation.key, digest));
   }
@@ -263,62 +294,66 @@ function lockFolder(dir: string): FolderLock {
     return nodeFileSystem.lockSync(dir);
   } catch (error) {
     if (!(error instanceof EngineError) || error.code !== "ENGINE_LOCKED") throw error;
-    const what = `--keep ${dir} is in use by another command`;
-    throw new UsageError(`${what}: wait for its end, or name another folder`);
+    const problem = `--keep ${dir} is in use by another command`;
+    throw new UsageError(`${problem}; wait for it to finish, or use another directory`);
   }
 }
 
-/** Undefined for a folder that is no store of ours. */
+/** Returns undefined if the directory is not a kept store. */
 function readDescription(dir: string): Description | undefined {
-  const file = path.join(dir, DESCRIPTION);
+  const file = path.join(dir, DESCRIPTION_FILE);
   if (!fs.existsSync(file)) return undefined;
   return JSON.parse(fs.readFileSync(file, "utf8")) as Description;
 }
 
-function describe(dir: string, description: Description): void {
-  saveFile(path.join(dir, DESCRIPTION), `${JSON.stringify(description, null, 2)}\n`);
+function writeDescription(dir: string, description: Description): void {
+  saveFile(path.join(dir, DESCRIPTION_FILE), `${JSON.stringify(description, null, 2)}\n`);
 }
 
-/** The description goes last, since without it nobody would know that the rest is ours. */
+/**
+ * Removes a store. The description is removed last, because it is what identifies the remaining
+ * files as ringbench's.
+ */
 function remove(dir: string): void {
-  fs.rmSync(path.join(dir, DATA), { recursive: true, force: true });
+  fs.rmSync(path.join(dir, DATA_FOLDER), { recursive: true, force: true });
   fs.rmSync(dir, { recursive: true });
 }
 
-// In the process that uses a store. A folder that ends with its command has no description.
+// The following functions run in the process that uses a store. A temporary store has no
+// description, so for such a store they record nothing.
 
 /**
- * Call before an engine opens the store. Empties one that is about to be loaded.
+ * Call before an engine opens the store. Empties a store that is about to be loaded.
  *
- * @param isSynced whether what the engine flushes survives a loss of power
+ * @param isSynced whether the data that the engine flushes survives a power loss
  */
-export function openStore({ dir, changes }: KeptFolder, isSynced: boolean): void {
-  const openSince = isSynced ? undefined : bootOf(nodeFileSystem);
+export function markStoreOpen({ dir, changes }: KeptFolder, isSynced: boolean): void {
+  const openSince = isSynced ? undefined : getBootId(nodeFileSystem);
   update(dir, ({ state }) => ({ state: changes === undefined ? "loading" : state, openSince }));
   if (changes === undefined) fs.rmSync(dir, { recursive: true, force: true });
 }
 
 /** Call after the engine has closed the store. */
-export function closeStore({ dir }: KeptFolder): void {
+export function markStoreClosed({ dir }: KeptFolder): void {
   syncFiles(dir);
   update(dir, () => ({ openSince: undefined }));
 }
 
 /** Call when all records are loaded and flushed. */
-export function endLoad({ dir }: KeptFolder): void {
+export function markStoreLoaded({ dir }: KeptFolder): void {
   update(dir, () => ({ state: "filled" }));
 }
 
 /** Call before a workload runs on the store. */
-export function beginRun({ dir }: KeptFolder, workload: Workload, hasWriter: boolean): void {
+export function markRunStarted({ dir }: KeptFolder, workload: Workload, hasWriter: boolean): void {
   const after = STATES.indexOf(hasWriter ? "updated" : "filled");
   update(dir, ({ state }) => {
-    const places = [after, STATES.indexOf(state), STATES.indexOf(stateAfter(workload))];
-    return { state: STATES[Math.max(...places)]! };
+    const indices = [after, STATES.indexOf(state), STATES.indexOf(getStateAfter(workload))];
+    return { state: STATES[Math.max(...indices)]! };
   });
 }
 
-function stateAfter({ kinds }: Workload): State {
+function getStateAfter({ kinds }: Workload): State {
   const { insert, delete: remove, update, readModifyWrite } = OperationKind;
   if (kinds.includes(insert) || kinds.includes(remove)) return "changed";
   return kinds.includes(update) || kinds.includes(readModifyWrite) ? "updated" : "filled";
@@ -327,5 +362,5 @@ function stateAfter({ kinds }: Workload): State {
 function update(data: string, changed: (before: Description) => Partial<Description>): void {
   const dir = path.dirname(data);
   const description = readDescription(dir);
-  if (description !== undefined) describe(dir, { ...description, ...changed(description) });
+  if (description !== undefined) writeDescription(dir, { ...description, ...changed(description) });
 }

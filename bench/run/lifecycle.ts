@@ -1,21 +1,23 @@
-// The steps of every benchmark, for the command line and the library alike.
+// The steps of every benchmark, shared by the command line and the library. A "method" is a kind of
+// benchmark, such as `engines` or `ycsb`, and its spec is the user's settings for it.
 //
-//  1. The method checks its spec, and plans. A dry run ends here.
-//  2. The machine is described, and the journal of an interrupted benchmark is read.
-//  3. The method measures, by giving its trials to the scheduler.
-//  4. The rows become a result, which records the spec and is compared with the one it repeats.
-//  5. The report is written, and everything that the method has acquired is released.
+//  1. The method validates its spec and plans the benchmark. A dry run ends here.
+//  2. The environment is captured, and the journal of an interrupted benchmark is read.
+//  3. The method measures by submitting its trials to the scheduler.
+//  4. The rows are assembled into a result, which records the spec. If the benchmark reproduces an
+//     earlier result (`repeats` is the ID of that result), the two are compared.
+//  5. The report is written, and all resources that the method acquired are released.
 
 import os from "node:os";
 import { wallClockMs } from "../../engines/storage/machine.ts";
-import { addressOf } from "../../reports/analysis/address.ts";
+import { getResultAddress } from "../../reports/analysis/address.ts";
 import type { Result } from "../../reports/model/result.ts";
 import { captureEnvironment } from "../doctor/environment.ts";
-import { makeResult, type ResultFacts } from "../measure/result.ts";
-import { defaultsOf } from "../plan/engine-defaults.ts";
+import { makeResult, type ResultInputs } from "../measure/result.ts";
+import { collectEngineDefaults } from "../plan/engine-defaults.ts";
 import { collectModules } from "../plan/user-modules.ts";
 import type { Benchmark, Measurement, Method, PlanDescription, Session } from "./benchmark.ts";
-import { roomBytes } from "./capacity.ts";
+import { computeCapacityBytes } from "./capacity.ts";
 import type { BenchContext } from "./context.ts";
 import { createRunExecutor } from "./executor.ts";
 import type { JournalSession } from "./journal.ts";
@@ -26,15 +28,18 @@ export interface Outcome<Details> {
   readonly result: Result;
   readonly details: Details;
   readonly isInterrupted: boolean;
-  /** Errors that came too late to lose the result, in their order: the first is the cause. */
+  /**
+   * Errors that occurred late enough for the result to be kept, in order. The first is the root
+   * cause.
+   */
   readonly failures: readonly unknown[];
   /** The path of the report's page, if one was written. */
   readonly reportFile?: string;
-  /** Whether the same benchmark with the same output folder would continue this one. */
+  /** Whether running the same benchmark with the same output directory would resume this one. */
   readonly canResume: boolean;
 }
 
-/** Rejects if the spec is wrong, or if an error comes before anything is measured. */
+/** Rejects if the spec is invalid, or if an error occurs before anything is measured. */
 export async function runBenchmark<Details>(
   method: Method<Details>,
   context: BenchContext,
@@ -45,7 +50,7 @@ export async function runBenchmark<Details>(
   try {
     outcome = await measure(await method(session), session, context);
   } catch (error) {
-    // An error of the release would hide its cause.
+    // Ignore cleanup errors, which would hide the original error.
     await resources.disposeAsync().catch(() => {});
     throw error;
   }
@@ -57,7 +62,10 @@ export async function runBenchmark<Details>(
   }
 }
 
-/** Plans a benchmark, and lets `use` examine it. Only `describe` may try engines briefly. */
+/**
+ * Plans a benchmark and passes the plan to `use`. Nothing runs, except that `describe` may probe
+ * the engines briefly.
+ */
 export async function planBenchmark<T>(
   method: Method<unknown>,
   context: BenchContext,
@@ -105,8 +113,8 @@ function createScheduler(
     signal,
     emit,
     probe: createRunExecutor(session, { dataParent, limitMs: PROBE_MS_MAX }),
-    virtualAtOnce: os.availableParallelism(),
-    findCapacityBytes: () => roomBytes(dataParent),
+    parallelSimulations: os.availableParallelism(),
+    findCapacityBytes: () => computeCapacityBytes(dataParent),
   });
 }
 
@@ -118,7 +126,7 @@ async function measure<Details>(
   const { out, earlier, signal, emit, onState } = context;
   const startedAtMs = wallClockMs();
   const environment = captureEnvironment(benchmark.dataParent);
-  const repeats = earlier && addressOf(earlier);
+  const repeats = earlier && getResultAddress(earlier);
   const origin: JournalSession = {
     startedAt: new Date(startedAtMs).toISOString(),
     environment,
@@ -140,14 +148,14 @@ async function measure<Details>(
     argv: context.argv,
     repeats,
     ...(modules.length > 0 && { modules }),
-    ...(resume?.traceRows(scheduler.rows) ?? { startedAtMs, environment }),
+    ...(resume?.computeProvenance(scheduler.rows) ?? { startedAtMs, environment }),
   });
   const { details, failure } = measurement;
   const failures = failure === undefined ? [] : [failure];
   const isInterrupted = signal.aborted;
-  const canResume = result.partial && result.rows.length > 0 && resume?.isWorthContinuing === true;
+  const canResume = result.partial && result.rows.length > 0 && resume?.isWorthResuming === true;
   const outcome = { result, details, isInterrupted, failures, canResume };
-  // A result without rows would only keep the next attempt out of the folder.
+  // Do not save a result without rows: it would only block the directory for the next attempt.
   const isEmpty =
     result.rows.length === 0 && (result.partial || isInterrupted || failures.length > 0);
   if (out === undefined || isEmpty) return outcome;
@@ -162,7 +170,7 @@ async function measure<Details>(
 }
 
 type Provenance = Pick<
-  ResultFacts,
+  ResultInputs,
   "argv" | "repeats" | "modules" | "startedAtMs" | "finishedAtMs" | "environment" | "sessions"
 >;
 
@@ -181,20 +189,22 @@ async function assembleResult(
     ...provenance,
     environment: { ...environment, warnings: [...warnings] },
     experiment: spec,
-    engineDefaults: await defaultsOf(engines),
+    engineDefaults: await collectEngineDefaults(engines),
     claims: claims.length > 0 ? claims : undefined,
     agreement: repeated?.agreement,
   });
 }
 
-/** Undefined unless the benchmark repeats a result. */
+/** Returns undefined unless the benchmark repeats an earlier result. */
 async function compareWithEarlier({ earlier, warn }: Session, { rows }: Measurement<unknown>) {
   if (earlier === undefined) return undefined;
-  const { judgeAgain } = await import("../methods/claims/evaluate.ts");
-  const compared = judgeAgain(earlier, rows);
+  const { evaluateReproduction } = await import("../methods/claims/reevaluate.ts");
+  const compared = evaluateReproduction(earlier, rows);
   if (compared.claims.length === 0) {
-    const why = "an order of speeds takes repeats, and amplification no compactions that are due";
-    warn(`the result has nothing to compare: ${why}`);
+    const reason =
+      "comparing speeds requires repeated runs, and comparing amplification requires that no " +
+      "compactions are pending";
+    warn(`nothing can be compared with the earlier result: ${reason}`);
   }
   return compared;
 }

@@ -1,10 +1,10 @@
-// Adds to the measured staleness of a run what is known of its network: the distance between its
-// replicas, and the share of stale reads that PBS predicts.
+// Adds network information to a run's measured staleness: the latency between its replicas, and the
+// fraction of stale reads that PBS (probabilistically bounded staleness) predicts.
 
 import type { Staleness } from "../../reports/model/result.ts";
 import type { PlannedRun } from "../plan/planned-run.ts";
 import { predictStaleFraction } from "../staleness/wars-samples.ts";
-import { replicasWaitedFor, totalOf } from "../stores/measured-cluster.ts";
+import { countAwaitedReplicas, sumCentreCounts } from "../stores/measured-cluster.ts";
 import type { RunTarget } from "../targets/run-target.ts";
 
 export function addNetworkModel(
@@ -21,22 +21,24 @@ export function addNetworkModel(
 function predict(
   reads: number,
   { cluster, faults, seed }: PlannedRun,
-  { judged, latencies, clientTripMs = 0 }: RunTarget,
+  { checked, latencies, clientTripMs = 0 }: RunTarget,
 ): Staleness["predicted"] {
-  // The model is of our own cluster.
+  // The model applies only to ringbench's own cluster.
   if (cluster === undefined) return undefined;
   const { read, write, replicas, fanOut, repair, nodes, conflicts } = cluster;
+  // `primaries` is the PR or PW setting: how many replies must come from primary replicas.
   const hasPrimaries = read.primaries !== undefined || write.primaries !== undefined;
-  const isPlain = fanOut === "all" && repair === "off" && faults.length === 0 && !hasPrimaries;
+  const matchesModel = fanOut === "all" && repair === "off" && faults.length === 0 && !hasPrimaries;
   const isOneCentre = Object.keys(nodes).length === 1;
-  if (!isPlain || !isOneCentre || conflicts === "linearizable") return undefined;
-  const n = totalOf(replicas);
+  if (!matchesModel || !isOneCentre || conflicts === "linearizable") return undefined;
+  const n = sumCentreCounts(replicas);
   const model = latencies?.();
   if (model === undefined) return n > 1 ? undefined : { staleFraction: 0, from: "one replica" };
-  const r = replicasWaitedFor(replicas, read, "read");
+  const r = countAwaitedReplicas(replicas, read, "read");
   // A write at ANY is stored by its coordinator, like one at ONE, while all nodes are up.
-  const w = Math.max(1, replicasWaitedFor(replicas, write, "write"));
-  const { gapsNs } = judged!.oracle;
+  const w = Math.max(1, countAwaitedReplicas(replicas, write, "write"));
+  // The observed times between a write and the following read of the same key.
+  const { gapsNs } = checked!.oracle;
   const parts = { model, replicas: n, r, w, gapsNs, reads, seed, clientTripMs };
   return { staleFraction: predictStaleFraction(parts), from: model.description };
 }

@@ -1,4 +1,4 @@
-// Opens the journal in the output folder of a benchmark, so that an interrupted one can continue.
+// Opens the journal in a benchmark's output directory, so that an interrupted benchmark can resume.
 
 import path from "node:path";
 import { isDeepStrictEqual } from "node:util";
@@ -9,41 +9,46 @@ import { makeFolders } from "../system/data-dir.ts";
 import { checkReportFolder } from "../system/folders.ts";
 import { removeFolders } from "../system/resources.ts";
 import { UsageError } from "../system/usage.ts";
-import { jsonWithoutPasswords } from "../system/without-passwords.ts";
+import { toRedactedJson } from "../system/without-passwords.ts";
 import type { Benchmark, Session } from "./benchmark.ts";
 import { Journal, type JournalPlan, type JournalSession } from "./journal.ts";
-import { checkResume, type OpenJournal, readSavedResult, traceRows } from "./row-origins.ts";
+import {
+  checkResume,
+  computeRowProvenance,
+  type OpenJournal,
+  readSavedResult,
+} from "./row-origins.ts";
 
-/** Throws UsageError unless the folder is free for a result, or has a journal to continue. */
+/** Throws UsageError unless the directory can take a new result or has a journal to resume from. */
 export function checkResumableFolder(out: string | undefined): void {
   if (out === undefined || !Journal.isIn(nodeFileSystem, out)) checkReportFolder(out);
 }
 
-/** Whether the benchmark may replace this result; true if there is none. */
+/** Returns whether the benchmark may replace the saved result; true if there is no saved result. */
 function isOwnResult(saved: Result | undefined, plan: JournalPlan, spec: object): boolean {
   if (saved === undefined) return true;
   if (plan.spec === undefined) return saved.kind === "experiment";
-  return (
-    saved.partial && isDeepStrictEqual(saved.experiment, JSON.parse(jsonWithoutPasswords(spec)))
-  );
+  return saved.partial && isDeepStrictEqual(saved.experiment, JSON.parse(toRedactedJson(spec)));
 }
 
 export class Resume {
   readonly #open: OpenJournal;
-  /** Whether the journal ends with the complete result. That of an experiment stays. */
+  /**
+   * Whether the journal is deleted once the result is complete. An experiment's journal is kept.
+   */
   readonly #isTemporary: boolean;
-  readonly #isContinued: boolean;
+  readonly #isResumed: boolean;
   #isFinished = false;
 
   private constructor(open: OpenJournal, isTemporary: boolean) {
     this.#open = open;
     this.#isTemporary = isTemporary;
-    this.#isContinued = open.journal.listRows().length > 0;
+    this.#isResumed = open.journal.listRows().length > 0;
   }
 
   /**
-   * Undefined for a benchmark that cannot be continued, or has no output folder. Throws UsageError
-   * if the folder has rows that cannot be combined with new ones.
+   * Returns undefined if the benchmark is not resumable or has no output directory. Throws
+   * UsageError if the directory has rows that cannot be combined with new ones.
    */
   static open(
     { journal: plan, engines, spec }: Benchmark<unknown>,
@@ -52,19 +57,19 @@ export class Resume {
   ): Resume | undefined {
     if (plan === undefined || out === undefined) return undefined;
     checkResumableFolder(out);
-    const made = makeFolders(out);
-    defer(() => removeFolders(made));
+    const createdFolders = makeFolders(out);
+    defer(() => removeFolders(createdFolders));
     const journal = Journal.open(nodeFileSystem, out, plan, hashInputs(engines));
     if (journal === undefined) {
       throw new UsageError(
-        `--out ${out} holds the runs of another experiment, or of another version: ` +
-          "choose another folder, or remove it",
+        `--out ${out} contains the runs of another experiment or another version; use ` +
+          "another directory, or remove this one",
       );
     }
     const open = { out, journal, session };
     const resume = new Resume(open, plan.spec !== undefined);
     defer(() => resume.#close());
-    // Another command may have written its result beside the journal.
+    // Another command may have written its own result to the journal's directory.
     if (!isOwnResult(readSavedResult(out), plan, spec)) checkReportFolder(out);
     checkResume(open, plan, earlier);
     journal.beginSession(session, wallClockMs);
@@ -75,18 +80,20 @@ export class Resume {
     return this.#open.journal;
   }
 
-  /** A temporary journal keeps only complete trials, so it may be empty beside a partial result. */
-  get isWorthContinuing(): boolean {
+  /**
+   * A temporary journal records only complete trials, so it may be empty despite a partial result.
+   */
+  get isWorthResuming(): boolean {
     return !this.#isTemporary || this.journal.listRows().length > 0;
   }
 
-  /** When and where the rows were measured; undefined if all are from this one invocation. */
-  traceRows(rows: readonly Row[]): ReturnType<typeof traceRows> | undefined {
-    if (this.#isTemporary && !this.#isContinued) return undefined;
-    return traceRows(this.#open, rows, wallClockMs());
+  /** Returns when and where the rows were measured; undefined if all come from this invocation. */
+  computeProvenance(rows: readonly Row[]): ReturnType<typeof computeRowProvenance> | undefined {
+    if (this.#isTemporary && !this.#isResumed) return undefined;
+    return computeRowProvenance(this.#open, rows, wallClockMs());
   }
 
-  /** Call it when the complete result has been written. */
+  /** Call after the complete result has been written. */
   finish(): void {
     this.#isFinished = true;
   }
@@ -94,7 +101,8 @@ export class Resume {
   #close(): void {
     const { journal, out } = this.#open;
     try {
-      // Without the journal, the partial result of a first run would block the folder.
+      // Keep the journal if a partial result was saved, even if the journal has no rows: without
+      // it, the next command would refuse to write to the directory.
       const hasResult = nodeFileSystem.existsSync(path.join(out, "result.json"));
       const isNeeded = !this.#isFinished && (hasResult || journal.listRows().length > 0);
       if (this.#isTemporary && !isNeeded) journal.remove(nodeFileSystem);

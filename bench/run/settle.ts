@@ -1,30 +1,33 @@
-// Lets an engine do what its writes have left for later: syncs, compactions and merges.
+// Waits for an engine to finish the work that its writes deferred: syncs, compactions and merges.
+// The result reports the time this took, and in `leftBytes` the compaction debt that still remains.
 
 import type { Engine, MaybePromise } from "../../engines/engine.ts";
 import { systemClock } from "../../engines/storage/machine.ts";
 import { checkCompactions } from "../measure/background-failure.ts";
-import { CostMeter, ownAccounts } from "../measure/costs.ts";
+import { CostMeter, ownProcessCounters } from "../measure/costs.ts";
 import type { Settling } from "../measure/result.ts";
 import { systemTimer } from "../measure/timer.ts";
 import { syncFiles } from "./data-files.ts";
-import { debtBytesOf, type ProcessSigns, untilIdle } from "./until-idle.ts";
+import { getDrainableDebtBytes, type ProcessCounters, waitUntilIdle } from "./until-idle.ts";
 
 interface SettleOptions {
-  /** Folder of the engine, which is in this process. */
+  /** The directory of the engine, which must run in this process. */
   readonly dir: string;
   readonly engine: Pick<Engine, "stats" | "supports">;
-  /** Syncs what the engine keeps in memory; a scratch store has no need of it. */
+  /** Syncs the data that the engine holds in memory. Not needed for a temporary store. */
   readonly flush?: () => MaybePromise<void>;
-  /** Asked now and then whether to end early. */
-  readonly isOver?: () => boolean;
-  /** Called now and then with the bytes that are left to compact. */
+  /** Polled periodically; returns true to stop waiting early. */
+  readonly shouldStop?: () => boolean;
+  /** Called periodically with the bytes that remain to be compacted. */
   readonly onDebt?: (bytes: number) => void;
 }
 
-const SIGNS: ProcessSigns = {
-  ...{ clock: systemClock, timer: systemTimer, writtenBytes },
+const PROCESS_COUNTERS: ProcessCounters = {
+  clock: systemClock,
+  timer: systemTimer,
+  writtenBytes: readWrittenBytes,
   cpuNs() {
-    const { user, system } = ownAccounts.cpuUsage();
+    const { user, system } = ownProcessCounters.cpuUsage();
     return 1000 * (user + system);
   },
 };
@@ -33,7 +36,7 @@ export async function settle({
   dir,
   engine,
   flush,
-  isOver = () => false,
+  shouldStop = () => false,
   onDebt = () => {},
 }: SettleOptions): Promise<Settling> {
   const meter = new CostMeter();
@@ -41,8 +44,12 @@ export async function settle({
   await flush?.();
   syncFiles(dir);
   const syncNs = systemClock.now() - startNs;
-  const debtBytes = () => debtBytesOf(engine);
-  const { workNs, leftBytes } = await untilIdle(SIGNS, { debtBytes, isOver, onDebt });
+  const debtBytes = () => getDrainableDebtBytes(engine);
+  const { workNs, leftBytes } = await waitUntilIdle(PROCESS_COUNTERS, {
+    debtBytes,
+    shouldStop,
+    onDebt,
+  });
   checkCompactions(engine.stats());
   const idleNs = systemClock.now();
   syncFiles(dir);
@@ -50,10 +57,13 @@ export async function settle({
   return { syncNs, compactionNs, leftBytes, costs: meter.end() };
 }
 
-/** Bytes that this process wrote to files so far; undefined where the system does not tell. */
-export function writtenBytes(): number | undefined {
+/**
+ * Returns the bytes that this process has written so far; undefined if the system does not report
+ * them.
+ */
+export function readWrittenBytes(): number | undefined {
   try {
-    const text = new TextDecoder().decode(ownAccounts.files.readFileSync("/proc/self/io"));
+    const text = new TextDecoder().decode(ownProcessCounters.files.readFileSync("/proc/self/io"));
     return Number(/^wchar: (\d+)/m.exec(text)![1]);
   } catch {
     return undefined;

@@ -1,23 +1,28 @@
-// `--store redis`: databases that a command starts on this machine, and ends with itself.
+// `--store redis`: database servers that a command starts on this machine and stops when it exits.
 
 import type { Durability } from "../../engines/engine.ts";
 import { formatBytes } from "../../reports/text/format.ts";
 import type { LocalServers } from "../stores/served/local-servers.ts";
 import {
-  countsOf,
   LOCAL_KINDS,
   LOCAL_STORES,
   type LocalStore,
+  normaliseServerCounts,
 } from "../stores/served/start-local.ts";
 import { DataDir } from "../system/data-dir.ts";
 import type { HostContext } from "./context.ts";
 
-/** Whether `--store` names a database to start, and not one that runs. */
-export function isStarted(store: string): store is LocalStore {
+/**
+ * Returns whether `--store` names a database to start, rather than the address of a running one.
+ */
+export function isLocalStoreName(store: string): store is LocalStore {
   return LOCAL_STORES.includes(store as LocalStore);
 }
 
-/** One of each kind and durability serves all questions of a command. */
+/**
+ * Starts one deployment per kind of database and durability level, shared by all of a command's
+ * benchmarks.
+ */
 export class StartedServers {
   readonly #context: HostContext;
   readonly #dataParent: string;
@@ -25,7 +30,7 @@ export class StartedServers {
   readonly #running = new Map<string, LocalServers>();
   #dataDir: DataDir | undefined;
 
-  /** @param memoryBytes limit of each server; undefined for none */
+  /** @param memoryBytes the memory limit of each server; undefined for no limit */
   constructor(context: HostContext, dataParent: string, memoryBytes?: number) {
     this.#context = context;
     this.#dataParent = dataParent;
@@ -33,35 +38,39 @@ export class StartedServers {
   }
 
   /**
-   * Returns an address as it is, and starts a database that is only named. Rejects with StoreError
-   * if it cannot be started.
+   * Returns the address of a store. An address is returned unchanged; a database name starts that
+   * database if it is not yet running. Rejects with StoreError if it cannot be started.
    */
-  async addressOf(store: string, durability: Durability): Promise<string> {
-    if (!isStarted(store)) return store;
+  async resolveAddress(store: string, durability: Durability): Promise<string> {
+    if (!isLocalStoreName(store)) return store;
     const name = `${store}-${durability}`;
-    const before = this.#running.get(name);
-    if (before !== undefined) return before.address;
+    const existing = this.#running.get(name);
+    if (existing !== undefined) return existing.address;
     const limit = this.#memoryBytes;
-    const within = limit === undefined ? "" : `, within ${formatBytes(limit)} of memory each`;
-    this.#context.warn(`starting ${store} with durability ${durability}${within}`);
+    const limitNote =
+      limit === undefined ? "" : `, limited to ${formatBytes(limit)} of memory per server`;
+    this.#context.warn(`starting ${store} with durability ${durability}${limitNote}`);
     this.#dataDir ??= new DataDir(this.#dataParent);
-    // Some servers run as another user.
-    this.#dataDir.letThrough();
+    // Some servers run as another user, and need permission to traverse the directory.
+    this.#dataDir.allowTraversal();
     const { nodes } = LOCAL_KINDS[store];
-    const shape = countsOf(store, { nodes: nodes.default, replicas: 0 });
-    const options = { ...shape, durability, memoryBytes: limit };
+    const serverCounts = normaliseServerCounts(store, { nodes: nodes.default, replicas: 0 });
+    const options = { ...serverCounts, durability, memoryBytes: limit };
     const dir = this.#dataDir.emptyDir(name);
     const servers = await LOCAL_KINDS[store].start(dir, options, this.#context);
     this.#running.set(name, servers);
     return servers.address;
   }
 
-  /** Removes all data, also if a server does not end; then rejects with its error. */
+  /**
+   * Stops the servers and removes all data. If a server fails to stop, still removes the data and
+   * then rejects with that error.
+   */
   async close(): Promise<void> {
-    const ends = await Promise.allSettled(
+    const outcomes = await Promise.allSettled(
       Array.from(this.#running.values(), (servers) => servers.close()),
     );
     this.#dataDir?.close();
-    for (const end of ends) if (end.status === "rejected") throw end.reason;
+    for (const outcome of outcomes) if (outcome.status === "rejected") throw outcome.reason;
   }
 }

@@ -1,20 +1,20 @@
-// `--store`: the address of a store that people run, and how it is asked.
+// `--store`: the address of an externally managed database, and the consistency levels to use.
 
 import type { Capabilities, Durability } from "../../engines/engine.ts";
-import { shellWord } from "../../reports/text/format.ts";
+import { quoteShellArg } from "../../reports/text/format.ts";
 import { OperationKind } from "../../workloads/workload.ts";
 import type { CoreWorkload } from "../../workloads/ycsb/core-workload.ts";
-import { abilitiesOf, refuseLacking } from "../measure/wishes.ts";
+import { checkWorkloadRequirements, getStoreFeatures } from "../measure/workload-requirements.ts";
 import type { PartSettings } from "../spec/table.ts";
-import { servedModule, VALUE_BYTES_MAX } from "../stores/served/measured-store.ts";
-import { enterSpace, type ServedKind } from "../stores/served/served-store.ts";
+import { createServedModule, VALUE_BYTES_MAX } from "../stores/served/measured-store.ts";
+import { claimSpace, type ServedKind } from "../stores/served/served-store.ts";
 import { parseStoreAddress } from "../stores/served/store-kinds.ts";
-import { oneOf, UsageError } from "../system/usage.ts";
-import { withoutPasswords } from "../system/without-passwords.ts";
+import { parseChoice, UsageError } from "../system/usage.ts";
+import { redactPasswords } from "../system/without-passwords.ts";
 import type { KeptStore } from "../targets/run-target.ts";
 import type { HostContext } from "./context.ts";
 
-/** Where `ycsb` writes. */
+/** The namespace that the `ycsb` command writes to. */
 export const YCSB_SPACE = "ycsb";
 
 export interface StoreAddressFlags {
@@ -23,8 +23,8 @@ export interface StoreAddressFlags {
   readonly writes?: string;
 }
 
-/** The store that the flags of settings name. */
-export function storeIn({ store: [store] = [] }: PartSettings): StoreAddressFlags {
+/** Extracts the store's address and consistency levels from the settings. */
+export function getStoreAddressFlags({ store: [store] = [] }: PartSettings): StoreAddressFlags {
   const { address, reads, writes } = store ?? {};
   return {
     ...(address === undefined ? {} : { store: address }),
@@ -34,78 +34,103 @@ export function storeIn({ store: [store] = [] }: PartSettings): StoreAddressFlag
 }
 
 /**
- * Connects to a store for `ycsb`, whose records stay, and says where it will write. Rejects with
- * UsageError and StoreError.
+ * Connects to a store for the `ycsb` command, which leaves its records in place, and reports where
+ * it will write. Rejects with UsageError or StoreError.
  *
- * @param isLeft whether its records must be there already
+ * @param isLoaded whether the records must already exist from an earlier load
  */
-export async function openStore(
+export async function connectYcsbStore(
   context: HostContext,
   flags: StoreAddressFlags & { readonly store: string },
-  isLeft: boolean,
+  isLoaded: boolean,
   workload: CoreWorkload,
 ): Promise<KeptStore> {
   const { kinds, recordBytesMax, properties } = workload;
   if (recordBytesMax > VALUE_BYTES_MAX) {
-    const why = `records of up to ${recordBytesMax} bytes`;
-    throw new UsageError(`${why}: a store gets at most ${VALUE_BYTES_MAX}, so give shorter fields`);
+    const description = `records of up to ${recordBytesMax} bytes`;
+    throw new UsageError(
+      `${description} exceed the limit of ${VALUE_BYTES_MAX} bytes for --store; use shorter fields`,
+    );
   }
   const { kind, url } = await parseStoreAddress(flags.store);
   const scans = kinds.includes(OperationKind.scan);
-  const shared = { ...{ space: YCSB_SPACE, scans }, ...levelsOf(flags, kind) };
-  const use = { ...shared, clients: Number(properties.threadcount) };
-  const store = await kind.connect(url, use);
-  const place = withoutPasswords(flags.store);
+  const shared = { space: YCSB_SPACE, scans, ...resolveLevels(flags, kind) };
+  const connectOptions = { ...shared, clients: Number(properties.threadcount) };
+  const store = await kind.connect(url, connectOptions);
+  const location = redactPasswords(flags.store);
   try {
-    refuseLacking(workload, abilitiesOf(store.clients[0]!));
-    await enterSpace(store, { ...shared, place, isNew: !isLeft });
+    checkWorkloadRequirements(workload, getStoreFeatures(store.clients[0]!));
+    await claimSpace(store, { ...shared, endpoint: location, isNew: !isLoaded });
   } catch (error) {
     await store.close();
     throw error;
   }
-  context.warn(writesAt(place, YCSB_SPACE));
-  for (const warning of store.warnings ?? []) context.warn(`${place}: ${warning}`);
-  const module = servedModule(kind.name, store, use);
+  context.warn(describeWriteLocation(location, YCSB_SPACE));
+  for (const warning of store.warnings ?? []) context.warn(`${location}: ${warning}`);
+  const module = createServedModule(kind.name, store, connectOptions);
+  // `place` lets other load generators connect to the same store.
   return { module, place: { store: { ...shared, address: flags.store } } };
 }
 
-/** Says where ringbench will write. */
-export function writesAt(place: string, space: string): string {
-  return `${place}: writes only under a name of its own, ringbench:${space}`;
+/** Returns the message that states where ringbench will write. */
+export function describeWriteLocation(location: string, space: string): string {
+  return `${location}: ringbench writes only to its own namespace, ringbench:${space}`;
 }
 
-/** Connects one client, to look at a store or to remove records. Rejects as `openStore`. */
-export async function connectOnce(address: string, flags: StoreAddressFlags, space: string) {
+/**
+ * Connects a single client, to inspect a store or remove records. Rejects as `connectYcsbStore`
+ * does.
+ */
+export async function connectSingleClient(
+  address: string,
+  flags: StoreAddressFlags,
+  space: string,
+) {
   const { kind, url } = await parseStoreAddress(address);
-  const use = { ...levelsOf(flags, kind), space, clients: 1, scans: false };
-  const store = await kind.connect(url, use);
-  return { store, module: servedModule(kind.name, store, use) };
+  const connectOptions = { ...resolveLevels(flags, kind), space, clients: 1, scans: false };
+  const store = await kind.connect(url, connectOptions);
+  return { store, module: createServedModule(kind.name, store, connectOptions) };
 }
 
-/** Why a server cannot be compared at this durability; undefined if it can. */
-export function otherLevel(
-  { durability: [own] }: Capabilities,
-  asked: Durability,
+/** Returns why a server cannot be compared at the requested durability; undefined if it can. */
+export function describeDurabilityMismatch(
+  { durability: [configured] }: Capabilities,
+  requested: Durability,
 ): string | undefined {
-  if (own === asked) return undefined;
-  return `its server is set to durability ${own}: give --durability ${own}`;
+  if (configured === requested) return undefined;
+  return `its server is configured for durability ${configured}; use --durability ${configured}`;
 }
 
-function levelsOf({ reads, writes }: StoreAddressFlags, kind: ServedKind) {
+function resolveLevels({ reads, writes }: StoreAddressFlags, kind: ServedKind) {
   return {
-    read: oneOf(`level of reads of ${kind.name}`, reads ?? kind.reads[0]!, kind.reads),
-    write: oneOf(`level of writes of ${kind.name}`, writes ?? kind.writes[0]!, kind.writes),
+    read: parseChoice(
+      `read consistency level for ${kind.name}`,
+      reads ?? kind.reads[0]!,
+      kind.reads,
+    ),
+    write: parseChoice(
+      `write consistency level for ${kind.name}`,
+      writes ?? kind.writes[0]!,
+      kind.writes,
+    ),
   };
 }
 
-/** Names the command that removes what `ycsb load` wrote. A password is left to the user to add. */
-export function clearAdvice(
+/**
+ * Returns advice naming the command that removes the records of `ycsb load`. The command omits the
+ * password, which the user must add.
+ */
+export function formatClearAdvice(
   { program }: { readonly program: string },
   address: string,
   space: string = YCSB_SPACE,
 ): string {
-  const place = withoutPasswords(address);
-  const login = place === address ? "" : ", with the name and the password in the address,";
-  const which = space === YCSB_SPACE ? "" : ` --space ${space}`;
-  return `\`${program} stores clear${which} --store ${shellWord(place)}\`${login} removes them`;
+  const location = redactPasswords(address);
+  const login =
+    location === address ? "" : ", with the user name and password added to the address,";
+  const spaceFlag = space === YCSB_SPACE ? "" : ` --space ${space}`;
+  return (
+    `\`${program} stores clear${spaceFlag} --store ` +
+    `${quoteShellArg(location)}\`${login} removes them`
+  );
 }

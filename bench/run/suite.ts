@@ -1,4 +1,4 @@
-// A suite is a list of benchmarks that run in the given order on one store: one start.
+// A suite is a list of benchmarks that run in order on one store, as a single trial.
 
 import type { Capabilities } from "../../engines/engine.ts";
 import type { ClusterSettings, Row } from "../../reports/model/result.ts";
@@ -6,69 +6,79 @@ import { DbBenchWorkload } from "../../workloads/db-bench/db-bench-workload.ts";
 import { OperationKind, type Workload } from "../../workloads/workload.ts";
 import { CoreWorkload } from "../../workloads/ycsb/core-workload.ts";
 import { makeWorkload } from "../measure/shared-workload.ts";
-import { combinationsFor, defaultWarmup, makeRun, type RunSettings } from "../plan/combinations.ts";
-import { durabilityLimit } from "../plan/engine-limits.ts";
-import { distinctRuns, type Factors } from "../plan/plan.ts";
-import type { PlannedRun, PlannedStart } from "../plan/planned-run.ts";
+import {
+  computeDefaultWarmup,
+  listCombinations,
+  makeRun,
+  type RunSettings,
+} from "../plan/combinations.ts";
+import { findDurabilityProblem } from "../plan/engine-limits.ts";
+import { deduplicateRuns, type Factors } from "../plan/plan.ts";
+import type { PlannedRun, PlannedTrial } from "../plan/planned-run.ts";
 import type { PartSettings } from "../spec/table.ts";
 import type { TargetKind } from "../spec/targets.ts";
 import type { MeasuredCluster } from "../stores/measured-cluster.ts";
 import type { DataDir } from "../system/data-dir.ts";
-import { sharedWorkloadOf } from "../targets/run-target.ts";
+import { toSharedWorkload } from "../targets/run-target.ts";
 import type { RunObserver } from "./execute-run.ts";
 
-/** A store, and what all benchmarks on it have in common. */
+/** A store's settings, and the settings shared by all benchmarks that run on it. */
 export interface SuiteSettings extends RunSettings {
   readonly benchmarks: readonly string[];
   readonly seed: number;
   /** Rate of the concurrent writer in `readwhilewriting`; the default is unlimited. */
   readonly writerOpsPerSec?: number;
-  /** The settings in which it differs from others; absent if only the stores differ. */
+  /** The settings that vary within the comparison; absent if only the stores differ. */
   readonly factors?: Factors;
 }
 
 /**
- * Combines the lists of a part, whose workloads all run on the same store.
+ * Returns every combination of the list-valued settings of an experiment part (a section of an
+ * experiment file). The part's workloads all run on the same store.
  *
- * @param clusters measured with each engine, besides the engine alone
- * @param others measured with all settings but those of engines
+ * @param clusters clusters to measure with each engine, in addition to the standalone engine
+ * @param others external stores, which are measured with all settings except the engine settings
  */
-export function suiteRuns(
+export function listSuiteRuns(
   part: PartSettings,
   clusters: readonly MeasuredCluster[] = [],
-  others: readonly Pick<StoreBeside, "name" | "isServed">[] = [],
+  others: readonly Pick<ExternalStore, "name" | "isServed">[] = [],
 ): Pick<SuiteSettings, keyof RunSettings | "factors">[] {
-  const isShared = part.load.some(({ cores }) => cores?.some((each) => each > 1));
+  const hasSeveralGenerators = part.load.some(({ cores }) => cores?.some((each) => each > 1));
   const workload = part.workload.map((each) => ({ ...each, name: each.name.slice(0, 1) }));
-  const runsOn = (target: TargetKind) => {
-    const choices = combinationsFor({ value: target, places: [] }, { ...part, workload });
-    return choices.map(({ value }) => {
+  const listRunsOn = (target: TargetKind) => {
+    const combinations = listCombinations({ value: target, paths: [] }, { ...part, workload });
+    return combinations.map(({ value }) => {
       const { records, operations = records } = value.workload;
       const combination = { ...value, workload: { ...value.workload, operations } };
       const { cores, ...run } = makeRun(combination, undefined);
-      // One generator is compared with several, and so all are of the same kind.
-      const threads = target === "engine" && isShared ? { cores: cores ?? 1 } : {};
+      // If any run uses several load generators, all runs use generator threads, so that they are
+      // comparable.
+      const threads = target === "engine" && hasSeveralGenerators ? { cores: cores ?? 1 } : {};
       return { combination, run: { ...run, ...threads } };
     });
   };
-  const alone = runsOn("engine");
-  const runs = distinctRuns([
-    ...alone,
-    ...(clusters.length === 0 ? [] : runsOn("process")).flatMap((each) => {
+  const standalone = listRunsOn("engine");
+  const runs = deduplicateRuns([
+    ...standalone,
+    ...(clusters.length === 0 ? [] : listRunsOn("process")).flatMap((each) => {
       return clusters.map((cluster) => ({ ...each, run: { ...each.run, cluster } }));
     }),
     ...others.flatMap(({ name: engine, isServed }) =>
-      (isServed ? runsOn("store") : alone).map(({ run, combination }) => {
-        const { cores: _, ...its } = run;
-        return { combination, run: { ...its, engine, engineSettings: {} } };
+      (isServed ? listRunsOn("store") : standalone).map(({ run, combination }) => {
+        const { cores: _, ...settings } = run;
+        return { combination, run: { ...settings, engine, engineSettings: {} } };
       }),
     ),
   ]);
-  const isVaried = distinctRuns(alone).length > part.engine.length;
+  const isVaried = deduplicateRuns(standalone).length > part.engine.length;
   return runs.map(({ run, factors }) => ({ ...run, ...(isVaried && { factors }) }));
 }
 
-/** What a run says of its benchmark. */
+/**
+ * The fields of a planned run that depend on its benchmark. `finds` is the state that the store
+ * must be in at the start, and `isUnsettled` lets pending compactions overlap with the run.
+ */
 type RunBenchmark = Pick<PlannedRun, "workload"> &
   Partial<Pick<PlannedRun, "seed" | "durability" | "finds" | "isUnsettled" | "notes">>;
 
@@ -79,40 +89,48 @@ export interface Suite {
   /** Benchmarks that run by default. */
   readonly defaults: readonly string[];
   readonly defaultValueBytes: number;
-  /** Describes which benchmarks are warmed up, and how. */
+  /**
+   * Describes which benchmarks are warmed up, and how. The text is stored in a result's `config`,
+   * which is hashed into the page addresses of a published site, so it must not change.
+   */
   readonly warmupScope: string;
-  /** Plans the benchmark at this place of the settings. */
-  plan(settings: SuiteSettings, place: number): RunBenchmark;
-  /** Marks rows that say nothing beside the others; without it, all do. */
+  /** Plans the benchmark at this index of `settings.benchmarks`. */
+  plan(settings: SuiteSettings, index: number): RunBenchmark;
+  /** Marks the rows that are not comparable with the rest. By default all rows are comparable. */
   readonly mark?: (rows: readonly Row[]) => Row[];
 }
 
 /**
- * Plans a start of all benchmarks. Throws WORKLOAD_UNKNOWN for the name of one, and WORKLOAD_VALUE
- * for numbers out of range.
+ * Plans one trial of all benchmarks. Throws WORKLOAD_UNKNOWN for an unknown benchmark name, and
+ * WORKLOAD_VALUE for numbers out of range.
  */
-export function planSuite(suite: Suite, settings: SuiteSettings, repeat: number): PlannedStart {
-  const runsOf = (asked: SuiteSettings): PlannedRun[] => {
-    const { benchmarks, writerOpsPerSec: _, factors: __, ...run } = asked;
+export function planSuite(suite: Suite, settings: SuiteSettings, repeat: number): PlannedTrial {
+  const planRuns = (requested: SuiteSettings): PlannedRun[] => {
+    const { benchmarks, writerOpsPerSec: _, factors: __, ...run } = requested;
     return benchmarks.map((_name, index) => {
-      return { ...run, index, repeat, isJudged: false, ...suite.plan(asked, index) };
+      // `isJudged: false` turns off the checks for stale reads and lost writes.
+      return { ...run, index, repeat, isJudged: false, ...suite.plan(requested, index) };
     });
   };
-  const runs = runsOf(settings).map((run) => {
-    const example = exampleOf(settings, run);
-    return { notes: example instanceof CoreWorkload ? coreNotes(example) : [], ...run };
+  const runs = planRuns(settings).map((run) => {
+    const example = getSampleWorkload(settings, run);
+    return { notes: example instanceof CoreWorkload ? listCoreWorkloadNotes(example) : [], ...run };
   });
   const { cold, workload, ...others } = settings;
-  // What V8 has compiled is no part of the store, so a cold one has a rehearsal too.
-  const operations = cold ? defaultWarmup(workload.operations) : workload.warmupOperations;
+  // A cold run also gets a rehearsal (unmeasured runs on a small store), because that warms up only
+  // V8's compiled code and not the measured store.
+  const operations = cold ? computeDefaultWarmup(workload.operations) : workload.warmupOperations;
   if (settings.target !== "engine" || workload.trace !== undefined || operations === 0)
     return { runs };
   const small = { operations, records: Math.min(workload.records, operations) };
   const short = { warmupOperations: 0, seconds: REHEARSAL_SECONDS_MAX };
-  return { runs, rehearsal: runsOf({ ...others, workload: { ...workload, ...small, ...short } }) };
+  return {
+    runs,
+    rehearsal: planRuns({ ...others, workload: { ...workload, ...small, ...short } }),
+  };
 }
 
-/** Bounds each benchmark of a rehearsal where every write is synced. */
+/** Limits each benchmark of a rehearsal, which matters when every write is synced. */
 const REHEARSAL_SECONDS_MAX = 0.2;
 
 /** A run of all benchmarks on one store. */
@@ -124,9 +142,9 @@ export interface StoreRun extends RunObserver {
 
 /** One store of a comparison: an engine, a cluster in this process, or db_bench itself. */
 export interface ComparedStore {
-  /** Engine name for the rows. */
+  /** The engine name to record in the rows. */
   readonly name: string;
-  /** Reasons to doubt its figures, as far as they are known. */
+  /** Known reasons why the store's results may be unreliable. */
   readonly warnings?: readonly string[];
   /** Settings of the cluster; absent for other stores. */
   readonly cluster?: ClusterSettings;
@@ -134,32 +152,41 @@ export interface ComparedStore {
   execute(settings: SuiteSettings, run: StoreRun): AsyncGenerator<Row, void, undefined>;
 }
 
-/** A store of others, which is measured beside engines: a program, or one at an address. */
-export interface StoreBeside extends ComparedStore {
-  /** Whether it is a database at an address. Default: false. */
+/**
+ * A third-party store that is compared with the engines: a program, or a database at an address.
+ */
+export interface ExternalStore extends ComparedStore {
+  /** Whether the store is a database at an address. Default: false. */
   readonly isServed?: boolean;
-  /** Why it cannot be measured with these settings. */
-  lackOf(settings: RunSettings): string | undefined;
+  /** Returns why the store cannot be measured with these settings; undefined if it can. */
+  findUnsupportedReason(settings: RunSettings): string | undefined;
 }
 
-// What workloads ask of a store, which is known before anything is loaded
+// The rest of this file inspects workloads before loading, to find the capabilities that they
+// require of a store.
 
-/** Workloads that never run, by the benchmarks of their comparison. */
-const examples = new WeakMap<readonly string[], Map<string, Workload>>();
+/** Cache of workloads that are only inspected and never run, keyed by the benchmark list. */
+const sampleWorkloads = new WeakMap<readonly string[], Map<string, Workload>>();
 
-/** The workload of a run, to inspect its sizes and values. Creating one takes 100 ms. */
-export function exampleOf({ benchmarks }: SuiteSettings, run: PlannedRun): Workload {
-  const shared = sharedWorkloadOf(run);
+/**
+ * Returns a run's workload for inspecting its sizes and values. The result is cached, because
+ * creating a workload takes 100 ms.
+ */
+export function getSampleWorkload({ benchmarks }: SuiteSettings, run: PlannedRun): Workload {
+  const shared = toSharedWorkload(run);
   const key = JSON.stringify(shared);
-  const made = examples.get(benchmarks) ?? new Map<string, Workload>();
-  examples.set(benchmarks, made);
-  const workload = made.get(key) ?? makeWorkload(shared);
-  made.set(key, workload);
+  const cache = sampleWorkloads.get(benchmarks) ?? new Map<string, Workload>();
+  sampleWorkloads.set(benchmarks, cache);
+  const workload = cache.get(key) ?? makeWorkload(shared);
+  cache.set(key, workload);
   return workload;
 }
 
-/** Notes for the rows of a core workload about features of YCSB that stores lack. */
-export function coreNotes(workload: CoreWorkload): string[] {
+/**
+ * Returns notes for the rows of a YCSB core workload, mainly on YCSB features that the stores do
+ * not support natively.
+ */
+export function listCoreWorkloadNotes(workload: CoreWorkload): string[] {
   const { settings } = workload;
   const notes: string[] = [];
   const writesFields = workload.settings.proportions.some(
@@ -174,15 +201,16 @@ export function coreNotes(workload: CoreWorkload): string[] {
   return notes;
 }
 
-/** What a store lacks for a run: "it has no scans". */
-export function lackOf(
+/** Returns why a store cannot execute a run, such as "it does not support scans". */
+export function findMissingCapability(
   { durability }: PlannedRun,
   workload: Workload,
   supports: Capabilities,
 ): string | undefined {
   const isCompaction =
     workload instanceof DbBenchWorkload && workload.benchmark.shape === "compaction";
-  if (!supports.scan && workload.kinds.includes(OperationKind.scan)) return "it has no scans";
-  if (!supports.compact && isCompaction) return "it has no compaction";
-  return durabilityLimit(durability, supports);
+  if (!supports.scan && workload.kinds.includes(OperationKind.scan))
+    return "it does not support scans";
+  if (!supports.compact && isCompaction) return "it does not support compaction";
+  return findDurabilityProblem(durability, supports);
 }

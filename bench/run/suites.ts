@@ -1,5 +1,5 @@
-// All suites of benchmarks: that of db_bench, and those of named workloads, which are YCSB's core
-// workloads A to F and other patterns (workloads/catalogue.ts).
+// All benchmark suites: db_bench, YCSB's core workloads A to F, and the other named workload
+// patterns (workloads/catalogue.ts).
 
 import { PATTERNS } from "../../workloads/catalogue.ts";
 import { PRESETS } from "../../workloads/ycsb/presets.ts";
@@ -8,39 +8,43 @@ import { dbBenchSuite } from "./db-bench-suite.ts";
 import type { Suite } from "./suite.ts";
 
 /** Creates a suite of these workloads, which all run by default. */
-function workloadSuite(name: string, workloads: readonly { readonly name: string }[]): Suite {
+function createWorkloadSuite(name: string, workloads: readonly { readonly name: string }[]): Suite {
   const names = workloads.map((workload) => workload.name);
   return {
     name,
     benchmarks: names,
     defaults: names,
     defaultValueBytes: 1000,
+    // The warm-up runs the workload's own operations, including writes. The text is stored in
+    // results.
     warmupScope: "the workload's own mix, its updates and inserts too",
-    plan({ benchmarks, workload }, place) {
-      const name = benchmarks[place]!;
-      const properties = propertiesOf(workload.properties, benchmarks, name);
+    plan({ benchmarks, workload }, index) {
+      const name = benchmarks[index]!;
+      const properties = resolveProperties(workload.properties, benchmarks, name);
       return { workload: { ...workload, name, properties } };
     },
   };
 }
 
-/** Common properties, overridden by those with the name of this benchmark as a prefix. */
-function propertiesOf(
+/** Returns the common properties, overridden by those prefixed with this benchmark's name. */
+function resolveProperties(
   properties: RunWorkload["properties"],
   benchmarks: readonly string[],
   name: string,
 ): Record<string, string> {
   const given = Object.entries(properties);
-  const isOf = (benchmark: string, property: string) => property.startsWith(`${benchmark}.`);
-  const common = given.filter(([property]) => !benchmarks.some((each) => isOf(each, property)));
-  const own = given.filter(([property]) => isOf(name, property));
-  const bare = own.map(([property, value]) => [property.slice(name.length + 1), value]);
-  return Object.fromEntries([...common, ...bare]);
+  const hasPrefix = (benchmark: string, property: string) => property.startsWith(`${benchmark}.`);
+  const common = given.filter(
+    ([property]) => !benchmarks.some((each) => hasPrefix(each, property)),
+  );
+  const specific = given.filter(([property]) => hasPrefix(name, property));
+  const unprefixed = specific.map(([property, value]) => [property.slice(name.length + 1), value]);
+  return Object.fromEntries([...common, ...unprefixed]);
 }
 
 /** All suites, in the order of `--help`. */
 export const SUITES: readonly Suite[] = [
   dbBenchSuite,
-  workloadSuite("ycsb", PRESETS),
-  workloadSuite("patterns", PATTERNS),
+  createWorkloadSuite("ycsb", PRESETS),
+  createWorkloadSuite("patterns", PATTERNS),
 ];

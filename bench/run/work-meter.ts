@@ -1,19 +1,25 @@
-// Tracks how much of the planned work is done, for the estimate of the remaining time.
+// Tracks how much of the planned work is done, to estimate the remaining time.
 //
-// Work is counted in the milliseconds that the plan expected of it, and the pace is the real time
-// that one such millisecond has taken so far. Loading and measuring each have their own pace: a
-// slow load says nothing about a run that ends by the clock.
+// Work is measured in planned milliseconds, and the pace is the real time that one planned
+// millisecond has taken so far. Loading and measuring have separate paces, because a slow load does
+// not predict the duration of a time-limited run.
 
 import type { Clock } from "../../engines/storage/machine.ts";
 import type { Progress, RunProgress } from "../measure/progress.ts";
-import { type EstimatedRun, estimateMs, estimatePhases, type RateOf } from "./estimate.ts";
+import { type EstimatedRun, estimatePhases, estimatePlanMs, type RateLookup } from "./estimate.ts";
 import type { RemainingTime } from "./remaining-time.ts";
 
-/** The pace includes the plan until so much work is done, so the first moments weigh little. */
-const PRIOR_SHARE = 0.1;
+/**
+ * Until this fraction of the work is done, the planned pace is blended in, so that the first
+ * moments have little weight.
+ */
+const PRIOR_FRACTION = 0.1;
 const PRIOR_MS_MAX = 5000;
-/** A search that overruns its plan stays at this share. */
-const SEARCH_SHARE_MAX = 0.9;
+/**
+ * The progress of a search for the highest sustainable rate is capped at this fraction, in case it
+ * overruns its estimate.
+ */
+const SEARCH_FRACTION_MAX = 0.9;
 
 const KINDS = ["load", "measure"] as const;
 type Kind = (typeof KINDS)[number];
@@ -22,11 +28,11 @@ type Kind = (typeof KINDS)[number];
 type Work = Record<Kind, number>;
 
 export interface TrialMeter {
-  /** Passes all calls on, and counts the work that they report. */
+  /** Forwards all calls to the original listener, and counts the work that they report. */
   readonly progress: RunProgress;
-  /** Call it after each row. */
+  /** Call after each row. */
   finishRun(): void;
-  /** Call it however the trial has ended. */
+  /** Call when the trial has ended, for any reason. */
   finish(): void;
 }
 
@@ -36,37 +42,44 @@ export interface ScheduledWork {
   /** All runs of the current round, which later rounds are expected to repeat. */
   readonly round: readonly EstimatedRun[];
   readonly laterRounds: number;
-  /** Whether the work comes out of the plan; otherwise it corrects the current schedule. */
+  /**
+   * Whether this starts a new schedule, whose work is deducted from the rest of the plan. Otherwise
+   * it corrects the current schedule.
+   */
   readonly isNew: boolean;
 }
 
 export class WorkMeter {
-  /** The speed of the engines on this machine, as far as they were tried. */
-  rateOf: RateOf = () => undefined;
+  /** Returns the speed of an engine on this machine, if the engine was probed. */
+  getRate: RateLookup = () => undefined;
   readonly #clock: Clock;
-  readonly #virtualAtOnce: number;
+  readonly #parallelSimulations: number;
   #remaining: RemainingTime | undefined;
-  /** Whether the plan has estimated the time. Otherwise only the ratios of its work count. */
+  /**
+   * Whether the plan has a time estimate. Otherwise only the relative sizes of its work are used.
+   */
   #isEstimated = false;
   readonly #done: Work = { load: 0, measure: 0 };
-  /** The real time of the work that is done. */
+  /** The real time spent on the completed work. */
   readonly #spent: Work = { load: 0, measure: 0 };
   #chargedNs: number;
-  /** What each running trial is doing. A trial that waits for others is absent. */
+  /**
+   * The current activity of each running trial. A trial that waits for other trials has no entry.
+   */
   readonly #activities = new Map<RunProgress, Kind | "unplanned">();
-  /** The rest of the current schedule. */
+  /** The remaining work of the current schedule. */
   readonly #scheduled: Work = { load: 0, measure: 0 };
-  /** The part of the plan that later schedules will have. */
+  /** The planned work that belongs to later schedules. */
   #laterMs = 0;
 
-  constructor(clock: Clock, virtualAtOnce: number) {
+  constructor(clock: Clock, parallelSimulations: number) {
     this.#clock = clock;
-    this.#virtualAtOnce = virtualAtOnce;
+    this.#parallelSimulations = parallelSimulations;
     this.#chargedNs = clock.now();
   }
 
   estimateMs(runs: readonly EstimatedRun[]): number {
-    return estimateMs(runs, this.#virtualAtOnce, this.rateOf);
+    return estimatePlanMs(runs, this.#parallelSimulations, this.getRate);
   }
 
   begin(remaining: RemainingTime, totalMs: number): void {
@@ -75,7 +88,7 @@ export class WorkMeter {
     this.#chargedNs = this.#clock.now();
     this.#isEstimated = totalMs > 0;
     if (this.#isEstimated) remaining.update(totalMs);
-    else remaining.updateShare(0);
+    else remaining.updateFraction(0);
   }
 
   setScheduled({ pending, round, laterRounds, isNew }: ScheduledWork): void {
@@ -89,20 +102,20 @@ export class WorkMeter {
     let isMeasured = false;
     let runStartNs = this.#clock.now();
     const counted: Work = { load: 0, measure: 0 };
-    const count = (phaseShare: number) => {
+    const count = (phaseFraction: number) => {
       const run = runs[finished];
       const before = this.#estimateWork(runs.slice(0, finished));
       const current = this.#estimateWork(run === undefined ? [] : [run]);
-      const shares = isMeasured
-        ? { load: 1, measure: phaseShare }
-        : { load: phaseShare, measure: 0 };
+      const fractions = isMeasured
+        ? { load: 1, measure: phaseFraction }
+        : { load: phaseFraction, measure: 0 };
       if (run?.search !== undefined) {
         // A search repeats its phases an unknown number of times, so only time shows its progress.
         const elapsedMs = (this.#clock.now() - runStartNs) / 1e6;
-        shares.measure = Math.min(SEARCH_SHARE_MAX, elapsedMs / current.measure);
+        fractions.measure = Math.min(SEARCH_FRACTION_MAX, elapsedMs / current.measure);
       }
       for (const kind of KINDS) {
-        const addedMs = Math.max(0, before[kind] + shares[kind] * current[kind] - counted[kind]);
+        const addedMs = Math.max(0, before[kind] + fractions[kind] * current[kind] - counted[kind]);
         counted[kind] += addedMs;
         this.#done[kind] += addedMs;
         this.#scheduled[kind] = Math.max(0, this.#scheduled[kind] - addedMs);
@@ -132,7 +145,9 @@ export class WorkMeter {
           progress.begin(label, measured);
         },
         update: (state) => {
-          count(findShare(state, isMeasured ? runs[finished]?.workload.seconds : undefined));
+          count(
+            computePhaseFraction(state, isMeasured ? runs[finished]?.workload.seconds : undefined),
+          );
           progress.update(state);
         },
       },
@@ -145,7 +160,7 @@ export class WorkMeter {
     const work = { load: 0, measure: 0 };
     for (const run of runs) {
       const totalMs = this.estimateMs([run]);
-      const { loadMs, measureMs } = estimatePhases(run, this.rateOf(run));
+      const { loadMs, measureMs } = estimatePhases(run, this.getRate(run));
       const hasLoad = run.search === undefined && loadMs > 0;
       const load = hasLoad ? totalMs / (1 + measureMs / loadMs) : 0;
       work.load += load;
@@ -159,7 +174,7 @@ export class WorkMeter {
     const nowNs = this.#clock.now();
     const ms = (nowNs - this.#chargedNs) / 1e6;
     this.#chargedNs = nowNs;
-    // The time between runs, such as that to close a store, recurs as often as loads do.
+    // Charge the time between runs, such as closing a store, to loading: it recurs once per load.
     if (this.#activities.size === 0) this.#spent.load += ms;
     for (const activity of this.#activities.values()) {
       if (activity !== "unplanned") this.#spent[activity] += ms / this.#activities.size;
@@ -171,7 +186,7 @@ export class WorkMeter {
     const knownMs = sum(this.#done) + sum(this.#scheduled);
     if (knownMs + this.#laterMs === 0) return;
     if (!this.#isEstimated) {
-      this.#remaining?.updateShare(sum(this.#done) / knownMs);
+      this.#remaining?.updateFraction(sum(this.#done) / knownMs);
       return;
     }
     let remainingMs = knownMs === 0 ? this.#laterMs : 0;
@@ -180,7 +195,7 @@ export class WorkMeter {
       if (doneMs + scheduledMs === 0) continue;
       // Later schedules are expected to have the same mix of work as those so far.
       const leftMs = scheduledMs + (this.#laterMs * (doneMs + scheduledMs)) / knownMs;
-      const priorMs = Math.min(PRIOR_MS_MAX, PRIOR_SHARE * (doneMs + leftMs));
+      const priorMs = Math.min(PRIOR_MS_MAX, PRIOR_FRACTION * (doneMs + leftMs));
       const assumedMs = Math.max(0, priorMs - doneMs);
       remainingMs += (leftMs * (this.#spent[kind] + assumedMs)) / (doneMs + assumedMs);
     }
@@ -197,8 +212,11 @@ function findActivity(run: EstimatedRun | undefined, isMeasured: boolean): Kind 
   return isMeasured || run.search !== undefined ? "measure" : "load";
 }
 
-/** The share of a phase, 0 to 1, that is done. It ends at its count, or after `seconds`. */
-function findShare(state: Progress, seconds = Number.POSITIVE_INFINITY): number {
+/**
+ * Returns the completed fraction of a phase, 0 to 1. A phase ends at its operation count or after
+ * `seconds`.
+ */
+function computePhaseFraction(state: Progress, seconds = Number.POSITIVE_INFINITY): number {
   const byCount = state.total > 0 ? state.finished / state.total : 0;
   return Math.min(1, Math.max(byCount, state.elapsedNs / 1e9 / seconds));
 }

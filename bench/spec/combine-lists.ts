@@ -1,35 +1,36 @@
-// Flags with several values, as `--value 400,1KiB`: one value of each is combined with one of every
-// other.
+// Expands flags with several values, such as `--value 400,1KiB`, into their Cartesian product.
 
 import { parseValues } from "./numbers.ts";
 
-interface Combined<Flags> {
+interface Combination<Flags> {
   /** All flags, with one value each. */
   readonly flags: Flags;
-  /** Those that differ between combinations, as they were given. */
+  /** The flags that differ between combinations, with their values as the user wrote them. */
   readonly differing: Readonly<Record<string, string>>;
 }
 
 /**
- * Throws UsageError for a list without a value.
+ * Returns every combination of the listed values. Throws UsageError for an empty list.
  *
- * @param isList whether the commas of a flag are between values
+ * @param isList whether commas in the flag's text separate values
  */
 export function combineFlags<Flags extends object>(
   flags: Flags,
   isList: (name: string, text: string) => boolean,
-): Combined<Flags>[] {
+): Combination<Flags>[] {
   const lists = Object.entries(flags).flatMap(([name, text]) => {
     if (typeof text !== "string" || !isList(name, text)) return [];
     return [[name, [...new Set(parseValues(`--${name}`, text))]] as const];
   });
-  let all: Readonly<Record<string, string>>[] = [{}];
+  let combinations: Readonly<Record<string, string>>[] = [{}];
   for (const [name, values] of lists) {
-    all = all.flatMap((some) => values.map((value) => ({ ...some, [name]: value })));
+    combinations = combinations.flatMap((partial) =>
+      values.map((value) => ({ ...partial, [name]: value })),
+    );
   }
   const names = new Set(lists.filter(([, { length }]) => length > 1).map(([name]) => name));
-  return all.map((one) => {
-    const differing = Object.entries(one).filter(([name]) => names.has(name));
-    return { flags: { ...flags, ...one }, differing: Object.fromEntries(differing) };
+  return combinations.map((combination) => {
+    const differing = Object.entries(combination).filter(([name]) => names.has(name));
+    return { flags: { ...flags, ...combination }, differing: Object.fromEntries(differing) };
   });
 }

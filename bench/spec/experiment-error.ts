@@ -1,44 +1,46 @@
-// Mistakes in experiments, with their positions. Plans have them too, and most are made without a
-// file, so that they do without the parser.
+// Validation errors in experiments, with their positions. This module is separate from the YAML
+// parser because planning reports these errors too, and most plans are built without a file.
+
+import { joinClauses } from "../../workloads/errors.ts";
 
 /** 1-based line and column, as in editors. */
 export interface Position {
   readonly line: number;
   readonly column: number;
-  /** The path of the value, as `load.clients[1]`; absent for a mistake in the syntax. */
+  /** The path of the value, such as `load.clients[1]`; absent for a syntax error. */
   readonly path?: string;
 }
 
-export interface Mistake {
+export interface ExperimentDiagnostic {
   readonly position: Position;
   readonly message: string;
 }
 
-/** The message is one line: `3:7: unknown setting "nods"; the nearest is ...`. */
+/** Reports all diagnostics in a one-line message: `3:7: unknown setting "nods"; ...`. */
 export class ExperimentError extends Error {
-  readonly mistakes: readonly Mistake[];
+  readonly diagnostics: readonly ExperimentDiagnostic[];
 
-  constructor(given: readonly Mistake[]) {
-    const mistakes = [...given].sort(({ position: a }, { position: b }) => {
+  constructor(unsorted: readonly ExperimentDiagnostic[]) {
+    const diagnostics = [...unsorted].sort(({ position: a }, { position: b }) => {
       return a.line - b.line || a.column - b.column;
     });
-    const lines = mistakes.map(({ position, message }) => {
+    const lines = diagnostics.map(({ position, message }) => {
       return `${position.line}:${position.column}: ${message}`;
     });
-    super(lines.join("; "));
+    super(joinClauses(lines));
     this.name = "ExperimentError";
-    this.mistakes = mistakes;
+    this.diagnostics = diagnostics;
   }
 
-  /** Names the file with lines and columns, or without one the paths of the fields. */
+  /** Formats the errors with file, line and column, or with field paths if there is no file. */
   describe(file: string | undefined): string {
     if (file !== undefined) return `${file}:${this.message}`;
-    const lines = this.mistakes.map(({ position: { path }, message }) => {
+    const lines = this.diagnostics.map(({ position: { path }, message }) => {
       return path ? `${path}: ${message}` : message;
     });
-    return lines.join("; ");
+    return joinClauses(lines);
   }
 }
 
-/** Path from the top of the file to a value: names of settings, and indices of lists. */
+/** Path from the root of the file to a value, as setting names and list indices. */
 export type Path = readonly PropertyKey[];

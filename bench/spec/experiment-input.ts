@@ -1,4 +1,4 @@
-// Reads an experiment from a file or a preset, and determines the abilities of its engines.
+// Reads an experiment from a file or a preset, and determines the capabilities of its engines.
 
 import fs from "node:fs";
 import path from "node:path";
@@ -6,8 +6,8 @@ import { fileURLToPath } from "node:url";
 import type { Capabilities } from "../../engines/engine.ts";
 import { EngineError } from "../../engines/errors.ts";
 import { engineNames, loadEngine } from "../../engines/registry.ts";
-import { knownNames, quoted } from "../../workloads/nearest.ts";
-import { openOnce } from "../measure/store.ts";
+import { quoteInput, suggestNames } from "../../workloads/nearest.ts";
+import { probeEngine } from "../measure/store.ts";
 import { readInput } from "../system/input-file.ts";
 import { UsageError } from "../system/usage.ts";
 import type { SkippedEngine } from "./engine-list.ts";
@@ -17,44 +17,50 @@ import { type Experiment, parseExperiment } from "./experiment-file.ts";
 const PRESETS = fileURLToPath(new URL("../presets/", import.meta.url));
 const EXTENSION = ".yaml";
 
-export function presetNames(folder = ""): string[] {
+export function listPresetNames(folder = ""): string[] {
   const files = fs.readdirSync(path.join(PRESETS, folder)).filter((name) => {
     return name.endsWith(EXTENSION);
   });
   return files.map((name) => name.slice(0, -EXTENSION.length)).sort();
 }
 
-/** Experiments that repeat the results of papers. */
-export const PUBLISHED = "published";
+/** Directory of the presets that reproduce results from published papers. */
+export const PUBLISHED_PRESETS_DIR = "published";
 
-export function presetFile(name: string): string {
-  const folder = presetNames(PUBLISHED).includes(name) ? PUBLISHED : "";
+export function getPresetPath(name: string): string {
+  const folder = listPresetNames(PUBLISHED_PRESETS_DIR).includes(name) ? PUBLISHED_PRESETS_DIR : "";
   return path.join(PRESETS, folder, `${name}${EXTENSION}`);
 }
 
-/** All presets with their titles, for `--list`. */
-export function presetList(): string {
-  const names = ["", PUBLISHED].flatMap((folder) => presetNames(folder));
+/** Formats all presets with their titles, for `--list`. */
+export function formatPresetList(): string {
+  const names = ["", PUBLISHED_PRESETS_DIR].flatMap((folder) => listPresetNames(folder));
   const rows = names.map((name) => {
-    const [, title = ""] = /^title: (.*)$/m.exec(readInput(presetFile(name))) ?? [];
+    const [, title = ""] = /^title: (.*)$/m.exec(readInput(getPresetPath(name))) ?? [];
     return [title, name];
   });
   const width = Math.max(...names.map((name) => name.length));
   return rows.map(([title, name]) => `${name!.padEnd(width)}  ${title}\n`).join("");
 }
 
-/** A name without a path is a preset, unless a file has this name. */
-function experimentText(given: string): string {
+/** Reads an experiment's text. A bare name refers to a preset, unless a file has that name. */
+function readExperimentText(given: string): string {
   if (fs.statSync(given, { throwIfNoEntry: false })?.isFile()) return readInput(given);
-  const presets = [...presetNames(), ...presetNames(PUBLISHED)];
-  if (presets.includes(given)) return readInput(presetFile(given));
+  const presets = [...listPresetNames(), ...listPresetNames(PUBLISHED_PRESETS_DIR)];
+  if (presets.includes(given)) return readInput(getPresetPath(given));
   if (/[./\\]/.test(given)) return readInput(given);
-  const known = knownNames(given, presets, "ringbench run --list");
-  throw new UsageError(`no file and no preset ${quoted(given)}; ${known}`);
+  const known = suggestNames(given, presets, "ringbench run --list");
+  throw new UsageError(`no file or preset named ${quoteInput(given)}; ${known}`);
 }
 
-/** Rejects with UsageError that names the file: `quorum.yaml:3:7: unknown setting ...`. */
-export async function inFile<T>(file: string | undefined, read: () => T | Promise<T>): Promise<T> {
+/**
+ * Runs `read`, and converts an ExperimentError to a UsageError that includes the file name:
+ * `quorum.yaml:3:7: unknown setting ...`.
+ */
+export async function withFileContext<T>(
+  file: string | undefined,
+  read: () => T | Promise<T>,
+): Promise<T> {
   try {
     return await read();
   } catch (error) {
@@ -66,17 +72,17 @@ export async function inFile<T>(file: string | undefined, read: () => T | Promis
 interface ExperimentInput {
   /** Replaces the number of repeats in the file. */
   readonly repeat?: number | undefined;
-  /** The address of a store that takes the place of what the file names. */
+  /** The address of a database to use instead of the target in the file. */
   readonly store?: string | undefined;
-  /** Instead of what the file has. */
+  /** Text to parse instead of the contents of the file. */
   readonly text?: string | undefined;
 }
 
 export async function readExperiment(
   file: string,
-  { repeat, store, text = experimentText(file) }: ExperimentInput,
+  { repeat, store, text = readExperimentText(file) }: ExperimentInput,
 ): Promise<Experiment> {
-  const experiment = await inFile(file, () => parseExperiment(text, store));
+  const experiment = await withFileContext(file, () => parseExperiment(text, store));
   if (repeat === undefined) return experiment;
   const parts = experiment.parts.map((part) => {
     const { settings, written } = part;
@@ -86,34 +92,36 @@ export async function readExperiment(
 }
 
 interface LoadedEngines {
-  readonly abilities: Map<string, Capabilities>;
-  /** The name that each engine has in rows, which for a user's module is not its path. */
+  readonly capabilities: Map<string, Capabilities>;
+  /** The name of each engine in result rows. For a user's module, this differs from its path. */
   readonly names: ReadonlyMap<string, string>;
   readonly absent: SkippedEngine[];
 }
 
 /**
- * Returns the abilities of each engine in the experiment, and the engines that are not installed.
- * Throws UsageError with the position in the file for an engine that does not exist.
+ * Returns the capabilities of each engine in the experiment, and the engines that are not
+ * installed. Throws UsageError with the position in the file for an engine that does not exist.
  */
-export async function engineAbilities(
+export async function loadEngineCapabilities(
   file: string | undefined,
   { parts }: Experiment,
   dataParent: string,
 ): Promise<LoadedEngines> {
   const names = new Map<string, string>();
-  const abilities = new Map<string, Capabilities>();
+  const capabilities = new Map<string, Capabilities>();
   const absent: SkippedEngine[] = [];
-  const places = new Map(
-    parts.flatMap(({ settings, place }) =>
-      settings.engine.map(({ name }, i) => [name, () => place.positionOf(["engine", i])] as const),
+  const positionFinders = new Map(
+    parts.flatMap(({ settings, locator }) =>
+      settings.engine.map(
+        ({ name }, i) => [name, () => locator.findPosition(["engine", i])] as const,
+      ),
     ),
   );
-  for (const [name, positionOf] of places) {
+  for (const [name, findPosition] of positionFinders) {
     try {
-      await openOnce(name, dataParent, {});
+      await probeEngine(name, dataParent, {});
       const module = await loadEngine(name);
-      abilities.set(name, module.supports);
+      capabilities.set(name, module.supports);
       names.set(name, module.name);
     } catch (error) {
       if (!(error instanceof EngineError)) throw error;
@@ -121,11 +129,12 @@ export async function engineAbilities(
         absent.push({ engine: name, reason: error.message, isAbsent: true });
         continue;
       }
-      const nearest = error.code === "ENGINE_UNKNOWN" ? knownNames(name, engineNames()) : "";
-      const message = error.message + (nearest.startsWith("the nearest") ? `; ${nearest}` : "");
-      const wrong = new ExperimentError([{ position: positionOf(), message }]);
-      throw new UsageError(wrong.describe(file));
+      const suggestion = error.code === "ENGINE_UNKNOWN" ? suggestNames(name, engineNames()) : "";
+      const isSimilar = suggestion.startsWith("did you mean");
+      const message = error.message + (isSimilar ? `; ${suggestion}` : "");
+      const experimentError = new ExperimentError([{ position: findPosition(), message }]);
+      throw new UsageError(experimentError.describe(file));
     }
   }
-  return { abilities, names, absent };
+  return { capabilities, names, absent };
 }

@@ -1,13 +1,13 @@
-// Says what is wrong with settings, in one text for files and flags.
+// Turns validation issues into error messages, worded to suit both files and flags.
 
 import type { z } from "zod";
 
-/** Path to a value: names of settings, and indices of lists. */
+/** Path to a value, as setting names and list indices. */
 type Path = readonly PropertyKey[];
 
-export interface Wrong {
+export interface SettingProblem {
   readonly path: Path;
-  /** The name of a setting below the path, where that is wrong, and not its value. */
+  /** The name of a setting under `path`, if the name itself is at fault rather than its value. */
   readonly key?: string | undefined;
   readonly message: string;
 }
@@ -15,20 +15,21 @@ export interface Wrong {
 type Issue = z.core.$ZodIssue;
 
 /**
- * Converts zod's issues to messages for users. If a setting has several forms, only mistakes in the
- * intended one are reported.
+ * Converts zod's issues to messages for users. If a setting accepts several forms, only the errors
+ * for the form that the user intended are reported.
  */
-export function explain(issues: readonly Issue[], before: Path = []): Wrong[] {
-  return issues.flatMap((issue) => explainIssue(issue, [...before, ...issue.path]));
+export function explainIssues(issues: readonly Issue[], pathPrefix: Path = []): SettingProblem[] {
+  return issues.flatMap((issue) => explainIssue(issue, [...pathPrefix, ...issue.path]));
 }
 
-function explainIssue(issue: Issue, path: Path): Wrong[] {
+function explainIssue(issue: Issue, path: Path): SettingProblem[] {
   if (issue.code === "invalid_union") {
-    const meant = issue.errors.find((form) => !form.some(isOtherForm));
-    if (meant !== undefined) return explain(meant, path);
+    const intendedForm = issue.errors.find((form) => !form.some(isTypeMismatch));
+    if (intendedForm !== undefined) return explainIssues(intendedForm, path);
     // A list was given for a single value, or the reverse: the first form explains it best.
     const inner = issue.errors[0]?.[0];
-    if (issue.message === "Invalid input" && inner !== undefined) return explain([inner], path);
+    if (issue.message === "Invalid input" && inner !== undefined)
+      return explainIssues([inner], path);
   }
   const last = path.at(-1);
   if (issue.input === undefined && typeof last === "string" && issue.code !== "custom") {
@@ -37,14 +38,14 @@ function explainIssue(issue: Issue, path: Path): Wrong[] {
   const key = issue.code === "unrecognized_keys" ? issue.keys[0] : undefined;
   const message = issue.message
     .replace(/^Invalid input: /, "")
-    .replace("expected object", "expected settings");
+    .replace("expected object", "expected a mapping of settings");
   return [{ path, key, message }];
 }
 
-/** Whether the value has another type than this form: a list, a text, a number, settings. */
-function isOtherForm(issue: Issue): boolean {
+/** Whether the issue means that the value has the wrong type for this form of the setting. */
+function isTypeMismatch(issue: Issue): boolean {
   if (issue.path.length > 0) return false;
   if (issue.code === "invalid_type") return true;
   if (issue.code === "invalid_value") return typeof issue.input !== "string";
-  return issue.code === "invalid_union" && issue.errors.every((form) => form.some(isOtherForm));
+  return issue.code === "invalid_union" && issue.errors.every((form) => form.some(isTypeMismatch));
 }

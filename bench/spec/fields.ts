@@ -1,31 +1,33 @@
-// The fields of the spec of a command such as `choose`. One declaration serves the flags of the
-// command, a file that `--save` writes, the record in a result, and the argument of the library.
-// Values are kept as the text that follows a flag, so that all four have the same checks.
+// Declares the fields of a command's spec (its set of inputs), such as that of `choose`. A single
+// declaration covers the command's flags, the file that `--save` writes, the record in a result,
+// and the argument of the library function. Values are kept as the text that would follow the flag,
+// so that all four are validated the same way.
 
-import { unknownName } from "../../workloads/nearest.ts";
+import { describeUnknownName } from "../../workloads/nearest.ts";
 import { mergeProperties } from "../../workloads/properties.ts";
-import { COUNT_UNITS, hasOwnComma, parseQuantity } from "../system/quantity.ts";
+import { COUNT_UNITS, isNumberWithComma, parseQuantity } from "../system/quantity.ts";
 import { UsageError } from "../system/usage.ts";
-import { commandWithoutPasswords } from "../system/without-passwords.ts";
-import { explain } from "./explain.ts";
-import { hasEffect } from "./idle.ts";
+import { redactCommand } from "../system/without-passwords.ts";
+import { explainIssues } from "./explain.ts";
 import { parseValues } from "./numbers.ts";
 import type { Setting } from "./setting.ts";
-import { ASKED, type AskedSettings, askedSchema } from "./table.ts";
+import { COMMAND_SETTINGS, type CommandSettings, commandSettingsSchema } from "./table.ts";
 import type { TargetKind } from "./targets.ts";
+import { hasEffect } from "./unused-settings.ts";
 
-/** The fields that were given, by their names in camel case. A switch is `true`. */
+/** The specified fields, keyed by camel-case name. A boolean flag has the value `true`. */
 export type Spec = Readonly<Record<string, string | true | readonly string[]>>;
 
-/** A spec as a file has it: by the names of its flags, with lists split. */
+/** A spec as stored in a file: keyed by flag name, with lists split into their values. */
 export type FileSpec = Readonly<Record<string, string | readonly string[]>>;
 
 export interface Field {
-  /** As the help shows it: `--scan-length <n>`. A switch has no value. */
+  /** The flag as shown in the help: `--scan-length <n>`. A boolean flag has no value. */
   readonly flag: string;
+  /** The description in the help. */
   readonly text: string;
   readonly default?: string;
-  /** Whether it collects the values of several flags. Its default is the empty list. */
+  /** Whether the flag may be repeated to collect several values. The default is then empty. */
   readonly isRepeatable?: true;
   /** Whether the help omits it. */
   readonly isHidden?: true;
@@ -33,26 +35,27 @@ export interface Field {
 
 export const WITH_CODE: Field = {
   flag: "--with-code",
-  text: "let the result carry the code of your own engines and compaction policies",
+  text: "embed the code of your own engines and compaction policies in the result",
 };
 
-/** How a command differs from the table of settings in one of them. */
+/** Command-specific changes to one entry of the settings table (table.ts). */
 interface Override {
   readonly default?: string;
-  /** The default in words, where the command determines it. */
-  readonly otherwise?: string;
-  /** Whether it takes several values: 1,2. */
+  /** A description of the default, if the command computes it at run time. */
+  readonly defaultDescription?: string;
+  /** Whether the flag accepts several values: 1,2. */
   readonly isList?: boolean;
 }
 
 /**
- * By their path in an experiment file. A group includes its settings, except those set to false.
+ * The settings that a command accepts, keyed by their path in an experiment file. A group includes
+ * all of its settings, except those set to false.
  */
-export type TakenSettings = Readonly<Record<string, Override | false>>;
+export type AcceptedSettings = Readonly<Record<string, Override | false>>;
 
-interface TakenSetting extends Override {
+interface AcceptedSetting extends Override {
   readonly setting: Setting;
-  /** Its flag, followed by the earlier spellings that mean nothing else in this command. */
+  /** The setting's flag, followed by the legacy spellings that this command does not reuse. */
   readonly fields: readonly Field[];
 }
 
@@ -61,28 +64,28 @@ type Values = Readonly<Record<string, unknown>>;
 interface RecordOptions {
   /** The targets of the runs. Defaults that affect none of them are omitted. */
   readonly targets: readonly TargetKind[];
-  /** Defaults that follow from other fields; undefined removes one. */
+  /** Defaults derived from other fields; an undefined value removes the default. */
   readonly derived?: Readonly<Record<string, FileSpec[string] | undefined>>;
-  /** Fields that replace the given ones; undefined removes one. */
+  /** Fields that replace the specified ones; an undefined value removes the field. */
   readonly replaced?: RecordOptions["derived"];
 }
 
 export class SpecFields {
-  /** The name of the command, as `ycsb load`. */
+  /** The name of the command, such as `ycsb load`. */
   readonly command: string;
-  /** The command's own fields, followed by those of settings. */
+  /** The command's own fields, followed by the fields from the settings table. */
   readonly all: readonly Field[];
   readonly #own: readonly Field[];
-  readonly #settings: readonly TakenSetting[];
+  readonly #settings: readonly AcceptedSetting[];
 
   /** @param own fields that take precedence over settings with the same flag */
-  constructor(command: string, own: readonly Field[], taken: TakenSettings) {
+  constructor(command: string, own: readonly Field[], accepted: AcceptedSettings) {
     this.command = command;
     this.#own = own;
-    const isFree = (field: Field) => !own.some((each) => flagName(each) === flagName(field));
-    this.#settings = ASKED.flatMap((setting) => {
-      const group = taken[setting.path.split(".")[0]!];
-      const given = taken[setting.path] ?? group;
+    const isFree = (field: Field) => !own.some((each) => getFlagName(each) === getFlagName(field));
+    this.#settings = COMMAND_SETTINGS.flatMap((setting) => {
+      const group = accepted[setting.path.split(".")[0]!];
+      const given = accepted[setting.path] ?? group;
       if (given === undefined || given === false || setting.flag === undefined) return [];
       const override = { ...group, ...given };
       const [current, ...older] = declareSetting(setting, override);
@@ -91,10 +94,10 @@ export class SpecFields {
     this.all = [...own, ...this.#settings.flatMap(({ fields }) => fields).filter(isFree)];
   }
 
-  /** Whether the setting with this name in a spec takes several values. */
+  /** Whether the setting with this spec name accepts several values. */
   isList(name: string): boolean {
     return this.#settings.some(({ isList, fields }) => {
-      return isList && fields.some((field) => specName(field) === name);
+      return isList && fields.some((field) => getSpecName(field) === name);
     });
   }
 
@@ -102,21 +105,23 @@ export class SpecFields {
   withDefaults<Complete extends object>(spec: Spec): Complete {
     const defaults = this.all.flatMap((field) => {
       const value = field.isRepeatable ? [] : field.default;
-      return value === undefined ? [] : [[specName(field), value]];
+      return value === undefined ? [] : [[getSpecName(field), value]];
     });
     return { ...Object.fromEntries(defaults), ...spec };
   }
 
-  /** Checks the object of a program for its names and types. Throws UsageError. */
+  /** Validates the field names and types of a spec passed to the library. Throws UsageError. */
   parse(input: unknown): Spec {
     if (typeof input !== "object" || input === null || Array.isArray(input)) {
       throw new UsageError(`the spec of ${this.command} must be an object`);
     }
     const shown = this.all.filter(({ isHidden }) => !isHidden);
     const entries = Object.entries(input).flatMap(([name, value]) => {
-      const field = shown.find((each) => specName(each) === name);
+      const field = shown.find((each) => getSpecName(each) === name);
       if (field === undefined) {
-        throw new UsageError(`${name}: ${unknownName("field", name, shown.map(specName))}`);
+        throw new UsageError(
+          `${name}: ${describeUnknownName("field", name, shown.map(getSpecName))}`,
+        );
       }
       const parsed = value === undefined ? undefined : parseValue(field, value);
       return parsed === undefined ? [] : [[name, parsed]];
@@ -125,60 +130,64 @@ export class SpecFields {
   }
 
   /**
-   * Reads the settings of a spec as a part of an experiment file. Throws UsageError.
+   * Parses the settings of a spec as if they were a part of an experiment file. Throws UsageError.
    *
-   * @param fixed settings that the command determines, as in a file
-   * @param target refuses settings that do not apply to it
+   * @param fixed settings that the command itself determines, in file syntax
+   * @param target if specified, settings that do not apply to this target are rejected
    */
   readSettings(
     spec: object,
     fixed: Readonly<Record<string, Values | readonly Values[]>>,
     target?: TargetKind,
-  ): AskedSettings {
+  ): CommandSettings {
     const part: Record<string, unknown> = { ...fixed };
     const values = spec as Values;
     const flagsByPath = new Map<string, string>();
-    for (const { setting, fields, isList, default: standard } of this.#settings) {
-      const [field, another] = fields.filter((each) => values[specName(each)] !== undefined);
-      const flag = `--${flagName(field ?? fields[0]!)}`;
-      if (another !== undefined) {
-        throw new UsageError(`${flag} and --${flagName(another)} are the same: give one of them`);
+    for (const { setting, fields, isList, default: defaultValue } of this.#settings) {
+      const [field, alias] = fields.filter((each) => values[getSpecName(each)] !== undefined);
+      const flag = `--${getFlagName(field ?? fields[0]!)}`;
+      if (alias !== undefined) {
+        throw new UsageError(
+          `${flag} and --${getFlagName(alias)} are aliases; use only one of them`,
+        );
       }
-      const value = field === undefined ? standard : values[specName(field)];
+      const value = field === undefined ? defaultValue : values[getSpecName(field)];
       if (value === undefined) continue;
       const { targets } = setting;
       if (target !== undefined && targets?.includes(target) === false) {
-        const what = `${flag} is for target ${targets.join(", ")}`;
-        throw new UsageError(`${what}, and not for ${target}: leave one of them out`);
+        const restriction = `${flag} applies only to target ${targets.join(", ")}`;
+        throw new UsageError(
+          `${restriction}, not to ${target}; remove the flag, or change the target`,
+        );
       }
       if (Array.isArray(value)) {
         setPath(part, setting.path, Object.fromEntries(mergeProperties([], value)));
         continue;
       }
       flagsByPath.set(setting.path, flag);
-      const text = field?.isHidden ? withUnit(String(value), setting.olderUnit) : String(value);
+      const text = field?.isHidden ? withUnit(String(value), setting.legacyUnit) : String(value);
       setPath(part, setting.path, value === true || (isList ? parseValues(flag, text) : text));
     }
-    const result = askedSchema.safeParse(part, { reportInput: true });
+    const result = commandSettingsSchema.safeParse(part, { reportInput: true });
     if (result.success) return result.data;
-    throw this.#explainMistake(explain(result.error.issues)[0]!, flagsByPath);
+    throw this.#toUsageError(explainIssues(result.error.issues)[0]!, flagsByPath);
   }
 
-  /** The spec as a result records it: with every default that is a single value. */
+  /** Returns the spec as recorded in a result, including every default that is a single value. */
   record(spec: Spec, { targets, derived, replaced }: RecordOptions): Record<string, FileSpec> {
     const complete = this.withDefaults<Values>(spec);
     const defaults = [
-      ...this.#own.map((field) => [flagName(field), field.default]),
+      ...this.#own.map((field) => [getFlagName(field), field.default]),
       ...this.#settings
         .filter(({ fields }) => this.all.includes(fields[0]!))
         .filter(({ setting }) => isInEffect(setting, complete, targets))
-        .map((taken) => [flagName(taken.fields[0]!), findDefault(taken)]),
+        .map((accepted) => [getFlagName(accepted.fields[0]!), findDefault(accepted)]),
     ];
     const given = this.all.flatMap((field) => {
-      const value = spec[specName(field)];
+      const value = spec[getSpecName(field)];
       if (value === undefined) return [];
       const [name, values] = toCurrentSpelling(
-        flagName(field),
+        getFlagName(field),
         [value].flat().map(String),
         field.isHidden === true,
       );
@@ -197,73 +206,79 @@ export class SpecFields {
     return { [this.command]: Object.fromEntries(recorded) };
   }
 
-  #explainMistake(
-    { path, message }: ReturnType<typeof explain>[number],
+  #toUsageError(
+    { path, message }: ReturnType<typeof explainIssues>[number],
     flagsByPath: ReadonlyMap<string, string>,
   ): UsageError {
     const at = path.filter((step) => typeof step === "string").join(".");
-    // A mistake in a group as a whole is reported for one of its flags.
+    // An error that concerns an entire group is attributed to one of the group's flags.
     const inGroup = [...flagsByPath].find(([each]) => each.split(".")[0] === path[0]);
     const flag = flagsByPath.get(at) ?? inGroup?.[1];
     const isList = this.#settings.some((each) => each.isList && each.setting.path === at);
-    const [, several = ""] = /"([^"]*,[^"]*)"/.exec(message) ?? [];
-    if (!isList && several !== "" && parseValues(flag!, several).length > 1) {
-      return new UsageError(`${flag} "${several}" is a list, and it takes one value here`);
+    const [, quotedList = ""] = /"([^"]*,[^"]*)"/.exec(message) ?? [];
+    if (!isList && quotedList !== "" && parseValues(flag!, quotedList).length > 1) {
+      return new UsageError(`${flag} accepts only one value here, got the list "${quotedList}"`);
     }
     const hint =
-      /decimal comma/.test(message) && isList ? ", or a space behind it for two values" : "";
+      /decimal comma/.test(message) && isList
+        ? ", or add a space after the comma for two values"
+        : "";
     return new UsageError(`${flag}${message.startsWith('"') ? "" : ":"} ${message}${hint}`);
   }
 }
 
-/** The flag without its dashes and its value: `scan-length`. Of two, the long one counts. */
-export function flagName({ flag }: Pick<Field, "flag">): string {
+/** Returns the flag's name without dashes or value: `scan-length`. The long form is preferred. */
+export function getFlagName({ flag }: Pick<Field, "flag">): string {
   return /-([\w][\w-]*)(?: [<[].*)?$/.exec(flag)![1]!;
 }
 
-/** The name in a spec: `scanLength`. */
-export function specName(field: Pick<Field, "flag">): string {
-  return flagName(field).replace(/-(\w)/g, (_, letter: string) => letter.toUpperCase());
+/** Returns the name of the field in a spec: `scanLength`. */
+export function getSpecName(field: Pick<Field, "flag">): string {
+  return getFlagName(field).replace(/-(\w)/g, (_, letter: string) => letter.toUpperCase());
 }
 
-/** Undefined for a switch that is off. */
+/**
+ * Converts a value passed to the library to flag text; undefined for a boolean flag that is off.
+ */
 function parseValue(field: Field, value: unknown): Spec[string] | undefined {
-  const name = specName(field);
+  const name = getSpecName(field);
   if (!field.flag.includes("<")) {
     if (typeof value !== "boolean") throw new UsageError(`${name}: expected true or false`);
     return value || undefined;
   }
   const values: unknown[] = Array.isArray(value) ? value : [value];
   if (values.some((each) => typeof each !== "string" && typeof each !== "number")) {
-    throw new UsageError(`${name}: expected a text, a number, or a list of them`);
+    throw new UsageError(`${name}: expected a string, a number, or a list of them`);
   }
   if (field.flag.endsWith("<share>") && values.includes(1)) {
     throw new UsageError(`${name}: 1 is ambiguous; write "100%" or "1%"`);
   }
   if (field.isRepeatable) return values.map(String);
-  if (values.length === 0) throw new UsageError(`${name}: the list is empty; name a value`);
+  if (values.length === 0)
+    throw new UsageError(`${name}: the list is empty; specify at least one value`);
   // Without the space, 1 and 1KiB would be read as a number with a decimal comma.
   return values.join(", ");
 }
 
-/** Returns the name and the values that mean the same as those of an earlier spelling. */
+/** Converts a legacy flag name and its values to the equivalent current spelling. */
 export function toCurrentSpelling(
   name: string,
   values: readonly string[],
   isHidden: boolean,
 ): readonly [name: string, values: readonly string[]] {
-  const setting = ASKED.find(({ older }) => isHidden && older?.includes(`--${name}`));
+  const setting = COMMAND_SETTINGS.find(({ older }) => isHidden && older?.includes(`--${name}`));
   if (setting === undefined) return [name, values];
-  const converted = values.map((value) => withUnit(value, setting.olderUnit));
-  return [flagName({ flag: setting.flag! }), converted];
+  const converted = values.map((value) => withUnit(value, setting.legacyUnit));
+  return [getFlagName({ flag: setting.flag! }), converted];
 }
 
 /** Splits a list into its values, and removes passwords. */
 export function toFileValue(values: readonly string[], isRepeatable: boolean): FileSpec[string] {
-  const all = commandWithoutPasswords(values);
+  const all = redactCommand(values);
   const [first = ""] = all;
-  // A text such as "read p99 < 1 ms, memory < 500 MB" stays in one piece.
-  const isList = all.length === 1 && !isRepeatable && !/\s/.test(first) && !hasOwnComma(first);
+  // A value with spaces, such as "read p99 < 1 ms, memory < 500 MB", is not split.
+  const isList =
+    all.length === 1 && !isRepeatable && !/\s/.test(first) && !isNumberWithComma(first);
   const list = isList ? first.split(",") : all;
   return list.length === 1 ? first : list;
 }
@@ -271,7 +286,7 @@ export function toFileValue(values: readonly string[], isRepeatable: boolean): F
 function declareSetting(setting: Setting, override: Override): Field[] {
   const { older = [] } = setting;
   const flag = setting.flag!;
-  const shown = override.otherwise ?? override.default ?? setting.default;
+  const shown = override.defaultDescription ?? override.default ?? setting.default;
   const [value = ""] = /<.*>/.exec(flag) ?? [];
   const [sentence] = setting.text.split(/\.(?: |$)/);
   const summary = sentence!.replace(/^[A-Z](?=[a-z])/, (letter) => letter.toLowerCase());
@@ -282,20 +297,24 @@ function declareSetting(setting: Setting, override: Override): Field[] {
   ];
 }
 
-/** The default of a setting, where it is a single value. */
-function findDefault({ setting, otherwise, default: own }: TakenSetting): string | undefined {
-  const value = own ?? (otherwise === undefined ? setting.value : undefined);
+/** Returns the default of a setting if it is a single value. */
+function findDefault({
+  setting,
+  defaultDescription,
+  default: own,
+}: AcceptedSetting): string | undefined {
+  const value = own ?? (defaultDescription === undefined ? setting.value : undefined);
   return value === undefined || typeof value === "object" ? undefined : String(value);
 }
 
 function isInEffect({ path }: Setting, spec: Values, targets: readonly TargetKind[]): boolean {
   if (path === "load.arrivals") return spec.rate !== undefined;
-  // Consensus decides on linearizable keys, whatever the levels are.
+  // Linearizable keys go through consensus, so consistency levels do not affect them.
   if (path.startsWith("consistency.") && spec.conflicts === "linearizable") return false;
   return targets.some((target) => hasEffect(path, target));
 }
 
-/** A number alone gets the unit that an earlier flag had in its name or description. */
+/** Appends the unit that a legacy flag implied, if the text is a bare number. */
 function withUnit(text: string, unit: string | undefined): string {
   const value = parseQuantity(text, COUNT_UNITS);
   return unit === undefined || Number.isNaN(value) ? text : `${value}${unit}`;

@@ -1,50 +1,51 @@
-// What the table says of a setting beside the kind of its values.
+// Metadata that the settings table (table.ts) attaches to the schema of a setting.
 
 import { z } from "zod";
 import { formatCount } from "../../reports/text/format.ts";
 import type { TargetKind } from "./targets.ts";
 
-interface About {
-  /** What it is, in sentences. `--help` has the first one. */
+interface SettingInfo {
+  /** A description in full sentences. `--help` shows the first sentence. */
   readonly text: string;
-  /** The default in words, where it is no single value. */
+  /** A description of the default, if the default is not a single value. */
   readonly default?: string;
-  /** As `--help` shows it: `--clients <n>`. Absent for what only a file can say. */
+  /** The flag as `--help` shows it: `--clients <n>`. Absent for file-only settings. */
   readonly flag?: string;
-  /** Earlier spellings of its flag, which still work. */
+  /** Legacy spellings of the flag that are still accepted. */
   readonly older?: readonly string[];
-  /** What a number without a unit has behind these. */
-  readonly olderUnit?: string;
-  /** The targets that know it; the default is all. */
+  /** The unit of a bare number after a legacy flag. */
+  readonly legacyUnit?: string;
+  /** The targets that support the setting; all of them by default. */
   readonly targets?: readonly TargetKind[];
 }
 
-export interface Setting extends About {
-  /** Its place in a part of an experiment file: `load.clients`. */
+export interface Setting extends SettingInfo {
+  /** The setting's path in an experiment file, or in one of its `parts`: `load.clients`. */
   readonly path: string;
-  /** Whether it only holds others. */
+  /** Whether this is a group that only contains other settings. */
   readonly isGroup: boolean;
-  /** The default as a file has it. */
+  /** The default value, in file syntax. */
   readonly value?: unknown;
 }
 
-const ABOUT = z.registry<About & Pick<Setting, "value">>();
+const SETTING_INFO = z.registry<SettingInfo & Pick<Setting, "value">>();
 
-/** Describes a setting, for editors too. */
-export function setting<Schema extends z.ZodType>(schema: Schema, about: About): Schema {
-  const shown = about.default ?? defaultOf(schema);
-  const text = shown === undefined ? about.text : `${about.text} Default: ${shown}.`;
+/** Attaches metadata to a schema, and sets the description that editors display. */
+export function setting<Schema extends z.ZodType>(schema: Schema, info: SettingInfo): Schema {
+  const shown = info.default ?? formatDefault(schema);
+  const text = shown === undefined ? info.text : `${info.text} Default: ${shown}.`;
   const described = schema.describe(text);
   const { defaultValue: value } = schema instanceof z.ZodPrefault ? schema.def : {};
-  ABOUT.add(described, {
-    ...{ ...about, ...(shown && { default: shown }) },
+  SETTING_INFO.add(described, {
+    ...info,
+    ...(shown && { default: shown }),
     ...(value !== undefined && { value }),
   });
   return described;
 }
 
-/** The default as people read it; undefined for none, and for a group of settings. */
-function defaultOf(schema: z.ZodType): string | undefined {
+/** Formats the default for display; undefined if there is none, or for a group of settings. */
+function formatDefault(schema: z.ZodType): string | undefined {
   if (!(schema instanceof z.ZodPrefault)) return undefined;
   const { defaultValue: value } = schema.def;
   if (typeof value === "object") return undefined;
@@ -53,19 +54,21 @@ function defaultOf(schema: z.ZodType): string | undefined {
 
 type Shape = Readonly<Record<string, z.ZodType>>;
 
-/** @param groups the settings in those of `part` that are groups */
+/** @param groups the schemas of those entries of `part` that are groups of settings */
 export function describeSettings(
   part: Shape,
   groups: Readonly<Record<string, { readonly shape: Shape }>>,
 ): Setting[] {
   return Object.entries(part).flatMap(([name, schema]) => {
-    const own = ABOUT.get(schema)!;
-    // What all groups have is described once.
-    const its = Object.entries(groups[name]?.shape ?? {}).filter(([, each]) => ABOUT.has(each));
-    const inside = its.map(([key, each]) => {
-      const { targets = own.targets, ...about } = ABOUT.get(each)!;
-      return { ...about, ...(targets && { targets }), path: `${name}.${key}`, isGroup: false };
+    const own = SETTING_INFO.get(schema)!;
+    // Keys that are common to all groups, such as `as`, have no metadata and are not listed here.
+    const members = Object.entries(groups[name]?.shape ?? {}).filter(([, member]) =>
+      SETTING_INFO.has(member),
+    );
+    const children = members.map(([key, member]) => {
+      const { targets = own.targets, ...info } = SETTING_INFO.get(member)!;
+      return { ...info, ...(targets && { targets }), path: `${name}.${key}`, isGroup: false };
     });
-    return [{ ...own, path: name, isGroup: inside.length > 0 }, ...inside];
+    return [{ ...own, path: name, isGroup: children.length > 0 }, ...children];
   });
 }

@@ -1,21 +1,23 @@
-// Records operations and answers as checkers read them (cluster/checking/history.ts).
+// Records invocations and completions in the history format that the consistency checkers read
+// (cluster/checking/history.ts).
 //
 // Invariants:
-//  I1. After an operation with an unknown outcome, the client continues as another process.
-//  I2. Of each key there are all operations or none, since a checker judges keys one by one. If all
-//  keys would have to go, there are all operations of some keys up to one time.
+//  I1. After an operation with an unknown outcome, the client continues under a new process ID.
+//  I2. The log holds either all operations on a key or none, since checkers check each key
+//      separately. If dropping more keys would leave none, the log is instead truncated at one
+//      point in time.
 
 import type { HistoryEvent, HistoryFunction } from "../../cluster/checking/history.ts";
 import type { Clock } from "../../engines/storage/machine.ts";
 
-interface Asked {
+interface Invocation {
   readonly process: number;
   readonly f: HistoryFunction;
   readonly key: string;
   readonly value?: string;
 }
 
-/** Events that are kept of a run, and judged in some seconds. */
+/** The maximum number of events kept per run; this many can be checked in a few seconds. */
 export const EVENTS_MAX = 400_000;
 
 const HASH_MAX = 0xffff;
@@ -26,14 +28,14 @@ export class HistoryLog {
   readonly #eventsMax: number;
   readonly #startNs: number;
   readonly #processes = new Map<number, number>();
-  readonly #open = new Map<number, Asked>();
+  readonly #pending = new Map<number, Invocation>();
   #lastProcess = -1;
-  /** Keys whose hash has these bits are left out. */
-  #leftOut = 0;
-  /** Whether nothing more is added. */
+  /** A bit mask: keys whose hash has any of these bits set are dropped. */
+  #dropMask = 0;
+  /** Whether the log has been truncated, and accepts no more events. */
   #isFull = false;
 
-  /** @param eventsMax above it, the events of some keys are dropped */
+  /** @param eventsMax when the log exceeds this size, the events of some keys are dropped */
   constructor(clock: Clock, eventsMax = Number.POSITIVE_INFINITY) {
     this.#clock = clock;
     this.#eventsMax = eventsMax;
@@ -51,35 +53,38 @@ export class HistoryLog {
   /** @param write the number of the write; undefined for a delete */
   write(client: number, key: Uint8Array, write: number | undefined): void {
     if (write === undefined) this.#begin(client, "delete", key);
-    else this.#begin(client, "put", key, nameOf(write));
+    else this.#begin(client, "put", key, formatValueName(write));
   }
 
-  /** @param found for a read, the numbers of the writes whose values it found */
-  done(client: number, found?: readonly number[]): void {
-    const asked = this.#end(client);
-    if (asked === undefined) return;
-    if (found === undefined) this.#add({ ...asked, type: "ok" });
+  /** @param found for a read, the numbers of the writes whose values it returned */
+  recordSuccess(client: number, found?: readonly number[]): void {
+    const invocation = this.#end(client);
+    if (invocation === undefined) return;
+    if (found === undefined) this.#add({ ...invocation, type: "ok" });
     else {
-      const siblings = found.map(nameOf);
-      this.#add({ ...asked, type: "ok", value: siblings[0] ?? null, siblings });
+      const siblings = found.map(formatValueName);
+      this.#add({ ...invocation, type: "ok", value: siblings[0] ?? null, siblings });
     }
   }
 
-  /** The operation never happened. */
-  refused(client: number): void {
-    const asked = this.#end(client);
-    if (asked !== undefined) this.#add({ ...asked, type: "fail" });
+  /** Records that the operation definitely did not take effect. */
+  recordRejection(client: number): void {
+    const invocation = this.#end(client);
+    if (invocation !== undefined) this.#add({ ...invocation, type: "fail" });
   }
 
-  /** Implements I1. */
-  failed(client: number, error: string): void {
-    const asked = this.#end(client);
-    if (asked === undefined) return;
-    this.#add({ ...asked, type: "info", error });
+  /** Records an unknown outcome, and retires the client's process ID (I1). */
+  recordUnknownOutcome(client: number, error: string): void {
+    const invocation = this.#end(client);
+    if (invocation === undefined) return;
+    this.#add({ ...invocation, type: "info", error });
     this.#processes.delete(client);
   }
 
-  /** Drops half of the keys until no more events are left, or else the latest events. */
+  /**
+   * Repeatedly drops half of the keys until at most `eventsMax` events remain. If that is not
+   * possible, drops the latest events.
+   */
   keepAtMost(eventsMax: number): void {
     while (this.#events.length > eventsMax && !this.#isFull) {
       if (this.#dropKeys()) continue;
@@ -89,20 +94,22 @@ export class HistoryLog {
   }
 
   #begin(client: number, f: HistoryFunction, key: Uint8Array, value?: string): void {
-    const text = textOfKey(key);
-    if (this.#isLeftOut(text)) return;
+    const text = formatHistoryKey(key);
+    if (this.#isDropped(text)) return;
     const process = this.#processes.get(client) ?? ++this.#lastProcess;
     this.#processes.set(client, process);
-    const asked = { process, f, key: text, ...(value === undefined ? {} : { value }) };
-    this.#open.set(client, asked);
-    this.#add({ ...asked, type: "invoke" });
+    const invocation = { process, f, key: text, ...(value === undefined ? {} : { value }) };
+    this.#pending.set(client, invocation);
+    this.#add({ ...invocation, type: "invoke" });
   }
 
-  /** Undefined if the key is left out. */
-  #end(client: number): Asked | undefined {
-    const asked = this.#open.get(client);
-    this.#open.delete(client);
-    return asked;
+  /**
+   * Removes and returns the client's pending operation, or undefined if its key has been dropped.
+   */
+  #end(client: number): Invocation | undefined {
+    const invocation = this.#pending.get(client);
+    this.#pending.delete(client);
+    return invocation;
   }
 
   #add(event: Omit<HistoryEvent, "index" | "time">): void {
@@ -112,41 +119,48 @@ export class HistoryLog {
     this.keepAtMost(this.#eventsMax);
   }
 
-  /** Implements I2. Returns false, and drops nothing, if no key would be left. */
+  /**
+   * Drops about half of the remaining keys (I2). Returns false, and drops nothing, if no key would
+   * remain.
+   */
   #dropKeys(): boolean {
-    const before = this.#leftOut;
+    const before = this.#dropMask;
     if (before >= HASH_MAX) return false;
-    this.#leftOut = before * 2 + 1;
-    const isKept = ({ key }: { readonly key: string }) => !this.#isLeftOut(key);
+    this.#dropMask = before * 2 + 1;
+    const isKept = ({ key }: { readonly key: string }) => !this.#isDropped(key);
     const kept = this.#events.filter(isKept);
     if (kept.length === 0) {
-      this.#leftOut = before;
+      this.#dropMask = before;
       return false;
     }
     this.#events = kept.map((event, index) => ({ ...event, index }));
-    for (const [client, asked] of this.#open) if (!isKept(asked)) this.#open.delete(client);
+    for (const [client, invocation] of this.#pending)
+      if (!isKept(invocation)) this.#pending.delete(client);
     return true;
   }
 
-  #isLeftOut(key: string): boolean {
-    return (hashOf(key) & this.#leftOut) !== 0;
+  #isDropped(key: string): boolean {
+    return (hashKey(key) & this.#dropMask) !== 0;
   }
 }
 
-/** Gives each value a unique name. */
-function nameOf(write: number): string {
+/** Returns a unique name for the value of a write. */
+function formatValueName(write: number): string {
   return `w${write}`;
 }
 
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
-/** Different for each key: one that is no text is told by its bytes. */
-export function textOfKey(key: Uint8Array): string {
+/**
+ * Formats a key as text, or in hexadecimal if it is not printable UTF-8, so that keys stay
+ * distinct.
+ */
+export function formatHistoryKey(key: Uint8Array): string {
   const text = decoder.decode(key);
   return /[\p{Cc}\ufffd]/u.test(text) ? `0x${Buffer.from(key).toString("hex")}` : text;
 }
 
-function hashOf(key: string): number {
+function hashKey(key: string): number {
   let hash = 0;
   for (let i = 0; i < key.length; i++) hash = Math.imul(hash ^ key.charCodeAt(i), 0x01000193);
   return hash >>> 16;

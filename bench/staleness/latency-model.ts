@@ -1,14 +1,17 @@
 // Latency models for messages between a coordinator and its replicas: those published for
-// production systems, and one of our own for a single network.
+// production systems, and ringbench's own model of a local network.
 
 import { LAN_DELAY } from "../../cluster/simulation/world/network.ts";
-import { unknownName } from "../../workloads/nearest.ts";
+import { describeUnknownName } from "../../workloads/nearest.ts";
 import { type Leg, MixtureLeg, TableLeg } from "./leg.ts";
 
 /** Latencies to a replica and back. */
 export interface Trip {
   readonly out: Leg;
-  /** Undefined when only round trips are known: both ways take equally long, and `out` is half. */
+  /**
+   * Undefined when only round-trip times are known. Both directions are then assumed to take
+   * equally long, and `out` is half of the round trip.
+   */
   readonly back: Leg | undefined;
 }
 
@@ -19,16 +22,17 @@ export interface Trip {
  * Source of the published ones: Bailis, Venkataraman, Franklin, Hellerstein, Stoica:
  * Probabilistically Bounded Staleness for Practical Partial Quorums, VLDB 2012, table 3, and the
  * authors' simulator. They give two shapes for Yammer's writes (3.35 and 3.5), of which 3.5
- * reproduces the figures of the paper.
+ * reproduces the paper's results.
  */
 export interface LatencyModel {
-  /** One line of text. */
+  /** A one-line description. */
   readonly description: string;
   readonly write: Trip;
   readonly read: Trip;
   /**
-   * Additional milliseconds of each leg to all replicas but one, which is close to the coordinator.
-   * It is chosen at random, independently for reads and writes. 0 treats all replicas alike.
+   * Additional milliseconds on each leg to every replica except one, which is close to the
+   * coordinator. That replica is chosen at random, independently for reads and writes. 0 treats all
+   * replicas alike.
    */
   readonly remoteMs: number;
   /**
@@ -66,18 +70,21 @@ const yammer = new MixtureLeg({
   shape: 3.8,
 });
 
-/** @param write to the replica; all other legs are alike */
-function modelOf(description: string, write: Leg, other: Leg, remoteMs = 0): LatencyModel {
+/** @param write the leg that carries a write to the replica; the other three legs use `other` */
+function createModel(description: string, write: Leg, other: Leg, remoteMs = 0): LatencyModel {
   const read = { out: other, back: other };
   return { description, write: { out: write, back: other }, read, remoteMs };
 }
 
 /** Models by their names in `--latency`. */
 export const PUBLISHED_MODELS: ReadonlyMap<string, LatencyModel> = new Map([
-  ["lnkd-ssd", modelOf("LinkedIn, SSDs", ssd, ssd)],
-  ["lnkd-disk", modelOf("LinkedIn, spinning disks", diskWrite, ssd)],
-  ["ymmr", modelOf("Yammer", yammerWrite, yammer)],
-  ["wan", modelOf("LinkedIn's disks, all replicas but one 75 ms away", diskWrite, ssd, 75)],
+  ["lnkd-ssd", createModel("LinkedIn, SSDs", ssd, ssd)],
+  ["lnkd-disk", createModel("LinkedIn, spinning disks", diskWrite, ssd)],
+  ["ymmr", createModel("Yammer", yammerWrite, yammer)],
+  [
+    "wan",
+    createModel("LinkedIn, spinning disks, all replicas but one 75 ms away", diskWrite, ssd, 75),
+  ],
 ]);
 
 const lan = new TableLeg(
@@ -86,14 +93,17 @@ const lan = new TableLeg(
 );
 
 /** Latencies between machines in a rack, as in the simulation. */
-const LAN = modelOf("machines in a rack", lan, lan);
+const LAN = createModel("machines in a rack", lan, lan);
 
 export const LATENCY_MODEL_NAMES: readonly string[] = ["lan", ...PUBLISHED_MODELS.keys()];
 
-/** Returns `lan` by default. Throws RangeError with the nearest name for an unknown one. */
-export function namedModel(name: string | undefined): LatencyModel {
+/**
+ * Returns `lan` by default. Throws RangeError for an unknown name, and suggests the closest match.
+ */
+export function getLatencyModel(name: string | undefined): LatencyModel {
   if (name === undefined || name === "lan") return LAN;
   const model = PUBLISHED_MODELS.get(name);
-  if (model === undefined) throw new RangeError(unknownName("model", name, LATENCY_MODEL_NAMES));
+  if (model === undefined)
+    throw new RangeError(describeUnknownName("model", name, LATENCY_MODEL_NAMES));
   return model;
 }

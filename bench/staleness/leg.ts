@@ -1,18 +1,20 @@
-// The latency distribution of one leg of a request, in milliseconds.
+// The latency distribution of one leg of a request (a one-way message), in milliseconds.
 
 import assert from "node:assert";
 
 /** A source of random numbers. */
-interface Chance {
+interface UniformRandom {
   /** Draws uniformly from [0, 1). */
   nextDouble(): number;
 }
 
 /** A component of a distribution with known quantiles. */
-interface LegPart {
+interface LegComponent {
   /** Weight of the component; those of a leg add up to 1. */
   readonly share: number;
-  /** Latency in milliseconds that a share `tail` of the component exceeds, 0 < tail <= 1. */
+  /**
+   * The latency in milliseconds that the fraction `tail` of the component exceeds, 0 < tail <= 1.
+   */
   quantileMs(tail: number): number;
 }
 
@@ -20,14 +22,14 @@ export interface Leg {
   /** P(latency > ms); 1 for a negative `ms`. */
   survival(ms: number): number;
   /** Draws a latency in milliseconds. */
-  drawMs(random: Chance): number;
-  readonly parts: readonly LegPart[];
+  drawMs(random: UniformRandom): number;
+  readonly parts: readonly LegComponent[];
   /** Differences of up to this many milliseconds are artefacts and count as equal; at least 0. */
   readonly slackMs: number;
 }
 
 interface MixtureParameters {
-  /** Weight of the exponential part, 0 < share < 1. */
+  /** Weight of the exponential component, strictly between 0 and 1. */
   readonly exponentialShare: number;
   readonly ratePerMs: number;
   /** Smallest latency of the Pareto part in milliseconds. */
@@ -37,7 +39,7 @@ interface MixtureParameters {
 
 /** A mixture of an exponential and a Pareto distribution, as fitted to the published systems. */
 export class MixtureLeg implements Leg {
-  readonly parts: readonly LegPart[];
+  readonly parts: readonly LegComponent[];
   readonly slackMs = 0;
   readonly #exponentialShare: number;
   readonly #ratePerMs: number;
@@ -46,8 +48,8 @@ export class MixtureLeg implements Leg {
 
   constructor(parameters: MixtureParameters) {
     const { exponentialShare, ratePerMs, scaleMs, shape } = parameters;
-    assert(exponentialShare > 0 && exponentialShare < 1, "both parts have a share");
-    assert(ratePerMs > 0 && scaleMs > 0 && shape > 0, "parameters are positive");
+    assert(exponentialShare > 0 && exponentialShare < 1, "exponentialShare must be in (0, 1)");
+    assert(ratePerMs > 0 && scaleMs > 0 && shape > 0, "rate, scale and shape must be positive");
     this.#exponentialShare = exponentialShare;
     this.#ratePerMs = ratePerMs;
     this.#scaleMs = scaleMs;
@@ -66,10 +68,10 @@ export class MixtureLeg implements Leg {
     return exponential + (1 - share) * (this.#scaleMs / ms) ** this.#shape;
   }
 
-  drawMs(random: Chance): number {
+  drawMs(random: UniformRandom): number {
     const share = this.#exponentialShare;
     const uniform = random.nextDouble();
-    // Once the draw has selected the part, its remainder is again uniform over [0, 1).
+    // The draw selects the component; rescaled, it is again uniform over [0, 1).
     if (uniform < share) return this.#exponentialMs(1 - uniform / share);
     return this.#paretoMs(1 - (uniform - share) / (1 - share));
   }
@@ -83,31 +85,34 @@ export class MixtureLeg implements Leg {
   }
 }
 
-/** Equal latencies of a table are separated by a nanosecond, which no clock can measure. */
-const APART_MS = 1e-6;
+/** Equal latencies in a table are moved apart by one nanosecond, which is too small to measure. */
+const MIN_GAP_MS = 1e-6;
 
 /** Measured latencies: a table of quantiles with linear interpolation. */
 export class TableLeg implements Leg {
-  readonly parts: readonly LegPart[];
+  readonly parts: readonly LegComponent[];
   readonly slackMs: number;
   readonly #quantiles: Float64Array;
   readonly #latenciesMs: Float64Array;
 
   /**
-   * @param quantiles strictly ascending from 0 to 1.
-   * @param latenciesMs one for each quantile, from 0, never descending.
+   * @param quantiles strictly increasing from 0 to 1.
+   * @param latenciesMs one per quantile, non-negative and non-decreasing.
    */
   constructor(quantiles: readonly number[], latenciesMs: readonly number[]) {
     const { length } = quantiles;
-    assert(length >= 2 && length === latenciesMs.length, "two rows or more, all whole");
-    assert(quantiles[0] === 0 && quantiles[length - 1] === 1, "from the least to the greatest");
+    assert(
+      length >= 2 && length === latenciesMs.length,
+      "a latency table needs at least 2 quantiles, each with a latency",
+    );
+    assert(quantiles[0] === 0 && quantiles[length - 1] === 1, "quantiles must range from 0 to 1");
     this.#quantiles = Float64Array.from(quantiles);
     this.#latenciesMs = Float64Array.from(latenciesMs);
-    // A distribution without jumps has no ties between replicas, whose order would matter.
+    // Make the distribution continuous, so that replicas never tie and their order does not matter.
     let slackMs = 0;
     for (let row = 1; row < length; row++) {
-      const least = this.#latenciesMs[row - 1]! + APART_MS;
-      if (this.#latenciesMs[row]! < least) this.#latenciesMs[row] = least;
+      const minimumMs = this.#latenciesMs[row - 1]! + MIN_GAP_MS;
+      if (this.#latenciesMs[row]! < minimumMs) this.#latenciesMs[row] = minimumMs;
       slackMs = Math.max(slackMs, this.#latenciesMs[row]! - latenciesMs[row]!);
     }
     this.slackMs = slackMs;
@@ -119,29 +124,29 @@ export class TableLeg implements Leg {
     const last = latencies.length - 1;
     if (ms <= latencies[0]!) return 1;
     if (ms >= latencies[last]!) return 0;
-    const row = rowBelow(latencies, ms);
+    const row = findRowAtOrBelow(latencies, ms);
     const from = latencies[row]!;
-    const part = (ms - from) / (latencies[row + 1]! - from);
+    const fraction = (ms - from) / (latencies[row + 1]! - from);
     const quantile = this.#quantiles[row]!;
-    return 1 - quantile - part * (this.#quantiles[row + 1]! - quantile);
+    return 1 - quantile - fraction * (this.#quantiles[row + 1]! - quantile);
   }
 
-  drawMs(random: Chance): number {
+  drawMs(random: UniformRandom): number {
     return this.#quantileMs(random.nextDouble());
   }
 
   #quantileMs(quantile: number): number {
     const quantiles = this.#quantiles;
-    const row = rowBelow(quantiles, quantile);
+    const row = findRowAtOrBelow(quantiles, quantile);
     const from = quantiles[row]!;
-    const part = (quantile - from) / (quantiles[row + 1]! - from);
+    const fraction = (quantile - from) / (quantiles[row + 1]! - from);
     const latency = this.#latenciesMs[row]!;
-    return latency + part * (this.#latenciesMs[row + 1]! - latency);
+    return latency + fraction * (this.#latenciesMs[row + 1]! - latency);
   }
 }
 
-/** Index of the last row with a value up to `value`, clamped to the first and the last but one. */
-function rowBelow(ascending: Float64Array, value: number): number {
+/** Returns the index of the last row whose value is at most `value`, clamped to [0, length - 2]. */
+function findRowAtOrBelow(ascending: Float64Array, value: number): number {
   let low = 0;
   let high = ascending.length - 2;
   while (low < high) {

@@ -1,48 +1,49 @@
-// Detects stale reads and lost updates. A single process sends all operations, so it knows every
-// write, when it was acknowledged, and what later reads must return.
+// Detects stale reads and lost updates. A single process sends all operations, so it has a record
+// of every write and its acknowledgement time, and can determine what later reads must return.
 //
 // Definitions (also in docs/quorums.md):
-//  - A read is stale when it misses a write that was acknowledged before the read began. With
-//    siblings, that means that no returned value has seen the write; otherwise, that the write had
-//    replaced the returned value.
-//  - An update is lost when it was acknowledged, no value at the end has seen it, and neither has
-//    any other write.
+//  - A read is stale if it misses a write that was acknowledged before the read began. With
+//    siblings, that means that no returned value is the write or descends from it; without
+//    siblings, that the write had superseded the returned value.
+//  - An update is lost if it was acknowledged, but neither a final value nor any other write
+//    descends from it.
 //
-// Two guarantees are for each client alone, as its session, and for each key (Terry et al., Session
-// Guarantees for Weakly Consistent Replicated Data, PDIS 1994; jepsen.io/consistency has them as
-// models of a single process):
-//  - Read your writes: a read that follows a write in a session sees the state with that write.
-//  - Monotonic reads: a read sees every write that an earlier read of its session had reflected.
-// A state has a write also if a later one has replaced or deleted it. Of two concurrent writes a
-// store with a single value keeps either one, and no client sees which is the later: a read that
-// finds the other one breaks neither guarantee. Quorums with R + W > N keep the first. They keep
-// the second only if reads repair what they find before they answer: while a write is under way,
-// one read may find it and the next one may not.
+// Two session guarantees are checked per client and key (Terry et al., Session Guarantees for
+// Weakly Consistent Replicated Data, PDIS 1994; jepsen.io/consistency lists them as single-process
+// models):
+//  - Read your writes: a read reflects all earlier writes of its session.
+//  - Monotonic reads: a read reflects every write that an earlier read of its session reflected.
+// A read also reflects a write if a later write has superseded or deleted it. A store without
+// siblings keeps either of two concurrent writes, and clients cannot determine their order, so a
+// read that returns the other write violates neither guarantee. Quorums with R + W > N provide read
+// your writes. They provide monotonic reads only with blocking read repair: otherwise, while a
+// write is in flight, one read may return it and the next may not.
 //
 // Invariants:
 //  I1. A client has at most one operation in progress.
-//  I2. Only acknowledged writes can be missed. Failed ones may appear later, which is no violation.
+//  I2. Only acknowledged writes can be missed. A failed write may take effect later, which is not a
+//      violation.
 
 import assert from "node:assert";
 import type { Clock } from "../../engines/storage/machine.ts";
 import { Histogram } from "../../reports/hdr/histogram.ts";
 import type { Staleness } from "../../reports/model/result.ts";
-import { atSeat, CENTRE } from "../measure/centres.ts";
-import { wilson } from "./confidence.ts";
-import { type HistoryLog, textOfKey } from "./history-log.ts";
+import { DEFAULT_CENTRE, selectForClient } from "../measure/centres.ts";
+import { computeWilsonInterval } from "./confidence.ts";
+import { formatHistoryKey, type HistoryLog } from "./history-log.ts";
 import {
-  BEFORE,
+  appendStamp,
   isCovered,
   KeyWrites,
   NO_WRITES,
   NOTHING_READ,
-  numbersOf,
-  stamped,
+  PREEXISTING_WRITE,
+  readWriteNumbers,
   VersionedWrite,
 } from "./key-writes.ts";
 
 /** The current operation of a client. */
-interface Open {
+interface PendingOperation {
   readonly keyNumber: number;
   readonly writes: KeyWrites | undefined;
   readonly startNs: number;
@@ -52,28 +53,29 @@ interface Open {
   readonly write: VersionedWrite | undefined;
 }
 
-/** Reads in one data centre. */
-interface ReaderCentre {
+/** Read counters of one data centre. */
+interface CentreReadCounts {
   readonly name: string;
   reads: number;
   staleReads: number;
 }
 
-/** Who reads every key when all is over. */
-const LAST_READER = -1;
+/** The client ID under which the final read of every key is recorded. */
+const FINAL_READ_CLIENT = -1;
 
 export class StalenessOracle {
   readonly #clock: Clock;
   /** Whether the store keeps concurrent writes as siblings. */
   readonly #keepsSiblings: boolean;
   readonly #keys = new Map<number, KeyWrites>();
-  /** By client, the one that began first in front. */
-  readonly #open = new Map<number, Open>();
-  readonly #centres: readonly ReaderCentre[];
-  /** Set it before the first operation. */
+  /** The operation in progress of each client, oldest first. */
+  readonly #pending = new Map<number, PendingOperation>();
+  readonly #centres: readonly CentreReadCounts[];
+  /** Optional log of all operations. Must be set before the first operation. */
   history: HistoryLog | undefined;
   /** Time from the acknowledgement of the newest write to the start of a read of its key. */
   readonly gapsNs = new Histogram();
+  /** For each stale read, the time since the oldest write that it missed was acknowledged. */
   readonly #behindNs = new Histogram();
   #lastNumber = 0;
   #reads = 0;
@@ -82,18 +84,22 @@ export class StalenessOracle {
   #writes = 0;
   #writesMissed = 0;
   #lostUpdates = 0;
-  /** Those that no client has undone. */
+  /**
+   * Lost updates that no client overwrote: the final read shows that the store itself lost them.
+   */
   #gone = 0;
-  /** Those from before the measurement. */
+  /** Like `#gone`, but for writes that were acknowledged before the measurement began. */
   #goneEarlier = 0;
+  /** A timeline of the first write that `#gone` counts. */
   #goneExample: readonly string[] | undefined;
   /** When the measurement began. */
   #startNs = 0;
+  /** Number of reads that violated read your writes. */
   #ownWritesMissed = 0;
-  #readsGoneBack = 0;
+  #monotonicReadViolations = 0;
 
-  /** @param centres The data centre of each client */
-  constructor(clock: Clock, keepsSiblings: boolean, centres: readonly string[] = [CENTRE]) {
+  /** @param centres the data centres with clients; clients are assigned to them round-robin */
+  constructor(clock: Clock, keepsSiblings: boolean, centres: readonly string[] = [DEFAULT_CENTRE]) {
     this.#clock = clock;
     this.#keepsSiblings = keepsSiblings;
     this.#centres = centres.map((name) => ({ name, reads: 0, staleReads: 0 }));
@@ -109,7 +115,7 @@ export class StalenessOracle {
   }
 
   /** All written keys, for the final reads. */
-  written(): IterableIterator<KeyWrites> {
+  listWrittenKeys(): IterableIterator<KeyWrites> {
     return this.#keys.values();
   }
 
@@ -120,7 +126,7 @@ export class StalenessOracle {
     this.#behindNs.reset();
     this.#reads = this.#staleReads = this.#versionsBehindMax = 0;
     this.#writes = this.#writesMissed = this.#lostUpdates = 0;
-    this.#ownWritesMissed = this.#readsGoneBack = 0;
+    this.#ownWritesMissed = this.#monotonicReadViolations = 0;
     for (const centre of this.#centres) centre.reads = centre.staleReads = 0;
   }
 
@@ -131,26 +137,27 @@ export class StalenessOracle {
     this.#begin(client, { keyNumber, writes, newest, write: undefined });
   }
 
-  /** Returns the writes that the read found, as context for a following write. */
+  /** Returns the writes that the read observed, as the context for a subsequent write. */
   endRead(client: number, values: readonly Uint8Array[]): readonly VersionedWrite[] {
     const { keyNumber, newest, startNs } = this.#end(client);
-    const centre = atSeat(this.#centres, client);
+    const centre = selectForClient(this.#centres, client);
     this.#reads++;
     centre.reads++;
     // The first write of the key may have begun after the read.
     const writes = this.#keys.get(keyNumber);
-    this.history?.done(client, numbersOf(values, writes));
+    this.history?.recordSuccess(client, readWriteNumbers(values, writes));
     if (writes === undefined) return NO_WRITES;
-    const found = writes.found(values);
-    if (newest.length > 0 && this.#judge(writes, newest, found, startNs)) centre.staleReads++;
-    this.#judgeSession(client, writes, found);
+    const found = writes.identifyWrites(values);
+    if (newest.length > 0 && this.#checkStaleness(writes, newest, found, startNs))
+      centre.staleReads++;
+    this.#checkSessionGuarantees(client, writes, found);
     return found;
   }
 
   /**
-   * @param seen writes that were read before; undefined to replace whatever exists.
+   * @param seen the writes that the preceding read observed; undefined for a blind write.
    * @param value undefined for a delete.
-   * @returns the value to write
+   * @returns the value to send, stamped with the write's number
    */
   beginWrite(
     client: number,
@@ -166,79 +173,82 @@ export class StalenessOracle {
     }
     const { newest } = writes;
     const isBlind = seen === undefined;
-    // The read found nothing: a delete that is under way may be the reason, or may come later.
-    const after = seen?.filter(({ isDelete, ackedNs }) => !isDelete || Number.isFinite(ackedNs));
-    const replaced = isBlind && this.#keepsSiblings ? NO_WRITES : (after ?? newest);
+    // If the read found no value, `seen` lists all deletes that could explain that. An
+    // unacknowledged delete may still take effect later, so it does not count as superseded.
+    const superseded = seen?.filter(
+      ({ isDelete, ackedNs }) => !isDelete || Number.isFinite(ackedNs),
+    );
+    const replaced = isBlind && this.#keepsSiblings ? NO_WRITES : (superseded ?? newest);
     const write = new VersionedWrite(++this.#lastNumber, client, !isBlind);
     write.hasFoundNothing = seen?.some(({ isDelete }) => isDelete) ?? false;
     write.isDelete = value === undefined;
     write.startNs = this.#clock.now();
-    const [oldest] = this.#open.values();
+    const [oldest] = this.#pending.values();
     writes.begin(write, replaced, oldest?.startNs ?? write.startNs);
     this.#begin(client, { keyNumber, writes, newest, write });
     this.history?.write(client, key, write.isDelete ? undefined : write.number);
-    return value === undefined ? undefined : stamped(value, write.number);
+    return value === undefined ? undefined : appendStamp(value, write.number);
   }
 
   endWrite(client: number): void {
     const { writes, newest, write } = this.#end(client);
     this.#writes++;
-    // A single value replaces all others, even those that an update had not seen.
+    // Without siblings, a write replaces all other values, even those that it has not seen.
     if (!this.#keepsSiblings) {
       for (const each of new Set([...newest, ...writes!.newest])) {
-        // The other one may have seen this one before it was acknowledged.
+        // The other write may have superseded this one before this one was acknowledged.
         if (!write!.isUpdate || write!.isBefore(each) || isCovered(each, [write!])) continue;
         if (each.isDelete && write!.hasFoundNothing) continue;
-        this.#lose(each);
+        this.#markLost(each);
       }
       writes!.replace(write!, newest);
     }
     writes!.acknowledge(write!, this.#clock.now());
-    this.history?.done(client);
+    this.history?.recordSuccess(client);
   }
 
-  /** Ends a write that the store has refused, and that never happened. */
-  refuse(client: number): void {
+  /** Ends a write that the store rejected, and that therefore had no effect. */
+  endRejectedWrite(client: number): void {
     const { writes, write } = this.#end(client);
     writes!.forget(write!);
-    this.history?.refused(client);
+    this.history?.recordRejection(client);
   }
 
   /** Ends any operation whose outcome is unknown (I2). */
   fail(client: number, error: string): void {
-    const open = this.#open.get(client);
-    if (open === undefined) return;
-    this.#open.delete(client);
-    if (open.write !== undefined) open.writes!.setAside(open.write);
-    this.history?.failed(client, error);
+    const operation = this.#pending.get(client);
+    if (operation === undefined) return;
+    this.#pending.delete(client);
+    if (operation.write !== undefined) operation.writes!.trackFailed(operation.write);
+    this.history?.recordUnknownOutcome(client, error);
   }
 
   /** Compares the final values of a key with its writes. */
-  endKey(writes: KeyWrites, values: readonly Uint8Array[]): void {
-    this.history?.read(LAST_READER, writes.key);
-    this.history?.done(LAST_READER, numbersOf(values, writes));
-    const found = writes.found(values);
+  checkFinalValues(writes: KeyWrites, values: readonly Uint8Array[]): void {
+    this.history?.read(FINAL_READ_CLIENT, writes.key);
+    this.history?.recordSuccess(FINAL_READ_CLIENT, readWriteNumbers(values, writes));
+    const found = writes.identifyWrites(values);
     for (const write of writes.newest) {
       if (write.isLost || !this.#isMissed(write, found, writes)) continue;
-      this.#lose(write);
-      // Records of the load are not among the writes that are counted.
+      this.#markLost(write);
+      // Writes from the load phase or the warm-up are counted separately.
       if (write.ackedNs <= this.#startNs) {
         this.#goneEarlier++;
         continue;
       }
       this.#gone++;
-      this.#goneExample ??= this.#historyOf(write, writes.key, values);
+      this.#goneExample ??= this.#describeLostWrite(write, writes.key, values);
     }
   }
 
-  figures(): Staleness {
+  computeStaleness(): Staleness {
     const behind = this.#behindNs;
     const [p50, p99] = behind.valuesAtPercentiles([50, 99]);
     return {
       reads: this.#reads,
       staleReads: this.#staleReads,
-      interval: wilson(this.#staleReads, this.#reads),
-      ...(this.#centres.length === 1 ? {} : { centres: this.#byCentre() }),
+      interval: computeWilsonInterval(this.#staleReads, this.#reads),
+      ...(this.#centres.length === 1 ? {} : { centres: this.#countByCentre() }),
       versionsBehindMax: this.#versionsBehindMax,
       ...(behind.totalCount === 0
         ? {}
@@ -250,30 +260,33 @@ export class StalenessOracle {
       ...(this.#goneEarlier > 0 && { goneEarlier: this.#goneEarlier }),
       ...(this.#goneExample && { goneExample: [...this.#goneExample] }),
       ownWritesMissed: this.#ownWritesMissed,
-      readsGoneBack: this.#readsGoneBack,
+      readsGoneBack: this.#monotonicReadViolations,
     };
   }
 
-  #byCentre(): Staleness["centres"] {
+  #countByCentre(): Staleness["centres"] {
     const counts = this.#centres.map(({ name, reads, staleReads }) => {
       return [name, { reads, staleReads }] as const;
     });
     return Object.fromEntries(counts);
   }
 
-  #begin(client: number, open: Pick<Open, "keyNumber" | "writes" | "newest" | "write">): void {
-    this.#open.set(client, { ...open, startNs: this.#clock.now() });
+  #begin(
+    client: number,
+    operation: Pick<PendingOperation, "keyNumber" | "writes" | "newest" | "write">,
+  ): void {
+    this.#pending.set(client, { ...operation, startNs: this.#clock.now() });
   }
 
-  #end(client: number): Open {
-    const open = this.#open.get(client);
-    assert(open !== undefined, "I1: what ends has begun");
-    this.#open.delete(client);
-    return open;
+  #end(client: number): PendingOperation {
+    const operation = this.#pending.get(client);
+    assert(operation !== undefined, "I1: the client has no operation in progress");
+    this.#pending.delete(client);
+    return operation;
   }
 
-  /** Returns whether the read is stale. */
-  #judge(
+  /** Returns whether the read is stale, and updates the staleness statistics. */
+  #checkStaleness(
     writes: KeyWrites,
     newest: readonly VersionedWrite[],
     found: readonly VersionedWrite[],
@@ -283,7 +296,7 @@ export class StalenessOracle {
     const isMissed = (write: VersionedWrite) => this.#isMissed(write, found, writes);
     if (!newest.some(isMissed)) return false;
     this.#staleReads++;
-    const missed = writes.known().filter((write) => {
+    const missed = writes.listKnownWrites().filter((write) => {
       return write.ackedNs <= startNs && isCovered(write, newest) && isMissed(write);
     });
     for (const write of missed) {
@@ -295,40 +308,49 @@ export class StalenessOracle {
     return true;
   }
 
-  #judgeSession(client: number, writes: KeyWrites, found: readonly VersionedWrite[]): void {
+  #checkSessionGuarantees(
+    client: number,
+    writes: KeyWrites,
+    found: readonly VersionedWrite[],
+  ): void {
     const isMissed = (write: VersionedWrite) => this.#isMissed(write, found, writes);
     if (writes.own.get(client)?.some(isMissed)) this.#ownWritesMissed++;
     const { values, deletes } = writes.read.get(client) ?? NOTHING_READ;
     const missed = values.filter(isMissed);
-    // Of several deletes, any one may have been why an earlier read found nothing.
+    // Any of several deletes could explain why an earlier read found no value, so a violation
+    // requires that this read misses all of them.
     const isUndone = deletes.length > 0 && deletes.every(isMissed);
-    if (missed.length > 0 || isUndone) this.#readsGoneBack++;
-    // What was found once is missed by every later read without it.
+    if (missed.length > 0 || isUndone) this.#monotonicReadViolations++;
+    // Keep the missed writes, so that every later read that misses them also counts as a violation.
     writes.read.set(client, {
-      values: [...missed, ...found.filter((each) => !each.isDelete && each !== BEFORE)],
+      values: [...missed, ...found.filter((each) => !each.isDelete && each !== PREEXISTING_WRITE)],
       deletes: isUndone ? deletes : found.filter(({ isDelete }) => isDelete),
     });
   }
 
   #isMissed(write: VersionedWrite, found: readonly VersionedWrite[], writes: KeyWrites): boolean {
     if (!this.#keepsSiblings) return found.every((each) => each.isBefore(write));
-    // A delete leaves no value. It is missed when a read finds a value that it had deleted.
+    // A delete leaves no value, so it counts as missed if a read returns a value that it deleted.
     if (write.isDelete) return found.some((each) => !each.isDelete && isCovered(each, [write]));
     return !isCovered(write, found) && !isCovered(write, writes.deletes());
   }
 
-  #historyOf(write: VersionedWrite, key: Uint8Array, values: readonly Uint8Array[]): string[] {
-    const what = write.isDelete ? "delete" : "write";
+  #describeLostWrite(
+    write: VersionedWrite,
+    key: Uint8Array,
+    values: readonly Uint8Array[],
+  ): string[] {
+    const operationName = write.isDelete ? "delete" : "write";
     const seconds = ((write.ackedNs - this.#startNs) / 1e9).toFixed(3);
-    const name = textOfKey(key);
-    const left = values.length === 0 ? "has no value" : "has the value of an earlier write";
+    const name = formatHistoryKey(key);
+    const finalState = values.length === 0 ? "has no value" : "has the value of an earlier write";
     return [
-      `${seconds} s: the ${what} of ${name} by client ${write.client} is acknowledged`,
-      `at the end: ${name} ${left}`,
+      `${seconds} s: the ${operationName} of ${name} by client ${write.client} is acknowledged`,
+      `at the end: ${name} ${finalState}`,
     ];
   }
 
-  #lose(write: VersionedWrite): void {
+  #markLost(write: VersionedWrite): void {
     if (write.isLost) return;
     write.isLost = true;
     this.#lostUpdates++;

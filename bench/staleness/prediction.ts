@@ -1,25 +1,27 @@
-// Probabilistically Bounded Staleness for every R and W: latencies, computed by integration, and
-// the probability that a read sees a write, sampled with a seed.
+// Computes Probabilistically Bounded Staleness (PBS) for every R and W: latencies by numerical
+// integration, and the probability that a read sees a write by seeded Monte Carlo sampling.
 
 import { Random } from "../../workloads/random.ts";
 import type { LatencyModel } from "./latency-model.ts";
-import { fallsTo, waitQuantilesMs } from "./trip-latency.ts";
+import { computeWaitQuantilesMs, findThresholdCrossing } from "./trip-latency.ts";
 import { WarsSamples } from "./wars-samples.ts";
 
-/** Largest N, since every R and W is computed. */
+/**
+ * The largest supported N. It is limited because all N * N combinations of R and W are computed.
+ */
 export const REPLICAS_MAX = 25;
-/** Largest product of samples and replicas; each takes 25 bytes. */
+/** The maximum of samples * replicas. Each draw takes 25 bytes of memory. */
 export const DRAWS_MAX = 4e7;
 
-const TAIL = 0.001;
-/** Well below the sampling error. */
+const TAIL_PROBABILITY = 0.001;
+/** Relative tolerance of the search for t999Ms, well below the sampling error. */
 const TOLERANCE = 1e-5;
 
 interface PredictionOptions {
   readonly model: LatencyModel;
   /** N, 1 to REPLICAS_MAX. */
   readonly replicas: number;
-  /** Number of samples, at least 1; multiplied by the replicas at most DRAWS_MAX. */
+  /** Number of samples, at least 1. samples * replicas must not exceed DRAWS_MAX. */
   readonly samples: number;
   /** Integer from 0 to 2^53 - 1. */
   readonly seed: number;
@@ -38,22 +40,22 @@ export interface PredictionRow {
   /** 99.9th percentile of the read latency in milliseconds. */
   readonly readP999Ms: number;
   readonly writeP999Ms: number;
-  /** P(a read sees a write that was acknowledged when the read began). */
+  /** P(a read that starts at the moment when a write is acknowledged sees that write). */
   readonly pConsistentAtZero: number;
   /** Shortest time after the acknowledgement at which 99.9 % of reads see the write. */
   readonly t999Ms: number;
 }
 
-/** Gives t999Ms of the published models within half a percent, using 75 MB. */
-export function defaultSamples(replicas: number): number {
+/** Returns enough samples to estimate t999Ms of the published models within 0.5 %, in 75 MB. */
+export function getDefaultSampleCount(replicas: number): number {
   return Math.min(1_000_000, Math.floor(3_000_000 / replicas));
 }
 
 /** One row for each 1 <= R, W <= N, ordered by R and then W. */
-export function predict(options: PredictionOptions): PredictionRow[] {
+export function predictStaleness(options: PredictionOptions): PredictionRow[] {
   const { model, replicas, samples, seed, onProgress } = options;
-  const readsMs = waitQuantilesMs(model.read, model, replicas, TAIL);
-  const writesMs = waitQuantilesMs(model.write, model, replicas, TAIL);
+  const readsMs = computeWaitQuantilesMs(model.read, model, replicas, TAIL_PROBABILITY);
+  const writesMs = computeWaitQuantilesMs(model.write, model, replicas, TAIL_PROBABILITY);
   const rows: PredictionRow[] = [];
   const wars = new WarsSamples({
     model,
@@ -64,8 +66,8 @@ export function predict(options: PredictionOptions): PredictionRow[] {
   });
   for (let r = 1; r <= replicas; r++) {
     for (let w = 1; w <= replicas; w++) {
-      const misses = wars.misses(r, w);
-      const missAt = (tMs: number) => misses.probability(tMs);
+      const misses = wars.selectMisses(r, w);
+      const missAt = (tMs: number) => misses.computeProbability(tMs);
       rows.push({
         n: replicas,
         r,
@@ -73,7 +75,7 @@ export function predict(options: PredictionOptions): PredictionRow[] {
         readP999Ms: readsMs[r - 1]!,
         writeP999Ms: writesMs[w - 1]!,
         pConsistentAtZero: 1 - missAt(0),
-        t999Ms: fallsTo(missAt, TAIL, TOLERANCE),
+        t999Ms: findThresholdCrossing(missAt, TAIL_PROBABILITY, TOLERANCE),
       });
       onProgress?.({ samplesDrawn: samples, rowsDone: rows.length });
     }
@@ -89,12 +91,12 @@ export function predict(options: PredictionOptions): PredictionRow[] {
  * read misses each of the last k versions with the same probability. The result is exactly 0 only
  * if a miss is impossible; 1 minus a tiny result would be rounded to 1.
  */
-export function missesVersions(n: number, r: number, w: number, k: number): number {
-  return missProbability(n, r, w) ** k;
+export function computeKStalenessProbability(n: number, r: number, w: number, k: number): number {
+  return computeMissProbability(n, r, w) ** k;
 }
 
 /** P(none of R replicas is among the W that have the write): C(N-W, R) / C(N, R). */
-function missProbability(n: number, r: number, w: number): number {
+function computeMissProbability(n: number, r: number, w: number): number {
   let miss = 1;
   for (let i = 0; i < r; i++) miss *= Math.max(0, n - w - i) / (n - i);
   return miss;

@@ -1,33 +1,39 @@
-// Judges whether what clients saw is linearizable, with each record as a register.
+// Checks whether the recorded history is linearizable, treating each record as a register.
 
 import { checkLinearizability } from "../../cluster/checking/linearizability.ts";
-import { shortestViolation } from "../../cluster/checking/shortest.ts";
+import { findMinimalViolation } from "../../cluster/checking/shortest.ts";
 import type { Linearizable } from "../../reports/model/result.ts";
 import type { HistoryLog } from "./history-log.ts";
 
-/** Configurations for each record that is also deleted; all others need no search. */
+/**
+ * The maximum number of states to search per record. Only records that are also deleted require a
+ * search.
+ */
 const STATES_MAX = 200_000;
 
-export function judgeRegisters({ events }: Pick<HistoryLog, "events">): Linearizable {
+export function checkRegisterHistory({ events }: Pick<HistoryLog, "events">): Linearizable {
   const options = { model: "register", statesMax: STATES_MAX } as const;
   const { linearizable, operations, violations } = checkLinearizability(events, options);
-  const [broken] = violations;
+  const [firstViolation] = violations;
   const keys = new Set(events.map(({ key }) => key)).size;
   const verdict = { verdict: linearizable, operations, keys };
-  if (broken === undefined) return verdict;
-  const example = shortestViolation(events.filter(({ key }) => key === broken.key));
-  return { ...verdict, example: example.map(describe) };
+  if (firstViolation === undefined) return verdict;
+  const example = findMinimalViolation(events.filter(({ key }) => key === firstViolation.key));
+  return { ...verdict, example: example.map(describeOperation) };
 }
 
-function describe({ invoke, completion }: ReturnType<typeof shortestViolation>[number]): string {
+function describeOperation({
+  invoke,
+  completion,
+}: ReturnType<typeof findMinimalViolation>[number]): string {
   const { f, key, value, process, time } = invoke;
   const seconds = (ns: number) => `${(ns / 1e9).toFixed(6)} s`;
-  const end = completion?.type === "ok" ? seconds(completion.time) : "no answer";
-  const did = {
-    get: `reads ${key} and finds ${completion?.value ?? "nothing"}`,
+  const end = completion?.type === "ok" ? seconds(completion.time) : "no response";
+  const actions = {
+    get: `reads ${completion?.value ?? "nothing"} from ${key}`,
     put: `writes ${value} to ${key}`,
     delete: `deletes ${key}`,
     cas: `changes ${key}`,
   };
-  return `${seconds(time)} to ${end}: client ${process} ${did[f]}`;
+  return `${seconds(time)} to ${end}: client ${process} ${actions[f]}`;
 }

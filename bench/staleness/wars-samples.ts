@@ -1,21 +1,22 @@
-// WARS: a write goes to all N replicas and is acknowledged after W answers; at a time t later, a
-// read goes to all N and uses the first R answers. It is consistent when at least one of these
-// replicas received the write before the read. Source: Bailis et al., VLDB 2012, section 4.1; the
-// sign is that of the authors' programs (acknowledged + t + R >= W; the text of the CACM version
-// has <=).
+// The WARS model has four latencies per replica: write (W), acknowledgement (A), read (R) and
+// response (S). A write goes to all N replicas and is acknowledged after W responses. A time t
+// later, a read goes to all N and uses the first R responses. The read is consistent if at least
+// one of these replicas received the write before the read. Source: Bailis et al., VLDB 2012,
+// section 4.1. The direction of the inequality follows the authors' code (acknowledged + t + R >=
+// W); the text of the CACM version has <=.
 //
-//  1. Draw W, A, R, S for each replica; order the replicas by W + A and by R + S.
-//  2. If a replica is among the first W by the one and the first R by the other, the read is
-//     consistent at any t, and the sample counts as 0.
-//  3. Otherwise the acknowledgements of all R replicas were late. Nothing else is known about their
-//     writes: W was longer than `acknowledged - A`, independently for each. So the sample counts
-//     not as 0 or 1, but with the probability, given all other draws, that all R writes arrive
-//     after their reads (conditional Monte Carlo):
+//  1. Draw W, A, R, S for each replica, and order the replicas by W + A and by R + S.
+//  2. If a replica is both in the write quorum and in the read quorum, the read is consistent at
+//     any t, and the sample counts as 0.
+//  3. Otherwise all R replicas acknowledged late. The only thing known about their writes is that W
+//     was longer than `acknowledged - A`, independently for each. So instead of 0 or 1, the sample
+//     counts as the probability, given all other draws, that all R writes arrive after their reads
+//     (conditional Monte Carlo):
 //
 //        product of P(W > acknowledged + t + R) / P(W > acknowledged - A)
 //
-// Counting whole samples has the same mean, but needs 60 to 700 times as many for the same
-// precision at events that happen once in a thousand reads of the published models.
+// Counting each sample as 0 or 1 has the same mean. For the published models, however, it needs 60
+// to 700 times as many samples to estimate a 1-in-1000 event with the same precision.
 
 import assert from "node:assert";
 import type { Histogram } from "../../reports/hdr/histogram.ts";
@@ -35,26 +36,32 @@ interface WarsOptions {
 }
 
 /** Number of samples between two calls of `onDrawn`. */
-const BEAT = 1 << 14;
+const SAMPLES_PER_PROGRESS_UPDATE = 1 << 14;
 
 /** Samples of writes and reads, shared by all R and W. */
 export class WarsSamples {
   readonly #replicas: number;
   readonly #samples: number;
   readonly #leg: Leg;
-  /** For each sample the times from write to acknowledgement, ascending. */
+  /** For each sample, the replicas' write round-trip times (W + A), in ascending order. */
   readonly #ackedMs: Float64Array;
-  /** The other three list the replicas of each sample in the order of their answers to the read. */
+  /**
+   * Each replica's position in the order of acknowledgements. This array and the next two list the
+   * replicas of each sample in the order in which they respond to the read.
+   */
   readonly #ackRank: Uint8Array;
   /** A write misses the read if it takes longer than this plus the acknowledgement time plus t. */
   readonly #readMs: Float64Array;
-  /** A late write took at least the acknowledgement time (or half of it) minus this. */
+  /** A replica that acknowledged late had W > acknowledgement time * `#outShare` - this value. */
   readonly #backMs: Float64Array;
-  /** 1, or 1/2 if the ways out and back are halves of a round trip. */
+  /** 1, or 1/2 if the outbound and return legs are each half of one round trip. */
   readonly #outShare: number;
 
   constructor({ model, replicas, samples, random, onDrawn }: WarsOptions) {
-    assert(replicas >= 1 && replicas <= 255 && samples >= 1, "within the range");
+    assert(
+      replicas >= 1 && replicas <= 255 && samples >= 1,
+      "replicas must be 1 to 255, samples >= 1",
+    );
     this.#replicas = replicas;
     this.#samples = samples;
     this.#leg = model.write.out;
@@ -68,32 +75,33 @@ export class WarsSamples {
 
   #draw(model: LatencyModel, random: Random, onDrawn: (drawn: number) => void): void {
     const { write, read, remoteMs, isCoordinatorReplica = false } = model;
-    const hasHome = remoteMs > 0 || isCoordinatorReplica;
+    const hasLocalReplica = remoteMs > 0 || isCoordinatorReplica;
     const replicas = this.#replicas;
     const writeMs = new Float64Array(replicas);
     const outMs = new Float64Array(replicas);
-    const lessMs = new Float64Array(replicas);
+    const backOffsetMs = new Float64Array(replicas);
     const readMs = new Float64Array(replicas);
     const ranks = new Uint8Array(replicas);
     const byWrite = new Uint8Array(replicas);
     const byRead = new Uint8Array(replicas);
     for (let sample = 0, at = 0; sample < this.#samples; sample++) {
-      const writeHome = hasHome ? random.nextBelow(replicas) : 0;
-      const readHome = hasHome ? random.nextBelow(replicas) : 0;
+      const writeLocalReplica = hasLocalReplica ? random.nextBelow(replicas) : 0;
+      const readLocalReplica = hasLocalReplica ? random.nextBelow(replicas) : 0;
       for (let i = 0; i < replicas; i++) {
-        const writeFarMs = i === writeHome ? 0 : remoteMs;
-        const readFarMs = i === readHome ? 0 : remoteMs;
+        const writeFarMs = i === writeLocalReplica ? 0 : remoteMs;
+        const readFarMs = i === readLocalReplica ? 0 : remoteMs;
         let w = write.out.drawMs(random) + writeFarMs;
         let a = write.back === undefined ? w : write.back.drawMs(random) + writeFarMs;
         let r = read.out.drawMs(random) + readFarMs;
         let s = read.back === undefined ? r : read.back.drawMs(random) + readFarMs;
-        if (isCoordinatorReplica && i === writeHome) w = a = 0;
-        if (isCoordinatorReplica && i === readHome) r = s = 0;
+        if (isCoordinatorReplica && i === writeLocalReplica) w = a = 0;
+        if (isCoordinatorReplica && i === readLocalReplica) r = s = 0;
         writeMs[i] = w + a;
         readMs[i] = r + s;
-        // The leg's distribution excludes the distance, which is subtracted on both sides.
+        // The leg's distribution excludes the extra delay to remote replicas, so subtract that
+        // delay in both the numerator and the denominator.
         outMs[i] = r - writeFarMs;
-        lessMs[i] = writeFarMs + (write.back === undefined ? 0 : a);
+        backOffsetMs[i] = writeFarMs + (write.back === undefined ? 0 : a);
       }
       sortReplicas(byWrite, writeMs);
       sortReplicas(byRead, readMs);
@@ -105,40 +113,41 @@ export class WarsSamples {
         const replica = byRead[i]!;
         this.#ackRank[at] = ranks[replica]!;
         this.#readMs[at] = outMs[replica]!;
-        this.#backMs[at] = lessMs[replica]!;
+        this.#backMs[at] = backOffsetMs[replica]!;
       }
-      if ((sample + 1) % BEAT === 0) onDrawn(sample + 1);
+      if ((sample + 1) % SAMPLES_PER_PROGRESS_UPDATE === 0) onDrawn(sample + 1);
     }
     onDrawn(this.#samples);
   }
 
-  /** The samples that can be stale with this R and W, each 1 to N. */
-  misses(r: number, w: number): Misses {
+  /** Returns the samples that can be stale for this R and W, each from 1 to N. */
+  selectMisses(r: number, w: number): MissSamples {
     const replicas = this.#replicas;
     assert(r >= 1 && r <= replicas && w >= 1 && w <= replicas, "1 <= R, W <= N");
     let count = 0;
     for (let at = 0; at < this.#ackRank.length; at += replicas) {
-      if (this.#allLate(at, r, w)) count++;
+      if (this.#areQuorumsDisjoint(at, r, w)) count++;
     }
-    const writeOverMs = new Float64Array(count * r);
+    const writeDeadlinesMs = new Float64Array(count * r);
     const scale = new Float64Array(count * r);
     let next = 0;
     for (let at = 0; at < this.#ackRank.length; at += replicas) {
-      if (!this.#allLate(at, r, w)) continue;
+      if (!this.#areQuorumsDisjoint(at, r, w)) continue;
       const ackedMs = this.#ackedMs[at + w - 1]!;
       for (let i = at; i < at + r; i++, next++) {
-        // A write that arrives with the read is seen, so ties that were separated stay ties.
-        writeOverMs[next] = ackedMs + this.#readMs[i]! + this.#leg.slackMs;
+        // A write that arrives at the same time as the read is visible. Adding the slack restores
+        // the ties that TableLeg moved apart.
+        writeDeadlinesMs[next] = ackedMs + this.#readMs[i]! + this.#leg.slackMs;
         const late = this.#leg.survival(ackedMs * this.#outShare - this.#backMs[i]!);
         // Rounding may place a draw at the very end of a table beyond that end.
         scale[next] = late > 0 ? 1 / late : 0;
       }
     }
-    return new Misses(this.#leg, this.#samples, r, writeOverMs, scale);
+    return new MissSamples(this.#leg, this.#samples, r, writeDeadlinesMs, scale);
   }
 
-  /** Whether none of the first R replicas of the read is among the first W of the write; step 2. */
-  #allLate(at: number, r: number, w: number): boolean {
+  /** Whether the read quorum and the write quorum of a sample are disjoint (step 2). */
+  #areQuorumsDisjoint(at: number, r: number, w: number): boolean {
     for (let i = at; i < at + r; i++) {
       if (this.#ackRank[i]! < w) return false;
     }
@@ -147,39 +156,39 @@ export class WarsSamples {
 }
 
 /** The relevant samples for one R and W (step 3). */
-class Misses {
+class MissSamples {
   readonly #leg: Leg;
   readonly #samples: number;
   readonly #r: number;
-  /** R for each sample: a write misses its read at t when its leg is longer than this + t. */
-  readonly #writeOverMs: Float64Array;
-  /** 1 / the probability that the leg was as long as is known. */
+  /** R values per sample. A write misses a read at time t if its latency exceeds this value + t. */
+  readonly #writeDeadlinesMs: Float64Array;
+  /** 1 / P(W > acknowledged - A), the denominator in step 3. */
   readonly #scale: Float64Array;
 
   constructor(
     leg: Leg,
     samples: number,
     r: number,
-    writeOverMs: Float64Array,
+    writeDeadlinesMs: Float64Array,
     scale: Float64Array,
   ) {
     this.#leg = leg;
     this.#samples = samples;
     this.#r = r;
-    this.#writeOverMs = writeOverMs;
+    this.#writeDeadlinesMs = writeDeadlinesMs;
     this.#scale = scale;
   }
 
   /** P(a read that starts `tMs` after the acknowledgement misses the write), `tMs` at least 0. */
-  probability(tMs: number): number {
+  computeProbability(tMs: number): number {
     const r = this.#r;
-    const writeOverMs = this.#writeOverMs;
+    const writeDeadlinesMs = this.#writeDeadlinesMs;
     const scale = this.#scale;
     let sum = 0;
     for (let at = 0; at < scale.length; at += r) {
       let miss = 1;
       for (let i = at; i < at + r; i++) {
-        miss *= this.#leg.survival(writeOverMs[i]! + tMs) * scale[i]!;
+        miss *= this.#leg.survival(writeDeadlinesMs[i]! + tMs) * scale[i]!;
       }
       sum += miss;
     }
@@ -200,11 +209,11 @@ function sortReplicas(order: Uint8Array, timesMs: Float64Array): void {
   }
 }
 
-/** Gives a share of one half with an error of a third of a percentage point. */
+/** Enough to estimate a probability of 0.5 with an error of a third of a percentage point. */
 const SAMPLES = 50_000;
-const GAPS = 64;
+const GAP_QUANTILES = 64;
 
-interface PredictedParts {
+interface StaleFractionOptions {
   readonly model: LatencyModel;
   /** N, R and W. */
   readonly replicas: number;
@@ -212,32 +221,38 @@ interface PredictedParts {
   readonly w: number;
   /** Time from the acknowledgement of the newest write to the start of a read. */
   readonly gapsNs: Histogram;
-  /** Additional time for replicas, since messages of clients take time too. */
+  /**
+   * Extra time that replicas have to catch up, because messages to and from clients also take time.
+   */
   readonly clientTripMs: number;
-  /** Number of all reads, at least 1. */
+  /** Total number of reads, at least 1. */
   readonly reads: number;
   readonly seed: number;
 }
 
 /**
- * The share of stale reads that PBS predicts, 0 to 1, from message latencies and the time between
- * writes and reads of a key, never from observed staleness.
+ * Returns the fraction of stale reads that Probabilistically Bounded Staleness predicts, 0 to 1,
+ * from message latencies and the time between writes and reads of a key, never from observed
+ * staleness.
  *
  *  1. `WarsSamples` gives the probability that a read misses the newest write, for any time since
  *     its acknowledgement.
  *  2. This probability is averaged over the measured times of all reads of written keys; other
  *     reads miss nothing.
  */
-export function predictStaleFraction(parts: PredictedParts): number {
-  const { model, replicas, r, w, gapsNs, clientTripMs, reads, seed } = parts;
+export function predictStaleFraction(options: StaleFractionOptions): number {
+  const { model, replicas, r, w, gapsNs, clientTripMs, reads, seed } = options;
   if (r + w > replicas || gapsNs.totalCount === 0) return 0;
   const random = new Random(seed);
   const wars = new WarsSamples({ model, replicas, samples: SAMPLES, random, onDrawn: () => {} });
-  const misses = wars.misses(r, w);
-  const percentiles = Array.from({ length: GAPS }, (_, i) => (100 * (i + 0.5)) / GAPS);
+  const misses = wars.selectMisses(r, w);
+  const percentiles = Array.from(
+    { length: GAP_QUANTILES },
+    (_, i) => (100 * (i + 0.5)) / GAP_QUANTILES,
+  );
   let sum = 0;
   for (const gapNs of gapsNs.valuesAtPercentiles(percentiles)) {
-    sum += misses.probability(clientTripMs + gapNs / 1e6);
+    sum += misses.computeProbability(clientTripMs + gapNs / 1e6);
   }
-  return ((sum / GAPS) * gapsNs.totalCount) / reads;
+  return ((sum / GAP_QUANTILES) * gapsNs.totalCount) / reads;
 }

@@ -1,7 +1,7 @@
-// Connects a program to a running cluster, with the clock and timers of the machine.
+// Connects a program to a running cluster, using the system clock and timers.
 
 import { ClusterError } from "../../cluster/errors.ts";
-import { clientCredentials, type Identity } from "../../cluster/transport/grpc/access.ts";
+import { createClientCredentials, type Identity } from "../../cluster/transport/grpc/access.ts";
 import {
   type Connection,
   type ConnectOptions,
@@ -10,35 +10,39 @@ import {
 import { systemClock } from "../../engines/storage/machine.ts";
 import { systemTimer } from "../measure/timer.ts";
 import { NODE_ADDRESS } from "./node-address.ts";
-import { realWorld } from "./real-runtime.ts";
+import { createRuntimeWithoutNetwork } from "./real-runtime.ts";
 
 export interface ConnectClusterOptions extends Omit<ConnectOptions, "addresses" | "credentials"> {
-  /** Texts in PEM, as `ringbench certs client` writes them. Default: no TLS. */
+  /** PEM-encoded certificates and key, as written by `ringbench certs client`. Default: no TLS. */
   readonly tls?: Identity;
 }
 
 /**
  * Connects to a running cluster. The connection keeps the process alive until it is closed.
  *
- * @param addresses one or more `HOST:PORT` with commas between, of which the first that answers is
- *   used; the client learns of the other nodes there. With `CLUSTER@HOST:PORT`, as `cluster up`
- *   prints it, nodes of other clusters refuse.
+ * @param addresses a comma-separated list of `HOST:PORT`. The client uses the first node that
+ *        responds to discover the other nodes. With the form `CLUSTER@HOST:PORT`, which `cluster
+ *        up` prints, nodes of other clusters reject the connection.
  *
- * Rejects with ClusterError: CLUSTER_REFUSED when a node refuses this client, CLUSTER_UNAVAILABLE
- * when none answers, CLUSTER_SETTINGS for a wrong address or option.
+ * Rejects with ClusterError: CLUSTER_REFUSED if a node rejects this client, CLUSTER_UNAVAILABLE if
+ * no node responds, CLUSTER_SETTINGS for an invalid address or option.
  */
 export async function connectCluster(
   addresses: string,
   { tls, ...options }: ConnectClusterOptions = {},
 ): Promise<Connection> {
-  const list = addresses.split(",").map((each) => each.trim());
-  const wrong = list.find((each) => !NODE_ADDRESS.test(each));
-  if (wrong !== undefined) {
-    const message = `${JSON.stringify(wrong)} is no address of a node: give HOST:PORT`;
+  const list = addresses.split(",").map((address) => address.trim());
+  const invalid = list.find((address) => !NODE_ADDRESS.test(address));
+  if (invalid !== undefined) {
+    const message = `invalid node address ${JSON.stringify(invalid)}: expected HOST:PORT`;
     throw new ClusterError("CLUSTER_SETTINGS", message);
   }
-  const parts = { clock: systemClock, timer: systemTimer };
-  const world = { ...realWorld(`client-${process.pid}`, parts), turns: systemTimer };
-  const credentials = tls && { credentials: clientCredentials(tls) };
-  return connect(world, { ...options, ...credentials, addresses: list });
+  const deps = { clock: systemClock, timer: systemTimer };
+  const runtime = {
+    ...createRuntimeWithoutNetwork(`client-${process.pid}`, deps),
+    // Schedules callbacks in the current or the next event-loop tick.
+    turns: systemTimer,
+  };
+  const credentials = tls && { credentials: createClientCredentials(tls) };
+  return connect(runtime, { ...options, ...credentials, addresses: list });
 }

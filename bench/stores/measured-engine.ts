@@ -1,10 +1,11 @@
-// Keeps the caches of a measured engine within one budget, so that engines get the same cache
-// size. All but `memory` do so by themselves: it has a setting of its own for its hot values,
-// which a program sets to whatever it can spare.
+// Keeps all caches of a measured engine within `cacheBytes`, so that engines are compared at the
+// same cache size. Every engine except `memory` does this itself. `memory` limits the values that
+// it holds in RAM (its "hot" values) with a separate setting, `memoryBytes`, which applications
+// normally set to all the memory they can spare.
 
 import type { EngineModule, EngineOptions } from "../../engines/engine.ts";
 import { loadEngine } from "../../engines/registry.ts";
-import { logBufferBytes } from "../../engines/storage/record.ts";
+import { computeLogBufferBytes } from "../../engines/storage/record.ts";
 
 const MEMORY = "memory";
 /** Range of the setting `memoryBytes`. */
@@ -12,23 +13,26 @@ const HOT_BYTES_MIN = 64 * 1024;
 const HOT_BYTES_MAX = 2 ** 35;
 
 /** Loads an engine whose `cacheBytes` cover all its caches. Rejects as `loadEngine` does. */
-export async function loadMeasured(name: string): Promise<EngineModule> {
+export async function loadMeasuredEngine(name: string): Promise<EngineModule> {
   const engine = await loadEngine(name);
   if (name !== MEMORY) return engine;
   const open: EngineModule["open"] = (options) => {
-    const settings = settingsWithin(name, options.cacheBytes, options.settings);
+    const settings = fitSettingsToCache(name, options.cacheBytes, options.settings);
     return engine.open({ ...options, settings });
   };
   return { ...engine, open };
 }
 
-/** Settings for an engine whose `cacheBytes` are to cover all its caches; given ones stay. */
-export function settingsWithin(
+/**
+ * Returns settings that keep all the engine's caches within `cacheBytes`. Explicit settings take
+ * precedence.
+ */
+export function fitSettingsToCache(
   engine: string,
   cacheBytes: number,
-  given: EngineOptions["settings"] = {},
+  explicit: EngineOptions["settings"] = {},
 ): EngineOptions["settings"] {
-  if (engine !== MEMORY) return given;
-  const hotBytes = cacheBytes - logBufferBytes(cacheBytes);
-  return { memoryBytes: Math.min(HOT_BYTES_MAX, Math.max(HOT_BYTES_MIN, hotBytes)), ...given };
+  if (engine !== MEMORY) return explicit;
+  const hotBytes = cacheBytes - computeLogBufferBytes(cacheBytes);
+  return { memoryBytes: Math.min(HOT_BYTES_MAX, Math.max(HOT_BYTES_MIN, hotBytes)), ...explicit };
 }

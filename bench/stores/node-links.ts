@@ -1,12 +1,13 @@
-// The links between the nodes of a cluster on this machine, which can be cut.
+// The links between the nodes of a cluster on this machine, which can be cut to create partitions.
 //
-// All nodes know one address of each, so that an address does not tell who connects. Therefore each
-// node gets an HTTP proxy of its own (faults/peer-proxy.ts), through which it opens its connections
-// to the others; with TLS too, as a proxy passes on what it cannot read. Clients connect directly.
+// A node has the same address for all its peers, so the address does not identify the connecting
+// peer. Each node therefore opens its outgoing connections through its own HTTP proxy
+// (faults/peer-proxy.ts). This also works with TLS, which the proxy tunnels. Clients connect
+// directly.
 
 import { PeerProxy } from "../faults/peer-proxy.ts";
-import { type LinkWorld, ServerLinks } from "../faults/server-links.ts";
-import { nodesIn, portOf } from "./process-cluster.ts";
+import { type ServerLinkDeps, ServerLinks } from "../faults/server-links.ts";
+import { parsePort, readNodeList } from "./process-cluster.ts";
 
 export class NodeLinks {
   readonly #dir: string;
@@ -15,28 +16,28 @@ export class NodeLinks {
   readonly #proxies = new Map<string, PeerProxy>();
 
   /** @param dir the folder of the cluster */
-  constructor(dir: string, world: LinkWorld) {
+  constructor(dir: string, deps: ServerLinkDeps) {
     this.#dir = dir;
-    this.#links = new ServerLinks(this.#ports, world);
+    this.#links = new ServerLinks(this.#ports, deps);
   }
 
-  /** The variables that make a node use its links. */
-  async envOf(id: string): Promise<Record<string, string>> {
-    // A node that joins has a port that was unknown before.
-    for (const node of nodesIn(this.#dir)) this.#ports.set(node.id, portOf(node.address));
+  /** Returns the environment variables that make a node connect through its proxy. */
+  async getProxyEnv(id: string): Promise<Record<string, string>> {
+    // Refresh the ports, since nodes may have joined.
+    for (const node of readNodeList(this.#dir)) this.#ports.set(node.id, parsePort(node.address));
     let proxy = this.#proxies.get(id);
     if (proxy === undefined) {
       proxy = await PeerProxy.open((port) => {
-        const peer = [...this.#ports].find(([, each]) => each === port);
-        return peer && this.#links.portFor(id, peer[0]);
+        const peer = [...this.#ports].find(([, peerPort]) => peerPort === port);
+        return peer && this.#links.getLinkPort(id, peer[0]);
       });
       this.#proxies.set(id, proxy);
     }
-    const none = { no_proxy: "", no_grpc_proxy: "" };
-    return { RINGBENCH_USE_PROXY: "1", grpc_proxy: proxy.address, ...none };
+    const noBypass = { no_proxy: "", no_grpc_proxy: "" };
+    return { RINGBENCH_USE_PROXY: "1", grpc_proxy: proxy.address, ...noBypass };
   }
 
-  /** Nothing passes between these nodes and the others, and no connection closes. */
+  /** Blocks all traffic between these nodes and the rest, without closing any connection. */
   cut(ids: readonly string[]): Promise<void> {
     return this.#links.cut(...ids);
   }

@@ -1,7 +1,7 @@
-// A cluster of processes on this machine, in one folder: `cluster.json`, and for each node a folder
-// with its settings (node.yaml), data, log (log) and process id (pid).
+// Manages a cluster of node processes on this machine. Its folder contains `cluster.json` and one
+// subfolder per node, with the node's settings (node.yaml), data, log (log) and process ID (pid).
 //
-//  I1. After a start, the node serves or its process has ended.
+//  I1. When `startNodeProcess` settles, the node is either serving requests or has been terminated.
 
 import { type ChildProcess, type StdioOptions, spawn, spawnSync } from "node:child_process";
 import fs from "node:fs";
@@ -13,65 +13,72 @@ import type { KeyspaceSettings } from "../../cluster/keyspace.ts";
 import type { AutoscaleSettings, Wish } from "../../cluster/ownership/autoscale-settings.ts";
 import type { RingNode } from "../../cluster/ring/ring.ts";
 import { AdminClient } from "../../cluster/transport/grpc/admin-client.ts";
-import type { StatusResponse } from "../../cluster/transport/grpc/admin-service.ts";
 import type { EngineOptions } from "../../engines/engine.ts";
 import { wallClockMs } from "../../engines/storage/machine.ts";
 import { saveFile } from "../../engines/storage/save-file.ts";
-import { absoluteModule } from "../../engines/user-module.ts";
+import { toAbsoluteSpecifier } from "../../engines/user-module.ts";
 import type { StartedNode } from "../../reports/model/cluster.ts";
-import { freePorts, HOST, portsFrom, takenPorts } from "../faults/free-ports.ts";
-import { TcpProxy, type TcpProxyParts } from "../faults/tcp-proxy.ts";
-import type { Timer } from "../measure/timer.ts";
-import { childEnvironment } from "../system/child-environment.ts";
+import { findFreePorts, findPortsInUse, HOST, requirePortRange } from "../faults/free-ports.ts";
+import { TcpProxy, type TcpProxyOptions } from "../faults/tcp-proxy.ts";
+import { createChildEnvironment } from "../system/child-environment.ts";
 import type { MemoryGroups } from "../system/memory-group.ts";
-import { killAtEnd } from "../system/reaper.ts";
-import { settingsWithin } from "./measured-engine.ts";
-import { nodeCommand } from "./node-command.ts";
+import { killOnExit } from "../system/reaper.ts";
+import { fitSettingsToCache } from "./measured-engine.ts";
+import { buildNodeCommand } from "./node-command.ts";
 import type { ProviderReply, ProviderRequest } from "./process-provider.ts";
-import { uniqueRandom } from "./real-runtime.ts";
+import { createUniqueRandom } from "./real-runtime.ts";
 
-export interface ProcessClusterShape {
+export interface ProcessClusterLayout {
   /** Prefix of the cluster's name. */
   readonly cluster: string;
   readonly engine: string;
-  /** Settings by the engine's own names. */
+  /** Engine-specific settings. */
   readonly engineSettings?: EngineOptions["settings"];
   readonly cacheBytes: number;
-  /** `EngineOptions.scratch` of every store. */
+  /**
+   * Whether the stores are disposable, so that flushed data need not survive a power loss
+   * (`EngineOptions.scratch`).
+   */
   readonly scratch?: boolean;
   readonly keyspaces: readonly KeyspaceSettings[];
   readonly autoscale?: AutoscaleSettings;
+  /** Whether nodes send requests to replicas over a gRPC stream, or as separate unary calls. */
   readonly replicaCalls: "stream" | "unary";
   /** Number of nodes by data centre. */
   readonly nodes: Readonly<Record<string, number>>;
   /** First port to try. */
   readonly port: number;
-  /** Whether to use exactly the ports from the first on, instead of the next free ones. */
+  /**
+   * Whether to use exactly the consecutive ports starting at `port`, instead of the next free ones.
+   */
   readonly isPortFixed?: boolean;
   /** Delay of every byte to and from a node in milliseconds, which simulates distance. */
   readonly delayMs: number;
 }
 
 /** A node in the output of `cluster up --json`. */
-interface PlacedNode {
+interface NodeEntry {
   readonly id: string;
   readonly address: string;
   readonly dc: string;
-  /** The node's own port, if `address` is that of a delaying proxy. */
+  /**
+   * Set if the node is behind a proxy that adds a delay. `address` is then the proxy's address, and
+   * `port` is the node's own port.
+   */
   readonly behind?: { readonly port: number; readonly delayMs: number };
 }
 
 export const NODE_LIST_NAME = "cluster.json";
 export const SETTINGS_NAME = "node.yaml";
-const COMPLAINT_LINES = 5;
+const ERROR_LOG_LINES = 5;
 const NAME_DIGITS = 8;
 /** Matches the ports of nodes in the files of a cluster. */
 const PORT = /(?<=127\.0\.0\.1:|"port": )\d+/g;
 
-/** Nodes may be started again from another folder. */
+/** Makes module paths absolute, since nodes may be restarted from another working directory. */
 function withAbsoluteModules(settings: EngineOptions["settings"]): EngineOptions["settings"] {
   const absolute = Object.entries(settings).map(([name, value]) => {
-    return [name, typeof value === "string" ? absoluteModule(value) : value];
+    return [name, typeof value === "string" ? toAbsoluteSpecifier(value) : value];
   });
   return Object.fromEntries(absolute);
 }
@@ -85,17 +92,29 @@ export function isCluster(dir: string): boolean {
  * Writes the settings of all nodes, unless the folder already contains a cluster. Rejects with
  * ClusterError CLUSTER_SETTINGS when there are not enough free ports.
  */
-export async function layOut(dir: string, shape: ProcessClusterShape): Promise<void> {
+export async function createClusterFolder(
+  dir: string,
+  layout: ProcessClusterLayout,
+): Promise<void> {
   if (isCluster(dir)) return;
-  const { cluster: prefix, nodes: wanted, port, isPortFixed = false, delayMs, ...rest } = shape;
+  const {
+    cluster: prefix,
+    nodes: nodeCounts,
+    port,
+    isPortFixed = false,
+    delayMs,
+    ...rest
+  } = layout;
   const engineSettings = withAbsoluteModules(
-    settingsWithin(rest.engine, rest.cacheBytes, rest.engineSettings),
+    fitSettingsToCache(rest.engine, rest.cacheBytes, rest.engineSettings),
   );
-  const settings = { cluster: newName(prefix), ...rest, engineSettings };
-  const centres = Object.entries(wanted).flatMap(([dc, count]) => Array<string>(count).fill(dc));
+  const settings = { cluster: generateClusterName(prefix), ...rest, engineSettings };
+  const centres = Object.entries(nodeCounts).flatMap(([dc, count]) =>
+    Array<string>(count).fill(dc),
+  );
   const count = centres.length * (delayMs > 0 ? 2 : 1);
-  const ports = await (isPortFixed ? portsFrom(port, count) : freePorts(port, count));
-  const placed = centres.map((dc, i): PlacedNode => {
+  const ports = await (isPortFixed ? requirePortRange(port, count) : findFreePorts(port, count));
+  const placed = centres.map((dc, i): NodeEntry => {
     const behind = delayMs > 0 ? { behind: { port: ports[centres.length + i]!, delayMs } } : {};
     return { id: `n${i + 1}`, address: `${HOST}:${ports[i]}`, dc, ...behind };
   });
@@ -104,32 +123,38 @@ export async function layOut(dir: string, shape: ProcessClusterShape): Promise<v
     fs.mkdirSync(path.join(dir, id), { recursive: true });
     const listen = behind === undefined ? address : `${HOST}:${behind.port}`;
     const own = { id, listen, advertise: address, dir: path.join(dir, id, "data"), dc };
-    saveFile(settingsOf(dir, id), stringify({ ...own, ...settings, nodes }));
+    saveFile(getSettingsPath(dir, id), stringify({ ...own, ...settings, nodes }));
   }
   // This file is written last, since its presence marks the folder as a cluster.
   writeNodes(dir, placed);
 }
 
 /** A unique name prevents confusion with another cluster that used the same addresses. */
-function newName(prefix: string): string {
-  return `${prefix}-${uniqueRandom("cluster")
+function generateClusterName(prefix: string): string {
+  return `${prefix}-${createUniqueRandom("cluster")
     .nextBelow(36 ** NAME_DIGITS)
     .toString(36)}`;
 }
 
-/** All ports of a cluster. Those behind proxies come last, as `layOut` assigns them. */
-function portsIn(dir: string): readonly { readonly id: string; readonly port: number }[] {
-  const nodes = nodesIn(dir);
+/**
+ * Returns all ports of a cluster in the order in which they were assigned: the advertised ports
+ * first, then those behind proxies.
+ */
+function listPorts(dir: string): readonly { readonly id: string; readonly port: number }[] {
+  const nodes = readNodeList(dir);
   const behind = nodes.flatMap((node) => (node.behind ? [{ id: node.id, ...node.behind }] : []));
-  return [...nodes.map(({ id, address }) => ({ id, port: portOf(address) })), ...behind];
+  return [...nodes.map(({ id, address }) => ({ id, port: parsePort(address) })), ...behind];
 }
 
-/** Changes the ports of a stopped cluster. Rejects with ClusterError CLUSTER_SETTINGS if in use. */
+/**
+ * Moves a stopped cluster to the consecutive ports starting at `first`. Rejects with ClusterError
+ * CLUSTER_SETTINGS if any of them is in use.
+ */
 export async function movePorts(dir: string, first: number): Promise<void> {
-  const old = portsIn(dir);
-  const ports = await portsFrom(first, old.length);
+  const old = listPorts(dir);
+  const ports = await requirePortRange(first, old.length);
   const moved = new Map(old.map(({ port }, i) => [String(port), ports[i]]));
-  const files = nodesIn(dir).map(({ id }) => path.join(id, SETTINGS_NAME));
+  const files = readNodeList(dir).map(({ id }) => path.join(id, SETTINGS_NAME));
   for (const name of [...files, NODE_LIST_NAME]) {
     const file = path.join(dir, name);
     const text = fs.readFileSync(file, "utf8");
@@ -142,37 +167,43 @@ export async function movePorts(dir: string, first: number): Promise<void> {
 
 /** Rejects with ClusterError CLUSTER_SETTINGS if other processes use the ports of the nodes. */
 export async function checkPorts(dir: string): Promise<void> {
-  const own = portsIn(dir);
-  const taken = await takenPorts(own.map(({ port }) => port));
+  const own = listPorts(dir);
+  const taken = await findPortsInUse(own.map(({ port }) => port));
   if (taken.length === 0) return;
   const names = own.filter(({ port }) => taken.includes(port));
-  const what = names.map(({ id, port }) => `${port} of ${id}`).join(", ");
-  const cure = "end what listens there, or give the nodes other ports by --port";
-  throw new ClusterError("CLUSTER_SETTINGS", `ports of ${dir} are taken, ${what}; ${cure}`);
+  const what = names.map(({ id, port }) => `${port} (${id})`).join(", ");
+  const advice = "stop the processes that listen on them, or move the nodes with --port";
+  throw new ClusterError(
+    "CLUSTER_SETTINGS",
+    `ports of the cluster in ${dir} are in use: ${what}; ${advice}`,
+  );
 }
 
-export function portOf(address: string): number {
+export function parsePort(address: string): number {
   return Number(address.split(":").at(-1));
 }
 
-/** Opens the delaying proxies of nodes; the caller must close them with the cluster. */
-export function openWires(dir: string, world: Omit<TcpProxyParts, "target">): Promise<TcpProxy[]> {
-  const far = nodesIn(dir).filter(({ behind }) => behind !== undefined);
+/** Opens the proxies that delay the nodes' traffic. The caller must close them with the cluster. */
+export function openDelayProxies(
+  dir: string,
+  proxyOptions: Omit<TcpProxyOptions, "target">,
+): Promise<TcpProxy[]> {
+  const delayed = readNodeList(dir).filter(({ behind }) => behind !== undefined);
   return Promise.all(
-    far.map(async ({ address, behind }) => {
+    delayed.map(async ({ address, behind }) => {
       const target = { host: HOST, port: behind!.port };
-      const wire = await TcpProxy.open({ ...world, target }, portOf(address));
-      wire.set({ delayMs: behind!.delayMs });
-      return wire;
+      const proxy = await TcpProxy.open({ ...proxyOptions, target }, parsePort(address));
+      proxy.set({ delayMs: behind!.delayMs });
+      return proxy;
     }),
   );
 }
 
-export function writeNodes(dir: string, nodes: readonly PlacedNode[]): void {
+export function writeNodes(dir: string, nodes: readonly NodeEntry[]): void {
   saveFile(path.join(dir, NODE_LIST_NAME), `${JSON.stringify({ nodes }, null, 2)}\n`);
 }
 
-/** What `layOut` writes to the settings of a node, and a person may have changed. */
+/** Fields of a generated node.yaml. All are optional, because the user may have edited the file. */
 interface NodeSettings {
   readonly id?: string;
   readonly listen?: string;
@@ -182,7 +213,7 @@ interface NodeSettings {
   readonly cluster?: string;
 }
 
-/** Undefined for a damaged file. */
+/** Returns undefined if the file is missing or corrupt. */
 export function readSettings(file: string): NodeSettings | undefined {
   try {
     const settings: unknown = parse(fs.readFileSync(file, "utf8"));
@@ -193,93 +224,104 @@ export function readSettings(file: string): NodeSettings | undefined {
 }
 
 /**
- * What `cluster.json` must have had, from the settings of each node. Undefined if they do not tell
- * all: nothing else has the delay of a node behind a proxy.
+ * Reconstructs the node list of `cluster.json` from the nodes' settings. Returns undefined if they
+ * are insufficient, for example because the delay of a node behind a proxy is stored nowhere else.
  */
-export function nodesBySettings(dir: string): readonly PlacedNode[] | undefined {
+export function reconstructNodeList(dir: string): readonly NodeEntry[] | undefined {
   const files = fs.readdirSync(dir).map((id) => path.join(dir, id, SETTINGS_NAME));
   const nodes = files
     .filter((file) => fs.existsSync(file))
     .map((file) => {
       const { id, listen, advertise, dc } = readSettings(file) ?? {};
-      const isTold = id !== undefined && dc !== undefined && listen === advertise;
-      return isTold && advertise !== undefined ? { id, address: advertise, dc } : undefined;
+      const isComplete = id !== undefined && dc !== undefined && listen === advertise;
+      return isComplete && advertise !== undefined ? { id, address: advertise, dc } : undefined;
     });
   const known = nodes.filter((node) => node !== undefined);
   return known.length > 0 && known.length === nodes.length ? known : undefined;
 }
 
-/** The real path of a node's settings, which does not depend on how the folder was named. */
-function settingsOf(dir: string, id: string): string {
+/** Returns the real path of a node's settings file, which is the same however `dir` was spelled. */
+function getSettingsPath(dir: string, id: string): string {
   return path.join(fs.realpathSync(dir), id, SETTINGS_NAME);
 }
 
 /** @throws ClusterError CLUSTER_SETTINGS for a folder without a cluster */
-export function nodesIn(dir: string): readonly PlacedNode[] {
+export function readNodeList(dir: string): readonly NodeEntry[] {
   try {
     return JSON.parse(fs.readFileSync(path.join(dir, NODE_LIST_NAME), "utf8")).nodes;
   } catch {
-    const cure = "make one with `ringbench cluster up --dir`";
-    throw new ClusterError("CLUSTER_SETTINGS", `${dir} has no cluster: ${cure}`);
+    const advice = "create one with `ringbench cluster up --dir`";
+    throw new ClusterError("CLUSTER_SETTINGS", `${dir} contains no cluster: ${advice}`);
   }
 }
 
 /**
- * The folder of a node's data. `layOut` writes the path as the user gave it, which is wrong from
- * another working directory or after the folder was moved; such a path is replaced here. Paths
- * written by the user are kept.
+ * Returns a node's data folder. A generated settings file contains the path as it was given on the
+ * command line, which is wrong in another working directory or after the folder has moved, so such
+ * a path is corrected here. A custom path that the user put in the file is kept.
  */
-function dataOf(dir: string, id: string): string {
+function resolveDataDir(dir: string, id: string): string {
   const own = path.resolve(dir, id, "data");
-  const { dir: given } = parse(fs.readFileSync(settingsOf(dir, id), "utf8"));
+  const { dir: given } = parse(fs.readFileSync(getSettingsPath(dir, id), "utf8"));
   if (!given.endsWith(path.join(id, "data"))) return given;
   const isMoved = !path.isAbsolute(given) || (fs.existsSync(own) && !fs.existsSync(given));
   return isMoved ? own : given;
 }
 
-interface NodeParent {
-  /** Serves requests of the node to this process; without it, the node cannot send any. */
+interface NodeStartOptions {
+  /**
+   * Called with the node's process, to serve its IPC requests. Without it, the node has no IPC
+   * channel.
+   */
   readonly onChild?: (child: ChildProcess) => void;
-  /** Whether the node ends with this process, even after kill -9. */
-  readonly isTied?: boolean;
-  /** Variables for a node beside those of this process. */
-  readonly envOf?: (id: string) => Promise<Readonly<Record<string, string>>>;
+  /** Whether the node exits when this process does, even after kill -9. */
+  readonly exitsWithParent?: boolean;
+  /** Returns environment variables for a node, in addition to those of this process. */
+  readonly getEnv?: (id: string) => Promise<Readonly<Record<string, string>>>;
   /** Limits the memory of each node. Default: no limits. */
   readonly groups?: MemoryGroups;
 }
 
-/** Resolves once the node serves. Rejects with ClusterError and the last lines of its log. */
+/**
+ * Resolves once the node is serving requests. Otherwise rejects with a ClusterError that includes
+ * the last lines of the node's log.
+ */
 export async function startNodeProcess(
   dir: string,
   id: string,
-  { onChild, isTied = false, envOf = async () => ({}), groups }: NodeParent = {},
+  { onChild, exitsWithParent = false, getEnv = async () => ({}), groups }: NodeStartOptions = {},
 ): Promise<StartedNode> {
-  const home = path.join(dir, id);
-  if (!nodesIn(dir).some((node) => node.id === id)) {
-    const known = nodesIn(dir)
+  const nodeDir = path.join(dir, id);
+  if (!readNodeList(dir).some((node) => node.id === id)) {
+    const known = readNodeList(dir)
       .map((node) => node.id)
       .join(", ");
-    throw new ClusterError("CLUSTER_SETTINGS", `${dir} has no node ${id}: there are ${known}`);
+    throw new ClusterError("CLUSTER_SETTINGS", `${dir} has no node ${id}: its nodes are ${known}`);
   }
-  const running = pidOf(dir, id);
+  const running = findNodePid(dir, id);
   if (running !== undefined) {
-    throw new ClusterError("CLUSTER_SETTINGS", `${id} runs already, as process ${running}`);
+    throw new ClusterError("CLUSTER_SETTINGS", `${id} is already running as process ${running}`);
   }
-  const own = await envOf(id);
-  const log = fs.openSync(path.join(home, "log"), "a");
-  const words = nodeCommand(settingsOf(dir, id), nodesIn(dir).length);
-  // The pipe closes with this process, and the node ends when the pipe closes.
-  if (isTied) words.push("--until-eof");
+  const extraEnv = await getEnv(id);
+  const log = fs.openSync(path.join(nodeDir, "log"), "a");
+  const args = buildNodeCommand(getSettingsPath(dir, id), readNodeList(dir).length);
+  // The node's standard input closes when this process exits, and `--until-eof` makes the node exit
+  // then.
+  if (exitsWithParent) args.push("--until-eof");
   const ipc = onChild === undefined ? [] : ["ipc"];
-  const stdio = [isTied ? "pipe" : "ignore", "pipe", log, ...ipc] as StdioOptions;
-  const env = { ...childEnvironment(), ...own, RINGBENCH_NODE_DIR: dataOf(dir, id) };
-  const [program, ...rest] = groups?.of(id)?.enter(words) ?? words;
+  const stdio = [exitsWithParent ? "pipe" : "ignore", "pipe", log, ...ipc] as StdioOptions;
+  const env = {
+    ...createChildEnvironment(),
+    ...extraEnv,
+    RINGBENCH_NODE_DIR: resolveDataDir(dir, id),
+  };
+  const [program, ...rest] = groups?.getOrCreate(id)?.wrapCommand(args) ?? args;
   const child = spawn(program!, rest, { stdio, detached: true, env });
-  if (isTied) killAtEnd(child, "group");
+  if (exitsWithParent) killOnExit(child, "group");
   fs.closeSync(log);
   try {
-    fs.writeFileSync(path.join(home, "pid"), String(child.pid));
-    const line = await firstLine(child.stdout!, child);
+    fs.writeFileSync(path.join(nodeDir, "pid"), String(child.pid));
+    const line = await waitForFirstLine(child.stdout!, child);
     child.stdout!.destroy();
     child.unref();
     (child.stdin as Socket | null)?.unref();
@@ -288,14 +330,14 @@ export async function startNodeProcess(
     return JSON.parse(line);
   } catch (error) {
     child.kill("SIGKILL");
-    const said = fs.readFileSync(path.join(home, "log"), "utf8").trim().split("\n");
-    const complaint = groups?.whyKilled() ?? said.slice(-COMPLAINT_LINES).join("; ");
-    throw new ClusterError("CLUSTER_CLOSED", `${id} ${(error as Error).message}: ${complaint}`);
+    const logLines = fs.readFileSync(path.join(nodeDir, "log"), "utf8").trim().split("\n");
+    const reason = groups?.describeOomKill() ?? logLines.slice(-ERROR_LOG_LINES).join("; ");
+    throw new ClusterError("CLUSTER_CLOSED", `${id} ${(error as Error).message}: ${reason}`);
   }
 }
 
-/** The first line that a process prints. Rejects if it ends before. */
-export function firstLine(
+/** Resolves to the first line that a process prints. Rejects if the process exits first. */
+export function waitForFirstLine(
   output: NodeJS.ReadableStream,
   child: ReturnType<typeof spawn>,
 ): Promise<string> {
@@ -306,30 +348,32 @@ export function firstLine(
       text += chunk;
       if (text.includes("\n")) resolve(text.split("\n")[0]!);
     });
-    child.once("exit", () => reject(new Error("ended before it served")));
+    child.once("exit", () => reject(new Error("exited before it was ready")));
     child.once("error", reject);
   });
 }
 
 /**
- * The process id of a node; undefined when it is not running. Since another process may have the
- * same id by now, it is valid only if its command line has the settings of this node.
+ * Returns the process ID of a node, or undefined if the node is not running. Since IDs are reused,
+ * the process counts only if its command line names this node's settings file.
  *
- * Throws ClusterError CLUSTER_SETTINGS if command lines of processes cannot be read.
+ * Throws ClusterError CLUSTER_SETTINGS if the command line cannot be read.
  */
-export function pidOf(dir: string, id: string): number | undefined {
+export function findNodePid(dir: string, id: string): number | undefined {
   const file = path.join(dir, id, "pid");
   if (!fs.existsSync(file)) return undefined;
   const pid = Number(fs.readFileSync(file, "utf8"));
-  if (!(pid > 0) || !isThere(pid)) return undefined;
-  const command = commandOf(pid);
+  if (!(pid > 0) || !processExists(pid)) return undefined;
+  const command = readCommandLine(pid);
   // The node may have been started with another path to the folder.
-  const settings = [settingsOf(dir, id), path.resolve(dir, id, SETTINGS_NAME)];
-  return settings.some((each) => isWithin(command, `--config ${each} --json`)) ? pid : undefined;
+  const settings = [getSettingsPath(dir, id), path.resolve(dir, id, SETTINGS_NAME)];
+  return settings.some((each) => containsAscii(command, `--config ${each} --json`))
+    ? pid
+    : undefined;
 }
 
 /** Whether a process with this id exists. */
-export function isThere(pid: number): boolean {
+export function processExists(pid: number): boolean {
   try {
     process.kill(pid, 0);
     return true;
@@ -339,8 +383,8 @@ export function isThere(pid: number): boolean {
   }
 }
 
-/** The command line of a process; "" when it has ended. */
-function commandOf(pid: number): string {
+/** Returns the command line of a process, or "" if it has exited. */
+function readCommandLine(pid: number): string {
   if (fs.existsSync("/proc/self/cmdline")) {
     try {
       return fs.readFileSync(`/proc/${pid}/cmdline`, "utf8").replaceAll("\0", " ");
@@ -348,16 +392,19 @@ function commandOf(pid: number): string {
       return "";
     }
   }
-  const words = ["-ww", "-o", "args=", "-p", String(pid)];
-  const { error, stdout, stderr } = spawnSync("ps", words, { encoding: "utf8" });
+  const args = ["-ww", "-o", "args=", "-p", String(pid)];
+  const { error, stdout, stderr } = spawnSync("ps", args, { encoding: "utf8" });
   const why = error?.message ?? stderr.trim();
   if (why === "") return stdout;
-  const what = `nothing tells whether process ${pid} is a node: ${why}`;
-  throw new ClusterError("CLUSTER_SETTINGS", `${what}; see that \`ps\` works`);
+  const what = `cannot determine whether process ${pid} is a node: ${why}`;
+  throw new ClusterError("CLUSTER_SETTINGS", `${what}; check that \`ps\` works`);
 }
 
-/** Compares only ASCII characters, since `ps` may replace others. */
-function isWithin(command: string, part: string): boolean {
+/**
+ * Whether `command` contains `part`. Compares only printable ASCII characters, since `ps` may
+ * replace others.
+ */
+function containsAscii(command: string, part: string): boolean {
   let from = 0;
   return part.split(/[^ -~]+/).every((text) => {
     const at = command.indexOf(text, from);
@@ -368,7 +415,7 @@ function isWithin(command: string, part: string): boolean {
 
 const STOPPED = "stopped";
 
-/** Tells `cluster up`, which watches the nodes, whether they were stopped on purpose. */
+/** Records whether the nodes were stopped deliberately, for `cluster up`, which monitors them. */
 export function setStopped(dir: string, isStopped: boolean): void {
   if (isStopped) fs.writeFileSync(path.join(dir, STOPPED), "");
   else fs.rmSync(path.join(dir, STOPPED), { force: true });
@@ -378,114 +425,120 @@ export function isStopped(dir: string): boolean {
   return fs.existsSync(path.join(dir, STOPPED));
 }
 
-const STOP_EVERY_MS = 50;
-/** Time limit in milliseconds, after which nodes are killed. */
-const STOP_MS = 20_000;
-/** Time limit in milliseconds for nodes that were killed, whose disk may hold them up. */
-const KILL_MS = 10_000;
+const STOP_POLL_INTERVAL_MS = 50;
+/** The time that nodes have to shut down before they are killed. */
+const STOP_TIMEOUT_MS = 20_000;
+/** The time to wait for killed nodes to exit, which blocked disk I/O can delay. */
+const KILL_TIMEOUT_MS = 10_000;
 
 /**
- * Shuts down all nodes of the folder, and kills those that exceed the time limit. Rejects with
- * ClusterError CLUSTER_SETTINGS that names each node that still runs, once all others have ended.
- * @param signal SIGKILL ends them at once, including paused nodes.
+ * Shuts down all nodes in the folder, and kills those that exceed the time limit. If some cannot be
+ * stopped, waits for the rest and then rejects with a ClusterError CLUSTER_SETTINGS that names
+ * them.
+ * @param signal SIGKILL terminates the nodes immediately, including suspended ones.
  */
 export async function stopAll(
   dir: string,
   sleep: (ms: number) => Promise<void>,
   signal: "SIGTERM" | "SIGKILL" = "SIGTERM",
 ): Promise<void> {
-  const ids = nodesIn(dir).map(({ id }) => id);
-  /** Why a node cannot be ended, by its name. */
-  const refusals = new Map<string, string>();
-  const end = (id: string, by: NodeJS.Signals): void => {
+  const ids = readNodeList(dir).map(({ id }) => id);
+  /** The reason why a node could not be stopped, by node ID. */
+  const failures = new Map<string, string>();
+  const stopNode = (id: string, stopSignal: NodeJS.Signals): void => {
     try {
-      endNode(dir, id, by);
+      signalNode(dir, id, stopSignal);
     } catch (error) {
-      refusals.set(id, (error as ClusterError).message);
+      failures.set(id, (error as ClusterError).message);
     }
   };
-  for (const id of ids) end(id, signal);
-  for (let waitedMs = 0; ; waitedMs += STOP_EVERY_MS) {
-    const left = ids.filter((id) => !refusals.has(id) && pidOf(dir, id) !== undefined);
-    if (left.length === 0) break;
-    if (waitedMs >= STOP_MS) for (const id of left) end(id, "SIGKILL");
-    if (waitedMs >= STOP_MS + KILL_MS) {
-      const why = "was killed and has not ended: see whether its disk answers, and try again";
-      for (const id of left) refusals.set(id, `${id}, process ${pidOf(dir, id)}, ${why}`);
+  for (const id of ids) stopNode(id, signal);
+  for (let waitedMs = 0; ; waitedMs += STOP_POLL_INTERVAL_MS) {
+    const running = ids.filter((id) => !failures.has(id) && findNodePid(dir, id) !== undefined);
+    if (running.length === 0) break;
+    if (waitedMs >= STOP_TIMEOUT_MS) for (const id of running) stopNode(id, "SIGKILL");
+    if (waitedMs >= STOP_TIMEOUT_MS + KILL_TIMEOUT_MS) {
+      const why =
+        "was killed but has not exited: check whether its disk is responding, and try again";
+      for (const id of running) failures.set(id, `${id} (process ${findNodePid(dir, id)}) ${why}`);
     }
-    await sleep(STOP_EVERY_MS);
+    await sleep(STOP_POLL_INTERVAL_MS);
   }
-  if (refusals.size > 0) {
-    throw new ClusterError("CLUSTER_SETTINGS", [...refusals.values()].join("; "));
+  if (failures.size > 0) {
+    throw new ClusterError("CLUSTER_SETTINGS", [...failures.values()].join("; "));
   }
 }
 
 /**
- * The nodes of the folder that answer at their addresses. After `stopAll` these are processes that
- * the folder does not know: somebody started them by hand, or has moved or copied the folder.
+ * Returns the nodes of the folder that respond at their addresses. After `stopAll`, these are
+ * processes without a matching pid file: they were started manually, or the folder was moved or
+ * copied.
  */
-export async function answering(dir: string): Promise<readonly PlacedNode[]> {
-  const nodes = nodesIn(dir);
-  const taken = await takenPorts(nodes.map(({ address }) => portOf(address)));
-  const asked = nodes.filter(({ address }) => taken.includes(portOf(address)));
+export async function findRespondingNodes(dir: string): Promise<readonly NodeEntry[]> {
+  const nodes = readNodeList(dir);
+  const taken = await findPortsInUse(nodes.map(({ address }) => parsePort(address)));
+  const candidates = nodes.filter(({ address }) => taken.includes(parsePort(address)));
   const found = await Promise.all(
-    asked.map(async ({ id, address }) => {
-      const { cluster = "ringbench" } = readSettings(settingsOf(dir, id)) ?? {};
+    candidates.map(async ({ id, address }) => {
+      const { cluster = "ringbench" } = readSettings(getSettingsPath(dir, id)) ?? {};
       const admin = new AdminClient(`${cluster}@${address}`, wallClockMs);
       const status = await admin.status().catch(() => undefined);
       admin.close();
       return status?.node === id;
     }),
   );
-  return asked.filter((_, i) => found[i]);
+  return candidates.filter((_, i) => found[i]);
 }
 
 /** Throws ClusterError CLUSTER_SETTINGS when the node belongs to another user. */
-function endNode(dir: string, id: string, signal: NodeJS.Signals): void {
-  const pid = pidOf(dir, id);
+function signalNode(dir: string, id: string, signal: NodeJS.Signals): void {
+  const pid = findNodePid(dir, id);
   if (pid === undefined) return;
   try {
     process.kill(pid, signal);
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== "EPERM") return;
-    const what = `${id}, process ${pid}, is another user's`;
-    throw new ClusterError("CLUSTER_SETTINGS", `${what}: end it as that user`);
+    const what = `${id} (process ${pid}) belongs to another user`;
+    throw new ClusterError("CLUSTER_SETTINGS", `${what}: stop it as that user`);
   }
 }
 
 /**
- * Starts new nodes that know the others but are not yet on the ring. Returns those that started.
- * Rejects with the errors of `startNodeProcess` if none did.
+ * Starts new nodes with the existing nodes as seeds, without adding them to the ring. The `Wish`
+ * specifies their data centre and racks. Returns the nodes that started. If none did, rejects with
+ * the error of `startNodeProcess`.
  */
 export async function addNodes(
   dir: string,
   count: number,
   { dc, racks }: Wish,
-  parent: NodeParent,
+  parent: NodeStartOptions,
 ): Promise<readonly RingNode[]> {
-  const nodes = nodesIn(dir);
-  const last = Math.max(...nodes.map(({ id }) => Number(id.slice(1))));
-  const highest = Math.max(...nodes.map(({ address, behind }) => behind?.port ?? portOf(address)));
-  const ports = await freePorts(highest + 1, count);
+  const nodes = readNodeList(dir);
+  const lastNumber = Math.max(...nodes.map(({ id }) => Number(id.slice(1))));
+  const highest = Math.max(
+    ...nodes.map(({ address, behind }) => behind?.port ?? parsePort(address)),
+  );
+  const ports = await findFreePorts(highest + 1, count);
   const added = ports.map((port, i) => ({
-    id: `n${last + 1 + i}`,
+    id: `n${lastNumber + 1 + i}`,
     address: `${HOST}:${port}`,
     dc,
   }));
-  // Names are never reused, even if the start fails.
+  // Record the nodes first, so that their IDs are never reused, even if they fail to start.
   writeNodes(dir, [...nodes, ...added]);
   const {
     nodes: _,
     http: __,
     ...settings
-  } = parse(fs.readFileSync(settingsOf(dir, nodes[0]!.id), "utf8"));
+  } = parse(fs.readFileSync(getSettingsPath(dir, nodes[0]!.id), "utf8"));
   const seeds = nodes.map(({ address }) => address);
   const started = added.map(async ({ id, address }, i) => {
     const rack = racks[i] ?? id;
     fs.mkdirSync(path.join(dir, id), { recursive: true });
-    const place = { listen: address, advertise: address, dc, rack, seeds };
-    const own = { id, ...place, dir: path.join(dir, id, "data") };
-    saveFile(settingsOf(dir, id), stringify({ ...settings, ...own }));
+    const location = { listen: address, advertise: address, dc, rack, seeds };
+    const own = { id, ...location, dir: path.join(dir, id, "data") };
+    saveFile(getSettingsPath(dir, id), stringify({ ...settings, ...own }));
     await startNodeProcess(dir, id, parent);
     return { id, dc, rack, capacity: 1 };
   });
@@ -495,86 +548,44 @@ export async function addNodes(
   return all.filter((each) => each.status === "fulfilled").map(({ value }) => value);
 }
 
-/** Removes the data of a stopped node, like a replaced disk. */
-export function loseData(dir: string, id: string): void {
+/** Deletes the data of a stopped node, as if its disk had been replaced. */
+export function wipeNodeData(dir: string, id: string): void {
   fs.rmSync(path.join(dir, id, "data"), { recursive: true, force: true });
 }
 
 /** Kills a node and removes its folder. */
 export async function removeNode(dir: string, id: string): Promise<void> {
-  endNode(dir, id, "SIGKILL");
+  signalNode(dir, id, "SIGKILL");
   writeNodes(
     dir,
-    nodesIn(dir).filter((node) => node.id !== id),
+    readNodeList(dir).filter((node) => node.id !== id),
   );
   fs.rmSync(path.join(dir, id), { recursive: true, force: true });
 }
 
-const ASK_EVERY_MS = 50;
-/** Limits the wait, since nodes may take long to restore lost data, and serve in the meantime. */
-const TRIES = 200;
-
-type Part = Pick<StatusResponse, "lacking" | "unreached">;
-
-/** State of a node that answers, but gives no details without a token. */
-const UNTOLD: Part = { lacking: [], unreached: [] };
+/**
+ * The most recent request from any node. Requests run one at a time, because concurrent requests
+ * would choose the same ports.
+ */
+let lastRequest: Promise<unknown> = Promise.resolve();
 
 /**
- * Waits until nodes that were started together reach each other, and know that none of them has
- * lost data. Before that, a node does not answer for its replicas, so the loss of another one could
- * cause errors.
- *
- * @param hasEnded whether a node has ended, so that it is not waited for.
- * @returns a sentence for each missing connection; none when all nodes reach each other.
+ * Starts and stops nodes at the request of a node's autoscaler (process-provider.ts), one request
+ * at a time.
  */
-export async function untilWhole(
-  timer: Timer,
-  nodes: readonly { readonly id: string; readonly address: string }[],
-  hasEnded: (id: string) => boolean,
-  signal?: AbortSignal,
-): Promise<string[]> {
-  const admins = nodes.map(({ address }) => new AdminClient(address, wallClockMs));
-  let apart: string[] = [];
-  for (let left = TRIES; left > 0 && signal?.aborted !== true; left--) {
-    const states = await Promise.all(admins.map(partOf));
-    apart = nodes.flatMap(({ id }, i) => {
-      const state = states[i];
-      if (state === undefined) return hasEnded(id) ? [] : [`${id} does not answer`];
-      const missed = state.unreached.filter((other) => !hasEnded(other));
-      return missed.map((other) => `${id} does not reach ${other}`);
-    });
-    const isWhole = states.every((state) => state === undefined || state.lacking.length === 0);
-    if (apart.length === 0 && isWhole) break;
-    await new Promise<void>((resolve) => void timer.after(ASK_EVERY_MS * 1e6, resolve));
-  }
-  for (const admin of admins) admin.close();
-  return apart;
-}
-
-/** Undefined when the node does not answer. */
-function partOf(admin: AdminClient): Promise<Part | undefined> {
-  return admin.status().catch(({ code }: ClusterError) => {
-    return code === "CLUSTER_REFUSED" ? UNTOLD : undefined;
-  });
-}
-
-/** The last request of any node. Requests run in turn: two at once would get the same ports. */
-let last: Promise<unknown> = Promise.resolve();
-
-/** Starts and stops nodes on request of a node (process-provider.ts), one request at a time. */
 export function serveProvider(child: ChildProcess, dir: string): void {
   const serve = async (request: ProviderRequest): Promise<readonly RingNode[]> => {
     if (!("stop" in request)) {
-      const onChild = (it: ChildProcess) => serveProvider(it, dir);
-      return addNodes(dir, request.start, request.wish, { onChild });
+      const onChild = (newChild: ChildProcess) => serveProvider(newChild, dir);
+      return addNodes(dir, request.start, request.placement, { onChild });
     }
     await removeNode(dir, request.stop);
     return [];
   };
   child.on("message", (request: ProviderRequest) => {
     const { id } = request;
-    const done = last.then(() => serve(request));
-    last = done.catch(() => {});
+    const done = lastRequest.then(() => serve(request));
+    lastRequest = done.catch(() => {});
     done.then(
       (nodes) => child.send({ id, nodes } satisfies ProviderReply),
       (error: Error) => child.send({ id, error: error.message } satisfies ProviderReply),

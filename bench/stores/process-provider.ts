@@ -1,11 +1,12 @@
-// Provides processes as machines for the autoscaler: a node asks its parent process for more nodes,
-// which starts and stops them in the same folder (`serveProvider` in process-cluster.ts).
+// An autoscaler provider that uses local processes as machines. A node sends requests to its parent
+// process, which starts and stops nodes in the same folder (`serveProvider` in process-cluster.ts).
 
 import type { Provider, Wish } from "../../cluster/ownership/autoscale-settings.ts";
 import type { RingNode } from "../../cluster/ring/ring.ts";
 
+/** Starts `start` nodes in the data centre and racks of `placement`, or stops the node `stop`. */
 export type ProviderRequest =
-  | { readonly id: number; readonly start: number; readonly wish: Wish }
+  | { readonly id: number; readonly start: number; readonly placement: Wish }
   | { readonly id: number; readonly stop: string };
 
 export interface ProviderReply {
@@ -14,29 +15,30 @@ export interface ProviderReply {
   readonly error?: string;
 }
 
-/** Undefined when the parent of this process cannot start nodes. */
-export function parentProvider(): Provider | undefined {
+/** Returns undefined if this process has no IPC channel to its parent. */
+export function createParentProvider(): Provider | undefined {
   if (process.send === undefined) return undefined;
   const waiting = new Map<number, PromiseWithResolvers<readonly RingNode[]>>();
-  let asked = 0;
+  let lastRequestId = 0;
   process.on("message", ({ id, nodes = [], error }: ProviderReply) => {
     if (error === undefined) waiting.get(id)?.resolve(nodes);
     else waiting.get(id)?.reject(new Error(error));
     waiting.delete(id);
   });
   process.on("disconnect", () => {
-    for (const each of waiting.values()) each.reject(new Error("who starts nodes is gone"));
+    for (const pending of waiting.values())
+      pending.reject(new Error("the parent process that starts nodes has disconnected"));
   });
   // The channel must not keep the node alive.
   process.channel?.unref();
-  const ask = (request: object): Promise<readonly RingNode[]> => {
-    const answer = Promise.withResolvers<readonly RingNode[]>();
-    waiting.set(++asked, answer);
-    process.send!({ id: asked, ...request });
-    return answer.promise;
+  const sendRequest = (request: object): Promise<readonly RingNode[]> => {
+    const response = Promise.withResolvers<readonly RingNode[]>();
+    waiting.set(++lastRequestId, response);
+    process.send!({ id: lastRequestId, ...request });
+    return response.promise;
   };
   return {
-    start: (count, wish) => ask({ start: count, wish }),
-    stop: async (node) => void (await ask({ stop: node })),
+    start: (count, placement) => sendRequest({ start: count, placement }),
+    stop: async (node) => void (await sendRequest({ stop: node })),
   };
 }

@@ -4,43 +4,56 @@ import type { NodeId, NodeNetwork, NodeProbes, Runtime } from "../../cluster/run
 import { type Clock, nodeFileSystem, wallClockMs } from "../../engines/storage/machine.ts";
 import { Random } from "../../workloads/random.ts";
 import type { Timer } from "../measure/timer.ts";
-import { fineWallClock } from "./fine-wall-clock.ts";
+import { createFineWallClock } from "./fine-wall-clock.ts";
 
-/** Only the simulation uses probes and planted bugs. */
+/**
+ * No-op versions of the simulation's hooks: `buggify` enables rare code paths, `mark` counts that a
+ * code path was reached, and `isPlanted` enables a deliberately injected bug.
+ */
 const NO_PROBES: NodeProbes = {
   buggify: () => false,
   mark: () => {},
   isPlanted: () => false,
 };
 
-export interface RealParts {
+export interface RealRuntimeDeps {
   readonly clock: Clock;
   readonly timer: Timer;
 }
 
 /** Number of random streams created by this process. */
-let made = 0;
+let streamCount = 0;
 
 /**
- * Returns a unique random stream, independent of other calls, processes and the seed of the
- * workload. Unique names are drawn from it.
+ * Returns a unique random stream, independent of other calls, other processes and the workload's
+ * seed. It is used to generate unique names.
  */
-export function uniqueRandom(label: string): Random {
-  return new Random(wallClockMs()).split(process.pid).split(++made).split(label);
+export function createUniqueRandom(label: string): Random {
+  return new Random(wallClockMs()).split(process.pid).split(++streamCount).split(label);
 }
 
-/** Clients draw their names from the random stream, which must therefore be unique. */
-export function realRuntime(nodeId: NodeId, network: NodeNetwork, parts: RealParts): Runtime {
-  return { ...realWorld(nodeId, parts), network };
+/**
+ * Creates a runtime with a unique random stream, which is required because clients draw their IDs
+ * from it.
+ */
+export function createRealRuntime(
+  nodeId: NodeId,
+  network: NodeNetwork,
+  deps: RealRuntimeDeps,
+): Runtime {
+  return { ...createRuntimeWithoutNetwork(nodeId, deps), network };
 }
 
 /** A runtime without a network, for callers that provide their own. */
-export function realWorld(nodeId: NodeId, { clock, timer }: RealParts): Omit<Runtime, "network"> {
+export function createRuntimeWithoutNetwork(
+  nodeId: NodeId,
+  { clock, timer }: RealRuntimeDeps,
+): Omit<Runtime, "network"> {
   return {
     nodeId,
-    clock: { nowMs: () => clock.now() / 1e6, wallMs: fineWallClock(wallClockMs, clock) },
+    clock: { nowMs: () => clock.now() / 1e6, wallMs: createFineWallClock(wallClockMs, clock) },
     timers: { after: (delayMs, callback) => timer.after(delayMs * 1e6, callback) },
-    random: uniqueRandom(nodeId),
+    random: createUniqueRandom(nodeId),
     files: nodeFileSystem,
     probes: NO_PROBES,
   };

@@ -12,18 +12,18 @@ interface PackageInfo {
   readonly version: string;
 }
 
-let found: PackageInfo | undefined;
+let cachedInfo: PackageInfo | undefined;
 
-function packageInfo(): PackageInfo {
-  if (found !== undefined) return found;
+function getPackageInfo(): PackageInfo {
+  if (cachedInfo !== undefined) return cachedInfo;
   // The sources are one level deeper in the published package than in a repository.
   for (let dir = import.meta.dirname; ; dir = path.dirname(dir)) {
     const file = path.join(dir, "package.json");
     if (fs.existsSync(file)) {
       const { name, version } = JSON.parse(fs.readFileSync(file, "utf8")) as PackageJson;
       if (name === NAME) {
-        found = { dir, version: version ?? "0.0.0" };
-        return found;
+        cachedInfo = { dir, version: version ?? "0.0.0" };
+        return cachedInfo;
       }
     }
     if (dir === path.dirname(dir)) return { dir: import.meta.dirname, version: "0.0.0" };
@@ -35,19 +35,25 @@ interface PackageJson {
   readonly version?: string;
 }
 
-/** The folder of package.json: a clone, or the installed package. */
-export function packageDir(): string {
-  return packageInfo().dir;
+/**
+ * Returns the directory that contains package.json: a clone of the repository, or the installed
+ * package.
+ */
+export function getPackageDir(): string {
+  return getPackageInfo().dir;
 }
 
-export function ringbenchVersion(): string {
-  return packageInfo().version;
+export function getRingbenchVersion(): string {
+  return getPackageInfo().version;
 }
 
-/** Replaces each `docs/x.md` by a valid path, relative if it is below the current folder. */
-export function withPagePaths(text: string): string {
+/**
+ * Replaces each `docs/x.md` in the text with the page's actual path, which is relative if the page
+ * is under the current directory.
+ */
+export function resolveDocPaths(text: string): string {
   return text.replaceAll(/\bdocs\/[\w-]+\.md\b/g, (page) => {
-    const file = path.join(packageInfo().dir, page);
+    const file = path.join(getPackageInfo().dir, page);
     const fromHere = path.relative(process.cwd(), file);
     return fromHere.startsWith("..") ? file : fromHere;
   });
@@ -58,20 +64,20 @@ interface GitState {
   /** ISO 8601, UTC. */
   readonly gitCommittedAt?: string;
   readonly gitDirty?: boolean;
-  /** The SHA-256 of each file that differs from the commit; "" for one that is gone. */
+  /** The SHA-256 of each file that differs from the commit; "" for a deleted file. */
   readonly gitChanges?: Readonly<Record<string, string>>;
 }
 
 const states = new Map<string, GitState>();
 
 /**
- * The commit, and whether files of it have changed; empty outside a repository. Untracked files do
- * not count: most are settings and results that the user keeps there. Git is asked once, as later
- * changes of the folder do not affect a running process.
+ * Returns the current commit and whether tracked files have changed, or an empty object outside a
+ * repository. Untracked files are ignored, because most are the user's settings and results. The
+ * result is cached, because later changes to the files do not affect a running process.
  *
- * @param dir top folder of the repository; the default is that of this package.
+ * @param dir the root of the repository; by default, the directory of this package
  */
-export function gitState(dir = packageInfo().dir): GitState {
+export function getGitState(dir = getPackageInfo().dir): GitState {
   const state = states.get(dir) ?? readGitState(dir);
   states.set(dir, state);
   return state;
@@ -80,29 +86,29 @@ export function gitState(dir = packageInfo().dir): GitState {
 function readGitState(dir: string): GitState {
   if (!fs.existsSync(path.join(dir, ".git"))) return {};
   try {
-    const git = (...words: string[]) =>
-      execFileSync("git", words, {
+    const git = (...args: string[]) =>
+      execFileSync("git", args, {
         cwd: dir,
         encoding: "utf8",
         stdio: ["ignore", "pipe", "ignore"],
       });
     const [seconds, gitCommit = ""] = git("rev-list", "-1", "--timestamp", "HEAD").split(/\s/);
     const commit = { gitCommit, gitCommittedAt: new Date(1000 * Number(seconds)).toISOString() };
-    // Names are separated by zeros, so that none has quotes.
+    // With -z, file names are separated by NUL and are never quoted.
     const changed = git("diff", "--name-only", "--no-renames", "--relative", "-z", "HEAD");
     const names = changed.split("\0").filter((name) => name !== "");
     if (names.length === 0) return { ...commit, gitDirty: false };
     const hashes = names.map((name) => {
       const file = path.join(dir, name);
-      return [name, fs.existsSync(file) ? sha256Of(fs.readFileSync(file)) : ""];
+      return [name, fs.existsSync(file) ? computeSha256(fs.readFileSync(file)) : ""];
     });
     return { ...commit, gitDirty: true, gitChanges: Object.fromEntries(hashes) };
   } catch {
-    // Without git or a commit, a report is still valid.
+    // A report is still valid if git is not installed or there is no commit.
     return {};
   }
 }
 
-export function sha256Of(content: string | Buffer): string {
+export function computeSha256(content: string | Buffer): string {
   return createHash("sha256").update(content).digest("hex");
 }

@@ -1,52 +1,62 @@
-// A cluster in this process as the target of a run. Runs of an engine do without its modules.
+// An in-process cluster as the target of a run. This file is imported lazily, so runs of a single
+// engine do not load the cluster's modules.
 
 import type { StoreClient } from "../measure/store-client.ts";
 import { StalenessOracle } from "../staleness/oracle.ts";
-import { judgeRegisters } from "../staleness/registers.ts";
-import { AskingClient } from "../stores/cluster-client.ts";
+import { checkRegisterHistory } from "../staleness/registers.ts";
+import { ClusterStoreClient } from "../stores/cluster-client.ts";
 import { keepsSiblings, type MeasuredCluster } from "../stores/measured-cluster.ts";
-import { loadMeasured } from "../stores/measured-engine.ts";
-import { rowNames } from "./row-names.ts";
+import { loadMeasuredEngine } from "../stores/measured-engine.ts";
+import { describeClusterForRows } from "./row-names.ts";
 import {
-  type JudgedStore,
-  openedTarget,
+  type CheckedStore,
+  createSessionTarget,
   type RunTarget,
-  type RunTargetParts,
+  type RunTargetOptions,
 } from "./run-target.ts";
 
-/** A cluster of ours with its oracle; only a linearizable keyspace promises anything. */
-export function judgedCluster(
-  clientNow: () => StoreClient,
+/**
+ * Pairs a ringbench cluster with its staleness oracle. Only a linearizable keyspace has a
+ * consistency guarantee to check.
+ */
+export function createCheckedCluster(
+  getClient: () => StoreClient,
   oracle: StalenessOracle,
   { conflicts }: MeasuredCluster,
-): JudgedStore {
+): CheckedStore {
   return {
     get client() {
-      return clientNow();
+      return getClient();
     },
     oracle,
-    ...(conflicts === "linearizable" && { promise: { name: conflicts, judge: judgeRegisters } }),
+    ...(conflicts === "linearizable" && {
+      promise: { name: conflicts, check: checkRegisterHistory },
+    }),
   };
 }
 
-/** Measures a cluster in this process, whose nodes are close to each other and never down. */
-export async function inProcessTarget(parts: RunTargetParts): Promise<RunTarget> {
-  const { run, clock, timer, dataDir } = parts;
+/**
+ * Creates the target for an in-process cluster, whose nodes have no network latency and never fail.
+ */
+export async function createInProcessTarget(options: RunTargetOptions): Promise<RunTarget> {
+  const { run, clock, timer, dataDir } = options;
   const cluster = run.cluster!;
+  // `isJudged: false` turns off the checks for stale reads and lost writes.
   const oracle =
     run.isJudged === false ? undefined : new StalenessOracle(clock, keepsSiblings(cluster));
-  // The nodes are a third of all modules, and clusters elsewhere have theirs in other processes.
-  const { clusterModule } = await import("../stores/in-process-cluster.ts");
-  const module = clusterModule(await loadMeasured(run.engine), cluster, timer, oracle);
-  const opened = openedTarget(module, { ...parts, dir: dataDir.emptyDir("run") });
+  // Import lazily: the node code is a third of all modules, and is not needed if the nodes run in
+  // other processes.
+  const { createClusterModule } = await import("../stores/in-process-cluster.ts");
+  const module = createClusterModule(await loadMeasuredEngine(run.engine), cluster, timer, oracle);
+  const opened = createSessionTarget(module, { ...options, dir: dataDir.emptyDir("run") });
   let client: StoreClient | undefined;
   return {
     ...opened,
-    judged: oracle && judgedCluster(() => client!, oracle, cluster),
-    module: { ...module, ...rowNames(run, cluster) },
+    checked: oracle && createCheckedCluster(() => client!, oracle, cluster),
+    module: { ...module, ...describeClusterForRows(run, cluster) },
     open: async () => {
       const store = await opened.open(run.durability);
-      client = new AskingClient(store.client, store.keyspace, cluster);
+      client = new ClusterStoreClient(store.client, store.keyspace, cluster);
       return store;
     },
   };

@@ -1,67 +1,72 @@
-// Faults that are commands of the user (faults/command.ts), for stores and clusters that run
-// elsewhere: only their owner knows how to hurt them. They are added to the faults of any target in
-// real time.
+// Faults that run user-supplied commands (faults/command.ts). They are meant for external stores
+// and clusters, where only the operator knows how to inject a fault. They can be added to the
+// faults of any real-time target.
 //
 // Invariants:
-//  I1. What a fault did is undone however the run ends, except by kill -9, and even if the command
-//  of the fault failed, since it may have done a part of its work.
-//  I2. Nothing is undone before the command of the fault has ended.
+//  I1. A fault is undone however the run ends, except by kill -9. It is undone even if its command
+//      failed, because the command may have had a partial effect.
+//  I2. A fault is not undone before its command has exited.
 
 import assert from "node:assert";
 import { formatCommand } from "../../reports/text/format.ts";
-import { RunningCommand, startAlone } from "../faults/command.ts";
+import { RunningCommand, startDetachedCommand } from "../faults/command.ts";
 import type { Timer } from "../measure/timer.ts";
 import type { RunFault } from "../plan/planned-run.ts";
 import { atExit } from "../system/at-exit.ts";
 import { StoreError } from "../system/store-error.ts";
-import { commandWithoutPasswords } from "../system/without-passwords.ts";
-import type { JudgedStore, RunTarget } from "./run-target.ts";
+import { redactCommand } from "../system/without-passwords.ts";
+import type { CheckedStore, RunTarget } from "./run-target.ts";
 import { ScheduledFaults } from "./scheduled-faults.ts";
 
-const ANSWER_SECONDS = 60;
-const ASK_EVERY_MS = 100;
-/** Keys that must be read again; more than one, since they may be on different servers. */
-const KEYS_ASKED = 32;
+const RECOVERY_TIMEOUT_SECONDS = 60;
+const POLL_INTERVAL_MS = 100;
+/**
+ * Number of keys read to check that the store has recovered. One is not enough, because keys may be
+ * on different servers.
+ */
+const POLLED_KEYS = 32;
 
-interface CommandParts {
+interface CommandDeps {
   readonly timer: Timer;
   /** Aborted by Ctrl-C. */
   readonly signal: AbortSignal;
-  /** An existing folder for the time of the run. */
+  /** A directory that exists for the duration of the run. */
   readonly dir: string;
-  /** Gets what could not be undone, since an interrupted run has no row that says it. */
+  /**
+   * Reports a fault that could not be undone, because an interrupted run has no row to record it.
+   */
   readonly warn: (line: string) => void;
 }
 
 class CommandFaults extends ScheduledFaults {
-  readonly #parts: CommandParts;
-  /** Faults that have begun, and are not undone. */
-  readonly #hurting = new Set<RunFault>();
-  /** Commands that end with this process, unlike those that undo. */
+  readonly #deps: CommandDeps;
+  /** Faults that have been injected and not yet undone. */
+  readonly #active = new Set<RunFault>();
+  /** The running fault commands. Unlike undo commands, they are killed when this process exits. */
   readonly #running = new Set<RunningCommand>();
   readonly #onAbort = () => {
     for (const command of this.#running) command.stop();
     void this.end();
   };
-  #forget = () => {};
+  #removeExitHook = () => {};
   #ended: Promise<void> | undefined;
 
-  constructor(parts: CommandParts) {
-    super(parts.timer);
-    this.#parts = parts;
+  constructor(deps: CommandDeps) {
+    super(deps.timer);
+    this.#deps = deps;
   }
 
   override begin(faults: readonly RunFault[]): void {
-    const { signal } = this.#parts;
+    const { signal } = this.#deps;
     if (signal.aborted) return;
     signal.addEventListener("abort", this.#onAbort);
-    this.#forget = atExit(() => {
-      for (const { undo } of this.#left()) startAlone(undo!);
+    this.#removeExitHook = atExit(() => {
+      for (const { undo } of this.#listPendingUndos()) startDetachedCommand(undo!);
     });
     super.begin(faults);
   }
 
-  /** Undoes all faults too. */
+  /** Stops injecting faults, and undoes all active faults. */
   override end(): Promise<void> {
     this.#ended ??= this.#end();
     return this.#ended;
@@ -69,68 +74,68 @@ class CommandFaults extends ScheduledFaults {
 
   protected async inject(fault: RunFault): Promise<void> {
     const { run, forMs } = fault;
-    this.#hurting.add(fault);
-    const command = new RunningCommand(run!, this.#parts);
-    command.tieToProcess();
+    this.#active.add(fault);
+    const command = new RunningCommand(run!, this.#deps);
+    command.killOnExit();
     this.#running.add(command);
     try {
       await command.ended;
     } catch (error) {
-      // Then it was this process that ended it.
-      if (!this.#parts.signal.aborted) throw error;
+      // After an abort the failure is expected, because this process stopped the command.
+      if (!this.#deps.signal.aborted) throw error;
     } finally {
       this.#running.delete(command);
     }
-    if (forMs !== undefined) this.at(forMs, () => this.#undo(fault));
+    if (forMs !== undefined) this.schedule(forMs, () => this.#undo(fault));
   }
 
   async #end(): Promise<void> {
     await super.end();
-    for (const fault of this.#left()) {
+    for (const fault of this.#listPendingUndos()) {
       await this.#undo(fault).catch((error: Error) => void this.failures.push(error));
     }
-    this.#forget();
-    this.#parts.signal.removeEventListener("abort", this.#onAbort);
+    this.#removeExitHook();
+    this.#deps.signal.removeEventListener("abort", this.#onAbort);
   }
 
-  /** Faults that must be undone, the latest first. */
-  #left(): RunFault[] {
-    return [...this.#hurting].filter(({ undo }) => undo !== undefined).reverse();
+  /** Returns the faults that must still be undone, most recent first. */
+  #listPendingUndos(): RunFault[] {
+    return [...this.#active].filter(({ undo }) => undo !== undefined).reverse();
   }
 
   async #undo(fault: RunFault): Promise<void> {
-    // From here on the command goes on by itself, even if this process ends.
-    this.#hurting.delete(fault);
+    // From here on the undo command runs independently, even if this process exits.
+    this.#active.delete(fault);
     try {
-      await new RunningCommand(fault.undo!, this.#parts).ended;
+      await new RunningCommand(fault.undo!, this.#deps).ended;
     } catch (error) {
-      this.#parts.warn(`a fault is not undone, see to it: ${(error as Error).message}`);
+      this.#deps.warn(`cannot undo a fault: ${(error as Error).message}; undo it manually`);
       throw error;
     }
   }
 }
 
-/** Adds the commands among the faults of a run to its target. */
-export function withCommands(
+/** Wraps a target so that it also injects the run's command faults. */
+export function withCommandFaults(
   target: RunTarget,
   faults: readonly RunFault[],
-  parts: CommandParts & { readonly mayRun: boolean },
+  deps: CommandDeps & { readonly mayRun: boolean },
 ): RunTarget {
   if (!faults.some(isCommand)) return target;
-  assert(parts.mayRun, "commands run only with --allow-commands");
-  const commands = new CommandFaults(parts);
+  assert(deps.mayRun, "command faults require --allow-commands");
+  const commands = new CommandFaults(deps);
   return {
     ...target,
     injectFaults: (all) => {
       target.injectFaults(all.filter((each) => !isCommand(each)));
       commands.begin(all.filter(isCommand));
     },
-    recovered: async () => {
+    recover: async () => {
       await commands.end();
-      await target.recovered?.();
+      await target.recover?.();
       const [first] = commands.failures;
       if (first !== undefined) throw first;
-      if (target.judged !== undefined) await untilAnswers(target.judged, parts);
+      if (target.checked !== undefined) await waitForRecovery(target.checked, deps);
     },
     close: async () => {
       await commands.end().finally(() => target.close());
@@ -142,15 +147,18 @@ function isCommand({ kind }: RunFault): boolean {
   return kind === "command";
 }
 
-/** Rejects with STORE_UNREACHABLE if the store takes too long. Does not wait after Ctrl-C. */
-async function untilAnswers(
-  { client, oracle }: JudgedStore,
-  { timer, signal }: CommandParts,
+/**
+ * Waits until the store serves reads again. Rejects with STORE_UNREACHABLE on a timeout, and
+ * returns immediately after Ctrl-C.
+ */
+async function waitForRecovery(
+  { client, oracle }: CheckedStore,
+  { timer, signal }: CommandDeps,
 ): Promise<void> {
-  const keys = [...oracle.written()].slice(0, KEYS_ASKED).map(({ key }) => key);
-  let isLate = false;
-  const cancel = timer.after(ANSWER_SECONDS * 1e9, () => {
-    isLate = true;
+  const keys = [...oracle.listWrittenKeys()].slice(0, POLLED_KEYS).map(({ key }) => key);
+  let isTimedOut = false;
+  const cancel = timer.after(RECOVERY_TIMEOUT_SECONDS * 1e9, () => {
+    isTimedOut = true;
   });
   try {
     while (!signal.aborted) {
@@ -159,25 +167,29 @@ async function untilAnswers(
         return;
       } catch (error) {
         if (client.codeOf(error) === undefined) throw error;
-        if (isLate) throw silent(error as Error);
+        if (isTimedOut) throw createUnreachableError(error as Error);
       }
-      await new Promise<void>((resolve) => void timer.after(ASK_EVERY_MS * 1e6, resolve));
+      await new Promise<void>((resolve) => void timer.after(POLL_INTERVAL_MS * 1e6, resolve));
     }
   } finally {
     cancel();
   }
 }
 
-function silent({ message }: Error): StoreError {
-  const cure = "give the fault a command that undoes it, `undo`";
-  const what = `the store does not answer ${ANSWER_SECONDS} s after the last fault`;
-  return new StoreError("STORE_UNREACHABLE", `${what} (${message}): ${cure}`);
+function createUnreachableError({ message }: Error): StoreError {
+  const advice = "add an `undo` command to the fault";
+  const when = `${RECOVERY_TIMEOUT_SECONDS} s after the last fault`;
+  const problem = `the store is still not responding ${when}`;
+  return new StoreError("STORE_UNREACHABLE", `${problem} (${message}); ${advice}`);
 }
 
-/** Faults as rows have them: a command is one text there, without passwords. */
-export function toldFaults(faults: readonly RunFault[]) {
+/**
+ * Converts faults to the form stored in rows. `of` lists the affected nodes or, for a command
+ * fault, the command line as one string without passwords.
+ */
+export function toRowFaults(faults: readonly RunFault[]) {
   return faults.map(({ run, undo: _, ...fault }) => {
-    const of = run === undefined ? [...fault.of] : [formatCommand(commandWithoutPasswords(run))];
+    const of = run === undefined ? [...fault.of] : [formatCommand(redactCommand(run))];
     return { ...fault, of };
   });
 }

@@ -1,25 +1,28 @@
-// The load of a store comes from this thread, from several threads of it, from several processes on
-// this machine, or from agents on others.
+// The sources of a store's load: this thread, several threads of this process, several processes on
+// this machine, or agents on other machines.
 
 import type { Agents } from "../agents/agents.ts";
 import { Generators, type GeneratorThreads } from "../agents/generators.ts";
-import type { LoadPlace } from "../agents/protocol.ts";
-import { type MeasureShared, namedWorkload } from "../measure/shared-workload.ts";
+import type { LoadDestination } from "../agents/protocol.ts";
+import { type MeasureShared, toNamedWorkload } from "../measure/shared-workload.ts";
 import type { PlannedRun } from "../plan/planned-run.ts";
 import type { OnOutput } from "../system/usage.ts";
 
 export interface LoadSources {
-  /** Undefined if this thread sends everything, and so can tell which reads are stale. */
+  /**
+   * Runs the measured load on the generators. Undefined if this thread sends all the load, in which
+   * case it can detect stale reads.
+   */
   readonly measure?: MeasureShared;
   readonly end: () => Promise<void>;
 }
 
-interface Senders {
+interface LoadSourceOptions {
   readonly run: Pick<PlannedRun, "cores" | "engine">;
   readonly agents?: Agents | undefined;
-  /** Threads that send the load of an engine, and stay for the next. The default is new ones. */
+  /** The threads that generate an engine's load, reused across runs. Default: new threads. */
   readonly threads?: GeneratorThreads | undefined;
-  /** Files of the certificate for a running cluster. */
+  /** The location of the TLS certificate files for an existing cluster. */
   readonly tls?: string | undefined;
   readonly onOutput?: OnOutput | undefined;
 }
@@ -27,14 +30,15 @@ interface Senders {
 /**
  * Starts the threads or processes that send the load, if any.
  *
- * @param place undefined for an engine, which only threads of this process can use.
+ * @param destination where the load is sent; undefined for an engine, which only threads of this
+ *        process can use.
  */
 export async function startLoadSources(
-  { run: { cores, engine }, agents: others, threads, tls, onOutput }: Senders,
-  place: LoadPlace | undefined,
+  { run: { cores, engine }, agents: remoteAgents, threads, tls, onOutput }: LoadSourceOptions,
+  destination: LoadDestination | undefined,
 ): Promise<LoadSources> {
-  if (others === undefined && cores === undefined) return { end: async () => {} };
-  if (place === undefined) {
+  if (remoteAgents === undefined && cores === undefined) return { end: async () => {} };
+  if (destination === undefined) {
     const generators = new Generators(cores!, engine, threads);
     return {
       measure: generators.run.bind(generators),
@@ -42,11 +46,12 @@ export async function startLoadSources(
     };
   }
   const { startLocalAgents } = await import("../agents/local-agents.ts");
-  const local = others === undefined ? await startLocalAgents(cores!, tls, onOutput) : undefined;
-  const agents = others ?? local!.agents;
+  const local =
+    remoteAgents === undefined ? await startLocalAgents(cores!, tls, onOutput) : undefined;
+  const agents = remoteAgents ?? local!.agents;
   return {
     measure: (options, shared) =>
-      agents.run(options, "core" in shared ? namedWorkload(shared.core) : shared, place),
+      agents.run(options, "core" in shared ? toNamedWorkload(shared.core) : shared, destination),
     end: async () => local?.close(),
   };
 }

@@ -1,6 +1,6 @@
-// The target of a run: the store, and its clock. Engines are defined here, clusters in this process
-// in cluster-target.ts, those of processes in process-target.ts, and those in virtual time in
-// virtual-target.ts.
+// The target of a run is the store under test together with its clock. This file defines the
+// interface and the target for a single engine. In-process clusters are in cluster-target.ts,
+// multi-process clusters in process-target.ts, and simulated clusters in virtual-target.ts.
 
 import { ClusterError } from "../../cluster/errors.ts";
 import type { Durability } from "../../engines/engine.ts";
@@ -9,9 +9,9 @@ import type { Linearizable, StorePromise } from "../../reports/model/result.ts";
 import { MIX } from "../../workloads/patterns/mix.ts";
 import type { Agents } from "../agents/agents.ts";
 import type { GeneratorThreads } from "../agents/generators.ts";
-import type { LoadPlace } from "../agents/protocol.ts";
+import type { LoadDestination } from "../agents/protocol.ts";
 import { StoreSession } from "../measure/session.ts";
-import type { Measured, MeasureShared } from "../measure/shared-workload.ts";
+import type { MeasuredOutcome, MeasureShared } from "../measure/shared-workload.ts";
 import type { MeasuredStore, StoreModule } from "../measure/store.ts";
 import type { StoreClient } from "../measure/store-client.ts";
 import type { Timer } from "../measure/timer.ts";
@@ -27,99 +27,134 @@ import type { HistoryLog } from "../staleness/history-log.ts";
 import type { LatencyModel } from "../staleness/latency-model.ts";
 import type { StalenessOracle } from "../staleness/oracle.ts";
 import type { Credentials } from "../stores/cluster-clients.ts";
-import { loadMeasured } from "../stores/measured-engine.ts";
+import { loadMeasuredEngine } from "../stores/measured-engine.ts";
 import type { DataDir } from "../system/data-dir.ts";
 import type { OnOutput } from "../system/usage.ts";
 import { startLoadSources } from "./load-sources.ts";
 
-/** Parts for a target in real time. */
-export interface RunTargetParts {
+/** Options for creating a target that runs in real time. */
+export interface RunTargetOptions {
   readonly run: PlannedRun;
-  /** The folder of an engine, if it stays. */
+  /** The engine's data directory, if it is kept after the run. */
   readonly kept?: KeptFolder | undefined;
-  /** Whether what it flushes must survive a loss of power. Default: false. */
+  /**
+   * Whether this is a sampling trial of `ringbench choose`, in which flushed data must survive a
+   * power loss. Default: false.
+   */
   readonly isSample?: boolean;
   readonly clock: Clock;
   readonly timer: Timer;
   readonly dataDir: DataDir;
+  /** Collects the store's events and statistics during the run. */
   readonly watch: Watch;
-  /** Tells the user one line. */
+  /** Prints a one-line warning for the user. */
   readonly warn: (line: string) => void;
   /** Receives the output of local agents. */
   readonly onOutput?: OnOutput | undefined;
-  /** Send the load of a running cluster instead of this process. */
+  /** Agents that send the load to a running cluster in place of this process. */
   readonly agents?: Agents | undefined;
-  /** Send the load of an engine beside this thread, for one target after the other. */
+  /** Worker threads that generate additional load for an engine. They are reused across targets. */
   readonly threads?: GeneratorThreads | undefined;
-  /** Files of the certificate for a running cluster, and what it makes. */
+  /**
+   * Location of the TLS certificate files for a running cluster. `credentials` is loaded from them.
+   */
   readonly tls?: string | undefined;
   readonly credentials?: Credentials | undefined;
 }
 
-/** What a store promises of its reads, with the checker, which engines alone do without. */
-interface JudgedPromise {
+/**
+ * A store's consistency guarantee and its checker. The checker is passed in so that single-engine
+ * runs need not load it.
+ */
+interface CheckedGuarantee {
   readonly name: StorePromise;
-  readonly judge: (history: HistoryLog) => Linearizable;
+  readonly check: (history: HistoryLog) => Linearizable;
 }
 
-/** A store with judged reads. */
-export interface JudgedStore {
+/** A store whose reads are checked for consistency. */
+export interface CheckedStore {
   /** Client for the final reads of every key. */
   readonly client: StoreClient;
   /** Detects stale reads. */
   readonly oracle: StalenessOracle;
-  /** Undefined where the quorums decide what reads see. */
-  readonly promise?: JudgedPromise | undefined;
-  /** Whether no acknowledged write may be lost, whatever reads see. */
+  /**
+   * The consistency guarantee to check; undefined if consistency depends on the quorum settings.
+   */
+  readonly promise?: CheckedGuarantee | undefined;
+  /**
+   * Whether the store guarantees that no acknowledged write is lost, even if reads can be stale.
+   */
   readonly keepsWrites?: boolean | undefined;
 }
 
 export interface RunTarget {
-  /** Description of the store for the row. */
+  /** Describes the store in the result row. */
   readonly module: Pick<StoreModule, "name" | "version" | "cluster" | "notes">;
   readonly clock: Clock;
   readonly timer: Timer;
-  /** Undefined for a single engine. */
-  readonly judged: JudgedStore | undefined;
-  /** Lets an empty store be loaded, as fast as its records survive, and flushes it. */
+  /** Present if reads are checked for consistency; always undefined for a single engine. */
+  readonly checked: CheckedStore | undefined;
+  /**
+   * Calls `load` on the empty store, at the weakest durability that retains the records, then
+   * flushes.
+   */
   fill(load: (store: MeasuredStore) => Promise<void>): Promise<void>;
-  /** The store as it is measured, with its records. An engine is opened at this durability. */
+  /**
+   * Returns the loaded store, ready to be measured. An engine is opened with the given durability.
+   */
   open(durability: Durability): Promise<MeasuredStore>;
-  /** Closes the store until `open`, and returns its folder. Absent where the files are not ours. */
-  shut?(): Promise<string>;
-  /** Ends the store with its records. Called also when `fill` or `open` has failed. */
+  /**
+   * Closes the store until the next `open`, and returns its data directory. Absent if ringbench
+   * does not own the store's files.
+   */
+  closeTemporarily?(): Promise<string>;
+  /** Shuts down the store and releases its data. Also called after `fill` or `open` has failed. */
   close(): Promise<void>;
-  /** Virtual time passes only within this call, which has all work on the store. */
-  readonly live?: <T>(work: () => Promise<T>) => Promise<T>;
-  /** Whether an earlier start has left its records, which a run then finds as they are. */
-  readonly isLeft?: boolean;
-  /** Sends the measured load from several generators; absent for one, in this thread. */
-  readonly measure?: (...given: [...Parameters<MeasureShared>, PlannedRun]) => Promise<Measured>;
-  /** Starts the times of the faults. @throws ClusterError CLUSTER_SETTINGS for unsupported ones */
+  /**
+   * Runs `work` while advancing virtual time. All access to a simulated store must happen inside
+   * it.
+   */
+  readonly runInVirtualTime?: <T>(work: () => Promise<T>) => Promise<T>;
+  /**
+   * Whether the store still holds the records of an earlier trial, so that it need not be loaded.
+   */
+  readonly isPreloaded?: boolean;
+  /**
+   * Sends the measured load from several generators. Absent if this thread is the only generator.
+   */
+  readonly measure?: (
+    ...args: [...Parameters<MeasureShared>, PlannedRun]
+  ) => Promise<MeasuredOutcome>;
+  /**
+   * Schedules the faults, relative to now.
+   *
+   * @throws ClusterError CLUSTER_SETTINGS if the target does not support one of the faults
+   */
   injectFaults(faults: readonly RunFault[]): void;
   /**
    * Resolves when all nodes are back, so that lost writes can be distinguished from unreachable
-   * ones. Absent if nodes never leave. Rejects when a fault could not be injected.
+   * ones. Absent if nodes never go down. Rejects when a fault could not be injected.
    */
-  recovered?(): Promise<void>;
-  /** Throws if the system has ended a process of the store for its limit of memory. */
+  recover?(): Promise<void>;
+  /** Throws if the operating system killed a store process for exceeding its memory limit. */
   checkMemory?(): void;
   /** Durability of a running cluster, which overrides that of the run. */
   readonly durability?: Durability;
   /** Measured latencies between nodes; undefined if unknown. */
   latencies?(): LatencyModel | undefined;
-  /** Time from an acknowledgement to the next request of its client, for both ways together. */
+  /** Time from an acknowledgement to the client's next request: one client round trip. */
   readonly clientTripMs?: number;
   /** Simulated one-way latency between distant replicas; absent or 0 if all are close. */
   readonly oneWayMs?: number;
 }
 
 /**
- * The workload of a run, from which all who send it make their own.
+ * Describes the workload of a run as plain data, from which each load generator builds its own
+ * copy.
  *
- * @param changes what runs on the same records have done before
+ * @param changes the inserts and deletes that earlier runs made on the same records
  */
-export function sharedWorkloadOf(
+export function toSharedWorkload(
   { workload, seed, clients }: Pick<PlannedRun, "workload" | "seed" | "clients">,
   centres = 1,
   changes: RecordChanges = { inserted: 0, deleted: 0 },
@@ -128,18 +163,21 @@ export function sharedWorkloadOf(
   const values = { valueBytes, ...(compressionRatio !== undefined && { compressionRatio }) };
   if (workload.core !== undefined) return workload.core;
   if (workload.dbBench !== undefined) {
-    // Its inserts may replace records.
+    // The inserts of a db_bench benchmark may overwrite existing records, so `changes` is ignored.
     const { records } = workload;
     return { dbBench: { benchmark: name, records, operations, seed, ...values } };
   }
-  const { records, properties } = afterChanges(workload, changes);
-  // The warm-up inserts too, so the generators must leave room for it.
+  const { records, properties } = applyRecordChanges(workload, changes);
+  // The warm-up also inserts records, so the key generators must be sized to include it.
   const sizes = { records, operations: operations + warmupOperations, ...values, properties };
   return { name, options: { ...sizes, seed, clients, centres }, trace: workload.trace };
 }
 
-/** `mix` wants to know more of its records than their number. */
-function afterChanges(
+/**
+ * Adjusts a workload for earlier inserts and deletes. The workload named `mix` needs both counts;
+ * other workloads need only the new number of records.
+ */
+function applyRecordChanges(
   { name, records, properties }: RunWorkload,
   { inserted, deleted }: RecordChanges,
 ): Pick<RunWorkload, "records" | "properties"> {
@@ -149,8 +187,8 @@ function afterChanges(
   return { records, properties: { ...properties, ...history } };
 }
 
-/** For a store that is measured as it was opened for loading. */
-export function stayingOpen(store: MeasuredStore): Pick<RunTarget, "fill" | "open"> {
+/** Returns `fill` and `open` for a store that stays open between loading and measuring. */
+export function keepStoreOpen(store: MeasuredStore): Pick<RunTarget, "fill" | "open"> {
   return {
     fill: async (load) => {
       await load(store);
@@ -160,13 +198,17 @@ export function stayingOpen(store: MeasuredStore): Pick<RunTarget, "fill" | "ope
   };
 }
 
-/** Measures one engine in this process. */
-export async function engineTarget(parts: RunTargetParts): Promise<RunTarget> {
+/** Creates the target for a single engine in this process. */
+export async function createEngineTarget(parts: RunTargetOptions): Promise<RunTarget> {
   const { run, kept, dataDir } = parts;
-  const engine = await loadMeasured(run.engine);
+  const engine = await loadMeasuredEngine(run.engine);
   const { measure, end } = await startLoadSources(parts, undefined);
   const dir = kept?.dir ?? dataDir.emptyDir("run");
-  const opened = openedTarget(engine, { ...parts, dir, isLeft: kept?.changes !== undefined });
+  const opened = createSessionTarget(engine, {
+    ...parts,
+    dir,
+    isPreloaded: kept?.changes !== undefined,
+  });
   return {
     ...opened,
     module: {
@@ -181,49 +223,64 @@ export async function engineTarget(parts: RunTargetParts): Promise<RunTarget> {
   };
 }
 
-interface OpenedParts
-  extends Pick<RunTargetParts, "run" | "isSample" | "clock" | "timer" | "watch"> {
+interface SessionTargetOptions
+  extends Pick<RunTargetOptions, "run" | "isSample" | "clock" | "timer" | "watch"> {
   readonly dir: string;
-  readonly isLeft?: boolean;
+  readonly isPreloaded?: boolean;
 }
 
-export function openedTarget<S extends MeasuredStore>(module: StoreModule<S>, parts: OpenedParts) {
-  const { run, clock, timer, watch, dir, isLeft = false, isSample: isKept = false } = parts;
+export function createSessionTarget<S extends MeasuredStore>(
+  module: StoreModule<S>,
+  parts: SessionTargetOptions,
+) {
+  const { run, clock, timer, watch, dir, isPreloaded = false, isSample: isKept = false } = parts;
   const { durability, cacheBytes, clients, engineSettings: settings, cluster } = run;
-  // Nodes always group the writes of their clients.
+  // "tick" commits all writes of an event-loop tick together, and "one" commits each write
+  // separately. Cluster nodes always group the writes of their clients.
   const writeGrouping = clients > 1 || cluster !== undefined ? "tick" : "one";
-  const how = { durability, cacheBytes, writeGrouping, settings, watch } as const;
-  const session = new StoreSession({ module, dir, ...how, mustExist: isLeft, isKept });
+  const sessionOptions = { durability, cacheBytes, writeGrouping, settings, watch } as const;
+  const session = new StoreSession({
+    module,
+    dir,
+    ...sessionOptions,
+    mustExist: isPreloaded,
+    isKept,
+  });
   return {
-    ...{ module, clock, timer, judged: undefined, isLeft },
+    module,
+    clock,
+    timer,
+    checked: undefined,
+    isPreloaded,
     fill: session.fill.bind(session),
-    open: session.engine.bind(session),
-    shut: async () => {
+    open: session.getEngine.bind(session),
+    closeTemporarily: async () => {
       await session.close();
       return dir;
     },
     close: session.close.bind(session),
-    injectFaults: refusingFaults(run),
+    injectFaults: rejectAllFaults(run),
   } satisfies RunTarget;
 }
 
-/** A store that stays: a load fills it, and later runs find it as it was left. */
+/** A store that persists between commands: a load fills it, and later runs reuse its records. */
 export interface KeptStore {
   readonly module: StoreModule;
-  /** Only of a running cluster or database. */
-  readonly place?: LoadPlace;
+  /** Where load generators connect. Present only for a running cluster or database. */
+  readonly place?: LoadDestination;
 }
 
-export function keptTarget(
+export function createKeptTarget(
   { module, place }: KeptStore,
-  parts: OpenedParts & Pick<RunTargetParts, "tls" | "onOutput">,
+  parts: SessionTargetOptions & Pick<RunTargetOptions, "tls" | "onOutput">,
 ): RunTarget {
-  const { fill, ...others } = openedTarget(module, parts);
-  // A module of a running store is one connection, which does not come back once it is closed.
+  const { fill, ...rest } = createSessionTarget(module, parts);
+  // The module of a running store wraps a single connection that cannot be reopened, so the store
+  // must stay open after it is loaded.
   const fillOpen: RunTarget["fill"] = async (load) => {
-    await stayingOpen(await others.open(parts.run.durability)).fill(load);
+    await keepStoreOpen(await rest.open(parts.run.durability)).fill(load);
   };
-  const opened = { ...others, fill: place === undefined ? fill : fillOpen };
+  const opened = { ...rest, fill: place === undefined ? fill : fillOpen };
   if (parts.run.cores === undefined) return opened;
   return {
     ...opened,
@@ -237,19 +294,20 @@ export function keptTarget(
   };
 }
 
-export function unableTo({ kind }: RunFault, target: string): ClusterError {
-  const text = `the fault ${kind} cannot be made on target ${target}: leave it out, or try sim`;
+export function createUnsupportedFaultError({ kind }: RunFault, target: string): ClusterError {
+  const advice = "remove the fault, or use target sim";
+  const text = `fault ${kind} is not supported on target ${target}: ${advice}`;
   return new ClusterError("CLUSTER_SETTINGS", text);
 }
 
-/** Refuses all faults, for targets that do not support any. */
-export function refusingFaults({ target }: PlannedRun): RunTarget["injectFaults"] {
+/** Returns an `injectFaults` that rejects every fault, for targets without fault injection. */
+export function rejectAllFaults({ target }: PlannedRun): RunTarget["injectFaults"] {
   return ([fault]) => {
-    if (fault !== undefined) throw unableTo(fault, target);
+    if (fault !== undefined) throw createUnsupportedFaultError(fault, target);
   };
 }
 
 export function withSettings(name: string, settings: PlannedRun["engineSettings"]): string {
-  const words = Object.entries(settings).map(([setting, value]) => `${setting}=${value}`);
-  return [name, ...words].join(" ");
+  const assignments = Object.entries(settings).map(([setting, value]) => `${setting}=${value}`);
+  return [name, ...assignments].join(" ");
 }

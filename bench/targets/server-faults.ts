@@ -1,4 +1,4 @@
-// Faults of the servers of a store, which were started for the run.
+// Injects faults into the database servers that were started for a run.
 
 import type { Timer } from "../measure/timer.ts";
 import type { RunFault } from "../plan/planned-run.ts";
@@ -9,36 +9,37 @@ export class ServerFaults extends ScheduledFaults {
   readonly #servers: LocalServers;
   readonly #onPromoted: () => Promise<void>;
 
-  /** @param onPromoted called when another server takes the writes */
+  /** @param onPromoted called after a replica has been promoted to primary */
   constructor(servers: LocalServers, timer: Timer, onPromoted: () => Promise<void>) {
     super(timer);
     this.#servers = servers;
     this.#onPromoted = onPromoted;
   }
 
+  /** `of` names the affected servers, and `forMs` is the fault's duration. */
   protected async inject({ kind, forMs, of }: RunFault): Promise<void> {
     const servers = this.#servers;
-    const onAll = (act: (name: string) => Promise<void>) => Promise.all(of.map(act));
-    const later = (act: (name: string) => Promise<void>) => {
-      if (forMs !== undefined) this.at(forMs, async () => void (await onAll(act)));
+    const applyToAll = (action: (name: string) => Promise<void>) => Promise.all(of.map(action));
+    const scheduleUndo = (action: (name: string) => Promise<void>) => {
+      if (forMs !== undefined) this.schedule(forMs, async () => void (await applyToAll(action)));
     };
     if (kind === "promote") {
       for (const name of of) await servers.promote(name);
       await this.#onPromoted();
     } else if (kind === "partition") {
-      await onAll((name) => servers.cut(name));
-      later((name) => servers.heal(name));
+      await applyToAll((name) => servers.cut(name));
+      scheduleUndo((name) => servers.heal(name));
     } else if (kind === "pause") {
-      await onAll((name) => servers.pause(name));
-      later((name) => servers.goOn(name));
-    } else if (kind === "restart") await onAll((name) => servers.restart(name));
+      await applyToAll((name) => servers.pause(name));
+      scheduleUndo((name) => servers.resume(name));
+    } else if (kind === "restart") await applyToAll((name) => servers.restart(name));
     else {
-      await onAll((name) => servers.kill(name));
-      later((name) => servers.restart(name));
+      await applyToAll((name) => servers.kill(name));
+      scheduleUndo((name) => servers.restart(name));
     }
   }
 
-  /** Ends all faults. Rejects with the first that could not be injected. */
+  /** Removes all faults. Rejects with the error of the first failed injection, if any. */
   async recover(): Promise<void> {
     await this.end();
     await this.#servers.recover();

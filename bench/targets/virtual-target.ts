@@ -1,14 +1,15 @@
-// A cluster in virtual time as the target of a run, with the latencies of its messages.
+// The run target for a simulated cluster, which runs in virtual time with modelled message
+// latencies.
 
-import { type ClientOptions, limitsOf } from "../../cluster/client/options.ts";
+import { type ClientOptions, resolveClientLimits } from "../../cluster/client/options.ts";
 import { ClusterClient } from "../../cluster/client.ts";
 import type { Keyspace } from "../../cluster/keyspace.ts";
 import { ClusterNode } from "../../cluster/node.ts";
 import type { Ring } from "../../cluster/ring/ring.ts";
-import { clientRuntime } from "../../cluster/simulation/cluster/client-runtime.ts";
+import { createSimulatedClientRuntime } from "../../cluster/simulation/cluster/client-runtime.ts";
 import { OracleLiveness } from "../../cluster/simulation/cluster/oracle.ts";
 import type { SimulatedFault } from "../../cluster/simulation/world/faults.ts";
-import type { DelayOf, DistanceOf } from "../../cluster/simulation/world/network.ts";
+import type { DelayModel, DistanceLookup } from "../../cluster/simulation/world/network.ts";
 import type { Scheduler } from "../../cluster/simulation/world/scheduler.ts";
 import { World } from "../../cluster/simulation/world/world.ts";
 import { Kind } from "../../cluster/wire/message.ts";
@@ -17,81 +18,94 @@ import { completeOptions } from "../../engines/options.ts";
 import type { Clock } from "../../engines/storage/machine.ts";
 import { Histogram } from "../../reports/hdr/histogram.ts";
 import { Random } from "../../workloads/random.ts";
-import type { OtherMeasured } from "../measure/store.ts";
+import type { NonEngineStore } from "../measure/store.ts";
 import type { Timer } from "../measure/timer.ts";
 import type { PlannedRun, RunFault } from "../plan/planned-run.ts";
 import type { LatencyModel } from "../staleness/latency-model.ts";
 import { type Leg, TableLeg } from "../staleness/leg.ts";
 import { StalenessOracle } from "../staleness/oracle.ts";
 import { ClientTarget, type UserBytes } from "../stores/client-target.ts";
-import { AskingClient } from "../stores/cluster-client.ts";
+import { ClusterStoreClient } from "../stores/cluster-client.ts";
 import {
-  clientCentres,
-  evenRing,
+  createMeasuredKeyspace,
   keepsSiblings,
-  keyspaceOf,
+  listClientCentres,
   type MeasuredCluster,
+  planEvenRing,
 } from "../stores/measured-cluster.ts";
-import { loadMeasured } from "../stores/measured-engine.ts";
+import { loadMeasuredEngine } from "../stores/measured-engine.ts";
 import { sumStats } from "../stores/sum-stats.ts";
-import { judgedCluster } from "./cluster-target.ts";
-import { rowNames } from "./row-names.ts";
-import { type RunTarget, stayingOpen, unableTo } from "./run-target.ts";
+import { createCheckedCluster } from "./cluster-target.ts";
+import { describeClusterForRows } from "./row-names.ts";
+import { createUnsupportedFaultError, keepStoreOpen, type RunTarget } from "./run-target.ts";
 
-/** @param model latencies of messages. */
-export async function virtualTarget(run: PlannedRun, model: LatencyModel): Promise<RunTarget> {
+/** @param model the latency distributions of messages between nodes */
+export async function createVirtualTarget(
+  run: PlannedRun,
+  model: LatencyModel,
+): Promise<RunTarget> {
   const cluster = run.cluster!;
-  const engine = await loadMeasured(run.engine);
+  const engine = await loadMeasuredEngine(run.engine);
   await engine.prepare?.(run.engineSettings);
-  const keyspace = keyspaceOf("data", cluster, run.durability);
-  const ring = evenRing(cluster.nodes, cluster.replicas);
-  const centres = clientCentres(cluster.replicas);
-  const names = new Map(centres.map((dc) => [clientIn(dc, centres), dc]));
+  const keyspace = createMeasuredKeyspace("data", cluster, run.durability);
+  const ring = planEvenRing(cluster.nodes, cluster.replicas);
+  const centres = listClientCentres(cluster.replicas);
+  const names = new Map(centres.map((dc) => [getClientName(dc, centres), dc]));
   const legs = new MessageLegs(model, (id) => names.has(id));
-  const placeOf = new Map([...names, ...ring.nodes.map(({ id, dc }) => [id, dc] as const)]);
-  const away = { oneWayMs: cluster.wanMs, jitterMs: cluster.wanMs / 50 };
-  const isNear = (from: string, to: string) => placeOf.get(from) === placeOf.get(to);
+  const centreById = new Map([...names, ...ring.nodes.map(({ id, dc }) => [id, dc] as const)]);
+  const wanLatency = { oneWayMs: cluster.wanMs, jitterMs: cluster.wanMs / 50 };
+  const isSameCentre = (from: string, to: string) => centreById.get(from) === centreById.get(to);
   const random = new Random(run.seed);
-  const { world, engines, ready } = worldOf(run, {
-    ...{ engine, keyspace, ring, random, delayOf: legs.delayOf },
-    distanceOf:
-      cluster.wanMs === 0 ? undefined : (from, to) => (isNear(from, to) ? undefined : away),
+  const { world, engines, ready } = createClusterWorld(run, {
+    engine,
+    keyspace,
+    ring,
+    random,
+    getDelayUs: legs.sampleDelayUs,
+    getDistance:
+      cluster.wanMs === 0
+        ? undefined
+        : (from, to) => (isSameCentre(from, to) ? undefined : wanLatency),
   });
   const oneWayMs = cluster.wanMs + model.remoteMs;
   const options = scaleTimeouts({ ring, keyspaces: [keyspace] }, oneWayMs);
   const clients = Array.from(names, ([id, dc]) => {
-    const runtime = clientRuntime(world, id, random.split(id));
+    const runtime = createSimulatedClientRuntime(world, id, random.split(id));
+    // `turns: "drawn"` picks each request's coordinator at random, as quorum models assume.
     const client = new ClusterClient(runtime, { ...options, dc, turns: "drawn" });
-    return new AskingClient(client, keyspace, cluster);
+    return new ClusterStoreClient(client, keyspace, cluster);
   });
-  const time = virtualTime(world.scheduler);
+  const time = createVirtualTime(world.scheduler);
   const oracle = new StalenessOracle(time.clock, keepsSiblings(cluster), centres);
   const userBytes: UserBytes = { written: 0, read: 0 };
-  const measured: OtherMeasured = {
+  const measured: NonEngineStore = {
     durability: keyspace.durability,
     supports: { ...engine.supports, scan: keyspace.conflicts !== "linearizable" },
     newTarget: (parts) => new ClientTarget(parts, { clients, oracle, userBytes }),
     stats: () => ({
-      ...sumStats([...engines.values()].map((each) => each.stats())),
-      ...{ userBytesWritten: userBytes.written, userBytesRead: userBytes.read },
+      ...sumStats([...engines.values()].map((nodeEngine) => nodeEngine.stats())),
+      userBytesWritten: userBytes.written,
+      userBytesRead: userBytes.read,
     }),
     // The loaded records must reach distant replicas before the measurement reads them there.
     flush: () => new Promise((resolve) => void time.timer.after(2e6 * oneWayMs, resolve)),
-    // The cluster ends with its virtual time.
+    // There is nothing to close: the cluster stops when the simulation ends.
     close: async () => {},
   };
   return {
     ...time,
     module: {
-      ...{ ...rowNames(run, cluster), version: engine.version.bind(engine) },
-      notes: ["real nodes in virtual time: latencies are those of the network that was simulated"],
+      ...describeClusterForRows(run, cluster),
+      version: engine.version.bind(engine),
+      notes: ["real node code in virtual time: latencies come from the simulated network"],
     },
-    judged: judgedCluster(() => clients[0]!, oracle, cluster),
-    ...stayingOpen(measured),
+    checked: createCheckedCluster(() => clients[0]!, oracle, cluster),
+    ...keepStoreOpen(measured),
     close: measured.close,
-    live: (work) => live(world, () => ready.then(work)),
-    injectFaults: (faults) => world.injectFaults(faults.flatMap((it) => simulated(it, cluster))),
-    latencies: () => legs.measured(),
+    runInVirtualTime: (work) => runSimulation(world, () => ready.then(work)),
+    injectFaults: (faults) =>
+      world.injectFaults(faults.flatMap((fault) => toSimulatedFaults(fault, cluster))),
+    latencies: () => legs.toObservedModel(),
     clientTripMs: MessageLegs.clientTripMs,
     oneWayMs,
   };
@@ -102,26 +116,28 @@ export async function virtualTarget(run: PlannedRun, model: LatencyModel): Promi
  * otherwise fail. An attempt may take three round trips.
  */
 function scaleTimeouts(options: ClientOptions, oneWayMs: number): ClientOptions {
-  const { timeoutMs, attemptTimeoutMs } = limitsOf(options);
+  const { timeoutMs, attemptTimeoutMs } = resolveClientLimits(options);
   const factor = Math.max(1, (6 * oneWayMs) / attemptTimeoutMs);
   return { ...options, timeoutMs: factor * timeoutMs, attemptTimeoutMs: factor * attemptTimeoutMs };
 }
 
 /** Network name of the client in a data centre. */
-function clientIn(dc: string, centres: readonly string[]): string {
+function getClientName(dc: string, centres: readonly string[]): string {
   return centres.length === 1 ? "client" : `client-${dc}`;
 }
 
-/** The nodes affected by a fault; the name of a data centre stands for all its nodes. */
-function nodesOf({ of }: RunFault, cluster: MeasuredCluster): string[] {
-  const { nodes } = evenRing(cluster.nodes, cluster.replicas);
+/**
+ * Returns the nodes affected by a fault. In its list `of`, a data centre stands for all its nodes.
+ */
+function findAffectedNodes({ of }: RunFault, cluster: MeasuredCluster): string[] {
+  const { nodes } = planEvenRing(cluster.nodes, cluster.replicas);
   const named = nodes.filter(({ id, dc }) => of.includes(id) || of.includes(dc));
   return named.map(({ id }) => id);
 }
 
-function simulated(fault: RunFault, cluster: MeasuredCluster): SimulatedFault[] {
+function toSimulatedFaults(fault: RunFault, cluster: MeasuredCluster): SimulatedFault[] {
   const { kind, atMs, forMs = 1e8, factor = 10 } = fault;
-  const nodes = nodesOf(fault, cluster);
+  const nodes = findAffectedNodes(fault, cluster);
   switch (kind) {
     case "kill":
     case "restart":
@@ -136,52 +152,63 @@ function simulated(fault: RunFault, cluster: MeasuredCluster): SimulatedFault[] 
     case "partition":
       return [{ kind: "partition", atMs, forMs, group: nodes }];
     default:
-      throw unableTo(fault, "sim");
+      throw createUnsupportedFaultError(fault, "sim");
   }
 }
 
 // The cluster consists of real nodes on simulated machines, disks and networks. The speed of
 // virtual time depends only on the number of events.
 //
-//  I1. All work on the cluster happens within `live`: virtual time passes only there.
+// Invariant: all work on the cluster happens inside `runSimulation`, because virtual time advances
+// only there.
 
-/** Exceeds every measurement. */
-const FOR_EVER_MS = 1e9;
+/** Longer than any measurement. */
+const FOREVER_MS = 1e9;
 
-interface Parts {
+interface WorldOptions {
   readonly engine: EngineModule;
   readonly ring: Ring;
   readonly keyspace: Keyspace;
   readonly random: Random;
-  readonly delayOf: DelayOf;
-  readonly distanceOf: DistanceOf | undefined;
+  readonly getDelayUs: DelayModel;
+  /** Additional latency between data centres; undefined if there is none. */
+  readonly getDistance: DistanceLookup | undefined;
 }
 
-function worldOf(
+function createClusterWorld(
   { engineSettings, cacheBytes }: PlannedRun,
-  { engine, ring, keyspace, ...parts }: Parts,
+  { engine, ring, keyspace, ...parts }: WorldOptions,
 ) {
-  /** By node and keyspace, since the last start of their node. */
+  /** The engines opened since each node's last start, keyed by node and keyspace. */
   const engines = new Map<string, Engine>();
   const ready = Promise.withResolvers<void>();
-  // Clients avoid a node for a while if it did not answer during its start. A short run would then
-  // send everything to one node, whose reads are never stale, or to a distant data centre.
+  // Wait for all nodes to start. Clients avoid a node for a while if it did not respond while it
+  // was starting, so a short run would send everything to one node, whose reads are never stale, or
+  // to a distant data centre.
   let starting = ring.nodes.length;
   const world: World = new World({
-    ...{ ...parts, faults: [] },
-    // The model for the prediction has no clock skew.
+    ...parts,
+    faults: [],
+    // The model that predicts staleness assumes no clock skew.
     skewMaxMs: 0,
     nodes: ring.nodes.map(({ id }) => id),
     boot: (runtime, watch) => {
       const node = new ClusterNode(runtime, {
-        ...{ ring, keyspaces: [keyspace], watch, dir: "/node" },
+        ring,
+        keyspaces: [keyspace],
+        watch,
+        dir: "/node",
         liveness: new OracleLiveness(world, runtime),
         openEngine: async (name, durability, dir) => {
           const opened = await engine.open(
             completeOptions({
-              ...{ dir, durability, fileSystem: runtime.files, writeGrouping: "tick" },
+              dir,
+              durability,
+              fileSystem: runtime.files,
+              writeGrouping: "tick",
               cacheBytes: Math.floor(cacheBytes / ring.nodes.length),
-              // The node's own stores, such as that of hints, are not measured.
+              // A node's internal stores, such as the hint store, are not measured and use default
+              // settings.
               settings: name === keyspace.name ? engineSettings : {},
               clock: { now: () => runtime.clock.nowMs() * 1e6 },
             }),
@@ -198,27 +225,30 @@ function worldOf(
       return { start, stop: () => node.stop() };
     },
   });
-  world.probes.calm();
+  world.probes.disableBuggify();
   return { world, engines, ready: ready.promise };
 }
 
-/** Runs the work while virtual time passes. Rejects with the error of the work. Called once. */
-async function live<T>(world: World, work: () => Promise<T>): Promise<T> {
+/**
+ * Runs `work` while advancing virtual time, and rejects if `work` rejects. Call it only once per
+ * world.
+ */
+async function runSimulation<T>(world: World, work: () => Promise<T>): Promise<T> {
   let end: Promise<T> | undefined;
   world.scheduler.schedule(0, () => {
     end = work().finally(() => world.end());
     end.catch(() => {});
   });
-  await world.run(FOR_EVER_MS, 0);
+  await world.run(FOREVER_MS, 0);
   const [error] = world.errors;
   if (error !== undefined) throw new Error(`${error.node} failed: ${error.message}`);
   return end!;
 }
 
-const kept = Promise.resolve();
+const resolvedPromise = Promise.resolve();
 
-/** The clock and the timers of a simulated world, for schedulers that are unaware of it. */
-function virtualTime(scheduler: Scheduler): {
+/** Adapts the simulator's scheduler to the Clock and Timer interfaces that the load loops use. */
+function createVirtualTime(scheduler: Scheduler): {
   readonly clock: Clock;
   readonly timer: Timer;
 } {
@@ -226,7 +256,7 @@ function virtualTime(scheduler: Scheduler): {
     clock: { now: () => scheduler.nowUs * 1000 },
     timer: {
       slackNs: 0,
-      microtask: (callback) => void kept.then(callback),
+      microtask: (callback) => void resolvedPromise.then(callback),
       nextTurn: (callback) => void scheduler.schedule(0, callback),
       after(delayNs, callback) {
         const handle = scheduler.schedule(Math.ceil(delayNs / 1000), callback);
@@ -236,21 +266,24 @@ function virtualTime(scheduler: Scheduler): {
   };
 }
 
-// Latencies of messages. Each leg of a write and of a read has its own distribution, either
-// published or measured. The drawn latencies are recorded, since the prediction beside the measured
-// staleness is based on them.
+// Message latencies. Each leg of a write and of a read has its own distribution, either published
+// or measured. The sampled latencies are recorded, because they are the input of the staleness
+// prediction that is reported next to the measured staleness.
 //
-// A client is CLIENT_US away from its node. All other messages between nodes take as long as in a
-// rack.
+// The latency between a client and its node is CLIENT_US. All other messages between nodes have the
+// default latency within a rack.
 
-/** The legs of the WARS model: a write, its acknowledgement, a read, its response. */
+/**
+ * The legs of the WARS model (Bailis et al., Probabilistically Bounded Staleness): write,
+ * acknowledgement, read, and read response.
+ */
 const LEGS = ["W", "A", "R", "S"] as const;
 type LegName = (typeof LEGS)[number];
 
 /** One-way latency between a client and a node. */
 const CLIENT_US = 50;
 
-const LEG_OF: ReadonlyMap<number | undefined, LegName> = new Map([
+const LEG_BY_MESSAGE_KIND: ReadonlyMap<number | undefined, LegName> = new Map([
   [Kind.coordinate, "W"],
   [Kind.merge, "W"],
   [Kind.coordinateAnswer, "A"],
@@ -259,47 +292,54 @@ const LEG_OF: ReadonlyMap<number | undefined, LegName> = new Map([
   [Kind.readAnswer, "S"],
 ]);
 
-/** Quantiles of the table of drawn latencies, dense at the upper end, which determines waits. */
+/**
+ * Quantiles at which the sampled latencies are tabulated. They are denser in the tail, which
+ * determines how long a quorum waits.
+ */
 const QUANTILES = [
   ...Array.from({ length: 99 }, (_, i) => (i + 1) / 100),
   ...[0.995, 0.999, 0.9995, 0.9999],
 ];
 
 class MessageLegs {
-  /** Time of an acknowledgement to the client and of its next request. */
+  /**
+   * Time for an acknowledgement to reach the client plus the time for its next request to arrive.
+   */
   static readonly clientTripMs = (2 * CLIENT_US) / 1000;
   readonly #model: LatencyModel;
   readonly #isClient: (id: string) => boolean;
-  readonly #drawnNs: Readonly<Record<LegName, Histogram>>;
+  readonly #sampledNs: Readonly<Record<LegName, Histogram>>;
 
   constructor(model: LatencyModel, isClient: (id: string) => boolean) {
     this.#model = model;
     this.#isClient = isClient;
-    const drawn = LEGS.map((name) => [name, new Histogram()] as const);
-    this.#drawnNs = Object.fromEntries(drawn) as Record<LegName, Histogram>;
+    const histograms = LEGS.map((name) => [name, new Histogram()] as const);
+    this.#sampledNs = Object.fromEntries(histograms) as Record<LegName, Histogram>;
   }
 
-  readonly delayOf: DelayOf = (from, to, datagram, random) => {
+  readonly sampleDelayUs: DelayModel = (from, to, datagram, random) => {
     if (this.#isClient(from) || this.#isClient(to)) return CLIENT_US;
-    const name = LEG_OF.get(datagram[0]);
+    const name = LEG_BY_MESSAGE_KIND.get(datagram[0]);
     if (name === undefined) return undefined;
-    const delayUs = Math.round(1000 * (this.#legOf(name).drawMs(random) + this.#model.remoteMs));
-    this.#drawnNs[name].record(1000 * delayUs);
+    const delayUs = Math.round(1000 * (this.#getLeg(name).drawMs(random) + this.#model.remoteMs));
+    this.#sampledNs[name].record(1000 * delayUs);
     return delayUs;
   };
 
-  /** The latencies drawn so far as a model; undefined when a leg was never used. */
-  measured(): LatencyModel | undefined {
-    const [w, a, r, s] = LEGS.map((name) => tableOf(this.#drawnNs[name]));
+  /** Returns the latencies sampled so far as a model, or undefined if a leg was never used. */
+  toObservedModel(): LatencyModel | undefined {
+    const [w, a, r, s] = LEGS.map((name) => toTableLeg(this.#sampledNs[name]));
     if (w === undefined || a === undefined || r === undefined || s === undefined) return undefined;
     return {
-      description: "one-way latencies of the run itself",
-      ...{ write: { out: w, back: a }, read: { out: r, back: s } },
-      ...{ remoteMs: 0, isCoordinatorReplica: true },
+      description: "one-way latencies observed in this run",
+      write: { out: w, back: a },
+      read: { out: r, back: s },
+      remoteMs: 0,
+      isCoordinatorReplica: true,
     };
   }
 
-  #legOf(name: LegName): Leg {
+  #getLeg(name: LegName): Leg {
     const { write, read } = this.#model;
     switch (name) {
       case "W":
@@ -314,9 +354,9 @@ class MessageLegs {
   }
 }
 
-function tableOf(drawnNs: Histogram): TableLeg | undefined {
-  if (drawnNs.totalCount === 0) return undefined;
-  const inner = drawnNs.valuesAtPercentiles(QUANTILES.map((quantile) => 100 * quantile));
-  const latenciesMs = [drawnNs.min, ...inner, drawnNs.max].map((ns) => ns / 1e6);
+function toTableLeg(sampledNs: Histogram): TableLeg | undefined {
+  if (sampledNs.totalCount === 0) return undefined;
+  const inner = sampledNs.valuesAtPercentiles(QUANTILES.map((quantile) => 100 * quantile));
+  const latenciesMs = [sampledNs.min, ...inner, sampledNs.max].map((ns) => ns / 1e6);
   return new TableLeg([0, ...QUANTILES, 1], latenciesMs);
 }

@@ -1,16 +1,17 @@
-// The configurations that a search for a linearization has visited: the set of linearized
-// operations, and the state.
+// The configurations that a linearizability search has visited. A configuration is the set of
+// linearized operations together with the object's state.
 //
-//   slots: open addressing, pairs (hash, offset of the record; 0 for none)
-//   arena: records of words: state, ranges of the two sets, their words
+//   slots: an open-addressing hash table of (hash, offset of the record) pairs; offset 0 is empty
+//   arena: records of 32-bit words: the state, the word ranges of the two sets, and those words
 //
-// Equal hashes are confirmed by comparing the records. The two growing arrays avoid the limit of
-// 2^24 entries of a Set.
+// The two sets hold the linearized operations: those that must be linearized ("required"), and
+// those of unknown outcome ("optional"). Equal hashes are confirmed by comparing the records. Using
+// two growable arrays avoids a Set's limit of 2^24 entries.
 
-const LOAD_MAX = 0.7;
+const LOAD_FACTOR_MAX = 0.7;
 const HEADER_WORDS = 5;
 
-export class Memo {
+export class ConfigurationMemo {
   #slots = new Int32Array(2 * 1024);
   #arena = new Int32Array(4096);
   #used = 1;
@@ -25,9 +26,9 @@ export class Memo {
     return this.#used;
   }
 
-  /** Adds a configuration; false when it was there already. */
+  /** Adds a configuration. Returns false if it was already present. */
   add(required: OperationSet, optional: OperationSet, state: number): boolean {
-    const hash = spread(spread(required.hash ^ Math.imul(state, 0x9e3779b1)) ^ optional.hash);
+    const hash = mixHash(mixHash(required.hash ^ Math.imul(state, 0x9e3779b1)) ^ optional.hash);
     const mask = this.#slots.length / 2 - 1;
     let slot = hash & mask;
     for (;;) {
@@ -41,13 +42,13 @@ export class Memo {
     this.#slots[2 * slot] = hash;
     this.#slots[2 * slot + 1] = this.#store(required, optional, state);
     this.#size++;
-    if (this.#size > (mask + 1) * LOAD_MAX) this.#grow();
+    if (this.#size > (mask + 1) * LOAD_FACTOR_MAX) this.#grow();
     return true;
   }
 
   #store(required: OperationSet, optional: OperationSet, state: number): number {
     const offset = this.#used;
-    const needed = HEADER_WORDS + span(required) + span(optional);
+    const needed = HEADER_WORDS + countActiveWords(required) + countActiveWords(optional);
     if (offset + needed > this.#arena.length) {
       const arena = new Int32Array(Math.max(2 * this.#arena.length, offset + needed));
       arena.set(this.#arena);
@@ -100,19 +101,19 @@ export class Memo {
   }
 }
 
-/** The number of words from `low` to `high`; 0 for an empty and for a full set. */
-function span({ low, high }: OperationSet): number {
+/** Counts the words from `low` to `high`; 0 for an empty and for a full set. */
+function countActiveWords({ low, high }: OperationSet): number {
   return Math.max(0, high - low + 1);
 }
 
-// A bit set of operations, with a hash and the range of words that are neither all ones nor all
-// zeros.
+// A bit set of operations, with a hash and the range of 32-bit words that are neither all ones nor
+// all zeros.
 //
 // Invariants:
-//  I1. Words below `low` are all ones, and word `low` is not, if there is one.
-//  I2. Words above `high` are all zeros, and word `high` is not, if there is one.
-// So equal sets have equal `low`, `high` and words between. These words are few: earlier operations
-// are all done, later ones have not begun.
+//  I1. Words below `low` are all ones, and word `low` is not, if it exists.
+//  I2. Words above `high` are all zeros, and word `high` is not, if it exists.
+// So equal sets have equal `low`, `high` and words in between. That range is short, because earlier
+// operations are all linearized and later operations have not begun.
 
 export class OperationSet {
   readonly words: Int32Array;
@@ -136,7 +137,7 @@ export class OperationSet {
     const { words } = this;
     const word = i >>> 5;
     words[word]! |= 1 << (i & 31);
-    this.hash ^= spread(i);
+    this.hash ^= mixHash(i);
     if (word > this.high) this.high = word;
     while (words[this.low] === -1) this.low++;
   }
@@ -146,14 +147,14 @@ export class OperationSet {
     const { words } = this;
     const word = i >>> 5;
     words[word]! &= ~(1 << (i & 31));
-    this.hash ^= spread(i);
+    this.hash ^= mixHash(i);
     if (word < this.low) this.low = word;
     while (this.high >= 0 && words[this.high] === 0) this.high--;
   }
 }
 
 /** The finalizer of MurmurHash3, which gives similar values very different hashes. */
-function spread(value: number): number {
+function mixHash(value: number): number {
   let bits = Math.imul((value + 1) ^ ((value + 1) >>> 16), 0x85ebca6b);
   bits = Math.imul(bits ^ (bits >>> 13), 0xc2b2ae35);
   return bits ^ (bits >>> 16);

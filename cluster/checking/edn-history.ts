@@ -1,20 +1,20 @@
-// Histories in edn, as Jepsen and Knossos print them: a vector, a list or a bare sequence of maps
-// `{:process 0, :type :invoke, :f :read, :key "x", :value nil}`; other keys are ignored. `:fail`
-// means that the operation did not happen; operations without a completion stay open. Events of the
-// nemesis are ignored.
+// Parses histories in edn, as Jepsen and Knossos print them: a vector, a list or a bare sequence of
+// maps `{:process 0, :type :invoke, :f :read, :key "x", :value nil}`; other keys are ignored.
+// `:fail` means that the operation did not happen; operations without a completion stay open.
+// Nemesis events are ignored.
 
 import { EdnKeyword, EdnMap, EdnOther, type EdnValue, readEdn } from "./edn.ts";
 import { HistoryError } from "./history.ts";
 import {
-  eventType,
-  hasJudgedValue,
+  hasCheckedValue,
   type OperationName,
-  operationName,
+  parseEventType,
+  parseOperationName,
+  quoteInput,
   type RecordedEvent,
   type RecordedHistory,
   type RecordedValue,
   type Scalar,
-  shown,
 } from "./operation.ts";
 
 /** @param isIndependent whether values are `[key value]`, as in jepsen.independent */
@@ -27,9 +27,14 @@ export function parseEdnHistory(text: string, isIndependent: boolean): RecordedH
     else for (const inner of form) addEvent(events, inner, keys);
   }
   if (forms.length === 0) {
-    throw new HistoryError("HISTORY_EMPTY", 1, "the history is empty: give the whole file");
+    throw new HistoryError(
+      "HISTORY_EMPTY",
+      1,
+      "the history is empty; check that the file is complete",
+    );
   }
-  return { events, failedCasRan: false, processesReturn: true, answersRepeat: false };
+  // `failedCasRan` is false because here a failed cas never ran, so it proves no mismatch.
+  return { events, failedCasRan: false, reusesProcesses: true, completionsRepeatValue: false };
 }
 
 function addEvent(events: RecordedEvent[], form: EdnValue, keys?: IndependentKeys): void {
@@ -38,65 +43,75 @@ function addEvent(events: RecordedEvent[], form: EdnValue, keys?: IndependentKey
     throw new HistoryError(
       "HISTORY_SYNTAX",
       line,
-      "at or after this line is a value that is no map, and an event is one: take it out",
+      "expected an event (a map) at or after this line, found another value; remove that value",
     );
   }
   const process = form.entries.get("process");
   if (process instanceof EdnKeyword && process.name === "nemesis") return;
   if (typeof process !== "number" || !Number.isSafeInteger(process)) {
-    throw missing(form, "process", "a whole number below 2^53, or :nemesis");
+    throw createMissingFieldError(form, "process", "an integer below 2^53, or :nemesis");
   }
   const { line } = form;
-  const f = operationName(nameOf(form, "f"), line);
-  const type = eventType(nameOf(form, "type"), line);
-  const named = form.entries.has("key") ? String(scalarOf(form.entries.get("key"), line)) : "";
-  const given = { line, process, type, f };
-  const told = form.entries.get("value");
-  const { key, value } = keys?.split(given, told) ?? { key: named, value: told };
-  const isJudged = hasJudgedValue(type, f);
-  events.push({ ...given, key, value: isJudged ? ednValue(value, f, line) : undefined });
+  const f = parseOperationName(getKeywordName(form, "f"), line);
+  const type = parseEventType(getKeywordName(form, "type"), line);
+  const explicitKey = form.entries.has("key")
+    ? String(ednToScalar(form.entries.get("key"), line))
+    : "";
+  const header = { line, process, type, f };
+  const rawValue = form.entries.get("value");
+  const { key, value } = keys?.split(header, rawValue) ?? { key: explicitKey, value: rawValue };
+  const isChecked = hasCheckedValue(type, f);
+  events.push({
+    ...header,
+    key,
+    value: isChecked ? ednToRecordedValue(value, f, line) : undefined,
+  });
 }
 
-function nameOf(map: EdnMap, key: string): string {
+function getKeywordName(map: EdnMap, key: string): string {
   const value = map.entries.get(key);
   if (value instanceof EdnKeyword) return value.name;
   if (typeof value === "string") return value;
-  throw missing(map, key, "a keyword");
+  throw createMissingFieldError(map, key, "a keyword");
 }
 
-function missing(map: EdnMap, key: string, what: string): HistoryError {
+function createMissingFieldError(map: EdnMap, key: string, expected: string): HistoryError {
   return new HistoryError(
     "HISTORY_VALUE",
     map.line,
-    `the event needs :${key}, ${what}: add it, or take the event out`,
+    `the event requires :${key} (${expected}); add it, or remove the event`,
   );
 }
 
 // Converts edn values to the values of a history.
 
-/** The value of an event: a scalar, a pair of scalars, for a read any list, or undefined. */
-export function ednValue(
+/**
+ * Converts the value of an event: a scalar, a pair of scalars, any list for a read, or undefined.
+ */
+export function ednToRecordedValue(
   value: EdnValue | undefined,
   f: OperationName,
   line: number,
 ): RecordedValue {
-  if (!Array.isArray(value)) return scalarOf(value as Exclude<EdnValue, readonly EdnValue[]>, line);
-  if (value.length === 2 || f === "read") return value.map((part) => pairPart(part, line));
+  if (!Array.isArray(value))
+    return ednToScalar(value as Exclude<EdnValue, readonly EdnValue[]>, line);
+  if (value.length === 2 || f === "read")
+    return value.map((element) => toListElement(element, line));
   throw new HistoryError(
     "HISTORY_VALUE",
     line,
-    `a value of ${value.length} parts; a cas has [expected written]: correct it, or take ` +
-      "--independent if it is [key expected written]",
+    `the value has ${value.length} elements, but a cas requires [expected written]; correct ` +
+      "it, or use --independent if it is [key expected written]",
   );
 }
 
-function pairPart(value: EdnValue | undefined, line: number): Scalar {
-  const scalar = scalarOf(value, line);
+function toListElement(value: EdnValue | undefined, line: number): Scalar {
+  const scalar = ednToScalar(value, line);
   return scalar === undefined ? null : scalar;
 }
 
-/** Throws HISTORY_VALUE for values that cannot be compared. */
-export function scalarOf(value: EdnValue | undefined, line: number): Scalar | undefined {
+/** Converts an edn value to a scalar. Throws HISTORY_VALUE for values that cannot be compared. */
+export function ednToScalar(value: EdnValue | undefined, line: number): Scalar | undefined {
   if (value instanceof EdnKeyword) return `:${value.name}`;
   if (value instanceof EdnMap || value instanceof EdnOther || Array.isArray(value)) {
     const form = value instanceof EdnMap ? "{...}" : "[...]";
@@ -104,8 +119,8 @@ export function scalarOf(value: EdnValue | undefined, line: number): Scalar | un
     throw new HistoryError(
       "HISTORY_VALUE",
       line,
-      `${shown(text)} cannot be the value of a register: ` +
-        "correct it, take --independent if values are [key value], or judge it elsewhere",
+      `${quoteInput(text)} is not supported as the value of a register; correct it, use ` +
+        "--independent if values are [key value], or use another checker",
     );
   }
   return value as Scalar | undefined;
@@ -115,36 +130,36 @@ export function scalarOf(value: EdnValue | undefined, line: number): Scalar | un
 // jepsen.independent prints its tuples. A cas has `[key [expected written]]` or `[key expected
 // written]`.
 //
-// The completion of a failed operation may lack the pair; then its key is that of the invocation.
+// The completion of a failed operation may omit the pair; its key then is that of the invocation.
 
 export class IndependentKeys {
   /** The key in the last invocation of each process. */
-  readonly #asked = new Map<number, string>();
+  readonly #invokedKeys = new Map<number, string>();
 
-  /** The key and the value of an event. Throws HISTORY_VALUE when the event is not a pair. */
+  /** Splits an event's value into key and value. Throws HISTORY_VALUE if it is not a pair. */
   split(
     { line, process, type, f }: Pick<RecordedEvent, "line" | "process" | "type" | "f">,
     pair: EdnValue | undefined,
   ): { readonly key: string; readonly value: EdnValue | undefined } {
-    if (type !== "invoke" && !hasJudgedValue(type, f)) {
-      return { key: this.#asked.get(process) ?? "", value: undefined };
+    if (type !== "invoke" && !hasCheckedValue(type, f)) {
+      return { key: this.#invokedKeys.get(process) ?? "", value: undefined };
     }
     const isFlat = f === "cas" && Array.isArray(pair) && pair.length === 3;
     if (!Array.isArray(pair) || (pair.length !== 2 && !isFlat)) {
       throw new HistoryError(
         "HISTORY_VALUE",
         line,
-        `with --independent the value of this ${f} must be [key value]: correct it, ` +
-          "or take --independent away",
+        `with --independent, the value of this ${f} must be [key value]; correct it, or ` +
+          "remove --independent",
       );
     }
-    const key = keyText(pair[0], line);
-    if (type === "invoke") this.#asked.set(process, key);
+    const key = formatKey(pair[0], line);
+    if (type === "invoke") this.#invokedKeys.set(process, key);
     return { key, value: isFlat ? pair.slice(1) : pair[1] };
   }
 }
 
-/** Texts are quoted, so that "3" and 3 are different keys. */
-function keyText(key: EdnValue | undefined, line: number): string {
-  return typeof key === "string" ? JSON.stringify(key) : String(scalarOf(key, line));
+/** Formats a key. Strings are quoted, so that "3" and 3 are different keys. */
+function formatKey(key: EdnValue | undefined, line: number): string {
+  return typeof key === "string" ? JSON.stringify(key) : String(ednToScalar(key, line));
 }

@@ -1,18 +1,19 @@
-// Checks that no acknowledged write is lost: at the end, after all faults and repairs, each one is
-// in the past of a value that every replica of its key holds.
+// Checks that no acknowledged write is lost: at the end, after all faults and repairs, every
+// replica of the write's key holds a value that has the write in its causal past. H(s) is the
+// causal past of s, and s "has seen" the writes in it (causality.ts).
 //
 // With siblings, for every acknowledged write w, each replica holds some s with w in H(s). With
 // last-write-wins, a newer write may have replaced w without having seen it: the replica must hold
-// some value, but none that w had overwritten, and none older than w if the caller provides the
-// order. In both cases, a vanished write that no other write had seen counts as a lost update. A
-// delete is lost when a value that it had seen is back.
+// some value, but not a value that w overwrote, and not a value older than w if the caller provides
+// the order. In both cases, a write that has disappeared although no other write had seen it counts
+// as a lost update. A delete is lost if a value that it had seen reappears.
 
 import {
-  causalHistory,
+  buildCausalHistory,
   describeWrite,
-  eventNumbers,
+  findMissingWrite,
   type KeyHistory,
-  missingWrite,
+  listEventNumbers,
   type RecordedWrite,
   WriteSet,
 } from "./causality.ts";
@@ -25,7 +26,9 @@ export interface ReplicaState {
   readonly siblings: readonly string[];
 }
 
-/** A write that was lost with all replicas that had it, before they could pass it on. */
+/**
+ * A write whose loss is tolerated: every replica that had it lost its data before replicating it.
+ */
 export interface ExcusedLoss {
   readonly key: string;
   readonly value: string;
@@ -36,16 +39,18 @@ export interface LostWritesOptions {
   /** The final state of all replicas of each key. A missing key is on no replica. */
   readonly final: ReadonlyMap<string, readonly ReplicaState[]>;
   readonly excused?: readonly ExcusedLoss[];
-  /** Allows values to remain that a delete had seen. */
+  /**
+   * Whether a value may still be stored although an acknowledged delete had it in its causal past.
+   */
   readonly mayStay?: boolean;
-  /** The order in which writes win: positive when `a` wins over `b`. */
+  /** The last-write-wins order: positive if `a` wins over `b`. */
   readonly compare?: (key: string, a: string, b: string) => number;
 }
 
 export interface LostWritesVerdict extends Verdict {
-  /** Acknowledged writes that vanished although no acknowledged write had seen them. */
+  /** The number of acknowledged writes that disappeared without being seen by another one. */
   readonly lostUpdates: number;
-  /** The number of losses that `excused` explains. */
+  /** The number of lost writes that are listed in `excused`. */
   readonly excusedLosses: number;
 }
 
@@ -58,15 +63,15 @@ interface Tally {
   excusedLosses: number;
 }
 
-/** Throws HistoryError as `causalHistory` does. */
+/** Throws the same HistoryErrors as `buildCausalHistory`. */
 export function checkLostWrites(
   events: readonly HistoryEvent[],
   options: LostWritesOptions,
 ): LostWritesVerdict {
-  const excused = new Set((options.excused ?? []).map(({ key, value }) => pairName(key, value)));
+  const excused = new Set((options.excused ?? []).map(({ key, value }) => encodePair(key, value)));
   const counts = { operations: 0, lostUpdates: 0, excusedLosses: 0 };
   const tally: Tally = { options, excused, violations: [], ...counts };
-  for (const history of causalHistory(events).values()) checkKey(history, tally);
+  for (const history of buildCausalHistory(events).values()) checkKey(history, tally);
   const { violations, operations, lostUpdates, excusedLosses } = tally;
   const checker = "lost-writes";
   return { checker, operations, violations, undecided: [], lostUpdates, excusedLosses };
@@ -74,12 +79,12 @@ export function checkLostWrites(
 
 function checkKey(history: KeyHistory, tally: Tally): void {
   const states = tally.options.final.get(history.key) ?? [];
-  const pasts = states.map(({ siblings }) => pastOf(history, siblings));
+  const pasts = states.map(({ siblings }) => unitePasts(history, siblings));
   const surviving = new WriteSet(history.writes.length);
   for (const past of pasts) surviving.addAll(past);
   const acknowledged = history.writes.filter((write) => write.isAcknowledged);
   tally.operations += acknowledged.length;
-  const overwritten = overwrittenBy(history, acknowledged);
+  const overwritten = findOverwritten(history, acknowledged);
   for (const write of acknowledged) {
     if (write.value === null) {
       if (tally.options.mayStay !== true) checkDelete(history, write, states, tally);
@@ -87,18 +92,18 @@ function checkKey(history: KeyHistory, tally: Tally): void {
     }
     const lostAt = states.filter((state, i) => isLost(history, write, state, pasts[i]!, tally));
     const isLostEverywhere = states.length === 0 && isMissing(history, write, surviving);
-    const isExcused = tally.excused.has(pairName(history.key, write.value));
+    const isExcused = tally.excused.has(encodePair(history.key, write.value));
     if (!overwritten.has(write.id) && isMissing(history, write, surviving) && !isExcused) {
       tally.lostUpdates++;
     }
     if (lostAt.length === 0 && !isLostEverywhere) continue;
     if (isExcused) tally.excusedLosses++;
-    else tally.violations.push(loss(history.key, write, lostAt));
+    else tally.violations.push(createLossViolation(history.key, write, lostAt));
   }
 }
 
-/** All writes that an acknowledged write had seen. */
-function overwrittenBy({ writes }: KeyHistory, acknowledged: readonly RecordedWrite[]): WriteSet {
+/** Returns all writes in the causal past of another, acknowledged write. */
+function findOverwritten({ writes }: KeyHistory, acknowledged: readonly RecordedWrite[]): WriteSet {
   const seen = new WriteSet(writes.length);
   for (const { id, past } of acknowledged) {
     for (const older of past.ids()) if (older !== id) seen.add(older);
@@ -124,12 +129,12 @@ function isLost(
   });
 }
 
-/** Whether the write is neither in this past nor in that of any delete. */
+/** Whether the write is in neither `past` nor the causal past of any delete. */
 function isMissing(history: KeyHistory, { id }: RecordedWrite, past: WriteSet): boolean {
   if (past.has(id)) return false;
-  const wanted = new WriteSet(history.writes.length);
-  wanted.add(id);
-  return missingWrite(history, wanted, past, Infinity) !== undefined;
+  const singleton = new WriteSet(history.writes.length);
+  singleton.add(id);
+  return findMissingWrite(history, singleton, past, Infinity) !== undefined;
 }
 
 function checkDelete(
@@ -139,23 +144,23 @@ function checkDelete(
   { violations }: Tally,
 ): void {
   for (const { replica, siblings } of states) {
-    const back = siblings
+    const resurrected = siblings
       .map((value) => byValue.get(value))
       .find((write) => {
         return write !== undefined && deletion.past.has(write.id);
       });
-    if (back === undefined) continue;
+    if (resurrected === undefined) continue;
     violations.push({
       key,
       message:
-        `replica ${replica} holds the ${describeWrite(back)}, which the acknowledged ` +
-        `${describeWrite(deletion)} had seen`,
-      events: eventNumbers([back, deletion]),
+        `replica ${replica} holds the ${describeWrite(resurrected)}, although the acknowledged ` +
+        `${describeWrite(deletion)} deleted it`,
+      events: listEventNumbers([resurrected, deletion]),
     });
   }
 }
 
-function pastOf({ writes, byValue }: KeyHistory, siblings: readonly string[]): WriteSet {
+function unitePasts({ writes, byValue }: KeyHistory, siblings: readonly string[]): WriteSet {
   const past = new WriteSet(writes.length);
   for (const value of siblings) {
     const write = byValue.get(value);
@@ -164,15 +169,19 @@ function pastOf({ writes, byValue }: KeyHistory, siblings: readonly string[]): W
   return past;
 }
 
-function loss(key: string, write: RecordedWrite, lostAt: readonly ReplicaState[]): Violation {
+function createLossViolation(
+  key: string,
+  write: RecordedWrite,
+  lostAt: readonly ReplicaState[],
+): Violation {
   const held = lostAt.map(({ replica, siblings }) => {
     return `replica ${replica} holds ${siblings.length === 0 ? "nothing" : siblings.join(", ")}`;
   });
   const where = held.length === 0 ? "no replica holds the key" : held.join("; ");
   const message = `the acknowledged ${describeWrite(write)} is lost: ${where}`;
-  return { key, message, events: eventNumbers([write]) };
+  return { key, message, events: listEventNumbers([write]) };
 }
 
-function pairName(key: string, value: string): string {
+function encodePair(key: string, value: string): string {
   return JSON.stringify([key, value]);
 }

@@ -4,11 +4,11 @@
 import { type EventType, HistoryError, type HistoryEvent } from "./history.ts";
 
 /**
- * - `ok`: it took effect, and its answer is known.
- * - `mismatch`: a cas that ran and found another value than expected.
+ * - `ok`: the operation took effect, and its result is known.
+ * - `mismatch`: a cas that ran and found a different value than expected.
  * - `absent`: a cas that ran and found no value.
- * - `fail`: it never happened.
- * - `unknown`: it may have taken effect at any time after its invocation, or not at all.
+ * - `fail`: the operation never happened.
+ * - `unknown`: the operation may have taken effect at any time after its invocation, or not at all.
  */
 type Outcome = "ok" | "mismatch" | "absent" | "fail" | "unknown";
 
@@ -21,7 +21,7 @@ export interface RecordedOperation {
   /** The value that a read returned. */
   readonly result: RecordedValue;
   readonly outcome: Outcome;
-  /** The position of the invocation in the history, from 0. */
+  /** The 0-based position of the invocation in the history. */
   readonly call: number;
   /** The position of the completion; Infinity when the outcome is unknown. */
   readonly end: number;
@@ -31,20 +31,20 @@ export interface RecordedOperation {
   readonly endLine: number | undefined;
 }
 
-/** Operations in the order of their invocations. Throws HistoryError as `pairEvents` does. */
-export function recordedOperations(history: RecordedHistory): RecordedOperation[] {
-  const { events, failedCasRan, processesReturn, answersRepeat } = history;
-  const lineOf = (position: number) => events[position]!.line;
-  return pairEvents(events, { lineOf, processesReturn }).map((pair) => {
+/** Returns the operations in invocation order. Throws the same HistoryErrors as `pairEvents`. */
+export function toRecordedOperations(history: RecordedHistory): RecordedOperation[] {
+  const { events, failedCasRan, reusesProcesses, completionsRepeatValue } = history;
+  const getLine = (position: number) => events[position]!.line;
+  return pairEvents(events, { getLine, reusesProcesses }).map((pair) => {
     const { invoke, completion, call, end } = pair;
-    if (answersRepeat) refuseContradiction(invoke, completion);
+    if (completionsRepeatValue) requireMatchingValue(invoke, completion);
     return {
       process: invoke.process,
       f: invoke.f,
       key: invoke.key,
       value: invoke.value,
       result: completion?.value,
-      outcome: outcomeOf(invoke, completion, failedCasRan),
+      outcome: classifyOutcome(invoke, completion, failedCasRan),
       call,
       end,
       line: invoke.line,
@@ -53,23 +53,25 @@ export function recordedOperations(history: RecordedHistory): RecordedOperation[
   });
 }
 
-/** The invocation has the written value; the completion may repeat it or leave it out. */
-function refuseContradiction(invoke: RecordedEvent, completion: RecordedEvent | undefined): void {
+/**
+ * Throws if a write's completion has a different value than its invocation; it may omit the value.
+ */
+function requireMatchingValue(invoke: RecordedEvent, completion: RecordedEvent | undefined): void {
   if (completion?.type !== "ok" || !["write", "cas", "append", "add"].includes(invoke.f)) return;
   const { value } = completion;
   if (value === undefined || value === null) return;
-  const asked = describeValue(invoke.value);
-  const answered = describeValue(value);
+  const invokedValue = describeValue(invoke.value);
+  const completedValue = describeValue(value);
   if (JSON.stringify(value) === JSON.stringify(invoke.value)) return;
   throw new HistoryError(
     "HISTORY_COMPLETION",
     completion.line,
-    `it ends with ${answered} the ${invoke.f} of ${asked} that began in line ${invoke.line}: ` +
-      "repeat the value, or leave it out",
+    `the completion has the value ${completedValue}, but the ${invoke.f} invoked on line ` +
+      `${invoke.line} has ${invokedValue}; repeat the invocation's value, or omit it`,
   );
 }
 
-function outcomeOf(
+function classifyOutcome(
   invoke: RecordedEvent,
   completion: RecordedEvent | undefined,
   failedCasRan: boolean,
@@ -85,10 +87,11 @@ function outcomeOf(
 export function describeOperation(operation: RecordedOperation): string {
   const { process, f, line, endLine, outcome } = operation;
   const value = f === "read" ? operation.result : operation.value;
-  const shown = value === undefined ? "" : ` ${describeValue(value)}`;
-  const to = endLine === undefined ? " on" : `-${endLine}`;
-  const how = outcome === "ok" ? "" : `, ${outcome === "unknown" ? "outcome unknown" : outcome}`;
-  return `line ${line}${to}: process ${process} ${f}${shown}${how}`;
+  const valueText = value === undefined ? "" : ` ${describeValue(value)}`;
+  const endSuffix = endLine === undefined ? " onwards" : `-${endLine}`;
+  const outcomeSuffix =
+    outcome === "ok" ? "" : `, ${outcome === "unknown" ? "outcome unknown" : outcome}`;
+  return `line ${line}${endSuffix}: process ${process} ${f}${valueText}${outcomeSuffix}`;
 }
 
 /** Longer lists are shortened in the middle. */
@@ -108,7 +111,7 @@ export function describeValue(value: RecordedValue): string {
   return describeScalar(value as Exclude<RecordedValue, readonly unknown[] | undefined>);
 }
 
-/** Shortens long texts in the middle, as appended texts differ at their ends. */
+/** Shortens long strings in the middle, because appended strings differ at their ends. */
 function describeScalar(value: string | number | boolean | null): string {
   if (value === null) return "nil";
   if (typeof value !== "string" || value.startsWith(":")) return String(value);
@@ -124,8 +127,8 @@ interface PairableEvent {
   readonly key: string;
 }
 
-/** An operation of one client. Positions are those of its events in the history, from 0. */
-export interface Pair<E> {
+/** An operation of one client. `call` and `end` are the 0-based positions of its events. */
+export interface EventPair<E> {
   readonly invoke: E;
   /** Undefined when there was no completion. */
   readonly completion: E | undefined;
@@ -135,9 +138,9 @@ export interface Pair<E> {
 }
 
 interface PairingRules {
-  /** The 1-based number of an event in messages, such as its line. */
-  readonly lineOf: (position: number) => number;
-  readonly processesReturn: boolean;
+  /** Returns the 1-based number by which messages refer to an event, such as its line. */
+  readonly getLine: (position: number) => number;
+  readonly reusesProcesses: boolean;
 }
 
 interface Slot {
@@ -146,26 +149,26 @@ interface Slot {
 }
 
 /**
- * The operations in the order of their invocations. Throws HISTORY_COMPLETION for a completion
- * without an invocation, a second one, or one of another operation; and HISTORY_BUSY for a process
+ * Returns the operations in invocation order. Throws HISTORY_COMPLETION for a completion that has
+ * no invocation, is a duplicate, or does not match its invocation; and HISTORY_BUSY for a process
  * with two open operations.
  */
 export function pairEvents<E extends PairableEvent>(
   events: readonly E[],
   rules: PairingRules,
-): Pair<E>[] {
+): EventPair<E>[] {
   const slots: Slot[] = [];
   const last = new Map<number, Slot>();
   for (let position = 0; position < events.length; position++) {
     const event = events[position]!;
     const slot = last.get(event.process);
     if (event.type === "invoke") {
-      refuseBusy(events, rules, position, slot);
+      requireIdleProcess(events, rules, position, slot);
       const fresh = { call: position, end: -1 };
       last.set(event.process, fresh);
       slots.push(fresh);
     } else {
-      refuseStray(events, rules, position, slot);
+      requireMatchingInvocation(events, rules, position, slot);
       slot!.end = position;
     }
   }
@@ -176,7 +179,7 @@ export function pairEvents<E extends PairableEvent>(
   });
 }
 
-function refuseBusy<E extends PairableEvent>(
+function requireIdleProcess<E extends PairableEvent>(
   events: readonly E[],
   rules: PairingRules,
   position: number,
@@ -184,56 +187,59 @@ function refuseBusy<E extends PairableEvent>(
 ): void {
   if (slot === undefined) return;
   const { process, f } = events[position]!;
-  const before = `${events[slot.call]!.f} of line ${rules.lineOf(slot.call)}`;
-  const line = rules.lineOf(position);
+  const before = `${events[slot.call]!.f} on line ${rules.getLine(slot.call)}`;
+  const line = rules.getLine(position);
   if (slot.end < 0) {
     throw new HistoryError(
       "HISTORY_BUSY",
       line,
-      `process ${process} asks for a ${f} while its ${before} has no completion: ` +
-        "add the completion, or give the second operation to another process",
+      `process ${process} invokes a ${f} while its ${before} has no completion; add the ` +
+        "completion, or assign the second operation to another process",
     );
   }
-  if (events[slot.end]!.type !== "info" || rules.processesReturn) return;
+  if (events[slot.end]!.type !== "info" || rules.reusesProcesses) return;
   throw new HistoryError(
     "HISTORY_BUSY",
     line,
-    `process ${process} asks for a ${f} although its ${before} ended in info, and may still be ` +
-      "running: let its client go on as another process",
+    `process ${process} invokes a ${f} although its ${before} ended with info and may still ` +
+      "be running; use a new process number for the client's later operations",
   );
 }
 
-function refuseStray<E extends PairableEvent>(
+function requireMatchingInvocation<E extends PairableEvent>(
   events: readonly E[],
   rules: PairingRules,
   position: number,
   slot: Slot | undefined,
 ): void {
   const { process, type, f, key } = events[position]!;
-  const line = rules.lineOf(position);
+  const line = rules.getLine(position);
   if (slot === undefined) {
     throw new HistoryError(
       "HISTORY_COMPLETION",
       line,
-      `process ${process} ends a ${f} (${type}) that it never began: add the invocation`,
+      `process ${process} completes a ${f} (${type}) that it never invoked; add the invocation`,
     );
   }
   if (slot.end >= 0) {
     throw new HistoryError(
       "HISTORY_COMPLETION",
       line,
-      `process ${process} ends a ${f} (${type}), but its last operation ended already in line ` +
-        `${rules.lineOf(slot.end)}: take one of the two out, or add an invocation between them`,
+      `process ${process} completes a ${f} (${type}), but its last operation already ` +
+        `completed on line ${rules.getLine(slot.end)}; remove one of the completions, or add an ` +
+        "invocation between them",
     );
   }
-  const begun = events[slot.call]!;
-  if (begun.f === f && begun.key === key) return;
-  const name = (of: PairableEvent) => (of.key === "" ? of.f : `${of.f} of ${of.key}`);
+  const invocation = events[slot.call]!;
+  if (invocation.f === f && invocation.key === key) return;
+  const describeEvent = (event: PairableEvent) =>
+    event.key === "" ? event.f : `${event.f} of ${event.key}`;
   throw new HistoryError(
     "HISTORY_COMPLETION",
     line,
-    `process ${process} ends a ${name(events[position]!)}, but began a ${name(begun)} in line ` +
-      `${rules.lineOf(slot.call)}: correct one of the two`,
+    `process ${process} completes a ${describeEvent(events[position]!)}, but ` +
+      `invoked a ${describeEvent(invocation)} on line ` +
+      `${rules.getLine(slot.call)}; correct one of the two events`,
   );
 }
 
@@ -251,7 +257,7 @@ export type RecordedValue = Scalar | readonly Scalar[] | undefined;
 /**
  * The meaning of the error of a failed operation.
  *
- * - `mismatch`: the register had another value than expected.
+ * - `mismatch`: the register had a different value than expected.
  * - `absent`: the key had no value.
  * - `refused`: the operation never ran.
  * - `unanswered`: it is unknown whether the operation ran, although it is reported as failed.
@@ -260,7 +266,7 @@ export type RecordedValue = Scalar | readonly Scalar[] | undefined;
 export type FailureKind = "mismatch" | "absent" | "refused" | "unanswered" | "unknown";
 
 export interface RecordedEvent {
-  /** The 1-based line, or the number of the event in a history without text. */
+  /** The 1-based line, or the event's number if the history was not parsed from text. */
   readonly line: number;
   readonly process: number;
   readonly type: EventType;
@@ -275,15 +281,17 @@ export interface RecordedEvent {
 /** All events of a history, with the rules of its format. */
 export interface RecordedHistory {
   readonly events: readonly RecordedEvent[];
-  /** A failed cas ran and found another value than expected, unless `failure` says otherwise. */
+  /**
+   * Whether a failed cas ran and found an unexpected value, unless `failure` indicates otherwise.
+   */
   readonly failedCasRan: boolean;
-  /** A process may start another operation after one has ended in `info`. */
-  readonly processesReturn: boolean;
-  /** The completion of a write repeats the written value; otherwise it may have any value. */
-  readonly answersRepeat: boolean;
+  /** Whether a process may start another operation after one has ended with `info`. */
+  readonly reusesProcesses: boolean;
+  /** Whether a write's completion repeats the written value; if not, it may have any value. */
+  readonly completionsRepeatValue: boolean;
 }
 
-const NAMES: Readonly<Record<string, OperationName>> = {
+const OPERATION_NAMES: Readonly<Record<string, OperationName>> = {
   read: "read",
   get: "read",
   write: "write",
@@ -298,48 +306,49 @@ const NAMES: Readonly<Record<string, OperationName>> = {
 const TYPES: readonly string[] = ["invoke", "ok", "fail", "info"];
 
 /** Throws HISTORY_OPERATION for an unknown name. */
-export function operationName(name: string, line: number): OperationName {
-  if (Object.hasOwn(NAMES, name)) return NAMES[name]!;
-  const known = Object.keys(NAMES).join(", ");
+export function parseOperationName(name: string, line: number): OperationName {
+  if (Object.hasOwn(OPERATION_NAMES, name)) return OPERATION_NAMES[name]!;
+  const known = Object.keys(OPERATION_NAMES).join(", ");
   throw new HistoryError(
     "HISTORY_OPERATION",
     line,
-    `unknown operation ${shown(name)}; there are ${known}: correct it, or take the event out`,
+    `unknown operation ${quoteInput(name)}, expected one of ` +
+      `${known}; correct it, or remove the event`,
   );
 }
 
 /**
- * Whether the checkers use the value of such an event: that of the invocation of a write, or of the
- * completion of a read. Other events may have any value, for example an error.
+ * Whether the checkers use the value of such an event. They use the value in a write's invocation
+ * and in a read's completion. Other events may have any value, for example an error.
  */
-export function hasJudgedValue(type: EventType, f: OperationName): boolean {
+export function hasCheckedValue(type: EventType, f: OperationName): boolean {
   if (f === "acquire" || f === "release") return false;
   return type === (f === "read" ? "ok" : "invoke");
 }
 
-export function eventType(name: string, line: number): EventType {
+export function parseEventType(name: string, line: number): EventType {
   if (TYPES.includes(name)) return name as EventType;
   const known = TYPES.join(", ");
   throw new HistoryError(
     "HISTORY_OPERATION",
     line,
-    `unknown type of event ${shown(name)}; there are ${known}: correct it`,
+    `unknown event type ${quoteInput(name)}, expected one of ${known}; correct it`,
   );
 }
 
-/** Quotes a text of the user on one line, with limited length. */
-export function shown(text: string): string {
+/** Quotes user input for a message, on one line and truncated to 60 characters. */
+export function quoteInput(text: string): string {
   return JSON.stringify(text.length > 60 ? `${text.slice(0, 57)}...` : text);
 }
 
-/** Converts an event of our own format. Throws HISTORY_MODEL for a get with several values. */
-export function recordedEvent(event: HistoryEvent, line: number): RecordedEvent {
+/** Converts an event in ringbench's format. Throws HISTORY_MODEL for a get with several values. */
+export function toRecordedEvent(event: HistoryEvent, line: number): RecordedEvent {
   const { process, type, f, key } = event;
-  const name = operationName(f, line);
-  return { line, process, type, f: name, key, value: valueOfEvent(event, line) };
+  const name = parseOperationName(f, line);
+  return { line, process, type, f: name, key, value: getEventValue(event, line) };
 }
 
-function valueOfEvent(event: HistoryEvent, line: number): RecordedValue {
+function getEventValue(event: HistoryEvent, line: number): RecordedValue {
   if (event.f === "delete") return null;
   const { value, siblings } = event;
   if (event.f !== "get" || event.type !== "ok" || siblings === undefined) return value;
@@ -347,8 +356,8 @@ function valueOfEvent(event: HistoryEvent, line: number): RecordedValue {
     throw new HistoryError(
       "HISTORY_MODEL",
       line,
-      `a read returned ${siblings.length} values, and a register holds one: ` +
-        "give a history of a keyspace without siblings",
+      `a read returned ${siblings.length} values, but a register holds only one; use a ` +
+        "history from a keyspace without siblings",
     );
   }
   return siblings[0] ?? null;

@@ -1,17 +1,18 @@
 // Checks that reads are regular (Lamport, On Interprocess Communication, 1986, extended to several
-// writers): a read sees all writes that ended before it began, and may see concurrent ones.
+// writers): a read sees all writes that ended before it began, and may see concurrent writes.
 //
-// For a register: the value was written by a w1 that began before the read ended, and no w2 ran
-// entirely between w1 and the read. To find such a w2, acknowledged writes are sorted by their end,
-// with the latest beginning so far, and searched by bisection. For siblings: every write that ended
-// before the read began is in the past of the returned values.
+// For a register: the value was written by a write w1 that began before the read ended, and no
+// write w2 ran entirely between w1 and the read. To find such a w2, acknowledged writes are sorted
+// by their end, annotated with the latest start so far, and binary-searched. For siblings: every
+// write that ended before the read began is in the causal past (causality.ts) of the returned
+// values.
 
 import {
-  causalHistory,
+  buildCausalHistory,
   describeWrite,
-  eventNumbers,
+  findMissingWrite,
   type KeyHistory,
-  missingWrite,
+  listEventNumbers,
   type RecordedRead,
   type RecordedWrite,
   WriteSet,
@@ -23,13 +24,13 @@ export interface RegularOptions {
   readonly values: "one" | "siblings";
 }
 
-/** Throws HistoryError; HISTORY_MODEL for several values in a register. */
+/** Throws HistoryError, with code HISTORY_MODEL if a read of a register returned several values. */
 export function checkRegular(events: readonly HistoryEvent[], options: RegularOptions): Verdict {
   const violations: Violation[] = [];
   let operations = 0;
-  // For a register, only the writer and the time of a value matter, not the writer's past.
+  // For a register, only a value's write and its timing matter, not its causal past.
   const pasts = options.values === "one" ? "without pasts" : "with pasts";
-  for (const history of causalHistory(events, pasts).values()) {
+  for (const history of buildCausalHistory(events, pasts).values()) {
     operations += history.reads.length;
     if (options.values === "one") checkOneValue(history, violations);
     else checkSiblings(history, violations);
@@ -45,30 +46,31 @@ function checkOneValue(history: KeyHistory, violations: Violation[]): void {
     const before = latest.at(-1);
     latest.push(before === undefined || write.call > before.call ? write : before);
   }
-  const deleted = lastEnding(history.deletes);
+  const findLastDelete = createLastEndingLookup(history.deletes);
   for (const read of history.reads) {
     const line = read.end + 1;
     if (read.values.length > 1) {
       throw new HistoryError(
         "HISTORY_MODEL",
         line,
-        `a read returned ${read.values.length} values, and a register holds one: check siblings`,
+        `a read returned ${read.values.length} values, but a register holds only one; check ` +
+          'the history with values: "siblings"',
       );
     }
     const [value] = read.values;
-    const source = value === undefined ? deleted(read.end) : read.writes[0];
+    const source = value === undefined ? findLastDelete(read.end) : read.writes[0];
     if (value !== undefined && source === undefined) {
-      violations.push(strange(history.key, read, value));
+      violations.push(createUnwrittenValueViolation(history.key, read, value));
       continue;
     }
-    const newer = latest[lastBefore(ended, read.call)];
+    const newer = latest[findLastEndedBefore(ended, read.call)];
     if (newer === undefined || newer.call < (source?.end ?? -1)) continue;
-    violations.push(stale(history.key, read, newer));
+    violations.push(createStaleReadViolation(history.key, read, newer));
   }
 }
 
-/** Returns a function that finds, of the writes that began before a position, the last to end. */
-function lastEnding(
+/** Returns a function that finds the last write to end among those that began before a position. */
+function createLastEndingLookup(
   writes: readonly RecordedWrite[],
 ): (before: number) => RecordedWrite | undefined {
   const best: RecordedWrite[] = [];
@@ -87,8 +89,8 @@ function lastEnding(
   };
 }
 
-/** The index of the last write that ended before a position, or -1. */
-function lastBefore(ended: readonly RecordedWrite[], position: number): number {
+/** Returns the index of the last write that ended before a position, or -1. */
+function findLastEndedBefore(ended: readonly RecordedWrite[], position: number): number {
   let low = 0;
   for (let high = ended.length; low < high; ) {
     const middle = (low + high) >>> 1;
@@ -102,36 +104,42 @@ function checkSiblings(history: KeyHistory, violations: Violation[]): void {
   const { writes, reads } = history;
   const ended = writes.filter(({ isAcknowledged }) => isAcknowledged);
   ended.sort((a, b) => a.end - b.end);
-  const over = new WriteSet(writes.length);
-  const overDeletes: RecordedWrite[] = [];
+  const completedPuts = new WriteSet(writes.length);
+  const completedDeletes: RecordedWrite[] = [];
   let next = 0;
   for (const read of [...reads].sort((a, b) => a.call - b.call)) {
     for (; next < ended.length && ended[next]!.end < read.call; next++) {
       const write = ended[next]!;
-      if (write.value === null) overDeletes.push(write);
-      else over.add(write.id);
+      if (write.value === null) completedDeletes.push(write);
+      else completedPuts.add(write.id);
     }
-    const missing = missingWrite(history, over, read.past, read.end);
-    if (missing !== undefined) violations.push(stale(history.key, read, missing));
+    const missing = findMissingWrite(history, completedPuts, read.past, read.end);
+    if (missing !== undefined)
+      violations.push(createStaleReadViolation(history.key, read, missing));
     for (const write of read.writes) {
-      const gone = write && overDeletes.find(({ past }) => past.has(write.id));
-      if (gone !== undefined) violations.push(stale(history.key, read, gone));
+      const missedDelete = write && completedDeletes.find(({ past }) => past.has(write.id));
+      if (missedDelete !== undefined)
+        violations.push(createStaleReadViolation(history.key, read, missedDelete));
     }
   }
 }
 
-function stale(key: string, read: RecordedRead, missed: RecordedWrite): Violation {
+function createStaleReadViolation(
+  key: string,
+  read: RecordedRead,
+  missed: RecordedWrite,
+): Violation {
   const found = read.values.length === 0 ? "nothing" : read.values.join(", ");
   return {
     key,
     message:
-      `the get of line ${read.call + 1} returned ${found} and missed the ` +
-      `${describeWrite(missed)}, which was acknowledged before it began`,
-    events: eventNumbers([missed, read]),
+      `the get on line ${read.call + 1} returned ${found} and missed the ` +
+      `${describeWrite(missed)}, which was acknowledged before the get began`,
+    events: listEventNumbers([missed, read]),
   };
 }
 
-function strange(key: string, read: RecordedRead, value: string): Violation {
-  const message = `the get of line ${read.call + 1} returned ${value}, which nobody wrote before`;
-  return { key, message, events: eventNumbers([read]) };
+function createUnwrittenValueViolation(key: string, read: RecordedRead, value: string): Violation {
+  const message = `the get on line ${read.call + 1} returned ${value}, which had not been written`;
+  return { key, message, events: listEventNumbers([read]) };
 }

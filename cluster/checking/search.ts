@@ -1,30 +1,33 @@
-// The search for a linearization of the operations of one object (Wing and Gong, Testing and
-// Verifying Concurrent Objects, JPDC 1993; with the memo of Lowe, Testing for Linearizability,
-// CCPE 2017, section 4).
+// Searches for a linearization of the operations of one object (Wing and Gong, Testing and
+// Verifying Concurrent Objects, JPDC 1993; with the memoisation of Lowe, Testing for
+// Linearizability, CCPE 2017, section 4).
 //
 // Steps:
-//  1. Invocations and completions that are not linearized yet form a linked list in order of time.
+//  1. Invocations and completions that are not yet linearized form a linked list in time order.
 //     Operations invoked before the first completion in the list are the candidates for the next
-//     place.
+//     position.
 //  2. A candidate that is legal, and leads to a new configuration (linearized operations, state),
 //     is removed from the list; the search continues from the start of the list.
-//  3. Without a candidate, the last operation is put back, and the next candidate tried.
+//  3. If no candidate is left, the search backtracks: it puts the last operation back and tries the
+//     next candidate.
+//
 // Four optimizations do not affect the verdict:
-//  a. A legal operation that does not change the state is taken without alternatives: any
-//     linearization that has it later remains valid when it is moved here.
-//  b. Operations of unknown outcome are in a list of their own, and are tried last; those without
-//     an effect in this state are skipped.
-//  c. Of two such operations with the same effect, the earlier one is taken first.
-//  d. No write directly follows one of them, which could then be omitted, as its value was never
-//     observed. Without this rule, every subset of them would be tried at every dead end. The memo
-//     need not distinguish a configuration reached this way: whatever a write leads to from here is
-//     also reached from the previous configuration, which is still on the stack.
+//  a. A legal operation that does not change the state is taken without trying alternatives: any
+//  linearization that has it later remains valid when it is moved here.
+//  b. Optional operations (those of unknown outcome) are in a separate list, and are tried last;
+//  those without an effect in the current state are skipped.
+//  c. Of two optional operations with the same effect, the earlier is taken first.
+//  d. No write directly follows an optional operation, because that operation's value would never
+//  be observed and it could be omitted. Without this rule, every subset of the optional operations
+//  would be tried at every dead end. The memo need not distinguish a configuration reached by an
+//  optional operation: any configuration that a write leads to from there is also reached from the
+//  previous configuration, which is still on the stack.
 
-import { Memo, OperationSet } from "./configurations.ts";
+import { ConfigurationMemo, OperationSet } from "./configurations.ts";
 import type { SequentialObject } from "./models.ts";
 import type { RecordedOperation } from "./operation.ts";
 
-/** The memory limit for the records of one search: 1 GiB. */
+/** The memory limit for the memo of one search, in 32-bit words: 1 GiB. */
 const MEMO_WORDS_MAX = 2 ** 28;
 /** The number of operations before a dead end that are reported. */
 const TAIL_LENGTH = 6;
@@ -40,10 +43,13 @@ export interface DeadEnd {
   readonly state: number;
 }
 
-export class Search {
+export class LinearizationSearch {
   readonly #machine: SequentialObject;
-  readonly #memo = new Memo();
-  /** The positions of nodes: calls (0 to r-1), ends (r to 2r-1), optional calls (2r to 2r+o-1). */
+  readonly #memo = new ConfigurationMemo();
+  /**
+   * The history position of each list node. With r required and o optional operations, the nodes
+   * are invocations (0 to r-1), completions (r to 2r-1) and optional invocations (2r to 2r+o-1).
+   */
   readonly #position: Float64Array;
   readonly #next: Int32Array;
   readonly #previous: Int32Array;
@@ -53,10 +59,14 @@ export class Search {
   readonly #optional: OperationSet;
   readonly #stack: Int32Array;
   readonly #stackState: Int32Array;
+  /**
+   * For each stack entry, the history position after which optional operations begin too late to be
+   * candidates.
+   */
   readonly #stackBound: Float64Array;
   #depth = 0;
   #state: number;
-  #done = 0;
+  #linearizedCount = 0;
   #deadEnd: DeadEnd | undefined;
 
   constructor(machine: SequentialObject) {
@@ -67,7 +77,7 @@ export class Search {
     this.#head = required + total;
     this.#optionalHead = this.#head + 1;
     this.#position = new Float64Array(this.#head);
-    for (let i = 0; i < total; i++) this.#position[this.#nodeOf(i)] = operations[i]!.call;
+    for (let i = 0; i < total; i++) this.#position[this.#getCallNode(i)] = operations[i]!.call;
     for (let i = 0; i < required; i++) this.#position[required + i] = operations[i]!.end;
     this.#next = new Int32Array(this.#head + 2);
     this.#previous = new Int32Array(this.#head + 2);
@@ -76,8 +86,8 @@ export class Search {
       this.#head,
       nodes.sort((a, b) => this.#position[a]! - this.#position[b]!),
     );
-    const may = Array.from({ length: total - required }, (_, i) => 2 * required + i);
-    this.#link(this.#optionalHead, may);
+    const optionalNodes = Array.from({ length: total - required }, (_, i) => 2 * required + i);
+    this.#link(this.#optionalHead, optionalNodes);
     this.#required = new OperationSet(required);
     this.#optional = new OperationSet(total - required);
     this.#stack = new Int32Array(total);
@@ -95,38 +105,43 @@ export class Search {
     return this.#deadEnd;
   }
 
-  /** Whether there is a linearization; undefined after `statesMax` undecided configurations. */
+  /**
+   * Returns whether a linearization exists, or undefined if a limit such as `statesMax` is reached.
+   */
   run(statesMax: number): boolean | undefined {
     const required = this.#machine.required;
     let node = this.#next[this.#head]!;
     let bound = 0;
-    while (this.#done < required) {
-      if (this.#isOver(statesMax)) return undefined;
+    while (this.#linearizedCount < required) {
+      if (this.#isOverLimit(statesMax)) return undefined;
       const isOptional = node >= 2 * required;
       if (!isOptional && node >= required) {
         bound = this.#position[node]!;
         node = this.#next[this.#optionalHead]!;
       } else if (isOptional && (node >= this.#head || this.#position[node]! > bound)) {
-        this.#noteDeadEnd();
-        const back = this.#backtrack();
-        if (back < 0) return false;
+        this.#recordDeadEnd();
+        const resumeNode = this.#backtrack();
+        if (resumeNode < 0) return false;
         bound = this.#stackBound[this.#depth]!;
-        node = this.#next[back]!;
-      } else if (this.#take(node, bound)) {
+        node = this.#next[resumeNode]!;
+      } else if (this.#tryLinearize(node, bound)) {
         node = this.#next[this.#head]!;
       } else node = this.#next[node]!;
     }
     return true;
   }
 
-  #isOver(statesMax: number): boolean {
+  #isOverLimit(statesMax: number): boolean {
     return (
       this.#memo.size >= statesMax || this.#memo.words > MEMO_WORDS_MAX || this.#machine.isFull
     );
   }
 
-  /** Linearizes the operation of a call, if it is legal and leads to a new configuration. */
-  #take(node: number, bound: number): boolean {
+  /**
+   * Linearizes the operation of an invocation node, if it is legal and leads to a new
+   * configuration.
+   */
+  #tryLinearize(node: number, bound: number): boolean {
     const machine = this.#machine;
     const { required } = machine;
     const isOptional = node >= 2 * required;
@@ -137,8 +152,9 @@ export class Search {
     const afterOptional = this.#depth > 0 && this.#stack[this.#depth - 1]! >= required;
     if (afterOptional && machine.isWrite(operation)) return false;
     if (isOptional) {
-      const twin = machine.twins[operation]!;
-      if (after === before || (twin >= 0 && !this.#optional.has(twin - required))) return false;
+      const equivalent = machine.previousEquivalent[operation]!;
+      if (after === before || (equivalent >= 0 && !this.#optional.has(equivalent - required)))
+        return false;
       this.#optional.add(operation - required);
     } else this.#required.add(operation);
     if (!this.#memo.add(this.#required, this.#optional, after)) {
@@ -154,11 +170,11 @@ export class Search {
     this.#unlink(node);
     if (isOptional) return true;
     this.#unlink(required + node);
-    this.#done++;
+    this.#linearizedCount++;
     return true;
   }
 
-  /** Puts operations back up to one with an alternative; returns its node, or -1. */
+  /** Undoes operations until it reaches one with an alternative; returns that node, or -1. */
   #backtrack(): number {
     const { required } = this.#machine;
     while (this.#depth > 0) {
@@ -166,35 +182,35 @@ export class Search {
       this.#state = this.#stackState[this.#depth]!;
       if (operation >= required) {
         this.#optional.remove(operation - required);
-        this.#relink(this.#nodeOf(operation));
-        return this.#nodeOf(operation);
+        this.#relink(this.#getCallNode(operation));
+        return this.#getCallNode(operation);
       }
       this.#required.remove(operation);
       this.#relink(required + operation);
       this.#relink(operation);
-      this.#done--;
+      this.#linearizedCount--;
       if (!this.#machine.isPure(operation)) return operation;
     }
     return -1;
   }
 
-  #noteDeadEnd(): void {
+  #recordDeadEnd(): void {
     const best = this.#deadEnd?.linearized ?? -1;
-    if (this.#done <= best) return;
+    if (this.#linearizedCount <= best) return;
     const { operations, required } = this.#machine;
     let node = this.#next[this.#head]!;
     while (node < required) node = this.#next[node]!;
     const tail = this.#stack.subarray(Math.max(0, this.#depth - TAIL_LENGTH), this.#depth);
     this.#deadEnd = {
       blocked: operations[node - required]!,
-      linearized: this.#done,
+      linearized: this.#linearizedCount,
       tail: Array.from(tail, (operation) => operations[operation]!),
       state: this.#state,
     };
   }
 
-  /** The node of an operation's invocation. */
-  #nodeOf(operation: number): number {
+  /** Returns the list node of an operation's invocation. */
+  #getCallNode(operation: number): number {
     const { required } = this.#machine;
     return operation < required ? operation : operation + required;
   }
@@ -217,7 +233,7 @@ export class Search {
     this.#previous[next] = previous;
   }
 
-  /** Reverts the last unlink that was not reverted yet. */
+  /** Reverts the most recent unlink that has not been reverted yet. */
   #relink(node: number): void {
     this.#next[this.#previous[node]!] = node;
     this.#previous[this.#next[node]!] = node;

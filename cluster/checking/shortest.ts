@@ -1,63 +1,69 @@
-// Finds the few operations that show why the history of a register is not linearizable.
+// Finds a minimal set of operations that shows why the history of a register is not linearizable.
 //
-// A history stays linearizable when a read is removed, or a write whose value nobody has read. So
-// what is still broken without them shows that the whole history is. Large parts are tried first,
-// as in delta debugging (Zeller and Hildebrandt, TSE 2002).
+// A linearizable history stays linearizable when a read is removed, or a write whose value was
+// never read. So if the history is not linearizable after such removals, neither is the original.
+// Large chunks are removed first, as in delta debugging (Zeller and Hildebrandt, TSE 2002).
 
 import type { HistoryEvent } from "./history.ts";
 import { checkLinearizability } from "./linearizability.ts";
-import { type Pair, pairEvents } from "./operation.ts";
+import { type EventPair, pairEvents } from "./operation.ts";
 
-/** More cannot be needed for the few operations that are left in the end. */
+/** The search limit per attempt, which is enough for the few operations that remain at the end. */
 const STATES_MAX = 100_000;
 
-type Operation = Pair<HistoryEvent>;
+type Operation = EventPair<HistoryEvent>;
 
 /**
- * @param events all of one key, whose written values are unique; their history is broken
- * @returns operations in the order of their invocations, of which none can be left out
+ * @param events a non-linearizable history of one key, with unique written values
+ * @returns operations in invocation order, none of which can be removed
  */
-export function shortestViolation(events: readonly HistoryEvent[]): readonly Operation[] {
-  const rules = { lineOf: (position: number) => position + 1, processesReturn: false };
+export function findMinimalViolation(events: readonly HistoryEvent[]): readonly Operation[] {
+  const rules = { getLine: (position: number) => position + 1, reusesProcesses: false };
   let kept: readonly Operation[] = pairEvents(events, rules);
   for (let size = Math.ceil(kept.length / 2); size > 0; size = Math.floor(size / 2)) {
     let before: number;
     do {
       before = kept.length;
-      kept = withoutParts(kept, size);
-      // Without its reads a write can go too.
+      kept = removeChunks(kept, size);
+      // Repeat, because removing a write's reads allows the write to be removed too.
     } while (size === 1 && kept.length < before);
   }
   return kept;
 }
 
-/** Leaves out each part of so many operations that the violation does not need. */
-function withoutParts(operations: readonly Operation[], size: number): readonly Operation[] {
+/** Removes each chunk of `size` operations that the violation does not depend on. */
+function removeChunks(operations: readonly Operation[], size: number): readonly Operation[] {
   let kept = operations;
-  for (let at = 0; at < kept.length; ) {
-    const fewer = without(kept, at, at + size);
-    if (fewer.length < kept.length && isBroken(fewer)) kept = fewer;
-    else at += size;
+  for (let index = 0; index < kept.length; ) {
+    const fewer = removeRange(kept, index, index + size);
+    if (fewer.length < kept.length && isNonLinearizable(fewer)) kept = fewer;
+    else index += size;
   }
   return kept;
 }
 
-/** Writes stay if a read that stays has found what they left. */
-function without(all: readonly Operation[], from: number, to: number): readonly Operation[] {
-  const isOutside = (at: number) => at < from || at >= to;
+/** Removes the operations in [from, to), except writes whose value a remaining read returned. */
+function removeRange(all: readonly Operation[], from: number, to: number): readonly Operation[] {
+  const isOutside = (index: number) => index < from || index >= to;
   const isRead = ({ invoke }: Operation) => invoke.f === "get";
-  const found = new Set(
-    all.filter((each, at) => isOutside(at) && isRead(each)).map((read) => left(read.completion)),
+  const readValues = new Set(
+    all
+      .filter((operation, index) => isOutside(index) && isRead(operation))
+      .map((read) => getRegisterValue(read.completion)),
   );
-  return all.filter((each, at) => isOutside(at) || (!isRead(each) && found.has(left(each.invoke))));
+  return all.filter(
+    (operation, index) =>
+      isOutside(index) ||
+      (!isRead(operation) && readValues.has(getRegisterValue(operation.invoke))),
+  );
 }
 
-/** The value of the register after a write, or as a read found it. */
-function left(event: HistoryEvent | undefined): HistoryEvent["value"] {
+/** Returns the value that a write stored or a read returned. */
+function getRegisterValue(event: HistoryEvent | undefined): HistoryEvent["value"] {
   return event?.value ?? null;
 }
 
-function isBroken(operations: readonly Operation[]): boolean {
+function isNonLinearizable(operations: readonly Operation[]): boolean {
   if (operations.length === 0) return false;
   const events = operations
     .flatMap(({ invoke, completion }) => (completion ? [invoke, completion] : [invoke]))

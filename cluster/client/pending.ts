@@ -1,6 +1,6 @@
-// The unanswered requests of a client and their attempts (`Pending`), the writes among them
-// (`OpenWrites`), the limit of requests per node (`ConcurrencyLimit`), and the queue of the others
-// (`WaitingRoom`).
+// A client's pending requests and their attempts (`PendingClientRequest`), the writes among them
+// (`OpenWrites`), the limit on concurrent requests per node (`ConcurrencyLimit`), and the queue of
+// requests that wait for that limit (`SendQueue`).
 
 import assert from "node:assert";
 import { ClusterError } from "../errors.ts";
@@ -14,120 +14,132 @@ import {
 
 const NO_NUMBERS: readonly number[] = [];
 
-export type DoneAnswer = AnswerMessage | ManyAnswerMessage;
+export type FinalResponse = AnswerMessage | ManyAnswerMessage;
 
-/** Converts the answer of a successful request to its result. */
-export type ResultOf<T = unknown> = (
-  answer: DoneAnswer,
+/** Converts the response to a successful request into its result. */
+export type ResultConverter<T = unknown> = (
+  response: FinalResponse,
   attempts: number,
   coordinator: NodeId,
 ) => T;
 
-export class Pending {
-  /** The message of the first attempt. Its timeout includes the time spent waiting for room. */
+export class PendingClientRequest {
+  /** The message of the first attempt. Its timeout includes the time spent in the send queue. */
   message: ClientMessage;
-  readonly resultOf: ResultOf;
+  readonly toResult: ResultConverter;
   readonly resolve: (result: never) => void;
   readonly reject: (error: ClusterError) => void;
   readonly startedMs: number;
+  /** Whether only nodes in the client's data centre may coordinate the request. */
   readonly isLocal: boolean;
-  /** Rotates the order of the candidates. */
-  readonly turn: number;
+  /** The offset by which the order of the candidate coordinators is rotated. */
+  readonly rotation: number;
   attempts = 0;
-  /** The number of attempts under the newest ring used, and the epoch of that ring. */
-  counted = 0;
+  /** The number of attempts made with the newest ring used so far, and the epoch of that ring. */
+  attemptsInEpoch = 0;
   epoch = 0;
-  /** The number of candidates that were asked or skipped. */
+  /** The number of candidates that were tried or skipped. */
   tried = 0;
   /** The node and the time of the last attempt. */
   node: NodeId = "";
   sentMs = 0;
-  /** The limit of that node, while the request counts towards it. */
+  /** That node's concurrency limit, while the request counts towards it. */
   limit: ConcurrencyLimit | undefined = undefined;
-  /** The numbers of the attempts after the first, in order. */
-  later: readonly number[] = NO_NUMBERS;
+  /** The attempt numbers (message ids) of all attempts after the first, in order. */
+  laterAttempts: readonly number[] = NO_NUMBERS;
+  /** True until the request has succeeded or failed. */
   isOpen = true;
-  /** Attempts of a write that may have been applied, one bit each. */
+  /** A bit mask of the attempts of a write that may have been applied. */
   openAttempts = 0;
   /** The end of the current attempt or pause, or the deadline. */
   dueMs = 0;
+  /** Whether the request is in a backoff or in the send queue, rather than awaiting a response. */
   isPausing = false;
-  /** The message of a coordinator that timed out while a later attempt was under way. */
+  /** The error message from a coordinator that reported a timeout, for the final timeout error. */
   timeoutCause: string | undefined = undefined;
   /** The neighbours in the list of open writes (`OpenWrites`). */
-  previous: Pending | undefined = undefined;
-  next: Pending | undefined = undefined;
+  previous: PendingClientRequest | undefined = undefined;
+  next: PendingClientRequest | undefined = undefined;
 
   constructor(
     message: ClientMessage,
-    resultOf: ResultOf,
+    toResult: ResultConverter,
     resolve: (result: never) => void,
     reject: (error: ClusterError) => void,
     startedMs: number,
     isLocal: boolean,
-    turn: number,
+    rotation: number,
   ) {
     this.message = message;
-    this.resultOf = resultOf;
+    this.toResult = toResult;
     this.resolve = resolve;
     this.reject = reject;
     this.startedMs = startedMs;
     this.isLocal = isLocal;
-    this.turn = turn;
+    this.rotation = rotation;
   }
 
   get deadlineMs(): number {
     return this.startedMs + this.message.timeoutMs;
   }
 
-  attemptOf(number: number): number {
-    return number === this.message.attempt ? 0 : 1 + this.later.indexOf(number);
+  getAttemptIndex(number: number): number {
+    return number === this.message.attempt ? 0 : 1 + this.laterAttempts.indexOf(number);
   }
 
-  leave(): void {
-    this.limit?.leave();
+  release(): void {
+    this.limit?.release();
     this.limit = undefined;
   }
 }
 
-/** The message of a timeout, with its cure. */
-export function timeoutText({ message, attempts, timeoutCause }: Pending): string {
-  const what = `no answer within ${message.timeoutMs} ms, asked ${attempts} times`;
-  if (timeoutCause !== undefined) return `${what}; a coordinator reported: ${timeoutCause}`;
-  return `${what}: see which nodes are up, or give it more time`;
+/** Formats the message of a timeout error, with advice. */
+export function formatTimeoutMessage({
+  message,
+  attempts,
+  timeoutCause,
+}: PendingClientRequest): string {
+  const summary =
+    `no response within ${message.timeoutMs} ms after ${attempts} ` +
+    `${attempts === 1 ? "attempt" : "attempts"}`;
+  if (timeoutCause !== undefined) return `${summary}; a coordinator reported: ${timeoutCause}`;
+  return `${summary}; check which nodes are up, or increase the timeout`;
 }
 
 /**
- * The open writes of a client in the order of their numbers. The list links the requests
+ * The pending writes of a client, ordered by sequence number. The list links the requests
  * themselves, so it allocates nothing.
  *
  * Invariants:
- *  I1. Numbers increase from each write to the next.
+ *  I1. Sequence numbers increase from each write to the next.
  */
 export class OpenWrites {
-  #first: Pending | undefined;
-  #last: Pending | undefined;
+  #first: PendingClientRequest | undefined;
+  #last: PendingClientRequest | undefined;
 
-  /** The lowest open number once the write with this number is added. */
-  from(number: number): number {
-    return this.#first === undefined ? number : numberOf(this.#first);
+  /** Returns the lowest pending sequence number, counting a new write with the given number. */
+  getLowestPending(number: number): number {
+    return this.#first === undefined ? number : getWriteSequence(this.#first);
   }
 
-  /** Here and below, requests that are not writes are ignored. */
-  add(request: Pending): void {
-    if (numberOf(request) < 0) return;
+  /** Appends a write. Like `remove`, this ignores requests that are not writes. */
+  add(request: PendingClientRequest): void {
+    if (getWriteSequence(request) < 0) return;
     const last = this.#last;
     if (last === undefined) this.#first = request;
     else {
-      assert(numberOf(last) < numberOf(request), "I1: a later write has a higher number");
+      assert(
+        getWriteSequence(last) < getWriteSequence(request),
+        "writes must be added in increasing order of sequence number (invariant I1)",
+      );
       last.next = request;
       request.previous = last;
     }
     this.#last = request;
   }
 
-  remove(request: Pending): void {
-    if (numberOf(request) < 0) return;
+  remove(request: PendingClientRequest): void {
+    if (getWriteSequence(request) < 0) return;
     const { previous, next } = request;
     if (previous === undefined) this.#first = next;
     else previous.next = next;
@@ -138,135 +150,141 @@ export class OpenWrites {
   }
 }
 
-/** The number of a write; negative for other requests. */
-function numberOf({ message }: Pending): number {
+/** Returns the sequence number of a write; negative for other requests. */
+function getWriteSequence({ message }: PendingClientRequest): number {
   const isWrite = message.kind === Kind.put || message.kind === Kind.compareAndSet;
   return isWrite ? message.id.number : -1;
 }
 
-const OPEN_MIN = 16;
-const START = 256;
+const LIMIT_MIN = 16;
+const INITIAL_LIMIT = 256;
 /** The limit grows by a quarter, at most this often. */
 const GROWTH = 1.25;
-const GROWTH_EVERY_MS = 100;
+const GROWTH_INTERVAL_MS = 100;
 
 /**
- * The limit of open requests of a client at one node, adapted to its capacity. Refused requests
- * cost both sides time when they have little of it.
+ * The limit on a client's concurrent requests to one node, adapted to the node's capacity. Without
+ * it, rejected requests would cost both sides time just when they are overloaded.
  *
- * The limit adapts like TCP's congestion window (RFC 5681), with refusals in place of losses:
- *  1. While the node answers, and at least half of the limit is in use, the limit grows.
- *  2. When the node refuses because it is overloaded, the limit drops to half of the open requests.
- * Latency is not used as a signal: when this process is busy itself, every answer is late.
+ * The limit adapts like TCP's congestion window (RFC 5681), with rejections in place of packet
+ * loss:
+ *  1. While the node responds, and at least half of the limit is in use, the limit grows.
+ *  2. When the node rejects a request because it is overloaded, the limit drops to half of the
+ *     requests in flight.
+ * Latency is not used as a signal, because every response appears late when the client process
+ * itself is busy.
  *
  * Invariants:
- *  I1. Answers to requests sent before the last change of the limit do not affect it.
- *  I2. OPEN_MIN requests are always allowed.
+ *  I1. Responses to requests sent before the last change of the limit do not affect it.
+ *  I2. LIMIT_MIN requests are always allowed.
  */
 export class ConcurrencyLimit {
-  #max = START;
-  #open = 0;
+  #max = INITIAL_LIMIT;
+  #inFlight = 0;
   #changedMs = Number.NEGATIVE_INFINITY;
 
   get isFull(): boolean {
-    return this.#open >= this.#max;
+    return this.#inFlight >= this.#max;
   }
 
-  /** Otherwise `answered` changes nothing, and its caller need not read the clock. */
+  /** If this is false, `onSuccess` has no effect, so its caller need not read the clock. */
   get isHalfUsed(): boolean {
-    return 2 * this.#open >= this.#max;
+    return 2 * this.#inFlight >= this.#max;
   }
 
-  /** Counts an open request; `leave` must follow once. */
-  enter(): void {
-    this.#open++;
+  /** Counts a request as in flight; must be followed by exactly one `release`. */
+  acquire(): void {
+    this.#inFlight++;
   }
 
-  leave(): void {
-    assert(this.#open > 0, "only who has entered leaves");
-    this.#open--;
+  release(): void {
+    assert(this.#inFlight > 0, "a concurrency slot was released without having been acquired");
+    this.#inFlight--;
   }
 
-  /** The node completed a request that was sent at `sentMs`. */
-  answered(sentMs: number, nowMs: number): void {
+  /** Called when the node completed a request that was sent at `sentMs`. */
+  onSuccess(sentMs: number, nowMs: number): void {
     if (!this.isHalfUsed || sentMs < this.#changedMs) return;
-    if (nowMs >= this.#changedMs + GROWTH_EVERY_MS) this.#change(this.#max * GROWTH, nowMs);
+    if (nowMs >= this.#changedMs + GROWTH_INTERVAL_MS) this.#change(this.#max * GROWTH, nowMs);
   }
 
-  /** The node was overloaded and refused a request that was sent at `sentMs`. */
-  refused(sentMs: number, nowMs: number): void {
-    if (sentMs >= this.#changedMs) this.#change(this.#open / 2, nowMs);
+  /** Called when the node was overloaded and rejected a request that was sent at `sentMs`. */
+  onOverload(sentMs: number, nowMs: number): void {
+    if (sentMs >= this.#changedMs) this.#change(this.#inFlight / 2, nowMs);
   }
 
   #change(max: number, nowMs: number): void {
-    this.#max = Math.max(OPEN_MIN, max);
+    this.#max = Math.max(LIMIT_MIN, max);
     this.#changedMs = nowMs;
   }
 }
 
-/** Shared by all refused requests, as there may be many, and the stack is of no use. */
-export const BUSY = new ClusterError(
+/**
+ * One error shared by all locally rejected requests: there may be many, and a stack is of no use.
+ */
+export const CLIENT_OVERLOADED_ERROR = new ClusterError(
   "CLUSTER_OVERLOADED",
-  "the nodes are behind, and this would come too late: ask again later, or add nodes",
+  "the nodes are overloaded, and the request would miss its deadline; retry later, or add nodes",
 );
-const PATIENCE = 0.25;
-const REFUSED_MAX = 1000;
+const QUEUE_TIMEOUT_FRACTION = 0.25;
+const REJECTIONS_PER_TICK_MAX = 1000;
 
-interface WaitingRoomParts {
-  /** Whether no node has room. */
+interface SendQueueDeps {
+  /** Whether all nodes are at their concurrency limit. */
   readonly areFull: () => boolean;
-  /** False when all suitable nodes are full. */
-  readonly trySend: (request: Pending, nowMs: number) => boolean;
-  readonly refuse: (request: Pending) => void;
+  /** Sends the request. Returns false if all suitable nodes are at their concurrency limit. */
+  readonly trySend: (request: PendingClientRequest, nowMs: number) => boolean;
+  readonly refuse: (request: PendingClientRequest) => void;
 }
 
 /**
- * Requests for which no node has room, in the order of arrival.
+ * The queue of requests whose coordinators are all at their concurrency limit, in arrival order.
  *
  * Steps on every tick:
- *  1. Requests that have waited for a quarter of their time are refused, as they would come too
- *     late.
- *  2. The others are sent as soon as there is room, oldest first.
- *  3. The number of refusals per tick is limited. Refused callers often retry at once, and the
- *     answers that make room have to be read in between.
+ *  1. Requests that have waited for a quarter of their timeout are rejected, because they would
+ *     probably miss their deadline.
+ *  2. The other requests are sent as soon as a node has capacity, oldest first.
+ *  3. The number of rejections per tick is limited. Rejected callers often retry immediately, and
+ *     the responses that free up capacity must be read in between.
  */
-export class WaitingRoom {
-  readonly #parts: WaitingRoomParts;
-  #requests: Pending[] = [];
+export class SendQueue {
+  readonly #deps: SendQueueDeps;
+  #requests: PendingClientRequest[] = [];
   /** Requests that have waited for too long. */
-  #late: Pending[] = [];
+  #expired: PendingClientRequest[] = [];
 
-  constructor(parts: WaitingRoomParts) {
-    this.#parts = parts;
+  constructor(deps: SendQueueDeps) {
+    this.#deps = deps;
   }
 
   get isEmpty(): boolean {
     return this.#requests.length === 0;
   }
 
-  add(request: Pending): void {
+  add(request: PendingClientRequest): void {
     request.isPausing = true;
     request.dueMs = Number.POSITIVE_INFINITY;
     this.#requests.push(request);
   }
 
-  look(nowMs: number): void {
+  processQueue(nowMs: number): void {
     if (!this.isEmpty) this.#send(nowMs);
-    for (const request of this.#late.splice(0, REFUSED_MAX)) {
-      if (request.isOpen) this.#parts.refuse(request);
+    for (const request of this.#expired.splice(0, REJECTIONS_PER_TICK_MAX)) {
+      if (request.isOpen) this.#deps.refuse(request);
     }
   }
 
   #send(nowMs: number): void {
-    const { areFull, trySend } = this.#parts;
-    const kept: Pending[] = [];
+    const { areFull, trySend } = this.#deps;
+    const kept: PendingClientRequest[] = [];
     let seen = 0;
     for (const request of this.#requests) {
-      const isLate = nowMs >= request.startedMs + PATIENCE * request.message.timeoutMs;
+      const isLate =
+        nowMs >= request.startedMs + QUEUE_TIMEOUT_FRACTION * request.message.timeoutMs;
       if (!isLate && areFull()) break;
       seen++;
       if (!request.isOpen) continue;
-      if (isLate) this.#late.push(request);
+      if (isLate) this.#expired.push(request);
       else if (!trySend(request, nowMs)) kept.push(request);
     }
     this.#requests.splice(0, seen, ...kept);

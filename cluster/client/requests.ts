@@ -1,28 +1,31 @@
-// The open requests of a client. Each has one deadline, and is sent to one coordinator after the
-// other until one answers.
+// The pending requests of a client. Each has one deadline, and is sent to one coordinator after
+// another until one responds.
 //
 // Steps of a request:
 //  1. It is sent to the first candidate, with its full timeout.
-//  2. When all candidates are at their limit (`ConcurrencyLimit`), it waits for room, and is
-//     refused when that takes too long (`WaitingRoom`).
-//  3. When an attempt times out, the next candidate is asked too; a late answer to the earlier
-//     attempt still counts. Silent nodes are skipped for a while (`SilentNodes`).
-//  4. When the last attempt is refused for a reason that may not apply to another node, the next
-//     candidate is asked after a pause. The pause doubles each time, with random jitter over its
-//     upper half.
-//  5. When the client learns of a newer ring, for example after a long idle time, attempts are
-//     counted anew. The nodes of the old ring may be gone: so when one is silent, others are asked
-//     for the ring, even after the last attempt.
-//  6. It ends with the first successful answer, with any other error, with the refusal of the last
-//     attempt, or at the deadline.
+//  2. If all candidates are at their limit (`ConcurrencyLimit`), it is queued, and is rejected if
+//     it waits too long (`SendQueue`).
+//  3. When an attempt times out, the request is also sent to the next candidate; a late response to
+//     the earlier attempt still counts. Unresponsive nodes are skipped for a while
+//     (`UnresponsiveNodes`).
+//  4. If the latest attempt is rejected for a reason that may not apply to another node, the next
+//     candidate is tried after a backoff. The backoff doubles each time, with random jitter over
+//     its upper half.
+//  5. When the client learns of a newer ring, for example after being idle for a long time, the
+//     attempt count restarts. The nodes of the old ring may no longer exist, so when a node is
+//     unresponsive, the client requests the ring from other nodes, even after the last attempt.
+//  6. The request ends with the first successful response, with any other error, with the rejection
+//     of the last attempt, or at the deadline.
 //
 // Invariants:
-//  I1. Every attempt has a unique number with a growing turn (request-table.ts), by which nodes
-//      recognize duplicates. An answer to a closed request is ignored.
-//  I2. All attempts of a write have the same request id, and carry the lowest id of a write that
-//      was open when this one began.
-//  I3. An error says `not-done` only when every attempt is known not to have been applied.
-//  I4. While requests are open there are ticks, the only timer of requests (`Ticks`).
+//  I1. Every attempt has a unique number that contains an increasing sequence number
+//      (request-table.ts), by which nodes detect duplicates. A response to a finished request is
+//      ignored.
+//  I2. All attempts of a write have the same request id, and carry the lowest id of any write that
+//      was pending when this write began.
+//  I3. An error has the outcome `not-done` only if every attempt is known not to have been applied.
+//  I4. While requests are pending, a periodic tick runs; it is the only timer for requests
+//      (`RequestTicker`).
 
 import { ClusterError, type ClusterErrorCode } from "../errors.ts";
 import { SLOTS, SlotTable } from "../replication/request-table.ts";
@@ -30,64 +33,70 @@ import type { NodeId } from "../runtime.ts";
 import { decodeMessage, encodeMessage } from "../wire/codec.ts";
 import { type ClientMessage, Kind } from "../wire/message.ts";
 import { Coordinators } from "./coordinators.ts";
-import type { ClientRuntime, RequestHabits } from "./options.ts";
+import type { ClientRuntime, ClientSendOptions } from "./options.ts";
 import {
-  BUSY,
-  type DoneAnswer,
+  CLIENT_OVERLOADED_ERROR,
+  type FinalResponse,
+  formatTimeoutMessage,
   OpenWrites,
-  Pending,
-  type ResultOf,
-  timeoutText,
-  WaitingRoom,
+  PendingClientRequest,
+  type ResultConverter,
+  SendQueue,
 } from "./pending.ts";
-import { type KeyspaceRoutes, RingNews, type Routes } from "./routes.ts";
+import { ClientRingUpdater, type KeyspaceRoutes, type Routes } from "./routes.ts";
 
-/** The first turn is random below this bound, so that numbers stay short for long. */
+/** The first sequence number is random but below this bound, to keep encoded numbers short. */
 const START_BOUND = 2 ** 26;
-/** The number of bits in `openAttempts`. */
+/**
+ * The hard limit on a request's attempts: the bit mask `openAttempts` has one bit per attempt,
+ * which is set while that attempt may have been applied.
+ */
 const ATTEMPTS_MAX = 32;
-/** Refusals before any effect, for reasons that may not apply to another coordinator. */
-const RETRIED: ReadonlySet<ClusterErrorCode> = new Set([
+/**
+ * Errors that occur before the request has any effect, and may not apply to another coordinator.
+ */
+const RETRYABLE_CODES: ReadonlySet<ClusterErrorCode> = new Set([
   "CLUSTER_OVERLOADED",
   "CLUSTER_EPOCH",
   "CLUSTER_CLOSED",
 ]);
-const WRITES: ReadonlySet<number> = new Set([Kind.put, Kind.compareAndSet]);
+const WRITE_KINDS: ReadonlySet<number> = new Set([Kind.put, Kind.compareAndSet]);
 
 export class ClientRequests {
   readonly #runtime: ClientRuntime;
   readonly #routes: Routes;
-  readonly #limits: RequestHabits;
-  readonly #news: RingNews;
+  readonly #limits: ClientSendOptions;
+  readonly #ringUpdater: ClientRingUpdater;
   readonly writes = new OpenWrites();
   readonly #coordinators: Coordinators;
-  readonly #waiting: WaitingRoom;
-  readonly #ticks: Ticks;
-  /** Open requests, by the number of each attempt. */
-  readonly #open: SlotTable<Pending>;
+  readonly #sendQueue: SendQueue;
+  readonly #ticker: RequestTicker;
+  /** Pending requests, by the number of each of their attempts. */
+  readonly #open: SlotTable<PendingClientRequest>;
   #size = 0;
   /** No request is due before this time. */
   #earliestMs = Number.POSITIVE_INFINITY;
   #isClosed = false;
 
-  constructor(runtime: ClientRuntime, routes: Routes, limits: RequestHabits) {
+  constructor(runtime: ClientRuntime, routes: Routes, limits: ClientSendOptions) {
     this.#runtime = runtime;
     this.#routes = routes;
     this.#limits = limits;
-    // A random start, so that answers to an earlier client of this name do not count (I1).
+    // Start at a random number, so that responses to an earlier client with the same name are
+    // ignored (I1).
     this.#open = new SlotTable(1 + runtime.random.nextBelow(START_BOUND));
     this.#coordinators = new Coordinators(runtime.random, limits);
-    this.#news = new RingNews(runtime, routes);
-    this.#waiting = new WaitingRoom({
+    this.#ringUpdater = new ClientRingUpdater(runtime, routes);
+    this.#sendQueue = new SendQueue({
       areFull: () => this.#coordinators.areFull(routes.nodes.length),
       trySend: (request, nowMs) => this.#trySend(request, nowMs),
-      refuse: (request) => this.#refuse(request),
+      refuse: (request) => this.#rejectOverloaded(request),
     });
-    const tick = (nowMs: number, mayJudge: boolean): void => {
-      this.#waiting.look(nowMs);
-      if (mayJudge && nowMs >= this.#earliestMs) this.#wake(nowMs);
+    const tick = (nowMs: number, appliesTimeouts: boolean): void => {
+      this.#sendQueue.processQueue(nowMs);
+      if (appliesTimeouts && nowMs >= this.#earliestMs) this.#processDueRequests(nowMs);
     };
-    this.#ticks = new Ticks(runtime, tick, () => this.#open.size > 0);
+    this.#ticker = new RequestTicker(runtime, tick, () => this.#open.size > 0);
     runtime.network.onDatagram((from, datagram) => this.#receive(from, datagram));
   }
 
@@ -95,19 +104,19 @@ export class ClientRequests {
     return this.#size;
   }
 
-  /** The time in which the first attempt of a request stays the only one, unless it is refused. */
+  /** How long a request's first attempt remains its only attempt, unless it is rejected. */
   get aloneMs(): number {
     const { attemptsMax, attemptTimeoutMs, timeoutMs } = this.#limits;
     return attemptsMax === 1 ? timeoutMs : attemptTimeoutMs;
   }
 
   /**
-   * The number for a message that `begin` sends at once.
+   * Reserves the attempt number for a message, which must be passed to `begin` immediately.
    * @throws ClusterError CLUSTER_CLOSED, CLUSTER_OVERLOADED
    */
   nextAttempt(): number {
-    if (this.#isClosed) throw new ClusterError("CLUSTER_CLOSED", CLOSED);
-    if (this.#open.isFull) throw new ClusterError("CLUSTER_OVERLOADED", FULL);
+    if (this.#isClosed) throw new ClusterError("CLUSTER_CLOSED", CLOSED_MESSAGE);
+    if (this.#open.isFull) throw new ClusterError("CLUSTER_OVERLOADED", FULL_MESSAGE);
     return this.#open.reserve();
   }
 
@@ -115,138 +124,156 @@ export class ClientRequests {
     routes: KeyspaceRoutes,
     message: ClientMessage,
     isLocal: boolean,
-    resultOf: ResultOf<T>,
+    toResult: ResultConverter<T>,
   ): Promise<T> {
     const { promise, resolve, reject } = Promise.withResolvers<never>();
     const nowMs = this.#runtime.clock.nowMs();
-    const turn = this.#coordinators.nextTurn(routes);
-    const request = new Pending(message, resultOf, resolve, reject, nowMs, isLocal, turn);
+    const rotation = this.#coordinators.nextRotation(routes);
+    const request = new PendingClientRequest(
+      message,
+      toResult,
+      resolve,
+      reject,
+      nowMs,
+      isLocal,
+      rotation,
+    );
     this.#open.set(message.attempt, request);
     this.#size++;
     this.writes.add(request);
     // A new request must not overtake waiting ones.
-    const node = this.#waiting.isEmpty && this.#coordinators.next(request, routes, nowMs);
-    if (!node) this.#waiting.add(request);
-    else this.#attempt(request, node, message, nowMs);
-    this.#ticks.start();
+    const node = this.#sendQueue.isEmpty && this.#coordinators.next(request, routes, nowMs);
+    if (!node) this.#sendQueue.add(request);
+    else this.#sendAttempt(request, node, message, nowMs);
+    this.#ticker.start();
     return promise;
   }
 
   close(): void {
     this.#isClosed = true;
-    this.#ticks.stop();
+    this.#ticker.stop();
     for (const request of this.#open.values()) {
-      if (request.isOpen) this.#fail(request, "CLUSTER_CLOSED", CLOSED);
+      if (request.isOpen) this.#fail(request, "CLUSTER_CLOSED", CLOSED_MESSAGE);
     }
   }
 
-  /** `message` is that of the request, with the number and the timeout of this attempt. */
-  #attempt(request: Pending, node: NodeId, message: ClientMessage, nowMs: number): void {
-    request.leave();
-    request.limit = this.#coordinators.limitOf(node);
-    request.limit.enter();
+  /** Sends one attempt. `message` is the request's, with the number and timeout of this attempt. */
+  #sendAttempt(
+    request: PendingClientRequest,
+    node: NodeId,
+    message: ClientMessage,
+    nowMs: number,
+  ): void {
+    request.release();
+    request.limit = this.#coordinators.getLimit(node);
+    request.limit.acquire();
     request.node = node;
     request.sentMs = nowMs;
-    if (WRITES.has(message.kind)) request.openAttempts |= 1 << request.attempts;
+    if (WRITE_KINDS.has(message.kind)) request.openAttempts |= 1 << request.attempts;
     request.attempts++;
-    request.counted = message.epoch > request.epoch ? 1 : request.counted + 1;
+    request.attemptsInEpoch = message.epoch > request.epoch ? 1 : request.attemptsInEpoch + 1;
     request.epoch = message.epoch;
     request.isPausing = false;
     this.#wakeAt(request, nowMs + this.aloneMs);
     this.#runtime.network.send(node, encodeMessage(message));
   }
 
-  #attemptAgain(request: Pending, nowMs: number): void {
+  #retry(request: PendingClientRequest, nowMs: number): void {
     if (this.#trySend(request, nowMs)) return;
-    if (request.isPausing) this.#waiting.add(request);
-    // The last node may still answer.
+    if (request.isPausing) this.#sendQueue.add(request);
+    // The node of the last attempt may still respond.
     else this.#wakeAt(request, nowMs + this.#limits.attemptTimeoutMs);
   }
 
-  /** Sends an attempt with a new number and the remaining time; false when no node has room. */
-  #trySend(request: Pending, nowMs: number): boolean {
+  /** Sends an attempt with a new number and the remaining time; false if no node has capacity. */
+  #trySend(request: PendingClientRequest, nowMs: number): boolean {
     const { message, deadlineMs } = request;
     const isFirst = request.attempts === 0;
     if (this.#open.isFull && !isFirst) return false;
-    const node = this.#coordinators.next(request, this.#routes.of(message.keyspace), nowMs);
+    const node = this.#coordinators.next(
+      request,
+      this.#routes.getKeyspaceRoutes(message.keyspace),
+      nowMs,
+    );
     if (node === undefined) return false;
-    // The reserved number was never sent and is too old by now: nodes would treat it as lost (I1).
+    // The reserved number was never sent, and is now so old that nodes would treat it as lost (I1).
     if (isFirst) this.#open.delete(message.attempt);
     const attempt = this.#open.reserve();
     this.#open.set(attempt, request);
     if (isFirst) request.message = { ...message, attempt };
-    else request.later = [...request.later, attempt];
-    // The ring may have changed since.
-    const again = {
+    else request.laterAttempts = [...request.laterAttempts, attempt];
+    // The ring may have changed since the request began, so use the current epoch.
+    const nextMessage = {
       ...message,
       attempt,
       epoch: this.#routes.epoch,
       timeoutMs: deadlineMs - nowMs,
       aloneMs: isFirst ? this.aloneMs : 0,
     };
-    this.#attempt(request, node, again, nowMs);
+    this.#sendAttempt(request, node, nextMessage, nowMs);
     return true;
   }
 
-  /** Whether another attempt is left (step 5). With `attemptsMax` 1 there is never another. */
-  #hasAttempt({ attempts, counted, epoch }: Pending): boolean {
+  /** Whether another attempt is allowed (step 5 above). With `attemptsMax` 1 there is no retry. */
+  #hasAttemptsLeft({ attempts, attemptsInEpoch, epoch }: PendingClientRequest): boolean {
     const { attemptsMax } = this.#limits;
     if (attempts === 0) return true;
     if (attemptsMax === 1 || attempts === ATTEMPTS_MAX) return false;
-    return counted < attemptsMax || this.#routes.epoch > epoch;
+    return attemptsInEpoch < attemptsMax || this.#routes.epoch > epoch;
   }
 
-  #wakeAt(request: Pending, ms: number): void {
+  #wakeAt(request: PendingClientRequest, ms: number): void {
     request.dueMs = Math.min(ms, request.deadlineMs);
     if (request.dueMs < this.#earliestMs) this.#earliestMs = request.dueMs;
   }
 
   #receive(from: NodeId, datagram: Uint8Array): void {
-    let answer: ReturnType<typeof decodeMessage>;
+    let response: ReturnType<typeof decodeMessage>;
     try {
-      answer = decodeMessage(datagram);
-      if (answer.kind === Kind.plan) this.#news.receive(answer.payload);
+      response = decodeMessage(datagram);
+      // A `plan` message carries the cluster's current ring.
+      if (response.kind === Kind.plan) this.#ringUpdater.receive(response.payload);
     } catch (error) {
       if (error instanceof ClusterError) return;
       throw error;
     }
-    if (answer.kind !== Kind.answer && answer.kind !== Kind.manyAnswer) return;
-    const request = this.#open.get(answer.attempt);
-    this.#coordinators.silent.delete(from);
+    if (response.kind !== Kind.answer && response.kind !== Kind.manyAnswer) return;
+    const request = this.#open.get(response.attempt);
+    this.#coordinators.unresponsive.delete(from);
     if (request === undefined) return;
-    if (answer.error !== undefined) {
-      if (answer.error.code === "CLUSTER_EPOCH") this.#news.ask(from);
-      if (answer.error.code === "CLUSTER_CLOSED")
-        this.#coordinators.silent.addRefusing(from, this.#runtime.clock.nowMs());
-      this.#refused(request, request.attemptOf(answer.attempt), answer.error);
+    if (response.error !== undefined) {
+      if (response.error.code === "CLUSTER_EPOCH") this.#ringUpdater.fetchFrom(from);
+      if (response.error.code === "CLUSTER_CLOSED")
+        this.#coordinators.unresponsive.addNotServing(from, this.#runtime.clock.nowMs());
+      this.#onErrorResponse(request, request.getAttemptIndex(response.attempt), response.error);
       return;
     }
     const { kind } = request.message;
     const isMany = kind === Kind.getMany || kind === Kind.scan;
-    if (isMany !== (answer.kind === Kind.manyAnswer)) return;
+    if (isMany !== (response.kind === Kind.manyAnswer)) return;
     if (from === request.node && request.limit?.isHalfUsed) {
-      request.limit.answered(request.sentMs, this.#runtime.clock.nowMs());
+      request.limit.onSuccess(request.sentMs, this.#runtime.clock.nowMs());
     }
     this.#end(request);
-    request.resolve(request.resultOf(answer, request.attempts, from) as never);
+    request.resolve(request.toResult(response, request.attempts, from) as never);
   }
 
-  #refused(
-    request: Pending,
+  #onErrorResponse(
+    request: PendingClientRequest,
     attempt: number,
-    { code, text, fate }: NonNullable<DoneAnswer["error"]>,
+    { code, text, fate }: NonNullable<FinalResponse["error"]>,
   ): void {
     if (fate === "not-done") request.openAttempts &= ~(1 << attempt);
     if (code === "CLUSTER_TIMEOUT") request.timeoutCause = text;
-    // A later attempt is under way, or will follow.
+    // A later attempt is in flight, or will follow.
     if (attempt < request.attempts - 1 || request.isPausing) return;
     const nowMs = this.#runtime.clock.nowMs();
-    if (code === "CLUSTER_OVERLOADED") request.limit?.refused(request.sentMs, nowMs);
-    request.leave();
-    const share = 0.5 + 0.5 * this.#runtime.random.nextDouble();
-    const pauseMs = this.#limits.backoffMs * 2 ** (request.counted - 1) * share;
+    if (code === "CLUSTER_OVERLOADED") request.limit?.onOverload(request.sentMs, nowMs);
+    request.release();
+    const jitter = 0.5 + 0.5 * this.#runtime.random.nextDouble();
+    const pauseMs = this.#limits.backoffMs * 2 ** (request.attemptsInEpoch - 1) * jitter;
     const hasTime = nowMs + pauseMs < request.deadlineMs;
-    if (!RETRIED.has(code) || !this.#hasAttempt(request) || !hasTime) {
+    if (!RETRYABLE_CODES.has(code) || !this.#hasAttemptsLeft(request) || !hasTime) {
       this.#fail(request, code, text);
       return;
     }
@@ -254,30 +281,30 @@ export class ClientRequests {
     this.#wakeAt(request, nowMs + pauseMs);
   }
 
-  #end(request: Pending): void {
+  #end(request: PendingClientRequest): void {
     request.isOpen = false;
-    request.leave();
+    request.release();
     this.writes.remove(request);
     this.#open.delete(request.message.attempt);
-    for (const number of request.later) this.#open.delete(number);
+    for (const number of request.laterAttempts) this.#open.delete(number);
     this.#size--;
   }
 
-  /** Refuses a request locally, because no node has room for it. */
-  #refuse(request: Pending): void {
+  /** Rejects a request locally, because no node has capacity for it. */
+  #rejectOverloaded(request: PendingClientRequest): void {
     if (request.openAttempts === 0) {
       this.#end(request);
-      request.reject(BUSY);
-    } else this.#fail(request, BUSY.code, BUSY.message);
+      request.reject(CLIENT_OVERLOADED_ERROR);
+    } else this.#fail(request, CLIENT_OVERLOADED_ERROR.code, CLIENT_OVERLOADED_ERROR.message);
   }
 
-  #fail(request: Pending, code: ClusterErrorCode, text: string): void {
+  #fail(request: PendingClientRequest, code: ClusterErrorCode, text: string): void {
     const fate = request.openAttempts === 0 ? "not-done" : "unknown";
     this.#end(request);
     request.reject(new ClusterError(code, text, { fate }));
   }
 
-  #wake(nowMs: number): void {
+  #processDueRequests(nowMs: number): void {
     this.#earliestMs = Number.POSITIVE_INFINITY;
     // A request with several attempts occurs several times.
     for (const request of this.#open.values()) {
@@ -287,34 +314,38 @@ export class ClientRequests {
         continue;
       }
       if (!request.isPausing) {
-        this.#coordinators.silent.add(request.node, nowMs);
-        this.#news.askOthers();
+        this.#coordinators.unresponsive.add(request.node, nowMs);
+        this.#ringUpdater.fetchFromOtherNodes();
       }
-      if (nowMs >= request.deadlineMs) this.#fail(request, "CLUSTER_TIMEOUT", timeoutText(request));
-      else if (this.#hasAttempt(request)) this.#attemptAgain(request, nowMs);
+      if (nowMs >= request.deadlineMs)
+        this.#fail(request, "CLUSTER_TIMEOUT", formatTimeoutMessage(request));
+      else if (this.#hasAttemptsLeft(request)) this.#retry(request, nowMs);
       else this.#wakeAt(request, nowMs + this.#limits.attemptTimeoutMs);
     }
   }
 }
 
-const CLOSED = "the client is closed: open another";
-const FULL = `the client has ${SLOTS} attempts of requests open: wait for some of them`;
+const CLOSED_MESSAGE = "the client is closed; create a new client";
+const FULL_MESSAGE =
+  `the client has reached its limit of ${SLOTS} pending request ` +
+  "attempts; wait for some to complete";
 
 /** The precision of deadlines, attempts and pauses. */
 const TICK_MS = 10;
+/** A tick that is delayed by more than this counts as late. */
 const LATE_MS = 100;
 
-type OnTick = (nowMs: number, mayJudge: boolean) => void;
+type OnTick = (nowMs: number, appliesTimeouts: boolean) => void;
 
 /**
- * The only timer of a client's requests. It repeats while some of them are open.
+ * The only timer for a client's requests. It repeats while any request is pending.
  *
  * Invariants:
  *  I1. While it runs, a tick is due within TICK_MS.
- *  I2. Nothing times out because this process was too busy to read the answer: when a tick is late,
- *      input is read first, and the next tick applies timeouts.
+ *  I2. No request times out merely because this process was too busy to read the response: when a
+ *      tick is late, input is read first, and the next tick applies the timeouts.
  */
-class Ticks {
+class RequestTicker {
   readonly #runtime: Pick<ClientRuntime, "clock" | "timers">;
   readonly #onTick: OnTick;
   readonly #isNeeded: () => boolean;
@@ -322,7 +353,7 @@ class Ticks {
   #dueMs = 0;
   #wasLate = false;
 
-  /** @param isNeeded called after each tick: whether there should be another */
+  /** @param isNeeded called after each tick; returns whether to schedule another */
   constructor(
     runtime: Pick<ClientRuntime, "clock" | "timers">,
     onTick: OnTick,
@@ -333,7 +364,7 @@ class Ticks {
     this.#isNeeded = isNeeded;
   }
 
-  /** Starts the ticks, unless they are running. */
+  /** Starts the timer, unless it is already running. */
   start(): void {
     if (this.#stop !== undefined) return;
     this.#dueMs = this.#runtime.clock.nowMs() + TICK_MS;
@@ -347,7 +378,7 @@ class Ticks {
   readonly #tick = (): void => {
     this.#stop = undefined;
     const nowMs = this.#runtime.clock.nowMs();
-    // If every tick is late, every second one applies timeouts anyway.
+    // If every tick is late, every second tick applies timeouts anyway.
     this.#wasLate = !this.#wasLate && nowMs > this.#dueMs + LATE_MS;
     this.#onTick(nowMs, !this.#wasLate);
     if (this.#isNeeded()) this.start();

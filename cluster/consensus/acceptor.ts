@@ -1,45 +1,49 @@
-// The votes of one disk: the acceptor of CASPaxos (Rystsov, "CASPaxos: Replicated State Machines
-// without logs", 2018, section 2.2), for all keys of a keyspace.
+// The acceptor of CASPaxos (Rystsov, "CASPaxos: Replicated State Machines without logs", 2018,
+// section 2.2), for all keys of a keyspace. Its votes belong to one disk: a node that loses its
+// disk is a new acceptor.
 //
 // Steps of a vote:
-//  1. The asking node must know the same plan, and this disk must be allowed to vote (standing.ts).
-//  2. The record of the key is read. If it may have been lost, recovery.ts restores it first.
+//  1. The requesting node must have the same plan (voter configuration, see electorate.ts), and
+//     this disk must be eligible to vote (voter-eligibility.ts).
+//  2. The key's record is read. If it may have been lost, recovery.ts restores it first.
 //  3. A promise or a state is written, unless a higher ballot was promised.
-//  4. The answer is sent when the record that it reports is durable.
+//  4. The response is sent once the record that it reports is durable.
 //
 // Invariants:
-//  I1. The promised ballot of a key never decreases, nor does the accepted one.
-//  I2. An answer reports nothing that a loss of power could undo.
-//  I3. Between the read of a record and its write nothing else writes it.
+//  I1. Neither the promised nor the accepted ballot of a key ever decreases.
+//  I2. A response reports nothing that a power loss could undo.
+//  I3. No other write to a record happens between reading it and writing it.
 
 import assert from "node:assert";
 import type { Engine, MaybePromise } from "../../engines/engine.ts";
 import { corruption, EngineError } from "../../engines/errors.ts";
-import { isFatal } from "../repair/store-keeper.ts";
+import { isFatalEngineError } from "../repair/store-keeper.ts";
 import type { NodeId, NodeProbes, Runtime } from "../runtime.ts";
-import { ByteReader, type ErrorMaker, keyText } from "../wire/bytes.ts";
+import { ByteReader, type DecodeErrorFactory, toMapKey } from "../wire/bytes.ts";
 import { checked, encodeAs, integer, record } from "../wire/description.ts";
 import { type Ballot, ballot, compareBallots, NO_BALLOT } from "./ballot.ts";
 import type { Electorate } from "./electorate.ts";
 import { RegisterState } from "./register-state.ts";
-import type { Standing } from "./standing.ts";
 import {
-  answerTo,
+  createVoteAnswer,
   type VoteAnswer,
-  type VoteMessageOf,
+  type VoteMessageByKind,
   type VoteRequest,
 } from "./vote-messages.ts";
+import type { VoterEligibility } from "./voter-eligibility.ts";
 
-const REFUSE_LATE_MS = 20;
+/** The delay of a rejection when the simulation's buggify site fires. */
+const DELAYED_REJECTION_MS = 20;
 
-interface AcceptorParts {
+interface AcceptorDeps {
   readonly runtime: Runtime;
   readonly records: RecordTable;
-  readonly standing: Standing;
-  readonly electorateOf: (key: Uint8Array) => Electorate;
+  readonly eligibility: VoterEligibility;
+  readonly getElectorate: (key: Uint8Array) => Electorate;
   readonly answer: (to: NodeId, answer: VoteAnswer) => void;
-  /** Fetches a record that may have been lost from the other voters. */
-  readonly recover: (text: string, key: Uint8Array) => void;
+  /** Fetches a possibly lost record from the other voters. */
+  readonly recover: (keyString: string, key: Uint8Array) => void;
+  /** Supervises a background task: if the task rejects, the node stops. */
   readonly watch: (work: Promise<unknown>) => void;
 }
 
@@ -47,96 +51,104 @@ interface PendingVote<Request = VoteRequest> {
   readonly from: NodeId;
   readonly request: Request;
   readonly electorate: Electorate;
-  /** The key as text. */
-  readonly text: string;
+  /** The key as a string (`toMapKey`), for use in maps. */
+  readonly keyString: string;
 }
 
 export class Acceptor {
-  readonly #parts: AcceptorParts;
-  /** Keys whose records are being read, as text. A promise settles with the key's last reader. */
+  readonly #deps: AcceptorDeps;
+  /**
+   * For each key whose record is being read, a promise that settles when its last reader is done.
+   */
   readonly #reading = new Map<string, Promise<unknown>>();
 
-  constructor(parts: AcceptorParts) {
-    this.#parts = parts;
+  constructor(deps: AcceptorDeps) {
+    this.#deps = deps;
   }
 
   receive(from: NodeId, request: VoteRequest): void {
-    const { runtime, standing, electorateOf } = this.#parts;
-    const electorate = electorateOf(request.key);
+    const { runtime, eligibility, getElectorate } = this.#deps;
+    const electorate = getElectorate(request.key);
     if (electorate.plan !== request.plan || electorate.indexOf(runtime.nodeId) < 0) {
       runtime.probes.mark("consensus plans differ");
       this.#abstain(from, request);
       return;
     }
-    if (!standing.isKnownTo(electorate.members)) {
+    if (!eligibility.isKnownTo(electorate.members)) {
+      // Some other voter has not stored the id of this node's disk yet.
       runtime.probes.mark("consensus disk is not known yet");
       this.#abstain(from, request);
       return;
     }
-    const text = keyText(request.key);
-    const pending: PendingVote = { from, request, electorate, text };
-    if (this.#reading.has(text)) {
-      this.#inTurn(text, request.key, (record) => this.#voteLater(pending, record));
+    const keyString = toMapKey(request.key);
+    const pending: PendingVote = { from, request, electorate, keyString };
+    if (this.#reading.has(keyString)) {
+      this.#runSerialized(keyString, request.key, (record) => this.#voteAfterRead(pending, record));
       return;
     }
-    const record = this.#read(text, request.key);
+    const record = this.#read(keyString, request.key);
     if (record instanceof Promise)
-      this.#inTurn(text, request.key, (it) => this.#voteLater(pending, it));
+      this.#runSerialized(keyString, request.key, (it) => this.#voteAfterRead(pending, it));
     else this.#vote(pending, record);
   }
 
-  /** The newest record of a key; undefined without one, or if it cannot be read synchronously. */
-  recordNow(text: string, key: Uint8Array): VoteRecord | undefined {
-    if (this.#reading.has(text)) return undefined;
-    const record = this.#read(text, key);
+  /**
+   * Returns the newest record of a key; undefined if there is none or it needs an asynchronous
+   * read.
+   */
+  tryReadSync(keyString: string, key: Uint8Array): VoteRecord | undefined {
+    if (this.#reading.has(keyString)) return undefined;
+    const record = this.#read(keyString, key);
     return record instanceof Promise || record === UNREADABLE ? undefined : record;
   }
 
   /** Whether the key has a durable record. */
-  async keeps(text: string, key: Uint8Array): Promise<boolean> {
-    const record = await this.#read(text, key);
-    return record !== undefined && (await this.#parts.records.settled(text)) !== false;
+  async hasDurableRecord(keyString: string, key: Uint8Array): Promise<boolean> {
+    const record = await this.#read(keyString, key);
+    return record !== undefined && (await this.#deps.records.settled(keyString)) !== false;
   }
 
-  /** Writes a record recovered from other voters, if the key still has none. */
-  install(text: string, key: Uint8Array, record: VoteRecord): void {
-    this.#inTurn(text, key, (held) => {
-      if (held === undefined) this.#parts.records.write(text, key, record);
+  /** Writes a record recovered from other voters, if the key still has no record. */
+  install(keyString: string, key: Uint8Array, record: VoteRecord): void {
+    this.#runSerialized(keyString, key, (stored) => {
+      if (stored === undefined) this.#deps.records.write(keyString, key, record);
     });
   }
 
-  /** Removes the record of a key on which this node has no vote. */
-  forget(text: string, key: Uint8Array): void {
-    const { records, electorateOf, runtime } = this.#parts;
-    this.#inTurn(text, key, (held) => {
-      if (held === undefined || electorateOf(key).indexOf(runtime.nodeId) >= 0) return;
-      records.remove(text, key);
+  /** Removes the record of a key for which this node is not a voter. */
+  forget(keyString: string, key: Uint8Array): void {
+    const { records, getElectorate, runtime } = this.#deps;
+    this.#runSerialized(keyString, key, (stored) => {
+      if (stored === undefined || getElectorate(key).indexOf(runtime.nodeId) >= 0) return;
+      records.remove(keyString, key);
       runtime.probes.mark("consensus forgot a key");
     });
   }
 
-  /** The plan may have changed while the record was read: then this node abstains. */
-  #voteLater(pending: PendingVote, held: VoteRecord | undefined): void {
+  /** Votes after an asynchronous read, or abstains if the plan changed during the read. */
+  #voteAfterRead(pending: PendingVote, stored: VoteRecord | undefined): void {
     const { from, request } = pending;
-    if (this.#parts.electorateOf(request.key).plan === request.plan) this.#vote(pending, held);
+    if (this.#deps.getElectorate(request.key).plan === request.plan) this.#vote(pending, stored);
     else this.#abstain(from, request);
   }
 
-  #vote(pending: PendingVote, held: VoteRecord | undefined): void {
-    const { standing, recover, runtime } = this.#parts;
-    const { from, request, electorate, text } = pending;
-    if (held === UNREADABLE) {
+  #vote(pending: PendingVote, stored: VoteRecord | undefined): void {
+    const { eligibility, recover, runtime } = this.#deps;
+    const { from, request, electorate, keyString } = pending;
+    if (stored === UNREADABLE) {
       this.#abstain(from, request);
       return;
     }
-    if (held === undefined && !standing.trustsAbsence(electorate)) {
+    // A missing record means "never voted" only if it cannot have been lost with an earlier disk.
+    if (stored === undefined && !eligibility.canTrustAbsence(electorate)) {
       runtime.probes.mark("consensus record may be lost");
-      recover(text, request.key);
+      recover(keyString, request.key);
       this.#abstain(from, request);
       return;
     }
-    const record = held ?? NO_VOTES;
+    const record = stored ?? NO_VOTES;
     switch (request.kind) {
+      // A peek reads the record without changing it.
       case "peek":
         this.#confirm(pending, record);
         return;
@@ -149,117 +161,140 @@ export class Acceptor {
     }
   }
 
-  #promise(pending: PendingVote<VoteMessageOf<"prepare">>, record: VoteRecord): void {
-    const { records, runtime } = this.#parts;
-    const { request, text } = pending;
+  #promise(pending: PendingVote<VoteMessageByKind<"prepare">>, record: VoteRecord): void {
+    const { records, runtime } = this.#deps;
+    const { request, keyString } = pending;
     const order = compareBallots(request.ballot, record.promised);
     if (order < 0) {
       this.#refuse(pending, record);
       return;
     }
-    // The request is a repetition: the promise is there already.
+    // The request is a duplicate: this ballot has already been promised.
     if (order === 0) {
       this.#confirm(pending, record);
       return;
     }
     const promised = new VoteRecord(request.ballot, record.accepted, record.state);
     if (!runtime.probes.isPlanted("consensus-no-promise"))
-      records.write(text, request.key, promised);
+      records.write(keyString, request.key, promised);
     this.#confirm(pending, promised);
   }
 
-  #accept(pending: PendingVote<VoteMessageOf<"accept">>, record: VoteRecord): void {
+  #accept(pending: PendingVote<VoteMessageByKind<"accept">>, record: VoteRecord): void {
     const { ballot, key, state } = pending.request;
     if (compareBallots(ballot, record.promised) < 0) {
       this.#refuse(pending, record);
       return;
     }
     const order = compareBallots(record.accepted, ballot);
-    assert(order <= 0, "I1: what is accepted does not go back");
+    assert(order <= 0, "the accepted ballot must not decrease (invariant I1)");
     if (order === 0) {
       this.#confirm(pending, record);
       return;
     }
     const accepted = new VoteRecord(ballot, ballot, state);
-    this.#parts.records.write(pending.text, key, accepted);
+    this.#deps.records.write(pending.keyString, key, accepted);
     this.#confirm(pending, accepted);
   }
 
-  /** Answers with the record once it is durable (I2). */
+  /** Responds with the record once it is durable (I2). */
   #confirm(pending: PendingVote, record: VoteRecord): void {
-    const { records, watch } = this.#parts;
-    const settled = records.settled(pending.text);
-    if (settled === undefined) this.#tell(pending, record, records.isSound);
-    else watch(settled.then((isDurable) => this.#tell(pending, record, isDurable)));
+    const { records, watch } = this.#deps;
+    const settled = records.settled(pending.keyString);
+    if (settled === undefined) this.#sendVote(pending, record, records.isSound);
+    else watch(settled.then((isDurable) => this.#sendVote(pending, record, isDurable)));
   }
 
-  #tell({ from, request, electorate }: PendingVote, record: VoteRecord, isDurable: boolean): void {
+  #sendVote(
+    { from, request, electorate }: PendingVote,
+    record: VoteRecord,
+    isDurable: boolean,
+  ): void {
     if (!isDurable) {
       this.#abstain(from, request);
       return;
     }
-    const { standing, answer } = this.#parts;
+    const { eligibility, answer } = this.#deps;
     const { promised, accepted, state } = record;
-    const roll = electorate.roll(standing);
-    const shown = request.kind === "peek" && !request.wantsState ? undefined : state;
-    answer(from, answerTo(request, "done", { roll, promised, accepted, state: shown }));
+    const diskSetHash = electorate.computeRoll(eligibility);
+    const reportedState = request.kind === "peek" && !request.wantsState ? undefined : state;
+    answer(
+      from,
+      createVoteAnswer(request, "done", {
+        roll: diskSetHash,
+        promised,
+        accepted,
+        state: reportedState,
+      }),
+    );
   }
 
   #refuse({ from, request }: PendingVote, { promised }: VoteRecord): void {
-    const { runtime, answer } = this.#parts;
+    const { runtime, answer } = this.#deps;
     runtime.probes.mark("consensus refused a ballot");
-    const refused = answerTo(request, "refused", { promised });
+    const refused = createVoteAnswer(request, "refused", { promised });
     if (!runtime.probes.buggify("consensus refuses late")) {
       answer(from, refused);
       return;
     }
-    runtime.timers.after(REFUSE_LATE_MS, () => answer(from, refused));
+    runtime.timers.after(DELAYED_REJECTION_MS, () => answer(from, refused));
   }
 
   #abstain(from: NodeId, request: VoteRequest): void {
-    this.#parts.answer(from, answerTo(request, "noVote"));
+    this.#deps.answer(from, createVoteAnswer(request, "noVote"));
   }
 
-  /** Runs reads and writes of a key one after the other (I3), even if reads are asynchronous. */
-  #inTurn(text: string, key: Uint8Array, use: (record: VoteRecord | undefined) => void): void {
-    const before = this.#reading.get(text) ?? Promise.resolve();
+  /** Serialises the reads and writes of a key (I3), even if reads are asynchronous. */
+  #runSerialized(
+    keyString: string,
+    key: Uint8Array,
+    use: (record: VoteRecord | undefined) => void,
+  ): void {
+    const before = this.#reading.get(keyString) ?? Promise.resolve();
     const done = before
-      .then(() => this.#read(text, key))
+      .then(() => this.#read(keyString, key))
       .then(use)
       .finally(() => {
-        if (this.#reading.get(text) === done) this.#reading.delete(text);
+        if (this.#reading.get(keyString) === done) this.#reading.delete(keyString);
       });
-    this.#reading.set(text, done);
-    this.#parts.watch(done);
+    this.#reading.set(keyString, done);
+    this.#deps.watch(done);
   }
 
-  #read(text: string, key: Uint8Array): VoteRecord | undefined | Promise<VoteRecord | undefined> {
+  #read(
+    keyString: string,
+    key: Uint8Array,
+  ): VoteRecord | undefined | Promise<VoteRecord | undefined> {
     try {
-      const record = this.#parts.records.read(text, key);
-      return record instanceof Promise ? record.catch((error) => this.#unreadable(error)) : record;
+      const record = this.#deps.records.read(keyString, key);
+      return record instanceof Promise
+        ? record.catch((error) => this.#handleReadError(error))
+        : record;
     } catch (error) {
-      return this.#unreadable(error);
+      return this.#handleReadError(error);
     }
   }
 
-  /** This node does not vote on a record that it cannot read: other voters hold the key too. */
-  #unreadable(error: unknown): VoteRecord {
+  /**
+   * Handles a read error. This node then abstains, which is safe: other voters also hold the key.
+   */
+  #handleReadError(error: unknown): VoteRecord {
     if (!(error instanceof EngineError)) throw error;
-    this.#parts.runtime.probes.mark("consensus record cannot be read");
+    this.#deps.runtime.probes.mark("consensus record cannot be read");
     return UNREADABLE;
   }
 }
 
-// The records of votes in the engine, and which of them the disk does not have yet.
+// Stores vote records in the engine, and tracks the records that are not yet durable.
 //
 // Invariants:
 //  I4. `read` returns the newest written record, durable or not; callers wait for `settled` before
 //      they report it to other nodes.
-//  I5. After a write failed for any reason but a full disk, the content of the disk is unknown:
-//      nothing settles any more, so this process sends no further vote.
+//  I5. After a write fails for any reason other than a full disk, the contents of the disk are
+//      unknown: no record is reported as durable any more, so this process sends no further votes.
 
 /** A record that is being written. */
-interface Unsettled {
+interface PendingWrite {
   /** The record to write; undefined while it is being removed. */
   readonly record: VoteRecord | undefined;
   /** Resolves to whether the write succeeded. */
@@ -270,46 +305,52 @@ export class RecordTable {
   readonly #engine: Engine;
   readonly #watch: (work: Promise<unknown>) => void;
   readonly #probes: NodeProbes;
-  /** Keys are texts (`keyText`). */
-  readonly #unsettled = new Map<string, Unsettled>();
+  /** Writes in progress, keyed by `toMapKey`. */
+  readonly #pendingWrites = new Map<string, PendingWrite>();
   #isBroken = false;
 
-  /** `watch` gets write errors after which the engine still works, except a full disk. */
+  /**
+   * Write errors are passed to `watch`, which stops the node, except for a full disk and errors
+   * fatal to the engine.
+   */
   constructor(engine: Engine, watch: (work: Promise<unknown>) => void, probes: NodeProbes) {
     this.#engine = engine;
     this.#watch = watch;
     this.#probes = probes;
   }
 
-  /** Whether this disk may still send votes. */
+  /**
+   * False after a failed write has left the contents of the disk unknown, so that no more votes may
+   * be sent (I5).
+   */
   get isSound(): boolean {
     return !this.#isBroken;
   }
 
-  /** `text` is `keyText(key)`. Undefined when there is no record. Throws EngineError. */
-  read(text: string, key: Uint8Array): MaybePromise<VoteRecord | undefined> {
-    const unsettled = this.#unsettled.get(text);
-    if (unsettled !== undefined) return unsettled.record;
+  /** Returns the key's record, or undefined. `keyString` is `toMapKey(key)`. Throws EngineError. */
+  read(keyString: string, key: Uint8Array): MaybePromise<VoteRecord | undefined> {
+    const pendingWrite = this.#pendingWrites.get(keyString);
+    if (pendingWrite !== undefined) return pendingWrite.record;
     const bytes = this.#engine.get(key);
     if (bytes === undefined) return undefined;
     if (!(bytes instanceof Promise)) return VoteRecord.decode(bytes);
     return bytes.then((found) => (found === undefined ? undefined : VoteRecord.decode(found)));
   }
 
-  write(text: string, key: Uint8Array, record: VoteRecord): void {
-    this.#store(text, record, () => this.#engine.put(key, record.encode()));
+  write(keyString: string, key: Uint8Array, record: VoteRecord): void {
+    this.#store(keyString, record, () => this.#engine.put(key, record.encode()));
   }
 
-  remove(text: string, key: Uint8Array): void {
-    this.#store(text, undefined, () => this.#engine.delete(key));
+  remove(keyString: string, key: Uint8Array): void {
+    this.#store(keyString, undefined, () => this.#engine.delete(key));
   }
 
   /** Resolves when every write so far is durable or has failed. */
   async allSettled(): Promise<void> {
-    await Promise.all([...this.#unsettled.values()].map(({ settled }) => settled));
+    await Promise.all([...this.#pendingWrites.values()].map(({ settled }) => settled));
   }
 
-  #store(text: string, record: VoteRecord | undefined, store: () => MaybePromise<void>): void {
+  #store(keyString: string, record: VoteRecord | undefined, store: () => MaybePromise<void>): void {
     let written: MaybePromise<void>;
     try {
       written = store();
@@ -317,30 +358,34 @@ export class RecordTable {
       written = Promise.reject(error);
     }
     if (!(written instanceof Promise)) {
-      this.#unsettled.delete(text);
+      this.#pendingWrites.delete(keyString);
       return;
     }
     const settled: Promise<boolean> = written.then(
-      () => this.#end(text, settled, true),
+      () => this.#end(keyString, settled, true),
       (error) => {
         this.#fail(error);
-        return this.#end(text, settled, false);
+        return this.#end(keyString, settled, false);
       },
     );
-    this.#unsettled.set(text, { record, settled });
+    this.#pendingWrites.set(keyString, { record, settled });
   }
 
-  /** Undefined when the key's newest record is durable; else resolves to whether it became so. */
-  settled(text: string): Promise<boolean> | undefined {
-    const unsettled = this.#unsettled.get(text);
-    if (unsettled === undefined || this.#probes.isPlanted("consensus-early-answer"))
+  /**
+   * Returns undefined if the key's newest record is durable, else a promise of whether its write
+   * succeeds.
+   */
+  settled(keyString: string): Promise<boolean> | undefined {
+    const pendingWrite = this.#pendingWrites.get(keyString);
+    if (pendingWrite === undefined || this.#probes.isPlanted("consensus-early-answer"))
       return undefined;
     this.#probes.mark("consensus waited for the disk");
-    return unsettled.settled;
+    return pendingWrite.settled;
   }
 
-  #end(text: string, settled: Promise<boolean>, isDurable: boolean): boolean {
-    if (this.#unsettled.get(text)?.settled === settled) this.#unsettled.delete(text);
+  #end(keyString: string, settled: Promise<boolean>, isDurable: boolean): boolean {
+    if (this.#pendingWrites.get(keyString)?.settled === settled)
+      this.#pendingWrites.delete(keyString);
     return isDurable && !this.#isBroken;
   }
 
@@ -350,8 +395,9 @@ export class RecordTable {
       return;
     }
     this.#isBroken = true;
-    // The owner of the engine handles fatal errors: it reopens the engine, for new registers.
-    if (!isFatal(error)) this.#watch(Promise.reject(error));
+    // The engine's owner handles fatal errors, by reopening the engine and recreating the
+    // registers.
+    if (!isFatalEngineError(error)) this.#watch(Promise.reject(error));
   }
 }
 
@@ -364,12 +410,8 @@ export class RecordTable {
 //  I6. The accepted ballot is never above the promised one.
 
 const FORMAT = 1;
-const head = record({
-  format: checked(
-    integer,
-    (it) => it === FORMAT,
-    "a record of votes in a format that is not known",
-  ),
+const recordHeader = record({
+  format: checked(integer, (it) => it === FORMAT, "unknown format of vote record"),
   promised: ballot,
   accepted: ballot,
 });
@@ -382,8 +424,14 @@ export class VoteRecord {
   readonly state: Uint8Array | undefined;
 
   constructor(promised: Ballot, accepted: Ballot, state: Uint8Array | undefined) {
-    assert(compareBallots(accepted, promised) <= 0, "I6: the promise covers what is accepted");
-    assert((accepted.counter === 0) === (state === undefined), "a state has a ballot");
+    assert(
+      compareBallots(accepted, promised) <= 0,
+      "the accepted ballot must not exceed the promised ballot (invariant I6)",
+    );
+    assert(
+      (accepted.counter === 0) === (state === undefined),
+      "a record must have a state if and only if it has an accepted ballot",
+    );
     this.promised = promised;
     this.accepted = accepted;
     this.state = state;
@@ -392,25 +440,28 @@ export class VoteRecord {
   encode(): Uint8Array {
     const { promised, accepted, state } = this;
     return encodeAs(
-      head,
+      recordHeader,
       { format: FORMAT, promised, accepted },
       state === undefined ? [] : [state],
     );
   }
 
-  /** The state is a view into `bytes`. Throws ENGINE_CORRUPTION for any other encoding. */
+  /** The state is a view into `bytes`. Throws ENGINE_CORRUPTION if they are malformed. */
   static decode(bytes: Uint8Array): VoteRecord {
-    const reader = new ByteReader(bytes, 0, recordError);
-    const { promised, accepted } = head.read(reader);
-    if (compareBallots(accepted, promised) > 0) reader.fail("more is accepted than promised");
+    const reader = new ByteReader(bytes, 0, createRecordError);
+    const { promised, accepted } = recordHeader.read(reader);
+    if (compareBallots(accepted, promised) > 0)
+      reader.fail("the accepted ballot exceeds the promised ballot");
     const state = accepted.counter === 0 ? undefined : bytes.subarray(reader.at);
-    if (state === undefined && reader.at !== bytes.length) reader.fail("a state without a ballot");
-    if (state !== undefined) RegisterState.check(state, recordError);
+    if (state === undefined && reader.at !== bytes.length)
+      reader.fail("the record has a state but no accepted ballot");
+    if (state !== undefined) RegisterState.check(state, createRecordError);
     return new VoteRecord(promised, accepted, state);
   }
 }
 
-const recordError: ErrorMaker = (position, what) => corruption("a record of votes", position, what);
+const createRecordError: DecodeErrorFactory = (position, detail) =>
+  corruption("a vote record", position, detail);
 
 /** The record of a key on which this disk never voted. */
 const NO_VOTES = new VoteRecord(NO_BALLOT, NO_BALLOT, undefined);

@@ -1,33 +1,38 @@
-// The voters of a key, and its quorums. While the plan changes there are two groups, the current
-// voters and the next ones, and a quorum is a majority of each (joint consensus: Ongaro and
-// Ousterhout, "In Search of an Understandable Consensus Algorithm", 2014, section 6).
+// The voters of a key, and its quorums. A "plan" is one epoch of the cluster's assignment of keys
+// to nodes. While the plan changes there are two groups, the current voters and the next voters,
+// and a quorum is a majority of each (joint consensus: Ongaro and Ousterhout, "In Search of an
+// Understandable Consensus Algorithm", 2014, section 6).
 //
-// Sets of members are bit masks over `members`. Two hashes below 2^52 stand for what all members of
-// a quorum must agree on:
-//   plan   its epoch, and who votes in which group
-//   roll   the plan, and which disk each member has (standing.ts)
-// Different plans or rolls collide with a probability of 2^-52. The epoch is hashed too because a
-// later plan may have the same voters again: their old answers must not count with new ones.
+// Sets of members are bit masks over `members`. All members of a quorum must agree on two hashes
+// below 2^52:
+//  - `plan`: a hash of the epoch, and of which nodes vote in which group.
+//  - `roll`: a hash of the plan, and of the disk id of each member (voter-eligibility.ts).
+//
+// Different plans or rolls collide with a probability of 2^-52. The epoch is hashed too, because a
+// later plan may have the same voters again, and their old responses must not be counted together
+// with new responses.
 //
 // Invariants:
-//  I1. Any two quorums of a plan have a member in common, and so have a quorum of a plan and one
-//      of the change to its next plan.
-//  I2. A set that outlasts a member shares another node with every quorum that had that member.
-//  I3. A node that is gone for good is no member, but counts in the size of the majority.
+//  I1. Any two quorums of a plan intersect, and so do a quorum of a plan and a joint quorum of the
+//      change to the next plan.
+//  I2. If `intersectsQuorumsWith` is true for a set and a member, the set shares a node other than
+//      that member with every quorum that contained the member.
+//  I3. A node that was declared permanently lost (`gone`) is not a member, but still counts towards
+//      the size of the majority.
 //
-// When too many of a group are gone for good to form a majority, all remaining members decide
-// together. While fewer than a majority are gone, these meet every earlier quorum, and I1 holds.
-// Otherwise decided writes may be lost: the operator who declares so many nodes gone is warned, and
-// has to confirm (ownership/change-plan.ts). The key continues with the newest remaining state, or
-// with none.
+// If so many nodes of a group are permanently lost that the rest cannot form a majority, all
+// remaining members must agree. As long as fewer than a majority are lost, the remaining members
+// intersect every earlier quorum, and I1 holds. Otherwise committed writes may be lost: an operator
+// who declares that many nodes lost is warned, and has to confirm (ownership/change-plan.ts). The
+// key then continues with the newest remaining state, or with no value.
 
 import assert from "node:assert";
 import type { NodeId, Runtime } from "../runtime.ts";
 
 const MEMBERS_MAX = 30;
-const MARK_BOUND = 2 ** 52;
+const HASH_BOUND = 2 ** 52;
 const HIGH_BITS = 20;
-const NOBODY: readonly NodeId[] = [];
+const NO_NODES: readonly NodeId[] = [];
 
 /** The voters of a key in a node's plan. */
 export interface VoterLists {
@@ -37,51 +42,59 @@ export interface VoterLists {
   readonly next?: readonly NodeId[];
   /** The epoch of the plan; default 0. */
   readonly epoch?: number;
-  /** Nodes of either list that were declared gone for good, with their data. */
+  /** The nodes of either list that were declared permanently lost, along with their data. */
   readonly gone?: readonly NodeId[];
 }
 
-/** Returns the disk number of a node, as far as known, else 0. */
+/** Looks up the disk id of a node; 0 if it is unknown. */
 export interface DiskRegister {
-  diskOf(node: NodeId): number;
+  getDiskId(node: NodeId): number;
 }
 
 interface Group {
   readonly mask: number;
-  /** The members and the nodes that are gone for good. */
+  /** The mask of the group's members and its permanently lost nodes. */
   readonly all: number;
-  /** The number of members that decide. */
+  /** The number of members in a quorum. */
   readonly quorum: number;
-  /** Any set of so many other members meets every quorum that a given member was in. */
+  /**
+   * The intersection size: any set of this many nodes, not counting a given member, intersects
+   * every quorum that contained that member.
+   */
   readonly others: number;
 }
 
 export class Electorate {
-  /** The nodes of both groups that are not gone, without duplicates, sorted by name. */
+  /** The nodes of both groups that are not permanently lost, without duplicates, sorted by name. */
   readonly members: readonly NodeId[];
-  /** The members, followed by the nodes that are gone for good. */
-  readonly everybody: readonly NodeId[];
+  /** The members, followed by the permanently lost nodes. */
+  readonly allNodes: readonly NodeId[];
+  /** The hash of the epoch and the voters (see the top of this file). */
   readonly plan: number;
   /** One group, or two while the plan changes. */
   readonly #groups: readonly Group[];
 
   /**
-   * @param isShort accepts one vote less than a majority: a planted bug, for tests of the judges
+   * @param hasMinorityBug accepts one vote fewer than a majority: a deliberate bug that tests the
+   *        checkers
    */
-  constructor({ voters, next = NOBODY, epoch = 0, gone = NOBODY }: VoterLists, isShort = false) {
+  constructor(
+    { voters, next = NO_NODES, epoch = 0, gone = NO_NODES }: VoterLists,
+    hasMinorityBug = false,
+  ) {
     const all = [...new Set([...voters, ...next])].sort();
-    assert(all.length <= MEMBERS_MAX, "so many do not vote on a key");
-    assert(new Set(voters).size === voters.length, "voters are different nodes");
-    assert(new Set(next).size === next.length, "next voters are different nodes");
+    assert(all.length <= MEMBERS_MAX, `a key must have at most ${MEMBERS_MAX} voters`);
+    assert(new Set(voters).size === voters.length, "the voters must be distinct nodes");
+    assert(new Set(next).size === next.length, "the next voters must be distinct nodes");
     this.members = all.filter((name) => !gone.includes(name));
-    this.everybody = [...this.members, ...all.filter((name) => gone.includes(name))];
+    this.allNodes = [...this.members, ...all.filter((name) => gone.includes(name))];
     const groups = next.length === 0 ? [voters] : [voters, next];
-    this.#groups = groups.map((group) => this.#groupOf(group, isShort));
-    let plan = markOf("", epoch % 2 ** 32, Math.floor(epoch / 2 ** 32));
+    this.#groups = groups.map((group) => this.#createGroup(group, hasMinorityBug));
+    let plan = hashNode("", epoch % 2 ** 32, Math.floor(epoch / 2 ** 32));
     for (const name of all) {
       const isIn = (group: readonly NodeId[], bit: number) => (group.includes(name) ? bit : 0);
-      const places = isIn(voters, 1) | isIn(next, 2) | isIn(gone, 4);
-      plan = addMarks(plan, markOf(name, places, groups.length));
+      const roleBits = isIn(voters, 1) | isIn(next, 2) | isIn(gone, 4);
+      plan = addHashes(plan, hashNode(name, roleBits, groups.length));
     }
     this.plan = plan;
   }
@@ -91,7 +104,7 @@ export class Electorate {
     return this.#groups.length > 1;
   }
 
-  /** -1 when the node has no vote. */
+  /** Returns the node's index in `members`, or -1 if it is not a voter. */
   indexOf(node: NodeId): number {
     return this.members.indexOf(node);
   }
@@ -103,45 +116,51 @@ export class Electorate {
     return true;
   }
 
-  #groupOf(group: readonly NodeId[], isShort: boolean): Group {
-    const mask = maskOf(this.members, group);
-    const all = maskOf(this.everybody, group);
-    const left = countBits(mask);
+  #createGroup(group: readonly NodeId[], hasMinorityBug: boolean): Group {
+    const mask = toMask(this.members, group);
+    const all = toMask(this.allNodes, group);
+    const remaining = countBits(mask);
     const majority = (group.length >>> 1) + 1;
-    const quorum = Math.min(left, majority - (isShort ? 1 : 0));
-    // A majority contains majority - 1 others besides the member, so at most this many are left
-    // out.
-    const others = group.length - majority + 1;
-    const isForsaken = group.length - left >= majority;
-    return { mask, all, quorum, others: isForsaken ? Math.min(others, left - 1) : others };
+    const quorum = Math.min(remaining, majority - (hasMinorityBug ? 1 : 0));
+    // A majority that contains the member has majority - 1 other nodes, so any set of this many
+    // other nodes includes one of them.
+    const intersectionSize = group.length - majority + 1;
+    const isMajorityLost = group.length - remaining >= majority;
+    return {
+      mask,
+      all,
+      quorum,
+      others: isMajorityLost ? Math.min(intersectionSize, remaining - 1) : intersectionSize,
+    };
   }
 
   /**
-   * Whether the nodes of `mask` without member `index` meet every quorum that it was in. Bits are
-   * positions in `everybody`: a node that is gone may have answered before.
+   * Whether the nodes of `mask`, excluding member `index`, intersect every quorum that contained
+   * that member. Bits are indexes into `allNodes`, because a permanently lost node may have
+   * responded earlier.
    */
-  outlasts(mask: number, index: number): boolean {
-    assert(index >= 0 && index < this.members.length, "I2: only a member was in a quorum");
-    const own = 1 << index;
+  intersectsQuorumsWith(mask: number, index: number): boolean {
+    assert(index >= 0 && index < this.members.length, "the index must refer to a member");
+    const memberBit = 1 << index;
     for (const group of this.#groups) {
-      if ((group.mask & own) === 0) continue;
-      if (countBits(mask & group.all & ~own) < group.others) return false;
+      if ((group.mask & memberBit) === 0) continue;
+      if (countBits(mask & group.all & ~memberBit) < group.others) return false;
     }
     return true;
   }
 
-  /** The roll according to the disks in `register`. */
-  roll(register: DiskRegister): number {
+  /** Computes the `roll` hash (see the top of this file) from the disk ids in `register`. */
+  computeRoll(register: DiskRegister): number {
     let roll = this.plan;
     for (const name of this.members) {
-      const disk = register.diskOf(name);
-      roll = addMarks(roll, markOf(name, disk % 2 ** 32, Math.floor(disk / 2 ** 32) + 4));
+      const disk = register.getDiskId(name);
+      roll = addHashes(roll, hashNode(name, disk % 2 ** 32, Math.floor(disk / 2 ** 32) + 4));
     }
     return roll;
   }
 }
 
-function maskOf(members: readonly NodeId[], group: readonly NodeId[]): number {
+function toMask(members: readonly NodeId[], group: readonly NodeId[]): number {
   let mask = 0;
   for (const node of group) {
     const index = members.indexOf(node);
@@ -156,13 +175,13 @@ function countBits(mask: number): number {
   return count;
 }
 
-/** Hashes are added, so that the order of the members does not matter. */
-function addMarks(a: number, b: number): number {
-  return (a + b) % MARK_BOUND;
+/** Combines hashes by addition, so that the order of the members does not matter. */
+function addHashes(a: number, b: number): number {
+  return (a + b) % HASH_BOUND;
 }
 
 /** A 52-bit hash of a name and two numbers. */
-function markOf(name: NodeId, x: number, y: number): number {
+function hashNode(name: NodeId, x: number, y: number): number {
   let low = 0x811c9dc5;
   let high = 0x1b873593;
   for (let i = 0; i < name.length; i++) {
@@ -176,76 +195,76 @@ function markOf(name: NodeId, x: number, y: number): number {
 }
 
 /** The finalizer of MurmurHash3's 32-bit hash: every input bit affects all output bits. */
-function mix(word: number): number {
-  word = Math.imul(word ^ (word >>> 16), 0x85ebca6b);
-  word = Math.imul(word ^ (word >>> 13), 0xc2b2ae35);
-  return word ^ (word >>> 16);
+function mix(bits: number): number {
+  bits = Math.imul(bits ^ (bits >>> 16), 0x85ebca6b);
+  bits = Math.imul(bits ^ (bits >>> 13), 0xc2b2ae35);
+  return bits ^ (bits >>> 16);
 }
 
 // Caches one electorate per `VoterLists` object: many keys share one.
 
-interface ElectoratesParts {
+interface ElectoratesDeps {
   readonly runtime: Runtime;
   /** The voters of a key. Returns the same object until something changes. */
-  readonly votersOf: (key: Uint8Array) => VoterLists;
-  /** All lists that `votersOf` may return. Returns the same array until something changes. */
+  readonly getVoters: (key: Uint8Array) => VoterLists;
+  /** All lists that `getVoters` may return. Returns the same array until something changes. */
   readonly lists: (() => readonly VoterLists[]) | undefined;
 }
 
-/** Derived from all lists of a plan. */
+/** Data derived from all voter lists of a plan. */
 interface Plan {
   readonly lists: readonly VoterLists[];
-  /** The electorates in which this node has a vote. */
+  /** The electorates in which this node is a voter. */
   readonly own: readonly Electorate[];
-  /** All other nodes that vote in `own`. */
+  /** All other nodes that vote in those electorates. */
   readonly peers: readonly NodeId[];
 }
 
 export class Electorates {
-  readonly #parts: ElectoratesParts;
-  readonly #known = new WeakMap<VoterLists, Electorate>();
+  readonly #deps: ElectoratesDeps;
+  readonly #cache = new WeakMap<VoterLists, Electorate>();
   #plan: Plan = { lists: [], own: [], peers: [] };
 
-  constructor(parts: ElectoratesParts) {
-    this.#parts = parts;
+  constructor(deps: ElectoratesDeps) {
+    this.#deps = deps;
   }
 
-  of(key: Uint8Array): Electorate {
-    return this.#from(this.#parts.votersOf(key));
+  getForKey(key: Uint8Array): Electorate {
+    return this.#getOrCreate(this.#deps.getVoters(key));
   }
 
-  /** The electorates in which this node has a vote; undefined when `lists` is, here and below. */
+  /** The electorates in which this node is a voter; undefined if the `lists` option is not set. */
   get own(): readonly Electorate[] | undefined {
-    return this.#now()?.own;
+    return this.#getCurrentPlan()?.own;
   }
 
-  /** All nodes that vote on some key together with this one. */
+  /** All nodes that share a key's electorate with this node; undefined if `lists` is not set. */
   get peers(): readonly NodeId[] | undefined {
-    return this.#now()?.peers;
+    return this.#getCurrentPlan()?.peers;
   }
 
-  #now(): Plan | undefined {
-    const lists = this.#parts.lists?.();
+  #getCurrentPlan(): Plan | undefined {
+    const lists = this.#deps.lists?.();
     if (lists === undefined || lists === this.#plan.lists) return lists && this.#plan;
-    const { nodeId } = this.#parts.runtime;
-    const own = lists.map((it) => this.#from(it)).filter((it) => it.indexOf(nodeId) >= 0);
+    const { nodeId } = this.#deps.runtime;
+    const own = lists.map((it) => this.#getOrCreate(it)).filter((it) => it.indexOf(nodeId) >= 0);
     const peers = new Set(own.flatMap(({ members }) => members));
     peers.delete(nodeId);
     this.#plan = { lists, own, peers: [...peers].sort() };
     return this.#plan;
   }
 
-  #from(lists: VoterLists): Electorate {
-    const known = this.#known.get(lists);
+  #getOrCreate(lists: VoterLists): Electorate {
+    const known = this.#cache.get(lists);
     if (known !== undefined) return known;
-    const { probes } = this.#parts.runtime;
-    let told = lists;
-    if (probes.isPlanted("consensus-one-majority")) told = { ...lists, next: [] };
+    const { probes } = this.#deps.runtime;
+    let effectiveLists = lists;
+    if (probes.isPlanted("consensus-one-majority")) effectiveLists = { ...lists, next: [] };
     if (probes.isPlanted("consensus-next-alone") && lists.next !== undefined) {
-      told = { ...lists, voters: lists.next, next: [] };
+      effectiveLists = { ...lists, voters: lists.next, next: [] };
     }
-    const made = new Electorate(told, probes.isPlanted("consensus-minority"));
-    this.#known.set(lists, made);
-    return made;
+    const electorate = new Electorate(effectiveLists, probes.isPlanted("consensus-minority"));
+    this.#cache.set(lists, electorate);
+    return electorate;
   }
 }

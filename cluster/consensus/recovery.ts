@@ -1,74 +1,76 @@
 // Restores the vote records that this node lost with an earlier disk.
 //
 // Steps for a key:
-//  1. The others are peeked for ballots and state.
-//  2. The recovery waits for enough answers with this node's roll, from voters allowed to vote on
-//     the key: every quorum that the lost disk was in must contain one of them
-//     (Electorate.outlasts).
-//  3. The highest promise and the newest state of all of them become the record.
-// standing.ts proves that this is enough.
+//  1. The node sends a peek (a read-only request for ballots and state) to the other voters.
+//  2. It waits for enough responses from eligible voters whose roll (the hash of the voters' disk
+//     ids) equals its own: every quorum that included the lost disk must contain one of these
+//     voters (Electorate.intersectsQuorumsWith).
+//  3. The highest promise and the newest state among the responses become the record.
+// voter-eligibility.ts proves that this is sufficient.
 
 import type { Engine, ScanOptions } from "../../engines/engine.ts";
 import type { NodeId, Runtime } from "../runtime.ts";
-import { keyText } from "../wire/bytes.ts";
+import { toMapKey } from "../wire/bytes.ts";
 import { type Acceptor, VoteRecord } from "./acceptor.ts";
 import type { Electorate, Electorates } from "./electorate.ts";
 import type { Poll, PollListener, Polls } from "./poll.ts";
-import type { Standing, VoterFile } from "./standing.ts";
-import type { VoteMessageOf } from "./vote-messages.ts";
+import type { VoteMessageByKind } from "./vote-messages.ts";
+import type { VoterEligibility, VoterFile } from "./voter-eligibility.ts";
 
 /** Limit of concurrent recoveries; further keys are recovered when they are requested again. */
 const RECOVERIES_MAX = 256;
-/** A recovery gives up after asking the other voters this often. */
+/** A recovery gives up after this many rounds of requests to the other voters. */
 const ROUNDS_MAX = 30;
 
 interface RecoveriesParts {
   readonly polls: Polls;
-  readonly standing: Standing;
+  readonly eligibility: VoterEligibility;
   readonly acceptor: Acceptor;
 }
 
 export class Recoveries {
   readonly #parts: RecoveriesParts;
-  /** Keys are texts (`keyText`). */
-  readonly #open = new Map<string, Recovery>();
+  /** The recoveries in progress, indexed by the string form of their key (`toMapKey`). */
+  readonly #inProgress = new Map<string, Recovery>();
 
   constructor(parts: RecoveriesParts) {
     this.#parts = parts;
   }
 
   stop(): void {
-    for (const recovery of [...this.#open.values()]) recovery.end();
+    for (const recovery of [...this.#inProgress.values()]) recovery.end();
   }
 
-  /** Does nothing when the key is being recovered already. */
-  begin(text: string, key: Uint8Array): void {
-    if (this.#open.has(text) || this.#open.size >= RECOVERIES_MAX) return;
+  /** Starts to recover a key, unless its recovery is already in progress. */
+  begin(keyString: string, key: Uint8Array): void {
+    if (this.#inProgress.has(keyString) || this.#inProgress.size >= RECOVERIES_MAX) return;
     const { context } = this.#parts.polls;
-    if (context.electorateOf(key).indexOf(context.runtime.nodeId) < 0) return;
-    const recovery = new Recovery(this.#parts, text, key, () => this.#open.delete(text));
-    this.#open.set(text, recovery);
+    if (context.getElectorate(key).indexOf(context.runtime.nodeId) < 0) return;
+    const recovery = new Recovery(this.#parts, keyString, key, () =>
+      this.#inProgress.delete(keyString),
+    );
+    this.#inProgress.set(keyString, recovery);
     recovery.start();
   }
 }
 
 class Recovery implements PollListener {
   readonly #parts: RecoveriesParts;
-  readonly #text: string;
+  readonly #keyString: string;
   readonly #key: Uint8Array;
   readonly #onEnd: () => void;
   readonly #poll: Poll;
   #rounds = 0;
 
-  constructor(parts: RecoveriesParts, text: string, key: Uint8Array, onEnd: () => void) {
+  constructor(parts: RecoveriesParts, keyString: string, key: Uint8Array, onEnd: () => void) {
     this.#parts = parts;
-    this.#text = text;
+    this.#keyString = keyString;
     this.#key = key;
     this.#onEnd = onEnd;
     const { polls } = parts;
-    const electorate = polls.context.electorateOf(key);
-    const question = { kind: "peek", key, wantsState: true } as const;
-    this.#poll = polls.begin({ electorate, question, skipsSelf: true }, this);
+    const electorate = polls.context.getElectorate(key);
+    const request = { kind: "peek", key, wantsState: true } as const;
+    this.#poll = polls.begin({ electorate, request, skipsSelf: true }, this);
   }
 
   start(): void {
@@ -80,86 +82,92 @@ class Recovery implements PollListener {
     this.#onEnd();
   }
 
-  onAnswer(poll: Poll): void {
-    const { polls, standing, acceptor } = this.#parts;
+  onResponse(poll: Poll): void {
+    const { polls, eligibility, acceptor } = this.#parts;
     const { electorate } = poll;
     const { nodeId, probes } = polls.context.runtime;
-    const agreeing = poll.agreeing(electorate.roll(standing));
-    if (!electorate.outlasts(agreeing, electorate.indexOf(nodeId))) return;
-    const { accepted, state } = poll.newest(agreeing);
-    const record = new VoteRecord(poll.promised(agreeing), accepted, state);
+    const agreeing = poll.findAgreeing(electorate.computeRoll(eligibility));
+    if (!electorate.intersectsQuorumsWith(agreeing, electorate.indexOf(nodeId))) return;
+    const { accepted, state } = poll.findNewestAccepted(agreeing);
+    const record = new VoteRecord(poll.findHighestPromise(agreeing), accepted, state);
     this.end();
-    acceptor.install(this.#text, this.#key, record);
+    acceptor.install(this.#keyString, this.#key, record);
     probes.mark("consensus recovered a key");
   }
 
-  onRound(): void {
+  onResend(): void {
     if (++this.#rounds > ROUNDS_MAX) this.end();
   }
 
-  onOtherPlan(): void {
+  onPlanChange(): void {
     this.end();
   }
 }
 
-// Refills a disk that replaced a lost one, so that the cluster can survive the next loss. Keys that
-// are requested meanwhile are recovered first (acceptor.ts).
+// The recovery walk refills a replacement disk in the background, so that the cluster can survive
+// the next disk loss. Keys that are requested in the meantime are recovered first (acceptor.ts).
 //
 // Steps:
-//  1. The disk introduces itself to all peers, the nodes that vote on some key with it under the
-//     current plan. If no peer knew an earlier disk, nothing was lost.
-//  2. Each peer in turn lists, page by page, the keys that it voted on together with this node.
-//  3. Missing keys of a page are recovered durably before the next page is requested.
-//  4. A peer that was whole from the first page to the last is recorded as done, durably. A key
-//     that enough such peers would have listed, and that is missing here, was never voted on here.
+//  1. The disk registers with all peers, that is, the nodes that share a key with this node under
+//     the current plan. If no peer recorded an earlier disk, nothing was lost.
+//  2. One peer after another lists, page by page, the keys that it shares with this node.
+//  3. The missing keys of a page are recovered durably before the next page is requested.
+//  4. A peer whose own records were complete from the first page to the last is durably marked as
+//     walked. Once enough peers are marked, a key without a local record is known never to have had
+//     a vote from this node.
 //
-// Without lists of voters there is no such walk: keys are recovered only on request, and no disk
-// ever counts as whole.
+// The walk needs the voter lists (`lists` in registers.ts). Without them, keys are recovered only
+// on demand, and a disk never counts as complete.
 
 const STEP_MS = 100;
-/** The pause after a walk over all peers; a new plan may add some. */
-const REST_MS = 2000;
-/** After so many unanswered requests for a page, the next peer is tried. */
-const ASKS_MAX = 30;
-const NUMBER_BOUND = 2 ** 40;
+/**
+ * The pause after a pass over all peers. Passes repeat, because a new plan (assignment of keys to
+ * nodes) may add peers.
+ */
+const PASS_INTERVAL_MS = 2000;
+/** After this many unanswered requests for a page, the walk moves on to the next peer. */
+const PAGE_ATTEMPTS_MAX = 30;
+const REQUEST_NUMBER_BOUND = 2 ** 40;
 
-interface WalkParts {
+interface RecoveryWalkDeps {
   readonly runtime: Runtime;
   readonly file: VoterFile;
-  readonly standing: Standing;
+  readonly eligibility: VoterEligibility;
   readonly acceptor: Acceptor;
   readonly electorates: Electorates;
-  readonly recover: (text: string, key: Uint8Array) => void;
-  readonly tell: (to: NodeId, message: VoteMessageOf<"list">) => void;
+  readonly recover: (keyString: string, key: Uint8Array) => void;
+  readonly send: (to: NodeId, message: VoteMessageByKind<"list">) => void;
+  /** Supervises a background task: if the task rejects, the node stops. */
   readonly watch: (work: Promise<unknown>) => void;
 }
 
-/** The progress with one peer. */
-interface Stage {
+/** The progress of the walk over one peer's keys. */
+interface PeerProgress {
   readonly peer: NodeId;
   /** Identifies the page; repeated requests use the same number. */
   number: number;
-  asks: number;
+  attempts: number;
   after: Uint8Array | undefined;
-  /** Keys of the current page that this disk lacks. */
+  /** Keys of the current page that are missing from this disk. */
   missing: Uint8Array[];
-  wasWhole: boolean;
+  /** The peer reported complete records with every page so far. */
+  wasPeerComplete: boolean;
   /** The page was requested and has not arrived yet. */
   isWaiting: boolean;
-  isLooking: boolean;
+  isChecking: boolean;
 }
 
-export class Walk {
-  readonly #parts: WalkParts;
-  #stage: Stage | undefined;
-  /** Peers that were done, or not whole, since the last rest. */
-  readonly #seen = new Set<NodeId>();
+export class RecoveryWalk {
+  readonly #parts: RecoveryWalkDeps;
+  #progress: PeerProgress | undefined;
+  /** Peers already visited in the current pass, whether or not the visit was successful. */
+  readonly #visitedPeers = new Set<NodeId>();
   #lastNumber: number;
   #cancelTimer: (() => void) | undefined;
 
-  constructor(parts: WalkParts) {
+  constructor(parts: RecoveryWalkDeps) {
     this.#parts = parts;
-    this.#lastNumber = parts.runtime.random.split("walk").nextBelow(NUMBER_BOUND);
+    this.#lastNumber = parts.runtime.random.split("walk").nextBelow(REQUEST_NUMBER_BOUND);
   }
 
   start(): void {
@@ -168,107 +176,115 @@ export class Walk {
 
   stop(): void {
     this.#cancelTimer?.();
-    this.#stage = undefined;
+    this.#progress = undefined;
   }
 
-  listed(from: NodeId, { number, keys, next, isWhole }: VoteMessageOf<"listed">): void {
-    const stage = this.#stage;
-    if (stage === undefined || stage.peer !== from || stage.number !== number) return;
-    if (!stage.isWaiting) return;
-    stage.isWaiting = false;
-    stage.wasWhole &&= isWhole;
-    stage.after = next;
-    stage.missing = [...keys];
-    this.#lookAgain(stage);
+  handleKeyPage(
+    from: NodeId,
+    { number, keys, next, isComplete }: VoteMessageByKind<"listed">,
+  ): void {
+    const progress = this.#progress;
+    if (progress === undefined || progress.peer !== from || progress.number !== number) return;
+    if (!progress.isWaiting) return;
+    progress.isWaiting = false;
+    progress.wasPeerComplete &&= isComplete;
+    progress.after = next;
+    progress.missing = [...keys];
+    this.#checkMissing(progress);
   }
 
   #step(): void {
-    const { file, standing, electorates, runtime } = this.#parts;
-    const others = electorates.peers!;
-    const isKnown = standing.isKnownTo(others);
-    if (file.isSuccessor && !standing.isWhole(others)) this.#walk(others);
-    const isResting = this.#stage === undefined;
-    const delayMs = isResting && isKnown ? REST_MS : STEP_MS;
+    const { file, eligibility, electorates, runtime } = this.#parts;
+    const peers = electorates.peers!;
+    const isKnown = eligibility.isKnownTo(peers);
+    // `isSuccessor` means that this disk replaces an earlier disk of the node.
+    if (file.isSuccessor && !eligibility.isComplete(peers)) this.#walk(peers);
+    const isIdle = this.#progress === undefined;
+    const delayMs = isIdle && isKnown ? PASS_INTERVAL_MS : STEP_MS;
     this.#cancelTimer = runtime.timers.after(delayMs, () => this.#step());
   }
 
-  #walk(others: readonly NodeId[]): void {
-    if (this.#stage !== undefined) {
-      this.#goOn(this.#stage);
+  #walk(peers: readonly NodeId[]): void {
+    if (this.#progress !== undefined) {
+      this.#resume(this.#progress);
       return;
     }
     const { file } = this.#parts;
-    const open = others.filter((node) => {
-      const peer = file.peer(node);
-      return peer?.knowsUs === true && !peer.isWalked;
+    const unfinished = peers.filter((node) => {
+      const peer = file.getPeer(node);
+      return peer?.hasStoredOurDisk === true && !peer.isWalked;
     });
-    const peer = open.find((node) => !this.#seen.has(node));
-    // All peers were visited: after a rest the walk continues with those that were not whole.
+    const peer = unfinished.find((node) => !this.#visitedPeers.has(node));
+    // All peers have been visited. After a pause, the next pass retries the unfinished peers.
     if (peer === undefined) {
-      this.#seen.clear();
+      this.#visitedPeers.clear();
       return;
     }
-    const flags = { wasWhole: true, isWaiting: true, isLooking: false };
-    this.#stage = { peer, number: 0, asks: 0, after: undefined, missing: [], ...flags };
-    this.#nextPage(this.#stage);
+    const flags = { wasPeerComplete: true, isWaiting: true, isChecking: false };
+    this.#progress = { peer, number: 0, attempts: 0, after: undefined, missing: [], ...flags };
+    this.#startNextPage(this.#progress);
   }
 
-  #goOn(stage: Stage): void {
-    if (!stage.isWaiting) this.#lookAgain(stage);
-    else if (stage.asks < ASKS_MAX) this.#askPage(stage);
-    else this.#end(stage);
+  #resume(progress: PeerProgress): void {
+    if (!progress.isWaiting) this.#checkMissing(progress);
+    else if (progress.attempts < PAGE_ATTEMPTS_MAX) this.#requestPage(progress);
+    else this.#end(progress);
   }
 
-  #nextPage(stage: Stage): void {
-    stage.isWaiting = true;
-    stage.number = ++this.#lastNumber;
-    stage.asks = 0;
-    this.#askPage(stage);
+  #startNextPage(progress: PeerProgress): void {
+    progress.isWaiting = true;
+    progress.number = ++this.#lastNumber;
+    progress.attempts = 0;
+    this.#requestPage(progress);
   }
 
-  #askPage(stage: Stage): void {
-    stage.asks++;
-    const { number, after } = stage;
-    this.#parts.tell(stage.peer, { kind: "list", number, after });
+  #requestPage(progress: PeerProgress): void {
+    progress.attempts++;
+    const { number, after } = progress;
+    this.#parts.send(progress.peer, { kind: "list", number, after });
   }
 
-  #lookAgain(stage: Stage): void {
-    if (!stage.isLooking) this.#parts.watch(this.#recoverMissing(stage));
+  #checkMissing(progress: PeerProgress): void {
+    if (!progress.isChecking) this.#parts.watch(this.#recoverMissing(progress));
   }
 
-  /** Missing keys are tried again at the next step; without any, the next page follows. */
-  async #recoverMissing(stage: Stage): Promise<void> {
+  /** Recovers the page's missing keys, or moves on if none is missing. Each step calls it again. */
+  async #recoverMissing(progress: PeerProgress): Promise<void> {
     const { acceptor, electorates, recover, file, runtime } = this.#parts;
-    stage.isLooking = true;
+    progress.isChecking = true;
     const missing: Uint8Array[] = [];
-    for (const key of stage.missing) {
-      const text = keyText(key);
-      // Keys on which this node has no vote are handed over when a later plan gives it one.
-      if (electorates.of(key).indexOf(runtime.nodeId) < 0) continue;
-      if (await acceptor.keeps(text, key)) continue;
+    for (const key of progress.missing) {
+      const keyString = toMapKey(key);
+      // Skip keys on which this node has no vote. If a later plan makes it a voter, the handover
+      // transfers them.
+      if (electorates.getForKey(key).indexOf(runtime.nodeId) < 0) continue;
+      if (await acceptor.hasDurableRecord(keyString, key)) continue;
       missing.push(key);
-      recover(text, key);
+      recover(keyString, key);
     }
-    stage.isLooking = false;
-    stage.missing = missing;
-    if (missing.length > 0 || this.#stage !== stage) return;
-    if (stage.after !== undefined) {
-      this.#nextPage(stage);
+    progress.isChecking = false;
+    progress.missing = missing;
+    if (missing.length > 0 || this.#progress !== progress) return;
+    if (progress.after !== undefined) {
+      this.#startNextPage(progress);
       return;
     }
-    runtime.probes.mark(stage.wasWhole ? "consensus walked a peer" : "consensus walked a part");
-    if (stage.wasWhole) file.learnWalked(stage.peer);
-    this.#end(stage);
+    runtime.probes.mark(
+      progress.wasPeerComplete ? "consensus walked a peer" : "consensus walked a part",
+    );
+    // If the peer's own records were incomplete, only "a part" was walked, which does not count.
+    if (progress.wasPeerComplete) file.recordWalked(progress.peer);
+    this.#end(progress);
   }
 
-  #end(stage: Stage): void {
-    this.#stage = undefined;
-    this.#seen.add(stage.peer);
+  #end(progress: PeerProgress): void {
+    this.#progress = undefined;
+    this.#visitedPeers.add(progress.peer);
   }
 }
 
-// Lists the keys with vote records on this node, page by page, in the order of the engine. A node
-// with a new disk asks for those that it voted on together with this one.
+// Lists the keys that have vote records on this node, page by page, in the engine's key order. A
+// node with a replacement disk requests the keys that it shares with this node.
 
 /** The number of records read per page; it also keeps the message within its limit of keys. */
 const PAGE_RECORDS = 128;
@@ -279,8 +295,8 @@ export interface KeyPage {
   readonly next: Uint8Array | undefined;
 }
 
-/** The first page after `after`, or the very first. Throws EngineError. */
-export async function keysAfter(engine: Engine, after: Uint8Array | undefined): Promise<KeyPage> {
+/** Reads the page of keys after `after`, or the first page if undefined. Throws EngineError. */
+export async function readKeyPage(engine: Engine, after: Uint8Array | undefined): Promise<KeyPage> {
   const options: ScanOptions = { keysOnly: true, limit: PAGE_RECORDS };
   const cursor = engine.scan(after === undefined ? options : { ...options, gt: after });
   const keys: Uint8Array[] = [];
@@ -291,30 +307,30 @@ export async function keysAfter(engine: Engine, after: Uint8Array | undefined): 
   return { keys, next: keys.length < PAGE_RECORDS ? undefined : keys.at(-1) };
 }
 
-interface KeyListParts {
+interface KeyListerDeps {
   readonly engine: Engine;
-  readonly electorateOf: (key: Uint8Array) => Electorate;
-  /** Whether no vote record of an earlier disk is missing on this one. */
-  readonly isWhole: () => boolean;
+  readonly getElectorate: (key: Uint8Array) => Electorate;
+  /** Whether this disk has recovered every vote record of the node's earlier disks. */
+  readonly isComplete: () => boolean;
 }
 
-export class KeyList {
-  readonly #parts: KeyListParts;
+export class KeyLister {
+  readonly #parts: KeyListerDeps;
 
-  constructor(parts: KeyListParts) {
+  constructor(parts: KeyListerDeps) {
     this.#parts = parts;
   }
 
-  /** A page of the keys on which `from` votes too, after `after`. Throws EngineError. */
-  async page(
+  /** Returns the next page of keys that node `from` also votes on. Throws EngineError. */
+  async listPage(
     from: NodeId,
-    { number, after }: VoteMessageOf<"list">,
-  ): Promise<VoteMessageOf<"listed">> {
-    const { engine, electorateOf } = this.#parts;
-    // Checked before the records are read: the page lacks whatever was lost before.
-    const isWhole = this.#parts.isWhole();
-    const page = await keysAfter(engine, after);
-    const keys = page.keys.filter((key) => electorateOf(key).indexOf(from) >= 0);
-    return { kind: "listed", number, keys, next: page.next, isWhole };
+    { number, after }: VoteMessageByKind<"list">,
+  ): Promise<VoteMessageByKind<"listed">> {
+    const { engine, getElectorate } = this.#parts;
+    // Check before reading: if recovery finished during the read, the page could be missing keys.
+    const isComplete = this.#parts.isComplete();
+    const page = await readKeyPage(engine, after);
+    const keys = page.keys.filter((key) => getElectorate(key).indexOf(from) >= 0);
+    return { kind: "listed", number, keys, next: page.next, isComplete };
   }
 }

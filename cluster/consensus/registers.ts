@@ -1,19 +1,21 @@
-// The registers of one linearizable keyspace on one node. Each key is a register of CASPaxos. The
-// node votes on its keys, and coordinates the requests that it receives.
+// The registers of one linearizable keyspace on one node. Each key is a CASPaxos register. The node
+// votes on its keys, and coordinates the requests that it receives.
 //
-// The way of a request:
-//   request.ts     the request, and whether an earlier try of it was done
-//   proposal.ts    its turn at the key, and the rounds in which it is decided
-//   poll.ts        one question to all voters
-//   acceptor.ts    the vote of each disk, and its records in the engine
+// The path of a request:
+//   request.ts            the request, and deduplication of its retries
+//   proposal.ts           the queue of each key, and the rounds that decide a request
+//   poll.ts               one message to all voters, and their responses
+//   acceptor.ts           this node's votes, and their records in the engine
 // Which votes count:
-//   electorate.ts  who votes on a key, and how many are enough
-//   standing.ts    whether a disk may vote, since a lost disk takes its votes with it
-//   recovery.ts    how a new disk gets the records of a lost one back
-//   sweep.ts       how keys are handed over when their voters change
+//   electorate.ts         the voters of a key, and their quorums
+//   voter-eligibility.ts  whether a disk may vote, given that votes are lost with a disk
+//   recovery.ts           how a replacement disk recovers the records of the lost disk
+//   sweep.ts              how keys are handed over when their voters change
 //
-// While the plan changes, a decision needs both majorities. Every key must be read once under both
-// before the next voters decide alone; then the former voters delete their records (sweep.ts).
+// The plan is the assignment of keys to nodes (ownership/ownership.ts). While it changes, a
+// decision needs a majority of both the current and the next voters. Every key must be read once
+// under both majorities before the next voters decide alone. The former voters then delete their
+// records (sweep.ts).
 
 import assert from "node:assert";
 import type { Engine } from "../../engines/engine.ts";
@@ -27,15 +29,14 @@ import { BallotSource } from "./ballot.ts";
 import { Electorates, type VoterLists } from "./electorate.ts";
 import { Polls } from "./poll.ts";
 import { PreparedBallots, RequestQueues } from "./proposal.ts";
-import { KeyList, Recoveries, Walk } from "./recovery.ts";
+import { KeyLister, Recoveries, RecoveryWalk } from "./recovery.ts";
 import {
-  ONLY_TRY,
+  NO_RETRIES,
   type RegisterAnswer,
   type RegisterChange,
   RegisterRequest,
-  type TryOrder,
+  type RetryInfo,
 } from "./request.ts";
-import { Standing, VoterFile } from "./standing.ts";
 import { Sweep } from "./sweep.ts";
 import {
   decodeVoteMessage,
@@ -43,40 +44,48 @@ import {
   type VoteAnswer,
   type VoteMessage,
 } from "./vote-messages.ts";
+import { VoterEligibility, VoterFile } from "./voter-eligibility.ts";
 
 export interface RegistersParts {
   readonly runtime: Runtime;
-  /** Its conflicts are "linearizable". */
+  /** A keyspace whose conflict mode is "linearizable". */
   readonly keyspace: Keyspace;
   /**
-   * The voters of a key. Returns the same object until something changes. While the plan changes, a
-   * majority of both groups is needed. All nodes return the same for an epoch.
+   * Returns the voters of a key, as the same object until they change. While the plan changes, a
+   * majority of both groups is needed. For a given epoch, the result is the same on all nodes.
    */
-  readonly votersOf: (key: Uint8Array) => VoterLists;
+  readonly getVoters: (key: Uint8Array) => VoterLists;
   /**
-   * All lists that `votersOf` may return; the same array until something changes. With it, a
-   * replaced disk is refilled in the background, otherwise key by key on request.
+   * Returns every list that `getVoters` may return, as the same array until the plan changes. If it
+   * is given, a replacement disk is refilled in the background; otherwise keys are recovered on
+   * demand.
    */
   readonly lists?: () => readonly VoterLists[];
-  /** Used for nothing else; its durability is `group` or `sync`. */
+  /** An engine dedicated to the vote records. Its durability must be `group` or `sync`. */
   readonly engine: Engine;
-  /** The folder of a small file. It must be on the engine's disk, and be lost with it. */
+  /**
+   * The folder of the voter file. It must be on the engine's disk, so that both are lost together.
+   */
   readonly dir: string;
-  /** Sends to another node, never to this one. */
+  /** Sends a message to another node; never called with this node's id. */
   readonly send: (to: NodeId, payload: Uint8Array) => void;
-  /** Gets background work; an error in it stops the node. */
+  /** Supervises a background task: if the task rejects, the node stops. */
   readonly watch: (work: Promise<unknown>) => void;
-  /** Limits the handover's traffic: undefined when the bytes may be sent now, else a promise. */
+  /**
+   * Throttles the handover. Returns undefined if the bytes may be sent now, else a promise to
+   * await.
+   */
   readonly pace?: (bytes: number) => Promise<void> | undefined;
 }
 
-/** Exists between `start` and `stop`. */
-interface Running {
+/** The components that exist between `start` and `stop`. */
+interface RunningComponents {
   readonly acceptor: Acceptor;
-  readonly standing: Standing;
+  readonly eligibility: VoterEligibility;
   readonly recoveries: Recoveries;
-  readonly walk: Walk | undefined;
-  readonly list: KeyList;
+  /** Recovers all lost records in the background; undefined without `lists`. */
+  readonly walk: RecoveryWalk | undefined;
+  readonly list: KeyLister;
   readonly queues: RequestQueues;
   readonly sweep: Sweep;
 }
@@ -86,27 +95,27 @@ export class Registers {
   readonly #electorates: Electorates;
   readonly #polls: Polls;
   readonly #votersMin: number;
-  #running: Running | undefined;
+  #running: RunningComponents | undefined;
 
   constructor(parts: RegistersParts) {
-    const { runtime, keyspace, engine, votersOf, lists, send } = parts;
-    assert(keyspace.conflicts === "linearizable", "other keyspaces have replicas, not voters");
-    assert(["group", "sync"].includes(engine.durability), "a vote outlives a loss of power");
+    const { runtime, keyspace, engine, getVoters, lists, send } = parts;
+    assert(keyspace.conflicts === "linearizable", "registers require a linearizable keyspace");
+    assert(["group", "sync"].includes(engine.durability), "votes require durability group or sync");
     this.#parts = parts;
     const n = Object.values(keyspace.replicas).reduce((sum, replicas) => sum + replicas, 0);
     this.#votersMin = Math.floor(n / 2) + 1;
-    this.#electorates = new Electorates({ runtime, votersOf, lists });
+    this.#electorates = new Electorates({ runtime, getVoters, lists });
     this.#polls = new Polls({
       runtime,
       send,
-      electorateOf: (key) => this.#electorates.of(key),
-      askHere: (ask) => this.#running?.acceptor.receive(runtime.nodeId, ask),
+      getElectorate: (key) => this.#electorates.getForKey(key),
+      deliverLocally: (request) => this.#running?.acceptor.receive(runtime.nodeId, request),
     });
   }
 
-  /** Reads which disk this is. Throws EngineError. */
+  /** Loads or creates the disk's id, and starts to vote. Throws EngineError. */
   async start(): Promise<void> {
-    assert(this.#running === undefined, "it starts once");
+    assert(this.#running === undefined, "the registers have already been started");
     this.#running = this.#open();
     this.#running.walk?.start();
   }
@@ -119,7 +128,7 @@ export class Registers {
     running.walk?.stop();
     running.sweep.stop();
     running.recoveries.stop();
-    running.standing.stop();
+    running.eligibility.stop();
     running.queues.stop();
   }
 
@@ -129,27 +138,29 @@ export class Registers {
   }
 
   /** Starts to delete the records of keys on which this node no longer votes. */
-  forget(): void {
+  dropFormerKeys(): void {
     this.#running?.sweep.begin("forget");
   }
 
-  /** Why `handOver` is not complete; undefined when it is. */
-  whyBusy(): string | undefined {
-    return this.#running === undefined ? "it is not open" : this.#running.sweep.whyBusy();
+  /** Returns why the handover is not complete yet, or undefined if it is complete. */
+  getBusyReason(): string | undefined {
+    return this.#running === undefined
+      ? "its registers are not open"
+      : this.#running.sweep.busyReason();
   }
 
   /**
-   * Whether no vote record of an earlier disk is missing on this one, so that the cluster can lose
-   * another disk. Always false without `lists`.
+   * Whether this disk has recovered every vote record of the node's earlier disks, so that the
+   * cluster can survive the loss of another disk. Always false without `lists`.
    */
-  get isWhole(): boolean {
+  get isComplete(): boolean {
     const { peers } = this.#electorates;
-    return peers !== undefined && this.#running?.standing.isWhole(peers) === true;
+    return peers !== undefined && this.#running?.eligibility.isComplete(peers) === true;
   }
 
-  /** Here and below, `key` must not be changed before the answer. */
+  /** Reads a value. In all requests, `key` must not be modified until the promise settles. */
   get(key: Uint8Array, timeoutMs: number): Promise<RegisterAnswer> {
-    return this.#request(key, undefined, timeoutMs, ONLY_TRY);
+    return this.#request(key, undefined, timeoutMs, NO_RETRIES);
   }
 
   /** Writes the value, or removes it when undefined. A retry has the id of the original request. */
@@ -158,22 +169,22 @@ export class Registers {
     value: Uint8Array | undefined,
     id: RequestId,
     timeoutMs: number,
-    order: TryOrder = ONLY_TRY,
+    retryInfo: RetryInfo = NO_RETRIES,
   ): Promise<RegisterAnswer> {
-    return this.#request(key, { kind: "put", id, value }, timeoutMs, order);
+    return this.#request(key, { kind: "put", id, value }, timeoutMs, retryInfo);
   }
 
-  /** Writes `value` if the current value is `expected`. Undefined means no value, in both. */
+  /** Writes `value` if the current value is `expected`. For both, undefined means no value. */
   compareAndSet(
     key: Uint8Array,
     expected: Uint8Array | undefined,
     value: Uint8Array | undefined,
     id: RequestId,
     timeoutMs: number,
-    order: TryOrder = ONLY_TRY,
+    retryInfo: RetryInfo = NO_RETRIES,
   ): Promise<RegisterAnswer> {
     const change: RegisterChange = { kind: "compare-and-set", id, expected, value };
-    return this.#request(key, change, timeoutMs, order);
+    return this.#request(key, change, timeoutMs, retryInfo);
   }
 
   /** @throws ClusterError CLUSTER_MESSAGE for a malformed message, which changes nothing */
@@ -188,16 +199,16 @@ export class Registers {
         running.acceptor.receive(from, message);
         return;
       case "answer":
-        this.#polls.take(from, message);
+        this.#polls.handleResponse(from, message);
         return;
       case "list":
-        this.#parts.watch(this.#list(from, running.list.page(from, message)));
+        this.#parts.watch(this.#list(from, running.list.listPage(from, message)));
         return;
       case "listed":
-        running.walk?.listed(from, message);
+        running.walk?.handleKeyPage(from, message);
         return;
       default:
-        running.standing.receive(from, message);
+        running.eligibility.receive(from, message);
         return;
     }
   }
@@ -206,17 +217,19 @@ export class Registers {
     key: Uint8Array,
     change: RegisterChange | undefined,
     timeoutMs: number,
-    order: TryOrder,
+    retryInfo: RetryInfo,
   ): Promise<RegisterAnswer> {
     const { clock } = this.#parts.runtime;
-    const request = new RegisterRequest(change, order, clock.nowMs());
+    const request = new RegisterRequest(change, retryInfo, clock.nowMs());
     if (this.#running === undefined) {
       request.close();
       return request.answer;
     }
-    const { voters } = this.#parts.votersOf(key);
+    const { voters } = this.#parts.getVoters(key);
     if (voters.length < this.#votersMin) {
-      const message = `${voters.length} voters of the key, ${this.#votersMin} needed: add nodes`;
+      const message =
+        `the key has ${voters.length} voters, but requires at ` +
+        `least ${this.#votersMin}; add nodes`;
       request.fail(new ClusterError("CLUSTER_UNAVAILABLE", message));
       return request.answer;
     }
@@ -224,48 +237,60 @@ export class Registers {
     return request.answer;
   }
 
-  async #list(from: NodeId, listing: ReturnType<KeyList["page"]>): Promise<void> {
+  async #list(from: NodeId, listing: ReturnType<KeyLister["listPage"]>): Promise<void> {
     try {
       const listed = await listing;
       if (this.#running !== undefined) this.#parts.send(from, encodeVoteMessage(listed));
     } catch (error) {
-      // The asking node retries, here or at another voter.
+      // The requesting node will retry, with this node or with another voter.
       if (!(error instanceof EngineError)) throw error;
       this.#parts.runtime.probes.mark("consensus could not list");
     }
   }
 
-  #open(): Running {
+  #open(): RunningComponents {
     const { runtime, engine, dir, send, watch, pace = () => undefined } = this.#parts;
     const { nodeId, files, random, clock, probes } = runtime;
     const file = new VoterFile({
-      ...{ files, dir, node: nodeId },
+      files,
+      dir,
+      node: nodeId,
       random: random.split("disk"),
       nowWallMs: clock.wallMs(),
     });
     probes.mark(file.isNew ? "consensus disk is new" : "consensus disk is known");
-    const tell = (to: NodeId, message: VoteMessage): void => send(to, encodeVoteMessage(message));
+    const sendMessage = (to: NodeId, message: VoteMessage): void =>
+      send(to, encodeVoteMessage(message));
     const answer = (to: NodeId, it: VoteAnswer): void => {
-      if (to === nodeId) this.#polls.take(to, it);
+      if (to === nodeId) this.#polls.handleResponse(to, it);
       else if (this.#running !== undefined) send(to, encodeVoteMessage(it));
     };
     const electorates = this.#electorates;
-    const electorateOf = (key: Uint8Array) => electorates.of(key);
+    const getElectorate = (key: Uint8Array) => electorates.getForKey(key);
     const records = new RecordTable(engine, watch, probes);
-    const standing = new Standing({ runtime, file, tell });
-    const recover = (text: string, key: Uint8Array): void => recoveries.begin(text, key);
-    const voting = { records, standing, electorateOf, answer, recover, watch };
-    const acceptor = new Acceptor({ runtime, ...voting });
-    const recoveries = new Recoveries({ polls: this.#polls, standing, acceptor });
-    const walking = { runtime, file, standing, acceptor, electorates, recover, tell, watch };
-    const walk = this.#parts.lists === undefined ? undefined : new Walk(walking);
-    const list = new KeyList({ engine, electorateOf, isWhole: () => this.isWhole });
+    const eligibility = new VoterEligibility({ runtime, file, send: sendMessage });
+    const recover = (keyString: string, key: Uint8Array): void => recoveries.begin(keyString, key);
+    const acceptorDeps = { records, eligibility, getElectorate, answer, recover, watch };
+    const acceptor = new Acceptor({ runtime, ...acceptorDeps });
+    const recoveries = new Recoveries({ polls: this.#polls, eligibility, acceptor });
+    const walkDeps = {
+      runtime,
+      file,
+      eligibility,
+      acceptor,
+      electorates,
+      recover,
+      send: sendMessage,
+      watch,
+    };
+    const walk = this.#parts.lists === undefined ? undefined : new RecoveryWalk(walkDeps);
+    const list = new KeyLister({ engine, getElectorate, isComplete: () => this.isComplete });
     const ballots = new BallotSource(nodeId, random.split("ballots"));
-    const proposing = { polls: this.#polls, ballots, prepared: new PreparedBallots(), acceptor };
-    const queues = new RequestQueues(proposing);
+    const queueDeps = { polls: this.#polls, ballots, prepared: new PreparedBallots(), acceptor };
+    const queues = new RequestQueues(queueDeps);
     const read = (key: Uint8Array, timeoutMs: number) => this.get(key, timeoutMs);
-    const moving = { runtime, engine, records, electorates, standing, acceptor };
-    const sweep = new Sweep({ ...moving, read, pace, watch });
-    return { acceptor, standing, recoveries, walk, list, queues, sweep };
+    const sweepDeps = { runtime, engine, records, electorates, eligibility, acceptor };
+    const sweep = new Sweep({ ...sweepDeps, read, pace, watch });
+    return { acceptor, eligibility, recoveries, walk, list, queues, sweep };
   }
 }

@@ -1,19 +1,21 @@
-// One request for a register, from its call to its answer.
+// One request for a register, from the call to the response.
 //
-// A change is applied once, however often it is tried, because the state has the outcomes of each
-// client's open requests (register-state.ts). A client without an entry is new to the key, or was
-// forgotten:
-//  1. If no client was ever forgotten, the request is new.
-//  2. The first try is new until its client may send the next one. A quarter of that time is
-//     reserved for the first try's own delivery.
-//  3. If this try has proposed its change and was refused, the request is new unless a client was
-//     forgotten since.
-//  4. In all other cases nothing is written, and the request ends in CLUSTER_TIMEOUT.
-// So some retries fail: those of clients that are new to a key which hundreds of others have
-// written. Gets never do.
+// A change is applied at most once, however often it is retried, because the state records the
+// outcomes of each client's open requests (register-state.ts). A client without an entry is either
+// new to the key, or its entry was evicted. These rules distinguish the two cases:
+//  1. If no client was ever evicted, the request is new.
+//  2. A first attempt is new until its client may send a retry. A quarter of that interval is
+//     reserved for the delivery of the first attempt.
+//  3. If this attempt has already proposed its change in a round that failed, the request is new
+//     unless a client was evicted since then.
+//  4. In all other cases nothing is written, and the request fails with CLUSTER_TIMEOUT.
+// So a retry can fail if its client is new to a key that hundreds of other clients have written.
+// Gets never fail for this reason.
 //
-// This uses no clock of another node. Only point 2 assumes a bound: the first try is delivered
-// within a quarter of the time until the next one.
+// The error messages are sent to clients, so they are part of simulation digests.
+//
+// No other node's clock is used. Only rule 2 assumes a time bound: the first attempt is delivered
+// within a quarter of the retry interval.
 
 import { ClusterError } from "../errors.ts";
 import type { NodeId, NodeProbes } from "../runtime.ts";
@@ -21,30 +23,30 @@ import type { RequestId } from "../versioning/dvv-set.ts";
 import { CLIENTS_MAX, type RegisterState } from "./register-state.ts";
 
 export interface RegisterAnswer {
-  /** The value after the request; undefined for none. A view that must not be changed. */
+  /** The value after the request, or undefined if there is none. The view must not be modified. */
   readonly value: Uint8Array | undefined;
-  /** The request wrote, in this try or an earlier one; false for a get. */
+  /** Whether the request wrote, in this attempt or an earlier one; false for a get. */
   readonly isSwapped: boolean;
   /** The members of the quorum that decided. */
   readonly answeredBy: readonly NodeId[];
 }
 
 /**
- * The share of the time until the next try in which the first try counts as the only one. The rest
- * is reserved for its delivery.
+ * The fraction of the retry interval during which the first attempt counts as the only attempt. The
+ * remainder is reserved for its delivery.
  */
-const ALONE_SHARE = 0.75;
+const EXCLUSIVE_FRACTION = 0.75;
 
-/** Tells nodes which requests of a client may still be tried. */
-export interface TryOrder {
-  /** The client has no open request with a lower number, so none of those is retried. */
+/** The client's guarantees about its retries, which nodes use for deduplication. */
+export interface RetryInfo {
+  /** The client has no open request with a lower number, so lower numbers are never retried. */
   readonly openFrom: number;
-  /** The client sends no other try for this long, unless this one is refused. 0 for a retry. */
+  /** The client sends no retry for this long, unless this attempt is refused. 0 for a retry. */
   readonly aloneMs: number;
 }
 
 /** For a change that is never retried. */
-export const ONLY_TRY: TryOrder = { openFrom: 0, aloneMs: Number.POSITIVE_INFINITY };
+export const NO_RETRIES: RetryInfo = { openFrom: 0, aloneMs: Number.POSITIVE_INFINITY };
 
 /** The change that a request makes to the state. */
 export type RegisterChange =
@@ -60,113 +62,128 @@ export class RegisterRequest {
   /** Undefined for a get. */
   readonly change: RegisterChange | undefined;
   readonly answer: Promise<RegisterAnswer>;
-  /** A state with its write was sent, so the write may happen even after this request has ended. */
+  /**
+   * A state with this write has been proposed, so it may take effect even after the request ends.
+   */
   mayWrite = false;
   isSwapped = false;
   /** The value right after this change, before the next change of the same proposal. */
   valueAfter: Uint8Array | undefined;
   cancelTimer: (() => void) | undefined;
-  readonly #settle: PromiseWithResolvers<RegisterAnswer>;
+  readonly #resolvers: PromiseWithResolvers<RegisterAnswer>;
   readonly #openFrom: number;
-  /** No other try can have been applied before this time, by this node's clock. */
-  readonly #othersFromMs: number;
-  /** The state's `forgotten` count when this try first proposed its change. */
-  #forgottenBefore: number | undefined;
+  /** No other attempt can have been applied before this time, by this node's clock. */
+  readonly #earliestRetryMs: number;
+  /** The state's eviction count when this attempt first proposed its change. */
+  #evictionsAtFirstProposal: number | undefined;
 
-  constructor(change: RegisterChange | undefined, { openFrom, aloneMs }: TryOrder, nowMs: number) {
+  constructor(change: RegisterChange | undefined, { openFrom, aloneMs }: RetryInfo, nowMs: number) {
     this.change = change;
-    this.#settle = Promise.withResolvers();
-    this.answer = this.#settle.promise;
+    this.#resolvers = Promise.withResolvers();
+    this.answer = this.#resolvers.promise;
     this.#openFrom = openFrom;
-    this.#othersFromMs = nowMs + ALONE_SHARE * aloneMs;
+    this.#earliestRetryMs = nowMs + EXCLUSIVE_FRACTION * aloneMs;
   }
 
   /**
-   * The state that the request leads to: `state` itself for a get or a decided request; undefined
-   * when nobody knows whether the request was applied before.
+   * Returns the state after the request: `state` itself for a get or an already decided request,
+   * and undefined if it is unknown whether the request was applied before.
    */
   applyTo(state: RegisterState, nowMs: number, probes: NodeProbes): RegisterState | undefined {
-    const after = this.#after(state, nowMs, probes);
+    const after = this.#computeNextState(state, nowMs, probes);
     this.valueAfter = after?.value;
     return after;
   }
 
-  #after(state: RegisterState, nowMs: number, probes: NodeProbes): RegisterState | undefined {
+  #computeNextState(
+    state: RegisterState,
+    nowMs: number,
+    probes: NodeProbes,
+  ): RegisterState | undefined {
     const { change } = this;
     if (change === undefined) return state;
-    const outcome = state.outcomeOf(change.id);
+    const outcome = state.findOutcome(change.id);
     if (outcome === "over") {
+      // The client has already closed this request, so its outcome is no longer stored.
       probes.mark("consensus request was over");
       return undefined;
     }
     if (outcome !== undefined && !probes.isPlanted("consensus-retry-twice")) {
+      // An earlier attempt of this request was already decided.
       probes.mark("consensus met its own request");
       this.isSwapped = outcome === "written";
       return state;
     }
-    const isDoubtful = this.#mayBeForgotten(state, change.id.client, nowMs);
-    if (isDoubtful && !probes.isPlanted("consensus-does-doubtful")) return undefined;
-    this.#forgottenBefore ??= state.forgotten;
+    const isOutcomeUnknown = this.#mayBeEvicted(state, change.id.client, nowMs);
+    // The planted bug applies a request although an earlier attempt may have been applied.
+    if (isOutcomeUnknown && !probes.isPlanted("consensus-does-doubtful")) return undefined;
+    this.#evictionsAtFirstProposal ??= state.evictions;
     this.isSwapped = change.kind === "put" || isSameValue(state.value, change.expected);
     if (!this.isSwapped && probes.isPlanted("consensus-forgets-refusal")) return state;
     const clientsMax = probes.buggify("consensus forgets clients") ? 1 : CLIENTS_MAX;
     const decided = { id: change.id, openFrom: this.#openFrom };
-    if (!this.isSwapped) return state.refused(decided, clientsMax);
+    if (!this.isSwapped) return state.withRefusal(decided, clientsMax);
     this.mayWrite = true;
-    return state.written(change.value, decided, clientsMax);
+    return state.withWrite(change.value, decided, clientsMax);
   }
 
-  #mayBeForgotten(state: RegisterState, client: number, nowMs: number): boolean {
-    if (state.forgotten === 0 || state.knows(client)) return false;
-    if (this.#forgottenBefore !== undefined) return state.forgotten > this.#forgottenBefore;
-    return nowMs >= this.#othersFromMs;
+  #mayBeEvicted(state: RegisterState, client: number, nowMs: number): boolean {
+    if (state.evictions === 0 || state.hasClient(client)) return false;
+    if (this.#evictionsAtFirstProposal !== undefined)
+      return state.evictions > this.#evictionsAtFirstProposal;
+    return nowMs >= this.#earliestRetryMs;
   }
 
   succeed(value: Uint8Array | undefined, answeredBy: readonly NodeId[]): void {
     this.cancelTimer?.();
-    this.#settle.resolve({ value, isSwapped: this.isSwapped, answeredBy });
+    this.#resolvers.resolve({ value, isSwapped: this.isSwapped, answeredBy });
   }
 
   timeOut(timeoutMs: number): void {
-    const message = `no quorum of voters agreed within ${timeoutMs} ms: ${this.#cure()}`;
-    this.#settle.reject(new ClusterError("CLUSTER_TIMEOUT", message, { fate: this.#fate() }));
+    const message = `no quorum of voters agreed within ${timeoutMs} ms; ${this.#getRetryAdvice()}`;
+    this.#resolvers.reject(new ClusterError("CLUSTER_TIMEOUT", message, { fate: this.#getFate() }));
   }
 
   /**
-   * Ends the request unapplied, because an earlier try may have been applied. As always, the
-   * reported fate is that of this try only.
+   * Fails the request without applying it, because an earlier attempt may have been applied. As
+   * always, the error's `fate` describes this attempt only.
    */
-  endUnknown(probes: NodeProbes): void {
+  failWithUnknownOutcome(probes: NodeProbes): void {
     probes.mark("consensus may have forgotten a request");
     this.cancelTimer?.();
     const message =
-      "another try of the request may have been done, and the key has had more clients since " +
-      "than are remembered: read the key";
-    this.#settle.reject(new ClusterError("CLUSTER_TIMEOUT", message, { fate: this.#fate() }));
+      "another attempt of this request may have been applied, but the key has had too many " +
+      "clients since then to keep its outcome; read the key to check";
+    this.#resolvers.reject(new ClusterError("CLUSTER_TIMEOUT", message, { fate: this.#getFate() }));
   }
 
   close(): void {
     this.cancelTimer?.();
-    const message = `the node is closed: ask another; ${this.#cure()}`;
-    this.#settle.reject(new ClusterError("CLUSTER_CLOSED", message, { fate: this.#fate() }));
+    const message = `the node is closed; use another node; ${this.#getRetryAdvice()}`;
+    this.#resolvers.reject(new ClusterError("CLUSTER_CLOSED", message, { fate: this.#getFate() }));
   }
 
   fail(error: unknown): void {
     this.cancelTimer?.();
-    this.#settle.reject(error);
+    this.#resolvers.reject(error);
   }
 
-  #fate(): "unknown" | "not-done" {
+  #getFate(): "unknown" | "not-done" {
     return this.mayWrite ? "unknown" : "not-done";
   }
 
-  #cure(): string {
-    if (!this.mayWrite) return "nothing was changed, ask again";
-    return "it may have been done or be done later, ask again with the same id";
+  #getRetryAdvice(): string {
+    if (!this.mayWrite) return "this attempt changed nothing, so retry with the same request id";
+    return (
+      "the write may have been applied or may still be applied, " +
+      "so retry with the same request id"
+    );
   }
 }
 
-/** Applies the requests in order. Removes and ends those that may have been applied before. */
+/**
+ * Applies the requests in order. Requests whose earlier outcome is unknown are removed and failed.
+ */
 export function applyAll(
   requests: RegisterRequest[],
   before: RegisterState,
@@ -179,7 +196,7 @@ export function applyAll(
     if (after !== undefined) state = after;
     else {
       requests.splice(requests.indexOf(request), 1);
-      request.endUnknown(probes);
+      request.failWithUnknownOutcome(probes);
     }
   }
   return state;

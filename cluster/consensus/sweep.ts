@@ -1,45 +1,47 @@
-// Scans all vote records when the plan changes: decided states move to the next voters, and former
-// voters delete their records.
+// Scans all vote records when the plan (the assignment of keys to nodes) changes: decided states
+// move to the next voters, and former voters delete their records.
 //
-// Steps of `hand over`, which every node does while both lists of voters decide:
-//  1. It waits until this disk covers every key that the node ever voted on: a lost disk may have
-//     had a key that no other node would hand over (recovery.ts refills it).
-//  2. Each key with two lists of voters is read once. Such a get ends when majorities of both have
-//     accepted the same ballot (proposal.ts); the state is only sent if the next voters lack it.
-// After an interruption the scan starts over: a key that is done costs one round of peeks.
+// Every node runs the task "hand over" while both lists of voters decide jointly:
+//  1. The node waits until its disk covers every key that it ever voted on: a lost disk may have
+//     held a key that no other node would hand over (recovery.ts refills the disk).
+//  2. Each key with two lists of voters is read once. Such a get completes when majorities of both
+//     lists have accepted the same ballot (proposal.ts). The state is sent only if the next voters
+//     do not have it.
+// After an interruption the scan starts over; a key that was already handed over costs one round of
+// read-only peeks.
 //
-// Steps of `forget`, when the next voters decide alone: each key on which this node has no vote is
-// removed.
+// The task "forget" runs once the next voters decide alone. It deletes each key on which this node
+// no longer votes.
 //
 // Why the next voters may then decide alone. Votes belong to one epoch (electorate.ts), and a node
-// never returns to an older one. Let the current voters alone have decided a write. A majority of
-// them has records of the key, and each of these that is not gone for good reads the key under both
-// lists, after its last vote under the old list alone. This get sees the decision, since majorities
-// of the current voters overlap, and leaves it, or a later state, with a majority of the next
-// voters. Its ballot is above all that a majority of the current voters ever promised, so no older
-// proposal of theirs can still succeed. For the same reason a former voter may delete its records:
-// no majority that still counts has its vote.
+// never returns to an older epoch. Suppose that the current voters alone decided a write. A
+// majority of them has records of the key, and each of these that is not permanently gone reads the
+// key under both lists, after its last vote under the old list alone. This get sees the decision,
+// since majorities of the current voters overlap, and leaves it, or a later state, with a majority
+// of the next voters. Its ballot is higher than any that a majority of the current voters ever
+// promised, so no older proposal can still succeed. For the same reason a former voter may delete
+// its records: its vote is not part of any majority that still counts.
 //
 // Invariants:
-//  I1. `hand over` is complete only when every key that had two lists of voters and a record at its
-//      beginning was read since.
+//  I1. "hand over" completes only after it has read every key that had two lists of voters and a
+//      record when the task began.
 
 import type { Engine } from "../../engines/engine.ts";
 import { EngineError } from "../../engines/errors.ts";
 import { ClusterError } from "../errors.ts";
 import type { Runtime } from "../runtime.ts";
-import { keyText } from "../wire/bytes.ts";
+import { toMapKey } from "../wire/bytes.ts";
 import type { Acceptor, RecordTable } from "./acceptor.ts";
 import type { Electorates } from "./electorate.ts";
-import { type KeyPage, keysAfter } from "./recovery.ts";
+import { type KeyPage, readKeyPage } from "./recovery.ts";
 import type { RegisterAnswer } from "./request.ts";
-import type { Standing } from "./standing.ts";
+import type { VoterEligibility } from "./voter-eligibility.ts";
 
 const READ_TIMEOUT_MS = 2000;
 const RETRY_MS = 200;
 /** The number of concurrent reads. */
 const READERS = 8;
-/** Approximate size of the messages of a get. */
+/** The approximate total size of the messages of one get, for throttling. */
 const GET_BYTES = 500;
 
 export type SweepTask = "hand over" | "forget";
@@ -49,114 +51,125 @@ export interface SweepParts {
   readonly engine: Engine;
   readonly records: RecordTable;
   readonly electorates: Electorates;
-  readonly standing: Standing;
+  readonly eligibility: VoterEligibility;
   readonly acceptor: Acceptor;
   readonly read: (key: Uint8Array, timeoutMs: number) => Promise<RegisterAnswer>;
-  /** Returns undefined when the bytes may be sent now, else a promise for that moment. */
+  /** Returns undefined if the bytes may be sent now, else a promise that resolves when they may. */
   readonly pace: (bytes: number) => Promise<void> | undefined;
+  /** Supervises a background task: if the task rejects, the node stops. */
   readonly watch: (work: Promise<unknown>) => void;
 }
 
 export class Sweep {
   readonly #parts: SweepParts;
-  /** The number of the current or last sweep. A new sweep ends the one before it. */
-  #turn = 0;
-  /** Why the current sweep has not ended; undefined when it has. */
-  #whyBusy: string | undefined;
+  /** The sequence number of the current or last sweep. Incrementing it cancels a running sweep. */
+  #generation = 0;
+  /**
+   * Why the current sweep is still running; undefined once it has finished. The text is sent to
+   * other nodes, so it is part of simulation digests.
+   */
+  #busyReason: string | undefined;
 
   constructor(parts: SweepParts) {
     this.#parts = parts;
   }
 
-  /** Begins a task and ends the current one. */
+  /** Cancels the current task and starts the given task. */
   begin(task: SweepTask): void {
     this.stop();
-    this.#whyBusy = "it has just begun to hand keys over";
-    const turn = this.#turn;
-    this.#parts.watch(task === "forget" ? this.#forget(turn) : this.#handOver(turn));
+    this.#busyReason = "it has only just started to hand over keys";
+    const generation = this.#generation;
+    this.#parts.watch(task === "forget" ? this.#forget(generation) : this.#handOver(generation));
   }
 
-  /** Undefined when the last sweep is complete. */
-  whyBusy(): string | undefined {
-    return this.#whyBusy;
+  /** Returns why the last sweep is still running, or undefined if it is complete. */
+  busyReason(): string | undefined {
+    return this.#busyReason;
   }
 
   stop(): void {
-    this.#turn++;
+    this.#generation++;
   }
 
-  async #handOver(turn: number): Promise<void> {
+  async #handOver(generation: number): Promise<void> {
     const { records, electorates, runtime } = this.#parts;
     if (runtime.probes.isPlanted("consensus-unread-keys")) {
-      this.#whyBusy = undefined;
+      this.#busyReason = undefined;
       return;
     }
-    // A scan may not find the latest writes before they have settled.
+    // A scan may miss writes that are still pending.
     await records.allSettled();
-    while (!this.#coversAll()) {
-      this.#whyBusy = "it lost its disk, and has not got back all keys that it votes on";
+    while (!this.#coversAllKeys()) {
+      // Simulation digests include this text, so its wording is fixed.
+      this.#busyReason = "it lost its disk, and has not got back all keys that it votes on";
       await this.#pause();
-      if (this.#turn !== turn) return;
+      if (this.#generation !== generation) return;
     }
     let read = 0;
-    const isDone = await this.#eachPage(turn, async (keys) => {
-      const moving = keys.filter((key) => electorates.of(key).isChanging);
+    const isDone = await this.#forEachPage(generation, async (keys) => {
+      const moving = keys.filter((key) => electorates.getForKey(key).isChanging);
       const readers = Array.from({ length: READERS }, async (_, first) => {
-        for (let i = first; i < moving.length; i += READERS) await this.#readOnce(turn, moving[i]!);
+        for (let i = first; i < moving.length; i += READERS)
+          await this.#readOnce(generation, moving[i]!);
       });
       await Promise.all(readers);
       read += moving.length;
-      this.#whyBusy = `it is handing keys over to their next voters: ${read} are done`;
+      this.#busyReason = `it is handing over keys to their next voters (${read} done so far)`;
     });
     if (!isDone) return;
-    this.#whyBusy = undefined;
+    this.#busyReason = undefined;
     runtime.probes.mark("consensus handed all keys over");
   }
 
-  async #forget(turn: number): Promise<void> {
+  async #forget(generation: number): Promise<void> {
     const { acceptor, electorates, pace, runtime } = this.#parts;
-    await this.#eachPage(turn, async (keys) => {
+    await this.#forEachPage(generation, async (keys) => {
       for (const key of keys) {
-        if (electorates.of(key).indexOf(runtime.nodeId) >= 0) continue;
+        if (electorates.getForKey(key).indexOf(runtime.nodeId) >= 0) continue;
         await pace(key.length);
-        if (this.#turn !== turn) return;
-        acceptor.forget(keyText(key), key);
+        if (this.#generation !== generation) return;
+        acceptor.forget(toMapKey(key), key);
       }
     });
   }
 
-  /** Whether this disk can vote on every key on which an earlier disk of this node voted. */
-  #coversAll(): boolean {
-    const { standing, electorates } = this.#parts;
+  /**
+   * Whether this disk can vote on every key on which an earlier disk of this node voted: a missing
+   * record must mean that the node never voted on the key (`canTrustAbsence`).
+   */
+  #coversAllKeys(): boolean {
+    const { eligibility, electorates } = this.#parts;
+    // `own` lists the electorates (voter sets) that include this node; `peers` are their other
+    // nodes.
     const { own, peers } = electorates;
-    // Only a disk that all peers know can tell whether the node had an earlier one.
-    if (own === undefined || peers === undefined || !standing.isKnownTo(peers)) return false;
-    return own.every((electorate) => standing.trustsAbsence(electorate));
+    // Whether the node had an earlier disk is known only after the handshake with every peer.
+    if (own === undefined || peers === undefined || !eligibility.isKnownTo(peers)) return false;
+    return own.every((electorate) => eligibility.canTrustAbsence(electorate));
   }
 
-  /** Calls `use` for each page of keys. Resolves to whether it reached the end. */
-  async #eachPage(
-    turn: number,
-    use: (keys: readonly Uint8Array[]) => Promise<void>,
+  /** Calls `visit` for each page of keys. Resolves to false if the sweep was cancelled. */
+  async #forEachPage(
+    generation: number,
+    visit: (keys: readonly Uint8Array[]) => Promise<void>,
   ): Promise<boolean> {
     let after: Uint8Array | undefined;
-    while (this.#turn === turn) {
-      const page = await this.#page(after);
+    while (this.#generation === generation) {
+      const page = await this.#readPage(after);
       if (page === undefined) {
         await this.#pause();
         continue;
       }
-      await use(page.keys);
+      await visit(page.keys);
       after = page.next;
-      if (after === undefined) return this.#turn === turn;
+      if (after === undefined) return this.#generation === generation;
     }
     return false;
   }
 
-  /** Undefined when the engine cannot read now. */
-  async #page(after: Uint8Array | undefined): Promise<KeyPage | undefined> {
+  /** Reads a page of keys. Returns undefined if the engine cannot read at the moment. */
+  async #readPage(after: Uint8Array | undefined): Promise<KeyPage | undefined> {
     try {
-      return await keysAfter(this.#parts.engine, after);
+      return await readKeyPage(this.#parts.engine, after);
     } catch (error) {
       if (!(error instanceof EngineError)) throw error;
       this.#parts.runtime.probes.mark("consensus could not list");
@@ -164,9 +177,9 @@ export class Sweep {
     }
   }
 
-  async #readOnce(turn: number, key: Uint8Array): Promise<void> {
+  async #readOnce(generation: number, key: Uint8Array): Promise<void> {
     const { read, pace } = this.#parts;
-    while (this.#turn === turn) {
+    while (this.#generation === generation) {
       try {
         const { value } = await read(key, READ_TIMEOUT_MS);
         await pace(GET_BYTES + key.length + (value?.length ?? 0));

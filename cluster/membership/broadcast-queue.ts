@@ -1,12 +1,12 @@
-// Rumours to be gossiped, after memberlist's TransmitLimitedQueue. Those sent least often go first,
-// among these the longest, and among these the newest.
+// Rumours to be gossiped, after memberlist's TransmitLimitedQueue. The rumours sent least often go
+// first; ties go to the longest, then to the newest.
 //
-// `take` returns, in that order, each rumour that still fits, and drops those that have reached the
-// limit of transmissions.
+// `take` returns, in that order, each rumour that still fits, and drops the rumours that have
+// reached the transmission limit.
 //
 // Invariants:
 //  I1. There is at most one rumour per name: a newer one replaces it.
-//  I2. No rumour is sent more often than the limit at its last transmission.
+//  I2. A rumour is dropped as soon as a transmission reaches the limit that applies at that time.
 
 export interface Broadcast {
   /** The member that the rumour is about. */
@@ -27,7 +27,7 @@ export class BroadcastQueue {
     return this.#byName.size;
   }
 
-  /** `transmits` is the number of earlier transmissions. */
+  /** Queues a rumour. `transmits` is the number of times that it has already been sent. */
   add(name: string, bytes: Uint8Array, onDone?: () => void, transmits = 0): void {
     const before = this.#byName.get(name);
     this.#byName.delete(name);
@@ -36,12 +36,12 @@ export class BroadcastQueue {
     this.#byName.set(name, { name, bytes, onDone, transmits, number });
   }
 
-  /** Takes rumours of at most `limitBytes`, counting `overheadBytes` for each. */
+  /** Returns rumours that total at most `limitBytes`, counting `overheadBytes` extra for each. */
   take(overheadBytes: number, limitBytes: number, transmitsMax: number): Uint8Array[] {
     if (this.#byName.size === 0) return [];
     const taken: Uint8Array[] = [];
     let freeBytes = limitBytes;
-    for (const broadcast of this.ordered()) {
+    for (const broadcast of this.listInSendOrder()) {
       const bytes = broadcast.bytes.length + overheadBytes;
       if (bytes > freeBytes) continue;
       freeBytes -= bytes;
@@ -54,11 +54,11 @@ export class BroadcastQueue {
   /** Drops the rumours that would be sent last, until at most `max` are left. */
   prune(max: number): void {
     if (this.#byName.size <= max) return;
-    for (const broadcast of this.ordered().slice(max)) this.#drop(broadcast);
+    for (const broadcast of this.listInSendOrder().slice(max)) this.#drop(broadcast);
   }
 
   /** All rumours in the order in which they are sent. */
-  ordered(): Broadcast[] {
+  listInSendOrder(): Broadcast[] {
     return [...this.#byName.values()].sort(
       (a, b) => a.transmits - b.transmits || b.bytes.length - a.bytes.length || b.number - a.number,
     );

@@ -1,14 +1,15 @@
-// Admission to the cluster. A new process asks the seeds until one admits it. The seed compares the
-// name of the cluster, the clock and the detector, and checks whether another process has the same
-// name. Both sides report a refusal, with its reason and cure.
+// Admission to the cluster. A new process sends join requests to the seeds until one admits it. The
+// seed compares the cluster name, the clock and the failure detector, and checks whether another
+// process has the same node name. Both sides report a refusal, with its reason and a fix.
 //
-// Steps for a name that is taken by another process:
-//  1. The member with this name gets a ping. The answer identifies its process.
-//  2. If the known process answers, the newcomer is refused. If the newcomer answers, or nobody, it
-//     is the same node after a restart, and is admitted.
+// If another process already has the name:
+//  1. The seed pings the member with that name. The ack identifies the responding process.
+//  2. If the known process responds, the joining process is refused. If the joining process
+//     responds, or the ping times out, the node has simply restarted, and is admitted.
 //
-// Two processes with one name may still be admitted in two halves of a partitioned cluster. They
-// notice each other's claims (`Rivals`), and the one that started later gives up.
+// Two processes with the same name may still be admitted on the two sides of a network partition.
+// They later detect each other's alive messages (`DuplicateDetector`), and the process that started
+// later stops.
 
 import type { NodeId } from "../runtime.ts";
 import type { Beliefs } from "./beliefs.ts";
@@ -18,17 +19,17 @@ import {
   type Detector,
   encodeAlive,
   encodePart,
-  type PartOf,
+  type PartByKind,
 } from "./member-messages.ts";
 import type { PushPull } from "./push-pull.ts";
 
-type Reason = PartOf<"refused">["reason"];
+type Reason = PartByKind<"refused">["reason"];
 
-/** The number of seeds asked at a time. */
-const SEEDS_AT_A_TIME = 3;
+/** The number of seeds contacted per attempt. */
+const SEEDS_PER_ATTEMPT = 3;
 /** The shortest time between two refusals of the same foreign node. */
-const STRANGER_EVERY_MS = 10_000;
-const STRANGERS_MAX = 1000;
+const FOREIGN_REFUSAL_INTERVAL_MS = 10_000;
+const FOREIGN_NODES_MAX = 1000;
 
 interface JoiningParts {
   readonly context: MemberContext;
@@ -37,14 +38,17 @@ interface JoiningParts {
   readonly cluster: string;
   readonly seeds: readonly NodeId[];
   readonly detector: Detector;
-  /** Called when this process must not take part. */
+  /** Called when this process must stop, because another process has its name. */
   readonly onBanned: () => void;
 }
 
 /** A pending check whether the process that has a name is still alive. */
 interface Challenge {
   readonly node: NodeId;
-  /** `known` is the process that has the name, `boot` the one that wants to join. */
+  /**
+   * The boot id (a unique id of a process) of the process that holds the name; `boot` is that of
+   * the joining process.
+   */
   readonly known: number;
   readonly boot: number;
   readonly admit: () => void;
@@ -53,27 +57,27 @@ interface Challenge {
 
 export class Joining {
   readonly #parts: JoiningParts;
-  readonly #rivals = new Rivals();
+  readonly #duplicates = new DuplicateDetector();
   readonly #challenges = new Map<number, Challenge>();
-  readonly #strangers = new Map<NodeId, number>();
+  readonly #lastRefusalMsByNode = new Map<NodeId, number>();
   #isJoined = false;
-  /** The number of members in the last welcome; 0 when this node knows as many. */
-  #members = 0;
+  /** The member count in the last welcome; reset to 0 once this node sees that many members up. */
+  #expectedMembers = 0;
   #nextSeed = 0;
-  #asked = 0;
-  #cancelAsking: (() => void) | undefined;
+  #attempts = 0;
+  #cancelRetry: (() => void) | undefined;
 
   constructor(parts: JoiningParts) {
     this.#parts = parts;
   }
 
   start(): void {
-    if (this.#otherSeeds().length === 0) this.#joined(this.#parts.context.self);
-    this.#ask();
+    if (this.#listOtherSeeds().length === 0) this.#markJoined(this.#parts.context.self);
+    this.#sendJoinRequests();
   }
 
   stop(): void {
-    this.#cancelAsking?.();
+    this.#cancelRetry?.();
     for (const { cancelTimeout } of this.#challenges.values()) cancelTimeout();
     this.#challenges.clear();
   }
@@ -83,23 +87,24 @@ export class Joining {
     return this.#isJoined;
   }
 
-  /** Answers a request to join. `admit` is called when it is accepted, now or later. */
-  takeJoin(from: NodeId, boot: number, part: PartOf<"join">, admit: () => void): void {
+  /** Handles a join request. `admit` is called if it is accepted, either now or later. */
+  handleJoin(from: NodeId, boot: number, part: PartByKind<"join">, admit: () => void): void {
     const { context, detector, cluster } = this.#parts;
-    const isTrusting = context.runtime.probes.isPlanted("foreign-taken");
-    if (part.cluster !== cluster && !isTrusting) this.#refuse(from, boot, "cluster", part.cluster);
-    else if (!this.#isInTime(part.wallMs)) this.#refuse(from, boot, "clock", part.wallMs);
+    const acceptsForeign = context.runtime.probes.isPlanted("foreign-taken");
+    if (part.cluster !== cluster && !acceptsForeign)
+      this.#refuse(from, boot, "cluster", part.cluster);
+    else if (!this.#isClockSkewAllowed(part.wallMs)) this.#refuse(from, boot, "clock", part.wallMs);
     else if (part.detector !== detector) this.#refuse(from, boot, "detector");
     else {
-      const known = context.list.get(from);
-      const isTaken = known !== undefined && !known.isGone && known.boot !== boot;
-      if (isTaken) this.#challenge(from, known.boot, boot, admit);
+      const existing = context.list.get(from);
+      const isTaken = existing !== undefined && !existing.isGone && existing.boot !== boot;
+      if (isTaken) this.#challenge(from, existing.boot, boot, admit);
       else this.#admit(from, admit);
     }
   }
 
-  /** Whether the answer belongs to a ping of this class. */
-  takeAck(number: number, boot: number): boolean {
+  /** Handles an ack. Returns false if it does not answer a ping sent by this class. */
+  handleAck(number: number, boot: number): boolean {
     const challenge = this.#challenges.get(number);
     if (challenge === undefined) return false;
     this.#challenges.delete(number);
@@ -109,80 +114,89 @@ export class Joining {
     return true;
   }
 
-  /** False when this node rejects the member that admits it. */
-  takeWelcome(from: NodeId, { wallMs, members }: PartOf<"welcome">): boolean {
-    if (!this.#isInTime(wallMs)) {
-      this.#tellRefusal(this.#parts.context.self, from, "clock", wallMs);
+  /** Handles a welcome. Returns false if the sender's clock is too far from this node's clock. */
+  handleWelcome(from: NodeId, { wallMs, members }: PartByKind<"welcome">): boolean {
+    if (!this.#isClockSkewAllowed(wallMs)) {
+      this.#reportRefusal(this.#parts.context.self, from, "clock", wallMs);
       return false;
     }
-    this.#members = members;
-    this.#joined(from);
+    this.#expectedMembers = members;
+    this.#markJoined(from);
     return true;
   }
 
-  takeRefused(from: NodeId, { boot, reason, cluster, wallMs }: PartOf<"refused">): void {
+  handleRefused(from: NodeId, { boot, reason, cluster, wallMs }: PartByKind<"refused">): void {
     const { context, onBanned } = this.#parts;
     if (boot !== context.boot) return;
-    this.#tellRefusal(context.self, from, reason, reason === "cluster" ? cluster : wallMs);
+    this.#reportRefusal(context.self, from, reason, reason === "cluster" ? cluster : wallMs);
     if (reason === "duplicate") onBanned();
   }
 
-  /** Handles a datagram of another cluster, in which only refusals count. */
-  takeForeign(from: NodeId, { boot, parts }: Datagram): void {
+  /** Handles a datagram from another cluster: processes a refusal, and refuses anything else. */
+  handleForeign(from: NodeId, { boot, parts }: Datagram): void {
     for (const part of parts) {
       if (part.kind !== "refused") continue;
-      this.takeRefused(from, part);
+      this.handleRefused(from, part);
       return;
     }
     const nowMs = this.#parts.context.runtime.clock.nowMs();
-    if (nowMs - (this.#strangers.get(from) ?? Number.NEGATIVE_INFINITY) < STRANGER_EVERY_MS) return;
-    if (this.#strangers.size >= STRANGERS_MAX) this.#strangers.clear();
-    this.#strangers.set(from, nowMs);
+    if (
+      nowMs - (this.#lastRefusalMsByNode.get(from) ?? Number.NEGATIVE_INFINITY) <
+      FOREIGN_REFUSAL_INTERVAL_MS
+    )
+      return;
+    if (this.#lastRefusalMsByNode.size >= FOREIGN_NODES_MAX) this.#lastRefusalMsByNode.clear();
+    this.#lastRefusalMsByNode.set(from, nowMs);
     const join = parts.find((part) => part.kind === "join");
     this.#refuse(from, boot, "cluster", join?.cluster);
   }
 
-  /** Another process with this node's name has a higher incarnation. */
-  takeRival(boot: number): void {
+  /** Handles an alive message from another process that has this node's name. */
+  handleDuplicateName(boot: number): void {
     const { context, onBanned } = this.#parts;
-    if (!this.#rivals.claim(boot)) return;
+    if (!this.#duplicates.recordClaim(boot)) return;
+    // The "rival" in this label is another live process with this node's name.
     context.runtime.probes.mark("membership met a rival");
-    this.#tellRefusal(context.self, context.self, "duplicate");
+    this.#reportRefusal(context.self, context.self, "duplicate");
     if (context.boot > boot) onBanned();
   }
 
-  #ask(): void {
+  #sendJoinRequests(): void {
     const { context, cluster, detector, beliefs } = this.#parts;
     const { settings, timers, outbox, list } = context;
-    // Reached once is enough: members may die later.
-    if (this.#membersUp() >= this.#members) this.#members = 0;
-    const isLacking = !this.#isJoined || this.#members > 0;
-    // Asks again when the list of members is incomplete, or a seed is unknown to this node.
-    const seeds = this.#otherSeeds().filter((it) => isLacking || list.get(it) === undefined);
+    // Reaching the expected count once is enough, since members may die later.
+    if (this.#countMembersUp() >= this.#expectedMembers) this.#expectedMembers = 0;
+    const isIncomplete = !this.#isJoined || this.#expectedMembers > 0;
+    // Contact all seeds while the member list is incomplete, and afterwards only unknown seeds.
+    const seeds = this.#listOtherSeeds().filter((it) => isIncomplete || list.get(it) === undefined);
     const wallMs = this.#wallMs();
     const part = encodePart({ kind: "join", cluster, wallMs, detector });
-    for (let i = 0; i < Math.min(SEEDS_AT_A_TIME, seeds.length); i++) {
-      outbox.tell(seeds[this.#nextSeed++ % seeds.length]!, part, encodeAlive(beliefs.self));
+    for (let i = 0; i < Math.min(SEEDS_PER_ATTEMPT, seeds.length); i++) {
+      outbox.sendWithRumours(
+        seeds[this.#nextSeed++ % seeds.length]!,
+        part,
+        encodeAlive(beliefs.self),
+      );
     }
-    // The delay doubles up to a limit; an unknown seed may start at any time.
-    const doublings = isLacking ? this.#asked++ : Number.POSITIVE_INFINITY;
+    // Back off exponentially, but never stop: an unknown seed may start at any time.
+    const doublings = isIncomplete ? this.#attempts++ : Number.POSITIVE_INFINITY;
     const backOffMs = settings.probeIntervalMs * 2 ** doublings;
     const delayMs = Math.min(backOffMs, settings.reconnectIntervalMs);
-    this.#cancelAsking = timers.after(delayMs, () => this.#ask());
+    this.#cancelRetry = timers.after(delayMs, () => this.#sendJoinRequests());
   }
 
-  #otherSeeds(): NodeId[] {
+  #listOtherSeeds(): NodeId[] {
     return this.#parts.seeds.filter((it) => it !== this.#parts.context.self);
   }
 
-  #joined(by: NodeId): void {
+  #markJoined(by: NodeId): void {
     if (this.#isJoined) return;
     this.#isJoined = true;
     const { self, onEvent, runtime } = this.#parts.context;
     onEvent({ kind: "joined", atMs: runtime.clock.nowMs(), node: self, by });
   }
 
-  #challenge(node: NodeId, known: number, boot: number, admit: () => void): void {
+  #challenge(node: NodeId, existing: number, boot: number, admit: () => void): void {
     for (const it of this.#challenges.values()) if (it.boot === boot) return;
     const { nextNumber, timers, settings, outbox } = this.#parts.context;
     const number = nextNumber();
@@ -190,31 +204,31 @@ export class Joining {
       this.#challenges.delete(number);
       this.#admit(node, admit);
     });
-    this.#challenges.set(number, { node, known, boot, admit, cancelTimeout });
-    outbox.tell(node, encodePart({ kind: "ping", number }));
+    this.#challenges.set(number, { node, known: existing, boot, admit, cancelTimeout });
+    outbox.sendWithRumours(node, encodePart({ kind: "ping", number }));
   }
 
   #admit(node: NodeId, admit: () => void): void {
     admit();
-    const [wallMs, members] = [this.#wallMs(), this.#membersUp()];
+    const [wallMs, members] = [this.#wallMs(), this.#countMembersUp()];
     this.#parts.pushPull.welcome(node, encodePart({ kind: "welcome", wallMs, members }));
   }
 
-  #membersUp(): number {
+  #countMembersUp(): number {
     let count = 0;
     for (const member of this.#parts.context.list.all()) if (member.isUp) count++;
     return count;
   }
 
-  #refuse(node: NodeId, boot: number, reason: Reason, theirs?: string | number): void {
+  #refuse(node: NodeId, boot: number, reason: Reason, remoteValue?: string | number): void {
     const { context, cluster } = this.#parts;
-    this.#tellRefusal(node, context.self, reason, theirs);
+    this.#reportRefusal(node, context.self, reason, remoteValue);
     const wallMs = this.#wallMs();
     const part = encodePart({ kind: "refused", boot, reason, cluster, wallMs });
-    context.outbox.tellStranger(node, part);
+    context.outbox.sendToNonMember(node, part);
   }
 
-  #isInTime(wallMs: number): boolean {
+  #isClockSkewAllowed(wallMs: number): boolean {
     const { settings } = this.#parts.context;
     return Math.abs(wallMs - this.#wallMs()) <= settings.clockApartMaxMs;
   }
@@ -223,55 +237,62 @@ export class Joining {
     return Math.max(0, Math.floor(this.#parts.context.runtime.clock.wallMs()));
   }
 
-  /** `theirs` is the other side's value of the setting that differs. */
-  #tellRefusal(node: NodeId, by: NodeId, reason: Reason, theirs?: string | number): void {
+  /** Emits a refusal event. `remoteValue` is the other side's value of the setting that differs. */
+  #reportRefusal(node: NodeId, by: NodeId, reason: Reason, remoteValue?: string | number): void {
     const { onEvent, runtime } = this.#parts.context;
-    const message = `${node} was refused by ${by}: ${this.#explain(reason, theirs)}`;
+    const message = `${node} was refused by ${by}: ${this.#explainRefusal(reason, remoteValue)}`;
     onEvent({ kind: "refused", atMs: runtime.clock.nowMs(), node, by, reason, message });
   }
 
-  #explain(reason: Reason, theirs: string | number | undefined): string {
+  #explainRefusal(reason: Reason, remoteValue: string | number | undefined): string {
     const { context, cluster } = this.#parts;
     switch (reason) {
       case "cluster": {
-        const other = theirs === undefined ? "another cluster" : `the cluster "${theirs}"`;
-        const cure = "give both the same name, or take that node out of the seeds";
-        return `this node is of the cluster "${cluster}", the other of ${other}: ${cure}`;
+        const other = remoteValue === undefined ? "another cluster" : `cluster "${remoteValue}"`;
+        const advice =
+          "use the same cluster name on both nodes, or remove the other node from the seeds";
+        return (
+          `this node belongs to cluster "${cluster}", but the other ` +
+          `node belongs to ${other}; ${advice}`
+        );
       }
       case "clock": {
-        const aheadMs = Number(theirs) - this.#wallMs();
-        const where = aheadMs > 0 ? "ahead of" : "behind";
+        const aheadMs = Number(remoteValue) - this.#wallMs();
+        const direction = aheadMs > 0 ? "ahead of" : "behind";
         const { clockApartMaxMs } = context.settings;
         return (
-          `the clock of the other is ${Math.abs(aheadMs)} ms ${where} the one here, and ` +
-          `${clockApartMaxMs} ms are allowed: set the clock of whichever is wrong`
+          `the other node's clock is ${Math.abs(aheadMs)} ms ${direction} this node's clock, and ` +
+          `the limit is ${clockApartMaxMs} ms; correct the clock that is wrong`
         );
       }
       case "detector":
-        return "one detects failures by swim, the other by phi: choose one for all nodes";
+        return (
+          "one node uses the swim failure detector and the other uses phi; use the same " +
+          "detector on all nodes"
+        );
       case "duplicate":
-        return "another process has that name: give each node a name of its own";
+        return "another process is already using this node name; use a unique name for each node";
     }
   }
 }
 
-// Other processes that claim this node's name. Messages of an earlier process of this node are
-// overridden once or twice and never return. A process that repeatedly exceeds our latest
-// incarnation must be alive.
+// Detects another live process that uses this node's name. Leftover messages from an earlier
+// process of this node are overridden once or twice and never return. A process that repeatedly
+// exceeds our latest incarnation must be alive.
 
-/** A rival that exceeds our incarnation this many times must be alive. */
-const CLAIMS_OF_THE_LIVING = 3;
+/** A process that exceeds our incarnation this many times must be alive. */
+const LIVE_PROCESS_CLAIMS_MIN = 3;
 /** The table of claims is cleared at this size. */
-const RIVALS_MAX = 64;
+const TRACKED_PROCESSES_MAX = 64;
 
-class Rivals {
+class DuplicateDetector {
   readonly #claims = new Map<number, number>();
 
-  /** Counts a claim that this node must override. True when that process must be alive. */
-  claim(boot: number): boolean {
+  /** Counts an alive message from process `boot`. Returns true if that process must be alive. */
+  recordClaim(boot: number): boolean {
     const claims = (this.#claims.get(boot) ?? 0) + 1;
-    if (this.#claims.size >= RIVALS_MAX) this.#claims.clear();
+    if (this.#claims.size >= TRACKED_PROCESSES_MAX) this.#claims.clear();
     this.#claims.set(boot, claims);
-    return claims >= CLAIMS_OF_THE_LIVING;
+    return claims >= LIVE_PROCESS_CLAIMS_MIN;
   }
 }

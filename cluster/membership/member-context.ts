@@ -1,5 +1,5 @@
-// Shared by the parts of membership: the list of members, timers that notice stalls, the outbox,
-// and the identity of this process.
+// The state shared by the membership components: the member list, timers that detect stalls, the
+// outbox, and the identity of this process.
 
 import type { NodeId, Runtime } from "../runtime.ts";
 import type { MembershipEvent } from "./events.ts";
@@ -10,33 +10,37 @@ import type { SwimSettings } from "./settings.ts";
 
 export interface MemberContext {
   readonly self: NodeId;
-  /** The unique number of this process; a process that started later has a higher one. */
+  /** The boot id, unique to this process. A process that started later has a higher id. */
   readonly boot: number;
   readonly runtime: Pick<Runtime, "clock" | "random" | "probes">;
   readonly settings: SwimSettings;
   /** The runtime's timers, with detection of stalls. */
   readonly timers: StallWatch;
   readonly list: MemberList;
+  /** This node's health score (Lifeguard's local health multiplier). */
   readonly awareness: Awareness;
   readonly outbox: Outbox;
   readonly onEvent: (event: MembershipEvent) => void;
-  /** Numbers pings, so that answers to other processes or earlier runs do not count. */
+  /**
+   * Returns the next ping number. Numbers start at random, so that acks meant for other processes
+   * or earlier runs do not match.
+   */
   readonly nextNumber: () => number;
 }
 
-interface MemberSiteParts {
+interface MemberContextDeps {
   readonly runtime: Pick<Runtime, "nodeId" | "clock" | "timers" | "random" | "probes">;
   readonly onEvent: (event: MembershipEvent) => void;
   send(to: NodeId, payload: Uint8Array): void;
 }
 
-/** The number of a process consists of its start time in milliseconds and a random part. */
+/** A boot id consists of the process's start time in milliseconds and a random part. */
 const BOOT_TIME_BOUND = 2 ** 40;
-const BOOT_CHANCE_BOUND = 2 ** 12;
+const BOOT_RANDOM_BOUND = 2 ** 12;
 
 /** @param cluster a hash of the cluster's name */
-export function createContext(
-  { runtime, onEvent, send }: MemberSiteParts,
+export function createMemberContext(
+  { runtime, onEvent, send }: MemberContextDeps,
   settings: SwimSettings,
   cluster: number,
 ): MemberContext {
@@ -44,7 +48,9 @@ export function createContext(
   const random = runtime.random.split("membership");
   const awareness = new Awareness(settings.awarenessMax);
   const timers = new StallWatch({
-    ...{ clock, timers: runtime.timers },
+    clock,
+    timers: runtime.timers,
+    // A timer that is late by the fraction `stallShare` of a probe interval counts as a stall.
     limitMs: probes.isPlanted("stall-uncounted")
       ? Number.POSITIVE_INFINITY
       : settings.stallShare * settings.probeIntervalMs,
@@ -53,18 +59,26 @@ export function createContext(
       onEvent({ kind: "stalled", atMs: clock.nowMs(), node: self, lateMs });
     },
   });
-  const isBygone = (member: Member): boolean =>
+  // Whether the member died or left so long ago that it no longer gets gossip.
+  const isLongGone = (member: Member): boolean =>
     member.isGone && clock.nowMs() - member.sinceMs >= settings.gossipToTheDeadMs;
   const keepsOrder = probes.isPlanted("order-kept");
-  const list = new MemberList({ self, random: random.split("order"), isBygone, keepsOrder });
+  const list = new MemberList({ self, random: random.split("order"), isLongGone, keepsOrder });
   const boot =
-    (Math.max(0, Math.floor(clock.wallMs())) % BOOT_TIME_BOUND) * BOOT_CHANCE_BOUND +
-    random.split("boot").nextBelow(BOOT_CHANCE_BOUND);
+    (Math.max(0, Math.floor(clock.wallMs())) % BOOT_TIME_BOUND) * BOOT_RANDOM_BOUND +
+    random.split("boot").nextBelow(BOOT_RANDOM_BOUND);
   const gossip = { runtime: { clock, probes, random: random.split("gossip") } };
   const outbox = new Outbox({ ...gossip, settings, timers, list, self, cluster, boot, send });
   let number = random.nextBelow(2 ** 32);
   return {
-    ...{ self, boot, settings, timers, list, awareness, outbox, onEvent },
+    self,
+    boot,
+    settings,
+    timers,
+    list,
+    awareness,
+    outbox,
+    onEvent,
     runtime: { clock, probes, random: random.split("moments") },
     nextNumber: () => ++number,
   };

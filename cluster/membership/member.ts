@@ -2,7 +2,7 @@
 
 import type { NodeClock, NodeId, NodeTimers, RandomStream } from "../runtime.ts";
 import type { HeartbeatArrivals } from "./phi-accrual.ts";
-import { remainingSuspicionMs, type SuspicionSpan } from "./settings.ts";
+import { computeRemainingSuspicionMs, type SuspicionTimeouts } from "./settings.ts";
 
 /**
  * The precedence of states at the same incarnation: the higher number wins. A higher incarnation
@@ -16,7 +16,7 @@ export interface MemberView {
   readonly node: NodeId;
   readonly state: MemberState;
   readonly incarnation: number;
-  /** The number of the member's process. */
+  /** The id of the member's process, which changes with every restart. */
   readonly boot: number;
   readonly meta: Uint8Array;
   /** When the state changed, by the monotonic clock. */
@@ -37,7 +37,7 @@ export class Member {
   /** Phi accrual only: counts the member's heartbeats within the incarnation. */
   heartbeat = 0;
   arrivals: HeartbeatArrivals | undefined = undefined;
-  /** Phi accrual only: this node's own verdict, which is not gossiped. */
+  /** Phi accrual only: the member's heartbeat is overdue on this node. This is not gossiped. */
   isSilent = false;
 
   constructor(node: NodeId, incarnation: number, boot: number, meta: Uint8Array, nowMs: number) {
@@ -58,7 +58,7 @@ export class Member {
     return this.state === "dead" || this.state === "left";
   }
 
-  view(): MemberView {
+  toView(): MemberView {
     const { node, incarnation, boot, meta, sinceMs } = this;
     const state = this.isSilent && !this.isGone ? "dead" : this.state;
     return { node, state, incarnation, boot, meta, sinceMs };
@@ -67,9 +67,9 @@ export class Member {
 
 // All members that this node knows, including itself, and the order in which they are probed.
 //
-// Steps of `nextToProbe`: members are probed round robin. After each round, those that died long
-// ago are removed from the order, and it is shuffled (SWIM, section 4.3). New members get a random
-// position.
+// `nextToProbe` returns the members in round-robin order. After each round, members that died long
+// ago are removed from the order, and the order is shuffled (SWIM, section 4.3). New members get a
+// random position.
 //
 // Invariants:
 //  I1. A member that stays in the order is probed within 2n - 1 probes: at worst, it is first in
@@ -78,14 +78,19 @@ export class Member {
 interface MemberListParts {
   readonly self: NodeId;
   readonly random: RandomStream;
-  /** Whether the member is removed from the order at the next round. */
-  readonly isBygone: (member: Member) => boolean;
-  /** A planted bug: the order is never shuffled, and new members come last. */
+  /**
+   * Whether the member died or left so long ago that it is removed from the order at the next
+   * round.
+   */
+  readonly isLongGone: (member: Member) => boolean;
+  /**
+   * A bug planted to test the simulator: the order is never shuffled, and new members come last.
+   */
   readonly keepsOrder: boolean;
 }
 
 /** The number of random draws per requested member. */
-const DRAWS = 8;
+const DRAWS_PER_MEMBER = 8;
 
 export class MemberList {
   readonly #parts: MemberListParts;
@@ -113,33 +118,33 @@ export class MemberList {
 
   add(member: Member): void {
     this.#byNode.set(member.node, member);
-    this.#place(member);
+    this.#insertAtRandom(member);
   }
 
-  /** Puts a returned member back into the order, if it was removed. */
+  /** Puts a member that is alive again back into the probe order, if it was removed. */
   revive(member: Member): void {
-    if (!this.#order.includes(member)) this.#place(member);
+    if (!this.#order.includes(member)) this.#insertAtRandom(member);
   }
 
-  #place(member: Member): void {
+  #insertAtRandom(member: Member): void {
     const { random, keepsOrder } = this.#parts;
     const order = this.#order;
     order.push(member);
     if (keepsOrder) return;
-    const place = random.nextBelow(order.length);
-    order[order.length - 1] = order[place]!;
-    order[place] = member;
+    const index = random.nextBelow(order.length);
+    order[order.length - 1] = order[index]!;
+    order[index] = member;
   }
 
   remove(member: Member): void {
     this.#byNode.delete(member.node);
-    const at = this.#order.indexOf(member);
-    if (at >= 0) this.#order.splice(at, 1);
+    const index = this.#order.indexOf(member);
+    if (index >= 0) this.#order.splice(index, 1);
   }
 
-  /** Undefined when there is no member to probe. */
+  /** Returns the next member to probe, or undefined if there is none. */
   nextToProbe(): Member | undefined {
-    for (let looks = this.#order.length; looks >= 0; looks--) {
+    for (let remaining = this.#order.length; remaining >= 0; remaining--) {
       if (this.#next >= this.#order.length) this.#beginRound();
       const member = this.#order[this.#next++];
       if (member !== undefined && !member.isGone && member.node !== this.#parts.self) {
@@ -149,36 +154,36 @@ export class MemberList {
     return undefined;
   }
 
-  /** Up to `count` random other members that satisfy `isMeant`; none only if none exists. */
-  draw(count: number, isMeant: (member: Member) => boolean): Member[] {
+  /** Returns up to `count` random other members that satisfy `filter`; at least one if any does. */
+  pickRandom(count: number, filter: (member: Member) => boolean): Member[] {
     const { random, self } = this.#parts;
     const order = this.#order;
-    const isOne = (it: Member): boolean => it.node !== self && isMeant(it);
+    const isCandidate = (it: Member): boolean => it.node !== self && filter(it);
     const drawn: Member[] = [];
     // Random draws may miss, so a short list is searched completely.
-    const drawsMax = order.length <= DRAWS * count ? 0 : DRAWS * count;
+    const drawsMax = order.length <= DRAWS_PER_MEMBER * count ? 0 : DRAWS_PER_MEMBER * count;
     for (let draws = 0; draws < drawsMax && drawn.length < count; draws++) {
       const member = order[random.nextBelow(order.length)]!;
-      if (isOne(member) && !drawn.includes(member)) drawn.push(member);
+      if (isCandidate(member) && !drawn.includes(member)) drawn.push(member);
     }
     if (drawn.length > 0) return drawn;
-    const meant = order.filter(isOne);
-    shuffle(meant, random);
-    return meant.slice(0, count);
+    const candidates = order.filter(isCandidate);
+    shuffle(candidates, random);
+    return candidates.slice(0, count);
   }
 
   #beginRound(): void {
     this.#next = 0;
-    this.#order.length = moveLast(this.#order, this.#parts.isBygone);
+    this.#order.length = moveToEnd(this.#order, this.#parts.isLongGone);
     if (!this.#parts.keepsOrder) shuffle(this.#order, this.#parts.random);
   }
 }
 
 /** Moves matching items to the end, and returns the index of the first of them. */
-function moveLast<Item>(items: Item[], isBygone: (item: Item) => boolean): number {
+function moveToEnd<Item>(items: Item[], shouldMove: (item: Item) => boolean): number {
   let end = items.length;
   for (let i = 0; i < end; ) {
-    if (!isBygone(items[i]!)) {
+    if (!shouldMove(items[i]!)) {
       i++;
       continue;
     }
@@ -200,8 +205,9 @@ function shuffle<Item>(items: Item[], random: RandomStream): void {
   }
 }
 
-// The time that a suspect has to refute (Lifeguard L2). It begins at the maximum, since the accuser
-// itself may be unhealthy, and shrinks to the minimum as others confirm the suspicion.
+// The time that a suspect has to refute (Lifeguard's local health aware suspicion). It begins at
+// the maximum, since the accuser itself may be unhealthy, and shrinks to the minimum as other
+// members confirm the suspicion.
 //
 // Invariants:
 //  I2. Each member confirms at most once, and the first accuser does not count.
@@ -213,7 +219,7 @@ interface SuspicionParts {
   readonly timers: NodeTimers;
   /** The first accuser. */
   readonly by: NodeId;
-  readonly span: SuspicionSpan;
+  readonly span: SuspicionTimeouts;
   readonly onTimeout: () => void;
 }
 
@@ -223,7 +229,7 @@ export class Suspicion {
   readonly #confirmedBy: Set<NodeId>;
   #cancelTimer: () => void;
   #isExtended = false;
-  /** Whether the suspect got its last ping before it is declared dead (beliefs.ts). */
+  /** Whether the suspect has been sent its final ping before being declared dead (beliefs.ts). */
   wasWarned = false;
 
   constructor(parts: SuspicionParts) {
@@ -234,7 +240,7 @@ export class Suspicion {
     this.#cancelTimer = parts.timers.after(needed < 1 ? minMs : maxMs, parts.onTimeout);
   }
 
-  /** Counts a confirmation. False when it changes nothing (I2, I3). */
+  /** Counts a confirmation. Returns false if it changes nothing (I2, I3). */
   confirm(by: NodeId): boolean {
     const { span, clock, timers, onTimeout } = this.#parts;
     const confirmations = this.#confirmedBy.size - 1;
@@ -242,7 +248,7 @@ export class Suspicion {
     this.#confirmedBy.add(by);
     if (this.#isExtended) return true;
     const elapsedMs = clock.nowMs() - this.#sinceMs;
-    const leftMs = remainingSuspicionMs(confirmations + 1, elapsedMs, span);
+    const leftMs = computeRemainingSuspicionMs(confirmations + 1, elapsedMs, span);
     this.#cancelTimer();
     // `onTimeout` never runs within this call, as the caller is in the middle of a change.
     this.#cancelTimer = timers.after(Math.max(0, leftMs), onTimeout);

@@ -1,18 +1,20 @@
-// The members of the cluster, and which of them are up: SWIM with Lifeguard, or heartbeats with a
-// phi accrual detector. Its parts:
+// Tracks the members of the cluster, and which of them are up, using SWIM with Lifeguard, or
+// heartbeats with a phi accrual detector. The components:
 //
-//   beliefs.ts      the believed state of each member, and which message overrides it
-//   prober.ts       detects failures by probes       heartbeats.ts   the same by phi accrual
-//   gossip.ts       spreads news                     push-pull.ts    exchanges whole lists
+//   beliefs.ts      this node's view of each member, and which messages override it
+//   prober.ts       detects failures by probes
+//   heartbeats.ts   detects failures by phi accrual
+//   gossip.ts       spreads updates
+//   push-pull.ts    exchanges complete member lists
 //   joining.ts      admits members
 //
 // Invariants:
 //  I1. A malformed message changes nothing.
-//  I2. A process that was not admitted knows no members and gets no rumours.
-//  I3. Before `start` and after the end, messages are ignored and none are sent.
+//  I2. A process that has not been admitted has no other members in its list and gets no rumours.
+//  I3. Before `start` and after `stop`, messages are ignored and none are sent.
 //
-// Downside: members are not authenticated. A malicious one can have others declared dead, so every
-// process that can reach the port must be trusted.
+// Downside: members are not authenticated. A malicious member can have others declared dead, so
+// every process that can reach the port must be trusted.
 
 import assert from "node:assert";
 import type { NodeId, Runtime } from "../runtime.ts";
@@ -23,7 +25,7 @@ import { Heartbeats } from "./heartbeats.ts";
 import { hashName, IncarnationFile } from "./incarnation-file.ts";
 import { Joining } from "./joining.ts";
 import type { MemberView } from "./member.ts";
-import { createContext, type MemberContext } from "./member-context.ts";
+import { createMemberContext, type MemberContext } from "./member-context.ts";
 import {
   type Datagram,
   type Detector,
@@ -35,15 +37,15 @@ import {
 } from "./member-messages.ts";
 import { Prober } from "./prober.ts";
 import { PushPull } from "./push-pull.ts";
-import { membershipSettings, type Profile, type SwimSettings } from "./settings.ts";
+import { type Profile, resolveMembershipSettings, type SwimSettings } from "./settings.ts";
 
 export interface MembershipParts {
   readonly runtime: Pick<Runtime, "nodeId" | "clock" | "timers" | "random" | "files" | "probes">;
-  /** Letters, digits and "._-", at most 64. Messages of other clusters are refused. */
+  /** The cluster's name: at most 64 letters, digits and "._-". Other clusters are refused. */
   readonly cluster: string;
-  /** The folder of a small file; created when it is missing. */
+  /** The folder of the incarnation file; created if it is missing. */
   readonly dir: string;
-  /** The nodes to ask first; may include this node. */
+  /** The nodes to contact first; may include this node. */
   readonly seeds: readonly NodeId[];
   /** Timings for a kind of network. Default: "lan". */
   readonly profile?: Profile;
@@ -52,7 +54,7 @@ export interface MembershipParts {
   /** Sends a datagram, which may be lost, duplicated or delayed. */
   send(to: NodeId, payload: Uint8Array): void;
   readonly onEvent: (event: MembershipEvent) => void;
-  /** Called when another process has this node's name, and this one has stopped. */
+  /** Called after this process has stopped because another process has its node name. */
   readonly onBanned?: () => void;
   /** The metadata of this node, at most 128 bytes. */
   readonly meta: () => Uint8Array;
@@ -60,13 +62,22 @@ export interface MembershipParts {
   readonly onMeta: (node: NodeId, meta: Uint8Array) => void;
 }
 
-/** Handled before admission; the other parts mention members that the process does not know. */
-const FOR_OUTSIDERS = new Set<Part["kind"]>(["ping", "ack", "welcome", "refused", "exchange"]);
-/** A leaving node waits at most this many probe intervals until the others know. */
+/**
+ * The kinds of message parts that are handled before admission. All other kinds refer to members
+ * that this node does not know yet.
+ */
+const KINDS_BEFORE_ADMISSION = new Set<Part["kind"]>([
+  "ping",
+  "ack",
+  "welcome",
+  "refused",
+  "exchange",
+]);
+/** A leaving node waits at most this many probe intervals for its departure to spread. */
 const LEAVE_INTERVALS = 5;
 
-/** Exists between `start` and the end. */
-interface Running {
+/** The components that exist between `start` and `stop`. */
+interface RunningComponents {
   readonly context: MemberContext;
   readonly beliefs: Beliefs;
   readonly pushPull: PushPull;
@@ -81,26 +92,26 @@ export class Membership implements Liveness {
   readonly #detector: Detector;
   readonly #cluster: number;
   readonly #listeners: ((node: NodeId, isUp: boolean) => void)[] = [];
-  #running: Running | undefined;
+  #running: RunningComponents | undefined;
   #wasStarted = false;
   /** Ends the wait of a node that is leaving. */
   #endLeave: (() => void) | undefined;
 
   /** @throws ClusterError CLUSTER_SETTINGS */
   constructor(parts: MembershipParts) {
-    assert(NODE_NAME.test(parts.cluster), "a cluster's name is letters, digits and ._-");
+    assert(NODE_NAME.test(parts.cluster), "a cluster name must be letters, digits and ._-");
     this.#parts = parts;
-    this.#settings = membershipSettings(parts.profile);
+    this.#settings = resolveMembershipSettings(parts.profile);
     this.#detector = parts.detector ?? "swim";
     this.#cluster = hashName(parts.cluster);
   }
 
   /**
-   * Starts without waiting for other members; a `joined` event follows when one has answered. May
-   * be called once. Throws EngineError when the incarnation can be neither read nor written.
+   * Starts without waiting for other members; a `joined` event follows when a member has responded.
+   * May be called once. Throws EngineError when the incarnation can be neither read nor written.
    */
   async start(): Promise<void> {
-    assert(!this.#wasStarted, "it starts once");
+    assert(!this.#wasStarted, "membership has already been started");
     this.#wasStarted = true;
     const running = this.#open();
     this.#running = running;
@@ -122,7 +133,7 @@ export class Membership implements Liveness {
     running?.context.outbox.stop();
   }
 
-  /** Gossips that this node leaves, waits for the news to spread if others remain, and stops. */
+  /** Gossips that this node is leaving, waits for that to spread if others are up, and stops. */
   leave(): Promise<void> {
     const running = this.#running;
     return new Promise((resolve) => {
@@ -144,7 +155,7 @@ export class Membership implements Liveness {
     });
   }
 
-  /** True for this node while it takes part, and for suspects until they time out. */
+  /** True for this node while it is running, and for suspects until they time out. */
   isUp(node: NodeId): boolean {
     return this.#running?.context.list.get(node)?.isUp === true;
   }
@@ -153,9 +164,9 @@ export class Membership implements Liveness {
     this.#listeners.push(listener);
   }
 
-  /** All known members, including this node; none before `start` and after the end. */
+  /** Returns all known members, including this node; empty before `start` and after `stop`. */
   members(): readonly MemberView[] {
-    return [...(this.#running?.context.list.all() ?? [])].map((member) => member.view());
+    return [...(this.#running?.context.list.all() ?? [])].map((member) => member.toView());
   }
 
   /** Gossips new metadata. */
@@ -170,113 +181,133 @@ export class Membership implements Liveness {
     if (running === undefined) return;
     const isForeign = datagram.cluster !== this.#cluster;
     if (isForeign && !this.#parts.runtime.probes.isPlanted("foreign-taken")) {
-      running.joining.takeForeign(from, datagram);
+      running.joining.handleForeign(from, datagram);
       return;
     }
     const [first] = datagram.parts;
     if (first?.kind === "join") {
-      const admit = (): void => this.#take(running, from, datagram, true);
-      running.joining.takeJoin(from, datagram.boot, first, admit);
+      const admit = (): void => this.#handleDatagram(running, from, datagram, true);
+      running.joining.handleJoin(from, datagram.boot, first, admit);
       return;
     }
-    this.#take(running, from, datagram, running.joining.isJoined);
+    this.#handleDatagram(running, from, datagram, running.joining.isJoined);
   }
 
-  #take(running: Running, from: NodeId, datagram: Datagram, isHeard: boolean): void {
+  #handleDatagram(
+    running: RunningComponents,
+    from: NodeId,
+    datagram: Datagram,
+    isAdmitted: boolean,
+  ): void {
+    // True for the member list sent to a joining node, whose entries need not be gossiped.
     let isQuiet = false;
     for (const part of datagram.parts) {
       // The previous part may have stopped this process.
       if (this.#running !== running) return;
-      if (!isHeard && !FOR_OUTSIDERS.has(part.kind)) continue;
+      if (!isAdmitted && !KINDS_BEFORE_ADMISSION.has(part.kind)) continue;
       switch (part.kind) {
         case "exchange":
           isQuiet = part.list === "welcome";
-          if (part.list === "request") running.pushPull.answer(from);
+          if (part.list === "request") running.pushPull.respond(from);
           break;
         case "welcome":
-          if (!running.joining.takeWelcome(from, part)) return;
-          isHeard = true;
+          if (!running.joining.handleWelcome(from, part)) return;
+          isAdmitted = true;
           break;
         case "state":
-          running.beliefs.hearState(part, from, isQuiet);
+          running.beliefs.handleState(part, from, isQuiet);
           break;
         default:
-          this.#takePart(running, from, datagram, part);
+          this.#handlePart(running, from, datagram, part);
       }
     }
   }
 
-  #takePart(running: Running, from: NodeId, datagram: Datagram, part: Part): void {
+  #handlePart(running: RunningComponents, from: NodeId, datagram: Datagram, part: Part): void {
     const { beliefs, prober, joining, heartbeats, context } = running;
     switch (part.kind) {
       case "ping":
         this.#answerPing(running, from, datagram, part.number);
         break;
       case "pingRequest":
-        prober.takeRequest(from, part.number, part.target);
+        prober.handlePingRequest(from, part.number, part.target);
         break;
       case "ack":
-        if (!prober.takeAck(part.number)) joining.takeAck(part.number, datagram.boot);
+        if (!prober.handleAck(part.number)) joining.handleAck(part.number, datagram.boot);
         break;
       case "nack":
-        prober.takeNack(part.number);
+        prober.handleNack(part.number);
         break;
       case "alive":
-        beliefs.hearAlive(part, from);
+        beliefs.handleAlive(part, from);
         break;
       case "suspect":
-        beliefs.hearSuspect(part, from);
+        beliefs.handleSuspect(part, from);
         break;
       case "dead":
-        beliefs.hearDead(part, from);
+        beliefs.handleDead(part, from);
         break;
       case "refused":
-        joining.takeRefused(from, part);
+        joining.handleRefused(from, part);
         break;
       case "beats":
-        heartbeats?.take(from, part);
+        heartbeats?.handleBeats(from, part);
         break;
       case "want": {
         const known = part.nodes.map((it) => context.list.get(it));
-        const words = known.flatMap((it) => (it === undefined ? [] : [encodeBelief(it)]));
-        if (words.length > 0) context.outbox.tellMany(from, { first: [], others: [] }, words);
+        const states = known.flatMap((it) => (it === undefined ? [] : [encodeBelief(it)]));
+        if (states.length > 0) context.outbox.sendList(from, { first: [], others: [] }, states);
       }
     }
   }
 
-  /** Answers a ping. A member with an unknown process or incarnation is asked for its state. */
-  #answerPing({ context }: Running, from: NodeId, datagram: Datagram, number: number): void {
+  /** Acknowledges a ping, and requests the sender's state if its boot id or incarnation is new. */
+  #answerPing(
+    { context }: RunningComponents,
+    from: NodeId,
+    datagram: Datagram,
+    number: number,
+  ): void {
     const ack = encodePart({ kind: "ack", number });
     const known = context.list.get(from);
-    const isNews = known?.boot !== datagram.boot || datagram.incarnation > known.incarnation;
-    if (isNews) context.outbox.tell(from, ack, encodePart({ kind: "want", nodes: [from] }));
-    else context.outbox.tell(from, ack);
+    const isOutdated = known?.boot !== datagram.boot || datagram.incarnation > known.incarnation;
+    if (isOutdated)
+      context.outbox.sendWithRumours(from, ack, encodePart({ kind: "want", nodes: [from] }));
+    else context.outbox.sendWithRumours(from, ack);
   }
 
   #meta(): Uint8Array {
     const meta = this.#parts.meta();
-    assert(meta.length <= META_BYTES_MAX, `a node says at most ${META_BYTES_MAX} bytes of itself`);
+    assert(meta.length <= META_BYTES_MAX, `node metadata must be at most ${META_BYTES_MAX} bytes`);
     return meta.slice();
   }
 
-  #open(): Running {
+  #open(): RunningComponents {
     const { runtime, dir } = this.#parts;
     const { nodeId, files } = runtime;
     const file = new IncarnationFile({ files, dir, node: nodeId });
-    const context = createContext(this.#parts, this.#settings, this.#cluster);
-    const onUp = (node: NodeId, isUp: boolean): void => this.#changed(node, isUp);
+    const context = createMemberContext(this.#parts, this.#settings, this.#cluster);
+    const onUp = (node: NodeId, isUp: boolean): void => this.#handleLivenessChange(node, isUp);
     const beliefs: Beliefs = new Beliefs({
-      ...{ context, file, onUp, meta: this.#meta(), onMeta: this.#parts.onMeta },
-      onNews: (member) => heartbeats?.heard(member),
-      onReturn: (member) => pushPull.reunite(member),
-      onRival: (boot) => joining.takeRival(boot),
+      context,
+      file,
+      onUp,
+      meta: this.#meta(),
+      onMeta: this.#parts.onMeta,
+      onIncarnation: (member) => heartbeats?.recordIncarnation(member),
+      onReturn: (member) => pushPull.syncWithRevived(member),
+      onDuplicateName: (boot) => joining.handleDuplicateName(boot),
     });
     const isPhi = this.#detector === "phi";
     const heartbeats = isPhi ? new Heartbeats(context, beliefs.self, onUp) : undefined;
     const pushPull = new PushPull(context, beliefs);
     const joining = new Joining({
-      ...{ context, beliefs, pushPull, detector: this.#detector },
-      ...{ cluster: this.#parts.cluster, seeds: this.#parts.seeds },
+      context,
+      beliefs,
+      pushPull,
+      detector: this.#detector,
+      cluster: this.#parts.cluster,
+      seeds: this.#parts.seeds,
       onBanned: () => {
         this.stop();
         this.#parts.onBanned?.();
@@ -286,16 +317,17 @@ export class Membership implements Liveness {
     return { context, beliefs, pushPull, joining, prober, heartbeats };
   }
 
-  #changed(node: NodeId, isUp: boolean): void {
+  #handleLivenessChange(node: NodeId, isUp: boolean): void {
     for (const listener of this.#listeners) listener(node, isUp);
     const running = this.#running;
     if (!this.#endLeave || !running || isUp) return;
-    // A member that is leaving gets no more gossip, but waits to hear that this node leaves.
-    running.context.outbox.tell(node, encodeBelief(running.beliefs.self));
-    // That message may have completed this node's leave.
+    // A member that is leaving too gets no more gossip, and may be waiting for this node. Notify it
+    // directly that this node is leaving.
+    running.context.outbox.sendWithRumours(node, encodeBelief(running.beliefs.self));
+    // If that member was the last one up, there is nothing left to wait for.
     if (isAlone(running)) this.#endLeave?.();
   }
 }
 
-const isAlone = ({ context }: Running): boolean =>
-  context.list.draw(1, (it) => it.isUp).length === 0;
+const isAlone = ({ context }: RunningComponents): boolean =>
+  context.list.pickRandom(1, (it) => it.isUp).length === 0;

@@ -1,4 +1,4 @@
-// The timings of membership. The three profiles are those of memberlist for a LAN, a WAN and a
+// The timings of membership. The three profiles are memberlist's profiles for a LAN, a WAN and a
 // single machine; settings that memberlist does not have are marked.
 
 import { ClusterError } from "../errors.ts";
@@ -6,7 +6,9 @@ import { ClusterError } from "../errors.ts";
 export interface SwimSettings {
   /** The time between probes on a healthy node, and between heartbeats. */
   readonly probeIntervalMs: number;
-  /** After this time without an answer, other members are asked to ping. Less than the interval. */
+  /**
+   * The wait for an ack before other members are asked to ping. Must be below the probe interval.
+   */
   readonly probeTimeoutMs: number;
   /** The number of other members that are asked to ping. */
   readonly indirectChecks: number;
@@ -19,31 +21,38 @@ export interface SwimSettings {
   readonly suspicionMult: number;
   /** A suspicion without confirmations lasts this many times the minimum. */
   readonly suspicionMaxMult: number;
-  /** The time between exchanges of whole lists. It grows with more than 32 members. */
+  /** The time between exchanges of complete member lists. It grows above 32 members. */
   readonly pushPullIntervalMs: number;
-  /** A member that died less than this ago still gets gossip, so that it can refute. */
+  /** A dead member still gets gossip for this long, so that it can refute its death. */
   readonly gossipToTheDeadMs: number;
   /** Exclusive limit of the health score. */
   readonly awarenessMax: number;
-  /** The time between pings to dead members (ours: memberlist never contacts them again). */
+  /**
+   * The time between pings to dead members (not in memberlist, which never contacts them again).
+   */
   readonly reconnectIntervalMs: number;
-  /** A member is forgotten when it has been dead or left for this long (as in Serf). */
+  /** A member is removed this long after it died or left (as in Serf). */
   readonly reapMs: number;
-  /** A timer that is late by this share of the probe interval counts as a stall (ours). */
+  /** A timer that is late by this fraction of the probe interval is a stall (not in memberlist). */
   readonly stallShare: number;
-  /** A node may not join if the wall clocks differ by more than this (ours). */
+  /** A node may not join if the wall clocks differ by more than this (not in memberlist). */
   readonly clockApartMaxMs: number;
   /** The maximum length of a datagram. */
   readonly datagramBytes: number;
   /** The maximum number of queued rumours; those sent most often are dropped first. */
   readonly queueMax: number;
-  /** A member counts as down above this phi; 8 means one mistake in 10^8, if the model holds. */
+  /**
+   * A member counts as down above this phi; 8 means one false alarm in 10^8, if the model holds.
+   */
   readonly phiThreshold: number;
   /** The distribution of the intervals between heartbeats: as in Cassandra, or as in Akka. */
   readonly phiModel: "exponential" | "normal";
   /** The number of heartbeats remembered per node. */
   readonly phiWindow: number;
-  /** The time without verdicts after a stall of this node, in probe intervals (as in Cassandra). */
+  /**
+   * After a stall of this node, failure detection pauses for this many probe intervals (as in
+   * Cassandra).
+   */
   readonly phiPauseIntervals: number;
 }
 
@@ -77,16 +86,24 @@ const PROFILES: Readonly<Record<"lan" | "wan" | "local", SwimSettings>> = {
   lan: LAN,
   wan: {
     ...LAN,
-    ...{ probeIntervalMs: 5000, probeTimeoutMs: 3000 },
-    ...{ gossipIntervalMs: 500, gossipNodes: 4 },
-    ...{ suspicionMult: 6, pushPullIntervalMs: 60_000, gossipToTheDeadMs: 60_000 },
+    probeIntervalMs: 5000,
+    probeTimeoutMs: 3000,
+    gossipIntervalMs: 500,
+    gossipNodes: 4,
+    suspicionMult: 6,
+    pushPullIntervalMs: 60_000,
+    gossipToTheDeadMs: 60_000,
     reconnectIntervalMs: 30_000,
   },
   local: {
     ...LAN,
-    ...{ probeTimeoutMs: 200, indirectChecks: 1 },
-    ...{ gossipIntervalMs: 100, retransmitMult: 2, suspicionMult: 3 },
-    ...{ pushPullIntervalMs: 15_000, gossipToTheDeadMs: 15_000 },
+    probeTimeoutMs: 200,
+    indirectChecks: 1,
+    gossipIntervalMs: 100,
+    retransmitMult: 2,
+    suspicionMult: 3,
+    pushPullIntervalMs: 15_000,
+    gossipToTheDeadMs: 15_000,
     reconnectIntervalMs: 5000,
   },
 };
@@ -100,32 +117,37 @@ export type Profile = keyof typeof PROFILES | Partial<SwimSettings>;
  * Completes a profile; missing settings are those of "lan".
  * @throws ClusterError CLUSTER_SETTINGS for a number out of range
  */
-export function membershipSettings(profile: Profile = "lan"): SwimSettings {
+export function resolveMembershipSettings(profile: Profile = "lan"): SwimSettings {
   const settings = typeof profile === "string" ? PROFILES[profile] : { ...LAN, ...profile };
   for (const [name, value] of Object.entries(settings)) {
     if (typeof value !== "number") continue;
-    if (!(value > 0)) refuse(`${name} is ${value}: it must be above 0`);
+    if (!(value > 0)) throwSettingsError(`${name} must be greater than 0, got ${value}`);
   }
   const { probeIntervalMs, probeTimeoutMs, datagramBytes, stallShare, phiModel } = settings;
   if (probeTimeoutMs >= probeIntervalMs) {
-    refuse(`probeTimeoutMs is ${probeTimeoutMs}: it must be below probeIntervalMs`);
+    throwSettingsError(`probeTimeoutMs must be less than probeIntervalMs, got ${probeTimeoutMs}`);
   }
-  // A stall that hides the answer to a ping must be noticed before the probe ends.
+  // A stall that delays the ack of a ping must be detected before the probe ends.
   const stallShareMax = 1 - probeTimeoutMs / probeIntervalMs;
   if (stallShare >= stallShareMax) {
-    refuse(`stallShare is ${stallShare}: with these times it must be below ${stallShareMax}`);
+    throwSettingsError(
+      `stallShare must be less than ${stallShareMax} (1 - ` +
+        `probeTimeoutMs / probeIntervalMs), got ${stallShare}`,
+    );
   }
   if (datagramBytes < DATAGRAM_BYTES_MIN) {
-    refuse(`datagramBytes is ${datagramBytes}: it must be at least ${DATAGRAM_BYTES_MIN}`);
+    throwSettingsError(
+      `datagramBytes must be at least ${DATAGRAM_BYTES_MIN}, got ${datagramBytes}`,
+    );
   }
   if (phiModel !== "exponential" && phiModel !== "normal") {
-    refuse(`phiModel is ${phiModel}: it must be "exponential" or "normal"`);
+    throwSettingsError(`phiModel must be "exponential" or "normal", got ${phiModel}`);
   }
   return settings;
 }
 
-function refuse(what: string): never {
-  throw new ClusterError("CLUSTER_SETTINGS", `membership: ${what}`);
+function throwSettingsError(problem: string): never {
+  throw new ClusterError("CLUSTER_SETTINGS", `membership: ${problem}`);
 }
 
 // The formulas of SWIM and Lifeguard, as memberlist computes them: the timeout of a suspicion, the
@@ -137,38 +159,44 @@ function refuse(what: string): never {
 const PUSH_PULL_MEMBERS = 32;
 
 /** The minimum timeout of a suspicion among `members`; the factor is truncated to thousandths. */
-export function suspicionTimeoutMs(mult: number, members: number, intervalMs: number): number {
+export function computeSuspicionTimeoutMs(
+  mult: number,
+  members: number,
+  intervalMs: number,
+): number {
   const scale = Math.max(1, Math.log10(Math.max(1, members)));
   return (mult * Math.floor(scale * 1000) * intervalMs) / 1000;
 }
 
 /** The number of times that each member sends a rumour. */
-export function retransmitLimit(mult: number, members: number): number {
+export function computeRetransmitLimit(mult: number, members: number): number {
   return mult * Math.ceil(Math.log10(members + 1));
 }
 
-/** The interval between exchanges of whole lists, which cost more with more members. */
-export function pushPullIntervalOf(intervalMs: number, members: number): number {
+/** The interval between exchanges of complete lists, which grows with the size of the list. */
+export function computePushPullInterval(intervalMs: number, members: number): number {
   if (members <= PUSH_PULL_MEMBERS) return intervalMs;
   const doublings = Math.ceil(Math.log2(members) - Math.log2(PUSH_PULL_MEMBERS));
   return intervalMs * (doublings + 1);
 }
 
-export interface SuspicionSpan {
+export interface SuspicionTimeouts {
   readonly minMs: number;
   readonly maxMs: number;
   /** The number of confirmations that reduce the time to the minimum; with 0 it starts there. */
   readonly needed: number;
 }
 
-/** The remaining time of a suspicion after `elapsedMs`; negative when it is over (Lifeguard L2). */
-export function remainingSuspicionMs(
+/**
+ * The remaining time of a suspicion after `elapsedMs`, by Lifeguard; negative if it has expired.
+ */
+export function computeRemainingSuspicionMs(
   confirmations: number,
   elapsedMs: number,
-  { needed, minMs, maxMs }: SuspicionSpan,
+  { needed, minMs, maxMs }: SuspicionTimeouts,
 ): number {
   if (needed < 1) return minMs - elapsedMs;
-  const share = Math.log(confirmations + 1) / Math.log(needed + 1);
-  const timeoutMs = Math.floor(maxMs - share * (maxMs - minMs));
+  const fraction = Math.log(confirmations + 1) / Math.log(needed + 1);
+  const timeoutMs = Math.floor(maxMs - fraction * (maxMs - minMs));
   return Math.max(timeoutMs, minMs) - elapsedMs;
 }

@@ -1,8 +1,8 @@
-// The preview of a change of the ring: the next ring, how much of it moves, and which copies are
+// Plans and previews a ring change: the next ring, how much data moves, and which replicas are
 // lost.
 
 import { ClusterError } from "../errors.ts";
-import { type Keyspace, mostReplicas } from "../keyspace.ts";
+import { computeMaxReplicas, type Keyspace } from "../keyspace.ts";
 import { fixedPartitions } from "../ring/fixed-partitions.ts";
 import { type Imbalance, idealShare, movedShare, plan, type RingPlan } from "../ring/plan.ts";
 import { PreferenceLists } from "../ring/preference-list.ts";
@@ -17,17 +17,19 @@ import {
 import type { RingStrategy, Violations } from "../ring/strategy.ts";
 import type { NodeId, RandomStream } from "../runtime.ts";
 import { NODE_NAME } from "../wire/bytes.ts";
-import { type Ownership, type RingChange, votersFor } from "./ownership.ts";
+import { chooseRegisterVoters, type Ownership, type RingChange } from "./ownership.ts";
 
 export interface ChangePreview {
   /** All nodes of the next ring, sorted by id. */
   readonly nodes: readonly RingNode[];
-  /** The share of all positions that get another owner, 0 to 1, and the lowest possible share. */
+  /**
+   * The fraction of ring positions that change owner, 0 to 1; `idealShare` is the least possible.
+   */
   readonly movedShare: number;
   readonly idealShare: number;
   readonly imbalance: Imbalance;
   readonly violations: Violations;
-  /** The losses that `force` accepts, in sentences; usually empty. */
+  /** Descriptions of the losses that `force` accepted; usually empty. */
   readonly losses: readonly string[];
 }
 
@@ -38,75 +40,81 @@ export function planChange(
   request: ChangeRequest,
   random: RandomStream,
 ): { readonly change: RingChange; readonly preview: ChangePreview } {
-  const nodes = nodesAfter(ring, request);
+  const nodes = computeNextNodes(ring, request);
   const { gone = [], force = false } = request;
   if (!force) checkCentres(ring, nodes, keyspaces);
   const losses = checkLosses(ring, keyspaces, nodes, request);
-  const { moves, imbalance, violations, ring: next } = planned(ring, nodes, keyspaces, random);
-  if (next === ring) throw refusal("the ring is like that already: nothing would change");
+  const { moves, imbalance, violations, ring: next } = planRing(ring, nodes, keyspaces, random);
+  if (next === ring) throw createChangeError("the request would not change the ring");
   const shares = { movedShare: movedShare(moves), idealShare: idealShare(ring.nodes, nodes) };
   return {
-    change: { ring: next, voters: votersFor(next, voters), gone },
+    change: { ring: next, voters: chooseRegisterVoters(next, voters), gone },
     preview: { nodes, ...shares, imbalance, violations, losses },
   };
 }
 
-/** Refuses new nodes in a data centre without replicas, where they would hold no data. */
+/** Rejects new nodes in a data centre without replicas, where they would hold no data. */
 function checkCentres(
   ring: Ring,
   nodes: readonly RingNode[],
   keyspaces: readonly Keyspace[],
 ): void {
-  const most = mostReplicas(keyspaces);
+  const maxReplicas = computeMaxReplicas(keyspaces);
   const before = new Set(ring.nodes.map(({ id }) => id));
   for (const { id, dc } of nodes) {
-    if (before.has(id) || (most[dc] ?? 0) > 0) continue;
-    const known = Object.keys(most).filter((name) => most[name]! > 0);
-    throw refusal(
-      `${id} is in data centre ${dc}, where no keyspace has replicas: name one of ` +
-        `${known.join(", ")}, or ask with force`,
+    if (before.has(id) || (maxReplicas[dc] ?? 0) > 0) continue;
+    const known = Object.keys(maxReplicas).filter((name) => maxReplicas[name]! > 0);
+    throw createChangeError(
+      `${id} is in data centre ${dc}, where no keyspace has replicas; use one of ` +
+        `${known.join(", ")}, or retry with \`force\``,
     );
   }
 }
 
-function planned(
+function planRing(
   ring: Ring,
   nodes: readonly RingNode[],
   keyspaces: readonly Keyspace[],
   random: RandomStream,
 ): RingPlan {
   try {
-    return plan(ring, nodes, { replicas: mostReplicas(keyspaces) }, strategyOf(ring), random);
+    return plan(
+      ring,
+      nodes,
+      { replicas: computeMaxReplicas(keyspaces) },
+      createStrategy(ring),
+      random,
+    );
   } catch (error) {
-    if (error instanceof RingError) throw refusal(error.message);
+    if (error instanceof RingError) throw createChangeError(error.message);
     throw error;
   }
 }
 
-function strategyOf({ strategy, tokens, nodes }: Ring): RingStrategy {
+function createStrategy({ strategy, tokens, nodes }: Ring): RingStrategy {
   return strategy === "fixed-partitions"
     ? fixedPartitions(tokens.length)
     : randomTokens(Math.max(1, Math.round(tokens.length / nodes.length)));
 }
 
-// The change requested by an operator or an autoscaler, and the resulting list of nodes. An
-// impossible request is refused with the reason.
+// The change requested by an operator or an autoscaler, and the resulting list of nodes. An invalid
+// request is rejected with the reason.
 
 export interface ChangeRequest {
   /** New nodes, which must be running already. */
   readonly join?: readonly RingNode[];
-  /** Nodes to remove; at the end, others have taken over their data. */
+  /** Nodes to remove. Other nodes take over their data during the change. */
   readonly leave?: readonly NodeId[];
-  /** New nodes that take the place of old ones; missing fields are copied from the old node. */
+  /** New nodes that replace old nodes. Missing fields are copied from the old node. */
   readonly replace?: readonly {
     readonly old: NodeId;
     readonly by: Pick<RingNode, "id"> & Partial<RingNode>;
   }[];
   /** New capacities by node. */
   readonly weights?: Readonly<Record<NodeId, number>>;
-  /** Nodes that are dead for good, with all their data. The change does not wait for them. */
+  /** Nodes that are permanently lost, with all their data. The change does not wait for them. */
   readonly gone?: readonly NodeId[];
-  /** Makes the change even if it loses copies. */
+  /** Makes the change even if it loses replicas. */
   readonly force?: boolean;
 }
 
@@ -114,67 +122,75 @@ export interface ChangeRequest {
  * All nodes of the next ring, which may equal the current ones.
  * @throws ClusterError CLUSTER_CHANGE
  */
-function nodesAfter(ring: Ring, request: ChangeRequest): readonly RingNode[] {
+function computeNextNodes(ring: Ring, request: ChangeRequest): readonly RingNode[] {
   const { join = [], leave = [], replace = [], weights = {}, gone = [] } = request;
-  const left = new Map(ring.nodes.map((node) => [node.id, node]));
-  const take = (id: NodeId): RingNode => {
-    const node = left.get(id);
-    if (node === undefined) throw notThere(ring, id);
-    left.delete(id);
+  const remaining = new Map(ring.nodes.map((node) => [node.id, node]));
+  const removeNode = (id: NodeId): RingNode => {
+    const node = remaining.get(id);
+    if (node === undefined) throw createUnknownNodeError(ring, id);
+    remaining.delete(id);
     return node;
   };
-  const coming = [...join, ...replace.map(({ old, by }) => ({ ...take(old), ...by }))];
-  const changed = Object.entries(weights).map(([id, capacity]) => ({ ...take(id), capacity }));
+  const joining = [...join, ...replace.map(({ old, by }) => ({ ...removeNode(old), ...by }))];
+  const changed = Object.entries(weights).map(([id, capacity]) => ({
+    ...removeNode(id),
+    capacity,
+  }));
   const replaced = new Set(replace.map(({ old }) => old));
-  for (const id of new Set([...leave, ...gone])) if (!replaced.has(id)) take(id);
-  for (const { id } of coming) {
+  for (const id of new Set([...leave, ...gone])) if (!replaced.has(id)) removeNode(id);
+  for (const { id } of joining) {
     if (typeof id !== "string" || !NODE_NAME.test(id)) {
-      const cure = 'give it letters, digits and "._-", 1 to 64 of them';
-      throw refusal(`${JSON.stringify(id)} is no name for a node: ${cure}`);
+      const advice = 'use 1 to 64 letters, digits or characters from "._-"';
+      throw createChangeError(`invalid node name ${JSON.stringify(id)}; ${advice}`);
     }
     if (hasNode(ring, id)) {
-      throw refusal(`${id} is on the ring already: give the new node a name of its own`);
+      throw createChangeError(`${id} is already in the ring; use a unique name for the new node`);
     }
   }
-  const nodes = [...left.values(), ...changed, ...coming];
+  const nodes = [...remaining.values(), ...changed, ...joining];
   if (nodes.length === 0) {
-    throw refusal("no node would be left, and no copy of anything: to end a cluster, stop it");
+    throw createChangeError(
+      "cannot remove all nodes, because all data would be lost; to shut down a cluster, stop it",
+    );
   }
   try {
     return checkNodes(nodes);
   } catch (error) {
-    if (error instanceof RingError) throw refusal(error.message);
+    if (error instanceof RingError) throw createChangeError(error.message);
     throw error;
   }
 }
 
-/** The error for a change that the ring cannot make. */
-export function refusal(what: string): ClusterError {
-  return new ClusterError("CLUSTER_CHANGE", what);
+/** Creates the error for a ring change that cannot be made. */
+export function createChangeError(message: string): ClusterError {
+  return new ClusterError("CLUSTER_CHANGE", message);
 }
 
-function notThere(ring: Ring, id: NodeId): ClusterError {
-  if (hasNode(ring, id)) return refusal(`${id} is named twice: say one thing of each node`);
+function createUnknownNodeError(ring: Ring, id: NodeId): ClusterError {
+  if (hasNode(ring, id))
+    return createChangeError(
+      `${id} appears more than once in the request; specify one change per node`,
+    );
   const known = ring.nodes.map((node) => node.id).join(", ");
-  return refusal(`${id} is no node of the ring: there are ${known}`);
+  return createChangeError(`${id} is not in the ring; its nodes are ${known}`);
 }
 
 function hasNode(ring: Ring, id: NodeId): boolean {
   return ring.nodes.some((node) => node.id === id);
 }
 
-// Describes the copies that a change of the ring loses. There are two kinds of loss:
+// Describes the replicas that a ring change loses. There are two kinds of loss:
 //
-//  1. So many replicas of a partition are gone for good that an acknowledged write may be lost: a
-//     QUORUM, or a LOCAL_QUORUM of more than one. Writes at lower levels have fewer copies, and may
-//     be lost with any node.
-//  2. A data centre keeps fewer nodes than a keyspace has replicas there. Quorums count the
-//     configured replicas, so levels that need this data centre are refused until nodes join.
+//  1. Enough replicas of a partition are permanently gone that an acknowledged write may be lost: a
+//     QUORUM, or a LOCAL_QUORUM of a data centre with more than one replica. Writes at lower levels
+//     have fewer copies, and may be lost with any node.
+//  2. A data centre is left with fewer nodes than a keyspace has replicas there. Quorums count the
+//     configured replicas, so levels that need this data centre are rejected until nodes join.
 
 /**
- * The losses if `after` are the remaining nodes of the ring, and some are gone.
+ * Returns the losses of a change that leaves the nodes `after` and declares the nodes `gone` lost.
  * @throws ClusterError CLUSTER_CHANGE for losses without `force`, and always if a keyspace would
- * have no replicas at all
+ *         have no replicas at all
  */
 export function checkLosses(
   ring: Ring,
@@ -183,67 +199,77 @@ export function checkLosses(
   { gone = [], force = false }: Pick<ChangeRequest, "gone" | "force">,
 ): readonly string[] {
   const losses = keyspaces.flatMap((keyspace) => [
-    ...goneWrites(ring, keyspace, new Set(gone)),
-    ...lackingNodes(ring, keyspace, after),
+    ...describeLostWrites(ring, keyspace, new Set(gone)),
+    ...describeMissingReplicas(ring, keyspace, after),
   ]);
   if (losses.length === 0 || force) return losses;
-  throw refusal(`${losses.join("; ")}: if that must be, ask with force`);
+  throw createChangeError(`${losses.join("; ")}; to accept this, retry with \`force\``);
 }
 
-function goneWrites(ring: Ring, { name, replicas }: Keyspace, gone: ReadonlySet<NodeId>): string[] {
+function describeLostWrites(
+  ring: Ring,
+  { name, replicas }: Keyspace,
+  gone: ReadonlySet<NodeId>,
+): string[] {
   if (gone.size === 0) return [];
   const dcs = new Map(ring.nodes.map(({ id, dc }) => [id, dc]));
   const lists = new PreferenceLists(ring, replicas);
   const holders = new Set<NodeId>();
   let lost = 0;
-  let doubtful = 0;
+  let atRisk = 0;
   for (let vnode = 0; vnode < ring.tokens.length; vnode++) {
     const { nodes } = lists.at(vnode);
     const missing = nodes.filter((node) => gone.has(node));
     if (missing.length === nodes.length) lost++;
-    else if (restsOn(missing, dcs, replicas)) doubtful++;
+    else if (formsWriteQuorum(missing, dcs, replicas)) atRisk++;
     else continue;
     for (const node of missing) holders.add(node);
   }
   if (holders.size === 0) return [];
-  const of = `of ${ring.tokens.length} partitions of keyspace ${name}`;
-  const all = lost === 0 ? [] : [`all copies of ${lost}`];
-  const some = doubtful === 0 ? [] : [`acknowledged writes in ${doubtful}`];
-  return [`with ${[...holders].sort().join(", ")} go ${[...all, ...some].join(" and ")} ${of}`];
+  const suffix = `of ${ring.tokens.length} partitions of keyspace ${name}`;
+  const totalLoss = lost === 0 ? [] : [`loses all replicas of ${lost}`];
+  const partialLoss = atRisk === 0 ? [] : [`may lose acknowledged writes in ${atRisk}`];
+  return [
+    `removing ${[...holders].sort().join(", ")} ` +
+      `${[...totalLoss, ...partialLoss].join(" and ")} ${suffix}`,
+  ];
 }
 
 /** Whether a write may have been acknowledged by these replicas only. */
-function restsOn(
+function formsWriteQuorum(
   nodes: readonly NodeId[],
   dcs: ReadonlyMap<NodeId, string>,
   replicas: ReplicationRule,
 ): boolean {
-  const n = Object.values(replicas).reduce((sum, of) => sum + of, 0);
-  if (nodes.length >= quorumOf(n)) return true;
-  return Object.entries(replicas).some(([dc, of]) => {
-    return of > 1 && nodes.filter((node) => dcs.get(node) === dc).length >= quorumOf(of);
+  const n = Object.values(replicas).reduce((sum, count) => sum + count, 0);
+  if (nodes.length >= computeQuorum(n)) return true;
+  return Object.entries(replicas).some(([dc, count]) => {
+    return count > 1 && nodes.filter((node) => dcs.get(node) === dc).length >= computeQuorum(count);
   });
 }
 
-function lackingNodes(
+function describeMissingReplicas(
   ring: Ring,
   { name, replicas }: Keyspace,
   after: readonly RingNode[],
 ): string[] {
-  const wanted = Object.entries(replicas).filter(([, count]) => count > 0);
-  const countOf = (nodes: readonly RingNode[], dc: string): number =>
+  const replicated = Object.entries(replicas).filter(([, count]) => count > 0);
+  const countNodes = (nodes: readonly RingNode[], dc: string): number =>
     nodes.filter((it) => it.dc === dc).length;
-  if (wanted.every(([dc]) => countOf(after, dc) === 0)) {
-    const cure = "let another node join first";
-    throw refusal(`keyspace ${name} would have no node for any copy: ${cure}`);
+  if (replicated.every(([dc]) => countNodes(after, dc) === 0)) {
+    const advice = "add another node first";
+    throw createChangeError(
+      `keyspace ${name} would have no node left to hold a replica; ${advice}`,
+    );
   }
-  return wanted.flatMap(([dc, count]) => {
-    const left = countOf(after, dc);
-    if (left >= Math.min(count, countOf(ring.nodes, dc))) return [];
-    return [`keyspace ${name} wants ${count} copies of all keys in ${dc}, and keeps ${left}`];
+  return replicated.flatMap(([dc, count]) => {
+    const left = countNodes(after, dc);
+    if (left >= Math.min(count, countNodes(ring.nodes, dc))) return [];
+    const replicas = count === 1 ? "1 replica" : `${count} replicas`;
+    return [`keyspace ${name} requires ${replicas} in ${dc}, but only ${left} would remain`];
   });
 }
 
-function quorumOf(replicas: number): number {
+function computeQuorum(replicas: number): number {
   return Math.floor(replicas / 2) + 1;
 }

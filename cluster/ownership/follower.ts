@@ -1,10 +1,12 @@
-// Keeps a node's ownership up to date. Gossip and requests only carry the epoch; a node with a
-// newer one sends the ownership to those with an older one.
+// Keeps a node's copy of the ownership (the assignment of keys to nodes, see ownership.ts) up to
+// date. Gossip and requests carry only the epoch; a node with a newer epoch sends the ownership to
+// nodes with an older epoch.
 //
 // Steps when a newer ownership arrives:
-//  1. If this node was off the ring in between, or is off it now, it sets its data aside.
+//  1. If this node has been out of the ring since its current epoch, or is out of it now, it moves
+//     its data aside and continues with empty stores.
 //  2. The ownership is written to this node's disk.
-//  3. The node adopts it, and never returns to an older one.
+//  3. The node adopts it, and never returns to an older ownership.
 //
 // Invariants:
 //  I1. The epoch that a node uses never decreases, not even across a restart.
@@ -17,36 +19,41 @@ import { ClusterError } from "../errors.ts";
 import { RingError } from "../ring/ring.ts";
 import type { NodeId, Runtime } from "../runtime.ts";
 import type { Introduction } from "./admission.ts";
-import { decodeOwnership, encodeOwnership, nodesOf, type Ownership } from "./ownership.ts";
+import { decodeOwnership, encodeOwnership, listRingNodes, type Ownership } from "./ownership.ts";
 import { OwnershipFile } from "./ownership-file.ts";
 import type { OwnershipMessageBody } from "./ownership-messages.ts";
 
-/** The time between two requests for an epoch that this node has heard of. */
-const ASK_EVERY_MS = 500;
+/** The time between two requests for a newer ownership that another node has reported. */
+const REQUEST_INTERVAL_MS = 500;
 /** The shortest time between two replies to a node whose requests have an older epoch. */
-const TELL_EVERY_MS = 100;
-/** One in so many requests goes to a random node, in case no newer epoch was heard of. */
-const ASK_ANYBODY = 4;
+const REPLY_INTERVAL_MS = 100;
+/** While no newer epoch has been reported, a random node is queried once in this many intervals. */
+const RANDOM_QUERY_INTERVALS = 4;
 
 export interface FollowerParts {
   readonly runtime: Runtime;
   readonly cluster: string;
-  /** The folder of a small file. */
+  /** The folder of the ownership file. */
   readonly dir: string;
   /** Identifies the node that the folder belongs to. */
   readonly introduction: Introduction;
   readonly send: (to: NodeId, body: OwnershipMessageBody) => void;
-  /** Called once for each adopted epoch, in order; some epochs are skipped. */
+  /** Called once for each adopted epoch, in order; epochs may be skipped. */
   readonly adopt: (ownership: Ownership) => void;
-  /** The work that this node has to finish before the step may end; undefined when done. */
+  /**
+   * Describes the work that this node must finish before the current step of a ring change can end;
+   * undefined if there is none.
+   */
   readonly whyBusy: (ownership: Ownership) => string | undefined;
   /**
-   * Sets aside the data of an earlier time on the ring. Returns true at once when there is none,
-   * and false when it is not possible yet. Rejects with EngineError when the disk fails.
+   * Moves aside the data from this node's earlier membership of the ring. Returns true
+   * synchronously if there is none, and false if it cannot be done yet. Rejects with EngineError if
+   * the disk fails.
    */
   readonly letGo: () => MaybePromise<boolean>;
+  /** Supervises a background task: if the task rejects, the node stops. */
   readonly watch: (work: Promise<unknown>) => void;
-  /** Called with a node's answer to a poll about its epoch. */
+  /** Called with a node's response to a poll for its epoch. */
   readonly onPolled: (from: NodeId, epoch: number, whyBusy: string | undefined) => void;
 }
 
@@ -54,14 +61,14 @@ export class Follower {
   readonly #parts: FollowerParts;
   readonly #file: OwnershipFile;
   #current: Ownership | undefined;
-  /** The highest epoch heard of, and the node that has it. */
-  #heardEpoch = 0;
-  #heardFrom: NodeId | undefined;
-  #questions = 0;
-  /** Until this time, requests of a node with another epoch get no reply. */
+  /** The highest epoch that another node has reported, and that node. */
+  #reportedEpoch = 0;
+  #reportedBy: NodeId | undefined;
+  #ticks = 0;
+  /** For each node, the time until which its requests with a different epoch get no reply. */
   readonly #quietUntilMs = new Map<NodeId, number>();
-  #stopAsking: (() => void) | undefined;
-  #isLettingGo = false;
+  #cancelTimer: (() => void) | undefined;
+  #isReleasingData = false;
 
   constructor(parts: FollowerParts) {
     this.#parts = parts;
@@ -69,129 +76,136 @@ export class Follower {
     this.#file = new OwnershipFile(runtime.files, dir, introduction);
   }
 
-  /** The adopted ownership; undefined before the first. */
+  /** The adopted ownership; undefined until the first is adopted. */
   get current(): Ownership | undefined {
     return this.#current;
   }
 
   /**
-   * Adopts the ownership on disk, or else `founding`; with neither it waits for another node.
-   * Returns whether the disk had one. Throws EngineError, and ClusterError CLUSTER_SETTINGS for the
-   * disk of another node or cluster.
+   * Adopts the ownership on disk, or else `founding`, the cluster's initial ownership; with
+   * neither, waits for another node to send one. Returns whether the disk had an ownership. Throws
+   * EngineError, and ClusterError CLUSTER_SETTINGS if the disk belongs to another node or cluster.
    */
   start(founding: Ownership | undefined): boolean {
     const { cluster } = this.#parts;
     const known = this.#file.read();
     if (known !== undefined && known.cluster !== cluster) {
-      throw strange(`cluster ${known.cluster}, not ${cluster}: give it a folder of its own`);
+      throw createForeignFolderError(
+        `cluster ${known.cluster}, not ${cluster}; use a separate folder for this node`,
+      );
     }
     if (known !== undefined && founding !== undefined && known.founding !== founding.founding) {
-      const cure = "leave the ring out, or give it an empty folder";
-      throw strange(`a cluster that was founded with another ring: ${cure}`);
+      const advice = "remove the ring from the node's settings, or use an empty folder";
+      throw createForeignFolderError(`a cluster that was created with a different ring; ${advice}`);
     }
-    // The ownership on disk is not written again: the disk may be full.
-    if (known !== undefined) this.#use(known);
-    else if (founding !== undefined) this.#take(founding);
-    this.#askLater(0);
+    // Do not rewrite an ownership that is already on disk, since the disk may be full.
+    if (known !== undefined) this.#activate(known);
+    else if (founding !== undefined) this.#storeAndActivate(founding);
+    this.#scheduleRequest(0);
     return known !== undefined;
   }
 
   stop(): void {
-    this.#stopAsking?.();
+    this.#cancelTimer?.();
   }
 
   /**
-   * Adopts a newer ownership and returns whether it did. If the disk is full it does not, and asks
-   * for the ownership again later.
+   * Adopts the ownership if it is newer, and returns whether it did. If the disk is full, the
+   * ownership is not adopted, and is requested again later.
    */
   learn(ownership: Ownership): boolean {
     const { founding = ownership.founding, epoch = 0 } = this.#current ?? {};
     const isOurs = ownership.cluster === this.#parts.cluster && ownership.founding === founding;
-    assert(isOurs, "who owns what in another cluster is no news");
+    assert(isOurs, "the ownership must belong to this cluster");
     if (ownership.epoch <= epoch) return false;
-    if (!this.#isContinued(ownership)) {
-      if (this.#isLettingGo) return false;
-      const isFree = this.#parts.letGo();
-      if (isFree instanceof Promise) this.#parts.watch(this.#keepAfter(isFree, ownership));
-      if (isFree !== true) return false;
+    if (!this.#isMembershipUnchanged(ownership)) {
+      if (this.#isReleasingData) return false;
+      const isReleased = this.#parts.letGo();
+      if (isReleased instanceof Promise)
+        this.#parts.watch(this.#adoptAfterRelease(isReleased, ownership));
+      if (isReleased !== true) return false;
     }
-    return this.#keep(ownership);
+    return this.#tryAdopt(ownership);
   }
 
-  /** Whether this node's data belongs to its current time on the ring. */
-  #isContinued({ since }: Ownership): boolean {
+  /**
+   * Whether this node's ring membership is unchanged in the new ownership, so its data is valid.
+   */
+  #isMembershipUnchanged({ since }: Ownership): boolean {
     const { runtime } = this.#parts;
     const { nodeId, probes } = runtime;
+    // The planted bug makes a node that left and rejoined the ring keep its old data.
     if (this.#current === undefined || probes.isPlanted("old-members-keep-all")) return true;
     return this.#current.since[nodeId] === since[nodeId];
   }
 
-  async #keepAfter(lettingGo: Promise<boolean>, ownership: Ownership): Promise<void> {
-    this.#isLettingGo = true;
+  async #adoptAfterRelease(release: Promise<boolean>, ownership: Ownership): Promise<void> {
+    this.#isReleasingData = true;
     try {
-      if (await lettingGo) this.#keep(ownership);
+      if (await release) this.#tryAdopt(ownership);
     } catch (error) {
       // The ownership will be requested again.
       if (!(error instanceof EngineError)) throw error;
     } finally {
-      this.#isLettingGo = false;
+      this.#isReleasingData = false;
     }
   }
 
-  #keep(ownership: Ownership): boolean {
+  #tryAdopt(ownership: Ownership): boolean {
     try {
-      this.#take(ownership);
+      this.#storeAndActivate(ownership);
       return true;
     } catch (error) {
       if (!(error instanceof EngineError)) throw error;
+      // Counts the ownerships that could not be written to disk.
       this.#parts.runtime.probes.mark("who owns what could not be kept");
       return false;
     }
   }
 
-  #take(ownership: Ownership): void {
+  #storeAndActivate(ownership: Ownership): void {
     this.#file.write(ownership);
-    this.#use(ownership);
+    this.#activate(ownership);
   }
 
-  #use(ownership: Ownership): void {
+  #activate(ownership: Ownership): void {
     this.#current = ownership;
     this.#quietUntilMs.clear();
     this.#parts.adopt(ownership);
   }
 
-  /** Called when another node says which epoch it uses. */
+  /** Called when another node reports which epoch it uses. */
   heardOf(node: NodeId, epoch: number): void {
     const known = this.#current?.epoch ?? 0;
-    if (epoch < known) this.tell(node);
-    if (epoch <= known || epoch < this.#heardEpoch) return;
-    const isNews = epoch > this.#heardEpoch;
-    this.#heardEpoch = epoch;
-    this.#heardFrom = node;
-    if (isNews) this.#ask(node);
+    if (epoch < known) this.sendOwnership(node);
+    if (epoch <= known || epoch < this.#reportedEpoch) return;
+    const isHighest = epoch > this.#reportedEpoch;
+    this.#reportedEpoch = epoch;
+    this.#reportedBy = node;
+    if (isHighest) this.#requestOwnership(node);
   }
 
-  /** Called for each request with another epoch; there may be thousands. */
+  /** Called for each request with a different epoch. Rate-limited, as there may be thousands. */
   onOtherEpoch(node: NodeId, epoch: number): void {
     const nowMs = this.#parts.runtime.clock.nowMs();
     if (nowMs < (this.#quietUntilMs.get(node) ?? 0)) return;
-    this.#quietUntilMs.set(node, nowMs + TELL_EVERY_MS);
+    this.#quietUntilMs.set(node, nowMs + REPLY_INTERVAL_MS);
     this.heardOf(node, epoch);
   }
 
   /** Sends an ownership to a node; by default the current one. */
-  tell(node: NodeId, ownership = this.#current): void {
+  sendOwnership(node: NodeId, ownership = this.#current): void {
     if (ownership === undefined || node === this.#parts.runtime.nodeId) return;
-    this.#parts.send(node, { kind: "tell", text: encodeOwnership(ownership) });
+    this.#parts.send(node, { kind: "deliver", text: encodeOwnership(ownership) });
   }
 
-  /** Asks a member whether it knows this epoch and is ready for the next. */
+  /** Polls a member for whether it has adopted this epoch and is ready for the next. */
   poll(node: NodeId, epoch: number): void {
     this.#parts.send(node, { kind: "poll", epoch });
   }
 
   /**
-   * Handles a message of a node of this cluster, or of a client.
+   * Handles a message from a node of this cluster, or from a client.
    * @throws ClusterError CLUSTER_MESSAGE for a malformed message, which changes nothing
    */
   take(from: NodeId, message: OwnershipMessageBody): void {
@@ -199,13 +213,13 @@ export class Follower {
       case "ask":
         this.heardOf(from, message.epoch);
         return;
-      case "tell":
+      case "deliver":
       case "welcome":
-        this.#told(message.text);
+        this.#handleOwnership(message.text);
         return;
       case "poll":
         this.heardOf(from, message.epoch);
-        this.#polled(from);
+        this.#respondToPoll(from);
         return;
       case "polled":
         this.heardOf(from, message.epoch);
@@ -214,7 +228,7 @@ export class Follower {
     }
   }
 
-  #told(text: string): void {
+  #handleOwnership(text: string): void {
     let ownership: Ownership;
     try {
       ownership = decodeOwnership(text);
@@ -225,7 +239,7 @@ export class Follower {
     this.learn(ownership);
   }
 
-  #polled(from: NodeId): void {
+  #respondToPoll(from: NodeId): void {
     const current = this.#current;
     if (current === undefined) return;
     // An ownership that `learn` has accepted is durable (I2).
@@ -233,32 +247,32 @@ export class Follower {
     this.#parts.send(from, { kind: "polled", epoch: current.epoch, whyBusy });
   }
 
-  #askLater(delayMs: number): void {
-    this.#stopAsking = this.#parts.runtime.timers.after(delayMs, () => {
-      this.#askAgain();
-      this.#askLater(ASK_EVERY_MS);
+  #scheduleRequest(delayMs: number): void {
+    this.#cancelTimer = this.#parts.runtime.timers.after(delayMs, () => {
+      this.#requestIfDue();
+      this.#scheduleRequest(REQUEST_INTERVAL_MS);
     });
   }
 
-  /** Asks the node that reported a newer epoch, or now and then a random one. */
-  #askAgain(): void {
+  /** Queries the node that reported a newer epoch, or occasionally a random node. */
+  #requestIfDue(): void {
     const { runtime } = this.#parts;
-    const question = this.#questions++;
+    const tick = this.#ticks++;
     const known = this.#current;
-    if (this.#heardEpoch > (known?.epoch ?? 0)) {
-      this.#ask(this.#heardFrom!);
+    if (this.#reportedEpoch > (known?.epoch ?? 0)) {
+      this.#requestOwnership(this.#reportedBy!);
       return;
     }
-    if (known === undefined || question % ASK_ANYBODY > 0) return;
-    const others = nodesOf(known).filter((node) => node !== runtime.nodeId);
-    if (others.length > 0) this.#ask(others[runtime.random.nextBelow(others.length)]!);
+    if (known === undefined || tick % RANDOM_QUERY_INTERVALS > 0) return;
+    const others = listRingNodes(known).filter((node) => node !== runtime.nodeId);
+    if (others.length > 0) this.#requestOwnership(others[runtime.random.nextBelow(others.length)]!);
   }
 
-  #ask(node: NodeId): void {
+  #requestOwnership(node: NodeId): void {
     this.#parts.send(node, { kind: "ask", epoch: this.#current?.epoch ?? 0 });
   }
 }
 
-function strange(whose: string): ClusterError {
-  return new ClusterError("CLUSTER_SETTINGS", `the node's folder belongs to ${whose}`);
+function createForeignFolderError(owner: string): ClusterError {
+  return new ClusterError("CLUSTER_SETTINGS", `the node's folder belongs to ${owner}`);
 }

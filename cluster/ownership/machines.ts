@@ -1,16 +1,18 @@
-// The nodes that are not on the ring: those that will join, and those that will be ended. Only the
-// steward has this list. If it is lost with the steward, these nodes report to the next one.
+// Tracks the machines that are not in the ring: those about to join, and those to be terminated.
+// Only the steward, the node that leads ring changes, has this list. If the steward fails, the
+// machines report to its successor, which rebuilds the list.
 //
-// Steps of a new machine: the provider starts it, it reports, and a plan lets it join. Steps of a
-// machine that is not needed, or that a plan has removed from the ring:
-//  1. It is left running for a while: a previous steward may have plans for it, and clients with an
-//     old ring get the new one from it.
-//  2. It is dismissed: it promises to take over no more data, which it does only while on no ring.
-//  3. When it no longer holds data for others, the provider ends it.
+// A new machine is started by the provider, reports its load, and joins in a ring change. A machine
+// that is not needed, or that has been removed from the ring, goes through these steps:
+//  1. It keeps running for a while: a previous steward may be about to add it, and clients with an
+//     old ring get the new ring from it.
+//  2. It is dismissed: it promises to take over no more data, which it does only while it is not in
+//     the ring.
+//  3. Once it holds no more hints for other nodes, the provider terminates it.
 //
 // Invariants:
-//  I1. A node is ended only after its promise. So no plan that adds it, whoever decided it, can
-//      reach the step in which clients read from it (ownership/steward.ts, I1).
+//  I1. A node is terminated only after its promise. So no ring change that adds the node, whichever
+//      steward decided it, can reach the step in which clients read from it (steward.ts, I1).
 
 import type { RingNode } from "../ring/ring.ts";
 import type { NodeClock, NodeId } from "../runtime.ts";
@@ -19,19 +21,20 @@ import type { Provider, Wish } from "./autoscale-settings.ts";
 
 export interface MachinesParts {
   readonly clock: Pick<NodeClock, "nowMs">;
+  /** How long a new machine may take to join, and how long an idle one runs before dismissal. */
   readonly graceMs: number;
   readonly provider: Provider;
   readonly dismiss: (node: NodeId) => void;
   readonly onEvent: (event: MachineEvent | ScalingFailedEvent) => void;
 }
 
-interface Coming {
+interface StartingMachine {
   readonly node: RingNode;
   readonly sinceMs: number;
 }
 
 /** A node that is neither on the ring nor about to join it. */
-interface Idle {
+interface IdleMachine {
   readonly sinceMs: number;
   /** The last event that was emitted for the node. */
   step: MachineEvent["step"] | undefined;
@@ -39,68 +42,71 @@ interface Idle {
 
 export class MachinePool {
   readonly #parts: MachinesParts;
-  readonly #coming = new Map<NodeId, Coming>();
-  readonly #idle = new Map<NodeId, Idle>();
+  readonly #starting = new Map<NodeId, StartingMachine>();
+  readonly #idle = new Map<NodeId, IdleMachine>();
 
   constructor(parts: MachinesParts) {
     this.#parts = parts;
   }
 
   /** The nodes that were started to join a data centre. */
-  comingTo(dc: string): readonly RingNode[] {
-    return [...this.#coming.values()].flatMap(({ node }) => (node.dc === dc ? [node] : []));
+  listStarting(dc: string): readonly RingNode[] {
+    return [...this.#starting.values()].flatMap(({ node }) => (node.dc === dc ? [node] : []));
   }
 
-  /** The started nodes that have reported; none while others are still expected. */
-  readyFor(dc: string, reports: ReadonlyMap<NodeId, LoadReport>): readonly RingNode[] {
-    const coming = [...this.#coming.values()].filter(({ node }) => node.dc === dc);
-    const lateMs = this.#parts.clock.nowMs() - this.#parts.graceMs / 2;
-    const isAwaited = ({ node, sinceMs }: Coming): boolean =>
-      !reports.has(node.id) && sinceMs > lateMs;
-    if (coming.some(isAwaited)) return [];
-    return coming.flatMap(({ node }) => (reports.has(node.id) ? [node] : []));
+  /** Returns the started nodes that have reported, or no nodes while some are still expected. */
+  listReady(dc: string, reports: ReadonlyMap<NodeId, LoadReport>): readonly RingNode[] {
+    const starting = [...this.#starting.values()].filter(({ node }) => node.dc === dc);
+    const cutoffMs = this.#parts.clock.nowMs() - this.#parts.graceMs / 2;
+    const isAwaited = ({ node, sinceMs }: StartingMachine): boolean =>
+      !reports.has(node.id) && sinceMs > cutoffMs;
+    if (starting.some(isAwaited)) return [];
+    return starting.flatMap(({ node }) => (reports.has(node.id) ? [node] : []));
   }
 
-  async start(count: number, wish: Wish): Promise<void> {
-    const started = await this.#asked(this.#parts.provider.start(count, wish));
+  async start(count: number, placement: Wish): Promise<void> {
+    const started = await this.#callProvider(this.#parts.provider.start(count, placement));
     for (const node of started ?? []) {
-      this.#coming.set(node.id, { node, sinceMs: this.#parts.clock.nowMs() });
-      this.#tell(node.id, "started");
+      this.#starting.set(node.id, { node, sinceMs: this.#parts.clock.nowMs() });
+      this.#emitStep(node.id, "started");
     }
   }
 
-  /** `reports` has the recent reports of all nodes. */
-  async look(members: readonly NodeId[], reports: ReadonlyMap<NodeId, LoadReport>): Promise<void> {
+  /** Dismisses and stops idle machines. `reports` has the recent reports of all nodes. */
+  async retireIdle(
+    members: readonly NodeId[],
+    reports: ReadonlyMap<NodeId, LoadReport>,
+  ): Promise<void> {
     const { graceMs, dismiss } = this.#parts;
     const nowMs = this.#parts.clock.nowMs();
     this.#expire(members, reports, nowMs);
-    for (const [id, { place }] of reports) {
-      if (members.includes(id) || this.#coming.has(id)) continue;
+    for (const [id, { dismissalState }] of reports) {
+      if (members.includes(id) || this.#starting.has(id)) continue;
       const idle = this.#idle.get(id) ?? { sinceMs: nowMs, step: undefined };
       this.#idle.set(id, idle);
-      if (place === "done") {
-        // Its last report remains among `reports` for a while.
+      if (dismissalState === "done") {
+        // The last report of a stopped node stays in `reports` for a while.
         if (idle.step !== "stopped") await this.#stop(id, idle);
       } else if (nowMs - idle.sinceMs >= graceMs) {
         // The dismissal is repeated, as messages may be lost.
         dismiss(id);
-        if (idle.step === undefined) this.#tell(id, "dismissed");
+        if (idle.step === undefined) this.#emitStep(id, "dismissed");
         idle.step = "dismissed";
       }
     }
   }
 
-  /** Forgets all nodes when another node becomes steward. */
-  forget(): void {
-    this.#coming.clear();
+  /** Clears the pool when another node becomes steward. */
+  reset(): void {
+    this.#starting.clear();
     this.#idle.clear();
   }
 
-  async #stop(id: NodeId, idle: Idle): Promise<void> {
-    const isAsked = await this.#asked(this.#parts.provider.stop(id).then(() => true));
-    if (isAsked !== true) return;
+  async #stop(id: NodeId, idle: IdleMachine): Promise<void> {
+    const isStopped = await this.#callProvider(this.#parts.provider.stop(id).then(() => true));
+    if (isStopped !== true) return;
     idle.step = "stopped";
-    this.#tell(id, "stopped");
+    this.#emitStep(id, "stopped");
   }
 
   #expire(
@@ -108,31 +114,34 @@ export class MachinePool {
     reports: ReadonlyMap<NodeId, LoadReport>,
     nowMs: number,
   ): void {
-    for (const id of members) this.#coming.delete(id);
-    for (const [id, { sinceMs }] of this.#coming) {
-      // An earlier steward may have dismissed it.
-      const isOpen = (reports.get(id)?.place ?? "open") === "open";
+    for (const id of members) this.#starting.delete(id);
+    for (const [id, { sinceMs }] of this.#starting) {
+      // An earlier steward may have dismissed the machine. The state "open" means not dismissed.
+      const isOpen = (reports.get(id)?.dismissalState ?? "open") === "open";
       if (isOpen && nowMs - sinceMs < this.#parts.graceMs) continue;
-      this.#coming.delete(id);
-      if (!reports.has(id)) this.#tell(id, "missing");
+      this.#starting.delete(id);
+      if (!reports.has(id)) this.#emitStep(id, "missing");
     }
     for (const id of this.#idle.keys()) {
       if (members.includes(id) || !reports.has(id)) this.#idle.delete(id);
     }
   }
 
-  /** Undefined when the provider fails; a later look asks again if necessary. */
-  async #asked<T>(work: Promise<T>): Promise<T | undefined> {
+  /**
+   * Awaits a provider call. A failure is reported and returns undefined; a later evaluation
+   * retries.
+   */
+  async #callProvider<T>(work: Promise<T>): Promise<T | undefined> {
     try {
       return await work;
     } catch (error) {
-      const message = `the provider of machines failed: ${error}`;
+      const message = `the machine provider failed: ${error}`;
       this.#parts.onEvent({ kind: "scaling-failed", atMs: this.#parts.clock.nowMs(), message });
       return undefined;
     }
   }
 
-  #tell(node: NodeId, step: MachineEvent["step"]): void {
+  #emitStep(node: NodeId, step: MachineEvent["step"]): void {
     this.#parts.onEvent({ kind: "machine", atMs: this.#parts.clock.nowMs(), node, step });
   }
 }

@@ -4,57 +4,59 @@ import {
   decodeAs,
   encodeAs,
   type Field,
+  type FieldValue,
   integer,
   nodeName,
   oneOfKinds,
   oneOfNames,
   utf8,
-  type ValueOf,
 } from "../wire/description.ts";
 
-const head = {
+const header = {
   cluster: nodeName,
-  /** The checksum of the founding ring (ownership.ts); 0 when none is known. */
+  /** The checksum of the cluster's initial ring (ownership.ts); 0 if the sender has no ring yet. */
   founding: integer,
 };
 
-/** The remaining work, in words. An empty text stands for undefined: nothing is left. */
+/**
+ * A description of a node's remaining work. The empty string encodes undefined: no work is left.
+ */
 const whyBusy: Field<string | undefined> = {
   write: (writer, reason) => utf8.write(writer, reason ?? ""),
   read: (reader) => utf8.read(reader) || undefined,
 };
 
-const ownershipMessage = oneOfKinds("a message about the ring", {
-  /** Asks for an ownership newer than this epoch; 0 when the sender has none. */
-  ask: [1, { ...head, epoch: integer }],
-  /** The text is that of `encodeOwnership`. */
-  tell: [2, { ...head, text: utf8 }],
-  /** Asks whether the receiver has this epoch, and is ready for the next step. */
-  poll: [3, { ...head, epoch: integer }],
-  /** The sender's epoch, and its remaining work in this step. */
-  polled: [4, { ...head, epoch: integer, whyBusy }],
+const ownershipMessage = oneOfKinds("an ownership message", {
+  /** Requests an ownership newer than this epoch, which is 0 if the sender has none. */
+  ask: [1, { ...header, epoch: integer }],
+  /** Delivers an ownership; the text is the output of `encodeOwnership`. */
+  deliver: [2, { ...header, text: utf8 }],
+  /** Queries whether the receiver has this epoch, and is ready for the next step. */
+  poll: [3, { ...header, epoch: integer }],
+  /** The response to `poll`: the sender's epoch, and its remaining work in this step. */
+  polled: [4, { ...header, epoch: integer, whyBusy }],
   /** Refuses a node that does not belong to the cluster; the text explains why. */
   refused: [
     5,
     {
-      ...head,
+      ...header,
       reason: oneOfNames(
         { cluster: 1, founding: 2, ring: 3, keyspaces: 4 },
-        "a reason that does not exist",
+        "unknown refusal reason",
       ),
       text: utf8,
     },
   ],
-  /** Introduces a new node; the text is that of `encodeIntroduction`. */
-  greet: [6, { ...head, text: utf8 }],
-  /** Admits a new node; the text is as in `tell`. */
-  welcome: [7, { ...head, text: utf8 }],
+  /** Introduces a new node; the text is the output of `encodeIntroduction`. */
+  greet: [6, { ...header, text: utf8 }],
+  /** Admits a new node; the text is the output of `encodeOwnership`. */
+  welcome: [7, { ...header, text: utf8 }],
 });
 
-export type OwnershipMessage = ValueOf<typeof ownershipMessage>;
-/** A message without the fields that every node adds. */
-export type OwnershipMessageBody = WithoutHead<OwnershipMessage>;
-type WithoutHead<Each> = Each extends unknown ? Omit<Each, keyof typeof head> : never;
+export type OwnershipMessage = FieldValue<typeof ownershipMessage>;
+/** A message without the header fields, which are added when it is sent. */
+export type OwnershipMessageBody = WithoutHeader<OwnershipMessage>;
+type WithoutHeader<Message> = Message extends unknown ? Omit<Message, keyof typeof header> : never;
 
 export function encodeOwnershipMessage(message: OwnershipMessage): Uint8Array {
   return encodeAs(ownershipMessage, message);

@@ -1,34 +1,41 @@
-// Stores the ownership in one key of a consensus register, whose voters are named in the value
-// itself. Every node can read it and propose the next value. Two proposals for one epoch are
-// compare-and-sets of the same value, so only one succeeds.
+// Stores the ownership (the plan, see ownership.ts) under one key of a consensus register, whose
+// voters are named in the value itself. Every node can read it and propose the next value. Two
+// proposals for the same epoch are compare-and-sets that expect the same value, so only one
+// succeeds.
 //
 // Invariants:
-//  I1. The founding value is never written: an absent value stands for it, and all founders know
-//      it.
+//  I1. The cluster's initial ownership is never written. An absent value represents it, and all
+//      founding nodes have it in their settings.
 
 import assert from "node:assert";
 import type { Engine } from "../../engines/engine.ts";
 import type { VoterLists } from "../consensus/electorate.ts";
 import { Registers } from "../consensus/registers.ts";
-import { ONLY_TRY } from "../consensus/request.ts";
+import { NO_RETRIES } from "../consensus/request.ts";
 import { createKeyspace } from "../keyspace.ts";
 import type { NodeId, Runtime } from "../runtime.ts";
-import { decodeOwnership, encodeOwnership, type Ownership, votersOf } from "./ownership.ts";
+import {
+  decodeOwnership,
+  encodeOwnership,
+  getRegisterVoters,
+  type Ownership,
+} from "./ownership.ts";
 
-/** Keyspaces of users cannot have this name. */
+/** The register's keyspace. User keyspaces cannot have this name. */
 export const PLAN_KEYSPACE = "-ring-plan";
 const KEY = new TextEncoder().encode("ring");
 const TIMEOUT_MS = 5000;
-const CLIENT_BOUND = Number.MAX_SAFE_INTEGER;
+const CLIENT_ID_BOUND = Number.MAX_SAFE_INTEGER;
 
 export interface PlanRegisterParts {
   readonly runtime: Runtime;
-  /** Used for nothing else; its durability is `group`. */
+  /** An engine dedicated to the register, with durability `group`. */
   readonly engine: Engine;
   readonly dir: string;
   /** The ownership that this node uses. */
   readonly current: () => Ownership;
   readonly send: (to: NodeId, payload: Uint8Array) => void;
+  /** Supervises a background task: if the task rejects, the node stops. */
   readonly watch: (work: Promise<unknown>) => void;
 }
 
@@ -36,29 +43,37 @@ export class PlanRegister {
   readonly #registers: Registers;
   readonly #client: number;
   #requests = 0;
-  /** The numbers of open proposals. */
-  readonly #open = new Set<number>();
+  /** The request numbers of the proposals in progress. */
+  readonly #openRequests = new Set<number>();
 
   constructor(parts: PlanRegisterParts) {
     const { runtime, engine, dir, send, watch, current } = parts;
-    // This rule has no effect: the list determines the number of voters.
+    // The replica count is a placeholder: the voter list determines the number of voters.
     const keyspace = createKeyspace({
-      ...{ name: PLAN_KEYSPACE, replicas: { voters: 1 }, conflicts: "linearizable" },
+      name: PLAN_KEYSPACE,
+      replicas: { voters: 1 },
+      conflicts: "linearizable",
     });
     let known = current();
-    let lists: readonly [VoterLists] = [votersOf(known)];
-    const newest = (): readonly [VoterLists] => {
+    let lists: readonly [VoterLists] = [getRegisterVoters(known)];
+    const getVoterLists = (): readonly [VoterLists] => {
       if (known !== current()) {
         known = current();
-        lists = [votersOf(known)];
+        lists = [getRegisterVoters(known)];
       }
       return lists;
     };
     this.#registers = new Registers({
-      ...{ runtime, keyspace, engine, dir, send, watch, lists: newest },
-      votersOf: () => newest()[0],
+      runtime,
+      keyspace,
+      engine,
+      dir,
+      send,
+      watch,
+      lists: getVoterLists,
+      getVoters: () => getVoterLists()[0],
     });
-    this.#client = 1 + runtime.random.split("plan register").nextBelow(CLIENT_BOUND);
+    this.#client = 1 + runtime.random.split("plan register").nextBelow(CLIENT_ID_BOUND);
   }
 
   /** Throws EngineError. */
@@ -75,33 +90,38 @@ export class PlanRegister {
     this.#registers.receive(from, payload);
   }
 
-  /** The newest value; undefined for the founding one. @throws ClusterError CLUSTER_TIMEOUT */
+  /**
+   * Reads the newest value; undefined for the initial ownership.
+   * @throws ClusterError CLUSTER_TIMEOUT
+   */
   async read(): Promise<Ownership | undefined> {
     const { value } = await this.#registers.get(KEY, TIMEOUT_MS);
     return value === undefined ? undefined : decodeOwnership(new TextDecoder().decode(value));
   }
 
   /**
-   * Replaces `current` by `next`; false when the register has another value.
-   * @throws ClusterError CLUSTER_TIMEOUT when no majority agreed: the change may or may not happen
+   * Replaces `current` with `next`. Returns false if the register holds a different value.
+   * @throws ClusterError CLUSTER_TIMEOUT if no majority agreed: the change may or may not take
+   *         effect
    */
   async propose(current: Ownership, next: Ownership): Promise<boolean> {
-    assert(next.epoch === current.epoch + 1, "an epoch follows the one before");
-    // The founding value is not in the register (I1).
-    const expected = current.epoch === current.firstEpoch ? undefined : bytesOf(current);
+    assert(next.epoch === current.epoch + 1, "the proposed epoch must follow the current epoch");
+    // The initial ownership is not stored in the register (I1).
+    const expected = current.epoch === current.firstEpoch ? undefined : encodeToBytes(current);
     const number = this.#requests++;
-    this.#open.add(number);
+    this.#openRequests.add(number);
     try {
-      const order = { ...ONLY_TRY, openFrom: Math.min(...this.#open) };
-      const asked = [expected, bytesOf(next), { client: this.#client, number }] as const;
-      const answer = await this.#registers.compareAndSet(KEY, ...asked, TIMEOUT_MS, order);
+      // `openFrom` is the lowest request number that is still in progress.
+      const retryInfo = { ...NO_RETRIES, openFrom: Math.min(...this.#openRequests) };
+      const args = [expected, encodeToBytes(next), { client: this.#client, number }] as const;
+      const answer = await this.#registers.compareAndSet(KEY, ...args, TIMEOUT_MS, retryInfo);
       return answer.isSwapped;
     } finally {
-      this.#open.delete(number);
+      this.#openRequests.delete(number);
     }
   }
 }
 
-function bytesOf(ownership: Ownership): Uint8Array {
+function encodeToBytes(ownership: Ownership): Uint8Array {
   return new TextEncoder().encode(encodeOwnership(ownership));
 }

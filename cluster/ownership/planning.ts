@@ -1,14 +1,14 @@
-// A node's part in managing the ring: it follows the ownership, votes on it if it is a voter, and
-// carries out changes. The files in the order of a change:
+// A node's role in managing the ring: it follows the ownership, votes on it if it is a voter, and
+// carries out changes. The files, in the order in which a change passes through them:
 //
-//   ring-changes.ts   takes the request, and checks that the named nodes answer
-//   change-plan.ts    plans the next ring: how much moves, and which copies would be lost
-//   plan-register.ts  lets a majority of the voters decide on each step
-//   steward.ts        moves from step to step when all members are ready (ownership.ts)
-//   follower.ts       brings each step to every node, and to its disk
-//   admission.ts      admits new nodes, and refuses those of other clusters
+//   ring-changes.ts   receives the request, and checks that the named nodes respond
+//   change-plan.ts    plans the next ring: how much moves, and which replicas would be lost
+//   plan-register.ts  decides each step by a majority of the voters
+//   steward.ts        leads the change to its next step when all members are ready (ownership.ts)
+//   follower.ts       delivers each step to every node, and stores it on disk
+//   admission.ts      admits new nodes, and refuses nodes of other clusters
 //
-// The autoscaler requests changes by itself (autoscaler.ts).
+// Changes are requested by operators or by the autoscaler (autoscaler.ts).
 
 import path from "node:path";
 import { ClusterError } from "../errors.ts";
@@ -17,52 +17,61 @@ import type { Liveness, RefusedEvent } from "../membership/events.ts";
 import type { EngineStore } from "../repair/store-keeper.ts";
 import type { NodeId, Runtime } from "../runtime.ts";
 import { Kind, type Message } from "../wire/message.ts";
-import { Admission, introductionOf } from "./admission.ts";
-import { refusal } from "./change-plan.ts";
+import { Admission, createIntroduction } from "./admission.ts";
+import { createChangeError } from "./change-plan.ts";
 import { Follower, type FollowerParts } from "./follower.ts";
-import { nodesOf, type Ownership, type RingChange } from "./ownership.ts";
+import { listRingNodes, type Ownership, type RingChange } from "./ownership.ts";
 import { PLAN_KEYSPACE, PlanRegister } from "./plan-register.ts";
-import { RingChanges, RollCall } from "./ring-changes.ts";
+import { MemberPoller, RingChanges } from "./ring-changes.ts";
 import { Steward } from "./steward.ts";
 
-/** How the store of vote records is used. */
-export interface VoteStoreUse {
+/** The callbacks and settings for the store of vote records. */
+export interface VoteStoreOptions {
   readonly onOpened: (store: EngineStore) => Promise<void>;
   readonly onClosing: () => void;
-  /** Other nodes vote too, and can restore lost records. */
-  readonly hasOthers: boolean;
+  /** Whether there are other voters, from which lost records can be restored. */
+  readonly hasOtherVoters: boolean;
 }
 
 export interface PlanningParts {
   readonly runtime: Runtime;
   readonly dir: string;
   readonly cluster: string;
-  /** Undefined for a node that joins an existing cluster: its seeds have the ownership. */
+  /**
+   * The initial ownership. Undefined for a joining node, which gets the ownership from its seeds.
+   */
   readonly founding: Ownership | undefined;
   readonly seeds: readonly NodeId[];
   readonly keyspaces: readonly Keyspace[];
   readonly liveness: Liveness;
-  /** Resolves with `onOpened`, which is called again when another store replaces the first. */
-  readonly openStore: (dir: string, use: VoteStoreUse) => Promise<void>;
-  /** Sends to another node, never to this one. */
+  /**
+   * Opens the vote store, and resolves after `onOpened`, which runs again if the store is replaced.
+   */
+  readonly openStore: (dir: string, options: VoteStoreOptions) => Promise<void>;
+  /** Sends a message to another node; never called with this node's id. */
   readonly send: (to: NodeId, message: Message) => void;
+  /** Supervises a background task: if the task rejects, the node stops. */
   readonly watch: (work: Promise<unknown>) => void;
   readonly adopt: (ownership: Ownership) => void;
-  readonly letGo: FollowerParts["letGo"];
-  /** The work that this node has to finish before the step may end; undefined when done. */
+  /** Moves aside the data from this node's earlier membership of the ring. */
+  readonly releaseData: FollowerParts["letGo"];
+  /**
+   * Describes the work that this node must finish before the current step of a ring change can end;
+   * undefined if there is none.
+   */
   readonly whyBusy: (ownership: Ownership) => string | undefined;
-  /** Why keys cannot move to other nodes; undefined when they can. */
-  readonly whyFixed: () => string | undefined;
+  /** Returns why keys cannot move to other nodes, or undefined if they can. */
+  readonly getHandoverBlocker: () => string | undefined;
   readonly onRefused: (event: RefusedEvent) => void;
-  /** Called when this node had started alone and was refused by the others. */
-  readonly onBarred: (error: ClusterError) => void;
+  /** Called if this node started alone and was later refused by the other nodes. */
+  readonly onRejected: (error: ClusterError) => void;
 }
 
 /**
- * `again`: the disk has the ring. `founding`: the node was given the first ring. `joining`: the
- * node joins an existing cluster.
+ * How the node started. `again`: it restarted with a ring on its disk. `founding`: it was
+ * configured with the initial ring. `joining`: it is joining an existing cluster.
  */
-type Beginning = "again" | "founding" | "joining";
+type StartMode = "again" | "founding" | "joining";
 
 export class Planning {
   readonly #parts: PlanningParts;
@@ -70,52 +79,63 @@ export class Planning {
   readonly changes: RingChanges;
   readonly #admission: Admission;
   readonly #follower: Follower;
-  readonly #rollCall: RollCall;
+  readonly #poller: MemberPoller;
   #register: PlanRegister | undefined;
+  /** Leads ring changes while this node is the ownership register's first voter that is up. */
   #steward: Steward | undefined;
 
   constructor(parts: PlanningParts) {
     this.#parts = parts;
     const { runtime, dir, cluster, keyspaces, send, whyBusy } = parts;
     this.#admission = new Admission({
-      ...{ runtime, cluster, keyspaces, seeds: parts.seeds },
+      runtime,
+      cluster,
+      keyspaces,
+      seeds: parts.seeds,
       current: () => this.#follower.current,
       send: (to, payload) => send(to, { kind: Kind.plan, keyspace: PLAN_KEYSPACE, payload }),
-      take: (from, message) => this.#follower.take(from, message),
+      onMessage: (from, message) => this.#follower.take(from, message),
       onRefused: parts.onRefused,
-      onBarred: parts.onBarred,
+      onRejected: parts.onRejected,
     });
     this.#follower = new Follower({
-      ...{ runtime, cluster, dir: path.join(dir, "known"), whyBusy },
-      ...{ letGo: parts.letGo, watch: parts.watch },
-      introduction: introductionOf(runtime.nodeId, undefined, keyspaces),
+      runtime,
+      cluster,
+      dir: path.join(dir, "known"),
+      whyBusy,
+      letGo: parts.releaseData,
+      watch: parts.watch,
+      introduction: createIntroduction(runtime.nodeId, undefined, keyspaces),
       send: (to, body) => this.#admission.send(to, body),
       adopt: (ownership) => {
         this.changes.adopt();
         parts.adopt(ownership);
       },
-      onPolled: (from, epoch, why) => {
-        this.#rollCall.onPolled(from, epoch, why);
-        this.#steward?.onPolled(from, epoch, why);
+      onPolled: (from, epoch, busyReason) => {
+        this.#poller.onPolled(from, epoch, busyReason);
+        this.#steward?.onPolled(from, epoch, busyReason);
       },
     });
-    this.#rollCall = new RollCall(runtime.timers, this.#follower);
+    this.#poller = new MemberPoller(runtime.timers, this.#follower);
     this.changes = new RingChanges({
-      ...{ runtime, keyspaces, rollCall: this.#rollCall, whyBusy },
+      runtime,
+      keyspaces,
+      poller: this.#poller,
+      whyBusy,
       current: () => this.#follower.current!,
-      begin: (make) => this.begin(make),
-      goOnWithout: (nodesIn) => this.#steward!.goOnWithout(nodesIn),
+      begin: (plan) => this.begin(plan),
+      continueWithout: (selectNodes) => this.#steward!.goOnWithout(selectNodes),
     });
   }
 
   /**
-   * Resolves when the ownership is known; a new node is admitted first. Throws EngineError, and
-   * ClusterError as Admission.enter.
+   * Resolves once this node has an ownership; a new node is admitted first. Throws EngineError, and
+   * the same ClusterErrors as Admission.requestAdmission.
    */
-  async know(): Promise<Beginning> {
+  async loadOwnership(): Promise<StartMode> {
     if (this.#follower.start(this.#parts.founding)) return "again";
     const { current } = this.#follower;
-    await this.#admission.enter(current === undefined ? [] : nodesOf(current));
+    await this.#admission.requestAdmission(current === undefined ? [] : listRingNodes(current));
     return current === undefined ? "joining" : "founding";
   }
 
@@ -124,9 +144,9 @@ export class Planning {
     const { runtime, dir, openStore, liveness, watch, whyBusy } = this.#parts;
     const follower = this.#follower;
     await openStore(path.join(dir, "register"), {
-      onOpened: (store) => this.#vote(store),
+      onOpened: (store) => this.#startVoting(store),
       onClosing: () => this.#register?.stop(),
-      hasOthers: follower.current!.voters.length > 1,
+      hasOtherVoters: follower.current!.voters.length > 1,
     });
     const register: Pick<PlanRegister, "read" | "propose"> = {
       read: () => this.#register!.read(),
@@ -136,11 +156,14 @@ export class Planning {
     this.#steward.start();
   }
 
-  /** Votes with the records of this store, as the disk that they belong to. */
-  async #vote({ engine, dir }: EngineStore): Promise<void> {
+  /** Starts to vote with the records of this store, under the disk id stored with them. */
+  async #startVoting({ engine, dir }: EngineStore): Promise<void> {
     const { runtime, send, watch } = this.#parts;
     this.#register = new PlanRegister({
-      ...{ runtime, engine, dir: path.join(dir, "identity"), watch },
+      runtime,
+      engine,
+      dir: path.join(dir, "identity"),
+      watch,
       current: () => this.#follower.current!,
       send: (to, payload) => send(to, { kind: Kind.consensus, keyspace: PLAN_KEYSPACE, payload }),
     });
@@ -150,7 +173,7 @@ export class Planning {
   stop(): void {
     this.#admission.stop();
     this.#follower.stop();
-    this.#rollCall.stop();
+    this.#poller.stop();
     this.#steward?.stop();
     this.#register?.stop();
   }
@@ -160,31 +183,31 @@ export class Planning {
     this.#follower.learn(ownership);
   }
 
-  /** Called when another node says which epoch it uses. */
-  heardOf(node: NodeId, epoch: number): void {
+  /** Called when another node reports which epoch it uses. */
+  onEpochReported(node: NodeId, epoch: number): void {
     this.#follower.heardOf(node, epoch);
   }
 
-  /** Called for each request with another epoch; there may be thousands. */
+  /** Called for each request with a different epoch; there may be thousands. */
   onOtherEpoch(node: NodeId, epoch: number): void {
     this.#follower.onOtherEpoch(node, epoch);
   }
 
   /** @throws ClusterError as Steward.begin, and CLUSTER_CHANGE when keys cannot move */
-  async begin(make: (ownership: Ownership) => RingChange): Promise<Ownership> {
-    const fixed = this.#parts.whyFixed();
-    if (fixed !== undefined) throw refusal(fixed);
-    return this.#open().begin(make);
+  async begin(plan: (ownership: Ownership) => RingChange): Promise<Ownership> {
+    const blocker = this.#parts.getHandoverBlocker();
+    if (blocker !== undefined) throw createChangeError(blocker);
+    return this.#requireSteward().begin(plan);
   }
 
   /** @throws ClusterError as Steward.abandon */
   async abandon(): Promise<Ownership> {
-    return this.#open().abandon();
+    return this.#requireSteward().abandon();
   }
 
-  #open(): Steward {
+  #requireSteward(): Steward {
     if (this.#steward !== undefined) return this.#steward;
-    throw new ClusterError("CLUSTER_CLOSED", "the node is still opening: ask again in a moment");
+    throw new ClusterError("CLUSTER_CLOSED", "the node is still starting; retry shortly");
   }
 
   /** @throws ClusterError CLUSTER_MESSAGE */
@@ -192,7 +215,7 @@ export class Planning {
     this.#admission.receive(from, payload);
   }
 
-  /** Handles a message of the register. @throws ClusterError CLUSTER_MESSAGE */
+  /** Handles a consensus message for the register. @throws ClusterError CLUSTER_MESSAGE */
   receiveVote(from: NodeId, payload: Uint8Array): void {
     this.#register?.receive(from, payload);
   }

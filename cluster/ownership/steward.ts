@@ -1,13 +1,15 @@
-// The steward begins and completes changes of the ring, like the claimant of riak_core. It is the
-// first voter believed to be up, so two nodes may act as steward at a time. Each step is one
-// compare-and-set in the plan's register, so only one of them succeeds.
+// The steward is the node that begins and completes ring changes, like the claimant of riak_core.
+// Each node regards the first voter of the ownership register that it believes to be up as the
+// steward, so two nodes may act as steward at the same time. Each step is one compare-and-set in
+// the ownership register (plan-register.ts), so only one of them succeeds.
 //
-// Steps, every LOOK_MS while a change is under way:
-//  1. Ask every member whether it knows the epoch and has finished its work for the step. In
-//     `transfer` it must have all data that it will own; in `switch` it only has to know the step.
-//  2. When all are ready, propose the next step.
-//  3. Adopt the new value and send it to the members. A steward with a full disk still sends it,
-//     repeatedly, and proposes nothing until there is space.
+// Every POLL_INTERVAL_MS while a change is in progress, the steward:
+//  1. Polls every member for whether it has adopted the epoch and finished its work for the step.
+//     In `transfer` a member must have all data that it will own; in `switch` it only has to adopt
+//     the step.
+//  2. Proposes the next step once all members are ready.
+//  3. Adopts the new value and sends it to the members. A steward with a full disk still sends it,
+//     repeatedly, and proposes nothing until there is free space.
 //
 // Invariants:
 //  I1. A step ends only when every member has reported, in this step, that it is ready.
@@ -17,26 +19,27 @@ import type { Liveness } from "../membership/events.ts";
 import type { NodeId, Runtime } from "../runtime.ts";
 import type { Follower } from "./follower.ts";
 import {
+  abandonRingChange,
   beginChange,
+  completeRingChange,
   declareGone,
-  giveUp,
-  membersOf,
+  listChangeMembers,
   type Ownership,
   type RingChange,
-  settle,
   switchOver,
 } from "./ownership.ts";
 import type { PlanRegister } from "./plan-register.ts";
 
-const LOOK_MS = 500;
+const POLL_INTERVAL_MS = 500;
 
 interface StewardParts {
   readonly runtime: Runtime;
   readonly follower: Follower;
   readonly register: Pick<PlanRegister, "read" | "propose">;
   readonly liveness: Liveness;
-  /** The work that this node has to finish before the step may end; undefined when done. */
+  /** Describes the work that this node must finish before the step can end; undefined if none. */
   readonly whyBusy: (ownership: Ownership) => string | undefined;
+  /** Supervises a background task: if the task rejects, the node stops. */
   readonly watch: (work: Promise<unknown>) => void;
 }
 
@@ -46,64 +49,68 @@ export class Steward {
   readonly #ready = new Set<NodeId>();
   #readyEpoch = 0;
   /** The newest value of the register, if this node's disk has no space for it. */
-  #unkept: Ownership | undefined;
+  #unstored: Ownership | undefined;
   #isBusy = false;
-  #stopLooking: (() => void) | undefined;
+  #cancelTimer: (() => void) | undefined;
 
   constructor(parts: StewardParts) {
     this.#parts = parts;
   }
 
   start(): void {
-    this.#stopLooking = this.#parts.runtime.timers.after(LOOK_MS, () => {
-      this.#look();
+    this.#cancelTimer = this.#parts.runtime.timers.after(POLL_INTERVAL_MS, () => {
+      this.#pollMembers();
       this.start();
     });
   }
 
   stop(): void {
-    this.#stopLooking?.();
+    this.#cancelTimer?.();
   }
 
   /**
-   * Begins a change that `make` plans from the newest value. Resolves when it is decided, not when
-   * it is complete. @throws ClusterError CLUSTER_CHANGE while another change is under way or came
-   * first, CLUSTER_TIMEOUT when no majority of voters was reached, and whatever `make` throws
+   * Begins the change that `plan` computes from the newest ownership. Resolves when the change is
+   * decided, not when it is complete.
+   * @throws ClusterError CLUSTER_CHANGE if another change is in progress or won the race,
+   *         CLUSTER_TIMEOUT if no majority of voters was reached, and any error that `plan` throws
    */
-  async begin(make: (ownership: Ownership) => RingChange): Promise<Ownership> {
-    const current = await this.#newest();
-    if (current.step !== "stable") throw changing(current);
-    return this.#take(current, beginChange(current, make(current)));
+  async begin(plan: (ownership: Ownership) => RingChange): Promise<Ownership> {
+    const current = await this.#readNewest();
+    if (current.step !== "stable") throw createConflictError(current);
+    return this.#commit(current, beginChange(current, plan(current)));
   }
 
-  /** Restarts a step without members that are gone. @throws ClusterError as `begin` */
-  async goOnWithout(nodesOf: (ownership: Ownership) => readonly NodeId[]): Promise<Ownership> {
-    const current = await this.#newest();
-    return this.#take(current, declareGone(current, nodesOf(current)));
+  /** Restarts a step without permanently lost members. @throws ClusterError as `begin` */
+  async goOnWithout(selectNodes: (ownership: Ownership) => readonly NodeId[]): Promise<Ownership> {
+    const current = await this.#readNewest();
+    return this.#commit(current, declareGone(current, selectNodes(current)));
   }
 
-  /** Gives a change up. @throws ClusterError CLUSTER_CHANGE if there is none, or it is too late */
+  /**
+   * Abandons the change. @throws ClusterError CLUSTER_CHANGE if there is none, or it is too late
+   */
   async abandon(): Promise<Ownership> {
-    const current = await this.#newest();
-    if (current.step === "transfer") return this.#take(current, giveUp(current));
+    const current = await this.#readNewest();
+    if (current.step === "transfer") return this.#commit(current, abandonRingChange(current));
     const text =
       current.step === "stable"
-        ? "no change of the ring is under way: there is nothing to give up"
-        : "the change is past the step in which it could be given up: wait for its end";
+        ? "no ring change is in progress, so there is nothing to abandon"
+        : "the ring change can no longer be abandoned, because reads have switched to the new " +
+          "ring; wait for it to finish";
     throw new ClusterError("CLUSTER_CHANGE", text);
   }
 
-  /** Called for each answer of a member to a poll. */
+  /** Called for each response of a member to a poll. */
   onPolled(from: NodeId, epoch: number, whyBusy: string | undefined): void {
     if (epoch !== this.#readyEpoch || whyBusy !== undefined) return;
     this.#ready.add(from);
-    this.#goOn();
+    this.#advanceIfReady();
   }
 
-  #look(): void {
+  #pollMembers(): void {
     const { runtime, follower, whyBusy } = this.#parts;
-    if (this.#unkept !== undefined && !this.#learn(this.#unkept)) {
-      this.#tellAll(this.#unkept);
+    if (this.#unstored !== undefined && !this.#tryAdopt(this.#unstored)) {
+      this.#broadcast(this.#unstored);
       return;
     }
     const { current } = follower;
@@ -112,79 +119,85 @@ export class Steward {
       this.#ready.clear();
       this.#readyEpoch = current.epoch;
     }
-    for (const member of membersOf(current)) {
+    for (const member of listChangeMembers(current)) {
       if (this.#ready.has(member)) continue;
       if (member !== runtime.nodeId) follower.poll(member, current.epoch);
       else if (whyBusy(current) === undefined) this.#ready.add(member);
     }
-    this.#goOn();
+    this.#advanceIfReady();
   }
 
   #isSteward(current: Ownership): boolean {
     const { runtime, liveness } = this.#parts;
-    return stewardOf(current, runtime.nodeId, (node) => liveness.isUp(node)) === runtime.nodeId;
+    return findSteward(current, runtime.nodeId, (node) => liveness.isUp(node)) === runtime.nodeId;
   }
 
-  #goOn(): void {
+  #advanceIfReady(): void {
     const { current } = this.#parts.follower;
     if (this.#isBusy || current === undefined || current.epoch !== this.#readyEpoch) return;
-    const isMistaken = this.#parts.runtime.probes.isPlanted("step-before-all-know");
-    const missing = membersOf(current).filter((member) => !this.#ready.has(member));
-    if (missing.length > (isMistaken ? 1 : 0)) return;
-    const next = current.step === "transfer" ? switchOver(current) : settle(current);
+    // The planted bug ends a step while one member is not ready yet.
+    const isBugPlanted = this.#parts.runtime.probes.isPlanted("step-before-all-know");
+    const missing = listChangeMembers(current).filter((member) => !this.#ready.has(member));
+    if (missing.length > (isBugPlanted ? 1 : 0)) return;
+    const next = current.step === "transfer" ? switchOver(current) : completeRingChange(current);
     this.#isBusy = true;
-    const taken = this.#take(current, next).catch((error: unknown) => {
-      // Another steward came first, or no majority was reached: the next look tries again.
+    const committed = this.#commit(current, next).catch((error: unknown) => {
+      // Another steward won the race, or no majority was reached. The next poll retries.
       if (!(error instanceof ClusterError)) throw error;
     });
     this.#parts.watch(
-      taken.finally(() => {
+      committed.finally(() => {
         this.#isBusy = false;
       }),
     );
   }
 
   /** Adopts the value of the register, and returns the newest ownership. */
-  async #newest(): Promise<Ownership> {
+  async #readNewest(): Promise<Ownership> {
     const { register, follower } = this.#parts;
     const found = await register.read();
-    if (found !== undefined && !this.#learn(found)) {
-      const text = "the disk has no room for the newest ring: free some, or ask another node";
+    if (found !== undefined && !this.#tryAdopt(found)) {
+      const text =
+        "not enough disk space to store the newest ring; free some space, or use another node";
       throw new ClusterError("CLUSTER_CHANGE", text);
     }
     const { current } = follower;
     if (current !== undefined) return current;
-    const text = "the node does not know the ring yet: wait until it has found a seed";
+    const text = "the node has no ring yet; wait until it has reached a seed";
     throw new ClusterError("CLUSTER_CLOSED", text);
   }
 
   /** Proposes and adopts the next value (steps 2 and 3). */
-  async #take(current: Ownership, next: Ownership): Promise<Ownership> {
+  async #commit(current: Ownership, next: Ownership): Promise<Ownership> {
     const { register, runtime } = this.#parts;
-    const isFirst = runtime.probes.isPlanted("two-scalers-act");
-    if (!isFirst && !(await register.propose(current, next))) throw changing(await this.#newest());
-    this.#learn(next);
-    this.#tellAll(next);
+    // The planted bug skips the register, so that two autoscalers can both change the ring.
+    const skipsConsensus = runtime.probes.isPlanted("two-scalers-act");
+    if (!skipsConsensus && !(await register.propose(current, next)))
+      throw createConflictError(await this.#readNewest());
+    this.#tryAdopt(next);
+    this.#broadcast(next);
     return next;
   }
 
-  /** Returns whether this node has now adopted this or a newer ownership. */
-  #learn(ownership: Ownership): boolean {
+  /** Tries to adopt an ownership. Returns whether this node now has that epoch or a newer one. */
+  #tryAdopt(ownership: Ownership): boolean {
     const { follower, runtime } = this.#parts;
     follower.learn(ownership);
-    const isKept = follower.current !== undefined && follower.current.epoch >= ownership.epoch;
-    if (!isKept) runtime.probes.mark("a steward has no room for the next step");
-    this.#unkept = isKept ? undefined : ownership;
-    return isKept;
+    const isStored = follower.current !== undefined && follower.current.epoch >= ownership.epoch;
+    // The probe counts the times that the steward's disk had no space for a new ownership.
+    if (!isStored) runtime.probes.mark("a steward has no room for the next step");
+    this.#unstored = isStored ? undefined : ownership;
+    return isStored;
   }
 
-  #tellAll(ownership: Ownership): void {
-    for (const member of membersOf(ownership)) this.#parts.follower.tell(member, ownership);
+  #broadcast(ownership: Ownership): void {
+    for (const member of listChangeMembers(ownership))
+      this.#parts.follower.sendOwnership(member, ownership);
   }
 }
 
-/** The first voter that `self` believes to be up. Nodes may disagree for a while. */
-export function stewardOf(
+/** Returns the first voter that `self` believes to be up. Nodes may disagree for a while. */
+export function findSteward(
   { voters, change }: Ownership,
   self: NodeId,
   isUp: (node: NodeId) => boolean,
@@ -193,7 +206,9 @@ export function stewardOf(
   return all.find((node) => node === self || isUp(node));
 }
 
-function changing({ epoch, step }: Ownership): ClusterError {
-  const text = `another change of the ring came first (epoch ${epoch}, ${step}): wait for its end`;
+function createConflictError({ epoch, step }: Ownership): ClusterError {
+  const text =
+    `another ring change was decided first (epoch ${epoch}, ` +
+    `step ${step}); wait for it to finish`;
   return new ClusterError("CLUSTER_CHANGE", text);
 }

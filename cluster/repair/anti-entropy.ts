@@ -1,19 +1,18 @@
-// Anti-entropy of one keyspace on one node: begins comparisons with other nodes (comparison.ts),
-// and answers those that they begin (responder.ts).
+// Anti-entropy for one keyspace on one node: starts comparisons of its replicas with those of other
+// nodes (comparison.ts), and responds to the comparisons that they start (responder.ts).
 //
 // Invariants:
-//  I1. This node begins one comparison at a time with the same node about the same partition. Later
-//      ones wait.
+//  I1. This node runs at most one comparison at a time per peer and partition. Later ones wait.
 
 import type { NodeId } from "../runtime.ts";
-import { compare } from "./comparison.ts";
+import { compareReplicas } from "./comparison.ts";
 
 import type { AntiEntropyEvent, ComparisonReport, Direction } from "./events.ts";
 import type { Partition } from "./key-index.ts";
 import type { LocalReplica } from "./local-replica.ts";
 import type { ByteBudget } from "./pacing.ts";
-import { Questions, RemoteReplica } from "./remote-replica.ts";
-import { decodeRepairMessage, isQuestion } from "./repair-messages.ts";
+import { PendingRepairRequests, RemoteReplica } from "./remote-replica.ts";
+import { decodeRepairMessage, isRepairRequest } from "./repair-messages.ts";
 import { Responder } from "./responder.ts";
 
 /** Longer than most writes take to reach all their replicas. */
@@ -22,74 +21,74 @@ const CONFIRM_MS = 2000;
 interface AntiEntropyParts extends LocalReplica {
   /** Shared by all background transfers of the node. */
   readonly budget: ByteBudget;
-  /** Sends to another node, never to this one. */
+  /** Sends a message to another node; never called with this node's id. */
   readonly send: (to: NodeId, payload: Uint8Array) => void;
-  /** Gets work that goes on in the background; an error there stops the node. */
+  /** Supervises a background task: if the task rejects, the node stops. */
   readonly watch: (work: Promise<unknown>) => void;
   readonly onEvent?: (event: AntiEntropyEvent) => void;
-  /** How long a difference has to last before an exchange repairs it. Default: 2000. */
+  /** How long a difference must persist before a two-way comparison repairs it. Default: 2000. */
   readonly confirmMs?: number;
-  /** The longest time between reading versions and sending them. */
+  /** The maximum time allowed between reading versions and sending them. */
   readonly dataMs: number;
 }
 
 export class AntiEntropy {
   readonly #parts: AntiEntropyParts;
-  readonly #questions: Questions;
+  readonly #requests: PendingRepairRequests;
   readonly #responder: Responder;
-  /** The last comparison with each peer about each partition. */
+  /** The most recently queued comparison for each peer and partition. */
   readonly #running = new Map<string, Promise<unknown>>();
 
   constructor(parts: AntiEntropyParts) {
     const { runtime, budget, send, watch, dataMs } = parts;
     this.#parts = parts;
-    this.#questions = new Questions({ runtime, budget, send, dataMs });
+    this.#requests = new PendingRepairRequests({ runtime, budget, send, dataMs });
     this.#responder = new Responder({ local: parts, budget, send, watch });
   }
 
-  /** Throws ClusterError CLUSTER_MESSAGE for a malformed message, and ignores it. */
+  /** Throws ClusterError CLUSTER_MESSAGE for a malformed message, which changes nothing. */
   receive(from: NodeId, payload: Uint8Array): void {
     const message = decodeRepairMessage(payload);
-    if (isQuestion(message)) this.#responder.receive(from, message, payload.length);
-    else this.#questions.receive(from, message, payload.length);
+    if (isRepairRequest(message)) this.#responder.receive(from, message, payload.length);
+    else this.#requests.receive(from, message, payload.length);
   }
 
-  /** Compares a partition with another node. Never rejects; the report says how it ended. */
+  /** Compares a partition with another node. Never rejects; the report has the outcome. */
   async compare(
     direction: Direction,
     peer: NodeId,
     partition: Partition,
   ): Promise<ComparisonReport> {
-    const name = `${peer} ${partition}`;
-    const running = this.#compareAfter(this.#running.get(name), direction, peer, partition);
-    this.#running.set(name, running);
+    const queueKey = `${peer} ${partition}`;
+    const running = this.#compareAfter(this.#running.get(queueKey), direction, peer, partition);
+    this.#running.set(queueKey, running);
     try {
       return await running;
     } finally {
-      if (this.#running.get(name) === running) this.#running.delete(name);
+      if (this.#running.get(queueKey) === running) this.#running.delete(queueKey);
     }
   }
 
   /** Returns the replica of a partition on another node, under the current ring. */
-  remote(node: NodeId, partition: Partition): RemoteReplica {
-    return new RemoteReplica(this.#parts, this.#questions, node, partition);
+  getRemoteReplica(node: NodeId, partition: Partition): RemoteReplica {
+    return new RemoteReplica(this.#parts, this.#requests, node, partition);
   }
 
-  /** Ends all comparisons with `stopped`. */
+  /** Ends all comparisons with the outcome `stopped`. */
   stop(): void {
-    this.#questions.stop();
+    this.#requests.stop();
   }
 
   async #compareAfter(
-    before: Promise<unknown> | undefined,
+    previous: Promise<unknown> | undefined,
     direction: Direction,
     peer: NodeId,
     partition: Partition,
   ): Promise<ComparisonReport> {
-    if (before !== undefined) await Promise.allSettled([before]);
+    if (previous !== undefined) await Promise.allSettled([previous]);
     const { confirmMs = CONFIRM_MS, runtime, onEvent } = this.#parts;
-    const remote = this.remote(peer, partition);
-    const report = remote.report(await compare(remote, direction, confirmMs));
+    const remote = this.getRemoteReplica(peer, partition);
+    const report = remote.createReport(await compareReplicas(remote, direction, confirmMs));
     onEvent?.({ kind: direction, atMs: runtime.clock.nowMs(), ...report });
     return report;
   }

@@ -1,96 +1,97 @@
-// Compares the replicas of a partition on this node and another one, and copies missing versions.
-// The direction says which node receives them:
+// Compares the replicas of a partition on this node and a peer, and copies missing versions. The
+// direction determines which node receives them:
 //
 //   exchange  both nodes, in the regular comparisons
-//   pull      this node, which takes over the partition or has lost its store
-//   give      the other node; this one is no longer a replica, and will remove its own copy
+//   pull      this node, which is taking over the partition or has lost its store
+//   give      the peer; this node is no longer a replica, and will remove its own copy
 //
-// This node asks all questions. The other one only answers (responder.ts), and keeps no state.
+// This node sends all requests. The peer only responds (responder.ts), and keeps no state.
 //
 // Steps:
-//  1. Trees. Ask for sums of the other node's hash tree, from the root down, and only below nodes
-//     that differ. The result is a list of spans of positions. Without any, the replicas are equal.
-//  2. Entries. Ask which hashes the other node has in these spans, and compare them with the
-//     entries of the own key index. Positions that differ are suspects. `give` asks nothing here:
-//     all keys of this node in the spans are suspects, so that it does not matter how many the
-//     other one has.
-//  3. `exchange` waits for `confirmMs`. Most differences are writes that are still on their way.
-//  4. Versions. Ask for the keys and hashes at the suspect positions, and for each key that (still)
-//     differs: `exchange` and `pull` fetch the versions of the other node and merge them here;
-//     `exchange` and `give` send the versions of this node, which the other one merges.
+//  1. Trees. Request the sums of the peer's hash tree, from the root down, descending only into
+//     tree nodes that differ. The result is a list of spans of ring positions. If it is empty, the
+//     replicas are equal.
+//  2. Entries. Request the peer's hashes in these spans, and compare them with the entries of the
+//     local key index. Positions that differ are suspects. `give` sends no request here: all local
+//     keys in the spans are suspects, so the number of keys on the peer does not matter.
+//  3. `exchange` waits for `confirmMs`, since most differences are writes that are still in flight.
+//  4. Versions. Request the keys and hashes at the suspect positions. For each key that still
+//     differs, `exchange` and `pull` fetch the peer's versions and merge them locally; `exchange`
+//     and `give` send the local versions, which the peer merges.
 //
 // A `pull` into an empty partition copies everything page by page before step 1. If it is
-// interrupted, the next pull goes on with step 1, so there is no progress to remember.
+// interrupted, the next pull continues with step 1, so no progress has to be stored.
 //
-// Whatever cannot be copied now, the next comparison finds again.
+// Differences that cannot be copied now are found again by the next comparison.
 //
 // Invariants:
 //  I1. Versions are merged on both sides, and never removed.
-//  I2. After a pull or a give that ends as `equal` or `repaired`, the one side has everything that
-//      the other one had at the beginning.
+//  I2. After a pull or a give that ends as `equal` or `repaired`, the receiver has everything that
+//      the sender had at the beginning.
 
 import { EngineError } from "../../engines/errors.ts";
 import { positionOf } from "../ring/ring.ts";
 import { NO_HASH } from "../versioning/codec.ts";
 import { VersioningError } from "../versioning/errors.ts";
-import { keyText } from "../wire/bytes.ts";
+import { toMapKey } from "../wire/bytes.ts";
 import type { Direction, EndReason } from "./events.ts";
 import type { Span } from "./key-index.ts";
 import { type KeyVersions, mergeAll } from "./local-replica.ts";
 import { pause } from "./pacing.ts";
-import { EndedError, type RemoteReplica } from "./remote-replica.ts";
-import { type AnswerTo, KEYS_MAX, NODES_MAX, SPANS_MAX } from "./repair-messages.ts";
-import { differingOffsets } from "./version-index.ts";
+import { ComparisonEndedError, type RemoteReplica } from "./remote-replica.ts";
+import { KEYS_MAX, NODES_MAX, type RepairResponse, SPANS_MAX } from "./repair-messages.ts";
+import { findDifferingOffsets } from "./version-index.ts";
 
-/** The levels of the tree per question, which asks for 16 sums for each differing node. */
+/** The tree levels descended per request, which fetches 16 sums for each differing tree node. */
 const STEP_LEVELS = 4;
-/** The spans per question. Each has at least one leaf, so their hashes about fill an answer. */
-const SPANS_ASKED = SPANS_MAX / 2;
+/** The spans per request. Each has at least one leaf, so their hashes roughly fill a response. */
+const SPANS_PER_REQUEST = SPANS_MAX / 2;
 /** The maximum number of suspect positions of one exchange. */
 const SUSPECTS_MAX = 65_536;
 /** The size of keys and versions per message; only a single key may exceed it. */
 const PUSH_BYTES = 128 * 1024;
-/** The size of the keys per question. */
-const ASK_BYTES = 64 * 1024;
+/** The total size of the keys per request. */
+const REQUEST_KEY_BYTES = 64 * 1024;
 
-/** Never rejects; the report says how the comparison ended. */
-export async function compare(
+/** Runs one comparison and returns its outcome. Timeouts and engine errors are outcomes too. */
+export async function compareReplicas(
   remote: RemoteReplica,
   direction: Direction,
   confirmMs: number,
 ): Promise<EndReason> {
   try {
     if (direction === "pull") return await pull(remote);
-    // Throws if this node has no tree, before anything is asked.
-    remote.ownTree();
+    // Throws if the local tree is not built yet, before any request is sent.
+    remote.getLocalTree();
     return await copyDifferences(remote, direction, confirmMs);
   } catch (error) {
-    if (error instanceof EndedError) return error.reason;
+    if (error instanceof ComparisonEndedError) return error.reason;
     if (error instanceof EngineError) return "failed";
     throw error;
   }
 }
 
-/** Copies everything if this node has nothing of the partition, then the remaining differences. */
+/** Copies everything if the local partition is empty, and then the remaining differences. */
 async function pull(remote: RemoteReplica): Promise<EndReason> {
-  remote.ownTree();
-  // Only the number of keys is needed. A founder identifies itself by asking for no sum.
-  const nodes = remote.local.wholeness?.() === "founding" ? [] : [0];
-  if ((await askSums(remote, 0, nodes)).keys === 0) return "equal";
-  if (remote.ownTree().keys === 0) await copyAll(remote);
-  // Keys that failed so far are compared again.
+  remote.getLocalTree();
+  // Only the key count is needed. A node that is founding a new cluster (completeness.ts) signals
+  // this by requesting no sums.
+  const nodes = remote.local.getCompleteness?.() === "founding" ? [] : [0];
+  if ((await requestSums(remote, 0, nodes)).keys === 0) return "equal";
+  if (remote.getLocalTree().keys === 0) await copyAll(remote);
+  // Reset the count, because the keys that failed so far are compared again.
   remote.counts.keysFailed = 0;
   return copyDifferences(remote, "pull", 0);
 }
 
-/** Does steps 1 to 4. */
+/** Runs steps 1 to 4. */
 async function copyDifferences(
   remote: RemoteReplica,
   direction: Direction,
   confirmMs: number,
 ): Promise<EndReason> {
   const { counts, local } = remote;
-  const spans = await differingSpans(remote);
+  const spans = await findDifferingSpans(remote);
   const suspects: number[] = [];
   switch (direction) {
     case "exchange":
@@ -99,6 +100,7 @@ async function copyDifferences(
         return suspects.length < SUSPECTS_MAX;
       });
       if (suspects.length === 0) return "equal";
+      // The planted bug skips step 3.
       if (!isPlanted(remote, "entropy-unconfirmed")) await pause(local.runtime, confirmMs);
       await copyVersions(remote, suspects, direction);
       break;
@@ -109,7 +111,7 @@ async function copyDifferences(
       });
       break;
     case "give":
-      await copyVersions(remote, await ownOffsets(remote, spans), direction);
+      await copyVersions(remote, await listLocalOffsets(remote, spans), direction);
   }
   if (counts.keysFailed > 0 || suspects.length >= SUSPECTS_MAX) return "partly";
   const { keysDiffering, keysFetched, keysPushed } = counts;
@@ -121,49 +123,50 @@ function isPlanted({ local }: RemoteReplica, bug: string): boolean {
   return local.runtime.probes.isPlanted(bug);
 }
 
-async function askSums(
+async function requestSums(
   remote: RemoteReplica,
   level: number,
   nodes: readonly number[],
-): Promise<AnswerTo<"sums">> {
-  const answer = await remote.ask("sums", { level, nodes });
-  if (answer.sums.length !== nodes.length) throw new EndedError("failed");
-  return answer;
+): Promise<RepairResponse<"sums">> {
+  const response = await remote.request("sums", { level, nodes });
+  if (response.sums.length !== nodes.length) throw new ComparisonEndedError("failed");
+  return response;
 }
 
-/** Copies all versions of the other node, in the order of positions. */
+/** Copies all of the peer's versions, in the order of their positions. */
 async function copyAll(remote: RemoteReplica): Promise<void> {
   for (let start = 0; start < remote.partition.size; ) {
-    const { entries, end } = await remote.ask("page", { start });
-    if (end <= start) throw new EndedError("failed");
-    const versions = versionsFound(remote, entries);
+    const { entries, end } = await remote.request("page", { start });
+    if (end <= start) throw new ComparisonEndedError("failed");
+    const versions = collectVersions(remote, entries);
     countFetched(remote, versions, await mergeAll(remote.local, versions));
     start = end;
   }
 }
 
-/** Does step 1. For d differences among n keys, it asks for at most 16 d log16(n / 16) sums. */
-async function differingSpans(remote: RemoteReplica): Promise<Span[]> {
-  const root = await askSums(remote, 0, [0]);
-  const own = remote.ownTree();
-  if (root.sums[0] === own.sumOf(0, 0) && root.keys === own.keys) return [];
-  const leafLevel = Math.min(root.level, own.level);
+/** Runs step 1. For d differences among n keys, it requests at most 16 d log16(n / 16) sums. */
+async function findDifferingSpans(remote: RemoteReplica): Promise<Span[]> {
+  const root = await requestSums(remote, 0, [0]);
+  const localTree = remote.getLocalTree();
+  if (root.sums[0] === localTree.sumOf(0, 0) && root.keys === localTree.keys) return [];
+  const leafLevel = Math.min(root.level, localTree.level);
   let nodes = [0];
   for (let level = 0; level < leafLevel && nodes.length > 0; ) {
     const next = Math.min(level + STEP_LEVELS, leafLevel);
-    nodes = await differingChildren(remote, nodes, level, next);
+    nodes = await findDifferingChildren(remote, nodes, level, next);
     level = next;
   }
   return remote.partition.spansOf(nodes, leafLevel);
 }
 
-async function differingChildren(
+async function findDifferingChildren(
   remote: RemoteReplica,
   parents: readonly number[],
   level: number,
   next: number,
 ): Promise<number[]> {
-  const isMistaken = isPlanted(remote, "entropy-coarse-wrong");
+  // The planted bug compares a local leaf where it should compare the sum of a subtree.
+  const isBugPlanted = isPlanted(remote, "entropy-coarse-wrong");
   const width = 2 ** (next - level);
   const differing: number[] = [];
   const step = NODES_MAX / width;
@@ -171,11 +174,11 @@ async function differingChildren(
     const children = parents
       .slice(first, first + step)
       .flatMap((parent) => Array.from({ length: width }, (_, i) => parent * width + i));
-    const { sums } = await askSums(remote, next, children);
-    // The own tree may have been rebuilt meanwhile, with another number of leaves.
-    const own = remote.ownTree(next);
+    const { sums } = await requestSums(remote, next, children);
+    // The local tree may have been rebuilt in the meantime, with a different number of leaves.
+    const localTree = remote.getLocalTree(next);
     children.forEach((child, i) => {
-      const sum = isMistaken ? own.leaf(child) : own.sumOf(next, child);
+      const sum = isBugPlanted ? localTree.leaf(child) : localTree.sumOf(next, child);
       if (sums[i] !== sum) differing.push(child);
     });
   }
@@ -183,36 +186,39 @@ async function differingChildren(
 }
 
 /**
- * Does step 2. Calls `take` with suspect offsets in ascending order, after each answer, until it
- * returns false.
+ * Runs step 2. After each response, calls `onSuspects` with the suspect offsets in ascending order,
+ * until it returns false.
  */
 async function findSuspects(
   remote: RemoteReplica,
   spans: readonly Span[],
-  take: (offsets: readonly number[]) => Promise<boolean>,
+  onSuspects: (offsets: readonly number[]) => Promise<boolean>,
 ): Promise<void> {
   const { local, partition, counts } = remote;
-  let left = spans;
-  while (left.length > 0) {
-    const asked = left.slice(0, SPANS_ASKED);
-    const theirs = await remote.ask("list", { spans: asked });
-    if (theirs.end <= asked[0]!.start) throw new EndedError("failed");
-    const answered = asked.flatMap((span) => cut(span, 0, theirs.end));
-    const ours = await local.index.list(partition, answered);
+  let remaining = spans;
+  while (remaining.length > 0) {
+    const requested = remaining.slice(0, SPANS_PER_REQUEST);
+    const theirs = await remote.request("list", { spans: requested });
+    if (theirs.end <= requested[0]!.start) throw new ComparisonEndedError("failed");
+    const covered = requested.flatMap((span) => clipSpan(span, 0, theirs.end));
+    const ours = await local.index.list(partition, covered);
     counts.keysCompared += theirs.entries.length;
-    if (!(await take(differingOffsets(theirs.entries, ours.entries)))) return;
-    left = [...asked.flatMap((span) => cut(span, theirs.end)), ...left.slice(SPANS_ASKED)];
+    if (!(await onSuspects(findDifferingOffsets(theirs.entries, ours.entries)))) return;
+    remaining = [
+      ...requested.flatMap((span) => clipSpan(span, theirs.end)),
+      ...remaining.slice(SPANS_PER_REQUEST),
+    ];
   }
 }
 
 /** Returns the part of a span from `from` to before `to`: one span, or none. */
-function cut({ start, end }: Span, from: number, to = Number.POSITIVE_INFINITY): Span[] {
+function clipSpan({ start, end }: Span, from: number, to = Number.POSITIVE_INFINITY): Span[] {
   const part = { start: Math.max(start, from), end: Math.min(end, to) };
   return part.start < part.end ? [part] : [];
 }
 
-/** Does step 2 of a `give`: returns the offsets of all keys of this node in some spans. */
-async function ownOffsets(
+/** Runs step 2 of a `give`: returns the offsets of all local keys in the given spans. */
+async function listLocalOffsets(
   { local, partition }: RemoteReplica,
   spans: readonly Span[],
 ): Promise<number[]> {
@@ -225,21 +231,21 @@ async function ownOffsets(
   return offsets;
 }
 
-/** A key that differs, and its hash on the other node; NO_HASH if it is absent there. */
+/** A key that differs, and its hash on the peer; NO_HASH if the peer does not have the key. */
 interface Difference {
   readonly key: Uint8Array;
-  readonly theirs: number;
+  readonly peerHash: number;
 }
 
-/** Does step 4, for as many offsets at a time as fit into a question. */
+/** Runs step 4, in batches of as many offsets as fit into a request. */
 async function copyVersions(
   remote: RemoteReplica,
   offsets: readonly number[],
   direction: Direction,
 ): Promise<void> {
   for (let first = 0; first < offsets.length; ) {
-    const asked = offsets.slice(first, first + KEYS_MAX);
-    const { differences, end } = await differingKeys(remote, asked);
+    const requested = offsets.slice(first, first + KEYS_MAX);
+    const { differences, end } = await findDifferingKeys(remote, requested);
     remote.counts.keysDiffering += differences.length;
     if (direction !== "give") await fetchVersions(remote, differences);
     if (direction !== "pull") await sendVersions(remote, differences);
@@ -247,61 +253,65 @@ async function copyVersions(
   }
 }
 
-/** Returns the keys that differ at the given offsets below `end`. */
-async function differingKeys(
+/**
+ * Returns the keys that differ at the given offsets. The peer's response covers offsets below
+ * `end`.
+ */
+async function findDifferingKeys(
   remote: RemoteReplica,
   offsets: readonly number[],
 ): Promise<{ readonly differences: Difference[]; readonly end: number }> {
   const { local, partition } = remote;
-  const { entries, end } = await remote.ask("look", { offsets });
-  if (end <= offsets[0]!) throw new EndedError("failed");
+  // A "look" request returns the peer's keys and hashes at the offsets.
+  const { entries, end } = await remote.request("look", { offsets });
+  if (end <= offsets[0]!) throw new ComparisonEndedError("failed");
   const differing = new Map<string, Difference>();
   for (const { key, hash } of entries) {
-    if (!partition.has(positionOf(key))) throw new EndedError("failed");
-    differing.set(keyText(key), { key, theirs: hash });
+    if (!partition.has(positionOf(key))) throw new ComparisonEndedError("failed");
+    differing.set(toMapKey(key), { key, peerHash: hash });
   }
   const spans = offsets
     .filter((offset) => offset < end)
     .map((offset) => ({ start: offset, end: offset + 1 }));
   for (const { key, hash } of (await local.index.list(partition, spans)).entries) {
-    const text = keyText(key);
-    const theirs = differing.get(text)?.theirs;
-    if (theirs === undefined) differing.set(text, { key, theirs: NO_HASH });
-    else if (theirs === hash) differing.delete(text);
+    const keyString = toMapKey(key);
+    const theirs = differing.get(keyString)?.peerHash;
+    if (theirs === undefined) differing.set(keyString, { key, peerHash: NO_HASH });
+    else if (theirs === hash) differing.delete(keyString);
   }
   return { differences: [...differing.values()], end };
 }
 
-/** Fetches the other node's versions of the keys and merges them here, which updates the index. */
+/** Fetches the peer's versions of the keys and merges them locally, which updates the index. */
 async function fetchVersions(
   remote: RemoteReplica,
   differences: readonly Difference[],
 ): Promise<void> {
-  const wanted = differences.filter(({ theirs }) => theirs !== NO_HASH).map(({ key }) => key);
+  const wanted = differences.filter(({ peerHash }) => peerHash !== NO_HASH).map(({ key }) => key);
   for (let first = 0; first < wanted.length; ) {
-    const keys = someFrom(wanted, first);
-    const { found } = await remote.ask("fetch", { keys });
-    if (found.length === 0 || found.length > keys.length) throw new EndedError("failed");
+    const keys = takeKeyBatch(wanted, first);
+    const { found } = await remote.request("fetch", { keys });
+    if (found.length === 0 || found.length > keys.length) throw new ComparisonEndedError("failed");
     const entries = found.map((it, i) => ({ key: keys[i]!, found: it }));
-    const versions = versionsFound(remote, entries);
+    const versions = collectVersions(remote, entries);
     countFetched(remote, versions, await mergeAll(remote.local, versions));
     first += found.length;
   }
 }
 
-/** Returns as many keys as fit into a question, at least one. */
-function someFrom(keys: readonly Uint8Array[], first: number): Uint8Array[] {
+/** Returns as many keys as fit into a request, at least one. */
+function takeKeyBatch(keys: readonly Uint8Array[], first: number): Uint8Array[] {
   let bytes = 0;
   let end = first;
-  while (end < keys.length && end < first + KEYS_MAX && bytes < ASK_BYTES) {
+  while (end < keys.length && end < first + KEYS_MAX && bytes < REQUEST_KEY_BYTES) {
     bytes += keys[end++]!.length;
   }
   return keys.slice(first, end);
 }
 
-function versionsFound(
+function collectVersions(
   { counts }: RemoteReplica,
-  entries: AnswerTo<"page">["entries"],
+  entries: RepairResponse<"page">["entries"],
 ): KeyVersions[] {
   const versions: KeyVersions[] = [];
   for (const { key, found } of entries) {
@@ -320,18 +330,19 @@ function countFetched(
   counts.keysFailed += failed;
 }
 
-/** Sends this node's versions of the keys, unless the other node has the same. */
+/** Sends the local versions of the keys, unless the peer has the same versions. */
 async function sendVersions(
   remote: RemoteReplica,
   differences: readonly Difference[],
 ): Promise<void> {
+  // The planted bug fetches versions, but never sends any.
   if (isPlanted(remote, "entropy-one-way")) return;
   const { counts, local } = remote;
   let entries: KeyVersions[] = [];
   let bytes = 0;
-  for (const [i, { key, theirs }] of differences.entries()) {
+  for (const [i, { key, peerHash }] of differences.entries()) {
     const ours = await local.index.hashOf(key);
-    if (ours !== NO_HASH && ours !== theirs) {
+    if (ours !== NO_HASH && ours !== peerHash) {
       try {
         // Versions are read just before they are sent (remote-replica.ts, I2).
         const versions = await local.store.read(key);
@@ -346,7 +357,7 @@ async function sendVersions(
     }
     const isFull = bytes >= PUSH_BYTES || entries.length === KEYS_MAX;
     if (entries.length === 0 || (!isFull && i < differences.length - 1)) continue;
-    const { failed } = await remote.ask("push", { entries });
+    const { failed } = await remote.request("push", { entries });
     counts.keysPushed += entries.length - Math.min(failed, entries.length);
     counts.keysFailed += failed;
     [entries, bytes] = [[], 0];

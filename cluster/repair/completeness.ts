@@ -1,22 +1,24 @@
-// A replica is whole if it has all the data that it should have of its keyspace. While it is not,
-// it takes writes, and leaves reads to other replicas. rebuild.ts makes it whole again.
+// A replica is complete if it has all the data of its keyspace that it should have. An incomplete
+// replica accepts writes, but leaves reads to other replicas until rebuild.ts has completed it. The
+// replicas of a new cluster, its founders, become complete without copying anything.
 //
 // Invariants:
-//  I1. A replica is whole only when a mark on its disk says so, which is lost with the data.
-//  I2. With durability `memory`, a process that dies loses its data. So there the mark is written
-//      at a clean stop, and removed before anything changes.
+//  I1. A replica is complete only if its disk has a marker file, which is lost with the data.
+//  I2. With durability `memory`, a process that dies loses its data. So in that mode the marker is
+//      written at a clean stop, and removed before anything changes.
 //  I3. The same holds for the progress of a rebuild. Every further loss discards it.
 
 import type { Durability } from "../../engines/engine.ts";
 import type { Contact } from "../replication/consistency.ts";
 import type { NodeClock, NodeId } from "../runtime.ts";
 import { RebuildProgress } from "./rebuild-progress.ts";
-import type { Wholeness } from "./repair-messages.ts";
+import type { CompletenessState } from "./repair-messages.ts";
 import type { StoreFolder } from "./store-folder.ts";
 
 /**
- * How long a founder still reports `founding`, for nodes that start later. It must be short: a node
- * that has lost its disk trusts the report too. Nodes that ran in time remember it (`noteFounder`).
+ * How long a founder continues to report `founding`, for nodes that start later. It must be short,
+ * because a node that has lost its disk trusts the report too. Nodes that receive the report in
+ * time record it (`noteFounder`).
  */
 const FOUNDING_MS = 3000;
 
@@ -30,65 +32,71 @@ interface CompletenessParts {
 
 export class Completeness {
   readonly #parts: CompletenessParts;
-  #mayFound: boolean;
-  #isWhole: boolean;
-  #hasRemains: boolean;
+  #mayBeFounder: boolean;
+  #isComplete: boolean;
+  #hasDamagedStores: boolean;
   #foundedMs = Number.NEGATIVE_INFINITY;
-  #lackingSinceMs: number;
+  #incompleteSinceMs: number;
   #progress: RebuildProgress;
-  /** The number of reads, and parts of scans, that were left to other replicas. */
+  /** The number of reads and partial scans that were left to other replicas. */
   readsRefused = 0;
 
   /** Must be created before the data engine is opened. Throws EngineError. */
   constructor(parts: CompletenessParts) {
     const { folder, durability, isFirstRing } = parts;
     this.#parts = parts;
-    this.#isWhole = folder.isMarked();
-    this.#hasRemains = !this.#isWhole && folder.remains().length > 0;
-    this.#lackingSinceMs = parts.clock.nowMs();
-    const saved = this.#isWhole ? undefined : folder.readProgress();
+    this.#isComplete = folder.isMarkedComplete();
+    this.#hasDamagedStores = !this.#isComplete && folder.listSalvageableDirs().length > 0;
+    this.#incompleteSinceMs = parts.clock.nowMs();
+    const saved = this.#isComplete ? undefined : folder.readProgress();
     this.#progress = new RebuildProgress(saved);
-    this.#mayFound = isFirstRing && !this.hasHistory;
-    // Files that have outlived their data must go before the engine fills the folder again.
-    const isStale = !this.#isWhole && saved === undefined;
-    if (isStale || durability === "memory") folder.unmark();
+    this.#mayBeFounder = isFirstRing && !this.hasHistory;
+    // Remove a marker or progress file that outlived its data, before the engine refills the
+    // folder.
+    const isStale = !this.#isComplete && saved === undefined;
+    if (isStale || durability === "memory") folder.markIncomplete();
   }
 
-  get isWhole(): boolean {
-    return this.#isWhole;
+  get isComplete(): boolean {
+    return this.#isComplete;
   }
 
-  /** Returns the state for other nodes. A founder reports it longer, for slower nodes. */
-  tell(): Wholeness {
-    const isYoung = this.#parts.clock.nowMs() < this.#foundedMs + FOUNDING_MS;
-    if (this.#isWhole) return isYoung ? "founding" : "whole";
-    if (this.#mayFound) return "founding";
-    return this.#hasRemains ? "rebuilding" : "salvaged";
+  /**
+   * Returns the state to report to other nodes. `whole`: the replica is complete. `founding`: it
+   * may be a founder, or became complete as one within FOUNDING_MS. `rebuilding`: it is incomplete,
+   * and has damaged stores to salvage. `salvaged`: it is incomplete, and has nothing left to
+   * salvage.
+   */
+  getReportedState(): CompletenessState {
+    const isRecentFounder = this.#parts.clock.nowMs() < this.#foundedMs + FOUNDING_MS;
+    if (this.#isComplete) return isRecentFounder ? "founding" : "whole";
+    if (this.#mayBeFounder) return "founding";
+    return this.#hasDamagedStores ? "rebuilding" : "salvaged";
   }
 
   /** Whether there are damaged stores that may hold data that no other node has. */
-  get hasRemains(): boolean {
-    return this.#hasRemains;
+  get hasDamagedStores(): boolean {
+    return this.#hasDamagedStores;
   }
 
   /** Records that all readable records of damaged stores were merged. */
-  salvaged(): void {
-    this.#hasRemains = false;
+  markSalvaged(): void {
+    this.#hasDamagedStores = false;
   }
 
-  /** The time of the loss, or of the opening of the store if later. Only while it is not whole. */
-  get lackingSinceMs(): number {
-    return this.#lackingSinceMs;
+  /** While incomplete: the time of the loss, or the time the store was opened if that is later. */
+  get incompleteSinceMs(): number {
+    return this.#incompleteSinceMs;
   }
 
   /** The latest possible time of the loss; the replica has every write since then. */
   get lostMs(): number {
-    return this.#lackingSinceMs - this.#progress.waitedMs;
+    return this.#incompleteSinceMs - this.#progress.waitedMs;
   }
 
-  /** Whether the store was never complete, the ring never changed, and the cluster may be new. */
-  get mayFound(): boolean {
-    return this.#mayFound;
+  /** Whether this replica may be a founder: it was never complete, and the cluster may be new. */
+  get mayBeFounder(): boolean {
+    return this.#mayBeFounder;
   }
 
   /** Whether the cluster is known not to be new, from this node's disk or from another node. */
@@ -101,14 +109,14 @@ export class Completeness {
     return this.#progress;
   }
 
-  /** Records that a node has reported `founding`, so it was not complete long before this store. */
+  /** Records that a node reported `founding`, so it cannot have been complete much earlier. */
   noteFounder(node: NodeId): void {
-    if (this.#mayFound && !this.#isWhole) this.#progress.founders.add(node);
+    if (this.#mayBeFounder && !this.#isComplete) this.#progress.founders.add(node);
   }
 
-  /** Records that the cluster is not new, so that no other node takes this one for a founder. */
+  /** Records that the cluster is not new, so that this replica no longer reports `founding`. */
   noteHistory(): void {
-    this.#mayFound = false;
+    this.#mayBeFounder = false;
     this.#progress.hasHistory = true;
   }
 
@@ -118,15 +126,15 @@ export class Completeness {
   }
 
   /**
-   * Saves the progress so far, after `flush` has made its data durable. If that resolves with
-   * false, nothing is saved. Returns whether it was.
+   * Saves the progress so far, after `flush` has made its data durable. If `flush` resolves to
+   * false, nothing is saved. Returns whether the progress was saved.
    */
   async saveProgress(flush: () => Promise<boolean>): Promise<boolean> {
     if (!this.survivesCrash) return false;
     const progress = this.#progress;
-    // Pulls that end during the flush may not be covered by it.
+    // Encode first: pulls that finish during the flush may not be covered by it.
     const file = this.#encodeProgress();
-    if (!(await flush()) || this.#progress !== progress || this.#isWhole) return false;
+    if (!(await flush()) || this.#progress !== progress || this.#isComplete) return false;
     this.#parts.folder.writeProgress(file);
     return true;
   }
@@ -135,84 +143,99 @@ export class Completeness {
     return this.#progress.encode(this.#parts.clock.nowMs() - this.lostMs);
   }
 
-  /** Records a loss of data. The replica is not whole even if this throws an EngineError. */
-  lose(): void {
-    this.#isWhole = false;
-    this.#mayFound = false;
-    this.#lackingSinceMs = this.#parts.clock.nowMs();
+  /** Records a loss of data. The replica becomes incomplete even if this throws an EngineError. */
+  markLost(): void {
+    this.#isComplete = false;
+    this.#mayBeFounder = false;
+    this.#incompleteSinceMs = this.#parts.clock.nowMs();
     this.#progress = new RebuildProgress();
-    this.#parts.folder.unmark();
+    this.#parts.folder.markIncomplete();
   }
 
-  /** Makes the replica whole; `asFounder` if the cluster is new. Throws EngineError. */
-  reach(asFounder: boolean): void {
+  /** Marks the replica complete; `asFounder` means that the cluster is new. Throws EngineError. */
+  markComplete(asFounder: boolean): void {
     const { folder, durability, clock } = this.#parts;
-    if (durability !== "memory") folder.mark();
+    if (durability !== "memory") folder.markComplete();
     if (asFounder) this.#foundedMs = clock.nowMs();
-    this.#isWhole = true;
-    this.#hasRemains = false;
+    this.#isComplete = true;
+    this.#hasDamagedStores = false;
   }
 
   /** Must be called after the data engine was closed without an error. Throws EngineError. */
   close(): void {
     const { folder } = this.#parts;
     if (this.survivesCrash) return;
-    if (this.#isWhole) folder.mark();
+    if (this.#isComplete) folder.markComplete();
     else folder.writeProgress(this.#encodeProgress());
   }
 }
 
-/** The state that each node reported when it was pulled from. */
-type Met = ReadonlyMap<NodeId, Wholeness>;
+/** The state that each replica reported when this node pulled from it. */
+type PulledStates = ReadonlyMap<NodeId, CompletenessState>;
 
 /**
- * Whether a partition can be complete without the nodes that are not in `met`. `others` are all
- * other replicas of it, and `dc` is the data centre of this one.
+ * Whether a partition can be complete without pulling from the replicas that are not in `pulled`.
+ * `others` are all other replicas of the partition, and `dc` is this replica's data centre.
  *
- * Let N replicas hold a key, and let W of them, a majority, acknowledge a write. Reads ask R > N -
- * W replicas, so they find the write as long as at most N - W of the complete replicas lack it (1).
+ * Let N replicas hold a key, and let W of them, a majority, acknowledge a write. Reads query R > N
+ * - W replicas, so they find the write as long as it is missing from at most N - W of the complete
+ * replicas (1).
  *
- *  - A write that this replica had acknowledged is on at least W - 1 others. By (1), at most N - W
- *    of the complete ones lack it. So one of any N - W + 1 complete replicas has it: both others at
- *    N = 3, three of four at N = 5. A majority that includes this replica would be one too few.
- *  - There are that many complete replicas if at most W - 1 disks were lost, this one included.
- *  - If W is less than a majority, they may be too few. All others together have everything for any
- *    W. So every replica that is up is pulled from, and only those that are down are left out.
- *  - A replica that is not complete itself does not count.
- *  - When all others answer and too few are complete, every one first recovers what it can from its
- *    own damaged stores. A replica that has not done so does not count as met.
- *  - LOCAL_QUORUM and EACH_QUORUM count per data centre, so the rule must hold both there and over
- *    all.
+ *  - A write that this replica had acknowledged is on at least W - 1 others. By (1), it is missing
+ *    from at most N - W of the complete replicas. So any N - W + 1 complete replicas include one
+ *    that has it: both others at N = 3, three of four at N = 5. A majority that includes this
+ *    replica would be one too few.
+ *  - That many complete replicas exist if at most W - 1 disks were lost, including this one.
+ *  - If W is less than a majority, that many replicas may not suffice. All other replicas together
+ *    have every write for any W. So this node pulls from every replica that is up, and skips only
+ *    replicas that are down.
+ *  - A replica that is itself incomplete does not count.
+ *  - If all other replicas respond but too few are complete, each must first salvage what it can
+ *    from its own damaged stores. Until then, a pull from it does not count.
+ *  - LOCAL_QUORUM and EACH_QUORUM count per data centre, so the rule must hold both in the data
+ *    centre and across all data centres.
  */
-export function isEnough(dc: string, others: readonly Contact[], met: Met): boolean {
-  const isMet = (it: Wholeness | undefined) => it !== undefined && it !== "rebuilding";
-  return others.every(({ node }) => isMet(met.get(node))) || areEnoughWhole(dc, others, met);
+export function hasEnoughSources(
+  dc: string,
+  others: readonly Contact[],
+  pulled: PulledStates,
+): boolean {
+  const isUsableSource = (it: CompletenessState | undefined) =>
+    it !== undefined && it !== "rebuilding";
+  return (
+    others.every(({ node }) => isUsableSource(pulled.get(node))) ||
+    hasEnoughCompleteSources(dc, others, pulled)
+  );
 }
 
-/** Whether the complete replicas that were met have every acknowledged write. */
-export function areEnoughWhole(dc: string, others: readonly Contact[], met: Met): boolean {
+/** Whether the complete replicas that were pulled from have every acknowledged write. */
+export function hasEnoughCompleteSources(
+  dc: string,
+  others: readonly Contact[],
+  pulled: PulledStates,
+): boolean {
   const local = others.filter((it) => it.dc === dc);
-  return isOutnumbered(others, met) && isOutnumbered(local, met);
+  return coversAllWrites(others, pulled) && coversAllWrites(local, pulled);
 }
 
 /**
- * Whether the cluster is new, so that there is nothing to copy. If some nodes do not answer, a
- * majority that never had data is enough: otherwise more disks were lost at once than any quorum
- * survives.
+ * Whether the cluster is new, so that there is nothing to copy. If some nodes do not respond, a
+ * majority that never had data is enough: the alternative is that more disks were lost at once than
+ * any quorum survives.
  */
-export function areFounders(others: readonly Contact[], met: Met): boolean {
-  const told = others.map(({ node }) => met.get(node)).filter((it) => it !== undefined);
+export function areFounders(others: readonly Contact[], pulled: PulledStates): boolean {
+  const states = others.map(({ node }) => pulled.get(node)).filter((it) => it !== undefined);
   const n = others.length + 1;
-  return told.every((it) => it === "founding") && told.length + 1 >= majorityOf(n);
+  return states.every((it) => it === "founding") && states.length + 1 >= computeMajority(n);
 }
 
-/** Returns whether more complete replicas were met than can lack a write. */
-function isOutnumbered(others: readonly Contact[], met: Met): boolean {
-  const whole = others.filter(({ node }) => met.get(node) === "whole").length;
+/** Whether more complete replicas were pulled from than can be missing an acknowledged write. */
+function coversAllWrites(others: readonly Contact[], pulled: PulledStates): boolean {
+  const completeCount = others.filter(({ node }) => pulled.get(node) === "whole").length;
   const n = others.length + 1;
-  return whole >= Math.min(others.length, n - majorityOf(n) + 1);
+  return completeCount >= Math.min(others.length, n - computeMajority(n) + 1);
 }
 
-function majorityOf(n: number): number {
+function computeMajority(n: number): number {
   return Math.floor(n / 2) + 1;
 }

@@ -1,21 +1,21 @@
 // Moves keys when the ring changes. First the new replicas copy them (`Transfers`); when the change
-// is complete, nodes that are no longer replicas remove theirs (`Handoff`).
+// is complete, nodes that are no longer replicas remove their copies (`Handoff`).
 //
-// Neither stores its progress. After an interruption both compare again, and find the remaining
-// keys.
+// Neither stores its progress. After an interruption, both compare the replicas again to find the
+// remaining keys.
 
 import { EngineError } from "../../engines/errors.ts";
 import type { Ownership } from "../ownership/ownership.ts";
 import type { NodeId, Runtime } from "../runtime.ts";
-import type { GivenBackEvent } from "./events.ts";
+import type { PartitionHandedOffEvent } from "./events.ts";
 import type { Partition } from "./key-index.ts";
 import type { KeyspaceRepair } from "./keyspace-repair.ts";
-import { Pauses, someAtOnce } from "./pacing.ts";
+import { forEachConcurrently, InterruptiblePauses } from "./pacing.ts";
 import { KEYS_MAX } from "./repair-messages.ts";
 
 const RETRY_MS = 300;
-const LOOK_MS = 1000;
-/** The size of a removal in a store, without the key. */
+const CHECK_INTERVAL_MS = 1000;
+/** The approximate size of a delete in a store, without the key. */
 const REMOVAL_BYTES = 32;
 
 interface TransfersParts {
@@ -23,30 +23,31 @@ interface TransfersParts {
   readonly isUp: (node: NodeId) => boolean;
   /** Undefined for a node without anti-entropy, which cannot copy anything. */
   readonly keyspaces: () => readonly KeyspaceRepair[] | undefined;
+  /** Supervises a background task: if the task rejects, the node stops. */
   readonly watch: (work: Promise<unknown>) => void;
 }
 
 /**
  * Copies each partition that this node is about to hold from all nodes that hold it now, except
- * those that are gone for good. It needs all of them, since an acknowledged write may be on any W
- * of them; so it waits for one that is down. Only nodes of the same epoch answer, and those take no
- * write of an older epoch any more.
+ * nodes that are permanently gone. An acknowledged write may be on any W of them, so all are
+ * needed, and the transfer waits for a node that is down. Only nodes at the same epoch respond, and
+ * they no longer accept writes of an older epoch.
  *
  * Invariants:
- *  I1. `isReady` for an epoch only after every partition was pulled in that epoch.
+ *  I1. `isReady` is true for an epoch only after every partition was pulled in that epoch.
  */
 export class Transfers {
   readonly #parts: TransfersParts;
   #epoch = 0;
   #isDone = false;
-  readonly #pauses: Pauses;
+  readonly #pauses: InterruptiblePauses;
 
   constructor(parts: TransfersParts) {
     this.#parts = parts;
-    this.#pauses = new Pauses(parts.runtime);
+    this.#pauses = new InterruptiblePauses(parts.runtime);
   }
 
-  /** Begins the transfers of this ownership, and ends earlier ones. */
+  /** Starts the transfers for this ownership, and cancels earlier transfers. */
   adopt(ownership: Ownership): void {
     this.stop();
     this.#epoch = ownership.epoch;
@@ -60,26 +61,27 @@ export class Transfers {
 
   stop(): void {
     this.#epoch = 0;
-    this.#pauses.end();
+    this.#pauses.interruptAll();
   }
 
   async #pullAll(ownership: Ownership): Promise<void> {
     const { epoch } = ownership;
     const { runtime } = this.#parts;
-    const isOver = (): boolean => this.#epoch !== epoch;
+    const isCancelled = (): boolean => this.#epoch !== epoch;
     const keyspaces = this.#parts.keyspaces();
     if (keyspaces === undefined) return;
     for (const keyspace of keyspaces) {
-      await someAtOnce(keyspace.pendingPartitions(), async (partition) => {
-        const sources = keyspace.primariesOf(partition);
-        while (!isOver() && !(await this.#pull(ownership, keyspace, partition, sources))) {
+      await forEachConcurrently(keyspace.listPendingPartitions(), async (partition) => {
+        const sources = keyspace.listPrimaries(partition);
+        while (!isCancelled() && !(await this.#pull(ownership, keyspace, partition, sources))) {
           if (runtime.probes.isPlanted("transfer-not-resumed")) return new Promise(() => {});
           await this.#pauses.pause(RETRY_MS);
         }
       });
-      if (isOver()) return;
+      if (isCancelled()) return;
     }
     this.#isDone = true;
+    // Counts the nodes that have finished copying all their new partitions.
     runtime.probes.mark("a node has all that it takes over");
   }
 
@@ -93,6 +95,7 @@ export class Transfers {
     const { isUp, runtime } = this.#parts;
     const { probes } = runtime;
     const gone = new Set(ownership.change!.gone);
+    // Two bugs planted to test the simulator: copy nothing, and skip the sources that are down.
     if (probes.isPlanted("transfer-from-none")) return true;
     for (const source of sources) {
       if (gone.has(source)) continue;
@@ -100,8 +103,8 @@ export class Transfers {
       if (!isUp(source)) return false;
       const { end, theirs } = await keyspace.antiEntropy.compare("pull", source, partition);
       if (end !== "equal" && end !== "repaired") return false;
-      // The source may still recover writes from a damaged store that nobody else has. But when a
-      // replica is gone for good, the source would wait for it in vain.
+      // The source may still salvage writes from a damaged store that no other node has, so retry
+      // later. But if a replica is permanently gone, the source would wait for it forever.
       if (theirs === "rebuilding" && gone.size === 0) return false;
     }
     return true;
@@ -112,31 +115,32 @@ interface HandoffParts {
   readonly runtime: Runtime;
   readonly isUp: (node: NodeId) => boolean;
   readonly keyspaces: () => readonly KeyspaceRepair[];
+  /** Supervises a background task: if the task rejects, the node stops. */
   readonly watch: (work: Promise<unknown>) => void;
-  readonly onEvent: (event: GivenBackEvent) => void;
+  readonly onEvent: (event: PartitionHandedOffEvent) => void;
 }
 
 /**
- * Removes what this node has of partitions that are not its own: from before a change of the ring,
- * or from standing in for a replica.
+ * Removes this node's data of partitions that it does not own. Such data remains after a ring
+ * change, or after the node has substituted for a replica.
  *
  * Steps, for several partitions at a time:
- *  1. Leave the partition alone while the ring changes, a replica is down, or keys are written
- *     here.
- *  2. Give every replica what it lacks. Only nodes of the same epoch answer, so that no coordinator
- *     reads from this node any more.
- *  3. Remove the keys, some at a time, as the budget allows.
+ *  1. Skip the partition while the ring is changing, a replica is down, or its keys are still being
+ *     written on this node.
+ *  2. Send every replica the versions that it is missing. Only nodes at the same epoch respond,
+ *     which ensures that no coordinator reads from this node any more.
+ *  3. Remove the keys in batches, as the bandwidth budget allows.
  *
  * Invariants:
- *  I1. A key is removed only after every replica has all versions that are here.
+ *  I1. A key is removed only after every replica has all of this node's versions of it.
  */
 export class Handoff {
   readonly #parts: HandoffParts;
   #ownership: Ownership | undefined;
-  /** The number of writes at the last look, by keyspace and partition. */
+  /** The number of writes at the last check, by keyspace and partition. */
   readonly #puts = new Map<string, number>();
   #isBusy = false;
-  #stopLooking: (() => void) | undefined;
+  #cancelTimer: (() => void) | undefined;
 
   constructor(parts: HandoffParts) {
     this.#parts = parts;
@@ -145,26 +149,26 @@ export class Handoff {
   adopt(ownership: Ownership): void {
     this.#ownership = ownership;
     this.#puts.clear();
-    if (this.#stopLooking === undefined) this.#lookLater();
+    if (this.#cancelTimer === undefined) this.#scheduleCheck();
   }
 
   stop(): void {
     this.#ownership = undefined;
-    this.#stopLooking?.();
+    this.#cancelTimer?.();
   }
 
-  #lookLater(): void {
-    this.#stopLooking = this.#parts.runtime.timers.after(LOOK_MS, () => {
-      this.#look();
-      this.#lookLater();
+  #scheduleCheck(): void {
+    this.#cancelTimer = this.#parts.runtime.timers.after(CHECK_INTERVAL_MS, () => {
+      this.#check();
+      this.#scheduleCheck();
     });
   }
 
-  #look(): void {
+  #check(): void {
     if (this.#isBusy || this.#ownership?.step !== "stable") return;
     this.#isBusy = true;
     const failed = (error: unknown): void => {
-      // The next look tries again to read the store.
+      // If the store cannot be read, the next check retries.
       if (!(error instanceof EngineError)) throw error;
     };
     this.#parts.watch(
@@ -179,26 +183,26 @@ export class Handoff {
   async #handOffAll(ownership: Ownership): Promise<void> {
     const { keyspaces, runtime, isUp } = this.#parts;
     for (const repair of keyspaces()) {
-      await someAtOnce(repair.index.partitions, async (partition) => {
+      await forEachConcurrently(repair.index.partitions, async (partition) => {
         if (this.#ownership !== ownership || !repair.index.isReady) return;
         if ((repair.index.treeOf(partition)?.keys ?? 0) === 0) return;
-        const replicas = repair.replicasOf(partition);
+        const replicas = repair.listReplicas(partition);
         if (replicas.includes(runtime.nodeId) || !replicas.every(isUp)) return;
         if (this.#isQuiet(repair, partition)) await this.#handOff(ownership, repair, partition);
       });
     }
   }
 
-  /** Returns whether nothing was written to the partition since the last look. */
+  /** Returns whether nothing was written to the partition since the last check. */
   #isQuiet({ name, index }: KeyspaceRepair, partition: Partition): boolean {
-    const place = `${name} ${partition}`;
+    const mapKey = `${name} ${partition}`;
     const puts = index.putsOf(partition);
-    const isQuiet = this.#puts.get(place) === puts;
-    this.#puts.set(place, puts);
+    const isQuiet = this.#puts.get(mapKey) === puts;
+    this.#puts.set(mapKey, puts);
     return isQuiet;
   }
 
-  /** Does steps 2 and 3. */
+  /** Runs steps 2 and 3. */
   async #handOff(
     ownership: Ownership,
     repair: KeyspaceRepair,
@@ -207,22 +211,24 @@ export class Handoff {
     const { runtime, onEvent } = this.#parts;
     const { index, witness, budget, name: keyspace } = repair;
     const puts = index.putsOf(partition);
-    const isSame = (): boolean => {
+    const isUnchanged = (): boolean => {
       return this.#ownership === ownership && index.isReady && index.putsOf(partition) === puts;
     };
+    // The planted bug removes the keys without sending them to the replicas first.
     if (!runtime.probes.isPlanted("give-back-unasked")) {
-      for (const replica of repair.replicasOf(partition)) {
+      for (const replica of repair.listReplicas(partition)) {
         const { end } = await repair.antiEntropy.compare("give", replica, partition);
         if (end !== "equal" && end !== "repaired") return;
       }
     }
     let removed = 0;
-    for (let start = 0; start < partition.size && isSame(); ) {
+    for (let start = 0; start < partition.size && isUnchanged(); ) {
       const spans = [{ start, end: partition.size }];
       const { entries, end } = await index.list(partition, spans, { entriesMax: KEYS_MAX });
       await budget.take(entries.reduce((sum, { key }) => sum + key.length + REMOVAL_BYTES, 0));
-      if (!isSame()) break;
-      witness.gave(partition);
+      if (!isUnchanged()) break;
+      // Restarts any tombstone removal in this partition, since versions have moved (witness.ts).
+      witness.recordTransfer(partition);
       const failed = await witness.drop(entries);
       removed += entries.length - failed;
       if (failed > 0) break;

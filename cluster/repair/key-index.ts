@@ -1,22 +1,22 @@
-// The key index: every key of a node by its position on the ring, with the hash of its versions, in
-// an engine of its own. Data engines order keys by name, which spreads a part of the ring over the
-// whole store; here it is one range, which is cheap to compare, to send and to drop. Such ranges
-// are described by `Partition`. `IndexBuild` fills the index from the data, and `DoubtfulKeys`
-// corrects single entries.
+// The key index lists every key of a node by its position on the ring, with the hash of its
+// versions, in a separate engine. Data engines sort by key, which scatters a range of the ring over
+// the entire store. In the index it is one contiguous range, which is cheap to compare, to send and
+// to drop. `Partition` describes such ranges. `IndexBuild` fills the index from the data, and
+// `DirtyKeys` corrects single entries.
 //
-//   key   := position key     position: four bytes, the highest first
-//   value := hash             six bytes, the highest first (versioning/codec.ts)
+//   index key := position key     position: four bytes, big-endian
+//   value     := hash             six bytes, big-endian (versioning/codec.ts)
 //
 // For example the key "k7" at position 0x0a0b0c0d with the hash 0x1122334455aa is
 // `0a 0b 0c 0d 6b 37` = `11 22 33 44 55 aa`, in hexadecimal.
 //
 // Invariants:
-//  I1. `get` and `visit` show what was last put, also while the engine is still writing it.
-//  I2. `onBroken` is called when a put fails. The index is wrong from then on.
-//  I3. `visit` shows one state of the index: that of the moment at which it was called.
+//  I1. `get` and `visit` reflect the latest put, even if the engine writes it asynchronously.
+//  I2. `onBroken` is called when a put fails. The index is invalid from then on.
+//  I3. `visit` reads a consistent snapshot of the index, taken when it is called.
 //
-// Hot: every write of a client puts an entry here. That allocates nothing if the engine answers at
-// once.
+// Hot path: every client write puts an entry here. That allocates nothing if the engine completes
+// the put synchronously.
 
 import assert from "node:assert";
 import { WriteBatch } from "../../engines/batch.ts";
@@ -24,19 +24,19 @@ import type { Engine, MaybePromise, ScanChunk } from "../../engines/engine.ts";
 import { EngineError } from "../../engines/errors.ts";
 import { positionOf, RING_POSITIONS } from "../ring/ring.ts";
 import type { Runtime } from "../runtime.ts";
-import { HASH_BYTES, hashIfSound, NO_HASH } from "../versioning/codec.ts";
+import { HASH_BYTES, NO_HASH, tryComputeRecordHash } from "../versioning/codec.ts";
 import { getUint32, getUint48, putUint32, putUint48 } from "../wire/bytes.ts";
 import { pause } from "./pacing.ts";
 
 const POSITION_BYTES = 4;
-/** Names of keys up to this length are built in a buffer that is used again. */
+/** For keys up to this length, the index key is built in a reused buffer. */
 const SHORT_KEY_BYTES = 256;
-const CLEAR_KEYS = 1024;
-/** Entries that `visit` shows before it lets other work of the node go on. */
+const CLEAR_BATCH_KEYS = 1024;
+/** The number of entries that `visit` processes before it yields to the event loop. */
 const SLICE_ENTRIES = 2048;
 
 /** A put that the engine is still writing. */
-interface LatePut {
+interface PendingPut {
   readonly hash: number;
   readonly done: Promise<void>;
 }
@@ -45,23 +45,27 @@ export class KeyHashIndex {
   readonly #engine: Engine;
   readonly #runtime: Pick<Runtime, "probes" | "timers">;
   readonly #onBroken: (error: unknown) => void;
-  /** The puts that the engine is still writing, by the name of their entry as text. */
-  readonly #late = new Map<string, LatePut>();
+  /** The puts that the engine is still writing, by their index key as a string. */
+  readonly #pendingPuts = new Map<string, PendingPut>();
   readonly #value = new Uint8Array(HASH_BYTES);
-  /** The buffers in which names are built, one for each length of a key. */
-  readonly #names: (Uint8Array | undefined)[] = new Array(SHORT_KEY_BYTES + 1).fill(undefined);
+  /** The buffers in which index keys are built, one for each key length. */
+  readonly #keyBuffers: (Uint8Array | undefined)[] = new Array(SHORT_KEY_BYTES + 1).fill(undefined);
 
   /**
-   * @param engine This index owns it. Durability `memory` is enough: after a crash the index is
-   * built again from the data.
-   * @param onBroken Gets the EngineError of a put. The index must then be cleared and built again.
+   * @param engine Owned by this index. Durability `memory` is enough: after a crash the index is
+   *        rebuilt from the data.
+   * @param onBroken Receives the EngineError of a failed put. The index must then be cleared and
+   *        rebuilt.
    */
   constructor(
     engine: Engine,
     runtime: Pick<Runtime, "probes" | "timers">,
     onBroken: (error: unknown) => void,
   ) {
-    assert(engine.supports.scan && engine.supports.scanIsolation, "I3: scans see one state");
+    assert(
+      engine.supports.scan && engine.supports.scanIsolation,
+      "I3: the index engine must support isolated scans",
+    );
     this.#engine = engine;
     this.#runtime = runtime;
     this.#onBroken = onBroken;
@@ -69,73 +73,75 @@ export class KeyHashIndex {
 
   /** Sets the hash of a key; NO_HASH removes the key. */
   put(position: number, key: Uint8Array, hash: number): void {
-    const name = this.#nameOf(position, key);
+    const indexKey = this.#buildIndexKey(position, key);
     try {
       let done: MaybePromise<void>;
-      if (hash === NO_HASH) done = this.#engine.delete(name);
+      if (hash === NO_HASH) done = this.#engine.delete(indexKey);
       else {
         putUint48(this.#value, 0, hash);
-        done = this.#engine.put(name, this.#value);
+        done = this.#engine.put(indexKey, this.#value);
       }
       if (done === undefined) {
-        if (this.#late.size > 0) this.#late.delete(textOf(name));
-      } else this.#wait(textOf(name), hash, done);
+        if (this.#pendingPuts.size > 0) this.#pendingPuts.delete(toLatin1(indexKey));
+      } else this.#trackPut(toLatin1(indexKey), hash, done);
     } catch (error) {
-      this.#break(error);
+      this.#reportFailure(error);
     }
   }
 
-  /** The hash of a key; NO_HASH when the key is not there. Throws EngineError. */
+  /** Returns the hash of a key, or NO_HASH if the key is absent. Throws EngineError. */
   get(position: number, key: Uint8Array): MaybePromise<number> {
-    const name = this.#nameOf(position, key);
-    if (this.#late.size > 0) {
-      const late = this.#late.get(textOf(name));
-      if (late !== undefined) return late.hash;
+    const indexKey = this.#buildIndexKey(position, key);
+    if (this.#pendingPuts.size > 0) {
+      const pending = this.#pendingPuts.get(toLatin1(indexKey));
+      if (pending !== undefined) return pending.hash;
     }
-    const found = this.#engine.get(name);
-    return found instanceof Promise ? found.then(hashOf) : hashOf(found);
+    const found = this.#engine.get(indexKey);
+    return found instanceof Promise ? found.then(decodeHash) : decodeHash(found);
   }
 
   /**
-   * Returns undefined when the engine has written all puts. Then `visit` may be called in the same
-   * turn. Otherwise it returns a promise to wait for before the next call.
+   * Returns undefined if the engine has written all puts; `visit` may then be called in the same
+   * event-loop tick. Otherwise returns a promise to await before calling this method again.
    */
   settled(): Promise<unknown> | undefined {
-    if (this.#late.size === 0) return undefined;
-    return Promise.allSettled(Array.from(this.#late.values(), ({ done }) => done));
+    if (this.#pendingPuts.size === 0) return undefined;
+    return Promise.allSettled(Array.from(this.#pendingPuts.values(), ({ done }) => done));
   }
 
   /**
-   * Shows the entries at some offsets of a partition until `visit` returns false. They come in the
-   * order of offsets, and at one offset in the order of keys, which is the same on every node. An
-   * entry is valid only during the call. May only be called when `settled`. Throws EngineError.
+   * Calls `visit` for the entries in the given spans of a partition, until it returns false.
+   * Entries are ordered by offset and then by key, which gives the same order on every node. An
+   * entry is valid only during the call. Requires that `settled` has returned undefined. Throws
+   * EngineError.
    */
   async visit(
     partition: Partition,
     spans: readonly Span[],
     visit: (entry: VisitedEntry) => boolean,
   ): Promise<void> {
-    assert(this.#late.size === 0, "I1: a scan sees all puts");
-    const runs = spans.flatMap((span) => runsOf(partition, span));
-    // A single scan that begins now sees one state by itself (I3).
-    const snapshot = runs.length > 1 ? this.#engine.snapshot() : undefined;
+    assert(this.#pendingPuts.size === 0, "I1: a scan requires that no put is pending");
+    const ranges = spans.flatMap((span) => toPositionRanges(partition, span));
+    // A single scan that begins now is isolated without an explicit snapshot (I3).
+    const snapshot = ranges.length > 1 ? this.#engine.snapshot() : undefined;
     const entry = new VisitedEntry(partition);
-    let shown = 0;
+    let visited = 0;
     try {
-      for (const { start, end } of runs) {
+      for (const { start, end } of ranges) {
         const cursor = this.#engine.scan({
-          gte: boundOf(start),
-          ...(end === RING_POSITIONS ? {} : { lt: boundOf(end) }),
+          gte: encodeScanBound(start),
+          ...(end === RING_POSITIONS ? {} : { lt: encodeScanBound(end) }),
           ...(snapshot === undefined ? {} : { snapshot }),
         });
         try {
           for (let chunk = await cursor.next(); chunk !== undefined; chunk = await cursor.next()) {
-            const isShort = chunk.count > 1 && this.#runtime.probes.isPlanted("entropy-page-short");
-            const count = isShort ? chunk.count - 1 : chunk.count;
+            const dropsLastEntry =
+              chunk.count > 1 && this.#runtime.probes.isPlanted("entropy-page-short");
+            const count = dropsLastEntry ? chunk.count - 1 : chunk.count;
             for (let i = 0; i < count; i++) if (!visit(entry.at(chunk, i))) return;
-            shown += count;
-            if (shown < SLICE_ENTRIES) continue;
-            shown = 0;
+            visited += count;
+            if (visited < SLICE_ENTRIES) continue;
+            visited = 0;
             await pause(this.#runtime);
           }
         } finally {
@@ -147,12 +153,12 @@ export class KeyHashIndex {
     }
   }
 
-  /** Removes all keys in slices, with pauses in between. Throws EngineError. */
+  /** Removes all keys in batches, yielding to the event loop in between. Throws EngineError. */
   async clear(): Promise<void> {
     const batch = new WriteBatch();
     for (;;) {
       await this.settled();
-      const cursor = this.#engine.scan({ keysOnly: true, limit: CLEAR_KEYS });
+      const cursor = this.#engine.scan({ keysOnly: true, limit: CLEAR_BATCH_KEYS });
       try {
         for (let chunk = await cursor.next(); chunk !== undefined; chunk = await cursor.next()) {
           for (let i = 0; i < chunk.count; i++) batch.delete(chunk.key(i));
@@ -173,38 +179,38 @@ export class KeyHashIndex {
     await this.#engine.flush();
   }
 
-  #wait(text: string, hash: number, done: Promise<void>): void {
-    const late = { hash, done };
-    this.#late.set(text, late);
+  #trackPut(keyString: string, hash: number, done: Promise<void>): void {
+    const pending = { hash, done };
+    this.#pendingPuts.set(keyString, pending);
     const settle = (): void => {
-      if (this.#late.get(text) === late) this.#late.delete(text);
+      if (this.#pendingPuts.get(keyString) === pending) this.#pendingPuts.delete(keyString);
     };
     done.then(settle, (error: unknown) => {
       settle();
-      this.#break(error);
+      this.#reportFailure(error);
     });
   }
 
-  #break(error: unknown): void {
+  #reportFailure(error: unknown): void {
     if (!(error instanceof EngineError)) throw error;
     this.#onBroken(error);
   }
 
-  /** The name of an entry, valid until the next one of that length is built. */
-  #nameOf(position: number, key: Uint8Array): Uint8Array {
+  /** Builds an index key, which is valid until the next key of the same length is built. */
+  #buildIndexKey(position: number, key: Uint8Array): Uint8Array {
     const { length } = key;
-    let name = length <= SHORT_KEY_BYTES ? this.#names[length] : undefined;
-    if (name === undefined) {
-      name = new Uint8Array(POSITION_BYTES + length);
-      if (length <= SHORT_KEY_BYTES) this.#names[length] = name;
+    let indexKey = length <= SHORT_KEY_BYTES ? this.#keyBuffers[length] : undefined;
+    if (indexKey === undefined) {
+      indexKey = new Uint8Array(POSITION_BYTES + length);
+      if (length <= SHORT_KEY_BYTES) this.#keyBuffers[length] = indexKey;
     }
-    putUint32(name, 0, position);
-    name.set(key, POSITION_BYTES);
-    return name;
+    putUint32(indexKey, 0, position);
+    indexKey.set(key, POSITION_BYTES);
+    return indexKey;
   }
 }
 
-/** One object shows all entries of a visit, one after the other. */
+/** A view of the current entry. One object is reused for all entries of a visit. */
 export class VisitedEntry {
   readonly #partition: Partition;
   #chunk!: ScanChunk;
@@ -214,6 +220,7 @@ export class VisitedEntry {
     this.#partition = partition;
   }
 
+  /** Moves the view to entry `i` of the chunk. */
   at(chunk: ScanChunk, i: number): this {
     this.#chunk = chunk;
     this.#i = i;
@@ -224,14 +231,14 @@ export class VisitedEntry {
     return getUint32(this.#chunk.key(this.#i), 0);
   }
 
-  /** The position, counted from the first one of the partition. */
+  /** The position relative to the first position of the partition. */
   get offset(): number {
     return this.#partition.offsetOf(this.position);
   }
 
   get hash(): number {
     const value = this.#chunk.value(this.#i);
-    assert(value.length === HASH_BYTES, "an entry of the index is a hash");
+    assert(value.length === HASH_BYTES, "the value of an index entry must be a hash");
     return getUint48(value, 0);
   }
 
@@ -241,8 +248,8 @@ export class VisitedEntry {
   }
 }
 
-/** Converts a span to positions. It becomes two runs if it goes around the end of the ring. */
-function runsOf({ first }: Partition, { start, end }: Span): Span[] {
+/** Converts a span to ranges of positions: two ranges if it wraps around the end of the ring. */
+function toPositionRanges({ first }: Partition, { start, end }: Span): Span[] {
   if (start >= end) return [];
   const from = first + start;
   const to = first + end;
@@ -254,25 +261,25 @@ function runsOf({ first }: Partition, { start, end }: Span): Span[] {
   ];
 }
 
-function boundOf(position: number): Uint8Array {
+function encodeScanBound(position: number): Uint8Array {
   const bound = new Uint8Array(POSITION_BYTES);
   putUint32(bound, 0, position);
   return bound;
 }
 
-function hashOf(value: Uint8Array | undefined): number {
+function decodeHash(value: Uint8Array | undefined): number {
   return value === undefined ? NO_HASH : getUint48(value, 0);
 }
 
-function textOf(name: Uint8Array): string {
-  return Buffer.from(name.buffer, name.byteOffset, name.length).toString("latin1");
+function toLatin1(indexKey: Uint8Array): string {
+  return Buffer.from(indexKey.buffer, indexKey.byteOffset, indexKey.length).toString("latin1");
 }
 
 // A partition is a range of positions whose keys have the same replicas: a vnode, or a part of one.
 //
-// Its positions are counted from the first one: their offsets are 0 to `size` - 1, even if the
-// range goes around the end of the ring. Level k of its hash tree (hash-trees.ts) cuts the offsets
-// into 2^k nodes of equal size, but for rounding. Node i covers nodes 2i and 2i + 1 of level k + 1.
+// Its positions are addressed by offsets from 0 to `size` - 1, even if the range wraps around the
+// end of the ring. Level k of its hash tree (hash-trees.ts) divides the offsets into 2^k tree nodes
+// of equal size, apart from rounding. Node i covers nodes 2i and 2i + 1 of level k + 1.
 
 /** Beyond this level, rounding could place an offset in the wrong node. */
 export const LEVEL_MAX = 20;
@@ -293,16 +300,19 @@ export class Partition {
   /** The number of positions, 1 to 2^32. */
   readonly size: number;
 
-  /** Covers the whole ring if `after` equals `to`. */
+  /** Covers the entire ring if `after` equals `to`. */
   constructor(after: number, to: number) {
-    assert(after >>> 0 === after && to >>> 0 === to, "positions are integers from 0 to 2^32 - 1");
+    assert(
+      after >>> 0 === after && to >>> 0 === to,
+      "positions must be integers from 0 to 2^32 - 1",
+    );
     this.after = after;
     this.to = to;
     this.first = (after + 1) >>> 0;
     this.size = (to - after) >>> 0 || RING_POSITIONS;
   }
 
-  /** The offset of any position; `size` or more for one outside of the partition. */
+  /** Returns the offset of a position, which is `size` or more if it is outside the partition. */
   offsetOf(position: number): number {
     return (position - this.first) >>> 0;
   }
@@ -315,12 +325,12 @@ export class Partition {
     return this.after === other.after && this.to === other.to;
   }
 
-  /** The node, 0 to 2^level - 1, that covers an offset at a level. */
+  /** Returns the tree node, 0 to 2^level - 1, that covers an offset at a level. */
   nodeOf(offset: number, level: number): number {
     return Math.floor((offset * 2 ** level) / this.size);
   }
 
-  /** The first offset of a node, which is the end of the node before. */
+  /** Returns the first offset of a tree node, which is also the end of the previous node. */
   startOf(node: number, level: number): number {
     return Math.ceil((node * this.size) / 2 ** level);
   }
@@ -329,7 +339,9 @@ export class Partition {
     return { start: 0, end: this.size };
   }
 
-  /** The offsets of some nodes, given in ascending order. Neighbours become one span. */
+  /**
+   * Returns the spans of the given tree nodes, which must be ascending. Adjacent spans are merged.
+   */
   spansOf(nodes: readonly number[], level: number): Span[] {
     const spans: { start: number; end: number }[] = [];
     for (const node of nodes) {
@@ -351,31 +363,35 @@ export class Partition {
  * Cuts the ring at the tokens of one or several rings, so that each partition belongs to one vnode
  * of every ring. The partitions cover all positions, each once, and are in the order of their ends.
  */
-export function partitionsOf(...rings: readonly { readonly tokens: Uint32Array }[]): Partition[] {
+export function splitIntoPartitions(
+  ...rings: readonly { readonly tokens: Uint32Array }[]
+): Partition[] {
   const tokens = [...new Set(rings.flatMap((ring) => [...ring.tokens]))].sort((a, b) => a - b);
-  assert(tokens.length > 0, "a ring has a token");
+  assert(tokens.length > 0, "a ring must have at least one token");
   return tokens.map((to, i) => new Partition(tokens[i > 0 ? i - 1 : tokens.length - 1]!, to));
 }
 
-// The key index is made right from the records of the data engine: all keys of an empty index
-// (`IndexBuild`), or single keys whose entry may be wrong (`DoubtfulKeys`). Writes go on meanwhile.
+// The key index is derived from the records of the data engine, either for all keys of an empty
+// index (`IndexBuild`), or for single dirty keys, whose entries may be wrong (`DirtyKeys`). Writes
+// continue in the meantime.
 //
-// Steps of a build, slice by slice in the order of keys:
-//  1. Scan the data behind the last key of the slice before, the frontier. Note each key beyond the
-//     frontier that is written meanwhile.
-//  2. In one turn: put the entries of the slice, and move the frontier behind its last key. Keys up
-//     to there that were noted are in doubt, since the scan may have seen them before the write.
-//  3. Let other work go on.
+// A build proceeds slice by slice in key order:
+//  1. Scan the data after the frontier, the last key of the previous slice. Record each key beyond
+//     the frontier that is written during the scan.
+//  2. In one event-loop tick, put the entries of the slice, and advance the frontier to its last
+//     key. Recorded keys up to the frontier become dirty, since the scan may have read them before
+//     the write.
+//  3. Yield to the event loop.
 //
-// Steps for a key in doubt:
-//  1. Read the record, and the entry of the index.
-//  2. If the key was written meanwhile, begin again.
-//  3. In the same turn, correct the index and forget the doubt.
+// Steps for a dirty key:
+//  1. Read the record and the index entry.
+//  2. If the key was written in the meantime, start again.
+//  3. In the same tick, correct the index and mark the key clean.
 //
 // Invariants:
-//  I1. Keys up to the frontier are in the index, and every write changes their entry. Keys beyond
-//      it are not in the index, and a write does not change that.
-//  I2. While a key is in doubt nobody else changes its entry; writers report the key here.
+//  I1. Keys up to the frontier are in the index, and every write updates their entry. Keys beyond
+//      it are not in the index, and a write does not add them.
+//  I2. While a key is dirty, only `DirtyKeys` changes its entry; writers just report the write.
 
 const SLICE_KEYS = 1024;
 const RETRY_MS = 1000;
@@ -385,9 +401,9 @@ interface IndexBuildParts {
   readonly data: Engine;
   /** Puts an entry for a key that has none. */
   readonly put: (position: number, key: Uint8Array, hash: number) => void;
-  readonly doubt: (key: Uint8Array) => void;
-  /** Whether to stop, since the index is broken or the node stops. */
-  readonly isOver: () => boolean;
+  readonly markDirty: (key: Uint8Array) => void;
+  /** Whether to stop, because the index is broken or the node is stopping. */
+  readonly isCancelled: () => boolean;
 }
 
 interface Slice {
@@ -399,7 +415,7 @@ interface Slice {
 export class IndexBuild {
   readonly #parts: IndexBuildParts;
   #frontier: Uint8Array | undefined;
-  /** Keys that were written while a slice is read, by their text. */
+  /** The keys written while a slice is being read, by their string form. */
   readonly #touched = new Map<string, Uint8Array>();
   #isDone = false;
 
@@ -407,28 +423,29 @@ export class IndexBuild {
     this.#parts = parts;
   }
 
-  /** Whether a write of the key changes the index (I1). If not, the key is noted. */
+  /** Whether a write of the key must update the index (I1). If not, the key is recorded. */
   covers(key: Uint8Array): boolean {
     if (this.#isDone) return true;
     if (this.#frontier !== undefined && Buffer.compare(key, this.#frontier) <= 0) return true;
-    this.#touched.set(textOf(key), key.slice());
+    this.#touched.set(toLatin1(key), key.slice());
     return false;
   }
 
-  /** Settles when all keys are in the index, or `isOver`. Throws EngineError. */
+  /** Resolves when all keys are in the index, or the build is cancelled. Throws EngineError. */
   async run(): Promise<void> {
-    const { runtime, put, doubt, isOver } = this.#parts;
-    while (!this.#isDone && !isOver()) {
+    const { runtime, put, markDirty, isCancelled } = this.#parts;
+    while (!this.#isDone && !isCancelled()) {
       this.#touched.clear();
       const { keys, hashes } = await this.#read();
-      if (isOver()) return;
+      if (isCancelled()) return;
       keys.forEach((key, i) => {
         if (hashes[i] !== NO_HASH) put(positionOf(key), key, hashes[i]!);
       });
       this.#frontier = keys.at(-1);
       this.#isDone = keys.length < SLICE_KEYS;
+      // The planted bug ignores the keys that were written during the scan.
       if (!runtime.probes.isPlanted("entropy-build-forgets")) {
-        for (const key of [...this.#touched.values()]) if (this.covers(key)) doubt(key);
+        for (const key of [...this.#touched.values()]) if (this.covers(key)) markDirty(key);
       }
       await pause(runtime);
     }
@@ -443,7 +460,7 @@ export class IndexBuild {
         for (let i = 0; i < chunk.count; i++) {
           const key = chunk.key(i).slice();
           slice.keys.push(key);
-          slice.hashes.push(hashIfSound(key, chunk.value(i)) ?? NO_HASH);
+          slice.hashes.push(tryComputeRecordHash(key, chunk.value(i)) ?? NO_HASH);
         }
       }
       return slice;
@@ -453,24 +470,25 @@ export class IndexBuild {
   }
 }
 
-interface DoubtfulKeysParts {
+interface DirtyKeysDeps {
   readonly runtime: Runtime;
   readonly data: Engine;
   readonly index: KeyHashIndex;
+  /** Supervises a background task: if the task rejects, the node stops. */
   readonly watch: (work: Promise<unknown>) => void;
   /** Corrects an entry. */
   readonly apply: (position: number, key: Uint8Array, before: number, after: number) => void;
 }
 
-export class DoubtfulKeys {
-  readonly #parts: DoubtfulKeysParts;
-  /** Maps each key in doubt, as text, to a number that grows with every write of the key. */
+export class DirtyKeys {
+  readonly #parts: DirtyKeysDeps;
+  /** Maps each dirty key, as a string, to a number that grows with every write of the key. */
   readonly #keys = new Map<string, number>();
   #writes = 0;
   #isWorking = false;
   #isStopped = false;
 
-  constructor(parts: DoubtfulKeysParts) {
+  constructor(parts: DirtyKeysDeps) {
     this.#parts = parts;
   }
 
@@ -479,26 +497,29 @@ export class DoubtfulKeys {
   }
 
   add(key: Uint8Array): void {
-    this.#keys.set(textOf(key), ++this.#writes);
+    this.#keys.set(toLatin1(key), ++this.#writes);
     if (this.#isWorking || this.#isStopped) return;
     this.#isWorking = true;
     this.#parts.watch(
-      this.#work().finally(() => {
+      this.#correctAll().finally(() => {
         this.#isWorking = false;
       }),
     );
   }
 
-  /** Whether the key is in doubt. Then its write is seen when the key is looked up (I2). */
-  sees(key: Uint8Array): boolean {
+  /**
+   * Records a write if the key is dirty, and returns whether it is. The correction then covers the
+   * write (I2).
+   */
+  recordWriteIfDirty(key: Uint8Array): boolean {
     if (this.#keys.size === 0) return false;
-    const text = textOf(key);
-    if (!this.#keys.has(text)) return false;
-    this.#keys.set(text, ++this.#writes);
+    const keyString = toLatin1(key);
+    if (!this.#keys.has(keyString)) return false;
+    this.#keys.set(keyString, ++this.#writes);
     return true;
   }
 
-  /** Forgets all doubts, since the index will be built again. */
+  /** Drops all dirty keys, because the index will be rebuilt. */
   clear(): void {
     this.#keys.clear();
   }
@@ -507,31 +528,32 @@ export class DoubtfulKeys {
     this.#isStopped = true;
   }
 
-  async #work(): Promise<void> {
+  async #correctAll(): Promise<void> {
     for (;;) {
-      const text = this.#keys.keys().next().value;
-      if (text === undefined || this.#isStopped) return;
+      const keyString = this.#keys.keys().next().value;
+      if (keyString === undefined || this.#isStopped) return;
       try {
-        await this.#lookUp(text);
+        await this.#correctEntry(keyString);
       } catch (error) {
         if (!(error instanceof EngineError)) throw error;
+        // Counts the failed reads of dirty keys.
         this.#parts.runtime.probes.mark("a key in doubt could not be read");
         await pause(this.#parts.runtime, RETRY_MS);
       }
     }
   }
 
-  async #lookUp(text: string): Promise<void> {
+  async #correctEntry(keyString: string): Promise<void> {
     const { data, index, apply } = this.#parts;
-    const key = Buffer.from(text, "latin1");
+    const key = Buffer.from(keyString, "latin1");
     const position = positionOf(key);
-    const writes = this.#keys.get(text);
+    const writes = this.#keys.get(keyString);
     const record = await data.get(key);
     const before = await index.get(position, key);
-    if (this.#keys.get(text) !== writes) return;
-    this.#keys.delete(text);
+    if (this.#keys.get(keyString) !== writes) return;
+    this.#keys.delete(keyString);
     // The entry of a malformed record stays as it is, since the scrub will find the record.
-    const after = record === undefined ? NO_HASH : (hashIfSound(key, record) ?? before);
+    const after = record === undefined ? NO_HASH : (tryComputeRecordHash(key, record) ?? before);
     apply(position, key, before, after);
   }
 }

@@ -13,8 +13,8 @@ import { AntiEntropy } from "./anti-entropy.ts";
 import type { Completeness } from "./completeness.ts";
 import type { AntiEntropyEvent } from "./events.ts";
 import { IndexFolder } from "./index-folder.ts";
-import { type Partition, partitionsOf } from "./key-index.ts";
-import { ruleNumber, type VersionStore } from "./local-replica.ts";
+import { type Partition, splitIntoPartitions } from "./key-index.ts";
+import { hashReplicationRule, type VersionStore } from "./local-replica.ts";
 import type { ByteBudget } from "./pacing.ts";
 import { VersionIndex } from "./version-index.ts";
 import { Witness } from "./witness.ts";
@@ -27,17 +27,20 @@ export interface KeyspaceRepairParts {
   readonly epoch: () => number;
   /** The open data engine, whose lock keeps other processes out of `dir`. */
   readonly data: Engine;
+  /** Tracks whether this replica has all its data, or must be rebuilt. */
   readonly completeness: Completeness;
-  /** The folder in which the index gets its own subfolder. */
+  /** The folder in which the index's subfolder is created. */
   readonly dir: string;
   /** Opens the engine of the index. */
   readonly openEngine: (dir: string) => Promise<Engine>;
   /** Shared by all background transfers of the node. */
   readonly budget: ByteBudget;
+  /** How long a difference between replicas must persist before anti-entropy repairs it. */
   readonly confirmMs: number | undefined;
-  /** The longest time that any message can be on its way. */
+  /** The longest time for which any message can be in flight. */
   readonly graceMs: number;
   readonly send: (to: NodeId, payload: Uint8Array) => void;
+  /** Supervises a background task: if the task rejects, the node stops. */
   readonly watch: (work: Promise<unknown>) => void;
   readonly onEvent: (event: AntiEntropyEvent) => void;
 }
@@ -58,6 +61,7 @@ export class KeyspaceRepair {
   readonly #engine: Engine;
   #topology: Topology;
   #antiEntropy: AntiEntropy | undefined;
+  /** Confirms this node's tombstones before their garbage collection, and removes keys. */
   #witness: Witness | undefined;
 
   private constructor(parts: KeyspaceRepairParts, folder: IndexFolder, engine: Engine) {
@@ -66,7 +70,7 @@ export class KeyspaceRepair {
     this.#engine = engine;
     const { runtime, data, topology, watch } = parts;
     this.#topology = topology;
-    const partitions = partitionsOf(topology.ring);
+    const partitions = splitIntoPartitions(topology.ring);
     this.index = new VersionIndex({ runtime, data, engine, partitions, watch });
   }
 
@@ -79,7 +83,7 @@ export class KeyspaceRepair {
       engine = await parts.openEngine(folder.engineDir);
     } catch (error) {
       if (!(error instanceof EngineError) || error.code !== "ENGINE_CORRUPTION") throw error;
-      // The file of the trees is gone now, so that a second claim empties the folder.
+      // The first claim removed the trees file, so a second claim empties the folder.
       saved = folder.claim();
       engine = await parts.openEngine(folder.engineDir);
     }
@@ -88,22 +92,36 @@ export class KeyspaceRepair {
     return repair;
   }
 
-  /** Begins to answer other nodes. */
+  /** Starts to serve the repair requests of other nodes. */
   serve(replica: VersionStore & Pick<Replica, "drop">): void {
     const { runtime, keyspace, epoch, budget, confirmMs, send, watch, onEvent } = this.#parts;
     const { completeness, data, graceMs } = this.#parts;
     const { index } = this;
-    const rule = ruleNumber(keyspace.replicas);
+    const rule = hashReplicationRule(keyspace.replicas);
     const witness = new Witness({
-      ...{ runtime, index, replica, graceMs, flush: () => data.flush() },
-      isPrimary: (partition) => this.primariesOf(partition).includes(runtime.nodeId),
+      runtime,
+      index,
+      replica,
+      graceMs,
+      flush: () => data.flush(),
+      isPrimary: (partition) => this.listPrimaries(partition).includes(runtime.nodeId),
     });
     this.#witness = witness;
     this.#antiEntropy = new AntiEntropy({
-      ...{ runtime, keyspace: keyspace.name, store: replica, index, budget, send, watch, witness },
-      plan: () => ({ epoch: epoch(), rule }),
-      wholeness: () => completeness.tell(),
+      runtime,
+      keyspace: keyspace.name,
+      store: replica,
+      index,
+      budget,
+      send,
+      watch,
+      witness,
+      // Both sides of a comparison must have the same ring epoch and replication rule.
+      getPlanId: () => ({ epoch: epoch(), rule }),
+      getCompleteness: () => completeness.getReportedState(),
+      // A founder is one of the initial nodes of a new cluster.
       onFounder: (node) => completeness.noteFounder(node),
+      // The maximum time between reading versions and sending them.
       dataMs: graceMs / 2,
       onEvent: (event) => {
         const { keysFetched, keysPushed } = event;
@@ -127,7 +145,7 @@ export class KeyspaceRepair {
     return this.#parts.completeness;
   }
 
-  /** The epoch of the ring that determines `heldPartitions`. */
+  /** The epoch of the ring that determines `listHeldPartitions`. */
   get ringEpoch(): number {
     return this.#topology.ring.epoch;
   }
@@ -160,28 +178,28 @@ export class KeyspaceRepair {
     return this.#witness!;
   }
 
-  /** Adopts another ring. */
+  /** Switches to a newer ring. */
   adopt(topology: Topology): void {
     this.#topology = topology;
-    this.index.setPartitions(partitionsOf(topology.ring));
+    this.index.setPartitions(splitIntoPartitions(topology.ring));
   }
 
-  /** Returns the nodes that hold a partition now or soon, in the order of the ring. */
-  replicasOf(partition: Partition): readonly NodeId[] {
-    return this.#contactsOf(partition).map(({ node }) => node);
+  /** Returns the current and pending replicas of a partition, in ring order. */
+  listReplicas(partition: Partition): readonly NodeId[] {
+    return this.#getContacts(partition).map(({ node }) => node);
   }
 
-  /** Returns the nodes that hold a partition, in the order of the ring. */
-  primariesOf(partition: Partition): NodeId[] {
-    const contacts = this.#contactsOf(partition);
+  /** Returns the current replicas of a partition, in ring order. */
+  listPrimaries(partition: Partition): NodeId[] {
+    const contacts = this.#getContacts(partition);
     return contacts.filter(({ role }) => role === "primary").map(({ node }) => node);
   }
 
   /** The partitions that this node holds. */
-  heldPartitions(): HeldPartition[] {
+  listHeldPartitions(): HeldPartition[] {
     const { nodeId } = this.#parts.runtime;
     return this.index.partitions.flatMap((partition) => {
-      const primaries = this.#contactsOf(partition).filter(({ role }) => role === "primary");
+      const primaries = this.#getContacts(partition).filter(({ role }) => role === "primary");
       const self = primaries.find(({ node }) => node === nodeId);
       if (self === undefined) return [];
       return { partition, dc: self.dc, others: primaries.filter((it) => it !== self) };
@@ -189,28 +207,28 @@ export class KeyspaceRepair {
   }
 
   /** The partitions that this node is about to hold. */
-  pendingPartitions(): Partition[] {
+  listPendingPartitions(): Partition[] {
     const { nodeId } = this.#parts.runtime;
     return this.index.partitions.filter((partition) => {
-      const contacts = this.#contactsOf(partition);
+      const contacts = this.#getContacts(partition);
       return contacts.some(({ node, role }) => node === nodeId && role === "pending");
     });
   }
 
-  /** Estimated bytes of the keys that belong to this node by the ring; others may be stored too. */
+  /** The estimated size of the keys that this node owns. Keys of other nodes are not counted. */
   get ownBytes(): number {
     const { runtime, data } = this.#parts;
     const { liveBytes, diskBytes = 0 } = data.stats();
-    let [own, all] = [0, 0];
+    let [ownKeys, totalKeys] = [0, 0];
     for (const partition of this.index.partitions) {
       const keys = this.index.treeOf(partition)?.keys ?? 0;
-      all += keys;
-      if (this.replicasOf(partition).includes(runtime.nodeId)) own += keys;
+      totalKeys += keys;
+      if (this.listReplicas(partition).includes(runtime.nodeId)) ownKeys += keys;
     }
-    return ((liveBytes ?? diskBytes) * own) / Math.max(1, all);
+    return ((liveBytes ?? diskBytes) * ownKeys) / Math.max(1, totalKeys);
   }
 
-  /** Handles a message of another node. Throws ClusterError CLUSTER_MESSAGE. */
+  /** Handles a message from another node. Throws ClusterError CLUSTER_MESSAGE. */
   receive(from: NodeId, payload: Uint8Array): void {
     this.#antiEntropy?.receive(from, payload);
   }
@@ -230,7 +248,7 @@ export class KeyspaceRepair {
     if (trees !== undefined) this.#folder.release(trees);
   }
 
-  #contactsOf({ to }: Partition): readonly Contact[] {
+  #getContacts({ to }: Partition): readonly Contact[] {
     return this.#topology.contactsOf(this.#topology.ring.lookup(to));
   }
 }

@@ -1,4 +1,5 @@
-// The local replica of one keyspace, as both sides of a comparison use it.
+// The interface to this node's replica of one keyspace. Both sides of an anti-entropy comparison
+// use it: the side that sends requests and the side that responds.
 
 import type { MaybePromise } from "../../engines/engine.ts";
 import { EngineError } from "../../engines/errors.ts";
@@ -6,14 +7,16 @@ import { hashKey } from "../../engines/storage/record.ts";
 import type { ReplicationRule } from "../ring/ring.ts";
 import type { NodeId, Runtime } from "../runtime.ts";
 import { VersioningError } from "../versioning/errors.ts";
-import type { PlanId, Wholeness } from "./repair-messages.ts";
+import type { CompletenessState, PlanId } from "./repair-messages.ts";
 import type { VersionIndex } from "./version-index.ts";
 import type { Witness } from "./witness.ts";
 
 export interface VersionStore {
-  /** Returns the versions of a key, as they are sent; undefined for none. Throws EngineError. */
+  /** Returns the encoded versions of a key, or undefined if it has none. Throws EngineError. */
   read(key: Uint8Array): MaybePromise<Uint8Array | undefined>;
-  /** Merges versions, and reports that to the index. Throws EngineError and VersioningError. */
+  /**
+   * Merges versions into the store and updates the index. Throws EngineError and VersioningError.
+   */
   merge(key: Uint8Array, versions: Uint8Array): MaybePromise<void>;
 }
 
@@ -22,12 +25,16 @@ export interface LocalReplica {
   readonly keyspace: string;
   readonly store: VersionStore;
   readonly index: VersionIndex;
-  readonly plan: () => PlanId;
-  /** Default: the replica is whole. */
-  readonly wholeness?: () => Wholeness;
-  /** Called when the question of another node shows that it is `founding`. */
+  /** Returns the current ring epoch and replication rule, which both sides must share. */
+  readonly getPlanId: () => PlanId;
+  /** Returns whether the replica has all its data. If omitted, the replica counts as complete. */
+  readonly getCompleteness?: () => CompletenessState;
+  /** Called when a request shows that its sender is `founding` a new cluster (rebuild.ts). */
   readonly onFounder?: (node: NodeId) => void;
-  /** If undefined, this node confirms no tombstones, so none is removed anywhere. */
+  /**
+   * Confirms and removes tombstones for their garbage collection (reaper.ts). If undefined, this
+   * node confirms no tombstones, which prevents their removal on all nodes.
+   */
   readonly witness?: Pick<Witness, "survey" | "drop">;
 }
 
@@ -36,32 +43,32 @@ export interface KeyVersions {
   readonly versions: Uint8Array;
 }
 
-/** Returns a number for the replica rule of a keyspace, independent of the order of its parts. */
-export function ruleNumber(rule: ReplicationRule): number {
+/** Hashes the replication rule of a keyspace. The order of its data centres does not matter. */
+export function hashReplicationRule(rule: ReplicationRule): number {
   const text = JSON.stringify(Object.entries(rule).sort(([a], [b]) => (a < b ? -1 : 1)));
   return hashKey(new TextEncoder().encode(text));
 }
 
-/** Merges all entries concurrently, since they may share a sync. Returns how many failed. */
+/** Merges all entries concurrently, so that they can share an fsync. Returns how many failed. */
 export async function mergeAll(
   { runtime, store }: Pick<LocalReplica, "runtime" | "store">,
   entries: readonly KeyVersions[],
 ): Promise<number> {
   let failed = 0;
-  const fail = (error: unknown): void => {
+  const countFailure = (error: unknown): void => {
     if (!(error instanceof EngineError) && !(error instanceof VersioningError)) throw error;
     runtime.probes.mark("a repair could not be stored");
     failed++;
   };
-  const waiting: Promise<void>[] = [];
+  const pendingMerges: Promise<void>[] = [];
   for (const { key, versions } of entries) {
     try {
       const merged = store.merge(key, versions);
-      if (merged !== undefined) waiting.push(merged.catch(fail));
+      if (merged !== undefined) pendingMerges.push(merged.catch(countFailure));
     } catch (error) {
-      fail(error);
+      countFailure(error);
     }
   }
-  await Promise.all(waiting);
+  await Promise.all(pendingMerges);
   return failed;
 }

@@ -1,10 +1,12 @@
-// The tombstones of one keyspace that this node must remove: those of partitions whose first
-// replica it is. Every delete is reported here, so that no store is searched for deleted keys.
-// After a start, and when a queue was full, the key index is read once, one partition at a time.
+// Tracks the tombstones of one keyspace that this node is responsible for removing (reaper.ts):
+// those in partitions for which it is the first replica. Every delete is reported here, so the
+// store never has to be searched for deleted keys. After a restart, or after a queue overflowed,
+// the key index is scanned once, one partition at a time. Before a tombstone is removed, two
+// surveys query all nodes to confirm that none has an older version of its key.
 //
 // Invariants:
-//  I1. Every key that is deleted here is in `waiting` or `agreed`, is being asked about, or is in a
-//      partition whose index is still to be read.
+//  I1. Every deleted key in these partitions is in one of the two queues, is being surveyed, or is
+//      in a partition whose index has yet to be scanned.
 
 import { EngineError } from "../../engines/errors.ts";
 import type { NodeId, Runtime } from "../runtime.ts";
@@ -15,44 +17,47 @@ import type { KeyspaceRepair } from "./keyspace-repair.ts";
 import { KEYS_MAX } from "./repair-messages.ts";
 import type { Tombstone } from "./witness.ts";
 
-/** Size of each of the two queues. */
+/** The capacity of each of the two queues. */
 const BYTES_MAX = 32 * 1024 * 1024;
 
-/** The term under which each node confirmed the tombstones (witness.ts). */
-export type Terms = ReadonlyMap<NodeId, number>;
+/**
+ * The term in which each node confirmed the tombstones. A node's term changes whenever it may have
+ * held an older version of a key since its last confirmation (witness.ts).
+ */
+export type WitnessTerms = ReadonlyMap<NodeId, number>;
 
 /** Deleted keys of one partition. */
 export interface DeletedKeys {
   readonly partition: Partition;
   readonly tombstones: readonly Tombstone[];
-  /** Undefined until all nodes have confirmed them once. */
-  readonly terms: Terms | undefined;
+  /** Undefined until all nodes have confirmed the tombstones in the first survey. */
+  readonly terms: WitnessTerms | undefined;
 }
 
 export class OwnedTombstones {
   readonly repair: KeyspaceRepair;
-  /** Deleted keys about which no node was asked yet. */
+  /** Deleted keys that are waiting for their first survey. */
   readonly waiting = new TombstoneQueue(BYTES_MAX);
-  /** Deleted keys that all nodes have confirmed once. */
-  readonly agreed = new TombstoneQueue(BYTES_MAX);
+  /** Deleted keys that all nodes confirmed in the first survey. */
+  readonly confirmed = new TombstoneQueue(BYTES_MAX);
   readonly #runtime: Runtime;
-  readonly #firstMs: number;
-  /** The partitions whose first replica this node is, by their end. */
+  readonly #firstSurveyDelayMs: number;
+  /** The partitions for which this node is the first replica, keyed by their end position. */
   readonly #owned = new Map<number, Partition>();
-  readonly #unread = new Set<Partition>();
+  readonly #unscanned = new Set<Partition>();
 
   /**
-   * Must be created again for another ring or store.
-   * @param firstMs the time from a delete to the first question
+   * A new instance is required whenever the ring or the store changes.
+   * @param firstSurveyDelayMs the time from a delete to its first survey
    */
-  constructor(runtime: Runtime, repair: KeyspaceRepair, firstMs: number) {
+  constructor(runtime: Runtime, repair: KeyspaceRepair, firstSurveyDelayMs: number) {
     this.#runtime = runtime;
     this.repair = repair;
-    this.#firstMs = firstMs;
+    this.#firstSurveyDelayMs = firstSurveyDelayMs;
     for (const partition of repair.index.partitions) {
-      if (repair.primariesOf(partition)[0] !== runtime.nodeId) continue;
+      if (repair.listPrimaries(partition)[0] !== runtime.nodeId) continue;
       this.#owned.set(partition.to, partition);
-      this.#unread.add(partition);
+      this.#unscanned.add(partition);
     }
     repair.index.onDeleted = (position, key, hash) => {
       const partition = this.#owned.get(repair.index.partitionOf(position).to);
@@ -60,59 +65,59 @@ export class OwnedTombstones {
     };
   }
 
-  /** The number of deleted keys, some of which may be counted several times. */
+  /** The number of queued deleted keys. A key that was deleted repeatedly may count repeatedly. */
   get count(): number {
-    return this.waiting.count + this.agreed.count;
+    return this.waiting.count + this.confirmed.count;
   }
 
-  /** Restarts the process for these keys, as if they had been deleted now. */
-  beginAgain({ partition, tombstones }: DeletedKeys): void {
+  /** Queues these keys for a first survey again, as if they had just been deleted. */
+  requeue({ partition, tombstones }: DeletedKeys): void {
     for (const { key, hash } of tombstones) this.#add(partition, key, hash);
   }
 
-  /** Reads the index of one partition, if one is left and there is room. */
-  async readIndex(): Promise<void> {
+  /** Scans the index of the next unscanned partition, unless the queue is at least half full. */
+  async scanNextPartition(): Promise<void> {
     const { index } = this.repair;
-    const [partition] = this.#unread;
-    if (partition === undefined || !index.isReady || !this.waiting.hasRoom) return;
-    this.#unread.delete(partition);
+    const [partition] = this.#unscanned;
+    if (partition === undefined || !index.isReady || !this.waiting.isLessThanHalfFull) return;
+    this.#unscanned.delete(partition);
     try {
       await index.visit(partition, [partition.all], ({ key, hash }) => {
         return !isDeletedHash(hash) || this.#add(partition, key, hash);
       });
     } catch (error) {
       if (!(error instanceof EngineError)) throw error;
-      this.#unread.add(partition);
+      this.#unscanned.add(partition);
     }
   }
 
-  /** Returns false if there is no room; then the index is read again. */
+  /** Returns false if the queue is full. The partition's index is then scanned again later. */
   #add(partition: Partition, key: Uint8Array, hash: number): boolean {
-    const dueMs = this.#runtime.clock.nowMs() + this.#firstMs;
+    const dueMs = this.#runtime.clock.nowMs() + this.#firstSurveyDelayMs;
     const isAdded = this.waiting.add(partition, key, hash, dueMs);
-    if (!isAdded) this.#unread.add(partition);
+    if (!isAdded) this.#unscanned.add(partition);
     return isAdded;
   }
 }
 
 const LENGTH_BYTES = 2;
-const FIRST_BYTES = 256;
+const INITIAL_BATCH_BYTES = 256;
 
 /**
- * Deleted keys in batches of one partition, the oldest batch first. A key that is deleted again is
- * here twice, so the hashes of a batch must be checked when it is taken.
+ * A FIFO queue of deleted keys, in batches that each belong to one partition. A key that is deleted
+ * again is queued twice, so the hashes in a batch must be checked after it is dequeued.
  *
  *   batch := (length key hash)*       length: two bytes; hash: six bytes (versioning/codec.ts)
  *
  * Invariants:
- *  I1. Batches are in the order in which they are due.
- *  I2. `add` refuses a key when there are `bytesMax` bytes or more.
+ *  I1. Batches are ordered by due time.
+ *  I2. `add` rejects a key when the queue holds `bytesMax` bytes or more.
  */
 class TombstoneQueue {
   readonly #bytesMax: number;
   readonly #batches: Batch[] = [];
-  /** The batches that are not full yet, by the end of their partition. */
-  readonly #open = new Map<number, Batch>();
+  /** The batches that are not full yet, keyed by the end position of their partition. */
+  readonly #openBatches = new Map<number, Batch>();
   #bytes = 0;
   #count = 0;
 
@@ -124,28 +129,31 @@ class TombstoneQueue {
     return this.#count;
   }
 
-  get hasRoom(): boolean {
+  get isLessThanHalfFull(): boolean {
     return this.#bytes < this.#bytesMax / 2;
   }
 
-  /** Returns false if there is no room (I2). @param dueMs not before that of the last call */
+  /**
+   * Returns false if the queue is full (I2).
+   * @param dueMs must not be earlier than in the previous call
+   */
   add(partition: Partition, key: Uint8Array, hash: number, dueMs: number): boolean {
     if (this.#bytes >= this.#bytesMax) return false;
-    let batch = this.#open.get(partition.to);
+    let batch = this.#openBatches.get(partition.to);
     if (batch === undefined) {
       batch = new Batch(partition, dueMs);
-      this.#open.set(partition.to, batch);
+      this.#openBatches.set(partition.to, batch);
       this.#batches.push(batch);
     }
     batch.add(key, hash);
-    this.#bytes += sizeOf(key);
+    this.#bytes += computeEntryBytes(key);
     this.#count++;
-    if (batch.count === KEYS_MAX) this.#open.delete(partition.to);
+    if (batch.count === KEYS_MAX) this.#openBatches.delete(partition.to);
     return true;
   }
 
-  /** Adds a batch that was taken from a queue before, even if there is no room. */
-  put({ partition, tombstones, terms }: DeletedKeys, dueMs: number): void {
+  /** Adds a batch that was previously taken from a queue, even if this queue is full. */
+  addBatch({ partition, tombstones, terms }: DeletedKeys, dueMs: number): void {
     if (tombstones.length === 0) return;
     const batch = new Batch(partition, dueMs, terms);
     for (const { key, hash } of tombstones) batch.add(key, hash);
@@ -159,56 +167,57 @@ class TombstoneQueue {
     const batch = this.#batches[0];
     if (batch === undefined || batch.dueMs > nowMs) return undefined;
     this.#batches.shift();
-    if (this.#open.get(batch.partition.to) === batch) this.#open.delete(batch.partition.to);
+    if (this.#openBatches.get(batch.partition.to) === batch)
+      this.#openBatches.delete(batch.partition.to);
     this.#bytes -= batch.bytes;
     this.#count -= batch.count;
-    return batch.unpacked();
+    return batch.unpack();
   }
 }
 
 class Batch {
   readonly partition: Partition;
   readonly dueMs: number;
-  readonly terms: Terms | undefined;
+  readonly terms: WitnessTerms | undefined;
   count = 0;
   bytes = 0;
-  #packed = new Uint8Array(FIRST_BYTES);
+  #packed = new Uint8Array(INITIAL_BATCH_BYTES);
 
-  constructor(partition: Partition, dueMs: number, terms?: Terms) {
+  constructor(partition: Partition, dueMs: number, terms?: WitnessTerms) {
     this.partition = partition;
     this.dueMs = dueMs;
     this.terms = terms;
   }
 
   add(key: Uint8Array, hash: number): void {
-    const at = this.bytes;
-    const end = at + sizeOf(key);
+    const offset = this.bytes;
+    const end = offset + computeEntryBytes(key);
     if (end > this.#packed.length) {
       const larger = new Uint8Array(Math.max(end, 2 * this.#packed.length));
       larger.set(this.#packed);
       this.#packed = larger;
     }
-    this.#packed[at] = key.length >>> 8;
-    this.#packed[at + 1] = key.length & 255;
-    this.#packed.set(key, at + LENGTH_BYTES);
+    this.#packed[offset] = key.length >>> 8;
+    this.#packed[offset + 1] = key.length & 255;
+    this.#packed.set(key, offset + LENGTH_BYTES);
     putUint48(this.#packed, end - HASH_BYTES, hash);
     this.bytes = end;
     this.count++;
   }
 
-  unpacked(): DeletedKeys {
+  unpack(): DeletedKeys {
     const tombstones: Tombstone[] = [];
-    for (let at = 0; at < this.bytes; ) {
-      const start = at + LENGTH_BYTES;
-      const end = start + (this.#packed[at]! << 8) + this.#packed[at + 1]!;
+    for (let offset = 0; offset < this.bytes; ) {
+      const start = offset + LENGTH_BYTES;
+      const end = start + (this.#packed[offset]! << 8) + this.#packed[offset + 1]!;
       const key = this.#packed.subarray(start, end);
       tombstones.push({ key, hash: getUint48(this.#packed, end) });
-      at = end + HASH_BYTES;
+      offset = end + HASH_BYTES;
     }
     return { partition: this.partition, tombstones, terms: this.terms };
   }
 }
 
-function sizeOf(key: Uint8Array): number {
+function computeEntryBytes(key: Uint8Array): number {
   return LENGTH_BYTES + key.length + HASH_BYTES;
 }

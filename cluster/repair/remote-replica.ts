@@ -1,223 +1,246 @@
-// Asks another node about a partition, over a network that may lose, double, delay and reorder
-// messages.
+// Sends repair requests about a partition to another node, over a network that may drop, duplicate,
+// delay and reorder messages.
 //
-// Steps of a question:
-//  1. Wait until the budget lets its bytes go.
-//  2. Send it under a new number, and again every second until there is an answer, up to ASKS_MAX
-//     times.
-//  3. Take the first answer, and charge its bytes. If it is `busy`, wait and go back to step 1.
+// Steps of a request:
+//  1. Wait until the byte budget admits the request.
+//  2. Send it with a new request number, and resend it every second until a reply arrives, up to
+//     ATTEMPTS_MAX times in all.
+//  3. Accept the first reply, and charge its bytes to the budget. If the reply is `busy`, wait and
+//     return to step 1.
 //
 // Invariants:
-//  I1. An answer counts only from the node that was asked, and only while the question is open.
-//  I2. Versions are not sent later than `dataMs` after they were read. By then their key may be
-//      deleted, and the delete forgotten (reaper.ts).
+//  I1. A reply is accepted only from the node that the request was sent to, and only while the
+//      request is pending.
+//  I2. Versions are never sent more than `dataMs` after they were read. After that their key may
+//      have been deleted and its tombstone removed (reaper.ts).
 
 import type { NodeId, Runtime } from "../runtime.ts";
 import {
   type ComparisonCounts,
   type ComparisonReport,
+  createComparisonCounts,
   type EndReason,
-  zeroCounts,
 } from "./events.ts";
 import type { HashTree } from "./hash-trees.ts";
 import type { Partition } from "./key-index.ts";
 import type { LocalReplica } from "./local-replica.ts";
 import { type ByteBudget, pause } from "./pacing.ts";
 import {
-  type AnswerTo,
+  type CompletenessState,
   encodeRepairMessage,
   type PlanId,
-  type RepairQuestion,
-  type RepairQuestionKind,
   type RepairReply,
-  type Wholeness,
+  type RepairRequest,
+  type RepairRequestKind,
+  type RepairResponse,
 } from "./repair-messages.ts";
 
-const REPEAT_MS = 1000;
-const ASKS_MAX = 5;
-/** After this many `busy` answers the question is abandoned. */
-const BUSY_MAX = 100;
+const RESEND_MS = 1000;
+const ATTEMPTS_MAX = 5;
+/** A request is abandoned after this many `busy` replies. */
+const BUSY_REPLIES_MAX = 100;
 const BUSY_WAIT_MAX_MS = 10_000;
-const NUMBER_BOUND = 2 ** 40;
+const FIRST_NUMBER_BOUND = 2 ** 40;
 
-/** There was no answer, or one that ends the comparison. */
-export class EndedError extends Error {
+/** Thrown when a request gets no reply, or a reply that ends the comparison. */
+export class ComparisonEndedError extends Error {
   readonly reason: EndReason;
 
   constructor(reason: EndReason) {
     super(`the comparison ended: ${reason}`);
-    this.name = "EndedError";
+    this.name = "ComparisonEndedError";
     this.reason = reason;
   }
 }
 
-/** The fields of a question without those that all questions have. */
-type Asked<Kind extends RepairQuestionKind> = Omit<
-  RepairQuestion<Kind>,
+/** The fields of a request, excluding the header that all requests share. */
+type RequestBody<Kind extends RepairRequestKind> = Omit<
+  RepairRequest<Kind>,
   "kind" | "number" | "plan" | "partition"
 >;
 
-/** The replica of a partition on another node, with counters of the questions to it. */
+/** The replica of a partition on another node, with counters for the requests sent to it. */
 export class RemoteReplica {
   readonly local: LocalReplica;
   readonly node: NodeId;
   readonly partition: Partition;
-  readonly counts: ComparisonCounts = zeroCounts();
-  readonly #questions: Questions;
-  /** The plan at the beginning of the comparison, which all questions carry. */
+  readonly counts: ComparisonCounts = createComparisonCounts();
+  readonly #requests: PendingRepairRequests;
+  /** The ring epoch and replication rule when the comparison began. Every request carries them. */
   readonly #plan: PlanId;
   readonly #startMs: number;
-  #wholeness: Wholeness | undefined;
+  #peerCompleteness: CompletenessState | undefined;
 
-  constructor(local: LocalReplica, questions: Questions, node: NodeId, partition: Partition) {
+  constructor(
+    local: LocalReplica,
+    requests: PendingRepairRequests,
+    node: NodeId,
+    partition: Partition,
+  ) {
     this.local = local;
     this.node = node;
     this.partition = partition;
-    this.#questions = questions;
-    this.#plan = local.plan();
+    this.#requests = requests;
+    this.#plan = local.getPlanId();
     this.#startMs = local.runtime.clock.nowMs();
   }
 
-  /** Throws EndedError when there is no answer. */
-  async ask<Kind extends RepairQuestionKind>(
+  /**
+   * Sends a request and returns the response. Throws ComparisonEndedError if there is no response.
+   */
+  async request<Kind extends RepairRequestKind>(
     kind: Kind,
-    asked: Asked<Kind>,
-  ): Promise<AnswerTo<Kind>> {
-    const number = this.#questions.nextNumber();
-    const head = { kind, number, plan: this.#plan, partition: this.partition };
-    const question = { ...head, ...asked } as unknown as RepairQuestion;
-    const { answer, bytes } = await this.#questions.ask(this.node, question);
+    fields: RequestBody<Kind>,
+  ): Promise<RepairResponse<Kind>> {
+    const number = this.#requests.nextNumber();
+    const header = { kind, number, plan: this.#plan, partition: this.partition };
+    const request = { ...header, ...fields } as unknown as RepairRequest;
+    const { answer: response, bytes } = await this.#requests.request(this.node, request);
+    // These requests only find differences; "look" fetches the hashes of keys at given positions.
     if (kind === "sums" || kind === "list" || kind === "look") this.counts.treeBytes += bytes;
     else this.counts.dataBytes += bytes;
-    if (answer.kind === "sumsAnswer") this.#wholeness = answer.wholeness;
-    return answer as AnswerTo<Kind>;
+    if (response.kind === "sumsAnswer") this.#peerCompleteness = response.completeness;
+    return response as RepairResponse<Kind>;
   }
 
-  /** Returns the tree of this node, with at least `level` levels. Throws EndedError. */
-  ownTree(level = 0): HashTree {
+  /**
+   * Returns this node's hash tree. Throws ComparisonEndedError if the tree is not ready, or if its
+   * leaves are at a level less than `level`.
+   */
+  getLocalTree(level = 0): HashTree {
     const { index } = this.local;
     const tree = index.isReady ? index.treeOf(this.partition) : undefined;
-    if (tree === undefined || tree.level < level) throw new EndedError("not-ready");
+    if (tree === undefined || tree.level < level) throw new ComparisonEndedError("not-ready");
     return tree;
   }
 
-  report(end: EndReason): ComparisonReport {
+  createReport(end: EndReason): ComparisonReport {
     const { runtime, keyspace } = this.local;
     return {
-      ...{ keyspace, peer: this.node, partition: this.partition, end },
+      keyspace,
+      peer: this.node,
+      partition: this.partition,
+      end,
       ...this.counts,
-      theirs: this.#wholeness,
+      theirs: this.#peerCompleteness,
       durationMs: runtime.clock.nowMs() - this.#startMs,
     };
   }
 }
 
-interface QuestionsParts {
+interface PendingRequestsDeps {
   readonly runtime: Runtime;
   readonly budget: ByteBudget;
   readonly send: (to: NodeId, payload: Uint8Array) => void;
+  /** The maximum time from reading versions to sending them (I2). */
   readonly dataMs: number;
 }
 
-interface OpenQuestion {
+interface PendingRequest {
   readonly to: NodeId;
   readonly payload: Uint8Array;
   readonly settle: (reply: RepairReply | undefined) => void;
-  readonly untilMs: number;
-  asks: number;
+  readonly sendDeadlineMs: number;
+  attempts: number;
   bytes: number;
   cancelTimer: () => void;
 }
 
-/** All open questions of this node about a keyspace. */
-export class Questions {
-  readonly #parts: QuestionsParts;
-  readonly #open = new Map<number, OpenQuestion>();
+/** Tracks this node's pending repair requests for one keyspace. */
+export class PendingRepairRequests {
+  readonly #deps: PendingRequestsDeps;
+  readonly #pending = new Map<number, PendingRequest>();
   #number: number;
   #isStopped = false;
 
-  constructor(parts: QuestionsParts) {
-    this.#parts = parts;
-    this.#number = parts.runtime.random.split("dialogue").nextBelow(NUMBER_BOUND);
+  constructor(deps: PendingRequestsDeps) {
+    this.#deps = deps;
+    this.#number = deps.runtime.random.split("dialogue").nextBelow(FIRST_NUMBER_BOUND);
   }
 
   nextNumber(): number {
     return ++this.#number;
   }
 
-  /** Returns the answer, and the bytes of all messages both ways. Throws EndedError. */
-  async ask(
+  /** Returns the response and the total bytes sent and received. Throws ComparisonEndedError. */
+  async request(
     to: NodeId,
-    question: RepairQuestion,
-  ): Promise<{ readonly answer: AnswerTo; readonly bytes: number }> {
-    const { runtime, budget, dataMs } = this.#parts;
-    const payload = encodeRepairMessage(question);
-    const isData = question.kind === "push";
-    const untilMs = isData ? runtime.clock.nowMs() + dataMs : Number.POSITIVE_INFINITY;
+    request: RepairRequest,
+  ): Promise<{ readonly answer: RepairResponse; readonly bytes: number }> {
+    const { runtime, budget, dataMs } = this.#deps;
+    const payload = encodeRepairMessage(request);
+    const isData = request.kind === "push";
+    const sendDeadlineMs = isData ? runtime.clock.nowMs() + dataMs : Number.POSITIVE_INFINITY;
     let bytes = 0;
-    for (let tries = 0; tries < BUSY_MAX; tries++) {
+    for (let tries = 0; tries < BUSY_REPLIES_MAX; tries++) {
       await budget.take(payload.length);
-      if (this.#isStopped) throw new EndedError("stopped");
-      const asked = await this.#send(to, question.number, payload, untilMs);
-      const { reply } = asked;
-      bytes += asked.bytes;
-      if (reply === undefined) throw new EndedError(this.#isStopped ? "stopped" : "timeout");
-      if (reply.kind === "refused") throw new EndedError(reply.reason);
+      if (this.#isStopped) throw new ComparisonEndedError("stopped");
+      const result = await this.#send(to, request.number, payload, sendDeadlineMs);
+      const { reply } = result;
+      bytes += result.bytes;
+      if (reply === undefined)
+        throw new ComparisonEndedError(this.#isStopped ? "stopped" : "timeout");
+      if (reply.kind === "refused") throw new ComparisonEndedError(reply.reason);
       if (reply.kind !== "busy") {
-        if (reply.kind !== `${question.kind}Answer`) throw new EndedError("failed");
+        if (reply.kind !== `${request.kind}Answer`) throw new ComparisonEndedError("failed");
         return { answer: reply, bytes };
       }
       await pause(runtime, Math.min(reply.waitMs, BUSY_WAIT_MAX_MS));
     }
-    throw new EndedError("timeout");
+    throw new ComparisonEndedError("timeout");
   }
 
-  /** @param bytes the length of the reply. */
+  /** @param bytes the encoded size of the reply */
   receive(from: NodeId, reply: RepairReply, bytes: number): void {
-    const open = this.#open.get(reply.number);
-    if (open === undefined || open.to !== from) return;
-    open.bytes += bytes;
-    this.#parts.budget.charge(bytes);
-    this.#close(reply.number, open, reply);
+    const pending = this.#pending.get(reply.number);
+    if (pending === undefined || pending.to !== from) return;
+    pending.bytes += bytes;
+    this.#deps.budget.charge(bytes);
+    this.#close(reply.number, pending, reply);
   }
 
   stop(): void {
     this.#isStopped = true;
-    for (const [number, open] of [...this.#open]) this.#close(number, open, undefined);
+    for (const [number, pending] of [...this.#pending]) this.#close(number, pending, undefined);
   }
 
   #send(
     to: NodeId,
     number: number,
     payload: Uint8Array,
-    untilMs: number,
+    sendDeadlineMs: number,
   ): Promise<{ readonly reply: RepairReply | undefined; readonly bytes: number }> {
     return new Promise((resolve) => {
-      const open: OpenQuestion = {
-        ...{ to, payload, untilMs, asks: 0, bytes: 0, cancelTimer: () => {} },
-        settle: (reply) => resolve({ reply, bytes: open.bytes }),
+      const pending: PendingRequest = {
+        to,
+        payload,
+        sendDeadlineMs,
+        attempts: 0,
+        bytes: 0,
+        cancelTimer: () => {},
+        settle: (reply) => resolve({ reply, bytes: pending.bytes }),
       };
-      this.#open.set(number, open);
-      this.#sendAgain(number, open);
+      this.#pending.set(number, pending);
+      this.#sendAttempt(number, pending);
     });
   }
 
-  #sendAgain(number: number, open: OpenQuestion): void {
-    const { runtime, budget, send } = this.#parts;
-    if (open.asks === ASKS_MAX || runtime.clock.nowMs() > open.untilMs) {
-      this.#close(number, open, undefined);
+  #sendAttempt(number: number, pending: PendingRequest): void {
+    const { runtime, budget, send } = this.#deps;
+    if (pending.attempts === ATTEMPTS_MAX || runtime.clock.nowMs() > pending.sendDeadlineMs) {
+      this.#close(number, pending, undefined);
       return;
     }
-    // The bytes of the first time were taken from the budget before.
-    if (open.asks++ > 0) budget.charge(open.payload.length);
-    open.bytes += open.payload.length;
-    send(open.to, open.payload);
-    open.cancelTimer = runtime.timers.after(REPEAT_MS, () => this.#sendAgain(number, open));
+    // The bytes of the first attempt have already been taken from the budget.
+    if (pending.attempts++ > 0) budget.charge(pending.payload.length);
+    pending.bytes += pending.payload.length;
+    send(pending.to, pending.payload);
+    pending.cancelTimer = runtime.timers.after(RESEND_MS, () => this.#sendAttempt(number, pending));
   }
 
-  #close(number: number, open: OpenQuestion, reply: RepairReply | undefined): void {
-    this.#open.delete(number);
-    open.cancelTimer();
-    open.settle(reply);
+  #close(number: number, pending: PendingRequest, reply: RepairReply | undefined): void {
+    this.#pending.delete(number);
+    pending.cancelTimer();
+    pending.settle(reply);
   }
 }

@@ -1,41 +1,43 @@
-// The scrub reads the whole store, slowly and repeatedly, to find damage before a client does. Hash
-// trees do not see it, since they are made of versions and not of values.
+// The scrub reads the entire store, slowly and repeatedly, to detect corruption before a client
+// runs into it. Hash trees cannot detect it, because they are built from versions rather than
+// values.
 //
 // Steps of a round:
-//  1. Read the records of the data engine in the order of keys, as fast as a budget of the scrub
-//     allows. Each must be a valid set of versions, and have the hash that the key index has.
-//  2. Where the engine reports damage, read the keys there one by one to learn which are damaged.
-//     If not even the keys can be listed, the round ends.
-//  3. Go through the key index: each of its keys must have a record.
+//  1. Read the records of the data engine in key order, as fast as the scrub's byte budget allows.
+//     Each record must be a valid set of versions, and its hash must match the key index.
+//  2. Where the engine reports corruption, read the keys one by one to find the affected ones. If
+//     even the keys cannot be listed, the round ends.
+//  3. Scan the key index: each of its keys must have a record.
 //
-// Writes go on meanwhile, so a record that differs from the index is read again before it counts.
+// Writes continue during the scrub, so a record that differs from the index is read again before it
+// is reported.
 //
-// What happens then (`Scrubber`): when the engine itself reports damage, its store is replaced
-// (store-keeper.ts). For any other finding only this key is lost: a malformed record is removed,
-// the index is corrected, and the store counts as incomplete until it was compared with the other
+// `Scrubber` acts on the findings. If the engine itself reports corruption, its store is replaced
+// (store-keeper.ts). Any other finding affects only one key: a malformed record is removed, the
+// index is corrected, and the store counts as incomplete until it has been compared with the other
 // replicas (rebuild.ts).
 //
-// Downside: the scrub reads through the engine, so it does not see damage in files whose content
-// the engine has in memory. `verify` of the engine does.
+// Limitation: the scrub reads through the engine, so it misses corruption in files whose content
+// the engine holds in memory. The engine's `verify` detects that.
 
 import type { Engine } from "../../engines/engine.ts";
 import { EngineError } from "../../engines/errors.ts";
 import type { Replica } from "../replication/replica.ts";
 import type { Runtime } from "../runtime.ts";
-import { NO_HASH, recordHashOf } from "../versioning/codec.ts";
+import { computeRecordHash, NO_HASH } from "../versioning/codec.ts";
 import { VersioningError } from "../versioning/errors.ts";
 import type { Completeness } from "./completeness.ts";
 import type { ScrubEvent } from "./events.ts";
 import { ByteBudget, pause } from "./pacing.ts";
-import { isDamage } from "./store-keeper.ts";
+import { isCorruptionError } from "./store-keeper.ts";
 import type { VersionIndex } from "./version-index.ts";
 
 /**
- * - `damaged`: the engine reports ENGINE_CORRUPTION for the key `after`, when `to` equals it.
- *   Otherwise `to` is undefined, and no key beyond `after` could be listed.
- * - `malformed`: the record of the key is no valid set of versions.
- * - `other-hash`: the index has another hash of the key, or none.
- * - `lost`: the index has the key, and the data engine does not.
+ * - `damaged`: if `to` equals `after`, the engine reports ENGINE_CORRUPTION for that key. Otherwise
+ *   `to` is undefined, and no key beyond `after` could be listed.
+ * - `malformed`: the key's record is not a valid set of versions.
+ * - `other-hash`: the index has a different hash for the key, or no entry.
+ * - `lost`: the key is in the index but not in the data engine.
  */
 export type Finding =
   | {
@@ -47,11 +49,11 @@ export type Finding =
     }
   | { readonly kind: "malformed" | "other-hash" | "lost"; readonly key: Uint8Array };
 
-interface ScrubParts {
+interface ScrubDeps {
   readonly runtime: Runtime;
   readonly data: Engine;
   readonly index: VersionIndex;
-  /** A budget for the scrub alone. */
+  /** A byte budget that only the scrub uses. */
   readonly budget: ByteBudget;
   /** Throws VERSION_STATE for a malformed record, as `versions.read` does. */
   readonly check: (record: Uint8Array) => void;
@@ -62,23 +64,23 @@ interface ScrubReport {
   readonly records: number;
   readonly bytes: number;
   readonly findings: number;
-  /** Whether every record was read, or reported as damaged. */
+  /** Whether the round was complete: every record was either read or reported as damaged. */
   readonly isWhole: boolean;
 }
 
 const SLICE_RECORDS = 256;
-/** How often a key that keeps changing is compared with the index. */
-const LOOKS = 4;
+/** How many times a key that keeps changing is compared with the index. */
+const COMPARE_ATTEMPTS = 4;
 
 export class Scrub {
-  readonly #parts: ScrubParts;
+  readonly #deps: ScrubDeps;
   #after: Uint8Array | undefined;
   #counts = { records: 0, bytes: 0, findings: 0 };
   #isStopped = false;
 
-  /** @param after the `position` of an earlier scrub, from which the first round goes on. */
-  constructor(parts: ScrubParts, after?: Uint8Array) {
-    this.#parts = parts;
+  /** @param after the `position` of an earlier scrub, from which the first round resumes */
+  constructor(deps: ScrubDeps, after?: Uint8Array) {
+    this.#deps = deps;
     this.#after = after;
   }
 
@@ -92,35 +94,35 @@ export class Scrub {
   }
 
   /**
-   * Does one round, or the rest of one that ended early. ENGINE_CORRUPTION is a finding. Throws any
-   * other EngineError; then the next round goes on from here.
+   * Runs one round, or the remainder of an interrupted round. ENGINE_CORRUPTION is reported as a
+   * finding. Any other EngineError is thrown, and the next round resumes from the same position.
    */
   async round(): Promise<ScrubReport> {
     this.#counts = { records: 0, bytes: 0, findings: 0 };
-    let isWhole = true;
-    for (let hasMore = true; hasMore && isWhole && !this.#isStopped; ) {
+    let isComplete = true;
+    for (let hasMore = true; hasMore && isComplete && !this.#isStopped; ) {
       try {
-        hasMore = await this.#slice();
+        hasMore = await this.#checkNextSlice();
       } catch (error) {
-        if (!isDamage(error)) throw error;
-        const found = await this.#oneByOne();
+        if (!isCorruptionError(error)) throw error;
+        const found = await this.#checkKeysIndividually();
         hasMore = found === "more";
-        isWhole = found !== "unlisted";
+        isComplete = found !== "unlisted";
       }
     }
-    if (isWhole && !this.#isStopped) await this.#findLost();
+    if (isComplete && !this.#isStopped) await this.#findLostKeys();
     if (!this.#isStopped) this.#after = undefined;
-    return { ...this.#counts, isWhole: isWhole && !this.#isStopped };
+    return { ...this.#counts, isWhole: isComplete && !this.#isStopped };
   }
 
-  #find(finding: Finding): void {
+  #reportFinding(finding: Finding): void {
     this.#counts.findings++;
-    this.#parts.runtime.probes.mark(`the scrub found: ${finding.kind}`);
-    this.#parts.onFinding(finding);
+    this.#deps.runtime.probes.mark(`the scrub found: ${finding.kind}`);
+    this.#deps.onFinding(finding);
   }
 
-  /** Does step 1 for some records. Returns false at the end of the store. */
-  async #slice(): Promise<boolean> {
+  /** Checks the next slice of records (step 1). Returns false at the end of the store. */
+  async #checkNextSlice(): Promise<boolean> {
     const { records } = this.#counts;
     let bytes = 0;
     await this.#scan(false, async (key, record) => {
@@ -128,7 +130,7 @@ export class Scrub {
       await this.#checkRecord(key, record);
     });
     const count = this.#counts.records - records;
-    await this.#pay(bytes);
+    await this.#throttle(bytes);
     return count === SLICE_RECORDS;
   }
 
@@ -137,7 +139,7 @@ export class Scrub {
     visit: (key: Uint8Array, record: Uint8Array) => Promise<void>,
   ): Promise<void> {
     const after = this.#after === undefined ? {} : { gt: this.#after };
-    const cursor = this.#parts.data.scan({ ...after, limit: SLICE_RECORDS, keysOnly });
+    const cursor = this.#deps.data.scan({ ...after, limit: SLICE_RECORDS, keysOnly });
     try {
       for (let chunk = await cursor.next(); chunk !== undefined; chunk = await cursor.next()) {
         for (let i = 0; i < chunk.count; i++) {
@@ -152,9 +154,12 @@ export class Scrub {
     }
   }
 
-  /** Does step 2 for the records after the last one that was read. */
-  async #oneByOne(): Promise<"more" | "end" | "unlisted"> {
-    const { data } = this.#parts;
+  /**
+   * Reads the records of the next slice one by one, to find the corrupt ones (step 2). Returns
+   * "unlisted" if even the keys cannot be listed.
+   */
+  async #checkKeysIndividually(): Promise<"more" | "end" | "unlisted"> {
+    const { data } = this.#deps;
     const keys: Uint8Array[] = [];
     const before = { after: this.#after, records: this.#counts.records };
     try {
@@ -162,8 +167,8 @@ export class Scrub {
         keys.push(key);
       });
     } catch (error) {
-      if (!isDamage(error)) throw error;
-      this.#find({ kind: "damaged", after: this.#after, to: undefined, error });
+      if (!isCorruptionError(error)) throw error;
+      this.#reportFinding({ kind: "damaged", after: this.#after, to: undefined, error });
       return "unlisted";
     }
     this.#after = before.after;
@@ -172,10 +177,10 @@ export class Scrub {
       try {
         const record = await data.get(key);
         if (record !== undefined) await this.#checkRecord(key, record);
-        await this.#pay(key.length + (record?.length ?? 0));
+        await this.#throttle(key.length + (record?.length ?? 0));
       } catch (error) {
-        if (!isDamage(error)) throw error;
-        this.#find({ kind: "damaged", after: key, to: key, error });
+        if (!isCorruptionError(error)) throw error;
+        this.#reportFinding({ kind: "damaged", after: key, to: key, error });
       }
       this.#counts.records++;
       this.#after = key;
@@ -184,28 +189,28 @@ export class Scrub {
   }
 
   async #checkRecord(key: Uint8Array, record: Uint8Array): Promise<void> {
-    const { check, index } = this.#parts;
+    const { check, index } = this.#deps;
     try {
       check(record);
-      const hash = recordHashOf(key, record);
+      const hash = computeRecordHash(key, record);
       if (!index.isReady || hash === (await index.hashOf(key))) return;
     } catch (error) {
       if (!(error instanceof VersioningError)) throw error;
-      this.#find({ kind: "malformed", key });
+      this.#reportFinding({ kind: "malformed", key });
       return;
     }
-    if (await this.#differs(key)) this.#find({ kind: "other-hash", key });
+    if (await this.#differsFromIndex(key)) this.#reportFinding({ kind: "other-hash", key });
   }
 
   /** Whether the record of a key and the index still differ when both are read again. */
-  async #differs(key: Uint8Array): Promise<boolean> {
-    const { data, index, runtime } = this.#parts;
-    for (let look = 0; look < LOOKS; look++) {
+  async #differsFromIndex(key: Uint8Array): Promise<boolean> {
+    const { data, index, runtime } = this.#deps;
+    for (let attempt = 0; attempt < COMPARE_ATTEMPTS; attempt++) {
       if (!index.isReady) return false;
       const before = await index.hashOf(key);
       const record = await data.get(key);
       const after = await index.hashOf(key);
-      const hash = record === undefined ? NO_HASH : recordHashOf(key, record);
+      const hash = record === undefined ? NO_HASH : computeRecordHash(key, record);
       if (hash === before || hash === after) return false;
       if (before === after && index.isReady) return true;
       await pause(runtime);
@@ -213,9 +218,9 @@ export class Scrub {
     return false;
   }
 
-  /** Does step 3. */
-  async #findLost(): Promise<void> {
-    const { index, data } = this.#parts;
+  /** Reports the keys that are in the index but have no record (step 3). */
+  async #findLostKeys(): Promise<void> {
+    const { index, data } = this.#deps;
     for (const partition of index.partitions) {
       let start = 0;
       while (start < partition.size && index.isReady && !this.#isStopped) {
@@ -223,36 +228,37 @@ export class Scrub {
         const { entries, end } = await index.list(partition, spans, { entriesMax: SLICE_RECORDS });
         let bytes = 0;
         for (const { key } of entries) {
-          const record = await readIfSound(data, key);
+          const record = await readOrMarkDamaged(data, key);
           bytes += key.length + (record?.length ?? 0);
-          if (record === undefined && (await this.#isLost(key))) this.#find({ kind: "lost", key });
+          if (record === undefined && (await this.#isLost(key)))
+            this.#reportFinding({ kind: "lost", key });
         }
         start = end;
-        await this.#pay(bytes);
+        await this.#throttle(bytes);
       }
     }
   }
 
   async #isLost(key: Uint8Array): Promise<boolean> {
-    const isThere = (await readIfSound(this.#parts.data, key)) !== undefined;
-    return !isThere && (await this.#differs(key));
+    const exists = (await readOrMarkDamaged(this.#deps.data, key)) !== undefined;
+    return !exists && (await this.#differsFromIndex(key));
   }
 
-  async #pay(bytes: number): Promise<void> {
+  async #throttle(bytes: number): Promise<void> {
     this.#counts.bytes += bytes;
-    await this.#parts.budget.take(bytes);
-    await pause(this.#parts.runtime);
+    await this.#deps.budget.take(bytes);
+    await pause(this.#deps.runtime);
   }
 }
 
 const DAMAGED = new Uint8Array(0);
 
-/** Returns DAMAGED for a damaged record, which step 1 has reported. */
-async function readIfSound(data: Engine, key: Uint8Array): Promise<Uint8Array | undefined> {
+/** Returns the placeholder DAMAGED for a corrupt record, which step 1 has already reported. */
+async function readOrMarkDamaged(data: Engine, key: Uint8Array): Promise<Uint8Array | undefined> {
   try {
     return await data.get(key);
   } catch (error) {
-    if (isDamage(error)) return DAMAGED;
+    if (isCorruptionError(error)) return DAMAGED;
     throw error;
   }
 }
@@ -260,22 +266,22 @@ async function readIfSound(data: Engine, key: Uint8Array): Promise<Uint8Array | 
 const BYTES_PER_SECOND = 1024 * 1024;
 const REST_MS = 600_000;
 
-/** Limits the speed at which a store is read for damage. */
+/** Limits the rate at which a store is read to detect corruption. */
 export interface ScrubSettings {
   /** Default: 1 MiB. */
   readonly bytesPerSecond?: number;
-  /** The time from the end of a round to the next one. Default: 600,000. */
+  /** The time from the end of one round to the start of the next. Default: 600,000. */
   readonly restMs?: number;
 }
 
-interface ScrubberParts {
+interface ScrubberDeps {
   readonly runtime: Runtime;
   readonly keyspace: string;
   readonly data: Engine;
   readonly index: VersionIndex;
   readonly replica: Pick<Replica, "check" | "discard">;
   readonly settings: ScrubSettings;
-  readonly completeness: Pick<Completeness, "lose">;
+  readonly completeness: Pick<Completeness, "markLost">;
   /** Called when a key was lost, after the index was corrected. */
   readonly onLost: () => void;
   readonly onEvent: (event: ScrubEvent) => void;
@@ -283,17 +289,20 @@ interface ScrubberParts {
 
 /** Scrubs a store as long as it is open, and repairs what the scrub finds. */
 export class Scrubber {
-  readonly #parts: ScrubberParts;
+  readonly #deps: ScrubberDeps;
   readonly #scrub: Scrub;
   readonly #repairs: Promise<void>[] = [];
   #isStopped = false;
 
-  constructor(parts: ScrubberParts) {
-    this.#parts = parts;
-    const { runtime, data, index, replica, settings } = parts;
+  constructor(deps: ScrubberDeps) {
+    this.#deps = deps;
+    const { runtime, data, index, replica, settings } = deps;
     const { bytesPerSecond = BYTES_PER_SECOND } = settings;
     this.#scrub = new Scrub({
-      ...{ runtime, data, index, budget: new ByteBudget(runtime, { bytesPerSecond }) },
+      runtime,
+      data,
+      index,
+      budget: new ByteBudget(runtime, { bytesPerSecond }),
       check: (record) => replica.check(record),
       onFinding: (finding) => this.#repairs.push(this.#repair(finding)),
     });
@@ -301,7 +310,7 @@ export class Scrubber {
 
   /** Settles after `stop`, or when the store was closed. */
   async run(): Promise<void> {
-    const { runtime, settings, keyspace, onEvent } = this.#parts;
+    const { runtime, settings, keyspace, onEvent } = this.#deps;
     const { restMs = REST_MS } = settings;
     while (!this.#isStopped) {
       await pause(runtime, restMs);
@@ -325,11 +334,12 @@ export class Scrubber {
 
   async #repair(finding: Finding): Promise<void> {
     if (finding.kind === "damaged") return;
-    const { index, replica, completeness, onLost } = this.#parts;
+    const { index, replica, completeness, onLost } = this.#deps;
     try {
-      // This comes first: from now on other replicas answer reads.
-      completeness.lose();
+      // Mark the store as incomplete first, so that other replicas serve reads from now on.
+      completeness.markLost();
       if (finding.kind === "malformed") await replica.discard(finding.key);
+      // Marks the key as dirty, so that its index entry is recomputed from the store.
       index.doubt(finding.key);
     } finally {
       onLost();

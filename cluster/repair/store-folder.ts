@@ -1,18 +1,21 @@
-// The folder of a store has everything that must be lost together: the data, the epochs of its
-// writes, the index, and a mark if the store is whole (completeness.ts). A damaged store stays in
-// its folder for inspection, and the next one gets another folder.
+// A store's folder holds everything that must be lost together: the data, the epochs of its writes,
+// the index, and the marker files. A corrupt store stays in its folder for inspection, and its
+// replacement gets a new folder.
 //
 //   keyspaces/data      the first store
-//   keyspaces/data~2    the one that took its place; the highest number counts
-//     data/ epochs/ index/ WHOLE SERVED REBUILD
+//   keyspaces/data~2    its replacement; the store with the highest number is the current one
+//     data/ epochs/ index/
+//     WHOLE             the completeness marker: the store has all its data (completeness.ts)
+//     SERVED            the store has been complete at some point
+//     REBUILD           the progress of a rebuild (rebuild-progress.ts)
 //
-// A store that was set aside gets a note: DAMAGED; or OUTDATED when others have taken over its
-// keys, so that it must never be read again.
+// A store that is set aside gets a note file: DAMAGED if it is corrupt, or OUTDATED if other nodes
+// have taken over its keys, in which case it must never be read again.
 //
 // Invariants:
-//  I1. Only the store with the highest number may have the mark.
-//  I2. The note OUTDATED is durable before another store counts.
-//  I3. The progress of a rebuild (REBUILD) is removed whenever the mark is written or removed.
+//  I1. Only the store with the highest number may have the completeness marker.
+//  I2. The OUTDATED note is durable before another store becomes the current one.
+//  I3. REBUILD is removed whenever the completeness marker is written or removed.
 
 import path from "node:path";
 import { ignoreIoErrors, ioError } from "../../engines/errors.ts";
@@ -24,86 +27,97 @@ import {
   replaceFile,
 } from "../../engines/storage/folder.ts";
 
+/**
+ * These file names and texts are part of the on-disk format. The first text says that the replica
+ * is complete, and without the marker copies data from other replicas. The second says that the
+ * replica has been complete at some point.
+ */
 const DATA = "data";
-const MARK = "WHOLE";
-const MARK_TEXT = "This replica has all that it should. Without this file it asks the others.\n";
-const HISTORY = "SERVED";
-const HISTORY_TEXT = "This replica had all that it should once, whether it has now or not.\n";
-const PROGRESS = "REBUILD";
+const COMPLETE_MARKER = "WHOLE";
+const COMPLETE_MARKER_TEXT =
+  "This replica has all that it should. Without this file it asks the others.\n";
+const SERVED_MARKER = "SERVED";
+const SERVED_MARKER_TEXT = "This replica had all that it should once, whether it has now or not.\n";
+const PROGRESS_FILE = "REBUILD";
 const DAMAGED = "DAMAGED";
 const OUTDATED = "OUTDATED";
-const ROOM_BYTES = 64 * 1024;
+const SPACE_PROBE_BYTES = 64 * 1024;
 
 export class StoreFolder {
   readonly #files: FileSystem;
-  readonly #first: string;
+  readonly #firstDir: string;
   #number: number;
 
   /** @param first the folder of the first store, which may not exist yet. Throws EngineError. */
   constructor(files: FileSystem, first: string) {
     this.#files = files;
-    this.#first = first;
-    this.#number = this.#highest();
+    this.#firstDir = first;
+    this.#number = this.#findHighestNumber();
   }
 
   /** The folder of the current store. */
   get dir(): string {
-    return this.#dirOf(this.#number);
+    return this.#getStoreDir(this.#number);
   }
 
   get dataDir(): string {
     return path.join(this.dir, DATA);
   }
 
-  /** Whether a store before this one was set aside. */
+  /** Whether this store replaces an earlier one that was set aside. */
   get isSuccessor(): boolean {
     return this.#number > 1;
   }
 
-  /** Whether the store has the mark, and any data. Throws EngineError. */
-  isMarked(): boolean {
+  /**
+   * Whether the store has the completeness marker and a non-empty data folder. Throws EngineError.
+   */
+  isMarkedComplete(): boolean {
     try {
-      const isThere = readReplaced(this.#files, this.dir, MARK) !== undefined;
-      return isThere && !isEmptyFolder(this.#files, this.dataDir);
+      const hasMarker = readReplaced(this.#files, this.dir, COMPLETE_MARKER) !== undefined;
+      return hasMarker && !isEmptyFolder(this.#files, this.dataDir);
     } catch (error) {
-      throw ioError(error, "cannot tell whether a replica is whole", this.dir);
+      throw ioError(error, "cannot read the completeness marker of a replica", this.dir);
     }
   }
 
   /** Returns the saved progress of a rebuild, unless the data is gone. Throws EngineError. */
   readProgress(): Uint8Array | undefined {
     try {
-      const saved = readReplaced(this.#files, this.dir, PROGRESS);
+      const saved = readReplaced(this.#files, this.dir, PROGRESS_FILE);
       return saved && !isEmptyFolder(this.#files, this.dataDir) ? saved : undefined;
     } catch (error) {
       throw ioError(error, "cannot read the progress of a rebuild", this.dir);
     }
   }
 
-  /** Saves progress whose data is durable. An I/O error only costs work after a restart. */
+  /**
+   * Saves the progress of a rebuild; the copied data must already be durable. An I/O error is
+   * ignored, because it only causes work to be repeated after a restart.
+   */
   writeProgress(progress: Uint8Array): void {
-    ignoreIoErrors(() => replaceFile(this.#files, this.dir, PROGRESS, progress));
+    ignoreIoErrors(() => replaceFile(this.#files, this.dir, PROGRESS_FILE, progress));
   }
 
   #removeProgress(): void {
-    const file = path.join(this.dir, PROGRESS);
+    const file = path.join(this.dir, PROGRESS_FILE);
     if (this.#files.existsSync(file)) this.#files.removeSync(file);
   }
 
-  /** Whether this store or an earlier one ever had the mark. */
+  /** Whether this store or an earlier one ever had the completeness marker. */
   get hasHistory(): boolean {
     return this.#number > 1 || this.#hasServed(this.dir);
   }
 
   /**
-   * The data folders of damaged stores that may hold what no store after them had, the newest
-   * first, back to the last store that was whole.
+   * Returns the data folders of the corrupt stores that may hold data that no later store received.
+   * The list starts with the newest store and goes back to the last one that was complete.
    */
-  remains(): string[] {
+  listSalvageableDirs(): string[] {
     const found: string[] = [];
     let dir = this.dir;
     for (let number = this.#number - 1; number > 0 && !this.#hasServed(dir); number--) {
-      dir = this.#dirOf(number);
+      dir = this.#getStoreDir(number);
       if (this.#files.existsSync(path.join(dir, OUTDATED))) break;
       found.push(path.join(dir, DATA));
     }
@@ -111,90 +125,92 @@ export class StoreFolder {
   }
 
   #hasServed(dir: string): boolean {
-    return this.#files.existsSync(path.join(dir, HISTORY));
+    return this.#files.existsSync(path.join(dir, SERVED_MARKER));
   }
 
-  /** Writes the mark, which is durable afterwards. Throws EngineError. */
-  mark(): void {
+  /** Durably writes the completeness marker. Throws EngineError. */
+  markComplete(): void {
     const encoder = new TextEncoder();
     try {
       makeFolder(this.#files, this.dir);
       this.#removeProgress();
       if (!this.#hasServed(this.dir)) {
-        replaceFile(this.#files, this.dir, HISTORY, encoder.encode(HISTORY_TEXT));
+        replaceFile(this.#files, this.dir, SERVED_MARKER, encoder.encode(SERVED_MARKER_TEXT));
       }
-      replaceFile(this.#files, this.dir, MARK, encoder.encode(MARK_TEXT));
+      replaceFile(this.#files, this.dir, COMPLETE_MARKER, encoder.encode(COMPLETE_MARKER_TEXT));
     } catch (error) {
-      throw ioError(error, "cannot mark a replica as whole", this.dir);
+      throw ioError(error, "cannot mark a replica as complete", this.dir);
     }
   }
 
-  /** Removes the mark and the progress of a rebuild, durably. Throws EngineError. */
-  unmark(): void {
+  /** Durably removes the completeness marker and the rebuild progress. Throws EngineError. */
+  markIncomplete(): void {
     const files = this.#files;
     try {
       if (!files.existsSync(this.dir)) return;
       this.#removeProgress();
-      files.removeSync(path.join(this.dir, MARK));
+      files.removeSync(path.join(this.dir, COMPLETE_MARKER));
       files.syncDirSync(this.dir);
     } catch (error) {
-      throw ioError(error, "cannot take away the mark of a replica", this.dir);
+      throw ioError(error, "cannot remove the completeness marker of a replica", this.dir);
     }
   }
 
-  /** Returns whether the disk has room. Without it, a closed store could not be opened again. */
-  hasRoom(): boolean {
+  /**
+   * Returns whether the disk has free space, without which a closed store could not be reopened.
+   */
+  hasFreeSpace(): boolean {
     const probe = path.join(this.dir, "ROOM.tmp");
     try {
       const file = this.#files.openSync(probe, "write");
       try {
-        file.writeSync(new Uint8Array(ROOM_BYTES), 0, ROOM_BYTES, 0);
+        file.writeSync(new Uint8Array(SPACE_PROBE_BYTES), 0, SPACE_PROBE_BYTES, 0);
       } finally {
         file.closeSync();
         this.#files.removeSync(probe);
       }
       return true;
     } catch (error) {
-      ioError(error, "cannot try whether there is room", probe);
+      ioError(error, "cannot check for free disk space", probe);
       return false;
     }
   }
 
   /**
-   * Begins the next store, which is empty. The one before must be closed; if it `isDamaged`, its
-   * readable records may still be used. Returns its folder. If this throws an EngineError, nothing
-   * has changed but the mark and a note.
+   * Sets the current store aside, returns its folder, and switches to a new, empty store. The old
+   * store must be closed. If `isDamaged`, its readable records may still be salvaged. If this
+   * throws an EngineError, only the completeness marker and the note file have changed.
    */
   setAside({ message }: Error, isDamaged: boolean): string {
-    const before = this.dir;
-    this.unmark();
-    const next = this.#dirOf(this.#number + 1);
+    const oldDir = this.dir;
+    this.markIncomplete();
+    const next = this.#getStoreDir(this.#number + 1);
     const note = new TextEncoder().encode(`This store was set aside: ${message}\n`);
     try {
-      if (!isDamaged) replaceFile(this.#files, before, OUTDATED, note);
+      if (!isDamaged) replaceFile(this.#files, oldDir, OUTDATED, note);
       makeFolder(this.#files, next);
     } catch (error) {
-      throw ioError(error, "cannot set a store aside", before);
+      throw ioError(error, "cannot set a store aside", oldDir);
     }
     this.#number++;
-    if (isDamaged) ignoreIoErrors(() => replaceFile(this.#files, before, DAMAGED, note));
-    return before;
+    if (isDamaged) ignoreIoErrors(() => replaceFile(this.#files, oldDir, DAMAGED, note));
+    return oldDir;
   }
 
-  #dirOf(number: number): string {
-    return number === 1 ? this.#first : `${this.#first}~${number}`;
+  #getStoreDir(number: number): string {
+    return number === 1 ? this.#firstDir : `${this.#firstDir}~${number}`;
   }
 
-  #highest(): number {
-    const prefix = `${path.basename(this.#first)}~`;
+  #findHighestNumber(): number {
+    const prefix = `${path.basename(this.#firstDir)}~`;
     let highest = 1;
     try {
-      for (const name of this.#files.listSync(path.dirname(this.#first))) {
+      for (const name of this.#files.listSync(path.dirname(this.#firstDir))) {
         const number = name.startsWith(prefix) ? Number(name.slice(prefix.length)) : 0;
         if (Number.isSafeInteger(number)) highest = Math.max(highest, number);
       }
     } catch (error) {
-      throw ioError(error, "cannot list the stores of a node", this.#first);
+      throw ioError(error, "cannot list the stores of a node", this.#firstDir);
     }
     return highest;
   }

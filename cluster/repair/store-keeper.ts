@@ -1,15 +1,16 @@
-// Keeps a store open whose engine may fail for good. An engine that refuses writes is closed and
-// opened again. A damaged store is set aside, and an empty one takes its place.
+// Keeps a store available even if its engine fails permanently. An engine that rejects writes is
+// closed and reopened. A corrupt store is set aside and replaced by an empty one.
 //
 // Steps after a failure:
-//  1. If the disk may be full, wait until it has room. Until then the store answers reads.
+//  1. If the disk may be full, wait until it has free space. Meanwhile the store still serves
+//     reads.
 //  2. Close the store. Requests that still use it fail with ENGINE_CLOSED.
-//  3. If data are damaged, set the folder aside.
-//  4. Open the store that is in the folder now, and try again until that succeeds.
+//  3. If the data is corrupt, set the store's folder aside.
+//  4. Open the current store, and retry until that succeeds.
 //
 // Invariants:
-//  I1. One store of a folder is open at a time.
-//  I2. A store is only set aside if an empty one can be filled again.
+//  I1. At most one store in a folder is open at a time.
+//  I2. A store is set aside only if other nodes can refill its empty replacement.
 
 import assert from "node:assert";
 import type {
@@ -26,141 +27,144 @@ import type {
 import { EngineError } from "../../engines/errors.ts";
 import type { Runtime } from "../runtime.ts";
 import type { StoreHealthEvent } from "./events.ts";
-import { Pauses } from "./pacing.ts";
+import { InterruptiblePauses } from "./pacing.ts";
 import type { StoreFolder } from "./store-folder.ts";
 
 const RETRY_MS = 1000;
 
-export interface KeptStore {
-  /** Ends all work in the background. */
+export interface ManagedStore {
+  /** Stops all background work. */
   stop(): void;
-  /** Closes everything, also after an error; rejects with the first one. */
+  /** Closes everything even if an error occurs, and then rejects with the first error. */
   close(): Promise<void>;
 }
 
-/** Called by a store whose engine has failed for good. `isLost`: its data is damaged. */
-export type OnFailure = (error: EngineError, isLost: boolean) => void;
+/** Called by a store whose engine has failed permanently. `isCorrupt` means that data was lost. */
+export type OnFailure = (error: EngineError, isCorrupt: boolean) => void;
 
-export interface StoreKeeperParts<S extends KeptStore> {
+export interface StoreKeeperDeps<S extends ManagedStore> {
   readonly runtime: Runtime;
   /** The name of the store in events. */
   readonly name: string;
   readonly folder: StoreFolder;
-  /** Whether other nodes can fill an empty store (I2). */
+  /** Whether other nodes can refill an empty store (I2). */
   readonly isRefillable: boolean;
-  /** Throws EngineError; then nothing is left open. */
+  /** Opens the store. If it throws EngineError, it must leave nothing open. */
   readonly open: (folder: StoreFolder, onFailure: OnFailure) => Promise<S>;
-  /** Called with each store that replaces another one. */
+  /** Called with each store that was reopened or that replaces an earlier one. */
   readonly onReopened: (store: S) => void;
+  /** Supervises background work: an error in it stops the node. */
   readonly watch: (work: Promise<unknown>) => void;
   readonly onEvent: (event: StoreHealthEvent) => void;
 }
 
-export class StoreKeeper<S extends KeptStore> {
-  readonly #parts: StoreKeeperParts<S>;
-  readonly #pauses: Pauses;
+export class StoreKeeper<S extends ManagedStore> {
+  readonly #deps: StoreKeeperDeps<S>;
+  readonly #pauses: InterruptiblePauses;
   #store: S | undefined;
   /** Defined while the store is being replaced. */
-  #renewing: Promise<void> | undefined;
+  #replacement: Promise<void> | undefined;
   #isStopped = false;
-  /** The number of the last opening; failures of earlier ones are ignored. */
-  #openings = 0;
-  #lastDamage = "";
+  /**
+   * Counts attempts to open a store. Only failures of the most recently opened store are handled.
+   */
+  #openCount = 0;
+  #lastCorruptLocation = "";
 
-  constructor(parts: StoreKeeperParts<S>) {
-    this.#parts = parts;
-    this.#pauses = new Pauses(parts.runtime);
+  constructor(deps: StoreKeeperDeps<S>) {
+    this.#deps = deps;
+    this.#pauses = new InterruptiblePauses(deps.runtime);
   }
 
-  /** The open store, or the last one. Available only after `open`. */
+  /** The open store or, during a replacement, the previous one. Available only after `open`. */
   get current(): S {
-    assert(this.#store !== undefined, "I1: a store was opened");
+    assert(this.#store !== undefined, "I1: the store has not been opened yet");
     return this.#store;
   }
 
   /** Throws EngineError. */
   async open(): Promise<S> {
-    assert(this.#store === undefined, "I1: it is opened once");
-    this.#store = await this.#openSound();
+    assert(this.#store === undefined, "I1: the store must be opened only once");
+    this.#store = await this.#openOrReplace();
     return this.#store;
   }
 
-  /** Replaces a sound store by an empty one. Settles when that is open, or the node stops. */
-  async beginAnew(reason: Error): Promise<void> {
-    await this.#renewing;
+  /** Replaces an intact store with an empty one. Resolves when that is open or the node stops. */
+  async replaceWithEmpty(reason: Error): Promise<void> {
+    await this.#replacement;
     if (this.#isStopped) return;
-    this.#renewing = this.#renew(reason).finally(() => {
-      this.#renewing = undefined;
+    this.#replacement = this.#replaceStore(reason).finally(() => {
+      this.#replacement = undefined;
     });
-    await this.#renewing;
+    await this.#replacement;
   }
 
   stop(): void {
     this.#isStopped = true;
-    this.#pauses.end();
+    this.#pauses.interruptAll();
     this.#store?.stop();
   }
 
-  /** Closes everything, also after an error; rejects with the first one. */
+  /** Closes everything even if an error occurs, and then rejects with the first error. */
   async close(): Promise<void> {
     this.stop();
-    await this.#renewing;
+    await this.#replacement;
     await this.#store?.close();
   }
 
-  /** Opens the store, or an empty one if it is damaged and can be filled again. */
-  async #openSound(): Promise<S> {
-    const { folder, open, isRefillable } = this.#parts;
+  /** Opens the store. If it is corrupt and can be refilled, opens an empty replacement instead. */
+  async #openOrReplace(): Promise<S> {
+    const { folder, open, isRefillable } = this.#deps;
     for (;;) {
-      const opening = ++this.#openings;
-      const onFailure: OnFailure = (error, isLost) => {
-        if (opening === this.#openings) this.#fail(error, isLost);
+      const openNumber = ++this.#openCount;
+      const onFailure: OnFailure = (error, isCorrupt) => {
+        if (openNumber === this.#openCount) this.#fail(error, isCorrupt);
       };
       try {
         return await open(folder, onFailure);
       } catch (error) {
-        if (!isDamage(error)) throw error;
-        this.#tellDamage(error);
+        if (!isCorruptionError(error)) throw error;
+        this.#reportCorruption(error);
         if (!isRefillable) throw error;
         this.#setAside(error);
       }
     }
   }
 
-  #fail(error: EngineError, isLost: boolean): void {
-    const { isRefillable, watch } = this.#parts;
-    if (this.#isStopped || this.#renewing !== undefined) return;
-    if (isLost) this.#tellDamage(error);
-    if (isLost && !isRefillable) return;
-    this.#renewing = this.#renew(isLost ? error : undefined).finally(() => {
-      this.#renewing = undefined;
+  #fail(error: EngineError, isCorrupt: boolean): void {
+    const { isRefillable, watch } = this.#deps;
+    if (this.#isStopped || this.#replacement !== undefined) return;
+    if (isCorrupt) this.#reportCorruption(error);
+    if (isCorrupt && !isRefillable) return;
+    this.#replacement = this.#replaceStore(isCorrupt ? error : undefined).finally(() => {
+      this.#replacement = undefined;
     });
-    watch(this.#renewing);
+    watch(this.#replacement);
   }
 
-  /** @param aside the reason to set the store aside; undefined to reopen it */
-  async #renew(aside: Error | undefined): Promise<void> {
-    const { folder, onReopened } = this.#parts;
-    // Step 1. The first pause lets the call end that reported the failure.
+  /** @param discardReason the reason for setting the store aside, or undefined to just reopen it */
+  async #replaceStore(discardReason: Error | undefined): Promise<void> {
+    const { folder, onReopened } = this.#deps;
+    // Step 1. The first pause lets the call that reported the failure return.
     await this.#pauses.pause(0);
-    while (!this.#isStopped && aside === undefined && !folder.hasRoom())
+    while (!this.#isStopped && discardReason === undefined && !folder.hasFreeSpace())
       await this.#pauses.pause(RETRY_MS);
     if (this.#isStopped) return;
     this.current.stop();
     await this.current.close().catch(ignoreEngineError);
-    const store = await this.#reopen(aside);
+    const store = await this.#reopen(discardReason);
     if (store === undefined) return;
     this.#store = store;
     if (!this.#isStopped) onReopened(store);
   }
 
-  /** Does steps 3 and 4. Resolves with undefined if the node stops before. */
-  async #reopen(aside: Error | undefined): Promise<S | undefined> {
-    for (let isAside = aside === undefined; !this.#isStopped; ) {
+  /** Performs steps 3 and 4. Resolves to undefined if the node stops first. */
+  async #reopen(discardReason: Error | undefined): Promise<S | undefined> {
+    for (let isReadyToOpen = discardReason === undefined; !this.#isStopped; ) {
       try {
-        if (!isAside) this.#setAside(aside!);
-        isAside = true;
-        return await this.#openSound();
+        if (!isReadyToOpen) this.#setAside(discardReason!);
+        isReadyToOpen = true;
+        return await this.#openOrReplace();
       } catch (error) {
         ignoreEngineError(error);
         await this.#pauses.pause(RETRY_MS);
@@ -169,25 +173,25 @@ export class StoreKeeper<S extends KeptStore> {
     return undefined;
   }
 
-  /** Reports each damaged place once, since every read of it fails. */
-  #tellDamage({ file, offset, message }: EngineError): void {
-    const { name: store, runtime, onEvent } = this.#parts;
-    const place = `${file} ${offset}`;
-    if (place === this.#lastDamage) return;
-    this.#lastDamage = place;
+  /** Reports a corrupt location only once, although every read of it fails. */
+  #reportCorruption({ file, offset, message }: EngineError): void {
+    const { name: store, runtime, onEvent } = this.#deps;
+    const location = `${file} ${offset}`;
+    if (location === this.#lastCorruptLocation) return;
+    this.#lastCorruptLocation = location;
     onEvent({ kind: "damage", atMs: runtime.clock.nowMs(), store, message });
   }
 
   #setAside(error: Error): void {
-    const { folder, name: store, onEvent, runtime } = this.#parts;
-    const dir = folder.setAside(error, isDamage(error));
-    if (isDamage(error)) runtime.probes.mark("a damaged store was set aside");
+    const { folder, name: store, onEvent, runtime } = this.#deps;
+    const dir = folder.setAside(error, isCorruptionError(error));
+    if (isCorruptionError(error)) runtime.probes.mark("a damaged store was set aside");
     onEvent({ kind: "store-set-aside", atMs: runtime.clock.nowMs(), store, dir });
   }
 }
 
 /** Returns whether an engine found that its files differ from what it wrote. */
-export function isDamage(error: unknown): error is EngineError {
+export function isCorruptionError(error: unknown): error is EngineError {
   return error instanceof EngineError && error.code === "ENGINE_CORRUPTION";
 }
 
@@ -195,7 +199,7 @@ function ignoreEngineError(error: unknown): void {
   if (!(error instanceof EngineError)) throw error;
 }
 
-export interface EngineStoreParts {
+export interface EngineStoreOptions {
   readonly name: string;
   readonly durability: Durability;
   readonly openEngine: (name: string, durability: Durability, dir: string) => Promise<Engine>;
@@ -203,8 +207,8 @@ export interface EngineStoreParts {
   readonly onClosing?: (() => void) | undefined;
 }
 
-/** A store that is a single engine: of data, hints or votes. */
-export class EngineStore implements KeptStore {
+/** A store that consists of a single engine, which holds data, hints or consensus votes. */
+export class EngineStore implements ManagedStore {
   readonly engine: Engine;
   /** The folder for files that must be lost together with the data. */
   readonly dir: string;
@@ -218,7 +222,7 @@ export class EngineStore implements KeptStore {
 
   /** Throws EngineError. */
   static async open(
-    { name, durability, openEngine, onClosing }: EngineStoreParts,
+    { name, durability, openEngine, onClosing }: EngineStoreOptions,
     folder: StoreFolder,
     onFailure: OnFailure,
   ): Promise<EngineStore> {
@@ -239,12 +243,12 @@ export class EngineStore implements KeptStore {
 }
 
 /**
- * An engine that reports the failures from which it does not recover by itself: damage, and a state
- * in which it refuses writes. A full disk is not one of them, since writes resume when there is
- * room.
+ * An engine wrapper that reports the failures from which the engine cannot recover by itself:
+ * corruption, and becoming read-only. A full disk is not such a failure, because writes resume once
+ * there is free space.
  *
- * Hot: a call that answers at once allocates nothing here, and the promise that writers share gets
- * one handler.
+ * Hot path: a call that completes synchronously allocates nothing here, and a promise that several
+ * writers share gets only one handler.
  */
 export class WatchedEngine implements Engine {
   readonly name: Engine["name"];
@@ -253,9 +257,9 @@ export class WatchedEngine implements Engine {
   readonly #engine: Engine;
   readonly #onFailure: (error: EngineError) => void;
   /** The promise of the last write. */
-  #writing: Promise<void> | undefined;
+  #lastWrite: Promise<void> | undefined;
 
-  /** `onFailure` may be called several times, and within any call. */
+  /** `onFailure` may be called several times, and from within any engine call. */
   constructor(engine: Engine, onFailure: (error: EngineError) => void) {
     this.#engine = engine;
     this.#onFailure = onFailure;
@@ -264,6 +268,7 @@ export class WatchedEngine implements Engine {
     this.durability = engine.durability;
   }
 
+  /** Whether a write is visible to reads as soon as the call returns, before it is committed. */
   get showsWrites(): boolean {
     return this.#engine.showsWrites === true;
   }
@@ -279,7 +284,7 @@ export class WatchedEngine implements Engine {
 
   put(key: Uint8Array, value: Uint8Array): MaybePromise<void> {
     try {
-      return this.#written(this.#engine.put(key, value));
+      return this.#watchWrite(this.#engine.put(key, value));
     } catch (error) {
       return this.#fail(error);
     }
@@ -287,7 +292,7 @@ export class WatchedEngine implements Engine {
 
   delete(key: Uint8Array): MaybePromise<void> {
     try {
-      return this.#written(this.#engine.delete(key));
+      return this.#watchWrite(this.#engine.delete(key));
     } catch (error) {
       return this.#fail(error);
     }
@@ -295,7 +300,7 @@ export class WatchedEngine implements Engine {
 
   batch(batch: Batch): MaybePromise<void> {
     try {
-      return this.#written(this.#engine.batch(batch));
+      return this.#watchWrite(this.#engine.batch(batch));
     } catch (error) {
       return this.#fail(error);
     }
@@ -356,26 +361,26 @@ export class WatchedEngine implements Engine {
     return this.#engine.close();
   }
 
-  #written(written: MaybePromise<void>): MaybePromise<void> {
-    if (written === undefined || written === this.#writing) return written;
-    this.#writing = written;
-    // Writers see the error by themselves, since they wait for the same promise.
-    written.catch(this.#note);
+  #watchWrite(written: MaybePromise<void>): MaybePromise<void> {
+    if (written === undefined || written === this.#lastWrite) return written;
+    this.#lastWrite = written;
+    // Writers await the same promise, so they still receive the error.
+    written.catch(this.#reportIfFatal);
     return written;
   }
 
-  readonly #note = (error: unknown): void => {
-    if (isFatal(error)) this.#onFailure(error);
+  readonly #reportIfFatal = (error: unknown): void => {
+    if (isFatalEngineError(error)) this.#onFailure(error);
   };
 
   readonly #fail = (error: unknown): never => {
-    this.#note(error);
+    this.#reportIfFatal(error);
     throw error;
   };
 }
 
-/** Whether an engine does not recover by itself from this error. */
-export function isFatal(error: unknown): error is EngineError {
+/** Whether the engine cannot recover from this error by itself. */
+export function isFatalEngineError(error: unknown): error is EngineError {
   const codes = ["ENGINE_CORRUPTION", "ENGINE_READ_ONLY"];
   return error instanceof EngineError && codes.includes(error.code);
 }

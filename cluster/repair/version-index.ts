@@ -1,15 +1,15 @@
-// Keeps the key index and the hash trees of one keyspace in step with its data engine. The replica
-// reports every change here, in the same turn in which its engine applied it.
+// Keeps the key index and the hash trees of one keyspace in sync with its data engine. The replica
+// reports every change here, in the same event-loop tick in which the engine applied it.
 //
-// Two things can make a single entry wrong: a group commit fails, and the engine takes back writes
-// that it had already shown; or a record cannot be read. Such a key is in doubt, and is looked up
-// again (`DoubtfulKeys`). When the engine of the index itself fails, the whole index is built
-// again.
+// A single entry can become wrong in two ways: a group commit fails, and the engine rolls back
+// writes that were already visible; or a record cannot be read. Such a key is dirty until it
+// has been looked up again (`DirtyKeys`). If the index's own engine fails, the entire index is
+// rebuilt.
 //
 // Invariants:
-//  I1. While `isReady`, the index has the hash of what the data engine shows of each key, and each
-//      tree is the sum of its part of the index, at every moment.
-//  I2. While a key is in doubt, the index is not ready.
+//  I1. Whenever `isReady` is true, the index holds the hash of the visible record of each key, and
+//      each tree is the sum of its part of the index.
+//  I2. While a key is dirty, the index is not ready.
 //  I3. Nothing changes after `stop`.
 
 import assert from "node:assert";
@@ -17,10 +17,15 @@ import type { Engine, MaybePromise } from "../../engines/engine.ts";
 import { EngineError } from "../../engines/errors.ts";
 import { positionOf } from "../ring/ring.ts";
 import type { Runtime } from "../runtime.ts";
-import { hashIfSound, isDeletedHash, NO_HASH, recordHashOf } from "../versioning/codec.ts";
+import {
+  computeRecordHash,
+  isDeletedHash,
+  NO_HASH,
+  tryComputeRecordHash,
+} from "../versioning/codec.ts";
 import { type HashTree, PartitionTrees } from "./hash-trees.ts";
 import {
-  DoubtfulKeys,
+  DirtyKeys,
   IndexBuild,
   KeyHashIndex,
   type Partition,
@@ -31,19 +36,22 @@ import { pause } from "./pacing.ts";
 
 const RETRY_MS = 1000;
 
-export interface VersionIndexParts {
+export interface VersionIndexDeps {
   readonly runtime: Runtime;
   /** The records that the replica stores (versioning/replica-versions.ts), by key. */
   readonly data: Engine;
-  /** The engine of the key index. Fastest at durability `memory` with `writeGrouping` one. */
+  /**
+   * The engine that stores the key index. It is fastest at durability `memory`, with the
+   * `writeGrouping` setting "one".
+   */
   readonly engine: Engine;
-  /** The partitions of the ring, which cover each position once (`partitionsOf`). */
+  /** The partitions of the ring, which cover each position once (`splitIntoPartitions`). */
   readonly partitions: readonly Partition[];
-  /** Gets work that goes on in the background; an error there stops the node. */
+  /** Supervises background work: an error in it stops the node. */
   readonly watch: (work: Promise<unknown>) => void;
 }
 
-/** The hash of a key, and its position, counted from the first one of its partition. */
+/** The hash of a key, and the key's ring position relative to the start of its partition. */
 interface HashAtOffset {
   readonly offset: number;
   readonly hash: number;
@@ -68,52 +76,55 @@ interface ListLimits {
 type State = "new" | "building" | "complete" | "broken" | "stopped";
 
 export class VersionIndex {
-  readonly #parts: VersionIndexParts;
+  readonly #deps: VersionIndexDeps;
   readonly #index: KeyHashIndex;
   readonly #trees: PartitionTrees;
-  readonly #doubtful: DoubtfulKeys;
-  readonly #undurable: UndurableWrites;
-  /** Called for each key that has only tombstones left, with their hash. */
+  readonly #dirtyKeys: DirtyKeys;
+  readonly #uncommitted: UncommittedWrites;
+  /** Called for each key that has only tombstones left, with the hash of those tombstones. */
   onDeleted: ((position: number, key: Uint8Array, hash: number) => void) | undefined;
   #build: IndexBuild | undefined;
   #state: State = "new";
 
-  constructor(parts: VersionIndexParts) {
-    const { runtime, data, engine, watch } = parts;
-    this.#parts = parts;
-    const index = new KeyHashIndex(engine, runtime, () => this.#break());
+  constructor(deps: VersionIndexDeps) {
+    const { runtime, data, engine, watch } = deps;
+    this.#deps = deps;
+    const index = new KeyHashIndex(engine, runtime, () => this.#markBroken());
     this.#index = index;
-    this.#trees = new PartitionTrees({ runtime, index, watch }, parts.partitions);
-    this.#doubtful = new DoubtfulKeys({
-      ...{ runtime, data, index, watch },
+    this.#trees = new PartitionTrees({ runtime, index, watch }, deps.partitions);
+    this.#dirtyKeys = new DirtyKeys({
+      runtime,
+      data,
+      index,
+      watch,
       apply: (position, key, before, after) => this.#apply(position, key, before, after),
     });
-    this.#undurable = new UndurableWrites((key) => this.doubt(key));
+    this.#uncommitted = new UncommittedWrites((key) => this.doubt(key));
   }
 
   /**
-   * Must be called before the first change. `saved` are the trees that `IndexFolder.claim`
-   * returned. Without them, or if the data engine has another number of keys, the index is built
-   * again while writes go on, and is not ready until then.
+   * Must be called before the first change. `saved` holds the trees that `IndexFolder.claim`
+   * returned. If they are missing, or if their key count differs from the data engine's, the index
+   * is rebuilt concurrently with writes, and is not ready until that finishes.
    */
   async start(saved: readonly HashTree[] | undefined): Promise<void> {
-    assert(this.#state === "new", "an index starts once");
-    if (saved !== undefined && (await this.#isOf(saved))) {
+    assert(this.#state === "new", "the index must be started only once");
+    if (saved !== undefined && (await this.#matchesKeyCount(saved))) {
       this.#state = "complete";
       this.#trees.open(saved);
       return;
     }
     this.#state = "building";
     this.#beginBuild();
-    this.#parts.watch(this.#buildAgain());
+    this.#deps.watch(this.#rebuild());
   }
 
   /** Whether comparisons may use the index. */
   get isReady(): boolean {
-    return this.#state === "complete" && this.#doubtful.count === 0;
+    return this.#state === "complete" && this.#dirtyKeys.count === 0;
   }
 
-  /** Keys of all partitions whose tree is built. */
+  /** The number of keys in all partitions whose tree has been built. */
   get keys(): number {
     return this.#trees.keys;
   }
@@ -127,20 +138,22 @@ export class VersionIndex {
   }
 
   partitionOf(position: number): Partition {
-    return this.#trees.partitionOf(position);
+    return this.#trees.findPartition(position);
   }
 
-  /** Keys that were written to the partition since the start, or since the ring changed. */
+  /** Returns the number of keys written to the partition since startup or the last ring change. */
   putsOf(partition: Partition): number {
-    return this.#trees.putsOf(partition);
+    return this.#trees.getPutCount(partition);
   }
 
   /** Returns undefined if there is no such partition, or its tree is not built yet. */
   treeOf(partition: Partition): HashTree | undefined {
-    return this.#trees.treeOf(partition);
+    return this.#trees.getTree(partition);
   }
 
-  /** Adopts the partitions of another ring. Trees of new partitions are built from the index. */
+  /**
+   * Switches to the partitions of a new ring. Trees for new partitions are built from the index.
+   */
   setPartitions(partitions: readonly Partition[]): void {
     this.#trees.setPartitions(partitions);
   }
@@ -150,21 +163,25 @@ export class VersionIndex {
     return this.#index.get(positionOf(key), key);
   }
 
-  /** Like `KeyHashIndex.visit`, after all changes until now. Throws EngineError. */
+  /** Like `KeyHashIndex.visit`, but first waits for all pending changes. Throws EngineError. */
   async visit(
     partition: Partition,
     spans: readonly Span[],
     visit: (entry: VisitedEntry) => boolean,
   ): Promise<void> {
-    for (let late = this.#index.settled(); late !== undefined; late = this.#index.settled()) {
-      await late;
+    for (
+      let pending = this.#index.settled();
+      pending !== undefined;
+      pending = this.#index.settled()
+    ) {
+      await pending;
     }
     await this.#index.visit(partition, spans, visit);
   }
 
   /**
-   * Copies the entries at some offsets, in their order, up to a limit. Keys at the same offset stay
-   * together, so that a list may be longer than its limit. Throws EngineError.
+   * Returns copies of the entries in the given spans, in offset order, up to the limits. Keys at
+   * the same offset are never split, so the list may exceed a limit. Throws EngineError.
    */
   async list(
     partition: Partition,
@@ -190,10 +207,10 @@ export class VersionIndex {
   }
 
   /**
-   * The replica calls this in the turn in which its engine stored or removed a record.
-   * @param before The record until now; undefined for none.
-   * @param after The record from now on; undefined for none.
-   * @param written What the engine's `put` returned: it may still fail, and undo what it showed.
+   * The replica calls this in the event-loop tick in which its engine stored or removed a record.
+   * @param before The previous record, or undefined if there was none.
+   * @param after The new record, or undefined if it was removed.
+   * @param written The result of the engine's `put`, which may still fail and roll the write back.
    */
   stored(
     key: Uint8Array,
@@ -201,23 +218,23 @@ export class VersionIndex {
     after: Uint8Array | undefined,
     written: MaybePromise<void>,
   ): void {
-    assert(this.#state !== "stopped", "I3: nothing changes after stop");
+    assert(this.#state !== "stopped", "I3: the index must not change after stop");
     const position = positionOf(key);
-    // When a commit has failed and its writers do not know yet, `before` may be older than the
-    // index.
-    const isUnsure = this.#undurable.mayHave(position);
-    if (written !== undefined) this.#undurable.add(position, key, written);
-    if (!this.#keeps(key) || this.#doubtful.sees(key)) return;
-    const now = this.#hashOf(key, after);
-    const was = isUnsure ? undefined : this.#hashIfSound(key, before);
-    if (was === undefined) this.#replace(position, key, now);
-    else this.#apply(position, key, was, now);
+    // If a commit has failed and its writers have not been notified yet, `before` may be older than
+    // the index entry.
+    const mayBeUncommitted = this.#uncommitted.mayContain(position);
+    if (written !== undefined) this.#uncommitted.add(position, key, written);
+    if (!this.#covers(key) || this.#dirtyKeys.recordWriteIfDirty(key)) return;
+    const newHash = this.#computeHash(key, after);
+    const oldHash = mayBeUncommitted ? undefined : this.#tryComputeRecordHash(key, before);
+    if (oldHash === undefined) this.#replace(position, key, newHash);
+    else this.#apply(position, key, oldHash, newHash);
   }
 
-  /** Looks a key up again, since the index may no longer say what is stored. */
+  /** Marks a key as dirty, because its index entry may no longer match its stored record. */
   doubt(key: Uint8Array): void {
-    if (this.#parts.runtime.probes.isPlanted("entropy-doubt-ignored")) return;
-    if (this.#keeps(key)) this.#doubtful.add(key);
+    if (this.#deps.runtime.probes.isPlanted("entropy-doubt-ignored")) return;
+    if (this.#covers(key)) this.#dirtyKeys.add(key);
   }
 
   /**
@@ -227,35 +244,37 @@ export class VersionIndex {
    * Throws EngineError.
    */
   async stop(): Promise<readonly HashTree[] | undefined> {
-    const isRight = this.isReady && this.#undurable.count === 0;
+    const isConsistent = this.isReady && this.#uncommitted.count === 0;
     this.#state = "stopped";
     this.#trees.stop();
-    this.#doubtful.stop();
+    this.#dirtyKeys.stop();
     const trees = this.#trees.trees();
-    if (!isRight || trees === undefined) return undefined;
+    if (!isConsistent || trees === undefined) return undefined;
     await this.#index.flush();
     return trees;
   }
 
-  /** Returns whether the index contains an entry for such a key now. */
-  #keeps(key: Uint8Array): boolean {
+  /** Returns whether the index currently covers this key. A running build covers only some keys. */
+  #covers(key: Uint8Array): boolean {
     if (this.#state === "complete") return true;
     return this.#state === "building" && this.#build!.covers(key);
   }
 
-  #hashOf(key: Uint8Array, record: Uint8Array | undefined): number {
-    return record === undefined ? NO_HASH : this.#kept(recordHashOf(key, record));
+  /** Computes the hash of a record, or NO_HASH if there is no record. */
+  #computeHash(key: Uint8Array, record: Uint8Array | undefined): number {
+    return record === undefined ? NO_HASH : this.#applyPlantedBug(computeRecordHash(key, record));
   }
 
   /** Returns undefined for a malformed record, which is being removed. */
-  #hashIfSound(key: Uint8Array, record: Uint8Array | undefined): number | undefined {
+  #tryComputeRecordHash(key: Uint8Array, record: Uint8Array | undefined): number | undefined {
     if (record === undefined) return NO_HASH;
-    const hash = hashIfSound(key, record);
-    return hash === undefined ? undefined : this.#kept(hash);
+    const hash = tryComputeRecordHash(key, record);
+    return hash === undefined ? undefined : this.#applyPlantedBug(hash);
   }
 
-  #kept(hash: number): number {
-    const { probes } = this.#parts.runtime;
+  /** Returns the hash unchanged, unless a simulation has injected a bug to test its checkers. */
+  #applyPlantedBug(hash: number): number {
+    const { probes } = this.#deps.runtime;
     return isDeletedHash(hash) && probes.isPlanted("entropy-omits-deletes") ? NO_HASH : hash;
   }
 
@@ -267,12 +286,12 @@ export class VersionIndex {
         this.#apply(position, key, before, after);
         return;
       }
-      // The key is looked up again below, which waits for the engine.
+      // The key is marked dirty below, and that second lookup waits for the engine.
       before.catch(() => {});
     } catch (error) {
       if (!(error instanceof EngineError)) throw error;
     }
-    this.#doubtful.add(key);
+    this.#dirtyKeys.add(key);
   }
 
   #apply(position: number, key: Uint8Array, before: number, after: number): void {
@@ -282,12 +301,14 @@ export class VersionIndex {
     if (isDeletedHash(after)) this.onDeleted?.(position, key, after);
   }
 
-  /** Returns whether the data engine has as many keys as the trees: it may have been emptied. */
-  async #isOf(saved: readonly HashTree[]): Promise<boolean> {
+  /**
+   * Returns whether the data engine has as many keys as the saved trees. It may have been emptied.
+   */
+  async #matchesKeyCount(saved: readonly HashTree[]): Promise<boolean> {
     const keys = saved.reduce((sum, tree) => sum + tree.keys, 0);
-    const { data } = this.#parts;
-    const known = data.stats().keys;
-    if (known !== undefined) return known === keys;
+    const { data } = this.#deps;
+    const engineKeys = data.stats().keys;
+    if (engineKeys !== undefined) return engineKeys === keys;
     const cursor = data.scan({ keysOnly: true, limit: 1 });
     const chunk = await cursor.next();
     await cursor.close();
@@ -295,18 +316,19 @@ export class VersionIndex {
   }
 
   #beginBuild(): void {
-    const { runtime, data } = this.#parts;
+    const { runtime, data } = this.#deps;
     const build = new IndexBuild({
-      ...{ runtime, data },
+      runtime,
+      data,
       put: (position, key, hash) => this.#apply(position, key, NO_HASH, hash),
-      doubt: (key) => this.#doubtful.add(key),
-      isOver: () => this.#build !== build || this.#state !== "building",
+      markDirty: (key) => this.#dirtyKeys.add(key),
+      isCancelled: () => this.#build !== build || this.#state !== "building",
     });
     this.#build = build;
   }
 
-  async #buildAgain(): Promise<void> {
-    const { runtime } = this.#parts;
+  async #rebuild(): Promise<void> {
+    const { runtime } = this.#deps;
     while (this.#state === "building" || this.#state === "broken") {
       try {
         if (this.#state === "broken") await pause(runtime, RETRY_MS);
@@ -322,29 +344,32 @@ export class VersionIndex {
         return;
       } catch (error) {
         if (!(error instanceof EngineError)) throw error;
-        this.#break();
+        this.#markBroken();
       }
     }
   }
 
-  #break(): void {
-    const { runtime, watch } = this.#parts;
+  #markBroken(): void {
+    const { runtime, watch } = this.#deps;
     if (this.#state === "stopped" || this.#state === "broken") return;
     runtime.probes.mark("a key index is broken");
     const wasComplete = this.#state === "complete";
     this.#state = "broken";
     this.#build = undefined;
-    this.#doubtful.clear();
+    this.#dirtyKeys.clear();
     this.#trees.close();
-    if (wasComplete) watch(this.#buildAgain());
+    if (wasComplete) watch(this.#rebuild());
   }
 }
 
 /**
- * Returns the offsets at which two lists do not have the same hashes in the same order. Both are in
- * the order of offsets, and of keys at one offset.
+ * Returns the offsets at which two lists do not have the same hashes in the same order. Both lists
+ * must be sorted by offset, and by key within an offset.
  */
-export function differingOffsets(a: readonly HashAtOffset[], b: readonly HashAtOffset[]): number[] {
+export function findDifferingOffsets(
+  a: readonly HashAtOffset[],
+  b: readonly HashAtOffset[],
+): number[] {
   const differing: number[] = [];
   let i = 0;
   let k = 0;
@@ -363,8 +388,8 @@ export function differingOffsets(a: readonly HashAtOffset[], b: readonly HashAtO
   return differing;
 }
 
-/** The number of cells, a power of two. */
-const CELLS = 4096;
+/** The number of buckets in the counting filter of UncommittedWrites. Must be a power of two. */
+const BUCKETS = 4096;
 
 /** The writes of one group commit. */
 interface Commit {
@@ -373,16 +398,16 @@ interface Commit {
 }
 
 /**
- * Writes that the data engine shows already, and has not committed yet. When the commit fails, the
- * engine takes them back, and each key is reported once.
+ * Tracks writes that are already visible in the data engine but not yet committed. If the commit
+ * fails, the engine rolls them back, and each key is reported once.
  *
- * Hot: writers of one commit share a promise (engines/engine.ts, R4), so that one handler serves
- * them all.
+ * Hot path: the writers of one commit share a promise (rule R4 in engines/engine.ts), so one
+ * handler serves them all.
  */
-class UndurableWrites {
+class UncommittedWrites {
   readonly #onFailed: (key: Uint8Array) => void;
-  /** The number of such writes, by the low bits of their position. */
-  readonly #cells = new Uint32Array(CELLS);
+  /** The number of uncommitted writes, bucketed by the low bits of their ring position. */
+  readonly #buckets = new Uint32Array(BUCKETS);
   #last: Commit | undefined;
   #lastPromise: Promise<void> | undefined;
   #count = 0;
@@ -395,9 +420,9 @@ class UndurableWrites {
     return this.#count;
   }
 
-  /** True for the position of every such write, and for few others. */
-  mayHave(position: number): boolean {
-    return this.#count > 0 && this.#cells[position & (CELLS - 1)]! > 0;
+  /** True for the position of every uncommitted write. False positives are possible but rare. */
+  mayContain(position: number): boolean {
+    return this.#count > 0 && this.#buckets[position & (BUCKETS - 1)]! > 0;
   }
 
   add(position: number, key: Uint8Array, written: Promise<void>): void {
@@ -405,8 +430,8 @@ class UndurableWrites {
     const commit = this.#last!;
     commit.positions.push(position);
     commit.keys.push(key);
-    const cell = position & (CELLS - 1);
-    this.#cells[cell] = this.#cells[cell]! + 1;
+    const bucket = position & (BUCKETS - 1);
+    this.#buckets[bucket] = this.#buckets[bucket]! + 1;
     this.#count++;
   }
 
@@ -429,8 +454,8 @@ class UndurableWrites {
       this.#lastPromise = undefined;
     }
     for (const position of commit.positions) {
-      const cell = position & (CELLS - 1);
-      this.#cells[cell] = this.#cells[cell]! - 1;
+      const bucket = position & (BUCKETS - 1);
+      this.#buckets[bucket] = this.#buckets[bucket]! - 1;
     }
     this.#count -= commit.keys.length;
   }

@@ -1,69 +1,72 @@
-// Answers whether tombstones may be removed (reaper.ts), and removes them.
+// The responding side of tombstone removal (reaper.ts): confirms tombstones, and removes them on
+// request. Every node must confirm a tombstone in two queries, called surveys, before it is
+// removed.
 //
 // Invariants:
-//  I1. The answer has a term, which changes with every gap in what this node knows: a start, a time
-//      in which it stood still, keys of the partition that it handed to others. So if two answers
-//      have the same term, no older version was here in between.
-//  I2. Before the second answer, everything is made durable: no loss of power can bring back what
-//      was here before.
-//  I3. Only versions are removed that have the hash which all nodes have confirmed.
+//  I1. Each response carries a term: a number that changes whenever this node can no longer rule
+//      out that an older version exists. That is the case after a restart, after a stall of the
+//      process, and after keys of the partition were transferred to other nodes. If two responses
+//      have the same term, this node held no older version in between.
+//  I2. All writes are made durable before the response to the second survey, so that a power loss
+//      cannot bring back older versions.
+//  I3. Versions are removed only if they have the hash that all nodes confirmed.
 
 import type { MaybePromise } from "../../engines/engine.ts";
 import { EngineError } from "../../engines/errors.ts";
 import type { Replica } from "../replication/replica.ts";
 import type { Runtime } from "../runtime.ts";
-import { NO_HASH, versionsHashOf } from "../versioning/codec.ts";
+import { computeVersionsHash, NO_HASH } from "../versioning/codec.ts";
 import type { Partition } from "./key-index.ts";
-import type { AnswerTo, RepairQuestion } from "./repair-messages.ts";
+import type { RepairRequest, RepairResponse } from "./repair-messages.ts";
 import type { VersionIndex } from "./version-index.ts";
 
 const TERM_BOUND = 2 ** 40;
 
-interface WitnessParts {
+interface WitnessDeps {
   readonly runtime: Runtime;
   readonly index: VersionIndex;
   readonly replica: Pick<Replica, "drop">;
   /** Makes all writes durable. Throws EngineError. */
   readonly flush: () => MaybePromise<void>;
-  /** Whether this node is a full replica of the partition. */
+  /** Whether this node is a primary replica of the partition. */
   readonly isPrimary: (partition: Partition) => boolean;
-  /** The minimum time between the two questions about a key. */
+  /** The minimum time between the two surveys of a key. */
   readonly graceMs: number;
 }
 
-/** The hash of a key that has only tombstones. */
+/** A key that has only tombstones, and the hash of those tombstones. */
 export interface Tombstone {
   readonly key: Uint8Array;
   readonly hash: number;
 }
 
-export type SurveyAnswer = Pick<AnswerTo<"survey">, "term" | "doubted">;
+export type SurveyResponse = Pick<RepairResponse<"survey">, "term" | "unconfirmed">;
 
 export class Witness {
-  readonly #parts: WitnessParts;
+  readonly #deps: WitnessDeps;
   #lastTerm: number;
   #term: number;
-  /** The term of each partition that differs from `#term`, by the end of the partition. */
+  /** The partitions whose term differs from `#term`, keyed by their end position. */
   readonly #terms = new Map<number, number>();
   #flushedMs = Number.NEGATIVE_INFINITY;
 
-  constructor(parts: WitnessParts) {
-    this.#parts = parts;
-    const { random, clock } = parts.runtime;
-    // With the time in it, the term differs from that of an earlier store of the same process.
+  constructor(deps: WitnessDeps) {
+    this.#deps = deps;
+    const { random, clock } = deps.runtime;
+    // Adding the time makes the term differ from that of an earlier store in the same process.
     const openedUs = Math.ceil(1000 * clock.nowMs());
     this.#lastTerm = 1 + random.split("terms").nextBelow(TERM_BOUND) + openedUs;
     this.#term = this.#lastTerm;
   }
 
-  /** Called after this node stood still, since its messages may be late beyond all assumptions. */
-  interrupt(): void {
+  /** Starts a new term after the process stalled, which may delay its messages beyond any limit. */
+  recordStall(): void {
     this.#term = ++this.#lastTerm;
     this.#terms.clear();
   }
 
-  /** Called when keys of the partition were sent to other nodes, and copies may be on their way. */
-  gave({ to }: Partition): void {
+  /** Starts a new term for a partition whose keys were sent to other nodes and may be in flight. */
+  recordTransfer({ to }: Partition): void {
     this.#terms.set(to, ++this.#lastTerm);
   }
 
@@ -72,42 +75,57 @@ export class Witness {
     partition,
     isLast,
     tombstones,
-  }: Pick<RepairQuestion<"survey">, "partition" | "isLast" | "tombstones">): Promise<SurveyAnswer> {
-    const { index, isPrimary } = this.#parts;
-    const doubted: number[] = [];
-    const isOurs = isPrimary(partition);
-    if (tombstones.length === 0 && index.treeOf(partition)?.keys !== 0) doubted.push(0);
+  }: Pick<
+    RepairRequest<"survey">,
+    "partition" | "isLast" | "tombstones"
+  >): Promise<SurveyResponse> {
+    const { index, isPrimary } = this.#deps;
+    const unconfirmed: number[] = [];
+    const isReplica = isPrimary(partition);
+    if (tombstones.length === 0 && index.treeOf(partition)?.keys !== 0) unconfirmed.push(0);
     for (const [i, { key, hash }] of tombstones.entries()) {
-      const held = await index.hashOf(key);
-      // At the second question, a replica may have removed the key for a node that then died.
-      const isConfirmed = isOurs ? held === hash || (isLast && held === NO_HASH) : held === NO_HASH;
-      if (!isConfirmed) doubted.push(i);
+      const storedHash = await index.hashOf(key);
+      // By the second survey, a replica may already have removed the key at the request of a node
+      // that then crashed.
+      const isConfirmed = isReplica
+        ? storedHash === hash || (isLast && storedHash === NO_HASH)
+        : storedHash === NO_HASH;
+      if (!isConfirmed) unconfirmed.push(i);
     }
     if (isLast) await this.#flush();
-    return { term: this.#terms.get(partition.to) ?? this.#term, doubted };
+    return { term: this.#terms.get(partition.to) ?? this.#term, unconfirmed };
   }
 
-  /** Removes all tombstones concurrently, since they may share a sync. Returns how many failed. */
+  /**
+   * Removes the tombstones concurrently, so that they can share an fsync. Returns how many failed.
+   */
   async drop(tombstones: readonly Tombstone[]): Promise<number> {
-    const { replica, runtime } = this.#parts;
-    const isMistaken = runtime.probes.isPlanted("reap-whatever-is-there");
-    const dropped = await Promise.allSettled(
+    const { replica, runtime } = this.#deps;
+    // The planted bug removes the key's versions without checking their hash (I3).
+    const isBugPlanted = runtime.probes.isPlanted("reap-whatever-is-there");
+    const results = await Promise.allSettled(
       tombstones.map(async ({ key, hash }) => {
-        await replica.drop(key, (versions) => isMistaken || versionsHashOf(key, versions) === hash);
+        await replica.drop(
+          key,
+          (versions) => isBugPlanted || computeVersionsHash(key, versions) === hash,
+        );
       }),
     );
     let failed = 0;
-    for (const end of dropped) {
-      if (end.status === "fulfilled") continue;
-      if (!(end.reason instanceof EngineError)) throw end.reason;
+    for (const result of results) {
+      if (result.status === "fulfilled") continue;
+      if (!(result.reason instanceof EngineError)) throw result.reason;
       failed++;
     }
     return failed;
   }
 
-  /** Makes everything durable (I2), whatever the durability of the keyspace. */
+  /**
+   * Makes all writes durable (I2), whatever the durability of the keyspace. A flush within the last
+   * half of `graceMs` is sufficient, because it came after the first survey.
+   */
   async #flush(): Promise<void> {
-    const { runtime, flush, graceMs } = this.#parts;
+    const { runtime, flush, graceMs } = this.#deps;
     const nowMs = runtime.clock.nowMs();
     if (nowMs - this.#flushedMs < graceMs / 2) return;
     await flush();

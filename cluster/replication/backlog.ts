@@ -1,62 +1,76 @@
-// The hints that a node keeps for one other node, in memory, with their counters. The hints on disk
-// are in hint-store.ts.
+// The in-memory list of the hints that this node holds for one target node, with their counters.
+// hint-store.ts stores the hints on disk.
 //
 // Invariants:
 //  I1. stored = delivered + expired + superseded + pending, after every change.
-//  I2. Hints are in the order in which their keys were first kept; keeping a key again does not
-//      move it.
+//  I2. Hints are ordered by the time at which their key was first hinted. Storing another hint for
+//      the same key does not change its position.
 
 import assert from "node:assert";
 import type { NodeId } from "../runtime.ts";
 
 /**
- * How a hint ended.
+ * The reason why a hint was removed.
  *
  * - `delivered`: the target has the versions.
  * - `expired`: the target was down for too long. All other owners of the key have the versions, and
- *   anti-entropy brings them to the target.
- * - `superseded`: another hint replaced it: a newer one of the same key for the same target, or
- *   those for the key's new owners.
+ *   anti-entropy will copy them to the target.
+ * - `superseded`: it was replaced, either by a newer hint for the same key and target, or by hints
+ *   for the key's new owners.
  */
-export type HintEnd = "delivered" | "expired" | "superseded";
+export type HintOutcome = "delivered" | "expired" | "superseded";
 
-/** Counts since the node started. */
-export interface HintAccount {
-  /** Hints left by an earlier run, or kept by this one; keeping a key again counts again. */
+/** Hint counters since the node started. */
+export interface HintCounters {
+  /** Hints loaded at startup or stored since. Each new hint for the same key counts again. */
   readonly stored: number;
   readonly delivered: number;
   readonly expired: number;
   readonly superseded: number;
   readonly pending: number;
-  /** Writes without a hint, since a limit was reached. */
+  /** Writes for which no hint was stored because a limit had been reached. */
   readonly refused: number;
-  /** The size of pending hints: names, and versions that are only here because of them. */
+  /**
+   * The size of the pending hints: their names (target, keyspace and key), plus the versions that
+   * this node stores only because of these hints.
+   */
   readonly bytes: number;
 }
 
-export interface KeptHint {
+export interface StoredHint {
   readonly sinceMs: number;
+  /** The size of the versions that this node stores only because of the hint. */
   copyBytes: number;
-  /** A new number each time that the key is kept. */
-  addition: number;
-  /** Running writes that store the versions of the hint. */
+  /** A sequence number that changes each time a hint is stored for the key. */
+  sequence: number;
+  /** The number of in-flight writes that are storing the hint's versions. */
   writes: number;
 }
 
-export const NO_HINTS: HintAccount = {
-  ...{ stored: 0, delivered: 0, expired: 0, superseded: 0, pending: 0, refused: 0, bytes: 0 },
+export const ZERO_HINT_COUNTERS: HintCounters = {
+  stored: 0,
+  delivered: 0,
+  expired: 0,
+  superseded: 0,
+  pending: 0,
+  refused: 0,
+  bytes: 0,
 };
 
 export class Backlog {
   readonly #target: NodeId;
-  /** Hints by key, as `textOf` gives it. */
-  #hints = new Map<string, KeptHint>();
+  /** The hints, keyed by keyspace and key as formatted in hint-store.ts. */
+  #hints = new Map<string, StoredHint>();
   #stored = 0;
   #refused = 0;
   #bytes = 0;
-  readonly #ended: Record<HintEnd, number> = { delivered: 0, expired: 0, superseded: 0 };
-  /** The account reported last. */
-  #told = NO_HINTS;
+  readonly #outcomeCounts: Record<HintOutcome, number> = {
+    delivered: 0,
+    expired: 0,
+    superseded: 0,
+  };
+  /** The counters as they were last reported. */
+  #lastReported = ZERO_HINT_COUNTERS;
 
   constructor(target: NodeId) {
     this.#target = target;
@@ -66,78 +80,80 @@ export class Backlog {
     return this.#hints.size;
   }
 
-  get account(): HintAccount {
+  get counters(): HintCounters {
     const pending = this.#hints.size;
     const counts = { stored: this.#stored, refused: this.#refused, bytes: this.#bytes };
-    return { ...this.#ended, ...counts, pending };
+    return { ...this.#outcomeCounts, ...counts, pending };
   }
 
   get bytes(): number {
     return this.#bytes;
   }
 
-  /** Returns the change of the account since the last call; undefined for none. */
-  news(): HintAccount | undefined {
-    const [now, told] = [this.account, this.#told];
-    const news = {
-      stored: now.stored - told.stored,
-      delivered: now.delivered - told.delivered,
-      expired: now.expired - told.expired,
-      superseded: now.superseded - told.superseded,
-      refused: now.refused - told.refused,
+  /**
+   * Returns the change in the counters since the last call, or undefined if nothing has changed.
+   */
+  takeChanges(): HintCounters | undefined {
+    const [current, previous] = [this.counters, this.#lastReported];
+    const changes = {
+      stored: current.stored - previous.stored,
+      delivered: current.delivered - previous.delivered,
+      expired: current.expired - previous.expired,
+      superseded: current.superseded - previous.superseded,
+      refused: current.refused - previous.refused,
     };
-    if (Object.values(news).every((count) => count === 0)) return undefined;
-    this.#told = now;
-    return { ...news, pending: now.pending, bytes: now.bytes };
+    if (Object.values(changes).every((count) => count === 0)) return undefined;
+    this.#lastReported = current;
+    return { ...changes, pending: current.pending, bytes: current.bytes };
   }
 
-  /** The time of the oldest hint; undefined without hints. */
+  /** The time at which the oldest hint was stored, or undefined if there are no hints. */
   get sinceMs(): number | undefined {
     return this.#hints.values().next().value?.sinceMs;
   }
 
-  get(key: string): KeptHint | undefined {
+  get(key: string): StoredHint | undefined {
     return this.#hints.get(key);
   }
 
   /** Returns all hints in order (I2). Hints may be added and removed during the iteration. */
-  entries(): MapIterator<[string, KeptHint]> {
+  entries(): MapIterator<[string, StoredHint]> {
     return this.#hints.entries();
   }
 
-  /** @param sinceMs used only for a new key */
-  add(key: string, sinceMs: number, copyBytes: number, addition: number): KeptHint {
+  /** @param sinceMs ignored if the key already has a hint */
+  add(key: string, sinceMs: number, copyBytes: number, sequence: number): StoredHint {
     this.#stored++;
-    let kept = this.#hints.get(key);
-    if (kept === undefined) {
-      kept = { sinceMs, copyBytes, addition, writes: 0 };
-      this.#hints.set(key, kept);
-      this.#bytes += this.bytesOf(key, copyBytes);
+    let hint = this.#hints.get(key);
+    if (hint === undefined) {
+      hint = { sinceMs, copyBytes, sequence, writes: 0 };
+      this.#hints.set(key, hint);
+      this.#bytes += this.computeHintBytes(key, copyBytes);
     } else {
-      this.#ended.superseded++;
-      this.#bytes += copyBytes - kept.copyBytes;
-      kept.copyBytes = copyBytes;
-      kept.addition = addition;
+      this.#outcomeCounts.superseded++;
+      this.#bytes += copyBytes - hint.copyBytes;
+      hint.copyBytes = copyBytes;
+      hint.sequence = sequence;
     }
-    this.#check();
-    return kept;
+    this.#checkCounters();
+    return hint;
   }
 
-  remove(key: string, end: HintEnd): void {
-    const kept = this.#hints.get(key);
-    assert(kept !== undefined, "I1: what ends was there");
+  remove(key: string, outcome: HintOutcome): void {
+    const hint = this.#hints.get(key);
+    assert(hint !== undefined, "I1: only a pending hint can be removed");
     this.#hints.delete(key);
-    this.#bytes -= this.bytesOf(key, kept.copyBytes);
-    this.#ended[end]++;
-    this.#check();
+    this.#bytes -= this.computeHintBytes(key, hint.copyBytes);
+    this.#outcomeCounts[outcome]++;
+    this.#checkCounters();
   }
 
-  /** Returns the size of a hint: its name, and versions that are only here because of it. */
-  bytesOf(key: string, copyBytes: number): number {
+  /** Returns the size of a hint: its name, plus the versions that are stored only because of it. */
+  computeHintBytes(key: string, copyBytes: number): number {
     return this.#target.length + key.length + copyBytes;
   }
 
-  refuse(): void {
+  countRefusal(): void {
     this.#refused++;
   }
 
@@ -147,14 +163,17 @@ export class Backlog {
     this.#hints = new Map(sorted);
   }
 
-  #check(): void {
-    const { delivered, expired, superseded } = this.#ended;
+  #checkCounters(): void {
+    const { delivered, expired, superseded } = this.#outcomeCounts;
     const ended = delivered + expired + superseded;
-    assert(this.#stored === ended + this.#hints.size, "I1: the account is even");
+    assert(
+      this.#stored === ended + this.#hints.size,
+      "I1: stored hints must equal removed plus pending hints",
+    );
   }
 }
 
-export function addAccounts(a: HintAccount, b: HintAccount): HintAccount {
+export function addHintCounters(a: HintCounters, b: HintCounters): HintCounters {
   return {
     stored: a.stored + b.stored,
     delivered: a.delivered + b.delivered,
@@ -167,10 +186,10 @@ export function addAccounts(a: HintAccount, b: HintAccount): HintAccount {
 }
 
 /**
- * Reported about once a second for each node whose hints have changed. The counts are those since
- * the last event; `pending` and `bytes` are current.
+ * Emitted about once a second for each node whose hints have changed. The counts cover the time
+ * since the previous event; `pending` and `bytes` are current values.
  */
-export interface HintsEvent extends HintAccount {
+export interface HintsEvent extends HintCounters {
   readonly kind: "hints";
   readonly atMs: number;
   /** The target of the hints. */

@@ -1,18 +1,19 @@
-// The coordinator of a node takes the requests of clients, asks the replicas of the key, and
-// answers. Any node can coordinate any request, also for keys that it does not hold.
+// A node's coordinator accepts client requests, forwards them to the replicas of the key, and
+// responds. Any node can coordinate any request, even for keys that it does not hold.
 //
 // Steps:
-//  1. Refuse the request when the node has too much to do (`LoadLimit`).
-//  2. Refuse a request that the keyspace cannot serve, and say why, before anything is sent.
-//  3. Find the replicas of the key and choose whom to ask (topology.ts), and how many must answer
-//     (quorum-count.ts).
-//  4. Ask them: write-request.ts, read-request.ts, scan-request.ts. A linearizable keyspace is
-//     asked through its registers (consensus/).
-//  5. Answer (`Answers`): values and context, and which nodes took part; or what went wrong.
+//  1. Reject the request if the node is overloaded (`LoadLimit`).
+//  2. Reject a request that the keyspace cannot serve, with the reason, before anything is sent.
+//  3. Find the replicas of the key, choose which ones to contact (topology.ts), and determine how
+//     many must respond (quorum-count.ts).
+//  4. Contact them: write-request.ts, read-request.ts, scan-request.ts. Requests to a linearizable
+//     keyspace go through its consensus registers (consensus/).
+//  5. Respond (`ClientResponder`) with the values, the context and the participating nodes, or with
+//     an error.
 //
 // Invariants:
-//  I1. Every message of a client is answered once, or never when the node dies.
-//  I2. A request that was refused has changed nothing, and neither has a copy of it.
+//  I1. Every client message gets exactly one response, unless the node crashes.
+//  I2. A rejected request has changed nothing, and neither has any duplicate of it.
 
 import assert from "node:assert";
 import type { Registers } from "../consensus/registers.ts";
@@ -21,12 +22,15 @@ import type { Keyspace } from "../keyspace.ts";
 import type { NodeContext } from "../node-context.ts";
 import { type Context, decodeContext } from "../versioning/codec.ts";
 import { VersioningError } from "../versioning/errors.ts";
-import { type Found, foundIn, NOTHING } from "../versioning/found-values.ts";
+import {
+  extractValuesAndContext,
+  type FoundValues,
+  NO_VALUES_FOUND,
+} from "../versioning/found-values.ts";
 import { NO_DCS, withDc } from "../wire/bytes.ts";
 import {
   type AnsweredBy,
   type AnswerMessage,
-  type Asker,
   type ClientAnswer,
   type ClientMessage,
   type GetManyMessage,
@@ -35,34 +39,37 @@ import {
   type ManyAnswerMessage,
   type ManyEntry,
   type PutMessage,
+  type Requester,
   type ScanMessage,
 } from "../wire/message.ts";
 import type { Consistency } from "./consistency.ts";
-import { needOf, plantedNeed } from "./quorum-count.ts";
+import { DuplicateFilter } from "./duplicate-filter.ts";
+import { applyPlantedQuorumBugs, computeQuorumRequirement } from "./quorum-count.ts";
 import { type ReadListener, ReadRequest } from "./read-request.ts";
-import { RecentCopies } from "./recent-copies.ts";
 import type { LocalKeyspace } from "./replica.ts";
-import { type LoadLimit, writeBytesOf } from "./request-table.ts";
+import { computeWriteBytes, type LoadLimit } from "./request-table.ts";
 import { scanPage } from "./scan-request.ts";
 import { ContactLists } from "./topology.ts";
 import { LONGEST_WRITE_MS, type WriteListener, WriteRequest } from "./write-request.ts";
 
-/** A try of a write is ignored if this many later ones of its client arrived before it. */
-const WINDOW_TURNS = 2 ** 14;
+/** A write attempt is ignored if this many later attempts from its client arrived before it. */
+const DUPLICATE_WINDOW = 2 ** 14;
 /**
- * Turns that are further apart count as those of another run of the client. A client that restarts
- * has a new number, so this only happens after the last turn, when the first one follows.
+ * Sequence numbers that are further apart are attributed to different incarnations of a client. A
+ * restarted client gets a new id, so this happens only when its sequence number wraps around.
  */
-const FAR_TURNS = 2 ** 36;
+const INCARNATION_GAP = 2 ** 36;
 /**
- * A request that waited unread for longer is refused. Its client has asked another node by now, and
- * a node this far behind would only answer requests that nobody waits for.
+ * A request that was queued for longer than this is rejected. Its client has tried another node by
+ * now, and a node this far behind would only serve requests that their clients have abandoned.
  */
-const WAITED_MS_MAX = 1000;
+const QUEUE_DELAY_MAX_MS = 1000;
 /** The maximum number of keys in a page of a scan. */
 const SCAN_LIMIT_MAX = 10_000;
 
-/** A keyspace that the node serves: a linearizable one has registers, any other versions. */
+/**
+ * A keyspace that the node serves. A linearizable keyspace has `registers`; any other has `local`.
+ */
 export interface ServedKeyspace {
   readonly keyspace: Keyspace;
   readonly local?: LocalKeyspace;
@@ -73,96 +80,99 @@ export class Coordinator implements ReadListener, WriteListener {
   readonly #node: NodeContext;
   readonly #served: ReadonlyMap<string, ServedKeyspace>;
   readonly #limit: LoadLimit;
-  readonly #answers: Answers;
+  readonly #responder: ClientResponder;
   readonly #contacts: ContactLists;
-  /** Recognizes copies of writes, by the client's number, which is new for each of its runs. */
-  readonly #copies = new RecentCopies<number>(WINDOW_TURNS, FAR_TURNS);
+  /** Detects duplicate writes by client id, which is new each time the client starts. */
+  readonly #duplicates = new DuplicateFilter<number>(DUPLICATE_WINDOW, INCARNATION_GAP);
   #isClosed = false;
 
   constructor(self: NodeContext, served: ReadonlyMap<string, ServedKeyspace>, limit: LoadLimit) {
     this.#node = self;
     this.#served = served;
     this.#limit = limit;
-    this.#answers = new Answers(self);
+    this.#responder = new ClientResponder(self);
     this.#contacts = new ContactLists(self);
   }
 
-  /** Refuses new requests from now on; open ones go on. */
+  /** Rejects new requests from now on. Requests in flight continue. */
   close(): void {
     this.#isClosed = true;
   }
 
-  /** @param waitedMs how long the message waited unread, if known */
-  receive(from: Asker, message: ClientMessage, waitedMs?: number): void {
+  /** @param waitedMs how long the message was queued before it was read, if known */
+  receive(from: Requester, message: ClientMessage, waitedMs?: number): void {
     const isWrite = message.kind === Kind.put || message.kind === Kind.compareAndSet;
-    const mayBeCopy = isWrite && typeof from === "string";
-    if (mayBeCopy && this.#copies.isCopy(message.id.client, message.attempt)) return;
+    const mayBeDuplicate = isWrite && typeof from === "string";
+    if (mayBeDuplicate && this.#duplicates.isDuplicate(message.id.client, message.attempt)) return;
     if (this.#isClosed) {
-      const text = "the node stops: ask another";
-      this.#answers.fail(from, message, new ClusterError("CLUSTER_CLOSED", text));
+      const text = "the node is shutting down; retry on another node";
+      this.#responder.fail(from, message, new ClusterError("CLUSTER_CLOSED", text));
       return;
     }
-    const bytes = isWrite ? writeBytesOf(message.key, message.value) : 0;
-    const why = this.#whyFull(waitedMs, bytes);
+    const bytes = isWrite ? computeWriteBytes(message.key, message.value) : 0;
+    const why = this.#admitOrExplain(waitedMs, bytes);
     if (why !== undefined) {
-      const text = `the node ${why}: ask another, or later`;
-      this.#answers.fail(from, message, new ClusterError("CLUSTER_OVERLOADED", text));
+      const text = `the node ${why}; retry later or on another node`;
+      this.#responder.fail(from, message, new ClusterError("CLUSTER_OVERLOADED", text));
       return;
     }
     try {
-      this.#start(from, message, this.#servedOf(message));
+      this.#start(from, message, this.#getServedKeyspace(message));
     } catch (error) {
       this.#limit.leave(bytes);
-      this.#answers.fail(from, message, asClusterError(error));
+      this.#responder.fail(from, message, asClusterError(error));
     }
   }
 
   readDone(request: ReadRequest, versions: Uint8Array | undefined): void {
     this.#limit.leave();
-    this.#answers.read(request, versions);
+    this.#responder.sendReadResult(request, versions);
   }
 
   readFailed(request: ReadRequest, error: ClusterError): void {
     this.#limit.leave();
     const { from, attempt } = request.parts;
-    this.#answers.failAttempt(from, attempt, error, request.answeredBy());
+    this.#responder.failAttempt(from, attempt, error, request.answeredBy());
   }
 
   writeDone(request: WriteRequest, versions: Uint8Array): void {
-    this.#limit.leave(writeBytesOf(request.parts.key, request.parts.value));
-    this.#answers.written(request, versions);
+    this.#limit.leave(computeWriteBytes(request.parts.key, request.parts.value));
+    this.#responder.sendWriteResult(request, versions);
   }
 
   writeFailed(request: WriteRequest, error: ClusterError): void {
     const { from, attempt, key, value } = request.parts;
-    this.#limit.leave(writeBytesOf(key, value));
-    this.#answers.failAttempt(from, attempt, error, request.answeredBy());
+    this.#limit.leave(computeWriteBytes(key, value));
+    this.#responder.failAttempt(from, attempt, error, request.answeredBy());
   }
 
-  /** Reserves room for the request, and returns undefined; or returns why there is none (I2). */
-  #whyFull(waitedMs: number | undefined, bytes: number): string | undefined {
+  /**
+   * Admits the request and returns undefined, or returns the reason why the node is overloaded
+   * (I2).
+   */
+  #admitOrExplain(waitedMs: number | undefined, bytes: number): string | undefined {
     if (waitedMs !== undefined) {
-      this.#limit.waited(waitedMs, this.#node.runtime.clock.nowMs());
-      if (waitedMs > WAITED_MS_MAX) {
-        this.#limit.refuse();
-        return `is ${Math.round(waitedMs)} ms behind`;
+      this.#limit.recordQueueDelay(waitedMs, this.#node.runtime.clock.nowMs());
+      if (waitedMs > QUEUE_DELAY_MAX_MS) {
+        this.#limit.countRefusal();
+        return `is overloaded (the request was queued for ${Math.round(waitedMs)} ms)`;
       }
     }
     if (!this.#node.requests.isFull && this.#limit.tryEnter(bytes)) return undefined;
     const open = Math.max(this.#limit.active, this.#node.requests.size);
-    return `has ${open} requests open, as many as it has time and memory for`;
+    return `is overloaded (${open} requests are open)`;
   }
 
   #start(
-    from: Asker,
+    from: Requester,
     message: ClientMessage,
     { keyspace, local, registers }: ServedKeyspace,
   ): void {
     if (registers !== undefined) {
-      this.#decide(from, message, keyspace, registers);
+      this.#runLinearizable(from, message, keyspace, registers);
       return;
     }
-    assert(local !== undefined, "a keyspace has registers or versions");
+    assert(local !== undefined, "a keyspace without registers must have a local replica");
     switch (message.kind) {
       case Kind.get:
         this.#get(from, message, local);
@@ -176,8 +186,8 @@ export class Coordinator implements ReadListener, WriteListener {
       case Kind.compareAndSet: {
         const { name, conflicts } = local.keyspace;
         const text =
-          `keyspace ${name} is ${conflicts}, and compare-and-set is for linearizable ones: ` +
-          "read, and put with the context of the read";
+          `compare-and-set requires a linearizable keyspace, but keyspace ${name} uses ` +
+          `${conflicts}; read the key, then put with the context of that read`;
         throw new ClusterError("CLUSTER_KEYSPACE", text);
       }
       case Kind.scan:
@@ -186,87 +196,123 @@ export class Coordinator implements ReadListener, WriteListener {
     }
   }
 
-  #get(from: Asker, message: GetMessage, local: LocalKeyspace): void {
+  #get(from: Requester, message: GetMessage, local: LocalKeyspace): void {
     const { key, consistency, mode, attempt } = message;
     checkKey(local.keyspace, key);
     const vnode = local.topology.vnodeOf(key);
-    const contacts = this.#contacts.toRead(local.topology, vnode);
-    const need = this.#need(local, consistency, "read");
-    const deadlineMs = this.#deadlineOf(message);
-    const parts = { key, contacts, need, mode, deadlineMs, listener: this, from, attempt };
+    const contacts = this.#contacts.getReadContacts(local.topology, vnode);
+    const requirement = this.#computeRequirement(local, consistency, "read");
+    const deadlineMs = this.#computeDeadlineMs(message);
+    const parts = {
+      key,
+      contacts,
+      requirement,
+      mode,
+      deadlineMs,
+      listener: this,
+      from,
+      attempt,
+    };
     new ReadRequest(this.#node, local, parts).start();
   }
 
-  #put(from: Asker, message: PutMessage, local: LocalKeyspace): void {
+  #put(from: Requester, message: PutMessage, local: LocalKeyspace): void {
     const { key, value, context: contextBytes, consistency } = message;
     checkPut(local, message);
-    const context = contextOf(contextBytes);
+    const context = decodeOptionalContext(contextBytes);
     const vnode = local.topology.vnodeOf(key);
     const isAny = consistency.level === "ANY";
-    const { contacts, down } = this.#contacts.toWrite(local.topology, vnode, isAny);
+    const { contacts, down } = this.#contacts.getWriteContacts(local.topology, vnode, isAny);
     const { id, attempt, wantsValues } = message;
     new WriteRequest(this.#node, local, {
-      ...{ key, value, contextBytes, context, id, contacts, down, from, attempt, wantsValues },
-      need: this.#need(local, consistency, "write", vnode),
-      deadlineMs: this.#deadlineOf(message, LONGEST_WRITE_MS),
+      key,
+      value,
+      contextBytes,
+      context,
+      id,
+      contacts,
+      down,
+      from,
+      attempt,
+      wantsValues,
+      requirement: this.#computeRequirement(local, consistency, "write", vnode),
+      deadlineMs: this.#computeDeadlineMs(message, LONGEST_WRITE_MS),
       listener: this,
     }).start();
   }
 
-  #getMany(from: Asker, message: GetManyMessage, local: LocalKeyspace): void {
+  #getMany(from: Requester, message: GetManyMessage, local: LocalKeyspace): void {
     const { keys, consistency, mode } = message;
     checkKeyCount(keys.length);
     for (const key of keys) checkKey(local.keyspace, key);
-    const need = this.#need(local, consistency, "read");
-    const deadlineMs = this.#deadlineOf(message);
-    const done = (many: GetMany): void => {
+    const requirement = this.#computeRequirement(local, consistency, "read");
+    const deadlineMs = this.#computeDeadlineMs(message);
+    const done = (collector: MultiGetCollector): void => {
       this.#limit.leave();
-      this.#answers.send(from, many.answer(message.attempt));
+      this.#responder.send(from, collector.createResponse(message.attempt));
     };
-    const many = new GetMany(keys, done);
-    if (keys.length === 0) done(many);
+    const collector = new MultiGetCollector(keys, done);
+    if (keys.length === 0) done(collector);
     keys.forEach((key, index) => {
-      const contacts = this.#contacts.toRead(local.topology, local.topology.vnodeOf(key));
-      const listener = many;
-      const parts = { key, contacts, need, mode, deadlineMs, listener, from, attempt: index };
+      const contacts = this.#contacts.getReadContacts(local.topology, local.topology.vnodeOf(key));
+      const listener = collector;
+      const parts = {
+        key,
+        contacts,
+        requirement,
+        mode,
+        deadlineMs,
+        listener,
+        from,
+        attempt: index,
+      };
       new ReadRequest(this.#node, local, parts).start();
     });
   }
 
-  #scan(from: Asker, message: ScanMessage, local: LocalKeyspace): void {
+  #scan(from: Requester, message: ScanMessage, local: LocalKeyspace): void {
     checkKey(local.keyspace, message.from);
     if (message.to !== undefined) checkKey(local.keyspace, message.to);
     const scanning = scanPage(this.#node, local, {
       message: { ...message, limit: Math.min(message.limit, SCAN_LIMIT_MAX) },
-      need: this.#need(local, message.consistency, "read"),
-      contactsOf: (vnode) => this.#contacts.toRead(local.topology, vnode),
-      deadlineMs: this.#deadlineOf(message),
+      requirement: this.#computeRequirement(local, message.consistency, "read"),
+      getContacts: (vnode) => this.#contacts.getReadContacts(local.topology, vnode),
+      deadlineMs: this.#computeDeadlineMs(message),
     });
     scanning.then(
       (found) => {
         this.#limit.leave();
         const { attempt } = message;
-        this.#answers.send(from, { kind: Kind.manyAnswer, attempt, error: undefined, ...found });
+        this.#responder.send(from, { kind: Kind.manyAnswer, attempt, error: undefined, ...found });
       },
       (error: unknown) => {
         this.#limit.leave();
-        this.#answers.fail(from, message, asClusterError(error));
+        this.#responder.fail(from, message, asClusterError(error));
       },
     );
   }
 
-  /** Does step 4 for a linearizable keyspace. */
-  #decide(from: Asker, message: ClientMessage, keyspace: Keyspace, registers: Registers): void {
+  /** Performs step 4 for a linearizable keyspace. */
+  #runLinearizable(
+    from: Requester,
+    message: ClientMessage,
+    keyspace: Keyspace,
+    registers: Registers,
+  ): void {
     const isWrite = message.kind === Kind.put || message.kind === Kind.compareAndSet;
-    const bytes = isWrite ? writeBytesOf(message.key, message.value) : 0;
-    askRegisters(message, keyspace, registers).then(
+    const bytes = isWrite ? computeWriteBytes(message.key, message.value) : 0;
+    runOnRegisters(message, keyspace, registers).then(
       ({ value, isSwapped, answeredBy }) => {
         this.#limit.leave(bytes);
-        this.#answers.send(from, {
+        this.#responder.send(from, {
           kind: Kind.answer,
           attempt: message.attempt,
           error: undefined,
-          answeredBy: { primaries: answeredBy, fallbacks: [], dcs: this.#node.dcsOf(answeredBy) },
+          answeredBy: {
+            primaries: answeredBy,
+            fallbacks: [],
+            dcs: this.#node.listDataCentres(answeredBy),
+          },
           values: value === undefined ? [] : [value],
           context: undefined,
           isSwapped,
@@ -274,54 +320,58 @@ export class Coordinator implements ReadListener, WriteListener {
       },
       (error: unknown) => {
         this.#limit.leave(bytes);
-        this.#answers.fail(from, message, asClusterError(error));
+        this.#responder.fail(from, message, asClusterError(error));
       },
     );
   }
 
-  #servedOf({ keyspace, epoch }: ClientMessage): ServedKeyspace {
+  #getServedKeyspace({ keyspace, epoch }: ClientMessage): ServedKeyspace {
     if (epoch !== 0 && epoch !== this.#node.epoch) {
-      const text = `the node has epoch ${this.#node.epoch} of the ring, not ${epoch}: get its ring`;
+      const text =
+        `the request has ring epoch ${epoch}, but the node has epoch ${this.#node.epoch}; ` +
+        "fetch the node's ring";
       throw new ClusterError("CLUSTER_EPOCH", text);
     }
     const served = this.#served.get(keyspace);
     if (served !== undefined) return served;
     const known = [...this.#served.keys()].join(", ");
-    const text = `there is no keyspace ${keyspace}: there are ${known}`;
+    const text = `unknown keyspace ${keyspace}; use one of ${known}`;
     throw new ClusterError("CLUSTER_KEYSPACE", text);
   }
 
-  #need(
+  #computeRequirement(
     { keyspace, topology }: LocalKeyspace,
     consistency: Consistency,
     operation: "read" | "write",
     vnode?: number,
-  ): ReturnType<typeof needOf> {
+  ): ReturnType<typeof computeQuorumRequirement> {
     const pending =
       vnode === undefined
         ? []
         : topology.contactsOf(vnode).filter(({ role }) => role === "pending");
-    const of = { keyspace, topology, localDc: this.#node.dc, operation, pending };
-    const need = needOf(consistency, of);
-    return plantedNeed(need, operation, pending, this.#node.runtime.probes);
+    const context = { keyspace, topology, localDc: this.#node.dc, operation, pending };
+    const requirement = computeQuorumRequirement(consistency, context);
+    return applyPlantedQuorumBugs(requirement, operation, pending, this.#node.runtime.probes);
   }
 
-  #deadlineOf({ timeoutMs }: ClientMessage, atMostMs = Number.POSITIVE_INFINITY): number {
-    return this.#node.runtime.clock.nowMs() + Math.min(timeoutMs, atMostMs);
+  #computeDeadlineMs({ timeoutMs }: ClientMessage, maxMs = Number.POSITIVE_INFINITY): number {
+    return this.#node.runtime.clock.nowMs() + Math.min(timeoutMs, maxMs);
   }
 }
 
 /**
- * Asks the registers of a linearizable keyspace.
- * @throws ClusterError CLUSTER_KEYSPACE, CLUSTER_LIMIT, CLUSTER_SETTINGS: nothing was asked
+ * Runs a request on the registers of a linearizable keyspace.
+ * @throws ClusterError CLUSTER_KEYSPACE, CLUSTER_LIMIT or CLUSTER_SETTINGS, before anything is sent
  */
-function askRegisters(
+function runOnRegisters(
   message: ClientMessage,
   keyspace: Keyspace,
   registers: Registers,
 ): ReturnType<Registers["get"]> {
   if (message.kind === Kind.scan || message.kind === Kind.getMany) {
-    const text = `keyspace ${keyspace.name} is linearizable, key by key: get one key at a time`;
+    const text =
+      `scans and multi-key reads are not supported on linearizable keyspace ${keyspace.name}; ` +
+      "get one key at a time";
     throw new ClusterError("CLUSTER_KEYSPACE", text);
   }
   const { key, timeoutMs } = message;
@@ -334,7 +384,7 @@ function askRegisters(
   return registers.compareAndSet(key, message.expected, value, id, timeoutMs, message);
 }
 
-function contextOf(bytes: Uint8Array | undefined): Context | undefined {
+function decodeOptionalContext(bytes: Uint8Array | undefined): Context | undefined {
   return bytes === undefined ? undefined : decodeContext(bytes);
 }
 
@@ -343,41 +393,44 @@ const KEYS_MAX = 10_000;
 
 function checkKeyCount(keys: number): void {
   if (keys <= KEYS_MAX) return;
-  const text = `${keys} keys in one request: ask for up to ${KEYS_MAX} at a time`;
+  const text = `a request may have at most ${KEYS_MAX} keys, got ${keys}; split the request`;
   throw new ClusterError("CLUSTER_LIMIT", text);
 }
 
 function checkKey({ name, keyBytesMax: max }: Keyspace, key: Uint8Array): void {
   if (key.length <= max) return;
-  const text = `a key of ${key.length} bytes: keyspace ${name} takes up to ${max}`;
+  const text = `a key in keyspace ${name} must be at most ${max} bytes, got ${key.length}`;
   throw new ClusterError("CLUSTER_LIMIT", text);
 }
 
 function checkValue({ name, valueBytesMax: max }: Keyspace, value: Uint8Array): void {
   if (value.length <= max) return;
-  const text = `a value of ${value.length} bytes: keyspace ${name} takes up to ${max}`;
+  const text = `a value in keyspace ${name} must be at most ${max} bytes, got ${value.length}`;
   throw new ClusterError("CLUSTER_LIMIT", text);
 }
 
-/** The message tells how much time is left for this try and all later ones together. */
+/** Validates a put. Its `timeoutMs` is the time left for this attempt and all retries together. */
 function checkPut(
-  { keyspace, triesMaxMs }: Pick<LocalKeyspace, "keyspace" | "triesMaxMs">,
+  { keyspace, retryWindowMs }: Pick<LocalKeyspace, "keyspace" | "retryWindowMs">,
   { key, value, timeoutMs }: PutMessage,
 ): void {
   checkKey(keyspace, key);
   if (value !== undefined) checkValue(keyspace, value);
-  if (timeoutMs <= triesMaxMs) return;
+  if (timeoutMs <= retryWindowMs) return;
   const text =
-    `${timeoutMs} ms for a write: keyspace ${keyspace.name} takes up to ${triesMaxMs}, half of ` +
-    "the graceMs after which deletes are forgotten; give it less time, or all nodes more graceMs";
+    `the write timeout in keyspace ${keyspace.name} must be at most ${retryWindowMs} ms (half ` +
+    `of graceMs, after which tombstones are removed), got ${timeoutMs} ms; lower the ` +
+    "timeout, or raise graceMs on all nodes";
   throw new ClusterError("CLUSTER_SETTINGS", text);
 }
 
-/** A linearizable keyspace always gives more than any level promises, so it accepts none. */
+/**
+ * A linearizable keyspace guarantees more than any consistency level, so it does not accept one.
+ */
 function checkNoLevel(name: string, { level, count, primaries }: Consistency): void {
   if (level === undefined && count === undefined && primaries === undefined) return;
   const given = level ?? `R or W ${count ?? ""}, PR or PW ${primaries ?? ""}`;
-  const text = `keyspace ${name} is linearizable and takes no level: leave out ${given}`;
+  const text = `linearizable keyspace ${name} does not accept a consistency level; remove ${given}`;
   throw new ClusterError("CLUSTER_SETTINGS", text);
 }
 
@@ -389,59 +442,66 @@ function asClusterError(error: unknown): ClusterError {
   throw error;
 }
 
-const NOBODY: AnsweredBy = { primaries: [], fallbacks: [], dcs: [] };
+const NO_RESPONDERS: AnsweredBy = { primaries: [], fallbacks: [], dcs: [] };
 
-/** Does step 5. */
-export class Answers {
+/** Builds responses and sends them to clients (step 5). */
+export class ClientResponder {
   readonly #node: Pick<NodeContext, "send">;
 
   constructor(self: Pick<NodeContext, "send">) {
     this.#node = self;
   }
 
-  read(request: ReadRequest, versions: Uint8Array | undefined): void {
+  sendReadResult(request: ReadRequest, versions: Uint8Array | undefined): void {
     const { from, attempt } = request.parts;
-    this.#send(from, attempt, request.answeredBy(), foundIn(request.local.policy, versions));
+    this.#send(
+      from,
+      attempt,
+      request.answeredBy(),
+      extractValuesAndContext(request.local.policy, versions),
+    );
   }
 
-  written(request: WriteRequest, versions: Uint8Array): void {
+  sendWriteResult(request: WriteRequest, versions: Uint8Array): void {
     const { from, attempt, wantsValues } = request.parts;
-    const found = wantsValues ? foundIn(request.local.policy, versions) : NOTHING;
+    const found = wantsValues
+      ? extractValuesAndContext(request.local.policy, versions)
+      : NO_VALUES_FOUND;
     this.#send(from, attempt, request.answeredBy(), found);
   }
 
-  fail(to: Asker, message: ClientMessage, error: ClusterError): void {
+  fail(to: Requester, message: ClientMessage, error: ClusterError): void {
     if (message.kind === Kind.getMany || message.kind === Kind.scan) {
       const { attempt } = message;
       const kind = Kind.manyAnswer;
       const entries: never[] = [];
-      const told = toldOf(error);
-      const answeredBy = NOBODY;
-      this.send(to, { kind, attempt, error: told, answeredBy, entries, next: undefined });
+      const wireError = toWireError(error);
+      const answeredBy = NO_RESPONDERS;
+      this.send(to, { kind, attempt, error: wireError, answeredBy, entries, next: undefined });
       return;
     }
     this.failAttempt(to, message.attempt, error);
   }
 
   failAttempt(
-    to: Asker,
+    to: Requester,
     attempt: number,
     error: ClusterError,
-    answeredBy: AnsweredBy = NOBODY,
+    answeredBy: AnsweredBy = NO_RESPONDERS,
   ): void {
-    this.#send(to, attempt, answeredBy, NOTHING, toldOf(error));
+    this.#send(to, attempt, answeredBy, NO_VALUES_FOUND, toWireError(error));
   }
 
-  send(to: Asker, answer: ClientAnswer): void {
+  send(to: Requester, answer: ClientAnswer): void {
     if (typeof to === "string") this.#node.send(to, answer);
     else to(answer);
   }
 
   #send(
-    to: Asker,
+    to: Requester,
     attempt: number,
     answeredBy: AnsweredBy,
-    { values, context }: Found,
+    { values, context }: FoundValues,
     error?: AnswerMessage["error"],
   ): void {
     const kind = Kind.answer;
@@ -450,30 +510,33 @@ export class Answers {
   }
 }
 
-function toldOf({ code, message, fate }: ClusterError): NonNullable<AnswerMessage["error"]> {
+/** An error's `fate` states whether the request may have taken effect. */
+function toWireError({ code, message, fate }: ClusterError): NonNullable<AnswerMessage["error"]> {
   return { code, text: message, fate };
 }
 
-/** The maximum bytes of values in one message between processes, which leaves room for the keys. */
+/**
+ * The maximum size of the values in one message between processes. The rest is reserved for keys.
+ */
 const VALUES_BYTES_MAX = 224 * 1024 * 1024;
 
 /**
- * Collects the answer to a request for several keys. Each key is read by itself, and one read that
- * fails does not fail the others. Only if the ring changed meanwhile, the whole request is refused,
- * so that the client asks for all keys again.
+ * Collects the response to a multi-key read. Each key is read separately, and a failed read does
+ * not fail the other reads. The exception is a ring change during the request: then the entire
+ * request fails, so that the client retries all keys.
  */
-export class GetMany implements ReadListener {
+export class MultiGetCollector implements ReadListener {
   readonly #entries: (ManyEntry | undefined)[];
-  readonly #onDone: (many: GetMany) => void;
+  readonly #onDone: (collector: MultiGetCollector) => void;
   readonly #primaries = new Set<string>();
   readonly #fallbacks = new Set<string>();
   #dcs = NO_DCS;
-  #waiting: number;
+  #pendingReads: number;
   #valuesBytes = 0;
 
-  constructor(keys: readonly Uint8Array[], onDone: (many: GetMany) => void) {
+  constructor(keys: readonly Uint8Array[], onDone: (collector: MultiGetCollector) => void) {
     this.#entries = keys.map(() => undefined);
-    this.#waiting = keys.length;
+    this.#pendingReads = keys.length;
     this.#onDone = onDone;
   }
 
@@ -484,11 +547,12 @@ export class GetMany implements ReadListener {
     for (const node of primaries) this.#primaries.add(node);
     for (const node of fallbacks) this.#fallbacks.add(node);
     for (const dc of dcs) this.#dcs = withDc(this.#dcs, dc);
-    const found = foundIn(request.local.policy, versions);
+    const found = extractValuesAndContext(request.local.policy, versions);
     const bytes = found.values.reduce((sum, { length }) => sum + length, 0);
     if (this.#valuesBytes + bytes > VALUES_BYTES_MAX) {
-      const text = "its value does not fit into one answer with the others: ask for fewer keys";
-      this.#settle(attempt, { ...NOTHING, key, error: { code: "CLUSTER_LIMIT", text } });
+      const text =
+        "the value does not fit into one response with the other values; request fewer keys";
+      this.#settle(attempt, { ...NO_VALUES_FOUND, key, error: { code: "CLUSTER_LIMIT", text } });
       return;
     }
     this.#valuesBytes += bytes;
@@ -496,10 +560,10 @@ export class GetMany implements ReadListener {
   }
 
   readFailed({ parts: { key, attempt } }: ReadRequest, { code, message }: ClusterError): void {
-    this.#settle(attempt, { ...NOTHING, key, error: { code, text: message } });
+    this.#settle(attempt, { ...NO_VALUES_FOUND, key, error: { code, text: message } });
   }
 
-  answer(attempt: number): ManyAnswerMessage {
+  createResponse(attempt: number): ManyAnswerMessage {
     const [primaries, fallbacks] = [[...this.#primaries], [...this.#fallbacks]];
     const stale = this.#entries.find((entry) => entry?.error?.code === "CLUSTER_EPOCH");
     return {
@@ -514,6 +578,6 @@ export class GetMany implements ReadListener {
 
   #settle(index: number, entry: ManyEntry): void {
     this.#entries[index] = entry;
-    if (--this.#waiting === 0) this.#onDone(this);
+    if (--this.#pendingReads === 0) this.#onDone(this);
   }
 }

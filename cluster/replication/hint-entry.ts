@@ -1,11 +1,12 @@
-// How a hint is stored:
+// The storage format of a hint, as one entry of the hint engine:
 //
-//   target keyspace key = since copy
+//   name  := target keyspace key
+//   value := sinceMs copyBytes
 //
-//   since   when the key was first kept for the target, in ms since 1970 by the clock on the wall
-//   copy    how many bytes of versions this node holds on account of it
+//   sinceMs     when the key was first hinted for the target, in wall-clock ms since 1970
+//   copyBytes   the size of the versions that this node stores only for the sake of the hint
 
-import { messageError } from "../errors.ts";
+import { createMessageError } from "../errors.ts";
 import type { NodeId } from "../runtime.ts";
 import { ByteReader, ByteWriter, NODE_BYTES_MAX } from "../wire/bytes.ts";
 
@@ -26,9 +27,9 @@ export function encodeHintName({ target, keyspace, key }: Hint): Uint8Array {
   return writer.take();
 }
 
-/** Decodes a copy of the name. @throws ClusterError CLUSTER_MESSAGE */
+/** Decodes a hint's name. The returned key is a copy. @throws ClusterError CLUSTER_MESSAGE */
 export function decodeHintName(name: Uint8Array): Hint {
-  const reader = new ByteReader(name, 0, messageError);
+  const reader = new ByteReader(name, 0, createMessageError);
   const target = reader.node();
   const keyspace = reader.node();
   return { target, keyspace, key: name.slice(reader.at) };
@@ -43,6 +44,6 @@ export function encodeHint(sinceMs: number, copyBytes: number): Uint8Array {
 
 /** @throws ClusterError CLUSTER_MESSAGE */
 export function decodeHint(value: Uint8Array): { sinceMs: number; copyBytes: number } {
-  const reader = new ByteReader(value, 0, messageError);
+  const reader = new ByteReader(value, 0, createMessageError);
   return { sinceMs: reader.number(), copyBytes: reader.number() };
 }

@@ -1,33 +1,36 @@
-// Hinted handoff: the keys that a node keeps for unreachable replicas until they have them. A hint
-// has only the name of the key. The versions are in the node's own store of the keyspace, so the
-// newest ones are handed back (hand-back.ts).
+// Hinted handoff: records the keys whose writes an unreachable replica has missed, until that
+// replica has received them. A hint contains only the key. The versions are in this node's own
+// store for the keyspace, so the newest versions are the ones that get delivered
+// (hint-delivery.ts).
 //
-// Each hint is an entry of a separate engine (hint-entry.ts), and is also in memory, in the order
-// of age.
+// Each hint is an entry in a separate engine (hint-entry.ts), and is also held in memory, ordered
+// by age.
 //
 // Invariants:
-//  I1. A hint and its versions are durable before `keep` resolves: only then may the write count
-//      for the primary.
-//  I2. A hint is removed only after its target has acknowledged the versions of the time when it
-//      was last kept, or later ones. For that each time has a number, which the removal must match.
-//  I3. No new key is kept for a node beyond its limits, unless the ring has changed.
+//  I1. A hint and its versions are durable before `add` resolves. Only then may the write count on
+//      behalf of the primary.
+//  I2. A hint is removed only after its target has acknowledged versions at least as new as those
+//      at the time the hint was last stored. To ensure this, a hint gets a new sequence number each
+//      time it is stored, and a removal must match that number.
+//  I3. No hint for a new key is stored once the target's limits are reached, unless the ring has
+//      changed.
 
 import type { Engine, MaybePromise } from "../../engines/engine.ts";
 import { EngineError } from "../../engines/errors.ts";
 import { ClusterError } from "../errors.ts";
 import type { NodeClock, NodeId, NodeProbes } from "../runtime.ts";
 import {
-  addAccounts,
+  addHintCounters,
   Backlog,
-  type HintAccount,
-  type HintEnd,
+  type HintCounters,
+  type HintOutcome,
   type HintsEvent,
-  type KeptHint,
-  NO_HINTS,
+  type StoredHint,
+  ZERO_HINT_COUNTERS,
 } from "./backlog.ts";
 import { decodeHint, decodeHintName, encodeHint, encodeHintName, type Hint } from "./hint-entry.ts";
 
-export interface HintStoreParts {
+export interface HintStoreDeps {
   readonly engine: Engine;
   readonly clock: NodeClock;
   readonly probes: NodeProbes;
@@ -35,29 +38,29 @@ export interface HintStoreParts {
   readonly observer?: HintObserver | undefined;
 }
 
-/** A hint as it was when it was last kept. */
-export interface WaitingHint extends Hint {
+/** A snapshot of a pending hint, as it was when it was last stored. */
+export interface PendingHint extends Hint {
   readonly copyBytes: number;
-  readonly addition: number;
-  /** Whether it has waited for longer than the window. */
+  readonly sequence: number;
+  /** Whether the hint is older than the hint window (`HintLimits.windowMs`). */
   readonly isOverdue: boolean;
 }
 
 export class HintStore {
-  /** Pending hints are still handed back, but no new ones are kept. */
+  /** If true, pending hints are still delivered, but new hints are rejected. */
   isClosed = false;
-  readonly #parts: HintStoreParts;
-  /** Hints by target; a target stays here after its last hint. */
+  readonly #deps: HintStoreDeps;
+  /** The hints by target. A target's entry remains after its last hint is removed. */
   readonly #backlogs = new Map<NodeId, Backlog>();
-  #additions = 0;
+  #lastSequence = 0;
 
-  constructor(parts: HintStoreParts) {
-    this.#parts = parts;
+  constructor(deps: HintStoreDeps) {
+    this.#deps = deps;
   }
 
-  /** Loads the hints of an earlier run. Throws EngineError, and then has those read before. */
+  /** Loads the hints from disk. After an EngineError, the hints read so far remain loaded. */
   async load(): Promise<void> {
-    const { engine, observer } = this.#parts;
+    const { engine, observer } = this.#deps;
     const cursor = engine.scan({});
     try {
       for (;;) {
@@ -66,7 +69,12 @@ export class HintStore {
         for (let i = 0; i < chunk.count; i++) {
           const hint = decodeHintName(chunk.key(i));
           const { sinceMs, copyBytes } = decodeHint(chunk.value(i));
-          this.#backlogOf(hint.target).add(textOf(hint), sinceMs, copyBytes, ++this.#additions);
+          this.#getBacklog(hint.target).add(
+            formatHintKey(hint),
+            sinceMs,
+            copyBytes,
+            ++this.#lastSequence,
+          );
           observer?.found(hint);
         }
       }
@@ -77,22 +85,23 @@ export class HintStore {
   }
 
   /**
-   * Writes all known hints to a new engine, since the first was damaged. Those that it cannot store
-   * are handed back all the same, unless the node stops before.
+   * Writes all in-memory hints to a new engine, after the previous one was found corrupt. Hints
+   * that cannot be written are still delivered, unless the node stops first.
    */
   async restore(): Promise<void> {
-    const { engine, probes } = this.#parts;
+    const { engine, probes } = this.#deps;
     try {
       for (const [target, backlog] of this.#backlogs) {
         for (const [text, { sinceMs, copyBytes }] of backlog.entries()) {
           await engine.put(
-            encodeHintName({ target, ...keyOf(text) }),
+            encodeHintName({ target, ...parseHintKey(text) }),
             encodeHint(sinceMs, copyBytes),
           );
         }
       }
     } catch (error) {
       if (!(error instanceof EngineError)) throw error;
+      // Counts the failed attempts to restore the hints to a new engine.
       probes.mark("hints could not be written again");
     }
   }
@@ -102,118 +111,120 @@ export class HintStore {
     return [...this.#backlogs].filter(([, { size }]) => size > 0).map(([target]) => target);
   }
 
-  account(): HintAccount {
-    let sum = NO_HINTS;
-    for (const { account } of this.#backlogs.values()) sum = addAccounts(sum, account);
+  sumCounters(): HintCounters {
+    let sum = ZERO_HINT_COUNTERS;
+    for (const { counters } of this.#backlogs.values()) sum = addHintCounters(sum, counters);
     return sum;
   }
 
   /** Returns one event for each target whose hints have changed since the last call. */
-  news(): HintsEvent[] {
-    const atMs = this.#parts.clock.nowMs();
-    const news: HintsEvent[] = [];
+  takeEvents(): HintsEvent[] {
+    const atMs = this.#deps.clock.nowMs();
+    const events: HintsEvent[] = [];
     for (const [node, backlog] of this.#backlogs) {
-      const since = backlog.news();
-      if (since !== undefined) news.push({ kind: "hints", atMs, node, ...since });
+      const changes = backlog.takeChanges();
+      if (changes !== undefined) events.push({ kind: "hints", atMs, node, ...changes });
     }
-    return news;
+    return events;
   }
 
   /**
-   * Returns whether the hint may be kept: this node stays on the ring, and has room for it (I3).
-   * Otherwise the refusal is counted.
+   * Returns whether the hint may be stored: this node is staying on the ring, and the target's
+   * limits allow it (I3). A refusal due to the limits is counted.
    */
   admits(hint: Hint, copyBytes: number): boolean {
     if (this.isClosed) return false;
-    const { limits, probes } = this.#parts;
-    const backlog = this.#backlogOf(hint.target);
-    const key = textOf(hint);
+    const { limits, probes } = this.#deps;
+    const backlog = this.#getBacklog(hint.target);
+    const key = formatHintKey(hint);
     if (backlog.get(key) !== undefined || probes.isPlanted("hints-unbounded")) return true;
-    const bytes = backlog.bytes + backlog.bytesOf(key, copyBytes);
+    const bytes = backlog.bytes + backlog.computeHintBytes(key, copyBytes);
     if (backlog.size < limits.countMax && bytes <= limits.bytesMax) return true;
-    backlog.refuse();
+    backlog.countRefusal();
     probes.mark("a hint was refused");
     return false;
   }
 
   /**
-   * Keeps a hint while `store` stores its versions. Resolves when both are durable (I1). Rejects
-   * with the error of either; a hint that is left then does no harm.
+   * Stores a hint while the `store` callback stores its versions. Resolves when both are durable
+   * (I1). Rejects if either fails; a hint that is left behind in that case is harmless.
    *
-   * @param copyBytes the size of versions that this node would not hold otherwise
+   * @param copyBytes the size of the versions that this node would not hold without the hint
    */
-  async keep<T>(hint: Hint, copyBytes: number, store: () => MaybePromise<T>): Promise<T> {
-    const { engine, clock, observer } = this.#parts;
+  async add<T>(hint: Hint, copyBytes: number, store: () => MaybePromise<T>): Promise<T> {
+    const { engine, clock, observer } = this.#deps;
     const nowMs = Math.max(0, Math.floor(clock.wallMs()));
-    const backlog = this.#backlogOf(hint.target);
-    const kept = backlog.add(textOf(hint), nowMs, copyBytes, ++this.#additions);
-    kept.writes++;
+    const backlog = this.#getBacklog(hint.target);
+    const entry = backlog.add(formatHintKey(hint), nowMs, copyBytes, ++this.#lastSequence);
+    entry.writes++;
     const put = async (): Promise<void> =>
-      engine.put(encodeHintName(hint), encodeHint(kept.sinceMs, copyBytes));
+      engine.put(encodeHintName(hint), encodeHint(entry.sinceMs, copyBytes));
     try {
       const [stored] = await Promise.all([(async () => store())(), put()]);
       observer?.kept(hint);
       return stored;
     } finally {
-      kept.writes--;
+      entry.writes--;
     }
   }
 
   /**
-   * Returns the hints of a node, the oldest first, without those whose versions are still being
-   * stored. Hints may be added and removed during the iteration.
+   * Iterates over the hints for a node, oldest first. Yields undefined in place of a hint whose
+   * versions are still being stored. Hints may be added and removed during the iteration.
    */
-  *waiting(target: NodeId): Generator<WaitingHint | undefined, void, undefined> {
-    for (const [text, kept] of this.#backlogOf(target).entries()) {
-      const { addition, copyBytes, writes } = kept;
-      const isOverdue = this.#isOver(kept);
-      yield writes > 0 ? undefined : { target, ...keyOf(text), addition, copyBytes, isOverdue };
+  *iteratePending(target: NodeId): Generator<PendingHint | undefined, void, undefined> {
+    for (const [text, entry] of this.#getBacklog(target).entries()) {
+      const { sequence, copyBytes, writes } = entry;
+      const isOverdue = this.#isPastWindow(entry);
+      yield writes > 0
+        ? undefined
+        : { target, ...parseHintKey(text), sequence, copyBytes, isOverdue };
     }
   }
 
   hasAny(target: NodeId): boolean {
-    return this.#backlogOf(target).size > 0;
+    return this.#getBacklog(target).size > 0;
   }
 
-  /** Whether a hint of the node has waited for longer than the window. */
+  /** Whether any hint for the node is older than the hint window. */
   isOverdue(target: NodeId): boolean {
-    const { sinceMs } = this.#backlogOf(target);
-    return sinceMs !== undefined && this.#isOver({ sinceMs });
+    const { sinceMs } = this.#getBacklog(target);
+    return sinceMs !== undefined && this.#isPastWindow({ sinceMs });
   }
 
-  /** Whether there is a hint of the key for any node. */
-  isKept(hint: Pick<Hint, "keyspace" | "key">): boolean {
-    const key = textOf(hint);
+  /** Whether the key has a hint for any target. */
+  hasHintForKey(hint: Pick<Hint, "keyspace" | "key">): boolean {
+    const key = formatHintKey(hint);
     for (const backlog of this.#backlogs.values()) if (backlog.get(key) !== undefined) return true;
     return false;
   }
 
   /**
-   * Ends the hint in memory, unless it was kept again since (I2); returns whether it did. A later
-   * run finds it again until `erase` is done.
+   * Removes the hint from memory, unless it has been stored again since (I2), and returns whether
+   * it was removed. Until `erase` has completed, a restart would load the hint again.
    */
-  end(hint: WaitingHint, end: HintEnd): boolean {
-    const backlog = this.#backlogOf(hint.target);
-    const key = textOf(hint);
-    if (backlog.get(key)?.addition !== hint.addition) return false;
-    backlog.remove(key, end);
-    this.#parts.observer?.removed(hint, end);
+  remove(hint: PendingHint, outcome: HintOutcome): boolean {
+    const backlog = this.#getBacklog(hint.target);
+    const key = formatHintKey(hint);
+    if (backlog.get(key)?.sequence !== hint.sequence) return false;
+    backlog.remove(key, outcome);
+    this.#deps.observer?.removed(hint, outcome);
     return true;
   }
 
-  /** Deletes an ended hint from disk, unless it was kept again. Throws EngineError. */
+  /** Deletes a removed hint from disk, unless it has been stored again. Throws EngineError. */
   erase(hint: Hint): MaybePromise<void> {
-    if (this.#backlogOf(hint.target).get(textOf(hint)) !== undefined) return undefined;
-    return this.#parts.engine.delete(encodeHintName(hint));
+    if (this.#getBacklog(hint.target).get(formatHintKey(hint)) !== undefined) return undefined;
+    return this.#deps.engine.delete(encodeHintName(hint));
   }
 
-  #isOver({ sinceMs }: Pick<KeptHint, "sinceMs">): boolean {
-    const { clock, limits, probes } = this.#parts;
-    const share = probes.isPlanted("hints-expire-early") ? 0.5 : 1;
-    return clock.wallMs() - sinceMs > limits.windowMs * share;
+  #isPastWindow({ sinceMs }: Pick<StoredHint, "sinceMs">): boolean {
+    const { clock, limits, probes } = this.#deps;
+    const fraction = probes.isPlanted("hints-expire-early") ? 0.5 : 1;
+    return clock.wallMs() - sinceMs > limits.windowMs * fraction;
   }
 
-  #backlogOf(target: NodeId): Backlog {
+  #getBacklog(target: NodeId): Backlog {
     let backlog = this.#backlogs.get(target);
     if (backlog === undefined) {
       backlog = new Backlog(target);
@@ -223,13 +234,15 @@ export class HintStore {
   }
 }
 
-/** The limits of the hints for each other node. */
+/** The limits on hints, which apply to each target node separately. */
 export interface HintLimits {
-  /** The maximum number of keys for one node; each takes some 150 bytes of memory. */
+  /** The maximum number of hinted keys. Each takes about 150 bytes of memory. */
   readonly countMax: number;
-  /** The maximum size of their names and versions, in bytes. */
+  /**
+   * The maximum total size of the hints' names (target, keyspace and key) and versions, in bytes.
+   */
   readonly bytesMax: number;
-  /** After this time, in ms, a hint goes to the other owners of its key. */
+  /** The hint window in ms. After it, a hinted write is sent to the key's other owners instead. */
   readonly windowMs: number;
 }
 
@@ -239,34 +252,34 @@ const DEFAULTS: HintLimits = {
   windowMs: 3 * 3_600_000,
 };
 
-/** Checks the limits and adds the defaults. @throws ClusterError CLUSTER_SETTINGS */
-export function hintLimitsOf(settings: Partial<HintLimits> = {}): HintLimits {
+/** Validates the limits and fills in the defaults. @throws ClusterError CLUSTER_SETTINGS */
+export function resolveHintLimits(settings: Partial<HintLimits> = {}): HintLimits {
   const limits = { ...DEFAULTS, ...settings };
   for (const [name, value] of Object.entries(limits)) {
     if (Number.isInteger(value) && value >= 0) continue;
-    const message = `hints: ${name} is ${value}: give an integer from 0`;
+    const message = `hints: ${name} must be a non-negative integer, got ${value}`;
     throw new ClusterError("CLUSTER_SETTINGS", message);
   }
   return limits;
 }
 
-/** Observes each hint, so that judges can check the counters. */
+/** Observes each hint, so that simulation checkers can verify the counters. */
 export interface HintObserver {
-  /** An earlier run of the node had left the hint. */
+  /** Called for a hint that was loaded from disk at startup. */
   found(hint: Hint): void;
-  /** The hint and its versions are durable. */
+  /** Called when the hint and its versions are durable. */
   kept(hint: Hint): void;
-  /** The hint was removed. */
-  removed(hint: Hint, end: HintEnd): void;
+  /** Called when the hint has been removed. */
+  removed(hint: Hint, end: HintOutcome): void;
 }
 
-/** Returns the keyspace and the key as text, without the target. */
-function textOf({ keyspace, key }: Pick<Hint, "keyspace" | "key">): string {
+/** Formats the keyspace and the key as a map key, without the target. */
+function formatHintKey({ keyspace, key }: Pick<Hint, "keyspace" | "key">): string {
   return `${keyspace}/${Buffer.from(key.buffer, key.byteOffset, key.length).toString("latin1")}`;
 }
 
-/** The reverse of `textOf`: the name of a keyspace has no "/". */
-function keyOf(text: string): Omit<Hint, "target"> {
+/** The inverse of `formatHintKey`. It relies on keyspace names not containing "/". */
+function parseHintKey(text: string): Omit<Hint, "target"> {
   const end = text.indexOf("/");
   return { keyspace: text.slice(0, end), key: Buffer.from(text.slice(end + 1), "latin1") };
 }

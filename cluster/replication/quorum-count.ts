@@ -1,23 +1,25 @@
-// Determines how many replicas must answer a request (`needOf`), and whether those that have are
-// enough (`QuorumCount`).
+// Determines how many replicas must respond to a request (`computeQuorumRequirement`), and whether
+// those that have responded are enough (`QuorumCount`).
 //
-// Steps of `needOf`; levels count as Cassandra's ConsistencyLevel, numbers as Riak's R and W:
-//  1. Convert a level or a count to a number of nodes over all data centres, or one per data
-//     centre.
+// Levels follow Cassandra's ConsistencyLevel, and numbers follow Riak's R and W. A requirement is
+// computed in three steps:
+//  1. Convert the level or count to a number of nodes, either in total or per data centre.
 //  2. Add PR or PW. It may exceed the count; both must be met.
 //  3. For a write, add the number of pending nodes in the same scope (CASSANDRA-833), so that
-//     enough of the current replicas answer. This includes PW, but not ANY, which needs no replica.
+//     enough of the current replicas respond. This applies to PW too, but not to ANY, which
+//     requires no replica.
 //
-// Answers are counted as in Riak's put and get (riak_kv_put_core, riak_kv_get_core), with
+// Responses are counted as in Riak's put and get (riak_kv_put_core, riak_kv_get_core), with
 // Cassandra's counts per data centre. Invariants:
-//  I1. Only the first verdict of a contact counts.
-//  I2. `nodes` and counts per data centre count different nodes in any role; `primaries` counts
-//      different nodes that were asked as primaries.
-//  I3. The state is `impossible` as soon as the missing answers could not suffice, and changes back
-//      only if a contact is added. `met` is final.
+//  I1. Only the first result (success or failure) of each contact counts.
+//  I2. `nodes` and the counts per data centre count distinct nodes in any role; `primaries` counts
+//      distinct nodes that were contacted as primaries.
+//  I3. The state becomes `impossible` as soon as the outstanding responses can no longer suffice,
+//      and changes back only if a contact is added. `met` is final.
 //
-// Hot: every request comes here. A plain level or count always gives the same `QuorumNeed` object.
-// Verdicts are bits by contact; a request has few, so that counting is a loop over them.
+// Hot path: every request passes through here. A plain level or count always yields the same
+// `QuorumRequirement` object. Results are bit masks indexed by contact; a request has few contacts,
+// so counting is a simple loop over them.
 
 import assert from "node:assert";
 import { ClusterError, type ClusterErrorCode } from "../errors.ts";
@@ -30,174 +32,210 @@ import {
   type Contact,
   LEVELS,
   type Level,
-  type QuorumNeed,
+  type QuorumRequirement,
 } from "./consistency.ts";
 import type { Topology } from "./topology.ts";
 
-/** The request's keyspace, coordinator and kind. */
-interface NeedContext {
+/** The keyspace, coordinator and operation of a request. */
+interface RequirementContext {
   readonly keyspace: Keyspace;
   /** The topology of this keyspace. */
   readonly topology: Topology;
   /** The data centre of the coordinator. */
   readonly localDc: string;
   readonly operation: "read" | "write";
-  /** The pending nodes of the key. */
+  /**
+   * The pending nodes of the key: future replicas, which receive its writes during a ring change.
+   */
   readonly pending: readonly Contact[];
 }
 
-/** Caches needs by topology and data centre: first those of LEVELS, then those of counts. */
-const memos = new WeakMap<Topology, Map<string, (QuorumNeed | undefined)[]>>();
+/**
+ * Caches requirements by topology and data centre. Each array is indexed by LEVELS, then by count.
+ */
+const caches = new WeakMap<Topology, Map<string, (QuorumRequirement | undefined)[]>>();
 
-/** The default is QUORUM. @throws ClusterError CLUSTER_SETTINGS for a need that cannot be met */
-export function needOf(consistency: Consistency, of: NeedContext): QuorumNeed {
-  assert(of.keyspace === of.topology.keyspace, "a need is counted on the keyspace's own topology");
+/**
+ * Returns the responses that a request requires. The default level is QUORUM.
+ * @throws ClusterError CLUSTER_SETTINGS if the requirement can never be met
+ */
+export function computeQuorumRequirement(
+  consistency: Consistency,
+  context: RequirementContext,
+): QuorumRequirement {
+  assert(
+    context.keyspace === context.topology.keyspace,
+    "the topology must belong to the keyspace",
+  );
   const { level, count, primaries } = consistency;
   if (level !== undefined && count !== undefined) {
-    throw refusal(`level ${level} and ${letterOf(of)} ${count} together: give one of them`);
+    throw createSettingsError(
+      `level ${level} cannot be combined with ` +
+        `${getQuorumLetter(context)} ${count}; use only one of them`,
+    );
   }
-  let need = count === undefined ? levelNeed(level ?? "QUORUM", of) : countNeed(count, of);
+  let requirement =
+    count === undefined
+      ? getLevelRequirement(level ?? "QUORUM", context)
+      : getCountRequirement(count, context);
   if (primaries !== undefined && primaries !== 0) {
-    checkCount(`P${letterOf(of)}`, primaries, 0, of);
-    need = { nodes: need.nodes, primaries, perDc: need.perDc };
+    checkCount(`P${getQuorumLetter(context)}`, primaries, 0, context);
+    requirement = { nodes: requirement.nodes, primaries, perDc: requirement.perDc };
   }
-  if (of.operation === "read" || of.pending.length === 0) return need;
-  return raise(need, of.pending);
+  if (context.operation === "read" || context.pending.length === 0) return requirement;
+  return addPendingNodes(requirement, context.pending);
 }
 
-function levelNeed(level: Level, of: NeedContext): QuorumNeed {
-  const place = LEVELS.indexOf(level);
-  if (place < 0) {
-    throw refusal(`there is no level ${JSON.stringify(level)}: give one of ${LEVELS.join(", ")}`);
+function getLevelRequirement(level: Level, context: RequirementContext): QuorumRequirement {
+  const index = LEVELS.indexOf(level);
+  if (index < 0) {
+    throw createSettingsError(
+      `unknown level ${JSON.stringify(level)}; use one of ${LEVELS.join(", ")}`,
+    );
   }
-  if (level === "ANY" && of.operation === "read") {
-    throw refusal("level ANY is for writes alone: a read needs ONE at least");
+  if (level === "ANY" && context.operation === "read") {
+    throw createSettingsError("level ANY is valid only for writes; use ONE or higher for a read");
   }
-  const memo = memoOf(of);
-  return (memo[place] ??= makeLevelNeed(level, of));
+  const cache = getCache(context);
+  return (cache[index] ??= createLevelRequirement(level, context));
 }
 
-function countNeed(count: number, of: NeedContext): QuorumNeed {
-  checkCount(letterOf(of), count, 1, of);
-  const memo = memoOf(of);
-  return (memo[LEVELS.length + count] ??= nodes(count));
+function getCountRequirement(count: number, context: RequirementContext): QuorumRequirement {
+  checkCount(getQuorumLetter(context), count, 1, context);
+  const cache = getCache(context);
+  return (cache[LEVELS.length + count] ??= requireNodes(count));
 }
 
-function memoOf({ topology, localDc }: NeedContext): (QuorumNeed | undefined)[] {
-  let byDc = memos.get(topology);
-  if (byDc === undefined) memos.set(topology, (byDc = new Map()));
-  let memo = byDc.get(localDc);
-  if (memo === undefined) {
-    memo = new Array(LEVELS.length + 1 + topology.n).fill(undefined);
-    byDc.set(localDc, memo);
+function getCache({ topology, localDc }: RequirementContext): (QuorumRequirement | undefined)[] {
+  let byDc = caches.get(topology);
+  if (byDc === undefined) caches.set(topology, (byDc = new Map()));
+  let cache = byDc.get(localDc);
+  if (cache === undefined) {
+    cache = new Array(LEVELS.length + 1 + topology.n).fill(undefined);
+    byDc.set(localDc, cache);
   }
-  return memo;
+  return cache;
 }
 
-function makeLevelNeed(level: Level, of: NeedContext): QuorumNeed {
-  const { n } = of.topology;
+function createLevelRequirement(level: Level, context: RequirementContext): QuorumRequirement {
+  const { n } = context.topology;
   switch (level) {
     case "ANY":
-      return nodes(0);
+      return requireNodes(0);
     case "ONE":
-      return nodes(1);
+      return requireNodes(1);
     case "TWO":
-      return atMost(2, level, of);
+      return requireFixedCount(2, level, context);
     case "THREE":
-      return atMost(3, level, of);
+      return requireFixedCount(3, level, context);
     case "QUORUM":
-      return nodes(quorumOf(n));
+      return requireNodes(computeMajority(n));
     case "LOCAL_ONE":
-      localReplicas(level, of);
-      return perDc([{ dc: of.localDc, nodes: 1 }]);
+      countLocalReplicas(level, context);
+      return requirePerDc([{ dc: context.localDc, nodes: 1 }]);
     case "LOCAL_QUORUM":
-      return perDc([{ dc: of.localDc, nodes: quorumOf(localReplicas(level, of)) }]);
+      return requirePerDc([
+        { dc: context.localDc, nodes: computeMajority(countLocalReplicas(level, context)) },
+      ]);
     case "EACH_QUORUM":
-      return perDc(
-        replicated(of.keyspace).map(([dc, replicas]) => ({ dc, nodes: quorumOf(replicas) })),
+      return requirePerDc(
+        listReplicatedCentres(context.keyspace).map(([dc, replicas]) => ({
+          dc,
+          nodes: computeMajority(replicas),
+        })),
       );
     case "ALL":
-      return nodes(n);
+      return requireNodes(n);
   }
 }
 
-function quorumOf(replicas: number): number {
+function computeMajority(replicas: number): number {
   return Math.floor(replicas / 2) + 1;
 }
 
-function nodes(count: number): QuorumNeed {
+function requireNodes(count: number): QuorumRequirement {
   return { nodes: count, primaries: 0, perDc: [] };
 }
 
-function perDc(counts: QuorumNeed["perDc"]): QuorumNeed {
+function requirePerDc(counts: QuorumRequirement["perDc"]): QuorumRequirement {
   return { nodes: 0, primaries: 0, perDc: counts };
 }
 
-function atMost(count: number, level: Level, { topology, keyspace }: NeedContext): QuorumNeed {
+function requireFixedCount(
+  count: number,
+  level: Level,
+  { topology, keyspace }: RequirementContext,
+): QuorumRequirement {
   const { n } = topology;
-  if (count <= n) return nodes(count);
+  if (count <= n) return requireNodes(count);
   const name = JSON.stringify(keyspace.name);
-  throw refusal(
-    `level ${level} asks for ${count} replicas, and N is ${n} in keyspace ${name}: ` +
-      "give ONE, QUORUM or ALL, or use a keyspace with more replicas",
+  throw createSettingsError(
+    `level ${level} requires ${count} replicas, but N is ${n} in keyspace ${name}: use ONE, ` +
+      "QUORUM or ALL, or a keyspace with more replicas",
   );
 }
 
 /** Returns the number of replicas in the coordinator's data centre, at least 1. */
-function localReplicas(level: Level, { keyspace, localDc }: NeedContext): number {
-  const centres = replicated(keyspace);
+function countLocalReplicas(level: Level, { keyspace, localDc }: RequirementContext): number {
+  const centres = listReplicatedCentres(keyspace);
   const local = centres.find(([dc]) => dc === localDc);
   if (local !== undefined) return local[1];
   const others = centres.map(([dc]) => dc).join(", ");
-  throw refusal(
-    `level ${level} in data centre ${JSON.stringify(localDc)}, where keyspace ` +
-      `${JSON.stringify(keyspace.name)} has no replicas: ask a node of ${others}, or give QUORUM`,
+  throw createSettingsError(
+    `level ${level} cannot be met in data centre ${JSON.stringify(localDc)}, ` +
+      `where keyspace ${JSON.stringify(keyspace.name)} has no replicas: connect ` +
+      `to a node in ${others}, or use QUORUM`,
   );
 }
 
-function replicated({ replicas }: Keyspace): [string, number][] {
+function listReplicatedCentres({ replicas }: Keyspace): [string, number][] {
   return Object.entries(replicas).filter(([, count]) => count > 0);
 }
 
-function raise(need: QuorumNeed, pending: readonly Contact[]): QuorumNeed {
-  // PW must be met on this ring and on the next one.
-  const least = Math.max(need.nodes, need.primaries);
+function addPendingNodes(
+  requirement: QuorumRequirement,
+  pending: readonly Contact[],
+): QuorumRequirement {
+  // PW must be met on both the current ring and the next one.
+  const required = Math.max(requirement.nodes, requirement.primaries);
   return {
-    nodes: least === 0 ? 0 : least + pending.length,
-    primaries: need.primaries,
-    perDc: need.perDc.map((centre) => ({
+    nodes: required === 0 ? 0 : required + pending.length,
+    primaries: requirement.primaries,
+    perDc: requirement.perDc.map((centre) => ({
       dc: centre.dc,
       nodes: centre.nodes + pending.filter(({ dc }) => dc === centre.dc).length,
     })),
   };
 }
 
-function letterOf({ operation }: NeedContext): "R" | "W" {
+function getQuorumLetter({ operation }: RequirementContext): "R" | "W" {
   return operation === "read" ? "R" : "W";
 }
 
-function checkCount(what: string, value: number, min: number, of: NeedContext): void {
-  const { n } = of.topology;
+function checkCount(label: string, value: number, min: number, context: RequirementContext): void {
+  const { n } = context.topology;
   if (Number.isInteger(value) && value >= min && value <= n) return;
-  const name = JSON.stringify(of.keyspace.name);
-  const wrong = value > n ? `is over N ${n}` : `is no count of the ${n} replicas`;
-  throw refusal(
-    `${what} ${value} ${wrong} of keyspace ${name}: give an integer from ${min} to ${n}`,
+  const name = JSON.stringify(context.keyspace.name);
+  const problem = value > n ? `exceeds N ${n}` : `is not a valid count for the ${n} replicas`;
+  throw createSettingsError(
+    `${label} ${value} ${problem} of keyspace ${name}: use an integer from ${min} to ${n}`,
   );
 }
 
-function refusal(message: string): ClusterError {
+function createSettingsError(message: string): ClusterError {
   return new ClusterError("CLUSTER_SETTINGS", message);
 }
 
-/** Returns the need, unless a simulation has planted a bug here to test its judges. */
-export function plantedNeed(
-  need: QuorumNeed,
+/**
+ * Returns the requirement unchanged, unless a simulation has injected a bug to test its checkers.
+ */
+export function applyPlantedQuorumBugs(
+  requirement: QuorumRequirement,
   operation: "read" | "write",
   pending: readonly Contact[],
   probes: NodeProbes,
-): QuorumNeed {
-  const { nodes, primaries, perDc } = need;
+): QuorumRequirement {
+  const { nodes, primaries, perDc } = requirement;
   if (operation === "read" && nodes > 1 && probes.isPlanted("read-one-less")) {
     return { nodes: nodes - 1, primaries: Math.min(primaries, nodes - 1), perDc };
   }
@@ -205,88 +243,101 @@ export function plantedNeed(
     return { nodes: nodes - pending.length, primaries, perDc };
   }
   if (perDc.length > 1 && probes.isPlanted("each-quorum-by-sum")) {
-    return { nodes: perDc.reduce((sum, of) => sum + of.nodes, 0), primaries, perDc: [] };
+    return { nodes: perDc.reduce((sum, centre) => sum + centre.nodes, 0), primaries, perDc: [] };
   }
   if (perDc.length === 1 && probes.isPlanted("local-anywhere")) {
     return { nodes: perDc[0]!.nodes, primaries, perDc: [] };
   }
-  return need;
+  return requirement;
 }
 
-/** Returns the first contacts that can meet the need, and no more; all if they cannot. */
-export function fewest(contacts: readonly Contact[], need: QuorumNeed): Contact[] {
-  let { nodes, primaries } = need;
-  const perDc = new Map(need.perDc.map(({ dc, nodes: count }) => [dc, count]));
+/**
+ * Returns the earliest contacts that suffice for the requirement. If they cannot meet it, returns
+ * all contacts that count towards it.
+ */
+export function selectMinimalContacts(
+  contacts: readonly Contact[],
+  requirement: QuorumRequirement,
+): Contact[] {
+  let { nodes, primaries } = requirement;
+  const perDc = new Map(requirement.perDc.map(({ dc, nodes: count }) => [dc, count]));
   return contacts.filter(({ dc, role }) => {
-    const ofDc = perDc.get(dc) ?? 0;
+    const neededInDc = perDc.get(dc) ?? 0;
     const isPrimary = role === "primary";
-    if (nodes <= 0 && ofDc <= 0 && !(isPrimary && primaries > 0)) return false;
+    if (nodes <= 0 && neededInDc <= 0 && !(isPrimary && primaries > 0)) return false;
     nodes--;
     if (isPrimary) primaries--;
-    perDc.set(dc, ofDc - 1);
+    perDc.set(dc, neededInDc - 1);
     return true;
   });
 }
 
-/** Verdicts are the bits of one integer. */
+/** The results of all contacts must fit into the bits of one integer. */
 const CONTACTS_MAX = 32;
 
 export type QuorumState = "waiting" | "met" | "impossible";
 
 export class QuorumCount {
-  readonly #need: QuorumNeed;
+  readonly #requirement: QuorumRequirement;
   #contacts: readonly Contact[];
   #succeeded = 0;
   #failed = 0;
-  /** The failed contacts that are still rebuilding. */
+  /** The contacts that failed because they are still rebuilding. */
   #rebuilding = 0;
   #hasOtherRing = false;
   #state: QuorumState = "waiting";
 
-  /** @param contacts at most 32, which must not change */
-  constructor(need: QuorumNeed, contacts: readonly Contact[]) {
-    assert(contacts.length <= CONTACTS_MAX, `a request asks at most ${CONTACTS_MAX}`);
-    this.#need = need;
+  /** @param contacts at most 32; the caller must not modify the array */
+  constructor(requirement: QuorumRequirement, contacts: readonly Contact[]) {
+    assert(contacts.length <= CONTACTS_MAX, `at most ${CONTACTS_MAX} contacts are supported`);
+    this.#requirement = requirement;
     this.#contacts = contacts;
-    this.#judge();
+    this.#updateState();
   }
 
   get state(): QuorumState {
     return this.#state;
   }
 
-  /** Whether all have answered. */
+  /** Whether all contacts have succeeded or failed. */
   get isSettled(): boolean {
-    return (this.#succeeded | this.#failed) === this.#all();
+    return (this.#succeeded | this.#failed) === this.#getFullMask();
   }
 
   succeed(index: number): void {
-    if (this.#isAnswered(index)) return;
+    if (this.#hasResult(index)) return;
     this.#succeeded |= 1 << index;
-    if (this.#state === "waiting") this.#judge();
+    if (this.#state === "waiting") this.#updateState();
   }
 
   /** @param status the reason given by the contact, if any */
   fail(index: number, status: Status = Status.failed): void {
-    if (this.#isAnswered(index)) return;
+    if (this.#hasResult(index)) return;
     if (status === Status.epoch) this.#hasOtherRing = true;
     if (status === Status.rebuilding) this.#rebuilding |= 1 << index;
     this.#failed |= 1 << index;
-    if (this.#state === "waiting") this.#judge();
+    if (this.#state === "waiting") this.#updateState();
   }
 
-  /** The error when too many have failed; CLUSTER_EPOCH, for a retry, if some know another ring. */
-  failure(): { readonly code: ClusterErrorCode; readonly message: string } {
-    const what = `too many replicas failed, ${this.shortfall()}`;
+  /**
+   * Returns the error for too many failures. If some replicas have a different ring, the code is
+   * CLUSTER_EPOCH, which makes the client retry.
+   */
+  describeFailure(): { readonly code: ClusterErrorCode; readonly message: string } {
+    const responses = `successful responses from ${this.describeShortfall()}`;
+    const what = `too many replicas failed, with ${responses}`;
     if (this.#hasOtherRing) {
-      return { code: "CLUSTER_EPOCH", message: `${what}, some with another ring: ask again` };
+      return {
+        code: "CLUSTER_EPOCH",
+        message: `${what}, and some have a different ring; retry the request`,
+      };
     }
-    const advice = adviseOnRebuilds(this.rebuilding());
-    const otherwise = ": ask again if they are starting, else look at them";
+    const advice = describeRebuildingReplicas(this.rebuilding());
+    const otherwise = "; retry if the nodes are starting, or check their logs";
     return { code: "CLUSTER_QUORUM", message: `${what}${advice ?? otherwise}` };
   }
 
-  /** The nodes that refused because they are still rebuilding. */
+  /** Returns the nodes that rejected the request because they are still rebuilding. */
   rebuilding(): NodeId[] {
     const contacts = this.#contacts.filter((_, i) => (this.#rebuilding & (1 << i)) !== 0);
     return contacts.map(({ node }) => node);
@@ -295,9 +346,9 @@ export class QuorumCount {
   /** Adds another contact, and returns its index. */
   add(contact: Contact): number {
     const index = this.#contacts.length;
-    assert(index < CONTACTS_MAX, `a request asks at most ${CONTACTS_MAX}`);
+    assert(index < CONTACTS_MAX, `at most ${CONTACTS_MAX} contacts are supported`);
     this.#contacts = [...this.#contacts, contact];
-    if (this.#state === "impossible") this.#judge();
+    if (this.#state === "impossible") this.#updateState();
     return index;
   }
 
@@ -309,7 +360,7 @@ export class QuorumCount {
     return (this.#failed & (1 << index)) !== 0;
   }
 
-  /** The nodes that succeeded, each once. Pending ones are in neither list. */
+  /** Returns the distinct nodes that succeeded. Pending nodes are in neither list. */
   answeredBy(): AnsweredBy {
     const primaries: NodeId[] = [];
     const fallbacks: NodeId[] = [];
@@ -326,37 +377,37 @@ export class QuorumCount {
   }
 
   /**
-   * Says in a message what is missing: "2 of 3 nodes", "1 of 2 primaries", "dc1: 1 of 2 nodes". If
-   * both nodes and primaries are missing, it names the larger need, and primaries if both are
-   * equal. Empty when nothing is missing.
+   * Describes the unmet requirement for an error message: "2 of 3 nodes", "1 of 2 primaries" or
+   * "dc1: 1 of 2 nodes". If both nodes and primaries fall short, the larger requirement is
+   * described, or primaries if they are equal. Returns "" if the requirement is met.
    */
-  shortfall(): string {
-    return this.#missing(this.#succeeded);
+  describeShortfall(): string {
+    return this.#formatShortfall(this.#succeeded);
   }
 
-  /** Says what would be missing even if all others still answered. */
-  bestShortfall(): string {
-    return this.#missing(this.#all() & ~this.#failed);
+  /** Describes the requirement that would be unmet even if all outstanding contacts succeeded. */
+  describeBestCaseShortfall(): string {
+    return this.#formatShortfall(this.#getFullMask() & ~this.#failed);
   }
 
-  /** A new count for the same need and contacts. Contacts that failed here have failed there. */
-  again(): QuorumCount {
-    const count = new QuorumCount(this.#need, this.#contacts);
+  /** Returns a new count with the same requirement and contacts. It inherits only the failures. */
+  cloneWithFailures(): QuorumCount {
+    const count = new QuorumCount(this.#requirement, this.#contacts);
     for (let i = 0; i < this.#contacts.length; i++) if (this.hasFailed(i)) count.fail(i);
     count.#hasOtherRing = this.#hasOtherRing;
     count.#rebuilding = this.#rebuilding;
     return count;
   }
 
-  #missing(mask: number): string {
-    const { nodes, primaries, perDc } = this.#need;
-    const primariesHave = this.#countPrimaries(mask);
-    const nodesHave = this.#countNodes(mask);
-    const isNodesShort = nodesHave < nodes;
-    if (primariesHave < primaries && (primaries >= nodes || !isNodesShort)) {
-      return `${primariesHave} of ${primaries} primaries`;
+  #formatShortfall(mask: number): string {
+    const { nodes, primaries, perDc } = this.#requirement;
+    const primariesCounted = this.#countPrimaries(mask);
+    const nodesCounted = this.#countNodes(mask);
+    const isNodesShort = nodesCounted < nodes;
+    if (primariesCounted < primaries && (primaries >= nodes || !isNodesShort)) {
+      return `${primariesCounted} of ${primaries} primaries`;
     }
-    if (isNodesShort) return `${nodesHave} of ${nodes} nodes`;
+    if (isNodesShort) return `${nodesCounted} of ${nodes} nodes`;
     return perDc
       .map((centre) => ({ ...centre, have: this.#countNodes(mask, centre.dc) }))
       .filter((centre) => centre.have < centre.nodes)
@@ -364,25 +415,25 @@ export class QuorumCount {
       .join(", ");
   }
 
-  #isAnswered(index: number): boolean {
-    assert(index >= 0 && index < this.#contacts.length, "I1: a verdict is of a contact");
+  #hasResult(index: number): boolean {
+    assert(index >= 0 && index < this.#contacts.length, "I1: contact index is out of range");
     return ((this.#succeeded | this.#failed) & (1 << index)) !== 0;
   }
 
-  #all(): number {
+  #getFullMask(): number {
     const { length } = this.#contacts;
     return length === CONTACTS_MAX ? -1 : (1 << length) - 1;
   }
 
-  #judge(): void {
+  #updateState(): void {
     if (this.#suffices(this.#succeeded)) this.#state = "met";
-    else if (this.#suffices(this.#all() & ~this.#failed)) this.#state = "waiting";
+    else if (this.#suffices(this.#getFullMask() & ~this.#failed)) this.#state = "waiting";
     else this.#state = "impossible";
   }
 
   /** Whether the contacts in the mask would be enough. */
   #suffices(mask: number): boolean {
-    const { nodes, primaries, perDc } = this.#need;
+    const { nodes, primaries, perDc } = this.#requirement;
     if (nodes > 0 && this.#countNodes(mask) < nodes) return false;
     if (primaries > 0 && this.#countPrimaries(mask) < primaries) return false;
     for (let i = 0; i < perDc.length; i++) {
@@ -392,7 +443,7 @@ export class QuorumCount {
     return true;
   }
 
-  /** Counts different nodes of these contacts, in one data centre or in all (I2). */
+  /** Counts the distinct nodes in the mask, in one data centre or in all of them (I2). */
   #countNodes(mask: number, dc?: string): number {
     let count = 0;
     for (let i = 0; i < this.#contacts.length; i++) {
@@ -402,7 +453,7 @@ export class QuorumCount {
     return count;
   }
 
-  /** Counts different nodes of these contacts that were asked as primaries (I2). */
+  /** Counts the distinct nodes in the mask that were contacted as primaries (I2). */
   #countPrimaries(mask: number): number {
     let asPrimaries = 0;
     for (let i = 0; i < this.#contacts.length; i++) {
@@ -411,7 +462,7 @@ export class QuorumCount {
     return this.#countNodes(asPrimaries);
   }
 
-  /** Whether the node of a contact is also that of an earlier one of these. */
+  /** Whether an earlier contact in the mask is the same node as the contact at `index`. */
   #isRepeated(mask: number, index: number): boolean {
     const { node } = this.#contacts[index]!;
     for (let i = 0; i < index; i++) {
@@ -421,20 +472,26 @@ export class QuorumCount {
   }
 }
 
-/** Says why a request was refused before anything was sent. */
-export function tooFewUp(count: QuorumCount): string {
-  return `too few replicas are up, ${count.bestShortfall()}: wait for them, or ask for less`;
+/** Returns the error message for a request that is rejected because too few replicas are up. */
+export function describeTooFewReplicasUp(count: QuorumCount): string {
+  return (
+    `too few replicas are up, ${count.describeBestCaseShortfall()}; wait for ` +
+    "them, or use a lower consistency level"
+  );
 }
 
-/** Says what was missing at the deadline. */
-export function tooLate(count: QuorumCount): string {
-  const advice = adviseOnRebuilds(count.rebuilding());
-  const otherwise = ": see which nodes are slow, or ask for less";
-  return `no answer in time, ${count.shortfall()}${advice ?? otherwise}`;
+/** Returns the error message for a request that did not reach its quorum by the deadline. */
+export function describeQuorumTimeout(count: QuorumCount): string {
+  const advice = describeRebuildingReplicas(count.rebuilding());
+  const otherwise = "; check which nodes are slow, or use a lower consistency level";
+  return `timed out with responses from ${count.describeShortfall()}${advice ?? otherwise}`;
 }
 
-/** The end of an error message that names rebuilding replicas; undefined if there are none. */
-export function adviseOnRebuilds(rebuilding: readonly NodeId[]): string | undefined {
+/**
+ * Returns the end of an error message that names the rebuilding replicas, or undefined if there are
+ * none.
+ */
+export function describeRebuildingReplicas(rebuilding: readonly NodeId[]): string | undefined {
   if (rebuilding.length === 0) return undefined;
   const names = [...new Set(rebuilding)].sort();
   return (

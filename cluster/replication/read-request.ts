@@ -1,109 +1,137 @@
-// The read path of a coordinator. It asks the replicas of one key for their versions.
+// The read path of a coordinator: reads the versions of one key from its replicas.
 //
 // Steps:
-//  1. Ask the nearest replica for its versions and the others for a digest of theirs. With blocking
-//     repair all answer only what is durable, so that no later read finds less.
-//  2. Wait until as many have answered as the level needs. `QuorumCount` decides that
-//     (quorum-count.ts).
-//  3. When their answers agree, that is the result. When they differ, ask all replicas for their
-//     versions, wait for as many again, if possible including those of step 2, and merge them.
-//  4. With blocking repair, send the merged versions to replicas that lack some of them, and wait
-//     until as many as the level needs hold them all.
-//  5. Answer the client.
-//  6. Repair in the background the replicas that lacked something, and those that answer late.
+//  1. Request the versions from the nearest replica, and a digest of the versions from the others.
+//     With blocking read repair, replicas return only durable data, so that no later read can see
+//     less.
+//  2. Wait until as many replicas have responded as the level requires (`QuorumCount` in
+//     quorum-count.ts).
+//  3. If the responses agree, that is the result. If they differ, request the versions from all
+//     replicas, wait for a quorum again, preferably including the replicas of step 2, and merge the
+//     versions.
+//  4. With blocking read repair, send the merged versions to the stale replicas, and wait until as
+//     many replicas as the level requires hold all of them.
+//  5. Respond to the client.
+//  6. In the background, repair the stale replicas, including those that respond late.
 //
 // Invariants:
-//  I1. A digest is never counted as versions: the result is made of versions that replicas sent.
+//  I1. A digest never counts as versions: the result consists of versions that replicas sent.
 //  I2. Every replica counts once in each of steps 2, 3 and 4.
-//  I3. The listener is told once.
+//  I3. The listener is notified exactly once.
 
 import assert from "node:assert";
 import { ClusterError, type ClusterErrorCode } from "../errors.ts";
 import type { NodeContext } from "../node-context.ts";
 import type { NodeId, Runtime } from "../runtime.ts";
 import type { ConflictPolicy } from "../versioning/policy.ts";
-import { type Asker, Kind, type ReadMode, Status } from "../wire/message.ts";
-import type { Contact, QuorumNeed } from "./consistency.ts";
-import { fewest, QuorumCount, tooFewUp, tooLate } from "./quorum-count.ts";
-import { digestOf, type LocalKeyspace, mergeHere, readHere, UNREADABLE } from "./replica.ts";
-import { END_TEXTS, type EndCode, type OpenRequest, type ReplicaAnswer } from "./request-table.ts";
+import { Kind, type ReadMode, type Requester, Status } from "../wire/message.ts";
+import type { Contact, QuorumRequirement } from "./consistency.ts";
+import {
+  describeQuorumTimeout,
+  describeTooFewReplicasUp,
+  QuorumCount,
+  selectMinimalContacts,
+} from "./quorum-count.ts";
+import {
+  computeVersionsDigest,
+  type LocalKeyspace,
+  mergeLocal,
+  readLocal,
+  UNREADABLE,
+} from "./replica.ts";
+import {
+  type EndCode,
+  type OpenRequest,
+  REQUEST_END_MESSAGES,
+  type ReplicaResponse,
+} from "./request-table.ts";
 
-/** Learns how a read ends. */
+/** Receives the outcome of a read. */
 export interface ReadListener {
-  /** @param versions the merged versions of the quorum; undefined when nothing was ever written */
+  /**
+   * @param versions the merged versions of the quorum, or undefined if the key was never written
+   */
   readDone(request: ReadRequest, versions: Uint8Array | undefined): void;
   readFailed(request: ReadRequest, error: ClusterError): void;
 }
 
-interface ReadParts {
+interface ReadParams {
   readonly key: Uint8Array;
-  /** The nodes to ask; the first one is asked for its versions. The list is not changed here. */
+  /**
+   * The nodes to contact; the first one gets the full read. The request does not modify the list.
+   */
   readonly contacts: readonly Contact[];
-  readonly need: QuorumNeed;
+  readonly requirement: QuorumRequirement;
   readonly mode: ReadMode;
   readonly deadlineMs: number;
   readonly listener: ReadListener;
-  /** The receiver of the answer, which repeats the number of the attempt. */
-  readonly from: Asker;
+  /** The recipient of the response, which echoes the attempt number. */
+  readonly from: Requester;
   readonly attempt: number;
 }
 
 /**
- * The share of the remaining time that is left for a timeout to reach the client, if it names a
- * rebuilding replica. The client has the same deadline, and its own error cannot give that cause.
+ * The fraction of the remaining time that is reserved for a timeout error to reach the client, if
+ * the error names a rebuilding replica. The client has the same deadline, and its own timeout error
+ * cannot state that cause.
  */
-const REPORT_SHARE = 0.05;
+const ERROR_REPORT_FRACTION = 0.05;
 
+/** `first` is steps 1 and 2, `fetching` step 3, `repairing` step 4, and `after` step 6. */
 const Phase = { first: 0, fetching: 1, repairing: 2, after: 3, closed: 4 } as const;
 type Phase = (typeof Phase)[keyof typeof Phase];
 
 export class ReadRequest implements OpenRequest {
-  readonly parts: ReadParts;
+  /** The parameters of the read. */
+  readonly parts: ReadParams;
   readonly local: LocalKeyspace;
   readonly #node: NodeContext;
-  readonly #answers: ReadAnswers;
-  /** Step 2: the contacts that answered, with versions or a digest. */
+  readonly #responses: ReadResponses;
+  /** Step 2: the contacts that responded, with versions or a digest. */
   readonly #count: QuorumCount;
-  /** Step 3, if those differ: the contacts whose versions are waited for. */
-  #first: FirstToAnswer | undefined;
+  /** Step 3, if the responses differ: the contacts whose versions are awaited. */
+  #first: FirstResponders | undefined;
   /** Step 3: the contacts that sent their versions. */
-  #fullAnswers: QuorumCount | undefined;
+  #fullResponses: QuorumCount | undefined;
   /** Step 4: the contacts that hold the merged versions. */
   #repairs: QuorumCount | undefined;
   #number = 0;
   #phase: Phase = Phase.first;
   #startedMs = 0;
-  /** The deadline, or a little earlier once a replica has answered that it is rebuilding. */
+  /** The deadline, moved slightly earlier once a replica has reported that it is rebuilding. */
   #endMs: number;
-  #stopHedge: (() => void) | undefined;
+  #cancelHedge: (() => void) | undefined;
 
-  constructor(self: NodeContext, local: LocalKeyspace, parts: ReadParts) {
+  constructor(self: NodeContext, local: LocalKeyspace, params: ReadParams) {
     this.#node = self;
     this.local = local;
-    this.parts = parts;
-    this.#endMs = parts.deadlineMs;
-    const { contacts, need, mode } = parts;
-    const asked = mode.fanOut === "all" ? contacts : fewest(contacts, need);
-    this.#count = new QuorumCount(need, asked);
-    this.#answers = new ReadAnswers(local.policy, asked);
+    this.parts = params;
+    this.#endMs = params.deadlineMs;
+    const { contacts, requirement, mode } = params;
+    const contacted =
+      mode.fanOut === "all" ? contacts : selectMinimalContacts(contacts, requirement);
+    this.#count = new QuorumCount(requirement, contacted);
+    this.#responses = new ReadResponses(local.policy, contacted);
   }
 
   start(): void {
     if (this.#count.state === "impossible") {
       this.#phase = Phase.closed;
-      this.#tellFailed("CLUSTER_UNAVAILABLE", tooFewUp(this.#count));
+      this.#notifyFailure("CLUSTER_UNAVAILABLE", describeTooFewReplicasUp(this.#count));
       return;
     }
     const { mode } = this.parts;
     this.#number = this.#node.requests.open(this);
     if (mode.hedge) this.#startedMs = this.#node.runtime.clock.nowMs();
-    if (mode.hedge && mode.fanOut === "r") this.#hedgeLater();
-    // The other nodes are asked first, since their answers take longer.
-    for (let i = this.#answers.asked.length - 1; i >= 0; i--) this.#ask(i, mode.digests && i > 0);
+    if (mode.hedge && mode.fanOut === "r") this.#scheduleHedge();
+    // Send in reverse order, so that the local replica is read last: remote nodes take longer to
+    // respond.
+    for (let i = this.#responses.asked.length - 1; i >= 0; i--)
+      this.#sendRead(i, mode.digests && i > 0);
   }
 
-  onAnswer(from: NodeId, message: ReplicaAnswer): void {
-    const index = this.#answers.indexOf(from);
+  onResponse(from: NodeId, message: ReplicaResponse): void {
+    const index = this.#responses.indexOf(from);
     if (index < 0) return;
     if (message.kind === Kind.mergeAnswer) this.#onRepaired(index, message.status);
     if (message.kind !== Kind.readAnswer) return;
@@ -115,28 +143,28 @@ export class ReadRequest implements OpenRequest {
   onTick(nowMs: number, isCrowded: boolean): void {
     const isLate = nowMs >= this.#endMs;
     if (this.#phase === Phase.after && (isLate || isCrowded)) this.#close();
-    else if (isLate) this.#fail("CLUSTER_TIMEOUT", tooLate(this.#currentCount));
-    else if (this.#phase === Phase.fetching) this.#goOn();
+    else if (isLate) this.#fail("CLUSTER_TIMEOUT", describeQuorumTimeout(this.#currentCount));
+    else if (this.#phase === Phase.fetching) this.#advance();
   }
 
   onEnd(code: EndCode): void {
     const isOpen = this.#phase < Phase.after;
     this.#phase = Phase.closed;
-    this.#stopHedge?.();
-    if (isOpen) this.#tellFailed(code, END_TEXTS[code]);
+    this.#cancelHedge?.();
+    if (isOpen) this.#notifyFailure(code, REQUEST_END_MESSAGES[code]);
   }
 
   answeredBy(): ReturnType<QuorumCount["answeredBy"]> {
     return this.#count.answeredBy();
   }
 
-  /** The count that the request waits for now. */
+  /** The quorum that the request is currently waiting for. */
   get #currentCount(): QuorumCount {
-    return this.#repairs ?? this.#fullAnswers ?? this.#count;
+    return this.#repairs ?? this.#fullResponses ?? this.#count;
   }
 
-  #ask(index: number, isDigest: boolean): void {
-    const { node } = this.#answers.asked[index]!;
+  #sendRead(index: number, isDigest: boolean): void {
+    const { node } = this.#responses.asked[index]!;
     const { key, mode } = this.parts;
     const { runtime, epoch } = this.#node;
     const isDurable = mode.repair === "blocking";
@@ -147,14 +175,14 @@ export class ReadRequest implements OpenRequest {
       this.#node.send(node, { kind, number, epoch, keyspace, key, isDigest, isDurable });
       return;
     }
-    const found = readHere(this.local, key, isDurable);
-    if (found instanceof Promise) found.then((versions) => this.#onHere(index, versions));
-    else this.#onHere(index, found);
+    const found = readLocal(this.local, key, isDurable);
+    if (found instanceof Promise) found.then((versions) => this.#onLocalRead(index, versions));
+    else this.#onLocalRead(index, found);
   }
 
-  #onHere(index: number, versions: Uint8Array | undefined): void {
+  #onLocalRead(index: number, versions: Uint8Array | undefined): void {
     if (versions !== UNREADABLE) this.#onVersions(index, versions);
-    else if (this.local.completeness.isWhole) this.#onFailure(index, Status.failed);
+    else if (this.local.completeness.isComplete) this.#onFailure(index, Status.failed);
     else this.#onFailure(index, Status.rebuilding);
   }
 
@@ -162,72 +190,78 @@ export class ReadRequest implements OpenRequest {
     if (this.#phase === Phase.closed) return;
     if (status === Status.rebuilding) {
       const { deadlineMs } = this.parts;
-      this.#endMs = deadlineMs - REPORT_SHARE * (deadlineMs - this.#node.runtime.clock.nowMs());
+      this.#endMs =
+        deadlineMs - ERROR_REPORT_FRACTION * (deadlineMs - this.#node.runtime.clock.nowMs());
     }
     this.#count.fail(index, status);
-    this.#fullAnswers?.fail(index, status);
+    this.#fullResponses?.fail(index, status);
     this.#repairs?.fail(index, status);
-    const { dc } = this.#answers.asked[index]!;
+    const { dc } = this.#responses.asked[index]!;
     if (this.#phase === Phase.after) this.#closeWhenSettled();
-    else if (this.#phase !== Phase.first || !this.#askAnother(dc)) this.#goOn();
+    else if (this.#phase !== Phase.first || !this.#contactAnother(dc)) this.#advance();
   }
 
   #onDigest(index: number, digest: number): void {
-    if (this.#phase === Phase.closed || this.#answers.hasVersions(index)) return;
-    this.#answers.setDigest(index, digest);
+    if (this.#phase === Phase.closed || this.#responses.hasVersions(index)) return;
+    this.#responses.setDigest(index, digest);
     this.#count.succeed(index);
     if (this.#phase === Phase.after) this.#onLate(index);
-    else this.#goOn();
+    else this.#advance();
   }
 
   #onVersions(index: number, versions: Uint8Array | undefined): void {
-    if (this.#phase === Phase.closed || this.#answers.hasVersions(index)) return;
-    this.#answers.setVersions(index, versions);
+    if (this.#phase === Phase.closed || this.#responses.hasVersions(index)) return;
+    this.#responses.setVersions(index, versions);
     this.#count.succeed(index);
-    if (this.#phase === Phase.fetching) this.#fullAnswers!.succeed(index);
+    if (this.#phase === Phase.fetching) this.#fullResponses!.succeed(index);
     if (this.#phase === Phase.after) this.#onLate(index);
-    else this.#goOn();
+    else this.#advance();
   }
 
-  #goOn(): void {
+  #advance(): void {
     if (this.#phase >= Phase.after) return;
     const count = this.#currentCount;
     if (count.state === "waiting") return;
     if (count.state === "impossible") {
-      const { code, message } = count.failure();
+      const { code, message } = count.describeFailure();
       this.#fail(code, message);
     } else if (this.#phase === Phase.first) this.#compare();
     else if (this.#phase === Phase.repairing) this.#finish();
     else if (this.#first?.isAwaited(count) !== true) this.#merge();
   }
 
-  /** Does step 3 when enough have answered. */
+  /** Compares the responses once there is a quorum (step 3). */
   #compare(): void {
     const { runtime } = this.#node;
-    const agreement = this.#answers.agree(this.#count);
+    const agreement = this.#responses.checkAgreement(this.#count);
     if (agreement === "versions" || runtime.probes.isPlanted("digest-as-data")) {
       this.#finish();
       return;
     }
     if (agreement === "no") {
       runtime.probes.mark("digests differed");
-      this.#first = new FirstToAnswer(runtime, this.#answers, this.#count, this.parts.deadlineMs);
+      this.#first = new FirstResponders(
+        runtime,
+        this.#responses,
+        this.#count,
+        this.parts.deadlineMs,
+      );
     }
     this.#phase = Phase.fetching;
-    this.#fullAnswers = this.#count.again();
-    for (const i of this.#answers.withVersions()) this.#fullAnswers.succeed(i);
-    this.#goOn();
+    this.#fullResponses = this.#count.cloneWithFailures();
+    for (const i of this.#responses.listWithVersions()) this.#fullResponses.succeed(i);
+    this.#advance();
     if (this.#phase !== Phase.fetching) return;
-    for (let i = 0; i < this.#answers.asked.length; i++) {
-      if (!this.#answers.hasVersions(i) && !this.#count.hasFailed(i)) this.#ask(i, false);
+    for (let i = 0; i < this.#responses.asked.length; i++) {
+      if (!this.#responses.hasVersions(i) && !this.#count.hasFailed(i)) this.#sendRead(i, false);
     }
   }
 
-  /** Ends step 3, and does step 4. */
+  /** Merges the versions (end of step 3), and starts a blocking read repair (step 4). */
   #merge(): void {
     const { probes } = this.#node.runtime;
-    for (const i of this.#answers.withVersions()) {
-      this.#answers.take(i);
+    for (const i of this.#responses.listWithVersions()) {
+      this.#responses.mergeIntoResult(i);
       if (probes.isPlanted("read-first-answer")) break;
     }
     if (this.parts.mode.repair !== "blocking" || probes.isPlanted("repair-not-blocking")) {
@@ -235,87 +269,93 @@ export class ReadRequest implements OpenRequest {
       return;
     }
     this.#phase = Phase.repairing;
-    const held = this.#count.again();
-    this.#repairs = held;
-    for (const i of this.#answers.withVersions()) if (!this.#answers.differs(i)) held.succeed(i);
-    if (held.state === "waiting") {
+    const upToDate = this.#count.cloneWithFailures();
+    this.#repairs = upToDate;
+    for (const i of this.#responses.listWithVersions())
+      if (!this.#responses.differs(i)) upToDate.succeed(i);
+    if (upToDate.state === "waiting") {
       probes.mark("a read waited for its repair");
-      for (const index of this.#answers.lacking()) {
+      for (const index of this.#responses.listDifferingVersions()) {
         const repaired = (status: Status): void => this.#onRepaired(index, status);
-        repairOne(this.#node, this.local, this.#repairing(index, this.#number), repaired);
+        repairReplica(this.#node, this.local, this.#createRepair(index, this.#number), repaired);
       }
     }
-    this.#goOn();
+    this.#advance();
   }
 
-  /** Does step 5, and as much of step 6 as is possible at once. */
+  /** Responds (step 5), and starts the background repairs that are already possible (step 6). */
   #finish(): void {
-    assert(this.#phase < Phase.after, "I3: one answer");
+    assert(this.#phase < Phase.after, "I3: a read must finish only once");
     const { mode, listener } = this.parts;
     const { clock, probes } = this.#node.runtime;
-    this.#stopHedge?.();
+    this.#cancelHedge?.();
     this.#phase = Phase.after;
     if (mode.hedge) this.local.hedges.record(clock.nowMs() - this.#startedMs);
-    listener.readDone(this, this.#answers.result);
+    listener.readDone(this, this.#responses.result);
     if (mode.repair === "off" || probes.isPlanted("repair-not-blocking")) this.#close();
-    else if (this.#fullAnswers !== undefined) this.#repairLacking(this.#answers.resultDigest);
+    else if (this.#fullResponses !== undefined)
+      this.#repairStaleReplicas(this.#responses.resultDigest);
     this.#closeWhenSettled();
   }
 
-  /** Does step 6 for a late answer. */
+  /** Handles a response that arrives after the client has its result (step 6). */
   #onLate(index: number): void {
-    if (this.#answers.differs(index)) {
+    if (this.#responses.differs(index)) {
       this.#node.runtime.probes.mark("a late answer differed");
-      if (!this.#answers.hasVersions(index)) {
-        this.#ask(index, false);
+      if (!this.#responses.hasVersions(index)) {
+        this.#sendRead(index, false);
         return;
       }
-      const before = this.#answers.resultDigest;
-      this.#answers.take(index);
-      this.#repairLacking(before);
+      const before = this.#responses.resultDigest;
+      this.#responses.mergeIntoResult(index);
+      this.#repairStaleReplicas(before);
     }
     this.#closeWhenSettled();
   }
 
-  /** @param before the previous digest of the result; contacts with that digest lack the rest */
-  #repairLacking(before: number): void {
-    for (const index of this.#answers.behind(before)) {
-      repairOne(this.#node, this.local, this.#repairing(index, 0), () => {});
-      this.#answers.setRepaired(index);
+  /** @param before the previous digest of the result; contacts with that digest are now stale */
+  #repairStaleReplicas(before: number): void {
+    for (const index of this.#responses.listStale(before)) {
+      repairReplica(this.#node, this.local, this.#createRepair(index, 0), () => {});
+      this.#responses.setRepaired(index);
     }
   }
 
-  /** @param number 0 if nobody waits for the answer */
-  #repairing(index: number, number: number): Repairing {
-    const { node } = this.#answers.asked[index]!;
-    return { node, key: this.parts.key, versions: this.#answers.result!, number };
+  /** @param number the request number, or 0 if the repair needs no acknowledgement */
+  #createRepair(index: number, number: number): ReadRepair {
+    const { node } = this.#responses.asked[index]!;
+    return { node, key: this.parts.key, versions: this.#responses.result!, number };
   }
 
   #onRepaired(index: number, status: Status): void {
     if (this.#phase !== Phase.repairing) return;
     if (status === Status.ok) this.#repairs!.succeed(index);
     else this.#repairs!.fail(index, status);
-    this.#goOn();
+    this.#advance();
   }
 
-  /** With fan-out `r`: asks one more contact, preferably in this data centre. */
-  #askAnother(centre: string): boolean {
-    const next = this.#answers.nextOf(this.parts.contacts, centre);
+  /**
+   * With fan-out `r` (only as many replicas as required, rather than all), contacts one more
+   * replica, preferably in the given data centre.
+   */
+  #contactAnother(centre: string): boolean {
+    const next = this.#responses.findUncontacted(this.parts.contacts, centre);
     if (next === undefined) return false;
     const index = this.#count.add(next);
-    this.#answers.add(next);
-    this.#ask(index, false);
+    this.#responses.add(next);
+    this.#sendRead(index, false);
     return true;
   }
 
-  #hedgeLater(): void {
+  #scheduleHedge(): void {
     const { hedges } = this.local;
     const { timers, probes } = this.#node.runtime;
-    const delayMs = hedges.delayMs();
+    const delayMs = hedges.getDelayMs();
     if (delayMs === undefined) return;
-    this.#stopHedge = timers.after(delayMs, () => {
+    this.#cancelHedge = timers.after(delayMs, () => {
       if (this.#phase !== Phase.first || !hedges.tryHedge()) return;
-      if (this.#askAnother(this.#answers.lateCentre(this.#count))) probes.mark("a read was hedged");
+      if (this.#contactAnother(this.#responses.findSlowCentre(this.#count)))
+        probes.mark("a read was hedged");
     });
   }
 
@@ -324,12 +364,12 @@ export class ReadRequest implements OpenRequest {
   }
 
   #fail(code: ClusterErrorCode, message: string): void {
-    this.#stopHedge?.();
+    this.#cancelHedge?.();
     this.#close();
-    this.#tellFailed(code, message);
+    this.#notifyFailure(code, message);
   }
 
-  #tellFailed(code: ClusterErrorCode, message: string): void {
+  #notifyFailure(code: ClusterErrorCode, message: string): void {
     this.parts.listener.readFailed(this, new ClusterError(code, message));
   }
 
@@ -340,46 +380,45 @@ export class ReadRequest implements OpenRequest {
   }
 }
 
-/** The digest of a contact that has not answered yet. */
+/** The placeholder digest of a contact that has not responded yet. */
 const UNKNOWN = -1;
 
-/** The answers of the contacts of one read, and the result of merging them. */
-class ReadAnswers {
+/** The responses of the contacts of one read, and the result of merging them. */
+class ReadResponses {
   readonly #policy: ConflictPolicy;
-  /** Contacts that are asked. All indexes of contacts refer to this list. */
+  /** The contacts that the read was sent to. All contact indexes refer to this list. */
   asked: readonly Contact[];
   readonly #digests: number[] = [];
   readonly #versions: (Uint8Array | undefined)[] = [];
-  /** One bit for each contact that sent its versions, not only their digest. */
-  #full = 0;
-  /** The merged versions; undefined while no contact has stored anything. */
+  /** A bit mask of the contacts that sent their versions, rather than only a digest. */
+  #fullMask = 0;
+  /** The merged versions, or undefined as long as no contact has returned any. */
   result: Uint8Array | undefined;
   resultDigest = 0;
 
-  constructor(policy: ConflictPolicy, asked: readonly Contact[]) {
+  constructor(policy: ConflictPolicy, contacted: readonly Contact[]) {
     this.#policy = policy;
-    this.asked = asked;
-    for (let i = 0; i < asked.length; i++) this.#digests.push(UNKNOWN);
+    this.asked = contacted;
+    for (let i = 0; i < contacted.length; i++) this.#digests.push(UNKNOWN);
   }
 
-  /** Returns the index of the contact; below 0 if the node was not asked. */
+  /** Returns the index of the node's contact, or -1 if the node was not contacted. */
   indexOf(node: NodeId): number {
     for (let i = 0; i < this.asked.length; i++) if (this.asked[i]!.node === node) return i;
     return -1;
   }
 
-  /** Returns a contact that was not asked yet, preferably in this data centre. */
-  nextOf(contacts: readonly Contact[], centre: string): Contact | undefined {
-    const left = contacts.filter(({ node }) => this.indexOf(node) < 0);
-    return left.find(({ dc }) => dc === centre) ?? left[0];
+  /** Returns a replica that has not been contacted yet, preferably in the given data centre. */
+  findUncontacted(contacts: readonly Contact[], centre: string): Contact | undefined {
+    const uncontacted = contacts.filter(({ node }) => this.indexOf(node) < 0);
+    return uncontacted.find(({ dc }) => dc === centre) ?? uncontacted[0];
   }
 
-  /** The data centre of the first contact that has not answered. */
-  lateCentre(count: QuorumCount): string {
+  /** Returns the data centre of the first contact that has not responded successfully. */
+  findSlowCentre(count: QuorumCount): string {
     return this.asked.find((_, i) => !count.hasSucceeded(i))!.dc;
   }
 
-  /** Adds a contact. */
   add(contact: Contact): void {
     this.asked = [...this.asked, contact];
     this.#digests.push(UNKNOWN);
@@ -391,53 +430,53 @@ class ReadAnswers {
 
   setVersions(index: number, versions: Uint8Array | undefined): void {
     this.#versions[index] = versions;
-    this.#full |= 1 << index;
-    this.#digests[index] = digestOf(versions);
+    this.#fullMask |= 1 << index;
+    this.#digests[index] = computeVersionsDigest(versions);
   }
 
   hasVersions(index: number): boolean {
-    return (this.#full & (1 << index)) !== 0;
+    return (this.#fullMask & (1 << index)) !== 0;
   }
 
-  /** Whether the contact has answered, and does not hold the result. */
+  /** Whether the contact has responded with something other than the result. */
   differs(index: number): boolean {
     const digest = this.#digests[index]!;
     return digest !== UNKNOWN && digest !== this.resultDigest;
   }
 
   /** Returns the contacts that sent their versions. */
-  withVersions(): number[] {
+  listWithVersions(): number[] {
     const indexes = [...this.asked.keys()];
     return indexes.filter((i) => this.hasVersions(i));
   }
 
-  /** Returns the contacts that sent versions other than the result. */
-  lacking(): number[] {
-    return this.withVersions().filter((i) => this.differs(i));
+  /** Returns the contacts that sent versions that differ from the result. */
+  listDifferingVersions(): number[] {
+    return this.listWithVersions().filter((i) => this.differs(i));
   }
 
   /**
-   * Returns the contacts that certainly lack some of the result: they sent their versions, or their
-   * digest is `before`, that of an earlier result. With any other digest the result may lack
-   * something.
+   * Returns the contacts that are known to be missing part of the result: either they sent their
+   * versions, or their digest is `before`, the digest of an earlier result. A contact with any
+   * other digest may hold versions that the result is missing.
    */
-  behind(before: number): number[] {
+  listStale(before: number): number[] {
     const indexes = [...this.asked.keys()];
     return indexes.filter((i) => {
       return this.differs(i) && (this.hasVersions(i) || this.#digests[i] === before);
     });
   }
 
-  /** Notes that the contact was sent the result, and so should hold it. */
+  /** Records that the result was sent to the contact, which should therefore hold it. */
   setRepaired(index: number): void {
     this.#digests[index] = this.resultDigest;
   }
 
   /**
-   * Returns whether all successful contacts hold the same. If one of them has sent its versions,
-   * these become the result.
+   * Compares the successful responses. Returns "no" if they differ. If they agree, returns
+   * "versions" if one contact sent its versions, which become the result, and otherwise "digests".
    */
-  agree(count: QuorumCount): "versions" | "digests" | "no" {
+  checkAgreement(count: QuorumCount): "versions" | "digests" | "no" {
     let full = -1;
     let digest = UNKNOWN;
     for (let i = 0; i < this.#digests.length; i++) {
@@ -453,7 +492,7 @@ class ReadAnswers {
   }
 
   /** Merges the versions of a contact into the result. */
-  take(index: number): void {
+  mergeIntoResult(index: number): void {
     const versions = this.#versions[index];
     if (versions === undefined || this.#digests[index] === this.resultDigest) return;
     const policy = this.#policy;
@@ -462,34 +501,34 @@ class ReadAnswers {
       const merged = policy.merge(policy.decode(this.result), policy.decode(versions));
       this.result = policy.encode(merged);
     }
-    this.resultDigest = digestOf(this.result);
+    this.resultDigest = computeVersionsDigest(this.result);
   }
 }
 
-interface Repairing {
+interface ReadRepair {
   readonly node: NodeId;
   readonly key: Uint8Array;
   readonly versions: Uint8Array;
-  /** The number of the request that waits for the answer; 0 if none does. */
+  /** The number of the request that awaits the acknowledgement, or 0 if none is needed. */
   readonly number: number;
 }
 
 /**
- * Sends the result of the read to a replica that lacks a part of it.
+ * Sends the result of a read to a stale replica.
  *
- * @param done called after a repair in this node's own store; another node answers the request
+ * @param done called only after a local repair; a remote node sends its response to the request
  */
-function repairOne(
+function repairReplica(
   self: NodeContext,
   local: LocalKeyspace,
-  { node, key, versions, number }: Repairing,
+  { node, key, versions, number }: ReadRepair,
   done: (status: Status) => void,
 ): void {
   const { runtime, epoch } = self;
   runtime.probes.mark("a read repaired a replica");
   const standsInFor = undefined;
   if (node === runtime.nodeId) {
-    mergeHere(self, local, { key, versions, standsInFor }, done);
+    mergeLocal(self, local, { key, versions, standsInFor }, done);
     return;
   }
   const { name: keyspace } = local.keyspace;
@@ -497,38 +536,41 @@ function repairOne(
 }
 
 /**
- * The share of the remaining time for which the first replicas are waited for. By default a client
- * gives up on a coordinator after a fifth of it, so the coordinator must answer before.
+ * The fraction of the remaining time for which the first responders are awaited. By default a
+ * client gives up on a coordinator after a fifth of that time, so the coordinator must respond
+ * sooner.
  */
-const PATIENCE_SHARE = 0.1;
+const FIRST_RESPONDER_WAIT_FRACTION = 0.1;
 
 /**
- * The replicas that answered first, if they differ. Others could send their versions sooner, and
- * lack those of one of the first: the second question would make the read staler. So the versions
- * of the first are awaited, unless they fail, but only briefly, since any quorum keeps all
- * promises.
+ * The replicas that responded first, when their responses differ. Other replicas might send their
+ * versions sooner but be missing a version that a first responder has, so the second round of
+ * requests could make the read more stale. The versions of the first responders are therefore
+ * awaited unless they fail, but only briefly, because any quorum satisfies the consistency
+ * guarantees.
  */
-class FirstToAnswer {
+class FirstResponders {
   readonly #runtime: Runtime;
-  readonly #answers: ReadAnswers;
+  readonly #responses: ReadResponses;
   readonly #indexes: readonly number[];
-  readonly #patienceEndMs: number;
+  readonly #waitUntilMs: number;
 
-  /** @param count its successful contacts are the first */
-  constructor(runtime: Runtime, answers: ReadAnswers, count: QuorumCount, deadlineMs: number) {
+  /** @param count the quorum whose successful contacts are the first responders */
+  constructor(runtime: Runtime, responses: ReadResponses, count: QuorumCount, deadlineMs: number) {
     const nowMs = runtime.clock.nowMs();
     this.#runtime = runtime;
-    this.#answers = answers;
-    this.#indexes = [...answers.asked.keys()].filter((i) => count.hasSucceeded(i));
-    this.#patienceEndMs = nowMs + PATIENCE_SHARE * (deadlineMs - nowMs);
+    this.#responses = responses;
+    this.#indexes = [...responses.asked.keys()].filter((i) => count.hasSucceeded(i));
+    this.#waitUntilMs = nowMs + FIRST_RESPONDER_WAIT_FRACTION * (deadlineMs - nowMs);
   }
 
-  /** @param fullAnswers its failed contacts are not awaited */
-  isAwaited(fullAnswers: QuorumCount): boolean {
+  /** Whether to keep waiting. Contacts that have failed in `fullResponses` are not awaited. */
+  isAwaited(fullResponses: QuorumCount): boolean {
     const { clock, probes } = this.#runtime;
-    if (this.#indexes.every((i) => this.#answers.hasVersions(i) || fullAnswers.hasFailed(i)))
+    if (this.#indexes.every((i) => this.#responses.hasVersions(i) || fullResponses.hasFailed(i)))
       return false;
-    if (clock.nowMs() < this.#patienceEndMs) return true;
+    if (clock.nowMs() < this.#waitUntilMs) return true;
+    // Counts the reads that stopped waiting for the versions of a first responder.
     probes.mark("a read went on without versions that it knew of");
     return false;
   }

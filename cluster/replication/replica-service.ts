@@ -1,13 +1,15 @@
-// Handles requests of other coordinators: it reads, makes and merges versions in this node's store,
-// and answers when they are durable.
+// Handles requests from coordinators on other nodes: reads, creates and merges versions in this
+// node's store, and responds once they are durable.
 //
 // Invariants:
-//  I1. Requests from a node with another ring are refused, since it may have chosen wrong replicas.
-//  I2. Malformed requests are refused with a status, and never touch the store.
-//  I3. If an event is refused, no copy of its message makes it either (for how long:
-//      recent-copies.ts). Merges need no such check: their events exist already, so their write is
-//      never reported as `not-done`, and merging twice changes nothing. A copy may leave a hint
-//      again, which has nothing new for the primary.
+//  I1. Requests from a node with a different ring are rejected, because that node may have chosen
+//      the wrong replicas.
+//  I2. Malformed requests are rejected with a status, and never touch the store.
+//  I3. If a request to create a version is rejected, no duplicate of the request creates the
+//      version either (duplicate-filter.ts explains for how long). Merges need no such check: their
+//      versions already exist, so the write is never reported as `not-done`, and merging is
+//      idempotent. A duplicate merge may store a hint again, which delivers nothing new to the
+//      primary.
 
 import type { NodeContext } from "../node-context.ts";
 import type { NodeId } from "../runtime.ts";
@@ -20,34 +22,36 @@ import {
   type ScanPartMessage,
   Status,
 } from "../wire/message.ts";
-import { RecentCopies } from "./recent-copies.ts";
+import { DuplicateFilter } from "./duplicate-filter.ts";
 import {
-  coordinateHere,
-  digestOf,
+  computeVersionsDigest,
+  coordinateLocal,
   type LocalKeyspace,
-  mergeHere,
-  readHere,
+  mergeLocal,
+  readLocal,
   UNREADABLE,
 } from "./replica.ts";
-import { type LoadLimit, writeBytesOf } from "./request-table.ts";
-import { NO_PART, type PartFound, scanHere } from "./scan-request.ts";
+import { computeWriteBytes, type LoadLimit } from "./request-table.ts";
+import { FAILED_SCAN_PART, type ScanPartResult, scanLocal } from "./scan-request.ts";
 
 /**
- * An event is refused if this many later requests of its coordinator arrived before it. When a
- * replica is silent, the next one is asked with the same request number, after one or two thirds of
- * its time: at 5 s, such a message counts as lost from a coordinator with 40,000 to 80,000 requests
- * a second.
+ * A request to create a version is ignored if this many later requests from its coordinator arrived
+ * before it. When a replica does not respond, the coordinator tries the next one with the same
+ * request number, after one or two thirds of the timeout. With a timeout of 5 s, such a request is
+ * treated as lost if the coordinator handles 40,000 to 80,000 requests per second.
  */
-const WINDOW_TURNS = 2 ** 17;
-/** A coordinator restarts this close below its last turn with a probability of 1 in 16,384. */
-const FAR_TURNS = 2 ** 22;
+const DUPLICATE_WINDOW = 2 ** 17;
+/**
+ * The probability that a coordinator restarts this close below its last sequence number is 2^-14.
+ */
+const INCARNATION_GAP = 2 ** 22;
 
 export class ReplicaService {
   readonly #node: NodeContext;
   readonly #localKeyspaces: ReadonlyMap<string, LocalKeyspace>;
-  /** Limits the writes that wait to become durable. */
+  /** Limits the number of writes that are waiting to become durable. */
   readonly #limit: LoadLimit;
-  readonly #copies = new RecentCopies<NodeId>(WINDOW_TURNS, FAR_TURNS);
+  readonly #duplicates = new DuplicateFilter<NodeId>(DUPLICATE_WINDOW, INCARNATION_GAP);
 
   constructor(
     self: NodeContext,
@@ -60,45 +64,50 @@ export class ReplicaService {
   }
 
   read(from: NodeId, message: ReadMessage): void {
-    const local = this.#localKeyspaceOf(from, message);
+    const local = this.#resolveKeyspace(from, message);
     if (typeof local === "number") {
-      this.#answerRead(from, message, local, undefined);
+      this.#sendReadResponse(from, message, local, undefined);
       return;
     }
     const { key, isDurable } = message;
-    const found = this.#failsRead() ? UNREADABLE : readHere(local, key, isDurable);
-    if (!(found instanceof Promise)) this.#answerFound(from, message, local, found);
-    else found.then((versions) => this.#answerFound(from, message, local, versions));
+    const found = this.#shouldInjectReadFailure() ? UNREADABLE : readLocal(local, key, isDurable);
+    if (!(found instanceof Promise)) this.#onReadResult(from, message, local, found);
+    else found.then((versions) => this.#onReadResult(from, message, local, versions));
   }
 
-  #answerFound(
+  #onReadResult(
     from: NodeId,
     message: ReadMessage,
     { completeness }: LocalKeyspace,
     versions: Uint8Array | undefined,
   ): void {
     if (versions !== UNREADABLE) {
-      this.#answerRead(from, message, Status.ok, versions);
+      this.#sendReadResponse(from, message, Status.ok, versions);
       return;
     }
-    const failure = completeness.isWhole ? Status.failed : Status.rebuilding;
-    const isMistaken = this.#node.runtime.probes.isPlanted("damage-is-nothing");
-    this.#answerRead(from, message, isMistaken ? Status.ok : failure, undefined);
+    const failure = completeness.isComplete ? Status.failed : Status.rebuilding;
+    // The planted bug reports an unreadable key as absent.
+    const isBugPlanted = this.#node.runtime.probes.isPlanted("damage-is-nothing");
+    this.#sendReadResponse(from, message, isBugPlanted ? Status.ok : failure, undefined);
   }
 
+  /** Creates the version for a client's write. `standsInFor` is set if this node is a fallback. */
   coordinate(from: NodeId, message: CoordinateMessage): void {
     const { probes, random } = this.#node.runtime;
-    const isTwice = probes.isPlanted("mint-twice");
-    if (this.#copies.isCopy(from, message.number) && !isTwice) return;
+    // The planted bug creates a second version for a duplicate request.
+    const isDoubleWritePlanted = probes.isPlanted("mint-twice");
+    if (this.#duplicates.isDuplicate(from, message.number) && !isDoubleWritePlanted) return;
     const { number, key, value, standsInFor } = message;
-    const id = isTwice ? { ...message.id, number: random.nextBelow(2 ** 40) } : message.id;
-    const answer = (status: Status, versions?: Uint8Array): void => {
+    const id = isDoubleWritePlanted
+      ? { ...message.id, number: random.nextBelow(2 ** 40) }
+      : message.id;
+    const respond = (status: Status, versions?: Uint8Array): void => {
       this.#node.send(from, { kind: Kind.coordinateAnswer, number, status, versions });
     };
-    const bytes = writeBytesOf(key, value);
+    const bytes = computeWriteBytes(key, value);
     const local = this.#admit(from, message, bytes);
     if (typeof local === "number") {
-      answer(local);
+      respond(local);
       return;
     }
     let context: Context | undefined;
@@ -106,55 +115,59 @@ export class ReplicaService {
       context = message.context === undefined ? undefined : decodeContext(message.context);
     } catch {
       this.#limit.leave(bytes);
-      answer(Status.refused);
+      respond(Status.refused);
       return;
     }
-    coordinateHere(
+    coordinateLocal(
       this.#node,
       local,
       { key, value, context, id, standsInFor },
       (status, versions) => {
         this.#limit.leave(bytes);
-        answer(status, versions);
+        respond(status, versions);
       },
     );
   }
 
   merge(from: NodeId, message: MergeMessage): void {
     const { key, versions, number, standsInFor } = message;
-    const answer = (status: Status): void => {
+    const respond = (status: Status): void => {
       if (number !== 0) this.#node.send(from, { kind: Kind.mergeAnswer, number, status });
     };
-    const bytes = writeBytesOf(key, versions);
+    const bytes = computeWriteBytes(key, versions);
     const local = this.#admit(from, message, bytes);
     if (typeof local === "number") {
-      answer(local);
+      respond(local);
       return;
     }
-    mergeHere(this.#node, local, { key, versions, standsInFor }, (status) => {
+    mergeLocal(this.#node, local, { key, versions, standsInFor }, (status) => {
       this.#limit.leave(bytes);
-      answer(this.#node.runtime.probes.isPlanted("failure-is-done") ? Status.ok : status);
+      // The planted bug acknowledges a merge that failed.
+      respond(this.#node.runtime.probes.isPlanted("failure-is-done") ? Status.ok : status);
     });
   }
 
   scanPart(from: NodeId, message: ScanPartMessage): void {
     const { number } = message;
-    const answer = ({ status, keys, versions, hasMore }: PartFound): void => {
+    const respond = ({ status, keys, versions, hasMore }: ScanPartResult): void => {
       this.#node.send(from, { kind: Kind.scanPartAnswer, number, status, keys, versions, hasMore });
     };
-    const local = this.#localKeyspaceOf(from, message);
-    if (typeof local === "number") answer({ ...NO_PART, status: local });
-    else if (this.#failsRead()) answer(NO_PART);
-    else scanHere(local, message).then(answer, () => answer(NO_PART));
+    const local = this.#resolveKeyspace(from, message);
+    if (typeof local === "number") respond({ ...FAILED_SCAN_PART, status: local });
+    else if (this.#shouldInjectReadFailure()) respond(FAILED_SCAN_PART);
+    else scanLocal(local, message).then(respond, () => respond(FAILED_SCAN_PART));
   }
 
-  /** Returns the keyspace, and counts the write in the limit; or returns why it is refused. */
+  /**
+   * Counts the write against the load limit and returns its keyspace, or returns a rejection
+   * status.
+   */
   #admit(
     from: NodeId,
     message: CoordinateMessage | MergeMessage,
     bytes: number,
   ): LocalKeyspace | Status {
-    const local = this.#localKeyspaceOf(from, message);
+    const local = this.#resolveKeyspace(from, message);
     if (typeof local === "number") return local;
     if (this.#node.runtime.probes.buggify("a replica says that it is overloaded")) {
       return Status.overloaded;
@@ -162,11 +175,12 @@ export class ReplicaService {
     return this.#limit.tryEnter(bytes) ? local : Status.overloaded;
   }
 
-  #failsRead(): boolean {
+  /** Occasionally true in a simulation, to exercise the handling of failed reads. */
+  #shouldInjectReadFailure(): boolean {
     return this.#node.runtime.probes.buggify("a replica fails a read");
   }
 
-  #localKeyspaceOf(
+  #resolveKeyspace(
     from: NodeId,
     { epoch, keyspace }: Pick<ReadMessage, "epoch" | "keyspace">,
   ): LocalKeyspace | Status {
@@ -177,13 +191,13 @@ export class ReplicaService {
     return this.#localKeyspaces.get(keyspace) ?? Status.refused;
   }
 
-  #answerRead(
+  #sendReadResponse(
     to: NodeId,
     { number, isDigest }: ReadMessage,
     status: Status,
     versions: Uint8Array | undefined,
   ): void {
-    const digest = isDigest ? digestOf(versions) : 0;
+    const digest = isDigest ? computeVersionsDigest(versions) : 0;
     const sent = isDigest ? undefined : versions;
     this.#node.send(to, {
       kind: Kind.readAnswer,

@@ -1,23 +1,23 @@
-// The replica of one keyspace in this node's own store. All requests read and write it here,
-// whether this node coordinates them or another one.
+// This node's replica of one keyspace. All reads and writes of the local store go through this
+// file, whichever node coordinates them.
 //
-//   readHere        the versions of a key
-//   coordinateHere  makes a client's write an event of this node
-//   mergeHere       takes in versions that another node made or holds
-//   keepHere        takes them in for a primary that could not be reached, with a hint
+//   readLocal        reads the versions of a key
+//   coordinateLocal  turns a client's write into a new version, with this node as its actor
+//   mergeLocal       merges versions that another node created or holds
+//   storeHintedCopy  merges versions for an unreachable primary, and stores a hint
 //
 // Steps of a change (`Replica`):
-//  1. Read what is stored of the key.
-//  2. Let the versions make of it what is to be stored (versioning/replica-versions.ts).
-//  3. Store it; it is visible from then on.
-//  4. Answer when it is as durable as the keyspace asks.
+//  1. Read the key's stored record.
+//  2. Compute the new record from it (versioning/replica-versions.ts).
+//  3. Store the new record, which is visible from then on.
+//  4. Respond when the record is as durable as the keyspace requires.
 //
 // Invariants:
-//  I1. One change of a key after the other: from step 1 to step 3 nothing else happens to it. When
-//      the engine answers at once, and shows the write at once, all steps are in one turn; else the
-//      key is locked.
-//  I2. A write is acknowledged only when it is durable, even if its versions were there before,
-//      since a visible write may still wait for its sync.
+//  I1. Changes to a key are serialised: nothing else changes the key between steps 1 and 3. If the
+//      engine reads synchronously and makes writes visible immediately, these steps run in one
+//      event-loop tick. Otherwise the key is locked.
+//  I2. A write is acknowledged only when it is durable, even if its versions were already present,
+//      because a visible write may still be waiting for its fsync.
 
 import assert from "node:assert";
 import type { Cursor, Engine, MaybePromise, ScanOptions } from "../../engines/engine.ts";
@@ -35,45 +35,45 @@ import type {
   CoordinateResult,
   ReplicaVersions,
 } from "../versioning/replica-versions.ts";
-import { keyText } from "../wire/bytes.ts";
+import { toMapKey } from "../wire/bytes.ts";
 import { Status } from "../wire/message.ts";
 import type { HedgeBudget } from "./hedge.ts";
 import type { Hint } from "./hint-entry.ts";
 import type { Topology } from "./topology.ts";
 
-/** One keyspace on this node, as the requests on it need it. */
+/** The state of one keyspace on this node that requests need. */
 export interface LocalKeyspace {
   readonly keyspace: Keyspace;
   /** Replaced when the ring has changed. */
   topology: Topology;
   readonly replica: Replica;
-  /** The replica answers reads only while it is whole. */
-  readonly completeness: { readonly isWhole: boolean; readsRefused: number };
+  /** The replica serves reads only while it has all its data (repair/completeness.ts). */
+  readonly completeness: { readonly isComplete: boolean; readsRefused: number };
   readonly policy: ConflictPolicy;
   readonly hedges: HedgeBudget;
   /**
-   * For how long a client may go on trying a write, in ms. A write with more time is refused: after
-   * the key was deleted and the delete forgotten, a late try would write it again
-   * (docs/deletes.md).
+   * The longest time for which a client may keep retrying a write, in ms. A write with a longer
+   * timeout is rejected, because a late retry could resurrect the key after it was deleted and its
+   * tombstone removed (docs/deletes.md).
    */
-  readonly triesMaxMs: number;
-  /** Called before a copy that does not belong to this node is dropped (repair/witness.ts). */
-  readonly onGiving: (key: Uint8Array) => void;
+  readonly retryWindowMs: number;
+  /** Called before this node drops its copy of a key that it does not own (repair/witness.ts). */
+  readonly onDroppingCopy: (key: Uint8Array) => void;
 }
 
 /**
- * Stands for versions that the engine could not read, or that may be missing here. It is recognized
- * by its identity.
+ * A sentinel for versions that the engine could not read, or that this replica may be missing. It
+ * is compared by identity.
  */
 export const UNREADABLE = new Uint8Array(0);
 
 /** Returns the versions of a key, or UNREADABLE. */
-export function readHere(
+export function readLocal(
   { replica, completeness }: LocalKeyspace,
   key: Uint8Array,
   isDurable: boolean,
 ): MaybePromise<Uint8Array | undefined> {
-  if (!completeness.isWhole) {
+  if (!completeness.isComplete) {
     completeness.readsRefused++;
     return UNREADABLE;
   }
@@ -87,7 +87,7 @@ export function readHere(
 
 interface KeyToWrite {
   readonly key: Uint8Array;
-  /** The primary that this node stands in for; a hint is then kept with the versions. */
+  /** If this node acts as a fallback: the primary for which a hint is stored with the versions. */
   readonly standsInFor: string | undefined;
 }
 
@@ -102,17 +102,18 @@ interface LocalMerge extends KeyToWrite {
 }
 
 /**
- * Makes the write an event of this node. `done` is called once, after a failure, or when the event
- * and its hint are durable; `versions` are then those that the node holds of the key.
+ * Turns a client's write into a new version, with this node as its actor. `done` is called once:
+ * after a failure, or when the version and its hint, if any, are durable. On success it receives
+ * all versions of the key that this node holds.
  */
-export function coordinateHere(
+export function coordinateLocal(
   self: NodeContext,
   local: LocalKeyspace,
   { key, value, context, id, standsInFor }: LocalWrite,
   done: (status: Status, versions: Uint8Array | undefined) => void,
 ): void {
   const { clock, probes } = self.runtime;
-  const failed = (error: unknown): void => done(statusOf(error), undefined);
+  const onError = (error: unknown): void => done(errorToStatus(error), undefined);
   const coordinated = (result: CoordinateResult): void => {
     if (result.outcome === "refused") done(Status.siblings, undefined);
     else done(Status.ok, result.versions);
@@ -128,142 +129,148 @@ export function coordinateHere(
   };
   if (standsInFor !== undefined) {
     const hint = { target: standsInFor, keyspace: local.keyspace.name, key };
-    if (!standIn(self, hint, value?.length ?? 0, coordinate, coordinated, failed)) {
+    if (!storeAsFallback(self, hint, value?.length ?? 0, coordinate, coordinated, onError)) {
       done(Status.overloaded, undefined);
     }
     return;
   }
   try {
     const result = coordinate();
-    if (result instanceof Promise) result.then(coordinated, failed);
+    if (result instanceof Promise) result.then(coordinated, onError);
     else coordinated(result);
   } catch (error) {
-    failed(error);
+    onError(error);
   }
 }
 
-/** Merges versions into those of the key. `done` is called once, as above. */
-export function mergeHere(
+/** Merges versions into the stored ones. `done` is called once, after a failure or when durable. */
+export function mergeLocal(
   self: NodeContext,
   local: LocalKeyspace,
   { key, versions, standsInFor }: LocalMerge,
   done: (status: Status) => void,
 ): void {
-  const failed = (error: unknown): void => done(statusOf(error));
+  const onError = (error: unknown): void => done(errorToStatus(error));
   const finished = (): void => done(Status.ok);
   if (standsInFor !== undefined) {
     const hint = { target: standsInFor, keyspace: local.keyspace.name, key };
     const merge = (): MaybePromise<void> => local.replica.merge(key, versions);
-    if (standIn(self, hint, versions.length, merge, finished, failed)) return;
-    const isMistaken = self.runtime.probes.isPlanted("hint-refusal-is-done");
-    done(isMistaken ? Status.ok : Status.overloaded);
+    if (storeAsFallback(self, hint, versions.length, merge, finished, onError)) return;
+    // The planted bug acknowledges the write although its hint was refused.
+    const isBugPlanted = self.runtime.probes.isPlanted("hint-refusal-is-done");
+    done(isBugPlanted ? Status.ok : Status.overloaded);
     return;
   }
   try {
     const merged = local.replica.merge(key, versions);
     if (merged === undefined) finished();
-    else merged.then(finished, failed);
+    else merged.then(finished, onError);
   } catch (error) {
-    failed(error);
+    onError(error);
   }
 }
 
 /**
- * Keeps versions for a primary that was not reached. The result of the write does not depend on it,
- * so nothing happens if there is no room.
+ * Stores versions and a hint for a primary that was not reached. The outcome of the write does not
+ * depend on this, so nothing happens if the hint limits are reached.
  *
- * @param isOurs whether this node holds the versions anyway, so that they take up no more room
+ * @param isOwner whether this node holds the versions anyway, so that they take no extra space
  */
-export function keepHere(
+export function storeHintedCopy(
   self: NodeContext,
   { keyspace, replica }: LocalKeyspace,
   { key, versions, standsInFor: target }: LocalMerge & { readonly standsInFor: string },
-  isOurs: boolean,
+  isOwner: boolean,
 ): void {
   const { hints, runtime } = self;
   const hint = { target, keyspace: keyspace.name, key };
-  const copyBytes = isOurs ? 0 : versions.length;
+  const copyBytes = isOwner ? 0 : versions.length;
   if (!hints.admits(hint, copyBytes)) return;
-  const kept = hints.keep(hint, copyBytes, () => replica.merge(key, versions));
-  kept.then(
+  const storing = hints.add(hint, copyBytes, () => replica.merge(key, versions));
+  storing.then(
     () => runtime.probes.mark("a hint was kept"),
     () => runtime.probes.mark("a hint could not be kept"),
   );
 }
 
-/** Stores the versions with a hint. Returns false, and stores nothing, without room for a hint. */
-function standIn<T>(
+/** Stores the versions with a hint. Returns false, and stores nothing, if the hint is refused. */
+function storeAsFallback<T>(
   { hints, runtime }: NodeContext,
   hint: Hint,
   copyBytes: number,
   store: () => MaybePromise<T>,
   done: (stored: T) => void,
-  failed: (error: unknown) => void,
+  onError: (error: unknown) => void,
 ): boolean {
   if (!hints.admits(hint, copyBytes)) return false;
   runtime.probes.mark("a node stood in for a primary");
-  const isForgotten = runtime.probes.isPlanted("no-hints");
-  const kept = isForgotten ? (async () => store())() : hints.keep(hint, copyBytes, store);
-  kept.then(done, failed);
+  const isNoHintsPlanted = runtime.probes.isPlanted("no-hints");
+  const storing = isNoHintsPlanted ? (async () => store())() : hints.add(hint, copyBytes, store);
+  storing.then(done, onError);
   return true;
 }
 
-function statusOf(error: unknown): Status {
+function errorToStatus(error: unknown): Status {
   if (!(error instanceof VersioningError)) return Status.failed;
   return error.code === "VERSION_CLOCK_DRIFT" ? Status.clock : Status.refused;
 }
 
-interface ReplicaParts {
+interface ReplicaDeps {
   readonly engine: Engine;
   readonly versions: ReplicaVersions;
   readonly policy: ConflictPolicy;
   readonly clock: NodeClock;
   readonly probes: NodeProbes;
-  /** Called for every change, in the turn in which the engine applied it. */
+  /** Notified of every change, in the event-loop tick in which the engine applied it. */
   readonly index?: Pick<VersionIndex, "stored">;
 }
 
-/** Returns the record to store, NOTHING to remove the stored one, or undefined for no change. */
+/** Returns the record to store, REMOVE to delete the stored record, or undefined for no change. */
 type Change = (stored: Uint8Array | undefined) => Uint8Array | undefined;
 
-/** Distinct from every record, since none is empty. */
-const NOTHING = new Uint8Array(0);
+/** A sentinel that differs from every record, because records are never empty. */
+const REMOVE = new Uint8Array(0);
 
 export class Replica {
-  readonly #parts: ReplicaParts;
-  /** The last change of each key that waits for the engine to read or show it, by key as text. */
-  readonly #changing = new Map<string, Promise<void>>();
-  /** The newest write that is not durable yet: an engine makes earlier ones durable with it. */
+  readonly #deps: ReplicaDeps;
+  /** Per-key locks: the last change of each key that waits for the engine to read or apply it. */
+  readonly #keyLocks = new Map<string, Promise<void>>();
+  /**
+   * The newest write that is not yet durable. When it becomes durable, so do all earlier writes.
+   */
   #lastWrite: Promise<void> | undefined;
 
-  constructor(parts: ReplicaParts) {
-    this.#parts = parts;
+  constructor(deps: ReplicaDeps) {
+    this.#deps = deps;
   }
 
-  /** Returns the versions of a key as sent to others; undefined for none. Throws EngineError. */
+  /** Returns the encoded versions of a key, or undefined if it has none. Throws EngineError. */
   read(key: Uint8Array): MaybePromise<Uint8Array | undefined> {
-    const { engine } = this.#parts;
+    const { engine } = this.#deps;
     const stored = engine.get(key);
-    if (stored instanceof Promise) return stored.then((record) => record && this.shared(record));
-    return stored && this.shared(stored);
+    if (stored instanceof Promise)
+      return stored.then((record) => record && this.extractVersions(record));
+    return stored && this.extractVersions(stored);
   }
 
-  /** Iterates over the records in the order of keys; `shared` extracts the versions of a value. */
+  /**
+   * Iterates over the records in key order. Use `extractVersions` to get the versions of a record.
+   */
   scan(options: ScanOptions): Cursor {
-    return this.#parts.engine.scan(options);
+    return this.#deps.engine.scan(options);
   }
 
   /** Returns the versions in a stored record, as a view. Throws VERSION_STATE. */
-  shared(record: Uint8Array): Uint8Array {
-    return this.#parts.versions.shared(record);
+  extractVersions(record: Uint8Array): Uint8Array {
+    return this.#deps.versions.extractVersions(record);
   }
 
-  /** Reads, and waits until the result is durable, so that no crash takes back what was seen. */
+  /** Reads, and waits until the result is durable, so that a crash cannot undo what was read. */
   readDurable(key: Uint8Array): MaybePromise<Uint8Array | undefined> {
     const found = this.read(key);
     const written = this.#lastWrite;
     if (written === undefined) return found;
-    // The read may fail before anybody awaits it.
+    // The read may fail before it is awaited; avoid an unhandled rejection.
     if (found instanceof Promise) found.catch(() => {});
     return written.then(
       () => found,
@@ -272,72 +279,76 @@ export class Replica {
   }
 
   /**
-   * Makes the write an event of this node. Resolves when it is durable. A refused write changes
-   * nothing. Throws EngineError and VersioningError.
+   * Turns a client's write into a new version, with this node as its actor. Resolves when the
+   * version is durable. A rejected write changes nothing. Throws EngineError and VersioningError.
    */
   coordinate(key: Uint8Array, write: ClientWrite): MaybePromise<CoordinateResult> {
-    const { versions, probes } = this.#parts;
+    const { versions, probes } = this.#deps;
     let result: CoordinateResult | undefined;
     const changed = this.#change(key, (stored) => {
       result = versions.coordinate(stored, write);
       if (result.outcome === "refused") return undefined;
       if (result.outcome === "duplicate") {
+        // Counts the retries whose write was already stored.
         probes.mark("a retry met its own write");
         return undefined;
       }
-      if (result.tookEpoch) probes.mark("a key took an epoch");
+      // Counts the writes for which this node started a new actor epoch in the key's version
+      // vector.
+      if (result.usedNewEpoch) probes.mark("a key took an epoch");
       return result.record;
     });
     if (changed === undefined) return result!;
     return changed.then(
       () => result!,
       (error: unknown) => {
-        // The write was visible, so its number may be in the clocks of others.
+        // The write was visible, so its counter may already be in other nodes' version vectors.
         if (result?.outcome === "written") versions.abandon(result.record);
         throw error;
       },
     );
   }
 
-  /** Merges versions of other nodes. Resolves when they are durable. Throws like `coordinate`. */
+  /** Merges versions from other nodes. Resolves when they are durable. Throws like `coordinate`. */
   merge(key: Uint8Array, received: Uint8Array): MaybePromise<void> {
-    const { versions, policy, clock, probes } = this.#parts;
+    const { versions, policy, clock, probes } = this.#deps;
     if (probes.isPlanted("tombstones-dropped") && isDeleted(policy, received)) return undefined;
     return this.#change(key, (stored) => {
       const result = versions.apply(stored, received, clock.wallMs());
-      if (result.hadAmnesia) probes.mark("a replica had forgotten its own events");
+      // Counts the merges which show that this node has lost versions that it had created.
+      if (result.hadLostEvents) probes.mark("a replica had forgotten its own events");
       if (!result.isChanged && !probes.isPlanted("merge-overwrites")) return undefined;
       return probes.isPlanted("merge-overwrites") ? Buffer.concat([ZERO, received]) : result.record;
     });
   }
 
   /**
-   * Removes all that is stored of a key, if `isDue` says so of its versions. Resolves with whether
-   * it did, when that is durable. A later write here takes a new epoch, as after any loss. Throws
-   * EngineError.
+   * Removes a key's record if `shouldDrop` returns true for its versions. Resolves, once that is
+   * durable, to whether the record was removed. A later write of the key on this node starts a new
+   * actor epoch, as after any data loss. Throws EngineError.
    */
-  drop(key: Uint8Array, isDue: (versions: Uint8Array) => boolean): MaybePromise<boolean> {
+  drop(key: Uint8Array, shouldDrop: (versions: Uint8Array) => boolean): MaybePromise<boolean> {
     let isDropped = false;
     const changed = this.#change(key, (stored) => {
-      isDropped = stored !== undefined && isDue(this.shared(stored));
-      return isDropped ? NOTHING : undefined;
+      isDropped = stored !== undefined && shouldDrop(this.extractVersions(stored));
+      return isDropped ? REMOVE : undefined;
     });
     return changed === undefined ? isDropped : changed.then(() => isDropped);
   }
 
-  /** Removes a record that `check` refuses. Throws EngineError. */
+  /** Removes the key's record if `check` rejects it. Throws EngineError. */
   discard(key: Uint8Array): MaybePromise<void> {
     return this.#change(key, (stored) => {
-      return stored === undefined || this.#isSound(stored) ? undefined : NOTHING;
+      return stored === undefined || this.#isWellFormed(stored) ? undefined : REMOVE;
     });
   }
 
   /** Throws VERSION_STATE for a malformed record. */
   check(record: Uint8Array): void {
-    this.#parts.versions.read(record);
+    this.#deps.versions.read(record);
   }
 
-  #isSound(record: Uint8Array): boolean {
+  #isWellFormed(record: Uint8Array): boolean {
     try {
       this.check(record);
       return true;
@@ -347,59 +358,61 @@ export class Replica {
     }
   }
 
-  /** Resolves when each change that waits for the engine now is stored, or has failed. */
-  async settled(): Promise<void> {
-    await Promise.allSettled([...this.#changing.values()]);
+  /**
+   * Resolves when every change that is currently waiting for the engine has been stored or failed.
+   */
+  async waitForChanges(): Promise<void> {
+    await Promise.allSettled([...this.#keyLocks.values()]);
   }
 
   #change(key: Uint8Array, change: Change): MaybePromise<void> {
-    if (this.#changing.size > 0) {
-      const before = this.#changing.get(keyText(key));
-      if (before !== undefined) return this.#later(key, before, change);
+    if (this.#keyLocks.size > 0) {
+      const before = this.#keyLocks.get(toMapKey(key));
+      if (before !== undefined) return this.#changeAsync(key, before, change);
     }
-    const stored = this.#parts.engine.get(key);
-    if (stored instanceof Promise) return this.#later(key, undefined, change, stored);
+    const stored = this.#deps.engine.get(key);
+    if (stored instanceof Promise) return this.#changeAsync(key, undefined, change, stored);
     const durable = this.#store(key, stored, change(stored));
-    if (durable !== undefined && !this.#isShown) this.#lockUntil(durable, key);
+    if (durable !== undefined && !this.#areWritesVisibleEarly) this.#lockUntil(durable, key);
     return durable;
   }
 
-  /** Whether the engine already returns what was just written. */
-  get #isShown(): boolean {
-    return this.#parts.engine.showsWrites === true;
+  /** Whether the engine makes a write visible to reads before it is durable. */
+  get #areWritesVisibleEarly(): boolean {
+    return this.#deps.engine.showsWrites === true;
   }
 
   #lockUntil(durable: Promise<void>, key: Uint8Array): void {
-    const text = keyText(key);
+    const text = toMapKey(key);
     const unlock = (): void => {
-      if (this.#changing.get(text) === held) this.#changing.delete(text);
+      if (this.#keyLocks.get(text) === lock) this.#keyLocks.delete(text);
     };
-    const held = durable.then(unlock, unlock);
-    this.#changing.set(text, held);
+    const lock = durable.then(unlock, unlock);
+    this.#keyLocks.set(text, lock);
   }
 
-  /** Changes a key that must wait for the engine, or for a change before it. */
-  async #later(
+  /** Applies a change that must wait for the engine, or for an earlier change to the same key. */
+  async #changeAsync(
     key: Uint8Array,
     before: Promise<void> | undefined,
     change: Change,
     reading?: Promise<Uint8Array | undefined>,
   ): Promise<void> {
-    const text = keyText(key);
+    const text = toMapKey(key);
     let release: (() => void) | undefined;
-    const held = new Promise<void>((resolve) => {
+    const lock = new Promise<void>((resolve) => {
       release = resolve;
     });
-    this.#changing.set(text, held);
+    this.#keyLocks.set(text, lock);
     let durable: MaybePromise<void>;
     try {
       await before;
-      const stored = await (reading ?? this.#parts.engine.get(key));
+      const stored = await (reading ?? this.#deps.engine.get(key));
       durable = this.#store(key, stored, change(stored));
-      if (!this.#isShown) await durable;
+      if (!this.#areWritesVisibleEarly) await durable;
     } finally {
-      if (this.#changing.get(text) === held) this.#changing.delete(text);
-      assert(release !== undefined, "I1: a lock is held");
+      if (this.#keyLocks.get(text) === lock) this.#keyLocks.delete(text);
+      assert(release !== undefined, "I1: the key must be locked");
       release();
     }
     await durable;
@@ -410,11 +423,11 @@ export class Replica {
     stored: Uint8Array | undefined,
     record: Uint8Array | undefined,
   ): MaybePromise<void> {
-    const { engine, probes, index } = this.#parts;
+    const { engine, probes, index } = this.#deps;
     if (record === undefined) return this.#lastWrite;
-    const isGone = record === NOTHING;
-    const written = isGone ? engine.delete(key) : engine.put(key, record);
-    index?.stored(key, stored, isGone ? undefined : record, written);
+    const isRemoval = record === REMOVE;
+    const written = isRemoval ? engine.delete(key) : engine.put(key, record);
+    index?.stored(key, stored, isRemoval ? undefined : record, written);
     if (written === undefined) return undefined;
     if (probes.isPlanted("ack-before-durable")) {
       written.catch(() => {});
@@ -441,17 +454,17 @@ function isDeleted(policy: ConflictPolicy, versions: Uint8Array): boolean {
 const SEED = 0n;
 const DIGEST_BITS = 53;
 const HIGH_MASK = 2 ** (DIGEST_BITS - 32) - 1;
-/** Cuts the hash to a number without another BigInt. */
+/** A scratch buffer for truncating the hash to a number without allocating another BigInt. */
 const hashBytes = new DataView(new ArrayBuffer(8));
 
 /**
- * Returns the digest of versions, which a read compares instead of them: 0 when nothing is stored,
- * otherwise 1 to 2^53 - 1. Replicas with the same versions have the same digest, in whatever order
- * the versions came, since their bytes are the same (versioning/codec.ts). The digest is XXH64 (Y.
- * Collet), cut to the bits of a number. It does not protect against somebody who searches for two
- * equal digests.
+ * Returns the digest of encoded versions, which reads compare instead of the versions themselves: 0
+ * if nothing is stored, otherwise 1 to 2^53 - 1. Replicas with the same versions have the same
+ * digest regardless of the order in which the versions arrived, because the encoding is canonical
+ * (versioning/codec.ts). The digest is XXH64 (Y. Collet), truncated to 53 bits. It is not
+ * collision-resistant against an attacker.
  */
-export function digestOf(versions: Uint8Array | undefined): number {
+export function computeVersionsDigest(versions: Uint8Array | undefined): number {
   if (versions === undefined) return 0;
   hashBytes.setBigInt64(0, hash64(versions, SEED));
   return (hashBytes.getUint32(0) & HIGH_MASK) * 2 ** 32 + hashBytes.getUint32(4) || 1;

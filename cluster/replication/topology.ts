@@ -1,19 +1,19 @@
-// The nodes that the keys of one keyspace belong to on one ring (`Topology`), and those of them
-// that this node asks (`ContactLists`): only nodes that it believes to be up, the nearest first.
-// Each ring has a topology of its own.
+// `Topology` maps the keys of one keyspace to their nodes on one ring; each ring has its own.
+// `ContactLists` selects the nodes that this node contacts: only those it considers to be up,
+// nearest first.
 //
 // Invariants:
-//  I1. A topology never changes, and always returns the same array object for a vnode.
-//  I2. No list of contacts has a node twice, and primaries are on the ring.
+//  I1. A topology is immutable, and always returns the same array object for a vnode.
+//  I2. No contact list contains a node twice, and all primaries are on the ring.
 //
-// Hot: every request comes here. The lists of a vnode are made when they are first needed, and then
-// shared, so that each key costs a hash, a search and an index.
+// Hot path: every request passes through here. The lists of a vnode are built on first use and then
+// shared, so each key costs one hash, one search and one array lookup.
 
 import assert from "node:assert";
 import { ClusterError } from "../errors.ts";
 import type { Keyspace } from "../keyspace.ts";
 import type { NodeContext } from "../node-context.ts";
-import { type Ownership, refined, ringsOf } from "../ownership/ownership.ts";
+import { getActiveRings, type Ownership, refineRing } from "../ownership/ownership.ts";
 import { activeList, fallbacksOf, PreferenceLists } from "../ring/preference-list.ts";
 import { positionOf, type Ring, type RingNode } from "../ring/ring.ts";
 import type { NodeId } from "../runtime.ts";
@@ -28,7 +28,7 @@ interface VnodeContacts {
 export class Topology {
   readonly ring: Ring;
   readonly keyspace: Keyspace;
-  /** N: replicas over all data centres, as the keyspace asks for. */
+  /** N: the keyspace's configured number of replicas, summed over all data centres. */
   readonly n: number;
   readonly #lists: PreferenceLists;
   readonly #pending: (vnode: number) => readonly NodeId[];
@@ -38,10 +38,11 @@ export class Topology {
   readonly #fallbacks: (readonly NodeId[] | undefined)[];
 
   /**
-   * @param pending returns the nodes that take writes of a vnode besides its primaries, as future
-   *   or former replicas; default none. Called once per vnode.
+   * @param pending returns the nodes that receive a vnode's writes in addition to its primaries, as
+   *        future or former replicas. Called once per vnode. Default: none.
    * @param nodes all nodes that may be pending
-   * @throws RingError RING_RULES. With fewer nodes than replicas the list is just shorter.
+   * @throws RingError RING_RULES. Having fewer nodes than replicas is not an error; the lists are
+   *         just shorter.
    */
   constructor(
     ring: Ring,
@@ -62,31 +63,34 @@ export class Topology {
     this.#fallbacks = new Array(ring.tokens.length).fill(undefined);
   }
 
-  /** 0 to `ring.tokens.length` - 1. */
+  /** Returns the vnode of a key, from 0 to `ring.tokens.length` - 1. */
   vnodeOf(key: Uint8Array): number {
     return this.ring.lookup(positionOf(key));
   }
 
   /** Returns the targets of a write: the primaries in preference order, then the pending nodes. */
   contactsOf(vnode: number): readonly Contact[] {
-    return this.#of(vnode).all;
+    return this.#getVnodeContacts(vnode).all;
   }
 
   /** Returns the targets of a read: the primaries in preference order. */
   primariesOf(key: Uint8Array): readonly Contact[] {
-    return this.#of(this.vnodeOf(key)).primaries;
+    return this.#getVnodeContacts(this.vnodeOf(key)).primaries;
   }
 
-  /** Returns all other nodes with a vnode, in the order in which they would stand in. */
+  /**
+   * Returns the other nodes of the ring, in the order in which they would act as fallbacks for this
+   * vnode. Nodes that own no vnode are omitted.
+   */
   fallbacks(vnode: number): readonly NodeId[] {
-    const known = this.#fallbacks[vnode];
-    if (known !== undefined) return known;
-    const made = fallbacksOf(this.ring, vnode, this.#lists.at(vnode));
-    this.#fallbacks[vnode] = made;
-    return made;
+    const cached = this.#fallbacks[vnode];
+    if (cached !== undefined) return cached;
+    const created = fallbacksOf(this.ring, vnode, this.#lists.at(vnode));
+    this.#fallbacks[vnode] = created;
+    return created;
   }
 
-  /** Returns all other nodes that share a key with this node as primaries. */
+  /** Returns all other nodes that are primaries for some key for which `node` is a primary too. */
   neighboursOf(node: NodeId): readonly NodeId[] {
     const found = new Set<NodeId>();
     for (let vnode = 0; vnode < this.ring.tokens.length; vnode++) {
@@ -102,37 +106,42 @@ export class Topology {
     return this.#dcs.get(node);
   }
 
-  #of(vnode: number): VnodeContacts {
+  #getVnodeContacts(vnode: number): VnodeContacts {
     const known = this.#contacts[vnode];
     if (known !== undefined) return known;
     const { nodes } = this.#lists.at(vnode);
     const primaries = nodes.map((node) => this.#primaryContacts.get(node)!);
-    const coming = new Set(this.#pending(vnode));
-    for (const node of nodes) coming.delete(node);
-    const pending = Array.from(coming, (node): Contact => {
+    const pendingNodes = new Set(this.#pending(vnode));
+    for (const node of nodes) pendingNodes.delete(node);
+    const pending = Array.from(pendingNodes, (node): Contact => {
       const dc = this.#dcs.get(node);
-      assert(dc !== undefined, `I2: the pending node ${node} is a known one`);
+      assert(dc !== undefined, `I2: unknown pending node ${node}`);
       return { node, dc, role: "pending" };
     });
-    const made = { primaries, all: pending.length === 0 ? primaries : [...primaries, ...pending] };
-    this.#contacts[vnode] = made;
-    return made;
+    const created = {
+      primaries,
+      all: pending.length === 0 ? primaries : [...primaries, ...pending],
+    };
+    this.#contacts[vnode] = created;
+    return created;
   }
 }
 
 /**
- * Returns the topology while the ring may be changing: primaries are read, and pending nodes only
- * take writes.
- * @throws ClusterError CLUSTER_SETTINGS if the founding ring has no node in a data centre that
- *   needs replicas, since its name must be wrong. On a later ring its nodes may have been lost.
+ * Returns the topology for a ring that may be changing: reads go to the primaries, and pending
+ * nodes only receive writes.
+ * @throws ClusterError CLUSTER_SETTINGS if the cluster's first ring has no node in a data centre
+ *         that requires replicas, because the name must then be wrong. This is not checked for
+ *         later rings, in which the data centre's nodes may have been lost.
  */
 export function topologyOf(ownership: Ownership, keyspace: Keyspace): Topology {
-  const { reads, writes } = ringsOf(ownership);
+  const { reads, writes } = getActiveRings(ownership);
   if (ownership.epoch === ownership.firstEpoch) checkCentres(reads, keyspace);
   if (writes === undefined) return new Topology(reads, keyspace);
-  const ring = refined(reads, writes.tokens);
-  const lists = new PreferenceLists(refined(writes, reads.tokens), keyspace.replicas);
-  // From the step `switch` on, no reads go to a node that is gone.
+  const ring = refineRing(reads, writes.tokens);
+  const lists = new PreferenceLists(refineRing(writes, reads.tokens), keyspace.replicas);
+  // From the `switch` step of a ring change on, permanently lost nodes (`gone`) serve no reads, so
+  // they need no writes either.
   const gone = new Set(ownership.step === "switch" ? ownership.change!.gone : []);
   const pending = (vnode: number): readonly NodeId[] => {
     const { nodes } = lists.at(vnode);
@@ -147,24 +156,28 @@ function checkCentres(ring: Ring, { name, replicas }: Keyspace): void {
     if (count === 0 || centres.has(dc)) continue;
     const known = [...centres].sort().join(", ");
     const message =
-      `keyspace ${JSON.stringify(name)} wants ${count} replicas in data centre ` +
-      `${JSON.stringify(dc)}, which has no node: name one of ${known}, or add nodes there`;
+      `keyspace ${JSON.stringify(name)} requires ${count} replicas in data centre ` +
+      `${JSON.stringify(dc)}, which has no nodes; use one of ${known}, or add nodes there`;
     throw new ClusterError("CLUSTER_SETTINGS", message);
   }
 }
 
 interface WriteContacts {
   readonly contacts: readonly Contact[];
-  /** Primaries that are believed to be down and have no stand-in among the contacts. */
+  /** Primaries that are considered down and have no fallback among the contacts. */
   readonly down: readonly NodeId[];
 }
 
 const NONE: readonly never[] = [];
 
-/** Orders contacts: this node, then its data centre, and then as in the preference list. */
+/**
+ * Orders contacts by distance: this node first, then its data centre, then preference list order.
+ */
 export class ContactLists {
   readonly #node: NodeContext;
-  /** The contacts of each vnode when all nodes are up, without and with pending nodes. */
+  /**
+   * The contacts of each vnode when all nodes are up: the primaries alone, and with pending nodes.
+   */
   readonly #primaries = new WeakMap<Topology, (readonly Contact[] | undefined)[]>();
   readonly #writers = new WeakMap<Topology, (WriteContacts | undefined)[]>();
 
@@ -172,20 +185,22 @@ export class ContactLists {
     this.#node = self;
   }
 
-  toRead(topology: Topology, vnode: number): readonly Contact[] {
-    const primaries = this.#primariesOf(topology, vnode);
+  getReadContacts(topology: Topology, vnode: number): readonly Contact[] {
+    const primaries = this.#getNearestPrimaries(topology, vnode);
     if (this.#areUp(primaries)) return primaries;
-    return this.#active(topology, vnode, primaries).contacts;
+    return this.#selectLiveContacts(topology, vnode, primaries).contacts;
   }
 
-  /** @param isAny a hint on this node is enough, so it stands in when no primary is up */
-  toWrite(topology: Topology, vnode: number, isAny: boolean): WriteContacts {
-    const all = this.#writersOf(topology, vnode);
+  /**
+   * @param isAny whether a local hint suffices, so that this node is the fallback if no other is up
+   */
+  getWriteContacts(topology: Topology, vnode: number, isAny: boolean): WriteContacts {
+    const all = this.#getAllWriteContacts(topology, vnode);
     if (this.#areUp(all.contacts)) return all;
-    const primaries = this.#primariesOf(topology, vnode);
-    const active = this.#active(topology, vnode, primaries);
+    const primaries = this.#getNearestPrimaries(topology, vnode);
+    const active = this.#selectLiveContacts(topology, vnode, primaries);
     const pending = all.contacts.filter(({ role }) => role === "pending");
-    const contacts = [...active.contacts, ...pending.filter((it) => this.#isUp(it.node))];
+    const contacts = [...active.contacts, ...pending.filter((contact) => this.#isUp(contact.node))];
     const { nodeId } = this.#node.runtime;
     if (isAny && active.contacts.length === 0) {
       const standsInFor = primaries[0]!.node;
@@ -195,20 +210,25 @@ export class ContactLists {
     return { contacts, down: active.down };
   }
 
-  #active(topology: Topology, vnode: number, primaries: readonly Contact[]): WriteContacts {
+  #selectLiveContacts(
+    topology: Topology,
+    vnode: number,
+    primaries: readonly Contact[],
+  ): WriteContacts {
     const up = primaries.filter(({ node }) => this.#isUp(node));
     const down = primaries.filter((contact) => !up.includes(contact)).map(({ node }) => node);
     const isStrict = topology.keyspace.quorum === "strict";
-    const isMistaken = this.#node.runtime.probes.isPlanted("stand-ins-in-strict");
-    if (isStrict && !isMistaken) return { contacts: up, down };
+    // The planted bug uses fallback nodes even with a strict quorum.
+    const isBugPlanted = this.#node.runtime.probes.isPlanted("stand-ins-in-strict");
+    if (isStrict && !isBugPlanted) return { contacts: up, down };
     const list = { nodes: primaries.map(({ node }) => node), missing: NONE };
     const active = activeList(topology.ring, vnode, list, (node) => this.#isUp(node));
-    const standIns: Contact[] = [];
+    const fallbacks: Contact[] = [];
     for (const { node, standsInFor } of active.replicas) {
       if (standsInFor === undefined) continue;
-      standIns.push({ node, dc: topology.dcOf(node)!, role: "fallback", standsInFor });
+      fallbacks.push({ node, dc: topology.dcOf(node)!, role: "fallback", standsInFor });
     }
-    return { contacts: [...up, ...standIns], down: active.unfilled };
+    return { contacts: [...up, ...fallbacks], down: active.unfilled };
   }
 
   #areUp(contacts: readonly Contact[]): boolean {
@@ -220,25 +240,25 @@ export class ContactLists {
     return node === this.#node.runtime.nodeId || this.#node.liveness.isUp(node);
   }
 
-  #primariesOf(topology: Topology, vnode: number): readonly Contact[] {
-    const lists = memo(this.#primaries, topology);
-    return (lists[vnode] ??= this.#nearestFirst(
+  #getNearestPrimaries(topology: Topology, vnode: number): readonly Contact[] {
+    const lists = getCachedLists(this.#primaries, topology);
+    return (lists[vnode] ??= this.#sortByDistance(
       topology.contactsOf(vnode).filter(({ role }) => role === "primary"),
     ));
   }
 
-  #writersOf(topology: Topology, vnode: number): WriteContacts {
-    const lists = memo(this.#writers, topology);
+  #getAllWriteContacts(topology: Topology, vnode: number): WriteContacts {
+    const lists = getCachedLists(this.#writers, topology);
     return (lists[vnode] ??= {
       contacts: [
-        ...this.#primariesOf(topology, vnode),
+        ...this.#getNearestPrimaries(topology, vnode),
         ...topology.contactsOf(vnode).filter(({ role }) => role === "pending"),
       ],
       down: NONE,
     });
   }
 
-  #nearestFirst(contacts: readonly Contact[]): readonly Contact[] {
+  #sortByDistance(contacts: readonly Contact[]): readonly Contact[] {
     const { dc, runtime } = this.#node;
     const distance = (contact: Contact): number => {
       if (contact.node === runtime.nodeId) return 0;
@@ -248,7 +268,7 @@ export class ContactLists {
   }
 }
 
-function memo<T>(
+function getCachedLists<T>(
   lists: WeakMap<Topology, (T | undefined)[]>,
   topology: Topology,
 ): (T | undefined)[] {

@@ -1,24 +1,25 @@
-// The write path of a coordinator. It brings one put or delete to the replicas of its key.
+// The write path of a coordinator: replicates one put or delete to the replicas of its key.
 //
 // Steps:
-//  1. The contacts are chosen (topology.ts): the primaries that are up; with sloppy quorums a
-//     stand-in for each primary that is down; and nodes that are about to become replicas.
-//  2. One contact, this node if it is one, coordinates the write: it makes the write an event of
-//     its own and stores it (replica.ts).
-//  3. The other contacts merge the versions that this gave.
-//  4. The client is answered when as many replicas as the level needs have the write on disk.
-//     `QuorumCount` decides that (quorum-count.ts).
-//  5. A hint is kept for every primary that was down or did not answer by the deadline
+//  1. Choose the contacts (topology.ts): the primaries that are up; with sloppy quorums, a fallback
+//     for each primary that is down; and the nodes that are about to become replicas.
+//  2. One contact, this node if possible, coordinates the write: it creates the new version, with
+//     itself as the actor, and stores it (replica.ts).
+//  3. The other contacts merge the resulting versions.
+//  4. Respond to the client when as many replicas as the level requires have the write on disk
+//     (`QuorumCount` in quorum-count.ts).
+//  5. Store a hint for every primary that was down or did not respond by the deadline
 //     (hint-store.ts).
 //
-// A replica makes the write durable with its engine, and acknowledges it after that. Readers can
-// see the write on a replica from the moment it is stored there, before the client has its answer.
+// A replica acknowledges a write after its engine has made it durable. Readers can see the write on
+// a replica as soon as it is stored there, before the client gets its response.
 //
 // Invariants:
-//  I1. Every event of the write carries its request id: when a second replica is asked to make the
-//      event because the first one is silent, the two are one write.
+//  I1. Every version created for the write carries its request id. If a second replica has to
+//      create the version because the first one does not respond, the two versions count as one
+//      write.
 //  I2. A replica counts once, and only when the write is durable there.
-//  I3. The client is told `not-done` only when no replica can have stored the write.
+//  I3. The client gets the outcome `not-done` only if no replica can have stored the write.
 
 import assert from "node:assert";
 import { ClusterError, type ClusterErrorCode, type WriteFate } from "../errors.ts";
@@ -26,93 +27,108 @@ import type { NodeContext } from "../node-context.ts";
 import type { NodeId } from "../runtime.ts";
 import type { Context } from "../versioning/codec.ts";
 import type { RequestId } from "../versioning/dvv-set.ts";
-import { type Asker, Kind, Status } from "../wire/message.ts";
-import type { Contact, QuorumNeed } from "./consistency.ts";
-import { QuorumCount, tooFewUp } from "./quorum-count.ts";
-import { coordinateHere, keepHere, type LocalKeyspace, mergeHere } from "./replica.ts";
-import { END_TEXTS, type EndCode, type OpenRequest, type ReplicaAnswer } from "./request-table.ts";
+import { Kind, type Requester, Status } from "../wire/message.ts";
+import type { Contact, QuorumRequirement } from "./consistency.ts";
+import { describeTooFewReplicasUp, QuorumCount } from "./quorum-count.ts";
+import { coordinateLocal, type LocalKeyspace, mergeLocal, storeHintedCopy } from "./replica.ts";
+import {
+  type EndCode,
+  type OpenRequest,
+  REQUEST_END_MESSAGES,
+  type ReplicaResponse,
+} from "./request-table.ts";
 
-/** A coordinator gives up a write after this time, even if its client allows more. */
+/** A coordinator abandons a write after this time, even if the client's timeout is longer. */
 export const LONGEST_WRITE_MS = 10_000;
 
-/** Learns how a write ends. */
+/** Receives the outcome of a write. */
 export interface WriteListener {
-  /** @param versions those that the coordinating replica then held of the key */
+  /** @param versions the versions of the key on the coordinating replica after the write */
   writeDone(request: WriteRequest, versions: Uint8Array): void;
   writeFailed(request: WriteRequest, error: ClusterError): void;
 }
 
-interface WriteParts {
+interface WriteParams {
   readonly key: Uint8Array;
   /** Undefined for a delete. */
   readonly value: Uint8Array | undefined;
-  /** The context of the write, as bytes and decoded. */
+  /** The causal context of the write, both encoded and decoded. */
   readonly contextBytes: Uint8Array | undefined;
   readonly context: Context | undefined;
   readonly id: RequestId;
-  /** Primaries and stand-ins in order of preference, then pending nodes; not changed here. */
+  /** Primaries and fallbacks in preference order, then pending nodes. The list is not modified. */
   readonly contacts: readonly Contact[];
   /** Primaries that are not among the contacts. */
   readonly down: readonly NodeId[];
-  readonly need: QuorumNeed;
+  readonly requirement: QuorumRequirement;
   readonly deadlineMs: number;
   readonly listener: WriteListener;
-  /** The receiver of the answer, which repeats the number of the attempt. */
-  readonly from: Asker;
+  /** The recipient of the response, which echoes the attempt number. */
+  readonly from: Requester;
   readonly attempt: number;
+  /** Whether the response should include the key's values after the write. */
   readonly wantsValues: boolean;
 }
 
-/** A replica that does not make the event within this share of the time is passed over. */
-const PATIENCE_SHARE = 0.3;
+/** A replica that does not create the version within this fraction of the timeout is skipped. */
+const COORDINATE_TIMEOUT_FRACTION = 0.3;
 
+/** `coordinating` is step 2, `replicating` step 3, and `after` follows the response of step 4. */
 const Phase = { coordinating: 0, replicating: 1, after: 2, closed: 3 } as const;
 type Phase = (typeof Phase)[keyof typeof Phase];
 
 export class WriteRequest implements OpenRequest {
-  readonly parts: WriteParts;
+  /** The parameters of the write. */
+  readonly parts: WriteParams;
   readonly local: LocalKeyspace;
   readonly #node: NodeContext;
   readonly #count: QuorumCount;
   #phase: Phase = Phase.coordinating;
   #number = 0;
-  /** The contact that is asked to make the event, and since when. */
+  /** The contact that is currently to create the version, and when that request was sent. */
   #chosen = -1;
-  #askedMs = 0;
-  #patienceMs = 0;
-  /** Contacts that were asked to make the event, one bit each. */
+  #sentMs = 0;
+  #coordinateTimeoutMs = 0;
+  /** A bit mask of the contacts that were sent a request to create the version. */
   #tried = 0;
   #versions: Uint8Array | undefined;
-  /** Contacts that may have made the event, one bit each. */
-  #mayHaveIt = 0;
+  /** A bit mask of the contacts that may have created the version. */
+  #mayHaveStored = 0;
 
-  constructor(self: NodeContext, local: LocalKeyspace, parts: WriteParts) {
+  constructor(self: NodeContext, local: LocalKeyspace, params: WriteParams) {
     this.#node = self;
     this.local = local;
-    this.parts = parts;
-    this.#count = new QuorumCount(parts.need, parts.contacts);
+    this.parts = params;
+    this.#count = new QuorumCount(params.requirement, params.contacts);
   }
 
-  /** Begins with step 2, since the parts already have the contacts. */
+  /** Begins with step 2, because the caller has already chosen the contacts. */
   start(): void {
     const { runtime, requests } = this.#node;
     if (this.#count.state === "impossible") {
       this.#phase = Phase.closed;
+      // The planted bug stores a write although the client is notified that it was rejected.
       if (runtime.probes.isPlanted("refused-is-written")) {
-        coordinateHere(this.#node, this.local, { ...this.parts, standsInFor: undefined }, () => {});
+        coordinateLocal(
+          this.#node,
+          this.local,
+          { ...this.parts, standsInFor: undefined },
+          () => {},
+        );
       }
-      this.#tellFailed("CLUSTER_UNAVAILABLE", tooFewUp(this.#count));
+      this.#notifyFailure("CLUSTER_UNAVAILABLE", describeTooFewReplicasUp(this.#count));
       return;
     }
     this.#number = requests.open(this);
     const ownIndex = this.parts.contacts.findIndex(
       ({ node, role }) => node === runtime.nodeId && role !== "pending",
     );
-    this.#patienceMs = PATIENCE_SHARE * (this.parts.deadlineMs - runtime.clock.nowMs());
+    this.#coordinateTimeoutMs =
+      COORDINATE_TIMEOUT_FRACTION * (this.parts.deadlineMs - runtime.clock.nowMs());
     this.#coordinate(Math.max(0, ownIndex));
   }
 
-  onAnswer(from: NodeId, message: ReplicaAnswer): void {
+  onResponse(from: NodeId, message: ReplicaResponse): void {
     const index = this.parts.contacts.findIndex(({ node }) => node === from);
     if (index < 0) return;
     const { status } = message;
@@ -124,7 +140,10 @@ export class WriteRequest implements OpenRequest {
   onTick(nowMs: number, isCrowded: boolean): void {
     if (nowMs >= this.parts.deadlineMs || (isCrowded && this.#phase === Phase.after)) {
       this.#onDeadline();
-    } else if (this.#phase === Phase.coordinating && nowMs - this.#askedMs > this.#patienceMs) {
+    } else if (
+      this.#phase === Phase.coordinating &&
+      nowMs - this.#sentMs > this.#coordinateTimeoutMs
+    ) {
       this.#node.runtime.probes.mark("a silent replica was passed over");
       this.#coordinateElsewhere(false);
     }
@@ -132,28 +151,28 @@ export class WriteRequest implements OpenRequest {
 
   onEnd(code: EndCode): void {
     const isOpen = this.#phase < Phase.after;
-    if (code === "CLUSTER_EPOCH" && this.#phase !== Phase.coordinating) this.#hintTheSilent();
+    if (code === "CLUSTER_EPOCH" && this.#phase !== Phase.coordinating) this.#hintUnacknowledged();
     this.#phase = Phase.closed;
-    if (isOpen) this.#tellFailed(code, END_TEXTS[code]);
+    if (isOpen) this.#notifyFailure(code, REQUEST_END_MESSAGES[code]);
   }
 
   answeredBy(): ReturnType<QuorumCount["answeredBy"]> {
     return this.#count.answeredBy();
   }
 
-  /** Does step 2. */
+  /** Has the given contact create the version (step 2). */
   #coordinate(index: number): void {
     const { runtime, epoch } = this.#node;
     const { key, value, contextBytes, id } = this.parts;
     const { node, standsInFor } = this.parts.contacts[index]!;
     this.#chosen = index;
-    this.#askedMs = runtime.clock.nowMs();
+    this.#sentMs = runtime.clock.nowMs();
     this.#tried |= 1 << index;
-    this.#mayHaveIt |= 1 << index;
+    this.#mayHaveStored |= 1 << index;
     if (node === runtime.nodeId) {
       const { context } = this.parts;
       const write = { key, value, context, id, standsInFor };
-      coordinateHere(this.#node, this.local, write, (status, versions) =>
+      coordinateLocal(this.#node, this.local, write, (status, versions) =>
         this.#onCoordinated(index, status, versions),
       );
       return;
@@ -180,19 +199,19 @@ export class WriteRequest implements OpenRequest {
       this.#onRefused(index, status);
       return;
     }
-    assert(versions !== undefined, "who makes an event says what it stored");
+    assert(versions !== undefined, "a successful response must include the stored versions");
     this.#versions = versions;
     this.#phase = Phase.replicating;
     this.#count.succeed(index);
     this.#replicate(index);
     if (this.#node.runtime.probes.isPlanted("ack-after-one")) this.#finish();
-    this.#goOn();
+    this.#advance();
   }
 
   #onRefused(index: number, status: Status): void {
     if (index !== this.#chosen) return;
     // A replica whose disk failed may have stored the write (I3).
-    if (status !== Status.failed) this.#mayHaveIt &= ~(1 << index);
+    if (status !== Status.failed) this.#mayHaveStored &= ~(1 << index);
     if (status === Status.siblings) this.#fail("CLUSTER_SIBLINGS", SIBLINGS_MESSAGE);
     else if (status === Status.clock) this.#fail("CLUSTER_CLOCK", CLOCK_MESSAGE);
     else {
@@ -201,7 +220,7 @@ export class WriteRequest implements OpenRequest {
     }
   }
 
-  /** @param hasFailed false if the contact is merely silent */
+  /** @param hasFailed false if the previous contact is merely unresponsive */
   #coordinateElsewhere(hasFailed: boolean): void {
     const { contacts } = this.parts;
     const next = contacts.findIndex(
@@ -212,12 +231,15 @@ export class WriteRequest implements OpenRequest {
     } else if (next >= 0) {
       this.#coordinate(next);
     } else {
-      // All contacts are silent, so only the deadline ends the request.
-      this.#askedMs = Number.POSITIVE_INFINITY;
+      // All contacts are unresponsive, so only the deadline can end the request.
+      this.#sentMs = Number.POSITIVE_INFINITY;
     }
   }
 
-  /** Does step 3, and keeps hints for primaries that are known to be down. */
+  /**
+   * Sends the versions to the other contacts (step 3), and stores hints for primaries that are
+   * down.
+   */
   #replicate(coordinatedBy: number): void {
     const { runtime, epoch } = this.#node;
     const { contacts, key } = this.parts;
@@ -229,39 +251,39 @@ export class WriteRequest implements OpenRequest {
       const { node, standsInFor } = contacts[i]!;
       if (node === runtime.nodeId) {
         const write = { key, versions, standsInFor };
-        mergeHere(this.#node, this.local, write, (status) => this.#onMerged(i, status));
+        mergeLocal(this.#node, this.local, write, (status) => this.#onMerged(i, status));
       } else {
         const kind = Kind.merge;
         this.#node.send(node, { kind, number, epoch, keyspace, key, versions, standsInFor });
       }
     }
-    for (const target of this.parts.down) this.#hint(target);
+    for (const target of this.parts.down) this.#storeHint(target);
   }
 
   #onMerged(index: number, status: Status): void {
     if (this.#phase !== Phase.replicating && this.#phase !== Phase.after) return;
     if (status === Status.ok) this.#count.succeed(index);
     else this.#count.fail(index, status);
-    this.#goOn();
+    this.#advance();
   }
 
-  #goOn(): void {
+  #advance(): void {
     const { state } = this.#count;
     if (this.#phase === Phase.replicating) {
       if (state === "met") this.#finish();
       else if (state === "impossible") {
-        this.#hintTheSilent();
+        this.#hintUnacknowledged();
         this.#failQuorum();
         return;
       }
     }
     if (this.#phase === Phase.after && this.#count.isSettled) {
-      this.#hintTheSilent();
+      this.#hintUnacknowledged();
       this.#close();
     }
   }
 
-  /** Does step 4. */
+  /** Responds to the client (step 4). */
   #finish(): void {
     if (this.#phase >= Phase.after) return;
     this.#phase = Phase.after;
@@ -270,70 +292,71 @@ export class WriteRequest implements OpenRequest {
 
   #onDeadline(): void {
     if (this.#phase === Phase.after) {
-      this.#hintTheSilent();
+      this.#hintUnacknowledged();
       this.#close();
       return;
     }
     if (this.#phase === Phase.replicating) {
-      this.#hintTheSilent();
+      this.#hintUnacknowledged();
+      // The planted bug counts hints towards the quorum, so that a timed-out write succeeds.
       if (this.#node.runtime.probes.isPlanted("hints-count")) {
         this.#finish();
         this.#close();
         return;
       }
     }
-    const shortfall = this.#count.shortfall();
-    const cure = "read the key, or ask again with the same request";
-    const message = `no answer in time from enough replicas, ${shortfall}: ${cure}`;
+    const shortfall = this.#count.describeShortfall();
+    const advice = "read the key to check the outcome, or retry with the same request id";
+    const message = `the write timed out with responses from ${shortfall}; ${advice}`;
     this.#fail("CLUSTER_TIMEOUT", message);
   }
 
-  /** Does step 5. */
-  #hintTheSilent(): void {
+  /** Stores hints for the primaries that have not acknowledged the write (step 5). */
+  #hintUnacknowledged(): void {
     const { contacts } = this.parts;
     for (let i = 0; i < contacts.length; i++) {
       const { node, role, standsInFor } = contacts[i]!;
       if (this.#count.hasSucceeded(i)) continue;
-      if (role === "primary") this.#hint(node);
-      else if (standsInFor !== undefined) this.#hint(standsInFor);
+      if (role === "primary") this.#storeHint(node);
+      else if (standsInFor !== undefined) this.#storeHint(standsInFor);
     }
   }
 
-  /** Keeps the write and a hint here for a primary. This does not count as an answer. */
-  #hint(target: NodeId): void {
+  /** Stores the write and a hint locally for a primary. This does not count towards the quorum. */
+  #storeHint(target: NodeId): void {
     const { nodeId, probes } = this.#node.runtime;
     if (target === nodeId || probes.isPlanted("no-hints")) return;
     const { key, contacts } = this.parts;
-    const isOurs = contacts.some(({ node }) => node === nodeId);
+    const isOwner = contacts.some(({ node }) => node === nodeId);
     const hinted = { key, versions: this.#versions!, standsInFor: target };
-    keepHere(this.#node, this.local, hinted, isOurs);
+    storeHintedCopy(this.#node, this.local, hinted, isOwner);
   }
 
   #failQuorum(): void {
-    const { code, message } = this.#count.failure();
+    const { code, message } = this.#count.describeFailure();
     this.#fail(code, message);
   }
 
   #fail(code: ClusterErrorCode, message: string): void {
     this.#close();
-    this.#tellFailed(code, message);
+    this.#notifyFailure(code, message);
   }
 
-  #tellFailed(code: ClusterErrorCode, message: string): void {
-    const isMistaken = this.#node.runtime.probes.isPlanted("always-not-done");
-    const fate: WriteFate = this.#mayHaveIt !== 0 && !isMistaken ? "unknown" : "not-done";
+  #notifyFailure(code: ClusterErrorCode, message: string): void {
+    const isBugPlanted = this.#node.runtime.probes.isPlanted("always-not-done");
+    const fate: WriteFate = this.#mayHaveStored !== 0 && !isBugPlanted ? "unknown" : "not-done";
     this.parts.listener.writeFailed(this, new ClusterError(code, message, { fate }));
   }
 
   #close(): void {
-    assert(this.#phase !== Phase.closed, "a write ends once");
+    assert(this.#phase !== Phase.closed, "a write must be closed only once");
     this.#phase = Phase.closed;
     this.#node.requests.close(this.#number);
   }
 }
 
 const SIBLINGS_MESSAGE =
-  "the key has too many siblings for a write without a context: " +
-  "read it, and write what they come to with the context of that read";
+  "the key has too many siblings for a write without a context; read the key, resolve the " +
+  "siblings, and write the result with the context of that read";
 const CLOCK_MESSAGE =
-  "a timestamp is too far ahead of a replica's clock: see that the clocks of all nodes are right";
+  "a timestamp is too far ahead of a replica's clock; synchronise the clocks of all nodes";

@@ -15,10 +15,10 @@ import {
   RingError,
   type RingNode,
 } from "./ring.ts";
-import { centresOf, type RingStrategy, type Violations } from "./strategy.ts";
+import { groupByDataCentre, type RingStrategy, type Violations } from "./strategy.ts";
 
 export interface RingPlan {
-  /** The current ring itself when nothing changes; else a ring with the next epoch. */
+  /** The current ring itself if nothing changes; otherwise a ring with the next epoch. */
   readonly ring: Ring;
   readonly moves: readonly Move[];
   readonly violations: Violations;
@@ -42,8 +42,8 @@ export function plan(
   if (rules.racksApart !== undefined) checkRule(rules.racksApart);
   if (current !== undefined && current.strategy !== strategy.name) {
     const message =
-      `the ring was planned with ${current.strategy}, not ${strategy.name}: a ring keeps its ` +
-      "strategy; plan with the old one, or copy the data into a new cluster";
+      `the ring was planned with ${current.strategy}, not ${strategy.name}, and its strategy ` +
+      "cannot change; plan with the existing strategy, or copy the data into a new cluster";
     throw new RingError("RING_OPTIONS", message);
   }
   const placement = strategy.place(current, checked, rules, random);
@@ -53,17 +53,17 @@ export function plan(
     nodes: checked,
     ...placement,
   });
-  const ring = current !== undefined && isSame(current, next) ? current : next;
+  const ring = current !== undefined && hasSamePlacement(current, next) ? current : next;
   return {
     ring,
-    moves: movesBetween(current, ring),
+    moves: computeRingMoves(current, ring),
     violations: strategy.violations(ring, rules),
-    imbalance: imbalanceOf(ring, rules.replicas),
+    imbalance: computeImbalance(ring, rules.replicas),
   };
 }
 
 /** Whether two rings differ only in their epoch. */
-function isSame(a: Ring, b: Ring): boolean {
+function hasSamePlacement(a: Ring, b: Ring): boolean {
   return (
     JSON.stringify(a.nodes) === JSON.stringify(b.nodes) &&
     a.tokens.length === b.tokens.length &&
@@ -72,9 +72,9 @@ function isSame(a: Ring, b: Ring): boolean {
   );
 }
 
-// The ranges that change their owner between two rings.
+// The code below finds the ranges that change owner between two rings.
 
-/** A range of positions that gets another owner. */
+/** A range of positions that moves to a different owner. */
 export interface Move {
   /** The first and last position of the range, both inclusive. */
   readonly first: number;
@@ -84,14 +84,16 @@ export interface Move {
   readonly to: NodeId;
 }
 
-/** The moves in ascending order, without overlaps; empty without a previous ring. */
-export function movesBetween(before: Ring | undefined, after: Ring): Move[] {
+/**
+ * Returns the moves in ascending order, without overlaps. There are none without a previous ring.
+ */
+export function computeRingMoves(before: Ring | undefined, after: Ring): Move[] {
   if (before === undefined) return [];
   const ends = Float64Array.from([...before.tokens, ...after.tokens, RING_POSITIONS - 1]).sort();
   const moves: Move[] = [];
   let first = 0;
   for (const last of ends) {
-    // A token in both rings ends only one range.
+    // A token that is in both rings ends only one range.
     if (last < first) continue;
     const from = before.ownerOf(before.lookup(last)).id;
     const to = after.ownerOf(after.lookup(last)).id;
@@ -101,26 +103,27 @@ export function movesBetween(before: Ring | undefined, after: Ring): Move[] {
   return moves;
 }
 
-/** The share of all positions that moves, 0 to 1. */
+/** Returns the fraction of all positions that move, from 0 to 1. */
 export function movedShare(moves: readonly Move[]): number {
   return moves.reduce((sum, { first, last }) => sum + (last - first + 1) / RING_POSITIONS, 0);
 }
 
-/** The lowest share that must move so that every node owns its share by capacity. */
+/** Returns the smallest fraction that must move for ownership to be proportional to capacity. */
 export function idealShare(before: readonly RingNode[], after: readonly RingNode[]): number {
-  const due = (nodes: readonly RingNode[]) => {
+  const computeTargets = (nodes: readonly RingNode[]) => {
     const sum = nodes.reduce((total, { capacity }) => total + capacity, 0);
     return new Map(nodes.map(({ id, capacity }) => [id, capacity / sum]));
   };
-  const dueBefore = due(before);
+  const targetsBefore = computeTargets(before);
   let gained = 0;
-  for (const [id, share] of due(after)) gained += Math.max(0, share - (dueBefore.get(id) ?? 0));
+  for (const [id, share] of computeTargets(after))
+    gained += Math.max(0, share - (targetsBefore.get(id) ?? 0));
   return gained;
 }
 
-// The load of each node relative to its capacity.
+// The code below computes the load of each node relative to its capacity.
 
-/** The highest and lowest load of a node, where 1 is exactly its share by capacity. */
+/** The highest and lowest load of any node, where 1 is exactly proportional to its capacity. */
 interface Balance {
   readonly heaviest: number;
   readonly lightest: number;
@@ -129,12 +132,12 @@ interface Balance {
 export interface Imbalance {
   /** The balance of owned positions, over all data centres. */
   readonly ownership: Balance;
-  /** The balance of held copies, within each data centre. */
+  /** The balance of stored copies, within each data centre. */
   readonly replicas: Balance;
 }
 
-/** The share of all positions that each node owns, 0 to 1. */
-function ownershipOf(ring: Ring): Float64Array {
+/** Returns the fraction of all positions that each node owns, from 0 to 1. */
+function computeOwnedFractions(ring: Ring): Float64Array {
   const shares = new Float64Array(ring.nodes.length);
   ring.owners.forEach((owner, vnode) => {
     shares[owner]! += ring.sizeOf(vnode) / RING_POSITIONS;
@@ -142,40 +145,42 @@ function ownershipOf(ring: Ring): Float64Array {
   return shares;
 }
 
-/** The share of all positions of which each node holds a copy, 0 to 1. */
-function replicaLoadOf(ring: Ring, rule: ReplicationRule): Float64Array {
+/** Returns the fraction of all positions for which each node holds a copy, from 0 to 1. */
+function computeReplicaFractions(ring: Ring, rule: ReplicationRule): Float64Array {
   const shares = new Float64Array(ring.nodes.length);
   const walk = new PlacementWalk(ring, rule);
   ring.owners.forEach((_, vnode) => {
-    for (const node of walk.from(vnode)) shares[node]! += ring.sizeOf(vnode) / RING_POSITIONS;
+    for (const node of walk.findReplicas(vnode))
+      shares[node]! += ring.sizeOf(vnode) / RING_POSITIONS;
   });
   return shares;
 }
 
-function imbalanceOf(ring: Ring, rule: ReplicationRule): Imbalance {
+function computeImbalance(ring: Ring, rule: ReplicationRule): Imbalance {
   const sum = ring.nodes.reduce((total, { capacity }) => total + capacity, 0);
-  const owned = ring.nodes.map(({ capacity }) => capacity / sum);
-  const copies = ring.nodes.map(() => 0);
-  for (const { members, replicas } of centresOf(ring.nodes, { replicas: rule })) {
+  const ownershipTargets = ring.nodes.map(({ capacity }) => capacity / sum);
+  const replicaTargets = ring.nodes.map(() => 0);
+  for (const { members, replicas } of groupByDataCentre(ring.nodes, { replicas: rule })) {
     const capacity = members.reduce((total, node) => total + ring.nodes[node]!.capacity, 0);
     for (const node of members) {
-      copies[node] = (Math.min(replicas, members.length) * ring.nodes[node]!.capacity) / capacity;
+      replicaTargets[node] =
+        (Math.min(replicas, members.length) * ring.nodes[node]!.capacity) / capacity;
     }
   }
   return {
-    ownership: balanceOf(ownershipOf(ring), owned),
-    replicas: balanceOf(replicaLoadOf(ring, rule), copies),
+    ownership: computeBalance(computeOwnedFractions(ring), ownershipTargets),
+    replicas: computeBalance(computeReplicaFractions(ring, rule), replicaTargets),
   };
 }
 
-/** Both values are 1 when no node is due anything. */
-function balanceOf(shares: Float64Array, due: readonly number[]): Balance {
+/** Compares actual with target loads. Both results are 1 if every target is 0. */
+function computeBalance(shares: Float64Array, targets: readonly number[]): Balance {
   let heaviest = Number.NEGATIVE_INFINITY;
   let lightest = Number.POSITIVE_INFINITY;
   shares.forEach((share, node) => {
-    if (due[node]! === 0) return;
-    heaviest = Math.max(heaviest, share / due[node]!);
-    lightest = Math.min(lightest, share / due[node]!);
+    if (targets[node]! === 0) return;
+    heaviest = Math.max(heaviest, share / targets[node]!);
+    lightest = Math.min(lightest, share / targets[node]!);
   });
   return heaviest < 0 ? { heaviest: 1, lightest: 1 } : { heaviest, lightest };
 }

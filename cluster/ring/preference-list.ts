@@ -1,12 +1,13 @@
-// The nodes that hold the copies of a vnode's keys.
+// Computes preference lists: the nodes that hold the copies of a vnode's keys.
 //
-// The walk is that of Cassandra's NetworkTopologyStrategy. It visits the vnodes once around the
-// ring, starting at the one with the key:
+// The ring walk is that of Cassandra's NetworkTopologyStrategy. It goes once around the ring,
+// starting at the key's vnode:
 //  1. A node is skipped if it was visited before, or if its data centre has all its replicas.
-//  2. A node in a rack that has no replica yet is taken.
-//  3. Any other node is put aside until each rack of its data centre has a replica. Then those put
-//     aside are taken in their order, followed by all further nodes.
-// So no list has a node twice, whatever the plan. If there are too few nodes, `missing` says so.
+//  2. A node in a rack that has no replica yet is selected.
+//  3. Any other node is deferred until each rack of its data centre has a replica. Then the
+//     deferred nodes are selected in order, followed by all further nodes.
+// A list therefore never contains a node twice, whatever the plan. If there are too few nodes,
+// `missing` reports that.
 
 import type { NodeId } from "../runtime.ts";
 import { checkReplicas, type ReplicationRule, type Ring } from "./ring.ts";
@@ -38,7 +39,7 @@ export class PreferenceLists {
     const walk = new PlacementWalk(ring, rule);
     const missing = walk.missing();
     this.#lists = Array.from(ring.tokens, (_, vnode) => ({
-      nodes: walk.from(vnode).map((node) => ring.nodes[node]!.id),
+      nodes: walk.findReplicas(vnode).map((node) => ring.nodes[node]!.id),
       missing,
     }));
   }
@@ -48,32 +49,34 @@ export class PreferenceLists {
     return this.#lists[vnode]!;
   }
 
-  /** The list for a position. */
+  /** Returns the list for a ring position. */
   of(position: number): PreferenceList {
     return this.#lists[this.ring.lookup(position)]!;
   }
 }
 
 /** The state of a walk for one data centre. */
-interface Centre {
+interface CentreWalkState {
   readonly name: string;
-  readonly asked: number;
-  /** The nodes of the data centre that own a vnode. */
+  /** The number of replicas that the rule requires in this data centre. */
+  readonly required: number;
+  /** The number of nodes in the data centre that own a vnode. */
   nodes: number;
   racks: number;
+  /** The number of nodes that the current walk has selected. */
   taken: number;
   racksTaken: number;
-  readonly aside: number[];
+  readonly deferred: number[];
 }
 
-/** Runs the walk on indices of nodes. */
+/** Performs the ring walk, identifying nodes by their index in `ring.nodes`. */
 export class PlacementWalk {
   readonly #ring: Ring;
-  readonly #centres: Centre[] = [];
-  readonly #centreOf: Int32Array;
-  readonly #rackOf: Int32Array;
-  /** The number of the last walk that visited each node, and that took a node of each rack. */
-  readonly #nodeMet: Int32Array;
+  readonly #centres: CentreWalkState[] = [];
+  readonly #centreByNode: Int32Array;
+  readonly #rackByNode: Int32Array;
+  /** The number of the last walk that visited each node, and that selected a node in each rack. */
+  readonly #nodeVisited: Int32Array;
   readonly #rackTaken: Int32Array;
   #walks = 0;
 
@@ -81,68 +84,74 @@ export class PlacementWalk {
     this.#ring = ring;
     const centres = new Map<string, number>();
     const racks = new Map<string, number>();
-    const owning = new Set(ring.owners);
-    this.#centreOf = new Int32Array(ring.nodes.length);
-    this.#rackOf = new Int32Array(ring.nodes.length);
+    const nodesWithVnodes = new Set(ring.owners);
+    this.#centreByNode = new Int32Array(ring.nodes.length);
+    this.#rackByNode = new Int32Array(ring.nodes.length);
     for (const name of [...Object.keys(rule), ...ring.nodes.map(({ dc }) => dc)]) {
       if (centres.has(name)) continue;
       centres.set(name, this.#centres.length);
-      const asked = Object.hasOwn(rule, name) ? rule[name]! : 0;
+      const required = Object.hasOwn(rule, name) ? rule[name]! : 0;
       this.#centres.push({
-        ...{ name, asked, nodes: 0, racks: 0, taken: 0, racksTaken: 0, aside: [] },
+        name,
+        required,
+        nodes: 0,
+        racks: 0,
+        taken: 0,
+        racksTaken: 0,
+        deferred: [],
       });
     }
     ring.nodes.forEach(({ dc, rack }, node) => {
       const centre = centres.get(dc)!;
       const rackName = JSON.stringify([dc, rack]);
-      this.#centreOf[node] = centre;
-      if (!owning.has(node)) return;
+      this.#centreByNode[node] = centre;
+      if (!nodesWithVnodes.has(node)) return;
       this.#centres[centre]!.nodes++;
       if (!racks.has(rackName)) {
         racks.set(rackName, racks.size);
         this.#centres[centre]!.racks++;
       }
-      this.#rackOf[node] = racks.get(rackName)!;
+      this.#rackByNode[node] = racks.get(rackName)!;
     });
-    this.#nodeMet = new Int32Array(ring.nodes.length);
+    this.#nodeVisited = new Int32Array(ring.nodes.length);
     this.#rackTaken = new Int32Array(racks.size);
   }
 
-  /** The replicas missing in every list, since they depend only on the nodes. */
+  /** Returns the missing replicas. They depend only on the nodes, so they apply to every list. */
   missing(): readonly MissingReplicas[] {
     return this.#centres
-      .filter(({ asked, nodes }) => asked > nodes)
-      .map(({ name, asked, nodes }) => ({ dc: name, replicas: asked - nodes }));
+      .filter(({ required, nodes }) => required > nodes)
+      .map(({ name, required, nodes }) => ({ dc: name, replicas: required - nodes }));
   }
 
-  /** The nodes of a vnode's list, as indices into `ring.nodes`. */
-  from(vnode: number): number[] {
+  /** Returns the preference list of a vnode, as indices into `ring.nodes`. */
+  findReplicas(vnode: number): number[] {
     const { owners } = this.#ring;
     this.#walks++;
-    let open = 0;
+    let listLength = 0;
     for (const centre of this.#centres) {
       centre.taken = 0;
       centre.racksTaken = 0;
-      centre.aside.length = 0;
-      open += Math.min(centre.asked, centre.nodes);
+      centre.deferred.length = 0;
+      listLength += Math.min(centre.required, centre.nodes);
     }
     const list: number[] = [];
-    for (let steps = 0; list.length < open && steps < owners.length; steps++) {
+    for (let steps = 0; list.length < listLength && steps < owners.length; steps++) {
       const node = owners[(vnode + steps) % owners.length]!;
-      if (this.#nodeMet[node] === this.#walks) continue;
-      this.#nodeMet[node] = this.#walks;
-      this.#meet(node, list);
+      if (this.#nodeVisited[node] === this.#walks) continue;
+      this.#nodeVisited[node] = this.#walks;
+      this.#visit(node, list);
     }
     return list;
   }
 
-  #meet(node: number, list: number[]): void {
-    const centre = this.#centres[this.#centreOf[node]!]!;
-    if (centre.taken >= centre.asked) return;
-    const rack = this.#rackOf[node]!;
+  #visit(node: number, list: number[]): void {
+    const centre = this.#centres[this.#centreByNode[node]!]!;
+    if (centre.taken >= centre.required) return;
+    const rack = this.#rackByNode[node]!;
     const isNewRack = this.#rackTaken[rack] !== this.#walks;
     if (!isNewRack && centre.racksTaken < centre.racks) {
-      centre.aside.push(node);
+      centre.deferred.push(node);
       return;
     }
     list.push(node);
@@ -150,17 +159,18 @@ export class PlacementWalk {
     if (!isNewRack) return;
     this.#rackTaken[rack] = this.#walks;
     if (++centre.racksTaken < centre.racks) return;
-    for (const waiting of centre.aside) {
-      if (centre.taken >= centre.asked) return;
-      list.push(waiting);
+    for (const deferredNode of centre.deferred) {
+      if (centre.taken >= centre.required) return;
+      list.push(deferredNode);
       centre.taken++;
     }
   }
 }
 
-// The replicas of a vnode while some nodes are down: the sloppy quorum of Dynamo (DeCandia et al.:
-// Dynamo, SOSP 2007, section 4.6). Each primary that is down is replaced by the next node of its
-// data centre on the walk that is up and not yet in the list.
+// The code below finds the replicas of a vnode while some nodes are down: the sloppy quorum of
+// Dynamo (DeCandia et al.: Dynamo, SOSP 2007, section 4.6). Each primary that is down is replaced
+// by a fallback: the next node on the walk that is in the same data centre, is up, and is not yet
+// in the list.
 
 export interface ActiveReplica {
   readonly node: NodeId;
@@ -168,14 +178,17 @@ export interface ActiveReplica {
   readonly standsInFor?: NodeId;
 }
 
+/** A preference list in which fallbacks replace the primaries that are down. */
 export interface ActiveList {
-  /** The primaries that are up, in order, followed by the stand-ins. All are different nodes. */
+  /** The primaries that are up, in order, followed by the fallbacks. No node occurs twice. */
   readonly replicas: readonly ActiveReplica[];
-  /** Primaries that are down and have no stand-in. */
+  /** Primaries that are down and have no fallback. */
   readonly unfilled: readonly NodeId[];
 }
 
-/** All nodes with a vnode that are not in the list, in the order of the continued walk. */
+/**
+ * Returns all nodes that own a vnode and are not in the list, in the order of the continued walk.
+ */
 export function fallbacksOf(ring: Ring, vnode: number, list: PreferenceList): NodeId[] {
   const found = new Set<NodeId>(list.nodes);
   const primaries = found.size;
@@ -195,13 +208,13 @@ export function activeList(
   if (up.length === list.nodes.length) {
     return { replicas: up.map((node) => ({ node })), unfilled: [] };
   }
-  const dcOf = new Map(ring.nodes.map(({ id, dc }) => [id, dc]));
+  const dcByNode = new Map(ring.nodes.map(({ id, dc }) => [id, dc]));
   const free = fallbacksOf(ring, vnode, list).filter(isUp);
   const replicas: ActiveReplica[] = up.map((node) => ({ node }));
   const unfilled: NodeId[] = [];
   for (const primary of list.nodes) {
     if (up.includes(primary)) continue;
-    const index = free.findIndex((node) => dcOf.get(node) === dcOf.get(primary));
+    const index = free.findIndex((node) => dcByNode.get(node) === dcByNode.get(primary));
     if (index < 0) unfilled.push(primary);
     else replicas.push({ node: free.splice(index, 1)[0]!, standsInFor: primary });
   }

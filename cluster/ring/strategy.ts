@@ -1,5 +1,5 @@
-// Shared by the two strategies: the grouping of nodes by data centre, and the count of violations
-// of the placement rules.
+// Code that the two placement strategies share: grouping nodes by data centre, and counting
+// violations of the placement rules.
 
 import type { NodeId, RandomStream } from "../runtime.ts";
 import type { PlacementRules, Ring, RingNode, StrategyName } from "./ring.ts";
@@ -8,16 +8,18 @@ import type { PlacementRules, Ring, RingNode, StrategyName } from "./ring.ts";
 interface Violation {
   readonly kind: "node" | "rack" | "dc";
   readonly dc: string;
-  /** The vnode at which the violation starts; undefined if it concerns all. */
+  /** The vnode at which the violation starts, or undefined if it affects all vnodes. */
   readonly vnode?: number;
   /** The two nodes of a pair: the same node twice, or two nodes in one rack. */
   readonly nodes?: readonly [NodeId, NodeId];
 }
 
 export interface Violations {
-  /** Weighted pairs of vnodes on one node; 0 when no preference list has to skip a vnode. */
+  /**
+   * The weighted count of nearby vnode pairs on one node; 0 if no preference list skips a vnode.
+   */
   readonly node: number;
-  /** Weighted pairs of vnodes in one rack. */
+  /** The weighted count of nearby vnode pairs in one rack. */
   readonly rack: number;
   /** The number of replicas for which their data centre has no node. */
   readonly dc: number;
@@ -27,7 +29,7 @@ export interface Violations {
 
 export interface Placement {
   readonly tokens: Uint32Array;
-  /** Indices into the nodes. */
+  /** Indices into the list of nodes. */
   readonly owners: Uint16Array;
 }
 
@@ -48,22 +50,22 @@ export interface RingStrategy {
 
 const LISTED_MAX = 256;
 
-// Counts the violations of the placement rules. Like the walk, it considers the vnodes of one data
-// centre at a time.
+// The code below counts violations of the placement rules. Like the ring walk (preference-list.ts),
+// it considers the vnodes of one data centre at a time.
 
 /**
- * Violations of a plan in which consecutive vnodes should differ. Two vnodes of one node at
- * distance d share window - d windows; each of the two counts them, as in riak_core. The walk skips
- * such a node, so a violation costs balance, not a copy. Where each node holds every key it costs
- * nothing, and is not counted.
+ * Counts the violations of a plan in which consecutive vnodes should be on different nodes and
+ * racks. Two vnodes of one node at distance d share window - d windows, which are counted for each
+ * of the two, as in riak_core. The walk skips a repeated node, so a violation harms the balance but
+ * does not lose a copy. If every node holds every key, a violation is harmless and is not counted.
  */
-export function windowViolations(ring: Ring, rules: PlacementRules): Violations {
-  const tally = new Tally();
-  for (const centre of centresOf(ring.nodes, rules)) {
-    tally.addMissing(centre.name, centre.replicas - centre.members.length);
-    if (centre.holdAll) continue;
-    const rackOf = new Map(centre.members.map((node, i) => [node, centre.racks[i]!]));
-    const vnodes = [...ring.owners.keys()].filter((vnode) => rackOf.has(ring.owners[vnode]!));
+export function countWindowViolations(ring: Ring, rules: PlacementRules): Violations {
+  const counter = new ViolationCounter();
+  for (const centre of groupByDataCentre(ring.nodes, rules)) {
+    counter.addMissing(centre.name, centre.replicas - centre.members.length);
+    if (centre.isFullyReplicated) continue;
+    const rackByNode = new Map(centre.members.map((node, i) => [node, centre.racks[i]!]));
+    const vnodes = [...ring.owners.keys()].filter((vnode) => rackByNode.has(ring.owners[vnode]!));
     const reach = Math.min(Math.max(centre.nodesApart, centre.racksApart), vnodes.length);
     for (const [i, vnode] of vnodes.entries()) {
       const owner = ring.owners[vnode]!;
@@ -71,33 +73,41 @@ export function windowViolations(ring: Ring, rules: PlacementRules): Violations 
         const other = ring.owners[vnodes[(i + distance) % vnodes.length]!]!;
         const nodes = [ring.nodes[owner]!.id, ring.nodes[other]!.id] as const;
         if (other === owner) {
-          tally.add({ kind: "node", dc: centre.name, vnode, nodes }, centre.nodesApart - distance);
+          counter.add(
+            { kind: "node", dc: centre.name, vnode, nodes },
+            centre.nodesApart - distance,
+          );
         }
-        if (rackOf.get(other) === rackOf.get(owner)) {
-          tally.add({ kind: "rack", dc: centre.name, vnode, nodes }, centre.racksApart - distance);
+        if (rackByNode.get(other) === rackByNode.get(owner)) {
+          counter.add(
+            { kind: "rack", dc: centre.name, vnode, nodes },
+            centre.racksApart - distance,
+          );
         }
       }
     }
   }
-  return tally;
+  return counter;
 }
 
-/** Violations of a plan that relies on the walk to find different nodes and racks. */
-export function walkViolations(ring: Ring, rules: PlacementRules): Violations {
-  const tally = new Tally();
-  for (const centre of centresOf(ring.nodes, rules)) {
-    tally.addMissing(centre.name, centre.replicas - centre.members.length);
+/** Counts the violations of a plan that relies on the walk to find distinct nodes and racks. */
+export function countWalkViolations(ring: Ring, rules: PlacementRules): Violations {
+  const counter = new ViolationCounter();
+  for (const centre of groupByDataCentre(ring.nodes, rules)) {
+    counter.addMissing(centre.name, centre.replicas - centre.members.length);
   }
-  return tally;
+  return counter;
 }
 
-class Tally implements Violations {
+class ViolationCounter implements Violations {
   node = 0;
   rack = 0;
   dc = 0;
   readonly listed: Violation[] = [];
 
-  /** @param windows the number of windows with this pair; 0 or less if it is far enough apart */
+  /**
+   * @param windows the number of windows that contain the pair; 0 or less if it is far enough apart
+   */
   add(violation: Violation, windows: number): void {
     if (windows <= 0) return;
     this[violation.kind] += 2 * windows;
@@ -115,26 +125,32 @@ class Tally implements Violations {
   }
 }
 
-// Groups the nodes of a ring by data centre, with the requirements of the rules.
+// The code below groups the nodes of a ring by data centre, with the rules that apply to each.
 
 export interface Centre {
   readonly name: string;
-  /** Indices into the nodes. */
+  /** Indices into the list of nodes. */
   readonly members: readonly number[];
   /** The rack of each member, as a number below `rackCount`. */
   readonly racks: Int32Array;
   readonly rackCount: number;
   /** The required number of replicas, even if there are fewer nodes. */
   readonly replicas: number;
-  /** How many consecutive vnodes should have different nodes, and different racks; at least 1. */
+  /**
+   * How many consecutive vnodes should be on different nodes, and in different racks; at least 1.
+   */
   readonly nodesApart: number;
   readonly racksApart: number;
-  /** Whether each member holds a copy of every key, since there are no more than replicas. */
-  readonly holdAll: boolean;
+  /**
+   * Whether each member holds a copy of every key, because there are no more members than replicas.
+   */
+  readonly isFullyReplicated: boolean;
 }
 
-/** Data centres in the order of their first node, followed by those that only the rules mention. */
-export function centresOf(nodes: readonly RingNode[], rules: PlacementRules): Centre[] {
+/**
+ * Returns the data centres in order of their first node, then those that only the rules mention.
+ */
+export function groupByDataCentre(nodes: readonly RingNode[], rules: PlacementRules): Centre[] {
   const members = new Map<string, number[]>();
   nodes.forEach(({ dc }, node) => {
     if (!members.has(dc)) members.set(dc, []);
@@ -147,8 +163,8 @@ export function centresOf(nodes: readonly RingNode[], rules: PlacementRules): Ce
       const { rack } = nodes[node]!;
       if (!racks.has(rack)) racks.set(rack, racks.size);
     }
-    const replicas = ruleFor(rules.replicas, name) ?? 0;
-    const racksApart = ruleFor(rules.racksApart ?? {}, name) ?? Math.min(replicas, racks.size);
+    const replicas = getRuleValue(rules.replicas, name) ?? 0;
+    const racksApart = getRuleValue(rules.racksApart ?? {}, name) ?? Math.min(replicas, racks.size);
     return {
       name,
       members: indices,
@@ -157,11 +173,11 @@ export function centresOf(nodes: readonly RingNode[], rules: PlacementRules): Ce
       replicas,
       nodesApart: Math.max(1, Math.min(replicas, indices.length)),
       racksApart: Math.max(1, racksApart),
-      holdAll: indices.length <= replicas,
+      isFullyReplicated: indices.length <= replicas,
     };
   });
 }
 
-function ruleFor(rule: Readonly<Record<string, number>>, dc: string): number | undefined {
+function getRuleValue(rule: Readonly<Record<string, number>>, dc: string): number | undefined {
   return Object.hasOwn(rule, dc) ? rule[dc] : undefined;
 }

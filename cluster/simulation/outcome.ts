@@ -1,4 +1,4 @@
-// The outcome of a run: its digest, the verdicts, the counts of the judges, and the timeline.
+// The outcome of a simulation run: its digest, the checkers' verdicts and counts, and a timeline.
 
 import assert from "node:assert";
 import type { HistoryEvent, Verdict } from "../checking/history.ts";
@@ -7,33 +7,38 @@ import type { GuaranteeCount, SessionsVerdict } from "../checking/sessions.ts";
 import type { NodeEvent } from "../node-parts.ts";
 import type { NodeId } from "../runtime.ts";
 import { describeFault, type SimulatedFault } from "./world/faults.ts";
-import { errorText, type World } from "./world/world.ts";
+import { formatErrorWithStack, type World } from "./world/world.ts";
 
 /** The outcome of the run of one seed. */
 export interface SeedOutcome {
-  /** 16 hexadecimal digits that cover all events of the run. */
+  /** A hash of all events of the run, as 16 hexadecimal digits. */
   readonly digest: string;
   readonly virtualMs: number;
+  /** The number of events that the scheduler ran. */
   readonly events: number;
-  /** The number of requests of clients. */
+  /** The number of client requests. */
   readonly operations: number;
   readonly faultsByKind: Readonly<Record<string, number>>;
+  /** How often each labelled code path was reached, for coverage. */
   readonly marks: Readonly<Record<string, number>>;
   readonly verdicts: readonly Verdict[];
-  /** Counts of the judges besides violations. */
+  /** Counts that the checkers report in addition to violations. */
   readonly measures: Measures;
-  /** The requests of clients and their answers. */
+  /** The clients' requests and their responses. */
   readonly history: readonly HistoryEvent[];
-  /** Faults and events of nodes over time. */
+  /** Faults and node events over time. */
   readonly timeline?: readonly TimelineEvent[];
 }
 
-/** Counts of the judges besides violations. A field is missing if no judge counted it. */
+/**
+ * Counts that checkers report in addition to violations. A field is absent if no checker reported
+ * it.
+ */
 export interface Measures {
-  /** Violations of session guarantees that the settings do not promise. */
+  /** Violations of session guarantees that the run's settings do not provide. */
   readonly guarantees?: Readonly<Record<string, Pick<GuaranteeCount, "checked" | "violated">>>;
   readonly lostUpdates?: number;
-  /** Counts specific to the scenario; `Scenario.figures` converts them to figures. */
+  /** Counts specific to the scenario; `Scenario.computeMetrics` converts them to metrics. */
   readonly counts?: Counts;
 }
 
@@ -51,8 +56,8 @@ export interface TimelineEvent {
   readonly detail: string;
 }
 
-/** The outcome of a completed run. */
-export function outcomeOf(
+/** Builds the outcome of a completed run. */
+export function buildSeedOutcome(
   world: World,
   history: readonly HistoryEvent[],
   verdicts: readonly Verdict[],
@@ -65,22 +70,22 @@ export function outcomeOf(
     faultsByKind: world.counts.byKind(),
     marks: world.probes.marks(),
     verdicts,
-    measures: measuresOf(verdicts),
+    measures: sumMeasures(verdicts),
     history,
-    timeline: timelineOf(world.faults, world.nodeEvents),
+    timeline: buildTimeline(world.faults, world.nodeEvents),
   };
 }
 
-/** The outcome of a run that ended with an error of a client, the world or a judge. */
-export function outcomeOfError(error: unknown): SeedOutcome {
-  const violations = [{ message: errorText(error), key: "", events: [] }];
+/** Builds the outcome of a run in which a client, the simulator or a checker threw an error. */
+export function buildErrorOutcome(error: unknown): SeedOutcome {
+  const violations = [{ message: formatErrorWithStack(error), key: "", events: [] }];
   const verdict: Verdict = { checker: "processes", operations: 0, violations, undecided: [] };
-  const nothing = { virtualMs: 0, events: 0, operations: 0, faultsByKind: {}, marks: {} };
-  return { ...nothing, digest: "0".repeat(16), verdicts: [verdict], measures: {}, history: [] };
+  const empty = { virtualMs: 0, events: 0, operations: 0, faultsByKind: {}, marks: {} };
+  return { ...empty, digest: "0".repeat(16), verdicts: [verdict], measures: {}, history: [] };
 }
 
-/** The sum of the counts in the verdicts. */
-function measuresOf(verdicts: readonly Verdict[]): Measures {
+/** Sums the counts in the verdicts. */
+function sumMeasures(verdicts: readonly Verdict[]): Measures {
   return verdicts.reduce<Measures>((sum, verdict) => {
     const { guarantees, lostUpdates } = verdict as Partial<SessionsVerdict & LostWritesVerdict>;
     return addMeasures(sum, {
@@ -93,7 +98,7 @@ function measuresOf(verdicts: readonly Verdict[]): Measures {
 export function addMeasures(a: Measures, b: Measures): Measures {
   const lostUpdates = (a.lostUpdates ?? 0) + (b.lostUpdates ?? 0);
   const sums: Record<string, { checked: number; violated: number }> = {};
-  for (const [name, { checked, violated }] of [a, b].flatMap(countsOf)) {
+  for (const [name, { checked, violated }] of [a, b].flatMap(listGuaranteeCounts)) {
     const sum = (sums[name] ??= { checked: 0, violated: 0 });
     sum.checked += checked;
     sum.violated += violated;
@@ -107,50 +112,52 @@ export function addMeasures(a: Measures, b: Measures): Measures {
   };
 }
 
-/** Adds two groups. A name must be a count in both, or a group in both, or be in only one. */
+/** Adds two groups. A name that occurs in both must be a count in both, or a group in both. */
 function addCounts(a: Counts, b: Counts): Counts {
   const sums: Record<string, number | Counts> = { ...a };
-  for (const [name, more] of Object.entries(b)) {
+  for (const [name, addend] of Object.entries(b)) {
     const sum = sums[name];
-    if (typeof more === "number") {
-      assert(typeof sum !== "object", `${name} is a count here and a group there`);
-      sums[name] = (sum ?? 0) + more;
+    if (typeof addend === "number") {
+      assert(typeof sum !== "object", `cannot add the count ${name} to a group of the same name`);
+      sums[name] = (sum ?? 0) + addend;
     } else {
-      assert(typeof sum !== "number", `${name} is a group here and a count there`);
-      sums[name] = addCounts(sum ?? {}, more);
+      assert(typeof sum !== "number", `cannot add the group ${name} to a count of the same name`);
+      sums[name] = addCounts(sum ?? {}, addend);
     }
   }
   return sums;
 }
 
-function countsOf({ guarantees = {} }: Measures) {
+function listGuaranteeCounts({ guarantees = {} }: Measures) {
   return Object.entries(guarantees);
 }
 
-/** Adds counts to sums, name by name. */
-export function addUp(
+/** Adds each count to the sum with the same name. */
+export function accumulateCounts(
   sums: Record<string, number>,
   counts: Readonly<Record<string, number>>,
 ): void {
   for (const [name, count] of Object.entries(counts)) sums[name] = (sums[name] ?? 0) + count;
 }
 
-/** All events in the order of their start. */
-function timelineOf(
+/** Returns all faults and node events, sorted by start time. */
+function buildTimeline(
   faults: readonly SimulatedFault[],
-  told: readonly { readonly node: NodeId; readonly event: NodeEvent }[],
+  nodeEvents: readonly { readonly node: NodeId; readonly event: NodeEvent }[],
 ): TimelineEvent[] {
-  const events = told.flatMap(({ node, event }) => (isNews(event) ? [ofNode(node, event)] : []));
-  return [...faults.map(ofFault), ...events].sort((a, b) => a.startMs - b.startMs);
+  const events = nodeEvents.flatMap(({ node, event }) =>
+    isNotable(event) ? [convertNodeEvent(node, event)] : [],
+  );
+  return [...faults.map(convertFault), ...events].sort((a, b) => a.startMs - b.startMs);
 }
 
-function ofFault(fault: SimulatedFault): TimelineEvent {
+function convertFault(fault: SimulatedFault): TimelineEvent {
   const { kind, atMs } = fault;
   const endMs = atMs + ("forMs" in fault ? fault.forMs : 0);
   return { kind: `fault ${kind}`, startMs: atMs, endMs, detail: describeFault(fault) };
 }
 
-function ofNode(node: NodeId, event: NodeEvent): TimelineEvent {
+function convertNodeEvent(node: NodeId, event: NodeEvent): TimelineEvent {
   const { kind, atMs, ...rest } = event;
   const fields = Object.entries(rest).filter(([, value]) => isShown(value));
   const detail = [`at ${node}`, ...fields.map(([name, value]) => `${name} ${value}`)].join(", ");
@@ -158,8 +165,8 @@ function ofNode(node: NodeId, event: NodeEvent): TimelineEvent {
   return { kind, startMs: atMs - forMs, endMs: atMs, detail };
 }
 
-/** Omits routine events: equal comparisons, and autoscaling decisions to do nothing. */
-function isNews(event: NodeEvent): boolean {
+/** Omits routine events: anti-entropy exchanges that found no difference, and no-op scaling. */
+function isNotable(event: NodeEvent): boolean {
   if (event.kind === "scaling") return event.action !== "none";
   return event.kind !== "exchange" || event.end !== "equal";
 }

@@ -1,4 +1,4 @@
-// Reduces a failing plan to fewer faults and operations, as long as it still fails.
+// Shrinks a failing plan to fewer faults and operations, as long as it still fails.
 //
 // Steps:
 //  1. Find approximately the shortest prefix of the operations that fails, by bisection. This makes
@@ -11,29 +11,32 @@
 import assert from "node:assert";
 import type { SeedPlan } from "./scenario.ts";
 
-/** Indexes into the lists of the original plan, ascending. */
-export interface KeptPart {
+/** The faults and operations to keep, as ascending indexes into the lists of the original plan. */
+export interface PlanSubset {
   readonly faults: readonly number[];
   readonly operations: readonly number[];
 }
 
-export interface Shrunk {
-  readonly kept: KeptPart;
-  /** The number of runs. */
+export interface ShrinkResult {
+  readonly kept: PlanSubset;
+  /** The number of runs that the search made. */
   readonly attempts: number;
-  /** Whether the search reached its limit, so that `kept` may not be minimal. */
-  readonly isStopped: boolean;
+  /** Whether the search reached its limit on runs, in which case `kept` may not be minimal. */
+  readonly hasReachedLimit: boolean;
 }
 
-export function keepAll(plan: SeedPlan): KeptPart {
+export function keepAll(plan: SeedPlan): PlanSubset {
   return { faults: [...plan.faults.keys()], operations: [...plan.operations.keys()] };
 }
 
-/** The plan with only these faults and operations. */
-export function reduce(plan: SeedPlan, kept: KeptPart): SeedPlan {
+/** Returns the plan with only the kept faults and operations. */
+export function selectPlanSubset(plan: SeedPlan, kept: PlanSubset): SeedPlan {
   const pick = <T>(items: readonly T[], indexes: readonly number[]): T[] =>
     indexes.map((index) => {
-      assert(index < items.length, "what is kept is in the plan");
+      assert(
+        index < items.length,
+        "the index of a selected fault or operation must be within the plan",
+      );
       return items[index]!;
     });
   return {
@@ -43,36 +46,39 @@ export function reduce(plan: SeedPlan, kept: KeptPart): SeedPlan {
   };
 }
 
-/** `fails` runs a plan, and must be true for the complete one. Ends after `attemptsMax` runs. */
+/**
+ * Searches for a smaller plan that still fails, with at most `attemptsMax` runs. `fails` runs a
+ * plan, and must return true for the original plan.
+ */
 export async function shrinkPlan(
   plan: SeedPlan,
   fails: (plan: SeedPlan) => Promise<boolean>,
   attemptsMax: number,
-): Promise<Shrunk> {
+): Promise<ShrinkResult> {
   let kept = keepAll(plan);
   let attempts = 0;
   let isStopped = false;
-  const stillFails = async (candidate: KeptPart): Promise<boolean> => {
+  const stillFails = async (candidate: PlanSubset): Promise<boolean> => {
     if (attempts >= attemptsMax) {
       isStopped = true;
       return false;
     }
     attempts++;
-    return fails(reduce(plan, candidate));
+    return fails(selectPlanSubset(plan, candidate));
   };
-  const beginning = await shortestBeginning(kept.operations, (operations) =>
+  const prefix = await findShortestFailingPrefix(kept.operations, (operations) =>
     stillFails({ ...kept, operations }),
   );
-  kept = { ...kept, operations: beginning };
+  kept = { ...kept, operations: prefix };
   for (const list of ["faults", "operations"] as const) {
     const smallest = await ddmin(kept[list], (items) => stillFails({ ...kept, [list]: items }));
     kept = { ...kept, [list]: smallest };
   }
-  return { kept, attempts, isStopped };
+  return { kept, attempts, hasReachedLimit: isStopped };
 }
 
-/** The shortest prefix that fails, to within a sixteenth of the list. */
-async function shortestBeginning(
+/** Finds the shortest prefix that fails, to within a sixteenth of the list. */
+async function findShortestFailingPrefix(
   items: readonly number[],
   fails: (items: readonly number[]) => Promise<boolean>,
 ): Promise<readonly number[]> {
@@ -90,28 +96,28 @@ async function ddmin(
   fails: (items: readonly number[]) => Promise<boolean>,
 ): Promise<readonly number[]> {
   if (items.length > 0 && (await fails([]))) return [];
-  let left = items;
+  let remaining = items;
   let pieces = 2;
-  while (left.length >= 2) {
-    const size = Math.ceil(left.length / pieces);
-    const without = await firstThat(fails, left, size);
-    if (without !== undefined) {
-      left = without;
+  while (remaining.length >= 2) {
+    const size = Math.ceil(remaining.length / pieces);
+    const complement = await findFailingComplement(fails, remaining, size);
+    if (complement !== undefined) {
+      remaining = complement;
       pieces = Math.max(2, pieces - 1);
     } else if (size === 1) break;
-    else pieces = Math.min(left.length, pieces * 2);
+    else pieces = Math.min(remaining.length, pieces * 2);
   }
-  return left;
+  return remaining;
 }
 
-async function firstThat(
+async function findFailingComplement(
   fails: (items: readonly number[]) => Promise<boolean>,
   items: readonly number[],
   size: number,
 ): Promise<readonly number[] | undefined> {
   for (let from = 0; from < items.length; from += size) {
-    const without = [...items.slice(0, from), ...items.slice(from + size)];
-    if (await fails(without)) return without;
+    const complement = [...items.slice(0, from), ...items.slice(from + size)];
+    if (await fails(complement)) return complement;
   }
   return undefined;
 }

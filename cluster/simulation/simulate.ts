@@ -1,45 +1,58 @@
-// Runs a scenario with many seeds: creates a plan from each seed, runs it, and reduces failing
-// plans.
+// Runs a scenario with many seeds: creates a plan (the nodes, faults and client operations of a
+// run) from each seed, runs it, and shrinks failing plans.
 
 import type { HistoryEvent } from "../checking/history.ts";
 import type { RandomStream } from "../runtime.ts";
-import { measurePlan, NO_USE, type PlanUse, worseUse } from "./envelope.ts";
-import { addMeasures, addUp, type Measures, outcomeOfError, type SeedOutcome } from "./outcome.ts";
+import {
+  type EnvelopeUsage,
+  maxEnvelopeUsage,
+  measurePlan,
+  ZERO_ENVELOPE_USAGE,
+} from "./envelope.ts";
+import {
+  accumulateCounts,
+  addMeasures,
+  buildErrorOutcome,
+  type Measures,
+  type SeedOutcome,
+} from "./outcome.ts";
 import type { Scenario, SeedPlan } from "./scenario.ts";
-import { type KeptPart, reduce, shrinkPlan } from "./shrink.ts";
-import { realTurn } from "./world/guard.ts";
-import { RunInterrupted, whileWatched } from "./world/run-watch.ts";
+import { type PlanSubset, selectPlanSubset, shrinkPlan } from "./shrink.ts";
+import { waitForEventLoopTick } from "./world/guard.ts";
+import { RunInterrupted, runWithWatch } from "./world/run-watch.ts";
 import { RunTrace } from "./world/trace.ts";
 
 export interface SimulationOptions {
   readonly scenario: Scenario;
   readonly seeds: readonly number[];
-  /** The virtual time with faults per seed. */
+  /** The duration of the chaos phase per seed, in virtual minutes. */
   readonly minutes: number;
-  /** The name of a planted bug of the scenario. */
+  /** The name of one of the scenario's planted bugs: deliberate bugs that test the checkers. */
   readonly planted?: string;
   /** Runs only these faults and operations of the plan; requires a single seed. */
-  readonly kept?: KeptPart;
-  /** The maximum number of runs to reduce a failing plan; 0 disables this. */
+  readonly kept?: PlanSubset;
+  /** The maximum number of runs spent on shrinking a failing plan; 0 disables shrinking. */
   readonly shrinkAttemptsMax: number;
   /** Returns the random stream of a seed. */
-  readonly randomOf: (seed: number) => RandomStream;
-  /** Called after the run of each seed, before a failing plan is reduced. */
+  readonly createRandom: (seed: number) => RandomStream;
+  /** Called after the run of each seed, before a failing plan is shrunk. */
   readonly onSeed?: (seed: number, outcome: SeedOutcome) => void;
-  /** Called after each run that reduces a plan. */
+  /** Called after each run made while shrinking a plan. */
   readonly onAttempt?: (attempt: ShrinkAttempt) => void;
-  /** A clock in nanoseconds, for the runs of the seeds without those that reduce plans. */
+  /** A real-time clock in nanoseconds. It times the run of each seed, but not shrinking. */
   readonly now?: () => number;
   /** Called periodically during each run. */
   readonly onTime?: (seed: number, virtualMs: number) => void;
-  /** Called after each seed and during its run. True ends it all, without the unfinished seed. */
+  /**
+   * Polled during and after each run. True stops the simulation and discards the unfinished seed.
+   */
   readonly isInterrupted?: () => boolean;
 }
 
 export interface ShrinkAttempt {
   readonly seed: number;
   readonly checker: string;
-  /** The number of runs so far, from 1. */
+  /** The number of shrink runs so far, starting at 1. */
   readonly attempts: number;
   /** The plan of this run. */
   readonly plan: SeedPlan;
@@ -50,17 +63,17 @@ export interface SimulationViolation {
   readonly checker: string;
   readonly seed: number;
   readonly message: string;
-  /** The complete plan, and the part that is sufficient to fail, if that was searched for. */
+  /** The complete plan. `kept` is a subset that still fails, or undefined if it was not shrunk. */
   readonly plan: SeedPlan;
-  readonly kept: KeptPart | undefined;
-  /** Whether the search reached its limit, so that a smaller part may be sufficient. */
+  readonly kept: PlanSubset | undefined;
+  /** Whether shrinking reached its limit on runs, in which case a smaller subset may also fail. */
   readonly isShrinkStopped: boolean;
-  /** The violation of the smallest plan, or of the requested part; else undefined. */
-  readonly shown: Shown | undefined;
+  /** The violation in the shrunk plan or in the requested subset; undefined if there is neither. */
+  readonly trace: ViolationTrace | undefined;
 }
 
 /** A violation with its history; `events` are 1-based lines of that history. */
-export interface Shown {
+export interface ViolationTrace {
   readonly message: string;
   readonly events: readonly number[];
   readonly history: readonly HistoryEvent[];
@@ -73,29 +86,32 @@ export interface SimulationResult {
   readonly events: number;
   readonly operations: number;
   readonly faultsByKind: Record<string, number>;
+  /** How often each labelled code path (`probes.mark`) was reached. */
   readonly marks: Record<string, number>;
+  /** The settings and fault limits within which the scenario's guarantees hold. */
   readonly envelope: Scenario["envelope"];
-  /** The maximum use of the envelope by any plan. */
-  readonly used: PlanUse;
+  /** For each fault limit in `envelope`, the highest value that any plan reached. */
+  readonly used: EnvelopeUsage;
+  /** The scenario's own measurements, accumulated over all seeds. */
   readonly measures: Measures;
   readonly violations: readonly SimulationViolation[];
-  /** The number of operations that each checker judged. */
+  /** The number of operations that each checker checked. */
   readonly checked: Record<string, number>;
-  /** The seeds in which reads were tried during the faults, and none succeeded. */
+  /** The seeds in which reads were attempted during the chaos phase, and all of them failed. */
   readonly seedsWithoutReads: readonly number[];
-  /** The duration of all runs including their judges, in nanoseconds; 0 without a clock. */
+  /** The duration of all runs including their checkers, in nanoseconds; 0 without a clock. */
   readonly runNs: number;
 }
 
 const MS_PER_HOUR = 3_600_000;
 const MS_PER_MINUTE = 60_000;
 
-/** Returns one digest, and sums, over all seeds in order. */
+/** Runs all seeds in order, and returns their combined digest, totals and violations. */
 export async function simulate(options: SimulationOptions): Promise<SimulationResult> {
   const trace = new RunTrace();
   const { marks = [] } = options.scenario;
-  const noMarks = Object.fromEntries(marks.map((name) => [name, 0]));
-  const sums = { faultsByKind: {}, marks: noMarks, checked: {} } as {
+  const zeroMarks = Object.fromEntries(marks.map((name) => [name, 0]));
+  const sums = { faultsByKind: {}, marks: zeroMarks, checked: {} } as {
     faultsByKind: Record<string, number>;
     marks: Record<string, number>;
     checked: Record<string, number>;
@@ -103,15 +119,15 @@ export async function simulate(options: SimulationOptions): Promise<SimulationRe
   const violations: SimulationViolation[] = [];
   const seedsWithoutReads: number[] = [];
   let [seeds, virtualMs, events, operations, runNs] = [0, 0, 0, 0, 0];
-  let used = NO_USE;
+  let used = ZERO_ENVELOPE_USAGE;
   let measures: Measures = {};
   for (const seed of options.seeds) {
-    const { scenario, randomOf, minutes, now = () => 0 } = options;
-    const drawn = drawPlan(scenario, randomOf(seed), minutes);
-    const plan = options.kept === undefined ? drawn : reduce(drawn, options.kept);
-    // A plan beyond its envelope would prove nothing, so it must not run. Reduced plans stay
-    // within.
-    used = worseUse(used, measurePlan(scenario, plan));
+    const { scenario, createRandom, minutes, now = () => 0 } = options;
+    const drawn = drawPlan(scenario, createRandom(seed), minutes);
+    const plan = options.kept === undefined ? drawn : selectPlanSubset(drawn, options.kept);
+    // A plan that exceeds the scenario's fault limits (its envelope) would prove nothing, so it
+    // must not run. Shrunk plans stay within the limits.
+    used = maxEnvelopeUsage(used, measurePlan(scenario, plan));
     const startNs = now();
     const outcome = await runPlan(options, seed, plan);
     if (outcome === undefined) break;
@@ -122,14 +138,14 @@ export async function simulate(options: SimulationOptions): Promise<SimulationRe
     virtualMs += outcome.virtualMs;
     events += outcome.events;
     operations += outcome.operations;
-    addUp(sums.faultsByKind, outcome.faultsByKind);
-    addUp(sums.marks, outcome.marks);
+    accumulateCounts(sums.faultsByKind, outcome.faultsByKind);
+    accumulateCounts(sums.marks, outcome.marks);
     for (const verdict of outcome.verdicts) {
-      addUp(sums.checked, { [verdict.checker]: verdict.operations });
+      accumulateCounts(sums.checked, { [verdict.checker]: verdict.operations });
     }
     if (haveAllReadsFailed(outcome.history, plan.chaosMs)) seedsWithoutReads.push(seed);
     options.onSeed?.(seed, outcome);
-    violations.push(...(await violationsOf(options, seed, plan, outcome)));
+    violations.push(...(await collectViolations(options, seed, plan, outcome)));
     if (options.isInterrupted?.() === true) break;
   }
   return {
@@ -148,41 +164,41 @@ export async function simulate(options: SimulationOptions): Promise<SimulationRe
   };
 }
 
-/** Checks of reads pass trivially in such a run, so it must not be taken for evidence. */
+/** Read checks pass trivially if all reads failed, so such a run is not evidence of correctness. */
 function haveAllReadsFailed(history: readonly HistoryEvent[], chaosMs: number): boolean {
   const reads = history.filter(({ f, time }) => f === "get" && time < chaosMs * 1e6);
   return reads.length > 0 && !reads.some(({ type }) => type === "ok");
 }
 
-/** The plan of a seed; `random` is the random stream of the seed. */
+/** Generates the plan of a seed from `random`, the seed's random stream. */
 export function drawPlan(scenario: Scenario, random: RandomStream, minutes: number): SeedPlan {
   return scenario.draw(random.split("plan"), minutes * MS_PER_MINUTE);
 }
 
-/** Undefined when the run was interrupted. An error in the run becomes a violation. */
+/** Runs one plan. Returns undefined if interrupted. An error in the run becomes a violation. */
 async function runPlan(
   options: SimulationOptions,
   seed: number,
   plan: SeedPlan,
 ): Promise<SeedOutcome | undefined> {
-  const { scenario, randomOf, planted } = options;
+  const { scenario, createRandom, planted } = options;
   const watch = {
     onTime: (virtualMs: number) => options.onTime?.(seed, virtualMs),
     isInterrupted: () => options.isInterrupted?.() === true,
   };
   try {
-    const run = () => scenario.run(plan, randomOf(seed).split("run"), planted);
-    const outcome = await whileWatched(watch, run);
-    // Judges run without turns of the event loop, so an interruption can only be noticed here.
-    await realTurn();
+    const run = () => scenario.run(plan, createRandom(seed).split("run"), planted);
+    const outcome = await runWithWatch(watch, run);
+    // Checkers never yield to the event loop, so yield here to let an interrupt signal be handled.
+    await waitForEventLoopTick();
     return outcome;
   } catch (error) {
-    return error instanceof RunInterrupted ? undefined : outcomeOfError(error);
+    return error instanceof RunInterrupted ? undefined : buildErrorOutcome(error);
   }
 }
 
-/** The first violation of each checker, with the smallest plan found for it. */
-async function violationsOf(
+/** Returns the first violation of each checker, with the smallest failing plan found for it. */
+async function collectViolations(
   options: SimulationOptions,
   seed: number,
   plan: SeedPlan,
@@ -194,30 +210,39 @@ async function violationsOf(
     if (first === undefined) continue;
     let attempts = 0;
     // The violation of the last failing run, which had the smallest plan.
-    let shown = shownBy(outcome, checker)!;
+    let violationTrace = findViolationTrace(outcome, checker)!;
     const fails = async (smaller: SeedPlan): Promise<boolean> => {
       if (options.isInterrupted?.() === true) return false;
-      const ran = await runPlan(options, seed, smaller);
-      if (ran === undefined) return false;
-      const now = shownBy(ran, checker);
-      shown = now ?? shown;
-      const isFailing = now !== undefined;
+      const rerun = await runPlan(options, seed, smaller);
+      if (rerun === undefined) return false;
+      const current = findViolationTrace(rerun, checker);
+      violationTrace = current ?? violationTrace;
+      const isFailing = current !== undefined;
       options.onAttempt?.({ seed, checker, attempts: ++attempts, plan: smaller, isFailing });
       return isFailing;
     };
-    const isWhole = options.kept === undefined && options.shrinkAttemptsMax > 0;
-    const shrunk = isWhole ? await shrinkPlan(plan, fails, options.shrinkAttemptsMax) : undefined;
+    const shouldShrink = options.kept === undefined && options.shrinkAttemptsMax > 0;
+    const shrunk = shouldShrink
+      ? await shrinkPlan(plan, fails, options.shrinkAttemptsMax)
+      : undefined;
     found.push({
-      ...{ checker, seed, message: first.message, plan, kept: shrunk?.kept },
-      isShrinkStopped: shrunk?.isStopped ?? false,
-      shown: isWhole || options.kept !== undefined ? shown : undefined,
+      checker,
+      seed,
+      message: first.message,
+      plan,
+      kept: shrunk?.kept,
+      isShrinkStopped: shrunk?.hasReachedLimit ?? false,
+      trace: shouldShrink || options.kept !== undefined ? violationTrace : undefined,
     });
   }
   return found;
 }
 
-/** The first violation of a checker in a run. */
-function shownBy({ verdicts, history }: SeedOutcome, checker: string): Shown | undefined {
+/** Returns the first violation of the given checker in a run, if any. */
+function findViolationTrace(
+  { verdicts, history }: SeedOutcome,
+  checker: string,
+): ViolationTrace | undefined {
   const failing = verdicts.find((it) => it.checker === checker && it.violations.length > 0);
   const first = failing?.violations[0];
   return first === undefined

@@ -1,39 +1,42 @@
-// The bytes of a set of versions, as engines store them and replicas send them; the bytes of a
-// context, as clients have it (`Context`); and the hash of a set, by which replicas compare it.
-// Numbers and names are those of wire/bytes.ts.
+// This file defines the encoding of a version set, as engines store it and replicas send it; the
+// encoding of a context, as clients receive it (`Context`); and the hash of a set, by which
+// replicas compare their sets. Numbers (varints) and node names are encoded as in wire/bytes.ts. An
+// actor is a node in one of its epochs, an event is a write that an actor has numbered, and a slot
+// holds the version of one event (dvv-set.ts).
 //
 //   set     := policy entries                  policy: one byte, PolicyTag
 //   entries := count entry*                    in ascending order of actors
 //   entry   := node epoch counter count slot*  node: length, ASCII; slots newest first, <= counter
 //   slot    := flags client number [timeMs timeCounter] [length value]
-//   flags   := 0 superseded | 1 value | 2 tombstone, + 4 with a timestamp (only when alive)
+//   flags   := 0 superseded | 1 value | 2 tombstone, + 4 with a timestamp (only when live)
 //
-// For example `01 01 01 61 02 05 02 01 07 0c 02 68 69 00 07 0b` in hexadecimal: policy dvv, one
-// entry, node "a", epoch 2, counter 5, two slots; the first is a value of client 7, request 12, two
-// bytes "hi"; the second only remembers client 7, request 11.
+// For example, `01 01 01 61 02 05 02 01 07 0c 02 68 69 00 07 0b` in hexadecimal is: policy dvv, one
+// entry, node "a", epoch 2, counter 5, two slots. The first slot is the two-byte value "hi",
+// written by client 7 in request 12; the second is superseded, and keeps only the id of client 7,
+// request 11.
 //
-// Downsides: a remembered request costs some ten bytes, and every entry repeats the name of its
-// node.
+// Downsides: each retained request id costs about ten bytes, and every entry repeats the name of
+// its node.
 
 import { hashKey } from "../../engines/storage/record.ts";
 import { ByteReader, ByteWriter, NODE_BYTES_MAX } from "../wire/bytes.ts";
 import {
-  asSeen,
   compareActors,
   DvvEntry,
   type DvvSet,
   EMPTY_SET,
   isLive,
+  supersedeAll,
   Version,
   VersionState,
 } from "./dvv-set.ts";
 import { contextError, stateError, VersioningError } from "./errors.ts";
 
-/** The first byte of a set; a policy refuses the sets of other policies. */
+/** The first byte of a set. A policy rejects sets that another policy wrote. */
 export const PolicyTag = { dvv: 1, vectorClock: 2, lww: 3 } as const;
 export type PolicyTag = (typeof PolicyTag)[keyof typeof PolicyTag];
 
-const TIMED = 4;
+const HAS_TIMESTAMP = 4;
 const STATE_MASK = 3;
 /** The maximum size of an entry without its slots, and of a slot without its value. */
 const ENTRY_BYTES_MAX = NODE_BYTES_MAX + 1 + 3 * 8;
@@ -41,9 +44,9 @@ const SLOT_BYTES_MAX = 1 + 5 * 8;
 
 const writer = new ByteWriter();
 
-/** Encodes a set, which must have no anonymous values. */
+/** Encodes a set, which must have no anonymous values (values that belong to no event). */
 export function encodeSet(set: DvvSet, tag: PolicyTag): Uint8Array {
-  writer.begin(9 + entriesBytesMax(set.entries));
+  writer.begin(9 + computeEntriesBytesMax(set.entries));
   writer.number(tag);
   writeEntries(writer, set.entries);
   return writer.take();
@@ -51,21 +54,24 @@ export function encodeSet(set: DvvSet, tag: PolicyTag): Uint8Array {
 
 /**
  * Decodes a set. Its values are views into `bytes`, which must not change while the set is used.
- * Throws VERSION_STATE for anything that `encodeSet` does not make.
+ * Throws VERSION_STATE for any input that `encodeSet` cannot have produced.
  */
 export function decodeSet(bytes: Uint8Array, tag: PolicyTag): DvvSet {
   const reader = new ByteReader(bytes, 1, stateError);
   if (bytes[0] !== tag) {
     reader.at = 0;
-    reader.fail(`it begins with ${bytes[0]}, not with ${tag}: another policy wrote it, or nobody`);
+    reader.fail(
+      `expected policy tag ${tag}, got ${bytes[0]}: the data was written under another ` +
+        "conflict policy, or is not a version set",
+    );
   }
   const entries = readEntries(reader);
-  if (reader.at !== bytes.length) reader.fail("it goes on behind its end");
+  if (reader.at !== bytes.length) reader.fail("unexpected trailing data");
   return { entries, anonymous: EMPTY_SET.anonymous };
 }
 
 /** Returns an upper bound for the encoded size of the entries. */
-function entriesBytesMax(entries: readonly DvvEntry[]): number {
+function computeEntriesBytesMax(entries: readonly DvvEntry[]): number {
   let total = 8;
   for (const { slots } of entries) {
     total += ENTRY_BYTES_MAX + slots.length * SLOT_BYTES_MAX;
@@ -87,11 +93,11 @@ function writeEntries(out: ByteWriter, entries: readonly DvvEntry[]): void {
 }
 
 function writeSlot(out: ByteWriter, slot: Version): void {
-  const isTimed = isLive(slot) && (slot.timeMs !== 0 || slot.timeCounter !== 0);
-  out.number(slot.state | (isTimed ? TIMED : 0));
+  const hasTimestamp = isLive(slot) && (slot.timeMs !== 0 || slot.timeCounter !== 0);
+  out.number(slot.state | (hasTimestamp ? HAS_TIMESTAMP : 0));
   out.number(slot.client);
   out.number(slot.number);
-  if (isTimed) {
+  if (hasTimestamp) {
     out.number(slot.timeMs);
     out.number(slot.timeCounter);
   }
@@ -108,8 +114,8 @@ function readEntries(reader: ByteReader): DvvEntry[] {
     const epoch = reader.number();
     const counter = reader.number();
     const slotCount = reader.number();
-    if (counter === 0) reader.fail("an actor of whom nothing is known");
-    if (slotCount > counter) reader.fail("an actor with more events than it counts");
+    if (counter === 0) reader.fail("an actor with a counter of 0");
+    if (slotCount > counter) reader.fail("an actor with more slots than its counter");
     const slots: Version[] = [];
     for (let k = 0; k < slotCount; k++) slots.push(readSlot(reader));
     const entry = new DvvEntry({ node, epoch }, counter, slots);
@@ -122,18 +128,22 @@ function readEntries(reader: ByteReader): DvvEntry[] {
 function readSlot(reader: ByteReader): Version {
   const flags = reader.number();
   const state = flags & STATE_MASK;
-  if (flags > (STATE_MASK | TIMED) || state > VersionState.tombstone || flags === TIMED) {
-    reader.fail(`flags of an event that do not exist: ${flags}`);
+  if (
+    flags > (STATE_MASK | HAS_TIMESTAMP) ||
+    state > VersionState.tombstone ||
+    flags === HAS_TIMESTAMP
+  ) {
+    reader.fail(`invalid slot flags ${flags}`);
   }
   const client = reader.number();
   const number = reader.number();
-  if (client === 0) reader.fail("an event of client 0, who is nobody");
+  if (client === 0) reader.fail("an event with the invalid client id 0");
   let timeMs = 0;
   let timeCounter = 0;
-  if (flags >= TIMED) {
+  if (flags >= HAS_TIMESTAMP) {
     timeMs = reader.number();
     timeCounter = reader.number();
-    if (timeMs === 0 && timeCounter === 0) reader.fail("a timestamp that says nothing");
+    if (timeMs === 0 && timeCounter === 0) reader.fail("a timestamp of 0");
   }
   const length = state === VersionState.value ? reader.number() : 0;
   const start = reader.skip(length);
@@ -153,9 +163,9 @@ const FORMAT = 0xc1;
 const HEADER_BYTES = 5;
 
 /**
- * The causal context of a key: every event that the answering replicas knew, and the newest
- * requests among them (dvv-set.ts). A read returns it, and a write passes it back. Clients get it
- * as opaque bytes; histories and command lines show it as text.
+ * The causal context of a key: every event that the responding replicas had seen, and the request
+ * ids of the newest events (dvv-set.ts). A read returns it, and a write passes it back. Clients get
+ * it as opaque bytes; histories and command lines show it as text.
  *
  *   bytes := 0xc1 checksum timeMs timeCounter entries      checksum: 4 bytes, little-endian, of all
  *                                                          that follows; entries as above
@@ -173,8 +183,8 @@ export interface Context {
   readonly timeCounter: number;
 }
 
-/** Returns the context of a client that has read the whole set. */
-export function contextOf(set: DvvSet): Context {
+/** Returns the context that a client gets from reading the set. */
+export function computeContext(set: DvvSet): Context {
   let timeMs = 0;
   let timeCounter = 0;
   for (const { slots } of set.entries) {
@@ -185,13 +195,18 @@ export function contextOf(set: DvvSet): Context {
       timeMs = slot.timeMs;
     }
   }
-  return { entries: asSeen(set.entries), timeMs, timeCounter };
+  return { entries: supersedeAll(set.entries), timeMs, timeCounter };
 }
 
 export function encodeContext(context: Context): Uint8Array {
-  beginContext(writer, entriesBytesMax(context.entries), context.timeMs, context.timeCounter);
+  beginContext(
+    writer,
+    computeEntriesBytesMax(context.entries),
+    context.timeMs,
+    context.timeCounter,
+  );
   writeEntries(writer, context.entries);
-  return takeContext(writer);
+  return finishContext(writer);
 }
 
 /** Starts encoding a context, whose entries take at most `entriesBytes`. */
@@ -208,7 +223,7 @@ export function beginContext(
 }
 
 /** Completes the context and returns its bytes. */
-export function takeContext(writer: ByteWriter): Uint8Array {
+export function finishContext(writer: ByteWriter): Uint8Array {
   const { start } = writer;
   const body = start + HEADER_BYTES;
   const checksum = hashKey(writer.bytes, body, writer.at - body);
@@ -217,21 +232,21 @@ export function takeContext(writer: ByteWriter): Uint8Array {
   return writer.take();
 }
 
-/** Throws VERSION_CONTEXT for anything that `encodeContext` does not make. */
+/** Throws VERSION_CONTEXT for any input that `encodeContext` cannot have produced. */
 export function decodeContext(bytes: Uint8Array): Context {
   const reader = new ByteReader(bytes, HEADER_BYTES, contextError);
-  if (bytes.length < HEADER_BYTES) throw contextError(bytes.length, "it is too short");
-  if (bytes[0] !== FORMAT) throw contextError(0, `format ${bytes[0]} is unknown`);
+  if (bytes.length < HEADER_BYTES) throw contextError(bytes.length, "truncated header");
+  if (bytes[0] !== FORMAT) throw contextError(0, `unknown format ${bytes[0]}`);
   const checksum = bytes[1]! | (bytes[2]! << 8) | (bytes[3]! << 16) | (bytes[4]! << 24);
   if (checksum >>> 0 !== hashKey(bytes, HEADER_BYTES, bytes.length - HEADER_BYTES)) {
-    throw contextError(1, "its checksum is wrong");
+    throw contextError(1, "checksum mismatch");
   }
   const timeMs = reader.number();
   const timeCounter = reader.number();
   const entries = readEntries(reader);
-  if (reader.at !== bytes.length) reader.fail("it goes on behind its end");
+  if (reader.at !== bytes.length) reader.fail("unexpected trailing data");
   for (const { slots } of entries) {
-    if (slots.some(isLive)) reader.fail("it has values");
+    if (slots.some(isLive)) reader.fail("a live version, which a context cannot contain");
   }
   return { entries, timeMs, timeCounter };
 }
@@ -250,43 +265,43 @@ export function formatContext(context: Context): string {
 export function parseContext(text: string): Context {
   const scanner = new TextScanner(text);
   const entries: DvvEntry[] = [];
-  scanner.take("{");
+  scanner.expect("{");
   if (!scanner.skip("}")) {
     do entries.push(parseActor(scanner, entries.at(-1)));
     while (scanner.skip(","));
-    scanner.take("}");
+    scanner.expect("}");
   }
   let timeMs = 0;
   let timeCounter = 0;
   if (scanner.skip("~")) {
     timeMs = scanner.number();
-    scanner.take(".");
+    scanner.expect(".");
     timeCounter = scanner.number();
   }
   scanner.finish();
   return { entries, timeMs, timeCounter };
 }
 
-function parseActor(scanner: TextScanner, before: DvvEntry | undefined): DvvEntry {
-  const node = scanner.match(/[A-Za-z0-9._-]{1,64}/y, "the name of a node");
-  scanner.take("@");
+function parseActor(scanner: TextScanner, previous: DvvEntry | undefined): DvvEntry {
+  const node = scanner.match(/[A-Za-z0-9._-]{1,64}/y, "a node name");
+  scanner.expect("@");
   const epoch = scanner.number();
-  scanner.take(":");
+  scanner.expect(":");
   const counter = scanner.number();
-  if (counter === 0) scanner.fail("an actor of whom nothing is known");
+  if (counter === 0) scanner.fail("an actor with a counter of 0");
   const slots: Version[] = [];
   if (scanner.skip("[")) {
     do {
       const client = scanner.number();
-      if (client === 0) scanner.fail("client 0 is nobody");
-      scanner.take("#");
+      if (client === 0) scanner.fail("invalid client id 0");
+      scanner.expect("#");
       slots.push(new Version(client, scanner.number(), VersionState.superseded));
     } while (scanner.skip(","));
-    scanner.take("]");
+    scanner.expect("]");
   }
-  if (slots.length > counter) scanner.fail("an actor with more events than it counts");
+  if (slots.length > counter) scanner.fail("an actor with more slots than its counter");
   const entry = new DvvEntry({ node, epoch }, counter, slots);
-  if (before !== undefined && compareActors(before, entry) >= 0) {
+  if (previous !== undefined && compareActors(previous, entry) >= 0) {
     scanner.fail("actors out of order");
   }
   return entry;
@@ -307,27 +322,27 @@ class TextScanner {
     return true;
   }
 
-  take(character: string): void {
-    if (!this.skip(character)) this.fail(`"${character}" should be here`);
+  expect(character: string): void {
+    if (!this.skip(character)) this.fail(`expected "${character}"`);
   }
 
   /** `pattern` must be sticky. */
   match(pattern: RegExp, what: string): string {
     pattern.lastIndex = this.#at;
     const found = pattern.exec(this.#text)?.[0];
-    if (found === undefined) this.fail(`${what} should be here`);
+    if (found === undefined) this.fail(`expected ${what}`);
     this.#at += found.length;
     return found;
   }
 
   number(): number {
-    const value = Number(this.match(/0|[1-9][0-9]{0,15}/y, "a whole number"));
-    if (!Number.isSafeInteger(value)) this.fail("a number beyond 2^53 - 1");
+    const value = Number(this.match(/0|[1-9][0-9]{0,15}/y, "a non-negative integer"));
+    if (!Number.isSafeInteger(value)) this.fail("a number greater than 2^53 - 1");
     return value;
   }
 
   finish(): void {
-    if (this.#at < this.#text.length) this.fail("it goes on behind its end");
+    if (this.#at < this.#text.length) this.fail("unexpected trailing data");
   }
 
   fail(what: string): never {
@@ -335,30 +350,33 @@ class TextScanner {
   }
 }
 
-// The hash of a key and its versions has 48 bits. Two replicas have the same hash of a key when
-// merging their versions would change neither. It is computed from the bytes of the versions,
-// without decoding them.
+// The hash of a key and its versions has 48 bits. Two replicas have the same hash for a key when
+// merging their versions would change neither. It is computed from the encoded versions, without
+// decoding them.
 //
-// The hash covers what `isEqual` of the policies compares: per actor the number of known events,
-// and each live version with its number, request, kind, time and length. Two things are left out.
-// Values: the same event has the same value. Remembered requests of overwritten versions: a merge
-// does not copy them, so replicas that remember different ones would differ for ever.
+// The hash covers what the policies' `isEqual` compares: each actor's counter, and each live
+// version with its position, request id, kind, timestamp and length. Two things are omitted. Values
+// are omitted because the same event always has the same value. The request ids retained for
+// overwritten versions are omitted because a merge does not copy them, so replicas that retain
+// different ids would differ forever.
 //
 // Steps:
-//  1. The key goes into two lanes of 32 bits, each mixed as in MurmurHash3 (A. Appleby), with
+//  1. The key is fed into two 32-bit lanes, each mixed as in MurmurHash3 (A. Appleby), with
 //     different constants.
-//  2. For each actor: its name and number of events; then each live version, behind its place.
-//  3. One lane gives the low 32 bits, the other one the high 16.
-//  4. The lowest bit is 1 when only tombstones are left. So the key index can list deleted keys.
+//  2. For each actor, its name and counter follow; then each live version, preceded by its position
+//     among the slots.
+//  3. One lane gives the low 32 bits, the other the high 16.
+//  4. The lowest bit is set to 1 if only tombstones are left, so that the key index can list
+//     deleted keys.
 //
-// The hash does not protect against somebody who crafts versions with the same hash.
+// The hash does not protect against deliberately crafted collisions.
 //
-// Hot: every write computes two hashes. The lanes are fields of a class, since variables of a
-// module cost a load and a store each time.
+// Hot path: every write computes two hashes. The lanes are fields of a class, because module-level
+// variables cost a load and a store on each access.
 
-/** This word ends the versions of an actor. Each version follows its place, counted from 1. */
+/** The word that ends an actor's versions. It cannot be a slot position, since those start at 1. */
 const END = 0;
-const HIGH = 2 ** 32;
+const HIGH_SCALE = 2 ** 32;
 
 class Lanes {
   #a = 0;
@@ -371,12 +389,12 @@ class Lanes {
     this.#length = 0;
   }
 
-  word(word: number): void {
+  addWord(word: number): void {
     this.#a = mixA(this.#a, word);
     this.#b = mixB(this.#b, word);
   }
 
-  bytes(bytes: Uint8Array, start: number, end: number): void {
+  addBytes(bytes: Uint8Array, start: number, end: number): void {
     let a = this.#a;
     let b = this.#b;
     let at = start;
@@ -401,7 +419,7 @@ class Lanes {
   end(isDeleted: boolean): number {
     const low = finish(this.#a ^ this.#length);
     const high = finish(this.#b ^ Math.imul(this.#length, 0x9e3779b1)) & 0xffff;
-    return markedHash(high * HIGH + (low >>> 0), isDeleted);
+    return setDeletedBit(high * HIGH_SCALE + (low >>> 0), isDeleted);
   }
 }
 
@@ -426,78 +444,78 @@ function finish(lane: number): number {
 }
 
 const lanes = new Lanes();
-const hashed = new ByteReader(new Uint8Array(0), 0, stateError);
+const hashReader = new ByteReader(new Uint8Array(0), 0, stateError);
 
 /**
- * The hash of a key with the versions in a record: 1 to 2^48 - 1. The replica's own epoch, which
- * the record begins with, is left out. Throws VERSION_STATE for bytes that do not have the shape of
- * a record, but does not check everything that decoding would.
+ * Returns the hash of a key and the versions in its stored record: 1 to 2^48 - 1. The replica's own
+ * epoch, with which the record begins, is omitted. Throws VERSION_STATE for bytes that do not have
+ * the structure of a record, but does not check everything that decoding would.
  */
-export function recordHashOf(key: Uint8Array, record: Uint8Array): number {
-  hashed.bytes = record;
-  hashed.at = 0;
-  hashed.number();
-  return hashOf(key);
+export function computeRecordHash(key: Uint8Array, record: Uint8Array): number {
+  hashReader.bytes = record;
+  hashReader.at = 0;
+  hashReader.number();
+  return hashKeyAndEntries(key);
 }
 
-/** Like `recordHashOf`, but returns undefined for a malformed record. */
-export function hashIfSound(key: Uint8Array, record: Uint8Array): number | undefined {
+/** Like `computeRecordHash`, but returns undefined for a malformed record. */
+export function tryComputeRecordHash(key: Uint8Array, record: Uint8Array): number | undefined {
   try {
-    return recordHashOf(key, record);
+    return computeRecordHash(key, record);
   } catch (error) {
     if (error instanceof VersioningError) return undefined;
     throw error;
   }
 }
 
-/** Like `recordHashOf`, for versions as they are sent to other nodes. Throws VERSION_STATE. */
-export function versionsHashOf(key: Uint8Array, versions: Uint8Array): number {
-  hashed.bytes = versions;
-  hashed.at = 0;
-  return hashOf(key);
+/** Like `computeRecordHash`, for versions as they are sent to other nodes. Throws VERSION_STATE. */
+export function computeVersionsHash(key: Uint8Array, versions: Uint8Array): number {
+  hashReader.bytes = versions;
+  hashReader.at = 0;
+  return hashKeyAndEntries(key);
 }
 
-function hashOf(key: Uint8Array): number {
+function hashKeyAndEntries(key: Uint8Array): number {
   lanes.begin();
-  lanes.bytes(key, 0, key.length);
+  lanes.addBytes(key, 0, key.length);
   const values = hashEntries();
   return lanes.end(values === 0);
 }
 
 /** Returns the number of live values. */
 function hashEntries(): number {
-  const { bytes } = hashed;
-  lanes.word(hashed.number());
+  const { bytes } = hashReader;
+  lanes.addWord(hashReader.number());
   let values = 0;
-  for (let count = hashed.number(); count > 0; count--) {
-    const start = hashed.at;
-    hashed.skip(hashed.number());
-    hashed.number();
-    hashed.number();
-    lanes.bytes(bytes, start, hashed.at);
-    const slots = hashed.number();
-    for (let place = 1; place <= slots; place++) values += hashSlot(bytes, place);
-    lanes.word(END);
+  for (let count = hashReader.number(); count > 0; count--) {
+    const start = hashReader.at;
+    hashReader.skip(hashReader.number());
+    hashReader.number();
+    hashReader.number();
+    lanes.addBytes(bytes, start, hashReader.at);
+    const slots = hashReader.number();
+    for (let position = 1; position <= slots; position++) values += hashSlot(bytes, position);
+    lanes.addWord(END);
   }
-  if (hashed.at !== bytes.length) hashed.fail("it goes on behind its end");
+  if (hashReader.at !== bytes.length) hashReader.fail("unexpected trailing data");
   return values;
 }
 
-function hashSlot(bytes: Uint8Array, place: number): number {
-  const start = hashed.at;
-  const flags = hashed.number();
-  hashed.number();
-  hashed.number();
+function hashSlot(bytes: Uint8Array, position: number): number {
+  const start = hashReader.at;
+  const flags = hashReader.number();
+  hashReader.number();
+  hashReader.number();
   const state = flags & STATE_MASK;
   if (state === VersionState.superseded) return 0;
-  if (flags >= TIMED) {
-    hashed.number();
-    hashed.number();
+  if (flags >= HAS_TIMESTAMP) {
+    hashReader.number();
+    hashReader.number();
   }
-  const length = state === VersionState.value ? hashed.number() : 0;
-  lanes.word(place);
-  lanes.bytes(bytes, start, hashed.at);
-  hashed.skip(length);
+  const length = state === VersionState.value ? hashReader.number() : 0;
+  lanes.addWord(position);
+  lanes.addBytes(bytes, start, hashReader.at);
+  hashReader.skip(length);
   return state === VersionState.value ? 1 : 0;
 }
 
@@ -506,8 +524,11 @@ export const HASH_BYTES = 6;
 /** Stands for an absent key; no key has this hash. */
 export const NO_HASH = 0;
 
-/** Sets the lowest bit of a hash for a deleted key, and clears it for others; never NO_HASH. */
-function markedHash(hash: number, isDeleted: boolean): number {
+/**
+ * Sets the lowest bit of the hash for a deleted key, and clears it otherwise. Never returns
+ * NO_HASH.
+ */
+function setDeletedBit(hash: number, isDeleted: boolean): number {
   const even = hash - (hash % 2);
   if (isDeleted) return even + 1;
   return even === NO_HASH ? 2 : even;

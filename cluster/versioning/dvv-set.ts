@@ -1,23 +1,29 @@
 // Dotted version vector sets: the siblings of one key and their causality in one clock (Almeida,
 // Baquero, Goncalves, Preguica, Fonte: "Scalable and Accurate Causality Tracking for Eventually
 // Consistent Stores", DAIS 2014; Goncalves et al.: "Concise Server-Wide Causality Management for
-// Eventually Consistent Data Stores", DAIS 2015).
+// Eventually Consistent Data Stores", DAIS 2015). The functions `join`, `values`, `sync`, `event`,
+// `update`, `last`, `lww` and `reconcile` are named as in the papers and their reference
+// implementation.
 //
-// An entry (actor, counter, slots) says that the first `counter` events of the actor are known;
-// slot i is the event counter - i. Events older than the slots are known and overwritten. An event
-// survives a merge if it is alive on both sides, or alive on one and unknown to the other.
+// An event is one write, numbered by an actor. An entry (actor, counter, slots) records that the
+// set has seen the actor's first `counter` events; slot i holds event counter - i. Events older
+// than the slots have been seen and overwritten (superseded). An event survives a merge if it is
+// live on both sides, or live on one side and not seen by the other.
 //
-// Steps of a merge of two entries of one actor:
-//  1. Take the slots of the higher counter, and below them those of the lower one.
-//  2. A slot that the other side knows and does not hold alive is superseded.
+// Steps to merge two entries of the same actor:
+//  1. Take the slots of the entry with the higher counter, followed by the older slots of the
+//     other.
+//  2. Mark a slot superseded if the other side has seen its event and does not hold it live.
 //
-// Unlike in the papers, a superseded slot may stay to remember its request (`syncRequests`); `trim`
-// removes such slots, the oldest first.
-//
+// Unlike in the papers, a superseded slot may be kept to retain its request id (`syncRequests`);
+// `trim` removes such slots, oldest first.
 
 import type { NodeId } from "../runtime.ts";
 
-/** Numbers events: an actor is a node in one of its epochs (replica-versions.ts). */
+/**
+ * The source of events, which numbers them: a node in one of its epochs. An epoch is an incarnation
+ * number: a node takes a new one whenever it may have lost its counter (replica-versions.ts).
+ */
 export interface Actor {
   readonly node: NodeId;
   /** 0 to 2^53 - 1. */
@@ -25,14 +31,14 @@ export interface Actor {
 }
 
 export interface ClockEntry extends Actor {
-  /** The number of known events of the actor, 1 to 2^53 - 1; 0 is the same as no entry. */
+  /** The number of the actor's events seen, 1 to 2^53 - 1; 0 is the same as no entry. */
   readonly counter: number;
 }
 
 /**
- * The number of known events of each actor (Fidge 1988, Mattern 1989), in ascending order of
- * actors, each once. It is exact only while every actor is serial, that is, never gives one number
- * to two events.
+ * The number of events seen from each actor (Fidge 1988, Mattern 1989), in ascending order of
+ * actors, without duplicates. It is exact only while every actor is serial, that is, never assigns
+ * the same number to two events.
  */
 export type VectorClock = readonly ClockEntry[];
 
@@ -48,61 +54,24 @@ export function compareActors(a: Actor, b: Actor): number {
 }
 
 /**
- * Compares two clocks by the actors of which one knows more events than the other. They are
- * concurrent when each knows more of some actor.
+ * Converts "the first has seen more" and "the first has seen less" to an order; both may be true.
  */
-export function compareClocks(a: VectorClock, b: VectorClock): Order {
-  let more = false;
-  let less = false;
-  let i = 0;
-  let k = 0;
-  while (i < a.length || k < b.length) {
-    const x = a[i];
-    const y = b[k];
-    const side = x === undefined ? 1 : y === undefined ? -1 : compareActors(x, y);
-    const known = side <= 0 ? x!.counter : 0;
-    const other = side >= 0 ? y!.counter : 0;
-    if (known > other) more = true;
-    if (known < other) less = true;
-    if (side <= 0) i++;
-    if (side >= 0) k++;
-  }
-  return orderOf(more, less);
+export function toOrder(isAhead: boolean, isBehind: boolean): Order {
+  if (isAhead) return isBehind ? "concurrent" : "after";
+  return isBehind ? "before" : "equal";
 }
 
-/** Converts "the first knows more" and "the first knows less" to an order; both may be true. */
-function orderOf(more: boolean, less: boolean): Order {
-  if (more) return less ? "concurrent" : "after";
-  return less ? "before" : "equal";
-}
-
-/** Returns the clock of every event that either knows. */
-export function mergeClocks(a: VectorClock, b: VectorClock): ClockEntry[] {
-  const merged: ClockEntry[] = [];
-  let i = 0;
-  let k = 0;
-  while (i < a.length || k < b.length) {
-    const x = a[i];
-    const y = b[k];
-    const side = x === undefined ? 1 : y === undefined ? -1 : compareActors(x, y);
-    merged.push(side < 0 ? x! : side > 0 ? y! : x!.counter >= y!.counter ? x! : y!);
-    if (side <= 0) i++;
-    if (side >= 0) k++;
-  }
-  return merged;
-}
-
-/** Returns how many events of the actor the clock knows. */
-export function counterOf(clock: VectorClock, actor: Actor): number {
+/** Returns the clock's counter for the actor, or 0 if it has none. */
+export function getActorCounter(clock: VectorClock, actor: Actor): number {
   for (const entry of clock) {
     if (entry.epoch === actor.epoch && entry.node === actor.node) return entry.counter;
   }
   return 0;
 }
 
-const NOTHING = new Uint8Array(0);
+const EMPTY_BYTES = new Uint8Array(0);
 
-/** Identifies a request for ever: a client draws its number at random, and counts its requests. */
+/** Uniquely identifies a request: each client picks a random id, and numbers its requests. */
 export interface RequestId {
   /** 1 to 2^53 - 1. */
   readonly client: number;
@@ -114,10 +83,10 @@ export const VersionState = { superseded: 0, value: 1, tombstone: 2 } as const;
 export type VersionState = (typeof VersionState)[keyof typeof VersionState];
 
 /**
- * One version of a value, with the id of the request that wrote it. A client without an answer asks
- * another coordinator with the same id, so one request may become two events; the id shows that
- * they are one write. After a version was overwritten, its id alone is kept for a while
- * (`superseded`), so that a late duplicate is recognized.
+ * One version of a value, with the id of the request that wrote it. A client that gets no response
+ * retries on another coordinator with the same id, so one request may become two events; the id
+ * shows that they are the same write. After a version is overwritten, only its id is kept for a
+ * while (`superseded`), so that a late duplicate is recognized.
  *
  * A version is immutable. Its value is a range of `bytes`, which must not change while it is used.
  */
@@ -136,7 +105,7 @@ export class Version implements RequestId {
     client: number,
     number: number,
     state: VersionState,
-    bytes: Uint8Array = NOTHING,
+    bytes: Uint8Array = EMPTY_BYTES,
     start = 0,
     end: number = bytes.length,
     timeMs = 0,
@@ -157,7 +126,9 @@ export class Version implements RequestId {
     return this.bytes.subarray(this.start, this.end);
   }
 
-  /** Returns what is remembered of this version after a later write has seen it. */
+  /**
+   * Returns what is retained of this version once a later write has overwritten it: the request id.
+   */
   superseded(): Version {
     return new Version(this.client, this.number, VersionState.superseded);
   }
@@ -173,7 +144,7 @@ export function isSameRequest(a: RequestId, b: RequestId): boolean {
 
 const NONE: readonly never[] = [];
 
-/** The known events of one actor; immutable. */
+/** The events seen from one actor; immutable. */
 export class DvvEntry implements ClockEntry {
   readonly node: string;
   readonly epoch: number;
@@ -197,17 +168,17 @@ export interface DvvSet {
   readonly anonymous: readonly Version[];
 }
 
-/** Returns whether the first is not newer than the second; anonymous values have no actor. */
+/** Returns whether `a` is not newer than `b`. The actor is undefined for an anonymous value. */
 export type LessOrEqual = (
   a: Version,
-  aBy: Actor | undefined,
+  aActor: Actor | undefined,
   b: Version,
-  bBy: Actor | undefined,
+  bActor: Actor | undefined,
 ) => boolean;
 
 export const EMPTY_SET: DvvSet = { entries: NONE, anonymous: NONE };
 
-/** Makes the set of a write whose context is `context`; it is empty for a write without one. */
+/** Creates the set for an incoming write. `context` is empty for a write without a context. */
 export function newWithContext(context: readonly DvvEntry[], version: Version): DvvSet {
   return { entries: context, anonymous: [version] };
 }
@@ -223,15 +194,15 @@ function values(set: DvvSet): Version[] {
 }
 
 /** Returns the number of live values. */
-export function liveCount(set: DvvSet): number {
+export function countLiveVersions(set: DvvSet): number {
   let count = set.anonymous.length;
   for (const { slots } of set.entries) for (const slot of slots) if (isLive(slot)) count++;
   return count;
 }
 
 /**
- * Merges the entries of both sides. Superseded slots are kept as long as they are contiguous. Of
- * those that are not, the ones that were alive on one side are added to `dropped`.
+ * Merges the entries of both sides. Superseded slots are kept as long as they are contiguous. A
+ * slot that is cut off by a gap, and was live on its side, is added to `dropped`.
  */
 function syncEntries(
   a: readonly DvvEntry[],
@@ -246,18 +217,24 @@ function syncEntries(
   while (i < a.length && k < b.length) {
     const x = a[i]!;
     const y = b[k]!;
-    const side = compareActors(x, y);
-    merged.push(side < 0 ? x : side > 0 ? y : mergeEntry(x, y, dropped));
-    if (side <= 0) i++;
-    if (side >= 0) k++;
+    const actorOrder = compareActors(x, y);
+    merged.push(actorOrder < 0 ? x : actorOrder > 0 ? y : mergeEntry(x, y, dropped));
+    if (actorOrder <= 0) i++;
+    if (actorOrder >= 0) k++;
   }
   while (i < a.length) merged.push(a[i++]!);
   while (k < b.length) merged.push(b[k++]!);
   return merged;
 }
 
-/** Returns `given` itself if `merged` has the same events, as when the other side was its past. */
-function unlessSame(merged: readonly DvvEntry[], given: readonly DvvEntry[]): readonly DvvEntry[] {
+/**
+ * Returns `given` itself if `merged` has the same events, as when `given` dominated the other side;
+ * otherwise returns `merged`.
+ */
+function reuseIfEqual(
+  merged: readonly DvvEntry[],
+  given: readonly DvvEntry[],
+): readonly DvvEntry[] {
   if (merged.length !== given.length) return merged;
   for (let i = 0; i < merged.length; i++) {
     const [entry, other] = [merged[i]!, given[i]!];
@@ -280,11 +257,11 @@ function mergeEntry(a: DvvEntry, b: DvvEntry, dropped: Version[]): DvvEntry {
   const lowSlots = low.slots;
   const highLength = high.slots.length;
   // The older slots can only be appended without a gap.
-  const reaches = gap <= highLength && gap + lowSlots.length > highLength;
+  const appendsOlderSlots = gap <= highLength && gap + lowSlots.length > highLength;
   if (gap > highLength) {
     for (let i = 0; i < lowSlots.length; i++) if (isLive(lowSlots[i]!)) dropped.push(lowSlots[i]!);
   }
-  const length = reaches ? gap + lowSlots.length : highLength;
+  const length = appendsOlderSlots ? gap + lowSlots.length : highLength;
   let slots: Version[] | undefined;
   for (let i = gap; i < length; i++) {
     const x = i < highLength ? high.slots[i]! : undefined;
@@ -297,7 +274,7 @@ function mergeEntry(a: DvvEntry, b: DvvEntry, dropped: Version[]): DvvEntry {
   return slots === undefined ? high : new DvvEntry(high, high.counter, slots);
 }
 
-/** Merges one slot. A side without it knows the event as overwritten; one of the two is present. */
+/** Merges one slot. At least one side has it; a side without it has seen the event overwritten. */
 function mergeSlot(a: Version | undefined, b: Version | undefined): Version {
   const held = a ?? b!;
   if (!isLive(held)) return held;
@@ -305,13 +282,16 @@ function mergeSlot(a: Version | undefined, b: Version | undefined): Version {
   return isLive(b) ? held : b;
 }
 
-/** Removes the oldest superseded slots, down to `memory` slots or the oldest live one. */
-export function trim(entries: readonly DvvEntry[], memory: number): readonly DvvEntry[] {
+/**
+ * Removes each entry's oldest superseded slots, until `retainedRequests` slots are left or the
+ * oldest slot is live.
+ */
+export function trim(entries: readonly DvvEntry[], retainedRequests: number): readonly DvvEntry[] {
   let trimmed: DvvEntry[] | undefined;
   for (let i = 0; i < entries.length; i++) {
     const entry = entries[i]!;
     let length = entry.slots.length;
-    while (length > memory && !isLive(entry.slots[length - 1]!)) length--;
+    while (length > retainedRequests && !isLive(entry.slots[length - 1]!)) length--;
     if (length === entry.slots.length) continue;
     trimmed ??= entries.slice();
     trimmed[i] = new DvvEntry(entry, entry.counter, entry.slots.slice(0, length));
@@ -320,11 +300,15 @@ export function trim(entries: readonly DvvEntry[], memory: number): readonly Dvv
 }
 
 /**
- * Merges two sets as in the papers: commutative, associative, idempotent. It remembers the last
- * `memory` superseded events of each actor. The entries are those of `b` if `a` is its past.
+ * Merges two sets as in the papers: commutative, associative, idempotent. Retains the request ids
+ * of superseded events among each actor's last `retainedRequests` events. If `b` dominates `a`, the
+ * result shares `b`'s entries array.
  */
-export function sync(a: DvvSet, b: DvvSet, memory = 0): DvvSet {
-  const entries = unlessSame(trim(syncEntries(a.entries, b.entries, []), memory), b.entries);
+export function sync(a: DvvSet, b: DvvSet, retainedRequests = 0): DvvSet {
+  const entries = reuseIfEqual(
+    trim(syncEntries(a.entries, b.entries, []), retainedRequests),
+    b.entries,
+  );
   return { entries, anonymous: syncAnonymous(a, b) };
 }
 
@@ -337,7 +321,7 @@ function syncAnonymous(a: DvvSet, b: DvvSet): readonly Version[] {
   return [...a.anonymous, ...b.anonymous.filter(isNew)];
 }
 
-/** Adds a new event of the actor to those that the entries know. */
+/** Returns the entries with a new event of the actor added. */
 export function event(entries: readonly DvvEntry[], actor: Actor, version: Version): DvvEntry[] {
   const result: DvvEntry[] = [];
   let at = 0;
@@ -353,14 +337,22 @@ export function event(entries: readonly DvvEntry[], actor: Actor, version: Versi
   return result;
 }
 
-/** Numbers the one anonymous value of `written`, and drops what it has seen from `stored`. */
-export function update(written: DvvSet, stored: DvvSet, actor: Actor, memory = 0): DvvSet {
-  const known = sync({ entries: written.entries, anonymous: NONE }, stored, memory);
+/**
+ * Turns the single anonymous value of `written` into an event of the actor, and drops the versions
+ * of `stored` that the write's context covers.
+ */
+export function update(
+  written: DvvSet,
+  stored: DvvSet,
+  actor: Actor,
+  retainedRequests = 0,
+): DvvSet {
+  const known = sync({ entries: written.entries, anonymous: NONE }, stored, retainedRequests);
   const entries = event(known.entries, actor, written.anonymous[0]!);
-  return { entries: trim(entries, memory), anonymous: known.anonymous };
+  return { entries: trim(entries, retainedRequests), anonymous: known.anonymous };
 }
 
-/** The winning value, and the entry that numbers it; an anonymous value has none. */
+/** The winning value, and the entry that holds it; an anonymous value has no entry. */
 interface Winner {
   readonly version: Version;
   readonly by: DvvEntry | undefined;
@@ -385,13 +377,16 @@ function findLast(lessOrEqual: LessOrEqual, set: DvvSet): Winner | undefined {
   return version === undefined ? undefined : { version, by };
 }
 
-/** Returns the value that is not older than any other; undefined when none is alive. */
+/** Returns the value that is not older than any other; undefined if no value is live. */
 export function last(lessOrEqual: LessOrEqual, set: DvvSet): Version | undefined {
   return findLast(lessOrEqual, set)?.version;
 }
 
-/** Reduces the set to its last value; of the others it remembers what `sync` would. */
-export function lww(lessOrEqual: LessOrEqual, set: DvvSet, memory = 0): DvvSet {
+/**
+ * Reduces the set to its newest value. The request ids of the other values are retained as in
+ * `sync`.
+ */
+export function lww(lessOrEqual: LessOrEqual, set: DvvSet, retainedRequests = 0): DvvSet {
   const winner = findLast(lessOrEqual, set);
   const entries: DvvEntry[] = [];
   for (const entry of set.entries) {
@@ -402,37 +397,40 @@ export function lww(lessOrEqual: LessOrEqual, set: DvvSet, memory = 0): DvvSet {
     entries.push(new DvvEntry(entry, entry.counter, slots));
   }
   const isAnonymous = winner !== undefined && winner.by === undefined;
-  return { entries: trim(entries, memory), anonymous: isAnonymous ? [winner.version] : NONE };
+  return {
+    entries: trim(entries, retainedRequests),
+    anonymous: isAnonymous ? [winner.version] : NONE,
+  };
 }
 
-/** Replaces all values by one that is made from them, and not numbered yet. */
+/** Replaces all values with the result of `resolve`, as an anonymous value. */
 export function reconcile(resolve: (versions: readonly Version[]) => Version, set: DvvSet): DvvSet {
   return { entries: join(set), anonymous: [resolve(values(set))] };
 }
 
-/** Compares the known events of two sets, and the events that each knows to be overwritten. */
+/** Compares two sets by the events that each has seen, and those that each has seen overwritten. */
 export function compareSets(a: DvvSet, b: DvvSet): Order {
-  let more = false;
-  let less = false;
+  let isAhead = false;
+  let isBehind = false;
   let i = 0;
   let k = 0;
   while (i < a.entries.length || k < b.entries.length) {
     const x = a.entries[i];
     const y = b.entries[k];
-    const side = x === undefined ? 1 : y === undefined ? -1 : compareActors(x, y);
-    if (side < 0) more = true;
-    else if (side > 0) less = true;
+    const actorOrder = x === undefined ? 1 : y === undefined ? -1 : compareActors(x, y);
+    if (actorOrder < 0) isAhead = true;
+    else if (actorOrder > 0) isBehind = true;
     else {
-      if (x!.counter > y!.counter || supersedes(x!, y!)) more = true;
-      if (x!.counter < y!.counter || supersedes(y!, x!)) less = true;
+      if (x!.counter > y!.counter || supersedes(x!, y!)) isAhead = true;
+      if (x!.counter < y!.counter || supersedes(y!, x!)) isBehind = true;
     }
-    if (side <= 0) i++;
-    if (side >= 0) k++;
+    if (actorOrder <= 0) i++;
+    if (actorOrder >= 0) k++;
   }
-  return orderOf(more, less);
+  return toOrder(isAhead, isBehind);
 }
 
-/** Returns whether `a` knows a live event of `b` to be overwritten. */
+/** Returns whether an event that is live in `b` is overwritten in `a`. */
 function supersedes(a: DvvEntry, b: DvvEntry): boolean {
   if (a.slots === b.slots && a.counter === b.counter) return false;
   const shift = a.counter - b.counter;
@@ -444,7 +442,9 @@ function supersedes(a: DvvEntry, b: DvvEntry): boolean {
   return false;
 }
 
-/** Above this number of live versions, requests are found with a table instead of a scan. */
+/**
+ * Above this number of live versions, requests are looked up in a hash set instead of by a scan.
+ */
 const SCAN_MAX = 24;
 
 /**
@@ -452,31 +452,38 @@ const SCAN_MAX = 24;
  *
  * A write that has seen one event of a request has seen the request. So when an event is
  * superseded, every other event of its request is as well, even one that arrives later. To
- * recognize those, each actor's last `memory` events keep their request when they are superseded.
- * Two live events of one request both stay, since a later write may have seen either; readers get
- * them as one.
+ * recognize those, each actor's last `retainedRequests` events keep their request id when they are
+ * superseded. Two live events of one request both stay, since a later write may have seen either;
+ * readers get them as one sibling.
  *
  * Steps of a merge:
- *  1. Merge the sets, superseded slots included.
- *  2. A live slot whose request is superseded anywhere is superseded too.
- *  3. Forget superseded slots beyond the memory.
+ *  1. Merge the sets, including superseded slots.
+ *  2. Mark a live slot superseded if its request is superseded anywhere.
+ *  3. Drop the superseded slots beyond each actor's last `retainedRequests` events.
  *
- * A duplicate that arrives after more than `memory` later events of the first one's actor appears
- * as a sibling, which the next write resolves. So forgetting loses no data.
+ * A duplicate that arrives after the original's actor has had more than `retainedRequests` later
+ * events appears as a sibling, which the next write resolves. So dropping request ids loses no
+ * data.
  *
- * Returns `b` itself if `a` is its past.
+ * Returns `b` itself if `b` dominates `a`.
  */
 export function syncRequests(
   a: readonly DvvEntry[],
   b: readonly DvvEntry[],
-  memory: number,
+  retainedRequests: number,
 ): readonly DvvEntry[] {
   const dropped: Version[] = [];
-  return unlessSame(trim(supersedeTwins(syncEntries(a, b, dropped), dropped), memory), b);
+  return reuseIfEqual(
+    trim(supersedeDuplicates(syncEntries(a, b, dropped), dropped), retainedRequests),
+    b,
+  );
 }
 
-/** Does step 2; `dropped` has the superseded versions that are no longer among the entries. */
-function supersedeTwins(
+/**
+ * Performs step 2 of `syncRequests`. `dropped` holds the superseded versions that are no longer in
+ * the entries.
+ */
+function supersedeDuplicates(
   entries: readonly DvvEntry[],
   dropped: readonly Version[],
 ): readonly DvvEntry[] {
@@ -489,7 +496,7 @@ function supersedeTwins(
     }
   }
   if (live === 0 || superseded === 0) return entries;
-  const gone = live > SCAN_MAX ? supersededKeys(entries, dropped) : undefined;
+  const supersededRequests = live > SCAN_MAX ? collectSupersededKeys(entries, dropped) : undefined;
   let result: DvvEntry[] | undefined;
   for (let i = 0; i < entries.length; i++) {
     const entry = entries[i]!;
@@ -497,11 +504,11 @@ function supersedeTwins(
     for (let k = 0; k < entry.slots.length; k++) {
       const slot = entry.slots[k]!;
       if (!isLive(slot)) continue;
-      const isGone =
-        gone === undefined
+      const isDuplicate =
+        supersededRequests === undefined
           ? isSuperseded(entries, slot) || includes(dropped, slot)
-          : gone.has(keyOf(slot));
-      if (!isGone) continue;
+          : supersededRequests.has(formatRequestKey(slot));
+      if (!isDuplicate) continue;
       slots ??= entry.slots.slice();
       slots[k] = slot.superseded();
     }
@@ -521,29 +528,33 @@ function isSuperseded(entries: readonly DvvEntry[], request: RequestId): boolean
   return false;
 }
 
-function supersededKeys(entries: readonly DvvEntry[], dropped: readonly Version[]): Set<string> {
-  const keys = new Set(dropped.map(keyOf));
+function collectSupersededKeys(
+  entries: readonly DvvEntry[],
+  dropped: readonly Version[],
+): Set<string> {
+  const keys = new Set(dropped.map(formatRequestKey));
   for (const { slots } of entries) {
-    for (const slot of slots) if (!isLive(slot)) keys.add(keyOf(slot));
+    for (const slot of slots) if (!isLive(slot)) keys.add(formatRequestKey(slot));
   }
   return keys;
 }
 
-function keyOf(request: RequestId): string {
+function formatRequestKey(request: RequestId): string {
   return `${request.client}#${request.number}`;
 }
 
 /** Returns the live versions, one per request, in order of actors. */
-export function siblingsOf(set: DvvSet): Version[] {
+export function listSiblings(set: DvvSet): Version[] {
   const siblings: Version[] = [];
   let seen: Set<string> | undefined;
   for (const { slots } of set.entries) {
     for (const slot of slots) {
       if (!isLive(slot)) continue;
-      if (siblings.length === SCAN_MAX) seen ??= new Set(siblings.map(keyOf));
-      if (seen === undefined ? includes(siblings, slot) : seen.has(keyOf(slot))) continue;
+      if (siblings.length === SCAN_MAX) seen ??= new Set(siblings.map(formatRequestKey));
+      if (seen === undefined ? includes(siblings, slot) : seen.has(formatRequestKey(slot)))
+        continue;
       siblings.push(slot);
-      seen?.add(keyOf(slot));
+      seen?.add(formatRequestKey(slot));
     }
   }
   return siblings;
@@ -554,7 +565,7 @@ function includes(versions: readonly Version[], request: RequestId): boolean {
   return false;
 }
 
-/** Finds an event of the request, if one is remembered. */
+/** Finds an event of the request, if the entries still retain its id. */
 export function findRequest(entries: readonly DvvEntry[], request: RequestId): Dot | undefined {
   for (const { node, epoch, counter, slots } of entries) {
     for (let i = 0; i < slots.length; i++) {
@@ -564,8 +575,8 @@ export function findRequest(entries: readonly DvvEntry[], request: RequestId): D
   return undefined;
 }
 
-/** Returns the entries as seen by a reader: all events known, none alive. */
-export function asSeen(entries: readonly DvvEntry[]): readonly DvvEntry[] {
+/** Returns the entries as they appear in a reader's context: the same events, all superseded. */
+export function supersedeAll(entries: readonly DvvEntry[]): readonly DvvEntry[] {
   return entries.map((entry) => {
     const slots = entry.slots.map((slot) => (isLive(slot) ? slot.superseded() : slot));
     return new DvvEntry(entry, entry.counter, slots);

@@ -1,13 +1,17 @@
-// The bytes of messages between a client and its coordinator, field by field as in message.ts.
+// Encodes and decodes the messages between a client and its coordinator, field by field as in
+// message.ts. In a request, `epoch` is the version of the client's copy of the ring. A write also
+// has two fields for deduplicating retries: `openFrom`, the lowest number among the client's
+// unfinished requests, and `aloneMs`, how long the client promises not to send a retry.
 
-import type { TryOrder } from "../consensus/request.ts";
+import type { RetryInfo } from "../consensus/request.ts";
 import { CLUSTER_ERROR_CODES } from "../errors.ts";
 import { type Consistency, LEVELS } from "../replication/consistency.ts";
 import type { RequestId } from "../versioning/dvv-set.ts";
 import {
   type ByteReader,
   beginMessage,
-  listBytesMax,
+  computeListBytesMax,
+  computeTextBytesMax,
   NO_DCS,
   NODE_BYTES_MAX,
   readBytes,
@@ -18,7 +22,6 @@ import {
   readNames,
   readOptional,
   readUtf8,
-  textBytesMax,
   withDc,
   writeBytes,
   writeFlag,
@@ -46,14 +49,14 @@ import {
 
 export function writeGet(message: GetMessage): void {
   beginMessage(message.kind, message.key.length);
-  writeAsked(message);
+  writeHeader(message);
   writeBytes(message.key);
   writeConsistency(message.consistency);
   writeMode(message.mode);
 }
 
 export function readGet(reader: ByteReader): GetMessage {
-  const { attempt, epoch, keyspace, timeoutMs } = readAsked(reader);
+  const { attempt, epoch, keyspace, timeoutMs } = readHeader(reader);
   const key = readBytes(reader);
   const consistency = readConsistency(reader);
   const mode = readMode(reader);
@@ -63,18 +66,18 @@ export function readGet(reader: ByteReader): GetMessage {
 export function writePut(message: PutMessage): void {
   const { kind, key, value, context } = message;
   beginMessage(kind, key.length + (value?.length ?? 0) + (context?.length ?? 0));
-  writeAsked(message);
+  writeHeader(message);
   writeBytes(key);
   writeOptional(value);
   writeOptional(context);
   writeId(message.id);
-  writeOrder(message);
+  writeRetryInfo(message);
   writeConsistency(message.consistency);
   writeFlag(message.wantsValues);
 }
 
 export function readPut(reader: ByteReader): PutMessage {
-  const { attempt, epoch, keyspace, timeoutMs } = readAsked(reader);
+  const { attempt, epoch, keyspace, timeoutMs } = readHeader(reader);
   const key = readBytes(reader);
   const value = readOptional(reader);
   const context = readOptional(reader);
@@ -103,16 +106,16 @@ export function readPut(reader: ByteReader): PutMessage {
 export function writeCompareAndSet(message: CompareAndSetMessage): void {
   const { kind, key, expected, value } = message;
   beginMessage(kind, key.length + (expected?.length ?? 0) + (value?.length ?? 0));
-  writeAsked(message);
+  writeHeader(message);
   writeBytes(key);
   writeOptional(expected);
   writeOptional(value);
   writeId(message.id);
-  writeOrder(message);
+  writeRetryInfo(message);
 }
 
 export function readCompareAndSet(reader: ByteReader): CompareAndSetMessage {
-  const { attempt, epoch, keyspace, timeoutMs } = readAsked(reader);
+  const { attempt, epoch, keyspace, timeoutMs } = readHeader(reader);
   const kind = Kind.compareAndSet;
   const key = readBytes(reader);
   const expected = readOptional(reader);
@@ -120,20 +123,20 @@ export function readCompareAndSet(reader: ByteReader): CompareAndSetMessage {
   const id = readId(reader);
   const openFrom = readOpenFrom(reader, id);
   const aloneMs = reader.number();
-  const asked = { kind, attempt, epoch, keyspace, timeoutMs };
-  return { ...asked, key, expected, value, id, openFrom, aloneMs };
+  const header = { kind, attempt, epoch, keyspace, timeoutMs };
+  return { ...header, key, expected, value, id, openFrom, aloneMs };
 }
 
 export function writeGetMany(message: GetManyMessage): void {
-  beginMessage(message.kind, listBytesMax(message.keys));
-  writeAsked(message);
+  beginMessage(message.kind, computeListBytesMax(message.keys));
+  writeHeader(message);
   writeList(message.keys);
   writeConsistency(message.consistency);
   writeMode(message.mode);
 }
 
 export function readGetMany(reader: ByteReader): GetManyMessage {
-  const { attempt, epoch, keyspace, timeoutMs } = readAsked(reader);
+  const { attempt, epoch, keyspace, timeoutMs } = readHeader(reader);
   const keys = readList(reader);
   const consistency = readConsistency(reader);
   const mode = readMode(reader);
@@ -142,7 +145,7 @@ export function readGetMany(reader: ByteReader): GetManyMessage {
 
 export function writeScan(message: ScanMessage): void {
   beginMessage(message.kind, message.from.length + (message.to?.length ?? 0));
-  writeAsked(message);
+  writeHeader(message);
   writeBytes(message.from);
   writeOptional(message.to);
   writer.number(message.limit);
@@ -150,64 +153,69 @@ export function writeScan(message: ScanMessage): void {
 }
 
 export function readScan(reader: ByteReader): ScanMessage {
-  const { attempt, epoch, keyspace, timeoutMs } = readAsked(reader);
+  const { attempt, epoch, keyspace, timeoutMs } = readHeader(reader);
   const kind = Kind.scan;
   const from = readBytes(reader);
   const to = readOptional(reader);
   const limit = reader.number();
-  if (limit === 0) reader.fail("a scan for no keys");
+  if (limit === 0) reader.fail("a scan with a limit of 0");
   const consistency = readConsistency(reader);
   return { kind, attempt, epoch, keyspace, timeoutMs, from, to, limit, consistency };
 }
 
-type Asked = Pick<ClientMessage, "attempt" | "epoch" | "keyspace" | "timeoutMs">;
+type RequestHeader = Pick<ClientMessage, "attempt" | "epoch" | "keyspace" | "timeoutMs">;
 
-/** The timeout is rounded up to whole milliseconds. */
-function writeAsked(asked: Asked): void {
-  writer.number(asked.attempt);
-  writer.number(asked.epoch);
-  writer.node(asked.keyspace);
-  writer.number(Math.ceil(asked.timeoutMs));
+/** The timeout is rounded up to the next millisecond. */
+function writeHeader(header: RequestHeader): void {
+  writer.number(header.attempt);
+  writer.number(header.epoch);
+  writer.node(header.keyspace);
+  writer.number(Math.ceil(header.timeoutMs));
 }
 
 function readOpenFrom(reader: ByteReader, { number }: RequestId): number {
-  const before = reader.number();
-  if (before > number) reader.fail("a request before the first one");
-  return number - before;
+  const distance = reader.number();
+  if (distance > number) reader.fail("a write whose oldest open request number is negative");
+  return number - distance;
 }
 
-function readAsked(reader: ByteReader): Asked {
+function readHeader(reader: ByteReader): RequestHeader {
   const attempt = reader.number();
   const epoch = reader.number();
   const keyspace = reader.node();
   return { attempt, epoch, keyspace, timeoutMs: reader.number() };
 }
 
-/** `aloneMs` is rounded down, so that the time without a competing try is not overestimated. */
-function writeOrder({ id, openFrom, aloneMs }: TryOrder & { readonly id: RequestId }): void {
+/**
+ * Writes the fields for deduplicating retries (`RetryInfo`). `aloneMs` is rounded down, so that the
+ * time without a retry is not overestimated.
+ */
+function writeRetryInfo({ id, openFrom, aloneMs }: RetryInfo & { readonly id: RequestId }): void {
   writer.number(id.number - openFrom);
   writer.number(Math.floor(aloneMs));
 }
 
-/** Each number is written plus one, since 0 stands for an absent one. */
+/** Each number is written plus one, because 0 means absent. */
 function writeConsistency({ level, count, primaries }: Consistency): void {
   writer.number(level === undefined ? 0 : LEVELS.indexOf(level) + 1);
   writer.number(count === undefined ? 0 : count + 1);
   writer.number(primaries === undefined ? 0 : primaries + 1);
 }
 
-/** Common values share one object, so that a request allocates none. */
-const NOTHING_ASKED: Consistency = {};
-const plainLevels = LEVELS.map((level): Consistency => ({ level }));
-const plainCounts = Array.from({ length: 32 }, (_, count): Consistency => ({ count }));
+/** Common values are preallocated, so that decoding a request allocates no object for them. */
+const DEFAULT_CONSISTENCY: Consistency = {};
+const levelOnlyValues = LEVELS.map((level): Consistency => ({ level }));
+const countOnlyValues = Array.from({ length: 32 }, (_, count): Consistency => ({ count }));
 
 function readConsistency(reader: ByteReader): Consistency {
   const level = reader.number();
   const count = reader.number();
   const primaries = reader.number();
-  if (level > LEVELS.length) reader.fail(`a level that does not exist: ${level}`);
-  if (primaries === 0 && count === 0) return level === 0 ? NOTHING_ASKED : plainLevels[level - 1]!;
-  if (primaries === 0 && level === 0 && count <= plainCounts.length) return plainCounts[count - 1]!;
+  if (level > LEVELS.length) reader.fail(`unknown consistency level ${level}`);
+  if (primaries === 0 && count === 0)
+    return level === 0 ? DEFAULT_CONSISTENCY : levelOnlyValues[level - 1]!;
+  if (primaries === 0 && level === 0 && count <= countOnlyValues.length)
+    return countOnlyValues[count - 1]!;
   return {
     ...(level === 0 ? {} : { level: LEVELS[level - 1]! }),
     ...(count === 0 ? {} : { count: count - 1 }),
@@ -215,7 +223,10 @@ function readConsistency(reader: ByteReader): Consistency {
   };
 }
 
-/** Bits: 1 fan-out r, 2 no digests, 4 blocking repair, 8 no repair, 16 hedge. */
+/**
+ * Bits: 1 query only R replicas, 2 no digests, 4 blocking read repair, 8 no read repair, 16 hedged
+ * reads.
+ */
 function writeMode({ fanOut, digests, repair, hedge }: ReadMode): void {
   writer.number(
     (fanOut === "r" ? 1 : 0) |
@@ -234,8 +245,7 @@ const modes: readonly ReadMode[] = Array.from({ length: 32 }, (_, bits) => ({
 
 function readMode(reader: ByteReader): ReadMode {
   const bits = reader.number();
-  if (bits >= modes.length || (bits & 12) === 12)
-    reader.fail(`a mode that does not exist: ${bits}`);
+  if (bits >= modes.length || (bits & 12) === 12) reader.fail(`invalid read mode ${bits}`);
   return modes[bits]!;
 }
 
@@ -244,7 +254,10 @@ const ENTRY_NUMBERS_BYTES_MAX = 40;
 
 export function writeAnswer(message: AnswerMessage): void {
   const { values, context } = message;
-  beginMessage(message.kind, headBytesMax(message) + listBytesMax(values) + (context?.length ?? 0));
+  beginMessage(
+    message.kind,
+    computeHeaderBytesMax(message) + computeListBytesMax(values) + (context?.length ?? 0),
+  );
   writer.number(message.attempt);
   writeError(message.error);
   writeAnsweredBy(message.answeredBy);
@@ -265,8 +278,8 @@ export function readAnswer(reader: ByteReader): AnswerMessage {
 
 export function writeManyAnswer(message: ManyAnswerMessage): void {
   const { entries, next } = message;
-  let bytesMax = headBytesMax(message) + (next?.length ?? 0);
-  for (let i = 0; i < entries.length; i++) bytesMax += entryBytesMax(entries[i]!);
+  let bytesMax = computeHeaderBytesMax(message) + (next?.length ?? 0);
+  for (let i = 0; i < entries.length; i++) bytesMax += computeEntryBytesMax(entries[i]!);
   beginMessage(message.kind, bytesMax);
   writer.number(message.attempt);
   writeError(message.error);
@@ -287,12 +300,12 @@ export function readManyAnswer(reader: ByteReader): ManyAnswerMessage {
   return { kind: Kind.manyAnswer, attempt, error, answeredBy, entries, next };
 }
 
-type Head = Pick<AnswerMessage, "error" | "answeredBy">;
+type ResponseHeader = Pick<AnswerMessage, "error" | "answeredBy">;
 
-function headBytesMax({ error, answeredBy }: Head): number {
+function computeHeaderBytesMax({ error, answeredBy }: ResponseHeader): number {
   const { primaries, fallbacks, dcs } = answeredBy;
   const names = primaries.length + fallbacks.length + dcs.length;
-  return textBytesMax(error?.text) + names * (NODE_BYTES_MAX + 1);
+  return computeTextBytesMax(error?.text) + names * (NODE_BYTES_MAX + 1);
 }
 
 function writeError(error: AnswerMessage["error"]): void {
@@ -308,7 +321,7 @@ function writeError(error: AnswerMessage["error"]): void {
 function readError(reader: ByteReader): AnswerMessage["error"] {
   const code = reader.number();
   if (code === 0) return undefined;
-  if (code > CLUSTER_ERROR_CODES.length) reader.fail(`an error that does not exist: ${code}`);
+  if (code > CLUSTER_ERROR_CODES.length) reader.fail(`unknown error code ${code}`);
   const text = readUtf8(reader);
   const fate = readFlag(reader) ? "unknown" : "not-done";
   return { code: CLUSTER_ERROR_CODES[code - 1]!, text, fate };
@@ -329,16 +342,16 @@ function readAnsweredBy(reader: ByteReader): AnsweredBy {
 function readDcs(reader: ByteReader): readonly string[] {
   let dcs = NO_DCS;
   for (let left = readCount(reader); left > 0; left--) {
-    const more = withDc(dcs, reader.node());
-    if (more === dcs) reader.fail("a data centre that is named twice");
-    dcs = more;
+    const extended = withDc(dcs, reader.node());
+    if (extended === dcs) reader.fail("a duplicate data centre");
+    dcs = extended;
   }
   return dcs;
 }
 
-function entryBytesMax({ key, values, context, error }: ManyEntry): number {
-  const runs = key.length + listBytesMax(values) + (context?.length ?? 0);
-  return ENTRY_NUMBERS_BYTES_MAX + runs + textBytesMax(error?.text);
+function computeEntryBytesMax({ key, values, context, error }: ManyEntry): number {
+  const payloadBytes = key.length + computeListBytesMax(values) + (context?.length ?? 0);
+  return ENTRY_NUMBERS_BYTES_MAX + payloadBytes + computeTextBytesMax(error?.text);
 }
 
 function writeEntry({ key, values, context, error }: ManyEntry): void {
@@ -354,6 +367,7 @@ function readEntry(reader: ByteReader): ManyEntry {
   const context = readOptional(reader);
   const error = readError(reader);
   if (error === undefined) return { key, values, context };
-  if (error.fate !== "not-done") reader.fail("a read with the fate of a write");
+  if (error.fate !== "not-done")
+    reader.fail("a read error that is marked as a write of unknown outcome");
   return { key, values, context, error: { code: error.code, text: error.text } };
 }

@@ -1,13 +1,13 @@
 // A message is described once, as a list of its fields in the order of their bytes. Its type, its
-// encoder and its decoder follow from that. All messages between nodes are described this way
-// except requests, whose codec is written by hand for speed (codec.ts).
+// encoder and its decoder are derived from that description. All messages between nodes are
+// described this way except requests, whose codec is written by hand for speed (codec.ts).
 //
 //   const greeting = oneOfKinds("a greeting", {
-//     /** I am here. */
+//     /** Announces a node. */
 //     hello: [1, { node: nodeName, port: integer }],
 //     bye: [2, { node: nodeName }],
 //   });
-//   type Greeting = ValueOf<typeof greeting>;
+//   type Greeting = FieldValue<typeof greeting>;
 //   // { kind: "hello", node: string, port: number } | { kind: "bye", node: string }
 //
 //   const bytes = encodeAs(greeting, { kind: "hello", node: "n1", port: 300 });
@@ -19,37 +19,42 @@
 // consensus/ballot.ts.
 //
 // Invariants:
-//  I1. Reading is strict: an accepted value encodes to the same bytes again, and all else is
-//      refused with CLUSTER_MESSAGE. `checked` narrows the values that a field accepts.
+//  I1. Reading is strict: an accepted value encodes to the same bytes again, and any other input is
+//      rejected with CLUSTER_MESSAGE. `checked` narrows the values that a field accepts.
 //
 // Downside: a kind that is in use cannot get another field, since old nodes would refuse it.
 
-import { messageError } from "../errors.ts";
+import { createMessageError } from "../errors.ts";
 import type { NodeId } from "../runtime.ts";
-import { ByteReader, ByteWriter, type ErrorMaker, NODE_BYTES_MAX } from "./bytes.ts";
+import { ByteReader, ByteWriter, type DecodeErrorFactory, NODE_BYTES_MAX } from "./bytes.ts";
 
 export interface Field<Value> {
-  /** Appends the value. The fields below reserve the room that they need. */
+  /** Appends the value. The fields in this file reserve the buffer space that they need. */
   write(writer: ByteWriter, value: Value): void;
-  /** Runs of bytes may be views. Calls `reader.fail` for anything that `write` never makes. */
+  /**
+   * Byte strings may be views of the input. Calls `reader.fail` for input that `write` cannot have
+   * produced.
+   */
   read(reader: ByteReader): Value;
 }
 
 /** The type of a field's value. */
-export type ValueOf<Of> = Of extends Field<infer Value> ? Value : never;
+export type FieldValue<Schema> = Schema extends Field<infer Value> ? Value : never;
 
 interface Fields {
   readonly [name: string]: Field<unknown>;
 }
-type RecordOf<Of extends Fields> = { readonly [Name in keyof Of]: ValueOf<Of[Name]> };
+type RecordValue<Schema extends Fields> = {
+  readonly [Name in keyof Schema]: FieldValue<Schema[Name]>;
+};
 
 /** Maps the name of each kind to its number, which is its first byte, and its fields. */
 interface Kinds {
   readonly [kind: string]: readonly [number, Fields];
 }
-type OneOf<Of extends Kinds> = {
-  [Kind in keyof Of]: { readonly kind: Kind } & RecordOf<Of[Kind][1]>;
-}[keyof Of];
+type UnionValue<Schema extends Kinds> = {
+  [Kind in keyof Schema]: { readonly kind: Kind } & RecordValue<Schema[Kind][1]>;
+}[keyof Schema];
 
 /** The maximum size of an encoded number. */
 const NUMBER_BYTES_MAX = 8;
@@ -65,26 +70,26 @@ export function encodeAs<Value>(
 ): Uint8Array {
   messageWriter.begin(0);
   field.write(messageWriter, value);
-  for (const run of tail) writeRun(messageWriter, run);
+  for (const chunk of tail) writeRawBytes(messageWriter, chunk);
   return messageWriter.take();
 }
 
 /**
- * Decodes a value that takes up all of `bytes`; runs of bytes in it are views. For anything that
- * `encodeAs` does not make it throws `error`, by default ClusterError CLUSTER_MESSAGE.
+ * Decodes a value that takes up all of `bytes`; its byte strings are views. For any input that
+ * `encodeAs` cannot have produced, throws `error`, by default ClusterError CLUSTER_MESSAGE.
  */
 export function decodeAs<Value>(
   field: Field<Value>,
   bytes: Uint8Array,
-  error: ErrorMaker = messageError,
+  error: DecodeErrorFactory = createMessageError,
 ): Value {
   const reader = new ByteReader(bytes, 0, error);
   const value = field.read(reader);
-  if (reader.at !== bytes.length) reader.fail("it goes on behind its end");
+  if (reader.at !== bytes.length) reader.fail("unexpected trailing data");
   return value;
 }
 
-/** Makes room for `bytes` more bytes. */
+/** Ensures that the writer has capacity for `bytes` more bytes. */
 export function reserve(writer: ByteWriter, bytes: number): void {
   if (writer.at + bytes <= writer.bytes.length) return;
   const written = writer.bytes.subarray(writer.start, writer.at);
@@ -92,12 +97,12 @@ export function reserve(writer: ByteWriter, bytes: number): void {
   writer.copy(written, 0, written.length);
 }
 
-function writeRun(writer: ByteWriter, run: Uint8Array): void {
-  reserve(writer, run.length);
-  writer.copy(run, 0, run.length);
+function writeRawBytes(writer: ByteWriter, chunk: Uint8Array): void {
+  reserve(writer, chunk.length);
+  writer.copy(chunk, 0, chunk.length);
 }
 
-function readRun(reader: ByteReader, length: number): Uint8Array {
+function readRawBytes(reader: ByteReader, length: number): Uint8Array {
   const start = reader.skip(length);
   return reader.bytes.subarray(start, start + length);
 }
@@ -129,56 +134,59 @@ export const nodeName: Field<NodeId> = {
   read: (reader) => reader.node(),
 };
 
-/** A run of bytes after its length, which is read as a view. */
+/** A length-prefixed byte string, which is read as a view. */
 export const bytes: Field<Uint8Array> = {
   write(writer, value) {
     integer.write(writer, value.length);
-    writeRun(writer, value);
+    writeRawBytes(writer, value);
   },
-  read: (reader) => readRun(reader, reader.number()),
+  read: (reader) => readRawBytes(reader, reader.number()),
 };
 
-/** An optional run of bytes: its length plus one comes first, or 0 if it is absent. */
+/** An optional byte string, prefixed by its length plus one, or by 0 if it is absent. */
 export const optionalBytes: Field<Uint8Array | undefined> = {
   write(writer, value) {
     integer.write(writer, value === undefined ? 0 : value.length + 1);
-    if (value !== undefined) writeRun(writer, value);
+    if (value !== undefined) writeRawBytes(writer, value);
   },
   read(reader) {
     const length = reader.number();
-    return length === 0 ? undefined : readRun(reader, length - 1);
+    return length === 0 ? undefined : readRawBytes(reader, length - 1);
   },
 };
 
 const textEncoder = new TextEncoder();
 const textDecoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
-/** UTF-8 text after its length in bytes. */
+/** UTF-8 text, prefixed by its length in bytes. */
 export const utf8: Field<string> = {
   write: (writer, value) => bytes.write(writer, textEncoder.encode(value)),
   read(reader) {
-    const run = bytes.read(reader);
+    const chunk = bytes.read(reader);
     try {
-      return textDecoder.decode(run);
+      return textDecoder.decode(chunk);
     } catch {
-      return reader.fail("a text that is not UTF-8");
+      return reader.fail("text that is not valid UTF-8");
     }
   },
 };
 
-/** One of some names, each with a number. `otherwise` describes any other number in the error. */
+/**
+ * An enumeration: each name is encoded as its number. `errorText` is the error text for an unknown
+ * number.
+ */
 export function oneOfNames<Name extends string>(
   numbers: Readonly<Record<Name, number>>,
-  otherwise: string,
+  errorText: string,
 ): Field<Name> {
   const names = new Map(Object.entries<number>(numbers).map(([name, value]) => [value, name]));
   return {
     write: (writer, value) => integer.write(writer, numbers[value]),
-    read: (reader) => (names.get(reader.number()) ?? reader.fail(otherwise)) as Name,
+    read: (reader) => (names.get(reader.number()) ?? reader.fail(errorText)) as Name,
   };
 }
 
-/** A count and its items; more than `countMax` are refused. */
+/** A count followed by the items; more than `countMax` items are rejected. */
 export function list<Item>(
   item: Field<Item>,
   countMax = Number.POSITIVE_INFINITY,
@@ -186,11 +194,11 @@ export function list<Item>(
   return {
     write(writer, items) {
       integer.write(writer, items.length);
-      for (const it of items) item.write(writer, it);
+      for (const value of items) item.write(writer, value);
     },
     read(reader) {
       const count = reader.number();
-      if (count > countMax) reader.fail(`${count} items where ${countMax} are the most`);
+      if (count > countMax) reader.fail(`a list must have at most ${countMax} items, got ${count}`);
       const items: Item[] = [];
       // Each item takes at least one byte, so a wrong count fails at the end of the message.
       for (let i = 0; i < count; i++) items.push(item.read(reader));
@@ -199,53 +207,59 @@ export function list<Item>(
   };
 }
 
-/** Accepts only `valid` values; `otherwise` describes any other in the error. */
+/** Accepts only values that satisfy `valid`. `errorText` is the error text for any other value. */
 export function checked<Value>(
   field: Field<Value>,
   valid: (value: Value) => boolean,
-  otherwise: string,
+  errorText: string,
 ): Field<Value> {
   return {
     write: (writer, value) => field.write(writer, value),
     read(reader) {
       const value = field.read(reader);
-      if (!valid(value)) reader.fail(otherwise);
+      if (!valid(value)) reader.fail(errorText);
       return value;
     },
   };
 }
 
 /** Several fields in sequence. */
-export function record<const Of extends Fields>(fields: Of): Field<RecordOf<Of>> {
+export function record<const Schema extends Fields>(fields: Schema): Field<RecordValue<Schema>> {
   const entries = Object.entries(fields);
   return {
     write: (writer, value) => writeFields(writer, entries, value),
-    read: (reader) => readFields(reader, entries, {}) as RecordOf<Of>,
+    read: (reader) => readFields(reader, entries, {}) as RecordValue<Schema>,
   };
 }
 
-/** The number of a kind, then its fields. `what` names it in errors: "a message of ...". */
-export function oneOfKinds<const Of extends Kinds>(what: string, kinds: Of): Field<OneOf<Of>> {
-  const table = Object.entries(kinds).map(([kind, [first, fields]]) => {
-    return { kind, first, entries: Object.entries(fields) };
+/**
+ * A tagged union: the number of a kind, then its fields. `what` names the union in errors, such as
+ * "a greeting".
+ */
+export function oneOfKinds<const Schema extends Kinds>(
+  what: string,
+  kinds: Schema,
+): Field<UnionValue<Schema>> {
+  const table = Object.entries(kinds).map(([kind, [tag, fields]]) => {
+    return { kind, tag, entries: Object.entries(fields) };
   });
-  const byKind = new Map(table.map((it) => [it.kind as keyof Of, it]));
-  const byFirst = new Map(table.map((it) => [it.first, it]));
+  const byKind = new Map(table.map((variant) => [variant.kind as keyof Schema, variant]));
+  const byTag = new Map(table.map((variant) => [variant.tag, variant]));
   return {
     write(writer, value) {
-      const { first, entries } = byKind.get(value.kind)!;
-      integer.write(writer, first);
+      const { tag, entries } = byKind.get(value.kind)!;
+      integer.write(writer, tag);
       writeFields(writer, entries, value);
     },
     read(reader) {
       const start = reader.at;
-      const first = reader.number();
-      const known = byFirst.get(first);
+      const tag = reader.number();
+      const known = byTag.get(tag);
       if (known === undefined) {
         reader.at = start;
-        return reader.fail(`${what} of a kind that there is not: ${first}`);
+        return reader.fail(`${what} of unknown kind ${tag}`);
       }
-      return readFields(reader, known.entries, { kind: known.kind }) as OneOf<Of>;
+      return readFields(reader, known.entries, { kind: known.kind }) as UnionValue<Schema>;
     },
   };
 }

@@ -1,15 +1,18 @@
-// The messages between clients and nodes. Their bytes are in codec.ts.
+// The messages between clients and nodes. codec.ts defines their encoding.
 //
-// A message arrives whole or not at all; it may arrive twice, late, or never (runtime.ts). So
-// handling one twice is harmless, and every wait for one has a deadline.
+// A message arrives intact or not at all; it may arrive twice, late, or never (runtime.ts). So
+// every handler is idempotent, and every wait for a message has a deadline.
 
-import type { TryOrder } from "../consensus/request.ts";
+import type { RetryInfo } from "../consensus/request.ts";
 import type { ClusterErrorCode, WriteFate } from "../errors.ts";
 import type { Consistency } from "../replication/consistency.ts";
 import type { NodeId } from "../runtime.ts";
 import type { RequestId } from "../versioning/dvv-set.ts";
 
-/** The first byte of a message. */
+/**
+ * The first byte of a message. Each kind is documented at its interface below; the last five at
+ * `PayloadKind`.
+ */
 export const Kind = {
   get: 1,
   put: 2,
@@ -33,40 +36,40 @@ export const Kind = {
   scaling: 52,
 } as const;
 
-/** How a read asks the replicas. */
+/** How a read queries the replicas. */
 export interface ReadMode {
-  /** `all` asks every replica, `r` only as many as must answer. */
+  /** `all` queries every replica, `r` only as many as must respond. */
   readonly fanOut: "all" | "r";
-  /** Asks all replicas but one for a digest only. */
+  /** Requests only a digest from all replicas but one. */
   readonly digests: boolean;
   /**
-   * When stale replicas get the missing versions: `blocking` before the answer, as far as the level
-   * requires; `background` after it.
+   * When stale replicas are sent the missing versions: `blocking` before the response, as far as
+   * the consistency level requires; `background` after the response.
    */
   readonly repair: "background" | "blocking" | "off";
-  /** With fan-out `r`: asks another replica when one is late, within a budget. */
+  /** With fan-out `r`: queries another replica when one is slow, within a budget. */
   readonly hedge: boolean;
 }
 
 /** The fields of every client request. */
-interface Asked {
-  /** Identifies the attempt to the client; the answer repeats it. */
+interface ClientRequestHeader {
+  /** The client's id for this attempt; the response echoes it. */
   readonly attempt: number;
-  /** The epoch of the ring that the client knows; 0 for none. */
+  /** The epoch (version) of the client's copy of the ring; 0 if it has none. */
   readonly epoch: number;
   readonly keyspace: string;
-  /** How long the client still waits after sending, in ms. */
+  /** How long the client will wait after sending, in ms. */
   readonly timeoutMs: number;
 }
 
-export interface GetMessage extends Asked {
+export interface GetMessage extends ClientRequestHeader {
   readonly kind: typeof Kind.get;
   readonly key: Uint8Array;
   readonly consistency: Consistency;
   readonly mode: ReadMode;
 }
 
-export interface PutMessage extends Asked, TryOrder {
+export interface PutMessage extends ClientRequestHeader, RetryInfo {
   readonly kind: typeof Kind.put;
   readonly key: Uint8Array;
   /** Undefined for a delete. */
@@ -75,12 +78,15 @@ export interface PutMessage extends Asked, TryOrder {
   readonly context: Uint8Array | undefined;
   readonly id: RequestId;
   readonly consistency: Consistency;
-  /** Returns values like a get: those that the coordinating replica had after the write. */
+  /**
+   * If set, the response includes values as for a get: those that the coordinating replica held
+   * after the write.
+   */
   readonly wantsValues: boolean;
 }
 
 /** Valid only in a linearizable keyspace. */
-export interface CompareAndSetMessage extends Asked, TryOrder {
+export interface CompareAndSetMessage extends ClientRequestHeader, RetryInfo {
   readonly kind: typeof Kind.compareAndSet;
   readonly key: Uint8Array;
   /** Undefined when no value is expected. */
@@ -90,14 +96,14 @@ export interface CompareAndSetMessage extends Asked, TryOrder {
   readonly id: RequestId;
 }
 
-export interface GetManyMessage extends Asked {
+export interface GetManyMessage extends ClientRequestHeader {
   readonly kind: typeof Kind.getMany;
   readonly keys: readonly Uint8Array[];
   readonly consistency: Consistency;
   readonly mode: ReadMode;
 }
 
-export interface ScanMessage extends Asked {
+export interface ScanMessage extends ClientRequestHeader {
   readonly kind: typeof Kind.scan;
   /** Inclusive; empty for the first key. */
   readonly from: Uint8Array;
@@ -119,7 +125,7 @@ export interface AnsweredBy {
 export interface AnswerMessage {
   readonly kind: typeof Kind.answer;
   readonly attempt: number;
-  /** Undefined on success. */
+  /** Undefined on success. `fate` is whether a failed write may still have taken effect. */
   readonly error:
     | { readonly code: ClusterErrorCode; readonly text: string; readonly fate: WriteFate }
     | undefined;
@@ -151,18 +157,21 @@ export interface ManyAnswerMessage {
 }
 
 /** The fields of every request from one node to another. */
-interface ReplicaAsked {
-  /** Chosen by the asking node and repeated by the answer; 0 if no answer is wanted. */
+interface ReplicaRequestHeader {
+  /**
+   * The request number, which the sender chooses and the response echoes; 0 if no response is
+   * needed.
+   */
   readonly number: number;
   readonly epoch: number;
   readonly keyspace: string;
 }
 
-export interface ReadMessage extends ReplicaAsked {
+export interface ReadMessage extends ReplicaRequestHeader {
   readonly kind: typeof Kind.read;
   readonly key: Uint8Array;
   readonly isDigest: boolean;
-  /** If set, the replica answers only when the versions it found are durable. */
+  /** If set, the replica responds only once the versions that it found are durable. */
   readonly isDurable: boolean;
 }
 
@@ -172,14 +181,15 @@ export const Status = {
   /** The engine failed: its disk is full or broken. */
   failed: 1,
   overloaded: 2,
-  /** The key has too many siblings; only for a write to coordinate. */
+  /** The key has too many siblings; only in response to a `coordinate` request. */
   siblings: 3,
-  /** The replica has another epoch of the ring. */
+  /** The replica's ring has a different epoch. */
   epoch: 4,
+  /** A timestamp in the request is too far ahead of the replica's clock. */
   clock: 5,
-  /** The replica does not know the keyspace, or the request is malformed. */
+  /** The keyspace does not exist on the replica, or the request is malformed. */
   refused: 6,
-  /** The replica lost data and is not complete again, so it refuses reads. */
+  /** The replica lost data and is still rebuilding, so it refuses reads. */
   rebuilding: 7,
 } as const;
 export type Status = (typeof Status)[keyof typeof Status];
@@ -189,20 +199,20 @@ export interface ReadAnswerMessage {
   readonly number: number;
   readonly status: Status;
   readonly isDigest: boolean;
-  /** `digestOf` (replication/replica.ts); 0 when nothing is stored. */
+  /** `getDigest` (replication/replica.ts); 0 when nothing is stored. */
   readonly digest: number;
   /** Undefined when nothing is stored, and in an answer with only a digest. */
   readonly versions: Uint8Array | undefined;
 }
 
-/** Asks a replica to coordinate a write: to make it an event of its own, and store it. */
-export interface CoordinateMessage extends ReplicaAsked {
+/** Requests that a replica coordinate a write: number it as an event of its own, and store it. */
+export interface CoordinateMessage extends ReplicaRequestHeader {
   readonly kind: typeof Kind.coordinate;
   readonly key: Uint8Array;
   readonly value: Uint8Array | undefined;
   readonly context: Uint8Array | undefined;
   readonly id: RequestId;
-  /** The primary for which the receiver keeps the write with a hint. */
+  /** For a fallback: the primary on whose behalf the receiver stores the write, with a hint. */
   readonly standsInFor: NodeId | undefined;
 }
 
@@ -214,8 +224,8 @@ export interface CoordinateAnswerMessage {
   readonly versions: Uint8Array | undefined;
 }
 
-/** Asks a replica to merge versions. */
-export interface MergeMessage extends ReplicaAsked {
+/** Requests that a replica merge versions. */
+export interface MergeMessage extends ReplicaRequestHeader {
   readonly kind: typeof Kind.merge;
   readonly key: Uint8Array;
   readonly versions: Uint8Array;
@@ -228,8 +238,8 @@ export interface MergeAnswerMessage {
   readonly status: Status;
 }
 
-/** Asks a node for all its keys in these vnodes, in order, with their versions. */
-export interface ScanPartMessage extends ReplicaAsked {
+/** Requests a node's keys in these vnodes, in order, with their versions. */
+export interface ScanPartMessage extends ReplicaRequestHeader {
   readonly kind: typeof Kind.scanPart;
   readonly from: Uint8Array;
   readonly to: Uint8Array | undefined;
@@ -248,19 +258,20 @@ export interface ScanPartAnswerMessage {
   readonly hasMore: boolean;
 }
 
-/** A message whose payload is decoded by the component that it is for. */
+/** A message whose payload is decoded by the component that it is addressed to. */
 export interface PayloadMessage {
   readonly kind: PayloadKind;
-  /** Messages that concern no user keyspace have a name here that no user keyspace can have. */
+  /** Messages that do not belong to a user keyspace use a reserved name here. */
   readonly keyspace: string;
   readonly payload: Uint8Array;
 }
 
 /**
- * - `consensus`: the registers of linearizable keyspaces, and the one of the ring's plan
- * - `entropy`: comparison of replicas
- * - `plan`: ownership of keys
- * - `membership`: members, and which are up
+ * - `consensus`: the consensus registers of linearizable keyspaces, and the one that decides ring
+ *   changes
+ * - `entropy`: anti-entropy, which compares replicas
+ * - `plan`: changes of the ring, that is, of which nodes own which keys
+ * - `membership`: the members of the cluster, and which of them are up
  * - `scaling`: load reports for the autoscaler
  */
 export type PayloadKind = (typeof Kind)[
@@ -273,8 +284,8 @@ export type PayloadKind = (typeof Kind)[
 /** An answer to a client's request. */
 export type ClientAnswer = AnswerMessage | ManyAnswerMessage;
 
-/** The receiver of an answer: a client's name on the network, or a callback in this process. */
-export type Asker = NodeId | ((answer: ClientAnswer) => void);
+/** The recipient of a response: a client's name on the network, or a callback in this process. */
+export type Requester = NodeId | ((answer: ClientAnswer) => void);
 
 export type ClientMessage =
   | GetMessage

@@ -1,9 +1,11 @@
-// The bytes of messages between nodes, field by field as in message.ts.
+// Encodes and decodes the messages between nodes, field by field as in message.ts. In a request,
+// `epoch` is the version of the sender's ring, and `standsInFor` is the primary replica for which a
+// fallback node stores a hinted write. A "scan part" is one node's portion of a range scan.
 
 import {
   type ByteReader,
   beginMessage,
-  listBytesMax,
+  computeListBytesMax,
   readBytes,
   readCount,
   readFlag,
@@ -38,14 +40,14 @@ const STATUS_MAX = Math.max(...Object.values(Status));
 
 export function writeRead(message: ReadMessage): void {
   beginMessage(message.kind, message.key.length);
-  writeAsked(message);
+  writeHeader(message);
   writeBytes(message.key);
   writeFlag(message.isDigest);
   writeFlag(message.isDurable);
 }
 
 export function readRead(reader: ByteReader): ReadMessage {
-  const { number, epoch, keyspace } = readAsked(reader);
+  const { number, epoch, keyspace } = readHeader(reader);
   const key = readBytes(reader);
   const isDigest = readFlag(reader);
   const isDurable = readFlag(reader);
@@ -79,7 +81,7 @@ export function readReadAnswer(reader: ByteReader): ReadAnswerMessage {
 export function writeCoordinate(message: CoordinateMessage): void {
   const { kind, key, value, context } = message;
   beginMessage(kind, key.length + (value?.length ?? 0) + (context?.length ?? 0));
-  writeAsked(message);
+  writeHeader(message);
   writeBytes(key);
   writeOptional(value);
   writeOptional(context);
@@ -88,7 +90,7 @@ export function writeCoordinate(message: CoordinateMessage): void {
 }
 
 export function readCoordinate(reader: ByteReader): CoordinateMessage {
-  const { number, epoch, keyspace } = readAsked(reader);
+  const { number, epoch, keyspace } = readHeader(reader);
   const key = readBytes(reader);
   const value = readOptional(reader);
   const context = readOptional(reader);
@@ -109,20 +111,20 @@ export function readCoordinateAnswer(reader: ByteReader): CoordinateAnswerMessag
   const status = readStatus(reader);
   const versions = readOptional(reader);
   if ((status === Status.ok) !== (versions !== undefined))
-    reader.fail("an event without its versions");
+    reader.fail("a coordinate response must have versions if and only if its status is ok");
   return { kind: Kind.coordinateAnswer, number, status, versions };
 }
 
 export function writeMerge(message: MergeMessage): void {
   beginMessage(message.kind, message.key.length + message.versions.length);
-  writeAsked(message);
+  writeHeader(message);
   writeBytes(message.key);
   writeBytes(message.versions);
   writeName(message.standsInFor);
 }
 
 export function readMerge(reader: ByteReader): MergeMessage {
-  const { number, epoch, keyspace } = readAsked(reader);
+  const { number, epoch, keyspace } = readHeader(reader);
   const key = readBytes(reader);
   const versions = readBytes(reader);
   return {
@@ -150,7 +152,7 @@ export function readMergeAnswer(reader: ByteReader): MergeAnswerMessage {
 export function writeScanPart(message: ScanPartMessage): void {
   const { kind, from, to, vnodes } = message;
   beginMessage(kind, from.length + (to?.length ?? 0) + 8 * vnodes.length);
-  writeAsked(message);
+  writeHeader(message);
   writeBytes(from);
   writeOptional(to);
   writer.number(message.limit);
@@ -159,11 +161,11 @@ export function writeScanPart(message: ScanPartMessage): void {
 }
 
 export function readScanPart(reader: ByteReader): ScanPartMessage {
-  const { number, epoch, keyspace } = readAsked(reader);
+  const { number, epoch, keyspace } = readHeader(reader);
   const from = readBytes(reader);
   const to = readOptional(reader);
   const limit = reader.number();
-  if (limit === 0) reader.fail("a part of a scan for no keys");
+  if (limit === 0) reader.fail("a partial scan with a limit of 0");
   const count = readCount(reader);
   const vnodes: number[] = [];
   for (let i = 0; i < count; i++) vnodes.push(reader.number());
@@ -171,7 +173,10 @@ export function readScanPart(reader: ByteReader): ScanPartMessage {
 }
 
 export function writeScanPartAnswer(message: ScanPartAnswerMessage): void {
-  beginMessage(message.kind, listBytesMax(message.keys) + listBytesMax(message.versions));
+  beginMessage(
+    message.kind,
+    computeListBytesMax(message.keys) + computeListBytesMax(message.versions),
+  );
   writer.number(message.number);
   writer.number(message.status);
   writeList(message.keys);
@@ -184,9 +189,11 @@ export function readScanPartAnswer(reader: ByteReader): ScanPartAnswerMessage {
   const status = readStatus(reader);
   const keys = readList(reader);
   const versions = readList(reader);
-  if (keys.length !== versions.length) reader.fail("keys without versions, or the reverse");
+  if (keys.length !== versions.length)
+    reader.fail("a scan response with different numbers of keys and versions");
   const hasMore = readFlag(reader);
-  if (hasMore && keys.length === 0) reader.fail("more keys behind the last one of none");
+  if (hasMore && keys.length === 0)
+    reader.fail("an empty scan response that claims to have more keys");
   return { kind: Kind.scanPartAnswer, number, status, keys, versions, hasMore };
 }
 
@@ -201,15 +208,15 @@ export function readPayload(kind: PayloadKind, reader: ByteReader): PayloadMessa
   return { kind, keyspace, payload: readBytes(reader) };
 }
 
-type Asked = Pick<ReadMessage, "number" | "epoch" | "keyspace">;
+type RequestHeader = Pick<ReadMessage, "number" | "epoch" | "keyspace">;
 
-function writeAsked(asked: Asked): void {
-  writer.number(asked.number);
-  writer.number(asked.epoch);
-  writer.node(asked.keyspace);
+function writeHeader(header: RequestHeader): void {
+  writer.number(header.number);
+  writer.number(header.epoch);
+  writer.node(header.keyspace);
 }
 
-function readAsked(reader: ByteReader): Asked {
+function readHeader(reader: ByteReader): RequestHeader {
   const number = reader.number();
   const epoch = reader.number();
   return { number, epoch, keyspace: reader.node() };
@@ -217,6 +224,6 @@ function readAsked(reader: ByteReader): Asked {
 
 function readStatus(reader: ByteReader): Status {
   const status = reader.number();
-  if (status > STATUS_MAX) reader.fail(`a status that does not exist: ${status}`);
+  if (status > STATUS_MAX) reader.fail(`unknown status ${status}`);
   return status as Status;
 }

@@ -1,16 +1,16 @@
-// A whole adapter: a store that keeps each record in a file of a folder, as files:///tmp/records.
+// A complete store adapter that keeps each record in its own file. Address: files:///tmp/records.
 import { mkdir, readdir, readFile, rename, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import type { Found, ServedKind, ServedStore, StoreClient, StoreUse } from "ringbench/store";
 import { STORE_ERRORS, StoreError } from "ringbench/store";
 
-/** Names of files keep the order of the keys' bytes, and end differently from the mark. */
-const nameOf = (key: Uint8Array) => `${Buffer.from(key).toString("hex")}.record`;
-const MARK = "made-by-ringbench";
+/** Hex file names sort in key order. The suffix distinguishes records from the marker file. */
+const toFileName = (key: Uint8Array) => `${Buffer.from(key).toString("hex")}.record`;
+const MARKER_FILE = "made-by-ringbench";
 
-/** Answers undefined for a file or folder that is not there. */
-async function ifThere<T>(work: Promise<T>): Promise<T | undefined> {
+/** Resolves to undefined if the file or folder does not exist. */
+async function ignoreMissing<T>(work: Promise<T>): Promise<T | undefined> {
   try {
     return await work;
   } catch (error) {
@@ -19,31 +19,31 @@ async function ifThere<T>(work: Promise<T>): Promise<T | undefined> {
   }
 }
 
-function clientOf(dir: string): StoreClient {
+function createClient(dir: string): StoreClient {
   let writes = 0;
   const get = async (key: Uint8Array): Promise<Found> => {
-    const value = await ifThere(readFile(join(dir, nameOf(key))));
+    const value = await ignoreMissing(readFile(join(dir, toFileName(key))));
     return { values: value === undefined ? [] : [value], attempts: 1 };
   };
   const done: Found = { values: [], attempts: 1 };
   return {
-    ...STORE_ERRORS, // which errors are the store's, and after which none can succeed
-    wantsContext: false, // a write replaces what is there
+    ...STORE_ERRORS, // classifies errors: which come from the store, and which are fatal
+    wantsContext: false, // a write overwrites the value, so it needs no causal context
     get,
-    getFromAll: get, // there is one copy
+    getFromAll: get, // there is only one replica
     put: async (key, value) => {
-      const file = join(dir, nameOf(key));
-      const part = `${file}.${++writes}`; // a read never finds half a record
-      await ifThere(writeFile(part, value).then(() => rename(part, file)));
+      const file = join(dir, toFileName(key));
+      const part = `${file}.${++writes}`; // write, then rename: reads never see a partial record
+      await ignoreMissing(writeFile(part, value).then(() => rename(part, file)));
       return done;
     },
     delete: async (key) => {
-      await ifThere(rm(join(dir, nameOf(key))));
+      await ignoreMissing(rm(join(dir, toFileName(key))));
       return done;
     },
     scan: async (from, limit) => {
       const names = (await readdir(dir)).filter((name) => name.endsWith(".record")).sort();
-      const rest = names.filter((name) => name >= nameOf(from));
+      const rest = names.filter((name) => name >= toFileName(from));
       const keys = rest.slice(0, limit + 1).map((name) => Buffer.from(name.slice(0, -7), "hex"));
       const page = keys.slice(0, limit);
       const entries = await Promise.all(
@@ -57,26 +57,33 @@ function clientOf(dir: string): StoreClient {
 async function connect(address: URL, { space }: StoreUse): Promise<ServedStore> {
   const dir = join(fileURLToPath(`file://${address.pathname}`), `ringbench-${space}`);
   return {
-    clients: [clientOf(dir)], // logical clients are shared out over these connections
-    ...{ version: "1", copies: 1, durability: "os", notes: [] },
-    promise: "linearizable",
+    clients: [createClient(dir)], // logical clients are distributed over these connections
+    version: "1",
+    copies: 1, // the number of servers that hold each record
+    durability: "os",
+    notes: [],
+    promise: "linearizable", // the consistency guarantee of this store
+    // Reports who created the data. The three results are fixed by the ServedStore interface.
     owner: async () => {
-      const names = (await ifThere(readdir(dir))) ?? [];
+      const names = (await ignoreMissing(readdir(dir))) ?? [];
       if (names.length === 0) return "nobody";
-      return names.includes(MARK) ? "ringbench" : "somebody else";
+      return names.includes(MARKER_FILE) ? "ringbench" : "somebody else";
     },
     claim: async () => {
       await mkdir(dir, { recursive: true });
-      await writeFile(join(dir, MARK), "");
+      await writeFile(join(dir, MARKER_FILE), "");
     },
-    hasOrder: async () => true,
+    hasOrder: async () => true, // the records can be scanned in key order
     clear: () => rm(dir, { recursive: true, force: true }),
     close: async () => {},
   };
 }
 
 export const store: ServedKind = {
-  ...{ name: "files", schemes: ["files"], connect },
-  // By the store's own names; the first is the default.
-  ...{ reads: ["any"], writes: ["any"] },
+  name: "files",
+  schemes: ["files"],
+  connect,
+  // The consistency levels, in the store's own terms; the first is the default.
+  reads: ["any"],
+  writes: ["any"],
 };

@@ -1,6 +1,6 @@
-// A case of the suite, with the rule that it tests and the abilities that it requires. Its context
-// provides the engine's module, folders, a seeded generator, and engines that are always closed at
-// the end.
+// A conformance case, with the rule that it tests and the capabilities that it requires. Its
+// context provides the engine's module, directories, a seeded random generator, and engines that
+// are always closed when the case ends.
 
 import path from "node:path";
 import type {
@@ -16,42 +16,54 @@ import { completeOptions } from "../options.ts";
 import type { FileSystem } from "../storage/filesystem.ts";
 import { nodeFileSystem } from "../storage/machine.ts";
 import { CaseRandom } from "./bytes.ts";
-import { expect, sameBytes, show } from "./expect.ts";
+import { expect, formatBytesPreview, sameBytes } from "./expect.ts";
 import type { Model, ModelRecord } from "./model.ts";
 
-// The rules of the contract, as named in reports. R1 to R8 are at the top of engine.ts; the others
-// have the name of the method, option or ability that documents them there.
+// The rules of the engine contract, as named in reports. The numbered rules are defined at the top
+// of engines/engine.ts; the others are named after the method, option or capability that documents
+// them there.
 
 export const RULES = {
-  R1: "keys and values up to the limits, in bytewise order; what is longer throws ENGINE_LIMIT",
-  R2: "an engine copies what it needs of its arguments before the call returns",
-  R3: "what get returned belongs to the caller",
-  R5: "a write is visible once it was appended, in the order of the calls",
-  R6: "an acknowledged write is as safe as the level says, and so is every write before it",
-  R7: "nothing that comes from a file is handed out unless it was verified",
-  R8: "errors that a user can meet are EngineError with a stable code",
-  R9: "other threads see every acknowledged write, batches whole, and harm nobody when they end",
-  supports: "the manifest says what the engine can do, and the rest throws ENGINE_UNSUPPORTED",
-  open: "open locks the folder, and refuses one that is in use or holds something else",
-  close: "close makes earlier writes safe, lets go of the folder, and may be called twice",
-  getMany: "values in the order of the keys, undefined where absent",
-  batch: "writes that become visible and durable together; the last write to a key wins",
-  scan: "the records between the bounds, in order, as many as the limit says",
-  snapshot: "a state of the engine that later writes do not change",
-  compact: "dead space is given back, and no live record is lost",
-  verify: "every byte is read and checked, and damage is listed",
-  checkpoint: "a copy of the state as of the call that opens as a store",
-  flush: "every earlier write is as durable as sync makes it, and stays so",
-  model: "any calls, in any order, give what a sorted map in a file would give",
-  stats: "the same words for all engines; what an engine cannot know is absent, never 0",
-  onEvent: "each event begins and ends once, under a number of its own",
-  profiles: "at most eight, with a name of their own and a reason, of declared settings that work",
+  R1:
+    "keys and values up to the size limits are accepted, in bytewise " +
+    "order; longer ones throw ENGINE_LIMIT",
+  R2: "an engine copies any argument data that it needs before the call returns",
+  R3: "the caller owns the buffer that get returns",
+  R5: "a write is visible once it has been appended, and writes apply in call order",
+  R6:
+    "an acknowledged write is as durable as the durability level " +
+    "guarantees, and so is every earlier write",
+  R7: "data read from a file is never returned unless it was verified",
+  R8: "every error that a user can encounter is an EngineError with a stable code",
+  R9:
+    "other threads see every acknowledged write, see batches atomically, and can exit without " +
+    "affecting other users of the store",
+  supports:
+    "the manifest declares the engine's capabilities, and all others throw ENGINE_UNSUPPORTED",
+  open: "open locks the folder, and rejects a folder that is in use or contains other data",
+  close: "close makes earlier writes durable, releases the folder, and may be called twice",
+  getMany: "getMany returns values in the order of the keys, with undefined for absent keys",
+  batch: "the writes of a batch become visible and durable together; the last write to a key wins",
+  scan: "a scan returns the records between the bounds, in order, up to the limit",
+  snapshot: "a snapshot is a view of the engine that later writes do not change",
+  compact: "compact reclaims dead space, and loses no live record",
+  verify: "verify reads and checks every byte, and lists any corruption",
+  checkpoint: "a checkpoint is a copy of the state at the time of the call, and opens as a store",
+  flush: "flush makes every earlier write as durable as at level sync, and it stays durable",
+  model: "any sequence of calls gives the same results as a persistent sorted map",
+  stats:
+    "stats use the same names for all engines; a value that an " +
+    "engine cannot measure is absent, never 0",
+  onEvent: "each event begins and ends exactly once, under a unique id",
+  profiles:
+    "an engine has at most eight tuning profiles, each with a unique name, a description of " +
+    "the workloads that it helps, and declared settings that work",
 } as const;
 
 export type Rule = keyof typeof RULES;
 
-/** An ability in the manifest, or something that the caller of the suite must provide. */
-type Need =
+/** A capability in the manifest, or something that the caller of the suite must provide. */
+type CaseRequirement =
   | "scan"
   | "snapshot"
   | "scanIsolation"
@@ -71,16 +83,18 @@ export interface ConformanceCase {
   readonly name: string;
   /** The rule of the contract that a failure violates. */
   readonly rule: Rule;
-  readonly needs: readonly Need[];
+  readonly needs: readonly CaseRequirement[];
   /** The durability level that the case requires. */
   readonly durability?: Durability;
-  /** Throws when the engine does not conform, and CannotTell when this cannot be observed. */
+  /**
+   * Throws if the engine does not conform, or InconclusiveError if conformance cannot be observed.
+   */
   run(context: CaseContext): Promise<void>;
 }
 
 const LONGEST_KEY_BYTES = 65_535;
 
-const CLAIMS: ReadonlySet<Need> = new Set([
+const MANIFEST_CAPABILITIES: ReadonlySet<CaseRequirement> = new Set([
   "scan",
   "snapshot",
   "scanIsolation",
@@ -93,36 +107,39 @@ const CLAIMS: ReadonlySet<Need> = new Set([
 ]);
 
 /**
- * The abilities that the case tests, as named in the manifest: "scanIsolation", "durability sync".
- * Empty for requirements of all engines.
+ * Returns the capabilities that the case tests, as named in the manifest: "scanIsolation",
+ * "durability sync". Empty for requirements that apply to all engines.
  */
-export function claimsOf({ needs, durability }: ConformanceCase): string[] {
-  const claims: string[] = needs.filter((need) => CLAIMS.has(need));
-  if (durability !== undefined) claims.push(`durability ${durability}`);
-  return claims;
+export function listTestedCapabilities({ needs, durability }: ConformanceCase): string[] {
+  const capabilities: string[] = needs.filter((need) => MANIFEST_CAPABILITIES.has(need));
+  if (durability !== undefined) capabilities.push(`durability ${durability}`);
+  return capabilities;
 }
 
-/** The reason why the case does not apply to the engine; undefined when it does. */
-export function inapplicable(
+/** Returns why the case does not apply to the engine, or undefined if it does apply. */
+export function findSkipReason(
   { needs, durability }: ConformanceCase,
   supports: Capabilities,
   options: ConformanceOptions,
 ): string | undefined {
   if (durability !== undefined && !supports.durability.includes(durability)) {
-    return `supports.durability lacks ${durability}`;
+    return `supports.durability does not include ${durability}`;
   }
   for (const need of needs) {
     if (need === "processes") {
-      if (options.specifier === undefined) return "no specifier by which a process could load it";
+      if (options.specifier === undefined)
+        return "requires a specifier with which another process can load the engine";
     } else if (need === "threads") {
       if ((supports.threads ?? "none") === "none") return "supports.threads is none";
-      if (options.specifier === undefined) return "no specifier by which a thread could load it";
-      if (options.fileSystem !== nodeFileSystem) return "threads need the real file system";
+      if (options.specifier === undefined)
+        return "requires a specifier with which another thread can load the engine";
+      if (options.fileSystem !== nodeFileSystem) return "threads require the real file system";
     } else if (need === "emptyKey") {
-      if (supports.minKeyBytes > 0) return `keys are at least ${supports.minKeyBytes} bytes`;
+      if (supports.minKeyBytes > 0)
+        return `the engine's keys are at least ${supports.minKeyBytes} bytes`;
     } else if (need === "longestKey") {
       if (supports.maxKeyBytes < LONGEST_KEY_BYTES) {
-        return `keys are at most ${supports.maxKeyBytes} bytes`;
+        return `the engine's keys are at most ${supports.maxKeyBytes} bytes`;
       }
     } else if (!supports[need]) return `supports.${need} is false`;
   }
@@ -137,7 +154,10 @@ export interface ConformanceOptions {
   readonly seed?: number;
   /** Default: 1 MiB, which is small enough that engines use the disk. */
   readonly cacheBytes?: number;
-  /** Default: `one`. The crash cases run with both values. */
+  /**
+   * Whether writes are logged one by one (`one`, the default) or grouped per event-loop tick
+   * (`tick`). The crash cases run with both values.
+   */
   readonly writeGrouping?: EngineOptions["writeGrouping"];
   readonly settings?: EngineOptions["settings"];
   /**
@@ -157,7 +177,7 @@ export class CaseContext {
   readonly #name: string;
   readonly #opened: Engine[] = [];
   readonly #cleanups: (() => void)[] = [];
-  #dirs = 0;
+  #dirCount = 0;
 
   constructor(module: EngineModule, options: ConformanceOptions, caseName: string) {
     this.module = module;
@@ -175,15 +195,15 @@ export class CaseContext {
     return this.options.fileSystem;
   }
 
-  /** `os` if the engine supports it, else its first level. */
+  /** `os` if the engine supports it, otherwise its first durability level. */
   get durability(): Durability {
     const levels = this.supports.durability;
     return levels.includes("os") ? "os" : levels[0]!;
   }
 
-  /** The path of a folder that does not exist yet. */
+  /** Returns the path of a folder that does not exist yet. */
   newDir(): string {
-    return path.join(this.options.tempDir, this.#name, `d${this.#dirs++}`);
+    return path.join(this.options.tempDir, this.#name, `d${this.#dirCount++}`);
   }
 
   engineOptions(dir: string, overrides: OpenOverrides = {}): EngineOptions {
@@ -225,20 +245,26 @@ export class CaseContext {
   }
 }
 
-/** A copy of the record. `slice` of a Node buffer would only create a view. */
+/** Returns a copy of record `i`. `slice` of a Node.js Buffer would only create a view. */
 export function copyRecord(chunk: ScanChunk, i: number): ModelRecord {
   return { key: Uint8Array.from(chunk.key(i)), value: Uint8Array.from(chunk.value(i)) };
 }
 
-/** All records of a scan, copied from its chunks. */
-export async function collect(engine: Engine, options: ScanOptions = {}): Promise<ModelRecord[]> {
+/** Returns all records of a scan, copied from its chunks. */
+export async function collectRecords(
+  engine: Engine,
+  options: ScanOptions = {},
+): Promise<ModelRecord[]> {
   const cursor = engine.scan(options);
   const records: ModelRecord[] = [];
   try {
     for (;;) {
       const chunk = await cursor.next();
       if (chunk === undefined) return records;
-      expect(chunk.count > 0, () => "a chunk of a scan is empty; it must hold at least 1 record");
+      expect(
+        chunk.count > 0,
+        () => "a scan returned an empty chunk; every chunk must hold at least 1 record",
+      );
       for (let i = 0; i < chunk.count; i++) {
         records.push(copyRecord(chunk, i));
       }
@@ -252,7 +278,7 @@ export async function collect(engine: Engine, options: ScanOptions = {}): Promis
 export function expectRecords(
   actual: readonly ModelRecord[],
   expected: readonly ModelRecord[],
-  what: () => string,
+  label: () => string,
   keysOnly = false,
 ): void {
   const common = Math.min(actual.length, expected.length);
@@ -261,37 +287,41 @@ export function expectRecords(
     const wanted = expected[i]!;
     expect(
       sameBytes(got.key, wanted.key),
-      () => `${what()}: record ${i}: expected key ${show(wanted.key)}, got ${show(got.key)}`,
+      () =>
+        `${label()}: record ${i}: expected key ${formatBytesPreview(wanted.key)}, got ` +
+        `${formatBytesPreview(got.key)}`,
     );
     const value = keysOnly ? new Uint8Array(0) : wanted.value;
     expect(
       sameBytes(got.value, value),
       () =>
-        `${what()}: record ${i}, key ${show(wanted.key)}: expected value ${show(value)}, ` +
-        `got ${show(got.value)}`,
+        `${label()}: record ${i}, key ${formatBytesPreview(wanted.key)}: expected value ` +
+        `${formatBytesPreview(value)}, got ${formatBytesPreview(got.value)}`,
     );
   }
   expect(
     actual.length === expected.length,
-    () => `${what()}: expected ${expected.length} records, got ${actual.length}`,
+    () => `${label()}: expected ${expected.length} records, got ${actual.length}`,
   );
 }
 
 /**
- * Compares the results of `get`, and of `scan` if supported, with the model. The order of a scan is
- * tested by the cases of scans.
+ * Compares the results of `get`, and of `scan` if supported, with the model. The scan cases test
+ * the order of a scan; this function does not.
  */
-export async function expectState(engine: Engine, model: Model, what: string): Promise<void> {
+export async function expectState(engine: Engine, model: Model, label: string): Promise<void> {
   for (const { key, value } of model.records) {
     const got = await engine.get(key);
     expect(
       sameBytes(got, value),
-      () => `${what}: get ${show(key)}: expected ${show(value)}, got ${show(got)}`,
+      () =>
+        `${label}: get ${formatBytesPreview(key)}: expected ${formatBytesPreview(value)}, ` +
+        `got ${formatBytesPreview(got)}`,
     );
   }
   if (engine.supports.scan) {
-    const found = await collect(engine);
+    const found = await collectRecords(engine);
     found.sort((a, b) => Buffer.compare(a.key, b.key));
-    expectRecords(found, model.records, () => `${what}: full scan`);
+    expectRecords(found, model.records, () => `${label}: full scan`);
   }
 }

@@ -1,86 +1,92 @@
-// The writes of the crash cases. Operation n is the same in the killed process and in the checking
-// one.
+// The deterministic writes of the crash cases. Operation n is the same in the process that is
+// killed and in the process that checks the result.
 //
-// Each operation puts a key of its own. A later operation may delete it, but puts its own key too,
-// so the largest such key that is found shows which prefix survived. Every fifth operation is a
-// batch, which also overwrites keys, and deletes one of an earlier operation.
+// Each operation puts a marker key with its number. A later operation may delete that key, but puts
+// its own marker too, so the largest marker found shows which prefix of the operations survived.
+// Every fifth operation is a batch, which also overwrites shared keys, and deletes the marker of an
+// earlier operation.
 
 import { WriteBatch } from "../batch.ts";
 import type { Engine, MaybePromise } from "../engine.ts";
-import { encodeText, pattern } from "./bytes.ts";
-import { type CaseContext, collect, expectState, type OpenOverrides } from "./case.ts";
-import { expect, sameBytes, show } from "./expect.ts";
+import { encodeText, makePattern } from "./bytes.ts";
+import { type CaseContext, collectRecords, expectState, type OpenOverrides } from "./case.ts";
+import { expect, formatBytesPreview, sameBytes } from "./expect.ts";
 import { Model } from "./model.ts";
 
-const OWN_PREFIX = "op ";
+const MARKER_PREFIX = "op ";
 /** The maximum number of operations that a writer may be ahead of the last acknowledgement. */
-const AHEAD_MAX = 20_000;
+const UNACKNOWLEDGED_MAX = 20_000;
 
-function ownKey(n: number): Uint8Array {
-  return encodeText(`${OWN_PREFIX}${String(n).padStart(9, "0")}`);
+function makeMarkerKey(n: number): Uint8Array {
+  return encodeText(`${MARKER_PREFIX}${String(n).padStart(9, "0")}`);
 }
 
-/** The number of the operation that puts this key; -1 for other keys. */
-function operationOf(key: Uint8Array): number {
+/** Returns the number of the operation that puts this marker key; -1 for other keys. */
+function parseOperationNumber(key: Uint8Array): number {
   const name = new TextDecoder().decode(key);
-  return name.startsWith(OWN_PREFIX) ? Number(name.slice(OWN_PREFIX.length)) : -1;
+  return name.startsWith(MARKER_PREFIX) ? Number(name.slice(MARKER_PREFIX.length)) : -1;
 }
 
-function ownValue(n: number): Uint8Array {
-  return pattern(n, n % 97 === 50 ? 20_000 : (n * 37) % 300);
+function makeMarkerValue(n: number): Uint8Array {
+  return makePattern(n, n % 97 === 50 ? 20_000 : (n * 37) % 300);
 }
 
 function isBatch(n: number): boolean {
   return n % 5 === 4;
 }
 
-/** Starts operation n; keys and values are created anew each time. */
+/** Starts operation n. Its keys and values are freshly allocated on each call. */
 export function applyToEngine(engine: Engine, n: number): MaybePromise<void> {
-  if (!isBatch(n) || !engine.supports.atomicBatch) return engine.put(ownKey(n), ownValue(n));
+  if (!isBatch(n) || !engine.supports.atomicBatch)
+    return engine.put(makeMarkerKey(n), makeMarkerValue(n));
   return engine.batch(
     new WriteBatch()
       .put(encodeText("head"), encodeText(String(n)))
-      .put(encodeText(`slot ${n % 13}`), pattern(n, 40))
-      .delete(ownKey(n - 2))
-      .put(ownKey(n), ownValue(n)),
+      .put(encodeText(`slot ${n % 13}`), makePattern(n, 40))
+      .delete(makeMarkerKey(n - 2))
+      .put(makeMarkerKey(n), makeMarkerValue(n)),
   );
 }
 
-/** The state after operations 0 to `last`, inclusive; empty for -1. */
-function stateAfter(last: number, atomicBatch: boolean): Model {
+/** Returns the state after operations 0 to `last`, inclusive; empty for -1. */
+function computeStateAfter(last: number, atomicBatch: boolean): Model {
   const records = new Map<string, { key: Uint8Array; value: Uint8Array }>();
   const put = (key: Uint8Array, value: Uint8Array) => {
     records.set(new TextDecoder().decode(key), { key, value });
   };
   for (let n = 0; n <= last; n++) {
-    put(ownKey(n), ownValue(n));
+    put(makeMarkerKey(n), makeMarkerValue(n));
     if (!isBatch(n) || !atomicBatch) continue;
     put(encodeText("head"), encodeText(String(n)));
-    put(encodeText(`slot ${n % 13}`), pattern(n, 40));
-    records.delete(new TextDecoder().decode(ownKey(n - 2)));
+    put(encodeText(`slot ${n % 13}`), makePattern(n, 40));
+    records.delete(new TextDecoder().decode(makeMarkerKey(n - 2)));
   }
   const names = [...records.keys()].sort();
   return new Model(names.map((name) => records.get(name)!));
 }
 
-/** The largest operation, up to `last`, whose own key `get` finds. */
-async function lastByProbing(engine: Engine, last: number): Promise<number> {
+/** Returns the largest operation, up to `last`, whose marker key `get` finds. */
+async function probeLastOperation(engine: Engine, last: number): Promise<number> {
   for (let n = last; n >= 0; n--) {
-    if ((await engine.get(ownKey(n))) !== undefined) return n;
+    if ((await engine.get(makeMarkerKey(n))) !== undefined) return n;
   }
   return -1;
 }
 
-async function lastOperation(engine: Engine, acknowledged: number): Promise<number> {
-  if (!engine.supports.scan) return await lastByProbing(engine, acknowledged + AHEAD_MAX);
+async function findLastOperation(engine: Engine, acknowledged: number): Promise<number> {
+  if (!engine.supports.scan)
+    return await probeLastOperation(engine, acknowledged + UNACKNOWLEDGED_MAX);
   let last = -1;
-  for (const { key } of await collect(engine, { keysOnly: true })) {
-    last = Math.max(last, operationOf(key));
+  for (const { key } of await collectRecords(engine, { keysOnly: true })) {
+    last = Math.max(last, parseOperationNumber(key));
   }
   return last;
 }
 
-/** Expects each record in its state after an acknowledged operation or a later one up to `last`. */
+/**
+ * Expects each record to be in its state after the acknowledged operations, or after a later
+ * operation up to `last`.
+ */
 async function expectAcknowledged(
   engine: Engine,
   acknowledged: number,
@@ -88,39 +94,44 @@ async function expectAcknowledged(
   at: string,
 ): Promise<void> {
   const { atomicBatch } = engine.supports;
-  const promised = stateAfter(acknowledged, atomicBatch);
+  const guaranteed = computeStateAfter(acknowledged, atomicBatch);
   const allowed = new Set<string>();
-  const nameOf = (key: Uint8Array, value: Uint8Array | undefined) => `${show(key)} ${show(value)}`;
-  // The last operation may be the first of a pair, of which the second deletes the key of the
-  // first.
+  const formatRecord = (key: Uint8Array, value: Uint8Array | undefined) =>
+    `${formatBytesPreview(key)} ${formatBytesPreview(value)}`;
+  // Look two operations past `last`: a batch deletes the marker of the operation two before it.
   for (let n = acknowledged + 1; n <= last + 2 && atomicBatch; n++) {
     if (!isBatch(n)) continue;
-    allowed.add(nameOf(encodeText("head"), encodeText(String(n))));
-    allowed.add(nameOf(encodeText(`slot ${n % 13}`), pattern(n, 40)));
-    allowed.add(nameOf(ownKey(n - 2), undefined));
+    allowed.add(formatRecord(encodeText("head"), encodeText(String(n))));
+    allowed.add(formatRecord(encodeText(`slot ${n % 13}`), makePattern(n, 40)));
+    allowed.add(formatRecord(makeMarkerKey(n - 2), undefined));
   }
-  for (const { key, value } of promised.records) {
+  for (const { key, value } of guaranteed.records) {
     const got = await engine.get(key);
     expect(
-      sameBytes(got, value) || allowed.has(nameOf(key, got)),
-      () => `${at}: ${acknowledged} was acknowledged, but ${show(key)} is ${show(got)}`,
+      sameBytes(got, value) || allowed.has(formatRecord(key, got)),
+      () =>
+        `${at}: operation ${acknowledged} was acknowledged, but key ` +
+        `${formatBytesPreview(key)} is ${formatBytesPreview(got)}`,
     );
   }
   for (let n = 4; n <= acknowledged && atomicBatch; n += 5) {
-    const found = await engine.get(ownKey(n - 2));
-    expect(found === undefined, () => `${at}: operation ${n - 2} is back, which ${n} had deleted`);
+    const found = await engine.get(makeMarkerKey(n - 2));
+    expect(
+      found === undefined,
+      () => `${at}: the key of operation ${n - 2} reappeared, although operation ${n} deleted it`,
+    );
   }
 }
 
-/** The operations sent to an engine before it ended, and the options to reopen it. */
-export interface Survivors {
+/** Describes a crashed store: which operations must have survived, and how to reopen it. */
+export interface CrashedStore {
   readonly dir: string;
   readonly overrides: OpenOverrides;
   /** The largest acknowledged operation, or -1. */
   readonly acknowledged: number;
   /** Whether the durability level guarantees nothing, so that any prefix is valid. */
-  readonly promisesNothing: boolean;
-  /** The round and its events, for messages. */
+  readonly mayLoseAcknowledged: boolean;
+  /** The round and what happened in it, as a prefix for failure messages. */
   readonly at: string;
   /** Whether any subset of unacknowledged operations may have survived, not only a prefix. */
   readonly mayHaveHoles?: boolean;
@@ -130,24 +141,30 @@ export interface Survivors {
  * Opens the folder twice, and each time expects a prefix of the operations that includes all
  * acknowledged ones. Returns the last operation of the prefix, or -1.
  */
-export async function expectPrefix(context: CaseContext, survivors: Survivors): Promise<number> {
-  const { dir, overrides, acknowledged, at } = survivors;
+export async function expectPrefix(context: CaseContext, crashed: CrashedStore): Promise<number> {
+  const { dir, overrides, acknowledged, at } = crashed;
   let engine = await context.open(dir, overrides);
-  const last = await lastOperation(engine, acknowledged);
-  if (survivors.mayHaveHoles === true) {
+  const last = await findLastOperation(engine, acknowledged);
+  if (crashed.mayHaveHoles === true) {
     await expectAcknowledged(engine, acknowledged, Math.max(last, acknowledged), at);
     await engine.close();
     return last;
   }
   expect(
-    survivors.promisesNothing || last >= acknowledged,
-    () => `${at}: operation ${acknowledged} was acknowledged, but only ${last} came back`,
+    crashed.mayLoseAcknowledged || last >= acknowledged,
+    () =>
+      `${at}: operation ${acknowledged} was acknowledged, but the ` +
+      `last recovered operation is ${last}`,
   );
-  const state = stateAfter(last, context.supports.atomicBatch);
-  await expectState(engine, state, `${at}: not the first ${last + 1} operations`);
+  const state = computeStateAfter(last, context.supports.atomicBatch);
+  await expectState(
+    engine,
+    state,
+    `${at}: the state differs from that after the first ${last + 1} operations`,
+  );
   await engine.close();
   engine = await context.open(dir, overrides);
-  await expectState(engine, state, `${at}: reopened once more`);
+  await expectState(engine, state, `${at}: after a second reopen`);
   await engine.close();
   return last;
 }

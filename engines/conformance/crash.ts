@@ -1,5 +1,6 @@
 // Kills a writing process with kill -9 at each durability level, and reopens the store. A prefix of
-// the writes must survive, including all acknowledged ones (R6).
+// the writes must survive, including all acknowledged ones (rule R6 in engines/engine.ts). Each
+// level runs with writes logged one by one (`one`), and grouped per event-loop tick (`tick`).
 
 import { DURABILITIES, type Durability } from "../engine.ts";
 import type { CaseContext, ConformanceCase } from "./case.ts";
@@ -27,7 +28,7 @@ async function writeAndKill(
     clients: writeGrouping === "tick" ? CLIENTS : 1,
   });
   const opened = await child.nextLine();
-  expect(opened === "open", () => `the writer could not open: ${opened}`);
+  expect(opened === "open", () => `the writer process could not open the store: ${opened}`);
   for (let i = 0; i < acknowledgements; i++) await child.nextLine();
   await child.kill();
   let last = -1;
@@ -48,17 +49,20 @@ async function killAndReopen(
       dir,
       overrides: { durability, writeGrouping },
       acknowledged,
-      promisesNothing: durability === "memory",
-      at: `seed ${context.seed}, round ${round}, killed after ${acknowledged}`,
+      mayLoseAcknowledged: durability === "memory",
+      at: `seed ${context.seed}, round ${round}, killed after operation ${acknowledged}`,
     });
     first = last + 1;
   }
 }
 
-function crashCase(durability: Durability, writeGrouping: "one" | "tick"): ConformanceCase {
-  const clients = writeGrouping === "one" ? "one client" : `${CLIENTS} clients in ticks`;
+function createCrashCase(durability: Durability, writeGrouping: "one" | "tick"): ConformanceCase {
+  const clients =
+    writeGrouping === "one" ? "one client" : `${CLIENTS} clients with writes grouped per tick`;
   return {
-    name: `crash: kill -9 at ${durability} keeps a prefix with all acknowledged, ${clients}`,
+    name:
+      `crash: kill -9 at ${durability} keeps a prefix that includes ` +
+      `all acknowledged writes, ${clients}`,
     rule: "R6",
     needs: ["persistent", "processes"],
     durability,
@@ -67,6 +71,6 @@ function crashCase(durability: Durability, writeGrouping: "one" | "tick"): Confo
 }
 
 export const crashCases: readonly ConformanceCase[] = DURABILITIES.flatMap((durability) => [
-  crashCase(durability, "one"),
-  crashCase(durability, "tick"),
+  createCrashCase(durability, "one"),
+  createCrashCase(durability, "tick"),
 ]);

@@ -1,58 +1,74 @@
-// Tests R7: damages the files of a store, closed and killed. The engine may then throw an
-// EngineError, or treat a key as absent where damage looks like the torn tail of a crash, but it
-// must never return a wrong value, or a key that nobody wrote.
+// Tests rule R7 of engines/engine.ts by corrupting the files of a store, both after a clean close
+// and after a kill. The engine may then throw an EngineError, or treat a key as absent where the
+// corruption looks like the torn tail of a crash, but it must never return a wrong value, or a key
+// that was never written.
 //
-// A store that was closed may open from an index or a table, and not read its log. So one that was
-// killed is damaged too, there in the log alone.
+// A store that was closed cleanly may open from an index or a table without reading its log. So a
+// store that was killed is corrupted too, in its log only.
 
 import path from "node:path";
 import type { Engine, MaybePromise } from "../engine.ts";
-import { dataFiles, putFile } from "../storage/file-tree.ts";
-import { encodeText, pattern } from "./bytes.ts";
-import { type CaseContext, type ConformanceCase, collect } from "./case.ts";
-import { describeError, engineErrorCode, expect, sameBytes, show } from "./expect.ts";
+import { listDataFiles, putFile } from "../storage/file-tree.ts";
+import { encodeText, makePattern } from "./bytes.ts";
+import { type CaseContext, type ConformanceCase, collectRecords } from "./case.ts";
+import {
+  describeError,
+  expect,
+  formatBytesPreview,
+  getEngineErrorCode,
+  sameBytes,
+} from "./expect.ts";
 import { Model } from "./model.ts";
 
 const RECORDS = 80;
-const FLIPS_A_FILE = 8;
-const DAMAGES_A_LOG = 32;
-const ZEROS = 64;
+const FLIPS_PER_FILE = 8;
+const CORRUPTIONS_PER_LOG = 32;
+const ZEROED_BYTES = 64;
 
 /** Expects that a damaged store returns no wrong data; errors are allowed. */
-async function expectNoLie(engine: Engine, model: Model, at: string): Promise<void> {
-  /** Undefined where the engine tells of the damage. */
-  const answer = async <T>(what: string, ask: () => MaybePromise<T>): Promise<T | undefined> => {
+async function expectNoWrongData(engine: Engine, model: Model, at: string): Promise<void> {
+  /** Returns undefined if the engine reports the corruption with an error. */
+  const tryRead = async <T>(label: string, read: () => MaybePromise<T>): Promise<T | undefined> => {
     try {
-      return await ask();
+      return await read();
     } catch (error) {
-      expectTyped(error, `${at}: ${what}`);
+      expectEngineError(error, `${at}: ${label}`);
       return undefined;
     }
   };
   for (const { key, value } of model.records) {
-    const got = await answer(`get ${show(key)}`, () => engine.get(key));
+    const got = await tryRead(`get ${formatBytesPreview(key)}`, () => engine.get(key));
     expect(
       got === undefined || sameBytes(got, value),
-      () => `${at}: get ${show(key)}: expected ${show(value)} or an error, got ${show(got)}`,
+      () =>
+        `${at}: get ${formatBytesPreview(key)}: expected ${formatBytesPreview(value)} or an ` +
+        `error, got ${formatBytesPreview(got)}`,
     );
   }
   if (!engine.supports.scan) return;
-  for (const { key, value } of (await answer("scan", () => collect(engine))) ?? []) {
+  for (const { key, value } of (await tryRead("scan", () => collectRecords(engine))) ?? []) {
     expect(
       sameBytes(model.get(key), value),
-      () => `${at}: scan: record ${show(key)}, ${show(value)} was never put`,
+      () =>
+        `${at}: scan: record ${formatBytesPreview(key)}, ` +
+        `${formatBytesPreview(value)} was never put`,
     );
   }
-  // Some engines have the keys elsewhere than the values.
-  const keysOnly = await answer("scan of keys", () => collect(engine, { keysOnly: true }));
+  // Some engines store keys separately from values.
+  const keysOnly = await tryRead("keys-only scan", () =>
+    collectRecords(engine, { keysOnly: true }),
+  );
   for (const { key } of keysOnly ?? []) {
-    expect(model.get(key) !== undefined, () => `${at}: scan: key ${show(key)} was never put`);
+    expect(
+      model.get(key) !== undefined,
+      () => `${at}: scan: key ${formatBytesPreview(key)} was never put`,
+    );
   }
 }
 
 /**
- * Expects that what is absent without an error are the last writes, as after a crash. The order of
- * the keys is that of the writes.
+ * Expects that only the last writes are silently missing, as after a crash. The keys were written
+ * in sorted order.
  */
 async function expectNoHole(engine: Engine, model: Model, at: string): Promise<void> {
   let absent: Uint8Array | undefined;
@@ -61,53 +77,58 @@ async function expectNoHole(engine: Engine, model: Model, at: string): Promise<v
     try {
       got = await engine.get(key);
     } catch (error) {
-      expectTyped(error, `${at}: get ${show(key)}`);
+      expectEngineError(error, `${at}: get ${formatBytesPreview(key)}`);
       continue;
     }
     if (got === undefined) absent ??= key;
     const hole = absent;
     expect(
       got === undefined || hole === undefined,
-      () => `${at}: ${show(hole)} is gone without an error, and the later ${show(key)} is there`,
+      () =>
+        `${at}: key ${formatBytesPreview(hole)} is missing without an error, but the later key ` +
+        `${formatBytesPreview(key)} is present`,
     );
   }
 }
 
-/** The damage may be detected when opening, reading or closing, each time with an error code. */
-async function judgeDamaged(
+/**
+ * Opens a corrupted store and checks it. The engine may detect the corruption when opening, reading
+ * or closing, but must then throw an EngineError.
+ */
+async function checkDamagedStore(
   context: CaseContext,
   dir: string,
   model: Model,
   at: string,
-  judge: typeof expectNoLie,
+  check: typeof expectNoWrongData,
 ): Promise<void> {
   let engine: Engine;
   try {
     engine = await context.module.open(context.engineOptions(dir));
   } catch (error) {
-    expectTyped(error, `${at}: open`);
+    expectEngineError(error, `${at}: open`);
     return;
   }
   try {
-    await judge(engine, model, at);
+    await check(engine, model, at);
   } finally {
     try {
       await engine.close();
     } catch (error) {
-      expectTyped(error, `${at}: close`);
+      expectEngineError(error, `${at}: close`);
     }
   }
 }
 
-function expectTyped(error: unknown, what: string): void {
-  expect(engineErrorCode(error) !== undefined, () => `${what}: ${describeError(error)}`);
+function expectEngineError(error: unknown, label: string): void {
+  expect(getEngineErrorCode(error) !== undefined, () => `${label}: ${describeError(error)}`);
 }
 
 type Files = ReadonlyMap<string, Uint8Array>;
 
-/** By path in the folder. */
+/** Returns the contents of the store's files, keyed by their path relative to `dir`. */
 function readFiles({ fileSystem }: CaseContext, dir: string): Files {
-  const files = dataFiles(fileSystem, dir);
+  const files = listDataFiles(fileSystem, dir);
   return new Map(
     files.map((file) => [path.relative(dir, file), Uint8Array.from(fileSystem.readFileSync(file))]),
   );
@@ -120,7 +141,7 @@ async function openDamaged(
   model: Model,
   name: string,
   damage: { readonly what: string; change(bytes: Uint8Array): void },
-  judge = expectNoLie,
+  check = expectNoWrongData,
 ): Promise<void> {
   const dir = context.newDir();
   for (const [file, content] of files) {
@@ -128,14 +149,20 @@ async function openDamaged(
     if (file === name) damage.change(bytes);
     putFile(context.fileSystem, path.join(dir, file), bytes);
   }
-  await judgeDamaged(context, dir, model, `seed ${context.seed}, ${name}, ${damage.what}`, judge);
+  await checkDamagedStore(
+    context,
+    dir,
+    model,
+    `seed ${context.seed}, ${name}, ${damage.what}`,
+    check,
+  );
 }
 
-function flippedBit(context: CaseContext, sizeBytes: number) {
+function createBitFlip(context: CaseContext, sizeBytes: number) {
   const offset = context.random.below(sizeBytes);
   const bit = context.random.below(8);
   return {
-    what: `bit ${bit} of ${offset}`,
+    what: `bit ${bit} flipped at offset ${offset}`,
     change(bytes: Uint8Array): void {
       bytes[offset]! ^= 1 << bit;
     },
@@ -147,52 +174,57 @@ async function flipBits(context: CaseContext): Promise<void> {
   const engine = await context.open(dir);
   const model = new Model();
   for (let i = 0; i < RECORDS; i++) {
-    await engine.put(encodeText(`key ${i}`), pattern(i, i % 10 === 0 ? 3000 : 90));
-    model.put(encodeText(`key ${i}`), pattern(i, i % 10 === 0 ? 3000 : 90));
+    await engine.put(encodeText(`key ${i}`), makePattern(i, i % 10 === 0 ? 3000 : 90));
+    model.put(encodeText(`key ${i}`), makePattern(i, i % 10 === 0 ? 3000 : 90));
   }
   await engine.close();
   const files = readFiles(context, dir);
   for (const [name, { length }] of files) {
-    for (let flip = 0; flip < FLIPS_A_FILE && length > 0; flip++) {
-      await openDamaged(context, files, model, name, flippedBit(context, length));
+    for (let flip = 0; flip < FLIPS_PER_FILE && length > 0; flip++) {
+      await openDamaged(context, files, model, name, createBitFlip(context, length));
     }
   }
 }
 
-/** Sets a few bytes in a row to zero, as a sector that never reached the disk. */
-function zeros(context: CaseContext, sizeBytes: number) {
+/** Zeroes a few consecutive bytes, like a sector that never reached the disk. */
+function createZeroedRange(context: CaseContext, sizeBytes: number) {
   const offset = context.random.below(sizeBytes);
   return {
-    what: `${ZEROS} zeros at ${offset}`,
-    change: (bytes: Uint8Array): void => void bytes.fill(0, offset, offset + ZEROS),
+    what: `${ZEROED_BYTES} bytes zeroed at offset ${offset}`,
+    change: (bytes: Uint8Array): void => void bytes.fill(0, offset, offset + ZEROED_BYTES),
   };
 }
 
-/** Damages the files that a write changes, as they are while the store is open. */
+/**
+ * Copies the files of a store while it is open, as a kill would leave them, and corrupts those that
+ * the last write changed (the log).
+ */
 async function damageLog(context: CaseContext): Promise<void> {
   const dir = context.newDir();
   const engine = await context.open(dir);
   const model = new Model();
-  // Most bytes are of keys, which some engines take from the log without reading the value.
+  // Long keys make most corruption hit a key, which some engines load from the log without reading
+  // the value.
   const keyBytes = Math.min(60, context.supports.maxKeyBytes);
   let before: Files = new Map();
   for (let i = 0; i < RECORDS; i++) {
     if (i === RECORDS - 1) before = readFiles(context, dir);
     const key = encodeText(`k${String(i).padStart(3, "0")}`.padEnd(keyBytes, "abcdefgh"));
-    await engine.put(key, pattern(i, 20));
-    model.put(key, pattern(i, 20));
+    await engine.put(key, makePattern(i, 20));
+    model.put(key, makePattern(i, 20));
   }
   const killed = readFiles(context, dir);
   await engine.close();
   for (const [name, bytes] of killed) {
     if (sameBytes(before.get(name), bytes)) continue;
-    // Behind the records there may be room for more.
+    // Skip the zeroed space that may be preallocated after the records.
     const sizeBytes = 1 + bytes.findLastIndex((byte) => byte !== 0);
-    for (let i = 0; i < DAMAGES_A_LOG && sizeBytes > 0; i++) {
-      const damage = i % 4 === 3 ? zeros(context, sizeBytes) : flippedBit(context, sizeBytes);
-      await openDamaged(context, killed, model, name, damage, async (...asked) => {
-        await expectNoLie(...asked);
-        await expectNoHole(...asked);
+    for (let i = 0; i < CORRUPTIONS_PER_LOG && sizeBytes > 0; i++) {
+      const damage =
+        i % 4 === 3 ? createZeroedRange(context, sizeBytes) : createBitFlip(context, sizeBytes);
+      await openDamaged(context, killed, model, name, damage, async (...args) => {
+        await expectNoWrongData(...args);
+        await expectNoHole(...args);
       });
     }
   }
@@ -200,13 +232,13 @@ async function damageLog(context: CaseContext): Promise<void> {
 
 export const damageCases: readonly ConformanceCase[] = [
   {
-    name: "damage: a flipped bit is never handed out as data",
+    name: "damage: a flipped bit is never returned as data",
     rule: "R7",
     needs: ["persistent", "verifiesReads"],
     run: flipBits,
   },
   {
-    name: "damage: a log with changed bytes, after a kill, is never handed out as data",
+    name: "damage: corrupted log bytes after a kill are never returned as data",
     rule: "R7",
     needs: ["persistent", "verifiesReads"],
     run: damageLog,

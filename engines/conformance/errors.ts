@@ -1,15 +1,16 @@
-// Cases of refused calls and their error codes.
+// Conformance cases for rejected calls and their error codes. Rule R8 is defined at the top of
+// engines/engine.ts.
 
 import { WriteBatch } from "../batch.ts";
 import { type Capabilities, DURABILITIES, type Engine } from "../engine.ts";
-import { encodeText, pattern } from "./bytes.ts";
+import { encodeText, makePattern } from "./bytes.ts";
 import type { ConformanceCase } from "./case.ts";
 import { expect, expectBytes, expectCode } from "./expect.ts";
 
 type Call = readonly [name: string, call: () => unknown];
 
-function everyCall(engine: Engine, supports: Capabilities, dir: string): Call[] {
-  const key = pattern(1, Math.max(1, supports.minKeyBytes));
+function listAllCalls(engine: Engine, supports: Capabilities, dir: string): Call[] {
+  const key = makePattern(1, Math.max(1, supports.minKeyBytes));
   const calls: Call[] = [
     ["get", () => engine.get(key)],
     ["put", () => engine.put(key, encodeText("v"))],
@@ -28,20 +29,26 @@ function everyCall(engine: Engine, supports: Capabilities, dir: string): Call[] 
 
 export const errorsCases: readonly ConformanceCase[] = [
   {
-    name: "errors: the engine is what its module says",
+    name: "errors: the opened engine matches its module's name and manifest",
     rule: "supports",
     needs: [],
     async run(context) {
       const { module } = context;
       const engine = await context.open();
-      expect(engine.name === module.name, () => `engine.name is ${engine.name}`);
+      expect(
+        engine.name === module.name,
+        () => `engine.name is ${engine.name}, which differs from module.name`,
+      );
       for (const name of Object.keys(module.supports) as (keyof Capabilities)[]) {
-        const promised = String(module.supports[name]);
-        const given = String(engine.supports[name]);
-        expect(promised === given, () => `supports.${name}: ${promised} in the module, ${given}`);
+        const declared = String(module.supports[name]);
+        const actual = String(engine.supports[name]);
+        expect(
+          declared === actual,
+          () => `supports.${name} is ${declared} in the module, but ${actual} in the opened engine`,
+        );
       }
       expect(module.description.length > 0, () => "module.description is empty");
-      expect(!module.description.includes("\n"), () => "module.description has several lines");
+      expect(!module.description.includes("\n"), () => "module.description must be a single line");
       expect(module.version().length > 0, () => "module.version() is empty");
       expect(module.supports.durability.length > 0, () => "no durability level is supported");
     },
@@ -54,32 +61,32 @@ export const errorsCases: readonly ConformanceCase[] = [
       const engine = await context.open();
       await engine.put(encodeText("k"), encodeText("v"));
       await engine.close();
-      for (const [name, call] of everyCall(engine, context.supports, context.newDir())) {
+      for (const [name, call] of listAllCalls(engine, context.supports, context.newDir())) {
         await expectCode("ENGINE_CLOSED", call as () => undefined, `${name} after close`);
       }
     },
   },
   {
-    name: "errors: a cursor and a snapshot that are open at close do no harm",
+    name: "errors: closing with an open cursor and snapshot leaves the store intact",
     rule: "close",
     needs: ["persistent", "scan"],
     async run(context) {
       const dir = context.newDir();
       const engine = await context.open(dir);
-      for (let i = 0; i < 5000; i++) await engine.put(encodeText(`k${i}`), pattern(i, 100));
+      for (let i = 0; i < 5000; i++) await engine.put(encodeText(`k${i}`), makePattern(i, 100));
       const cursor = engine.scan();
       await cursor.next();
       const snapshot = context.supports.snapshot ? engine.snapshot() : undefined;
       await engine.close();
-      await expectCode("ENGINE_CLOSED", () => cursor.next(), "next of a cursor after close");
+      await expectCode("ENGINE_CLOSED", () => cursor.next(), "cursor.next() after close");
       await cursor.close();
       snapshot?.close();
-      const again = await context.open(dir);
-      expectBytes(await again.get(encodeText("k7")), pattern(7, 100), "get after reopening");
+      const reopened = await context.open(dir);
+      expectBytes(await reopened.get(encodeText("k7")), makePattern(7, 100), "get after reopening");
     },
   },
   {
-    name: "errors: close twice, at once and again",
+    name: "errors: close may be called concurrently and repeatedly",
     rule: "close",
     needs: [],
     async run(context) {
@@ -109,7 +116,7 @@ export const errorsCases: readonly ConformanceCase[] = [
     },
   },
   {
-    name: "errors: a durability level that the manifest lacks throws ENGINE_UNSUPPORTED",
+    name: "errors: a durability level that is not in the manifest throws ENGINE_UNSUPPORTED",
     rule: "supports",
     needs: [],
     async run(context) {
@@ -121,12 +128,12 @@ export const errorsCases: readonly ConformanceCase[] = [
           () => context.open(dir, { durability }),
           `open at ${durability}`,
         );
-        expect(!context.fileSystem.existsSync(dir), () => `the refused open created ${dir}`);
+        expect(!context.fileSystem.existsSync(dir), () => `the rejected open created ${dir}`);
       }
     },
   },
   {
-    name: "errors: what the manifest lacks throws ENGINE_UNSUPPORTED",
+    name: "errors: an operation that is not in the manifest throws ENGINE_UNSUPPORTED",
     rule: "supports",
     needs: [],
     async run(context) {

@@ -1,79 +1,86 @@
-// Scans among keys that are gone. A store passes over deleted keys and old versions a page at a
-// time, and may take a page without a live key for the end. So the gaps have many lengths, and in
-// each of them scans begin and end, in both directions.
+// Conformance cases for scans across runs of deleted keys (gaps). A store skips deleted keys and
+// old versions one page at a time, and may mistake a page without a live key for the end of the
+// data. So the gaps have many lengths, and scans begin and end inside each gap, in both directions.
 
 import type { Engine, ScanOptions, Snapshot } from "../engine.ts";
-import { encodeText, pattern } from "./bytes.ts";
+import { encodeText, makePattern } from "./bytes.ts";
 import type { CaseContext, ConformanceCase } from "./case.ts";
 import { Model } from "./model.ts";
 import { compareScan } from "./scans.ts";
 
-/** Deleted keys in a row. The store begins and ends with such a row. */
-const GAPS = [50, 1, 2, 10, 100, 1000, 300];
-/** Live keys between two gaps: one that was put once, one rewritten, one deleted and put again. */
-const LIVE = 3;
+/** The lengths of the gaps, in consecutive deleted keys. The store begins and ends with a gap. */
+const GAP_LENGTHS = [50, 1, 2, 10, 100, 1000, 300];
+/**
+ * The number of live keys between two gaps: one put once, one overwritten many times, and one
+ * deleted and put again.
+ */
+const LIVE_KEYS = 3;
 const REWRITES = 60;
-const LIMITS = [undefined, 1, LIVE + 1] as const;
+const LIMITS = [undefined, 1, LIVE_KEYS + 1] as const;
 
-const keyAt = (i: number): Uint8Array => encodeText(`gap ${String(i).padStart(5, "0")}`);
+const makeKey = (i: number): Uint8Array => encodeText(`gap ${String(i).padStart(5, "0")}`);
 
 interface Gap {
   readonly first: number;
   readonly last: number;
 }
 
-/** By the numbers of their first and last keys. */
-function gaps(): readonly Gap[] {
+/** Returns the gaps, each as the numbers of its first and last keys. */
+function listGaps(): readonly Gap[] {
   let next = 0;
-  return GAPS.map((length) => {
+  return GAP_LENGTHS.map((length) => {
     const first = next;
-    next += length + LIVE;
+    next += length + LIVE_KEYS;
     return { first, last: first + length - 1 };
   });
 }
 
-/** Puts all keys, those of the gaps too. */
+/** Puts all keys, including those of the gaps. */
 async function fill(engine: Engine, model: Model): Promise<void> {
-  for (let i = 0; i <= gaps().at(-1)!.last; i++) {
-    await engine.put(keyAt(i), pattern(i, 20));
-    model.put(keyAt(i), pattern(i, 20));
+  for (let i = 0; i <= listGaps().at(-1)!.last; i++) {
+    await engine.put(makeKey(i), makePattern(i, 20));
+    model.put(makeKey(i), makePattern(i, 20));
   }
 }
 
 async function makeGaps(engine: Engine, model: Model): Promise<void> {
   const remove = async (i: number): Promise<void> => {
-    await engine.delete(keyAt(i));
-    model.delete(keyAt(i));
+    await engine.delete(makeKey(i));
+    model.delete(makeKey(i));
   };
   const put = async (i: number, version: number): Promise<void> => {
-    await engine.put(keyAt(i), pattern(version, 30));
-    model.put(keyAt(i), pattern(version, 30));
+    await engine.put(makeKey(i), makePattern(version, 30));
+    model.put(makeKey(i), makePattern(version, 30));
   };
-  for (const { first, last } of gaps()) {
+  for (const { first, last } of listGaps()) {
     for (let i = first; i <= last; i++) await remove(i);
-    if (last === gaps().at(-1)!.last) return;
+    if (last === listGaps().at(-1)!.last) return;
     for (let version = 1; version <= REWRITES; version++) await put(last + 2, version);
     await remove(last + 3);
     await put(last + 3, last);
   }
 }
 
-/** Every scan with a bound at the first key of a gap, in its middle, and at its last. */
+/** Compares every kind of scan that has a bound at the first, middle or last key of a gap. */
 async function compareScans(engine: Engine, model: Model, snapshot?: Snapshot): Promise<void> {
-  const asOf = snapshot === undefined ? {} : { snapshot };
-  for (const { first, last } of gaps()) {
+  const snapshotOption = snapshot === undefined ? {} : { snapshot };
+  for (const { first, last } of listGaps()) {
     for (const at of new Set([first, (first + last) >> 1, last])) {
       for (const side of ["gte", "gt", "lte", "lt"] as const) {
         for (const reverse of [false, true]) {
           for (const limit of LIMITS) {
-            const options: ScanOptions = { [side]: keyAt(at), reverse, ...asOf };
+            const options: ScanOptions = { [side]: makeKey(at), reverse, ...snapshotOption };
             await compareScan(engine, model, limit === undefined ? options : { ...options, limit });
           }
         }
       }
     }
-    // From one end of the gap to the other there is nothing.
-    await compareScan(engine, model, { gte: keyAt(first), lte: keyAt(last), ...asOf });
+    // A scan of exactly the gap must be empty.
+    await compareScan(engine, model, {
+      gte: makeKey(first),
+      lte: makeKey(last),
+      ...snapshotOption,
+    });
   }
 }
 
@@ -89,7 +96,7 @@ async function scanGaps(context: CaseContext, isCompacted: boolean): Promise<voi
   await compareScans(await context.open(dir), model);
 }
 
-export const gapsCases: readonly ConformanceCase[] = [
+export const deletedRangeCases: readonly ConformanceCase[] = [
   {
     name: "scans: from, to and across deleted and rewritten keys, also after reopening",
     rule: "scan",

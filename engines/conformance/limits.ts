@@ -1,13 +1,14 @@
-// Cases of the longest keys and values, and of longer ones.
+// Conformance cases for keys and values at and beyond the size limits (rule R1 in
+// engines/engine.ts).
 
 import { WriteBatch } from "../batch.ts";
 import type { Engine } from "../engine.ts";
-import { encodeText, pattern } from "./bytes.ts";
-import { type ConformanceCase, collect, expectState } from "./case.ts";
-import { describeError, engineErrorCode, expect, expectBytes, expectCode } from "./expect.ts";
+import { encodeText, makePattern } from "./bytes.ts";
+import { type ConformanceCase, collectRecords, expectState } from "./case.ts";
+import { describeError, expect, expectBytes, expectCode, getEngineErrorCode } from "./expect.ts";
 import { Model } from "./model.ts";
 
-/** Longer values are not tested, as they would need too much memory. */
+/** Limits at or above this size are not tested, because that would need too much memory. */
 const REFUSED_VALUE_BYTES_MAX = 65 * 1024 * 1024;
 const LARGE_VALUE_BYTES = 16 * 1024 * 1024;
 
@@ -15,8 +16,8 @@ const LARGE_VALUE_BYTES = 16 * 1024 * 1024;
 async function seedState(engine: Engine): Promise<Model> {
   const model = new Model();
   for (let i = 0; i < 5; i++) {
-    await engine.put(encodeText(`k${i}`), pattern(i, 30));
-    model.put(encodeText(`k${i}`), pattern(i, 30));
+    await engine.put(encodeText(`k${i}`), makePattern(i, 30));
+    model.put(encodeText(`k${i}`), makePattern(i, 30));
   }
   return model;
 }
@@ -26,20 +27,20 @@ async function expectRefused(engine: Engine, key: Uint8Array, value: Uint8Array)
   await expectCode("ENGINE_LIMIT", () => engine.put(key, value), "put");
   const batch = new WriteBatch().put(encodeText("k0"), encodeText("changed")).put(key, value);
   await expectCode("ENGINE_LIMIT", () => engine.batch(batch), "batch");
-  await expectState(engine, model, "after the refused writes");
+  await expectState(engine, model, "after the rejected writes");
   await engine.put(encodeText("k5"), encodeText("writes go on"));
   model.put(encodeText("k5"), encodeText("writes go on"));
   await expectState(engine, model, "after one more put");
   await engine.delete(encodeText("k5"));
 }
 
-/** Expects that a key which cannot exist is refused or absent. */
+/** Expects that reading a key that cannot exist either throws ENGINE_LIMIT or finds nothing. */
 async function expectNeverFound(engine: Engine, key: Uint8Array): Promise<void> {
   try {
-    expectBytes(await engine.get(key), undefined, `get of ${key.length} bytes`);
+    expectBytes(await engine.get(key), undefined, `get of a key of ${key.length} bytes`);
   } catch (error) {
-    const refused = engineErrorCode(error) === "ENGINE_LIMIT";
-    expect(refused, () => `get of ${key.length} bytes: ${describeError(error)}`);
+    const refused = getEngineErrorCode(error) === "ENGINE_LIMIT";
+    expect(refused, () => `get of a key of ${key.length} bytes: ${describeError(error)}`);
   }
 }
 
@@ -51,7 +52,7 @@ export const limitsCases: readonly ConformanceCase[] = [
     async run(context) {
       const dir = context.newDir();
       let engine = await context.open(dir);
-      const key = pattern(1, 65_535);
+      const key = makePattern(1, 65_535);
       const neighbour = key.slice();
       neighbour[65_534]! ^= 1;
       await engine.put(key, encodeText("longest"));
@@ -61,32 +62,43 @@ export const limitsCases: readonly ConformanceCase[] = [
       await engine.close();
       engine = await context.open(dir);
       expectBytes(await engine.get(key), encodeText("longest"), "get after reopening");
-      expectBytes(await engine.get(neighbour), encodeText("other"), "the other after reopening");
+      expectBytes(
+        await engine.get(neighbour),
+        encodeText("other"),
+        "get of the neighbouring key after reopening",
+      );
       if (!context.supports.scan) return;
-      const found = await collect(engine, { gte: key, lte: key });
-      expect(found.length === 1, () => `a scan of exactly that key gave ${found.length} records`);
+      const found = await collectRecords(engine, { gte: key, lte: key });
+      expect(
+        found.length === 1,
+        () => `a scan of exactly that key returned ${found.length} records`,
+      );
     },
   },
   {
-    name: "limits: the longest key of the manifest, and one byte more",
+    name: "limits: accepts the manifest's longest key, and rejects one byte more",
     rule: "R1",
     needs: ["persistent"],
     async run(context) {
       const engine = await context.open();
       const { minKeyBytes, maxKeyBytes } = context.supports;
-      const longest = pattern(2, maxKeyBytes);
-      const shortest = pattern(3, minKeyBytes);
+      const longest = makePattern(2, maxKeyBytes);
+      const shortest = makePattern(3, minKeyBytes);
       await engine.put(longest, encodeText("long"));
       await engine.put(shortest, encodeText("short"));
       expectBytes(await engine.get(longest), encodeText("long"), "the longest key");
       expectBytes(await engine.get(shortest), encodeText("short"), "the shortest key");
       await engine.delete(longest);
       await engine.delete(shortest);
-      await expectRefused(engine, pattern(2, maxKeyBytes + 1), encodeText("too long"));
-      await expectCode("ENGINE_LIMIT", () => engine.delete(pattern(2, maxKeyBytes + 1)), "delete");
-      await expectNeverFound(engine, pattern(2, maxKeyBytes + 1));
+      await expectRefused(engine, makePattern(2, maxKeyBytes + 1), encodeText("too long"));
+      await expectCode(
+        "ENGINE_LIMIT",
+        () => engine.delete(makePattern(2, maxKeyBytes + 1)),
+        "delete",
+      );
+      await expectNeverFound(engine, makePattern(2, maxKeyBytes + 1));
       if (minKeyBytes > 0)
-        await expectRefused(engine, pattern(2, minKeyBytes - 1), encodeText("short"));
+        await expectRefused(engine, makePattern(2, minKeyBytes - 1), encodeText("short"));
     },
   },
   {
@@ -94,7 +106,7 @@ export const limitsCases: readonly ConformanceCase[] = [
     rule: "R1",
     needs: ["persistent"],
     async run(context) {
-      await expectRefused(await context.open(), pattern(4, 65_536), encodeText("v"));
+      await expectRefused(await context.open(), makePattern(4, 65_536), encodeText("v"));
     },
   },
   {
@@ -104,30 +116,34 @@ export const limitsCases: readonly ConformanceCase[] = [
     async run(context) {
       const dir = context.newDir();
       let engine = await context.open(dir);
-      const value = pattern(9, LARGE_VALUE_BYTES);
+      const value = makePattern(9, LARGE_VALUE_BYTES);
       await engine.put(encodeText("large"), value);
       await engine.put(encodeText("small"), encodeText("s"));
       expectBytes(await engine.get(encodeText("large")), value, "get");
       await engine.close();
       engine = await context.open(dir);
       expectBytes(await engine.get(encodeText("large")), value, "get after reopening");
-      expectBytes(await engine.get(encodeText("small")), encodeText("s"), "its neighbour");
+      expectBytes(
+        await engine.get(encodeText("small")),
+        encodeText("s"),
+        "get of the small value after reopening",
+      );
       if (context.supports.scan) {
-        const records = await collect(engine);
-        expect(records.length === 2, () => `a scan gave ${records.length} records of 2`);
+        const records = await collectRecords(engine);
+        expect(records.length === 2, () => `a scan returned ${records.length} records, expected 2`);
         expectBytes(records[0]!.value, value, "the value in a scan");
       }
     },
   },
   {
-    name: "limits: a value longer than the manifest says is refused, and nothing changes",
+    name: "limits: a value above the manifest's limit is rejected, and nothing changes",
     rule: "R1",
     needs: ["persistent"],
     async run(context) {
       const { maxValueBytes } = context.supports;
       expect(
         maxValueBytes >= LARGE_VALUE_BYTES,
-        () => `supports.maxValueBytes is ${maxValueBytes}; the contract asks for 16 MiB`,
+        () => `supports.maxValueBytes is ${maxValueBytes}; the contract requires at least 16 MiB`,
       );
       if (maxValueBytes >= REFUSED_VALUE_BYTES_MAX) return;
       await expectRefused(await context.open(), encodeText("k"), new Uint8Array(maxValueBytes + 1));

@@ -1,6 +1,11 @@
-// The case of the profiles that a module declares.
+// The conformance case for the tuning profiles (named presets of settings) that an engine module
+// declares.
 
-import { declaredProfiles, declaredSettings, malformedDeclaration } from "../declarations.ts";
+import {
+  findMalformedDeclaration,
+  getDeclaredProfiles,
+  getDeclaredSettings,
+} from "../declarations.ts";
 import type { EngineProfile, SettingSpecs } from "../engine.ts";
 import { readSettings } from "../options.ts";
 import { encodeText } from "./bytes.ts";
@@ -10,9 +15,15 @@ import { ConformanceFailure, describeError, expect, expectBytes } from "./expect
 const PROFILES_MAX = 8;
 
 function expectDeclared({ name, why, settings }: EngineProfile, specs: SettingSpecs): void {
-  expect(/^[A-Za-z0-9-]+$/.test(name), () => "its name must be letters, digits and hyphens");
-  expect(why.trim() !== "", () => "`why` is empty; say which traffic it helps and what it costs");
-  expect(Object.keys(settings).length > 0, () => "it changes no setting");
+  expect(
+    /^[A-Za-z0-9-]+$/.test(name),
+    () => "a tuning profile's name must consist of letters, digits and hyphens",
+  );
+  expect(
+    why.trim() !== "",
+    () => "`why` is empty; describe which workloads the tuning profile helps and what it costs",
+  );
+  expect(Object.keys(settings).length > 0, () => "the tuning profile changes no setting");
   for (const setting of Object.keys(settings)) {
     expect(Object.hasOwn(specs, setting), () => `\`settings()\` does not declare ${setting}`);
   }
@@ -26,30 +37,32 @@ async function expectRecordKept(context: CaseContext, { settings }: EngineProfil
   if (!context.supports.persistent) return engine.close();
   expectBytes(await engine.get(key), value, "get after put");
   await engine.close();
-  const again = await context.open(dir, { settings });
-  expectBytes(await again.get(key), value, "get after close and open");
-  await again.close();
+  const reopened = await context.open(dir, { settings });
+  expectBytes(await reopened.get(key), value, "get after close and open");
+  await reopened.close();
 }
 
-export const profilesCases: readonly ConformanceCase[] = [
+export const tuningProfileCases: readonly ConformanceCase[] = [
   {
-    name: "profiles: each has a name, a reason and declared settings, and keeps a record",
+    name: "profiles: each has a name, a reason and declared settings, and can store a record",
     rule: "profiles",
     needs: [],
     async run(context) {
       const { module } = context;
       const { cacheBytes } = context.engineOptions(context.newDir());
-      const wrong = malformedDeclaration(module, cacheBytes);
-      expect(wrong === undefined, () => `with a cache of ${cacheBytes} bytes, ${wrong}`);
-      const specs = declaredSettings(module, cacheBytes);
-      const profiles = declaredProfiles(module, cacheBytes);
+      const problem = findMalformedDeclaration(module, cacheBytes);
+      expect(problem === undefined, () => `with a cache of ${cacheBytes} bytes, ${problem}`);
+      const specs = getDeclaredSettings(module, cacheBytes);
+      const profiles = getDeclaredProfiles(module, cacheBytes);
       const names = profiles.map(({ name }) => name);
       expect(
         names.length <= PROFILES_MAX,
-        () => `there are ${names.length} profiles; keep the ${PROFILES_MAX} that help most`,
+        () =>
+          `the engine module declares ${names.length} tuning profiles; keep the ` +
+          `${PROFILES_MAX} most useful ones`,
       );
-      const twice = names.find((name, i) => names.indexOf(name) < i);
-      expect(twice === undefined, () => `two profiles are named ${twice}`);
+      const duplicate = names.find((name, i) => names.indexOf(name) < i);
+      expect(duplicate === undefined, () => `two tuning profiles are named ${duplicate}`);
       for (const profile of profiles) {
         try {
           expectDeclared(profile, specs);

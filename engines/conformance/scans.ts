@@ -1,42 +1,46 @@
-// Cases of scans: every combination of bounds, direction, limit and keysOnly, compared with the
-// model; then cursors during writes, several open cursors, and cursors closed at any time.
+// Conformance cases for scans: every combination of bounds, direction, limit and keysOnly is
+// compared with the in-memory model. The cursor cases cover scans during writes, several open
+// cursors, and closing a cursor at any time. The rules (R1, R2) are defined in engines/engine.ts.
 
 import type { Cursor, Engine, ScanOptions } from "../engine.ts";
-import { awkwardKeys, bytesOf, type CaseRandom, encodeText, pattern } from "./bytes.ts";
+import { type CaseRandom, encodeText, listEdgeCaseKeys, makeBytes, makePattern } from "./bytes.ts";
 import {
   type CaseContext,
   type ConformanceCase,
-  collect,
+  collectRecords,
   copyRecord,
   expectRecords,
 } from "./case.ts";
-import { expect, show } from "./expect.ts";
+import { expect, formatBytesPreview } from "./expect.ts";
 import { Model, type ModelRecord } from "./model.ts";
 
 type Mutable<T> = { -readonly [K in keyof T]: T[K] };
 
-type Side = "none" | "exclusive" | "inclusive" | "both";
-const SIDES: readonly Side[] = ["none", "exclusive", "inclusive", "both"];
+type BoundKind = "none" | "exclusive" | "inclusive" | "both";
+const BOUND_KINDS: readonly BoundKind[] = ["none", "exclusive", "inclusive", "both"];
 const LIMITS: readonly (number | undefined)[] = [undefined, -1, 0, 1, 2, 7, 1000];
 const ROUNDS = 3;
 
-/** Selects a bound: an existing key, one next to it, or one beyond all keys. */
+/**
+ * Picks a random bound: an existing key, a neighbour of one, random bytes, or a bound outside all
+ * keys.
+ */
 function pickBound(random: CaseRandom, model: Model): Uint8Array {
   const kind = random.below(8);
-  if (kind === 0) return bytesOf();
+  if (kind === 0) return makeBytes();
   if (kind === 1) return new Uint8Array(400).fill(0xff);
   if (kind === 2) return random.bytes(1 + random.below(4));
   const key = random.pick(model.records).key;
-  if (kind === 3) return bytesOf(...key, 0);
+  if (kind === 3) return makeBytes(...key, 0);
   if (kind === 4) return key.slice(0, Math.max(0, key.length - 1));
   return key.slice();
 }
 
-function scanOptions(
+function pickScanOptions(
   random: CaseRandom,
   model: Model,
-  lower: Side,
-  upper: Side,
+  lower: BoundKind,
+  upper: BoundKind,
   reverse: boolean,
   limit: number | undefined,
   keysOnly: boolean,
@@ -50,11 +54,11 @@ function scanOptions(
   return options;
 }
 
-async function everyCombination(context: CaseContext): Promise<void> {
+async function checkEveryCombination(context: CaseContext): Promise<void> {
   const engine = await context.open();
   const model = await fill(context, engine);
-  for (const lower of SIDES) {
-    for (const upper of SIDES) {
+  for (const lower of BOUND_KINDS) {
+    for (const upper of BOUND_KINDS) {
       for (const reverse of [false, true]) {
         for (const limit of LIMITS) {
           for (const keysOnly of [false, true]) {
@@ -63,7 +67,7 @@ async function everyCombination(context: CaseContext): Promise<void> {
               await compareScan(
                 engine,
                 model,
-                scanOptions(random, model, lower, upper, reverse, limit, keysOnly),
+                pickScanOptions(random, model, lower, upper, reverse, limit, keysOnly),
               );
             }
           }
@@ -90,7 +94,7 @@ export const scansCases: readonly ConformanceCase[] = [
     },
   },
   {
-    name: "scans: bytewise order, forwards and backwards, for every awkward key",
+    name: "scans: bytewise order, forwards and backwards, for every edge-case key",
     rule: "R1",
     needs: ["persistent", "scan"],
     async run(context) {
@@ -113,7 +117,7 @@ export const scansCases: readonly ConformanceCase[] = [
     name: "scans: bounds, reverse, limit and keysOnly in every combination",
     rule: "scan",
     needs: ["persistent", "scan"],
-    run: everyCombination,
+    run: checkEveryCombination,
   },
   {
     name: "scans: ranges that are empty, inverted or beyond all keys",
@@ -124,28 +128,28 @@ export const scansCases: readonly ConformanceCase[] = [
       const model = await fill(context, engine);
       const a = encodeText("user00100");
       const b = encodeText("user00500");
-      const far = new Uint8Array(500).fill(0xff);
+      const beyondAllKeys = new Uint8Array(500).fill(0xff);
       for (const reverse of [false, true]) {
         await compareScan(engine, model, { gt: a, lt: a, reverse });
         await compareScan(engine, model, { gte: a, lt: a, reverse });
         await compareScan(engine, model, { gt: a, lte: a, reverse });
         await compareScan(engine, model, { gte: b, lte: a, reverse });
         await compareScan(engine, model, { gt: b, lt: a, reverse });
-        await compareScan(engine, model, { gte: far, reverse });
-        await compareScan(engine, model, { gt: far, reverse });
-        await compareScan(engine, model, { lt: far, reverse });
-        await compareScan(engine, model, { lt: bytesOf(), reverse });
-        await compareScan(engine, model, { lte: bytesOf(), reverse });
-        await compareScan(engine, model, { gt: bytesOf(), reverse });
-        await compareScan(engine, model, { gte: bytesOf(), reverse });
-        await compareScan(engine, model, { lt: bytesOf(0), reverse });
-        await compareScan(engine, model, { gte: pattern(1, 70_000), reverse });
-        await compareScan(engine, model, { lte: pattern(2, 70_000), reverse });
+        await compareScan(engine, model, { gte: beyondAllKeys, reverse });
+        await compareScan(engine, model, { gt: beyondAllKeys, reverse });
+        await compareScan(engine, model, { lt: beyondAllKeys, reverse });
+        await compareScan(engine, model, { lt: makeBytes(), reverse });
+        await compareScan(engine, model, { lte: makeBytes(), reverse });
+        await compareScan(engine, model, { gt: makeBytes(), reverse });
+        await compareScan(engine, model, { gte: makeBytes(), reverse });
+        await compareScan(engine, model, { lt: makeBytes(0), reverse });
+        await compareScan(engine, model, { gte: makePattern(1, 70_000), reverse });
+        await compareScan(engine, model, { lte: makePattern(2, 70_000), reverse });
       }
     },
   },
   {
-    name: "scans: bounds may be reused as soon as the call returned (R2)",
+    name: "scans: the caller may reuse the bound buffers as soon as the call returns",
     rule: "R2",
     needs: ["persistent", "scan"],
     async run(context) {
@@ -158,9 +162,9 @@ export const scansCases: readonly ConformanceCase[] = [
       gte.fill(0xff);
       lt.fill(0);
       const actual = [];
-      for (let more = await nextRecords(cursor); more.length > 0; ) {
+      for (let more = await readNextRecords(cursor); more.length > 0; ) {
         actual.push(...more);
-        more = await nextRecords(cursor);
+        more = await readNextRecords(cursor);
       }
       await cursor.close();
       expectRecords(actual, expected, () => "scan with bounds that were overwritten");
@@ -176,7 +180,7 @@ export const scansCases: readonly ConformanceCase[] = [
       const model = new Model();
       for (let i = 0; i < 4000; i++) {
         const key = encodeText(`key ${String((i * 2_654_435_761) % 100_000).padStart(6, "0")}`);
-        const value = pattern(i, i % 500 === 0 ? 100_000 : i % 150);
+        const value = makePattern(i, i % 500 === 0 ? 100_000 : i % 150);
         await engine.put(key, value);
         model.put(key, value);
       }
@@ -194,7 +198,7 @@ export const scansCases: readonly ConformanceCase[] = [
 
 export const cursorsCases: readonly ConformanceCase[] = [
   {
-    name: "cursors: a cursor sees the state of the call, whatever is written later",
+    name: "cursors: a cursor sees the state at its creation, regardless of later writes",
     rule: "scan",
     needs: ["persistent", "scan", "scanIsolation"],
     async run(context) {
@@ -202,14 +206,14 @@ export const cursorsCases: readonly ConformanceCase[] = [
       const model = new Model();
       for (let i = 0; i < 3000; i++) {
         const key = encodeText(`k${String(i).padStart(5, "0")}`);
-        await engine.put(key, pattern(i, 40));
-        model.put(key, pattern(i, 40));
+        await engine.put(key, makePattern(i, 40));
+        model.put(key, makePattern(i, 40));
       }
       for (const reverse of [false, true]) {
         const expected = model.scan({ reverse });
         const cursor = engine.scan({ reverse });
         const actual: ModelRecord[] = [];
-        // Before the first chunk and between chunks, every third key is deleted, every third one
+        // Before the first chunk and between chunks, a third of the keys are deleted, a third are
         // overwritten, and new keys are inserted.
         for (let i = 0; i < 3000; i++) {
           const key = encodeText(`k${String(i).padStart(5, "0")}`);
@@ -217,18 +221,18 @@ export const cursorsCases: readonly ConformanceCase[] = [
             await engine.delete(key);
             model.delete(key);
           } else if (i % 3 === 1) {
-            await engine.put(key, pattern(i + 7, 41));
-            model.put(key, pattern(i + 7, 41));
+            await engine.put(key, makePattern(i + 7, 41));
+            model.put(key, makePattern(i + 7, 41));
           } else {
-            await engine.put(bytesOf(...key, 1), encodeText("new"));
-            model.put(bytesOf(...key, 1), encodeText("new"));
+            await engine.put(makeBytes(...key, 1), encodeText("new"));
+            model.put(makeBytes(...key, 1), encodeText("new"));
           }
           if (i % 100 !== 50) continue;
-          actual.push(...(await nextRecords(cursor)));
+          actual.push(...(await readNextRecords(cursor)));
         }
-        for (let more = await nextRecords(cursor); more.length > 0; ) {
+        for (let more = await readNextRecords(cursor); more.length > 0; ) {
           actual.push(...more);
-          more = await nextRecords(cursor);
+          more = await readNextRecords(cursor);
         }
         await cursor.close();
         expectRecords(actual, expected, () => `scan across writes, reverse ${reverse}`);
@@ -237,13 +241,13 @@ export const cursorsCases: readonly ConformanceCase[] = [
     },
   },
   {
-    name: "cursors: a cursor across writes still gives what nobody touched, in order",
+    name: "cursors: a scan during writes returns every unmodified key, in order",
     rule: "scan",
     needs: ["persistent", "scan"],
     async run(context) {
       const engine = await context.open();
       for (let i = 0; i < 2000; i++) {
-        await engine.put(encodeText(`k${String(i).padStart(5, "0")}`), pattern(i, 30));
+        await engine.put(encodeText(`k${String(i).padStart(5, "0")}`), makePattern(i, 30));
       }
       const cursor = engine.scan();
       const seen: Uint8Array[] = [];
@@ -256,16 +260,19 @@ export const cursorsCases: readonly ConformanceCase[] = [
       const untouched = new Set(seen.map((key) => new TextDecoder().decode(key)));
       for (let i = 0; i < 1999; i++) {
         const key = `k${String(i).padStart(5, "0")}`;
-        expect(untouched.has(key), () => `${key} was never written to, and the scan missed it`);
+        expect(
+          untouched.has(key),
+          () => `the scan missed ${key}, which was not modified during the scan`,
+        );
       }
       const model = new Model(seen.map((key) => ({ key, value: key })));
       const sorted = new Model();
       for (const key of seen) sorted.put(key, key);
-      expectRecords(model.records, sorted.records, () => "keys in order, each once");
+      expectRecords(model.records, sorted.records, () => "scanned keys must be sorted and unique");
     },
   },
   {
-    name: "cursors: several at once",
+    name: "cursors: several open cursors advance independently",
     rule: "scan",
     needs: ["persistent", "scan"],
     async run(context) {
@@ -278,21 +285,26 @@ export const cursorsCases: readonly ConformanceCase[] = [
         { lt: encodeText("user"), keysOnly: true },
         { limit: 5 },
       ];
-      const cursors = options.map((one) => engine.scan(one));
+      const cursors = options.map((scanOptions) => engine.scan(scanOptions));
       const results: ModelRecord[][] = options.map(() => []);
       let open = cursors.length;
       while (open > 0) {
         open = 0;
         for (const [i, cursor] of cursors.entries()) {
-          const more = await nextRecords(cursor);
+          const more = await readNextRecords(cursor);
           if (more.length > 0) open++;
           results[i]!.push(...more);
         }
       }
       for (const [i, cursor] of cursors.entries()) {
         await cursor.close();
-        const one = options[i]!;
-        expectRecords(results[i]!, model.scan(one), () => describeScan(one), one.keysOnly === true);
+        const scanOptions = options[i]!;
+        expectRecords(
+          results[i]!,
+          model.scan(scanOptions),
+          () => describeScan(scanOptions),
+          scanOptions.keysOnly === true,
+        );
       }
     },
   },
@@ -306,13 +318,16 @@ export const cursorsCases: readonly ConformanceCase[] = [
       const untouched = engine.scan();
       await untouched.close();
       await untouched.close();
-      const begun = engine.scan({ reverse: true });
-      await begun.next();
-      await begun.close();
-      await begun.close();
+      const partlyRead = engine.scan({ reverse: true });
+      await partlyRead.next();
+      await partlyRead.close();
+      await partlyRead.close();
       const ended = engine.scan({ limit: 1 });
       while ((await ended.next()) !== undefined);
-      expect((await ended.next()) === undefined, () => "next after the end gave a chunk");
+      expect(
+        (await ended.next()) === undefined,
+        () => "next() returned a chunk after the end of the scan",
+      );
       await ended.close();
       await ended.close();
       for (let i = 0; i < 200; i++) {
@@ -325,15 +340,15 @@ export const cursorsCases: readonly ConformanceCase[] = [
   },
 ];
 
-// Shared by the cases: a store with awkward keys, and the comparison of a scan with the model.
+// Helpers for the cases above: filling a store, and comparing a scan with the model.
 
-/** Puts awkward keys and about a hundred ordinary ones into the engine and the model. */
+/** Writes edge-case keys and 120 ordinary keys to both the engine and a new model. */
 async function fill(context: CaseContext, engine: Engine): Promise<Model> {
   const model = new Model();
-  const keys = awkwardKeys(context.supports.minKeyBytes, context.supports.maxKeyBytes);
+  const keys = listEdgeCaseKeys(context.supports.minKeyBytes, context.supports.maxKeyBytes);
   for (let i = 0; i < 120; i++) keys.push(encodeText(`user${String(i * 7).padStart(5, "0")}`));
   for (const [i, key] of keys.entries()) {
-    const value = pattern(i, i % 11 === 0 ? 0 : (i * 37) % 400);
+    const value = makePattern(i, i % 11 === 0 ? 0 : (i * 37) % 400);
     await engine.put(key, value);
     model.put(key, value);
   }
@@ -344,7 +359,7 @@ function describeScan(options: ScanOptions): string {
   const parts: string[] = [];
   for (const side of ["gt", "gte", "lt", "lte"] as const) {
     const bound = options[side];
-    if (bound !== undefined) parts.push(`${side} ${show(bound)}`);
+    if (bound !== undefined) parts.push(`${side} ${formatBytesPreview(bound)}`);
   }
   if (options.reverse === true) parts.push("reverse");
   if (options.limit !== undefined) parts.push(`limit ${options.limit}`);
@@ -358,7 +373,7 @@ export async function compareScan(
   model: Model,
   options: ScanOptions,
 ): Promise<void> {
-  const actual = await collect(engine, options);
+  const actual = await collectRecords(engine, options);
   expectRecords(
     actual,
     model.scan(options),
@@ -367,8 +382,8 @@ export async function compareScan(
   );
 }
 
-/** Copies of the records in the next chunk; none at the end. */
-async function nextRecords(cursor: Cursor): Promise<ModelRecord[]> {
+/** Returns copies of the records in the next chunk, or an empty array at the end of the scan. */
+async function readNextRecords(cursor: Cursor): Promise<ModelRecord[]> {
   const chunk = await cursor.next();
   const records: ModelRecord[] = [];
   for (let i = 0; chunk !== undefined && i < chunk.count; i++) {

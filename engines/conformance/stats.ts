@@ -1,4 +1,4 @@
-// Cases of `stats()` and of the events of an engine.
+// Conformance cases for `stats()` and for the events that an engine emits.
 
 import {
   DURABILITIES,
@@ -7,19 +7,22 @@ import {
   type EngineStats,
   STATS_COUNTERS,
 } from "../engine.ts";
-import { encodeText, pattern } from "./bytes.ts";
+import { encodeText, makePattern } from "./bytes.ts";
 import type { ConformanceCase } from "./case.ts";
 import { expect } from "./expect.ts";
 
-/** The type of each figure in EngineStats: one number, numbers by name, facts, or levels. */
-const WORDS: Readonly<
-  Record<keyof EngineStats, "number" | "parts" | "facts" | "levels" | "level">
+/**
+ * The expected type of each field of EngineStats. `breakdown` is an object of numbers by name,
+ * `info` a free-form object, `levels` an array of LSM levels, and `durability` a durability level.
+ */
+const FIELD_TYPES: Readonly<
+  Record<keyof EngineStats, "number" | "breakdown" | "info" | "levels" | "durability">
 > = {
   keys: "number",
   userBytesWritten: "number",
   userBytesRead: "number",
-  bytesWritten: "parts",
-  bytesRead: "parts",
+  bytesWritten: "breakdown",
+  bytesRead: "breakdown",
   writeAmplification: "number",
   readAmplification: "number",
   spaceAmplification: "number",
@@ -38,42 +41,54 @@ const WORDS: Readonly<
   deadBytes: "number",
   files: "number",
   diskBytes: "number",
-  memoryBytes: "parts",
+  memoryBytes: "breakdown",
   syncs: "number",
   writes: "number",
   mappedWrites: "number",
-  durability: "level",
-  recovery: "facts",
+  durability: "durability",
+  recovery: "info",
 };
 
 function expectNumber(name: string, value: unknown): void {
   expect(
     typeof value === "number" && Number.isFinite(value) && value >= 0,
-    () => `stats().${name} is ${String(value)}; a figure that is not known is absent`,
+    () =>
+      `stats().${name} must be a finite, non-negative number, got ${String(value)}; omit a ` +
+      "metric whose value is unknown",
   );
 }
 
-/** Expects that `stats` has only figures of the contract, with values of the right type. */
-function expectWords(stats: EngineStats): void {
+/** Checks that `stats` has only the fields of EngineStats, with values of the right type. */
+function expectValidStats(stats: EngineStats): void {
   for (const [name, value] of Object.entries(stats)) {
-    const kind = Object.hasOwn(WORDS, name) ? WORDS[name as keyof EngineStats] : undefined;
+    const kind = Object.hasOwn(FIELD_TYPES, name)
+      ? FIELD_TYPES[name as keyof EngineStats]
+      : undefined;
     expect(
       kind !== undefined,
-      () => `stats().${name} is no word of the contract; what belongs nowhere goes into recovery`,
+      () =>
+        `stats().${name} is not a field of EngineStats; report ` +
+        "engine-specific values under stats().recovery",
     );
     if (value === undefined) continue;
     if (kind === "number") expectNumber(name, value);
-    if (kind === "level") {
-      expect(DURABILITIES.includes(value), () => `stats().${name} is no level: ${String(value)}`);
+    if (kind === "durability") {
+      expect(
+        DURABILITIES.includes(value),
+        () => `stats().${name} must be a durability level, got ${String(value)}`,
+      );
     }
-    if (kind === "parts" || kind === "facts") {
-      expect(typeof value === "object" && value !== null, () => `stats().${name} is no object`);
+    if (kind === "breakdown" || kind === "info") {
+      expect(
+        typeof value === "object" && value !== null,
+        () => `stats().${name} must be an object`,
+      );
     }
-    if (kind === "parts") {
+    if (kind === "breakdown") {
       for (const [part, bytes] of Object.entries(value)) expectNumber(`${name}.${part}`, bytes);
     }
     if (kind === "levels") {
-      expect(Array.isArray(value), () => "stats().levels is no array");
+      expect(Array.isArray(value), () => "stats().levels must be an array");
       for (const [i, level] of (value as EngineStats["levels"])!.entries()) {
         expectNumber(`levels[${i}].files`, level.files);
         expectNumber(`levels[${i}].bytes`, level.bytes);
@@ -89,40 +104,40 @@ async function putAll(engine: Engine): Promise<number> {
   let bytes = 0;
   for (let i = 0; i < RECORDS; i++) {
     const key = encodeText(`key ${i}`);
-    await engine.put(key, pattern(i, VALUE_BYTES));
+    await engine.put(key, makePattern(i, VALUE_BYTES));
     bytes += key.length + VALUE_BYTES;
   }
   return bytes;
 }
 
-/** Expects that a counter, if present, is at least `least`. */
-function expectAtLeast(stats: EngineStats, name: keyof EngineStats, least: number): void {
+/** Checks that a counter is either absent or at least `minimum`. */
+function expectAtLeast(stats: EngineStats, name: keyof EngineStats, minimum: number): void {
   const value = stats[name] as number | undefined;
   expect(
-    value === undefined || value >= least,
-    () => `stats().${name} is ${value}, and should be at least ${least} by now, or absent`,
+    value === undefined || value >= minimum,
+    () => `stats().${name} must be at least ${minimum} at this point or be omitted, got ${value}`,
   );
 }
 
-function expectNoneFell(before: EngineStats, after: EngineStats): void {
+function expectNoCounterDecreased(before: EngineStats, after: EngineStats): void {
   for (const name of STATS_COUNTERS) {
     if (before[name] !== undefined) expectAtLeast(after, name, before[name]);
   }
 }
 
-async function countersGrow(engine: Engine): Promise<void> {
+async function checkCountersGrow(engine: Engine): Promise<void> {
   const empty = engine.stats();
   const bytes = await putAll(engine);
   await engine.flush();
   const written = engine.stats();
-  expectNoneFell(empty, written);
+  expectNoCounterDecreased(empty, written);
   expect(
     written.userBytesWritten === undefined || written.userBytesWritten === bytes,
     () => `stats().userBytesWritten is ${written.userBytesWritten} after puts of ${bytes} bytes`,
   );
   expect(
     written.keys === undefined || written.keys === RECORDS,
-    () => `stats().keys is ${written.keys} with ${RECORDS} keys`,
+    () => `stats().keys is ${written.keys}, but the store has ${RECORDS} keys`,
   );
   expectAtLeast(written, "diskBytes", 1);
   expectAtLeast(written, "files", 1);
@@ -130,73 +145,90 @@ async function countersGrow(engine: Engine): Promise<void> {
   expectAtLeast(written, "syncs", 1);
   for (let i = 0; i < RECORDS; i++) await engine.get(encodeText(`key ${i}`));
   const read = engine.stats();
-  expectNoneFell(written, read);
+  expectNoCounterDecreased(written, read);
   expectAtLeast(read, "userBytesRead", RECORDS * VALUE_BYTES);
   for (let i = 0; i < RECORDS; i += 2) await engine.delete(encodeText(`key ${i}`));
   await engine.flush();
   const deleted = engine.stats();
-  expectNoneFell(read, deleted);
+  expectNoCounterDecreased(read, deleted);
   expect(
     deleted.keys === undefined || deleted.keys === RECORDS / 2,
     () => `stats().keys is ${deleted.keys} after half of ${RECORDS} keys were deleted`,
   );
 }
 
-const KINDS: ReadonlySet<string> = new Set(["flush", "compaction", "merge", "snapshot", "stall"]);
+const EVENT_KINDS: ReadonlySet<string> = new Set([
+  "flush",
+  "compaction",
+  "merge",
+  "snapshot",
+  "stall",
+]);
 
-/** Expects one begin and one end of each event, with the same unique number. */
+/** Checks that each event has a unique id, and exactly one begin and one end. */
 function expectPaired(events: readonly EngineEvent[]): void {
   const open = new Map<number, EngineEvent>();
   const seen = new Set<number>();
   for (const event of events) {
     const { id, kind, phase } = event;
-    expect(KINDS.has(kind), () => `an event is a ${kind}, which is no kind of the contract`);
+    expect(
+      EVENT_KINDS.has(kind),
+      () => `unknown event kind "${kind}"; see EngineEvent for the valid kinds`,
+    );
     if (event.bytes !== undefined) expectNumber(`event ${id}, bytes`, event.bytes);
     if (phase === "begin") {
-      expect(!seen.has(id), () => `two events began as number ${id}`);
+      expect(!seen.has(id), () => `two events began with the same id ${id}`);
       seen.add(id);
       open.set(id, event);
       continue;
     }
     const begun = open.get(id);
-    expect(begun !== undefined, () => `a ${kind} ended as number ${id}, which is not under way`);
+    expect(
+      begun !== undefined,
+      () => `${kind} event ${id} ended, but no event with this id is in progress`,
+    );
     expect(begun.kind === kind, () => `event ${id} began as ${begun.kind} and ended as ${kind}`);
     open.delete(id);
   }
-  const [left] = open.values();
-  expect(left === undefined, () => `${left?.kind} ${left?.id} began, and had no end at close`);
+  const [unfinished] = open.values();
+  expect(
+    unfinished === undefined,
+    () =>
+      `${unfinished?.kind} event ${unfinished?.id} began, but had ` +
+      "not ended when the engine was closed",
+  );
 }
 
 export const statsCases: readonly ConformanceCase[] = [
   {
-    name: "stats: every word is of the contract, and holds numbers, at every level",
+    name: "stats: only known fields with valid values, at every durability level",
     rule: "stats",
     needs: ["persistent"],
     async run(context) {
       for (const durability of context.supports.durability) {
         const dir = context.newDir();
         const engine = await context.open(dir, { durability });
-        expectWords(engine.stats());
+        expectValidStats(engine.stats());
         await putAll(engine);
         await engine.flush();
         await engine.get(encodeText("key 7"));
         if (context.supports.compact) await engine.compact();
-        expectWords(engine.stats());
+        expectValidStats(engine.stats());
         await engine.close();
-        expectWords((await context.open(dir, { durability })).stats());
+        expectValidStats((await context.open(dir, { durability })).stats());
       }
     },
   },
   {
-    name: "stats: counters grow with what is done, and say nothing rather than 0",
+    name: "stats: counters grow with the work done, and unknown values are omitted, not 0",
     rule: "stats",
     needs: ["persistent"],
     async run(context) {
-      await countersGrow(await context.open());
+      await checkCountersGrow(await context.open());
     },
   },
   {
-    name: "events: each begins and ends once, and none is under way after close",
+    name: "events: each event begins and ends once, and all have ended after close",
     rule: "onEvent",
     needs: ["persistent"],
     async run(context) {
@@ -205,7 +237,7 @@ export const statsCases: readonly ConformanceCase[] = [
       const engine = await context.open(context.newDir(), { onEvent });
       for (let round = 0; round < 8; round++) {
         for (let i = 0; i < 400; i++)
-          await engine.put(encodeText(`k${i}`), pattern(i + round, 500));
+          await engine.put(encodeText(`k${i}`), makePattern(i + round, 500));
       }
       await engine.flush();
       if (context.supports.compact) await engine.compact();

@@ -1,7 +1,8 @@
-// The conformance suite for all engines: ours, the adapters, and those of users.
+// The conformance suite for all engines: the built-in engines, the adapters for native stores, and
+// user-written engines.
 //
-// Each case that applies according to the manifest runs on its own folders, and has one result. The
-// suite does not depend on a test framework.
+// A case applies if the engine declares the required capabilities in `supports`. Each case runs in
+// its own folders and yields one result. The suite does not depend on a test framework.
 
 import type { EngineModule } from "../engine.ts";
 import { basicsCases } from "./basics.ts";
@@ -10,20 +11,20 @@ import {
   CaseContext,
   type ConformanceCase,
   type ConformanceOptions,
-  claimsOf,
-  inapplicable,
+  findSkipReason,
+  listTestedCapabilities,
   type Rule,
 } from "./case.ts";
 import { crashCases } from "./crash.ts";
 import { damageCases } from "./damage.ts";
 import { durabilityCases } from "./durability.ts";
 import { errorsCases } from "./errors.ts";
-import { CannotTell, describeError } from "./expect.ts";
-import { gapsCases } from "./gaps.ts";
+import { describeError, InconclusiveError } from "./expect.ts";
+import { deletedRangeCases } from "./gaps.ts";
 import { limitsCases } from "./limits.ts";
 import { lockingCases } from "./locking.ts";
 import { maintenanceCases } from "./maintenance.ts";
-import { profilesCases } from "./profiles.ts";
+import { tuningProfileCases } from "./profiles.ts";
 import { randomizedCases } from "./randomized.ts";
 import { reopenCases } from "./reopen.ts";
 import { cursorsCases, scansCases } from "./scans.ts";
@@ -35,21 +36,26 @@ export type { ConformanceCase, ConformanceOptions } from "./case.ts";
 export { RULES, type Rule } from "./case.ts";
 
 /** The part of a result that describes the case. */
-interface JudgedCase {
+interface ConformanceCaseInfo {
   readonly name: string;
   /** The rule of the contract that the case tests, as a key of `RULES`. */
   readonly rule: Rule;
-  /** The abilities in the manifest that it tests: "scanIsolation", "durability sync". */
+  /**
+   * The declared capabilities that the case tests, such as "scanIsolation" or "durability sync".
+   */
   readonly claims: readonly string[];
 }
 
-/** `not-applicable`: the engine does not support it, or it cannot be observed from outside. */
+/**
+ * `not-applicable` means that the engine does not support the feature, or that the behaviour cannot
+ * be observed from outside.
+ */
 export type Outcome =
   | { readonly outcome: "passed" }
   | { readonly outcome: "failed"; readonly message: string }
   | { readonly outcome: "not-applicable"; readonly reason: string };
 
-export type ConformanceResult = JudgedCase & Outcome;
+export type ConformanceResult = ConformanceCaseInfo & Outcome;
 
 export interface ConformanceReport {
   readonly engine: string;
@@ -58,11 +64,11 @@ export interface ConformanceReport {
   readonly passed: number;
   readonly failed: number;
   readonly notApplicable: number;
-  /** In the order of the suite. */
+  /** The results, in the order in which the cases ran. */
   readonly results: readonly ConformanceResult[];
 }
 
-/** All cases in the order in which they run, simple ones first. */
+/** Returns all cases in the order in which they run, simple cases first. */
 export function conformanceCases(): readonly ConformanceCase[] {
   return [
     ...errorsCases,
@@ -70,13 +76,13 @@ export function conformanceCases(): readonly ConformanceCase[] {
     ...limitsCases,
     ...batchesCases,
     ...scansCases,
-    ...gapsCases,
+    ...deletedRangeCases,
     ...cursorsCases,
     ...snapshotsCases,
     ...reopenCases,
     ...maintenanceCases,
     ...statsCases,
-    ...profilesCases,
+    ...tuningProfileCases,
     ...lockingCases,
     ...durabilityCases,
     ...randomizedCases,
@@ -86,24 +92,28 @@ export function conformanceCases(): readonly ConformanceCase[] {
   ];
 }
 
-/** The part of a result that does not depend on its outcome. */
-export function judgedCase(one: ConformanceCase): JudgedCase {
-  return { name: one.name, rule: one.rule, claims: claimsOf(one) };
+/**
+ * Returns the description of a case as it appears in its result: name, rule and tested
+ * capabilities. Despite its name, which is part of the public API, this function does not run or
+ * evaluate the case.
+ */
+export function judgedCase(testCase: ConformanceCase): ConformanceCaseInfo {
+  return { name: testCase.name, rule: testCase.rule, claims: listTestedCapabilities(testCase) };
 }
 
 /** Runs one case. Never throws: failures are in the result. */
 export async function runConformanceCase(
-  one: ConformanceCase,
+  testCase: ConformanceCase,
   module: EngineModule,
   options: ConformanceOptions,
 ): Promise<ConformanceResult> {
-  const judged = judgedCase(one);
-  const reason = inapplicable(one, module.supports, options);
-  if (reason !== undefined) return { ...judged, outcome: "not-applicable", reason };
-  const context = new CaseContext(module, options, one.name);
+  const caseInfo = judgedCase(testCase);
+  const reason = findSkipReason(testCase, module.supports, options);
+  if (reason !== undefined) return { ...caseInfo, outcome: "not-applicable", reason };
+  const context = new CaseContext(module, options, testCase.name);
   let failure: unknown;
   try {
-    await one.run(context);
+    await testCase.run(context);
   } catch (error) {
     failure = error;
   }
@@ -112,11 +122,11 @@ export async function runConformanceCase(
   } catch (error) {
     failure ??= error;
   }
-  if (failure === undefined) return { ...judged, outcome: "passed" };
-  if (failure instanceof CannotTell) {
-    return { ...judged, outcome: "not-applicable", reason: failure.message };
+  if (failure === undefined) return { ...caseInfo, outcome: "passed" };
+  if (failure instanceof InconclusiveError) {
+    return { ...caseInfo, outcome: "not-applicable", reason: failure.message };
   }
-  return { ...judged, outcome: "failed", message: describeError(failure) };
+  return { ...caseInfo, outcome: "failed", message: describeError(failure) };
 }
 
 /**
@@ -129,8 +139,8 @@ export async function runConformance(
   onResult: (result: ConformanceResult) => void = () => {},
 ): Promise<ConformanceReport> {
   const results: ConformanceResult[] = [];
-  for (const one of conformanceCases()) {
-    const result = await runConformanceCase(one, module, options);
+  for (const testCase of conformanceCases()) {
+    const result = await runConformanceCase(testCase, module, options);
     results.push(result);
     onResult(result);
   }

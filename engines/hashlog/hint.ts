@@ -1,5 +1,5 @@
-// Hint files have the keys and positions of all records of a segment, so that opening a store reads
-// no values. If a hint is missing or damaged, its segment is scanned instead.
+// Hint files store the keys and positions of all records of a segment, so that opening a store
+// reads no values. If a hint is missing or damaged, its segment is scanned instead.
 //
 //   hint   := head, block*, foot
 //   head   := magic: u32 "RBHT", format: u32 = 2, fileId: u32
@@ -9,13 +9,14 @@
 //             minSequence: u64, maxSequence: u64, checksum: u32
 //
 // Entries are complete and in the order of the segment, so that offsets follow from the lengths.
-// keyLength, valueLength and step are LEB128 numbers; step is the difference to the sequence of the
-// previous entry, zigzag-coded. Other numbers are little-endian. A block's checksum is the XXH32 of
-// its payload, and the foot's covers the preceding fields of the foot. Both are seeded like those
-// of records, with the file id and the offset in the hint.
+// keyLength, valueLength and step are LEB128 numbers; step is the difference from the sequence
+// number of the previous entry, zigzag-coded. Other numbers are little-endian. A block's checksum
+// is the XXH32 of its payload, and the foot's checksum covers its preceding fields. Both are
+// seeded like those of records, with the file id and the offset in the hint.
 //
-// The fingerprint is that of the segment's last bytes (`fingerprintOf`). The sequences of all
-// records are between minSequence and maxSequence.
+// A sync mark is a log record without key or value, which records that the preceding bytes were
+// synced. The fingerprint is a hash of the segment's last bytes (`computeSegmentFingerprint`). The
+// sequence numbers of all records are between minSequence and maxSequence.
 
 import assert from "node:assert";
 import path from "node:path";
@@ -24,23 +25,22 @@ import { LOG_HEADER_BYTES } from "../storage/log-file.ts";
 import {
   checksumBytes,
   checksumWords,
-  newRecordBuffer,
-  placeSeed,
+  computeLocationSeed,
+  createRecordBuffer,
   RECORD_HEADER_BYTES,
   RecordKind,
   recordBytes,
 } from "../storage/record.ts";
 import { VARINT_BYTES_MAX, VarintReader, writeVarint } from "../storage/varint.ts";
-import { hintName } from "./segments.ts";
+import { formatHintName } from "./segments.ts";
 
 export const HINT_MAGIC = 0x54484252; // "RBHT" in little-endian
 
-// "RBHT" in little-endian
 export const HINT_FORMAT = 2;
 export const HINT_HEAD_BYTES = 12;
 export const HINT_BLOCK_HEAD_BYTES = 8;
 export const HINT_FOOT_BYTES = 36;
-/** Words of the foot that its checksum covers. */
+/** The number of 32-bit words in the footer that its checksum covers. */
 export const HINT_FOOT_WORDS = HINT_FOOT_BYTES / 4 - 1;
 
 /** Called for each put and delete in order; the key is `bytes[start..start + keyLength)`. */
@@ -58,18 +58,20 @@ interface Hint {
   /** The length of the covered part of the segment. */
   readonly coveredBytes: number;
   readonly minSequence: number;
-  /** The highest sequence in use when the hint was written. */
+  /** The highest sequence number in use when the hint was written. */
   readonly maxSequence: number;
-  /** Fingerprint of the segment's last bytes before `coveredBytes` (`fingerprintOf`). */
+  /**
+   * Fingerprint of the segment's last bytes before `coveredBytes` (`computeSegmentFingerprint`).
+   */
   readonly fingerprint: number;
   /** The size of the hint file. */
   readonly sizeBytes: number;
   forEach(visit: HintVisitor): void;
 }
 
-/** The hint of a segment; undefined when it is missing or damaged. */
+/** Reads the hint of a segment. Returns undefined if it is missing or damaged. */
 export function readHint(fileSystem: FileSystem, dir: string, id: number): Hint | undefined {
-  const file = path.join(dir, hintName(id));
+  const file = path.join(dir, formatHintName(id));
   if (!fileSystem.existsSync(file)) return undefined;
   const bytes = fileSystem.readFileSync(file);
   const footAt = bytes.length - HINT_FOOT_BYTES;
@@ -78,10 +80,10 @@ export function readHint(fileSystem: FileSystem, dir: string, id: number): Hint 
   if (view.getUint32(0, true) !== HINT_MAGIC || view.getUint32(4, true) !== HINT_FORMAT) {
     return undefined;
   }
-  if (view.getUint32(8, true) !== id || !blocksVerify(bytes, view, footAt, id)) return undefined;
-  const { words, bytes: foot } = newRecordBuffer(HINT_FOOT_BYTES);
+  if (view.getUint32(8, true) !== id || !areBlocksValid(bytes, view, footAt, id)) return undefined;
+  const { words, bytes: foot } = createRecordBuffer(HINT_FOOT_BYTES);
   foot.set(bytes.subarray(footAt));
-  const checksum = checksumWords(words, 0, HINT_FOOT_WORDS, placeSeed(id, footAt));
+  const checksum = checksumWords(words, 0, HINT_FOOT_WORDS, computeLocationSeed(id, footAt));
   if (words[0] !== 0 || words[HINT_FOOT_WORDS] !== checksum) return undefined;
   return {
     coveredBytes: words[1]!,
@@ -93,14 +95,14 @@ export function readHint(fileSystem: FileSystem, dir: string, id: number): Hint 
   };
 }
 
-function blocksVerify(bytes: Uint8Array, view: DataView, footAt: number, id: number): boolean {
+function areBlocksValid(bytes: Uint8Array, view: DataView, footAt: number, id: number): boolean {
   let at = HINT_HEAD_BYTES;
   while (at < footAt) {
     const payloadBytes = view.getUint32(at, true);
     const end = at + HINT_BLOCK_HEAD_BYTES + payloadBytes;
     if (payloadBytes === 0 || end > footAt) return false;
     const payload = bytes.subarray(at + HINT_BLOCK_HEAD_BYTES, end);
-    const checksum = checksumBytes(payload, placeSeed(id, at));
+    const checksum = checksumBytes(payload, computeLocationSeed(id, at));
     if (view.getUint32(at + 4, true) !== checksum) return false;
     at = end;
   }
@@ -150,7 +152,7 @@ export class HintWriter {
   readonly #id: number;
   #file: File | undefined;
   #buffer = new Uint8Array(BLOCK_BYTES);
-  /** Bytes used in the current block, including its head. */
+  /** Bytes used in the current block, including its header. */
   #used = HINT_BLOCK_HEAD_BYTES;
   #count = 0;
   /** The offset in the segment after the last entry's record. */
@@ -205,22 +207,22 @@ export class HintWriter {
   }
 
   /**
-   * Completes the file with its foot. The segment has `sizeBytes` bytes, and `maxSequence` is the
-   * highest sequence in use. False when the hint was abandoned.
+   * Completes the file by writing its footer. The segment has `sizeBytes` bytes, and `maxSequence`
+   * is the highest sequence number in use. Returns false if the hint was abandoned.
    */
   finish(segment: File, sizeBytes: number, maxSequence: number): boolean {
     if (!this.#broken && sizeBytes !== this.#end) this.#skipTo(sizeBytes);
     this.#writeBlock();
-    const { words, bytes } = newRecordBuffer(HINT_FOOT_BYTES);
+    const { words, bytes } = createRecordBuffer(HINT_FOOT_BYTES);
     const min = Math.min(this.#minSequence, maxSequence);
     words[1] = sizeBytes;
     words[2] = this.#count;
-    words[3] = fingerprintOf(segment, sizeBytes);
+    words[3] = computeSegmentFingerprint(segment, sizeBytes);
     words[4] = min % 0x1_0000_0000;
     words[5] = min / 0x1_0000_0000;
     words[6] = maxSequence % 0x1_0000_0000;
     words[7] = maxSequence / 0x1_0000_0000;
-    const seed = placeSeed(this.#id, Math.max(this.bytesWritten, HINT_HEAD_BYTES));
+    const seed = computeLocationSeed(this.#id, Math.max(this.bytesWritten, HINT_HEAD_BYTES));
     words[HINT_FOOT_WORDS] = checksumWords(words, 0, HINT_FOOT_WORDS, seed);
     this.#write(bytes, HINT_FOOT_BYTES);
     this.#file?.closeSync();
@@ -231,8 +233,8 @@ export class HintWriter {
 
   /** Gives the finished file its final name; the segment must be synced. */
   publish(): void {
-    assert(!this.#broken, "I1: only a whole hint is published");
-    this.#fileSystem.renameSync(this.#path, path.join(this.#dir, hintName(this.#id)));
+    assert(!this.#broken, "I1: cannot publish an abandoned hint file");
+    this.#fileSystem.renameSync(this.#path, path.join(this.#dir, formatHintName(this.#id)));
   }
 
   /** Abandons the hint, and removes its file now or at the next open. */
@@ -250,7 +252,7 @@ export class HintWriter {
   }
 
   get #path(): string {
-    return path.join(this.#dir, `${hintName(this.#id)}.tmp`);
+    return path.join(this.#dir, `${formatHintName(this.#id)}.tmp`);
   }
 
   /** Adds the sync marks that the log wrote between two records. */
@@ -282,7 +284,7 @@ export class HintWriter {
     const payload = this.#buffer.subarray(HINT_BLOCK_HEAD_BYTES, this.#used);
     const head = new DataView(this.#buffer.buffer);
     head.setUint32(0, payloadBytes, true);
-    head.setUint32(4, checksumBytes(payload, placeSeed(this.#id, offset)), true);
+    head.setUint32(4, checksumBytes(payload, computeLocationSeed(this.#id, offset)), true);
     this.#write(this.#buffer, this.#used);
     this.#used = HINT_BLOCK_HEAD_BYTES;
   }
@@ -303,7 +305,7 @@ export class HintWriter {
     this.#fileSystem.removeSync(this.#path);
     const file = this.#fileSystem.openSync(this.#path, "create");
     this.bytesWritten = HINT_HEAD_BYTES;
-    const { words, bytes } = newRecordBuffer(HINT_HEAD_BYTES);
+    const { words, bytes } = createRecordBuffer(HINT_HEAD_BYTES);
     words.set([HINT_MAGIC, HINT_FORMAT, this.#id]);
     try {
       file.writeSync(bytes, 0, HINT_HEAD_BYTES, 0);
@@ -318,11 +320,11 @@ export class HintWriter {
 const TAIL_BYTES = 64;
 
 /**
- * Ties a hint to its segment, since a file of the same name in another store, or in an older copy
- * of this one, ends differently. The XXH32 of the last 64 bytes before `sizeBytes`, or of the whole
- * file if it is shorter.
+ * Computes the fingerprint that binds a hint to its segment: the XXH32 of the last 64 bytes before
+ * `sizeBytes`, or of the entire file if it is shorter. A file with the same name in another store,
+ * or in an older copy of this store, ends with different bytes.
  */
-export function fingerprintOf(file: File, sizeBytes: number): number {
+export function computeSegmentFingerprint(file: File, sizeBytes: number): number {
   const start = Math.max(0, sizeBytes - TAIL_BYTES);
   const bytes = new Uint8Array(sizeBytes - start);
   const length = file.readSync(bytes, 0, bytes.length, start);

@@ -1,12 +1,13 @@
-// Stores at a clean close which records are the newest of their keys. With it, opening inserts each
-// live key into the index once, without comparing records.
+// The file live.hint is written on a clean close, and marks the newest record of each key. With
+// this file, opening the store inserts each live key into the index once, without comparing
+// records.
 //
 //   live    := magic: u32 "RBLV", format: u32, sequence: u64, keys: u64, segments: u32, segment*,
 //              checksum: u32           XXH32 of everything before
 //   segment := fileId: u32, sizeBytes: u32, fingerprint: u32, bits: u32 * ceil(sizeBytes / 512)
 //
-// Bit n of a segment stands for the record that starts in bytes 16 n to 16 n + 15. It is unique,
-// since a record has at least 20 bytes. All numbers are little-endian.
+// Bit n of a segment stands for the record that starts in bytes 16 n to 16 n + 15. At most one
+// record starts there, since a record has at least 20 bytes. All numbers are little-endian.
 //
 // The file is valid only for the listed files with exactly these lengths, since every write extends
 // a file and every merge creates one. Opening the store removes it.
@@ -17,62 +18,69 @@ import type { FileSystem } from "../storage/filesystem.ts";
 import { replaceFile } from "../storage/folder.ts";
 import type { KeyIndex } from "../storage/key-index.ts";
 import type { ManifestEntry } from "../storage/manifest.ts";
-import { checksumWords, newRecordBuffer } from "../storage/record.ts";
-import { fingerprintOf } from "./hint.ts";
-import { type Segment, segmentName } from "./segments.ts";
+import { checksumWords, createRecordBuffer } from "../storage/record.ts";
+import { computeSegmentFingerprint } from "./hint.ts";
+import { formatSegmentName, type Segment } from "./segments.ts";
 
-/** It has the suffix of hints because it is optional too: without it, opening is only slower. */
+/**
+ * The file has the suffix of hint files because it is optional too: without it, opening is only
+ * slower.
+ */
 export const LIVE_NAME = "live.hint";
 export const LIVE_MAGIC = 0x564c4252; // "RBLV" in little-endian
 export const LIVE_FORMAT = 1;
 export const LIVE_HEAD_WORDS = 7;
 export const LIVE_SEGMENT_HEAD_WORDS = 3;
-/** The bytes of a segment that one word of bits covers. */
+/** The number of segment bytes that one 32-bit word of the bitmap covers. */
 const WORD_SPAN_BYTES = 512;
 
 export interface LiveRecords {
   readonly sequence: number;
   readonly keys: number;
-  /** The fingerprint of the segment's last bytes (`fingerprintOf`). */
-  fingerprint(fileId: number): number;
+  /** The fingerprint of the segment's last bytes (`computeSegmentFingerprint`). */
+  getFingerprint(fileId: number): number;
   /** Whether the record at `offset` of the segment is the newest of its key. */
   isLive(fileId: number, offset: number): boolean;
 }
 
-/** Returns bytes written. File sizes must be final, and the index must use no other files. */
+/**
+ * Writes live.hint and returns its size. The segment sizes must be final, and the index must not
+ * point to any other segment. In an index entry, `a` is the slot of the record's segment (0 for a
+ * deleted key), and `b` its offset.
+ */
 export function writeLiveFile(
   fileSystem: FileSystem,
   dir: string,
   index: KeyIndex,
   segments: readonly Segment[],
-  facts: { readonly sequence: number; readonly keys: number },
+  totals: { readonly sequence: number; readonly keys: number },
 ): number {
   let wordCount = LIVE_HEAD_WORDS + 1;
-  const starts: number[] = [];
+  const bitmapOffsets: number[] = [];
   for (const { slot, sizeBytes } of segments) {
-    starts[slot] = wordCount - 1 + LIVE_SEGMENT_HEAD_WORDS;
-    wordCount += LIVE_SEGMENT_HEAD_WORDS + liveBitWords(sizeBytes);
+    bitmapOffsets[slot] = wordCount - 1 + LIVE_SEGMENT_HEAD_WORDS;
+    wordCount += LIVE_SEGMENT_HEAD_WORDS + countLiveBitmapWords(sizeBytes);
   }
-  const { words, bytes } = newRecordBuffer(wordCount * 4);
+  const { words, bytes } = createRecordBuffer(wordCount * 4);
   words[0] = LIVE_MAGIC;
   words[1] = LIVE_FORMAT;
-  words[2] = facts.sequence % 0x1_0000_0000;
-  words[3] = facts.sequence / 0x1_0000_0000;
-  words[4] = facts.keys % 0x1_0000_0000;
-  words[5] = facts.keys / 0x1_0000_0000;
+  words[2] = totals.sequence % 0x1_0000_0000;
+  words[3] = totals.sequence / 0x1_0000_0000;
+  words[4] = totals.keys % 0x1_0000_0000;
+  words[5] = totals.keys / 0x1_0000_0000;
   words[6] = segments.length;
   for (const { id, slot, file, sizeBytes } of segments) {
-    const at = starts[slot]! - LIVE_SEGMENT_HEAD_WORDS;
+    const at = bitmapOffsets[slot]! - LIVE_SEGMENT_HEAD_WORDS;
     words[at] = id;
     words[at + 1] = sizeBytes;
-    words[at + 2] = fingerprintOf(file, sizeBytes);
+    words[at + 2] = computeSegmentFingerprint(file, sizeBytes);
   }
   const { entries } = index;
   for (const id of entries.ids()) {
     const slot = entries.a(id);
     if (slot === 0) continue;
     const offset = entries.b(id);
-    const word = starts[slot]! + Math.floor(offset / WORD_SPAN_BYTES);
+    const word = bitmapOffsets[slot]! + Math.floor(offset / WORD_SPAN_BYTES);
     words[word] = words[word]! | (1 << ((offset >>> 4) & 31));
   }
   words[wordCount - 1] = checksumWords(words, 0, wordCount - 1, LIVE_MAGIC);
@@ -81,8 +89,8 @@ export function writeLiveFile(
 }
 
 /**
- * Reads the file for these segments. Undefined when it is missing or damaged, or the store was not
- * closed. Throws ENGINE_CORRUPTION for a file that belongs to other segments.
+ * Reads live.hint for these segments. Returns undefined if it is missing or damaged, or if the
+ * store was not closed cleanly. Throws ENGINE_CORRUPTION if the file belongs to other segments.
  */
 export function readLiveFile(
   fileSystem: FileSystem,
@@ -94,40 +102,44 @@ export function readLiveFile(
   if (!isClosed || !fileSystem.existsSync(file)) return undefined;
   const content = fileSystem.readFileSync(file);
   if (content.length < (LIVE_HEAD_WORDS + 1) * 4 || content.length % 4 !== 0) return undefined;
-  const { words, bytes } = newRecordBuffer(content.length);
+  const { words, bytes } = createRecordBuffer(content.length);
   bytes.set(content);
   const last = words.length - 1;
   if (words[0] !== LIVE_MAGIC || words[1] !== LIVE_FORMAT) return undefined;
   if (words[last] !== checksumWords(words, 0, last, LIVE_MAGIC)) return undefined;
-  const starts = new Map<number, number>();
+  const bitmapOffsets = new Map<number, number>();
   const names = new Set<string>();
   let at = LIVE_HEAD_WORDS;
   for (let i = 0; i < words[6]!; i++) {
     const id = words[at]!;
     const sizeBytes = words[at + 1]!;
-    const name = segmentName(id);
+    const name = formatSegmentName(id);
     names.add(name);
     if (!listed.some((entry) => entry.name === name && entry.sizeBytes === sizeBytes)) {
-      throw corruption(file, at * 4, `it was made for another ${name}; remove it`);
+      throw corruption(
+        file,
+        at * 4,
+        `the file was written for a different version of ${name}; remove it`,
+      );
     }
-    starts.set(id, at + LIVE_SEGMENT_HEAD_WORDS);
-    at += LIVE_SEGMENT_HEAD_WORDS + liveBitWords(sizeBytes);
+    bitmapOffsets.set(id, at + LIVE_SEGMENT_HEAD_WORDS);
+    at += LIVE_SEGMENT_HEAD_WORDS + countLiveBitmapWords(sizeBytes);
   }
   if (at !== last || names.size !== listed.length) {
-    throw corruption(file, 24, "it was made for other files than the manifest's; remove it");
+    throw corruption(file, 24, "the file does not match the segments in the manifest; remove it");
   }
   return {
     sequence: words[2]! + words[3]! * 0x1_0000_0000,
     keys: words[4]! + words[5]! * 0x1_0000_0000,
-    fingerprint: (fileId) => words[starts.get(fileId)! - 1]!,
+    getFingerprint: (fileId) => words[bitmapOffsets.get(fileId)! - 1]!,
     isLive(fileId, offset) {
-      const word = starts.get(fileId)! + Math.floor(offset / WORD_SPAN_BYTES);
+      const word = bitmapOffsets.get(fileId)! + Math.floor(offset / WORD_SPAN_BYTES);
       return ((words[word]! >>> ((offset >>> 4) & 31)) & 1) === 1;
     },
   };
 }
 
-/** The number of words of bits for a segment of this length. */
-export function liveBitWords(sizeBytes: number): number {
+/** Returns the number of 32-bit words in the bitmap for a segment of this length. */
+export function countLiveBitmapWords(sizeBytes: number): number {
   return Math.ceil(sizeBytes / WORD_SPAN_BYTES);
 }

@@ -1,10 +1,10 @@
-// The output file of a merge or a compaction, the previous positions of its records, and the syncs
-// before it replaces other files.
+// The output file of a merge or a compaction, with the previous positions of its records, and the
+// syncs that must complete before it replaces its victims (the input segments).
 //
 // Invariants:
-//  I1. The index is updated by compare-and-swap: the words of a key change only if they are still
-//      the same as when its record was copied. So a key that was written or deleted meanwhile keeps
-//      its newer words (badger issue 2310).
+//  I1. The index is updated by compare-and-swap: the index entry of a key changes only if it is
+//      still the same as when its record was copied. So a key that was written or deleted meanwhile
+//      keeps its newer entry (badger issue 2310).
 //  I2. The index is updated only after the manifest lists the file.
 
 import assert from "node:assert";
@@ -12,9 +12,9 @@ import type { EngineOptions } from "../engine.ts";
 import { type EngineError, ioError } from "../errors.ts";
 import type { LogWriter } from "../storage/log-writer.ts";
 import {
+  createRecordBuffer,
   keyLengthAt,
   kindAt,
-  newRecordBuffer,
   RECORD_HEADER_BYTES,
   type RecordBuffer,
   RecordKind,
@@ -28,36 +28,40 @@ import { HintWriter } from "./hint.ts";
 import type { Segment, SegmentTable } from "./segments.ts";
 
 /** The parts of the store that merges use. */
-export interface MergedStore {
+export interface MergeContext {
   readonly options: EngineOptions;
   readonly versions: VersionedIndex;
   readonly writer: LogWriter;
   readonly table: SegmentTable;
   /** The segment that is written to. */
   readonly active: () => Segment;
-  /** Returns the sequence of the last write. */
+  /** Returns the sequence number of the last write. */
   readonly sequence: () => number;
   /** Runs a change of the manifest. If its outcome is unknown, the store accepts no more writes. */
   readonly changeManifest: (change: () => void) => void;
   /** Called with the first `used` bytes of a buffer that was written at `start` of a file. */
-  readonly written: (fileId: number, start: number, used: number, buffer: RecordBuffer) => void;
+  readonly onWritten: (fileId: number, start: number, used: number, buffer: RecordBuffer) => void;
   /** Called when the manifest no longer lists these segments. */
-  readonly dropped: (victims: readonly Segment[]) => void;
+  readonly onDropped: (victims: readonly Segment[]) => void;
+  /** Adds to the merge I/O counters that `stats` reports. */
   readonly count: (bytesRead: number, bytesWritten: number) => void;
 }
 
 const BUFFER_BYTES = 256 * 1024;
-/** A move consists of the id, its old slot and offset, and its new offset. */
+/**
+ * A move (a pending index update) takes four 32-bit words: the key id, its old slot and offset, and
+ * its new offset.
+ */
 const MOVE_WORDS = 4;
 /** The number of moves per chunk; chunks avoid copying a growing list. */
 const CHUNK_MOVES = 8192;
 
 export class MergeOutput {
   readonly segment: Segment;
-  readonly #store: MergedStore;
+  readonly #store: MergeContext;
   readonly #hint: HintWriter;
-  #buffer = newRecordBuffer(BUFFER_BYTES);
-  #used = 0;
+  #buffer = createRecordBuffer(BUFFER_BYTES);
+  #bufferedBytes = 0;
   readonly #moves: Uint32Array[] = [];
   #moveCount = 0;
   #moved = 0;
@@ -65,7 +69,7 @@ export class MergeOutput {
   isListed = false;
 
   /** Creates the file. Throws EngineError. */
-  constructor(store: MergedStore) {
+  constructor(store: MergeContext) {
     const { fileSystem, dir } = store.options;
     this.#store = store;
     this.segment = store.table.createFile(Number.POSITIVE_INFINITY);
@@ -74,7 +78,7 @@ export class MergeOutput {
 
   /** The size of the file and its hint, including buffered bytes. */
   get sizeBytes(): number {
-    return this.segment.sizeBytes + this.#used + this.#hint.bytesWritten;
+    return this.segment.sizeBytes + this.#bufferedBytes + this.#hint.bytesWritten;
   }
 
   get bytesWritten(): number {
@@ -83,7 +87,7 @@ export class MergeOutput {
 
   /** The offset of the next record. */
   get endOffset(): number {
-    return this.segment.sizeBytes + this.#used;
+    return this.segment.sizeBytes + this.#bufferedBytes;
   }
 
   get movesLeft(): number {
@@ -92,14 +96,14 @@ export class MergeOutput {
 
   /** Copies a verified record of `length` bytes; returns its offset. Throws when a write fails. */
   append(from: RecordBuffer, at: number, length: number): number {
-    if (this.#used + length > this.#buffer.bytes.length) {
+    if (this.#bufferedBytes + length > this.#buffer.bytes.length) {
       this.#flush();
-      if (length > this.#buffer.bytes.length) this.#buffer = newRecordBuffer(length);
+      if (length > this.#buffer.bytes.length) this.#buffer = createRecordBuffer(length);
     }
     const { segment } = this;
-    const offset = segment.sizeBytes + this.#used;
-    relocateRecord(from, at, this.#buffer, this.#used, length, segment.id, offset);
-    this.#used += length;
+    const offset = segment.sizeBytes + this.#bufferedBytes;
+    relocateRecord(from, at, this.#buffer, this.#bufferedBytes, length, segment.id, offset);
+    this.#bufferedBytes += length;
     const kind = kindAt(from, at);
     const keyLength = keyLengthAt(from, at);
     const sequence = sequenceAt(from, at);
@@ -114,7 +118,7 @@ export class MergeOutput {
   }
 
   /** Records the move of `id` from `offset` of the segment in `slot` to `to`. */
-  noteMove(id: number, slot: number, offset: number, to: number): void {
+  recordMove(id: number, slot: number, offset: number, to: number): void {
     const chunk = Math.floor(this.#moveCount / CHUNK_MOVES);
     if (chunk === this.#moves.length) this.#moves.push(new Uint32Array(CHUNK_MOVES * MOVE_WORDS));
     const words = this.#moves[chunk]!;
@@ -130,11 +134,11 @@ export class MergeOutput {
   finish(maxSequence: number): void {
     this.#flush();
     this.#hint.finish(this.segment.file, this.segment.sizeBytes, maxSequence);
-    this.#buffer = newRecordBuffer(0);
+    this.#buffer = createRecordBuffer(0);
   }
 
   /** Called when the file is synced and in the manifest; publishes its hint. */
-  listed(): void {
+  markListed(): void {
     this.isListed = true;
     this.segment.synced = true;
     if (this.#hint.isBroken) return;
@@ -146,9 +150,16 @@ export class MergeOutput {
     }
   }
 
-  /** Makes up to `count` moves. No write may be pending, as its undo has the old words. */
-  move(versions: VersionedIndex, count: number): void {
-    assert(this.isListed && !versions.hasUndo, "I2: only listed files are pointed into");
+  /**
+   * Applies up to `count` moves to the index. No write may be pending, because its undo record
+   * holds the old index entry. In an index entry, `a` is the slot of the record's segment, `b` its
+   * offset, and `c` the length of its value.
+   */
+  applyMoves(versions: VersionedIndex, count: number): void {
+    assert(
+      this.isListed && !versions.hasUndo,
+      "I2: the output must be in the manifest, with no write pending, before the index is updated",
+    );
     const { entries } = versions.index;
     const { segment } = this;
     const { table } = this.#store;
@@ -170,24 +181,24 @@ export class MergeOutput {
     if (this.movesLeft === 0) this.#moves.length = 0;
   }
 
-  /** Removes the file, which is in no manifest, and its hint. */
+  /** Removes the file and its hint. The manifest must not list the file. */
   discard(): void {
-    assert(!this.isListed, "what is listed is not removed");
+    assert(!this.isListed, "cannot discard an output that the manifest lists");
     this.#hint.discard();
     this.#store.table.discard(this.segment);
   }
 
   #flush(): void {
-    if (this.#used === 0) return;
+    if (this.#bufferedBytes === 0) return;
     const { file, id, sizeBytes } = this.segment;
     try {
-      file.writeSync(this.#buffer.bytes, 0, this.#used, sizeBytes);
+      file.writeSync(this.#buffer.bytes, 0, this.#bufferedBytes, sizeBytes);
     } catch (cause) {
       throw ioError(cause, `cannot write ${file.path}`, file.path);
     }
-    this.#store.written(id, sizeBytes, this.#used, this.#buffer);
-    this.segment.sizeBytes += this.#used;
-    this.#used = 0;
+    this.#store.onWritten(id, sizeBytes, this.#bufferedBytes, this.#buffer);
+    this.segment.sizeBytes += this.#bufferedBytes;
+    this.#bufferedBytes = 0;
   }
 }
 
@@ -196,29 +207,29 @@ export class MergeOutput {
 // background, or synchronously when there is no time to wait.
 
 export class MergeSync {
-  readonly #store: MergedStore;
+  readonly #store: MergeContext;
   readonly #outputs: readonly MergeOutput[];
-  readonly #log: readonly Segment[];
+  readonly #unsyncedSegments: readonly Segment[];
   readonly #active: Segment;
   /** Resolves when no background sync is running; undefined when none was started. */
   running: Promise<void> | undefined;
   isDone = false;
   failure: EngineError | undefined;
 
-  /** Writes the buffered part of the log. Throws EngineError when that fails. */
-  constructor(store: MergedStore, outputs: readonly MergeOutput[], victims: readonly Segment[]) {
+  /** Writes the buffered part of the log. Throws EngineError if that fails. */
+  constructor(store: MergeContext, outputs: readonly MergeOutput[], victims: readonly Segment[]) {
     store.writer.writeAll();
     this.#store = store;
     this.#outputs = outputs;
     this.#active = store.active();
-    this.#log = store.table.listed.filter(
+    this.#unsyncedSegments = store.table.listed.filter(
       (segment) => !segment.synced && !victims.includes(segment),
     );
   }
 
   /** Starts the syncs in the background. */
   start(): void {
-    const files = [...this.#outputs.map((output) => output.segment), ...this.#log];
+    const files = [...this.#outputs.map((output) => output.segment), ...this.#unsyncedSegments];
     this.running = Promise.allSettled(files.map(({ file }) => file.sync())).then((results) => {
       for (const [i, result] of results.entries()) {
         if (result.status === "rejected") this.#fail(result.reason, files[i]!);
@@ -227,9 +238,12 @@ export class MergeSync {
     });
   }
 
-  /** Syncs synchronously, regardless of background syncs. */
+  /** Syncs all files now and blocks until done, even if background syncs are running. */
   runNow(): void {
-    for (const segment of [...this.#outputs.map((output) => output.segment), ...this.#log]) {
+    for (const segment of [
+      ...this.#outputs.map((output) => output.segment),
+      ...this.#unsyncedSegments,
+    ]) {
       try {
         segment.file.syncSync();
       } catch (cause) {
@@ -242,15 +256,20 @@ export class MergeSync {
   #end(): void {
     this.isDone = true;
     if (this.failure !== undefined) return;
-    for (const segment of this.#log) if (segment !== this.#active) segment.synced = true;
+    for (const segment of this.#unsyncedSegments)
+      if (segment !== this.#active) segment.synced = true;
   }
 
-  /** After a failed sync, the durable part of the log is unknown, so all writes end. */
+  /**
+   * Records a failed sync. If the file may be part of the log, its durable extent is now unknown,
+   * so the store stops accepting writes.
+   */
   #fail(cause: unknown, segment: Segment): void {
-    // A background sync overtaken by `runNow` may find its file closed, which is no failure.
+    // A background sync that `runNow` has overtaken may find its file closed, which is not a
+    // failure.
     if (this.isDone && (cause as { code?: unknown }).code === "EBADF") return;
     const error = ioError(cause, `cannot sync ${segment.file.path}`, segment.file.path);
     this.failure ??= error;
-    if (this.isDone || this.#log.includes(segment)) this.#store.writer.stop(error);
+    if (this.isDone || this.#unsyncedSegments.includes(segment)) this.#store.writer.stop(error);
   }
 }

@@ -4,18 +4,20 @@
 // A failed merge is abandoned without changing the store, and the next one starts after more
 // writes. It never makes a write fail.
 //
-// Steps of a merge (MergeJob), which copies the live records out of segments with dead ones:
+// Steps of a merge (MergeJob), which copies the live records out of its victims, the input
+// segments:
 //  copy  Each victim is read in order and verified. A record is copied when the index points to it.
 //        A tombstone is copied if a segment outside the merge may have a superseded record of its
 //        key (bitcask issue 82), and there is no newer record of the key.
 //  sync  The outputs are synced, and so is the log.
 //  list  The manifest replaces the victims by the outputs, all at once.
-//  move  Each key's words are moved by compare-and-swap: a key that was written or deleted since it
-//        was copied keeps its newer words (merge-output.ts).
+//  move  Each index entry is updated by compare-and-swap: a key that was written or deleted since
+//        it was copied keeps its newer entry (merge-output.ts).
 //  drop  The victims are removed as soon as no snapshot reads them.
 //
-// A crash before `list` leaves unlisted outputs, and a later one unlisted victims. The next open
-// removes them.
+// A crash before `list` leaves unlisted outputs, and a crash after it leaves unlisted victims. The
+// next open removes them. In an index entry, `a` is the slot of the record's segment (0 for a
+// deleted key), and `b` its offset.
 //
 // Invariants:
 //  I1. During a step no write can be rolled back, so a dead record stays dead.
@@ -24,7 +26,7 @@
 import assert from "node:assert";
 import type { EngineEvent } from "../engine.ts";
 import { corruption, EngineError, ioError } from "../errors.ts";
-import { LOG_HEADER_BYTES, LogWindow, recordLength } from "../storage/log-file.ts";
+import { LOG_HEADER_BYTES, LogWindow, readRecordLength } from "../storage/log-file.ts";
 import {
   keyLengthAt,
   kindAt,
@@ -32,25 +34,28 @@ import {
   RecordKind,
   sequenceAt,
 } from "../storage/record.ts";
-import { type MergedStore, MergeOutput, MergeSync } from "./merge-output.ts";
+import { type MergeContext, MergeOutput, MergeSync } from "./merge-output.ts";
 import {
-  allowedDeadBytes,
   chooseVictims,
+  computeAllowedDeadBytes,
+  computeMergeRate,
+  computeSegmentLimitBytes,
+  findOldestDeadSequence,
   isMergeDue,
-  mergeRate,
-  oldestDeadSequence,
-  segmentLimitBytes,
 } from "./merge-policy.ts";
 import type { Segment } from "./segments.ts";
 
-/** Writers run a merge step each time that they have written this many bytes. */
-export const PAYMENT_BYTES = 16 * 1024;
-/** The limit of a step: about half a millisecond of copying. */
+/** A merge step runs each time this many bytes have been written. */
+export const MERGE_INTERVAL_BYTES = 16 * 1024;
+/** The maximum work of one step: about half a millisecond of copying. */
 const STEP_BYTES_MAX = 256 * 1024;
-/** This part of the limit of dead bytes, and a quarter of a segment, is kept as a reserve. */
-const RESERVE_BYTES = 2 * PAYMENT_BYTES;
-/** A merge that reclaimed less than this share of the bytes read was not worthwhile. */
-const GAIN_SHARE_MIN = 1 / 10;
+/** These bytes, plus a quarter of a segment, are held in reserve below the limit of dead bytes. */
+const RESERVE_BYTES = 2 * MERGE_INTERVAL_BYTES;
+/**
+ * A merge that reclaimed less than this fraction of the bytes read was not worthwhile, and delays
+ * the next merge.
+ */
+const GAIN_FRACTION_MIN = 1 / 10;
 
 export interface HashLogSettings {
   /** A new segment is started before one exceeds this size. */
@@ -62,31 +67,31 @@ export interface HashLogSettings {
 }
 
 export class Merger {
-  readonly #store: MergedStore;
+  readonly #store: MergeContext;
   readonly #settings: HashLogSettings;
   /** Returns the current size of the store on disk. */
   readonly #storeBytes: () => number;
   #job: MergeJob | undefined;
-  #jobEvent = 0;
-  #stallEvent = 0;
-  #lastEvent = 0;
+  #jobEventId = 0;
+  #stallEventId = 0;
+  #lastEventId = 0;
   /** The number of bytes to be written before the next merge may begin. */
-  #restBytes = 0;
+  #cooldownBytes = 0;
   /** The last failure, for `stats`. */
   failure: EngineError | undefined;
   merges = 0;
   stalls = 0;
   stallNs = 0;
 
-  constructor(store: MergedStore, settings: HashLogSettings, storeBytes: () => number) {
+  constructor(store: MergeContext, settings: HashLogSettings, storeBytes: () => number) {
     this.#store = store;
     this.#settings = settings;
     this.#storeBytes = storeBytes;
   }
 
-  /** Returns a number for the next event. */
-  nextEvent(): number {
-    return ++this.#lastEvent;
+  /** Returns the id for the next event. */
+  nextEventId(): number {
+    return ++this.#lastEventId;
   }
 
   /** The size on disk of merge outputs and victims that are not part of the store. */
@@ -107,18 +112,18 @@ export class Merger {
     return this.#job?.running;
   }
 
-  /** Does the share of merging due for PAYMENT_BYTES of writes. */
-  pay(): void {
+  /** Does the merge work that is due for MERGE_INTERVAL_BYTES of writes. */
+  runStep(): void {
     const { table, writer, options } = this.#store;
     if (writer.failure !== undefined || !this.#settings.autoMerge) return;
     const liveBytes = table.liveBytes;
     const { segmentSizeBytes, spacePercentMax } = this.#settings;
-    const limitBytes = segmentLimitBytes(liveBytes, segmentSizeBytes);
-    const allowedBytes = allowedDeadBytes(liveBytes, limitBytes, spacePercentMax);
+    const limitBytes = computeSegmentLimitBytes(liveBytes, segmentSizeBytes);
+    const allowedBytes = computeAllowedDeadBytes(liveBytes, limitBytes, spacePercentMax);
     const deadBytes = this.#storeBytes() + this.extraBytes - liveBytes;
-    this.#restBytes = Math.max(0, this.#restBytes - PAYMENT_BYTES);
+    this.#cooldownBytes = Math.max(0, this.#cooldownBytes - MERGE_INTERVAL_BYTES);
     if (this.#job === undefined) {
-      if (this.#restBytes > 0 || !isMergeDue(deadBytes, allowedBytes)) return;
+      if (this.#cooldownBytes > 0 || !isMergeDue(deadBytes, allowedBytes)) return;
       this.#begin(limitBytes, allowedBytes);
       if (this.#job === undefined) return;
     }
@@ -126,8 +131,8 @@ export class Merger {
     const slackBytes = allowedBytes - deadBytes - growthBytes - limitBytes / 4 - RESERVE_BYTES;
     const isStalled = slackBytes <= 0;
     const startNs = isStalled ? options.clock.now() : 0;
-    this.#noteStall(isStalled);
-    const budgetBytes = mergeRate(workBytes, slackBytes) * PAYMENT_BYTES;
+    this.#updateStall(isStalled);
+    const budgetBytes = computeMergeRate(workBytes, slackBytes) * MERGE_INTERVAL_BYTES;
     this.#step(Math.min(STEP_BYTES_MAX, budgetBytes), !isStalled);
     if (isStalled) this.stallNs += options.clock.now() - startNs;
   }
@@ -141,7 +146,10 @@ export class Merger {
     }
   }
 
-  /** Before a close, abandons a merge that is not in the manifest, and completes any other. */
+  /**
+   * Before a close, abandons the current merge if its outputs are not in the manifest yet, and
+   * otherwise completes it.
+   */
   stop(): void {
     if (this.#job !== undefined && !this.#job.isListed) {
       this.#job.abandon(undefined);
@@ -155,14 +163,14 @@ export class Merger {
     const sealed = table.listed.filter((segment) => segment !== active());
     const victims = chooseVictims(sealed, active(), limitBytes, allowedBytes / 2);
     if (victims.length === 0) {
-      this.#restBytes = limitBytes / 4;
+      this.#cooldownBytes = limitBytes / 4;
       return;
     }
     this.#job = new MergeJob(this.#store, victims, limitBytes);
-    this.#jobEvent = this.nextEvent();
+    this.#jobEventId = this.nextEventId();
     const bytes = victims.reduce((sum, victim) => sum + victim.sizeBytes, 0);
     const detail = `${victims.length} of ${table.listed.length} segments, ${bytes} bytes`;
-    this.#tell({ kind: "merge", phase: "begin", id: this.#jobEvent, detail });
+    this.#emit({ kind: "merge", phase: "begin", id: this.#jobEventId, detail });
   }
 
   #step(budgetBytes: number, mayWait: boolean): void {
@@ -171,9 +179,9 @@ export class Merger {
       job.step(budgetBytes, mayWait && this.#store.options.background === "worker");
     } catch (error) {
       this.failure = ioError(error, "cannot merge segments");
-      this.#restBytes = this.#settings.segmentSizeBytes;
-      // Index entries that were not moved yet still lead to intact files, so the next step
-      // continues.
+      this.#cooldownBytes = this.#settings.segmentSizeBytes;
+      // Index entries that were not moved yet still point to intact files, so the next step can
+      // resume the merge.
       if (job.isListed) return;
       job.abandon(this.failure);
       this.#end();
@@ -182,7 +190,7 @@ export class Merger {
     if (job.isDone) {
       this.merges++;
       const gainBytes = job.bytesRead - job.bytesWritten;
-      if (gainBytes < job.bytesRead * GAIN_SHARE_MIN) this.#restBytes = job.bytesRead / 2;
+      if (gainBytes < job.bytesRead * GAIN_FRACTION_MIN) this.#cooldownBytes = job.bytesRead / 2;
       this.#end();
     }
   }
@@ -190,29 +198,31 @@ export class Merger {
   #end(): void {
     const bytes = this.#job!.bytesRead + this.#job!.bytesWritten;
     this.#job = undefined;
-    this.#noteStall(false);
-    this.#tell({ kind: "merge", phase: "end", id: this.#jobEvent, bytes });
+    this.#updateStall(false);
+    this.#emit({ kind: "merge", phase: "end", id: this.#jobEventId, bytes });
   }
 
-  #noteStall(isStalled: boolean): void {
-    if (isStalled === this.#stallEvent > 0) return;
+  #updateStall(isStalled: boolean): void {
+    if (isStalled === this.#stallEventId > 0) return;
     if (isStalled) {
       this.stalls++;
-      this.#stallEvent = this.nextEvent();
-      this.#tell({ kind: "stall", phase: "begin", id: this.#stallEvent });
+      this.#stallEventId = this.nextEventId();
+      this.#emit({ kind: "stall", phase: "begin", id: this.#stallEventId });
     } else {
-      this.#tell({ kind: "stall", phase: "end", id: this.#stallEvent });
-      this.#stallEvent = 0;
+      this.#emit({ kind: "stall", phase: "end", id: this.#stallEventId });
+      this.#stallEventId = 0;
     }
   }
 
-  #tell(event: EngineEvent): void {
+  #emit(event: EngineEvent): void {
     this.#store.options.onEvent(event);
   }
 }
 
 const WINDOW_BYTES = 256 * 1024;
-/** The cost of a move, and of a sync or a change of the manifest, in bytes of copying. */
+/**
+ * The cost of one index update, and of a sync or a manifest change, expressed in bytes of copying.
+ */
 const MOVE_COST_BYTES = 64;
 const SYNC_COST_BYTES = 64 * 1024;
 
@@ -220,25 +230,25 @@ type Phase = "copy" | "sync" | "list" | "move" | "drop" | "done";
 
 export class MergeJob {
   readonly victims: readonly Segment[];
-  readonly #store: MergedStore;
+  readonly #store: MergeContext;
   readonly #outputLimitBytes: number;
   readonly #outputs: MergeOutput[] = [];
   readonly #inputBytes: number;
   #phase: Phase = "copy";
   /**
    * The position of the copy phase: the current victim and the offset in it. Tombstones with a
-   * higher sequence than `#oldestDead` are kept.
+   * higher sequence number than `#oldestDead` are kept.
    */
-  #victimAt = 0;
+  #victimIndex = 0;
   #offset = LOG_HEADER_BYTES;
   #window: LogWindow | undefined;
   #oldestDead = 0;
   #bytesRead = 0;
   #sync: MergeSync | undefined;
-  #moving = 0;
-  #forgetting: Promise<void> | undefined;
+  #movingOutputIndex = 0;
+  #pendingRelease: Promise<void> | undefined;
 
-  constructor(store: MergedStore, victims: readonly Segment[], outputLimitBytes: number) {
+  constructor(store: MergeContext, victims: readonly Segment[], outputLimitBytes: number) {
     this.#store = store;
     this.victims = victims;
     this.#outputLimitBytes = outputLimitBytes;
@@ -277,8 +287,9 @@ export class MergeJob {
   get growthBytes(): number {
     if (this.#phase !== "copy") return 0;
     let bytes = 0;
-    for (let i = this.#victimAt; i < this.victims.length; i++) bytes += this.victims[i]!.liveBytes;
-    const current = this.victims[this.#victimAt];
+    for (let i = this.#victimIndex; i < this.victims.length; i++)
+      bytes += this.victims[i]!.liveBytes;
+    const current = this.victims[this.#victimIndex];
     if (current !== undefined) bytes -= (current.liveBytes * this.#offset) / current.sizeBytes;
     return bytes;
   }
@@ -293,17 +304,18 @@ export class MergeJob {
 
   /** Background work of this job; never rejects. */
   get running(): Promise<void> | undefined {
-    return this.#phase === "sync" ? this.#sync?.running : this.#forgetting;
+    return this.#phase === "sync" ? this.#sync?.running : this.#pendingRelease;
   }
 
   /**
-   * Does about `budgetBytes` of work, or less when it waits for the disk. With `mayWait` false it
-   * syncs synchronously. Throws EngineError when a file fails; then call `abandon`.
+   * Does about `budgetBytes` of work, or less if it has to wait for the disk. If `mayWait` is
+   * false, syncs block instead of running in the background. Throws EngineError if a file operation
+   * fails; the caller must then call `abandon`.
    */
   step(budgetBytes: number, mayWait: boolean): void {
     const { versions, writer } = this.#store;
     if (versions.hasUndo) writer.writeAll();
-    assert(!versions.hasUndo, "I1: nothing is left to undo");
+    assert(!versions.hasUndo, "I1: a merge step began while a write could be rolled back");
     for (let left = budgetBytes; left > 0 && !this.isDone; ) {
       const before = this.#phase;
       left -= this.#advance(left, mayWait);
@@ -311,7 +323,7 @@ export class MergeJob {
     }
   }
 
-  /** Continues the current phase, perhaps to its end. Returns the work done, in bytes. */
+  /** Continues the current phase, and possibly completes it. Returns the work done, in bytes. */
   #advance(budgetBytes: number, mayWait: boolean): number {
     switch (this.#phase) {
       case "copy":
@@ -333,22 +345,22 @@ export class MergeJob {
   abandon(error: unknown): void {
     this.#phase = "done";
     // If the content of the manifest is unknown, files that it may list are kept.
-    const isUnknown = error instanceof EngineError && error.code === "ENGINE_READ_ONLY";
-    if (!isUnknown) for (const output of this.#outputs) output.discard();
+    const isManifestUnknown = error instanceof EngineError && error.code === "ENGINE_READ_ONLY";
+    if (!isManifestUnknown) for (const output of this.#outputs) output.discard();
   }
 
   #copy(budgetBytes: number): number {
     const from = this.#bytesRead;
     const until = from + budgetBytes;
     while (this.#bytesRead < until) {
-      const victim = this.victims[this.#victimAt];
+      const victim = this.victims[this.#victimIndex];
       if (victim === undefined) {
         for (const output of this.#outputs) output.finish(this.#store.sequence());
         this.#sync = new MergeSync(this.#store, this.#outputs, this.victims);
         this.#phase = "sync";
         break;
       }
-      // A segment without live records and tombstones need not be read.
+      // A segment with neither live records nor tombstones need not be read.
       const isWorthReading = victim.liveBytes > 0 || victim.tombstoneBytes > 0;
       if (isWorthReading || this.#window !== undefined) this.#copyFrom(victim, until);
       else {
@@ -357,7 +369,7 @@ export class MergeJob {
       }
       if (this.#offset < victim.sizeBytes) break;
       this.#store.count(victim.sizeBytes, 0);
-      this.#victimAt++;
+      this.#victimIndex++;
       this.#offset = LOG_HEADER_BYTES;
       this.#window = undefined;
     }
@@ -368,7 +380,7 @@ export class MergeJob {
     const { versions, table } = this.#store;
     if (this.#window === undefined) {
       this.#window = new LogWindow(victim.file, WINDOW_BYTES);
-      this.#oldestDead = oldestDeadSequence(
+      this.#oldestDead = findOldestDeadSequence(
         table.listed.filter((segment) => !this.victims.includes(segment)),
       );
     }
@@ -377,10 +389,10 @@ export class MergeJob {
     const { entries } = index;
     while (this.#offset < victim.sizeBytes && this.#bytesRead < until) {
       const offset = this.#offset;
-      const length = recordLength(window, victim.id, offset);
+      const length = readRecordLength(window, victim.id, offset);
       if (length === 0) {
         victim.damaged = true;
-        throw corruption(victim.file.path, offset, "a record does not verify");
+        throw corruption(victim.file.path, offset, "a record failed verification");
       }
       const at = window.locate(offset, length);
       const { buffer } = window;
@@ -389,20 +401,20 @@ export class MergeJob {
       if (kind === RecordKind.put) {
         const id = index.findRange(buffer.bytes, at + RECORD_HEADER_BYTES, keyLength);
         if (id !== 0 && entries.a(id) === victim.slot && entries.b(id) === offset) {
-          const output = this.#output();
-          output.noteMove(id, victim.slot, offset, output.append(buffer, at, length));
+          const output = this.#getOrCreateOutput();
+          output.recordMove(id, victim.slot, offset, output.append(buffer, at, length));
         }
       } else if (kind === RecordKind.delete && this.#oldestDead < sequenceAt(buffer, at)) {
         const id = index.findRange(buffer.bytes, at + RECORD_HEADER_BYTES, keyLength);
         const isSuperseded = id !== 0 && entries.a(id) !== 0;
-        if (!isSuperseded) this.#output().append(buffer, at, length);
+        if (!isSuperseded) this.#getOrCreateOutput().append(buffer, at, length);
       }
       this.#offset += length;
       this.#bytesRead += length;
     }
   }
 
-  #output(): MergeOutput {
+  #getOrCreateOutput(): MergeOutput {
     const last = this.#outputs.at(-1);
     if (last !== undefined && last.endOffset < this.#outputLimitBytes) return last;
     last?.finish(this.#store.sequence());
@@ -413,7 +425,7 @@ export class MergeJob {
 
   #awaitSync(mayWait: boolean): number {
     const sync = this.#sync;
-    assert(sync !== undefined, "the sync was made when the copying ended");
+    assert(sync !== undefined, "the copy phase ended without creating a MergeSync");
     if (!mayWait && !sync.isDone) sync.runNow();
     else if (sync.running === undefined && !sync.isDone) sync.start();
     if (!sync.isDone) return 0;
@@ -423,38 +435,39 @@ export class MergeJob {
   }
 
   #list(): number {
-    const { changeManifest, dropped, table } = this.#store;
+    const { changeManifest, onDropped, table } = this.#store;
     const outputs = this.#outputs.map((output) => output.segment);
     changeManifest(() => table.replace(this.victims, outputs));
-    dropped(this.victims);
-    for (const output of this.#outputs) output.listed();
+    onDropped(this.victims);
+    for (const output of this.#outputs) output.markListed();
     this.#store.count(0, this.bytesWritten);
     this.#phase = "move";
     return SYNC_COST_BYTES;
   }
 
   #move(count: number): number {
-    const output = this.#outputs[this.#moving];
+    const output = this.#outputs[this.#movingOutputIndex];
     if (output === undefined) {
       this.#phase = "drop";
       return 0;
     }
     const before = output.movesLeft;
-    output.move(this.#store.versions, count);
-    if (output.movesLeft === 0) this.#moving++;
+    output.applyMoves(this.#store.versions, count);
+    if (output.movesLeft === 0) this.#movingOutputIndex++;
     return (before - output.movesLeft) * MOVE_COST_BYTES;
   }
 
   #drop(): number {
-    if (this.#forgetting !== undefined) return 0;
+    if (this.#pendingRelease !== undefined) return 0;
     const { writer } = this.#store;
+    // The log writer must stop tracking the victims' files before they can be closed.
     const waits = this.victims.map(({ file }) => writer.forget(file));
     if (waits.every((wait) => wait === undefined)) this.#retire();
-    else this.#forgetting = Promise.all(waits).then(() => this.#retire());
+    else this.#pendingRelease = Promise.all(waits).then(() => this.#retire());
     return 0;
   }
 
-  /** Retires the victims, which only snapshots still read (I2). */
+  /** Retires the victims, which only snapshots can still read (I2). */
   #retire(): void {
     const { table, versions } = this.#store;
     for (const victim of this.victims) table.retire(victim);

@@ -1,6 +1,7 @@
 // Reads records by the index entries of their keys, from the cached tail of the log or else from
 // their segment. Records from files are verified: checksum, position and key. A `get` reads one
-// record; scans and compactions read runs of them.
+// record; scans and compactions read runs of adjacent records. A segment's slot is the number by
+// which index entries refer to it.
 
 import assert from "node:assert";
 import type { ScanChunk } from "../engine.ts";
@@ -9,8 +10,8 @@ import type { EntryArena } from "../storage/entry-arena.ts";
 import type { BatchReader } from "../storage/index-cursor.ts";
 import type { LogWriter } from "../storage/log-writer.ts";
 import {
+  createRecordBuffer,
   keyLengthAt,
-  newRecordBuffer,
   RECORD_HEADER_BYTES,
   ReadPool,
   type RecordBuffer,
@@ -40,8 +41,11 @@ export class RecordReader {
     this.#versions = versions;
   }
 
-  /** The value of `id` in the record at `offset` of the slot's segment, owned by the caller. */
-  value(id: number, slot: number, offset: number, valueLength: number): Uint8Array {
+  /**
+   * Reads the value of key `id` from the record at `offset` in the slot's segment. The caller owns
+   * the result.
+   */
+  readValue(id: number, slot: number, offset: number, valueLength: number): Uint8Array {
     const keyLength = this.#versions.index.entries.keyLength(id);
     const { tailStart, tail, fileId } = this.#writer;
     const segment = this.#table.at(slot);
@@ -64,7 +68,10 @@ export class RecordReader {
     return new Uint8Array(buffer.memory, start, valueLength);
   }
 
-  /** Reads chunks of a scan. `onRead` gets the size of the keys and values of each chunk. */
+  /**
+   * Creates a reader for the chunks of a scan. `onRead` receives the size of the keys and values of
+   * each chunk.
+   */
   newBatchReader(onRead: (bytes: number) => void): BatchReader {
     return new RunChunk(this.newRunReader(), (bytes, bytesFromFiles) => {
       this.scanBytesRead += bytesFromFiles;
@@ -92,14 +99,14 @@ export class RecordReader {
       throw ioError(cause, `cannot read ${file.path}`, file.path);
     }
     this.bytesRead += length;
-    if (count < length) throw corruption(file.path, offset, "the record is cut short");
+    if (count < length) throw corruption(file.path, offset, "the record is truncated");
     if (!verifyRecord(buffer, at, length, fileId, offset)) {
-      throw corruption(file.path, offset, "the record does not verify");
+      throw corruption(file.path, offset, "the record failed verification");
     }
     const { entries } = this.#versions.index;
     const keyLength = keyLengthAt(buffer, at);
     if (!entries.keyEquals(id, buffer.bytes, at + RECORD_HEADER_BYTES, keyLength)) {
-      throw corruption(file.path, offset, "the record is of another key");
+      throw corruption(file.path, offset, "the record belongs to a different key");
     }
   }
 }
@@ -118,11 +125,11 @@ export class RunReader {
   readonly #writer: LogWriter;
   readonly #tails: TailCache;
   readonly #entries: () => EntryArena;
-  /** Small at first, since a seek reads one record. */
-  buffer = newRecordBuffer(512);
+  /** The read buffer. It starts small, since a seek reads only one record. */
+  buffer = createRecordBuffer(512);
   /** The offsets in `buffer` of the records of the last `read`. */
-  ats = new Uint32Array(8);
-  #used = 0;
+  recordOffsets = new Uint32Array(8);
+  #usedBytes = 0;
   bytesRead = 0;
 
   constructor(table: SegmentTable, writer: LogWriter, tails: TailCache, entries: () => EntryArena) {
@@ -133,12 +140,12 @@ export class RunReader {
   }
 
   /**
-   * Reads `count` records. `picks` has four words for each: its id and its index entry. Throws
-   * ENGINE_CORRUPTION for a damaged record.
+   * Reads `count` records. `picks` has four 32-bit words per record: key id, segment slot, offset
+   * and value length. Throws ENGINE_CORRUPTION for a damaged record.
    */
   read(picks: Uint32Array, count: number): void {
-    if (this.ats.length < count) this.ats = new Uint32Array(count);
-    this.#used = 0;
+    if (this.recordOffsets.length < count) this.recordOffsets = new Uint32Array(count);
+    this.#usedBytes = 0;
     const entries = this.#entries();
     for (let i = 0; i < count; ) {
       const slot = picks[i * 4 + 1]!;
@@ -172,38 +179,38 @@ export class RunReader {
     const base = this.#reserve(end - start);
     const { buffer } = this;
     const writer = this.#writer;
-    // Cached bytes need no verification. A run may begin before the open buffer.
-    const isOpen = segment.id === writer.fileId;
-    let tailStart = isOpen ? Math.max(start, Math.min(end, writer.tailStart)) : end;
+    // Cached bytes need no verification. A run may begin before the log's current write buffer.
+    const isActive = segment.id === writer.fileId;
+    let tailStart = isActive ? Math.max(start, Math.min(end, writer.tailStart)) : end;
     if (tailStart > start && this.#tails.find(segment.id, start, tailStart)) {
       const { at, buffer: tail } = this.#tails;
       buffer.bytes.set(tail.bytes.subarray(at, at + tailStart - start), base);
       const written = tailStart;
       tailStart = start;
-      this.#copyOpen(base + written - start, written, end);
+      this.#copyFromWriteBuffer(base + written - start, written, end);
     } else {
       if (tailStart > start) this.#readFile(segment, base, start, tailStart);
-      this.#copyOpen(base + tailStart - start, tailStart, end);
+      this.#copyFromWriteBuffer(base + tailStart - start, tailStart, end);
     }
     for (let i = from; i < to; i++) {
       const id = picks[i * 4]!;
       const offset = picks[i * 4 + 2]!;
       const at = base + offset - start;
-      this.ats[i] = at;
+      this.recordOffsets[i] = at;
       if (offset >= tailStart) continue;
       const length = recordBytes(entries.keyLength(id), picks[i * 4 + 3]!);
       if (!verifyRecord(buffer, at, length, segment.id, offset)) {
-        throw corruption(segment.file.path, offset, "the record does not verify");
+        throw corruption(segment.file.path, offset, "the record failed verification");
       }
       const keyLength = keyLengthAt(buffer, at);
       if (!entries.keyEquals(id, buffer.bytes, at + RECORD_HEADER_BYTES, keyLength)) {
-        throw corruption(segment.file.path, offset, "the record is of another key");
+        throw corruption(segment.file.path, offset, "the record belongs to a different key");
       }
     }
   }
 
-  /** Copies bytes from the log's open buffer, if there are any in the range. */
-  #copyOpen(to: number, start: number, end: number): void {
+  /** Copies the range from the log's current write buffer, unless the range is empty. */
+  #copyFromWriteBuffer(to: number, start: number, end: number): void {
     if (start >= end) return;
     const { tail, tailStart } = this.#writer;
     this.buffer.bytes.set(tail.bytes.subarray(start - tailStart, end - tailStart), to);
@@ -217,18 +224,21 @@ export class RunReader {
       throw ioError(cause, `cannot read ${file.path}`, file.path);
     }
     this.bytesRead += count;
-    if (count < end - start) throw corruption(file.path, start + count, "the file is cut short");
+    if (count < end - start) throw corruption(file.path, start + count, "the file is truncated");
   }
 
-  /** Reserves this many bytes at a multiple of 4. Earlier data keeps its position. */
+  /**
+   * Reserves `length` bytes of the buffer at a multiple of 4, and returns their offset. Earlier
+   * data keeps its position.
+   */
   #reserve(length: number): number {
-    const at = this.#used;
+    const at = this.#usedBytes;
     if (at + length > this.buffer.bytes.length) {
-      const larger = newRecordBuffer(Math.max(at + length, this.buffer.bytes.length * 2));
+      const larger = createRecordBuffer(Math.max(at + length, this.buffer.bytes.length * 2));
       larger.bytes.set(this.buffer.bytes.subarray(0, at));
       this.buffer = larger;
     }
-    this.#used = at + length;
+    this.#usedBytes = at + length;
     return at;
   }
 }
@@ -237,7 +247,7 @@ export class RunReader {
 
 class RunChunk implements ScanChunk, BatchReader {
   readonly #reader: RunReader;
-  /** Gets the size of the keys and values of each batch. */
+  /** Receives the size of the keys and values of each batch. */
   readonly #onRead: (bytes: number, bytesFromFiles: number) => void;
   count = 0;
 
@@ -254,7 +264,7 @@ class RunChunk implements ScanChunk, BatchReader {
     this.count = count;
     let bytes = 0;
     for (let i = 0; i < count; i++) {
-      const at = reader.ats[i]!;
+      const at = reader.recordOffsets[i]!;
       bytes += keyLengthAt(reader.buffer, at) + valueLengthAt(reader.buffer, at);
     }
     this.#onRead(bytes, reader.bytesRead - before);
@@ -262,16 +272,16 @@ class RunChunk implements ScanChunk, BatchReader {
   }
 
   key(i: number): Uint8Array {
-    assert(i >= 0 && i < this.count, "record of a chunk out of range");
-    const { buffer, ats } = this.#reader;
-    const start = ats[i]! + RECORD_HEADER_BYTES;
-    return new Uint8Array(buffer.memory, start, keyLengthAt(buffer, ats[i]!));
+    assert(i >= 0 && i < this.count, "record index is out of range for the chunk");
+    const { buffer, recordOffsets } = this.#reader;
+    const start = recordOffsets[i]! + RECORD_HEADER_BYTES;
+    return new Uint8Array(buffer.memory, start, keyLengthAt(buffer, recordOffsets[i]!));
   }
 
   value(i: number): Uint8Array {
-    assert(i >= 0 && i < this.count, "record of a chunk out of range");
-    const { buffer, ats } = this.#reader;
-    const start = ats[i]! + RECORD_HEADER_BYTES + keyLengthAt(buffer, ats[i]!);
-    return new Uint8Array(buffer.memory, start, valueLengthAt(buffer, ats[i]!));
+    assert(i >= 0 && i < this.count, "record index is out of range for the chunk");
+    const { buffer, recordOffsets } = this.#reader;
+    const start = recordOffsets[i]! + RECORD_HEADER_BYTES + keyLengthAt(buffer, recordOffsets[i]!);
+    return new Uint8Array(buffer.memory, start, valueLengthAt(buffer, recordOffsets[i]!));
   }
 }

@@ -1,12 +1,14 @@
-// Opens the segments of a store and builds the index.
+// Opens the segments of a store and builds the index. An index entry has three words: `a` is the
+// slot (number) of the record's segment, or 0 for a deleted key; `b` is the record's offset; `c` is
+// the length of its value.
 //
 // Steps:
 //  1. The manifest lists the segments. A missing one is an error.
-//  2. An intact hint provides the keys and positions of its segment. Segments without one, and
+//  2. An intact hint file provides the keys and positions of its segment. Segments without one, and
 //     parts that it does not cover, are scanned and verified record by record.
-//  3. After a clean close, live.hint has the newest record of each key. Otherwise the record with
-//     the highest sequence wins, whatever its file.
-//  4. Only after every file was found intact, the torn tail of the active segment is cut off, and
+//  3. After a clean close, live.hint marks the newest record of each key. Otherwise the record with
+//     the highest sequence number wins, regardless of its file.
+//  4. Once every file has been found intact, the torn tail of the active segment is truncated, and
 //     live.hint and unlisted files are removed. Before that nothing is changed.
 
 import path from "node:path";
@@ -15,12 +17,18 @@ import { corruption } from "../errors.ts";
 import { openCached } from "../storage/file-cache.ts";
 import { SequenceTable } from "../storage/id-table.ts";
 import type { KeyIndex } from "../storage/key-index.ts";
-import { bootOf, cutLog, LOG_HEADER_BYTES, readLogHeader, scanLog } from "../storage/log-file.ts";
+import {
+  getBootId,
+  LOG_HEADER_BYTES,
+  readLogHeader,
+  scanLog,
+  truncateLog,
+} from "../storage/log-file.ts";
 import {
   checkListed,
-  listedFiles,
   MANIFEST_NAME,
   type ManifestEntry,
+  readListedFiles,
   removeOrphans,
 } from "../storage/manifest.ts";
 import {
@@ -32,9 +40,9 @@ import {
   sequenceAt,
   valueLengthAt,
 } from "../storage/record.ts";
-import { fingerprintOf, readHint } from "./hint.ts";
+import { computeSegmentFingerprint, readHint } from "./hint.ts";
 import { LIVE_NAME, type LiveRecords, readLiveFile } from "./live-file.ts";
-import { emptySegment, type Segment, segmentId } from "./segments.ts";
+import { createEmptySegment, parseSegmentId, type Segment } from "./segments.ts";
 
 export interface RecoveredSegments {
   /** Segments in the order of the manifest; the last one is active. */
@@ -43,7 +51,8 @@ export interface RecoveredSegments {
   readonly sequence: number;
   /** The number of live keys. */
   readonly keys: number;
-  readonly facts: Record<string, number | string | boolean>;
+  /** Reported as `stats().recovery`. */
+  readonly info: Record<string, number | string | boolean>;
 }
 
 /** The state shared by the steps. */
@@ -62,7 +71,7 @@ class Recovery {
     this.index = index;
     this.live = live;
     this.sequence = live?.sequence ?? 0;
-    if (live !== undefined) index.reserve(live.keys);
+    if (live !== undefined) index.startLoad(live.keys);
   }
 
   /** Step 3 for one record, whose key is `bytes[start..start + keyLength)`. */
@@ -92,7 +101,7 @@ class Recovery {
       return;
     }
     const id = index.insertRange(bytes, start, keyLength);
-    if (!this.sequences.isNewest(id, sequence)) {
+    if (!this.sequences.recordIfNewest(id, sequence)) {
       if (kind === RecordKind.put) segment.deadPutBytes += length;
       return;
     }
@@ -117,7 +126,7 @@ class Recovery {
 
 export function recoverSegments(options: EngineOptions, index: KeyIndex): RecoveredSegments {
   const { fileSystem, dir } = options;
-  const listed = listedFiles(options, (name) => segmentId(name) !== undefined);
+  const listed = readListedFiles(options, (name) => parseSegmentId(name) !== undefined);
   const live = readLiveFile(fileSystem, dir, listed);
   const recovery = new Recovery(index, live);
   try {
@@ -125,20 +134,21 @@ export function recoverSegments(options: EngineOptions, index: KeyIndex): Recove
     for (const [i, entry] of listed.entries()) {
       last = recoverSegment(options, recovery, entry, i + 1, i === listed.length - 1);
     }
-    if (live !== undefined) index.settle();
+    if (live !== undefined) index.finishLoad();
     if (live !== undefined && recovery.keys !== live.keys) {
-      const what = `it tells of ${live.keys} keys, but ${recovery.keys} were found; remove it`;
-      throw corruption(path.join(dir, LIVE_NAME), 16, what);
+      const problem =
+        `the file records ${live.keys} keys, but ` + `${recovery.keys} were found; remove it`;
+      throw corruption(path.join(dir, LIVE_NAME), 16, problem);
     }
     const segments = recovery.segments.slice(1);
     const tornBytes = last?.tornBytes ?? 0;
-    tidyUp(options, listed, segments);
+    finishRecovery(options, listed, segments);
     return {
       segments,
       lastDurability: last?.durability,
       sequence: recovery.sequence,
       keys: recovery.keys,
-      facts: {
+      info: {
         segments: segments.length,
         clean: live !== undefined,
         recordsFromHints: recovery.hintedRecords,
@@ -157,13 +167,13 @@ export function recoverSegments(options: EngineOptions, index: KeyIndex): Recove
  * They are synced here, because the manifest will list them, and a flush will report them as
  * durable.
  */
-function tidyUp(
+function finishRecovery(
   options: EngineOptions,
   listed: readonly ManifestEntry[],
   segments: readonly Segment[],
 ): void {
   const last = segments.at(-1);
-  if (last !== undefined) cutLog(last.file, last.sizeBytes);
+  if (last !== undefined) truncateLog(last.file, last.sizeBytes);
   for (const segment of segments) {
     if (segment.synced) continue;
     segment.file.syncSync();
@@ -173,7 +183,7 @@ function tidyUp(
   removeOrphans(options, (name) => {
     if (name === LIVE_NAME) return true;
     const log = name.replace(/\.hint$/, ".log");
-    return segmentId(log) !== undefined && !names.has(log);
+    return parseSegmentId(log) !== undefined && !names.has(log);
   });
 }
 
@@ -191,18 +201,24 @@ function recoverSegment(
 ): RecoveredSegment {
   const { fileSystem, dir } = options;
   const filePath = path.join(dir, entry.name);
-  const id = segmentId(entry.name);
+  const id = parseSegmentId(entry.name);
   if (id === undefined)
-    throw corruption(path.join(dir, MANIFEST_NAME), 0, `it lists ${entry.name}`);
+    throw corruption(
+      path.join(dir, MANIFEST_NAME),
+      0,
+      `the listed file ${entry.name} is not a segment`,
+    );
   checkListed(fileSystem, dir, entry);
   const file = openCached(fileSystem, filePath, "write");
-  const segment = emptySegment(id, slot, file);
+  const segment = createEmptySegment(id, slot, file);
   recovery.segments[slot] = segment;
   const durability = readLogHeader(file, id);
   const found = readHint(fileSystem, dir, id);
-  // A hint for another content only proves that the segment once had this many intact bytes.
-  const isOurs = found?.fingerprint === fingerprintOf(file, found?.coveredBytes ?? 0);
-  const hint = isOurs ? found : undefined;
+  // If the fingerprint does not match, the hint only proves that the segment once had this many
+  // intact bytes.
+  const isMatching =
+    found?.fingerprint === computeSegmentFingerprint(file, found?.coveredBytes ?? 0);
+  const hint = isMatching ? found : undefined;
   hint?.forEach((kind, bytes, start, keyLength, valueLength, offset, sequence) => {
     recovery.hintedRecords++;
     recovery.apply(segment, kind, bytes, start, keyLength, valueLength, offset, sequence);
@@ -211,8 +227,13 @@ function recoverSegment(
   const provenBytes = Math.max(found?.coveredBytes ?? 0, entry.sizeBytes ?? 0);
   const from = hint?.coveredBytes ?? LOG_HEADER_BYTES;
   const scan = {
-    ...{ file, fileId: id, from, durability, isLast, provenBytes },
-    bootId: bootOf(fileSystem),
+    file,
+    fileId: id,
+    from,
+    durability,
+    isLast,
+    provenBytes,
+    bootId: getBootId(fileSystem),
   };
   const { end, tornBytes } = scanLog(scan, (buffer, at, offset) => {
     const kind = kindAt(buffer, at);
@@ -226,9 +247,9 @@ function recoverSegment(
   });
   segment.sizeBytes = end;
   const { live } = recovery;
-  if (live !== undefined && live.fingerprint(id) !== fingerprintOf(file, end)) {
-    const what = `it was made for another ${entry.name}; remove it`;
-    throw corruption(path.join(dir, LIVE_NAME), 0, what);
+  if (live !== undefined && live.getFingerprint(id) !== computeSegmentFingerprint(file, end)) {
+    const problem = `the file was written for a different version of ${entry.name}; remove it`;
+    throw corruption(path.join(dir, LIVE_NAME), 0, problem);
   }
   if (hint !== undefined && hint.coveredBytes === end) {
     segment.hintBytes = hint.sizeBytes;

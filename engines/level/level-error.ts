@@ -1,9 +1,12 @@
-// Converts errors of an engine to those of Level: a stable code of the form `LEVEL_...`, with the
-// EngineError, which has file and offset, as `cause`.
+// Converts engine errors to Level errors. A Level error has a stable code of the form `LEVEL_...`,
+// and its `cause` is the EngineError, which has the file and offset.
 
 import { EngineError, type EngineErrorCode } from "../errors.ts";
 
-/** Codes of abstract-level where it has an equivalent one; the others are our own. */
+/**
+ * The codes of abstract-level where it has an equivalent; the remaining codes are specific to
+ * ringbench.
+ */
 const CODES: Readonly<Record<EngineErrorCode, string>> = {
   ENGINE_CORRUPTION: "LEVEL_CORRUPTION",
   ENGINE_LOCKED: "LEVEL_LOCKED",
@@ -36,29 +39,34 @@ export class LevelError extends Error {
  * Converts an EngineError to a LevelError with the original as cause. Other errors, such as failed
  * assertions, are returned unchanged.
  */
-export function levelError(error: unknown): unknown {
+export function toLevelError(error: unknown): unknown {
   if (!(error instanceof EngineError)) return error;
   return new LevelError(CODES[error.code], error.message, error);
 }
 
-/** Like `levelError`, for a write, whose limit may concern the key or the value. */
-export function writeError(error: unknown, keyIsTooLong: boolean): unknown {
+/**
+ * Like `toLevelError`, but for a write, where ENGINE_LIMIT may refer to the key or to the value.
+ */
+export function toLevelWriteError(error: unknown, keyIsTooLong: boolean): unknown {
   if (error instanceof EngineError && error.code === "ENGINE_LIMIT" && !keyIsTooLong) {
     return new LevelError("LEVEL_INVALID_VALUE", error.message, error);
   }
-  return levelError(error);
+  return toLevelError(error);
 }
 
-/** Like `levelError`, for opening an iterator or a snapshot, whose limit is their number. */
-export function openingError(error: unknown): unknown {
+/**
+ * Like `toLevelError`, but for opening an iterator or a snapshot, where ENGINE_LIMIT means that too
+ * many are open.
+ */
+export function toLevelOpenError(error: unknown): unknown {
   if (error instanceof EngineError && error.code === "ENGINE_LIMIT") {
     return new LevelError("LEVEL_TOO_MANY_OPEN", error.message, error);
   }
-  return levelError(error);
+  return toLevelError(error);
 }
 
-/** The error of a read that was aborted by its signal. */
-export function abortError(): LevelError {
+/** Creates the error for a read that was aborted by its signal. */
+export function createLevelAbortError(): LevelError {
   const error = new LevelError("LEVEL_ABORTED", "the operation was aborted");
   error.name = "AbortError";
   return error;

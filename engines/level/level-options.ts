@@ -1,5 +1,5 @@
-// The options of a database: those of abstract-level and those of the engine; and the manifest of
-// the database.
+// The options of a Level database, which combine those of abstract-level and those of the engine,
+// and the database's manifest (its `supports` object).
 
 import type { AbstractDatabaseOptions } from "abstract-level";
 import { checkOptions } from "../check-options.ts";
@@ -11,25 +11,30 @@ import { nodeFileSystem } from "../storage/machine.ts";
 import type { LevelManifest } from "./abstract.ts";
 import { LevelError } from "./level-error.ts";
 
-/** The options of an engine that users choose; `dir` is the location. */
-export type EngineChoices = Partial<Omit<EngineOptions, "dir" | "errorIfMissing">>;
+/**
+ * The engine options that users can set. `dir` is omitted because the database's location provides
+ * it.
+ */
+export type UserEngineOptions = Partial<Omit<EngineOptions, "dir" | "errorIfMissing">>;
 
 /**
- * `engine` is a name, a path or a package as for `openEngine`, or the module of an engine. The
- * other options are those of abstract-level, and those of an engine with its defaults: `durability`
- * (`os`), `cacheBytes` (32 MiB), `settings`, `writeGrouping` (`one`), and others.
+ * `engine` is a name, a path or a package as for `openEngine`, or an engine module. The other
+ * options are those of abstract-level, and the engine options with their usual defaults:
+ * `durability` (`os`), `cacheBytes` (32 MiB), `settings`, `writeGrouping` (`one`), and others.
  */
-export interface RingbenchLevelOptions<K, V> extends AbstractDatabaseOptions<K, V>, EngineChoices {
+export interface RingbenchLevelOptions<K, V>
+  extends AbstractDatabaseOptions<K, V>,
+    UserEngineOptions {
   readonly engine: string | EngineModule;
 }
 
 /** The options that abstract-level passes to `_open`. */
-export interface OpenOptions extends EngineChoices {
+export interface OpenOptions extends UserEngineOptions {
   readonly createIfMissing: boolean;
   readonly errorIfExists: boolean;
 }
 
-const ENGINE_CHOICES: readonly (keyof EngineChoices)[] = [
+const ENGINE_OPTION_NAMES: readonly (keyof UserEngineOptions)[] = [
   "durability",
   "fileSystem",
   "cacheBytes",
@@ -42,24 +47,29 @@ const ENGINE_CHOICES: readonly (keyof EngineChoices)[] = [
 ];
 
 /** Selects the engine's options. */
-export function engineChoices(options: EngineChoices): EngineChoices {
-  const given = ENGINE_CHOICES.filter((key) => options[key] !== undefined);
+export function pickEngineOptions(options: UserEngineOptions): UserEngineOptions {
+  const given = ENGINE_OPTION_NAMES.filter((key) => options[key] !== undefined);
   return Object.fromEntries(given.map((key) => [key, options[key]]));
 }
 
 /** Selects the options that abstract-level accepts, passes to `_open`, and shows to hooks. */
-export function levelOptions<K, V>(
+export function pickLevelOptions<K, V>(
   options: RingbenchLevelOptions<K, V>,
 ): AbstractDatabaseOptions<K, V> {
-  const ours = new Set<string>(["engine", ...ENGINE_CHOICES]);
-  return Object.fromEntries(Object.entries(options).filter(([key]) => !ours.has(key)));
+  const engineKeys = new Set<string>(["engine", ...ENGINE_OPTION_NAMES]);
+  return Object.fromEntries(Object.entries(options).filter(([key]) => !engineKeys.has(key)));
 }
 
-/** Lock files and unfinished files, which are no data. */
-const NO_DATA = /^(?:LOCK|LOCK-journal|lost\+found|.*\.tmp)$/;
+/**
+ * Matches directory entries that do not count as data: lock files, lost+found and temporary files.
+ */
+const NON_DATA_FILE = /^(?:LOCK|LOCK-journal|lost\+found|.*\.tmp)$/;
 
-/** The abilities that an engine given by name must have, as it is not loaded yet. */
-const EXPECTED = [
+/**
+ * The capabilities that an engine given by name must have, because the manifest is created before
+ * the engine is loaded.
+ */
+const ASSUMED_CAPABILITIES = [
   "scan",
   "snapshot",
   "synchronous",
@@ -69,10 +79,10 @@ const EXPECTED = [
 ] as const;
 
 /**
- * The manifest of a database. An engine given by name is assumed to have the abilities of our own;
- * `openByName` checks this.
+ * Creates the manifest of a database. An engine given by name is assumed to have the capabilities
+ * of the built-in engines; `openByName` checks this.
  */
-export function manifestOf(supports: Capabilities | undefined): LevelManifest {
+export function createLevelManifest(supports: Capabilities | undefined): LevelManifest {
   const snapshots = supports?.snapshot ?? true;
   // abstract-level reads `getSync` without declaring it.
   const manifest: LevelManifest & { readonly getSync: boolean } = {
@@ -99,37 +109,38 @@ export async function openLevelEngine(
   checkOptions({ ...options, dir: location });
   const { createIfMissing, errorIfExists } = options;
   const name = typeof engine === "string" ? engine : engine.name;
-  if (errorIfExists && holdsData(location, options)) {
+  if (errorIfExists && hasData(location, options)) {
     throw new LevelError(
       "LEVEL_DATABASE_EXISTS",
       `${location} exists and is not empty, and errorIfExists is true`,
     );
   }
-  const given = { ...engineChoices(options), dir: location, errorIfMissing: !createIfMissing };
+  const given = { ...pickEngineOptions(options), dir: location, errorIfMissing: !createIfMissing };
   try {
     if (typeof engine === "string") return await openByName(engine, given);
     return await engine.open(completeOptions(given));
   } catch (error) {
     if (!(error instanceof EngineError) || error.code !== "ENGINE_NOT_FOUND") throw error;
-    const what = `${location} does not exist as a database of engine ${name}`;
-    const why = `${what}, and createIfMissing is false`;
-    throw new LevelError("LEVEL_DATABASE_NOT_FOUND", why, error);
+    const problem = `no ${name} database exists at ${location}`;
+    const message = `${problem}, and createIfMissing is false`;
+    throw new LevelError("LEVEL_DATABASE_NOT_FOUND", message, error);
   }
 }
 
 async function openByName(name: string, given: Parameters<typeof openEngine>[1]): Promise<Engine> {
   const engine = await openEngine(name, given);
-  const missing = EXPECTED.filter((capability) => !engine.supports[capability]);
+  const missing = ASSUMED_CAPABILITIES.filter((capability) => !engine.supports[capability]);
   if (missing.length === 0) return engine;
   await engine.close();
   throw new LevelError(
     "LEVEL_NOT_SUPPORTED",
-    `engine ${name} lacks ${missing.join(", ")}; give its module (loadEngine("${name}")) ` +
-      "instead of its name, so that `supports` of the database can say so",
+    `engine ${name} does not support ${missing.join(", ")}; pass its ` +
+      `module (loadEngine("${name}")) instead of its name, so that the ` +
+      "database's `supports` can reflect this",
   );
 }
 
-function holdsData(location: string, options: OpenOptions): boolean {
+function hasData(location: string, options: OpenOptions): boolean {
   const { fileSystem = nodeFileSystem } = options;
-  return fileSystem.listSync(location).some((name) => !NO_DATA.test(name));
+  return fileSystem.listSync(location).some((name) => !NON_DATA_FILE.test(name));
 }

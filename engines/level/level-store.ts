@@ -5,7 +5,7 @@
 //   1. encode     keys and values into reused buffers
 //   2. engine     put, delete or batch, acknowledged at the engine's durability
 //   3. sync       a flush, if requested and the durability is below `group`
-// Read path (`get`, `getNow`, `getMany`): encode the key, ask the engine, and return its answer
+// Read path (`get`, `getSync`, `getMany`): encode the key, call the engine, and return its result
 // without copying it, as the caller already owns it.
 //
 // Invariants:
@@ -16,15 +16,15 @@ import { AbstractChainedBatch } from "abstract-level";
 import { WriteBatch } from "../batch.ts";
 import type { Engine, MaybePromise, Snapshot } from "../engine.ts";
 import { type Owner, SnapshotBase, type Stored, type SyncOption } from "./abstract.ts";
-import { type RangeOptions, readRange } from "./iterators.ts";
-import { LevelError, levelError, writeError } from "./level-error.ts";
+import { copyReadRange, type RangeOptions } from "./iterators.ts";
+import { LevelError, toLevelError, toLevelWriteError } from "./level-error.ts";
 import { RangeReader } from "./range-reader.ts";
-import { type Format, present, TextEncoding } from "./text.ts";
+import { type Format, TextEncoding, toLevelFormat } from "./text.ts";
 
 /** The number of keys that `clear` deletes per batch. */
 const CLEAR_KEYS = 1000;
-/** A larger batch is not reused. */
-const KEPT_BATCH_BYTES_MAX = 1024 * 1024;
+/** A batch larger than this is not reused, so that its memory is freed. */
+const REUSED_BATCH_BYTES_MAX = 1024 * 1024;
 
 /** An operation of `batch` from abstract-level; deletions have no value. */
 export interface LevelOperation {
@@ -34,7 +34,7 @@ export interface LevelOperation {
 }
 
 export interface ClearRange extends RangeOptions {
-  /** -1 means all. Never 0. */
+  /** The maximum number of keys to delete; -1 means no limit. Never 0. */
   readonly limit: number;
   readonly snapshot?: unknown;
 }
@@ -43,33 +43,41 @@ export class LevelStore {
   readonly engine: Engine;
   readonly keys = new TextEncoding();
   readonly values = new TextEncoding();
-  readonly #underWay = new Set<Promise<unknown>>();
+  readonly #inFlight = new Set<Promise<unknown>>();
   /** Whether the engine acknowledges writes before they are durable. */
   readonly #syncNeedsFlush: boolean;
   #batch = new WriteBatch();
-  #hasLetGo = false;
+  #isEngineClosed = false;
 
   constructor(engine: Engine) {
     this.engine = engine;
     this.#syncNeedsFlush = engine.durability === "memory" || engine.durability === "os";
   }
 
-  /** The value in the given format, or undefined; `snapshot` is the user's option. */
+  /**
+   * Returns the value in the given format, or undefined. `snapshot` is the option as the user
+   * passed it.
+   */
   get(key: Stored, format: Format, snapshot: unknown): MaybePromise<Stored | undefined> {
     const value = this.#read(key, snapshot);
     if (value instanceof Promise) {
-      return value.then((late) => (late === undefined ? undefined : present(late, format)));
+      return value.then((resolved) =>
+        resolved === undefined ? undefined : toLevelFormat(resolved, format),
+      );
     }
-    return value === undefined ? undefined : present(value, format);
+    return value === undefined ? undefined : toLevelFormat(value, format);
   }
 
   /** Like `get`, but synchronous. Throws LEVEL_NOT_SUPPORTED when the engine returns a promise. */
-  getNow(key: Stored, format: Format, snapshot: unknown): Stored | undefined {
+  getSync(key: Stored, format: Format, snapshot: unknown): Stored | undefined {
     const value = this.#read(key, snapshot);
     if (value === undefined) return undefined;
-    if (!(value instanceof Promise)) return present(value, format);
+    if (!(value instanceof Promise)) return toLevelFormat(value, format);
     value.catch(() => {});
-    throw new LevelError("LEVEL_NOT_SUPPORTED", `${this.engine.name} cannot answer getSync()`);
+    throw new LevelError(
+      "LEVEL_NOT_SUPPORTED",
+      `engine ${this.engine.name} reads asynchronously and does not support getSync(); use get()`,
+    );
   }
 
   async getMany(
@@ -81,7 +89,7 @@ export class LevelStore {
     for (let i = 0; i < keys.length; i++) {
       let value = this.#read(keys[i]!, snapshot);
       if (value instanceof Promise) value = await value;
-      values[i] = value === undefined ? undefined : present(value, format);
+      values[i] = value === undefined ? undefined : toLevelFormat(value, format);
     }
     return values;
   }
@@ -102,7 +110,7 @@ export class LevelStore {
     try {
       done = this.engine.put(keyBytes, this.values.encode(value));
     } catch (error) {
-      throw writeError(error, this.#isKeyOverLimit(keyBytes));
+      throw toLevelWriteError(error, this.#isKeyOverLimit(keyBytes));
     }
     return this.#finish(done, sync);
   }
@@ -112,7 +120,7 @@ export class LevelStore {
     try {
       done = this.engine.delete(this.keys.encode(key));
     } catch (error) {
-      throw levelError(error);
+      throw toLevelError(error);
     }
     return this.#finish(done, sync);
   }
@@ -125,7 +133,7 @@ export class LevelStore {
       if (type === "put") batch.put(this.keys.encode(key), this.values.encode(value));
       else batch.delete(this.keys.encode(key));
     }
-    if (batch.byteLength > KEPT_BATCH_BYTES_MAX) this.#batch = new WriteBatch();
+    if (batch.byteLength > REUSED_BATCH_BYTES_MAX) this.#batch = new WriteBatch();
     return this.commit(batch, sync);
   }
 
@@ -138,7 +146,7 @@ export class LevelStore {
       batch.forEach((key) => {
         overLimit ||= this.#isKeyOverLimit(key);
       });
-      throw writeError(error, overLimit);
+      throw toLevelWriteError(error, overLimit);
     }
     return this.#finish(done, sync);
   }
@@ -152,7 +160,7 @@ export class LevelStore {
     try {
       await this.#track(this.engine.compact());
     } catch (error) {
-      throw levelError(error);
+      throw toLevelError(error);
     }
   }
 
@@ -161,14 +169,14 @@ export class LevelStore {
    * fails; so after an error the next close succeeds, and the database can be opened again.
    */
   async close(): Promise<void> {
-    while (this.#underWay.size > 0) await Promise.allSettled(this.#underWay);
-    assert(this.#underWay.size === 0, "I1: no call is under way");
-    if (this.#hasLetGo) return;
-    this.#hasLetGo = true;
+    while (this.#inFlight.size > 0) await Promise.allSettled(this.#inFlight);
+    assert(this.#inFlight.size === 0, "I1: cannot close the engine while calls are in flight");
+    if (this.#isEngineClosed) return;
+    this.#isEngineClosed = true;
     try {
       await this.engine.close();
     } catch (error) {
-      throw levelError(error);
+      throw toLevelError(error);
     }
   }
 
@@ -179,7 +187,7 @@ export class LevelStore {
       const value = engine.get(this.keys.encode(key), from);
       return value instanceof Promise ? this.#track(value) : value;
     } catch (error) {
-      throw levelError(error);
+      throw toLevelError(error);
     }
   }
 
@@ -193,22 +201,22 @@ export class LevelStore {
     await this.engine.flush();
   }
 
-  /** Keeps the engine open until the promise settles, and converts its error to one of Level. */
+  /** Keeps the engine open until the promise settles, and converts its error to a LevelError. */
   async #track<T>(promise: Promise<T>): Promise<T> {
-    this.#underWay.add(promise);
+    this.#inFlight.add(promise);
     try {
       return await promise;
     } catch (error) {
-      throw levelError(error);
+      throw toLevelError(error);
     } finally {
-      this.#underWay.delete(promise);
+      this.#inFlight.delete(promise);
     }
   }
 
   async #deleteRange(range: ClearRange, sync: boolean): Promise<void> {
     const { engine } = this;
     const snapshot = LevelSnapshot.engineSnapshot(range.snapshot, engine);
-    const reader = new RangeReader(engine, readRange(range, true), snapshot);
+    const reader = new RangeReader(engine, copyReadRange(range, true), snapshot);
     const batch = new WriteBatch();
     let left = range.limit < 0 ? Number.POSITIVE_INFINITY : range.limit;
     try {
@@ -243,20 +251,24 @@ export class LevelSnapshot extends SnapshotBase {
   readonly #snapshot: Snapshot;
 
   constructor(options: object, engine: Engine) {
-    // Created first: the base class registers it with the database, which may close it at once.
+    // The engine's snapshot is created first, because the base constructor registers this object
+    // with the database, which may close it immediately.
     const snapshot = engine.snapshot();
     super(options);
     this.#engine = engine;
     this.#snapshot = snapshot;
   }
 
-  /** The engine's snapshot for the `snapshot` option of a read; undefined if there is none. */
+  /**
+   * Returns the engine's snapshot for the `snapshot` option of a read, or undefined if the option
+   * is not set.
+   */
   static engineSnapshot(option: unknown, engine: Engine): Snapshot | undefined {
     if (option === undefined || option === null) return undefined;
     if (option instanceof LevelSnapshot && option.#engine === engine) return option.#snapshot;
     throw new LevelError(
       "LEVEL_NOT_SUPPORTED",
-      "the snapshot is not of this database: take one with its snapshot()",
+      "the snapshot does not belong to this database; create one with db.snapshot()",
     );
   }
 

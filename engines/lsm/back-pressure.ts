@@ -1,16 +1,19 @@
-// Step 2 of the write path holds writers back when background work does not keep up.
+// Step 2 of the write path (lsm.ts): stalls writers when background work does not keep up. There
+// are three cases:
 //
-//   room     the memtable is full, and the one before is not flushed yet: writes wait for the flush
-//   stop     level 0 has twice as many tables as where pacing begins: writes wait for a compaction
-//   pacing   level 0 has more tables than the policy leaves there, and SLOW_TABLES at least, or a
-//            third of the space for what is not yet merged is taken: each step of the compaction
-//            lets a share of its bytes of writes through
+//  - Memtable full: the previous memtable is not flushed yet, so writes wait for the flush.
+//  - Stopped: level 0 has twice the number of tables at which pacing begins, so writes wait for a
+//    compaction.
+//  - Paced: level 0 has at least SLOW_TABLES tables and more than the policy leaves there, or about
+//    a third of the spare space (the disk space allowed for unmerged data) is used. Each step of
+//    the compaction then admits writes up to a fraction of the bytes that it has merged.
 //
 // Pacing needs no clock and no estimated rate: writers proceed in small steps, as the compaction
-// does. So many writes wait briefly, instead of a few for long. The share falls as the space is
-// taken, and so finds the rate at which as much is merged as is written.
+// does. So many writes wait briefly, instead of a few waiting for a long time. The fraction falls
+// as the spare space fills up, and so converges on the rate at which merging keeps up with writing.
 //
-// I3 and I4 are invariants of lsm.ts.
+// I3 (writes apply in call order) and I4 (no write waits for a job that has failed) refer to the
+// invariants in lsm.ts.
 
 import assert from "node:assert";
 import { WriteBatch } from "../batch.ts";
@@ -19,16 +22,19 @@ import type { EngineError } from "../errors.ts";
 
 interface PressureGauges {
   readonly level0Tables: number;
-  /** The part of the space for what is not yet merged that is taken (compaction-plan.ts). */
-  readonly spareShare: number;
+  /** The fraction of the spare space that unmerged data uses (compaction-plan.ts). */
+  readonly spareUsage: number;
   readonly isCompacting: boolean;
 }
 
 const SLOW_TABLES = 12;
-/** The bytes of writes that a compaction lets through per byte that it merges: by level 0. */
+/** The bytes of writes admitted per byte merged, when level 0 has too many tables. */
 const LEVEL0_PACE = 1 / 4;
-/** From here on it is less than 1, and falls in proportion up to the end. Merges need the rest. */
-const PACED_SHARE = { from: 0.35, to: 0.6 };
+/**
+ * As the used fraction of the spare space goes from `from` to `to`, the pace falls linearly from 1
+ * to PACE_MIN. The space above `to` is left for the output of merges.
+ */
+const PACED_SPARE_USAGE = { from: 0.35, to: 0.6 };
 const PACE_MIN = 1 / 32;
 
 interface WaitingWrite {
@@ -39,25 +45,28 @@ interface WaitingWrite {
 
 export class BackPressure {
   readonly #options: EngineOptions;
-  readonly #nextEvent: () => number;
+  readonly #nextEventId: () => number;
   readonly #slowTables: number;
   readonly #waiting: WaitingWrite[] = [];
   #mode: "free" | "paced" | "stopped" = "free";
-  /** Whether writes go on at once, which is all that most of them ask. */
+  /** Whether writes can proceed immediately. This is the only check on the fast path. */
   isFree = true;
-  /** The bytes of writes let through per byte merged. */
+  /** The bytes of writes admitted per byte merged. */
   #pace = 1;
   #creditBytes = 0;
-  #waitingSince = 0;
-  /** The event number of the current wait; 0 if no write waits. */
-  #event = 0;
+  #waitingSinceNs = 0;
+  /** The event id of the current stall; 0 if no write is waiting. */
+  #stallEventId = 0;
   stalls = 0;
   stallNs = 0;
 
-  /** @param runs the tables that the policy leaves in level 0 */
-  constructor(options: EngineOptions, nextEvent: () => number, runs: number) {
+  /**
+   * @param runs the maximum number of sorted runs (tables) that the compaction policy leaves in
+   *        level 0
+   */
+  constructor(options: EngineOptions, nextEventId: () => number, runs: number) {
     this.#options = options;
-    this.#nextEvent = nextEvent;
+    this.#nextEventId = nextEventId;
     this.#slowTables = Math.max(SLOW_TABLES, runs + 1);
   }
 
@@ -65,46 +74,46 @@ export class BackPressure {
     return this.#waiting.length > 0;
   }
 
-  /** Measures again how much background work is due. */
-  measure({ level0Tables, spareShare, isCompacting }: PressureGauges): void {
-    const { from, to } = PACED_SHARE;
-    const bySpace = Math.max(PACE_MIN, 1 - Math.max(0, spareShare - from) / (to - from));
-    this.#pace = Math.min(bySpace, level0Tables >= this.#slowTables ? LEVEL0_PACE : 1);
+  /** Recomputes the mode and the pace from the current backlog of background work. */
+  update({ level0Tables, spareUsage, isCompacting }: PressureGauges): void {
+    const { from, to } = PACED_SPARE_USAGE;
+    const paceBySpace = Math.max(PACE_MIN, 1 - Math.max(0, spareUsage - from) / (to - from));
+    this.#pace = Math.min(paceBySpace, level0Tables >= this.#slowTables ? LEVEL0_PACE : 1);
     if (level0Tables >= 2 * this.#slowTables) this.#mode = "stopped";
     else this.#mode = this.#pace < 1 && isCompacting ? "paced" : "free";
     this.#updateFree();
   }
 
-  /** Lets writes through in proportion to the bytes that the compaction has processed. */
+  /** Admits more writes, in proportion to the bytes that the compaction has processed. */
   credit(bytes: number): void {
     if (this.#mode === "paced")
       this.#creditBytes = Math.min(bytes, this.#creditBytes + bytes * this.#pace);
   }
 
-  /** Returns whether `length` bytes may be written now. */
-  admits(length: number): boolean {
+  /** Returns whether `length` bytes may be written now, and if so deducts them from the credit. */
+  tryAdmit(length: number): boolean {
     if (this.#mode === "free") return true;
     if (this.#mode === "stopped" || this.#creditBytes <= 0) return false;
     this.#creditBytes -= length;
     return true;
   }
 
-  /** Makes a write wait; `fill` copies its arguments. */
+  /** Queues a stalled write. `fill` must copy the write's arguments into the batch. */
   wait(fill: (batch: WriteBatch) => void): Promise<void> {
     const batch = new WriteBatch();
     fill(batch);
     this.isFree = false;
     if (this.#waiting.length === 0) {
       const { clock, onEvent } = this.#options;
-      this.#waitingSince = clock.now();
+      this.#waitingSinceNs = clock.now();
       this.stalls++;
-      this.#event = this.#nextEvent();
-      onEvent({ kind: "stall", phase: "begin", id: this.#event });
+      this.#stallEventId = this.#nextEventId();
+      onEvent({ kind: "stall", phase: "begin", id: this.#stallEventId });
     }
     return new Promise((resolve, reject) => this.#waiting.push({ batch, resolve, reject }));
   }
 
-  /** Tries the waiting writes in order (I3), until `write` returns "wait". */
+  /** Retries the waiting writes in order (I3), until `write` returns "wait". */
   resume(write: (batch: WriteBatch) => MaybePromise<void> | "wait"): void {
     if (this.#waiting.length === 0) return;
     while (this.#waiting.length > 0) {
@@ -121,11 +130,11 @@ export class BackPressure {
     this.#endWait();
   }
 
-  /** Rejects the waiting writes, since the job that they wait for failed (I4). */
-  refuse(error: EngineError): void {
+  /** Rejects the waiting writes, because the job that they are waiting for has failed (I4). */
+  rejectWaiting(error: EngineError): void {
     for (const { reject } of this.#waiting.splice(0)) reject(error);
     this.#endWait();
-    assert(this.#waiting.length === 0, "I4: all were told");
+    assert(this.#waiting.length === 0, "I4: writes are still waiting after all were rejected");
   }
 
   #updateFree(): void {
@@ -134,10 +143,10 @@ export class BackPressure {
 
   #endWait(): void {
     this.#updateFree();
-    if (this.#event === 0) return;
+    if (this.#stallEventId === 0) return;
     const { clock, onEvent } = this.#options;
-    this.stallNs += clock.now() - this.#waitingSince;
-    onEvent({ kind: "stall", phase: "end", id: this.#event });
-    this.#event = 0;
+    this.stallNs += clock.now() - this.#waitingSinceNs;
+    onEvent({ kind: "stall", phase: "end", id: this.#stallEventId });
+    this.#stallEventId = 0;
   }
 }

@@ -1,25 +1,31 @@
-// Runs the background jobs of a store, on this thread between other work, or on a worker thread.
+// Runs the background jobs of a store, either on the calling thread between other work, or on a
+// worker thread.
 //
 // Invariants:
-//  I1. Every job settles: it is done, fails, or ends with the thread.
-//  I2. The thread keeps the process alive only while it loads its modules (I4), or while a job
+//  I1. Every job settles: it completes, fails, or is rejected when its thread exits.
+//  I2. A worker thread keeps the process alive only while it loads its modules (I4), or while a job
 //      runs.
-//  I3. A close keeps the process alive until the thread is gone.
-//  I4. The thread is not ended before it has loaded its modules: V8 may end the process with a
-//      thread whose modules are being evaluated.
-//  I5. If `ulimit -v` leaves no space for a thread, its jobs run on another one, or inline.
+//  I3. `close` keeps the process alive until the thread has exited.
+//  I4. A thread is not terminated before it has loaded its modules: V8 may abort the process if a
+//      thread is terminated while its modules are being evaluated.
+//  I5. If `ulimit -v` leaves no address space for a thread, its jobs run on another thread, or
+//      inline.
 
 import { getCompileCacheDir } from "node:module";
 import { Worker } from "node:worker_threads";
 import { EngineError } from "../errors.ts";
 import type { File, FileSystem } from "../storage/filesystem.ts";
-import { nodeFileSystem, turn } from "../storage/machine.ts";
-import { freeAddressSpaceBytes } from "../storage/process-limits.ts";
+import { nodeFileSystem, yieldToEventLoop } from "../storage/machine.ts";
+import { readFreeAddressSpaceBytes } from "../storage/process-limits.ts";
 import { isAddressSpaceScarce } from "../storage/wasm.ts";
-import { workerEntry, workerEnvironment, workerExecArgv } from "../threads/worker-entry.ts";
+import {
+  createWorkerEntry,
+  getWorkerEnvironment,
+  getWorkerExecArgv,
+} from "../threads/worker-entry.ts";
 import { runJob } from "./compaction.ts";
 import {
-  engineError,
+  fromPlainError,
   type Job,
   type JobReport,
   type JobRequest,
@@ -30,15 +36,21 @@ import {
 
 export interface Background {
   /**
-   * Runs the job. A flush goes before a compaction, even one that has begun. Rejects with
-   * EngineError. `onProgress` gets the bytes of keys and values that were processed.
+   * Runs the job. A flush has priority over a compaction, even one that has already started.
+   * Rejects with EngineError. `onProgress` receives the bytes of keys and values that were
+   * processed.
    */
   run(job: Job, onProgress: (bytes: number) => void): Promise<JobResult>;
-  /** Does now what the first job would have to wait for. */
+  /**
+   * Starts the worker thread, if there is one, so that the first job does not have to wait for it.
+   */
   prepare(): void;
-  /** Applies to jobs that have begun too. At first it is `full`. */
+  /**
+   * Sets the pace of all jobs, including running ones: `full` (the initial pace) runs them without
+   * pauses, and `spread` throttles them with pauses.
+   */
   setPace(pace: Pace): void;
-  /** Stops at once whatever can be stopped. */
+  /** Stops the running jobs as soon as possible. */
   close(): Promise<void>;
 }
 
@@ -55,7 +67,7 @@ export class InlineBackground implements Background {
   }
 
   async run(job: Job, onProgress: (bytes: number) => void): Promise<JobResult> {
-    // The job must not run in the turn of the write that triggered it.
+    // The job must not run synchronously inside the write that triggered it.
     await undefined;
     const steps: JobSteps = runJob(job, this.#fileSystem);
     for (let step = steps.next(); ; step = steps.next()) {
@@ -67,7 +79,7 @@ export class InlineBackground implements Background {
       onProgress(step.value);
       await undefined;
       // The job cleans up after itself, as after any error.
-      if (this.#isClosed) steps.throw(closedError());
+      if (this.#isClosed) steps.throw(createClosedError());
     }
   }
 
@@ -80,7 +92,7 @@ export class InlineBackground implements Background {
   }
 }
 
-function closedError(): EngineError {
+function createClosedError(): EngineError {
   return new EngineError("ENGINE_CLOSED", "the engine was closed");
 }
 
@@ -94,30 +106,38 @@ function syncNow(file: File, steps: JobSteps): void {
   }
 }
 
-/** V8 ends the process if it cannot reserve the memory of a new thread. */
+/** The address space that a new thread needs. V8 aborts the process if it cannot reserve it. */
 const THREAD_ADDRESS_BYTES = 2 ** 30;
-/** Node strips the types of a thread's modules in WebAssembly, which reserves up to this much. */
-const STRIPPER_ADDRESS_BYTES = import.meta.url.endsWith(".ts") ? 10 * 2 ** 30 : 0;
+/**
+ * When run from source, Node strips the types from a thread's modules with a WebAssembly module,
+ * which reserves up to this much address space.
+ */
+const TYPE_STRIPPING_ADDRESS_BYTES = import.meta.url.endsWith(".ts") ? 10 * 2 ** 30 : 0;
 
-/** The threads of all stores that have yet to make their reservations. */
+/**
+ * The number of threads, across all stores, that are still loading and may yet reserve address
+ * space.
+ */
 let loadingThreads = 0;
 let hasWarned = false;
 
 function hasSpaceForThread(): boolean {
-  const promisedBytes = loadingThreads * (THREAD_ADDRESS_BYTES + STRIPPER_ADDRESS_BYTES);
-  return freeAddressSpaceBytes() - promisedBytes >= THREAD_ADDRESS_BYTES;
+  const pendingReservationBytes =
+    loadingThreads * (THREAD_ADDRESS_BYTES + TYPE_STRIPPING_ADDRESS_BYTES);
+  return readFreeAddressSpaceBytes() - pendingReservationBytes >= THREAD_ADDRESS_BYTES;
 }
 
-interface Pending {
+interface PendingJob {
   readonly job: Job;
   readonly resolve: (result: JobResult) => void;
   readonly reject: (error: Error) => void;
   readonly onProgress: (bytes: number) => void;
 }
 
-// Flushes are done by the first thread, which is started before the first one is due; a compaction
-// there pauses between its steps. A second thread takes the compactions, or the parts of one, for
-// which the first has no time, and is started by the first of them. Work that is spread needs none.
+// Runs jobs on up to two worker threads. The first thread runs all flushes, and is started before
+// the first flush is due; a compaction on that thread pauses between its steps to let a flush run.
+// The second thread is started on demand, and runs compactions, or parts of one, when the first
+// thread is busier. While jobs are throttled (`Pace.spread`), only the first thread is used.
 
 export class WorkerBackground implements Background {
   readonly #pace = new Int32Array(new SharedArrayBuffer(4));
@@ -129,8 +149,8 @@ export class WorkerBackground implements Background {
 
   run(job: Job, onProgress: (bytes: number) => void): Promise<JobResult> {
     const [first, second] = this.#threads;
-    const needsTwo = job.kind === "compaction" && this.#pace[0] === Pace.full;
-    const thread = needsTwo && first.jobCount > second.jobCount ? second : first;
+    const mayUseSecond = job.kind === "compaction" && this.#pace[0] === Pace.full;
+    const thread = mayUseSecond && first.jobCount > second.jobCount ? second : first;
     return thread.run(job, onProgress);
   }
 
@@ -149,8 +169,9 @@ export class WorkerBackground implements Background {
   #runInline(job: Job, onProgress: (bytes: number) => void): Promise<JobResult> {
     if (!hasWarned) {
       process.emitWarning(
-        "lsm has no address space for a worker thread, so flushes and compactions delay reads " +
-          "and writes; raise ulimit -v, or start Node with --disable-wasm-trap-handler",
+        "lsm cannot start a worker thread because address space is limited, so flushes and " +
+          "compactions will delay reads and writes; raise ulimit -v, or start Node with " +
+          "--disable-wasm-trap-handler",
       );
     }
     hasWarned = true;
@@ -166,9 +187,9 @@ class JobThread {
   /** Whether the thread cannot start, so that `fallback` runs the jobs (I5). */
   #isUnavailable = false;
   #isClosed = false;
-  /** Settles with the first message of the thread, or its end. */
+  /** Resolves when the thread sends its first message or exits. */
   #loaded: Promise<void> = Promise.resolve();
-  readonly #pending = new Map<number, Pending>();
+  readonly #pending = new Map<number, PendingJob>();
   #lastNumber = 0;
 
   constructor(pace: Int32Array, fallback: Background["run"]) {
@@ -181,7 +202,7 @@ class JobThread {
   }
 
   run(job: Job, onProgress: (bytes: number) => void): Promise<JobResult> {
-    if (this.#isClosed) return Promise.reject(closedError());
+    if (this.#isClosed) return Promise.reject(createClosedError());
     this.prepare();
     if (this.#isUnavailable) return this.#fallback(job, onProgress);
     this.#worker!.ref();
@@ -204,23 +225,25 @@ class JobThread {
     this.#worker.ref();
     await this.#loaded;
     if (this.#worker === undefined) return;
-    let isGone = false;
-    const gone = this.#worker.terminate().finally(() => {
-      isGone = true;
+    let hasExited = false;
+    const exited = this.#worker.terminate().finally(() => {
+      hasExited = true;
     });
-    // I3: while the thread ends, Node may find nothing else that keeps the process alive, and exit.
-    while (!isGone) await turn();
-    await gone;
+    // I3: while the thread terminates, Node may find nothing else that keeps the process alive, and
+    // exit.
+    while (!hasExited) await yieldToEventLoop();
+    await exited;
   }
 
   #start(): Worker {
-    const worker = new Worker(workerEntry(new URL("./worker-thread.ts", import.meta.url)), {
+    const worker = new Worker(createWorkerEntry(new URL("./worker-thread.ts", import.meta.url)), {
       name: "ringbench-lsm",
-      execArgv: workerExecArgv(),
-      env: environment(),
+      execArgv: getWorkerExecArgv(),
+      env: createThreadEnvironment(),
       workerData: this.#pace,
-      // A job leaves little garbage, but its buffers are freed with it: frequent collections keep
-      // memory low. By default 50 MB would accumulate.
+      // A job creates few garbage objects, but its large buffers are freed only when they are
+      // collected. A small young generation makes collections frequent and keeps memory low; by
+      // default 50 MB would accumulate.
       resourceLimits: { maxYoungGenerationSizeMb: 3 },
     });
     loadingThreads++;
@@ -230,8 +253,10 @@ class JobThread {
       loadingThreads--;
     });
     worker.on("message", (report: JobReport) => this.#receive(report));
-    worker.on("error", (cause) => this.#end(worker, `the worker failed: ${String(cause)}`, cause));
-    worker.on("exit", () => this.#end(worker, "the worker thread ended", undefined));
+    worker.on("error", (cause) =>
+      this.#handleExit(worker, `the lsm worker thread failed: ${String(cause)}`, cause),
+    );
+    worker.on("exit", () => this.#handleExit(worker, "the lsm worker thread exited", undefined));
     return worker;
   }
 
@@ -250,15 +275,18 @@ class JobThread {
     this.#pending.delete(report.number);
     if (this.#pending.size === 0) this.#worker?.unref();
     if (report.kind === "done") pending.resolve(report.result);
-    else pending.reject(engineError(report.failure));
+    else pending.reject(fromPlainError(report.failure));
   }
 
-  /** Rejects all waiting jobs, whatever ended the thread (I1). The next job starts another. */
-  #end(worker: Worker, what: string, cause: unknown): void {
-    // A thread exits after its error, perhaps when the next one is already running.
+  /**
+   * Handles the exit or failure of the thread: rejects its pending jobs (I1), or passes them to the
+   * fallback (I5). The next job starts a new thread.
+   */
+  #handleExit(worker: Worker, message: string, cause: unknown): void {
+    // A failed thread emits "exit" after "error", possibly when its replacement is already running.
     if (this.#worker !== worker) return;
     this.#worker = undefined;
-    const error = new EngineError("ENGINE_IO", what, cause === undefined ? {} : { cause });
+    const error = new EngineError("ENGINE_IO", message, cause === undefined ? {} : { cause });
     this.#isUnavailable = isAddressSpaceScarce && !this.#hasLoaded;
     this.#hasLoaded = false;
     for (const { job, onProgress, resolve, reject } of this.#pending.values()) {
@@ -270,11 +298,12 @@ class JobThread {
 }
 
 /**
- * A thread uses the compile cache of its process only if a variable names it (Node's documentation
- * of `module.enableCompileCache`). Without it, loading the modules takes five times as long.
+ * Returns the environment for a worker thread. A thread uses the compile cache of its process only
+ * if NODE_COMPILE_CACHE is set (see Node's documentation of `module.enableCompileCache`). Without
+ * the cache, loading the modules takes five times as long.
  */
-function environment(): NodeJS.ProcessEnv {
+function createThreadEnvironment(): NodeJS.ProcessEnv {
   const NODE_COMPILE_CACHE = getCompileCacheDir();
-  const env = workerEnvironment();
+  const env = getWorkerEnvironment();
   return NODE_COMPILE_CACHE === undefined ? env : { ...env, NODE_COMPILE_CACHE };
 }

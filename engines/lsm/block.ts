@@ -1,39 +1,44 @@
-// Blocks of a table: entries in order, packed. BlockBuilder fills one, BlockSeeker looks up one
-// key, and EntryRun unpacks all entries for scans and compactions.
+// The data blocks of a table, which hold sorted, prefix-compressed entries. BlockBuilder builds a
+// block, BlockSeeker looks up one key, and EntryRun unpacks all entries for scans and compactions.
 //
 //   block    := entry*, restart: u32 *, restartCount: u32
-//   entry    := shared: varint, unshared: varint, tag: varint, age: varint, key tail, value
+//   entry    := shared: varint, unshared: varint, tag: varint, age: varint, key suffix, value
 //
-// `shared` is the length of what the key has in common with the one before it; it is 0 at every
-// 16th entry, a restart, whose offset stands at the end of the block. `tag` is twice the length of
-// the value, plus 1 for a delete. If a delete has a value, that is the pointer to a large value
-// (value-file.ts). `age` is 0 for an entry older than every snapshot, else
-// sequence - baseSequence + 1, where the base is the table's.
+// `shared` is the length of the prefix that the key shares with the previous key. It is 0 at every
+// 16th entry, a restart point, whose offset is stored at the end of the block. `tag` is twice the
+// length of the value, plus 1 for a delete. An odd tag with a non-empty value is not a delete: the
+// value is a pointer to a large value (value-file.ts). `age` encodes the sequence number, so it is
+// larger for newer entries: it is 0 for an entry older than every snapshot, else sequence -
+// baseSequence + 1, where `baseSequence` is stored in the table.
 //
-// After the table format of LevelDB (doc/table_format.md), with the sequence beside the key. The
-// bytes were verified when they were read from the file, so a parse error is a bug.
+// The format follows that of LevelDB (doc/table_format.md), except that the sequence number is
+// stored separately from the key. The bytes were verified when they were read from the file, so a
+// parse error is a bug.
 
 import assert from "node:assert";
 import { compareRanges } from "../storage/keys.ts";
 import { copyBytes, sequenceAt } from "../storage/record.ts";
-import { longVarint, VARINT_BYTES_MAX, varintBytes, writeVarint } from "../storage/varint.ts";
+import { readLongVarint, VARINT_BYTES_MAX, varintBytes, writeVarint } from "../storage/varint.ts";
 import type { LogImage } from "./memtable.ts";
 
 export const RESTART_INTERVAL = 16;
 
 export class BlockBuilder {
   #bytes = new Uint8Array(16 * 1024);
-  #used = 0;
+  #usedBytes = 0;
   #restarts = new Uint32Array(64);
   #restartCount = 0;
   #entryCount = 0;
   #lastKey = new Uint8Array(256);
   #lastKeyLength = 0;
-  readonly #hasWholeKeys: boolean;
+  readonly #hasFullKeys: boolean;
 
-  /** With whole keys every entry is a restart, which can be read by itself. */
-  constructor(hasWholeKeys = false) {
-    this.#hasWholeKeys = hasWholeKeys;
+  /**
+   * With `hasFullKeys`, keys are not prefix-compressed: every entry is a restart point and can be
+   * read on its own.
+   */
+  constructor(hasFullKeys = false) {
+    this.#hasFullKeys = hasFullKeys;
   }
 
   get isEmpty(): boolean {
@@ -46,15 +51,18 @@ export class BlockBuilder {
 
   /** The offset of the next entry. */
   get endOffset(): number {
-    return this.#used;
+    return this.#usedBytes;
   }
 
   /** The size of the block if it ended here. */
   get sizeBytes(): number {
-    return this.#used + 4 * (this.#restartCount + 1);
+    return this.#usedBytes + 4 * (this.#restartCount + 1);
   }
 
-  /** Adds an entry, whose key sorts at or after the previous one. `age` and `tag` are as above. */
+  /**
+   * Adds an entry, whose key must sort at or after the previous key. See the top of this file for
+   * `age` and `tag`.
+   */
   add(
     keyBytes: Uint8Array,
     keyStart: number,
@@ -67,31 +75,31 @@ export class BlockBuilder {
   ): void {
     this.#reserve(keyLength + valueLength + 4 * VARINT_BYTES_MAX);
     let shared = 0;
-    if (this.#hasWholeKeys || this.#entryCount % RESTART_INTERVAL === 0) this.#addRestart();
+    if (this.#hasFullKeys || this.#entryCount % RESTART_INTERVAL === 0) this.#addRestart();
     else {
       const last = this.#lastKey;
       const limit = Math.min(keyLength, this.#lastKeyLength);
       while (shared < limit && last[shared] === keyBytes[keyStart + shared]) shared++;
     }
     const bytes = this.#bytes;
-    let at = writeVarint(bytes, this.#used, shared);
+    let at = writeVarint(bytes, this.#usedBytes, shared);
     at = writeVarint(bytes, at, keyLength - shared);
     at = writeVarint(bytes, at, tag);
     at = writeVarint(bytes, at, age);
     for (let i = shared; i < keyLength; i++) bytes[at++] = keyBytes[keyStart + i]!;
     copyBytes(valueBytes, valueStart, valueLength, bytes, at);
-    this.#used = at + valueLength;
+    this.#usedBytes = at + valueLength;
     this.#entryCount++;
-    this.#keepKey(keyBytes, keyStart, keyLength, shared);
+    this.#saveLastKey(keyBytes, keyStart, keyLength, shared);
   }
 
   /** Returns the block, valid until the next `add`, and empties the builder. */
   finish(): Uint8Array {
     this.#reserve(4 * (this.#restartCount + 1));
-    let at = this.#used;
-    for (let i = 0; i < this.#restartCount; i++) at = this.#putWord(at, this.#restarts[i]!);
-    at = this.#putWord(at, this.#restartCount);
-    this.#used = 0;
+    let at = this.#usedBytes;
+    for (let i = 0; i < this.#restartCount; i++) at = this.#writeUint32(at, this.#restarts[i]!);
+    at = this.#writeUint32(at, this.#restartCount);
+    this.#usedBytes = 0;
     this.#restartCount = 0;
     this.#entryCount = 0;
     this.#lastKeyLength = 0;
@@ -114,10 +122,10 @@ export class BlockBuilder {
       larger.set(this.#restarts);
       this.#restarts = larger;
     }
-    this.#restarts[this.#restartCount++] = this.#used;
+    this.#restarts[this.#restartCount++] = this.#usedBytes;
   }
 
-  #keepKey(keyBytes: Uint8Array, keyStart: number, keyLength: number, shared: number): void {
+  #saveLastKey(keyBytes: Uint8Array, keyStart: number, keyLength: number, shared: number): void {
     if (keyLength > this.#lastKey.length) {
       const larger = new Uint8Array(keyLength * 2);
       larger.set(this.#lastKey);
@@ -128,57 +136,59 @@ export class BlockBuilder {
     this.#lastKeyLength = keyLength;
   }
 
-  #putWord(at: number, word: number): number {
+  #writeUint32(at: number, value: number): number {
     const bytes = this.#bytes;
-    bytes[at] = word;
-    bytes[at + 1] = word >>> 8;
-    bytes[at + 2] = word >>> 16;
-    bytes[at + 3] = word >>> 24;
+    bytes[at] = value;
+    bytes[at + 1] = value >>> 8;
+    bytes[at + 2] = value >>> 16;
+    bytes[at + 3] = value >>> 24;
     return at + 4;
   }
 
   #reserve(extraBytes: number): void {
-    const needed = this.#used + extraBytes;
+    const needed = this.#usedBytes + extraBytes;
     if (needed <= this.#bytes.length) return;
     const larger = new Uint8Array(Math.max(needed, this.#bytes.length * 2));
-    larger.set(this.#bytes.subarray(0, this.#used));
+    larger.set(this.#bytes.subarray(0, this.#usedBytes));
     this.#bytes = larger;
   }
 }
 
-/** What an entry has in place of a value. */
+/** Whether an entry holds an inline value, a delete marker, or a pointer into a value file. */
 export const EntryKind = { value: 0, delete: 1, pointer: 2 } as const;
 export type EntryKind = (typeof EntryKind)[keyof typeof EntryKind];
 
-function kindOf(tag: number): EntryKind {
+function toEntryKind(tag: number): EntryKind {
   if (tag % 2 === 0) return EntryKind.value;
   return tag === 1 ? EntryKind.delete : EntryKind.pointer;
 }
 
 /** The result of a lookup in a block or a table. */
-export const LookupResult = { nothing: 0, value: 1, tombstone: 2, pointer: 3 } as const;
+export const LookupResult = { notFound: 0, value: 1, tombstone: 2, pointer: 3 } as const;
 export type LookupResult = (typeof LookupResult)[keyof typeof LookupResult];
 
-/** Reads the word at `at`, which need not be aligned. */
-export function wordAt(bytes: Uint8Array, at: number): number {
+/** Reads the little-endian 32-bit integer at `at`, which need not be aligned. */
+export function readBlockUint32(bytes: Uint8Array, at: number): number {
   return (
     (bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24)) >>> 0
   );
 }
 
-// A point lookup steps over entries without restoring their keys: it remembers how many bytes the
-// key sought has in common with the last key passed (`matched`). Where the next entry shares more
-// than that with its predecessor, it sorts before the key sought too; where it shares less, it
-// sorts after it; only where both are equal are bytes compared.
+// A point lookup steps over entries without reconstructing their keys. It tracks the length of the
+// prefix that the target key shares with the last key passed (`matched`). If the next entry shares
+// more than that with its predecessor, it also sorts before the target. If it shares less, it sorts
+// after the target. Bytes are compared only when the two lengths are equal.
 //
 // Steps of `seekPoint`:
-//  1. Binary search over the restarts, whose keys are whole, for the last one before the key.
-//  2. Entries from there on, until one sorts at or after the key.
+//  1. Binary-search the restart points, which store full keys, for the last one before the target.
+//  2. Scan the entries from there, until an entry sorts at or after the target.
 
 /**
- * Looks up a key in one block after another, without allocating an object for each.
+ * Looks up keys in blocks. One instance is reused for many blocks, so that a lookup allocates
+ * nothing.
  *
- * Hot: numbers are mostly one byte long, and are read here rather than by a call each.
+ * This is a hot path: most varints are one byte long, so that case is decoded inline instead of by
+ * a call.
  */
 export class BlockSeeker {
   /** The offset in the block of the value that was found. */
@@ -186,129 +196,136 @@ export class BlockSeeker {
   valueLength = 0;
   /** 0 when the entry is older than every snapshot, else sequence - baseSequence + 1. */
   age = 0;
-  /** Where the number ends that `#rest` has read. */
-  #restEnd = 0;
+  /** The offset just after the varint that `#readLongVarint` read last. */
+  #varintEnd = 0;
 
   /** Finds the newest entry of the key whose age is at most `ageMax`. */
   seekPoint(bytes: Uint8Array, key: Uint8Array, ageMax: number): LookupResult {
-    const restartsAt = bytes.length - 4 - 4 * wordAt(bytes, bytes.length - 4);
-    assert(restartsAt > 0, "a block has an entry");
+    const restartsAt = bytes.length - 4 - 4 * readBlockUint32(bytes, bytes.length - 4);
+    assert(restartsAt > 0, "a block must have at least one entry");
     const keyLength = key.length;
     let matched = 0;
-    for (let at = this.restartBefore(bytes, key); at < restartsAt; ) {
+    for (let at = this.findRestartBefore(bytes, key); at < restartsAt; ) {
       let shared = bytes[at++]!;
       if (shared > 127) {
-        shared = this.#rest(bytes, at, shared);
-        at = this.#restEnd;
+        shared = this.#readLongVarint(bytes, at, shared);
+        at = this.#varintEnd;
       }
       let unshared = bytes[at++]!;
       if (unshared > 127) {
-        unshared = this.#rest(bytes, at, unshared);
-        at = this.#restEnd;
+        unshared = this.#readLongVarint(bytes, at, unshared);
+        at = this.#varintEnd;
       }
       let tag = bytes[at++]!;
       if (tag > 127) {
-        tag = this.#rest(bytes, at, tag);
-        at = this.#restEnd;
+        tag = this.#readLongVarint(bytes, at, tag);
+        at = this.#varintEnd;
       }
       let age = bytes[at++]!;
       if (age > 127) {
-        age = this.#rest(bytes, at, age);
-        at = this.#restEnd;
+        age = this.#readLongVarint(bytes, at, age);
+        at = this.#varintEnd;
       }
-      const tailAt = at;
+      const suffixAt = at;
       const valueLength = Math.floor(tag / 2);
-      at = tailAt + unshared + valueLength;
+      at = suffixAt + unshared + valueLength;
       if (shared > matched) continue;
-      // The key of a restart is whole, and is compared as a whole.
-      if (shared < matched && shared > 0) return LookupResult.nothing;
+      // A restart point stores its full key, which is compared from the first byte.
+      if (shared < matched && shared > 0) return LookupResult.notFound;
       const length = shared + unshared;
       const limit = Math.min(length, keyLength);
-      const shift = tailAt - shared;
+      const shift = suffixAt - shared;
       let i = shared;
       while (i < limit && bytes[shift + i] === key[i]) i++;
       matched = i;
       if (i < limit) {
-        if (bytes[shift + i]! > key[i]!) return LookupResult.nothing;
+        if (bytes[shift + i]! > key[i]!) return LookupResult.notFound;
         continue;
       }
       if (length < keyLength) continue;
-      if (length > keyLength) return LookupResult.nothing;
+      if (length > keyLength) return LookupResult.notFound;
       if (age > ageMax) continue;
-      this.valueStart = tailAt + unshared;
+      this.valueStart = suffixAt + unshared;
       this.valueLength = valueLength;
       this.age = age;
-      return resultOf(tag);
+      return toLookupResult(tag);
     }
-    return LookupResult.nothing;
+    return LookupResult.notFound;
   }
 
-  /** Reads the entry at `at`, whose key is whole: nothing if it has another key. */
+  /**
+   * Reads the entry at `at`, which must store its full key. Returns `notFound` if it has a
+   * different key.
+   */
   readAt(bytes: Uint8Array, at: number, key: Uint8Array): LookupResult {
     const keyLength = key.length;
     let next = at + 1;
     let length = bytes[next++]!;
     if (length > 127) {
-      length = this.#rest(bytes, next, length);
-      next = this.#restEnd;
+      length = this.#readLongVarint(bytes, next, length);
+      next = this.#varintEnd;
     }
-    if (length !== keyLength) return LookupResult.nothing;
+    if (length !== keyLength) return LookupResult.notFound;
     let tag = bytes[next++]!;
     if (tag > 127) {
-      tag = this.#rest(bytes, next, tag);
-      next = this.#restEnd;
+      tag = this.#readLongVarint(bytes, next, tag);
+      next = this.#varintEnd;
     }
     let age = bytes[next++]!;
     if (age > 127) {
-      age = this.#rest(bytes, next, age);
-      next = this.#restEnd;
+      age = this.#readLongVarint(bytes, next, age);
+      next = this.#varintEnd;
     }
-    for (let i = 0; i < keyLength; i++) if (bytes[next + i] !== key[i]) return LookupResult.nothing;
+    for (let i = 0; i < keyLength; i++)
+      if (bytes[next + i] !== key[i]) return LookupResult.notFound;
     this.valueStart = next + keyLength;
     this.valueLength = Math.floor(tag / 2);
     this.age = age;
-    return resultOf(tag);
+    return toLookupResult(tag);
   }
 
-  /** Returns the offset of the last restart whose key sorts before the key, or of the first. */
-  restartBefore(bytes: Uint8Array, key: Uint8Array): number {
-    const restartsAt = bytes.length - 4 - 4 * wordAt(bytes, bytes.length - 4);
+  /**
+   * Returns the offset of the last restart point whose key sorts before `key`, or else of the first
+   * restart point.
+   */
+  findRestartBefore(bytes: Uint8Array, key: Uint8Array): number {
+    const restartsAt = bytes.length - 4 - 4 * readBlockUint32(bytes, bytes.length - 4);
     let low = 0;
     let high = (bytes.length - 4 - restartsAt) / 4 - 1;
     while (low < high) {
       const middle = (low + high + 1) >>> 1;
-      // The key shares nothing, which is a byte 0.
-      let at = wordAt(bytes, restartsAt + 4 * middle) + 1;
+      // Skip `shared`, which is a single 0 byte at a restart point.
+      let at = readBlockUint32(bytes, restartsAt + 4 * middle) + 1;
       let length = bytes[at++]!;
       if (length > 127) {
-        length = this.#rest(bytes, at, length);
-        at = this.#restEnd;
+        length = this.#readLongVarint(bytes, at, length);
+        at = this.#varintEnd;
       }
-      // The tag and the age.
+      // Skip the tag and the age.
       while (bytes[at++]! > 127);
       while (bytes[at++]! > 127);
       if (sortsBefore(bytes, at, length, key)) low = middle;
       else high = middle - 1;
     }
-    return wordAt(bytes, restartsAt + 4 * low);
+    return readBlockUint32(bytes, restartsAt + 4 * low);
   }
 
-  /** Reads the number whose first byte is `first`, and whose second is at `at`. */
-  #rest(bytes: Uint8Array, at: number, first: number): number {
+  /** Reads a multi-byte varint whose first byte is `first`, and whose second byte is at `at`. */
+  #readLongVarint(bytes: Uint8Array, at: number, first: number): number {
     const second = bytes[at]!;
     const low = (first & 127) | ((second & 127) << 7);
-    this.#restEnd = at + 1;
+    this.#varintEnd = at + 1;
     if (second < 128) return low;
     const third = bytes[at + 1]!;
-    this.#restEnd = at + 2;
+    this.#varintEnd = at + 2;
     if (third < 128) return low | (third << 14);
-    const value = longVarint(bytes, at + 1, low);
-    this.#restEnd = at + varintBytes(value) - 1;
+    const value = readLongVarint(bytes, at + 1, low);
+    this.#varintEnd = at + varintBytes(value) - 1;
     return value;
   }
 }
 
-function resultOf(tag: number): LookupResult {
+function toLookupResult(tag: number): LookupResult {
   if (tag % 2 === 0) return LookupResult.value;
   return tag === 1 ? LookupResult.tombstone : LookupResult.pointer;
 }
@@ -322,17 +339,18 @@ function sortsBefore(bytes: Uint8Array, start: number, length: number, key: Uint
   return length < key.length;
 }
 
-/** More than any block has. */
+/** More entries than any block has. */
 const ENTRIES_MAX = 2 ** 30;
-const RUNS_KEPT = 32;
-const KEY_BYTES_KEPT = 64 * 1024;
+const POOLED_RUNS_MAX = 32;
+const POOLED_KEY_BYTES_MAX = 64 * 1024;
 const NO_BYTES = new Uint8Array(0);
 
-// Entries side by side: an unpacked block, or a range of a memtable. Scans and compactions work on
-// runs, so that both directions cost the same, and no call per entry.
+// A sequence of decoded entries in parallel arrays: an unpacked block, or a range of a memtable.
+// Scans and compactions work on such runs, so that both directions cost the same and there is no
+// function call per entry.
 
 export class EntryRun {
-  /** Unpacked keys, back to back, unless `keys` is a block that has them whole. */
+  /** The decoded keys, back to back. Unused if `keys` points to a block that stores full keys. */
   #unpackedKeys = new Uint8Array(1024);
   keys: Uint8Array = this.#unpackedKeys;
   keyStarts = new Uint32Array(64);
@@ -340,20 +358,23 @@ export class EntryRun {
   values: Uint8Array = new Uint8Array(0);
   valueStarts = new Uint32Array(64);
   valueLengths = new Uint32Array(64);
-  /** Sequences; 0 for an entry older than every snapshot. */
+  /** The sequence number of each entry; 0 for an entry older than every snapshot. */
   sequences = new Float64Array(64);
   /** An `EntryKind` for each entry. */
   kinds = new Uint8Array(64);
   count = 0;
-  /** Whether the values are in a block of a table, and not in a log. */
+  /** Whether the values are in a table block, not in the in-memory copy of a log (a log image). */
   isBlock = false;
-  /** The chunk of a scan that has a copy of the block, 0 for none, and where (scan-records.ts). */
-  heldBy = 0;
-  heldAt = 0;
-  /** The offset of the keys in the chunk of a scan that has copied them. */
-  keysHeldAt = 0;
-  /** How many values of the block scans have asked for. */
-  taken = 0;
+  /**
+   * The generation of the scan chunk that holds a copy of this block (0 for none), and the offset
+   * of the copy in that chunk. See scan-records.ts.
+   */
+  copyGeneration = 0;
+  copyOffset = 0;
+  /** The offset of the copied keys in that scan chunk. */
+  keysCopyOffset = 0;
+  /** The number of values that scans have read from this block. */
+  valuesRead = 0;
 
   keyStart(i: number): number {
     return this.keyStarts[i]!;
@@ -373,46 +394,47 @@ export class EntryRun {
     this.values = values;
     this.count = 0;
     this.isBlock = false;
-    this.heldBy = 0;
-    this.taken = 0;
+    this.copyGeneration = 0;
+    this.valuesRead = 0;
   }
 
   /**
-   * Unpacks the entries of a block, from that at the offset `from` on, whose key is whole. Ends at
-   * the next such entry once there are `entriesMin`, and returns its offset; 0 at the end.
+   * Decodes the entries of a block, starting at offset `from`, which must be a restart point. Once
+   * there are `entriesMin` entries, it stops at the next entry that stores its full key, and
+   * returns the offset of that entry. Returns 0 at the end of the block.
    */
   decode(bytes: Uint8Array, baseSequence: number, from = 0, entriesMin = ENTRIES_MAX): number {
     this.clear(bytes);
     this.isBlock = true;
-    const restartsAt = bytes.length - 4 - 4 * wordAt(bytes, bytes.length - 4);
-    assert(restartsAt > 0, "a block has an entry");
+    const restartsAt = bytes.length - 4 - 4 * readBlockUint32(bytes, bytes.length - 4);
+    assert(restartsAt > 0, "a block must have at least one entry");
     let keyEnd = 0;
     let keyStart = 0;
     let count = 0;
     for (let at = from; at < restartsAt; ) {
       let shared = bytes[at++]!;
       if (shared > 127) {
-        shared = this.#rest(bytes, at, shared);
-        at = this.#restEnd;
+        shared = this.#readLongVarint(bytes, at, shared);
+        at = this.#varintEnd;
       }
       let unshared = bytes[at++]!;
       if (unshared > 127) {
-        unshared = this.#rest(bytes, at, unshared);
-        at = this.#restEnd;
+        unshared = this.#readLongVarint(bytes, at, unshared);
+        at = this.#varintEnd;
       }
       let tag = bytes[at++]!;
       if (tag > 127) {
-        tag = this.#rest(bytes, at, tag);
-        at = this.#restEnd;
+        tag = this.#readLongVarint(bytes, at, tag);
+        at = this.#varintEnd;
       }
       let age = bytes[at++]!;
       if (age > 127) {
-        age = this.#rest(bytes, at, age);
-        at = this.#restEnd;
+        age = this.#readLongVarint(bytes, at, age);
+        at = this.#varintEnd;
       }
       if (count === this.keyEnds.length) this.#growEntries();
-      const lacksRoom = keyEnd + shared + unshared > this.keys.length;
-      if (lacksRoom) this.#growKeys(keyEnd + shared + unshared);
+      const needsCapacity = keyEnd + shared + unshared > this.keys.length;
+      if (needsCapacity) this.#growKeys(keyEnd + shared + unshared);
       const keys = this.keys;
       for (let i = 0; i < shared; i++) keys[keyEnd + i] = keys[keyStart + i]!;
       keyStart = keyEnd;
@@ -426,7 +448,7 @@ export class EntryRun {
       this.valueStarts[count] = at;
       this.valueLengths[count] = valueLength;
       this.sequences[count] = age === 0 ? 0 : baseSequence + age - 1;
-      this.kinds[count] = kindOf(tag);
+      this.kinds[count] = toEntryKind(tag);
       count++;
       at += valueLength;
       if (count < entriesMin || at === restartsAt || bytes[at] !== 0) continue;
@@ -437,38 +459,45 @@ export class EntryRun {
     return 0;
   }
 
-  /** The same for a block of whole keys, which stay where they are. */
-  decodeWhole(bytes: Uint8Array, baseSequence: number, from = 0, entriesMin = ENTRIES_MAX): number {
+  /**
+   * Like `decode`, for a block that stores full keys. The keys are referenced in place, not copied.
+   */
+  decodeFullKeys(
+    bytes: Uint8Array,
+    baseSequence: number,
+    from = 0,
+    entriesMin = ENTRIES_MAX,
+  ): number {
     this.clear(bytes);
     this.isBlock = true;
     this.keys = bytes;
-    // Each entry is a restart.
-    const entryCount = wordAt(bytes, bytes.length - 4);
+    // Every entry is a restart point.
+    const entryCount = readBlockUint32(bytes, bytes.length - 4);
     const restartsAt = bytes.length - 4 - 4 * entryCount;
-    assert(restartsAt > 0, "a block has an entry");
+    assert(restartsAt > 0, "a block must have at least one entry");
     while (this.keyEnds.length < entryCount) this.#growEntries();
     const { keyStarts, keyEnds, valueStarts, valueLengths, sequences, kinds } = this;
     let count = 0;
     let at = from;
     while (at < restartsAt && count < entriesMin) {
-      assert(bytes[at] === 0, "a whole key shares nothing");
+      assert(bytes[at] === 0, "an entry in a block of full keys has a shared prefix");
       let length = bytes[at + 1]!;
       at += 2;
       if (length > 127) {
-        length = this.#rest(bytes, at, length);
-        at = this.#restEnd;
+        length = this.#readLongVarint(bytes, at, length);
+        at = this.#varintEnd;
       }
       let tag = bytes[at++]!;
       if (tag > 127) {
-        tag = this.#rest(bytes, at, tag);
-        at = this.#restEnd;
+        tag = this.#readLongVarint(bytes, at, tag);
+        at = this.#varintEnd;
       }
       let age = bytes[at++]!;
       if (age > 127) {
-        age = this.#rest(bytes, at, age);
-        at = this.#restEnd;
+        age = this.#readLongVarint(bytes, at, age);
+        at = this.#varintEnd;
       }
-      // The tag fits 32 bits, since an image has at most 1 GiB.
+      // The tag fits in 32 bits, since a table image is at most 1 GiB.
       const valueLength = tag >>> 1;
       keyStarts[count] = at;
       at += length;
@@ -476,7 +505,7 @@ export class EntryRun {
       valueStarts[count] = at;
       valueLengths[count] = valueLength;
       sequences[count] = age === 0 ? 0 : baseSequence + age - 1;
-      kinds[count] = (tag & 1) === 0 ? EntryKind.value : kindOf(tag);
+      kinds[count] = (tag & 1) === 0 ? EntryKind.value : toEntryKind(tag);
       count++;
       at += valueLength;
     }
@@ -484,7 +513,9 @@ export class EntryRun {
     return at < restartsAt ? at : 0;
   }
 
-  /** Shows records of a log, whose keys and values stay where they are. */
+  /**
+   * Points the run at records of a log image. Keys and values are referenced in place, not copied.
+   */
   viewLog(image: LogImage, offsets: Uint32Array, count: number): void {
     const { bytes } = image.buffer;
     this.clear(bytes);
@@ -504,22 +535,23 @@ export class EntryRun {
     this.count = count;
   }
 
-  #restEnd = 0;
+  #varintEnd = 0;
 
   /**
-   * Reads the number whose first byte is `first`, and whose second is at `at`; sets `#restEnd`. The
-   * same as in BlockSeeker: a function of the module that both call makes seeks markedly slower.
+   * Reads a multi-byte varint whose first byte is `first`, and whose second byte is at `at`, and
+   * sets `#varintEnd`. It duplicates the method in BlockSeeker on purpose: a shared module-level
+   * function makes seeks markedly slower.
    */
-  #rest(bytes: Uint8Array, at: number, first: number): number {
+  #readLongVarint(bytes: Uint8Array, at: number, first: number): number {
     const second = bytes[at]!;
     const low = (first & 127) | ((second & 127) << 7);
-    this.#restEnd = at + 1;
+    this.#varintEnd = at + 1;
     if (second < 128) return low;
     const third = bytes[at + 1]!;
-    this.#restEnd = at + 2;
+    this.#varintEnd = at + 2;
     if (third < 128) return low | (third << 14);
-    const value = longVarint(bytes, at + 1, low);
-    this.#restEnd = at + varintBytes(value) - 1;
+    const value = readLongVarint(bytes, at + 1, low);
+    this.#varintEnd = at + varintBytes(value) - 1;
     return value;
   }
 
@@ -532,20 +564,20 @@ export class EntryRun {
 
   #growEntries(): void {
     const capacity = this.keyEnds.length * 2;
-    const grown = <T extends Uint32Array | Float64Array | Uint8Array>(old: T, larger: T): T => {
+    const copyInto = <T extends Uint32Array | Float64Array | Uint8Array>(old: T, larger: T): T => {
       larger.set(old);
       return larger;
     };
-    this.keyStarts = grown(this.keyStarts, new Uint32Array(capacity));
-    this.keyEnds = grown(this.keyEnds, new Uint32Array(capacity));
-    this.valueStarts = grown(this.valueStarts, new Uint32Array(capacity));
-    this.valueLengths = grown(this.valueLengths, new Uint32Array(capacity));
-    this.sequences = grown(this.sequences, new Float64Array(capacity));
-    this.kinds = grown(this.kinds, new Uint8Array(capacity));
+    this.keyStarts = copyInto(this.keyStarts, new Uint32Array(capacity));
+    this.keyEnds = copyInto(this.keyEnds, new Uint32Array(capacity));
+    this.valueStarts = copyInto(this.valueStarts, new Uint32Array(capacity));
+    this.valueLengths = copyInto(this.valueLengths, new Uint32Array(capacity));
+    this.sequences = copyInto(this.sequences, new Float64Array(capacity));
+    this.kinds = copyInto(this.kinds, new Uint8Array(capacity));
   }
 }
 
-/** Keeps unused runs, since a seek would spend most of its time allocating them. */
+/** Pools unused runs, since a seek would otherwise spend most of its time allocating them. */
 export class RunPool {
   readonly #free: EntryRun[] = [];
 
@@ -553,9 +585,10 @@ export class RunPool {
     return this.#free.pop() ?? new EntryRun();
   }
 
-  give(run: EntryRun): void {
-    // The run releases its references; if it has grown large, it is not kept.
+  release(run: EntryRun): void {
+    // Clearing drops the run's references to its block. A run that has grown large is not pooled.
     run.clear(NO_BYTES);
-    if (this.#free.length < RUNS_KEPT && run.keyCapacity <= KEY_BYTES_KEPT) this.#free.push(run);
+    if (this.#free.length < POOLED_RUNS_MAX && run.keyCapacity <= POOLED_KEY_BYTES_MAX)
+      this.#free.push(run);
   }
 }

@@ -1,25 +1,31 @@
-// Divides the cache of a store between the images of its tables (table-image.ts) and the threads
-// that read it:
+// Divides the cache budget of a store between table images (decompressed in-memory copies of
+// tables, see table-image.ts) and the threads that read the store:
 //
-//   while all images fit       images          and for each thread its blocks, indexes and filters
-//   otherwise, one thread      nothing         and the same
-//   otherwise, several         shared blocks   and for each thread its indexes and filters
+//  - If the images of all tables fit, they are kept. Each thread also has its own cache of blocks,
+//    indexes and filters.
+//  - Otherwise, with one thread, there are no images, and that thread's cache has the entire
+//    budget.
+//  - Otherwise, with several threads, blocks are kept in a shared cache, and each thread caches its
+//    own indexes and filters.
 //
 // Invariants:
 //  I1. An image counts once, however many threads read it.
-//  I2. Images, shared blocks, and the caches of all threads together are at most `cacheBytes`.
+//  I2. Images, shared blocks, and the caches of all threads take at most `cacheBytes` in total.
 
 import assert from "node:assert";
 import type { LsmSettings } from "./settings.ts";
 import { SharedBlocks } from "./shared-blocks.ts";
 import { releaseShared } from "./shared-memory.ts";
 import type { BlockCache, Table } from "./table.ts";
-import { imageBytes } from "./table-image.ts";
+import { estimateTableImageBytes } from "./table-image.ts";
 
-/** About what the index of a table takes in memory for each block. */
-const MAP_BYTES_PER_BLOCK = 48;
-/** The share of the cache that images may take once they had to go, so that they do not flicker. */
-const RETURN_SHARE = 7 / 8;
+/** The approximate memory that a table's index takes per block. */
+const INDEX_BYTES_PER_BLOCK = 48;
+/**
+ * Once images were dropped, they are allowed again only if they fit in this fraction of the cache.
+ * This hysteresis avoids rebuilding them repeatedly.
+ */
+const READMIT_FRACTION = 7 / 8;
 
 export class CacheBudget {
   /** The cache of the thread that owns the store. */
@@ -27,9 +33,9 @@ export class CacheBudget {
   readonly #cacheBytes: number;
   readonly #blockBytes: number;
   #threads = 1;
-  /** The size of the shared blocks, if there are any. */
+  /** The size of the shared block cache; 0 if there is none. */
   #sharedBytes = 0;
-  #hadToGo = false;
+  #areImagesDropped = false;
 
   constructor(cache: BlockCache, { blockCacheBytes, blockBytes }: LsmSettings) {
     this.#cache = cache;
@@ -37,50 +43,65 @@ export class CacheBudget {
     this.#blockBytes = blockBytes;
   }
 
-  /** Whether there is room for the images of all tables. */
+  /** Whether the images of all tables fit in the cache. */
   fits(tables: readonly Table[]): boolean {
-    let bytes = (this.#threads - 1) * mapsBytes(tables);
-    for (const { facts } of tables) bytes += imageBytes(facts);
-    return bytes <= this.#cacheBytes * (this.#hadToGo ? RETURN_SHARE : 1);
+    let bytes = (this.#threads - 1) * estimateIndexAndFilterBytes(tables);
+    for (const { metadata } of tables) bytes += estimateTableImageBytes(metadata);
+    return bytes <= this.#cacheBytes * (this.#areImagesDropped ? READMIT_FRACTION : 1);
   }
 
-  /** Whether an image of this size fits beside those that exist. */
-  hasRoom(tables: readonly Table[], sizeBytes: number): boolean {
-    return imagesBytesOf(tables) + sizeBytes <= this.#cacheBytes;
+  /** Whether an image of this size fits in addition to the existing images. */
+  canAddImage(tables: readonly Table[], sizeBytes: number): boolean {
+    return sumImageBytes(tables) + sizeBytes <= this.#cacheBytes;
   }
 
-  /** Call it when tables, images or threads have changed. Drops images that do not fit. */
+  /**
+   * Redistributes the budget, and drops all images if they do not fit. Call it whenever tables,
+   * images or the number of threads have changed.
+   */
   divide(tables: readonly Table[], threads = this.#threads): void {
-    const isOther = threads !== this.#threads;
+    const hasThreadCountChanged = threads !== this.#threads;
     this.#threads = threads;
-    this.#hadToGo = !this.fits(tables);
-    if (this.#hadToGo) for (const table of tables) table.dropImage();
-    if (threads > 1 && this.#hadToGo) {
-      if (isOther || this.#sharedBytes === 0) this.#shareBlocks(tables);
+    this.#areImagesDropped = !this.fits(tables);
+    if (this.#areImagesDropped) for (const table of tables) table.dropImage();
+    if (threads > 1 && this.#areImagesDropped) {
+      if (hasThreadCountChanged || this.#sharedBytes === 0) this.#shareBlocks(tables);
       else this.#fitFrames(tables);
     } else {
       this.#replaceShared(undefined);
       this.#sharedBytes = 0;
-      this.#cache.resize(Math.floor((this.#cacheBytes - imagesBytesOf(tables)) / threads));
+      this.#cache.resize(Math.floor((this.#cacheBytes - sumImageBytes(tables)) / threads));
     }
-    const usedBytes = imagesBytesOf(tables) + this.#sharedBytes;
-    assert(usedBytes + threads * this.#cache.capacityBytes <= this.#cacheBytes, "I2: all fits");
+    const usedBytes = sumImageBytes(tables) + this.#sharedBytes;
+    assert(
+      usedBytes + threads * this.#cache.capacityBytes <= this.#cacheBytes,
+      "I2: the caches exceed cacheBytes",
+    );
   }
 
   #shareBlocks(tables: readonly Table[]): void {
     const threads = this.#threads;
-    // Tables come and go, and some blocks are too long to be shared.
-    const wantedBytes = Math.max(this.#cacheBytes / (4 * threads), 1.5 * mapsBytes(tables));
-    const ownBytes = Math.floor(Math.min(wantedBytes, this.#cacheBytes / threads));
-    this.#cache.resize(ownBytes);
-    this.#sharedBytes = this.#cacheBytes - threads * ownBytes;
-    this.#replaceShared(SharedBlocks.ofSize(this.#sharedBytes, this.#longestBytes(tables)));
+    // Each thread needs headroom beyond the current indexes and filters: tables are added and
+    // removed, and some blocks are too long for the shared cache.
+    const wantedBytes = Math.max(
+      this.#cacheBytes / (4 * threads),
+      1.5 * estimateIndexAndFilterBytes(tables),
+    );
+    const perThreadBytes = Math.floor(Math.min(wantedBytes, this.#cacheBytes / threads));
+    this.#cache.resize(perThreadBytes);
+    this.#sharedBytes = this.#cacheBytes - threads * perThreadBytes;
+    this.#replaceShared(
+      SharedBlocks.ofSize(this.#sharedBytes, this.#estimateLongestBlockBytes(tables)),
+    );
   }
 
-  /** Makes larger frames once there are tables with longer entries. */
+  /**
+   * Recreates the shared cache with larger frames (block slots) if some tables now have longer
+   * blocks.
+   */
   #fitFrames(tables: readonly Table[]): void {
     const { shared } = this.#cache;
-    const longestBytes = this.#longestBytes(tables);
+    const longestBytes = this.#estimateLongestBlockBytes(tables);
     if (shared === undefined || shared.memory.frameBytes >= longestBytes) return;
     this.#replaceShared(SharedBlocks.ofSize(this.#sharedBytes, longestBytes));
   }
@@ -91,23 +112,29 @@ export class CacheBudget {
     if (before !== undefined) releaseShared(before.sizeBytes);
   }
 
-  /** The usual length of the longest blocks: the entry that makes one full is part of it. */
-  #longestBytes(tables: readonly Table[]): number {
-    const lengths = tables.map(({ facts }) => {
-      const entryBytes = Math.max(1, (facts.keyBytes + facts.valueBytes) / facts.entryCount);
+  /**
+   * Estimates the length of the longest blocks. A block can exceed `blockBytes`, because it
+   * includes the entry that fills it.
+   */
+  #estimateLongestBlockBytes(tables: readonly Table[]): number {
+    const lengths = tables.map(({ metadata }) => {
+      const entryBytes = Math.max(
+        1,
+        (metadata.keyBytes + metadata.valueBytes) / metadata.entryCount,
+      );
       return Math.ceil(this.#blockBytes / entryBytes) * entryBytes;
     });
     return Math.ceil(Math.max(this.#blockBytes, ...lengths));
   }
 }
 
-export function imagesBytesOf(tables: readonly Table[]): number {
+export function sumImageBytes(tables: readonly Table[]): number {
   return tables.reduce((sum, { image }) => sum + (image?.memoryBytes ?? 0), 0);
 }
 
-/** About what the indexes and filters take in each thread. */
-function mapsBytes(tables: readonly Table[]): number {
-  return tables.reduce((sum, { facts: { filterLength, blockCount } }) => {
-    return sum + filterLength + MAP_BYTES_PER_BLOCK * blockCount;
+/** Estimates the memory that the indexes and filters take in each thread. */
+function estimateIndexAndFilterBytes(tables: readonly Table[]): number {
+  return tables.reduce((sum, { metadata: { filterLength, blockCount } }) => {
+    return sum + filterLength + INDEX_BYTES_PER_BLOCK * blockCount;
   }, 0);
 }

@@ -1,20 +1,24 @@
-// Writes tables in the background: a flush makes one of a memtable, a compaction merges several.
+// Writes tables in the background: a flush turns a memtable into a table, and a compaction merges
+// several tables.
 //
 // Steps of a flush:
-//  1. Sort the records of the log's image by key, the newest of a key first.
-//  2. Keep the newest record of each key, and those that a snapshot sees. Deletes are kept, since
-//     older tables may hold the key.
+//  1. Sort the records of the log image (the memtable's in-memory copy of its log) by key, with the
+//     newest record of each key first.
+//  2. Keep the newest record of each key, and older records that a snapshot sees. Deletes are kept,
+//     since older tables may hold the key.
 //
 // Steps of a compaction, for each entry in order (keys ascending, the newest version of a key
 // first):
-//  1. The newest version of a key is kept, and an older one only when a snapshot sees it.
+//  1. The newest version of a key is kept, and an older version only if a snapshot sees it.
 //  2. If no other table can hold an older version of the key, and no snapshot distinguishes the
-//     versions, a delete is dropped, and a value loses its sequence.
-//  3. A table ends when it is large enough, never between two versions of a key. From half of that
-//     size on it ends where a table of the next level does, so that the two overlap no others when
-//     it is merged into that level.
-//  4. A value in a file that is mostly garbage moves to that of the output (value-file.ts).
-//  5. The number of entries read must match that of the tables; a missing entry is damage.
+//     versions, a delete is dropped, and the sequence number of a value is set to 0.
+//  3. An output table ends when it reaches the target size, but never between two versions of a
+//     key. Once it is half that size, it also ends at a table boundary of the next level, so that a
+//     later merge into that level involves fewer tables.
+//  4. A value in a value file that is mostly garbage is moved to the output's value file
+//     (value-file.ts).
+//  5. The number of entries read must match the tables' entry counts; a missing entry means
+//     corruption.
 
 import { corruption } from "../errors.ts";
 import { openCached } from "../storage/file-cache.ts";
@@ -26,19 +30,19 @@ import { sortIdsByKey } from "../storage/sort-keys.ts";
 import { EntryKind } from "./block.ts";
 import { EntrySource, LastKey, MergedSources, TableFeeder } from "./entry-source.ts";
 import type { CompactionJob, FlushJob, Job, JobSteps, KeyRange, PartRange } from "./job.ts";
-import { hasBetween, LogImage } from "./memtable.ts";
+import { hasSequenceBetween, LogImage } from "./memtable.ts";
 import { Table } from "./table.ts";
-import type { TableFacts } from "./table-file.ts";
+import type { TableMetadata } from "./table-file.ts";
 import { TableOutput } from "./table-writer.ts";
 import { unpackTable } from "./unpack.ts";
-import { valueFilePath } from "./value-file.ts";
+import { getValueFilePath } from "./value-file.ts";
 import { ValueReader } from "./value-reader.ts";
 
 /** A job can pause after this many bytes of keys and values. */
 const STEP_BYTES = 64 * 1024;
-const FETCHED_RECORDS = 32;
+const PREFETCH_RECORDS = 32;
 
-/** Throws EngineError, and then leaves no files behind. */
+/** Runs a job in steps. If it throws EngineError, it leaves no files behind. */
 export function runJob(job: Job, fileSystem: FileSystem): JobSteps {
   if (job.kind === "unpack") return unpackTable(job, fileSystem);
   return job.kind === "flush" ? runFlush(job, fileSystem) : runCompaction(job, fileSystem);
@@ -48,24 +52,24 @@ function* runFlush(job: FlushJob, fileSystem: FileSystem): JobSteps {
   const image = LogImage.view(job.memory);
   const { buffer } = image;
   const { bytes } = buffer;
-  const records = image.records(LOG_HEADER_BYTES, job.endOffset);
+  const records = image.listRecordOffsets(LOG_HEADER_BYTES, job.endOffset);
   const baseSequence = sequenceAt(buffer, records[0]!);
   const sorted = sortIdsByKey(image, records);
   yield 0;
   const output = new TableOutput(fileSystem, job.dir, job.tableOptions);
   try {
     const writer = output.start(job.tableId, baseSequence, baseSequence);
-    let newer = Number.POSITIVE_INFINITY;
+    let newerSequence = Number.POSITIVE_INFINITY;
     let stepBytes = 0;
     for (let i = 0; i < sorted.length; i++) {
-      if (i % FETCHED_RECORDS === 0) image.fetch(sorted, i, i + FETCHED_RECORDS);
+      if (i % PREFETCH_RECORDS === 0) image.prefetch(sorted, i, i + PREFETCH_RECORDS);
       const offset = sorted[i]!;
       const keyStart = image.keyStart(offset);
       const keyLength = image.keyLength(offset);
       const sequence = sequenceAt(buffer, offset);
       const isNewest = writer.isNewKey(bytes, keyStart, keyLength);
-      const isKept = isNewest || hasBetween(job.snapshots, sequence, newer);
-      newer = sequence;
+      const isKept = isNewest || hasSequenceBetween(job.snapshots, sequence, newerSequence);
+      newerSequence = sequence;
       if (!isKept) continue;
       const kind = image.isPut(offset) ? EntryKind.value : EntryKind.delete;
       const valueStart = keyStart + keyLength;
@@ -89,21 +93,24 @@ function* runFlush(job: FlushJob, fileSystem: FileSystem): JobSteps {
     }
     yield* output.finish();
     const tables = output.publish();
-    return { tables, bytesRead: 0, bytesWritten: writtenBytes(tables) };
+    return { tables, bytesRead: 0, bytesWritten: sumWrittenBytes(tables) };
   } catch (cause) {
     throw output.discard(cause);
   }
 }
 
 /** The size of the tables, and of the value files that were written with them. */
-function writtenBytes(tables: readonly TableFacts[]): number {
+function sumWrittenBytes(tables: readonly TableMetadata[]): number {
   return tables.reduce((sum, { id, sizeBytes, valueUses }) => {
     return sum + sizeBytes + (valueUses.find((use) => use.id === id)?.fileBytes ?? 0);
   }, 0);
 }
 
-/** Small, since each input has such a buffer, which stays as garbage long after the job. */
-const AHEAD_BYTES = 64 * 1024;
+/**
+ * The read-ahead size. It is small because each input has such a buffer, which is garbage-collected
+ * only long after the job.
+ */
+const READ_AHEAD_BYTES = 64 * 1024;
 const NO_BYTES = new Uint8Array(0);
 
 function* runCompaction(job: CompactionJob, fileSystem: FileSystem): JobSteps {
@@ -123,33 +130,34 @@ function* merge(job: CompactionJob, inputs: Inputs, output: TableOutput): JobSte
   const { snapshots, tableBytes } = job;
   const { baseSequence, newestSequence } = inputs;
   const oldestSnapshot = snapshots[0] ?? Number.POSITIVE_INFINITY;
-  const below = new RangesBelow(job.older);
-  const seams = new Seams(job.older.find((list) => list.length > 0) ?? [], tableBytes);
-  const sources = inputs.sources();
+  const olderRanges = new OlderRanges(job.older);
+  const splitter = new OutputSplitter(job.older.find((list) => list.length > 0) ?? [], tableBytes);
+  const sources = inputs.createSources();
   const lastGroup = sources.at(-1)!;
   const end = job.range?.end;
   const ids = [...job.outputIds];
   const last = new LastKey();
   const merged = new MergedSources(sources, false);
-  let newer = Number.POSITIVE_INFINITY;
+  let newerSequence = Number.POSITIVE_INFINITY;
   let entriesRead = 0;
   let rangeEntries = 0;
   let stepBytes = 0;
   for (let source = merged.top; source !== undefined; source = merged.top) {
     const { run, keyStart, keyLength, sequence } = source;
-    // The last group has only keys before the end.
+    // The last group has only keys before `end`, so the range is complete once that group is
+    // exhausted.
     if (end !== undefined && lastGroup.done && compareTo(end, run.keys, keyStart, keyLength) <= 0) {
       break;
     }
-    const isNewest = last.changesTo(run.keys, keyStart, keyLength);
+    const isNewest = last.update(run.keys, keyStart, keyLength);
     let { valueLength } = source;
-    if (isNewest || hasBetween(snapshots, sequence, newer)) {
+    if (isNewest || hasSequenceBetween(snapshots, sequence, newerSequence)) {
       const isOldest =
         sequence === 0 ||
-        (sequence <= oldestSnapshot && !below.mayHold(run.keys, keyStart, keyLength));
+        (sequence <= oldestSnapshot && !olderRanges.mayHold(run.keys, keyStart, keyLength));
       if (!source.isDelete || !isOldest) {
         const mayEnd = isNewest && ids.length > 0;
-        if (mayEnd && seams.endsTable(output, run.keys, keyStart, keyLength)) {
+        if (mayEnd && splitter.shouldEndTable(output, run.keys, keyStart, keyLength)) {
           yield* output.finish();
         }
         const writer = output.writer ?? output.start(ids.shift()!, baseSequence, newestSequence);
@@ -169,7 +177,7 @@ function* merge(job: CompactionJob, inputs: Inputs, output: TableOutput): JobSte
         valueLength = value.length;
       }
     }
-    newer = sequence;
+    newerSequence = sequence;
     if (job.range === undefined || source === lastGroup) entriesRead++;
     else rangeEntries++;
     stepBytes += keyLength + valueLength;
@@ -178,44 +186,60 @@ function* merge(job: CompactionJob, inputs: Inputs, output: TableOutput): JobSte
     yield stepBytes;
     stepBytes = 0;
   }
-  if (entriesRead !== inputs.entryCount) {
-    const first = inputs.groups.flat()[0]!;
-    const what = `${inputs.entryCount} entries were expected, ${entriesRead} found`;
-    throw corruption(first.file.path, 0, what);
-  }
+  checkEntryCount(inputs, entriesRead);
   yield* output.finish();
   const tables = output.publish();
-  const bytesWritten = writtenBytes(tables);
+  const bytesWritten = sumWrittenBytes(tables);
   return { tables, bytesRead: inputs.bytesRead, bytesWritten, rangeEntries };
 }
 
-/** What an output has of an entry's value. */
-interface KeptValue {
+/** Throws a corruption error unless the merge has read as many entries as the inputs declare. */
+function checkEntryCount(inputs: Inputs, entriesRead: number): void {
+  if (entriesRead === inputs.entryCount) return;
+  const first = inputs.groups.flat()[0]!;
+  const expected = `expected ${inputs.entryCount} entries in the compaction inputs`;
+  throw corruption(first.file.path, 0, `${expected}, found ${entriesRead}`);
+}
+
+/** The value or value pointer of an entry, as it is written to the output. */
+interface OutputValue {
   kind: EntryKind;
   bytes: Uint8Array;
   start: number;
   length: number;
-  /** The sequence of a value that moves, which its entry may have lost. */
+  /**
+   * The sequence number stored with a value that is moved out of a value file; otherwise 0. It is
+   * needed because an earlier compaction may have set the entry's own sequence number to 0.
+   */
   sequence: number;
 }
 
-/** The input tables of a job, and the value files that it empties, opened for it alone. */
+/**
+ * The input tables of a job, and the value files that it moves values out of. The job opens its own
+ * file handles for them.
+ */
 class Inputs {
   readonly groups: Table[][] = [];
   readonly #dir: string;
   readonly #fileSystem: FileSystem;
   readonly #range: PartRange | undefined;
-  readonly #emptied: ReadonlySet<number>;
+  readonly #garbageValueFiles: ReadonlySet<number>;
   readonly #valueFiles: File[] = [];
   readonly #values: ValueReader;
-  readonly #kept: KeptValue = { kind: 0, bytes: NO_BYTES, start: 0, length: 0, sequence: 0 };
+  readonly #outputValue: OutputValue = {
+    kind: 0,
+    bytes: NO_BYTES,
+    start: 0,
+    length: 0,
+    sequence: 0,
+  };
   bytesRead = 0;
 
-  constructor({ groups, dir, emptied, range }: CompactionJob, fileSystem: FileSystem) {
+  constructor({ groups, dir, garbageValueFiles, range }: CompactionJob, fileSystem: FileSystem) {
     this.#range = range;
     this.#dir = dir;
     this.#fileSystem = fileSystem;
-    this.#emptied = new Set(emptied);
+    this.#garbageValueFiles = new Set(garbageValueFiles);
     this.#values = new ValueReader((id) => this.#openValues(id), false, this.#onRead);
     try {
       for (const ids of groups) {
@@ -229,22 +253,24 @@ class Inputs {
     }
   }
 
-  /** Entries of the tables that are merged as a whole. */
+  /**
+   * The number of entries in the tables that are merged completely, not just within a key range.
+   */
   get entryCount(): number {
-    const whole = this.#range === undefined ? this.groups.flat() : this.groups.at(-1)!;
-    return whole.reduce((sum, { facts }) => sum + facts.entryCount, 0);
+    const completeTables = this.#range === undefined ? this.groups.flat() : this.groups.at(-1)!;
+    return completeTables.reduce((sum, { metadata }) => sum + metadata.entryCount, 0);
   }
 
   get baseSequence(): number {
-    return Math.min(...this.groups.flat().map((table) => table.facts.baseSequence));
+    return Math.min(...this.groups.flat().map((table) => table.metadata.baseSequence));
   }
 
   get newestSequence(): number {
-    return Math.max(...this.groups.flat().map((table) => table.facts.maxSequence));
+    return Math.max(...this.groups.flat().map((table) => table.metadata.maxSequence));
   }
 
   get valueFileSizes(): Map<number, number> {
-    const uses = this.groups.flat().flatMap(({ facts }) => facts.valueUses);
+    const uses = this.groups.flat().flatMap(({ metadata }) => metadata.valueUses);
     return new Map(uses.map(({ id, fileBytes }) => [id, fileBytes]));
   }
 
@@ -252,38 +278,42 @@ class Inputs {
     this.bytesRead += bytes;
   };
 
-  /** Returns the value of an entry, or its pointer unless the value moves; until the next call. */
-  valueOf(source: EntrySource): Readonly<KeptValue> {
+  /**
+   * Returns the entry's value or value pointer. If the pointer refers to a file that is mostly
+   * garbage, returns the value read from that file instead. The result is valid until the next
+   * call.
+   */
+  valueOf(source: EntrySource): Readonly<OutputValue> {
     const { run, kind, keyLength, valueStart, valueLength } = source;
-    const kept = this.#kept;
+    const outputValue = this.#outputValue;
     const values = this.#values;
-    if (kind === EntryKind.pointer && this.#emptied.size > 0) {
+    if (kind === EntryKind.pointer && this.#garbageValueFiles.size > 0) {
       values.pointer.decode(run.values, valueStart);
-      if (this.#emptied.has(values.pointer.fileId)) {
+      if (this.#garbageValueFiles.has(values.pointer.fileId)) {
         values.read(run.values, valueStart, keyLength);
-        kept.kind = EntryKind.value;
-        kept.bytes = values.bytes;
-        kept.start = values.start;
-        kept.length = values.length;
-        kept.sequence = values.sequence;
-        return kept;
+        outputValue.kind = EntryKind.value;
+        outputValue.bytes = values.bytes;
+        outputValue.start = values.start;
+        outputValue.length = values.length;
+        outputValue.sequence = values.sequence;
+        return outputValue;
       }
     }
-    kept.kind = kind;
-    kept.bytes = run.values;
-    kept.start = valueStart;
-    kept.length = valueLength;
-    kept.sequence = 0;
-    return kept;
+    outputValue.kind = kind;
+    outputValue.bytes = run.values;
+    outputValue.start = valueStart;
+    outputValue.length = valueLength;
+    outputValue.sequence = 0;
+    return outputValue;
   }
 
-  sources(): EntrySource[] {
+  createSources(): EntrySource[] {
     const key = this.#range?.start;
     const start = key && { key, inclusive: true };
     const options = {
       reverse: false,
       start,
-      aheadBytesMax: AHEAD_BYTES,
+      aheadBytesMax: READ_AHEAD_BYTES,
       onRead: this.#onRead,
     };
     return this.groups.map(
@@ -297,45 +327,51 @@ class Inputs {
   }
 
   #openValues(id: number): File {
-    const file = openCached(this.#fileSystem, valueFilePath(this.#dir, id), "read");
+    const file = openCached(this.#fileSystem, getValueFilePath(this.#dir, id), "read");
     this.#valueFiles.push(file);
     return file;
   }
 }
 
-/** Ends the tables of the output. Keys must be asked for in ascending order. */
-class Seams {
+/** Decides where to end each output table. Keys must be passed in ascending order. */
+class OutputSplitter {
   /** The tables of the next level. */
   readonly #next: readonly KeyRange[];
   readonly #tableBytes: number;
   #at = 0;
-  /** Whether the place is that of the last key; if not, the next key only finds it. */
-  #isFollowed = false;
+  /**
+   * Whether `#at` was updated for the previous key. If not, the next key only repositions it, and
+   * does not count as crossing a boundary.
+   */
+  #isPositioned = false;
 
   constructor(next: readonly KeyRange[], tableBytes: number) {
     this.#next = next;
     this.#tableBytes = tableBytes;
   }
 
-  /** Returns whether the current table is to end before this key. */
-  endsTable(output: TableOutput, keys: Uint8Array, start: number, length: number): boolean {
+  /** Returns whether the current table should end before this key. */
+  shouldEndTable(output: TableOutput, keys: Uint8Array, start: number, length: number): boolean {
     if (!output.isFull(this.#tableBytes / 2)) return false;
     const next = this.#next;
     const before = this.#at;
     while (this.#at < next.length && compareTo(next[this.#at]!.largest, keys, start, length) < 0) {
       this.#at++;
     }
-    const isAtSeam = this.#isFollowed && this.#at > before;
-    const isEnd = isAtSeam || output.isFull(this.#tableBytes);
-    this.#isFollowed = !isEnd;
+    const isAtBoundary = this.#isPositioned && this.#at > before;
+    const isEnd = isAtBoundary || output.isFull(this.#tableBytes);
+    this.#isPositioned = !isEnd;
     return isEnd;
   }
 }
 
-/** Tells where older versions of a key may be. Keys must be asked for in ascending order. */
-class RangesBelow {
+/**
+ * Determines whether other tables may hold an older version of a key. Keys must be passed in
+ * ascending order.
+ */
+class OlderRanges {
   readonly #lists: readonly (readonly KeyRange[])[];
-  /** For each list, the first range that does not end before the last key asked for. */
+  /** For each list, the index of the first range that does not end before the last key passed. */
   readonly #at: number[];
 
   constructor(lists: readonly (readonly KeyRange[])[]) {

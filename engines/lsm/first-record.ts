@@ -1,16 +1,16 @@
-// The short way of a scan that returns one record, which is what a seek does. A cursor (scan.ts)
-// unpacks entries, merges, and pins the state of the store; here the record is found and copied
-// before `scan` returns.
+// The fast path for a scan that returns one record, as a seek does. A regular cursor (scan.ts)
+// decodes entries, merges them, and pins the state of the store; here the record is found and
+// copied before `scan` returns.
 //
 // Steps:
-//  1. Find the first entry at or after the bound in every memtable, table of level 0, and deeper
-//     level, the newest first. Of those the smallest decides, and of equal keys the first found.
-//  2. If it is a delete, or points to a large value, the scan goes the long way after all; also if
-//     something cannot be read, since a scan reports that when it is asked for the record.
+//  1. Find the first entry at or after the bound in every memtable, level 0 table and deeper level,
+//     from newest to oldest. The smallest key wins, and among equal keys the first one found.
+//  2. If that entry is a delete, or points to a large value, fall back to a regular cursor. Also
+//     fall back if a read fails, since a scan must report errors from `next`, not from `scan`.
 //
-// In a block the search steps over entries as BlockSeeker does (block.ts). When it ends, the entry
-// has in common with the key sought what it has in common with the entry before, so its key is that
-// beginning and its own tail.
+// Within a block the search steps over entries as BlockSeeker does (block.ts). The entry at which
+// it stops shares its `shared` prefix not only with the previous entry but also with the target
+// key. So its key is that prefix of the target, followed by the entry's own suffix.
 
 import assert from "node:assert";
 import type { Cursor, ScanChunk, ScanOptions } from "../engine.ts";
@@ -18,27 +18,27 @@ import { EngineError } from "../errors.ts";
 import { compareKeys, compareRanges } from "../storage/keys.ts";
 import { copyBytes, ReadPool } from "../storage/record.ts";
 import { VarintReader } from "../storage/varint.ts";
-import { BlockSeeker, wordAt } from "./block.ts";
+import { BlockSeeker, readBlockUint32 } from "./block.ts";
 import type { Memtable } from "./memtable.ts";
 import type { ScanCounters } from "./scan.ts";
 import type { Table } from "./table.ts";
 import type { Tree } from "./tree.ts";
-import { placeOf } from "./version.ts";
+import { findTableIndex } from "./version.ts";
 
 const EMPTY = new Uint8Array(0);
-const NOTHING = 0;
+const NO_ID = 0;
 
-export class FirstRecord {
+export class FirstRecordFinder {
   readonly #tree: Tree;
   readonly #counters: ScanCounters;
   readonly #assertOpen: () => void;
   readonly #pool = new ReadPool();
-  readonly #restarts = new BlockSeeker();
+  readonly #seeker = new BlockSeeker();
   readonly #ids = new Uint32Array(1);
-  /** The key sought, and whether it is itself excluded. */
+  /** The target key, and whether the target itself is excluded. */
   #bound: Uint8Array = EMPTY;
   #isExclusive = false;
-  /** The smallest entry so far. */
+  /** This field and the following ones describe the smallest entry found so far. */
   #hasFound = false;
   #isValue = false;
   #keys: Uint8Array = EMPTY;
@@ -54,21 +54,22 @@ export class FirstRecord {
     this.#assertOpen = assertOpen;
   }
 
-  /** Returns the scan, or undefined if it must go the long way. */
+  /** Returns a cursor with the result, or undefined if the scan needs a regular cursor. */
   scan(options: ScanOptions): Cursor | undefined {
     const { version, sequence } = this.#tree;
-    if (options.reverse === true || sequence < version.singleFrom) return undefined;
+    // The fast path only scans forwards, and requires tables with a single version of each key.
+    if (options.reverse === true || sequence < version.singleVersionSequence) return undefined;
     this.#bound = options.gt ?? options.gte ?? EMPTY;
     this.#isExclusive = options.gt !== undefined;
     this.#hasFound = false;
     try {
       this.#search();
-      return this.#result(options);
+      return this.#createCursor(options);
     } catch (error) {
       if (error instanceof EngineError) return undefined;
       throw error;
     } finally {
-      // Blocks and memtables can go.
+      // Drop the references, so that blocks and memtables can be garbage-collected.
       this.#keys = EMPTY;
       this.#values = EMPTY;
       this.#bound = EMPTY;
@@ -83,13 +84,14 @@ export class FirstRecord {
     const level0 = levels[0]!;
     for (let i = 0; i < level0.length; i++) {
       const table = level0[i]!;
-      if (compareKeys(table.facts.largest, this.#bound) >= 0) this.#searchTable(table);
+      if (compareKeys(table.metadata.largest, this.#bound) >= 0) this.#searchTable(table);
     }
     for (let level = 1; level < levels.length; level++) {
       const tables = levels[level]!;
       if (tables.length === 0) continue;
-      // The next table has it if the last key of the first is excluded.
-      for (let i = placeOf(tables, this.#bound); i < tables.length; i++) {
+      // If the bound is exclusive and equals the last key of the first table, the entry is in the
+      // next table.
+      for (let i = findTableIndex(tables, this.#bound); i < tables.length; i++) {
         if (this.#searchTable(tables[i]!)) break;
       }
     }
@@ -98,15 +100,15 @@ export class FirstRecord {
   #searchMemtable(memtable: Memtable): void {
     if (memtable.isEmpty) return;
     const { order, image } = memtable;
-    const place = order.seek(this.#bound, this.#isExclusive);
+    const position = order.seek(this.#bound, this.#isExclusive);
     const ids = this.#ids;
     do {
-      ids[0] = order.forward(place);
-      if (ids[0] === NOTHING) return;
+      ids[0] = order.forward(position);
+      if (ids[0] === NO_ID) return;
     } while (memtable.resolveAll(ids, 1, this.#tree.sequence) === 0);
     const offset = ids[0]!;
     const { bytes } = image.buffer;
-    if (!this.#isSmallest(bytes, image.keyStart(offset), image.keyLength(offset))) return;
+    if (!this.#keepIfSmallest(bytes, image.keyStart(offset), image.keyLength(offset))) return;
     this.#isValue = image.isPut(offset);
     this.#values = bytes;
     this.#valueStart = image.valueStart(offset);
@@ -115,16 +117,16 @@ export class FirstRecord {
 
   /** Returns false if the table has no entry at or after the bound. */
   #searchTable(table: Table): boolean {
-    const { smallest } = table.facts;
+    const { smallest } = table.metadata;
     const isBefore = compareKeys(this.#bound, smallest) < 0;
     if (isBefore && this.#hasFound) {
       const { length } = smallest;
       const order = compareRanges(smallest, 0, length, this.#keys, this.#keyStart, this.#keyLength);
       if (order >= 0) return true;
     }
-    const { index } = table.map();
-    for (let i = isBefore ? 0 : index.blockOf(this.#bound); i < index.blockCount; i++) {
-      if (this.#searchBlock(table.firstBlock(i, this.#onRead))) return true;
+    const { index } = table.loadIndexAndFilter();
+    for (let i = isBefore ? 0 : index.findBlock(this.#bound); i < index.blockCount; i++) {
+      if (this.#searchBlock(table.readFirstScanBlock(i, this.#onRead))) return true;
     }
     return false;
   }
@@ -135,32 +137,32 @@ export class FirstRecord {
 
   #searchBlock(bytes: Uint8Array): boolean {
     const key = this.#bound;
-    const restartsAt = bytes.length - 4 - 4 * wordAt(bytes, bytes.length - 4);
-    const reader = new VarintReader(bytes, this.#restarts.restartBefore(bytes, key));
+    const restartsAt = bytes.length - 4 - 4 * readBlockUint32(bytes, bytes.length - 4);
+    const reader = new VarintReader(bytes, this.#seeker.findRestartBefore(bytes, key));
     let matched = 0;
     while (reader.at < restartsAt) {
       const shared = reader.next();
       const unshared = reader.next();
       const tag = reader.next();
       reader.next();
-      const tailAt = reader.at;
+      const suffixAt = reader.at;
       const valueLength = Math.floor(tag / 2);
-      reader.at = tailAt + unshared + valueLength;
+      reader.at = suffixAt + unshared + valueLength;
       if (shared > matched) continue;
       if (shared === matched || shared === 0) {
         const length = shared + unshared;
         const limit = Math.min(length, key.length);
-        const shift = tailAt - shared;
+        const shift = suffixAt - shared;
         let i = shared;
         while (i < limit && bytes[shift + i] === key[i]) i++;
         matched = i;
         if (i < limit ? bytes[shift + i]! < key[i]! : length < key.length) continue;
         if (this.#isExclusive && i === length && i === key.length) continue;
       }
-      if (this.#isSmallestTail(bytes, shared, tailAt, unshared)) {
-        this.#isValue = tag % 2 === 0;
+      if (this.#keepIfSmallestWithPrefix(bytes, shared, suffixAt, unshared)) {
+        this.#isValue = tag % 2 === 0; // An odd tag marks a delete or a value pointer.
         this.#values = bytes;
-        this.#valueStart = tailAt + unshared;
+        this.#valueStart = suffixAt + unshared;
         this.#valueLength = valueLength;
       }
       return true;
@@ -168,17 +170,28 @@ export class FirstRecord {
     return false;
   }
 
-  /** The same for a key that begins with `shared` bytes of the bound, and ends with a tail. */
-  #isSmallestTail(bytes: Uint8Array, shared: number, tailAt: number, tailLength: number): boolean {
-    if (shared === 0) return this.#isSmallest(bytes, tailAt, tailLength);
-    const key = new Uint8Array(shared + tailLength);
+  /**
+   * Like `#keepIfSmallest`, for a key that consists of the first `shared` bytes of the bound and a
+   * suffix.
+   */
+  #keepIfSmallestWithPrefix(
+    bytes: Uint8Array,
+    shared: number,
+    suffixAt: number,
+    suffixLength: number,
+  ): boolean {
+    if (shared === 0) return this.#keepIfSmallest(bytes, suffixAt, suffixLength);
+    const key = new Uint8Array(shared + suffixLength);
     for (let i = 0; i < shared; i++) key[i] = this.#bound[i]!;
-    for (let i = 0; i < tailLength; i++) key[shared + i] = bytes[tailAt + i]!;
-    return this.#isSmallest(key, 0, key.length);
+    for (let i = 0; i < suffixLength; i++) key[shared + i] = bytes[suffixAt + i]!;
+    return this.#keepIfSmallest(key, 0, key.length);
   }
 
-  /** Keeps the key if it sorts before the one found so far, and returns whether it does. */
-  #isSmallest(keys: Uint8Array, start: number, length: number): boolean {
+  /**
+   * Keeps the key if it sorts before the smallest key found so far, and returns whether it was
+   * kept.
+   */
+  #keepIfSmallest(keys: Uint8Array, start: number, length: number): boolean {
     const order = this.#hasFound
       ? compareRanges(keys, start, length, this.#keys, this.#keyStart, this.#keyLength)
       : -1;
@@ -190,14 +203,14 @@ export class FirstRecord {
     return true;
   }
 
-  #result({ lt, lte, keysOnly }: ScanOptions): Cursor | undefined {
+  #createCursor({ lt, lte, keysOnly }: ScanOptions): Cursor | undefined {
     const end = lt ?? lte;
     const keyLength = this.#keyLength;
     if (this.#hasFound && end !== undefined) {
       const order = compareRanges(this.#keys, this.#keyStart, keyLength, end, 0, end.length);
       if (order > 0 || (order === 0 && lt !== undefined)) this.#hasFound = false;
     }
-    if (!this.#hasFound) return new OneRecord(this.#assertOpen, 0, EMPTY.buffer, 0, 0, 0);
+    if (!this.#hasFound) return new SingleRecordCursor(this.#assertOpen, 0, EMPTY.buffer, 0, 0, 0);
     if (!this.#isValue) return undefined;
     const valueLength = keysOnly === true ? 0 : this.#valueLength;
     const at = this.#pool.take(keyLength + valueLength);
@@ -205,12 +218,12 @@ export class FirstRecord {
     copyBytes(this.#keys, this.#keyStart, keyLength, bytes, at);
     copyBytes(this.#values, this.#valueStart, valueLength, bytes, at + keyLength);
     this.#counters.userBytesRead += keyLength + valueLength;
-    return new OneRecord(this.#assertOpen, 1, memory, at, keyLength, valueLength);
+    return new SingleRecordCursor(this.#assertOpen, 1, memory, at, keyLength, valueLength);
   }
 }
 
-/** A cursor that is its only chunk, with one record or none. */
-class OneRecord implements Cursor, ScanChunk {
+/** A cursor with at most one record, which also serves as its own chunk. */
+class SingleRecordCursor implements Cursor, ScanChunk {
   readonly count: number;
   readonly #assertOpen: () => void;
   readonly #memory: ArrayBufferLike;
@@ -247,12 +260,12 @@ class OneRecord implements Cursor, ScanChunk {
   }
 
   key(i: number): Uint8Array {
-    assert(i >= 0 && i < this.count, "record of a chunk out of range");
+    assert(i >= 0 && i < this.count, "record index is out of range for the chunk");
     return new Uint8Array(this.#memory, this.#start, this.#keyLength);
   }
 
   value(i: number): Uint8Array {
-    assert(i >= 0 && i < this.count, "record of a chunk out of range");
+    assert(i >= 0 && i < this.count, "record index is out of range for the chunk");
     return new Uint8Array(this.#memory, this.#start + this.#keyLength, this.#valueLength);
   }
 }

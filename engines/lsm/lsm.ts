@@ -1,20 +1,21 @@
-// The log-structured merge tree (O'Neil, Cheng, Gawlick, O'Neil, 1996; levels after LevelDB).
+// The log-structured merge tree (O'Neil, Cheng, Gawlick, O'Neil, 1996; levels as in LevelDB).
 //
 // Write path (`put`, `delete`, `batch`):
 //   1. check      limits, and that the engine is open
-//   2. admit      background work keeps up, and the memtable has room; else the write waits
-//   3. append     the record goes into the log's image (log-writer.ts)
-//   4. index      the memtable's slot of the key names the record    -> visible
-//   5. commit     to the kernel and the device, as the level says    -> acknowledged
-// When 5 fails, 4 is undone and the log is cut, so a failed write leaves no trace.
-// In the background a full memtable becomes a table, and tables are merged (compactor.ts).
-// With `spreadsWork` that takes its time, until the next memtable is nearly full or somebody waits.
+//   2. admit      the write stalls if background work lags or no memtable has free space
+//   3. append     the record goes into the log's in-memory image (log-writer.ts)
+//   4. index      the key's memtable slot points to the record       -> visible
+//   5. commit     to the kernel and device, as durability requires   -> acknowledged
+// If step 5 fails, step 4 is undone and the log is truncated, so a failed write leaves no trace.
+// In the background a full memtable becomes a table, and tables are merged (compactor.ts). With
+// `spreadsWork` these jobs are throttled, until the next memtable is nearly full or a caller has to
+// wait for them.
 //
 // Read path (`get`): Tree.get in tree.ts.
 //
 // Invariants:
-//  I1. Sequences of records grow; a snapshot sees those up to its own.
-//  I2. A batch is in one memtable, so that it is flushed as a whole.
+//  I1. Sequence numbers increase; a snapshot sees the records up to its own sequence number.
+//  I2. A batch is in one memtable, so that it is flushed atomically.
 //  I3. Waiting writes proceed in the order of their calls, before any later one.
 //  I4. A write waits only while a job runs that can end the wait; otherwise it fails or proceeds.
 
@@ -35,11 +36,11 @@ import type {
   Snapshot,
   VerifyReport,
 } from "../engine.ts";
-import { EngineError, ioError, readOnlyError } from "../errors.ts";
+import { createReadOnlyError, EngineError, ioError } from "../errors.ts";
 import { copyFiles, writeCheckpoint } from "../storage/checkpoint.ts";
 import type { FolderLock } from "../storage/filesystem.ts";
 import { claimFolder } from "../storage/folder.ts";
-import { FETCHED_KEYS_MAX } from "../storage/key-index.ts";
+import { PREFETCH_KEYS_MAX } from "../storage/key-index.ts";
 import { nodeFileSystem } from "../storage/machine.ts";
 import {
   checkLimits,
@@ -52,27 +53,27 @@ import { OwnedEngine, writeEach } from "../threads/owner.ts";
 import { PACKAGE_VERSION } from "../version.ts";
 import { BackPressure } from "./back-pressure.ts";
 import { type Background, InlineBackground, WorkerBackground } from "./background.ts";
-import { DELETES_SKIPPED_MAX, garbageBytes, spareShare } from "./compaction-plan.ts";
+import { computeSpareUsage, DELETES_SKIPPED_MAX, sumValueGarbageBytes } from "./compaction-plan.ts";
 import { Compactor } from "./compactor.ts";
-import { FirstRecord } from "./first-record.ts";
+import { FirstRecordFinder } from "./first-record.ts";
 import { Pace } from "./job.ts";
 import { LsmSnapshot, SnapshotList } from "./memtable.ts";
-import { lsmProfiles } from "./profiles.ts";
+import { listLsmProfiles } from "./profiles.ts";
 import { attachToTree } from "./reader.ts";
 import { LSM_IDENTITY } from "./recovery.ts";
 import { type ScanCounters, scanTree } from "./scan.ts";
 import {
   completeLsmSettings,
+  createLsmSettingSpecs,
   hasLsmModules,
   type LsmSettings,
   loadLsmModules,
-  lsmSettingSpecs,
   readLsmSettings,
 } from "./settings.ts";
-import { SyncAhead, wantsSyncAhead } from "./sync-ahead.ts";
-import { tableName } from "./table-file.ts";
+import { SyncAhead, shouldSyncAhead } from "./sync-ahead.ts";
+import { formatTableName } from "./table-file.ts";
 import { Tree } from "./tree.ts";
-import { valueFileName } from "./value-file.ts";
+import { formatValueFileName } from "./value-file.ts";
 import { verifyTree } from "./verify.ts";
 
 export const lsmModule: EngineModule = {
@@ -80,15 +81,18 @@ export const lsmModule: EngineModule = {
   description: "log-structured merge tree: lz4 blocks, Bloom filters, leveled compaction",
   version: () => PACKAGE_VERSION,
   supports: LOGGED_CAPABILITIES,
-  settings: (cacheBytes) => lsmSettingSpecs({ cacheBytes, settings: {} }),
+  settings: (cacheBytes) => createLsmSettingSpecs({ cacheBytes, settings: {} }),
   defaults: (cacheBytes) => completeLsmSettings({ cacheBytes, settings: {} }),
-  profiles: lsmProfiles,
+  profiles: listLsmProfiles,
   prepare: loadLsmModules,
   async open(options) {
     if (!hasLsmModules(options.settings)) await loadLsmModules(options.settings);
     const settings = readLsmSettings(options);
     if (!LOGGED_CAPABILITIES.durability.includes(options.durability)) {
-      throw new EngineError("ENGINE_UNSUPPORTED", `lsm has no level ${options.durability}`);
+      throw new EngineError(
+        "ENGINE_UNSUPPORTED",
+        `lsm does not support durability ${options.durability}`,
+      );
     }
     const { fileSystem, dir, errorIfMissing } = options;
     const lock = claimFolder(fileSystem, dir, LSM_IDENTITY, errorIfMissing);
@@ -124,19 +128,20 @@ class Lsm implements Engine {
   readonly #tree: Tree;
   readonly #snapshots = new SnapshotList();
   readonly #background: Background;
-  /** Whether the background was told that the flush of the active memtable comes. */
+  /** Whether the background runner was already prepared for the flush of the active memtable. */
   #isPrepared = false;
-  readonly #ahead: SyncAhead;
+  readonly #syncAhead: SyncAhead;
   readonly #compactor: Compactor;
   readonly #pressure: BackPressure;
   readonly #counters: LsmCounters = { userBytesWritten: 0, userBytesRead: 0, scanBytesRead: 0 };
-  readonly #first: FirstRecord;
-  readonly #hashes = new Uint32Array(FETCHED_KEYS_MAX);
+  readonly #firstRecordFinder: FirstRecordFinder;
+  readonly #hashes = new Uint32Array(PREFETCH_KEYS_MAX);
+  /** Serves the other threads that use this engine; created by the first `share`. */
   #owned: OwnedEngine | undefined;
   #closing: Promise<void> | undefined;
   #closed = false;
 
-  /** Throws EngineError; then nothing is open. */
+  /** Throws EngineError, and in that case leaves no files open. */
   constructor(
     options: EngineOptions,
     settings: LsmSettings,
@@ -149,15 +154,17 @@ class Lsm implements Engine {
     this.#lock = lock;
     this.#background = background;
     let events = 0;
-    const nextEvent = (): number => ++events;
-    this.#pressure = new BackPressure(options, nextEvent, settings.policy.runs);
+    const nextEventId = (): number => ++events;
+    this.#pressure = new BackPressure(options, nextEventId, settings.policy.runs);
     this.#tree = new Tree(options, settings);
-    this.#ahead = new SyncAhead(
+    this.#syncAhead = new SyncAhead(
       (path) => options.fileSystem.openSync(path, "write"),
       (error) => this.#tree.writer.stop(error),
     );
     this.#syncAheadOfSeal();
-    this.#first = new FirstRecord(this.#tree, this.#counters, () => this.#assertOpen());
+    this.#firstRecordFinder = new FirstRecordFinder(this.#tree, this.#counters, () =>
+      this.#assertOpen(),
+    );
     this.#compactor = new Compactor({
       options,
       settings,
@@ -165,14 +172,15 @@ class Lsm implements Engine {
       snapshots: this.#snapshots,
       background,
       onProgress: (bytes) => this.#onProgress(bytes),
-      onFailure: (error) => this.#refuseWaiting(error),
-      isAwaited: () => this.#pressure.hasWaiting,
-      nextEvent,
+      onFailure: (error) => this.#rejectWaiting(error),
+      hasWaitingWrites: () => this.#pressure.hasWaiting,
+      nextEventId,
     });
-    this.#tree.cache.onWanted = () => this.#compactor.unpackNext();
-    this.#compactor.kick();
+    this.#tree.cache.onHotTable = () => this.#compactor.unpackNext();
+    this.#compactor.schedule();
   }
 
+  /** Whether `get` sees all unacknowledged writes; false while stalled writes are queued. */
   get showsWrites(): boolean {
     return this.#pressure.isFree || !this.#pressure.hasWaiting;
   }
@@ -180,7 +188,8 @@ class Lsm implements Engine {
   get(key: Uint8Array, snapshot?: Snapshot): Uint8Array | undefined {
     if (this.#closed) this.#assertOpen();
     checkLimits(key, EMPTY);
-    const sequence = snapshot === undefined ? Number.POSITIVE_INFINITY : this.#asOf(snapshot);
+    const sequence =
+      snapshot === undefined ? Number.POSITIVE_INFINITY : this.#getSnapshotSequence(snapshot);
     const value = this.#tree.get(key, hashKey(key, 0, key.length), sequence);
     if (value !== undefined) this.#counters.userBytesRead += key.length + value.length;
     return value;
@@ -194,7 +203,7 @@ class Lsm implements Engine {
   put(key: Uint8Array, value: Uint8Array): MaybePromise<void> {
     if (this.#closed) this.#assertOpen();
     checkLimits(key, value);
-    if (!this.#admits(recordBytes(key.length, value.length))) {
+    if (!this.#tryAdmit(recordBytes(key.length, value.length))) {
       return this.#wait((batch) => batch.put(key, value));
     }
     this.#append(RecordKind.put, key, value);
@@ -204,7 +213,8 @@ class Lsm implements Engine {
   delete(key: Uint8Array): MaybePromise<void> {
     if (this.#closed) this.#assertOpen();
     checkLimits(key, EMPTY);
-    if (!this.#admits(recordBytes(key.length, 0))) return this.#wait((batch) => batch.delete(key));
+    if (!this.#tryAdmit(recordBytes(key.length, 0)))
+      return this.#wait((batch) => batch.delete(key));
     this.#append(RecordKind.delete, key, EMPTY);
     return this.#tree.writer.commit();
   }
@@ -213,7 +223,7 @@ class Lsm implements Engine {
     this.#assertOpen();
     const batch = WriteBatch.of(given);
     if (batch.count === 0) return this.#tree.writer.commit();
-    if (this.#admits(batch.recordBytes())) return this.#write(batch);
+    if (this.#tryAdmit(batch.recordBytes())) return this.#write(batch);
     return this.#wait((copy) => {
       batch.forEach((key, value) => {
         if (value === undefined) copy.delete(key);
@@ -226,14 +236,15 @@ class Lsm implements Engine {
     this.#assertOpen();
     checkBounds(options);
     const given = options.snapshot;
-    const found = options.limit === 1 && given === undefined && this.#first.scan(options);
+    const found =
+      options.limit === 1 && given === undefined && this.#firstRecordFinder.scan(options);
     if (found) return found;
-    const sequence = given === undefined ? this.#tree.sequence : this.#asOf(given);
+    const sequence = given === undefined ? this.#tree.sequence : this.#getSnapshotSequence(given);
     return scanTree(this.#tree, options, {
       pin: this.#snapshots.take(sequence),
       counters: this.#counters,
       assertOpen: () => this.#assertOpen(),
-      onDeletesInTheWay: () => this.#compactDeletes(),
+      onTooManyTombstones: () => this.#compactDeletes(),
     });
   }
 
@@ -246,13 +257,15 @@ class Lsm implements Engine {
     this.#assertOpen();
     if (this.#owned === undefined) {
       const tree = this.#tree;
-      const describe = tree.describe.bind(tree);
+      // The callbacks send the state to a new thread, redistribute the cache when the number of
+      // threads changes, and load a frequently read table into memory.
+      const describe = tree.sendState.bind(tree);
       const onThreads = tree.divideCache.bind(tree);
-      const onHot = tree.wantImage.bind(tree);
-      const parts = { describe, onThreads, onHot, writeEach: this.#writeEach };
-      this.#owned = new OwnedEngine(this, this.#options, parts);
+      const onHot = tree.requestImage.bind(tree);
+      const callbacks = { describe, onThreads, onHot, writeEach: this.#writeEach };
+      this.#owned = new OwnedEngine(this, this.#options, callbacks);
       tree.share(this.#owned);
-      tree.writer.others = this.#owned;
+      tree.writer.others = this.#owned; // Represents the writers in other threads.
     }
     return this.#owned.handle;
   }
@@ -268,7 +281,7 @@ class Lsm implements Engine {
     this.#background.setPace(Pace.full);
     await this.#compactor.flushAll();
     this.#assertOpen();
-    if (!this.#tree.active.isEmpty) this.#roll(0);
+    if (!this.#tree.active.isEmpty) this.#rotateMemtable(0);
     await this.#compactor.flushAll();
     await this.#compactor.compactAll();
   }
@@ -288,13 +301,13 @@ class Lsm implements Engine {
     const logs = files.reopenLogs(sealed, active);
     try {
       const values = [...version.valueFiles].map(([id, { fileBytes }]) => ({
-        name: valueFileName(id),
+        name: formatValueFileName(id),
         sizeBytes: fileBytes,
-        file: files.values.fileOf(id),
+        file: files.values.getFile(id),
       }));
       const tables = version.levels.flatMap((list, level) =>
-        list.map(({ facts: { id, sizeBytes }, file }) => ({
-          name: tableName(id),
+        list.map(({ metadata: { id, sizeBytes }, file }) => ({
+          name: formatTableName(id),
           sizeBytes,
           level,
           file,
@@ -311,7 +324,7 @@ class Lsm implements Engine {
   }
 
   stats(): EngineStats {
-    return lsmStats(this.#tree, this.#compactor, this.#pressure, this.#counters);
+    return collectLsmStats(this.#tree, this.#compactor, this.#pressure, this.#counters);
   }
 
   close(): Promise<void> {
@@ -326,8 +339,8 @@ class Lsm implements Engine {
     await this.#owned?.close();
     try {
       await this.#compactor.close();
-      this.#pressure.refuse(this.#closedError());
-      await this.#ahead.settled();
+      this.#pressure.rejectWaiting(this.#createClosedError());
+      await this.#syncAhead.settled();
       await writer.end();
     } catch (error) {
       writer.stop(error as EngineError);
@@ -335,21 +348,24 @@ class Lsm implements Engine {
     } finally {
       this.#tree.close(writer.failure === undefined);
       this.#lock.release();
-      await this.#tree.files.freed;
+      await this.#tree.files.freed; // Waits until all removed files are closed.
     }
   }
 
-  /** Does step 2. Returns false if the write has to wait. Throws if no job can end the wait. */
-  #admits(length: number): boolean {
+  /**
+   * Step 2 of the write path. Returns false if the write has to wait. Throws if no job can end the
+   * wait.
+   */
+  #tryAdmit(length: number): boolean {
     const pressure = this.#pressure;
-    if (pressure.isFree) return this.#hasRoom(length);
-    return !pressure.hasWaiting && pressure.admits(length) && this.#hasRoom(length);
+    if (pressure.isFree) return this.#tryMakeSpace(length);
+    return !pressure.hasWaiting && pressure.tryAdmit(length) && this.#tryMakeSpace(length);
   }
 
-  #hasRoom(length: number): boolean {
-    if (this.#tree.hasRoom(length)) {
+  #tryMakeSpace(length: number): boolean {
+    if (this.#tree.hasCapacity(length)) {
       const { endOffset } = this.#tree.writer;
-      if (endOffset >= this.#ahead.dueOffset) this.#ahead.start(endOffset);
+      if (endOffset >= this.#syncAhead.dueOffset) this.#syncAhead.start(endOffset);
       if (!this.#isPrepared && this.#tree.isNearlyFull) {
         this.#isPrepared = true;
         this.#background.prepare();
@@ -358,97 +374,112 @@ class Lsm implements Engine {
       return true;
     }
     if (this.#tree.sealed.length >= SEALED_MAX) return false;
-    const hasTime = this.#options.spreadsWork === true && !this.#compactor.isBusy;
-    this.#background.setPace(hasTime && !this.#pressure.hasWaiting ? Pace.spread : Pace.full);
-    this.#roll(length);
+    const maySpread = this.#options.spreadsWork === true && !this.#compactor.isBusy;
+    this.#background.setPace(maySpread && !this.#pressure.hasWaiting ? Pace.spread : Pace.full);
+    this.#rotateMemtable(length);
     return true;
   }
 
-  #roll(length: number): void {
-    this.#tree.roll(length);
+  #rotateMemtable(length: number): void {
+    this.#tree.rotateMemtable(length);
     this.#isPrepared = false;
     this.#syncAheadOfSeal();
-    this.#measure();
-    this.#compactor.kick();
+    this.#updatePressure();
+    this.#compactor.schedule();
   }
 
-  /** Not with inline work, whose steps depend only on the calls. */
+  /**
+   * Starts syncing the active log in the background as it fills, so that little is left to sync
+   * when it is sealed. Skipped for inline background work, whose steps must depend only on the
+   * calls.
+   */
   #syncAheadOfSeal(): void {
-    if (this.#background instanceof InlineBackground || !wantsSyncAhead(this.#options)) return;
+    if (this.#background instanceof InlineBackground || !shouldSyncAhead(this.#options)) return;
     const { log, image } = this.#tree.active;
-    this.#ahead.enter(log.file.path, image.capacityBytes);
+    this.#syncAhead.switchLog(log.file.path, image.capacityBytes);
   }
 
-  /** Has deletes compacted that reads keep skipping; those of the memtable are flushed first. */
+  /**
+   * Triggers the compaction of deletes that reads keep skipping. If they are in the memtable, it is
+   * flushed first.
+   */
   #compactDeletes(): void {
     const { active, sealed, writer } = this.#tree;
     const isInMemtable = active.deletesSkipped >= DELETES_SKIPPED_MAX;
     if (!isInMemtable || sealed.length >= SEALED_MAX || writer.failure !== undefined) {
-      this.#compactor.kick();
+      this.#compactor.schedule();
       return;
     }
     try {
-      this.#roll(0);
+      this.#rotateMemtable(0);
     } catch {
-      // The read is right without it. The next writes tell of the failure if it lasts.
+      // The read is correct without the flush. If the failure persists, later writes report it.
       active.deletesSkipped = 0;
     }
   }
 
   #wait(fill: (batch: WriteBatch) => void): Promise<void> {
     const { failure } = this.#tree.writer;
-    if (failure !== undefined) throw readOnlyError(failure);
+    if (failure !== undefined) throw createReadOnlyError(failure);
     const done = this.#pressure.wait(fill);
     this.#background.setPace(Pace.full);
-    this.#compactor.kick();
-    this.#refuseVain();
+    this.#compactor.schedule();
+    this.#rejectIfStuck();
     return done;
   }
 
   #onProgress(bytes: number): void {
     if (!this.#compactor.isBusy) this.#background.setPace(Pace.full);
-    if (bytes === 0) this.#measure();
+    if (bytes === 0) this.#updatePressure();
     else this.#pressure.credit(bytes);
     this.#pressure.resume((batch) => {
       const length = batch.recordBytes();
-      return this.#hasRoom(length) && this.#pressure.admits(length) ? this.#write(batch) : "wait";
+      return this.#tryMakeSpace(length) && this.#pressure.tryAdmit(length)
+        ? this.#write(batch)
+        : "wait";
     });
-    this.#refuseVain();
+    this.#rejectIfStuck();
   }
 
-  /** I4: if the policy of compactions fails, no job runs that could end a wait. */
-  #refuseVain(): void {
+  /**
+   * I4: rejects the waiting writes if the compaction policy has failed, since no job is running
+   * that could end their wait.
+   */
+  #rejectIfStuck(): void {
     const { policyFailure, isBusy } = this.#compactor;
-    const isVain = policyFailure !== undefined && !isBusy && this.#pressure.hasWaiting;
-    if (isVain) this.#refuseWaiting(policyFailure);
+    const isStuck = policyFailure !== undefined && !isBusy && this.#pressure.hasWaiting;
+    if (isStuck) this.#rejectWaiting(policyFailure);
   }
 
-  #refuseWaiting(error: EngineError): void {
-    this.#measure();
-    this.#pressure.refuse(error);
+  #rejectWaiting(error: EngineError): void {
+    this.#updatePressure();
+    this.#pressure.rejectWaiting(error);
   }
 
-  #measure(): void {
-    this.#pressure.measure({
+  #updatePressure(): void {
+    this.#pressure.update({
       level0Tables: this.#tree.version.levels[0]!.length,
-      spareShare: spareShare(this.#tree.version, this.#settings),
+      spareUsage: computeSpareUsage(this.#tree.version, this.#settings),
       isCompacting: this.#compactor.isCompacting,
     });
   }
 
-  /** For other threads: one batch, but their reads need not wait until all of it is visible. */
+  /**
+   * Applies writes forwarded by other threads. They share one commit, but are not atomic, so
+   * readers need not wait until all of them are visible.
+   */
   readonly #writeEach = (writes: WriteBatch): MaybePromise<void> => {
     this.#assertOpen();
     const { writer } = this.#tree;
     const length = writes.recordBytes();
     // A batch that does not fit would seal the memtable early, or get a larger one.
-    const isOne = writer.sharesCommits && length > 0 && this.#tree.hasRoom(length);
-    if (!isOne || !this.#admits(length)) return writeEach(this, writes);
+    const canShareCommit = writer.sharesCommits && length > 0 && this.#tree.hasCapacity(length);
+    if (!canShareCommit || !this.#tryAdmit(length)) return writeEach(this, writes);
     this.#appendAll(writes);
     return writer.commit();
   };
 
-  /** Does steps 3 to 5 of a batch for which there is room. */
+  /** Steps 3 to 5 of the write path, for a batch that was admitted. */
   #write(batch: WriteBatch): MaybePromise<void> {
     if (this.#owned === undefined) this.#appendAll(batch);
     else this.#owned.atomically(() => this.#appendAll(batch));
@@ -463,7 +494,7 @@ class Lsm implements Engine {
     for (let from = 0; from < batch.count; from += hashes.length) {
       const end = Math.min(batch.count, from + hashes.length);
       for (let i = from; i < end; i++) hashes[i - from] = batch.keyHash(i);
-      memtable.fetch(hashes, end - from);
+      memtable.prefetch(hashes, end - from);
       for (let i = from; i < end; i++) {
         const offset = tree.writer.appendPacked(batch, i, tree.sequence + 1);
         tree.sequence++;
@@ -471,36 +502,36 @@ class Lsm implements Engine {
       }
     }
     this.#counters.userBytesWritten += batch.byteLength;
-    assert(memtable === tree.active, "I2: a batch is in one memtable");
+    assert(memtable === tree.active, "I2: a batch spans two memtables");
   }
 
-  /** Does steps 3 and 4. */
+  /** Steps 3 and 4 of the write path. */
   #append(kind: RecordKind, key: Uint8Array, value: Uint8Array): void {
     const tree = this.#tree;
     const sequence = tree.sequence + 1;
     const offset = tree.writer.append(kind, 0, sequence, key, value);
-    assert(sequence > tree.sequence, "I1: sequences grow");
+    assert(sequence > tree.sequence, "I1: the sequence number did not increase");
     tree.sequence = sequence;
     tree.active.add(hashKey(key, 0, key.length), offset, !this.#snapshots.isEmpty);
     this.#counters.userBytesWritten += key.length + value.length;
   }
 
-  #asOf(snapshot: Snapshot): number {
-    const ours = snapshot instanceof LsmSnapshot && snapshot.owner === this.#snapshots;
-    if (ours && snapshot.open) return snapshot.sequence;
-    throw new EngineError("ENGINE_CLOSED", "the snapshot is closed, or is not of this engine");
+  #getSnapshotSequence(snapshot: Snapshot): number {
+    const isOwnSnapshot = snapshot instanceof LsmSnapshot && snapshot.owner === this.#snapshots;
+    if (isOwnSnapshot && snapshot.open) return snapshot.sequence;
+    throw new EngineError("ENGINE_CLOSED", "the snapshot is closed, or belongs to another engine");
   }
 
   #assertOpen(): void {
-    if (this.#closed) throw this.#closedError();
+    if (this.#closed) throw this.#createClosedError();
   }
 
-  #closedError(): EngineError {
+  #createClosedError(): EngineError {
     return new EngineError("ENGINE_CLOSED", `engine lsm on ${this.#options.dir} is closed`);
   }
 }
 
-function lsmStats(
+function collectLsmStats(
   tree: Tree,
   compactor: Compactor,
   pressure: BackPressure,
@@ -529,12 +560,13 @@ function lsmStats(
     stallNs: pressure.stallNs,
     compactionDebtBytes: compactor.debtBytes,
     files: version.tables().length + version.valueFiles.size + memtables.length,
-    // Old versions in tables are not known before a compaction meets them.
-    ...(version.valueFiles.size > 0 ? { deadBytes: garbageBytes(version) } : {}),
+    // Obsolete versions in tables are not counted, as they are unknown until a compaction finds
+    // them.
+    ...(version.valueFiles.size > 0 ? { deadBytes: sumValueGarbageBytes(version) } : {}),
     diskBytes: tree.diskBytes,
     levels: version.levels.map((tables, level) => ({
       files: tables.length,
-      bytes: version.levelBytes(level),
+      bytes: version.sumLevelBytes(level),
     })),
     memoryBytes: {
       memtables: memtables.reduce((sum, memtable) => sum + memtable.memoryBytes, 0),

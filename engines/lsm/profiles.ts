@@ -1,19 +1,22 @@
-// The settings that `choose --try` compares with the defaults.
+// The tuning profiles of the lsm engine: named groups of settings, which the command `ringbench
+// choose --try` benchmarks against the defaults.
 
 import type { EngineProfile } from "../engine.ts";
-import { memtableProfiles } from "../memtable-profiles.ts";
-import { lsmSettingSpecs } from "./settings.ts";
+import { createMemtableProfiles } from "../memtable-profiles.ts";
+import { createLsmSettingSpecs } from "./settings.ts";
 
-export function lsmProfiles(cacheBytes: number): readonly EngineProfile[] {
+export function listLsmProfiles(cacheBytes: number): readonly EngineProfile[] {
   return [
     {
       name: "tiered",
-      why: "writes are merged less often, but reads ask more tables, and it needs more disk",
+      why:
+        "less write amplification, but reads check more tables and " +
+        "the store needs more disk space",
       settings: { compaction: "tiered" },
     },
     {
       name: "lazy-leveled",
-      why: "writes are merged less often with about the same disk, but reads ask more tables",
+      why: "less write amplification with about the same disk space, but reads check more tables",
       settings: { compaction: "lazy-leveled" },
     },
     {
@@ -28,17 +31,17 @@ export function lsmProfiles(cacheBytes: number): readonly EngineProfile[] {
     },
     {
       name: "fuse",
-      why: "gets read fewer tables in vain, but filters take longer to build",
+      why: "fewer filter false positives for gets, but filters take longer to build",
       settings: { filter: "fuse" },
     },
     {
       name: "no-compression",
-      why: "reads and merges need less processor time, but data that compress take more disk",
+      why: "reads and merges use less CPU time, but compressible data takes more disk space",
       settings: { compress: false },
     },
-    ...memtableProfiles({
+    ...createMemtableProfiles({
       setting: "memtableBytes",
-      range: lsmSettingSpecs({ cacheBytes, settings: {} }).memtableBytes,
+      range: createLsmSettingSpecs({ cacheBytes, settings: {} }).memtableBytes,
       largeBytes: (cacheBytes * 3) / 8,
       smallBytes: cacheBytes / 16,
     }),

@@ -1,14 +1,14 @@
-// Opens the files of a store.
+// Opens and recovers the files of a store.
 //
 // Steps:
-//  1. Read the manifest, which lists value files, tables and logs. A missing file or a different
-//     length is damage.
-//  2. Read and verify the tail of each table. Index, filter and blocks are verified when they are
-//     used.
+//  1. Read the manifest, which lists value files, tables and logs. A missing file or an unexpected
+//     length is reported as corruption.
+//  2. Read and verify the tail of each table. The index, filter and blocks are verified when they
+//     are used.
 //  3. Scan each log, verify every record, and build a memtable. Only the last log may have a torn
 //     tail.
-//  4. If every file is sound, cut off the torn tail, and remove files that the manifest does not
-//     list. Before that nothing is changed.
+//  4. If every file is valid, truncate the torn tail and remove files that the manifest does not
+//     list. Nothing is modified before this step.
 
 import path from "node:path";
 import type { Durability, EngineOptions } from "../engine.ts";
@@ -16,26 +16,32 @@ import { corruption } from "../errors.ts";
 import { openCached } from "../storage/file-cache.ts";
 import type { File } from "../storage/filesystem.ts";
 import type { FolderIdentity } from "../storage/folder.ts";
-import { bootOf, cutLog, LOG_HEADER_BYTES, readLogHeader, scanLog } from "../storage/log-file.ts";
+import {
+  getBootId,
+  LOG_HEADER_BYTES,
+  readLogHeader,
+  scanLog,
+  truncateLog,
+} from "../storage/log-file.ts";
 import {
   checkListed,
-  listedFiles,
   MANIFEST_NAME,
   type ManifestEntry,
+  readListedFiles,
   removeOrphans,
 } from "../storage/manifest.ts";
 import { sequenceAt } from "../storage/record.ts";
 import { LogImage, Memtable } from "./memtable.ts";
-import { readFacts, type TableFacts } from "./table-file.ts";
-import { valueFileName } from "./value-file.ts";
+import { readTableMetadata, type TableMetadata } from "./table-file.ts";
+import { formatValueFileName } from "./value-file.ts";
 import { LEVELS_MAX } from "./version.ts";
 
-/** A folder has the newest format of the tables that it has had (table-file.ts). */
+/** A store's format version is the newest table format it has ever contained (table-file.ts). */
 export const LSM_IDENTITY: FolderIdentity = { engine: "lsm", format: 1, formatMax: 3 };
 
 interface RecoveredTable {
   readonly file: File;
-  readonly facts: TableFacts;
+  readonly metadata: TableMetadata;
   readonly level: number;
 }
 
@@ -47,30 +53,34 @@ export interface RecoveredStore {
   readonly lastDurability: Durability | undefined;
   readonly sequence: number;
   readonly lastId: number;
-  readonly facts: Record<string, number | string | boolean>;
+  /** Statistics about the recovery, reported by `stats()`. */
+  readonly metadata: Record<string, number | string | boolean>;
 }
 
 /** Returns the id in the name of a table, a value file or a log; undefined for another name. */
-function fileId(name: string): number | undefined {
+function parseFileId(name: string): number | undefined {
   const match = /^(\d{6,10})\.(log|sst|val)$/.exec(name);
   return match === null ? undefined : Number(match[1]);
 }
 
-export function logName(id: number): string {
+export function formatLogName(id: number): string {
   return `${String(id).padStart(6, "0")}.log`;
 }
 
-/** Throws EngineError, with every file closed. `imageBytes` is the maximum size of a memtable. */
+/**
+ * Recovers the store. On failure, closes all files and throws EngineError. `imageBytes` is the
+ * memtable size limit.
+ */
 export function recoverStore(options: EngineOptions, imageBytes: number): RecoveredStore {
-  const listed = listedFiles(options, (name) => fileId(name) !== undefined);
+  const listed = readListedFiles(options, (name) => parseFileId(name) !== undefined);
   const opened: File[] = [];
   const recovery = new Recovery(options, imageBytes, opened);
   try {
-    for (const [i, entry] of listed.entries()) recovery.take(entry, i === listed.length - 1);
-    recovery.makeLogsSafe();
+    for (const [i, entry] of listed.entries()) recovery.recoverFile(entry, i === listed.length - 1);
+    recovery.truncateAndSyncLogs();
     const names = new Set(listed.map(({ name }) => name));
-    removeOrphans(options, (name) => fileId(name) !== undefined && !names.has(name));
-    return recovery.result();
+    removeOrphans(options, (name) => parseFileId(name) !== undefined && !names.has(name));
+    return recovery.getResult();
   } catch (error) {
     for (const file of opened) file.closeSync();
     throw error;
@@ -96,15 +106,19 @@ class Recovery {
     this.#opened = opened;
   }
 
-  take(entry: ManifestEntry, isLast: boolean): void {
+  recoverFile(entry: ManifestEntry, isLast: boolean): void {
     const { fileSystem, dir } = this.#options;
-    const id = fileId(entry.name);
+    const id = parseFileId(entry.name);
     if (id === undefined) {
-      throw corruption(path.join(dir, MANIFEST_NAME), 0, `it lists a file named ${entry.name}`);
+      throw corruption(
+        path.join(dir, MANIFEST_NAME),
+        0,
+        `the manifest lists an unexpected file ${entry.name}`,
+      );
     }
     checkListed(fileSystem, dir, entry);
     this.#lastId = Math.max(this.#lastId, id);
-    if (entry.name === valueFileName(id)) {
+    if (entry.name === formatValueFileName(id)) {
       this.#valueFiles.add(id);
       return;
     }
@@ -114,28 +128,29 @@ class Recovery {
       ? openCached(fileSystem, filePath, "read")
       : fileSystem.openSync(filePath, "write");
     this.#opened.push(file);
-    if (isTable) this.#takeTable(file, id, entry.level ?? 0);
-    else this.#takeLog(file, id, entry.sizeBytes, isLast);
+    if (isTable) this.#recoverTable(file, id, entry.level ?? 0);
+    else this.#recoverLog(file, id, entry.sizeBytes, isLast);
   }
 
   /**
-   * Syncs the logs. After a killed process their records may be only in the kernel, but the
-   * manifest is about to list them, and a flush to promise them.
+   * Truncates the torn tail and syncs the logs. After a process is killed, their records may exist
+   * only in the page cache, but the manifest is about to list them and a flush will report them as
+   * durable.
    */
-  makeLogsSafe(): void {
+  truncateAndSyncLogs(): void {
     const last = this.#memtables.at(-1);
-    if (last !== undefined) cutLog(last.memtable.log.file, last.endOffset);
+    if (last !== undefined) truncateLog(last.memtable.log.file, last.endOffset);
     for (const { memtable } of this.#memtables) memtable.log.file.syncSync();
   }
 
-  result(): RecoveredStore {
+  getResult(): RecoveredStore {
     return {
       tables: this.#tables,
       memtables: this.#memtables,
       lastDurability: this.#lastDurability,
       sequence: this.#sequence,
       lastId: this.#lastId,
-      facts: {
+      metadata: {
         scannedRecords: this.#scannedRecords,
         tornBytes: this.#tornBytes,
         tables: this.#tables.length,
@@ -144,23 +159,26 @@ class Recovery {
     };
   }
 
-  #takeTable(file: File, id: number, level: number): void {
-    const facts = readFacts(file, id);
-    if (!(level >= 0 && level < LEVELS_MAX)) throw corruption(file.path, 0, `level ${level}`);
-    const unlisted = facts.valueUses.find((use) => !this.#valueFiles.has(use.id));
+  #recoverTable(file: File, id: number, level: number): void {
+    const metadata = readTableMetadata(file, id);
+    if (!(level >= 0 && level < LEVELS_MAX))
+      throw corruption(file.path, 0, `invalid level ${level}`);
+    const unlisted = metadata.valueUses.find((use) => !this.#valueFiles.has(use.id));
     if (unlisted !== undefined) {
-      const what = `it does not list ${valueFileName(unlisted.id)}, which ${file.path} needs`;
+      const what =
+        `the manifest does not list ${formatValueFileName(unlisted.id)}, which ${file.path} ` +
+        "references";
       throw corruption(path.join(this.#options.dir, MANIFEST_NAME), 0, what);
     }
-    this.#tables.push({ file, facts, level });
-    this.#sequence = Math.max(this.#sequence, facts.maxSequence);
+    this.#tables.push({ file, metadata, level });
+    this.#sequence = Math.max(this.#sequence, metadata.maxSequence);
   }
 
-  #takeLog(file: File, id: number, sizeBytes: number | undefined, isLast: boolean): void {
+  #recoverLog(file: File, id: number, sizeBytes: number | undefined, isLast: boolean): void {
     const durability = readLogHeader(file, id);
     this.#lastDurability = durability;
     const fileBytes = file.sizeSync();
-    const image = LogImage.ofSize(isLast ? Math.max(this.#imageBytes, fileBytes) : fileBytes);
+    const image = LogImage.allocate(isLast ? Math.max(this.#imageBytes, fileBytes) : fileBytes);
     const scan = scanLog(
       {
         file,
@@ -168,22 +186,22 @@ class Recovery {
         from: LOG_HEADER_BYTES,
         durability,
         isLast,
-        provenBytes: sizeBytes ?? 0,
-        bootId: bootOf(this.#options.fileSystem),
+        provenBytes: sizeBytes ?? 0, // The length that is known to have been intact.
+        bootId: getBootId(this.#options.fileSystem),
       },
       (buffer, at, offset, length) => {
         image.buffer.bytes.set(buffer.bytes.subarray(at, at + length), offset);
-        this.#sequence = Math.max(this.#sequence, sequenceOf(image, offset));
+        this.#sequence = Math.max(this.#sequence, readRecordSequence(image, offset));
         this.#scannedRecords++;
       },
     );
     this.#tornBytes = scan.tornBytes;
-    const memtable = Memtable.recovered({ id, file }, image, scan.end);
+    const memtable = Memtable.fromRecoveredLog({ id, file }, image, scan.end);
     this.#memtables.push({ memtable, endOffset: scan.end });
   }
 }
 
-/** Returns the sequence of a record; 0 for a sync mark, whose field holds an offset. */
-function sequenceOf(image: LogImage, offset: number): number {
+/** Returns the sequence number of a record, or 0 for a sync mark, which stores an offset there. */
+function readRecordSequence(image: LogImage, offset: number): number {
   return image.isRecord(offset) ? sequenceAt(image.buffer, offset) : 0;
 }

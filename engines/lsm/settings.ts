@@ -4,10 +4,15 @@ import path from "node:path";
 import type { EngineOptions, SettingSpecs } from "../engine.ts";
 import { EngineError } from "../errors.ts";
 import { readSettings } from "../options.ts";
-import { MARK_NAME } from "../storage/folder.ts";
+import { MARKER_NAME } from "../storage/folder.ts";
 import type { PlanSettings } from "./compaction-plan.ts";
 import { FILTER_KINDS, type FilterKind } from "./filter.ts";
-import { DEFAULT_POLICY, knownPolicy, loadPolicy, unknownPolicy } from "./policies/load.ts";
+import {
+  createUnknownPolicyError,
+  DEFAULT_POLICY,
+  findLoadedPolicy,
+  loadPolicy,
+} from "./policies/load.ts";
 import type { CompactionPolicy } from "./policy.ts";
 import type { TableOptions } from "./table-writer.ts";
 
@@ -15,55 +20,66 @@ const KIB = 1024;
 const MIB = 1024 * KIB;
 
 export interface LsmSettings extends PlanSettings, TableOptions {
-  /** The maximum size of a memtable and its log, which are then sealed. There are at most two. */
+  /** The size at which a memtable and its log are sealed. There are at most two memtables. */
   readonly memtableBytes: number;
-  /** The part of `cacheBytes` that the memtables leave. */
+  /** The part of `cacheBytes` that remains after the memtables. */
   readonly blockCacheBytes: number;
-  /** The size at which a compaction ends a table. */
+  /** The size at which a compaction starts a new output table. */
   readonly tableBytes: number;
   readonly largeValueBytes: number;
-  /** The most bytes on disk per 100 bytes of data, while keys are overwritten. */
+  /** The maximum bytes on disk per 100 bytes of live data while keys are being overwritten. */
   readonly spacePercentMax: number;
   readonly filter: FilterKind;
-  /** Whether smaller runs get more bits per key, and larger ones fewer. */
+  /**
+   * Whether the filters of smaller sorted runs get more bits per key, and those of larger runs
+   * fewer.
+   */
   readonly filterBitsByRun: boolean;
 }
 
 /** By default half of `cacheBytes` is for two memtables, each up to this size. */
 const MEMTABLE_BYTES_DEFAULT_MAX = 64 * MIB;
 
-type Given = Pick<EngineOptions, "cacheBytes" | "settings">;
+type SettingsInput = Pick<EngineOptions, "cacheBytes" | "settings">;
 
-function memtableDefault({ cacheBytes }: Given): number {
+function computeDefaultMemtableBytes({ cacheBytes }: SettingsInput): number {
   return Math.min(MEMTABLE_BYTES_DEFAULT_MAX, Math.max(64 * KIB, Math.floor(cacheBytes / 4)));
 }
 
 const TABLE_BYTES_DEFAULT = 16 * MIB;
-/** Level 1 is worth a merge of its own up to about so many memtables. */
+/**
+ * The default maximum size of level 1, in memtables. Up to about this size, it is worth merging
+ * level 0 into all of level 1.
+ */
 const LEVEL_BASE_MEMTABLES = 16;
 
-function levelBaseDefault(options: Given): number {
-  const { memtableBytes = memtableDefault(options), tableBytes = 0 } = options.settings;
-  // They may be text; what is no number is refused as the setting itself.
-  const fitting = Math.max(Number(tableBytes), LEVEL_BASE_MEMTABLES * Number(memtableBytes));
-  return Math.max(TABLE_BYTES_DEFAULT, fitting);
+function computeDefaultLevelBaseBytes(options: SettingsInput): number {
+  const { memtableBytes = computeDefaultMemtableBytes(options), tableBytes = 0 } = options.settings;
+  // The settings may be strings. A non-numeric value is rejected when that setting is validated.
+  const preferredBytes = Math.max(Number(tableBytes), LEVEL_BASE_MEMTABLES * Number(memtableBytes));
+  return Math.max(TABLE_BYTES_DEFAULT, preferredBytes);
 }
 
 const SIZE_RATIO_DEFAULT = 10;
 
-/** The older name of `compaction: tiered`. */
-function isTiered({ settings: { tiered = false } }: Given): boolean {
+/** Whether the `tiered` setting is on, which is a legacy alias of `compaction: tiered`. */
+function isTiered({ settings: { tiered = false } }: SettingsInput): boolean {
   return tiered === true || tiered === "true";
 }
 
-/** What full levels above the deepest one take, in percent of it. */
-function levelsPercent(sizeRatio: number): number {
+/** Returns the total size of the full upper levels as a percentage of the deepest level. */
+function computeUpperLevelsPercent(sizeRatio: number): number {
   return 100 / (sizeRatio - 1);
 }
 
-/** Where writers begin to slow down (back-pressure.ts) when all levels are full. */
-function spaceDefault({ settings: { sizeRatio = SIZE_RATIO_DEFAULT } }: Given): number {
-  const percent = Math.ceil(100 + 2.7 * levelsPercent(Number(sizeRatio)));
+/**
+ * Returns the default `spacePercentMax`: a limit at which writers only just begin to slow down
+ * (back-pressure.ts) when all levels are full.
+ */
+function computeDefaultSpacePercent({
+  settings: { sizeRatio = SIZE_RATIO_DEFAULT },
+}: SettingsInput): number {
+  const percent = Math.ceil(100 + 2.7 * computeUpperLevelsPercent(Number(sizeRatio)));
   return Number.isFinite(percent) ? Math.max(130, percent) : 130;
 }
 
@@ -81,53 +97,55 @@ const TABLE_SETTINGS = {
     min: 0,
     max: 64,
     rangeNote: "`fuse` uses at most 18",
-    meaning: "size of the filters",
+    meaning: "size of the table filters, in bits per key",
   },
   filter: {
     kind: "choice",
     values: FILTER_KINDS,
-    meaning: "binary fuse filters have 2.4 times fewer false positives, and take longer to build",
+    meaning:
+      "filter type; binary fuse filters have 2.4 times fewer false " +
+      "positives, but take longer to build",
   },
   filterBitsByRun: {
     kind: "boolean",
     default: false,
     meaning:
-      "more filter bits for small runs and fewer for large ones, " +
-      "with `filterBitsPerKey` on average",
+      "use more filter bits for small runs and fewer for large " +
+      "runs, averaging `filterBitsPerKey`",
   },
-  compress: { kind: "boolean", default: true, meaning: "lz4 for blocks" },
+  compress: { kind: "boolean", default: true, meaning: "compress blocks with lz4" },
   tableBytes: {
     kind: "integer",
     default: TABLE_BYTES_DEFAULT,
     min: 4 * KIB,
     max: 1024 * MIB,
-    meaning: "largest size of a table file; small stores have smaller ones",
+    meaning: "maximum size of a table file; small stores use smaller tables",
   },
 } as const;
 
-function compactionSettings(options: Given) {
+function createCompactionSettingSpecs(options: SettingsInput) {
   return {
     level0Trigger: {
       kind: "integer",
       default: 4,
       min: 2,
       max: 12,
-      meaning: "tables in level 0 that start a compaction",
+      meaning: "number of tables in level 0 that triggers a compaction",
     },
     levelBaseBytes: {
       kind: "integer",
-      default: levelBaseDefault(options),
+      default: computeDefaultLevelBaseBytes(options),
       min: 4 * KIB,
       max: 2 ** 40,
       defaultText: "16 memtables, at least 16 MiB",
       rangeNote: "at least `tableBytes`",
-      meaning: "largest size of level 1; each further level may have `sizeRatio` times as much",
+      meaning: "maximum size of level 1; each deeper level may be `sizeRatio` times larger",
     },
     compaction: {
       kind: "module",
       default: isTiered(options) ? "tiered" : "leveled",
-      rangeNote: "`leveled`, `tiered`, `lazy-leveled`, or the path of your own",
-      meaning: "which tables are merged, and when",
+      rangeNote: "`leveled`, `tiered`, `lazy-leveled`, or the path of a custom policy",
+      meaning: "compaction policy: which tables are merged, and when",
     },
     sizeRatio: {
       kind: "integer",
@@ -139,69 +157,74 @@ function compactionSettings(options: Given) {
     },
     spacePercentMax: {
       kind: "integer",
-      default: spaceDefault(options),
+      default: computeDefaultSpacePercent(options),
       min: 120,
       max: 10_000,
       defaultText: "130; more with a `sizeRatio` below 10",
       rangeNote: "no effect with `tiered`",
       meaning:
-        "bytes on disk per 100 bytes of data while keys are overwritten: near it writes slow " +
-        "down. Holds for data of about 100 memtables and more, and not for large values " +
-        "(`largeValueBytes`)",
+        "maximum bytes on disk per 100 bytes of data while keys are overwritten: writes slow " +
+        "down near this limit. Applies to stores of about 100 memtables or more, and not to " +
+        "large values (`largeValueBytes`)",
     },
     tiered: {
       kind: "boolean",
       default: false,
-      meaning: "`true` is an older name of `compaction: tiered`",
+      meaning: "`true` is a legacy alias of `compaction: tiered`",
     },
   } satisfies SettingSpecs;
 }
 
-/** All settings, with the defaults that follow from the cache and the given ones. */
-export function lsmSettingSpecs(options: Given) {
+/** Returns the specs of all settings, with defaults derived from the given options. */
+export function createLsmSettingSpecs(options: SettingsInput) {
   return {
     memtableBytes: {
       kind: "integer",
-      default: memtableDefault(options),
+      default: computeDefaultMemtableBytes(options),
       min: 64 * KIB,
       max: 1024 * MIB,
       defaultText: "a quarter of `cacheBytes`, 64 KiB to 64 MiB",
-      rangeNote: "above 64 KiB at most half of `cacheBytes`",
+      rangeNote: "at most half of `cacheBytes`, if above 64 KiB",
       meaning: "size of each of the two memtables",
     },
     ...TABLE_SETTINGS,
-    ...compactionSettings(options),
+    ...createCompactionSettingSpecs(options),
     largeValueBytes: {
       kind: "integer",
       default: 4 * KIB,
       min: 64,
       max: 1024 * MIB,
-      meaning: "values of this size and more are stored separately from their keys",
+      meaning: "values of at least this size are stored separately from their keys",
     },
   } satisfies SettingSpecs;
 }
 
-/** The settings by their own names. Throws ENGINE_OPTION for those unknown or out of range. */
-export function completeLsmSettings(options: Given) {
-  return readSettings("lsm", options.settings, lsmSettingSpecs(options));
+/**
+ * Returns all settings with defaults applied. Throws ENGINE_OPTION if one is unknown or invalid.
+ */
+export function completeLsmSettings(options: SettingsInput) {
+  return readSettings("lsm", options.settings, createLsmSettingSpecs(options));
 }
 
-/** Whether `readLsmSettings` can do without `loadLsmModules`. */
+/** Whether the modules are already loaded, so `readLsmSettings` does not need `loadLsmModules`. */
 export function hasLsmModules(settings: EngineOptions["settings"]): boolean {
   const { compaction } = settings;
-  return compaction === undefined || knownPolicy(String(compaction)) !== undefined;
+  return compaction === undefined || findLoadedPolicy(String(compaction)) !== undefined;
 }
 
-/** Loads the user's modules that the settings name. */
+/** Loads the user modules that the settings refer to. */
 export async function loadLsmModules(settings: EngineOptions["settings"]): Promise<void> {
   if (!hasLsmModules(settings)) await loadPolicy(String(settings.compaction));
 }
 
-/** Any policy can go on with a store, whose data must not depend on a module that is gone. */
-function standInFor(name: string, { fileSystem, dir }: EngineOptions): CompactionPolicy {
-  if (!fileSystem.existsSync(path.join(dir, MARK_NAME))) throw unknownPolicy(name);
+/**
+ * Returns the default policy for an existing store whose policy cannot be found. Any policy can
+ * take over a store, and its data must stay accessible when a module is removed.
+ */
+function getFallbackPolicy(name: string, { fileSystem, dir }: EngineOptions): CompactionPolicy {
+  if (!fileSystem.existsSync(path.join(dir, MARKER_NAME))) throw createUnknownPolicyError(name);
   process.emitWarning(
-    `there is no compaction policy "${name}": ${dir} is opened with ${DEFAULT_POLICY.name}`,
+    `compaction policy "${name}" not found: opening ${dir} with ${DEFAULT_POLICY.name} instead`,
   );
   return DEFAULT_POLICY;
 }
@@ -209,40 +232,42 @@ function standInFor(name: string, { fileSystem, dir }: EngineOptions): Compactio
 /** Throws ENGINE_OPTION for settings that are unknown, out of range, or contradict each other. */
 export function readLsmSettings(options: EngineOptions): LsmSettings {
   const given = completeLsmSettings(options);
-  const policy = knownPolicy(given.compaction) ?? standInFor(given.compaction, options);
+  const policy = findLoadedPolicy(given.compaction) ?? getFallbackPolicy(given.compaction, options);
   if (given.tiered && given.compaction !== "tiered") {
     throw new EngineError(
       "ENGINE_OPTION",
-      "settings of engine lsm contradict each other: tiered is true, and compaction is " +
-        `${given.compaction}; leave tiered out`,
+      "conflicting settings for engine lsm: tiered is true, but compaction is " +
+        `${given.compaction}; remove tiered`,
     );
   }
   if (given.levelBaseBytes < given.tableBytes) {
     throw new EngineError(
       "ENGINE_OPTION",
-      `settings of engine lsm contradict each other: levelBaseBytes ${given.levelBaseBytes} is ` +
-        `below tableBytes ${given.tableBytes}: level 1 would never hold a table; raise the first`,
+      "conflicting settings for engine lsm: levelBaseBytes " +
+        `${given.levelBaseBytes} is below tableBytes ${given.tableBytes}, so ` +
+        "level 1 could never hold a table; raise levelBaseBytes",
     );
   }
-  // Writers would be at their slowest all the time.
-  const spaceLeast = Math.ceil(100 + levelsPercent(given.sizeRatio) / 0.6);
-  if (!policy.onlyRuns && given.spacePercentMax < spaceLeast) {
+  // Below this limit, writers would always be throttled as much as possible. The check does not
+  // apply to a policy with `onlyRuns`, which keeps all tables as sorted runs in level 0.
+  const minSpacePercent = Math.ceil(100 + computeUpperLevelsPercent(given.sizeRatio) / 0.6);
+  if (!policy.onlyRuns && given.spacePercentMax < minSpacePercent) {
     throw new EngineError(
       "ENGINE_OPTION",
-      `settings of engine lsm contradict each other: levels with sizeRatio ${given.sizeRatio} ` +
-        `need spacePercentMax ${spaceLeast}, not ${given.spacePercentMax}; raise one of them`,
+      `conflicting settings for engine lsm: sizeRatio ${given.sizeRatio} ` +
+        `requires spacePercentMax of at least ${minSpacePercent}, got ` +
+        `${given.spacePercentMax}; raise either setting`,
     );
   }
   // The default of at least 64 KiB is exempt from this check; a larger explicit size is not.
   if (
-    given.memtableBytes > memtableDefault(options) &&
+    given.memtableBytes > computeDefaultMemtableBytes(options) &&
     2 * given.memtableBytes > options.cacheBytes
   ) {
     throw new EngineError(
       "ENGINE_OPTION",
-      "settings of engine lsm contradict each other: two memtables of " +
-        `${given.memtableBytes} bytes are more than cacheBytes, ${options.cacheBytes}; ` +
-        "raise cacheBytes or lower memtableBytes",
+      `conflicting settings for engine lsm: two memtables of ${given.memtableBytes} bytes ` +
+        `exceed cacheBytes (${options.cacheBytes}); raise cacheBytes or lower memtableBytes`,
     );
   }
   return {

@@ -1,23 +1,26 @@
-// Merges sources that have each key once, and only entries that the scan sees. Without snapshots
-// these are all: an older version of a key is then in an older part of the store.
+// A fast merge for sources that hold at most one version of each key, and only entries visible to
+// the scan. Without snapshots this is true of all sources, because an older version of a key is
+// then always in an older memtable or table.
 //
-// Of a key that several sources have, the newest part decides; the others step over it.
+// If several sources have the same key, the newest source wins and the other sources skip the key.
+// A source is read one "run" at a time, which is a batch of decoded entries (`EntryRun`).
 //
-// Keys that wait to be merged are neighbours, so that they begin alike. The next four bytes, as a
-// number, are the head of a source. Whole keys are compared only where heads are equal.
+// The keys being merged are close in key order, so they share a prefix. The four bytes after that
+// prefix, read as a number, are the "head" of a source. Full keys are compared only if the heads
+// are equal.
 //
 // Invariants:
-//  I1. The sources are in the order of their next keys, and no two have the same one.
-//  I2. While there are several sources, all keys that are left in their runs have their first
-//      `#commonBytes` in common, and each head has the bytes behind these.
+//  I1. The sources are sorted by their next keys, and no two sources have the same next key.
+//  I2. While there are several sources, all keys remaining in their current runs share the first
+//      `#commonBytes` bytes, and each head holds the bytes that follow this prefix.
 
-import { commonLength, compareRanges, orderedWord } from "../storage/keys.ts";
+import { compareRanges, countCommonPrefix, readSortPrefix } from "../storage/keys.ts";
 import { EntryKind } from "./block.ts";
 import type { EntrySource } from "./entry-source.ts";
 import type { ScanRecords } from "./scan-records.ts";
 
-export class SingleSources {
-  /** The sources as given, the newest first. */
+export class SingleVersionMerger {
+  /** The sources in their original order, newest first. */
   readonly #byAge: readonly EntrySource[];
   readonly #sources: EntrySource[] = [];
   readonly #reverse: boolean;
@@ -25,8 +28,8 @@ export class SingleSources {
   #commonBytes = 0;
 
   /**
-   * @param sources the newest first
-   * @param onSkip called for each entry that a newer one replaces
+   * @param sources the sources to merge, newest first
+   * @param onSkip called for each entry that is shadowed by a newer entry
    */
   constructor(
     sources: readonly EntrySource[],
@@ -36,12 +39,12 @@ export class SingleSources {
     this.#byAge = sources;
     this.#reverse = reverse;
     this.#onSkip = onSkip;
-    this.renewHeads();
+    this.recomputeHeads();
     for (let rank = 0; rank < sources.length; rank++) sources[rank]!.rank = rank;
     for (const source of sources) {
       if (source.done) continue;
       this.#sources.unshift(source);
-      this.#settle();
+      this.#restoreOrder();
     }
   }
 
@@ -55,19 +58,20 @@ export class SingleSources {
     return this.#sources.length;
   }
 
-  /** Moves the top source on. */
+  /** Advances the top source to its next entry. */
   advance(): void {
     const sources = this.#sources;
     const top = sources[0]!;
     if (sources.length === 1) top.advance();
     else this.#step(top, sources[1]!);
     if (top.done) sources.shift();
-    else this.#settle();
+    else this.#restoreOrder();
   }
 
   /**
-   * Adds records to the chunk until it has `countMax`, or until an entry is not a value in a block
-   * that the chunk has copied, or ends its run. That is `pushEntry` and `advance` in one loop.
+   * Adds records to the chunk until it holds `countMax`. Stops early at the last entry of a run,
+   * and at an entry that is not an inline value in a block that the chunk has copied. This fuses
+   * `pushEntry` and `advance` into one loop.
    */
   moveInto(chunk: ScanRecords, countMax: number): void {
     const sources = this.#sources;
@@ -76,59 +80,65 @@ export class SingleSources {
       const top = sources[0]!;
       const { run, at } = top;
       if (at === top.lastAt || run.kinds[at] !== EntryKind.value || !chunk.holds(run)) return;
-      chunk.pushHeld(run, at, top.keyStart, top.keyLength);
+      chunk.pushFromCopiedBlock(run, at, top.keyStart, top.keyLength);
       const start = run.keyStarts[at + step]!;
       const end = run.keyEnds[at + step]!;
       top.at = at + step;
       top.keyStart = start;
       top.keyLength = end - start;
       if (sources.length === 1) continue;
-      top.head = orderedWord(run.keys, start + this.#commonBytes, end);
-      if (step * (top.head - sources[1]!.head) >= 0) this.#settle();
+      top.head = readSortPrefix(run.keys, start + this.#commonBytes, end);
+      if (step * (top.head - sources[1]!.head) >= 0) this.#restoreOrder();
     }
   }
 
-  /** Finds what the keys have in common now. Between two calls it only gets shorter. */
-  renewHeads(): void {
+  /** Recomputes the common prefix and the heads. Between calls, the prefix can only shrink. */
+  recomputeHeads(): void {
     let first: EntrySource | undefined;
     let common = 0;
     for (const source of this.#byAge) {
       if (source.done) continue;
       if (first === undefined) [first, common] = [source, source.keyLength];
-      const ofEnd = commonWith(first, source, source.lastAt);
-      common = Math.min(common, ofEnd, commonWith(first, source, source.at));
+      const commonWithLastKey = computeCommonPrefixLength(first, source, source.lastAt);
+      common = Math.min(
+        common,
+        commonWithLastKey,
+        computeCommonPrefixLength(first, source, source.at),
+      );
     }
-    this.#setCommon(common);
+    this.#setCommonPrefix(common);
   }
 
-  #setCommon(common: number): void {
+  #setCommonPrefix(common: number): void {
     this.#commonBytes = common;
     for (const source of this.#byAge) if (!source.done) this.#readHead(source);
   }
 
   #readHead(source: EntrySource): void {
     const { run, keyStart, keyLength } = source;
-    source.head = orderedWord(run.keys, keyStart + this.#commonBytes, keyStart + keyLength);
+    source.head = readSortPrefix(run.keys, keyStart + this.#commonBytes, keyStart + keyLength);
   }
 
-  /** Moves a source on, and keeps I2 by the key of another. */
+  /** Advances `source`, and maintains I2 by comparing its keys with the next key of `other`. */
   #step(source: EntrySource, other: EntrySource): void {
     const isLast = source.at === source.lastAt;
     source.advance();
     if (source.done) return;
-    // The keys of a new run lie between the key before it and its last one.
-    const common = isLast ? commonWith(other, source, source.lastAt) : this.#commonBytes;
-    if (common < this.#commonBytes) this.#setCommon(common);
+    // The keys of a new run lie between the previous key and the run's last key.
+    const common = isLast
+      ? computeCommonPrefixLength(other, source, source.lastAt)
+      : this.#commonBytes;
+    if (common < this.#commonBytes) this.#setCommonPrefix(common);
     else this.#readHead(source);
   }
 
-  /** Moves the first source to its place (I1). */
-  #settle(): void {
+  /** Moves the first source to its sorted position (I1). */
+  #restoreOrder(): void {
     const sources = this.#sources;
     let moved = sources[0]!;
     for (let at = 0; at + 1 < sources.length; ) {
       const other = sources[at + 1]!;
-      const ascending = moved.head - other.head || compare(moved, other, this.#commonBytes);
+      const ascending = moved.head - other.head || compareNextKeys(moved, other, this.#commonBytes);
       const order = this.#reverse ? -ascending : ascending;
       if (order < 0) break;
       if (order > 0) {
@@ -136,7 +146,7 @@ export class SingleSources {
         sources[++at] = moved;
         continue;
       }
-      // The older of the two steps over the key, and goes on behind it.
+      // Equal keys: the older source skips the key, and is then sorted in after the newer source.
       let newer = other;
       if (moved.rank < other.rank) {
         at++;
@@ -152,14 +162,14 @@ export class SingleSources {
   }
 }
 
-function compare(left: EntrySource, right: EntrySource, from: number): number {
+function compareNextKeys(left: EntrySource, right: EntrySource, from: number): number {
   const [leftLength, rightLength] = [left.keyLength - from, right.keyLength - from];
   const [leftAt, rightAt] = [left.keyStart + from, right.keyStart + from];
   return compareRanges(left.run.keys, leftAt, leftLength, right.run.keys, rightAt, rightLength);
 }
 
-/** Returns how many bytes the next key of one source has in common with an entry of another. */
-function commonWith(one: EntrySource, { run }: EntrySource, at: number): number {
-  const lengthMax = Math.min(one.keyLength, run.keyLength(at));
-  return commonLength(one.run.keys, one.keyStart, run.keys, run.keyStart(at), lengthMax);
+/** Returns the common prefix length of the first source's next key and entry `at` of the second. */
+function computeCommonPrefixLength(source: EntrySource, { run }: EntrySource, at: number): number {
+  const lengthMax = Math.min(source.keyLength, run.keyLength(at));
+  return countCommonPrefix(source.run.keys, source.keyStart, run.keys, run.keyStart(at), lengthMax);
 }

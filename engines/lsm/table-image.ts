@@ -1,67 +1,74 @@
-// The image of a table: all its blocks unpacked side by side, and a hash index of their keys. A get
-// then waits for memory twice, for the slot and for the entry, where filter, index, and the search
-// in a block wait a dozen times.
+// A table image is an in-memory copy of a table: all its blocks decompressed back to back, plus a
+// hash index of their keys. A get then costs two CPU cache misses, one for the slot and one for the
+// entry, instead of about a dozen for the filter, the index and the search within a block.
 //
-// The blocks are as in the file, but have whole keys, so that an entry can be read by itself.
+// The blocks have the same format as in the file, but without key prefix compression, so that each
+// entry can be read on its own.
 //
-//   slot := 0, or bits of the key's hash, and behind them 1 + the offset of its newest entry
+//   slot := 0 if empty; else hash bits (high bits), 1 + offset of the key's newest entry (low bits)
 //
-// The hash times the number of slots, divided by 2^32, is where the search for a key begins.
+// Linear probing for a key starts at slot `hash * slotCount / 2^32`.
 
 import { compareRanges } from "../storage/keys.ts";
 import { hashKey } from "../storage/record.ts";
 import { BlockBuilder, type BlockSeeker, EntryKind, type EntryRun, LookupResult } from "./block.ts";
-import type { TableFacts } from "./table-file.ts";
+import type { TableMetadata } from "./table-file.ts";
 
-/** How full the slots are. */
-const LOAD = 0.7;
-/** About the size of an entry beside its key and its value. */
-const ENTRY_BYTES = 9;
-/** Offsets need a bit of a slot each. */
+/** The load factor of the hash index. */
+const LOAD_FACTOR = 0.7;
+/** The approximate size of an entry, excluding its key and value. */
+const ENTRY_OVERHEAD_BYTES = 9;
+/** The maximum image size, because an offset must fit in a 32-bit slot next to some hash bits. */
 const IMAGE_BYTES_MAX = 2 ** 30;
 
-/** About the memory that the image of a table takes; infinite if it cannot have one. */
-export function imageBytes(facts: TableFacts): number {
-  const bytes = blocksBytes(facts);
-  const { keyCount, blockCount, filterLength } = facts;
-  const rest = (4 * keyCount) / LOAD + 40 * blockCount + filterLength;
+/** Estimates the memory for a table's image; infinite if the table is too large to have one. */
+export function estimateTableImageBytes(metadata: TableMetadata): number {
+  const bytes = estimateBlocksBytes(metadata);
+  const { keyCount, blockCount, filterLength } = metadata;
+  const rest = (4 * keyCount) / LOAD_FACTOR + 40 * blockCount + filterLength;
   return bytes > IMAGE_BYTES_MAX ? Number.POSITIVE_INFINITY : bytes + rest;
 }
 
-function blocksBytes({ keyBytes, valueBytes, entryCount, blockCount }: TableFacts): number {
-  return keyBytes + valueBytes + ENTRY_BYTES * entryCount + 8 * blockCount;
+function estimateBlocksBytes({
+  keyBytes,
+  valueBytes,
+  entryCount,
+  blockCount,
+}: TableMetadata): number {
+  return keyBytes + valueBytes + ENTRY_OVERHEAD_BYTES * entryCount + 8 * blockCount;
 }
 
-/** An image as data, in memory that all threads share. */
-export interface TableImageParts {
+/** The buffers of an image, in memory shared by all threads. */
+export interface TableImageBuffers {
   readonly bytes: Uint8Array<SharedArrayBuffer>;
   /** The end of each block in `bytes`. */
   readonly blockEnds: Uint32Array<SharedArrayBuffer>;
   readonly slots: Uint32Array<SharedArrayBuffer>;
 }
 
-export function partsBytes({ bytes, blockEnds, slots }: TableImageParts): number {
+export function sumImageBufferBytes({ bytes, blockEnds, slots }: TableImageBuffers): number {
   return bytes.byteLength + blockEnds.byteLength + slots.byteLength;
 }
 
 export class TableImage {
-  readonly parts: TableImageParts;
+  /** The shared buffers, from which another thread can construct the same image. */
+  readonly parts: TableImageBuffers;
   readonly bytes: Uint8Array;
   readonly #blockEnds: Uint32Array;
   readonly #slots: Uint32Array;
   readonly #offsetBits: number;
 
-  constructor(parts: TableImageParts) {
-    const { bytes, blockEnds, slots } = parts;
-    this.parts = parts;
+  constructor(buffers: TableImageBuffers) {
+    const { bytes, blockEnds, slots } = buffers;
+    this.parts = buffers;
     this.bytes = bytes;
     this.#blockEnds = blockEnds;
     this.#slots = slots;
-    this.#offsetBits = offsetBitsOf(bytes);
+    this.#offsetBits = countOffsetBits(bytes);
   }
 
   get memoryBytes(): number {
-    return partsBytes(this.parts);
+    return sumImageBufferBytes(this.parts);
   }
 
   block(number: number): Uint8Array {
@@ -69,41 +76,41 @@ export class TableImage {
     return this.bytes.subarray(start, this.#blockEnds[number]!);
   }
 
-  /** Finds the newest entry of the key. `seeker` then has its place in `bytes`. */
+  /** Finds the newest entry of the key, and leaves its position within `bytes` in `seeker`. */
   find(key: Uint8Array, hash: number, seeker: BlockSeeker): LookupResult {
     const slots = this.#slots;
     const bits = this.#offsetBits;
-    const mark = hash << bits;
-    for (let at = firstSlot(hash, slots.length); ; ) {
+    const hashBits = hash << bits;
+    for (let at = computeFirstSlot(hash, slots.length); ; ) {
       const slot = slots[at]!;
-      if (slot === 0) return LookupResult.nothing;
-      if ((slot ^ mark) >>> bits === 0) {
+      if (slot === 0) return LookupResult.notFound;
+      if ((slot ^ hashBits) >>> bits === 0) {
         const offset = (slot & ((1 << bits) - 1)) - 1;
         const found = seeker.readAt(this.bytes, offset, key);
-        if (found !== LookupResult.nothing) return found;
+        if (found !== LookupResult.notFound) return found;
       }
       if (++at === slots.length) at = 0;
     }
   }
 }
 
-function offsetBitsOf(bytes: Uint8Array): number {
+function countOffsetBits(bytes: Uint8Array): number {
   return 32 - Math.clz32(bytes.length);
 }
 
-function firstSlot(hash: number, slotCount: number): number {
+function computeFirstSlot(hash: number, slotCount: number): number {
   return Math.floor((hash * slotCount) / 0x1_0000_0000);
 }
 
-function sharedBytes(length: number): Uint8Array<SharedArrayBuffer> {
+function allocateSharedBytes(length: number): Uint8Array<SharedArrayBuffer> {
   return new Uint8Array(new SharedArrayBuffer(length));
 }
 
-function sharedWords(length: number): Uint32Array<SharedArrayBuffer> {
+function allocateSharedUint32s(length: number): Uint32Array<SharedArrayBuffer> {
   return new Uint32Array(new SharedArrayBuffer(4 * length));
 }
 
-/** Makes the image of a table from its blocks, one after the other. */
+/** Builds the image of a table from its blocks, which are added in order. */
 export class ImageBuilder {
   readonly #baseSequence: number;
   readonly #block = new BlockBuilder(true);
@@ -111,15 +118,15 @@ export class ImageBuilder {
   #blockCount = 0;
   #bytes: Uint8Array<SharedArrayBuffer>;
   #used = 0;
-  /** Hash and offset of the newest entry of each key. */
+  /** Two words per key: its hash, and the offset of its newest entry. */
   readonly #keys: Uint32Array;
   #keyCount = 0;
 
-  constructor(facts: TableFacts) {
-    this.#baseSequence = facts.baseSequence;
-    this.#blockEnds = sharedWords(facts.blockCount);
-    this.#bytes = sharedBytes(Math.ceil(blocksBytes(facts)));
-    this.#keys = new Uint32Array(2 * facts.keyCount);
+  constructor(metadata: TableMetadata) {
+    this.#baseSequence = metadata.baseSequence;
+    this.#blockEnds = allocateSharedUint32s(metadata.blockCount);
+    this.#bytes = allocateSharedBytes(Math.ceil(estimateBlocksBytes(metadata)));
+    this.#keys = new Uint32Array(2 * metadata.keyCount);
   }
 
   add(run: EntryRun): void {
@@ -136,16 +143,17 @@ export class ImageBuilder {
         this.#keyCount++;
       }
       const sequence = run.sequences[i]!;
-      const age = sequence === 0 ? 0 : sequence - this.#baseSequence + 1;
+      // The `age` field of block.ts: the sequence number relative to the base, or 0 if zeroed.
+      const storedSequence = sequence === 0 ? 0 : sequence - this.#baseSequence + 1;
       const valueLength = run.valueLengths[i]!;
       const tag = valueLength * 2 + (run.kinds[i] === EntryKind.value ? 0 : 1);
       const valueStart = run.valueStarts[i]!;
-      this.#block.add(keys, start, length, tag, age, values, valueStart, valueLength);
+      this.#block.add(keys, start, length, tag, storedSequence, values, valueStart, valueLength);
     }
     const block = this.#block.finish();
     const end = this.#used + block.length;
     if (end > this.#bytes.length) {
-      const larger = sharedBytes(Math.ceil(end * 1.25));
+      const larger = allocateSharedBytes(Math.ceil(end * 1.25));
       larger.set(this.#bytes.subarray(0, this.#used));
       this.#bytes = larger;
     }
@@ -154,12 +162,12 @@ export class ImageBuilder {
     this.#blockEnds[this.#blockCount++] = end;
   }
 
-  finish(): TableImageParts {
-    const slots = sharedWords(Math.ceil(this.#keyCount / LOAD) + 1);
-    const bits = offsetBitsOf(this.#bytes);
+  finish(): TableImageBuffers {
+    const slots = allocateSharedUint32s(Math.ceil(this.#keyCount / LOAD_FACTOR) + 1);
+    const bits = countOffsetBits(this.#bytes);
     for (let i = 0; i < this.#keyCount; i++) {
       const hash = this.#keys[2 * i]!;
-      let at = firstSlot(hash, slots.length);
+      let at = computeFirstSlot(hash, slots.length);
       while (slots[at] !== 0) if (++at === slots.length) at = 0;
       slots[at] = (hash << bits) | (this.#keys[2 * i + 1]! + 1);
     }

@@ -1,55 +1,50 @@
-// The state of a store: the active memtable, sealed ones that wait for their flush, and the version
-// of the tables. `TreeFiles` has the files on disk, and the manifest that lists them.
+// The in-memory state of a store: the active memtable, the sealed memtables that await a flush, and
+// the current version of the tables. tree-files.ts manages the files on disk.
 //
-// Read path of one key (`get`), newest first, until the key is found:
-//   1. the memtable
-//   2. sealed memtables
-//   3. tables of level 0, one after the other
+// Read path of one key (`get`), newest data first, until the key is found:
+//   1. the active memtable
+//   2. the sealed memtables
+//   3. the tables of level 0, in order
 //   4. in every deeper level, the one table that covers the key
 //
 // Invariants:
-//  I1. Newer places are searched first, so the newest version of a key is found first.
-//  I2. State in memory changes only after the manifest was written.
-//  I3. The log of the active memtable is the last entry of the manifest, and the only `open` one.
-//  I4. An id is used for one file, and never again.
+//  I1. Newer memtables and tables are searched first, so the newest version of a key is found
+//      first.
+//  I2. In-memory state changes only after the manifest has been written.
 
 import assert from "node:assert";
-import path from "node:path";
 import type { EngineOptions } from "../engine.ts";
-import { EngineError, ignoreIoErrors, ioError } from "../errors.ts";
-import { openCached } from "../storage/file-cache.ts";
-import type { File } from "../storage/filesystem.ts";
-import { raiseFormat } from "../storage/folder.ts";
-import { createLogFile, LOG_HEADER_BYTES } from "../storage/log-file.ts";
+import { ignoreIoErrors } from "../errors.ts";
+import { LOG_HEADER_BYTES } from "../storage/log-file.ts";
 import { LogWriter } from "../storage/log-writer.ts";
-import { type ManifestEntry, writeManifest } from "../storage/manifest.ts";
 import { ReadPool } from "../storage/record.ts";
 import type { OwnedEngine } from "../threads/owner.ts";
 import { LookupResult, RunPool } from "./block.ts";
-import { CacheBudget, imagesBytesOf } from "./cache-budget.ts";
-import { LogImage, Memtable } from "./memtable.ts";
-import type { TreeNews } from "./reader.ts";
-import { LSM_IDENTITY, logName, type RecoveredStore, recoverStore } from "./recovery.ts";
+import { CacheBudget, sumImageBytes } from "./cache-budget.ts";
+import type { LogImage, Memtable } from "./memtable.ts";
+import type { TreeUpdate } from "./reader.ts";
+import { type RecoveredStore, recoverStore } from "./recovery.ts";
 import type { LsmSettings } from "./settings.ts";
-import { BlockCache, noTableCounters, Table, type TableCounters, TableSeeker } from "./table.ts";
-import { type TableFacts, tableName, tablePath } from "./table-file.ts";
-import { partsBytes, type TableImageParts } from "./table-image.ts";
-import { valueFileName, valueFilePath } from "./value-file.ts";
-import { ValueFiles } from "./value-reader.ts";
-import { type Placed, TreeVersion } from "./version.ts";
+import { BlockCache, createTableCounters, type Table, TableSeeker } from "./table.ts";
+import type { TableMetadata } from "./table-file.ts";
+import { sumImageBufferBytes, type TableImageBuffers } from "./table-image.ts";
+import { TreeFiles } from "./tree-files.ts";
+import { type LeveledTable, TreeVersion } from "./version.ts";
 
-/** The share of the memtable that is full when the thread of the first flush starts. */
-const NEARLY_FULL = 0.75;
+/** The fill fraction of the memtable at which the worker thread for the first flush is started. */
+const NEARLY_FULL_FRACTION = 0.75;
 
 export class Tree {
   readonly cache: BlockCache;
   readonly #budget: CacheBudget;
-  readonly counters = noTableCounters();
+  readonly counters = createTableCounters();
   readonly writer: LogWriter;
   readonly files: TreeFiles;
+  /** Reusable buffers into which scans decode entries. */
   readonly runs = new RunPool();
-  /** Cursors that may read memtables which are no longer part of the tree. */
+  /** The number of open cursors; they may read memtables that are no longer part of the tree. */
   openScans = 0;
+  /** Statistics of the recovery that ran when the store was opened. */
   readonly recovery: Record<string, number | string | boolean>;
   readonly #options: EngineOptions;
   readonly #settings: LsmSettings;
@@ -58,13 +53,14 @@ export class Tree {
   #active: Memtable;
   #sealed: Memtable[] = [];
   #version: TreeVersion;
-  /** The sequence of the last write. */
+  /** The sequence number of the last write. */
   sequence: number;
-  /** Tells other threads of changes, once the tree is shared. */
-  #tell: ((news: TreeNews) => void) | undefined;
+  /** Sends updates to the reader threads; undefined until the tree is shared. */
+  #sendUpdate: ((update: TreeUpdate) => void) | undefined;
+  /** Runs a change so that reader threads never see it half done. */
   #atomically: OwnedEngine["atomically"] = (change) => change();
 
-  /** Throws EngineError for damage; then no file is open. */
+  /** Throws EngineError if the store is corrupt, and leaves no file open in that case. */
   constructor(options: EngineOptions, settings: LsmSettings) {
     this.#options = options;
     this.#settings = settings;
@@ -80,17 +76,17 @@ export class Tree {
     });
     const found = recoverStore(options, settings.memtableBytes);
     this.sequence = found.sequence;
-    this.recovery = found.facts;
+    this.recovery = found.metadata;
     this.files = new TreeFiles(options, this.writer, this.cache, this.counters, found.lastId);
     try {
-      const placed = found.tables.map(({ file, facts, level }) => ({
+      const placed = found.tables.map(({ file, metadata, level }) => ({
         level,
-        table: this.files.adoptTable(file, facts),
+        table: this.files.adoptTable(file, metadata),
       }));
       this.#version = TreeVersion.empty((table) => this.files.removeTable(table))
-        .edited(new Set(), placed)
+        .applyEdit(new Set(), placed)
         .hold();
-      this.#active = this.#start(found);
+      this.#active = this.#openActiveMemtable(found);
     } catch (error) {
       for (const { memtable } of found.memtables) memtable.log.file.closeSync();
       for (const { file } of found.tables) file.closeSync();
@@ -103,7 +99,10 @@ export class Tree {
     return this.#active;
   }
 
-  /** The sealed memtables, oldest first. */
+  /**
+   * The sealed memtables, oldest first. The `image` of a memtable is the in-memory copy of its log,
+   * whereas that of a table is its decompressed copy (table-image.ts).
+   */
   get sealed(): readonly Memtable[] {
     return this.#sealed;
   }
@@ -113,57 +112,57 @@ export class Tree {
   }
 
   /** Lets other threads read the tree (reader.ts). */
-  share({ tell, atomically }: Pick<OwnedEngine, "tell" | "atomically">): void {
-    this.#tell = tell;
+  share({ publish: sendUpdate, atomically }: Pick<OwnedEngine, "publish" | "atomically">): void {
+    this.#sendUpdate = sendUpdate;
     this.#atomically = atomically;
-    for (const memtable of [...this.#sealed, this.#active]) memtable.share(this.#tellMemtables);
+    for (const memtable of [...this.#sealed, this.#active]) memtable.share(this.#notifyReaders);
   }
 
-  /** Has the table unpacked, since another thread reads much of it. */
-  wantImage(id: number): void {
-    const table = this.#version.tables().find(({ facts }) => facts.id === id);
-    table?.wantImage();
+  /** Requests an in-memory image of a table that another thread reads heavily. */
+  requestImage(id: number): void {
+    const table = this.#version.tables().find(({ metadata }) => metadata.id === id);
+    table?.requestImage();
   }
 
-  /** Divides the cache for so many threads. */
+  /** Divides the cache budget among the given number of threads. */
   divideCache(threads: number): void {
     this.#seeker.forget();
     this.#budget.divide(this.#version.tables(), threads);
-    this.#tellMemtables();
+    this.#notifyReaders();
   }
 
-  /** Tells all of the tree. */
-  describe(tell: (news: TreeNews) => void): void {
+  /** Sends the complete current state of the tree. */
+  sendState(sendUpdate: (update: TreeUpdate) => void): void {
     const memtables = [...this.#sealed, this.#active].reverse().map(({ image, slots }) => {
       return { memory: image.buffer.bytes.buffer as SharedArrayBuffer, slots };
     });
-    const levels = this.#version.levels.map((tables) => tables.map(({ facts }) => facts));
-    const images = new Map<number, TableImageParts>();
-    for (const { facts, image } of this.#version.tables()) {
-      if (image !== undefined) images.set(facts.id, image.parts);
+    const levels = this.#version.levels.map((tables) => tables.map(({ metadata }) => metadata));
+    const images = new Map<number, TableImageBuffers>();
+    for (const { metadata, image } of this.#version.tables()) {
+      if (image !== undefined) images.set(metadata.id, image.parts);
     }
     const { capacityBytes, shared } = this.cache;
-    tell({ memtables, levels, images, cacheBytes: capacityBytes, blocks: shared?.memory });
+    sendUpdate({ memtables, levels, images, cacheBytes: capacityBytes, blocks: shared?.memory });
   }
 
-  readonly #tellMemtables = (): void => {
-    if (this.#tell !== undefined) this.describe(this.#tell);
+  readonly #notifyReaders = (): void => {
+    if (this.#sendUpdate !== undefined) this.sendState(this.#sendUpdate);
   };
 
-  /** The memory of the cache that is in use, also by what threads share. */
+  /** The cache memory in use, including table images and the cache shared between threads. */
   get cachedBytes(): number {
     const { usedBytes, shared } = this.cache;
-    return usedBytes + imagesBytesOf(this.#version.tables()) + (shared?.sizeBytes ?? 0);
+    return usedBytes + sumImageBytes(this.#version.tables()) + (shared?.sizeBytes ?? 0);
   }
 
-  /** Returns the newest value up to `sequence`, which the caller owns; undefined if absent. */
+  /** Returns a copy of the newest value up to `sequence`, or undefined if there is none. */
   get(key: Uint8Array, hash: number, sequence: number): Uint8Array | undefined {
-    const offset = this.#active.findAsOf(hash, key, sequence);
-    if (offset !== 0) return this.#imageValue(this.#active.image, offset);
+    const offset = this.#active.findAtSequence(hash, key, sequence);
+    if (offset !== 0) return this.#readMemtableValue(this.#active.image, offset);
     for (let i = this.#sealed.length - 1; i >= 0; i--) {
       const memtable = this.#sealed[i]!;
-      const older = memtable.findAsOf(hash, key, sequence);
-      if (older !== 0) return this.#imageValue(memtable.image, older);
+      const older = memtable.findAtSequence(hash, key, sequence);
+      if (older !== 0) return this.#readMemtableValue(memtable.image, older);
     }
     const { levels } = this.#version;
     const level0 = levels[0]!;
@@ -171,40 +170,43 @@ export class Tree {
       const table = level0[i]!;
       if (!table.covers(key)) continue;
       const found = table.get(key, hash, sequence, this.#seeker);
-      if (found !== LookupResult.nothing) return this.#tableValue(found, key);
+      if (found !== LookupResult.notFound) return this.#readTableValue(found, key);
     }
     for (let level = 1; level < levels.length; level++) {
       if (levels[level]!.length === 0) continue;
-      const table = this.#version.tableOf(level, key);
+      const table = this.#version.findTable(level, key);
       if (table === undefined) continue;
       const found = table.get(key, hash, sequence, this.#seeker);
-      if (found !== LookupResult.nothing) return this.#tableValue(found, key);
+      if (found !== LookupResult.notFound) return this.#readTableValue(found, key);
     }
     return undefined;
   }
 
-  /** Returns whether the memtable has room for so many bytes of records, and a sync mark. */
-  hasRoom(length: number): boolean {
+  /**
+   * Returns whether the memtable has space for `length` bytes of records, plus the marker record
+   * that the log writer appends after a sync.
+   */
+  hasCapacity(length: number): boolean {
     return this.writer.endOffset + length + 64 <= this.#active.image.capacityBytes;
   }
 
-  /** Whether a flush is so near that its thread should load its modules. */
+  /** Whether a flush is close enough that the worker thread should start loading its modules. */
   get isNearlyFull(): boolean {
-    return this.writer.endOffset > NEARLY_FULL * this.#active.image.capacityBytes;
+    return this.writer.endOffset > NEARLY_FULL_FRACTION * this.#active.image.capacityBytes;
   }
 
-  /** Seals the memtable, and starts another one with room for at least `length` bytes. */
-  roll(length: number): void {
+  /** Seals the memtable, and starts a new one with space for at least `length` bytes. */
+  rotateMemtable(length: number): void {
     this.writer.seal();
     const { endOffset } = this.writer;
     const sizeBytes = Math.max(this.#settings.memtableBytes, length + LOG_HEADER_BYTES + 64);
-    const next = this.files.newMemtable(sizeBytes);
+    const next = this.files.createMemtable(sizeBytes);
     const full = this.#active;
     full.seal(endOffset);
-    // An empty memtable, too small for a single record, needs no flush.
+    // An empty memtable, replaced because it was too small for one record, needs no flush.
     const sealed = full.isEmpty ? this.#sealed : [...this.#sealed, full];
     try {
-      this.files.list(this.#version, sealed, next);
+      this.files.writeManifest(this.#version, sealed, next);
     } catch (error) {
       full.seal(0);
       this.files.discardLog(next, error);
@@ -213,61 +215,66 @@ export class Tree {
     if (full.isEmpty) this.files.removeLog(full);
     this.#sealed = sealed;
     this.#active = next;
-    if (this.#tell !== undefined) next.share(this.#tellMemtables);
-    this.#tellMemtables();
-    this.#enter(next);
+    if (this.#sendUpdate !== undefined) next.share(this.#notifyReaders);
+    this.#notifyReaders();
+    this.#switchLog(next);
   }
 
   /** Adds the table of a flushed memtable to level 0. If it throws, the tree is unchanged. */
-  installFlush(memtable: Memtable, facts: TableFacts): void {
-    assert(this.#sealed[0] === memtable, "I1: memtables are flushed in the order of their writes");
-    const table = this.files.openTable(facts);
+  installFlush(memtable: Memtable, metadata: TableMetadata): void {
+    assert(this.#sealed[0] === memtable, "I1: memtables must be flushed oldest first");
+    const table = this.files.openTable(metadata);
     table.deletesSkipped = memtable.deletesSkipped;
-    const version = this.#version.edited(new Set(), [{ level: 0, table }]);
+    const version = this.#version.applyEdit(new Set(), [{ level: 0, table }]);
     const sealed = this.#sealed.slice(1);
     this.#install(version, sealed, [table]);
     this.#sealed = sealed;
-    this.#tellMemtables();
+    this.#notifyReaders();
     this.files.removeLog(memtable);
-    // Other threads may still read it.
-    if (this.openScans === 0 && this.#tell === undefined) this.files.recycle(memtable);
+    // Reuse the memory only if no cursor or other thread can still read it.
+    if (this.openScans === 0 && this.#sendUpdate === undefined) this.files.recycle(memtable);
   }
 
-  /** Whether the cache has room for the images of all tables (table-image.ts). */
-  get fitsUnpacked(): boolean {
+  /** Whether the images of all tables (table-image.ts) fit in the cache budget. */
+  get canFitAllImages(): boolean {
     return this.#budget.fits(this.#version.tables());
   }
 
-  /** Has all threads read the image instead of the table, if there is still room. */
-  takeImage(table: Table, parts: TableImageParts): void {
+  /** Makes all threads read the table from its image, if the image still fits in the budget. */
+  installImage(table: Table, parts: TableImageBuffers): void {
     const tables = this.#version.tables();
     if (table.isObsolete || !this.#budget.fits(tables)) return;
-    // It may be larger than it was estimated to be.
-    if (this.#budget.hasRoom(tables, partsBytes(parts))) table.takeImage(parts);
-    else table.refuseImage();
+    // The image may be larger than estimated.
+    if (this.#budget.canAddImage(tables, sumImageBufferBytes(parts))) table.installImage(parts);
+    else table.disableImageRequests();
     this.#budget.divide(tables);
-    this.#tellMemtables();
+    this.#notifyReaders();
   }
 
-  /** Replaces tables by others. If it throws, the tree is unchanged. */
-  installTables(removed: readonly Table[], added: readonly Placed[]): void {
-    const version = this.#version.edited(new Set(removed), added);
+  /** Replaces the `removed` tables with the `added` tables. If it throws, the tree is unchanged. */
+  installTables(removed: readonly Table[], added: readonly LeveledTable[]): void {
+    const version = this.#version.applyEdit(new Set(removed), added);
     const kept = new Set(added.map(({ table }) => table));
     const obsolete = removed.filter((table) => !kept.has(table));
     this.#install(version, this.#sealed, [...kept], () => {
       for (const table of obsolete) {
         table.isObsolete = true;
-        // Cursors go on with single blocks.
+        // Open cursors fall back to reading individual blocks.
         table.dropImage();
       }
     });
   }
 
-  /** Writes all lengths to the manifest, for the next open to verify, and closes every file. */
-  close(isSound: boolean): void {
+  /**
+   * Closes every file. If the store is healthy, first records all file lengths in the manifest, so
+   * that the next open can verify them.
+   */
+  close(isHealthy: boolean): void {
     try {
-      if (isSound)
-        ignoreIoErrors(() => this.files.list(this.#version, this.#sealed, this.#active, true));
+      if (isHealthy)
+        ignoreIoErrors(() =>
+          this.files.writeManifest(this.#version, this.#sealed, this.#active, true),
+        );
     } finally {
       for (const { log } of [...this.#sealed, this.#active]) log.file.closeSync();
       this.files.closeTables();
@@ -277,19 +284,22 @@ export class Tree {
   /** The size of all files of the store on disk, in bytes. */
   get diskBytes(): number {
     let bytes = this.writer.endOffset;
-    for (const { facts } of this.#version.tables()) bytes += facts.sizeBytes;
+    for (const { metadata } of this.#version.tables()) bytes += metadata.sizeBytes;
     for (const { fileBytes } of this.#version.valueFiles.values()) bytes += fileBytes;
     for (const { sealedBytes } of this.#sealed) bytes += sealedBytes;
     return bytes;
   }
 
-  /** Continues the last log if it has room and our durability level; otherwise starts a new one. */
-  #start({ memtables, lastDurability }: RecoveredStore): Memtable {
+  /**
+   * Resumes the last log if it is less than half full and has the same durability level; otherwise
+   * starts a new log.
+   */
+  #openActiveMemtable({ memtables, lastDurability }: RecoveredStore): Memtable {
     const { memtableBytes } = this.#settings;
     const last = memtables.at(-1);
-    const isRoomy = last !== undefined && last.endOffset * 2 < memtableBytes;
+    const hasFreeSpace = last !== undefined && last.endOffset * 2 < memtableBytes;
     const empty: Memtable[] = [];
-    const continues = isRoomy && lastDurability === this.#options.durability;
+    const continues = hasFreeSpace && lastDurability === this.#options.durability;
     for (const { memtable, endOffset } of memtables) {
       if (continues && memtable === last.memtable) continue;
       if (memtable.isEmpty) {
@@ -302,19 +312,19 @@ export class Tree {
     if (continues) {
       const { log, image } = last.memtable;
       this.writer.switchTo(log.id, log.file, last.endOffset, image.buffer);
-      this.files.list(this.#version, this.#sealed, last.memtable);
+      this.files.writeManifest(this.#version, this.#sealed, last.memtable);
       for (const memtable of empty) this.files.removeLog(memtable);
       return last.memtable;
     }
-    const active = this.files.newMemtable(memtableBytes);
+    const active = this.files.createMemtable(memtableBytes);
     try {
-      this.files.list(this.#version, this.#sealed, active);
+      this.files.writeManifest(this.#version, this.#sealed, active);
     } catch (error) {
       this.files.discardLog(active, error);
       throw error;
     }
     for (const memtable of empty) this.files.removeLog(memtable);
-    this.#enter(active);
+    this.#switchLog(active);
     return active;
   }
 
@@ -325,10 +335,10 @@ export class Tree {
     onListed: () => void = () => {},
   ): void {
     try {
-      this.files.list(version, sealed, this.#active);
+      this.files.writeManifest(version, sealed, this.#active);
     } catch (error) {
-      // If the content of the manifest is unknown, no file that it may list is removed.
-      for (const table of fresh) if (table.references === 0) this.files.giveUpTable(table);
+      // The manifest may or may not list the new tables, so close them but keep their files.
+      for (const table of fresh) if (table.references === 0) this.files.closeTable(table);
       throw error;
     }
     onListed();
@@ -336,241 +346,26 @@ export class Tree {
     this.#version = version.hold();
     this.#seeker.forget();
     this.#budget.divide(version.tables());
-    // With a flush, its memtable goes at the same time (`installFlush`).
-    if (sealed === this.#sealed) this.#tellMemtables();
+    // After a flush, `installFlush` sends the update once it has also removed the memtable.
+    if (sealed === this.#sealed) this.#notifyReaders();
     before.release();
   }
 
-  #enter({ log, image }: Memtable): void {
+  #switchLog({ log, image }: Memtable): void {
     this.writer.switchTo(log.id, log.file, LOG_HEADER_BYTES, image.buffer);
   }
 
-  #imageValue(image: LogImage, offset: number): Uint8Array | undefined {
+  #readMemtableValue(image: LogImage, offset: number): Uint8Array | undefined {
     if (!image.isPut(offset)) return undefined;
     return this.#pool.copy(image.buffer.bytes, image.valueStart(offset), image.valueLength(offset));
   }
 
-  #tableValue(found: LookupResult, key: Uint8Array): Uint8Array | undefined {
+  #readTableValue(found: LookupResult, key: Uint8Array): Uint8Array | undefined {
     if (found === LookupResult.tombstone) return undefined;
     const { block, inBlock } = this.#seeker;
     if (found === LookupResult.pointer) {
       return this.files.values.get(block, inBlock.valueStart, key.length);
     }
     return this.#pool.copy(block, inBlock.valueStart, inBlock.valueLength);
-  }
-}
-
-const SPARE_IMAGES_MAX = 1;
-
-// Creates the files of a tree, lists them in the manifest, and removes them.
-
-class TreeFiles {
-  readonly #options: EngineOptions;
-  readonly #writer: LogWriter;
-  readonly #cache: BlockCache;
-  readonly #counters: TableCounters;
-  #lastId: number;
-  /** All open tables, including those that only a cursor still reads. */
-  readonly #tables = new Set<Table>();
-  /** The value files that they point to. */
-  readonly values: ValueFiles;
-  /** The folder has this format, or a newer one. */
-  #format = LSM_IDENTITY.format;
-  #freed = Promise.resolve();
-  #isClosed = false;
-  /** Unused images: the runtime frees shared memory late, and zeroes new memory. */
-  readonly #spareImages: LogImage[] = [];
-
-  constructor(
-    options: EngineOptions,
-    writer: LogWriter,
-    cache: BlockCache,
-    counters: TableCounters,
-    lastId: number,
-  ) {
-    this.#options = options;
-    this.#writer = writer;
-    this.#cache = cache;
-    this.#counters = counters;
-    this.#lastId = lastId;
-    const { fileSystem, dir } = options;
-    const open = (id: number): File => openCached(fileSystem, valueFilePath(dir, id), "read");
-    this.values = new ValueFiles(open, (bytes) => {
-      counters.getBytesRead += bytes;
-    });
-  }
-
-  /** Returns an id that no file has had (I4). */
-  nextId(): number {
-    return ++this.#lastId;
-  }
-
-  openTable(facts: TableFacts): Table {
-    const { fileSystem, dir } = this.#options;
-    const file = openCached(fileSystem, tablePath(dir, facts.id), "read");
-    try {
-      return this.adoptTable(file, facts);
-    } catch (error) {
-      file.closeSync();
-      throw error;
-    }
-  }
-
-  /** Opens all tables, or throws and leaves none open. */
-  openTables(list: readonly TableFacts[]): Table[] {
-    const opened: Table[] = [];
-    try {
-      for (const facts of list) opened.push(this.openTable(facts));
-    } catch (error) {
-      for (const table of opened) this.giveUpTable(table);
-      throw error;
-    }
-    return opened;
-  }
-
-  /** Makes a table of an open file, and opens the value files that it points to. */
-  adoptTable(file: File, facts: TableFacts): Table {
-    this.values.hold(facts.valueUses);
-    const table = new Table(file, facts, this.#cache, this.#counters);
-    this.#tables.add(table);
-    return table;
-  }
-
-  /** Closes a table that was not added to the store. */
-  giveUpTable(table: Table): void {
-    this.#tables.delete(table);
-    table.dropImage();
-    table.file.closeSync();
-    this.values.release(table.facts.valueUses);
-  }
-
-  /** Closes every table, even if it is in use; another process may own the folder from now on. */
-  closeTables(): void {
-    this.#isClosed = true;
-    const listed = [...this.#tables].filter(({ isObsolete }) => !isObsolete);
-    for (const table of this.#tables) if (table.isObsolete) this.#dropTable(table);
-    for (const table of listed) this.giveUpTable(table);
-  }
-
-  /** Closes and removes a table that is neither read nor in the manifest. */
-  removeTable(table: Table): void {
-    if (this.#isClosed) return;
-    table.forget();
-    this.#dropTable(table);
-  }
-
-  /** The value files that only this table pointed to go with it. */
-  #dropTable(table: Table): void {
-    this.#tables.delete(table);
-    this.#discard(table.file);
-    for (const file of this.values.release(table.facts.valueUses)) this.#removeFile(file);
-  }
-
-  /** Removes an open file. Its blocks are freed on another thread, so that this one answers on. */
-  #discard(file: File): void {
-    if (file.close === undefined || this.#isClosed || this.#options.background === "inline") {
-      ignoreIoErrors(() => file.closeSync());
-      this.#removeFile(file);
-      return;
-    }
-    this.#removeFile(file);
-    const closed = Promise.allSettled([this.#freed, file.close()]);
-    this.#freed = closed.then(() => {});
-  }
-
-  /** Resolves when the files that were removed so far are closed. It never rejects. */
-  get freed(): Promise<void> {
-    return this.#freed;
-  }
-
-  /** Removes a file that is in no manifest; if that fails, the next open does it. */
-  #removeFile(file: File): void {
-    ignoreIoErrors(() => this.#options.fileSystem.removeSync(file.path));
-  }
-
-  newMemtable(sizeBytes: number): Memtable {
-    const { fileSystem, dir, durability } = this.#options;
-    const id = this.nextId();
-    const file = createLogFile(fileSystem, path.join(dir, logName(id)), id, durability);
-    const at = this.#spareImages.findIndex((image) => image.capacityBytes === sizeBytes);
-    const image = at < 0 ? LogImage.ofSize(sizeBytes) : this.#spareImages.splice(at, 1)[0]!;
-    return new Memtable({ id, file }, image);
-  }
-
-  /** Keeps the image of an unused memtable for the next one. */
-  recycle({ image }: Memtable): void {
-    if (this.#spareImages.length < SPARE_IMAGES_MAX) this.#spareImages.push(image);
-  }
-
-  /** Opens the logs again for a reader, which closes them: a flush may remove them meanwhile. */
-  reopenLogs(
-    sealed: readonly Memtable[],
-    active: Memtable,
-  ): { name: string; id: number; sizeBytes: number; file: File }[] {
-    return [...sealed, active].map(({ log: { id, file }, sealedBytes }) => ({
-      name: logName(id),
-      id,
-      sizeBytes: sealedBytes > 0 ? sealedBytes : this.#writer.endOffset,
-      file: this.#options.fileSystem.openSync(file.path, "read"),
-    }));
-  }
-
-  /** Closes a log that could not be listed. Its file stays if the manifest may list it. */
-  discardLog({ log }: Memtable, error: unknown): void {
-    log.file.closeSync();
-    const isUnknown = error instanceof EngineError && error.code === "ENGINE_READ_ONLY";
-    if (!isUnknown) this.#removeFile(log.file);
-  }
-
-  /** Removes a log whose records are in a table, after any running sync of it. */
-  removeLog({ log }: Memtable): void {
-    const close = (): void => this.#discard(log.file);
-    const syncing = this.#writer.forget(log.file);
-    if (syncing === undefined) close();
-    else syncing.then(close, close);
-  }
-
-  /**
-   * Writes the manifest. If it throws an EngineError, the old one is still valid, except after
-   * ENGINE_READ_ONLY: then it is unknown which one is, and writing ends.
-   */
-  list(
-    version: TreeVersion,
-    sealed: readonly Memtable[],
-    active: Memtable,
-    isClosed = false,
-  ): void {
-    const { fileSystem, dir } = this.#options;
-    const entries: ManifestEntry[] = [];
-    for (const [id, { fileBytes }] of version.valueFiles) {
-      entries.push({ name: valueFileName(id), sizeBytes: fileBytes });
-    }
-    for (const [level, tables] of version.levels.entries()) {
-      for (const { facts } of tables) {
-        entries.push({ name: tableName(facts.id), sizeBytes: facts.sizeBytes, level });
-      }
-    }
-    for (const { log, sealedBytes } of sealed) {
-      entries.push({ name: logName(log.id), sizeBytes: sealedBytes });
-    }
-    const sizeBytes = isClosed ? this.#writer.endOffset : undefined;
-    entries.push({ name: logName(active.log.id), sizeBytes });
-    const open = entries.filter((entry) => entry.sizeBytes === undefined);
-    assert(
-      open.every((entry) => entry === entries.at(-1)),
-      "I3: only the last one is open",
-    );
-    try {
-      const { format } = version;
-      if (format > this.#format) {
-        raiseFormat(fileSystem, dir, { engine: LSM_IDENTITY.engine, format });
-        this.#format = format;
-      }
-      writeManifest(fileSystem, dir, entries);
-    } catch (cause) {
-      const error = ioError(cause, `cannot write the manifest of ${dir}`, dir);
-      if (error.code === "ENGINE_READ_ONLY") this.#writer.stop(error);
-      throw error;
-    }
   }
 }

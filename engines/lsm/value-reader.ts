@@ -1,9 +1,9 @@
-// Reads the values that tables point to (value-file.ts): one for a get, with one read and no copy,
-// or many in the order of their keys, with one read for several.
+// Reads the values that tables point to (value-file.ts). `ValueFiles` reads a single value for a
+// get, with one read and no copy. `ValueReader` reads many values in key order, with read-ahead.
 
 import type { File } from "../storage/filesystem.ts";
 import {
-  newRecordBuffer,
+  createRecordBuffer,
   RECORD_HEADER_BYTES,
   ReadPool,
   recordBytes,
@@ -11,11 +11,11 @@ import {
 } from "../storage/record.ts";
 import { checkValue, readValues, ValuePointer, type ValueUse } from "./value-file.ts";
 
-/** The open value files of a store. Each is held by the tables that point to it. */
+/** The open value files of a store, reference-counted by the tables that point to them. */
 export class ValueFiles {
   readonly #openFile: (id: number) => File;
   readonly #onRead: (bytes: number) => void;
-  readonly #open = new Map<number, { readonly file: File; holders: number }>();
+  readonly #open = new Map<number, { readonly file: File; references: number }>();
   readonly #pointer = new ValuePointer();
   readonly #pool = new ReadPool();
 
@@ -24,13 +24,16 @@ export class ValueFiles {
     this.#onRead = onRead;
   }
 
-  /** Opens the files that are not open yet. If it throws, none of them is held. */
+  /**
+   * Takes a reference to each value file in `uses`, opening it if needed. If this throws, no
+   * reference is taken.
+   */
   hold(uses: readonly ValueUse[]): void {
     const held: ValueUse[] = [];
     try {
       for (const use of uses) {
-        const open = this.#open.get(use.id) ?? { file: this.#openFile(use.id), holders: 0 };
-        open.holders++;
+        const open = this.#open.get(use.id) ?? { file: this.#openFile(use.id), references: 0 };
+        open.references++;
         this.#open.set(use.id, open);
         held.push(use);
       }
@@ -40,12 +43,12 @@ export class ValueFiles {
     }
   }
 
-  /** Closes the files that nobody holds any more, and returns them. */
+  /** Drops a reference to each file. Closes and returns the files that have no references left. */
   release(uses: readonly ValueUse[]): File[] {
     const closed: File[] = [];
     for (const { id } of uses) {
       const open = this.#open.get(id)!;
-      if (--open.holders > 0) continue;
+      if (--open.references > 0) continue;
       this.#open.delete(id);
       open.file.closeSync();
       closed.push(open.file);
@@ -58,17 +61,17 @@ export class ValueFiles {
     this.#open.clear();
   }
 
-  /** Returns a file that is held. */
-  readonly fileOf = (id: number): File => this.#open.get(id)!.file;
+  /** Returns an open file; a reference to it must be held. */
+  readonly getFile = (id: number): File => this.#open.get(id)!.file;
 
-  /** Reads the value of the pointer at `at`; the caller owns it. */
+  /** Reads the value of the pointer at `at`. The caller owns the result. */
   get(bytes: Uint8Array, at: number, keyLength: number): Uint8Array {
     const pointer = this.#pointer;
     pointer.decode(bytes, at);
     const length = recordBytes(keyLength, pointer.valueLength);
     const start = this.#pool.take(length);
     const { buffer } = this.#pool;
-    const file = this.fileOf(pointer.fileId);
+    const file = this.getFile(pointer.fileId);
     readValues(file, buffer, start, length, pointer.offset, length);
     this.#onRead(length);
     checkValue(file, pointer, keyLength, buffer, start);
@@ -77,34 +80,35 @@ export class ValueFiles {
   }
 }
 
-/** A window reads ahead when the next value is at most this far from the last. */
+/** A window reads ahead when the next value is at most this far from its buffered range. */
 const NEAR_BYTES = 64 * 1024;
-const AHEAD_BYTES_MAX = 256 * 1024;
-/** All windows of a reader together read ahead about so much. */
-const ALL_AHEAD_BYTES = 4 * 1024 * 1024;
+const READ_AHEAD_BYTES_MAX = 256 * 1024;
+/** The approximate read-ahead limit for all windows of a reader combined. */
+const TOTAL_READ_AHEAD_BYTES = 4 * 1024 * 1024;
 
-// Neighbours in the order of keys are neighbours in the value file of a flush. After compactions
-// they are in several files, so that each file has a window of its own, which moves one way.
+// In the value file written by a flush, values of adjacent keys are adjacent. After compactions
+// they are spread over several files, so each file gets its own read window, which moves in one
+// direction.
 
 export class ValueReader {
-  readonly #fileOf: (id: number) => File;
+  readonly #getFile: (id: number) => File;
   readonly #reverse: boolean;
   readonly #onRead: (bytes: number) => void;
   readonly #windows = new Map<number, ValueWindow>();
   readonly pointer = new ValuePointer();
-  /** The last value that was read is `bytes[start..start + length)`, until the next read. */
+  /** The most recently read value is `bytes[start..start + length)`, valid until the next read. */
   bytes: Uint8Array = new Uint8Array(0);
   start = 0;
   length = 0;
-  /** The sequence of its write. */
+  /** The sequence number of the most recently read value. */
   sequence = 0;
 
   constructor(
-    fileOf: (id: number) => File,
+    getFile: (id: number) => File,
     reverse: boolean,
     onRead: (bytes: number) => void = () => {},
   ) {
-    this.#fileOf = fileOf;
+    this.#getFile = getFile;
     this.#reverse = reverse;
     this.#onRead = onRead;
   }
@@ -115,11 +119,11 @@ export class ValueReader {
     pointer.decode(bytes, at);
     let window = this.#windows.get(pointer.fileId);
     if (window === undefined) {
-      window = new ValueWindow(this.#fileOf(pointer.fileId), this.#onRead);
+      window = new ValueWindow(this.#getFile(pointer.fileId), this.#onRead);
       this.#windows.set(pointer.fileId, window);
     }
-    const share = Math.floor(ALL_AHEAD_BYTES / this.#windows.size) & ~3;
-    const aheadMax = Math.min(AHEAD_BYTES_MAX, share);
+    const bytesPerWindow = Math.floor(TOTAL_READ_AHEAD_BYTES / this.#windows.size) & ~3;
+    const aheadMax = Math.min(READ_AHEAD_BYTES_MAX, bytesPerWindow);
     const length = recordBytes(keyLength, pointer.valueLength);
     const found = window.locate(pointer.offset, length, aheadMax, this.#reverse);
     checkValue(window.file, pointer, keyLength, window.buffer, found);
@@ -133,7 +137,7 @@ export class ValueReader {
 class ValueWindow {
   readonly file: File;
   readonly #onRead: (bytes: number) => void;
-  buffer = newRecordBuffer(0);
+  buffer = createRecordBuffer(0);
   #from = 0;
   #to = 0;
   #aheadBytes = 0;
@@ -143,20 +147,20 @@ class ValueWindow {
     this.#onRead = onRead;
   }
 
-  /** Returns the place in `buffer` of the record at `offset`. All lengths are multiples of 4. */
+  /** Returns the index in `buffer` of the record at `offset`. All lengths are multiples of 4. */
   locate(offset: number, length: number, aheadMax: number, reverse: boolean): number {
     const end = offset + length;
     if (offset >= this.#from && end <= this.#to) return offset - this.#from;
     const distance = reverse ? this.#from - end : offset - this.#to;
     const isNear = this.#to > 0 && distance >= 0 && distance <= NEAR_BYTES;
     this.#aheadBytes = isNear ? Math.min(aheadMax, Math.max(2 * length, 2 * this.#aheadBytes)) : 0;
-    const wanted = Math.max(length, this.#aheadBytes);
-    const from = reverse ? Math.max(0, end - wanted) : offset;
+    const readBytes = Math.max(length, this.#aheadBytes);
+    const from = reverse ? Math.max(0, end - readBytes) : offset;
     const needed = end - from;
-    if (wanted > this.buffer.bytes.length) this.buffer = newRecordBuffer(wanted);
-    // After an error nothing of the buffer counts.
+    if (readBytes > this.buffer.bytes.length) this.buffer = createRecordBuffer(readBytes);
+    // Invalidate the buffer first, in case the read fails.
     this.#to = 0;
-    const count = readValues(this.file, this.buffer, 0, reverse ? needed : wanted, from, needed);
+    const count = readValues(this.file, this.buffer, 0, reverse ? needed : readBytes, from, needed);
     this.#onRead(count);
     this.#from = from;
     this.#to = from + count;

@@ -1,12 +1,12 @@
-// The files of a memory store: their names, their order in the manifest, and their numbers, which
-// identify them in the index.
+// Manages the files of a memory store: their names, their order in the manifest, and the numbers
+// that identify them in the index.
 //
 // Invariants:
-//  I1. The open log is the last of the list, and the only one that is written to.
-//  I2. The list changes only after the manifest was written.
+//  I1. The open log is the last file in the list, and the only file that is written to.
+//  I2. The list changes only after the manifest has been written.
 //  I3. A file keeps its number until nothing refers to it; then the number is reused.
-//  I4. A retired file is not in the manifest; only snapshots and changes that may be undone refer
-//      to it.
+//  I4. A retired file is not in the manifest; only read snapshots (`Engine.snapshot`) and writes
+//      that may be rolled back refer to it.
 
 import assert from "node:assert";
 import path from "node:path";
@@ -22,9 +22,11 @@ import { writeManifest } from "../storage/manifest.ts";
 export const OFFSET_UNIT_BYTES = 4;
 
 export interface StoreFile {
-  /** Identifies the file in the index while the store is open; a small number from 1. */
+  /**
+   * A small number, starting at 1, that identifies the file in the index while the store is open.
+   */
   readonly number: number;
-  /** In the file's name, its header, and the seed of every record's checksum. */
+  /** The persistent id, used in the file name, the header, and every record's checksum seed. */
   readonly id: number;
   readonly name: string;
   readonly file: File;
@@ -32,20 +34,20 @@ export interface StoreFile {
   sizeBytes: number;
 }
 
-/** A file that is written, synced and closed, but not yet in a manifest. */
+/** A snapshot file that has been written, synced and closed, but is not yet in the manifest. */
 export interface SnapshotFile {
   readonly id: number;
   readonly name: string;
   readonly sizeBytes: number;
 }
 
-const PATTERN = /^(\d{6,9})\.(snap|log)$/;
+const FILE_NAME_PATTERN = /^(\d{6,9})\.(snap|log)$/;
 
-export function snapshotName(id: number): string {
+export function formatSnapshotName(id: number): string {
   return `${String(id).padStart(6, "0")}.snap`;
 }
 
-function logName(id: number): string {
+function formatLogName(id: number): string {
   return `${String(id).padStart(6, "0")}.log`;
 }
 
@@ -53,9 +55,9 @@ export function isLogName(name: string): boolean {
   return name.endsWith(".log");
 }
 
-/** The id in the name of a log or a snapshot file, or 0 for other names. */
-export function storeFileId(name: string): number {
-  return Number(PATTERN.exec(name)?.[1] ?? 0);
+/** Returns the id in the name of a log or a snapshot file, or 0 for other names. */
+export function parseStoreFileId(name: string): number {
+  return Number(FILE_NAME_PATTERN.exec(name)?.[1] ?? 0);
 }
 
 // The files of the store in the order of its manifest: snapshot files, then logs.
@@ -69,7 +71,7 @@ export class FileList {
   /** The size of all logs except the open one. */
   #sealedLogBytes = 0;
 
-  /** `found` is in the order of the manifest. Call `open` before anything else. */
+  /** `found` lists the recovered files in manifest order. Call `begin` before any other method. */
   constructor(
     options: EngineOptions,
     table: FileTable,
@@ -98,12 +100,12 @@ export class FileList {
   }
 
   get diskBytes(): number {
-    return this.#files.reduce((sum, file) => sum + this.#sizeOf(file), 0);
+    return this.#files.reduce((sum, file) => sum + this.#getSize(file), 0);
   }
 
-  /** The files with their current sizes. */
+  /** Returns copies of the file entries with their current sizes. */
   view(): StoreFile[] {
-    return this.#files.map((file) => ({ ...file, sizeBytes: this.#sizeOf(file) }));
+    return this.#files.map((file) => ({ ...file, sizeBytes: this.#getSize(file) }));
   }
 
   nextId(): number {
@@ -118,7 +120,7 @@ export class FileList {
       return;
     }
     this.#writer.switchTo(last.id, last.file, last.sizeBytes);
-    this.#list(this.#files);
+    this.#writeManifest(this.#files);
   }
 
   /**
@@ -129,23 +131,23 @@ export class FileList {
   startLog(): readonly StoreFile[] {
     const { fileSystem, dir, durability } = this.#options;
     const before = this.#files;
-    for (const file of before) file.sizeBytes = this.#sizeOf(file);
+    for (const file of before) file.sizeBytes = this.#getSize(file);
     const id = this.nextId();
-    const name = logName(id);
+    const name = formatLogName(id);
     const created = createLogFile(fileSystem, path.join(dir, name), id, durability);
     const file = addToCache(fileSystem, created);
     const added = this.#table.add(id, name, file, LOG_HEADER_BYTES);
     try {
-      this.#list([...before, added]);
+      this.#writeManifest([...before, added]);
     } catch (cause) {
       this.#table.forget(added);
-      throw ioError(cause, `cannot list ${name}`, file.path);
+      throw ioError(cause, `cannot add ${name} to the manifest`, file.path);
     }
     this.#writer.switchTo(id, file, LOG_HEADER_BYTES);
     return before;
   }
 
-  /** Replaces files by snapshot files in the manifest; returns the numbers of the new files. */
+  /** Replaces files with snapshot files in the manifest; returns the numbers of the new files. */
   replace(replaced: readonly StoreFile[], files: readonly SnapshotFile[]): number[] {
     const { fileSystem, dir } = this.#options;
     const added: StoreFile[] = [];
@@ -154,7 +156,7 @@ export class FileList {
         const file = openCached(fileSystem, path.join(dir, name), "write");
         added.push(this.#table.add(id, name, file, sizeBytes));
       }
-      this.#list([...added, ...this.#files.filter((file) => !replaced.includes(file))]);
+      this.#writeManifest([...added, ...this.#files.filter((file) => !replaced.includes(file))]);
     } catch (error) {
       for (const file of added) this.#table.forget(file);
       throw error;
@@ -163,17 +165,17 @@ export class FileList {
   }
 
   /** Writes the manifest of a clean close, with the length of every file. */
-  listClosed(): void {
-    this.#list(this.#files, true);
+  writeFinalManifest(): void {
+    this.#writeManifest(this.#files, true);
   }
 
-  #list(files: readonly StoreFile[], closed = false): void {
+  #writeManifest(files: readonly StoreFile[], closed = false): void {
     const last = files.length - 1;
     const entries = files.map((file, i) => ({
       name: file.name,
-      sizeBytes: closed || i < last ? this.#sizeOf(file) : undefined,
+      sizeBytes: closed || i < last ? this.#getSize(file) : undefined,
     }));
-    assert(isLogName(files[last]!.name), "I1: the open log is the last");
+    assert(isLogName(files[last]!.name), "I1: the open log must be the last file");
     writeManifest(this.#options.fileSystem, this.#options.dir, entries);
     this.#files = files;
     this.#sealedLogBytes = 0;
@@ -182,24 +184,25 @@ export class FileList {
     }
   }
 
-  #sizeOf(file: StoreFile): number {
+  #getSize(file: StoreFile): number {
     return file.id === this.#writer.fileId ? this.#writer.endOffset : file.sizeBytes;
   }
 }
 
 /** Removed files are truncated in steps of this size, which take about a millisecond each. */
-const CUT_BYTES = 2 * 1024 * 1024;
-const PAUSE = new Uint8Array(1);
+const TRUNCATE_STEP_BYTES = 2 * 1024 * 1024;
+/** The target of a one-byte asynchronous read that only serves to yield to the event loop. */
+const YIELD_READ_BUFFER = new Uint8Array(1);
 
-// The files by number: the current ones, and retired ones.
+// Maps file numbers to files, both current and retired.
 
 export class FileTable {
   readonly #options: EngineOptions;
   readonly #files: (StoreFile | undefined)[] = [undefined];
   #retired: StoreFile[] = [];
   #removing: Promise<void> = Promise.resolve();
-  /** Called when a file gets its number, and without one when the number is free again. */
-  onNumber: (number: number, file?: StoreFile) => void = () => {};
+  /** Called when a file is assigned a number, and with no file when the number is freed. */
+  onNumberChange: (number: number, file?: StoreFile) => void = () => {};
 
   constructor(options: EngineOptions) {
     this.#options = options;
@@ -210,7 +213,7 @@ export class FileTable {
     while (this.#files[number] !== undefined) number++;
     const stored = { number, id, name, file, sizeBytes };
     this.#files[number] = stored;
-    this.onNumber(number, stored);
+    this.onNumberChange(number, stored);
     return stored;
   }
 
@@ -221,23 +224,26 @@ export class FileTable {
 
   get(number: number): StoreFile {
     const file = this.#files[number];
-    assert(file !== undefined, "I3: what is led to is there");
+    assert(file !== undefined, "I3: a referenced file number must belong to an open file");
     return file;
   }
 
-  /** Keeps files that are no longer current for the snapshots that still read them. */
+  /** Keeps replaced files open for the read snapshots that still use them. */
   retire(files: readonly StoreFile[]): void {
     this.#retired.push(...files);
   }
 
-  /** Removes retired files, in steps or at the next open. No snapshot may be open. */
+  /**
+   * Removes retired files in the background, or else at the next open. No read snapshot may be
+   * open.
+   */
   dropRetired(): void {
     const files = this.#retired;
     if (files.length === 0) return;
     this.#retired = [];
     for (const { number } of files) {
       this.#files[number] = undefined;
-      this.onNumber(number);
+      this.onNumberChange(number);
     }
     this.#removing = this.#removing.then(() => this.#remove(files));
   }
@@ -245,7 +251,7 @@ export class FileTable {
   /** Closes a file that nothing refers to, without removing it. */
   forget(stored: StoreFile): void {
     this.#files[stored.number] = undefined;
-    this.onNumber(stored.number);
+    this.onNumberChange(stored.number);
     stored.file.closeSync();
   }
 
@@ -260,13 +266,17 @@ export class FileTable {
     for (const stored of this.#files) stored?.file.closeSync();
   }
 
-  /** Truncates files in steps, as truncating a long one at once would block the thread. */
+  /** Removes files after truncating them in steps: freeing a large file at once would block. */
   async #remove(files: readonly StoreFile[]): Promise<void> {
     for (const { file } of files) {
       try {
-        for (let left = file.sizeSync() - CUT_BYTES; left > 0; left -= CUT_BYTES) {
+        for (
+          let left = file.sizeSync() - TRUNCATE_STEP_BYTES;
+          left > 0;
+          left -= TRUNCATE_STEP_BYTES
+        ) {
           file.truncateSync(left);
-          await file.read(PAUSE, 0, 1, 0);
+          await file.read(YIELD_READ_BUFFER, 0, 1, 0);
         }
         file.closeSync();
         this.#options.fileSystem.removeSync(file.path);

@@ -1,34 +1,36 @@
-// The records of hot values, and the pages of memory that contain them.
+// The records of hot (in-memory) values, and the memory pages that contain them. A record is
+// identified by a 32-bit address (see `HotPages`).
 //
 //   page   := record*
-//   record := hash: u32, lengths: u32, valueLength: u32, key, zeros to 4, value, zeros to 8, slack
-//   lengths: bits 0-15 length of the key, 16-17 frequency, 18 dead, 19-31 slack in units of 8 bytes
+//   record := hash: u32, lengths: u32, valueLength: u32, key, pad to 4, value, pad to 8, slack
+//   lengths: bits 0-15 key length, 16-17 frequency, 18 dead, 19-31 slack in units of 8 bytes
 //
-// The key is next to the value, so that a read has one cache miss for both. A value begins at a
-// multiple of 4, so that it can be copied word by word.
+// Slack is the space left over when a value is overwritten with a shorter value. The key is stored
+// next to the value, so that a read incurs one cache miss for both. A value starts at a multiple of
+// 4, so that it can be copied in 32-bit words.
 //
 // Invariants:
 //  I1. The records of a page are contiguous, up to its `usedBytes`.
 //  I2. A dead record stays dead until its page is released.
-//  I3. A page is in one queue, or in none while it is emptied, or free.
-//  I4. liveBytes of a page is the sum of its records that are not dead; a free page has none.
-//  I5. Page 0 is never used, so that place 0 means none.
+//  I3. A page is in exactly one queue, unless it is being emptied or is free.
+//  I4. The `liveBytes` of a page is the total size of its live records; it is 0 for a free page.
+//  I5. Page 0 is never used, so that address 0 can mean "no record".
 
 import assert from "node:assert";
 import { toShared } from "../storage/record.ts";
 
 const HEADER_BYTES = 12;
 const KEY_MASK = 0xffff;
-const FREQUENCY_AT = 16;
+const FREQUENCY_SHIFT = 16;
 const DEAD = 1 << 18;
-const SLACK_AT = 19;
+const SLACK_SHIFT = 19;
 const SLACK_UNITS_MAX = 0x1fff;
 
-/** The maximum of a record's frequency, which has two bits. */
+/** The maximum value of a record's two-bit access frequency counter. */
 export const FREQUENCY_MAX = 3;
 
-/** The size of a record without slack. */
-export function hotRecordBytes(keyLength: number, valueLength: number): number {
+/** Returns the size of a record without slack. */
+export function computeHotRecordBytes(keyLength: number, valueLength: number): number {
   const length = ((HEADER_BYTES + keyLength + 3) & ~3) + valueLength;
   return length + (-length & (UNIT_BYTES - 1));
 }
@@ -48,7 +50,7 @@ export class HotRecords {
     this.#words = this.pages.words;
   }
 
-  /** Appends a new record to the queue; returns its place. */
+  /** Appends a new record to the queue; returns its address. */
   add(
     queue: Queue,
     hash: number,
@@ -58,128 +60,128 @@ export class HotRecords {
     keyLength: number,
     value: Uint8Array,
   ): number {
-    const place = this.pages.take(queue, hotRecordBytes(keyLength, value.length));
-    const words = this.#words[place >>> this.#bits]!;
-    const bytes = this.#bytes[place >>> this.#bits]!;
-    const word = (place & this.#mask) * 2;
-    words[word] = hash;
-    words[word + 1] = keyLength | (frequency << FREQUENCY_AT);
-    words[word + 2] = value.length;
-    const to = word * 4 + HEADER_BYTES;
+    const address = this.pages.allocate(queue, computeHotRecordBytes(keyLength, value.length));
+    const words = this.#words[address >>> this.#bits]!;
+    const bytes = this.#bytes[address >>> this.#bits]!;
+    const wordIndex = (address & this.#mask) * 2;
+    words[wordIndex] = hash;
+    words[wordIndex + 1] = keyLength | (frequency << FREQUENCY_SHIFT);
+    words[wordIndex + 2] = value.length;
+    const to = wordIndex * 4 + HEADER_BYTES;
     for (let i = 0; i < keyLength; i++) bytes[to + i] = keyBytes[keyStart + i]!;
     bytes.set(value, (to + keyLength + 3) & ~3);
-    return place;
+    return address;
   }
 
-  /** Appends a copy of a record to a queue, without slack; returns its new place. */
+  /** Appends a copy of a record to a queue, without slack; returns its new address. */
   copy(from: number, queue: Queue, frequency: number): number {
     const fromWords = this.#words[from >>> this.#bits]!;
-    const fromWord = (from & this.#mask) * 2;
-    const keyLength = fromWords[fromWord + 1]! & KEY_MASK;
-    const length = hotRecordBytes(keyLength, fromWords[fromWord + 2]!);
-    const place = this.pages.take(queue, length);
-    const words = this.#words[place >>> this.#bits]!;
-    const word = (place & this.#mask) * 2;
-    words.set(fromWords.subarray(fromWord, fromWord + length / 4), word);
-    words[word + 1] = keyLength | (frequency << FREQUENCY_AT);
-    return place;
+    const fromWordIndex = (from & this.#mask) * 2;
+    const keyLength = fromWords[fromWordIndex + 1]! & KEY_MASK;
+    const length = computeHotRecordBytes(keyLength, fromWords[fromWordIndex + 2]!);
+    const address = this.pages.allocate(queue, length);
+    const words = this.#words[address >>> this.#bits]!;
+    const wordIndex = (address & this.#mask) * 2;
+    words.set(fromWords.subarray(fromWordIndex, fromWordIndex + length / 4), wordIndex);
+    words[wordIndex + 1] = keyLength | (frequency << FREQUENCY_SHIFT);
+    return address;
   }
 
-  /** Replaces a value in place. False when it does not fit, or would waste more than 1/8. */
-  overwrite(place: number, value: Uint8Array): boolean {
-    const words = this.#words[place >>> this.#bits]!;
-    const word = (place & this.#mask) * 2;
-    const lengths = words[word + 1]!;
-    const capacity = this.extentBytes(place) / UNIT_BYTES;
-    const slack = capacity - hotRecordBytes(lengths & KEY_MASK, value.length) / UNIT_BYTES;
+  /** Overwrites a value in place. Returns false if it does not fit or would waste over 1/8. */
+  overwrite(address: number, value: Uint8Array): boolean {
+    const words = this.#words[address >>> this.#bits]!;
+    const wordIndex = (address & this.#mask) * 2;
+    const lengths = words[wordIndex + 1]!;
+    const capacity = this.extentBytes(address) / UNIT_BYTES;
+    const slack = capacity - computeHotRecordBytes(lengths & KEY_MASK, value.length) / UNIT_BYTES;
     if (slack < 0 || slack > SLACK_UNITS_MAX || slack * 8 > capacity) return false;
-    words[word + 1] = (lengths & ((1 << SLACK_AT) - 1)) | (slack << SLACK_AT);
-    words[word + 2] = value.length;
-    this.#bytes[place >>> this.#bits]!.set(value, this.valueStart(place));
+    words[wordIndex + 1] = (lengths & ((1 << SLACK_SHIFT) - 1)) | (slack << SLACK_SHIFT);
+    words[wordIndex + 2] = value.length;
+    this.#bytes[address >>> this.#bits]!.set(value, this.valueStart(address));
     return true;
   }
 
-  kill(place: number): void {
-    const words = this.#words[place >>> this.#bits]!;
-    const at = (place & this.#mask) * 2 + 1;
-    assert((words[at]! & DEAD) === 0, "I2: a record dies once");
+  markDead(address: number): void {
+    const words = this.#words[address >>> this.#bits]!;
+    const at = (address & this.#mask) * 2 + 1;
+    assert((words[at]! & DEAD) === 0, "I2: a record must not be marked dead twice");
     words[at] = words[at]! | DEAD;
-    this.pages.kill(this.pages.pageOf(place), this.extentBytes(place));
+    this.pages.markDead(this.pages.getPage(address), this.extentBytes(address));
   }
 
-  /** The place of the first record of the page, dead or not. */
+  /** Returns the address of the first record of the page, live or dead. */
   first(page: Page): number {
-    return this.pages.placeAt(page, 0);
+    return this.pages.toAddress(page, 0);
   }
 
-  /** The place of the next record of the page, or 0 after the last. */
-  next(page: Page, place: number): number {
-    const offset = (place & this.#mask) * UNIT_BYTES + this.extentBytes(place);
-    assert(offset <= page.usedBytes, "I1: a record ends where the next begins");
-    return offset < page.usedBytes ? this.pages.placeAt(page, offset) : 0;
+  /** Returns the address of the next record of the page, or 0 after the last record. */
+  next(page: Page, address: number): number {
+    const offset = (address & this.#mask) * UNIT_BYTES + this.extentBytes(address);
+    assert(offset <= page.usedBytes, "I1: a record must not extend past the used part of its page");
+    return offset < page.usedBytes ? this.pages.toAddress(page, offset) : 0;
   }
 
   /** The number of bytes from this record to the next, including slack. */
-  extentBytes(place: number): number {
-    const words = this.#words[place >>> this.#bits]!;
-    const word = (place & this.#mask) * 2;
-    const lengths = words[word + 1]!;
-    const slackBytes = (lengths >>> SLACK_AT) * UNIT_BYTES;
-    return hotRecordBytes(lengths & KEY_MASK, words[word + 2]!) + slackBytes;
+  extentBytes(address: number): number {
+    const words = this.#words[address >>> this.#bits]!;
+    const wordIndex = (address & this.#mask) * 2;
+    const lengths = words[wordIndex + 1]!;
+    const slackBytes = (lengths >>> SLACK_SHIFT) * UNIT_BYTES;
+    return computeHotRecordBytes(lengths & KEY_MASK, words[wordIndex + 2]!) + slackBytes;
   }
 
-  isDead(place: number): boolean {
-    return (this.#lengths(place) & DEAD) !== 0;
+  isDead(address: number): boolean {
+    return (this.#lengths(address) & DEAD) !== 0;
   }
 
-  frequency(place: number): number {
-    return (this.#lengths(place) >>> FREQUENCY_AT) & FREQUENCY_MAX;
+  frequency(address: number): number {
+    return (this.#lengths(address) >>> FREQUENCY_SHIFT) & FREQUENCY_MAX;
   }
 
-  setFrequency(place: number, frequency: number): void {
-    const words = this.#words[place >>> this.#bits]!;
-    const at = (place & this.#mask) * 2 + 1;
-    words[at] = (words[at]! & ~(FREQUENCY_MAX << FREQUENCY_AT)) | (frequency << FREQUENCY_AT);
+  setFrequency(address: number, frequency: number): void {
+    const words = this.#words[address >>> this.#bits]!;
+    const at = (address & this.#mask) * 2 + 1;
+    words[at] = (words[at]! & ~(FREQUENCY_MAX << FREQUENCY_SHIFT)) | (frequency << FREQUENCY_SHIFT);
   }
 
-  hash(place: number): number {
-    return this.#words[place >>> this.#bits]![(place & this.#mask) * 2]!;
+  hash(address: number): number {
+    return this.#words[address >>> this.#bits]![(address & this.#mask) * 2]!;
   }
 
-  valueLength(place: number): number {
-    return this.#words[place >>> this.#bits]![(place & this.#mask) * 2 + 2]!;
+  valueLength(address: number): number {
+    return this.#words[address >>> this.#bits]![(address & this.#mask) * 2 + 2]!;
   }
 
   /** The offset of the value in its page, a multiple of 4. */
-  valueStart(place: number): number {
-    const keyEnd = (place & this.#mask) * UNIT_BYTES + HEADER_BYTES + this.keyLength(place);
+  valueStart(address: number): number {
+    const keyEnd = (address & this.#mask) * UNIT_BYTES + HEADER_BYTES + this.keyLength(address);
     return (keyEnd + 3) & ~3;
   }
 
-  keyLength(place: number): number {
-    return this.#lengths(place) & KEY_MASK;
+  keyLength(address: number): number {
+    return this.#lengths(address) & KEY_MASK;
   }
 
   /** The memory of the record's page. */
-  pageBytes(place: number): Uint8Array {
-    return this.#bytes[place >>> this.#bits]!;
+  pageBytes(address: number): Uint8Array {
+    return this.#bytes[address >>> this.#bits]!;
   }
 
-  pageWords(place: number): Uint32Array {
-    return this.#words[place >>> this.#bits]!;
+  pageWords(address: number): Uint32Array {
+    return this.#words[address >>> this.#bits]!;
   }
 
   /** Whether the record's key is bytes[start .. start + length). */
-  keyEquals(place: number, key: Uint8Array, start: number, length: number): boolean {
-    if (this.keyLength(place) !== length) return false;
-    const bytes = this.#bytes[place >>> this.#bits]!;
-    const at = (place & this.#mask) * UNIT_BYTES + HEADER_BYTES;
+  keyEquals(address: number, key: Uint8Array, start: number, length: number): boolean {
+    if (this.keyLength(address) !== length) return false;
+    const bytes = this.#bytes[address >>> this.#bits]!;
+    const at = (address & this.#mask) * UNIT_BYTES + HEADER_BYTES;
     for (let i = 0; i < length; i++) if (bytes[at + i] !== key[start + i]) return false;
     return true;
   }
 
-  #lengths(place: number): number {
-    return this.#words[place >>> this.#bits]![(place & this.#mask) * 2 + 1]!;
+  #lengths(address: number): number {
+    return this.#words[address >>> this.#bits]![(address & this.#mask) * 2 + 1]!;
   }
 }
 
@@ -190,7 +192,7 @@ export type Queue = (typeof Queue)[keyof typeof Queue];
 const UNIT_BYTES = 8;
 const PAGE_BYTES_MAX = 128 * 1024;
 const PAGE_BYTES_MIN = 1024;
-/** The number of free pages kept for reuse, so that eviction allocates nothing. */
+/** The maximum number of free pages kept for reuse, so that eviction allocates nothing. */
 const SPARE_PAGES_MAX = 4;
 const NO_WORDS = new Uint32Array(0);
 const NO_BYTES = new Uint8Array(0);
@@ -205,8 +207,8 @@ export interface Page {
   younger: Page | undefined;
 }
 
-/** The memory of a page for other threads; none when it is no longer used. */
-export interface PageNews {
+/** Sends a page's memory to reader threads. `words` is absent if the page has been freed. */
+export interface HotPageUpdate {
   readonly kind: "hotPage";
   readonly number: number;
   readonly words?: Uint32Array;
@@ -215,59 +217,59 @@ export interface PageNews {
 interface PageList {
   oldest: Page | undefined;
   youngest: Page | undefined;
-  /** The page that new records go to; it is in the queue like the others. */
+  /** The page that new records are appended to. It is also a member of the queue. */
   open: Page | undefined;
   bytes: number;
 }
 
-// Pages are filled from the start, released as a whole, and organized in two queues. `share` moves
-// them to memory that other threads read too (hot-reader.ts).
+// Manages the memory pages. Pages are filled sequentially, released as a unit, and organised in two
+// queues. `share` moves them to shared memory that other threads can read (hot-reader.ts).
 //
-// A place is a 32-bit value: the number of the page, and an offset in units of 8 bytes. A record
-// that would waste much of a page gets one of its own, of exactly its size.
+// An address is a 32-bit value that combines the page number with an offset in units of 8 bytes. A
+// record that would waste much of a regular page gets a dedicated page of exactly its size.
 
 export class HotPages {
   readonly pageBytes: number;
-  /** The number of bits in a place that are the offset in its page. */
+  /** The number of low bits of an address that hold the offset within the page. */
   readonly unitBits: number;
   readonly unitMask: number;
-  /** The memory of each page, by number, as bytes and as words. */
+  /** The memory of each page, indexed by page number; `words` has the same as 32-bit words. */
   readonly bytes: Uint8Array[] = [NO_BYTES];
   readonly words: Uint32Array[] = [NO_WORDS];
   readonly #pages: (Page | undefined)[] = [undefined];
   readonly #freeNumbers: number[] = [];
-  /** Numbers of free pages of the usual size that keep their memory. */
+  /** The numbers of free regular-sized pages whose memory is kept for reuse. */
   readonly #spare: number[] = [];
-  readonly #lists: readonly PageList[] = [newList(), newList()];
+  readonly #lists: readonly PageList[] = [createPageList(), createPageList()];
   #memoryBytes = 0;
   #liveBytes = 0;
-  #tell: ((news: PageNews) => void) | undefined;
+  #sendUpdate: ((update: HotPageUpdate) => void) | undefined;
 
-  /** About 32 pages make up the budget, within the limits of their size. */
+  /** Chooses the page size so that the budget holds about 32 pages, within the page size limits. */
   constructor(budgetBytes: number) {
-    const wanted = 2 ** Math.floor(Math.log2(budgetBytes / 32));
-    this.pageBytes = Math.min(PAGE_BYTES_MAX, Math.max(PAGE_BYTES_MIN, wanted));
+    const preferredBytes = 2 ** Math.floor(Math.log2(budgetBytes / 32));
+    this.pageBytes = Math.min(PAGE_BYTES_MAX, Math.max(PAGE_BYTES_MIN, preferredBytes));
     this.unitBits = Math.log2(this.pageBytes / UNIT_BYTES);
     this.unitMask = this.pageBytes / UNIT_BYTES - 1;
   }
 
-  /** Moves all pages to shared memory, and tells other threads of each that comes or goes. */
-  share(tell: (news: PageNews) => void): void {
+  /** Moves all pages to shared memory, and from then on reports each page allocated or freed. */
+  share(sendUpdate: (update: HotPageUpdate) => void): void {
     for (const [number, words] of this.words.entries()) {
-      if (words.length > 0) this.follow({ kind: "hotPage", number, words: toShared(words) });
+      if (words.length > 0) this.applyUpdate({ kind: "hotPage", number, words: toShared(words) });
     }
-    this.#tell = tell;
+    this.#sendUpdate = sendUpdate;
   }
 
-  /** Tells all, for a thread that begins to follow. */
-  describe(tell: (news: PageNews) => void): void {
+  /** Sends all current pages to a newly attached reader thread. */
+  sendState(sendUpdate: (update: HotPageUpdate) => void): void {
     for (const [number, words] of this.words.entries()) {
-      if (words.length > 0) tell({ kind: "hotPage", number, words });
+      if (words.length > 0) sendUpdate({ kind: "hotPage", number, words });
     }
   }
 
-  /** Takes the memory of a page from elsewhere. */
-  follow({ number, words = NO_WORDS }: PageNews): void {
+  /** Sets or clears the memory of a page as the update specifies. */
+  applyUpdate({ number, words = NO_WORDS }: HotPageUpdate): void {
     this.words[number] = words;
     this.bytes[number] = words.length === 0 ? NO_BYTES : new Uint8Array(words.buffer);
   }
@@ -277,12 +279,12 @@ export class HotPages {
     return this.#memoryBytes;
   }
 
-  /** The size of records that are not dead. */
+  /** The total size of the live records. */
   get liveBytes(): number {
     return this.#liveBytes;
   }
 
-  /** The size of the pages of a queue. */
+  /** Returns the total size of the pages in a queue. */
   queueBytes(queue: Queue): number {
     return this.#lists[queue]!.bytes;
   }
@@ -291,68 +293,68 @@ export class HotPages {
     return this.#lists[queue]!.oldest;
   }
 
-  pageOf(place: number): Page {
-    return this.#pages[place >>> this.unitBits]!;
+  getPage(address: number): Page {
+    return this.#pages[address >>> this.unitBits]!;
   }
 
-  placeAt(page: Page, offset: number): number {
+  toAddress(page: Page, offset: number): number {
     return ((page.number << this.unitBits) | (offset / UNIT_BYTES)) >>> 0;
   }
 
-  /** Whether `take` of this size needs no further page. */
-  hasRoom(queue: Queue, lengthBytes: number): boolean {
+  /** Whether a record of this size fits in the queue's open page. */
+  fitsInOpenPage(queue: Queue, lengthBytes: number): boolean {
     const { open } = this.#lists[queue]!;
-    if (open === undefined || this.#isOwn(lengthBytes)) return false;
+    if (open === undefined || this.#needsDedicatedPage(lengthBytes)) return false;
     return open.usedBytes + lengthBytes <= open.sizeBytes;
   }
 
-  /** The memory that a further page for this size would allocate. */
-  missingBytes(lengthBytes: number): number {
-    if (this.#isOwn(lengthBytes)) return lengthBytes;
+  /** Returns the memory that must be allocated for a new page to hold a record of this size. */
+  computeAllocationBytes(lengthBytes: number): number {
+    if (this.#needsDedicatedPage(lengthBytes)) return lengthBytes;
     return this.#spare.length > 0 ? 0 : this.pageBytes;
   }
 
-  /** Reserves `lengthBytes`, a multiple of 8, at the end of the queue; returns the place. */
-  take(queue: Queue, lengthBytes: number): number {
+  /** Reserves `lengthBytes`, a multiple of 8, at the end of the queue; returns the address. */
+  allocate(queue: Queue, lengthBytes: number): number {
     const list = this.#lists[queue]!;
     let page: Page | undefined;
-    if (this.#isOwn(lengthBytes)) {
-      page = this.#newPage(queue, lengthBytes);
+    if (this.#needsDedicatedPage(lengthBytes)) {
+      page = this.#createPage(queue, lengthBytes);
     } else {
       page = list.open;
       if (page === undefined || page.usedBytes + lengthBytes > page.sizeBytes) {
-        page = this.#newPage(queue, this.pageBytes);
+        page = this.#createPage(queue, this.pageBytes);
         list.open = page;
       }
     }
-    const place = this.placeAt(page, page.usedBytes);
+    const address = this.toAddress(page, page.usedBytes);
     page.usedBytes += lengthBytes;
     page.liveBytes += lengthBytes;
     this.#liveBytes += lengthBytes;
-    return place;
+    return address;
   }
 
-  /** Counts bytes of the page as dead; the caller releases a page without live ones. */
-  kill(page: Page, lengthBytes: number): void {
+  /** Counts bytes of the page as dead. The caller must release a page that has no live bytes. */
+  markDead(page: Page, lengthBytes: number): void {
     page.liveBytes -= lengthBytes;
     this.#liveBytes -= lengthBytes;
-    assert(page.liveBytes >= 0, "I4: no more is dead than was live");
+    assert(page.liveBytes >= 0, "I4: the live bytes of a page must not be negative");
   }
 
-  /** Whether a page in a queue gets no more records. */
+  /** Whether a page in a queue no longer accepts new records. */
   isClosed(page: Page): boolean {
     return page !== this.#lists[page.queue]!.open;
   }
 
-  /** The closed page of the usual size with the most dead bytes; undefined when no page has any. */
-  deadest(): Page | undefined {
+  /** Returns the closed regular-sized page with the most dead bytes; undefined if none has any. */
+  findPageWithMostGarbage(): Page | undefined {
     let found: Page | undefined;
-    let most = 0;
+    let maxDeadBytes = 0;
     for (const page of this.#pages) {
       if (page === undefined || page.sizeBytes !== this.pageBytes || !this.isClosed(page)) continue;
       const dead = page.usedBytes - page.liveBytes;
-      if (dead <= most) continue;
-      most = dead;
+      if (dead <= maxDeadBytes) continue;
+      maxDeadBytes = dead;
       found = page;
     }
     return found;
@@ -371,7 +373,7 @@ export class HotPages {
     list.bytes -= page.sizeBytes;
   }
 
-  /** Appends a page that is in no queue to one. */
+  /** Appends an unlinked page to a queue. */
   link(page: Page, queue: Queue): void {
     const list = this.#lists[queue]!;
     page.queue = queue;
@@ -384,7 +386,7 @@ export class HotPages {
 
   /** Releases a page that is in no queue and has no live records. */
   release(page: Page): void {
-    assert(page.liveBytes === 0, "I4: a page that is given back holds nothing");
+    assert(page.liveBytes === 0, "I4: a released page must have no live records");
     this.#pages[page.number] = undefined;
     if (page.sizeBytes === this.pageBytes && this.#spare.length < SPARE_PAGES_MAX) {
       this.#spare.push(page.number);
@@ -404,26 +406,29 @@ export class HotPages {
     this.bytes[number] = NO_BYTES;
     this.words[number] = NO_WORDS;
     this.#freeNumbers.push(number);
-    this.#tell?.({ kind: "hotPage", number });
+    this.#sendUpdate?.({ kind: "hotPage", number });
   }
 
-  /** A record longer than an eighth of a page has its own page, to waste less. */
-  #isOwn(lengthBytes: number): boolean {
+  /** A record larger than an eighth of a page gets a dedicated page, to limit wasted space. */
+  #needsDedicatedPage(lengthBytes: number): boolean {
     return lengthBytes > this.pageBytes / 8;
   }
 
-  #newPage(queue: Queue, sizeBytes: number): Page {
+  #createPage(queue: Queue, sizeBytes: number): Page {
     let number = sizeBytes === this.pageBytes ? this.#spare.pop() : undefined;
     if (number === undefined) {
       number = this.#freeNumbers.pop() ?? this.#pages.length;
-      assert(number > 0 && number < 2 ** (32 - this.unitBits), "I5: the number fits into a place");
-      const isShared = this.#tell !== undefined;
+      assert(
+        number > 0 && number < 2 ** (32 - this.unitBits),
+        "I5: a page number must be positive and fit in an address",
+      );
+      const isShared = this.#sendUpdate !== undefined;
       const buffer = isShared ? new SharedArrayBuffer(sizeBytes) : new ArrayBuffer(sizeBytes);
       const words = new Uint32Array(buffer);
       this.words[number] = words;
       this.bytes[number] = new Uint8Array(buffer);
       this.#memoryBytes += sizeBytes;
-      this.#tell?.({ kind: "hotPage", number, words });
+      this.#sendUpdate?.({ kind: "hotPage", number, words });
     }
     const none = undefined;
     const page = {
@@ -441,6 +446,6 @@ export class HotPages {
   }
 }
 
-function newList(): PageList {
+function createPageList(): PageList {
   return { oldest: undefined, youngest: undefined, open: undefined, bytes: 0 };
 }

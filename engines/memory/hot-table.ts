@@ -1,39 +1,43 @@
-// Finds the place of a value in memory by the hash of its key.
+// Maps the hash of a key to the address of its record in memory (hot-records.ts).
 //
-// It uses extendible hashing (Fagin et al., TODS 1979), like the index of all keys: the top bits of
-// the hash choose a small table, which splits when it is full, so that growth never causes a long
-// pause. Within a table: linear probing, and deletion by shifting back (Knuth, TAOCP 3, 6.4,
+// Like the index of all keys, it uses extendible hashing (Fagin et al., TODS 1979): the top bits of
+// the hash select a small table, which splits when it is full, so that growth never causes a long
+// pause. Each table uses linear probing with backward-shift deletion (Knuth, TAOCP 3, 6.4,
 // algorithm R), so that no tombstones accumulate.
 //
 // Invariants:
-//  I1. Place 0 marks a free slot. No place is in two slots.
-//  I2. A table is at most 3/4 full, so that a probe ends.
-//  I3. A table of local depth d is in 2^(depth - d) adjacent cells of the directory.
-//  I4. In shared memory, the version of a table is odd while its slots change, or a record in it.
-//      So memory in which other threads read a record is used for another one only after a change
-//      of the version. Other threads are told of a new table before it or its records change.
+//  I1. Address 0 marks a free slot. No address appears in two slots.
+//  I2. A table is at most 3/4 full, so that every probe sequence terminates.
+//  I3. A table of local depth d occupies 2^(depth - d) adjacent cells of the directory.
+//  I4. In shared memory, the version of a table is odd while its slots or any of its records are
+//      being modified. Memory from which another thread may be reading a record is therefore reused
+//      only after the version has changed. Other threads are notified of a new table before the
+//      table or its records change.
 
 import assert from "node:assert";
 import { toShared } from "../storage/record.ts";
 import type { HotRecords } from "./hot-records.ts";
 
 const TABLE_SLOTS = 4096;
-/** A full table of this depth doubles, since splitting would not separate equal hashes. */
+/** A full table of this depth doubles in size, since splitting would not separate equal hashes. */
 const DEPTH_MAX = 20;
 
 interface Table {
-  /** Pairs of hash and place. */
+  /** Pairs of hash and record address. */
   slots: Uint32Array;
   depth: number;
   count: number;
-  /** In shared memory; absent if no other thread reads the table. */
+  /** The seqlock version, in shared memory; absent if no other thread reads the table. */
   version?: Int32Array;
-  /** Changes under way, each within the one before. */
+  /** The nesting depth of modifications in progress. */
   changes: number;
 }
 
-/** Cells of the directory, which has 2^depth, have another table. */
-export interface TableNews {
+/**
+ * Notifies reader threads that `cells` directory cells, starting at `first`, now refer to a new
+ * table. The directory has 2^depth cells.
+ */
+export interface HotTableUpdate {
   readonly kind: "hotTable";
   readonly depth: number;
   readonly first: number;
@@ -42,18 +46,18 @@ export interface TableNews {
   readonly version: Int32Array;
 }
 
-type TellTable = (news: TableNews) => void;
+type SendTableUpdate = (update: HotTableUpdate) => void;
 
-/** Begins a change that other threads must not see (I4). */
-function begin(table: Table): void {
+/** Begins a modification that other threads must not observe while it is in progress (I4). */
+function beginWrite(table: Table): void {
   if (table.version !== undefined && table.changes++ === 0) Atomics.add(table.version, 0, 1);
 }
 
-function end(table: Table): void {
+function endWrite(table: Table): void {
   if (table.version !== undefined && --table.changes === 0) Atomics.add(table.version, 0, 1);
 }
 
-function newTable(depth: number): Table {
+function createTable(depth: number): Table {
   return { slots: new Uint32Array(TABLE_SLOTS * 2), depth, count: 0, changes: 0 };
 }
 
@@ -64,11 +68,11 @@ export class HotTable {
   #directory: Table[] = [];
   #count = 0;
   #memoryBytes = 0;
-  #tell: TellTable | undefined;
+  #sendUpdate: SendTableUpdate | undefined;
 
   constructor(records: HotRecords) {
     this.#records = records;
-    const table = newTable(0);
+    const table = createTable(0);
     this.#directory = [table, table];
     this.#depth = 1;
     this.#memoryBytes = table.slots.byteLength;
@@ -78,94 +82,97 @@ export class HotTable {
     return this.#count;
   }
 
-  /** Moves all tables to shared memory, and tells other threads of each new one. */
-  share(tell: TellTable): void {
-    this.#tell = tell;
+  /** Moves all tables to shared memory, and from then on reports each new table. */
+  share(sendUpdate: SendTableUpdate): void {
+    this.#sendUpdate = sendUpdate;
     for (const table of new Set(this.#directory)) moveToShared(table);
   }
 
-  /** Tells all, for a thread that begins to follow. */
-  describe(tell: TellTable): void {
+  /** Sends all current tables to a newly attached reader thread. */
+  sendState(sendUpdate: SendTableUpdate): void {
     for (let first = 0; first < this.#directory.length; ) {
-      first += this.#describeAt(first, tell);
+      first += this.#sendTableAt(first, sendUpdate);
     }
   }
 
-  /** Tells the table whose first cell this is; returns the number of its cells. */
-  #describeAt(first: number, tell: TellTable): number {
+  /** Sends the table that starts at directory cell `first`; returns the number of its cells. */
+  #sendTableAt(first: number, sendUpdate: SendTableUpdate): number {
     const { depth, slots, version } = this.#directory[first]!;
     const cells = 1 << (this.#depth - depth);
-    tell({ kind: "hotTable", depth: this.#depth, first, cells, slots, version: version! });
+    sendUpdate({ kind: "hotTable", depth: this.#depth, first, cells, slots, version: version! });
     return cells;
   }
 
-  /** Keeps other threads from the records of a hash, until the returned function is called. */
-  hold(hash: number): () => void {
+  /**
+   * Makes other threads discard reads of this hash's table until the returned function is called.
+   */
+  lockForWrite(hash: number): () => void {
     const table = this.#directory[hash >>> this.#shift]!;
-    begin(table);
-    return () => end(table);
+    beginWrite(table);
+    return () => endWrite(table);
   }
 
   get memoryBytes(): number {
     return this.#memoryBytes + this.#directory.length * 8;
   }
 
-  /** The place of the key's record, or 0. */
+  /** Returns the address of the key's record, or 0. */
   find(hash: number, key: Uint8Array, start: number, length: number): number {
     const slots = this.#directory[hash >>> this.#shift]!.slots;
     const mask = slots.length - 1;
     for (let at = (hash << 1) & mask; ; at = (at + 2) & mask) {
-      const place = slots[at + 1]!;
-      if (place === 0) return 0;
-      if (slots[at] === hash && this.#records.keyEquals(place, key, start, length)) return place;
+      const address = slots[at + 1]!;
+      if (address === 0) return 0;
+      if (slots[at] === hash && this.#records.keyEquals(address, key, start, length))
+        return address;
     }
   }
 
-  /** The first place with this hash, which is very likely that of the key; or 0. */
-  candidate(hash: number): number {
+  /** Returns the first address with this hash, which very likely belongs to the key, or 0. */
+  findCandidate(hash: number): number {
     const slots = this.#directory[hash >>> this.#shift]!.slots;
     const mask = slots.length - 1;
     for (let at = (hash << 1) & mask; ; at = (at + 2) & mask) {
-      const place = slots[at + 1]!;
-      if (place === 0 || slots[at] === hash) return place;
+      const address = slots[at + 1]!;
+      if (address === 0 || slots[at] === hash) return address;
     }
   }
 
-  /** The place in the slot where a probe for this hash begins. */
-  firstSlot(hash: number): number {
+  /** Returns the address stored in the slot where probing for this hash begins. */
+  readHomeSlot(hash: number): number {
     const slots = this.#directory[hash >>> this.#shift]!.slots;
     return slots[((hash << 1) & (slots.length - 1)) + 1]!;
   }
 
-  /** Adds the place of a key that has none. */
-  add(hash: number, place: number): void {
-    assert(place !== 0, "I1: place 0 marks a free slot");
+  /** Adds the address of a key that is not yet in the table. */
+  add(hash: number, address: number): void {
+    assert(address !== 0, "I1: address 0 is reserved for free slots");
     const table = this.#directory[hash >>> this.#shift]!;
     if ((table.count + 1) * 8 > table.slots.length * 3) {
-      this.#makeRoom(table, hash);
-      this.add(hash, place);
+      this.#grow(table, hash);
+      this.add(hash, address);
       return;
     }
-    begin(table);
-    insert(table, hash, place);
-    end(table);
+    beginWrite(table);
+    insert(table, hash, address);
+    endWrite(table);
     this.#count++;
   }
 
-  /** Updates the place of a moved record. */
+  /** Updates the address of a moved record. */
   move(hash: number, from: number, to: number): void {
     const table = this.#directory[hash >>> this.#shift]!;
-    begin(table);
-    table.slots[slotOf(table.slots, hash, from) + 1] = to;
-    end(table);
+    beginWrite(table);
+    table.slots[findSlot(table.slots, hash, from) + 1] = to;
+    endWrite(table);
   }
 
-  remove(hash: number, place: number): void {
+  remove(hash: number, address: number): void {
     const table = this.#directory[hash >>> this.#shift]!;
     const { slots } = table;
     const mask = slots.length - 1;
-    let free = slotOf(slots, hash, place);
-    begin(table);
+    let free = findSlot(slots, hash, address);
+    beginWrite(table);
     for (let at = (free + 2) & mask; slots[at + 1] !== 0; at = (at + 2) & mask) {
       const home = (slots[at]! << 1) & mask;
       // The entry at `at` may move back to `free` unless its home is after `free`.
@@ -175,12 +182,12 @@ export class HotTable {
       free = at;
     }
     slots[free + 1] = 0;
-    end(table);
+    endWrite(table);
     table.count--;
     this.#count--;
   }
 
-  #makeRoom(table: Table, hash: number): void {
+  #grow(table: Table, hash: number): void {
     if (table.depth >= DEPTH_MAX) {
       const old = table.slots;
       table.slots = new Uint32Array(old.length * 2);
@@ -189,9 +196,9 @@ export class HotTable {
       for (let at = 0; at < old.length; at += 2) {
         if (old[at + 1] !== 0) insert(table, old[at]!, old[at + 1]!);
       }
-      if (this.#tell === undefined) return;
+      if (this.#sendUpdate === undefined) return;
       table.slots = toShared(table.slots);
-      this.#describeAt(hash >>> this.#shift, this.#tell);
+      this.#sendTableAt(hash >>> this.#shift, this.#sendUpdate);
       return;
     }
     if (table.depth === this.#depth) this.#doubleDirectory();
@@ -208,8 +215,8 @@ export class HotTable {
 
   #split(table: Table, hash: number): void {
     const depth = table.depth + 1;
-    const low = newTable(depth);
-    const high = newTable(depth);
+    const low = createTable(depth);
+    const high = createTable(depth);
     for (let at = 0; at < table.slots.length; at += 2) {
       if (table.slots[at + 1] === 0) continue;
       const other = table.slots[at]!;
@@ -218,18 +225,24 @@ export class HotTable {
     const span = 1 << (this.#depth - depth);
     const first = table.depth === 0 ? 0 : (hash >>> (32 - table.depth)) * 2 * span;
     for (let i = 0; i < span; i++) {
-      assert(this.#directory[first + i] === table, "I3: a table's cells are neighbours");
+      assert(
+        this.#directory[first + i] === table,
+        "I3: the directory cells of a table must be adjacent",
+      );
       this.#directory[first + i] = low;
       this.#directory[first + span + i] = high;
     }
     this.#memoryBytes += low.slots.byteLength;
-    if (this.#tell !== undefined) {
-      for (const [at, each] of [low, high].entries()) {
-        moveToShared(each);
-        this.#describeAt(first + at * span, this.#tell);
+    if (this.#sendUpdate !== undefined) {
+      for (const [at, half] of [low, high].entries()) {
+        moveToShared(half);
+        this.#sendTableAt(first + at * span, this.#sendUpdate);
       }
     }
-    assert(Math.max(low.count, high.count) < TABLE_SLOTS, "I2: a split leaves a free slot");
+    assert(
+      Math.max(low.count, high.count) < TABLE_SLOTS,
+      "I2: both hash tables must have a free slot after a split",
+    );
   }
 }
 
@@ -238,21 +251,21 @@ function moveToShared(table: Table): void {
   table.version = new Int32Array(new SharedArrayBuffer(4));
 }
 
-function insert(table: Table, hash: number, place: number): void {
+function insert(table: Table, hash: number, address: number): void {
   const { slots } = table;
   const mask = slots.length - 1;
   let at = (hash << 1) & mask;
   while (slots[at + 1] !== 0) at = (at + 2) & mask;
   slots[at] = hash;
-  slots[at + 1] = place;
+  slots[at + 1] = address;
   table.count++;
 }
 
-function slotOf(slots: Uint32Array, hash: number, place: number): number {
+function findSlot(slots: Uint32Array, hash: number, address: number): number {
   const mask = slots.length - 1;
   let at = (hash << 1) & mask;
-  while (slots[at + 1] !== place) {
-    assert(slots[at + 1] !== 0, "I1: a record in memory has a slot");
+  while (slots[at + 1] !== address) {
+    assert(slots[at + 1] !== 0, "I1: every record in memory must have a hash table slot");
     at = (at + 2) & mask;
   }
   return at;

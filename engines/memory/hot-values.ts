@@ -1,57 +1,62 @@
-// The cache of values in memory, with a limit in bytes. Its eviction policy is S3-FIFO (Yang,
-// Zhang, Qiu, Yue, Vinayak: "FIFO queues are all you need for cache eviction", SOSP 2023, algorithm
-// 1), applied to pages instead of single values, like in segment-structured caches (Yang, Yue,
-// Vinayak: "Segcache", NSDI 2021), so that eviction leaves no fragments.
+// The in-memory value cache, limited in bytes. Its eviction policy is S3-FIFO (Yang, Zhang, Qiu,
+// Yue, Vinayak: "FIFO queues are all you need for cache eviction", SOSP 2023, algorithm 1). The
+// policy is applied to pages instead of single values, as in segment-structured caches (Yang, Yue,
+// Vinayak: "Segcache", NSDI 2021), so that eviction causes no fragmentation.
 //
 // Steps when a new page is needed:
-//  1. When a quarter of the used memory is dead, the pages with the most dead bytes are cleaned:
+//  1. If a quarter of the used memory is dead, the pages with the most dead bytes are cleaned:
 //     their live values move to the end of their queue.
-//  2. While the page exceeds the budget, another one is evicted. If the small queue has more than a
-//     tenth of the budget, this is its oldest page. Values that were read more than once move to
-//     the main queue; of the others only the hash is kept, as a ghost.
+//  2. While the new page would exceed the budget, a page is evicted. If the small queue holds more
+//     than a tenth of the budget, its oldest page is evicted. Values that were read more than once
+//     move to the main queue; for all other values only the hash is kept, as a ghost.
 //  3. Otherwise the oldest page of the main queue is evicted. Values that were read since they were
-//     last examined move to the end of the queue, with a frequency lower by one; the others are
-//     dropped.
-//  4. To keep a step short when all values are in use, at most half of the bytes of evicted pages
-//     are kept, highest frequency first. Unused allowance is carried over, up to some pages.
+//     last examined move to the end of the queue, with their frequency decremented; all other
+//     values are dropped.
+//  4. To bound the work when all values are in use, at most half of the bytes of evicted pages are
+//     kept, highest frequency first. Unused credit carries over, up to `CREDIT_PAGES_MAX` pages.
 //
-// A new value enters the small queue, or the main queue if it has a ghost. So values that are read
-// only once use at most a tenth of the memory.
+// A new value enters the small queue, or the main queue if it has a ghost. Values that are read
+// only once therefore use at most a tenth of the memory.
 //
 // Invariants:
-//  I1. A key has at most one live record, which is in the table and has the newest value.
-//  I2. The memory of pages exceeds the budget by at most one page, during an eviction.
+//  I1. A key has at most one live record, which is in the table and holds the newest value.
+//  I2. The page memory exceeds the budget by at most one page, and only during an eviction.
 
 import assert from "node:assert";
-import { FETCHED_KEYS_MAX } from "../storage/key-index.ts";
+import { PREFETCH_KEYS_MAX } from "../storage/key-index.ts";
 import { hashKey } from "../storage/record.ts";
 import {
+  computeHotRecordBytes,
   FREQUENCY_MAX,
+  type HotPageUpdate,
   HotRecords,
-  hotRecordBytes,
   type Page,
-  type PageNews,
   Queue,
 } from "./hot-records.ts";
-import { HotTable, type TableNews } from "./hot-table.ts";
+import { HotTable, type HotTableUpdate } from "./hot-table.ts";
 
-/** The share of the budget for the small queue. */
-const SMALL_SHARE = 0.1;
-/** A longer record is never cached, since it would evict too many others. */
-const RECORD_SHARE_MAX = 1 / 8;
+/** The fraction of the budget for the small queue. */
+const SMALL_QUEUE_FRACTION = 0.1;
+/**
+ * A record above this fraction of the budget is never cached, as it would evict too many others.
+ */
+const RECORD_FRACTION_MAX = 1 / 8;
 /** The minimum frequency at which a value is kept, for the small and the main queue. */
 const KEPT_FREQUENCY: readonly number[] = [2, 1];
 const CREDIT_PAGES_MAX = 8;
-/** The maximum number of pages cleaned per new page: twice the rate at which dead bytes arise. */
+/**
+ * The maximum number of pages cleaned per new page, so that cleaning is twice as fast as dead bytes
+ * arise.
+ */
 const CLEANED_PAGES_MAX = 2;
 
-export type HotNews = PageNews | TableNews;
+export type HotUpdate = HotPageUpdate | HotTableUpdate;
 
 export class HotValues {
   readonly records: HotRecords;
   readonly #table: HotTable;
   readonly #ghosts = new GhostTable();
-  readonly #fetched = new Uint32Array(FETCHED_KEYS_MAX);
+  readonly #fetched = new Uint32Array(PREFETCH_KEYS_MAX);
   readonly #pool = new ValuePool();
   readonly #budgetBytes: number;
   /** The number of bytes that may be kept from the next evicted pages. */
@@ -66,21 +71,21 @@ export class HotValues {
     this.#budgetBytes = budgetBytes - this.records.pages.pageBytes;
   }
 
-  /** Moves all values to memory that other threads read too (hot-reader.ts). */
-  share(tell: (news: HotNews) => void): void {
-    this.records.pages.share(tell);
-    this.#table.share(tell);
+  /** Moves all values to shared memory that other threads can read (hot-reader.ts). */
+  share(sendUpdate: (update: HotUpdate) => void): void {
+    this.records.pages.share(sendUpdate);
+    this.#table.share(sendUpdate);
   }
 
-  /** Tells all, for a thread that begins to follow. */
-  describe(tell: (news: HotNews) => void): void {
-    this.records.pages.describe(tell);
-    this.#table.describe(tell);
+  /** Sends all current pages and tables to a newly attached reader thread. */
+  sendState(sendUpdate: (update: HotUpdate) => void): void {
+    this.records.pages.sendState(sendUpdate);
+    this.#table.sendState(sendUpdate);
   }
 
-  /** Keeps other threads from the value of a key, until the returned function is called. */
-  hold(bytes: Uint8Array, start: number, length: number): () => void {
-    return this.#table.hold(hashKey(bytes, start, length));
+  /** Makes other threads discard reads of the key's value until the returned function is called. */
+  lockForWrite(bytes: Uint8Array, start: number, length: number): () => void {
+    return this.#table.lockForWrite(hashKey(bytes, start, length));
   }
 
   /** The number of values in memory. */
@@ -103,34 +108,37 @@ export class HotValues {
     return this.#table.memoryBytes + this.#ghosts.memoryBytes;
   }
 
-  /** The place of the value of bytes[start .. start + length), or 0. Does not count as a use. */
+  /**
+   * Returns the record address for key `bytes[start .. start + length)`, or 0. Not counted as a
+   * use.
+   */
   find(bytes: Uint8Array, start: number, length: number): number {
     return this.#table.find(hashKey(bytes, start, length), bytes, start, length);
   }
 
-  /** A place with this hash, which is very likely that of the key; or 0. */
-  candidate(hash: number): number {
-    return this.#table.candidate(hash);
+  /** Returns an address with this hash, which very likely belongs to the key, or 0. */
+  findCandidate(hash: number): number {
+    return this.#table.findCandidate(hash);
   }
 
-  /** Reads the slots and records of keys that are about to be written, as `KeyIndex.fetch`. */
+  /** Prefetches the slots and records of keys about to be written, like `KeyIndex.fetch`. */
   fetch(hashes: Uint32Array, count: number): void {
-    const places = this.#fetched;
-    for (let i = 0; i < count; i++) places[i] = this.#table.firstSlot(hashes[i]!);
+    const addresses = this.#fetched;
+    for (let i = 0; i < count; i++) addresses[i] = this.#table.readHomeSlot(hashes[i]!);
     for (let i = 0; i < count; i++) {
-      if (places[i] !== 0) places[i] = this.records.keyLength(places[i]!);
+      if (addresses[i] !== 0) addresses[i] = this.records.keyLength(addresses[i]!);
     }
   }
 
-  /** A copy of the value at the place, owned by the caller. Counts as a use. */
-  read(place: number): Uint8Array {
+  /** Returns a copy of the value at the address, owned by the caller. Counts as a use. */
+  read(address: number): Uint8Array {
     const { records } = this;
-    const frequency = records.frequency(place);
-    if (frequency < FREQUENCY_MAX) records.setFrequency(place, frequency + 1);
+    const frequency = records.frequency(address);
+    if (frequency < FREQUENCY_MAX) records.setFrequency(address, frequency + 1);
     return this.#pool.copy(
-      records.pageWords(place),
-      records.valueStart(place) >>> 2,
-      records.valueLength(place),
+      records.pageWords(address),
+      records.valueStart(address) >>> 2,
+      records.valueLength(address),
     );
   }
 
@@ -145,14 +153,14 @@ export class HotValues {
       frequency = Math.min(FREQUENCY_MAX, records.frequency(found) + 1);
       records.setFrequency(found, frequency);
       if (records.overwrite(found, value)) return;
-      queue = records.pages.pageOf(found).queue;
+      queue = records.pages.getPage(found).queue;
       this.#drop(hash, found);
     } else if (this.#ghosts.take(hash)) {
       queue = Queue.main;
     }
-    const recordBytes = hotRecordBytes(length, value.length);
-    if (recordBytes > this.#budgetBytes * RECORD_SHARE_MAX) return;
-    this.#makeRoom(queue, recordBytes);
+    const recordBytes = computeHotRecordBytes(length, value.length);
+    if (recordBytes > this.#budgetBytes * RECORD_FRACTION_MAX) return;
+    this.#ensureCapacity(queue, recordBytes);
     this.#table.add(hash, records.add(queue, hash, frequency, bytes, start, length, value));
   }
 
@@ -163,54 +171,54 @@ export class HotValues {
     if (found !== 0) this.#drop(hash, found);
   }
 
-  #drop(hash: number, place: number): void {
+  #drop(hash: number, address: number): void {
     const { pages } = this.records;
-    const page = pages.pageOf(place);
-    this.#table.remove(hash, place);
-    this.records.kill(place);
+    const page = pages.getPage(address);
+    this.#table.remove(hash, address);
+    this.records.markDead(address);
     if (page.liveBytes > 0 || !pages.isClosed(page)) return;
     pages.unlink(page);
     pages.release(page);
   }
 
-  #makeRoom(queue: Queue, recordBytes: number): void {
+  #ensureCapacity(queue: Queue, recordBytes: number): void {
     const { pages } = this.records;
-    if (pages.hasRoom(queue, recordBytes)) return;
-    for (let i = 0; i < CLEANED_PAGES_MAX && this.#hasDebris(); i++) this.#clean();
-    while (pages.memoryBytes + pages.missingBytes(recordBytes) > this.#budgetBytes) {
+    if (pages.fitsInOpenPage(queue, recordBytes)) return;
+    for (let i = 0; i < CLEANED_PAGES_MAX && this.#needsCleaning(); i++) this.#clean();
+    while (pages.memoryBytes + pages.computeAllocationBytes(recordBytes) > this.#budgetBytes) {
       this.#evictPage();
       assert(
         pages.memoryBytes <= this.#budgetBytes + pages.pageBytes,
-        "I2: emptying a page takes at most another",
+        "I2: evicting a page must allocate at most one more page",
       );
       if (pages.memoryBytes > this.#budgetBytes) pages.dropSpare();
     }
   }
 
-  /** Step 1: whether cleaning is due, and some page would return a quarter of itself. */
-  #hasDebris(): boolean {
+  /** Step 1: whether a quarter of the memory is dead, and some page is at least a quarter dead. */
+  #needsCleaning(): boolean {
     const { pages } = this.records;
     const dead = pages.memoryBytes - pages.liveBytes;
-    return dead * 4 > pages.memoryBytes && this.#debrisPage() !== undefined;
+    return dead * 4 > pages.memoryBytes && this.#findPageToClean() !== undefined;
   }
 
-  #debrisPage(): Page | undefined {
-    const page = this.records.pages.deadest();
+  #findPageToClean(): Page | undefined {
+    const page = this.records.pages.findPageWithMostGarbage();
     if (page === undefined) return undefined;
     return (page.usedBytes - page.liveBytes) * 4 >= page.sizeBytes ? page : undefined;
   }
 
   #clean(): void {
-    const page = this.#debrisPage();
-    assert(page !== undefined, "there is a page to clean");
+    const page = this.#findPageToClean();
+    assert(page !== undefined, "cleaning the value cache requires a page with dead records");
     const { pages } = this.records;
     pages.unlink(page);
-    for (let place = this.records.first(page); place !== 0; ) {
-      const next = this.records.next(page, place);
-      if (!this.records.isDead(place)) {
-        this.#keep(place, page.queue, this.records.frequency(place));
+    for (let address = this.records.first(page); address !== 0; ) {
+      const next = this.records.next(page, address);
+      if (!this.records.isDead(address)) {
+        this.#moveRecord(address, page.queue, this.records.frequency(address));
       }
-      place = next;
+      address = next;
     }
     pages.release(page);
   }
@@ -218,16 +226,19 @@ export class HotValues {
   /** Steps 2 to 4 for one page. */
   #evictPage(): void {
     const { pages } = this.records;
-    const smallIsFull = pages.queueBytes(Queue.small) > this.#budgetBytes * SMALL_SHARE;
+    const smallIsFull = pages.queueBytes(Queue.small) > this.#budgetBytes * SMALL_QUEUE_FRACTION;
     const queue = smallIsFull || pages.oldest(Queue.main) === undefined ? Queue.small : Queue.main;
     const page = pages.oldest(queue);
-    assert(page !== undefined, "what fills the budget is in a queue");
+    assert(
+      page !== undefined,
+      "the value cache must have a page to evict when it exceeds its memory budget",
+    );
     pages.unlink(page);
-    const keptFrequency = this.#keptFrequency(page, KEPT_FREQUENCY[queue]!);
-    for (let place = this.records.first(page); place !== 0; ) {
-      const next = this.records.next(page, place);
-      if (!this.records.isDead(place)) this.#judge(page, place, keptFrequency);
-      place = next;
+    const keptFrequency = this.#computeKeptFrequency(page, KEPT_FREQUENCY[queue]!);
+    for (let address = this.records.first(page); address !== 0; ) {
+      const next = this.records.next(page, address);
+      if (!this.records.isDead(address)) this.#keepOrEvict(page, address, keptFrequency);
+      address = next;
     }
     this.#ghosts.resize(this.#table.count);
     if (page.liveBytes > 0) pages.link(page, Queue.main);
@@ -235,19 +246,19 @@ export class HotValues {
   }
 
   /**
-   * Step 4: the lowest frequency, at least `lowest`, for which all values of the page with this
-   * frequency or a higher one can be kept. The remaining allowance is for some values with a
-   * frequency one lower.
+   * Step 4: returns the lowest frequency, at least `lowest`, such that the credit covers all values
+   * of the page with that frequency or higher. The remaining credit is spent on some of the values
+   * with the next lower frequency.
    */
-  #keptFrequency(page: Page, lowest: number): number {
+  #computeKeptFrequency(page: Page, lowest: number): number {
     const { records } = this;
     const limit = CREDIT_PAGES_MAX * records.pages.pageBytes;
     this.#creditBytes = Math.min(limit, this.#creditBytes + page.sizeBytes / 2);
     const byFrequency = this.#bytesByFrequency.fill(0);
-    for (let place = records.first(page); place !== 0; place = records.next(page, place)) {
-      if (records.isDead(place)) continue;
-      const frequency = records.frequency(place);
-      byFrequency[frequency] = byFrequency[frequency]! + records.extentBytes(place);
+    for (let address = records.first(page); address !== 0; address = records.next(page, address)) {
+      if (records.isDead(address)) continue;
+      const frequency = records.frequency(address);
+      byFrequency[frequency] = byFrequency[frequency]! + records.extentBytes(address);
     }
     let kept = FREQUENCY_MAX + 1;
     let bytes = 0;
@@ -259,42 +270,42 @@ export class HotValues {
   }
 
   /** Keeps or drops one live record of an evicted page. */
-  #judge(page: Page, place: number, keptFrequency: number): void {
+  #keepOrEvict(page: Page, address: number, keptFrequency: number): void {
     const { records } = this;
     const { queue } = page;
-    const frequency = records.frequency(place);
-    let stays = frequency >= keptFrequency;
-    if (!stays && frequency === keptFrequency - 1 && frequency >= KEPT_FREQUENCY[queue]!) {
-      const length = records.extentBytes(place);
-      stays = length <= this.#creditBytes;
-      if (stays) this.#creditBytes -= length;
+    const frequency = records.frequency(address);
+    let isKept = frequency >= keptFrequency;
+    if (!isKept && frequency === keptFrequency - 1 && frequency >= KEPT_FREQUENCY[queue]!) {
+      const length = records.extentBytes(address);
+      isKept = length <= this.#creditBytes;
+      if (isKept) this.#creditBytes -= length;
     }
-    if (stays) {
+    if (isKept) {
       const next = queue === Queue.small ? 0 : frequency - 1;
-      // A page with a single record moves as a whole, in `evictPage`.
-      if (page.sizeBytes !== records.pages.pageBytes) records.setFrequency(place, next);
-      else this.#keep(place, Queue.main, next);
+      // A dedicated page is not copied; `#evictPage` relinks the entire page instead.
+      if (page.sizeBytes !== records.pages.pageBytes) records.setFrequency(address, next);
+      else this.#moveRecord(address, Queue.main, next);
       return;
     }
-    const hash = records.hash(place);
+    const hash = records.hash(address);
     if (queue === Queue.small) this.#ghosts.add(hash);
-    this.#table.remove(hash, place);
-    records.kill(place);
+    this.#table.remove(hash, address);
+    records.markDead(address);
     this.#evictions++;
   }
 
-  #keep(place: number, queue: Queue, frequency: number): void {
-    const copy = this.records.copy(place, queue, frequency);
-    this.#table.move(this.records.hash(place), place, copy);
-    this.records.kill(place);
-    assert(!this.records.isDead(copy), "I1: a key's record is live");
+  #moveRecord(address: number, queue: Queue, frequency: number): void {
+    const copy = this.records.copy(address, queue, frequency);
+    this.#table.move(this.records.hash(address), address, copy);
+    this.records.markDead(address);
+    assert(!this.records.isDead(copy), "I1: a moved record must be live");
   }
 }
 
 const CELLS_MIN = 1024;
 
-// The ghost queue of S3-FIFO: the hashes of recently evicted values. A value that returns while its
-// ghost exists has proved that it is reused.
+// The ghost queue of S3-FIFO: the hashes of recently evicted values. A value that is inserted again
+// while its ghost exists is known to be reused.
 //
 // The table is approximate: each hash has one cell, and is overwritten by the next hash with the
 // same low bits. So a ghost lasts, on average, for as many evictions as there are cells, and no
@@ -307,7 +318,7 @@ class GhostTable {
     return this.#cells.byteLength;
   }
 
-  /** Provides at least as many cells as there are values in memory; growing clears the table. */
+  /** Grows the table to at least one cell per value in memory. Growing clears the table. */
   resize(values: number): void {
     if (values <= this.#cells.length) return;
     this.#cells = new Uint32Array(2 ** Math.ceil(Math.log2(values)));
@@ -327,22 +338,22 @@ class GhostTable {
 }
 
 const POOL_BYTES = 16 * 1024;
-/** A longer value gets its own memory: pooling would save little, and retain much. */
+/** Larger values get a separate buffer: pooling them would save little and retain much memory. */
 const POOLED_BYTES_MAX = POOL_BYTES / 8;
 
-// Copies values for the caller into shared buffers, with one allocation for many values. Downside:
-// a value that the caller retains also retains the 16 KiB around it.
+// Copies values for the caller into pooled buffers, with one allocation for many values. The
+// drawback is that a value retained by the caller keeps its entire 16 KiB buffer alive.
 //
 // Invariants:
 //  I3. Returned bytes are never written again, since the caller owns them.
 
 export class ValuePool {
   #words = new Uint32Array(POOL_BYTES / 4);
-  /** Cached, as reading the property of the array costs more than copying a value. */
+  /** Caches `#words.buffer`, because that getter costs more than copying a value. */
   #buffer = this.#words.buffer;
   #next = 0;
 
-  /** A copy of `lengthBytes` bytes from words[start ..]. */
+  /** Returns a copy of `lengthBytes` bytes, starting at `words[start]`. */
   copy(words: Uint32Array, start: number, lengthBytes: number): Uint8Array {
     const count = (lengthBytes + 3) >>> 2;
     if (lengthBytes > POOLED_BYTES_MAX) {
@@ -357,7 +368,10 @@ export class ValuePool {
     const target = this.#words;
     const at = this.#next;
     this.#next = at + count;
-    assert(this.#next <= target.length, "I3: a place in the pool is used once");
+    assert(
+      this.#next <= target.length,
+      "I3: a copied value must fit in the unused part of the pooled buffer",
+    );
     for (let i = 0; i < count; i++) target[at + i] = words[start + i]!;
     return new Uint8Array(this.#buffer, at * 4, lengthBytes);
   }

@@ -1,15 +1,17 @@
-// The memory engine keeps all keys in memory, and hot values up to a limit in bytes. All records
-// are in logs and snapshot files, which are read when the store is opened.
+// The memory engine keeps all keys in memory, and hot values up to a size limit. Every record is
+// also stored in a log or a snapshot file; these files are read when the store is opened.
 //
 //   manifest:  snapshot file*  log+     the last log is open
 //
-// When the logs are much longer than the live records, a new log is started. Then all live records
-// are written to snapshot files in the background, which replace the previous files.
+// When the logs are much larger than the live records, a new log is started. All live records are
+// then written in the background to snapshot files, which replace the previous files. A snapshot
+// file is unrelated to a read snapshot (`Snapshot`), which is a point-in-time view for reads.
 //
 // Invariants:
-//  I1. A live key's words are (number of its file, offset of its record there / 4, length of its
-//      value), even if its value is in memory. So eviction writes nothing.
-//  I2. Every file that the index or a snapshot refers to is open.
+//  I1. The index entry of a live key holds three 32-bit words `a`, `b` and `c`: the file number,
+//      the record's offset in that file / 4, and the value length. This holds even if the value is
+//      in memory, so eviction writes nothing.
+//  I2. Every file that the index or a read snapshot refers to is open.
 
 import { checkBytes } from "../check-bytes.ts";
 import {
@@ -27,23 +29,24 @@ import type { FolderLock } from "../storage/filesystem.ts";
 import { claimFolder, type FolderIdentity } from "../storage/folder.ts";
 import type { BatchReader, ReadRecord } from "../storage/index-cursor.ts";
 import { LOG_HEADER_BYTES, verifyLogFiles } from "../storage/log-file.ts";
-import type { FileNews } from "../storage/log-reader.ts";
+import type { FileSlotUpdate } from "../storage/log-reader.ts";
 import { LoggedEngine } from "../storage/logged-engine.ts";
 import { LOGGED_CAPABILITIES, RECORD_HEADER_BYTES, recordBytes } from "../storage/record.ts";
 import { PACKAGE_VERSION } from "../version.ts";
 import { FileList, FileTable, OFFSET_UNIT_BYTES, type StoreFile } from "./files.ts";
-import type { HotNews } from "./hot-values.ts";
+import type { HotUpdate } from "./hot-values.ts";
 import { attachToMemory } from "./memory-reader.ts";
 import { recoverMemory } from "./recovery.ts";
 import { MEMORY_PROFILES, MEMORY_SETTINGS } from "./settings.ts";
-import { copySnapshot, replaceBySnapshot, type SnapshotParts } from "./snapshot.ts";
-import { ColdReader, TieredValues, TierReader } from "./tiered-values.ts";
+import { copySnapshot, replaceWithSnapshot, type SnapshotFileDeps } from "./snapshot.ts";
+import { ColdReader, TieredBatchReader, TieredValues } from "./tiered-values.ts";
 
 export const MEMORY_IDENTITY: FolderIdentity = { engine: "memory", format: 1 };
 
 export const memoryModule: EngineModule = {
   name: "memory",
-  description: "all keys and the hot values in memory, every record in logs and snapshot files",
+  description:
+    "keeps all keys and hot values in memory, and every record in logs and snapshot files",
   version: () => PACKAGE_VERSION,
   supports: LOGGED_CAPABILITIES,
   settings: () => MEMORY_SETTINGS,
@@ -52,7 +55,10 @@ export const memoryModule: EngineModule = {
   async open(options) {
     const settings = readSettings("memory", options.settings, MEMORY_SETTINGS);
     if (!LOGGED_CAPABILITIES.durability.includes(options.durability)) {
-      throw new EngineError("ENGINE_UNSUPPORTED", `memory has no level ${options.durability}`);
+      throw new EngineError(
+        "ENGINE_UNSUPPORTED",
+        `engine memory does not support durability ${options.durability}`,
+      );
     }
     const { fileSystem, dir, errorIfMissing } = options;
     const lock = claimFolder(fileSystem, dir, MEMORY_IDENTITY, errorIfMissing);
@@ -72,13 +78,14 @@ export const memoryModule: EngineModule = {
 interface MemorySettings {
   /** The maximum memory for values. */
   readonly memoryBytes: number;
-  /** Logs with a smaller total size never trigger a snapshot file. */
+  /** No snapshot file is written while the total size of the logs is below this. */
   readonly snapshotLogBytes: number;
-  /** A new file is started before one exceeds this size. */
+  /** The maximum size of a file; a new file is started before it would be exceeded. */
   readonly fileSizeBytes: number;
 }
 
-const PAUSE = new Uint8Array(1);
+/** The target of a one-byte asynchronous read that only serves to yield to the event loop. */
+const YIELD_READ_BUFFER = new Uint8Array(1);
 
 class MemoryEngine extends LoggedEngine {
   readonly name = "memory";
@@ -91,27 +98,27 @@ class MemoryEngine extends LoggedEngine {
   #snapshotFailure: string | undefined;
   #snapshots = 0;
   #snapshotBytesWritten = 0;
-  /** The size of live keys and values, and that of their records. */
+  /** The size of the live keys and values; `#liveRecordBytes` is the size of their records. */
   #liveBytes = 0;
   #liveRecordBytes = 0;
-  /** Size of the logs that the last snapshot file failed to replace; 0 after a success. */
-  #triedLogBytes = 0;
+  /** The size of the logs when the last snapshot attempt failed; 0 after a success. */
+  #failedSnapshotLogBytes = 0;
 
   constructor(options: EngineOptions, settings: MemorySettings, lock: FolderLock) {
     super(options, lock);
     this.#settings = settings;
     const { versions } = this;
     this.#table = new FileTable(options);
-    this.#table.onNumber = this.tellFile;
+    this.#table.onNumberChange = this.publishFile;
     const cold = new ColdReader(this.#table, this.writer);
     this.#values = new TieredValues(versions, cold, options.clock, settings.memoryBytes);
     versions.onNoSnapshots = () => this.#table.dropRetired();
-    const found = recoverMemory(options, versions.index, this.#values.hot(), this.#table);
+    const found = recoverMemory(options, versions.index, this.#values.getHotValues(), this.#table);
     this.sequence = found.sequence;
     this.keyCount = found.keys;
     this.#liveBytes = found.liveBytes;
     this.#liveRecordBytes = found.liveRecordBytes;
-    this.#recovery = found.facts;
+    this.#recovery = found.recoveryStats;
     this.#files = new FileList(options, this.#table, this.writer, found.files);
     try {
       this.#files.begin(found.openLogDurability === options.durability);
@@ -128,7 +135,7 @@ class MemoryEngine extends LoggedEngine {
     return value;
   }
 
-  /** The fast path for hot keys: one place in memory has both key and value. */
+  /** The fast path for hot keys: the key and the value are adjacent in memory. */
   #getNewest(key: Uint8Array): Uint8Array | undefined {
     this.assertOpen();
     checkBytes("key", key);
@@ -138,26 +145,29 @@ class MemoryEngine extends LoggedEngine {
       return value;
     }
     // When all values are in memory, a key that was not found there is absent.
-    const areAllHot = this.#values.hot().count === this.keyCount;
+    const areAllHot = this.#values.getHotValues().count === this.keyCount;
     return areAllHot && key.length <= KEY_BYTES_MAX ? undefined : super.get(key);
   }
 
-  protected describeFiles(tell: (news: FileNews | HotNews) => void): void {
+  protected publishFiles(sendUpdate: (update: FileSlotUpdate | HotUpdate) => void): void {
     for (const { number, id, name } of this.#table.all) {
-      tell({ kind: "file", slot: number, file: { id, name } });
+      sendUpdate({ kind: "file", slot: number, file: { id, name } });
     }
-    this.#values.hot().describe(tell);
+    this.#values.getHotValues().sendState(sendUpdate);
   }
 
-  protected override shareTail(tell: (news: HotNews) => void): void {
-    this.#values.share(tell);
+  /** Called when other threads start to read the store; gives them access to the hot values. */
+  protected override shareTail(sendUpdate: (update: HotUpdate) => void): void {
+    this.#values.share(sendUpdate);
   }
 
   protected override indexDelete(): void {
-    // Until then other threads read the values near it from files.
-    this.#values.hot();
+    // Drop the deleted value from the cache now. Until it is dropped, its hash table stays locked,
+    // and other threads must read the values in that table from files.
+    this.#values.getHotValues();
   }
 
+  /** Before `length` bytes are appended, starts a new log or a snapshot file if one is due. */
   protected roll(length: number): void {
     const end = this.writer.endOffset;
     const { fileSizeBytes } = this.#settings;
@@ -166,15 +176,15 @@ class MemoryEngine extends LoggedEngine {
     }
     if (this.#snapshotting !== undefined || !this.#isSnapshotDue()) return;
     this.#writeSnapshot().catch((error: unknown) => {
-      // The logs still have all records; the next attempt follows when they are twice as long.
+      // The logs still have all records; retry when they have doubled in size.
       this.#snapshotFailure = String(error);
-      this.#triedLogBytes = this.#files.logBytes;
+      this.#failedSnapshotLogBytes = this.#files.logBytes;
     });
   }
 
-  protected override fetch(hashes: Uint32Array, count: number): void {
-    super.fetch(hashes, count);
-    this.#values.hot().fetch(hashes, count);
+  protected override prefetch(hashes: Uint32Array, count: number): void {
+    super.prefetch(hashes, count);
+    this.#values.getHotValues().fetch(hashes, count);
   }
 
   protected indexValue(id: number, offset: number, value: Uint8Array): void {
@@ -183,12 +193,12 @@ class MemoryEngine extends LoggedEngine {
     this.#countLive(id, value.length, 1);
   }
 
-  protected forget(id: number, _a: number, _b: number, c: number): void {
+  protected releaseValue(id: number, _a: number, _b: number, c: number): void {
     this.#values.supersede(id);
     this.#countLive(id, c, -1);
   }
 
-  protected remember(id: number, _a: number, _b: number, c: number): void {
+  protected restoreValue(id: number, _a: number, _b: number, c: number): void {
     this.#countLive(id, c, 1);
   }
 
@@ -201,8 +211,8 @@ class MemoryEngine extends LoggedEngine {
     this.userBytesRead += this.versions.index.entries.keyLength(id) + (keysOnly ? 0 : c);
   };
 
-  protected override newBatchReader(): BatchReader {
-    return new TierReader(this.versions, this.#values, (bytes) => {
+  protected override createBatchReader(): BatchReader {
+    return new TieredBatchReader(this.versions, this.#values, (bytes) => {
       this.userBytesRead += bytes;
     });
   }
@@ -210,11 +220,11 @@ class MemoryEngine extends LoggedEngine {
   /** Writes snapshot files now, and removes the files that they replace. */
   async compact(): Promise<void> {
     this.assertOpen();
-    // Of several calls that waited for one snapshot file, the first has begun the next by now.
+    // Loop, because another waiting call may already have started the next snapshot.
     while (this.#snapshotting !== undefined) await this.#snapshotting.catch(() => {});
     this.assertOpen();
     await this.#writeSnapshot();
-    this.#values.hot();
+    this.#values.getHotValues();
     if (this.#snapshotting === undefined) this.maybeRebuildIndex();
   }
 
@@ -234,10 +244,10 @@ class MemoryEngine extends LoggedEngine {
     const snapshot = this.versions.snapshot();
     const { sequence } = this;
     let id = 0;
-    const parts = { ...this.#snapshotParts(), nextId: () => ++id };
+    const deps = { ...this.#createSnapshotDeps(), nextId: () => ++id };
     try {
       await writeCheckpoint(this.options.fileSystem, dir, MEMORY_IDENTITY, () =>
-        copySnapshot(parts, dir, snapshot, sequence),
+        copySnapshot(deps, dir, snapshot, sequence),
       );
     } finally {
       snapshot.close();
@@ -267,8 +277,10 @@ class MemoryEngine extends LoggedEngine {
       diskBytes,
       memoryBytes: {
         index: this.indexMemoryBytes(),
-        values: values.hot().valueBytes,
-        places: values.hot().tableBytes,
+        values: values.getHotValues().valueBytes,
+        // The hash tables that locate the hot values.
+        places: values.getHotValues().tableBytes,
+        // The log writer's buffer, which holds the newest records.
         tail: this.writer.memoryBytes,
       },
       syncs: this.writer.syncCount,
@@ -281,20 +293,20 @@ class MemoryEngine extends LoggedEngine {
   protected async closeFiles(): Promise<void> {
     await this.#snapshotting?.catch(() => {});
     try {
-      if (this.writer.failure === undefined) ignoreIoErrors(() => this.#files.listClosed());
+      if (this.writer.failure === undefined) ignoreIoErrors(() => this.#files.writeFinalManifest());
     } finally {
       await this.#table.close();
     }
   }
 
-  #snapshotParts(): SnapshotParts {
+  #createSnapshotDeps(): SnapshotFileDeps {
     return {
       options: this.options,
       versions: this.versions,
       readValue: this.#values.view,
       fileSizeBytes: this.#settings.fileSizeBytes,
       nextId: () => this.#files.nextId(),
-      pause: () => this.#files.open.file.read(PAUSE, 0, 1, 0),
+      pause: () => this.#files.open.file.read(YIELD_READ_BUFFER, 0, 1, 0),
       assertOpen: () => this.assertOpen(),
     };
   }
@@ -303,8 +315,8 @@ class MemoryEngine extends LoggedEngine {
     const event = { kind: "snapshot", id: ++this.#snapshots } as const;
     this.options.onEvent({ ...event, phase: "begin" });
     let bytes = 0;
-    const done = replaceBySnapshot({
-      ...this.#snapshotParts(),
+    const done = replaceWithSnapshot({
+      ...this.#createSnapshotDeps(),
       writer: this.writer,
       startLog: () => this.#startLog(),
       sequence: () => this.sequence,
@@ -315,7 +327,7 @@ class MemoryEngine extends LoggedEngine {
         bytes = written;
         this.#snapshotBytesWritten += written;
         this.#snapshotFailure = undefined;
-        this.#triedLogBytes = 0;
+        this.#failedSnapshotLogBytes = 0;
       })
       .finally(() => {
         this.#snapshotting = undefined;
@@ -336,13 +348,13 @@ class MemoryEngine extends LoggedEngine {
     if (!this.versions.hasSnapshots) this.#table.dropRetired();
   }
 
-  /** Whether the logs are twice as long as the live records, or as those of a failed attempt. */
+  /** Whether the logs are twice the size of the live records, and have doubled since a failure. */
   #isSnapshotDue(): boolean {
-    const twice = 2 * Math.max(this.#liveRecordBytes, this.#triedLogBytes);
-    return this.#files.logBytes >= Math.max(this.#settings.snapshotLogBytes, twice);
+    const thresholdBytes = 2 * Math.max(this.#liveRecordBytes, this.#failedSnapshotLogBytes);
+    return this.#files.logBytes >= Math.max(this.#settings.snapshotLogBytes, thresholdBytes);
   }
 
-  /** `sign` is 1 for a value that becomes live, -1 for one that no longer is. */
+  /** `sign` is 1 for a value that becomes live, and -1 for a value that stops being live. */
   #countLive(id: number, valueLength: number, sign: number): void {
     const keyLength = this.versions.index.entries.keyLength(id);
     this.#liveBytes += sign * (keyLength + valueLength);

@@ -1,14 +1,14 @@
-// Opens the files of a memory store, and fills the index and the cache of hot values.
+// Opens the files of a memory store, and rebuilds the index and the cache of hot values.
 //
 // Steps:
-//  1. The manifest lists the files: logs, and possibly snapshot files.
-//  2. Each file is read in order and verified. For each key, the record with the highest sequence
-//     wins. The records of a snapshot file have the sequence of the last write before it was
-//     started.
-//  3. Values are cached as if they were written now. So the last ones read, which are the newest,
-//     are hot, and those that do not fit remain in their files.
-//  4. Only after every file was found intact, the torn tail of the open log is cut off, and
-//     unlisted files are removed. Before that nothing is changed.
+//  1. Read the manifest, which lists the logs and any snapshot files.
+//  2. Read and verify each file in order. For each key, the record with the highest sequence number
+//     wins. The records of a snapshot file carry the sequence number of the last write before the
+//     snapshot was started.
+//  3. Cache values as if they had just been written. The values read last, which are the newest,
+//     end up in memory; values that do not fit remain only in their files.
+//  4. Once every file has been found intact, truncate the torn tail of the open log and remove
+//     unlisted files. Nothing is modified before this step.
 
 import path from "node:path";
 import type { Durability, EngineOptions } from "../engine.ts";
@@ -16,12 +16,18 @@ import { corruption } from "../errors.ts";
 import { openCached } from "../storage/file-cache.ts";
 import { SequenceTable } from "../storage/id-table.ts";
 import type { KeyIndex } from "../storage/key-index.ts";
-import { bootOf, cutLog, LOG_HEADER_BYTES, readLogHeader, scanLog } from "../storage/log-file.ts";
+import {
+  getBootId,
+  LOG_HEADER_BYTES,
+  readLogHeader,
+  scanLog,
+  truncateLog,
+} from "../storage/log-file.ts";
 import {
   checkListed,
-  listedFiles,
   MANIFEST_NAME,
   type ManifestEntry,
+  readListedFiles,
   removeOrphans,
 } from "../storage/manifest.ts";
 import {
@@ -38,22 +44,22 @@ import {
   type FileTable,
   isLogName,
   OFFSET_UNIT_BYTES,
+  parseStoreFileId,
   type StoreFile,
-  storeFileId,
 } from "./files.ts";
 import type { HotValues } from "./hot-values.ts";
 
 export interface RecoveredMemory {
-  /** In the order of the manifest. */
+  /** The files, in manifest order. */
   readonly files: StoreFile[];
   /** The durability of the last file, if it is a log. */
   readonly openLogDurability: Durability | undefined;
   readonly sequence: number;
   readonly keys: number;
-  /** The size of live keys and values, and that of their records. */
+  /** The size of the live keys and values; `liveRecordBytes` is the size of their records. */
   readonly liveBytes: number;
   readonly liveRecordBytes: number;
-  readonly facts: Record<string, number | string | boolean>;
+  readonly recoveryStats: Record<string, number | string | boolean>;
 }
 
 interface Recovery {
@@ -72,26 +78,39 @@ interface Recovery {
   records: number;
 }
 
-/** Throws EngineError; then all files are closed. */
+/** Recovers the store. On failure, closes all files and throws EngineError. */
 export function recoverMemory(
   options: EngineOptions,
   index: KeyIndex,
   hot: HotValues,
   table: FileTable,
 ): RecoveredMemory {
-  const listed = listedFiles(options, (name) => storeFileId(name) > 0);
+  const listed = readListedFiles(options, (name) => parseStoreFileId(name) > 0);
   const sequences = new SequenceTable();
-  const none = { sequence: 0, keys: 0, liveBytes: 0, liveRecordBytes: 0, records: 0, tornBytes: 0 };
+  const zeroCounters = {
+    sequence: 0,
+    keys: 0,
+    liveBytes: 0,
+    liveRecordBytes: 0,
+    records: 0,
+    tornBytes: 0,
+  };
   const files: StoreFile[] = [];
   const recovery: Recovery = {
-    ...{ options, index, hot, table, files, sequences, durability: undefined },
-    ...none,
+    options,
+    index,
+    hot,
+    table,
+    files,
+    sequences,
+    durability: undefined,
+    ...zeroCounters,
   };
   try {
     for (const [i, entry] of listed.entries()) {
       readFile(recovery, entry, i === listed.length - 1);
     }
-    makeSafe(files);
+    truncateAndSyncLogs(files);
   } catch (error) {
     for (const file of files) table.forget(file);
     throw error;
@@ -99,41 +118,54 @@ export function recoverMemory(
   const last = files.at(-1);
   const { tornBytes, durability } = recovery;
   const names = new Set(listed.map((entry) => entry.name));
-  removeOrphans(options, (name) => storeFileId(name) > 0 && !names.has(name));
+  removeOrphans(options, (name) => parseStoreFileId(name) > 0 && !names.has(name));
   return {
     ...recovery,
     openLogDurability: last !== undefined && isLogName(last.name) ? durability : undefined,
-    facts: { files: files.length, recordsScanned: recovery.records, tornBytes },
+    recoveryStats: { files: files.length, recordsScanned: recovery.records, tornBytes },
   };
 }
 
 /**
- * The writes of a killed process are in the kernel's cache, but perhaps not on the device. They are
- * synced here, because the manifest will list them, and a flush will report them as durable.
+ * Truncates the torn tail and syncs the logs. The writes of a killed process are in the page cache,
+ * but may not be on the device. They must be synced now, because the manifest will list them and a
+ * flush will report them as durable.
  */
-function makeSafe(files: readonly StoreFile[]): void {
+function truncateAndSyncLogs(files: readonly StoreFile[]): void {
   const last = files.at(-1);
-  if (last !== undefined) cutLog(last.file, last.sizeBytes);
+  if (last !== undefined) truncateLog(last.file, last.sizeBytes);
   for (const { name, file } of files) if (isLogName(name)) file.syncSync();
 }
 
 /** Step 2 for one file. */
 function readFile(recovery: Recovery, entry: ManifestEntry, isLast: boolean): void {
   const { fileSystem, dir } = recovery.options;
-  const id = storeFileId(entry.name);
-  if (id === 0) throw corruption(path.join(dir, MANIFEST_NAME), 0, `it lists ${entry.name}`);
+  const id = parseStoreFileId(entry.name);
+  if (id === 0)
+    throw corruption(
+      path.join(dir, MANIFEST_NAME),
+      0,
+      `the manifest lists an unexpected file ${entry.name}`,
+    );
   checkListed(fileSystem, dir, entry);
   const file = openCached(fileSystem, path.join(dir, entry.name), "write");
   const stored = recovery.table.add(id, entry.name, file, LOG_HEADER_BYTES);
   recovery.files.push(stored);
   const durability = readLogHeader(file, id);
+  // The length that the manifest guarantees: invalid bytes before it are corruption, not a torn
+  // tail.
   const provenBytes = entry.sizeBytes ?? 0;
   const scan = {
-    ...{ file, fileId: id, from: LOG_HEADER_BYTES, durability, isLast, provenBytes },
-    bootId: bootOf(fileSystem),
+    file,
+    fileId: id,
+    from: LOG_HEADER_BYTES,
+    durability,
+    isLast,
+    provenBytes,
+    bootId: getBootId(fileSystem),
   };
   const { end, tornBytes } = scanLog(scan, (buffer, at, offset) =>
-    apply(recovery, stored, buffer, at, offset),
+    applyRecord(recovery, stored, buffer, at, offset),
   );
   stored.sizeBytes = end;
   recovery.durability = durability;
@@ -141,7 +173,7 @@ function readFile(recovery: Recovery, entry: ManifestEntry, isLast: boolean): vo
 }
 
 /** Steps 2 and 3 for one record. */
-function apply(
+function applyRecord(
   recovery: Recovery,
   { number }: StoreFile,
   buffer: RecordBuffer,
@@ -159,8 +191,10 @@ function apply(
   const keyLength = keyLengthAt(buffer, at);
   const keyEnd = keyStart + keyLength;
   const id = index.insert(buffer.bytes.subarray(keyStart, keyEnd));
-  if (!recovery.sequences.isNewest(id, sequence)) return;
-  if (entries.a(id) !== 0) count(recovery, keyLength, entries.c(id), -1);
+  if (!recovery.sequences.recordIfNewest(id, sequence)) return;
+  // In an index entry, `a` is the file number (0 if the key has no value), and `c` the value
+  // length.
+  if (entries.a(id) !== 0) countLiveRecord(recovery, keyLength, entries.c(id), -1);
   if (kind === RecordKind.delete) {
     entries.set(id, 0, 0, 0);
     hot.remove(buffer.bytes, keyStart, keyLength);
@@ -170,10 +204,15 @@ function apply(
   const value = buffer.bytes.subarray(keyEnd, keyEnd + valueLength);
   entries.set(id, number, offset / OFFSET_UNIT_BYTES, valueLength);
   hot.put(buffer.bytes, keyStart, keyLength, value);
-  count(recovery, keyLength, valueLength, 1);
+  countLiveRecord(recovery, keyLength, valueLength, 1);
 }
 
-function count(recovery: Recovery, keyLength: number, valueLength: number, sign: number): void {
+function countLiveRecord(
+  recovery: Recovery,
+  keyLength: number,
+  valueLength: number,
+  sign: number,
+): void {
   recovery.keys += sign;
   recovery.liveBytes += sign * (keyLength + valueLength);
   recovery.liveRecordBytes += sign * recordBytes(keyLength, valueLength);

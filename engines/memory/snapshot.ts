@@ -1,21 +1,21 @@
-// Replaces the files of a store by snapshot files, during reads and writes.
+// Replaces the files of a store with snapshot files, while reads and writes continue.
 //
 // Steps:
-//  1. The log is synced in the background, so that later syncs are short, and a new one is started.
-//  2. In steps, each record that is the newest of its key and in a previous file is copied to a
-//     snapshot file. Keys written since then have their record in the new log. Every copy gets the
-//     sequence as of step 1, so that records in the new log are newer.
-//  3. The snapshot files are synced, and then the log, since the previous files will be removed,
-//     and newer records are only in the log.
-//  4. The manifest replaces the previous files by the snapshot files.
-//  5. In steps, the index entries of the copied keys are updated by compare-and-swap.
-//  6. The previous files are retired, and removed when no open snapshot refers to them.
+//  1. The log is synced in the background, so that later syncs are short, and a new log is started.
+//  2. Incrementally, each record that is the newest of its key and lies in a previous file is
+//     copied to a snapshot file. Keys written since step 1 have their record in the new log. Every
+//     copy gets the sequence number as of step 1, so that records in the new log are newer.
+//  3. The snapshot files are synced, and then the log, because the previous files will be removed
+//     and newer records exist only in the log.
+//  4. The manifest is rewritten to list the snapshot files instead of the previous files.
+//  5. Incrementally, the index entries of the copied keys are updated by compare-and-swap.
+//  6. The previous files are retired, and removed once no open read snapshot refers to them.
 //
-// A crash before step 4 leaves unlisted snapshot files, and a later one unlisted previous files.
-// The next open removes them.
+// A crash before step 4 leaves unlisted snapshot files; a crash after it leaves unlisted previous
+// files. The next open removes either kind.
 //
 // Invariants:
-//  I1. While the index is read, no write can be undone, so skipped keys need no second look.
+//  I1. No write can be rolled back while the index is read, so skipped keys need not be revisited.
 
 import path from "node:path";
 import type { EngineOptions } from "../engine.ts";
@@ -24,29 +24,37 @@ import type { EntryArena } from "../storage/entry-arena.ts";
 import type { File } from "../storage/filesystem.ts";
 import { createLogFile, LOG_HEADER_BYTES } from "../storage/log-file.ts";
 import type { LogWriter } from "../storage/log-writer.ts";
-import { encodeRecord, newRecordBuffer, RecordKind, recordBytes } from "../storage/record.ts";
+import { createRecordBuffer, encodeRecord, RecordKind, recordBytes } from "../storage/record.ts";
 import type { IndexSnapshot, VersionedIndex } from "../storage/versioned-index.ts";
-import { OFFSET_UNIT_BYTES, type SnapshotFile, type StoreFile, snapshotName } from "./files.ts";
+import {
+  formatSnapshotName,
+  OFFSET_UNIT_BYTES,
+  type SnapshotFile,
+  type StoreFile,
+} from "./files.ts";
 
 /** The maximum number of entries examined per step, copied or not. */
 const STEP_ENTRIES = 512;
 
-/** Returns the value of an entry's record, from memory or its file. Valid until the next call. */
+/**
+ * Returns the value of index entry `id` from memory or from its file, valid until the next call.
+ * `a`, `b` and `c` are the entry's file number, record position and value length (I1 in memory.ts).
+ */
 type ValueSource = (id: number, a: number, b: number, c: number) => Uint8Array;
 
-export interface SnapshotParts {
+export interface SnapshotFileDeps {
   readonly options: EngineOptions;
   readonly versions: VersionedIndex;
   readonly readValue: ValueSource;
   readonly fileSizeBytes: number;
   readonly nextId: () => number;
-  /** Lets other work run. */
+  /** Yields to the event loop. */
   readonly pause: () => Promise<unknown>;
   /** Throws if the engine was closed meanwhile. */
   readonly assertOpen: () => void;
 }
 
-interface ReplaceParts extends SnapshotParts {
+interface ReplaceDeps extends SnapshotFileDeps {
   readonly writer: LogWriter;
   /** Step 1: starts a new log; returns the previous files. */
   readonly startLog: () => readonly StoreFile[];
@@ -57,48 +65,55 @@ interface ReplaceParts extends SnapshotParts {
   readonly retire: (replaced: readonly StoreFile[]) => void;
 }
 
-/** Returns the number of bytes written. Throws EngineError; then the store is unchanged. */
-export async function replaceBySnapshot(parts: ReplaceParts): Promise<number> {
-  const { options, writer, versions, fileSizeBytes, nextId } = parts;
+/**
+ * Returns the number of bytes written. Throws EngineError and leaves the store unchanged on
+ * failure.
+ */
+export async function replaceWithSnapshot(deps: ReplaceDeps): Promise<number> {
+  const { options, writer, versions, fileSizeBytes, nextId } = deps;
   const { dir } = options;
   await writer.flush();
-  parts.assertOpen();
-  const replaced = parts.startLog();
-  const sequence = parts.sequence();
+  deps.assertOpen();
+  const replaced = deps.startLog();
+  const sequence = deps.sequence();
   const isReplaced = new Uint8Array(1 + Math.max(0, ...replaced.map((file) => file.number)));
   for (const { number } of replaced) isReplaced[number] = 1;
   const output = new SnapshotWriter({ options, dir, sequence, fileSizeBytes, nextId });
   const moves = new MoveList();
   let numbers: number[];
   try {
-    await copyRecords(parts, output, undefined, () => writer.writeAll(), isReplaced, moves);
+    await copyRecords(deps, output, undefined, () => writer.writeAll(), isReplaced, moves);
     await writer.flush();
-    parts.assertOpen();
-    numbers = parts.replace(replaced, output.files);
+    deps.assertOpen();
+    numbers = deps.replace(replaced, output.files);
   } catch (cause) {
-    const error = ioError(cause, "cannot replace the logs by a snapshot file");
-    // If the content of the manifest is unknown, files that it may list are kept.
+    const error = ioError(cause, "cannot replace the logs with a snapshot file");
+    // After ENGINE_READ_ONLY the manifest may list the new files, so they must be kept.
     if (error.code !== "ENGINE_READ_ONLY") output.discard();
     throw error;
   }
-  for (settle(writer); moves.step(versions.index.entries, numbers); settle(writer)) {
-    await parts.pause();
+  for (
+    completePendingWrites(writer);
+    moves.step(versions.index.entries, numbers);
+    completePendingWrites(writer)
+  ) {
+    await deps.pause();
   }
-  parts.retire(replaced);
+  deps.retire(replaced);
   return output.bytesWritten;
 }
 
-/** Writes the state of a snapshot to another folder. Returns the files. */
+/** Writes the records that a read snapshot sees to another directory, and returns the files. */
 export async function copySnapshot(
-  parts: SnapshotParts,
+  deps: SnapshotFileDeps,
   dir: string,
   snapshot: IndexSnapshot,
   sequence: number,
 ): Promise<readonly SnapshotFile[]> {
-  const { options, fileSizeBytes, nextId } = parts;
+  const { options, fileSizeBytes, nextId } = deps;
   const output = new SnapshotWriter({ options, dir, sequence, fileSizeBytes, nextId });
   try {
-    await copyRecords(parts, output, snapshot, () => {}, undefined, undefined);
+    await copyRecords(deps, output, snapshot, () => {}, undefined, undefined);
     return output.files;
   } catch (cause) {
     output.discard();
@@ -108,23 +123,23 @@ export async function copySnapshot(
 
 /** Step 2. `isReplaced` is indexed by the number of a file; undefined selects all files. */
 async function copyRecords(
-  parts: SnapshotParts,
+  deps: SnapshotFileDeps,
   output: SnapshotWriter,
   snapshot: IndexSnapshot | undefined,
   beforeStep: () => void,
   isReplaced: Uint8Array | undefined,
   moves: MoveList | undefined,
 ): Promise<void> {
-  const { versions, readValue } = parts;
+  const { versions, readValue } = deps;
   const { entries } = versions.index;
   beforeStep();
-  let looked = 0;
+  let examined = 0;
   for (const id of entries.ids()) {
-    if (++looked >= STEP_ENTRIES || output.isFull) {
-      looked = 0;
+    if (++examined >= STEP_ENTRIES || output.isFull) {
+      examined = 0;
       await output.step();
-      await parts.pause();
-      parts.assertOpen();
+      await deps.pause();
+      deps.assertOpen();
       beforeStep();
     }
     versions.read(id, snapshot);
@@ -137,16 +152,16 @@ async function copyRecords(
 }
 
 /** Completes pending writes, so that none can be undone (I1). */
-function settle(writer: LogWriter): void {
+function completePendingWrites(writer: LogWriter): void {
   try {
     writer.writeAll();
   } catch {
-    // The error was reported to the caller of the write.
+    // The error has already been reported to the caller of the write.
   }
 }
 
 const BUFFER_BYTES = 128 * 1024;
-/** The approximate size of a step: some tenths of a millisecond if all of it is read. */
+/** The approximate bytes per step; reading them from files takes a few tenths of a millisecond. */
 const STEP_BYTES = 32 * 1024;
 /** Written bytes are synced in intervals of this size, so that the last sync is short. */
 const SYNC_BYTES = 8 * 1024 * 1024;
@@ -154,7 +169,7 @@ const SYNC_BYTES = 8 * 1024 * 1024;
 interface SnapshotWriterOptions {
   readonly options: EngineOptions;
   readonly dir: string;
-  /** The sequence of every record: that of the last write before the snapshot. */
+  /** The sequence number for every record: that of the last write before the snapshot. */
   readonly sequence: number;
   /** A new file is started when one has reached this size. */
   readonly fileSizeBytes: number;
@@ -162,8 +177,9 @@ interface SnapshotWriterOptions {
   readonly nextId: () => number;
 }
 
-// Writes snapshot files: live records in the format of the log, in files with names of their own.
-// It works in steps, with other work in between, and starts a new file when one is full.
+// Writes snapshot files, which hold live records in the log format but have their own file
+// extension. It works in steps so that other work can run in between, and starts a new file when
+// the current file is full.
 
 class SnapshotWriter {
   readonly #options: SnapshotWriterOptions;
@@ -171,7 +187,7 @@ class SnapshotWriter {
   readonly files: SnapshotFile[] = [];
   #file: File | undefined;
   #id = 0;
-  #buffer = newRecordBuffer(BUFFER_BYTES);
+  #buffer = createRecordBuffer(BUFFER_BYTES);
   #used = 0;
   /** The offset in the file of the first byte of the buffer. */
   #offset = 0;
@@ -188,7 +204,7 @@ class SnapshotWriter {
     return this.files.length;
   }
 
-  /** Whether the buffer has enough for a write. */
+  /** Whether the buffer holds enough data for one step. */
   get isFull(): boolean {
     return this.#used >= STEP_BYTES;
   }
@@ -199,7 +215,7 @@ class SnapshotWriter {
     const needed = recordBytes(entries.keyLength(id), value.length);
     if (this.#used + needed > this.#buffer.bytes.length) {
       this.#write();
-      if (needed > this.#buffer.bytes.length) this.#buffer = newRecordBuffer(needed);
+      if (needed > this.#buffer.bytes.length) this.#buffer = createRecordBuffer(needed);
     }
     const offset = this.#offset + this.#used;
     const { sequence } = this.#options;
@@ -210,7 +226,7 @@ class SnapshotWriter {
     return offset;
   }
 
-  /** Writes the buffer, and lets other work run after larger amounts. */
+  /** Writes the buffer, then finishes or syncs the file if enough bytes have been written. */
   async step(): Promise<void> {
     this.#write();
     if (this.#offset >= this.#options.fileSizeBytes) await this.#endFile();
@@ -220,7 +236,7 @@ class SnapshotWriter {
     }
   }
 
-  /** Syncs all files, but not their folder. */
+  /** Syncs all files, but not their directory. */
   async finish(): Promise<void> {
     this.#write();
     await this.#endFile();
@@ -230,7 +246,7 @@ class SnapshotWriter {
   discard(): void {
     const { fileSystem } = this.#options.options;
     const names = this.files.map((file) => file.name);
-    if (this.#file !== undefined) names.push(snapshotName(this.#id));
+    if (this.#file !== undefined) names.push(formatSnapshotName(this.#id));
     this.#file?.closeSync();
     this.#file = undefined;
     for (const name of names) {
@@ -242,7 +258,7 @@ class SnapshotWriter {
     const { options, dir, nextId } = this.#options;
     this.#id = nextId();
     this.#offset = LOG_HEADER_BYTES;
-    const filePath = path.join(dir, snapshotName(this.#id));
+    const filePath = path.join(dir, formatSnapshotName(this.#id));
     return createLogFile(options.fileSystem, filePath, this.#id, "sync");
   }
 
@@ -271,26 +287,26 @@ class SnapshotWriter {
     file.closeSync();
     this.#file = undefined;
     this.#unsynced = 0;
-    this.files.push({ id: this.#id, name: snapshotName(this.#id), sizeBytes: this.#offset });
+    this.files.push({ id: this.#id, name: formatSnapshotName(this.#id), sizeBytes: this.#offset });
   }
 }
 
 /**
- * A move has 4 words: the id, the numbers of the old file and, in the upper half, of the new one,
- * and the old and new position.
+ * A move takes four 32-bit words: the entry id; the old file number (low half) and the index of the
+ * new file (high half); the old position; and the new position.
  */
 const MOVE_WORDS = 4;
 const BLOCK_MOVES = 8192;
 
-// The previous and new positions of copied records, for updating the index once the snapshot file
-// is listed. It is stored in blocks, so that growing copies nothing.
+// The old and new positions of copied records, used to update the index once the snapshot files are
+// in the manifest. The list is stored in blocks, so that it can grow without copying.
 
 class MoveList {
   readonly #blocks: Uint32Array[] = [];
   #last = BLOCK_MOVES;
   #done = 0;
 
-  add(id: number, number: number, unit: number, fileIndex: number, newUnit: number): void {
+  add(id: number, number: number, position: number, fileIndex: number, newPosition: number): void {
     if (this.#last === BLOCK_MOVES) {
       this.#blocks.push(new Uint32Array(MOVE_WORDS * BLOCK_MOVES));
       this.#last = 0;
@@ -299,14 +315,14 @@ class MoveList {
     const at = this.#last++ * MOVE_WORDS;
     block[at] = id;
     block[at + 1] = number | (fileIndex << 16);
-    block[at + 2] = unit;
-    block[at + 3] = newUnit;
+    block[at + 2] = position;
+    block[at + 3] = newPosition;
   }
 
   /**
-   * Updates the index entries of some thousand keys by compare-and-swap: a key that was written or
-   * deleted meanwhile keeps its newer entry. `numbers` are those of the new files. False when all
-   * are done.
+   * Updates the index entries of one block of moves by compare-and-swap: a key that was written or
+   * deleted in the meantime keeps its newer entry. `numbers` holds the file numbers of the new
+   * files. Returns false when no moves remain.
    */
   step(entries: EntryArena, numbers: readonly number[]): boolean {
     const block = this.#blocks[this.#done];

@@ -1,8 +1,12 @@
-// Reads the values of all keys, the hot ones from memory and the others from files.
+// Reads the value of any key: hot values from memory, and cold values from files.
+//
+// The parameters `a`, `b` and `c` are the three words of an index entry: the file number, the
+// position of the record, and the value length (I1 in memory.ts).
 //
 // Invariants:
-//  I1. A value in memory is the newest of its key. The exception is the key `#superseded`, whose
-//      value is dropped before the next access to memory. Until then other threads do not see it.
+//  I1. A value in memory is the newest value of its key. The exception is the key `#superseded`,
+//      whose value is dropped before the next access to memory, and hidden from other threads until
+//      then.
 //  I2. Only gets count as uses and bring values into memory; scans and snapshots do not.
 
 import type { EngineStats, ScanChunk } from "../engine.ts";
@@ -24,9 +28,9 @@ import {
 } from "../storage/record.ts";
 import type { VersionedIndex } from "../storage/versioned-index.ts";
 import { type FileTable, OFFSET_UNIT_BYTES, type StoreFile } from "./files.ts";
-import { type HotNews, HotValues } from "./hot-values.ts";
+import { type HotUpdate, HotValues } from "./hot-values.ts";
 
-/** One in so many gets is timed; a power of two. */
+/** One in this many gets is timed. Must be a power of two. */
 const SAMPLE_EVERY = 64;
 const NO_BYTES = new Uint8Array(0);
 
@@ -38,12 +42,13 @@ export class TieredValues {
   /** The id of a key whose value in memory is outdated, or 0. */
   #superseded = 0;
   #isShared = false;
-  /** Lets other threads see the value of the key that was superseded. */
+  /** Releases the write lock that hides the superseded value from other threads. */
   #release: (() => void) | undefined;
   readonly #bytesRead = { get: 0, scan: 0, snapshot: 0 };
   #gets = 0;
   #hits = 0;
   #misses = 0;
+  /** The value of `#misses` when the current sampled get began. */
   #missesBefore = 0;
   readonly #hitTimes = new LatencySample();
   readonly #missTimes = new LatencySample();
@@ -55,40 +60,40 @@ export class TieredValues {
     this.#hot = new HotValues(memoryBytes);
   }
 
-  /** Moves the values in memory to where other threads read them too (hot-reader.ts). */
-  share(tell: (news: HotNews) => void): void {
-    this.hot().share(tell);
+  /** Moves the hot values to shared memory that other threads can read (hot-reader.ts). */
+  share(sendUpdate: (update: HotUpdate) => void): void {
+    this.getHotValues().share(sendUpdate);
     this.#isShared = true;
   }
 
-  /** The values in memory, all of which are the newest (I1). */
-  hot(): HotValues {
+  /** Returns the cache of hot values, after dropping any superseded value (I1). */
+  getHotValues(): HotValues {
     if (this.#superseded !== 0) {
       const id = this.#superseded;
       this.#superseded = 0;
       const { entries } = this.#versions.index;
       this.#hot.remove(entries.keyPage(id), entries.keyStart(id), entries.keyLength(id));
-      this.#letSee();
+      this.#unlockSuperseded();
     }
     return this.#hot;
   }
 
-  /** The value of the key if it is in memory. */
+  /** Returns the value of the key if it is in memory. */
   getHot(key: Uint8Array): Uint8Array | undefined {
-    const hot = this.hot();
-    const place = hot.find(key, 0, key.length);
-    if (place === 0) return undefined;
+    const hot = this.getHotValues();
+    const address = hot.find(key, 0, key.length);
+    if (address === 0) return undefined;
     this.#hits++;
-    return hot.read(place);
+    return hot.read(address);
   }
 
-  /** The value for an index entry, current or from a snapshot, for a get. */
+  /** Returns the value of an index entry for a get. The entry may be current or from a snapshot. */
   get(id: number, a: number, b: number, c: number): Uint8Array {
     const { entries } = this.#versions.index;
-    const place = this.#placeOf(id, a, b);
-    if (place !== 0) {
+    const address = this.#findAddress(id, a, b);
+    if (address !== 0) {
       this.#hits++;
-      return this.#hot.read(place);
+      return this.#hot.read(address);
     }
     this.#misses++;
     const value = this.#readCold(id, a, b, c, "get");
@@ -104,11 +109,16 @@ export class TieredValues {
     // The outdated value is overwritten by this one.
     if (this.#superseded === id) this.#superseded = 0;
     const { entries } = this.#versions.index;
-    this.hot().put(entries.keyPage(id), entries.keyStart(id), entries.keyLength(id), value);
-    this.#letSee();
+    this.getHotValues().put(
+      entries.keyPage(id),
+      entries.keyStart(id),
+      entries.keyLength(id),
+      value,
+    );
+    this.#unlockSuperseded();
   }
 
-  #letSee(): void {
+  #unlockSuperseded(): void {
     if (this.#release === undefined) return;
     this.#release();
     this.#release = undefined;
@@ -116,15 +126,15 @@ export class TieredValues {
 
   /** Marks the value in memory, if any, as outdated. */
   supersede(id: number): void {
-    this.hot();
+    this.getHotValues();
     this.#superseded = id;
     if (!this.#isShared) return;
     const { entries } = this.#versions.index;
     const keyLength = entries.keyLength(id);
-    this.#release = this.#hot.hold(entries.keyPage(id), entries.keyStart(id), keyLength);
+    this.#release = this.#hot.lockForWrite(entries.keyPage(id), entries.keyStart(id), keyLength);
   }
 
-  /** Adds a record to a scan's chunk: the key, and unless `keysOnly` `c` bytes of value. */
+  /** Adds a record to a scan's chunk: the key and, unless `keysOnly` is set, the value. */
   push(chunk: FlatChunk, id: number, a: number, b: number, c: number, keysOnly: boolean): void {
     const { entries } = this.#versions.index;
     if (!keysOnly) this.pushFrom(chunk, 0, id, a, b, c);
@@ -139,8 +149,8 @@ export class TieredValues {
       );
   }
 
-  /** Adds a record with its value; `place` is a guess of its place in memory, or 0. */
-  pushFrom(chunk: FlatChunk, place: number, id: number, a: number, b: number, c: number): void {
+  /** Adds a record with its value. `address` is the record's probable address in memory, or 0. */
+  pushFrom(chunk: FlatChunk, address: number, id: number, a: number, b: number, c: number): void {
     const { entries } = this.#versions.index;
     const { records } = this.#hot;
     const keyLength = entries.keyLength(id);
@@ -149,8 +159,8 @@ export class TieredValues {
     const isNewest = entries.a(id) === a && entries.b(id) === b;
     let found = 0;
     if (isNewest) {
-      const isGuessed = place !== 0 && records.keyEquals(place, keyPage, keyStart, keyLength);
-      found = isGuessed ? place : this.hot().find(keyPage, keyStart, keyLength);
+      const isGuessed = address !== 0 && records.keyEquals(address, keyPage, keyStart, keyLength);
+      found = isGuessed ? address : this.getHotValues().find(keyPage, keyStart, keyLength);
     }
     if (found === 0) {
       const value = this.#readCold(id, a, b, c, "scan");
@@ -161,13 +171,13 @@ export class TieredValues {
     }
   }
 
-  /** A view of the value for a snapshot file, valid until the next call. */
+  /** Returns a view of the value for writing a snapshot file, valid until the next call. */
   readonly view = (id: number, a: number, b: number, c: number): Uint8Array => {
-    const place = this.#placeOf(id, a, b);
-    if (place === 0) return this.#readCold(id, a, b, c, "snapshot");
+    const address = this.#findAddress(id, a, b);
+    if (address === 0) return this.#readCold(id, a, b, c, "snapshot");
     const { records } = this.#hot;
-    const start = records.valueStart(place);
-    return records.pageBytes(place).subarray(start, start + c);
+    const start = records.valueStart(address);
+    return records.pageBytes(address).subarray(start, start + c);
   };
 
   /** Counts a get. Returns its start time if it is sampled, else -1. */
@@ -204,11 +214,15 @@ export class TieredValues {
     };
   }
 
-  /** The place in memory of the value for an index entry, or 0. */
-  #placeOf(id: number, a: number, b: number): number {
+  /** Returns the memory address of an index entry's value, or 0 if it is not in memory. */
+  #findAddress(id: number, a: number, b: number): number {
     const { entries } = this.#versions.index;
     if (entries.a(id) !== a || entries.b(id) !== b) return 0;
-    return this.hot().find(entries.keyPage(id), entries.keyStart(id), entries.keyLength(id));
+    return this.getHotValues().find(
+      entries.keyPage(id),
+      entries.keyStart(id),
+      entries.keyLength(id),
+    );
   }
 
   #readCold(
@@ -216,11 +230,11 @@ export class TieredValues {
     a: number,
     b: number,
     c: number,
-    by: "get" | "scan" | "snapshot",
+    purpose: "get" | "scan" | "snapshot",
   ): Uint8Array {
     const before = this.#cold.bytesRead;
     const value = this.#cold.read(this.#versions.index.entries, id, a, b, c);
-    this.#bytesRead[by] += this.#cold.bytesRead - before;
+    this.#bytesRead[purpose] += this.#cold.bytesRead - before;
     return value;
   }
 }
@@ -240,8 +254,9 @@ export class ColdReader {
   }
 
   /**
-   * The value, with `length` bytes, of the entry's key, whose record begins at `unit` of the file.
-   * The caller owns it. Throws ENGINE_CORRUPTION with file and offset, or ENGINE_IO.
+   * Reads the `length`-byte value of entry `id` from the record at `unit` (in units of
+   * `OFFSET_UNIT_BYTES`) of file `number`. The caller owns the result. Throws ENGINE_CORRUPTION,
+   * with file and offset, or ENGINE_IO.
    */
   read(entries: EntryArena, id: number, number: number, unit: number, length: number): Uint8Array {
     const stored = this.#files.get(number);
@@ -257,7 +272,11 @@ export class ColdReader {
     const { buffer } = this.#pool;
     this.#fill(buffer, at, bytes, stored, offset);
     if (!hasKey(buffer, at, entries, id) || valueLengthAt(buffer, at) !== length) {
-      throw corruption(stored.file.path, offset, "the record is of another key");
+      throw corruption(
+        stored.file.path,
+        offset,
+        "the record does not match the expected key and value length",
+      );
     }
     return buffer.bytes.subarray(at + valueAt, at + valueAt + length);
   }
@@ -276,9 +295,9 @@ export class ColdReader {
       throw ioError(cause, `cannot read ${file.path}`, file.path);
     }
     this.bytesRead += count;
-    if (count < length) throw corruption(file.path, offset, "the record is cut short");
+    if (count < length) throw corruption(file.path, offset, "truncated record");
     if (!verifyRecord(buffer, at, length, id, offset)) {
-      throw corruption(file.path, offset, "the record does not verify");
+      throw corruption(file.path, offset, "record checksum mismatch");
     }
   }
 }
@@ -295,50 +314,50 @@ function hasKey(buffer: RecordBuffer, at: number, entries: EntryArena, id: numbe
   return true;
 }
 
-/** A pick consists of the id and the words a, b, c of its index entry. */
-const PICK_WORDS = 4;
+/** Each entry selected by a scan takes four 32-bit words: its id, and its `a`, `b` and `c`. */
+const WORDS_PER_SELECTED_ENTRY = 4;
 
 // Reads a chunk of a scan from memory and files.
 //
-// Consecutive keys have their values anywhere in memory. Read one by one, each would wait for two
-// cache misses: the slot in the table, and the value. Therefore the chunk is processed in passes,
-// each with one access per record, so that the cache misses of a pass overlap.
+// The values of consecutive keys are scattered across memory. Read one by one, each would stall on
+// two cache misses: the slot in the hash table, and the value. The chunk is therefore processed in
+// passes, each with one memory access per record, so that the cache misses within a pass overlap.
 //
 // Steps:
 //  1. Compute the hash of each key.
-//  2. Read the slot of each hash, which very likely has the place of the value.
-//  3. Read the first word at each place.
+//  2. Read the slot of each hash, which very likely holds the address of the value.
+//  3. Read the first word at each address, to prefetch the record.
 //  4. Compare the keys and copy the values; values that are not in memory are read from files.
 
-export class TierReader implements BatchReader {
+export class TieredBatchReader implements BatchReader {
   readonly #versions: VersionedIndex;
   readonly #values: TieredValues;
   readonly #count: (bytes: number) => void;
   readonly #chunk = new FlatChunk();
-  #places = new Uint32Array(64);
+  #addresses = new Uint32Array(64);
   /** Stores the result of step 3, so that its reads are not optimized away. */
   touched = 0;
 
-  /** `count` gets the size of the keys and values of each chunk. */
+  /** `count` is called with the total key and value bytes of each chunk. */
   constructor(versions: VersionedIndex, values: TieredValues, count: (bytes: number) => void) {
     this.#versions = versions;
     this.#values = values;
     this.#count = count;
   }
 
-  read(picks: Uint32Array, count: number): ScanChunk {
-    this.#prepare(picks, count);
+  read(selected: Uint32Array, count: number): ScanChunk {
+    this.#prepare(selected, count);
     const chunk = this.#chunk;
     chunk.clear();
     for (let i = 0; i < count; i++) {
-      const at = i * PICK_WORDS;
+      const at = i * WORDS_PER_SELECTED_ENTRY;
       this.#values.pushFrom(
         chunk,
-        this.#places[i]!,
-        picks[at]!,
-        picks[at + 1]!,
-        picks[at + 2]!,
-        picks[at + 3]!,
+        this.#addresses[i]!,
+        selected[at]!,
+        selected[at + 1]!,
+        selected[at + 2]!,
+        selected[at + 3]!,
       );
     }
     this.#count(chunk.byteLength);
@@ -346,23 +365,23 @@ export class TierReader implements BatchReader {
   }
 
   /** Steps 1 to 3. */
-  #prepare(picks: Uint32Array, count: number): void {
-    if (count > this.#places.length) this.#places = new Uint32Array(count);
-    const places = this.#places;
+  #prepare(selected: Uint32Array, count: number): void {
+    if (count > this.#addresses.length) this.#addresses = new Uint32Array(count);
+    const addresses = this.#addresses;
     const { entries } = this.#versions.index;
-    const hot = this.#values.hot();
+    const hot = this.#values.getHotValues();
     for (let i = 0; i < count; i++) {
-      const id = picks[i * PICK_WORDS]!;
-      places[i] = hashKey(entries.keyPage(id), entries.keyStart(id), entries.keyLength(id));
+      const id = selected[i * WORDS_PER_SELECTED_ENTRY]!;
+      addresses[i] = hashKey(entries.keyPage(id), entries.keyStart(id), entries.keyLength(id));
     }
-    for (let i = 0; i < count; i++) places[i] = hot.candidate(places[i]!);
+    for (let i = 0; i < count; i++) addresses[i] = hot.findCandidate(addresses[i]!);
     let sum = 0;
-    for (let i = 0; i < count; i++) if (places[i] !== 0) sum += hot.records.hash(places[i]!);
+    for (let i = 0; i < count; i++) if (addresses[i] !== 0) sum += hot.records.hash(addresses[i]!);
     this.touched = sum;
   }
 }
 
-// The mean latency of sampled gets. Other gets need not read the clock.
+// The mean latency of sampled gets. Sampling spares all other gets from reading the clock.
 
 class LatencySample {
   #count = 0;

@@ -1,21 +1,25 @@
-// The write path of stores that commit transactions synchronously: one transaction per write, or
-// one for all writes of a turn.
+// The write path for stores that commit transactions synchronously: either one transaction per
+// write, or one transaction for all writes of an event-loop tick.
 
 import { WriteBatch } from "../batch.ts";
 import type { Batch, EngineModule, EngineOptions, MaybePromise, Snapshot } from "../engine.ts";
 import {
-  guardsFromStart,
+  MicrotaskGroupCommit,
+  mustGuardFromStart,
   NativeEngine,
   type NativeFolder,
   sharesCommits,
-  Turn,
 } from "./native-engine.ts";
 
 export abstract class GatheringEngine extends NativeEngine {
-  readonly #turn: Turn | undefined;
+  readonly #groupCommit: MicrotaskGroupCommit | undefined;
   readonly #gathered = new WriteBatch();
   readonly #isScratch: boolean;
-  /** Whether commits at `os` preserve flushed data across a loss of power. */
+  /**
+   * Whether commits at `os` durability must sync enough that a power loss cannot destroy data that
+   * was already flushed. True after the first flush and in an existing store, except in a scratch
+   * (disposable) store.
+   */
   protected isGuarded: boolean;
 
   constructor(
@@ -24,14 +28,16 @@ export abstract class GatheringEngine extends NativeEngine {
     folder: NativeFolder,
   ) {
     super(module, options, folder);
-    this.#turn = sharesCommits(options) ? new Turn(() => this.#commitTurn()) : undefined;
+    this.#groupCommit = sharesCommits(options)
+      ? new MicrotaskGroupCommit(() => this.#commitGathered())
+      : undefined;
     this.#isScratch = options.scratch === true;
-    this.isGuarded = guardsFromStart(options, folder);
-    // These stores sync their files, but not the folder.
+    this.isGuarded = mustGuardFromStart(options, folder);
+    // These stores sync their files, but not the directory.
     this.fileSystem.syncDirSync(this.dataDir);
   }
 
-  /** Protects flushed data from later writes. `syncStore` calls it at `os`, before it syncs. */
+  /** Protects flushed data from later writes. At `os` durability, `syncStore` calls this first. */
   protected guardFlushed(): void {
     if (this.isGuarded || this.#isScratch) return;
     this.onGuarded();
@@ -41,85 +47,85 @@ export abstract class GatheringEngine extends NativeEngine {
   /** Called when `isGuarded` becomes true. */
   protected onGuarded(): void {}
 
-  /** Commits one put at the engine's level, before it returns. */
+  /** Commits one put synchronously, at the engine's durability level. */
   protected abstract commitPut(key: Uint8Array, value: Uint8Array): void;
   protected abstract commitDelete(key: Uint8Array): void;
   /** Commits a non-empty batch in one transaction, which is rolled back if it throws. */
   protected abstract commitBatch(batch: Batch): void;
-  /** A copy of the value, or undefined. */
+  /** Returns a copy of the value, or undefined. */
   protected abstract read(key: Uint8Array, snapshot?: Snapshot): Uint8Array | undefined;
 
   get(key: Uint8Array, snapshot?: Snapshot): Uint8Array | undefined {
-    this.admitKey(key);
+    this.checkKey(key);
     let value: Uint8Array | undefined;
     try {
       value = this.read(key, snapshot);
     } catch (error) {
-      throw this.failure(error, "get");
+      throw this.toEngineError(error, "get");
     }
     if (value !== undefined) this.userBytesRead += key.length + value.length;
     return value;
   }
 
   getMany(keys: readonly Uint8Array[], snapshot?: Snapshot): (Uint8Array | undefined)[] {
-    this.admitOpen();
+    this.assertOpen();
     return keys.map((key) => this.get(key, snapshot));
   }
 
   put(key: Uint8Array, value: Uint8Array): MaybePromise<void> {
-    this.admitWrite(key, value);
-    if (this.#turn !== undefined) {
+    this.checkAndCountWrite(key, value);
+    if (this.#groupCommit !== undefined) {
       this.#gathered.put(key, value);
-      return this.#turn.join();
+      return this.#groupCommit.join();
     }
     try {
       this.commitPut(key, value);
     } catch (error) {
-      throw this.failure(error, "put");
+      throw this.toEngineError(error, "put");
     }
     return undefined;
   }
 
   delete(key: Uint8Array): MaybePromise<void> {
-    this.admitKey(key);
+    this.checkKey(key);
     this.userBytesWritten += key.length;
-    if (this.#turn !== undefined) {
+    if (this.#groupCommit !== undefined) {
       this.#gathered.delete(key);
-      return this.#turn.join();
+      return this.#groupCommit.join();
     }
     try {
       this.commitDelete(key);
     } catch (error) {
-      throw this.failure(error, "delete");
+      throw this.toEngineError(error, "delete");
     }
     return undefined;
   }
 
   batch(batch: Batch): MaybePromise<void> {
-    this.admitBatch(batch);
+    this.checkAndCountBatch(batch);
     if (batch.count === 0) return undefined;
-    if (this.#turn !== undefined) {
+    if (this.#groupCommit !== undefined) {
       batch.forEach(this.#gather);
-      return this.#turn.join();
+      return this.#groupCommit.join();
     }
     this.#commit(batch);
     return undefined;
   }
 
-  /** Commits the pending writes of this turn, so that a scan or a snapshot sees them. */
-  protected settleTurn(): void {
-    this.#turn?.settle();
+  /** Commits the pending writes of this tick, so that a scan or a snapshot sees them. */
+  protected commitPending(): void {
+    this.#groupCommit?.settle();
   }
 
   #commit(batch: Batch): void {
     try {
       this.commitBatch(batch);
     } catch (error) {
-      throw this.failure(error, "batch");
+      throw this.toEngineError(error, "batch");
     }
   }
 
-  #commitTurn(): void {
+  #commitGathered(): void {
     try {
       this.#commit(this.#gathered);
     } finally {

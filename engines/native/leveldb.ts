@@ -1,31 +1,33 @@
 // Engine `leveldb`: LevelDB 1.20 through classic-level 3.
 //
-// The fastest methods of the package are used:
-//  - get: `getSync`, in this thread. A get with a promise takes four times as long.
-//  - put, delete: the package has no synchronous write, so each one goes to a worker thread
-//    (`put`). With writers grouped by tick, or at `group`, all writes of a turn form one chained
-//    batch. At most one commit runs at a time, so that the log has the order of the calls; further
-//    writes wait for the next commit.
+// The adapter uses the package's fastest methods:
+//  - get: `getSync`, on the calling thread. The promise-based get takes four times as long.
+//  - put, delete: the package has no synchronous write, so each write goes to a worker thread
+//    (`put`). With writers grouped by tick, or at `group` durability, all writes of an event-loop
+//    tick form one chained batch. At most one commit runs at a time, so that the log is in call
+//    order; further writes wait for the next commit.
 //  - scan: `nextv`, 1000 records at a time.
 //
 // Durability:
-//  - `os`: `sync: false`. LevelDB passes each record, a whole batch, to write(2) before the write
-//    returns, so it survives kill -9. `flush` syncs each log through a descriptor of our own: a
-//    synced write would only sync the newest log, but the memtable of an older one may not be a
-//    table yet. Logs and tables are never overwritten, so flushed data stays durable.
-//  - `group`: one batch for all waiting writers with `sync: true`, which calls fdatasync for the
+//  - `os`: `sync: false`. LevelDB passes each log record (an entire batch) to write(2) before the
+//    write returns, so it survives kill -9. `flush` syncs every log through a separate descriptor:
+//    a synced write would sync only the newest log, but the memtable of an older log may not have
+//    been written to a table yet. Logs and tables are never overwritten, so flushed data stays
+//    durable.
+//  - `group`: one batch for all waiting writers with `sync: true`, which calls fdatasync on the
 //    log.
-//  - `sync`: one batch per write with `sync: true`, one after the other, since LevelDB would merge
-//    concurrent ones into one fdatasync.
-//  - `memory`: not supported, as there is always a write(2).
-// On macOS LevelDB uses fsync(2), which leaves the data in the cache of the drive.
+//  - `sync`: one batch per write with `sync: true`, issued sequentially, because LevelDB would
+//    merge concurrent writes into one fdatasync.
+//  - `memory`: not supported, because LevelDB always calls write(2).
+// On macOS LevelDB uses fsync(2), which leaves the data in the drive's cache.
 //
-// Arguments (R2): the binding copies keys and values before its calls return. Reads: LevelDB does
-// not verify the checksums of table blocks by default, and the binding has no option for it, so
-// `verifiesReads` is false. A damaged log is silently truncated at the damage.
+// The binding copies keys and values before its calls return, as rule R2 in engines/engine.ts
+// requires. By default LevelDB does not verify the checksums of table blocks, and the binding has
+// no option to enable that, so `verifiesReads` is false. A corrupt log is silently truncated at the
+// corruption.
 //
-// `cacheBytes`: half for the block cache, half for the two memtables (`writeBufferBytes`, 1/4 of
-// it each). `compression` (default true, as the package has it): snappy for table blocks.
+// `cacheBytes` is split evenly between the block cache and the two memtables (`writeBufferBytes`, a
+// quarter each). `compression` (default true, as in the package) enables Snappy for table blocks.
 
 import {
   type Batch,
@@ -40,24 +42,24 @@ import {
   type ScanOptions,
   type Snapshot,
 } from "../engine.ts";
-import { memtableProfiles } from "../memtable-profiles.ts";
+import { createMemtableProfiles } from "../memtable-profiles.ts";
 import { completeOptions, readSettings } from "../options.ts";
-import { type ScanBounds, scanBounds } from "../scan.ts";
+import { type ScanBounds, toScanBounds } from "../scan.ts";
 import { attachTo } from "../threads/attached-engine.ts";
 import {
-  attachedFolder,
   CHUNK_BYTES,
   CHUNK_RECORDS,
   claimNativeFolder,
-  levelBounds,
+  getAttachedFolder,
+  handleOpenFailure,
   NATIVE_VALUE_BYTES_MAX,
   NativeEngine,
   type NativeFolder,
-  openFailure,
   PairsChunk,
   sharesCommits,
+  toAbstractLevelBounds,
 } from "./native-engine.ts";
-import { installedVersion, loadPackage } from "./package.ts";
+import { loadPackage, readInstalledVersion } from "./package.ts";
 
 const PACKAGE = "classic-level";
 const MIB = 1024 * 1024;
@@ -70,7 +72,7 @@ export interface ClassicLevelSnapshot {
 }
 
 export interface ClassicLevelIterator {
-  /** Reads up to `count` records; none at the end. */
+  /** Reads up to `count` records; returns an empty array at the end. */
   nextv(count: number): Promise<[Uint8Array, Uint8Array | undefined][]>;
   close(): Promise<void>;
 }
@@ -102,7 +104,7 @@ type ClassicLevelConstructor = new (location: string, options: object) => Classi
 export const leveldbModule: EngineModule = {
   name: "leveldb",
   description: "LevelDB 1.20 through the package classic-level",
-  version: () => `${PACKAGE} ${installedVersion(PACKAGE)}`,
+  version: () => `${PACKAGE} ${readInstalledVersion(PACKAGE)}`,
   supports: {
     durability: ["os", "group", "sync"],
     weakSyncOn: ["darwin"],
@@ -121,8 +123,8 @@ export const leveldbModule: EngineModule = {
     maxKeyBytes: KEY_BYTES_MAX,
     maxValueBytes: NATIVE_VALUE_BYTES_MAX,
   },
-  settings: settingSpecs,
-  profiles,
+  settings: createSettingSpecs,
+  profiles: listProfiles,
   defaults: (cacheBytes) => readLeveldbSettings({ cacheBytes, settings: {} }),
   async open(options) {
     readLeveldbSettings(options);
@@ -133,7 +135,8 @@ export const leveldbModule: EngineModule = {
     const { ClassicLevel } = await loadClassicLevel();
     return attachTo(handle, async () => {
       const options = completeOptions(handle.options);
-      const local = await openLeveldb(ClassicLevel, options, attachedFolder(handle));
+      const local = await openLeveldb(ClassicLevel, options, getAttachedFolder(handle));
+      // `getMany` reads from a snapshot, so that it never sees part of another thread's batch.
       return { local, writer: local, readsManyBySnapshot: true };
     });
   },
@@ -144,32 +147,32 @@ async function loadClassicLevel(): Promise<{ readonly ClassicLevel: ClassicLevel
   return (await loadPackage("leveldb", PACKAGE, load)) as { ClassicLevel: ClassicLevelConstructor };
 }
 
-function settingSpecs(cacheBytes: number) {
+function createSettingSpecs(cacheBytes: number) {
   const quarterBytes = Math.max(64 * 1024, Math.floor(cacheBytes / 4));
   return {
-    compression: { kind: "boolean", default: true, meaning: "Snappy for blocks" },
+    compression: { kind: "boolean", default: true, meaning: "compress blocks with Snappy" },
     writeBufferBytes: {
       kind: "integer",
       default: quarterBytes,
       min: 64 * 1024,
       max: Math.max(1024 * MIB, quarterBytes),
       defaultText: "a quarter of `cacheBytes`, at least 64 KiB",
-      rangeNote: "of a larger default LevelDB uses 1 GiB",
+      rangeNote: "LevelDB uses at most 1 GiB, even if the default is larger",
       meaning: "size of each of the two memtables",
     },
   } as const;
 }
 
-function profiles(cacheBytes: number): EngineProfile[] {
+function listProfiles(cacheBytes: number): EngineProfile[] {
   return [
     {
       name: "no-compression",
-      why: "reads and merges need less processor time, but data that compress take more disk",
+      why: "reads and merges use less CPU time, but compressible data takes more disk space",
       settings: { compression: false },
     },
-    ...memtableProfiles({
+    ...createMemtableProfiles({
       setting: "writeBufferBytes",
-      range: settingSpecs(cacheBytes).writeBufferBytes,
+      range: createSettingSpecs(cacheBytes).writeBufferBytes,
       largeBytes: (cacheBytes * 3) / 8,
       smallBytes: cacheBytes / 16,
     }),
@@ -177,7 +180,7 @@ function profiles(cacheBytes: number): EngineProfile[] {
 }
 
 function readLeveldbSettings(options: Pick<EngineOptions, "cacheBytes" | "settings">) {
-  return readSettings("leveldb", options.settings, settingSpecs(options.cacheBytes));
+  return readSettings("leveldb", options.settings, createSettingSpecs(options.cacheBytes));
 }
 
 async function openLeveldb(
@@ -188,19 +191,22 @@ async function openLeveldb(
   const { compression, writeBufferBytes } = readLeveldbSettings(options);
   try {
     const store = new ClassicLevel(folder.dataDir, {
-      ...{ keyEncoding: "view", valueEncoding: "view", compression },
+      keyEncoding: "view",
+      valueEncoding: "view",
+      compression,
       cacheSize: Math.max(0, options.cacheBytes - 2 * writeBufferBytes),
       writeBufferSize: writeBufferBytes,
-      // Lets other threads open the same store, which then share it with its caches.
+      // Lets other threads open the same store and share it, including its caches.
       multithreading: true,
     });
     const engine = new LeveldbEngine(options, folder, store);
     await store.open();
-    // A new store names its first manifest, which it has not synced, until this rename is durable.
+    // Until LevelDB's rename of CURRENT is durable, a new store points to its first manifest, which
+    // was never synced.
     if (folder.isNew) options.fileSystem.syncDirSync(folder.dataDir);
     return engine;
   } catch (error) {
-    throw openFailure(error, options, folder);
+    throw handleOpenFailure(error, options, folder);
   }
 }
 
@@ -214,14 +220,14 @@ class LeveldbEngine extends NativeEngine implements Engine {
     super(leveldbModule, options, folder);
     this.#store = store;
     const sync = options.durability !== "os";
-    const fail = (error: unknown): Error => this.failure(error, "write");
+    const toError = (error: unknown): Error => this.toEngineError(error, "write");
     this.#commits = sharesCommits(options)
-      ? new GroupedCommits(store, sync, fail)
-      : new SingleCommits(store, sync, fail);
+      ? new GroupedCommits(store, sync, toError)
+      : new SingleCommits(store, sync, toError);
   }
 
   get(key: Uint8Array, snapshot?: Snapshot): Uint8Array | undefined {
-    this.admitKey(key);
+    this.checkKey(key);
     let value: Uint8Array | undefined;
     try {
       value =
@@ -229,39 +235,39 @@ class LeveldbEngine extends NativeEngine implements Engine {
           ? this.#store.getSync(key)
           : this.#store.getSync(key, { snapshot: (snapshot as LeveldbSnapshot).native });
     } catch (error) {
-      throw this.failure(error, "get");
+      throw this.toEngineError(error, "get");
     }
     if (value !== undefined) this.userBytesRead += key.length + value.length;
     return value;
   }
 
   put(key: Uint8Array, value: Uint8Array): Promise<void> {
-    this.admitWrite(key, value);
+    this.checkAndCountWrite(key, value);
     return this.#commits.put(key, value);
   }
 
   delete(key: Uint8Array): Promise<void> {
-    this.admitKey(key);
+    this.checkKey(key);
     this.userBytesWritten += key.length;
     return this.#commits.delete(key);
   }
 
   batch(batch: Batch): Promise<void> {
-    this.admitBatch(batch);
+    this.checkAndCountBatch(batch);
     return this.#commits.batch(batch);
   }
 
   getMany(keys: readonly Uint8Array[], snapshot?: Snapshot): (Uint8Array | undefined)[] {
-    this.admitOpen();
+    this.assertOpen();
     return keys.map((key) => this.get(key, snapshot));
   }
 
   scan(options: ScanOptions = {}): Cursor {
-    this.admitScan(options);
-    const range: ScanBounds = scanBounds(options);
+    this.checkScan(options);
+    const range: ScanBounds = toScanBounds(options);
     const snapshot = options.snapshot as LeveldbSnapshot | undefined;
     const iterator = this.#store.iterator({
-      ...levelBounds(range),
+      ...toAbstractLevelBounds(range),
       reverse: range.reverse,
       limit: range.limit,
       values: !range.keysOnly,
@@ -272,25 +278,25 @@ class LeveldbEngine extends NativeEngine implements Engine {
   }
 
   snapshot(): Snapshot {
-    this.admitOpen();
+    this.assertOpen();
     return new LeveldbSnapshot(this.#store.snapshot());
   }
 
   override async compact(): Promise<void> {
-    this.admitOpen();
+    this.assertOpen();
     await this.#commits.settled();
     try {
       await this.#store.compactRange(new Uint8Array(0), LAST_KEY);
     } catch (error) {
-      throw this.failure(error, "compact");
+      throw this.toEngineError(error, "compact");
     }
   }
 
   stats(): EngineStats {
-    if (this.closed) return this.commonStats();
+    if (this.closed) return this.getCommonStats();
     const bytes = Number(this.#store.getProperty("leveldb.approximate-memory-usage"));
     return {
-      ...this.commonStats(),
+      ...this.getCommonStats(),
       ...(Number.isFinite(bytes) ? { memoryBytes: { cacheAndMemtables: bytes } } : {}),
     };
   }
@@ -331,13 +337,13 @@ class LeveldbCursor implements Cursor {
   }
 
   async next(): Promise<ScanChunk | undefined> {
-    this.#engine.admitOpen();
+    this.#engine.assertOpen();
     if (this.#ended) return undefined;
     let rows: [Uint8Array, Uint8Array | undefined][];
     try {
       rows = await this.#iterator.nextv(CHUNK_RECORDS);
     } catch (error) {
-      throw this.#engine.scanFailure(error);
+      throw this.#engine.toScanError(error);
     }
     if (rows.length === 0) {
       this.#ended = true;
@@ -358,12 +364,12 @@ class LeveldbCursor implements Cursor {
   }
 }
 
-// Writes to a store whose commits run on another thread: one at a time, in the order of the calls,
-// so that a prefix survives a crash (R6).
+// Queues writes to a store whose commits run on another thread. Commits run one at a time in call
+// order, so that a prefix of the writes survives a crash (rule R6 in engines/engine.ts).
 //
 // Invariants:
 //  I1. At most one commit runs at a time.
-//  I2. Writes reach the store in the order of the calls.
+//  I2. Writes reach the store in call order.
 
 export interface CommitQueue {
   put(key: Uint8Array, value: Uint8Array): Promise<void>;
@@ -373,19 +379,19 @@ export interface CommitQueue {
   settled(): Promise<void>;
 }
 
-type Fail = (error: unknown) => Error;
+type ErrorConverter = (error: unknown) => Error;
 
 /** Commits each write separately. */
 export class SingleCommits implements CommitQueue {
   readonly #store: ClassicLevelStore;
   readonly #options: { readonly sync: boolean };
-  readonly #fail: Fail;
+  readonly #toError: ErrorConverter;
   #last: Promise<void> | undefined;
 
-  constructor(store: ClassicLevelStore, sync: boolean, fail: Fail) {
+  constructor(store: ClassicLevelStore, sync: boolean, toError: ErrorConverter) {
     this.#store = store;
     this.#options = { sync };
-    this.#fail = fail;
+    this.#toError = toError;
   }
 
   put(key: Uint8Array, value: Uint8Array): Promise<void> {
@@ -408,7 +414,9 @@ export class SingleCommits implements CommitQueue {
     while (this.#last !== undefined) await this.#last.catch(ignore);
   }
 
-  /** The batch already has copies; it is written in its turn. */
+  /**
+   * Queues a batch behind earlier commits. The batch already holds copies of its keys and values.
+   */
   #enqueue(batch: ClassicLevelBatch): Promise<void> {
     const { sync } = this.#options;
     const write = (): Promise<void> => batch.write({ sync });
@@ -422,7 +430,7 @@ export class SingleCommits implements CommitQueue {
       },
       (error) => {
         if (this.#last === done) this.#last = undefined;
-        throw this.#fail(error);
+        throw this.#toError(error);
       },
     );
     this.#last = done;
@@ -437,18 +445,18 @@ interface Group {
   readonly reject: (error: unknown) => void;
 }
 
-/** Writes of one turn, and those that arrive during a commit, share the next commit. */
+/** Groups the writes of one tick, and any that arrive during a commit, into the next commit. */
 export class GroupedCommits implements CommitQueue {
   readonly #store: ClassicLevelStore;
   readonly #options: { readonly sync: boolean };
-  readonly #fail: Fail;
+  readonly #toError: ErrorConverter;
   #gathering: Group | undefined;
   #committing: Promise<void> | undefined;
 
-  constructor(store: ClassicLevelStore, sync: boolean, fail: Fail) {
+  constructor(store: ClassicLevelStore, sync: boolean, toError: ErrorConverter) {
     this.#store = store;
     this.#options = { sync };
-    this.#fail = fail;
+    this.#toError = toError;
   }
 
   put(key: Uint8Array, value: Uint8Array): Promise<void> {
@@ -499,12 +507,12 @@ export class GroupedCommits implements CommitQueue {
       () => {
         this.#committing = undefined;
         group.resolve();
-        // The writers that this wakes can join the next commit.
+        // Start the next commit in a microtask, so that the writers resumed above can join it.
         queueMicrotask(this.#start);
       },
       (error) => {
         this.#committing = undefined;
-        group.reject(this.#fail(error));
+        group.reject(this.#toError(error));
         queueMicrotask(this.#start);
       },
     );

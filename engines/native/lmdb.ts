@@ -1,31 +1,35 @@
-// Engine `lmdb`: LMDB through the package lmdb 3.5 (lmdb-js).
+// Engine `lmdb`: LMDB through the package lmdb 3.5 (lmdb-js). Rules R2, R3 and R9 are defined in
+// engines/engine.ts.
 //
-// The fastest methods of the package are used, for a store whose data is in the page cache:
-//  - get: `getBinaryFast`, in this thread, and a copy for the caller (R3). The package's
-//    `getBinary`, which copies too, is a fifth slower.
-//  - put, delete: a synchronous write transaction in this thread, which takes 8 us per write
-//    instead of 80 us with the package's promise. With writers grouped by tick, or at `group`, all
-//    writes of a turn share one transaction. The package's `useWritemap` takes half the time,
-//    but it writes to room that the disk may not have: a full one would end the process.
+// The adapter uses the methods that are fastest when the data is in the page cache:
+//  - get: `getBinaryFast` on the calling thread, followed by a copy for the caller (R3). The
+//    package's `getBinary`, which also copies, is a fifth slower.
+//  - put, delete: a synchronous write transaction on the calling thread, which takes 8 us per write
+//    instead of 80 us with the package's promise API. With writers grouped by tick, or at `group`
+//    durability, all writes of an event-loop tick share one transaction. The package's
+//    `useWritemap` would halve the time, but it writes to mapped pages that may have no disk space
+//    behind them, so a full disk would crash the process.
 //  - scan: the package's range iterator, copied into flat chunks.
 //
 // Durability. LMDB has no log: a commit writes the changed pages and then a meta page.
 //  - `os`: transactions without a sync (MDB_NOSYNC). A commit calls pwrite(2) for its pages and
-//    then for the meta page, so it survives kill -9. A loss of power may damage the whole file,
-//    because pages are reused, and the meta page may reach the device before the new pages.
-//    Therefore, after the first flush, and in an existing store, transactions are those of `group`,
-//    unless the store is scratch. The cheapest alternative in LMDB, a commit that leaves only the
-//    meta page unsynced (MDB_NOMETASYNC), would still take half the time.
+//    then for the meta page, so it survives kill -9. A power loss may corrupt the entire file,
+//    because pages are reused and the meta page may reach the device before the new pages. After
+//    the first flush, and in an existing store, transactions are therefore synced as at `group`,
+//    unless the store is a scratch store. LMDB's cheapest safe alternative, a commit that leaves
+//    only the meta page unsynced (MDB_NOMETASYNC), would still take half as long as a synced
+//    commit.
 //  - `group`: the package's `overlappingSync` is off, so LMDB itself commits: it calls fdatasync
 //    for the pages, and then writes the meta page through a descriptor opened with O_DSYNC. All
-//    writers of a turn share a commit.
+//    writers of a tick share a commit.
 //  - `sync`: the same, with one transaction per write.
-//  - `memory`: not supported, as a commit always reaches the kernel.
-// On macOS the pages reach the disk (F_FULLFSYNC), but O_DSYNC leaves the meta page in its cache.
+//  - `memory`: not supported, because a commit always reaches the kernel.
+// On macOS the pages reach the disk (F_FULLFSYNC), but O_DSYNC leaves the meta page in the drive's
+// cache.
 //
-// Arguments (R2): a write is complete, or copied to the batch of its turn, when the call returns.
-// Reads: pages carry no checksum, so `verifiesReads` is false. Keys are 1 to 1978 bytes.
-// `cacheBytes` has no effect, since LMDB uses the kernel's page cache (`stats().recovery.cache`).
+// When a write call returns, the write is either committed or copied to the batch of the current
+// tick (R2). Pages carry no checksum, so `verifiesReads` is false. Keys are 1 to 1978 bytes long.
+// `cacheBytes` has no effect, because LMDB uses the kernel's page cache (`stats().recovery.cache`).
 
 import type {
   Batch,
@@ -40,30 +44,30 @@ import type {
   Snapshot,
 } from "../engine.ts";
 import { readSettings } from "../options.ts";
-import { type ScanBounds, scanBounds } from "../scan.ts";
+import { type ScanBounds, toScanBounds } from "../scan.ts";
 import { attachTo } from "../threads/attached-engine.ts";
 import { GatheringEngine } from "./gathering-engine.ts";
 import {
-  attachedFolder,
   CHUNK_BYTES,
   CHUNK_RECORDS,
   claimNativeFolder,
+  createReaderOptions,
   FlatRowsChunk,
+  getAttachedFolder,
+  handleOpenFailure,
   NATIVE_VALUE_BYTES_MAX,
   type NativeEngine,
   type NativeFolder,
-  openFailure,
-  readerOptions,
 } from "./native-engine.ts";
-import { installedVersion, loadPackage } from "./package.ts";
+import { loadPackage, readInstalledVersion } from "./package.ts";
 
 const PACKAGE = "lmdb";
-/** Flags of a synchronous commit (2), and of one without a sync (MDB_NOSYNC, 0x10000). */
+/** The transaction flags for a synced commit (2); an unsynced commit adds MDB_NOSYNC (0x10000). */
 const SYNCED_COMMIT = 2;
 const UNSYNCED_COMMIT = 0x1_0002;
-const GUARDED_LEVEL: Durability = "group";
+const DURABILITY_AFTER_FLUSH: Durability = "group";
 
-/** The longest key of the package, in bytes, inclusive, with its page size of 4 KiB. */
+/** The maximum key length in bytes that the package allows with its page size of 4 KiB. */
 const LMDB_KEY_BYTES_MAX = 1978;
 
 // The part of the package lmdb that the adapter uses. It is declared here because the package is
@@ -79,7 +83,7 @@ interface LmdbRecord {
 }
 
 interface LmdbStore {
-  /** Valid until the next call. The length of the value is `lastSize`. */
+  /** The result is valid until the next call. The length of the value is `lastSize`. */
   getBinaryFast(key: Uint8Array, options?: object): Uint8Array | undefined;
   readonly lastSize: number;
   put(key: Uint8Array, value: Uint8Array): Promise<boolean>;
@@ -87,10 +91,10 @@ interface LmdbStore {
   putSync(key: Uint8Array, value: Uint8Array): boolean;
   removeSync(key: Uint8Array): boolean;
   transactionSync(action: () => void, flags: number): void;
-  /** Records, or only keys with `values: false`. */
+  /** Returns records, or only keys with `values: false`. */
   getRange(options: object): Iterable<LmdbRecord | Uint8Array>;
   useReadTransaction(): LmdbTransaction;
-  /** Lets the next read see the newest commit, also of another thread. */
+  /** Lets the next read see the newest commit, including commits by other threads. */
   resetReadTxn(): void;
   getStats(): { readonly entryCount?: number };
   sync(callback: (error?: unknown) => void): void;
@@ -104,11 +108,12 @@ interface LmdbPackage {
 export const lmdbModule: EngineModule = {
   name: "lmdb",
   description: "LMDB through the package lmdb",
-  version: () => `${PACKAGE} ${installedVersion(PACKAGE)}`,
+  version: () => `${PACKAGE} ${readInstalledVersion(PACKAGE)}`,
   supports: {
     durability: ["os", "group", "sync"],
     weakSyncOn: ["darwin"],
-    osOnceFlushed: GUARDED_LEVEL,
+    // The durability level that `os` effectively has once the store has been flushed.
+    osOnceFlushed: DURABILITY_AFTER_FLUSH,
     scan: true,
     snapshot: true,
     scanIsolation: true,
@@ -128,7 +133,7 @@ export const lmdbModule: EngineModule = {
   profiles: () => [
     {
       name: "no-read-ahead",
-      why: "random reads beyond the memory load fewer pages, but scans wait for each page",
+      why: "random reads of data larger than memory load fewer pages, but scans wait for each page",
       settings: { readAhead: false },
     },
   ],
@@ -142,15 +147,15 @@ export const lmdbModule: EngineModule = {
       const store = openLmdbStore(lmdbPackage, folder.dataDir, { readAhead });
       return new LmdbEngine(options, folder, lmdbPackage, store);
     } catch (error) {
-      throw openFailure(error, options, folder);
+      throw handleOpenFailure(error, options, folder);
     }
   },
   async attach(handle) {
-    const options = readerOptions(handle);
+    const options = createReaderOptions(handle);
     const { readAhead } = readSettings("lmdb", options.settings, SETTINGS);
     const lmdbPackage = (await loadPackage("lmdb", PACKAGE, () => import("lmdb"))) as LmdbPackage;
     return attachTo(handle, (owner) => {
-      const folder = attachedFolder(handle);
+      const folder = getAttachedFolder(handle);
       const store = openLmdbStore(lmdbPackage, folder.dataDir, { readAhead });
       return { local: new LmdbReader(options, folder, lmdbPackage, store), writer: owner };
     });
@@ -174,27 +179,29 @@ class LmdbEngine extends GatheringEngine implements Engine {
   }
 
   scan(options: ScanOptions = {}): Cursor {
-    this.admitScan(options);
-    this.settleTurn();
-    const range = scanBounds(options);
+    this.checkScan(options);
+    this.commitPending();
+    const range = toScanBounds(options);
     const { transaction } = (options.snapshot as LmdbSnapshot | undefined) ?? {};
-    const records = isEmptyRange(range) ? [] : this.#store.getRange(lmdbRange(range, transaction));
+    const records = isEmptyRange(range)
+      ? []
+      : this.#store.getRange(toLmdbRange(range, transaction));
     return new LmdbCursor(this, records[Symbol.iterator](), range.keysOnly, this.#open);
   }
 
   snapshot(): Snapshot {
-    this.admitOpen();
-    this.settleTurn();
+    this.assertOpen();
+    this.commitPending();
     try {
       return new LmdbSnapshot(this.#store.useReadTransaction(), this.#open);
     } catch (error) {
-      throw this.failure(error, "snapshot");
+      throw this.toEngineError(error, "snapshot");
     }
   }
 
-  /** Copies the state at the call in key order, from a read transaction. */
+  /** Copies the state at the time of the call, in key order, from a read transaction. */
   override async checkpoint(dir: string): Promise<void> {
-    this.admitOpen();
+    this.assertOpen();
     const snapshot = this.snapshot();
     try {
       await this.writeCheckpoint(dir, async (dataDir) => {
@@ -228,13 +235,15 @@ class LmdbEngine extends GatheringEngine implements Engine {
   }
 
   stats(): EngineStats {
-    const common = this.commonStats();
+    const common = this.getCommonStats();
     if (this.closed) return common;
     const { entryCount } = this.#store.getStats();
     return {
       ...common,
       ...(entryCount === undefined ? {} : { keys: entryCount }),
-      ...(this.isGuarded ? { durability: GUARDED_LEVEL } : {}),
+      // `isGuarded` means that commits are synced to protect flushed data (see the top of this
+      // file).
+      ...(this.isGuarded ? { durability: DURABILITY_AFTER_FLUSH } : {}),
       recovery: { cache: "the kernel's page cache; cacheBytes does not apply" },
     };
   }
@@ -246,7 +255,8 @@ class LmdbEngine extends GatheringEngine implements Engine {
         ? store.getBinaryFast(key)
         : store.getBinaryFast(key, { transaction: (snapshot as LmdbSnapshot).transaction });
     if (found === undefined) return undefined;
-    // The package returns its reused buffer or a view of the map, so the value is copied at once.
+    // The package returns a reused buffer or a view of the memory map, so copy the value right
+    // away.
     const value = Buffer.allocUnsafe(store.lastSize);
     if (Buffer.isBuffer(found)) found.copy(value, 0, 0, value.length);
     else value.set(found);
@@ -254,18 +264,18 @@ class LmdbEngine extends GatheringEngine implements Engine {
   }
 
   protected commitPut(key: Uint8Array, value: Uint8Array): void {
-    this.#store.transactionSync(() => this.#apply(key, value), this.#commitFlags());
+    this.#store.transactionSync(() => this.#apply(key, value), this.#getCommitFlags());
   }
 
   protected commitDelete(key: Uint8Array): void {
-    this.#store.transactionSync(() => this.#apply(key, undefined), this.#commitFlags());
+    this.#store.transactionSync(() => this.#apply(key, undefined), this.#getCommitFlags());
   }
 
   protected commitBatch(batch: Batch): void {
-    this.#store.transactionSync(() => batch.forEach(this.#apply), this.#commitFlags());
+    this.#store.transactionSync(() => batch.forEach(this.#apply), this.#getCommitFlags());
   }
 
-  #commitFlags(): number {
+  #getCommitFlags(): number {
     const isSynced = this.durability !== "os" || this.isGuarded;
     return isSynced ? SYNCED_COMMIT : UNSYNCED_COMMIT;
   }
@@ -277,26 +287,26 @@ class LmdbEngine extends GatheringEngine implements Engine {
   };
 
   protected async syncStore(): Promise<void> {
-    this.settleTurn();
+    this.commitPending();
     if (this.durability !== "os") return;
     this.guardFlushed();
     await syncLmdbStore(this.#store);
   }
 
   protected async closeStore(): Promise<void> {
-    for (const one of [...this.#open]) one.close();
+    for (const reader of [...this.#open]) reader.close();
     await this.#store.close();
   }
 }
 
 /**
- * Reads in a thread that never writes. A thread that ended within a write transaction would leave a
- * lock on which all others wait for ever.
+ * A read-only engine for an attached thread. Such threads never write, because a thread that died
+ * inside a write transaction would leave a lock that blocks all other threads forever.
  */
 class LmdbReader extends LmdbEngine {
   readonly #store: LmdbStore;
   #isFresh = false;
-  readonly #age = (): void => {
+  readonly #markStale = (): void => {
     this.#isFresh = false;
   };
 
@@ -325,12 +335,15 @@ class LmdbReader extends LmdbEngine {
     return super.snapshot();
   }
 
-  /** The package would go on with the transaction of an earlier turn (R9). */
+  /**
+   * Resets the read transaction once per tick. The package would otherwise reuse a stale
+   * transaction, and reads would miss acknowledged writes (R9).
+   */
   #refresh(): void {
     if (this.#isFresh) return;
     this.#isFresh = true;
     this.#store.resetReadTxn();
-    queueMicrotask(this.#age);
+    queueMicrotask(this.#markStale);
   }
 }
 
@@ -344,14 +357,14 @@ const SETTINGS = {
   readAhead: {
     kind: "boolean",
     default: true,
-    defaultText: "`true`; `choose` turns it off where the data exceed the memory",
+    defaultText: "`true`; `choose` turns it off if the data does not fit in memory",
     meaning: "reads from the device also load the following pages",
   },
 } as const;
 
 interface LmdbFlags {
   readonly readAhead: boolean;
-  /** Whether a commit syncs nothing; the default is that LMDB syncs it. */
+  /** Whether commits skip the sync. By default, LMDB syncs every commit. */
   readonly noSync?: boolean;
 }
 
@@ -389,16 +402,16 @@ function isEmptyRange(range: ScanBounds): boolean {
  * Converts the range to the package's options: `start` is where the iteration starts, which is the
  * upper bound in reverse.
  */
-function lmdbRange(range: ScanBounds, transaction: LmdbTransaction | undefined): object {
-  // A bound longer than any key is invalid. Its prefix separates the keys in the same way, if the
-  // prefix itself counts as below the bound.
-  const isLowerCut = range.lower !== undefined && range.lower.length > LMDB_KEY_BYTES_MAX;
-  const isUpperCut = range.upper !== undefined && range.upper.length > LMDB_KEY_BYTES_MAX;
+function toLmdbRange(range: ScanBounds, transaction: LmdbTransaction | undefined): object {
+  // LMDB rejects a bound that is longer than the maximum key length. The truncated bound partitions
+  // the keys in the same way, provided that a key equal to it is treated as below the bound.
+  const isLowerTruncated = range.lower !== undefined && range.lower.length > LMDB_KEY_BYTES_MAX;
+  const isUpperTruncated = range.upper !== undefined && range.upper.length > LMDB_KEY_BYTES_MAX;
   const lowerBytes = range.lower?.subarray(0, LMDB_KEY_BYTES_MAX);
   const lower = lowerBytes?.length === 0 ? undefined : lowerBytes;
   const upper = range.upper?.subarray(0, LMDB_KEY_BYTES_MAX);
-  const lowerInclusive = lower === undefined || (range.lowerInclusive && !isLowerCut);
-  const upperInclusive = upper === undefined || range.upperInclusive || isUpperCut;
+  const lowerInclusive = lower === undefined || (range.lowerInclusive && !isLowerTruncated);
+  const upperInclusive = upper === undefined || range.upperInclusive || isUpperTruncated;
   const { reverse } = range;
   return {
     start: reverse ? upper : lower,
@@ -432,15 +445,15 @@ class LmdbSnapshot implements Snapshot {
 }
 
 /**
- * Reads the first chunk when it is created: the package takes its snapshot with the first record,
- * but a cursor must see the state at the call.
+ * Reads the first chunk in the constructor: the package takes its snapshot when the first record is
+ * read, but a cursor must see the state at the time of the `scan` call.
  */
 class LmdbCursor implements Cursor {
   readonly #engine: NativeEngine;
   readonly #records: Iterator<LmdbRecord | Uint8Array>;
   readonly #keysOnly: boolean;
   readonly #open: OpenReaders;
-  /** Read, but not returned yet. */
+  /** A chunk that has been read but not yet returned. */
   #ready: FlatRowsChunk | undefined;
 
   constructor(
@@ -458,7 +471,7 @@ class LmdbCursor implements Cursor {
   }
 
   next(): ScanChunk | undefined {
-    this.#engine.admitOpen();
+    this.#engine.assertOpen();
     const chunk = this.#ready ?? this.#read();
     this.#ready = undefined;
     return chunk;
@@ -469,7 +482,7 @@ class LmdbCursor implements Cursor {
     if (this.#open.delete(this)) this.#records.return?.();
   }
 
-  /** Undefined at the end, and after `close`. The package returns copies of keys and values. */
+  /** Reads the next chunk; undefined at the end or after `close`. The package returns copies. */
   #read(): FlatRowsChunk | undefined {
     if (!this.#open.has(this)) return undefined;
     const rows: (Uint8Array | undefined)[] = [];
@@ -492,7 +505,7 @@ class LmdbCursor implements Cursor {
         }
       }
     } catch (error) {
-      throw this.#engine.scanFailure(error);
+      throw this.#engine.toScanError(error);
     }
     this.#engine.countRead(bytes);
     return rows.length === 0 ? undefined : new FlatRowsChunk(rows);

@@ -1,11 +1,12 @@
-// The common part of all adapters for native stores: the folder and its lock, limits, counters,
-// errors, the bounds and chunks of scans, and the refusal of unsupported calls.
+// The code shared by all adapters for native stores: the store directory and its lock, size limits,
+// counters, error conversion, scan bounds and chunks, and the rejection of unsupported calls.
 //
-// A data folder has our mark and lock, and the native store's files in `data/`.
+// A store directory holds ringbench's marker and lock files, and the native store's files in
+// `data/`.
 //
 // Invariants:
-//  I1. After the beginning of `close`, no call reaches the native store.
-//  I2. The folder is locked before the store is opened, and unlocked after it is closed.
+//  I1. Once `close` has been called, no further call reaches the native store.
+//  I2. The directory is locked before the store is opened, and unlocked after it is closed.
 
 import path from "node:path";
 import { checkBatch, checkBounds, checkBytes } from "../check-bytes.ts";
@@ -29,10 +30,10 @@ import type { File, FileSystem, FolderLock } from "../storage/filesystem.ts";
 import { claimFolder, type FolderIdentity, makeFolder } from "../storage/folder.ts";
 import { OwnedEngine } from "../threads/owner.ts";
 
-/** The longest value that the adapters accept: what Node's buffers and these stores handle well. */
+/** The maximum value size for all adapters; Node's buffers and these stores handle it well. */
 export const NATIVE_VALUE_BYTES_MAX = 64 * 1024 * 1024;
 
-/** The maximum size and number of records of a chunk. A single record may be longer. */
+/** The maximum bytes and records per scan chunk. A single record may exceed the byte limit. */
 export const CHUNK_BYTES = 64 * 1024;
 export const CHUNK_RECORDS = 1000;
 
@@ -54,48 +55,53 @@ export function claimNativeFolder(
   if (!supports.durability.includes(options.durability)) {
     throw new EngineError(
       "ENGINE_UNSUPPORTED",
-      `engine ${name} cannot give durability ${options.durability}; ` +
-        `it gives ${supports.durability.join(", ")}`,
+      `engine ${name} does not support durability ${options.durability}; use ` +
+        `${supports.durability.join(", ")}`,
     );
   }
   const { fileSystem, dir } = options;
-  const lock = claimFolder(fileSystem, dir, identityOf(name), options.errorIfMissing);
+  const lock = claimFolder(fileSystem, dir, createIdentity(name), options.errorIfMissing);
   const dataDir = path.join(dir, "data");
   const isNew = !fileSystem.existsSync(dataDir);
   try {
     makeFolder(fileSystem, dataDir);
   } catch (error) {
     lock.release();
-    throw nativeError(error, `cannot open ${dir}`, dir);
+    throw convertNativeError(error, `cannot open ${dir}`, dir);
   }
   return { lock, dataDir, isNew };
 }
 
-/** The folder of a store that another thread of this process has opened, and holds the lock of. */
-export function attachedFolder({ options }: EngineHandle): NativeFolder {
+/** Returns the folder of a store that another thread of this process has opened and locked. */
+export function getAttachedFolder({ options }: EngineHandle): NativeFolder {
   return { lock: { release() {} }, dataDir: path.join(options.dir, "data"), isNew: false };
 }
 
-/** Options of the store with which an attached thread only reads: its close syncs nothing. */
-export function readerOptions({ options }: EngineHandle): EngineOptions {
+/** Returns the options for an attached read-only thread, chosen so that `close` syncs nothing. */
+export function createReaderOptions({ options }: EngineHandle): EngineOptions {
   return completeOptions({ ...options, durability: "sync", scratch: true });
 }
 
-function identityOf(engine: string): FolderIdentity {
+function createIdentity(engine: string): FolderIdentity {
   return { engine, format: 1 };
 }
 
 /** Releases the folder after a native store failed to open, and returns the error to throw. */
-export function openFailure(error: unknown, options: EngineOptions, folder: NativeFolder): Error {
+export function handleOpenFailure(
+  error: unknown,
+  options: EngineOptions,
+  folder: NativeFolder,
+): Error {
   folder.lock.release();
-  return nativeError(error, `cannot open ${options.dir}`, folder.dataDir);
+  return convertNativeError(error, `cannot open ${options.dir}`, folder.dataDir);
 }
 
 /**
- * Whether an engine at `os` opens a store that may have durable data, which later writes must not
- * endanger. At the other levels no write does.
+ * Whether an engine must protect flushed data from its first write on. This is the case when it
+ * opens an existing store at `os` durability; at the other levels, writes never endanger durable
+ * data.
  */
-export function guardsFromStart(options: EngineOptions, folder: NativeFolder): boolean {
+export function mustGuardFromStart(options: EngineOptions, folder: NativeFolder): boolean {
   return options.durability === "os" && options.scratch !== true && !folder.isNew;
 }
 
@@ -141,20 +147,22 @@ export abstract class NativeEngine {
   }
 
   share(): EngineHandle {
-    this.admitOpen();
-    // Every adapter is an engine.
+    this.assertOpen();
+    // Every subclass implements `Engine`, so the cast is safe.
     this.#owned ??= new OwnedEngine(this as unknown as Engine, this.#options, {
-      native: this.nativeHandle(),
-      onThreads: (threads) => this.onThreads(threads),
+      native: this.getNativeHandle(),
+      onThreads: (threads) => this.onThreadCountChange(threads),
     });
     return this.#owned.handle;
   }
 
   /** Called with the number of threads that use the store, when it changes. */
-  protected onThreads(_threads: number): void {}
+  protected onThreadCountChange(_threads: number): void {}
 
-  /** What other threads need to attach to the native store, besides its folder. */
-  protected nativeHandle(): unknown {
+  /**
+   * Returns any handle that other threads need, besides the folder, to attach to the native store.
+   */
+  protected getNativeHandle(): unknown {
     return undefined;
   }
 
@@ -168,18 +176,18 @@ export abstract class NativeEngine {
         await this.closeStore();
       }
     } catch (error) {
-      throw nativeError(error, `engine ${this.name}: close`, this.dataDir);
+      throw convertNativeError(error, `engine ${this.name}: close`, this.dataDir);
     } finally {
       this.#lock.release();
     }
   }
 
   async flush(): Promise<void> {
-    this.admitOpen();
+    this.assertOpen();
     try {
       await this.syncStore();
     } catch (error) {
-      throw this.failure(error, "flush");
+      throw this.toEngineError(error, "flush");
     }
   }
 
@@ -190,8 +198,9 @@ export abstract class NativeEngine {
   protected abstract closeStore(): Promise<void>;
 
   /**
-   * Syncs each log of a store, since the store itself syncs only the newest, or all of them only by
-   * a write. A log that was removed meanwhile is in a table, which was synced.
+   * Syncs every log file of the store. The native store can sync only its newest log, or all logs
+   * only as part of a write. If a log has been removed in the meantime, its data is in a synced
+   * table.
    */
   protected async syncLogs(): Promise<void> {
     const { fileSystem, dataDir } = this;
@@ -222,7 +231,7 @@ export abstract class NativeEngine {
     if (fileSystem.listSync(dir).length > 0) {
       throw new EngineError("ENGINE_WRONG_FOLDER", `${dir} is not empty`, { file: dir });
     }
-    const lock = claimFolder(fileSystem, dir, identityOf(this.name), false);
+    const lock = claimFolder(fileSystem, dir, createIdentity(this.name), false);
     try {
       const dataDir = path.join(dir, "data");
       fileSystem.makeDirSync(dataDir);
@@ -230,73 +239,73 @@ export abstract class NativeEngine {
       fileSystem.syncDirSync(dataDir);
       fileSystem.syncDirSync(dir);
     } catch (error) {
-      throw nativeError(error, `engine ${this.name}: checkpoint`, dir);
+      throw convertNativeError(error, `engine ${this.name}: checkpoint`, dir);
     } finally {
       lock.release();
     }
   }
 
   async compact(): Promise<void> {
-    throw this.unsupported("compact");
+    throw this.createUnsupportedError("compact");
   }
 
   async verify(): Promise<VerifyReport> {
-    throw this.unsupported("verify");
+    throw this.createUnsupportedError("verify");
   }
 
   async checkpoint(_dir: string): Promise<void> {
-    throw this.unsupported("checkpoint");
+    throw this.createUnsupportedError("checkpoint");
   }
 
-  /** Every call with a key begins here. Throws ENGINE_CLOSED, ENGINE_TYPE or ENGINE_LIMIT. */
-  protected admitKey(key: Uint8Array): void {
-    if (this.closed) throw this.closedError();
+  /** Validates a key at the start of a call. Throws ENGINE_CLOSED, ENGINE_TYPE or ENGINE_LIMIT. */
+  protected checkKey(key: Uint8Array): void {
+    if (this.closed) throw this.createClosedError();
     checkBytes("key", key);
     if (key.length > this.#maxKeyBytes || key.length < this.#minKeyBytes) {
       throw new EngineError(
         "ENGINE_LIMIT",
-        `a key of ${key.length} bytes; engine ${this.name} takes ` +
-          `${this.#minKeyBytes} to ${this.#maxKeyBytes}`,
+        `invalid key length of ${key.length} bytes; engine ${this.name} supports keys of ` +
+          `${this.#minKeyBytes} to ${this.#maxKeyBytes} bytes`,
       );
     }
   }
 
-  protected admitWrite(key: Uint8Array, value: Uint8Array): void {
-    this.admitKey(key);
+  protected checkAndCountWrite(key: Uint8Array, value: Uint8Array): void {
+    this.checkKey(key);
     checkBytes("value", value);
     if (value.length > this.supports.maxValueBytes) {
       throw new EngineError(
         "ENGINE_LIMIT",
-        `a value of ${value.length} bytes; engine ${this.name} takes at most ` +
-          `${this.supports.maxValueBytes}`,
+        `value of ${value.length} bytes is too large; engine ${this.name} supports at most ` +
+          `${this.supports.maxValueBytes} bytes`,
       );
     }
     this.userBytesWritten += key.length + value.length;
   }
 
-  protected admitScan(options: ScanOptions): void {
-    this.admitOpen();
+  protected checkScan(options: ScanOptions): void {
+    this.assertOpen();
     checkBounds(options);
   }
 
-  /** Checks the whole batch first, so that a refusal changes nothing. */
-  protected admitBatch(batch: Batch): void {
-    this.admitOpen();
+  /** Validates the entire batch up front, so that a rejected batch changes nothing. */
+  protected checkAndCountBatch(batch: Batch): void {
+    this.assertOpen();
     checkBatch(batch);
-    batch.forEach(this.#admitOperation);
+    batch.forEach(this.#checkOperation);
     this.userBytesWritten += batch.byteLength;
   }
 
-  readonly #admitOperation = (key: Uint8Array, value: Uint8Array | undefined): void => {
+  readonly #checkOperation = (key: Uint8Array, value: Uint8Array | undefined): void => {
     const before = this.userBytesWritten;
-    if (value === undefined) this.admitKey(key);
-    else this.admitWrite(key, value);
+    if (value === undefined) this.checkKey(key);
+    else this.checkAndCountWrite(key, value);
     this.userBytesWritten = before;
   };
 
-  /** Throws ENGINE_CLOSED. Also used by cursors. */
-  admitOpen(): void {
-    if (this.closed) throw this.closedError();
+  /** Throws ENGINE_CLOSED if the engine is closed. Also used by cursors. */
+  assertOpen(): void {
+    if (this.closed) throw this.createClosedError();
   }
 
   /** Counts the bytes of keys and values that a cursor returned. */
@@ -304,31 +313,31 @@ export abstract class NativeEngine {
     this.userBytesRead += bytes;
   }
 
-  protected closedError(): EngineError {
+  protected createClosedError(): EngineError {
     return new EngineError("ENGINE_CLOSED", `engine ${this.name} is closed`);
   }
 
-  protected unsupported(what: string): EngineError {
-    if (this.closed) return this.closedError();
-    return new EngineError("ENGINE_UNSUPPORTED", `engine ${this.name} has no ${what}`);
+  protected createUnsupportedError(what: string): EngineError {
+    if (this.closed) return this.createClosedError();
+    return new EngineError("ENGINE_UNSUPPORTED", `engine ${this.name} does not support ${what}`);
   }
 
-  /** The error of a cursor: its failure, or ENGINE_CLOSED if the engine was closed meanwhile. */
-  scanFailure(error: unknown): EngineError {
-    return this.closed ? this.closedError() : this.failure(error, "scan");
+  /** Converts a cursor's error; the result is ENGINE_CLOSED if the engine has since been closed. */
+  toScanError(error: unknown): EngineError {
+    return this.closed ? this.createClosedError() : this.toEngineError(error, "scan");
   }
 
   /** Converts a native error to an EngineError. */
-  protected failure(error: unknown, what: string): EngineError {
-    return nativeError(error, `engine ${this.name}: ${what}`, this.dataDir);
+  protected toEngineError(error: unknown, what: string): EngineError {
+    return convertNativeError(error, `engine ${this.name}: ${what}`, this.dataDir);
   }
 
   /**
-   * The statistics that all adapters have. The size of the native files is read by opening them,
-   * except for those that the stores lock with fcntl: closing any descriptor of such a file would
+   * Returns the statistics that all adapters report. File sizes are read by opening the files,
+   * except for files that the stores lock with fcntl: closing any descriptor of such a file would
    * release the process's lock.
    */
-  protected commonStats(): EngineStats {
+  protected getCommonStats(): EngineStats {
     let diskBytes = 0;
     let files = 0;
     for (const name of this.fileSystem.listSync(this.dataDir)) {
@@ -351,19 +360,21 @@ export abstract class NativeEngine {
   }
 }
 
-/** Whether writers share commits: at `group`, and at `os` with `writeGrouping: "tick"`. */
+/**
+ * Whether writers share commits: at `group` durability, and at `os` with `writeGrouping: "tick"`.
+ */
 export function sharesCommits(options: EngineOptions): boolean {
   if (options.durability === "group") return true;
   return options.durability === "os" && options.writeGrouping === "tick";
 }
 
-// Lets the writers of one turn of the microtask queue share a commit and a promise.
+// Lets all writers in one pass of the microtask queue share a commit and a promise.
 //
-// Steps: the first write of a turn queues the commit as a microtask. Writers that are already
-// queued before it add their writes and get the same promise. Then the commit runs, and wakes them
-// all.
+// The first write queues the commit as a microtask. Writers whose microtasks are already queued
+// ahead of it add their writes and get the same promise. The commit then runs and resumes all of
+// them.
 
-export class Turn {
+export class MicrotaskGroupCommit {
   readonly #commit: () => void;
   #promise: Promise<void> | undefined;
   #resolve: () => void = () => {};
@@ -392,7 +403,7 @@ export class Turn {
   }
 
   readonly #run = (): void => {
-    // The turn was settled early, so the queued microtask has nothing to do.
+    // The writes were already committed by `settle`, so the queued microtask has nothing to do.
     if (this.#promise === undefined) return;
     this.#promise = undefined;
     const resolve = this.#resolve;
@@ -408,7 +419,7 @@ export class Turn {
 }
 
 /** Converts the bounds to the options of abstract-level stores. */
-export function levelBounds(range: ScanBounds): Record<string, Uint8Array> {
+export function toAbstractLevelBounds(range: ScanBounds): Record<string, Uint8Array> {
   const bounds: Record<string, Uint8Array> = {};
   if (range.lower !== undefined) bounds[range.lowerInclusive ? "gte" : "gt"] = range.lower;
   if (range.upper !== undefined) bounds[range.upperInclusive ? "lte" : "lt"] = range.upper;
@@ -417,7 +428,8 @@ export function levelBounds(range: ScanBounds): Record<string, Uint8Array> {
 
 const EMPTY = new Uint8Array(0);
 
-// Chunks over the rows of a native package, which own their buffers, so that nothing is copied.
+// Scan chunks that wrap the rows of a native package. The rows own their buffers, so nothing is
+// copied.
 
 /** Rows as pairs `[key, value]`; the value is missing or undefined with `keysOnly`. */
 export class PairsChunk implements ScanChunk {
@@ -483,21 +495,22 @@ const NO_SPACE = /No space left|Disk quota exceeded|File too large|MDB_MAP_FULL|
 const CORRUPTION = /corrupt|checksum mismatch|MDB_INVALID|MDB_PAGE_NOTFOUND|malformed/i;
 
 /**
- * Converts an error of a native store to an EngineError with its cause. `file` is the data folder
- * or file, unless the message has a file or an offset of its own.
+ * Converts a native store's error to an EngineError, keeping the original as its cause. `file` is
+ * the data folder or file to report, unless the message names a file itself. An offset in the
+ * message is reported too.
  */
-export function nativeError(cause: unknown, what: string, file: string): EngineError {
+export function convertNativeError(cause: unknown, what: string, file: string): EngineError {
   if (cause instanceof EngineError) return cause;
   const { code, errcode } = (cause ?? {}) as { code?: unknown; errcode?: unknown };
   // abstract-level wraps the store's error when opening fails.
   const inner = (cause as { cause?: unknown } | undefined)?.cause;
   if (code === "LEVEL_DATABASE_NOT_OPEN" && inner instanceof Error) {
-    return nativeError(inner, what, file);
+    return convertNativeError(inner, what, file);
   }
   const message = cause instanceof Error ? cause.message : String(cause);
   if (message.includes("MDB_READERS_FULL")) {
-    const cure = "close snapshots, cursors or iterators that you are done with";
-    return new EngineError("ENGINE_LIMIT", `${what}: too many are open; ${cure}`, { cause });
+    const advice = "close snapshots, cursors or iterators that are no longer needed";
+    return new EngineError("ENGINE_LIMIT", `${what}: too many open readers; ${advice}`, { cause });
   }
   let mapped: EngineErrorCode | undefined;
   if (NO_SPACE.test(message)) mapped = "ENGINE_NO_SPACE";

@@ -1,29 +1,30 @@
 // Engine `rocksdb`: RocksDB through @nxtedition/rocksdb 12.
 //
-// The package reads and writes in this thread, and its promises only resolve a tick later. So the
-// adapter calls the underlying synchronous methods (`_getManySync`, `_writeSync`, `_nextvSync`),
-// which are two to eight times faster. They are also safer, as the asynchronous reads keep no
-// reference to the key.
+// The package reads and writes on the calling thread; its promises merely resolve a tick later. The
+// adapter therefore calls the underlying synchronous methods (`_getManySync`, `_writeSync`,
+// `_nextvSync`), which are two to eight times faster. They are also safer, because the asynchronous
+// reads keep no reference to the key.
 //
 // Durability:
-//  - `os`: `sync: false`. The log is on and `manual_wal_flush` off (the package has no option for
-//    either), so each write batch is passed to write(2) before the write returns. `flush` syncs the
-//    logs.
-//  - `group`: one batch for all writers of a turn with `sync: true`, which calls fdatasync for the
-//    log.
+//  - `os`: `sync: false`. The log is on and `manual_wal_flush` is off (the package has no option
+//    for either), so each write batch is passed to write(2) before the write returns. `flush` syncs
+//    the logs.
+//  - `group`: one batch for all writers of an event-loop tick with `sync: true`, which calls
+//    fdatasync on the log.
 //  - `sync`: one batch per write with `sync: true`.
-//  - `memory`: not supported, as the package cannot turn the log off.
-// On macOS its syncs leave the data in the cache of the drive, as it is built without F_FULLFSYNC.
+//  - `memory`: not supported, because the package cannot turn the log off.
+// On macOS, syncs leave the data in the drive's cache, because the package is built without
+// F_FULLFSYNC.
 //
-// Arguments (R2): the native batch copies. Reads: block checksums (XXH3) are verified, which is
-// RocksDB's default, on every read from a file.
+// The native batch copies keys and values, as rule R2 in engines/engine.ts requires. Block
+// checksums (XXH3) are verified on every read from a file, which is RocksDB's default.
 //
-// `cacheBytes`: `memtableBytes` (default half of it) for memtables, the rest for the block cache.
-// The package sizes memtables only together with leveled compaction tuned to that budget
-// (`compaction: "level"`): up to 6 memtables of a sixth each, ZSTD from level 2 on, always. With
-// `memtableBytes` 0 it uses RocksDB's defaults (2 memtables of 64 MiB, regardless of the budget),
-// and `compression` (default true: ZSTD with a dictionary at every level) can be turned off. The
-// log is compressed by default, as in the package (`walCompression`).
+// `cacheBytes` is split between the memtables (`memtableBytes`, by default half) and the block
+// cache. The package can size memtables only together with leveled compaction tuned to that budget
+// (`compaction: "level"`), which means up to 6 memtables of a sixth each, and ZSTD always on from
+// level 2 down. With `memtableBytes` 0, it uses RocksDB's defaults (2 memtables of 64 MiB,
+// regardless of the budget), and `compression` (default true: ZSTD with a dictionary at every
+// level) can be turned off. The log is compressed by default, as in the package (`walCompression`).
 
 import {
   type Batch,
@@ -40,31 +41,38 @@ import {
   type Snapshot,
 } from "../engine.ts";
 import { EngineError } from "../errors.ts";
-import { memtableProfiles } from "../memtable-profiles.ts";
+import { createMemtableProfiles } from "../memtable-profiles.ts";
 import { completeOptions, readSettings } from "../options.ts";
-import { scanBounds } from "../scan.ts";
+import { toScanBounds } from "../scan.ts";
 import { attachTo } from "../threads/attached-engine.ts";
 import {
-  attachedFolder,
   CHUNK_BYTES,
   CHUNK_RECORDS,
   claimNativeFolder,
   FlatRowsChunk,
-  levelBounds,
+  getAttachedFolder,
+  handleOpenFailure,
+  MicrotaskGroupCommit,
   NATIVE_VALUE_BYTES_MAX,
   NativeEngine,
   type NativeFolder,
-  openFailure,
   sharesCommits,
-  Turn,
+  toAbstractLevelBounds,
 } from "./native-engine.ts";
-import { checkPrebuilt, installedVersion, loadPackage, needInstructions } from "./package.ts";
+import {
+  checkCpuInstructions,
+  checkPrebuilt,
+  loadPackage,
+  readInstalledVersion,
+} from "./package.ts";
 
 const PACKAGE = "@nxtedition/rocksdb";
 /** The package's x86 binaries are compiled with `-march=znver1`. */
 const INSTRUCTIONS = ["avx2", "bmi2"];
 
-/** An empty key that has memory. The package treats one without memory as missing, and aborts. */
+/**
+ * An empty key with a backing buffer. The package treats an unbacked key as missing, and aborts.
+ */
 const EMPTY_KEY = new Uint8Array(8).subarray(0, 0);
 
 // The part of @nxtedition/rocksdb that the adapter uses. It is declared here because the package is
@@ -92,8 +100,8 @@ export interface RocksStore {
   close(): Promise<void>;
   _chainedBatch(): RocksBatch;
   /**
-   * Undefined for an absent key. Null for a value that was not read because the previous ones
-   * reached `highWaterMarkBytes`, by default 2 GiB.
+   * Returns undefined for an absent key, and null for a value that was not read because the
+   * preceding values reached `highWaterMarkBytes` (2 GiB by default).
    */
   _getManySync(keys: readonly Uint8Array[], options: object): (Uint8Array | null | undefined)[];
   iterator(options: object): RocksIterator;
@@ -103,7 +111,7 @@ export interface RocksStore {
 export const rocksdbModule: EngineModule = {
   name: "rocksdb",
   description: "RocksDB through the package @nxtedition/rocksdb",
-  version: () => `${PACKAGE} ${installedVersion(PACKAGE)}`,
+  version: () => `${PACKAGE} ${readInstalledVersion(PACKAGE)}`,
   supports: {
     durability: ["os", "group", "sync"],
     weakSyncOn: ["darwin"],
@@ -122,11 +130,11 @@ export const rocksdbModule: EngineModule = {
     maxKeyBytes: KEY_BYTES_MAX,
     maxValueBytes: NATIVE_VALUE_BYTES_MAX,
   },
-  settings: settingSpecs,
-  profiles,
+  settings: createSettingSpecs,
+  profiles: listProfiles,
   defaults: (cacheBytes) => readRocksSettings({ cacheBytes, settings: {} }),
   async open(options) {
-    const native = rocksOptions(options);
+    const native = createRocksOptions(options);
     const RocksLevel = await loadRocksLevel();
     const folder = claimNativeFolder(rocksdbModule, options);
     try {
@@ -134,29 +142,29 @@ export const rocksdbModule: EngineModule = {
       await store.open();
       return new RocksdbEngine(options, folder, store);
     } catch (error) {
-      throw openFailure(error, options, folder);
+      throw handleOpenFailure(error, options, folder);
     }
   },
   async attach(handle) {
     const options = completeOptions(handle.options);
     const RocksLevel = await loadRocksLevel();
     return attachTo(handle, async () => {
-      const store = new RocksLevel(handle.native as bigint, rocksOptions(options));
+      const store = new RocksLevel(handle.native as bigint, createRocksOptions(options));
       await store.open();
-      const local = new AttachedRocksdb(options, attachedFolder(handle), store);
+      const local = new AttachedRocksdb(options, getAttachedFolder(handle), store);
       return { local, writer: local };
     });
   },
 };
 
-/** The folders in `prebuilds/` of the package. Its build from source has paths for only these. */
+/** The platforms in the package's `prebuilds/`. Its source build also supports only these. */
 export const ROCKSDB_PLATFORMS: readonly string[] = ["darwin-arm64", "linux-x64"];
 
 type RocksLevelConstructor = new (location: string | bigint, options: object) => RocksStore;
 
 async function loadRocksLevel(): Promise<RocksLevelConstructor> {
   checkPrebuilt("rocksdb", PACKAGE, ROCKSDB_PLATFORMS);
-  needInstructions("rocksdb", PACKAGE, INSTRUCTIONS);
+  checkCpuInstructions("rocksdb", PACKAGE, INSTRUCTIONS);
   // @ts-expect-error The package has no types.
   const load = () => import("@nxtedition/rocksdb");
   const loaded = (await loadPackage("rocksdb", PACKAGE, load)) as {
@@ -168,41 +176,44 @@ async function loadRocksLevel(): Promise<RocksLevelConstructor> {
 const MIB = 1024 * 1024;
 /** The package passes sizes as 32-bit integers. */
 const SIZE_BYTES_MAX = 0xffff_ffff;
-/** The package gives each memtable a quarter of its budget, and allows six. */
+/**
+ * The package gives each memtable a quarter of its `memtableMemoryBudget`, and allows six
+ * memtables, so that they can take this multiple of the budget.
+ */
 const MEMTABLES_PER_BUDGET = 6 / 4;
 
-function settingSpecs(cacheBytes: number) {
+function createSettingSpecs(cacheBytes: number) {
   return {
     compression: {
       kind: "boolean",
       default: true,
       rangeNote: "`false` only with `memtableBytes` 0",
-      meaning: "ZSTD for blocks",
+      meaning: "compress blocks with ZSTD",
     },
-    walCompression: { kind: "boolean", default: true, meaning: "compresses the write-ahead log" },
+    walCompression: { kind: "boolean", default: true, meaning: "compress the write-ahead log" },
     memtableBytes: {
       kind: "integer",
       default: Math.min(SIZE_BYTES_MAX, Math.max(MIB, Math.floor(cacheBytes / 2))),
       min: 0,
       max: SIZE_BYTES_MAX,
       defaultText: "half of `cacheBytes`, at least 1 MiB",
-      rangeNote: "0 for RocksDB's own memtables",
+      rangeNote: "0 for RocksDB's default memtable sizes",
       meaning: "memory for all memtables",
     },
   } as const;
 }
 
-/** None turns `compression` off, since the memtables would then ignore the budget. */
-function profiles(cacheBytes: number): EngineProfile[] {
+/** No profile turns `compression` off, because the memtables would then ignore the budget. */
+function listProfiles(cacheBytes: number): EngineProfile[] {
   return [
     {
       name: "no-wal-compression",
-      why: "writes need less processor time, but data that compress make a longer log",
+      why: "writes use less CPU time, but compressible data makes the log larger",
       settings: { walCompression: false },
     },
-    ...memtableProfiles({
+    ...createMemtableProfiles({
       setting: "memtableBytes",
-      range: { ...settingSpecs(cacheBytes).memtableBytes, min: MIB },
+      range: { ...createSettingSpecs(cacheBytes).memtableBytes, min: MIB },
       largeBytes: (cacheBytes * 3) / 4,
       smallBytes: cacheBytes / 8,
     }),
@@ -210,21 +221,21 @@ function profiles(cacheBytes: number): EngineProfile[] {
 }
 
 function readRocksSettings(options: Pick<EngineOptions, "cacheBytes" | "settings">) {
-  return readSettings("rocksdb", options.settings, settingSpecs(options.cacheBytes));
+  return readSettings("rocksdb", options.settings, createSettingSpecs(options.cacheBytes));
 }
 
 /** Divides the budget as described at the top of this file. */
-function rocksOptions(options: EngineOptions): object {
+function createRocksOptions(options: EngineOptions): object {
   const settings = readRocksSettings(options);
   const { memtableBytes } = settings;
   if (!settings.compression && memtableBytes > 0) {
     throw new EngineError(
       "ENGINE_OPTION",
-      "setting compression of engine rocksdb can only be false with memtableBytes 0: " +
-        "the package compresses from level 2 on when memtables are sized",
+      "setting compression of engine rocksdb can only be false with memtableBytes 0: the " +
+        "package always compresses level 2 and deeper when memtableBytes is set",
     );
   }
-  const sized = {
+  const memtableOptions = {
     compaction: "level",
     memtableMemoryBudget: Math.floor(memtableBytes / MEMTABLES_PER_BUDGET),
   };
@@ -234,14 +245,14 @@ function rocksOptions(options: EngineOptions): object {
     compression: settings.compression,
     walCompression: settings.walCompression,
     cacheSize: Math.min(SIZE_BYTES_MAX, Math.max(0, options.cacheBytes - memtableBytes)),
-    ...(memtableBytes > 0 ? sized : {}),
+    ...(memtableBytes > 0 ? memtableOptions : {}),
   };
 }
 
 class RocksdbEngine extends NativeEngine implements Engine {
   readonly #store: RocksStore;
   readonly #batch: RocksBatch;
-  readonly #turn: Turn | undefined;
+  readonly #groupCommit: MicrotaskGroupCommit | undefined;
   readonly #writeOptions: { readonly sync: boolean };
   // Reused for all single reads, as the native call copies the key before it returns.
   readonly #oneKey: [Uint8Array] = [EMPTY_KEY];
@@ -251,18 +262,20 @@ class RocksdbEngine extends NativeEngine implements Engine {
     this.#store = store;
     this.#batch = store._chainedBatch();
     this.#writeOptions = { sync: options.durability !== "os" };
-    this.#turn = sharesCommits(options) ? new Turn(() => this.#commit()) : undefined;
+    this.#groupCommit = sharesCommits(options)
+      ? new MicrotaskGroupCommit(() => this.#commit())
+      : undefined;
   }
 
   get(key: Uint8Array, snapshot?: Snapshot): Uint8Array | undefined {
-    this.admitKey(key);
-    if (snapshot !== undefined) throw this.unsupported("snapshot");
+    this.checkKey(key);
+    if (snapshot !== undefined) throw this.createUnsupportedError("snapshot");
     this.#oneKey[0] = key.length === 0 ? EMPTY_KEY : key;
     let value: Uint8Array | undefined;
     try {
       value = readMany(this.#store, this.#oneKey)[0];
     } catch (error) {
-      throw this.failure(error, "get");
+      throw this.toEngineError(error, "get");
     }
     if (value === undefined) return undefined;
     this.userBytesRead += key.length + value.length;
@@ -270,51 +283,51 @@ class RocksdbEngine extends NativeEngine implements Engine {
   }
 
   getMany(keys: readonly Uint8Array[], snapshot?: Snapshot): (Uint8Array | undefined)[] {
-    this.admitOpen();
-    if (snapshot !== undefined) throw this.unsupported("snapshot");
-    for (const key of keys) this.admitKey(key);
+    this.assertOpen();
+    if (snapshot !== undefined) throw this.createUnsupportedError("snapshot");
+    for (const key of keys) this.checkKey(key);
     if (keys.length === 0) return [];
-    const solid = keys.map((key) => (key.length === 0 ? EMPTY_KEY : key));
+    const backedKeys = keys.map((key) => (key.length === 0 ? EMPTY_KEY : key));
     try {
-      const values = readMany(this.#store, solid);
+      const values = readMany(this.#store, backedKeys);
       for (const [i, value] of values.entries()) {
         if (value !== undefined) this.userBytesRead += keys[i]!.length + value.length;
       }
       return values;
     } catch (error) {
-      throw this.failure(error, "getMany");
+      throw this.toEngineError(error, "getMany");
     }
   }
 
   put(key: Uint8Array, value: Uint8Array): MaybePromise<void> {
-    this.admitWrite(key, value);
+    this.checkAndCountWrite(key, value);
     this.#batch._put(key, value);
-    return this.#written();
+    return this.#commitOrJoin();
   }
 
   delete(key: Uint8Array): MaybePromise<void> {
-    this.admitKey(key);
+    this.checkKey(key);
     this.userBytesWritten += key.length;
     this.#batch._del(key);
-    return this.#written();
+    return this.#commitOrJoin();
   }
 
   batch(batch: Batch): MaybePromise<void> {
-    this.admitBatch(batch);
+    this.checkAndCountBatch(batch);
     batch.forEach((key, value) => {
       if (value === undefined) this.#batch._del(key);
       else this.#batch._put(key, value);
     });
-    return this.#written();
+    return this.#commitOrJoin();
   }
 
   scan(options: ScanOptions = {}): Cursor {
-    this.admitScan(options);
-    if (options.snapshot !== undefined) throw this.unsupported("snapshot");
-    this.#turn?.settle();
-    const range = scanBounds(options);
+    this.checkScan(options);
+    if (options.snapshot !== undefined) throw this.createUnsupportedError("snapshot");
+    this.#groupCommit?.settle();
+    const range = toScanBounds(options);
     const iterator = this.#store.iterator({
-      ...levelBounds(range),
+      ...toAbstractLevelBounds(range),
       reverse: range.reverse,
       limit: range.limit,
       values: !range.keysOnly,
@@ -324,14 +337,14 @@ class RocksdbEngine extends NativeEngine implements Engine {
   }
 
   snapshot(): Snapshot {
-    throw this.unsupported("snapshot");
+    throw this.createUnsupportedError("snapshot");
   }
 
   stats(): EngineStats {
-    if (this.closed) return this.commonStats();
+    if (this.closed) return this.getCommonStats();
     const property = (name: string): number => Number(this.#store.getProperty(`rocksdb.${name}`));
     return {
-      ...this.commonStats(),
+      ...this.getCommonStats(),
       compactionDebtBytes: property("estimate-pending-compaction-bytes"),
       memoryBytes: {
         memtables: property("cur-size-all-mem-tables"),
@@ -342,11 +355,11 @@ class RocksdbEngine extends NativeEngine implements Engine {
   }
 
   protected async syncStore(): Promise<void> {
-    this.#turn?.settle();
+    this.#groupCommit?.settle();
     if (this.durability === "os") await this.syncLogs();
   }
 
-  protected override nativeHandle(): bigint {
+  protected override getNativeHandle(): bigint {
     return this.#store.handle;
   }
 
@@ -354,8 +367,8 @@ class RocksdbEngine extends NativeEngine implements Engine {
     await this.#store.close();
   }
 
-  #written(): MaybePromise<void> {
-    if (this.#turn !== undefined) return this.#turn.join();
+  #commitOrJoin(): MaybePromise<void> {
+    if (this.#groupCommit !== undefined) return this.#groupCommit.join();
     this.#commit();
     return undefined;
   }
@@ -364,14 +377,16 @@ class RocksdbEngine extends NativeEngine implements Engine {
     try {
       this.#batch._writeSync(this.#writeOptions);
     } catch (error) {
-      throw this.failure(error, "write");
+      throw this.toEngineError(error, "write");
     } finally {
       this.#batch._clear();
     }
   }
 }
 
-/** The store of another thread, which must not be closed here: that would close it for all. */
+/**
+ * A store opened by another thread. It must not be closed here, as that would affect all threads.
+ */
 class AttachedRocksdb extends RocksdbEngine {
   protected override async closeStore(): Promise<void> {}
 }
@@ -387,13 +402,13 @@ class RocksdbCursor implements Cursor {
   }
 
   next(): ScanChunk | undefined {
-    this.#engine.admitOpen();
+    this.#engine.assertOpen();
     if (this.#ended) return undefined;
     let result: ReturnType<RocksIterator["_nextvSync"]>;
     try {
       result = this.#iterator._nextvSync(CHUNK_RECORDS);
     } catch (error) {
-      throw this.#engine.scanFailure(error);
+      throw this.#engine.toScanError(error);
     }
     const { rows, finished } = result;
     this.#ended = finished;
@@ -411,7 +426,7 @@ class RocksdbCursor implements Cursor {
 
 const READ_OPTIONS = { valueEncoding: "buffer" };
 
-/** The values of all keys, in as many reads as the package needs. */
+/** Reads the values of all keys, repeating the call for values that the package deferred. */
 export function readMany(
   store: Pick<RocksStore, "_getManySync">,
   keys: readonly Uint8Array[],
@@ -420,10 +435,10 @@ export function readMany(
   const values = store._getManySync(keys, options);
   // Each read returns at least one value, so the loop ends.
   while (values.includes(null)) {
-    const left = [...values.keys()].filter((i) => values[i] === null);
-    const wanted = left.map((i) => keys[i] as Uint8Array);
-    for (const [i, value] of store._getManySync(wanted, options).entries()) {
-      values[left[i] as number] = value;
+    const unreadIndexes = [...values.keys()].filter((i) => values[i] === null);
+    const unreadKeys = unreadIndexes.map((i) => keys[i] as Uint8Array);
+    for (const [i, value] of store._getManySync(unreadKeys, options).entries()) {
+      values[unreadIndexes[i] as number] = value;
     }
   }
   return values as (Uint8Array | undefined)[];

@@ -1,26 +1,31 @@
-// Engine `sqlite`: SQLite through Node's own node:sqlite, one WITHOUT ROWID table of blobs.
+// Engine `sqlite`: SQLite through Node's built-in node:sqlite, with one WITHOUT ROWID table of
+// blobs.
 //
-// All calls use prepared statements in this thread. A write is one implicit transaction; with
-// writers grouped by tick, or at `group`, all writes of a turn share one explicit transaction.
-// Scans and snapshots have connections of their own with a read transaction, so they see the state
-// at the call during later writes; idle connections are reused. A scan with a limit of up to 128 is
-// read completely at the call, through the writer's connection.
+// All calls run prepared statements on the calling thread. A write is one implicit transaction;
+// with writers grouped by tick, or at `group` durability, all writes of an event-loop tick share
+// one explicit transaction. Each scan and snapshot uses a separate connection with a read
+// transaction, so it keeps seeing the state at the time of the call despite later writes; idle
+// connections are reused. A scan with a limit of up to 128 is read in full during the call, through
+// the writer's connection.
 //
-// Durability. `journal_mode` is WAL, and `synchronous` depends on the level:
+// Durability. `journal_mode` is WAL, and `synchronous` depends on the durability level:
 //  - `os`: OFF in a new store. A commit writes its pages to the log with write(2) and syncs
 //    nothing, so it survives kill -9. After the first flush, and in an existing store, it is
-//    NORMAL: SQLite syncs the log before a checkpoint and the file after it, so that the log never
-//    overwrites the only durable copy of a page. A scratch store stays at OFF.
-//  - `group`: FULL. A commit syncs the log before it returns; all writers of a turn share it.
+//    NORMAL: SQLite syncs the log before a checkpoint and the database file after it, so that the
+//    log never overwrites the only durable copy of a page. A scratch (disposable) store stays at
+//    OFF.
+//  - `group`: FULL. A commit syncs the log before it returns; all writers of a tick share the
+//    commit.
 //  - `sync`: FULL, with one transaction per write.
-//  - `memory`: not supported, as a commit always reaches the kernel.
+//  - `memory`: not supported, because a commit always reaches the kernel.
 //
-// Arguments (R2): statements bind copies, or run before the call returns. Reads: pages have no
-// checksum, so `verifiesReads` is false. `PRAGMA integrity_check` ignores values, so `verify` is
-// not supported.
+// Statements either bind copies of their arguments or run before the call returns, as rule R2 in
+// engines/engine.ts requires. Pages have no checksum, so `verifiesReads` is false. `PRAGMA
+// integrity_check` ignores values, so `verify` is not supported.
 //
-// `cacheBytes`: three quarters for the writer's page cache, which also serves `get`; a sixteenth
-// for each of up to four idle readers. Other threads get an eighth each, which the writer gives up.
+// Three quarters of `cacheBytes` go to the writer's page cache, which also serves `get`, and a
+// sixteenth to each of up to four idle readers. Each other thread gets an eighth, which is taken
+// from the writer's cache.
 
 import path from "node:path";
 import type { DatabaseSync, StatementSync } from "node:sqlite";
@@ -37,35 +42,38 @@ import {
   type Snapshot,
 } from "../engine.ts";
 import { readSettings } from "../options.ts";
-import { type ScanBounds, scanBounds } from "../scan.ts";
+import { type ScanBounds, toScanBounds } from "../scan.ts";
 import type { File } from "../storage/filesystem.ts";
 import { attachTo } from "../threads/attached-engine.ts";
 import { GatheringEngine } from "./gathering-engine.ts";
 import {
-  attachedFolder,
   CHUNK_BYTES,
   CHUNK_RECORDS,
   claimNativeFolder,
-  guardsFromStart,
+  createReaderOptions,
+  getAttachedFolder,
+  handleOpenFailure,
+  mustGuardFromStart,
   NATIVE_VALUE_BYTES_MAX,
   type NativeEngine,
   type NativeFolder,
-  openFailure,
   PairsChunk,
-  readerOptions,
 } from "./native-engine.ts";
 import { loadPackage } from "./package.ts";
 
 const FILE_NAME = "store.sqlite";
-const LOG_NAME = `${FILE_NAME}-wal`;
+const WAL_FILE_NAME = `${FILE_NAME}-wal`;
 const IDLE_READERS_MAX = 4;
-/** A scan of up to this many records is read completely at the call. */
+/** A scan of up to this many records is read in full during the `scan` call. */
 const SHORT_SCAN_RECORDS = 128;
-/** Each further thread has this part of the cache: half for `get`, half for its idle readers. */
-const THREAD_PARTS = 8;
-const BUSY_MS_MAX = 5000;
+/** Each other thread gets 1/8 of the cache: half of that for `get`, half for its idle readers. */
+const THREAD_CACHE_DIVISOR = 8;
+const BUSY_TIMEOUT_MS = 5000;
 const KIB = 1024;
-/** Commits sync nothing; a checkpoint syncs the log, and the file before the log is reused. */
+/**
+ * Commits sync nothing. A WAL checkpoint syncs the log, and syncs the database file before the log
+ * is reused.
+ */
 const SYNCED_CHECKPOINTS = "PRAGMA synchronous = NORMAL";
 
 interface SqlitePackage {
@@ -74,7 +82,7 @@ interface SqlitePackage {
 
 export const sqliteModule: EngineModule = {
   name: "sqlite",
-  description: "SQLite through node:sqlite, a table WITHOUT ROWID and a write-ahead log",
+  description: "SQLite through node:sqlite, with a WITHOUT ROWID table and a write-ahead log",
   version: () => `SQLite ${process.versions.sqlite ?? "absent"}`,
   supports: {
     durability: ["os", "group", "sync"],
@@ -103,29 +111,30 @@ export const sqliteModule: EngineModule = {
       const file = openFile(options, folder);
       return new SqliteEngine({ options, folder, sqlitePackage, database, file });
     } catch (error) {
-      throw openFailure(error, options, folder);
+      throw handleOpenFailure(error, options, folder);
     }
   },
   async attach(handle) {
-    const options = readerOptions(handle);
+    const options = createReaderOptions(handle);
     const load = () => import("node:sqlite");
     const sqlitePackage = (await loadPackage("sqlite", "node:sqlite", load)) as SqlitePackage;
     return attachTo(handle, (owner) => {
-      const folder = attachedFolder(handle);
+      const folder = getAttachedFolder(handle);
       const file = path.join(folder.dataDir, FILE_NAME);
       const database = new sqlitePackage.DatabaseSync(file, { readOnly: true });
-      const cacheBytes = options.cacheBytes / THREAD_PARTS;
+      const cacheBytes = options.cacheBytes / THREAD_CACHE_DIVISOR;
       tuneConnection(database, cacheBytes / 2);
-      const own = { ...options, cacheBytes: cacheBytes * 2 };
-      const local = new SqliteEngine({ options: own, folder, sqlitePackage, database });
+      const threadOptions = { ...options, cacheBytes: cacheBytes * 2 };
+      const local = new SqliteEngine({ options: threadOptions, folder, sqlitePackage, database });
+      // `getMany` reads from a snapshot, so that it never sees part of another thread's batch.
       return { local, writer: owner, readsManyBySnapshot: true };
     });
   },
 };
 
 /**
- * Kept open until the end, as closing any descriptor of this file would release SQLite's locks in
- * the whole process.
+ * Opens the database file for syncing. The descriptor stays open until the engine closes, because
+ * closing any descriptor of this file would release SQLite's locks for the entire process.
  */
 function openFile({ fileSystem, scratch }: EngineOptions, folder: NativeFolder): File {
   const file = fileSystem.openSync(path.join(folder.dataDir, FILE_NAME), "write");
@@ -134,12 +143,12 @@ function openFile({ fileSystem, scratch }: EngineOptions, folder: NativeFolder):
   return file;
 }
 
-interface SqliteParts {
+interface SqliteDeps {
   readonly options: EngineOptions;
   readonly folder: NativeFolder;
   readonly sqlitePackage: SqlitePackage;
   readonly database: DatabaseSync;
-  /** Absent in threads that only read. */
+  /** The database file; absent in read-only threads. */
   readonly file?: File;
 }
 
@@ -155,7 +164,7 @@ function openDatabase(
     // Makes syncs on macOS reach the disk itself; has no effect elsewhere.
     database.exec("PRAGMA fullfsync = ON; PRAGMA checkpoint_fullfsync = ON");
     if (options.durability !== "os") database.exec("PRAGMA synchronous = FULL");
-    else if (guardsFromStart(options, folder)) database.exec(SYNCED_CHECKPOINTS);
+    else if (mustGuardFromStart(options, folder)) database.exec(SYNCED_CHECKPOINTS);
     else database.exec("PRAGMA synchronous = OFF");
     database.exec(
       "CREATE TABLE IF NOT EXISTS records " +
@@ -169,13 +178,14 @@ function openDatabase(
 }
 
 /**
- * A reader that meets the log's index during a change locks writers out for a moment, to read it
- * again. Without a timeout, a write of another thread would fail at that moment.
+ * Sets the cache size and a busy timeout. A reader that finds the WAL index in the middle of a
+ * change briefly locks out writers in order to reread it. Without a timeout, a write on another
+ * thread would fail at that moment.
  */
 function tuneConnection(database: DatabaseSync, cacheBytes: number): void {
   // SQLite interprets a negative cache size as KiB.
   const cacheSize = -Math.max(64, Math.floor(cacheBytes / KIB));
-  database.exec(`PRAGMA busy_timeout = ${BUSY_MS_MAX}; PRAGMA cache_size = ${cacheSize}`);
+  database.exec(`PRAGMA busy_timeout = ${BUSY_TIMEOUT_MS}; PRAGMA cache_size = ${cacheSize}`);
 }
 
 class SqliteEngine extends GatheringEngine implements Engine {
@@ -193,7 +203,7 @@ class SqliteEngine extends GatheringEngine implements Engine {
   readonly #readers = new Set<SqliteReader>();
   readonly #idleReaders: SqliteReader[] = [];
 
-  constructor({ options, folder, sqlitePackage, database, file }: SqliteParts) {
+  constructor({ options, folder, sqlitePackage, database, file }: SqliteDeps) {
     super(sqliteModule, options, folder);
     this.#package = sqlitePackage;
     this.#database = database;
@@ -208,15 +218,15 @@ class SqliteEngine extends GatheringEngine implements Engine {
   }
 
   scan(options: ScanOptions = {}): Cursor {
-    this.admitScan(options);
-    const range = scanBounds(options);
+    this.checkScan(options);
+    const range = toScanBounds(options);
     const given = options.snapshot as SqliteSnapshot | undefined;
     if (range.limit >= 0 && range.limit <= SHORT_SCAN_RECORDS && given === undefined) {
-      this.settleTurn();
+      this.commitPending();
       try {
-        return new SqliteShortCursor(this, this.#main.allRows(range));
+        return new SqliteShortCursor(this, this.#main.readAllRows(range));
       } catch (error) {
-        throw this.failure(error, "scan");
+        throw this.toEngineError(error, "scan");
       }
     }
     const snapshot = given ?? this.snapshot();
@@ -225,32 +235,32 @@ class SqliteEngine extends GatheringEngine implements Engine {
   }
 
   snapshot(): SqliteSnapshot {
-    this.admitOpen();
-    this.settleTurn();
+    this.assertOpen();
+    this.commitPending();
     try {
       const reader = this.#idleReaders.pop() ?? this.#openReader();
       reader.begin();
       return new SqliteSnapshot(reader, this.#release);
     } catch (error) {
-      throw this.failure(error, "snapshot");
+      throw this.toEngineError(error, "snapshot");
     }
   }
 
-  /** Runs VACUUM in this thread, which rebuilds the file without free pages, in key order. */
+  /** Runs VACUUM on the calling thread, which rebuilds the file in key order without free pages. */
   override async compact(): Promise<void> {
-    this.admitOpen();
-    this.settleTurn();
+    this.assertOpen();
+    this.commitPending();
     try {
       this.#database.exec("VACUUM; PRAGMA wal_checkpoint(TRUNCATE)");
     } catch (error) {
-      throw this.failure(error, "compact");
+      throw this.toEngineError(error, "compact");
     }
   }
 
-  /** Runs VACUUM INTO in this thread, so that the copy has the state at the call, and syncs it. */
+  /** Runs VACUUM INTO synchronously, so the copy has the state at the call, and syncs the copy. */
   override async checkpoint(dir: string): Promise<void> {
-    this.admitOpen();
-    this.settleTurn();
+    this.assertOpen();
+    this.commitPending();
     await this.writeCheckpoint(dir, (dataDir) => {
       const target = path.join(dataDir, FILE_NAME);
       this.#database.prepare("VACUUM INTO ?").run(target);
@@ -261,7 +271,7 @@ class SqliteEngine extends GatheringEngine implements Engine {
   }
 
   stats(): EngineStats {
-    const common = this.commonStats();
+    const common = this.getCommonStats();
     if (this.closed || this.#file === undefined) return common;
     return {
       ...common,
@@ -270,11 +280,14 @@ class SqliteEngine extends GatheringEngine implements Engine {
     };
   }
 
-  /** The writer gives up what the others get. */
-  protected override onThreads(threads: number): void {
+  /** Shrinks the writer's cache by the amount that the other threads use. */
+  protected override onThreadCountChange(threads: number): void {
     if (this.closed) return;
-    const parts = Math.max(1 / THREAD_PARTS, 3 / 4 - (threads - 1) / THREAD_PARTS);
-    tuneConnection(this.#database, this.#cacheBytes * parts);
+    const cacheFraction = Math.max(
+      1 / THREAD_CACHE_DIVISOR,
+      3 / 4 - (threads - 1) / THREAD_CACHE_DIVISOR,
+    );
+    tuneConnection(this.#database, this.#cacheBytes * cacheFraction);
   }
 
   protected read(key: Uint8Array, snapshot?: Snapshot): Uint8Array | undefined {
@@ -309,10 +322,10 @@ class SqliteEngine extends GatheringEngine implements Engine {
   /** Syncs the log, and also the file, to which a checkpoint may have moved unsynced pages. */
   protected async syncStore(): Promise<void> {
     if (this.#file === undefined) return;
-    this.settleTurn();
+    this.commitPending();
     if (this.durability !== "os") return;
     this.guardFlushed();
-    const log = this.fileSystem.openSync(path.join(this.dataDir, LOG_NAME), "write");
+    const log = this.fileSystem.openSync(path.join(this.dataDir, WAL_FILE_NAME), "write");
     try {
       log.syncSync();
     } finally {
@@ -322,6 +335,10 @@ class SqliteEngine extends GatheringEngine implements Engine {
     this.fileSystem.syncDirSync(this.dataDir);
   }
 
+  /**
+   * Called at the first flush. From then on, SQLite's checkpoints must sync, so that a power loss
+   * cannot destroy flushed data.
+   */
   protected override onGuarded(): void {
     this.#database.exec(SYNCED_CHECKPOINTS);
   }
@@ -361,7 +378,7 @@ class SqliteEngine extends GatheringEngine implements Engine {
 type SqliteRow = readonly (Uint8Array | undefined)[];
 
 interface SqliteRows {
-  /** The next row, or undefined at the end. */
+  /** Returns the next row, or undefined at the end. */
   next(): SqliteRow | undefined;
   /** Releases the statement; call it once. */
   finish(): void;
@@ -379,7 +396,7 @@ const NO_KEY = new Uint8Array(0);
 class SqliteReader {
   readonly #database: DatabaseSync;
   readonly #get: StatementSync;
-  /** Idle statements by their text, without those in use. */
+  /** The prepared statements that are not in use, by SQL text. */
   readonly #idle = new Map<string, StatementSync>();
 
   constructor(database: DatabaseSync) {
@@ -388,10 +405,10 @@ class SqliteReader {
     this.#get.setReturnArrays(true);
   }
 
-  /** Fixes the state that this connection reads. */
+  /** Starts a read transaction, which pins the state that this connection sees. */
   begin(): void {
     this.#database.exec("BEGIN");
-    // SQLite fixes the state at the first read, so one is made now.
+    // SQLite takes its snapshot at the first read, so perform one now.
     this.#get.get(NO_KEY);
   }
 
@@ -403,12 +420,12 @@ class SqliteReader {
     return (this.#get.get(key) as unknown as SqliteRow | undefined)?.[0];
   }
 
-  /** The rows of the range, in order: `[key, value]`, or `[key]` with `keysOnly`. */
+  /** Returns the rows of the range in order: `[key, value]`, or `[key]` with `keysOnly`. */
   rows(range: ScanBounds): SqliteRows {
-    const sql = scanSql(range);
+    const sql = buildScanSql(range);
     const statement = this.#idle.get(sql) ?? this.#prepare(sql);
     this.#idle.delete(sql);
-    const bounds = boundsOf(range);
+    const bounds = listBoundParameters(range);
     const rows = statement.iterate(...bounds, range.limit) as unknown as Iterator<SqliteRow>;
     return {
       next: () => {
@@ -422,15 +439,15 @@ class SqliteReader {
     };
   }
 
-  /** All rows at once, for short ranges. */
-  allRows(range: ScanBounds): SqliteRow[] {
-    const sql = scanSql(range);
+  /** Returns all rows at once; for short ranges. */
+  readAllRows(range: ScanBounds): SqliteRow[] {
+    const sql = buildScanSql(range);
     let statement = this.#idle.get(sql);
     if (statement === undefined) {
       statement = this.#prepare(sql);
       this.#idle.set(sql, statement);
     }
-    return statement.all(...boundsOf(range), range.limit) as unknown as SqliteRow[];
+    return statement.all(...listBoundParameters(range), range.limit) as unknown as SqliteRow[];
   }
 
   close(): void {
@@ -444,15 +461,15 @@ class SqliteReader {
   }
 }
 
-/** The bounds in the order of the statement's parameters. */
-function boundsOf(range: ScanBounds): Uint8Array[] {
+/** Returns the bounds in the order of the statement's parameters. */
+function listBoundParameters(range: ScanBounds): Uint8Array[] {
   const bounds: Uint8Array[] = [];
   if (range.lower !== undefined) bounds.push(range.lower);
   if (range.upper !== undefined) bounds.push(range.upper);
   return bounds;
 }
 
-function scanSql(range: ScanBounds): string {
+function buildScanSql(range: ScanBounds): string {
   const conditions: string[] = [];
   if (range.lower !== undefined) conditions.push(range.lowerInclusive ? "key >= ?" : "key > ?");
   if (range.upper !== undefined) conditions.push(range.upperInclusive ? "key <= ?" : "key < ?");
@@ -483,17 +500,17 @@ class SqliteCursor implements Cursor {
   readonly #engine: NativeEngine;
   readonly #rows: SqliteRows;
   /** A snapshot that only this cursor uses. */
-  readonly #own: Snapshot | undefined;
+  readonly #ownedSnapshot: Snapshot | undefined;
   #finished = false;
 
-  constructor(engine: NativeEngine, rows: SqliteRows, own: Snapshot | undefined) {
+  constructor(engine: NativeEngine, rows: SqliteRows, ownedSnapshot: Snapshot | undefined) {
     this.#engine = engine;
     this.#rows = rows;
-    this.#own = own;
+    this.#ownedSnapshot = ownedSnapshot;
   }
 
   next(): ScanChunk | undefined {
-    this.#engine.admitOpen();
+    this.#engine.assertOpen();
     if (this.#finished) return undefined;
     const rows: SqliteRow[] = [];
     let bytes = 0;
@@ -508,7 +525,7 @@ class SqliteCursor implements Cursor {
         bytes += row[0]!.length + (row[1]?.length ?? 0);
       }
     } catch (error) {
-      throw this.#engine.scanFailure(error);
+      throw this.#engine.toScanError(error);
     }
     this.#engine.countRead(bytes);
     return rows.length === 0 ? undefined : new PairsChunk(rows);
@@ -523,11 +540,11 @@ class SqliteCursor implements Cursor {
     if (this.#finished) return;
     this.#finished = true;
     this.#rows.finish();
-    this.#own?.close();
+    this.#ownedSnapshot?.close();
   }
 }
 
-/** The cursor of a short scan, which was read completely at the call and holds no resources. */
+/** The cursor of a short scan, which was read in full up front and holds no resources. */
 class SqliteShortCursor implements Cursor {
   readonly #engine: NativeEngine;
   #rows: readonly SqliteRow[];
@@ -538,7 +555,7 @@ class SqliteShortCursor implements Cursor {
   }
 
   next(): ScanChunk | undefined {
-    this.#engine.admitOpen();
+    this.#engine.assertOpen();
     const rows = this.#rows;
     this.#rows = [];
     let bytes = 0;

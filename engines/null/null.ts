@@ -1,8 +1,9 @@
-// Engine `null` stores nothing, and answers every read at once with the same value. It measures the
-// overhead of the harness, which limits the result of any engine.
+// Engine `null` stores nothing, and returns the same value immediately for every read. It measures
+// the overhead of the harness, so its throughput is an upper bound for any engine.
 //
-// It uses no files, so it takes no lock, and all durability levels are equal. All reads return the
-// same array, which callers must not modify (R3 does not hold).
+// It uses no files, so it takes no lock and all durability levels behave the same. All reads return
+// the same array, which callers must not modify; this is an exception to rule R3 in
+// engines/engine.ts.
 
 import { WriteBatch } from "../batch.ts";
 import { checkBatch, checkBounds, checkBytes } from "../check-bytes.ts";
@@ -48,7 +49,7 @@ const supports: Capabilities = {
   maxValueBytes: VALUE_BYTES_MIN_SUPPORTED,
 };
 
-/** The length of a scan without a limit, which must end somewhere. */
+/** The default number of records returned by a scan without a limit. */
 const SCAN_RECORDS_DEFAULT = 100;
 const CHUNK_RECORDS_MAX = 256;
 
@@ -65,7 +66,7 @@ const SETTINGS = {
     default: SCAN_RECORDS_DEFAULT,
     min: 0,
     max: 1_000_000,
-    meaning: "records that a scan without a limit returns",
+    meaning: "number of records that a scan without a limit returns",
   },
 } as const;
 
@@ -110,38 +111,38 @@ class NullEngine implements Engine {
   }
 
   get(key: Uint8Array): Uint8Array {
-    if (this.#closed) throw closedError();
+    if (this.#closed) throw createClosedError();
     checkBytes("key", key);
     return this.#value;
   }
 
   put(key: Uint8Array, value: Uint8Array): void {
-    if (this.#closed) throw closedError();
+    if (this.#closed) throw createClosedError();
     checkBytes("key", key);
     checkBytes("value", value);
   }
 
   delete(key: Uint8Array): void {
-    if (this.#closed) throw closedError();
+    if (this.#closed) throw createClosedError();
     checkBytes("key", key);
   }
 
   batch(batch: Batch): void {
-    if (this.#closed) throw closedError();
-    // The harness passes a WriteBatch, which has checked its operations and is not read again.
+    if (this.#closed) throw createClosedError();
+    // The harness passes a WriteBatch, which has already validated its operations.
     if (batch instanceof WriteBatch) return;
     checkBatch(batch);
     batch.forEach(checkOperation);
   }
 
   getMany(keys: readonly Uint8Array[]): Uint8Array[] {
-    if (this.#closed) throw closedError();
+    if (this.#closed) throw createClosedError();
     return keys.map((key) => this.get(key));
   }
 
   /** Returns `limit` or `scanRecords` records, with the lower bound as key and a constant value. */
   scan(options: ScanOptions = {}): Cursor {
-    if (this.#closed) throw closedError();
+    if (this.#closed) throw createClosedError();
     checkBounds(options);
     const limit = options.limit ?? -1;
     let left = limit < 0 ? this.#scanRecords : limit;
@@ -149,7 +150,7 @@ class NullEngine implements Engine {
     const chunk = new ConstantChunk(key, options.keysOnly === true ? EMPTY : this.#value);
     return {
       next: () => {
-        if (this.#closed) throw closedError();
+        if (this.#closed) throw createClosedError();
         if (left === 0) return undefined;
         chunk.count = Math.min(left, CHUNK_RECORDS_MAX);
         left -= chunk.count;
@@ -162,24 +163,24 @@ class NullEngine implements Engine {
   }
 
   snapshot(): Snapshot {
-    if (this.#closed) throw closedError();
+    if (this.#closed) throw createClosedError();
     return { close: () => {} };
   }
 
   flush(): void {
-    if (this.#closed) throw closedError();
+    if (this.#closed) throw createClosedError();
   }
 
   async compact(): Promise<void> {
-    throw unsupported("compact");
+    throw createUnsupportedError("compact");
   }
 
   async verify(): Promise<VerifyReport> {
-    throw unsupported("verify");
+    throw createUnsupportedError("verify");
   }
 
   async checkpoint(_dir: string): Promise<void> {
-    throw unsupported("checkpoint");
+    throw createUnsupportedError("checkpoint");
   }
 
   stats(): EngineStats {
@@ -187,7 +188,7 @@ class NullEngine implements Engine {
   }
 
   share(): EngineHandle {
-    if (this.#closed) throw closedError();
+    if (this.#closed) throw createClosedError();
     this.#owned ??= new OwnedEngine(this, this.#options);
     return this.#owned.handle;
   }
@@ -203,17 +204,17 @@ function checkOperation(key: Uint8Array, value: Uint8Array | undefined): void {
   if (value !== undefined) checkBytes("value", value);
 }
 
-function closedError(): EngineError {
+function createClosedError(): EngineError {
   return new EngineError("ENGINE_CLOSED", `engine ${NAME} is closed`);
 }
 
-function unsupported(what: string): EngineError {
-  return new EngineError("ENGINE_UNSUPPORTED", `engine ${NAME} has no ${what}`);
+function createUnsupportedError(what: string): EngineError {
+  return new EngineError("ENGINE_UNSUPPORTED", `engine ${NAME} does not support ${what}`);
 }
 
 export const nullModule: EngineModule = {
   name: NAME,
-  description: "keeps nothing and answers at once: measures the harness",
+  description: "stores nothing and returns immediately: measures harness overhead",
   version: () => "1",
   supports,
   settings: () => SETTINGS,

@@ -1,4 +1,6 @@
-// Stores keys and their words in pages of typed arrays, without an object per key.
+// Stores index entries in pages of typed arrays, without an object per key. An entry is a key and
+// three integer words, `a`, `b` and `c`, whose meaning the engine defines (such as a value's
+// location).
 //
 // The id of an entry is its position, since it never moves and is never reused.
 //
@@ -9,35 +11,35 @@
 // words are next to the key because a lookup needs both: one cache miss instead of two.
 //
 // Invariants:
-//  I1. An id counts units of 4 bytes: 16 GiB of entries at most. Id 0 is never given out.
+//  I1. An id counts units of 4 bytes: 16 GiB of entries at most. Id 0 is never assigned.
 //  I2. An entry never spans two pages.
 //  I3. Word `a` is 0 to WORD_A_MAX; `b` and `c` are any 32 bits.
-//  I4. All pages but the first are of PAGE_UNITS. The first begins small and doubles, so that a
-//      store of few keys is opened quickly and takes little memory.
+//  I4. All pages but the first have PAGE_UNITS units. The first starts small and doubles, so that a
+//      store with few keys opens quickly and uses little memory.
 //  I5. In shared memory, the words of an entry change only while its version is odd (seqlock.ts).
-//      Entries have no space for a version, so many share one. Comparing the words themselves
-//      would not do: they can change and return to their old values between two loads.
+//      Entries have no space for a version, so many share one. Comparing the words themselves is
+//      not enough (ABA): they can change and return to their old values between two loads.
 
 import assert from "node:assert";
 import { compareRanges, type KeySource } from "./keys.ts";
 import { copyBytes, toShared } from "./record.ts";
 import { isUnchanged } from "./seqlock.ts";
 
-/** News for other threads, once the pages are shared. */
+/** Announces a page to the reader threads, once the arena is in shared memory. */
 export interface NewPage {
   readonly kind: "page";
   readonly number: number;
   readonly words: Uint32Array;
-  /** The same for all pages (I5). */
+  /** The seqlock versions, one array for all pages (I5). */
   readonly versions: Int32Array;
 }
 
-type TellPage = (page: NewPage) => void;
+type PublishPage = (page: NewPage) => void;
 
 const PAGE_BITS = 18; // in units of 4 bytes: pages of 1 MiB
 const PAGE_UNITS = 1 << PAGE_BITS;
 const PAGE_MASK = PAGE_UNITS - 1;
-/** The first page has room for more than a hundred short keys: 4 KiB. */
+/** The first page starts at 4 KiB, enough for more than a hundred short keys. */
 const FIRST_PAGE_UNITS = 1 << 10;
 const PAGES_MAX = 2 ** (32 - PAGE_BITS);
 const WORD_A_BITS = 24;
@@ -45,30 +47,33 @@ const WORD_A_MAX = 2 ** WORD_A_BITS - 2;
 /** 4 KiB of versions: they stay in the CPU cache, and a write seldom disturbs other reads. */
 const VERSION_BITS = 10;
 const NO_VERSIONS = new Int32Array(0);
-/** Keys from this length on have their length in a separate word. */
+/** Keys of at least this length store their length in a separate word. */
 const LONG_KEY = 255;
-/** The words before the key, without the length of a long key. */
+/** The number of words before the key, not counting the length word of a long key. */
 const HEAD_UNITS = 3;
 
-/** Hashed, since the ids of keys of one length are multiples of one number. */
-function versionIndex(id: number): number {
+/**
+ * Returns the slot of an entry's version. Ids are hashed because equal-length keys have evenly
+ * spaced ids, which would otherwise collide.
+ */
+function getVersionIndex(id: number): number {
   return Math.imul(id, 0x9e3779b1) >>> (32 - VERSION_BITS);
 }
 
 export class EntryArena implements KeySource {
   readonly #bytes: Uint8Array[] = [];
   readonly #words: Uint32Array[] = [];
-  /** Next free unit in the last page, and the units of that page. */
+  /** The next free unit in the last page, and the size of that page in units. */
   #nextUnit = 0;
   #lastUnits = 0;
   /** The first unused unit of each page but the last. */
   readonly #pageEnds: number[] = [];
-  #tell: TellPage | undefined;
+  #publish: PublishPage | undefined;
   #versions: Int32Array = NO_VERSIONS;
 
   /** Moves all pages to shared memory. */
-  share(tell: TellPage): void {
-    this.#tell = tell;
+  share(publish: PublishPage): void {
+    this.#publish = publish;
     this.#versions = new Int32Array(new SharedArrayBuffer(4 << VERSION_BITS));
     for (const [number, words] of this.#words.entries()) {
       const isLast = number === this.#words.length - 1;
@@ -80,29 +85,30 @@ export class EntryArena implements KeySource {
     }
   }
 
-  describe(tell: TellPage): void {
-    for (const number of this.#words.keys()) tell(this.#describePage(number));
+  /** Publishes all existing pages, for a thread that has just attached. */
+  publishAll(publish: PublishPage): void {
+    for (const number of this.#words.keys()) publish(this.#describePage(number));
   }
 
   #describePage(number: number): NewPage {
     return { kind: "page", number, words: this.#words[number]!, versions: this.#versions };
   }
 
-  /** Reads a page of another thread. */
-  follow({ number, words, versions }: NewPage): void {
+  /** Maps a page that the writer thread has published. */
+  mapSharedPage({ number, words, versions }: NewPage): void {
     this.#versions = versions;
     this.#words[number] = words;
     this.#bytes[number] = new Uint8Array(words.buffer);
   }
 
   /**
-   * Copies the words of an entry, which another thread may change, to `into`. Returns false if it
-   * is changing them.
+   * Copies the words of an entry to `into` while another thread may be writing. Returns false if a
+   * concurrent write may have torn the copy.
    */
   readShared(id: number, into: Uint32Array): boolean {
     const words = this.#words[id >>> PAGE_BITS]!;
     const at = id & PAGE_MASK;
-    const stripe = versionIndex(id);
+    const stripe = getVersionIndex(id);
     const before = Atomics.load(this.#versions, stripe);
     if ((before & 1) === 1) return false;
     into[0] = words[at]! >>> 8;
@@ -111,7 +117,7 @@ export class EntryArena implements KeySource {
     return isUnchanged(this.#versions, stripe, before);
   }
 
-  /** The memory of the pages in bytes. */
+  /** The memory used by the pages, in bytes. */
   get memoryBytes(): number {
     return (Math.max(0, this.#bytes.length - 1) * PAGE_UNITS + this.#lastUnits) * 4;
   }
@@ -121,7 +127,7 @@ export class EntryArena implements KeySource {
     const isLong = length >= LONG_KEY;
     const keyUnit = isLong ? HEAD_UNITS + 1 : HEAD_UNITS;
     const units = keyUnit + ((length + 3) >>> 2);
-    if (this.#nextUnit + units > this.#lastUnits) this.#makeRoom(units);
+    if (this.#nextUnit + units > this.#lastUnits) this.#ensureCapacity(units);
     const pageNumber = this.#bytes.length - 1;
     const page = this.#bytes[pageNumber]!;
     const words = this.#words[pageNumber]!;
@@ -131,7 +137,7 @@ export class EntryArena implements KeySource {
     const to = (unit + keyUnit) << 2;
     copyBytes(bytes, start, length, page, to);
     this.#nextUnit = unit + units;
-    assert(this.#nextUnit <= PAGE_UNITS, "I2: an entry ends in the page where it starts");
+    assert(this.#nextUnit <= PAGE_UNITS, "I2: an index entry must not span two pages");
     return pageNumber * PAGE_UNITS + unit;
   }
 
@@ -148,15 +154,15 @@ export class EntryArena implements KeySource {
   }
 
   set(id: number, a: number, b: number, c: number): void {
-    assert(a <= WORD_A_MAX, "I3: word a has 24 bits");
+    assert(a <= WORD_A_MAX, "I3: field `a` of an index entry must fit in 24 bits");
     const page = this.#words[id >>> PAGE_BITS]!;
     const at = id & PAGE_MASK;
-    const isShared = this.#tell !== undefined;
-    if (isShared) Atomics.add(this.#versions, versionIndex(id), 1);
+    const isShared = this.#publish !== undefined;
+    if (isShared) Atomics.add(this.#versions, getVersionIndex(id), 1);
     page[at] = (page[at]! & 0xff) | (a << 8);
     page[at + 1] = b;
     page[at + 2] = c;
-    if (isShared) Atomics.add(this.#versions, versionIndex(id), 1);
+    if (isShared) Atomics.add(this.#versions, getVersionIndex(id), 1);
   }
 
   /** Returns whether the entry's key is `bytes[start..start + length)`. */
@@ -193,7 +199,10 @@ export class EntryArena implements KeySource {
     return this.keyPage(id).subarray(start, start + this.keyLength(id));
   }
 
-  /** Returns below 0, 0 or above 0 if the entry's key sorts before, at or after `key`. */
+  /**
+   * Returns a negative, zero or positive number if the entry's key is below, equal to or above
+   * `key`.
+   */
   compareKey(id: number, key: Uint8Array): number {
     return compareRanges(
       this.keyPage(id),
@@ -205,7 +214,7 @@ export class EntryArena implements KeySource {
     );
   }
 
-  /** Compares the keys of two entries in the same way. */
+  /** Like `compareKey`, but compares the keys of two entries. */
   compareEntries(left: number, right: number): number {
     return compareRanges(
       this.keyPage(left),
@@ -227,7 +236,7 @@ export class EntryArena implements KeySource {
     return word;
   }
 
-  /** Iterates over all ids in the order of `add`, including those added meanwhile. */
+  /** Iterates over all ids in the order of `add`, including ids added during the iteration. */
   *ids(): Generator<number> {
     for (let pageNumber = 0; pageNumber < this.#bytes.length; pageNumber++) {
       let unit = pageNumber === 0 ? 1 : 0;
@@ -239,19 +248,19 @@ export class EntryArena implements KeySource {
     }
   }
 
-  /** Returns all ids as an array; `count` is their number. */
-  allIds(count: number): Uint32Array {
+  /** Returns all ids as an array. `count` must be the number of entries. */
+  listIds(count: number): Uint32Array {
     const ids = new Uint32Array(count);
     let filled = 0;
     for (const id of this.ids()) ids[filled++] = id;
-    assert(filled === count, "every entry has an id");
+    assert(filled === count, "the given count must equal the number of index entries");
     return ids;
   }
 
-  /** Room for an entry of so many units at `#nextUnit`. */
-  #makeRoom(units: number): void {
+  /** Grows the first page or adds a page, so that an entry of `units` units fits at `#nextUnit`. */
+  #ensureCapacity(units: number): void {
     if (this.#bytes.length === 0) this.#nextUnit = 1;
-    const mayGrow = this.#bytes.length <= 1 && this.#tell === undefined;
+    const mayGrow = this.#bytes.length <= 1 && this.#publish === undefined;
     if (mayGrow && this.#nextUnit + units <= PAGE_UNITS) {
       let size = Math.max(this.#lastUnits, FIRST_PAGE_UNITS);
       while (size < this.#nextUnit + units) size *= 2;
@@ -260,13 +269,13 @@ export class EntryArena implements KeySource {
       this.#setPage(0, words);
       return;
     }
-    assert(this.#bytes.length < PAGES_MAX, "I1: more than 16 GiB of keys");
+    assert(this.#bytes.length < PAGES_MAX, "I1: the index cannot hold more than 16 GiB of keys");
     if (this.#bytes.length > 0) this.#pageEnds.push(this.#nextUnit);
     const number = this.#bytes.length;
     const words = new Uint32Array(PAGE_UNITS);
-    this.#setPage(number, this.#tell === undefined ? words : toShared(words));
+    this.#setPage(number, this.#publish === undefined ? words : toShared(words));
     this.#nextUnit = number === 0 ? 1 : 0;
-    this.#tell?.(this.#describePage(number));
+    this.#publish?.(this.#describePage(number));
   }
 
   #setPage(pageNumber: number, words: Uint32Array): void {

@@ -1,5 +1,6 @@
-// Small maps from ids to numbers in typed arrays, which are only discarded as a whole. `IdTable`
-// holds changes while a snapshot is open, `SequenceTable` the sequences that recovery has seen.
+// Small maps from ids to numbers in typed arrays, with no deletion of single entries. `IdTable`
+// tracks changes while a snapshot is open. `SequenceTable` tracks the sequence numbers seen during
+// recovery.
 //
 // Invariants:
 //  I1. Id 0 marks a free slot; it is never a key.
@@ -15,7 +16,7 @@ export class IdTable {
   /** Returns the number stored for the id, or -1. */
   get(id: number): number {
     const mask = this.#slots.length - 1;
-    for (let at = start(id, mask); ; at = (at + 2) & mask) {
+    for (let at = findFirstSlot(id, mask); ; at = (at + 2) & mask) {
       const found = this.#slots[at]!;
       if (found === id) return this.#slots[at + 1]!;
       if (found === 0) return -1;
@@ -23,10 +24,10 @@ export class IdTable {
   }
 
   set(id: number, value: number): void {
-    assert(id > 0, "I1: id 0 is not a key");
+    assert(id > 0, "I1: id 0 is reserved for free slots");
     if (this.#count * 8 >= this.#slots.length * 3) this.#grow();
     const mask = this.#slots.length - 1;
-    let at = start(id, mask);
+    let at = findFirstSlot(id, mask);
     while (this.#slots[at] !== 0 && this.#slots[at] !== id) at = (at + 2) & mask;
     if (this.#slots[at] === 0) this.#count++;
     this.#slots[at] = id;
@@ -41,24 +42,24 @@ export class IdTable {
   }
 }
 
-function start(id: number, mask: number): number {
+function findFirstSlot(id: number, mask: number): number {
   return ((Math.imul(id, 0x9e3779b1) >>> 8) << 1) & mask;
 }
 
-// The highest sequence of each id while a store is opened: of two records of a key the one with the
-// higher sequence wins, whatever the order of the files.
+// Tracks the highest sequence number of each id during recovery. If a key has two records, the
+// higher sequence number wins, regardless of the order of the files.
 
 export class SequenceTable {
-  readonly #places = new IdTable();
+  readonly #indexes = new IdTable();
   #sequences = new Float64Array(1024);
   #count = 0;
 
-  /** Records the sequence, and returns whether it is the highest of the id so far. */
-  isNewest(id: number, sequence: number): boolean {
-    const place = this.#places.get(id);
-    if (place >= 0) {
-      if (this.#sequences[place]! >= sequence) return false;
-      this.#sequences[place] = sequence;
+  /** Records the sequence number, and returns whether it is the highest so far for this id. */
+  recordIfNewest(id: number, sequence: number): boolean {
+    const index = this.#indexes.get(id);
+    if (index >= 0) {
+      if (this.#sequences[index]! >= sequence) return false;
+      this.#sequences[index] = sequence;
       return true;
     }
     if (this.#count === this.#sequences.length) {
@@ -66,7 +67,7 @@ export class SequenceTable {
       larger.set(this.#sequences);
       this.#sequences = larger;
     }
-    this.#places.set(id, this.#count);
+    this.#indexes.set(id, this.#count);
     this.#sequences[this.#count++] = sequence;
     return true;
   }

@@ -1,4 +1,5 @@
-// An index from keys to ids, with three words per key, and no object per key.
+// An index from keys to ids, with three integer words per key (entry-arena.ts), and no object per
+// key.
 //
 // Extendible hashing (Fagin et al., TODS 1979): the top bits of the hash choose one of many small
 // open-addressing tables. A table that is full grows by a third; one that has grown to
@@ -8,19 +9,20 @@
 //   directory: hash >>> (32 - depth) -> table      table: (hash, id) pairs, linear probing
 //   entries:   id -> (a, b, c, key)                EntryArena
 //
-// Where a probe starts is the low 16 bits of the hash scaled to the table's capacity (a multiply
-// and a shift), which therefore need not be a power of two.
+// A probe starts at the low 16 bits of the hash, scaled to the table's capacity (a multiply and a
+// shift), so the capacity need not be a power of two.
 //
 // Invariants:
-//  I1. An id names one key for ever; id 0 means that there is none.
+//  I1. An id always refers to the same key; id 0 means "not found".
 //  I2. A table always has free slots, so that a probe ends.
-//  I3. A table of local depth d stands in 2^(depth - d) neighbouring cells of the directory.
-//  I4. Between `reserve` and `settle` pairs stand in their tables in the order of insertion: each
-//      table is then put in order at once, while it is in the cache, and not key by key.
+//  I3. A table of local depth d occupies 2^(depth - d) adjacent cells of the directory.
+//  I4. During a bulk load, pairs are appended to their tables in insertion order. At the end each
+//      table is hashed in one pass, while it is in the CPU cache, rather than key by key.
 //
-// `share` moves tables and pages to shared memory. From then on every new one is told to other
-// threads, which follow with an index of their own (`follow`), and never write. They may find a
-// table that has grown since; it has all keys that it had, and the newer ones come with the news.
+// `share` moves tables and pages to shared memory. From then on, every new table or page is
+// published to the reader threads, which apply the changes to their own KeyIndex and never write. A
+// reader may still use a table that has since been replaced by a larger one. The old table keeps
+// all its keys, and newer keys become visible when the reader applies the pending changes.
 
 import assert from "node:assert";
 import { EntryArena, type NewPage } from "./entry-arena.ts";
@@ -35,15 +37,15 @@ const NO_SLOTS = new Uint32Array(0);
 /** Tables of this depth only grow, since the lower bits determine the start of a probe. */
 const DEPTH_MAX = 16;
 
-/** Few enough for their memory to stay in the cache of the processor. */
-export const FETCHED_KEYS_MAX = 128;
+/** The maximum number of keys to prefetch at once, small enough to stay in the CPU cache. */
+export const PREFETCH_KEYS_MAX = 128;
 
-/** News about a shared index, in the order in which it must be followed. */
+/** A structural change to a shared index. Reader threads must apply the changes in order. */
 export type IndexChange =
   | { readonly kind: "reset" }
-  /** The directory has twice as many cells. */
+  /** The directory has doubled in size. */
   | { readonly kind: "double" }
-  /** Cells of the directory have another table. */
+  /** A range of directory cells points to a new table. */
   | {
       readonly kind: "table";
       readonly first: number;
@@ -52,12 +54,12 @@ export type IndexChange =
     }
   | NewPage;
 
-export type TellChange = (change: IndexChange) => void;
+export type PublishIndexChange = (change: IndexChange) => void;
 
 interface Table {
   /** (hash, id) pairs; id 0 marks a free slot. */
   slots: Uint32Array;
-  /** The number of pairs for which `slots` has room. */
+  /** The number of pairs that `slots` can hold. */
   capacity: number;
   readonly depth: number;
   count: number;
@@ -69,20 +71,20 @@ export class KeyIndex {
   readonly entries = new EntryArena();
   #depth = 1;
   #shift = 31;
-  #directory: Table[] = [newTable(1, 0), newTable(1, 0)];
+  #directory: Table[] = [createTable(1, 0), createTable(1, 0)];
   #size = 0;
   #isLoading = false;
-  /** Written by `fetch`, whose reads the compiler would drop if nothing came of them. */
-  readonly #fetched = new Uint32Array(FETCHED_KEYS_MAX);
-  /** Tells other threads about changes, if the index is shared. */
-  #tell: TellChange | undefined;
+  /** Receives the results of prefetching, so that the compiler cannot eliminate the reads. */
+  readonly #prefetched = new Uint32Array(PREFETCH_KEYS_MAX);
+  /** Publishes changes to the reader threads. Undefined unless the index is shared. */
+  #publish: PublishIndexChange | undefined;
 
   /** The number of keys ever inserted, even if they are absent now. */
   get size(): number {
     return this.#size;
   }
 
-  /** The memory of the tables in bytes, without `entries.memoryBytes`. */
+  /** The memory used by the tables in bytes, excluding `entries.memoryBytes`. */
   get memoryBytes(): number {
     let bytes = this.#directory.length * 8;
     let previous: Table | undefined;
@@ -93,35 +95,35 @@ export class KeyIndex {
     return bytes;
   }
 
-  /** Moves the index to shared memory, and tells all of it. Ids stay as they are. */
-  share(tell: TellChange): void {
-    this.#tell = tell;
-    this.entries.share(tell);
+  /** Moves the index to shared memory, and publishes its entire state. Ids do not change. */
+  share(publish: PublishIndexChange): void {
+    this.#publish = publish;
+    this.entries.share(publish);
     for (const table of new Set(this.#directory)) table.slots = toShared(table.slots);
-    this.describe(tell);
+    this.publishAll(publish);
   }
 
-  /** Tells all of a shared index, for a thread that begins to follow it. */
-  describe(tell: TellChange): void {
-    tell({ kind: "reset" });
-    this.entries.describe(tell);
-    for (let depth = 1; depth < this.#depth; depth++) tell({ kind: "double" });
+  /** Publishes the entire state of a shared index, for a thread that has just attached. */
+  publishAll(publish: PublishIndexChange): void {
+    publish({ kind: "reset" });
+    this.entries.publishAll(publish);
+    for (let depth = 1; depth < this.#depth; depth++) publish({ kind: "double" });
     for (let first = 0; first < this.#directory.length; ) {
       const { slots, depth } = this.#directory[first]!;
       const cells = 1 << (this.#depth - depth);
-      tell({ kind: "table", first, cells, slots });
+      publish({ kind: "table", first, cells, slots });
       first += cells;
     }
   }
 
-  /** Follows a change of an index that another thread writes. */
-  follow(change: IndexChange): void {
-    if (change.kind === "page") this.entries.follow(change);
+  /** Applies a change that the writer thread has published. */
+  applyChange(change: IndexChange): void {
+    if (change.kind === "page") this.entries.mapSharedPage(change);
     else if (change.kind === "double") this.#doubleDirectory();
     else if (change.kind === "reset") {
       this.#depth = 1;
       this.#shift = 31;
-      this.#directory = [newTable(1, 0), newTable(1, 0)];
+      this.#directory = [createTable(1, 0), createTable(1, 0)];
     } else {
       const { first, cells, slots } = change;
       const table = { slots, capacity: slots.length / 2, depth: 0, count: 0, limit: 0 };
@@ -129,26 +131,28 @@ export class KeyIndex {
     }
   }
 
-  /** Makes room for about `count` new keys; lookups find nothing before `settle`. */
-  reserve(count: number): void {
+  /** Starts a bulk load of about `count` keys. Lookups do not work until `finishLoad` is called. */
+  startLoad(count: number): void {
     assert(this.#size === 0, "I4: keys are loaded into an empty index");
     this.#isLoading = true;
     while (count / 2 ** this.#depth > SPLIT_COUNT * 0.95 && this.#depth < DEPTH_MAX) this.#depth++;
     this.#shift = 32 - this.#depth;
     const tables = 2 ** this.#depth;
-    // Three standard deviations above the mean are enough room for each table.
-    const each = Math.ceil(count / tables + 3 * Math.sqrt(count / tables));
-    this.#directory = Array.from({ length: tables }, () => newTable(this.#depth, each / GROWTH));
+    // Size each table for three standard deviations above the mean key count.
+    const keysPerTable = Math.ceil(count / tables + 3 * Math.sqrt(count / tables));
+    this.#directory = Array.from({ length: tables }, () =>
+      createTable(this.#depth, keysPerTable / GROWTH),
+    );
   }
 
-  /** Adds a new key after `reserve`; returns its id. */
+  /** Adds a new key during a bulk load, and returns its id. */
   load(bytes: Uint8Array, start: number, length: number): number {
-    assert(this.#isLoading, "I4: keys are loaded between reserve and settle");
+    assert(this.#isLoading, "I4: keys are only loaded during a bulk load");
     const hash = hashKey(bytes, start, length);
     const table = this.#directory[hash >>> this.#shift]!;
     const id = this.entries.add(bytes, start, length);
     if (table.count === table.capacity) {
-      const slots = new Uint32Array(capacityFor(table.count) * 2);
+      const slots = new Uint32Array(computeCapacity(table.count) * 2);
       slots.set(table.slots);
       table.slots = slots;
       table.capacity = slots.length / 2;
@@ -160,14 +164,14 @@ export class KeyIndex {
     return id;
   }
 
-  /** Ends a load; from now on lookups find the keys. */
-  settle(): void {
+  /** Ends a bulk load, which makes the keys visible to lookups. */
+  finishLoad(): void {
     this.#isLoading = false;
     for (const table of this.#directory) {
       const pairs = table.slots.slice(0, table.count * 2);
-      if (table.count > table.capacity * LOAD_MAX) resize(table, capacityFor(table.count));
+      if (table.count > table.capacity * LOAD_MAX) resize(table, computeCapacity(table.count));
       else table.slots.fill(0, 0, table.count * 2);
-      for (let at = 0; at < pairs.length; at += 2) place(table, pairs[at]!, pairs[at + 1]!);
+      for (let at = 0; at < pairs.length; at += 2) insertPair(table, pairs[at]!, pairs[at + 1]!);
     }
   }
 
@@ -207,17 +211,17 @@ export class KeyIndex {
   }
 
   /**
-   * Reads the slots and entries of keys that are about to be written, by their hashes. They lie
-   * anywhere, and in a short loop the processor fetches several at once.
+   * Prefetches the slots and entries of keys that are about to be written, given their hashes. They
+   * are scattered in memory, and a tight loop lets the CPU overlap the cache misses.
    */
-  fetch(hashes: Uint32Array, count: number): void {
-    const ids = this.#fetched;
-    for (let i = 0; i < count; i++) ids[i] = this.#firstSlot(hashes[i]!);
+  prefetch(hashes: Uint32Array, count: number): void {
+    const ids = this.#prefetched;
+    for (let i = 0; i < count; i++) ids[i] = this.#readFirstSlot(hashes[i]!);
     for (let i = 0; i < count; i++) if (ids[i] !== 0) ids[i] = this.entries.a(ids[i]!);
   }
 
   /** The id in the slot where a probe begins. */
-  #firstSlot(hash: number): number {
+  #readFirstSlot(hash: number): number {
     const { slots, capacity } = this.#directory[hash >>> this.#shift]!;
     return slots[((((hash & 0xffff) * capacity) >>> 16) << 1) + 1]!;
   }
@@ -243,19 +247,19 @@ export class KeyIndex {
     const id = this.entries.add(bytes, start, length);
     slots[at] = hash;
     // A thread that finds the id must also see the key.
-    if (this.#tell === undefined) slots[at + 1] = id;
+    if (this.#publish === undefined) slots[at + 1] = id;
     else Atomics.store(slots, at + 1, id);
-    this.#added(table, hash);
+    this.#countInsertion(table, hash);
     return id;
   }
 
-  /** Returns a new index with only the keys whose word `a` is not 0, and their words. */
+  /** Returns a new index with only the live keys, whose word `a` is not 0, and their words. */
   rebuild(): KeyIndex {
     const fresh = new KeyIndex();
     const { entries } = this;
     let count = 0;
     for (const id of entries.ids()) if (entries.a(id) !== 0) count++;
-    fresh.reserve(count);
+    fresh.startLoad(count);
     for (const id of entries.ids()) {
       const a = entries.a(id);
       if (a === 0) continue;
@@ -263,38 +267,41 @@ export class KeyIndex {
       const freshId = fresh.load(page, entries.keyStart(id), entries.keyLength(id));
       fresh.entries.set(freshId, a, entries.b(id), entries.c(id));
     }
-    fresh.settle();
+    fresh.finishLoad();
     return fresh;
   }
 
-  #added(table: Table, hash: number): void {
+  #countInsertion(table: Table, hash: number): void {
     table.count++;
     this.#size++;
-    if (table.count > table.limit) this.#makeRoom(table, hash);
-    assert(table.count < table.capacity, "I2: a table has a free slot");
+    if (table.count > table.limit) this.#growOrSplit(table, hash);
+    assert(table.count < table.capacity, "I2: a hash table must always have a free slot");
   }
 
-  #makeRoom(table: Table, hash: number): void {
+  #growOrSplit(table: Table, hash: number): void {
     if (table.count >= SPLIT_COUNT && table.depth < DEPTH_MAX) {
       if (table.depth === this.#depth) this.#doubleDirectory();
       this.#split(table, hash);
       return;
     }
     const { slots } = table;
-    resize(table, capacityFor(table.count));
+    resize(table, computeCapacity(table.count));
     for (let at = 0; at < slots.length; at += 2) {
-      if (slots[at + 1] !== 0) place(table, slots[at]!, slots[at + 1]!);
+      if (slots[at + 1] !== 0) insertPair(table, slots[at]!, slots[at + 1]!);
     }
-    this.#tellTable(table, hash);
+    this.#publishTable(table, hash);
   }
 
-  /** Moves a new table to shared memory, if this index is there. One of its keys has this hash. */
-  #tellTable(table: Table, hash: number): void {
-    if (this.#tell === undefined) return;
+  /**
+   * If the index is shared, moves a new table to shared memory and publishes it. `hash` is any hash
+   * that maps to the table.
+   */
+  #publishTable(table: Table, hash: number): void {
+    if (this.#publish === undefined) return;
     table.slots = toShared(table.slots);
     const cells = 1 << (this.#depth - table.depth);
     const first = (hash >>> (32 - table.depth)) * cells;
-    this.#tell({ kind: "table", first, cells, slots: table.slots });
+    this.#publish({ kind: "table", first, cells, slots: table.slots });
   }
 
   #doubleDirectory(): void {
@@ -303,7 +310,7 @@ export class KeyIndex {
     this.#directory = directory;
     this.#depth++;
     this.#shift--;
-    this.#tell?.({ kind: "double" });
+    this.#publish?.({ kind: "double" });
   }
 
   #split(table: Table, hash: number): void {
@@ -314,47 +321,50 @@ export class KeyIndex {
     for (let at = 0; at < slots.length; at += 2) {
       if (slots[at + 1] !== 0) ones += (slots[at]! >>> bit) & 1;
     }
-    const low = newTable(depth, table.count - ones);
-    const high = newTable(depth, ones);
+    const low = createTable(depth, table.count - ones);
+    const high = createTable(depth, ones);
     for (let at = 0; at < slots.length; at += 2) {
       const id = slots[at + 1]!;
-      if (id !== 0) place(((slots[at]! >>> bit) & 1) === 1 ? high : low, slots[at]!, id);
+      if (id !== 0) insertPair(((slots[at]! >>> bit) & 1) === 1 ? high : low, slots[at]!, id);
     }
     low.count = table.count - ones;
     high.count = ones;
     const span = 1 << (this.#depth - depth);
     const first = (hash >>> (32 - table.depth)) * 2 * span;
     for (let i = 0; i < span; i++) {
-      assert(this.#directory[first + i] === table, "I3: a table's cells are neighbours");
+      assert(
+        this.#directory[first + i] === table,
+        "I3: a hash table's directory cells must be adjacent",
+      );
       this.#directory[first + i] = low;
       this.#directory[first + span + i] = high;
     }
     const lowest = (hash >>> bit) & ~1;
-    this.#tellTable(low, lowest << bit);
-    this.#tellTable(high, (lowest | 1) << bit);
+    this.#publishTable(low, lowest << bit);
+    this.#publishTable(high, (lowest | 1) << bit);
   }
 }
 
-/** Makes a table with room for slightly more than `count` keys. */
-function newTable(depth: number, count: number): Table {
+/** Creates a table with capacity for slightly more than `count` keys. */
+function createTable(depth: number, count: number): Table {
   const table = { slots: NO_SLOTS, capacity: 0, depth, count: 0, limit: 0 };
-  resize(table, capacityFor(count));
+  resize(table, computeCapacity(count));
   return table;
 }
 
-function capacityFor(count: number): number {
+function computeCapacity(count: number): number {
   return Math.max(CAPACITY_MIN, Math.ceil((count * GROWTH) / LOAD_MAX));
 }
 
-/** Gives the table new slots, all free. */
+/** Replaces the table's slots with an empty array of the given capacity. */
 function resize(table: Table, capacity: number): void {
   table.capacity = capacity;
   table.limit = Math.floor(capacity * LOAD_MAX);
   table.slots = new Uint32Array(capacity * 2);
 }
 
-/** Stores the pair in the first free slot of its probe; the caller counts it. */
-function place({ slots, capacity }: Table, hash: number, id: number): void {
+/** Stores the pair in the first free slot of its probe sequence. The caller updates `count`. */
+function insertPair({ slots, capacity }: Table, hash: number, id: number): void {
   let at = (((hash & 0xffff) * capacity) >>> 16) << 1;
   while (slots[at + 1] !== 0) {
     at += 2;

@@ -1,50 +1,53 @@
 // The write path of a log: records go into a buffer, the buffer into a file, and the file to the
-// device. The durability level says how much of this precedes the acknowledgement.
+// device. The durability level determines how much of this precedes the acknowledgement.
 //
 //   append:  encode the record at the end of the buffer          -> visible (the engine indexes it)
 //   commit:  memory  nothing
-//            os      to the kernel, at once or once for the tick -> survives kill -9
+//            os      to the kernel, per write or once per tick   -> survives kill -9
 //            group   the same, then one fdatasync for all        -> survives power loss
 //            sync    write(2) and fdatasync, each                -> survives power loss
 //
-// LogWriter decides when to write and when to sync, LogBuffer holds the records that are not
-// written yet, and CommitGroups the writers that wait.
+// LogWriter decides when to write and when to sync, LogBuffer holds the unwritten records, and
+// CommitGroups tracks the waiting writers.
 //
-// At `os` a write(2) would be most of the time of a put of one client. Where it can, a real file
-// takes small writes through a mapping instead (mapped-tail.ts).
+// At `os` with a single client, write(2) would dominate the latency of a put. So where possible,
+// small writes to a real file go through a memory mapping instead (mapped-tail.ts).
 //
-// A group has the records appended since the last successful write; its writers share one promise.
-// If its write fails, the file is cut back to the start of the group, the engine undoes its index
-// changes, and every writer gets the error. So garbage never precedes an acknowledged record, and
-// writing continues when there is room again. A failed sync is final.
+// A group consists of the records appended since the last successful write; its writers share one
+// promise. If its write fails, the file is truncated to the start of the group, the engine undoes
+// its index changes, and every writer gets the error. So garbage never precedes an acknowledged
+// record, and writing continues once there is free space again. A failed sync is permanent.
 //
 // Invariants:
-//  I1. After a failed sync, or a failed cut after a failed write, there are no more writes.
-//  I2. A sync acknowledges records only after the previous one has ended. This keeps their order,
-//      and misses no error: the system may report it to only one of two concurrent syncs.
-//  I3. Records are whole, back to back, and each starts at a multiple of 4.
-//  I4. Written records are never cut or changed.
-//  I5. With `updatesInPlace`, records get their checksums when they are written. From the first one
-//      that was updated, all records of that write are one unit: a crash leaves a later value in an
-//      earlier place only together with all writes between the two, so what survives is a prefix.
+//  I1. After a failed sync, or a failed truncation after a failed write, there are no more writes.
+//  I2. A sync acknowledges records only after the previous sync has finished. This preserves their
+//      order and loses no error: the kernel may report an error to only one of two concurrent
+//      syncs.
+//  I3. Records are complete and contiguous, and each starts at a multiple of 4.
+//  I4. Written records are never truncated or changed.
+//  I5. With `updatesInPlace`, records get their checksums when they are written. The first updated
+//      record and all later records of that write form one atomic batch. So a newer value at an
+//      older offset survives a crash only together with all writes in between, and the surviving
+//      writes are still a prefix.
 
 import assert from "node:assert";
 import type { WriteBatch } from "../batch.ts";
 import type { MaybePromise } from "../engine.ts";
-import { type EngineError, ioError, readOnlyError } from "../errors.ts";
+import { createReadOnlyError, type EngineError, ioError } from "../errors.ts";
 import type { File } from "./filesystem.ts";
 import type { LogBufferOptions, LogWriterOptions, OtherWriters } from "./log-options.ts";
+import { setPreallocation } from "./preallocation.ts";
 import {
+  createRecordBuffer,
   encodePacked,
-  encodeUnsealed,
+  encodeWithoutChecksum,
   FLAG_BATCH_CONTINUES,
-  newRecordBuffer,
   type RecordBuffer,
   RecordKind,
   recordBytes,
-  replaceUnsealed,
-  sealRecord,
-  sealRecords,
+  replaceRecordValue,
+  storeRecordChecksum,
+  storeRecordChecksums,
 } from "./record.ts";
 
 const EMPTY = new Uint8Array(0);
@@ -55,20 +58,25 @@ export class LogWriter {
   #file: File | undefined;
   /** The file offset at which the unwritten group began. */
   #groupStart = 0;
-  /** The end of the last sync, until a mark in the file records it; then 0. */
+  /**
+   * The end offset covered by the last sync. Reset to 0 once a sync mark has been appended for it.
+   * A sync mark is a record that stores this offset, so that recovery can distinguish corruption
+   * from a torn tail (log-file.ts).
+   */
   #markOffset = 0;
   readonly #groups = new CommitGroups();
   #unsynced: File[] = [];
   #syncing: Promise<void> | undefined;
   #failure: EngineError | undefined;
   #hasSyncFailed = false;
+  /** The writers in other threads. Set once the store is shared. */
   others: OtherWriters | undefined;
   #isGathering = false;
   /** The number of writes, their bytes, and the number of fdatasync calls. */
   writeCount = 0;
   bytesWritten = 0;
   syncCount = 0;
-  /** The number of writes that went through a mapping. */
+  /** The number of writes that went through a memory mapping. */
   mappedWriteCount = 0;
 
   constructor(options: LogWriterOptions) {
@@ -85,7 +93,7 @@ export class LogWriter {
     return this.#buffer.endOffset;
   }
 
-  /** The first error that ended writing, if any. */
+  /** The error that permanently stopped writes, if any. */
   get failure(): EngineError | undefined {
     return this.#failure;
   }
@@ -109,69 +117,63 @@ export class LogWriter {
     return this.#buffer.start;
   }
 
-  /** Forgets a sealed file, which may be closed once the promise, if any, settles. */
+  /** Stops tracking a sealed file. It may be closed once the returned promise, if any, settles. */
   forget(file: File): Promise<void> | undefined {
     this.#unsynced = this.#unsynced.filter((unsynced) => unsynced !== file);
     return this.#syncing;
   }
 
-  /** Ends all writes, since the engine can no longer guarantee the state of its files. */
+  /**
+   * Permanently stops writes, because the engine can no longer guarantee the state of its files.
+   */
   stop(error: EngineError): void {
     if (this.#failure !== undefined) return;
     this.#failure = error;
     // Records that were not written are undone, and their writers get the error.
-    this.#buffer.cut(Math.max(this.#groupStart, this.#buffer.start + this.#buffer.written));
+    this.#buffer.truncate(Math.max(this.#groupStart, this.#buffer.start + this.#buffer.written));
     this.#options.onRollback();
-    this.#groups.refuseOpen(readOnlyError(error));
+    this.#groups.rejectOpen(createReadOnlyError(error));
   }
 
   /**
-   * Writes and syncs a full file, so that only the last file of a log can have a torn tail, and
-   * flushed records precede it. In a scratch store below `group` the next `flush` syncs it instead.
-   * Returns whether it is synced. Throws if that fails.
+   * Writes out and syncs a full file, so that only the last file of a log can have a torn tail, and
+   * all flushed records precede that tail. For a scratch (disposable) store at `memory` or `os`,
+   * the sync is deferred to the next `flush`. Returns whether the file was synced. Throws on
+   * failure.
    */
   seal(): boolean {
-    if (this.#failure !== undefined) throw readOnlyError(this.#failure);
+    if (this.#failure !== undefined) throw createReadOnlyError(this.#failure);
     this.#closeGroup();
     const { scratch, durability } = this.#options;
-    this.#expectAppends(false);
+    setPreallocation(this.#file, durability, false);
     const isSynced = scratch !== true || durability === "group" || durability === "sync";
     if (isSynced) this.#syncNow();
-    else this.#noteUnsynced();
+    else this.#markUnsynced();
     return isSynced;
   }
 
   /**
-   * Continues in another file from `offset`, its end. The previous file was sealed. An `image`,
-   * with the file's bytes so far, becomes the buffer, which holds the whole file while it has room.
+   * Continues the log at `offset`, the end of another file. The previous file must be sealed. If
+   * given, `image` holds the file's content so far. It becomes the buffer, so that the entire file
+   * stays in memory for as long as it fits.
    */
   switchTo(fileId: number, file: File, offset: number, image?: RecordBuffer): void {
-    this.#buffer.enter(fileId, offset, image);
+    this.#buffer.switchFile(fileId, offset, image);
     this.#file = file;
     this.#groupStart = offset;
     this.#markOffset = 0;
-    this.#expectAppends(true);
+    setPreallocation(file, this.#options.durability, true);
     this.#options.onCommit();
   }
 
-  #expectAppends(areExpected: boolean): void {
-    const file = this.#file;
-    const { durability } = this.#options;
-    // At `memory` a log is written seldom.
-    if (durability === "memory" || file === undefined) return;
-    try {
-      file.expectAppends?.(areExpected, durability !== "os");
-    } catch (cause) {
-      throw ioError(cause, `cannot cut ${file.path} to its length`, file.path);
-    }
-  }
-
-  /** Makes the next `length` bytes of records, a batch, one write that is undone as a whole. */
+  /**
+   * Reserves buffer space for a batch of `length` bytes, so that it is written or undone as a unit.
+   */
   reserve(length: number): void {
-    const needed = LogBuffer.roomFor(length);
-    if (this.#buffer.hasRoom(needed)) return;
+    const needed = LogBuffer.computeSpaceNeeded(length);
+    if (this.#buffer.hasSpace(needed)) return;
     this.#closeGroup();
-    this.#buffer.turn(needed);
+    this.#buffer.restart(needed);
   }
 
   /** Appends a record, and returns its offset. If it throws, nothing changes. */
@@ -182,33 +184,35 @@ export class LogWriter {
     key: Uint8Array,
     value: Uint8Array,
   ): number {
-    this.#makeRoom(recordBytes(key.length, value.length));
+    this.#prepareAppend(recordBytes(key.length, value.length));
     return this.#buffer.append(kind, flags, sequence, key, value);
   }
 
-  /** The same for operation `i` of a batch. */
+  /** Like `append`, for operation `i` of a batch. */
   appendPacked(batch: WriteBatch, i: number, sequence: number): number {
-    this.#makeRoom(recordBytes(batch.keyLength(i), batch.valueLength(i)));
+    this.#prepareAppend(recordBytes(batch.keyLength(i), batch.valueLength(i)));
     return this.#buffer.appendPacked(batch, i, sequence);
   }
 
-  #makeRoom(length: number): void {
-    if (this.#failure !== undefined) throw readOnlyError(this.#failure);
+  #prepareAppend(length: number): void {
+    if (this.#failure !== undefined) throw createReadOnlyError(this.#failure);
     this.reserve(length);
     if (this.#markOffset === 0) return;
     this.#buffer.appendSyncMark(this.#markOffset);
     this.#markOffset = 0;
   }
 
-  /** Updates a record in place like LogBuffer; also returns false after writing has ended. */
+  /**
+   * Updates a record in place; see LogBuffer.update. Also returns false once writes have stopped.
+   */
   update(offset: number, sequence: number, value: Uint8Array): boolean {
     return this.#failure === undefined && this.#buffer.update(offset, sequence, value);
   }
 
   /** Makes all appended records as durable as the level requires. */
   commit(): MaybePromise<void> {
-    // A write without a record, such as the delete of an absent key, has not been refused yet.
-    if (this.#failure !== undefined) throw readOnlyError(this.#failure);
+    // A write that appends no record, such as deleting an absent key, has not been checked yet.
+    if (this.#failure !== undefined) throw createReadOnlyError(this.#failure);
     switch (this.#options.durability) {
       case "memory":
         this.#groupStart = this.endOffset;
@@ -229,21 +233,23 @@ export class LogWriter {
 
   /** Writes and syncs everything appended so far, at any level. */
   async flush(): Promise<void> {
-    if (this.#failure !== undefined) throw readOnlyError(this.#failure);
+    if (this.#failure !== undefined) throw createReadOnlyError(this.#failure);
     this.#closeGroup();
-    this.#noteUnsynced();
-    if (this.#options.durability !== "group") this.#groups.settle();
+    this.#markUnsynced();
+    if (this.#options.durability !== "group") this.#groups.acknowledgeWritten();
     while (this.#syncing !== undefined || this.#unsynced.length > 0) {
       await (this.#syncing ?? this.#startSync());
       if (this.#failure !== undefined) throw this.#failure;
     }
   }
 
-  /** The last flush. The file has its exact length afterwards, as a manifest will say. */
+  /**
+   * Performs the final flush, and trims the file to the exact length that the manifest will record.
+   */
   async end(): Promise<void> {
-    if (this.#failure !== undefined) throw readOnlyError(this.#failure);
+    if (this.#failure !== undefined) throw createReadOnlyError(this.#failure);
     this.#closeGroup();
-    this.#expectAppends(false);
+    setPreallocation(this.#file, this.#options.durability, false);
     await this.flush();
   }
 
@@ -253,34 +259,34 @@ export class LogWriter {
   }
 
   #joinGroup(): Promise<void> {
-    return this.#groups.join(() => queueMicrotask(this.#endOfTick));
+    return this.#groups.join(() => queueMicrotask(this.#onTickEnd));
   }
 
-  readonly #endOfTick = (): void => {
-    const { others } = this;
-    others?.collect();
-    if (others === undefined || this.#options.durability !== "group") {
+  readonly #onTickEnd = (): void => {
+    const { others: otherWriters } = this;
+    otherWriters?.collect();
+    if (otherWriters === undefined || this.#options.durability !== "group") {
       this.#endGroup();
       return;
     }
     if (this.#isGathering || this.#syncing !== undefined || this.#groups.isEmpty) return;
     this.#isGathering = true;
-    void others.gather().then(() => {
+    void otherWriters.gather().then(() => {
       this.#isGathering = false;
       this.#endGroup();
     });
   };
 
   readonly #endGroup = (): void => {
-    // Writers gather while a sync runs; its end writes them all at once.
+    // While a sync runs, writes accumulate. They are written together when it finishes.
     if (this.#syncing !== undefined || this.#failure !== undefined || this.#groups.isEmpty) return;
     try {
       this.#closeGroup();
     } catch {
-      return; // The group has its error already.
+      return; // The group has already been rejected with this error.
     }
     if (this.#options.durability === "group") this.#startSync();
-    else this.#groups.settle();
+    else this.#groups.acknowledgeWritten();
   };
 
   /** Writes the open group, which then waits for a sync, if the level requires one. */
@@ -294,9 +300,9 @@ export class LogWriter {
     const length = buffer.used - buffer.written;
     if (length === 0) return;
     const file = this.#file;
-    assert(file !== undefined, "a log writes only after switchTo");
-    assert(this.#failure === undefined, "I1: nothing is written after a final failure");
-    buffer.seal();
+    assert(file !== undefined, "switchTo must be called before the log is written");
+    assert(this.#failure === undefined, "I1: nothing is written after a permanent failure");
+    buffer.addChecksums();
     try {
       file.writeSync(buffer.records.bytes, buffer.written, length, buffer.start + buffer.written);
     } catch (cause) {
@@ -305,25 +311,27 @@ export class LogWriter {
     this.writeCount++;
     if (file.wasWriteMapped === true) this.mappedWriteCount++;
     this.bytesWritten += length;
-    buffer.noteWritten();
+    buffer.markWritten();
     this.#groupStart = buffer.endOffset;
     this.#options.onCommit();
   }
 
-  /** Returns to the start of the group of a failed write, in the file, buffer and engine. */
+  /**
+   * Rolls the file, the buffer and the engine back to the start of the group whose write failed.
+   */
   #undoWrite(file: File, error: EngineError): EngineError {
     try {
       file.truncateSync(this.#buffer.start + this.#buffer.written);
     } catch (cause) {
       this.#failure = ioError(cause, `cannot undo a failed write to ${file.path}`, file.path);
     }
-    this.#buffer.cut(this.#groupStart);
+    this.#buffer.truncate(this.#groupStart);
     this.#options.onRollback();
-    this.#groups.refuseOpen(error);
+    this.#groups.rejectOpen(error);
     return error;
   }
 
-  #noteUnsynced(): void {
+  #markUnsynced(): void {
     const file = this.#file;
     if (file !== undefined && !this.#unsynced.includes(file)) this.#unsynced.push(file);
   }
@@ -342,8 +350,8 @@ export class LogWriter {
 
   /** Starts one sync for all written groups. It never rejects: the groups get the error. */
   #startSync(): Promise<void> {
-    assert(this.#syncing === undefined, "I2: one sync at a time");
-    this.#noteUnsynced();
+    assert(this.#syncing === undefined, "I2: only one sync may run at a time");
+    this.#markUnsynced();
     this.#syncing = this.#sync(this.#groups.takeWritten());
     return this.#syncing;
   }
@@ -367,23 +375,24 @@ export class LogWriter {
     if (fileId === this.#buffer.fileId) this.#markOffset = start + written;
     for (const group of groups) group.resolve();
     if (this.#groups.hasWritten) this.#startSync();
-    else this.#endOfTick();
+    else this.#onTickEnd();
   }
 
-  /** Ends all writes, since the state of the device after a failed sync is unknown (I1). */
+  /** Stops all writes, because the state of the device is unknown after a failed sync (I1). */
   #failSync(error: EngineError): EngineError {
     this.#failure = error;
     this.#hasSyncFailed = true;
-    this.#groups.refuseAll(error);
+    this.#groups.rejectAll(error);
     return error;
   }
 }
 
-// The end of a log in memory: unwritten records, after written ones that are still read from here.
+// The in-memory tail of a log: written records that are still read from memory, followed by the
+// unwritten records.
 
 class LogBuffer {
   readonly #options: LogBufferOptions;
-  readonly #updates: boolean;
+  readonly #updatesInPlace: boolean;
   records: RecordBuffer;
   fileId = 0;
   /** The file offset of the first byte of the buffer. */
@@ -395,8 +404,8 @@ class LogBuffer {
 
   constructor(options: LogBufferOptions) {
     this.#options = options;
-    this.#updates = options.updatesInPlace ?? false;
-    this.records = newRecordBuffer(options.bufferBytes);
+    this.#updatesInPlace = options.updatesInPlace ?? false;
+    this.records = createRecordBuffer(options.bufferBytes);
   }
 
   /** The file offset of the next record. */
@@ -404,14 +413,17 @@ class LogBuffer {
     return this.start + this.used;
   }
 
-  hasRoom(length: number): boolean {
+  hasSpace(length: number): boolean {
     return this.used + length <= this.records.bytes.length;
   }
 
-  /** Continues with another file from `offset`; an `image` holds its bytes so far. */
-  enter(fileId: number, offset: number, image: RecordBuffer | undefined): void {
-    assert(this.written === this.used, "I4: a file is left only when all of it is written");
-    this.#handOver();
+  /** Switches to another file at `offset`. If given, `image` holds that file's content so far. */
+  switchFile(fileId: number, offset: number, image: RecordBuffer | undefined): void {
+    assert(
+      this.written === this.used,
+      "I4: the buffer is fully written before the log switches files",
+    );
+    this.#releaseBuffer();
     this.fileId = fileId;
     this.records = image ?? this.records;
     this.start = image === undefined ? offset : 0;
@@ -419,20 +431,22 @@ class LogBuffer {
     this.written = this.used;
   }
 
-  /** Restarts at the beginning of a buffer with room for so many bytes; all records are written. */
-  turn(neededBytes: number): void {
-    assert(this.written === this.used, "I4: what is left behind is written");
+  /**
+   * Starts over with an empty buffer of at least `neededBytes`. All records must have been written.
+   */
+  restart(neededBytes: number): void {
+    assert(this.written === this.used, "I4: the buffer is fully written before it is reused");
     const { bufferBytes } = this.#options;
-    this.#handOver();
+    this.#releaseBuffer();
     this.start += this.used;
     this.used = 0;
     this.written = 0;
     const size = this.records.bytes.length;
     const wanted = Math.max(neededBytes, bufferBytes);
-    if (neededBytes > size || size > bufferBytes) this.records = newRecordBuffer(wanted);
+    if (neededBytes > size || size > bufferBytes) this.records = createRecordBuffer(wanted);
   }
 
-  /** Appends a record, for which there must be room; returns its offset in the file. */
+  /** Appends a record, which must fit in the buffer, and returns its file offset. */
   append(
     kind: RecordKind,
     flags: number,
@@ -443,13 +457,13 @@ class LogBuffer {
     const offset = this.endOffset;
     const at = this.used;
     assert((offset & 3) === 0, "I3: records start at multiples of 4");
-    const length = encodeUnsealed(this.records, at, kind, flags, sequence, key, value);
-    if (!this.#updates) sealRecord(this.records, at, length, this.fileId, offset);
+    const length = encodeWithoutChecksum(this.records, at, kind, flags, sequence, key, value);
+    if (!this.#updatesInPlace) storeRecordChecksum(this.records, at, length, this.fileId, offset);
     this.used = at + length;
     return offset;
   }
 
-  /** The same for operation `i` of a batch. */
+  /** Like `append`, for operation `i` of a batch. */
   appendPacked(batch: WriteBatch, i: number, sequence: number): number {
     const offset = this.endOffset;
     const at = this.used;
@@ -464,7 +478,7 @@ class LogBuffer {
       batch.keyLength(i),
       batch.valueLength(i),
     );
-    if (!this.#updates) sealRecord(this.records, at, length, this.fileId, offset);
+    if (!this.#updatesInPlace) storeRecordChecksum(this.records, at, length, this.fileId, offset);
     this.used = at + length;
     return offset;
   }
@@ -474,51 +488,56 @@ class LogBuffer {
   }
 
   /**
-   * Replaces the value of the record at `offset` by one of the same length, and its sequence.
-   * Returns false, and changes nothing, if it is written already.
+   * Replaces the value and sequence number of the record at `offset`. The new value must have the
+   * same length. Returns false, and changes nothing, if the record has already been written.
    */
   update(offset: number, sequence: number, value: Uint8Array): boolean {
     if (offset < this.start + this.written) return false;
-    assert(this.#updates, "I5: records that may be updated are not sealed yet");
+    assert(
+      this.#updatesInPlace,
+      "I5: updating a record requires updatesInPlace, which defers checksums",
+    );
     const at = offset - this.start;
-    replaceUnsealed(this.records, at, sequence, value);
+    replaceRecordValue(this.records, at, sequence, value);
     if (at < this.#updatedFrom) this.#updatedFrom = at;
     return true;
   }
 
   /** Computes the checksums of the records that are about to be written (I5). */
-  seal(): void {
-    if (!this.#updates) return;
+  addChecksums(): void {
+    if (!this.#updatesInPlace) return;
     const { records, written, used, fileId, start } = this;
-    sealRecords(records, written, used, this.#updatedFrom, fileId, start);
+    storeRecordChecksums(records, written, used, this.#updatedFrom, fileId, start);
   }
 
-  /** Notes that all of the buffer was written. */
-  noteWritten(): void {
+  /** Marks the entire buffer as written. */
+  markWritten(): void {
     this.written = this.used;
     this.#updatedFrom = Number.POSITIVE_INFINITY;
   }
 
   /** Drops the records from this file offset on. */
-  cut(offset: number): void {
+  truncate(offset: number): void {
     this.used = Math.max(offset, this.start) - this.start;
-    assert(this.written <= this.used, "I4: what is written is never cut");
+    assert(this.written <= this.used, "I4: written records are never truncated");
     if (this.#updatedFrom >= this.used) this.#updatedFrom = Number.POSITIVE_INFINITY;
   }
 
-  /** Returns the maximum size of such a record with a sync mark before it. */
-  static roomFor(length: number): number {
+  /**
+   * Returns the space needed for `length` bytes of records, plus a sync mark that may precede them.
+   */
+  static computeSpaceNeeded(length: number): number {
     return length + recordBytes(0, 0);
   }
 
-  #handOver(): void {
+  #releaseBuffer(): void {
     const { onBufferFull } = this.#options;
     if (onBufferFull === undefined || this.used === 0) return;
     this.records = onBufferFull(this.fileId, this.start, this.used, this.records);
   }
 }
 
-// The writers that wait, in groups that share one promise. At most one is open. Groups are
+// The waiting writers, in groups that each share one promise. At most one group is open. Groups are
 // acknowledged in the order in which they were closed.
 
 type Group = PromiseWithResolvers<void>;
@@ -527,7 +546,7 @@ class CommitGroups {
   #open: Group | undefined;
   #written: Group[] = [];
 
-  /** Whether no writer waits. */
+  /** Whether no writer is waiting. */
   get isEmpty(): boolean {
     return this.#open === undefined && this.#written.length === 0;
   }
@@ -550,16 +569,16 @@ class CommitGroups {
     if (this.#open === undefined) return;
     this.#written.push(this.#open);
     this.#open = undefined;
-    assert(this.#written.length > 0, "a closed group waits behind those before it");
+    assert(this.#written.length > 0, "a closed commit group must await acknowledgement");
   }
 
   /** Rejects the writers of the open group, whose records could not be written. */
-  refuseOpen(error: EngineError): void {
+  rejectOpen(error: EngineError): void {
     this.#open?.reject(error);
     this.#open = undefined;
   }
 
-  /** Returns the closed groups, oldest first, to the caller that acknowledges them. */
+  /** Removes and returns the closed groups, oldest first. The caller must acknowledge them. */
   takeWritten(): readonly Group[] {
     const groups = this.#written;
     this.#written = [];
@@ -567,13 +586,13 @@ class CommitGroups {
   }
 
   /** Acknowledges every closed group, in order. */
-  settle(): void {
+  acknowledgeWritten(): void {
     for (const group of this.takeWritten()) group.resolve();
   }
 
-  /** Rejects all waiting writers, since writing has ended. */
-  refuseAll(error: EngineError): void {
+  /** Rejects all waiting writers, because writes have stopped permanently. */
+  rejectAll(error: EngineError): void {
     for (const group of this.takeWritten()) group.reject(error);
-    this.refuseOpen(error);
+    this.rejectOpen(error);
   }
 }

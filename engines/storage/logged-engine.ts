@@ -1,18 +1,20 @@
-// The common part of engines with a log and an index in memory: read and write path, scans,
-// snapshots.
+// The base class of engines that have a log and an in-memory index. It implements the read and
+// write paths, scans and snapshots. The index entry of a key has three integer words, `a`, `b` and
+// `c`, with which the subclass locates the value (entry-arena.ts). `a` is 0 if the key has no
+// value.
 //
 // Write path (`put`, `delete`, `batch`):
-//   1. check      limits, and that the engine is open
-//   2. roll       a file that is full is left for a new one
-//   3. append     the record goes into the log's buffer
-//   4. index      the key's words point at the new value            -> visible
-//   5. commit     to the kernel and the device, as the level says   -> acknowledged
-// When 5 fails, 4 is undone and the log is cut, so a failed write leaves no trace.
+//   1. check      validate the size limits, and that the engine is open
+//   2. roll       switch to a new file if the current one is full
+//   3. append     add the record to the log's buffer
+//   4. index      point the key's entry at the new value             -> visible
+//   5. commit     write and sync, as the durability level requires   -> acknowledged
+// If step 5 fails, step 4 is undone and the log is truncated, so a failed write leaves no trace.
 //
 // Read path (`get`):
-//   1. find       the key in the index; absent: done, no file is touched
-//   2. words      now, or as of a snapshot
-//   3. value      from where the words say; what comes from a file is verified
+//   1. find       look up the key in the index; a miss touches no file
+//   2. entry      read the entry's words, either current or as of a snapshot
+//   3. value      read the value at that location; data from a file is verified
 
 import { WriteBatch } from "../batch.ts";
 import { checkBounds } from "../check-bytes.ts";
@@ -34,16 +36,16 @@ import { EngineError } from "../errors.ts";
 import { OwnedEngine, writeEach } from "../threads/owner.ts";
 import type { FolderLock } from "./filesystem.ts";
 import { type BatchReader, IndexCursor, type ReadRecord } from "./index-cursor.ts";
-import { FETCHED_KEYS_MAX } from "./key-index.ts";
+import { PREFETCH_KEYS_MAX } from "./key-index.ts";
 import type { LogTailOptions } from "./log-options.ts";
-import type { FileNews } from "./log-reader.ts";
+import type { FileSlotUpdate } from "./log-reader.ts";
 import { LogWriter } from "./log-writer.ts";
 import { OrderedIndex } from "./ordered-index.ts";
 import {
   checkLimits,
+  computeLogBufferBytes,
   FLAG_BATCH_CONTINUES,
   LOGGED_CAPABILITIES,
-  logBufferBytes,
   RecordKind,
   recordBytes,
 } from "./record.ts";
@@ -54,18 +56,22 @@ const EMPTY = new Uint8Array(0);
 export abstract class LoggedEngine implements Engine {
   abstract readonly name: string;
   readonly supports: Capabilities = LOGGED_CAPABILITIES;
+  /** Reads see a write as soon as it is made, even before it is acknowledged. */
   readonly showsWrites = true;
   readonly durability: Durability;
   protected readonly options: EngineOptions;
+  /**
+   * The index, with snapshots and rollback. Its `read` leaves an entry's words in `a`, `b` and `c`.
+   */
   protected readonly versions = new VersionedIndex();
   protected readonly writer: LogWriter;
   readonly #lock: FolderLock;
-  readonly #replaces: boolean;
-  readonly #hashes = new Uint32Array(FETCHED_KEYS_MAX);
+  readonly #updatesInPlace: boolean;
+  readonly #hashes = new Uint32Array(PREFETCH_KEYS_MAX);
   #order: OrderedIndex | undefined;
   #owned: OwnedEngine | undefined;
   #closing: Promise<void> | undefined;
-  /** The sequence of the last write. */
+  /** The sequence number of the last write. */
   protected sequence = 0;
   /** The number of keys with a value. */
   protected keyCount = 0;
@@ -76,15 +82,15 @@ export abstract class LoggedEngine implements Engine {
     this.options = options;
     this.durability = options.durability;
     this.#lock = lock;
-    this.#replaces = tail.updatesInPlace ?? false;
+    this.#updatesInPlace = tail.updatesInPlace ?? false;
     this.writer = new LogWriter({
       durability: options.durability,
       writeGrouping: options.writeGrouping,
       scratch: options.scratch,
-      bufferBytes: logBufferBytes(options.cacheBytes),
+      bufferBytes: computeLogBufferBytes(options.cacheBytes),
       onCommit: () => {
         this.versions.commit();
-        this.committed();
+        this.onCommitted();
       },
       onRollback: () => this.#rollback(),
       ...tail,
@@ -92,26 +98,33 @@ export abstract class LoggedEngine implements Engine {
   }
 
   /** Called when the writes so far can no longer be undone. */
-  protected committed(): void {}
+  protected onCommitted(): void {}
 
-  /** Replaces the id's newest value in place, if it is only in the log's memory. */
+  /**
+   * Overwrites the entry's latest value if it is still only in the log's buffer. Returns whether it
+   * did.
+   */
   protected replaceValue(_id: number, _value: Uint8Array): boolean {
     return false;
   }
 
-  /** Does step 2 of the write path for `length` bytes of records. May renumber the ids. */
+  /** Implements step 2 of the write path for `length` bytes of records. May renumber the ids. */
   protected abstract roll(length: number): void;
-  /** Does step 4 for a put: sets the words of the id, after `forget` for the old ones. */
+  /**
+   * Implements step 4 for a put: sets the entry's words. The old value has already been released.
+   */
   protected abstract indexValue(id: number, offset: number, value: Uint8Array): void;
-  /** Called when the value at these words is superseded; not for absent keys. */
-  protected abstract forget(id: number, a: number, b: number, c: number): void;
+  /** Called when the value at this location is superseded. Not called for absent keys. */
+  protected abstract releaseValue(id: number, a: number, b: number, c: number): void;
   /** Called when a superseded value is current again, because a newer one was undone. */
-  protected abstract remember(id: number, a: number, b: number, c: number): void;
-  /** Does step 3 of the read path. The caller owns the value. */
+  protected abstract restoreValue(id: number, a: number, b: number, c: number): void;
+  /** Implements step 3 of the read path. The caller owns the returned value. */
   protected abstract readValue(id: number, a: number, b: number, c: number): Uint8Array;
   protected abstract readonly readRecord: ReadRecord;
-  /** Reads many records of a scan at once; undefined when `readRecord` reads them one by one. */
-  protected newBatchReader(): BatchReader | undefined {
+  /**
+   * Creates a reader for batches of scan records. Undefined if `readRecord` reads them one by one.
+   */
+  protected createBatchReader(): BatchReader | undefined {
     return undefined;
   }
   /** Called when a delete record of the id was appended at `offset`. */
@@ -127,7 +140,7 @@ export abstract class LoggedEngine implements Engine {
     checkLimits(key, EMPTY);
     const id = this.versions.index.find(key);
     if (id === 0) return undefined;
-    this.versions.read(id, this.#asOf(snapshot));
+    this.versions.read(id, this.#resolveSnapshot(snapshot));
     const { a, b, c } = this.versions;
     if (a === 0) return undefined;
     const value = this.readValue(id, a, b, c);
@@ -139,8 +152,8 @@ export abstract class LoggedEngine implements Engine {
     if (this.#closing !== undefined) this.assertOpen();
     checkLimits(key, value);
     this.roll(recordBytes(key.length, value.length));
-    const id = this.#idFor(key);
-    if (this.#replaces && this.replaceValue(id, value)) {
+    const id = this.#findOrInsertId(key);
+    if (this.#updatesInPlace && this.replaceValue(id, value)) {
       this.sequence++;
       this.userBytesWritten += key.length + value.length;
     } else this.#appendPut(key, id, value, 0);
@@ -152,16 +165,16 @@ export abstract class LoggedEngine implements Engine {
     checkLimits(key, EMPTY);
     // This comes first, since it may renumber the index.
     this.roll(recordBytes(key.length, 0));
-    // An absent key needs no tombstone, but the answer waits until its absence is durable.
+    // An absent key needs no tombstone, but the acknowledgement waits until its absence is durable.
     const { index } = this.versions;
     const id = index.find(key);
     if (id !== 0 && index.entries.a(id) !== 0) this.#appendDelete(key, id, 0);
     return this.writer.commit();
   }
 
-  batch(given: Batch): MaybePromise<void> {
+  batch(input: Batch): MaybePromise<void> {
     this.assertOpen();
-    const batch = WriteBatch.of(given);
+    const batch = WriteBatch.of(input);
     let remaining = batch.count;
     if (remaining === 0) return this.writer.commit();
     const length = batch.recordBytes();
@@ -170,10 +183,10 @@ export abstract class LoggedEngine implements Engine {
     const append = (): void =>
       batch.forEach((key, value) => {
         const done = batch.count - remaining;
-        if (done % FETCHED_KEYS_MAX === 0) this.#fetch(batch, done);
+        if (done % PREFETCH_KEYS_MAX === 0) this.#prefetchBatch(batch, done);
         const flags = --remaining > 0 ? FLAG_BATCH_CONTINUES : 0;
-        if (value !== undefined) this.#appendPut(key, this.#idFor(key), value, flags);
-        else this.#appendDelete(key, this.#idFor(key), flags);
+        if (value !== undefined) this.#appendPut(key, this.#findOrInsertId(key), value, flags);
+        else this.#appendDelete(key, this.#findOrInsertId(key), flags);
       });
     if (this.#owned === undefined) append();
     else this.#owned.atomically(append);
@@ -187,15 +200,15 @@ export abstract class LoggedEngine implements Engine {
   scan(options: ScanOptions = {}): Cursor {
     this.assertOpen();
     checkBounds(options);
-    const given = this.#asOf(options.snapshot);
+    const callerSnapshot = this.#resolveSnapshot(options.snapshot);
     return new IndexCursor(
       {
         versions: this.versions,
-        order: this.ordered(),
-        snapshot: given ?? this.versions.snapshot(),
-        ownsSnapshot: given === undefined,
+        order: this.getOrderedIndex(),
+        snapshot: callerSnapshot ?? this.versions.snapshot(),
+        ownsSnapshot: callerSnapshot === undefined,
         readRecord: this.readRecord,
-        batchReader: options.keysOnly === true ? undefined : this.newBatchReader(),
+        batchReader: options.keysOnly === true ? undefined : this.createBatchReader(),
         assertOpen: () => this.assertOpen(),
       },
       options,
@@ -207,48 +220,54 @@ export abstract class LoggedEngine implements Engine {
     return this.versions.snapshot();
   }
 
-  /** From now on the index is in memory that threads share, and told to them as it grows. */
+  /**
+   * Moves the index to shared memory. From then on, its changes are published to attached threads.
+   */
   share(): EngineHandle {
     this.assertOpen();
     if (this.#owned === undefined) {
-      const describe = (tell: (news: unknown) => void): void => {
-        this.versions.index.describe(tell);
-        this.describeFiles(tell);
+      // Sends the current index and files to a thread that has just attached.
+      const describe = (publish: (update: unknown) => void): void => {
+        this.versions.index.publishAll(publish);
+        this.publishFiles(publish);
       };
       this.#owned = new OwnedEngine(this, this.options, { describe, writeEach: this.#writeEach });
-      this.versions.share(this.#owned.tell);
-      this.shareTail(this.#owned.tell);
+      this.versions.share(this.#owned.publish);
+      this.shareTail(this.#owned.publish);
       this.writer.others = this.#owned;
     }
     return this.#owned.handle;
   }
 
+  /** Applies the writes that other threads have submitted, each as a separate write. */
   readonly #writeEach = (writes: WriteBatch) => {
-    this.#fetch(writes, 0);
+    this.#prefetchBatch(writes, 0);
     return writeEach(this, writes);
   };
 
-  #fetch(batch: WriteBatch, from: number): void {
+  #prefetchBatch(batch: WriteBatch, from: number): void {
     const hashes = this.#hashes;
     const count = Math.min(hashes.length, batch.count - from);
     for (let i = 0; i < count; i++) hashes[i] = batch.keyHash(from + i);
-    this.fetch(hashes, count);
+    this.prefetch(hashes, count);
   }
 
-  /** Has the processor fetch what writes of keys with these hashes will read. */
-  protected fetch(hashes: Uint32Array, count: number): void {
-    this.versions.index.fetch(hashes, count);
+  /** Prefetches into the CPU cache the data that writes of keys with these hashes will read. */
+  protected prefetch(hashes: Uint32Array, count: number): void {
+    this.versions.index.prefetch(hashes, count);
   }
 
-  /** Tells the files that words of the index point into, and what of them is in shared memory. */
-  protected abstract describeFiles(tell: (news: unknown) => void): void;
+  /** Publishes the files that index entries refer to, and the parts of them in shared memory. */
+  protected abstract publishFiles(publish: (update: unknown) => void): void;
 
-  /** Moves values that are kept in memory to where other threads read them too. */
-  protected shareTail(_tell: (news: unknown) => void): void {}
+  /** Moves in-memory values to shared memory, so that other threads can read them. */
+  protected shareTail(_publish: (update: unknown) => void): void {}
 
-  /** Call it when a file gets a slot, or when nothing points into it any more. */
-  protected readonly tellFile = (slot: number, file?: FileNews["file"]): void => {
-    this.#owned?.tell({ kind: "file", slot, ...(file === undefined ? {} : { file }) });
+  /**
+   * Must be called when a file is assigned a slot, and when no entry refers to the file any more.
+   */
+  protected readonly publishFile = (slot: number, file?: FileSlotUpdate["file"]): void => {
+    this.#owned?.publish({ kind: "file", slot, ...(file === undefined ? {} : { file }) });
   };
 
   flush(): MaybePromise<void> {
@@ -275,11 +294,11 @@ export abstract class LoggedEngine implements Engine {
 
   protected assertOpen(): void {
     if (this.#closing === undefined) return;
-    const what = `engine ${this.name} on ${this.options.dir} is closed`;
-    throw new EngineError("ENGINE_CLOSED", what);
+    const message = `engine ${this.name} on ${this.options.dir} is closed`;
+    throw new EngineError("ENGINE_CLOSED", message);
   }
 
-  /** Runs a change of the manifest; if its outcome is unknown, writing ends. */
+  /** Applies a change to the manifest. If its outcome is unknown, stops all further writes. */
   protected changeManifest<T>(change: () => T): T {
     try {
       return change();
@@ -295,7 +314,7 @@ export abstract class LoggedEngine implements Engine {
     return this.versions.memoryBytes + (this.#order?.memoryBytes ?? 0);
   }
 
-  /** Drops the entries of deleted keys when they are most of the index. */
+  /** Drops the entries of deleted keys once they make up most of the index. */
   protected maybeRebuildIndex(): void {
     const deleted = this.versions.index.size - this.keyCount;
     if (deleted <= this.keyCount || deleted < 1024 || this.versions.hasSnapshots) return;
@@ -310,7 +329,7 @@ export abstract class LoggedEngine implements Engine {
     this.versions.read(id, undefined);
     const { a, b, c } = this.versions;
     if (a === 0) this.keyCount++;
-    else this.forget(id, a, b, c);
+    else this.releaseValue(id, a, b, c);
     this.indexValue(id, offset, value);
     this.userBytesWritten += key.length + value.length;
   }
@@ -321,14 +340,14 @@ export abstract class LoggedEngine implements Engine {
     const { a, b, c } = this.versions;
     if (a !== 0) {
       this.keyCount--;
-      this.forget(id, a, b, c);
+      this.releaseValue(id, a, b, c);
     }
     this.versions.set(id, 0, 0, 0);
     this.indexDelete(id, offset);
     this.userBytesWritten += key.length;
   }
 
-  #idFor(key: Uint8Array): number {
+  #findOrInsertId(key: Uint8Array): number {
     const { index } = this.versions;
     const size = index.size;
     const id = index.insert(key);
@@ -345,26 +364,26 @@ export abstract class LoggedEngine implements Engine {
     this.versions.rollback((id, a, b, c, oldA, oldB, oldC) => {
       if (a !== 0) {
         this.keyCount--;
-        this.forget(id, a, b, c);
+        this.releaseValue(id, a, b, c);
       }
       if (oldA !== 0) {
         this.keyCount++;
-        this.remember(id, oldA, oldB, oldC);
+        this.restoreValue(id, oldA, oldB, oldC);
       }
     });
   }
 
-  /** Returns all ids in the order of their keys; the first call builds the order. */
-  protected ordered(): OrderedIndex {
+  /** Returns the ordered index over all ids. It is built on the first call. */
+  protected getOrderedIndex(): OrderedIndex {
     const { entries, size } = this.versions.index;
-    this.#order ??= new OrderedIndex(entries, entries.allIds(size));
+    this.#order ??= new OrderedIndex(entries, entries.listIds(size));
     return this.#order;
   }
 
-  #asOf(snapshot: Snapshot | undefined): IndexSnapshot | undefined {
+  #resolveSnapshot(snapshot: Snapshot | undefined): IndexSnapshot | undefined {
     if (snapshot === undefined) return undefined;
-    const ours = snapshot instanceof IndexSnapshot && snapshot.owner === this.versions;
-    if (ours && snapshot.open) return snapshot;
-    throw new EngineError("ENGINE_CLOSED", "the snapshot is closed, or is not of this engine");
+    const isOwnSnapshot = snapshot instanceof IndexSnapshot && snapshot.owner === this.versions;
+    if (isOwnSnapshot && snapshot.open) return snapshot;
+    throw new EngineError("ENGINE_CLOSED", "the snapshot is closed, or belongs to another engine");
   }
 }

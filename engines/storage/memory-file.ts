@@ -1,32 +1,34 @@
-// One file of a MemoryDisk, independent of its names: its state in the kernel, and that on the
+// One file (inode) of a MemoryDisk: its state in the kernel's page cache, and its state on the
 // device.
 //
-// `bytes` is the state in the kernel. A version is the state at the start of a sync. It has only
-// the old size, and the old content of pages that were overwritten since. So appending costs no
-// extra memory, and the end of a sync only drops versions, however long the file is.
+// `#bytes` is the kernel's state. A version is the state at the start of a sync. It stores only the
+// old size, and the old content of pages that have been overwritten since. So appending costs no
+// extra memory, and completing a sync only drops versions, however long the file is.
 //
-// Steps of `losePower`, for each sector that has been changed since the oldest version:
-//  1. Choose the content on the device or in the kernel; rarely that at the start of an unfinished
-//     sync; or, where the file has grown, the content of a removed file.
-//  2. Choose a size that the file had since, or one that includes the last kept sector.
+// Steps of `losePower`:
+//  1. For each sector changed since the oldest version, keep either the device's or the kernel's
+//     content. Rarely, use the content at the start of an unfinished sync or, where the file has
+//     grown, the content of a removed file.
+//  2. Choose a size that the file has had since that version, or one that includes the last kept
+//     sector.
 //
 // Invariants:
-//  I1. There is at least one version, and the oldest is the state on the device, except for
-//      `#lost`.
+//  I1. There is at least one version, and the oldest is the state on the device, except for the
+//      pages in `#lost`.
 //  I2. The pages of a version are valid up to its size. A page that is in neither this version nor
 //      a later one has its current content.
-//  I3. The array has only zeros after the size.
+//  I3. The array contains only zeros after the file size.
 //  I4. Shared bytes (`#isShared`) are copied before the first write.
-//  I5. A page of `#lost` was in a sync that failed: only when it is written again does a later sync
-//      bring it to the device. `#lost` has what the device holds of it.
+//  I5. `#lost` holds the on-device content of the pages whose sync failed. A later sync only
+//      persists such a page if it has been written again.
 
 import assert from "node:assert";
 
 const PAGE_BYTES = 4096;
 /** The unit in which the device writes. */
 const SECTOR_BYTES = 512;
-/** One in this many unsynced sectors gets an older or foreign content. */
-const OLDER_ONE_IN = 32;
+/** One in this many unsynced sectors gets an intermediate version or a removed file's data. */
+const STALE_SECTOR_ONE_IN = 32;
 
 /** A seeded random number generator. */
 export interface RandomLike {
@@ -48,11 +50,11 @@ export class MemoryFile {
   sizeBytes: number;
   /** I1: versions, oldest first; a sync makes the last one durable. */
   #versions: Version[];
-  /** The number of the oldest version, counted from the start. */
+  /** The number of the oldest version. Versions are numbered from the creation of the file. */
   #firstVersion = 0;
   /** I5: the content on the device, by page number. */
   readonly #lost = new Map<number, Uint8Array>();
-  /** The size on the device after a failed sync that was to change it. */
+  /** The size on the device after a failed sync that should have changed it. */
   #lostSizeBytes: number | undefined;
   /** Bytes written since the last sync began. */
   unsyncedBytes = 0;
@@ -83,19 +85,19 @@ export class MemoryFile {
   write(buffer: Uint8Array, offset: number, length: number, position: number): void {
     if (length === 0) return;
     const end = position + length;
-    this.#own(end);
-    this.#keepOld(position, end);
-    const isWhole = offset === 0 && length === buffer.length;
-    this.#bytes.set(isWhole ? buffer : buffer.subarray(offset, offset + length), position);
+    this.#ensureWritable(end);
+    this.#saveOldPages(position, end);
+    const isEntireBuffer = offset === 0 && length === buffer.length;
+    this.#bytes.set(isEntireBuffer ? buffer : buffer.subarray(offset, offset + length), position);
     if (end > this.sizeBytes) this.sizeBytes = end;
     this.unsyncedBytes += length;
     this.#isChanged = true;
   }
 
   truncate(sizeBytes: number): void {
-    this.#own(sizeBytes);
+    this.#ensureWritable(sizeBytes);
     if (sizeBytes < this.sizeBytes) {
-      this.#keepOld(sizeBytes, this.sizeBytes);
+      this.#saveOldPages(sizeBytes, this.sizeBytes);
       this.#bytes.fill(0, sizeBytes, this.sizeBytes);
     }
     this.sizeBytes = sizeBytes;
@@ -117,13 +119,16 @@ export class MemoryFile {
     const count = version - this.#firstVersion;
     if (count < 0) return; // A failed sync or a power loss came in between.
     if (this.#lost.size > 0) {
-      for (const page of this.#changedPages(count)) this.#lost.delete(page);
+      for (const page of this.#listChangedPages(count)) this.#lost.delete(page);
     }
     this.#lostSizeBytes = undefined;
     if (count === 0) return;
     this.#versions.splice(0, count);
     this.#firstVersion = version;
-    assert(this.#versions.length > 0, "I1: there is a version");
+    assert(
+      this.#versions.length > 0,
+      "I1: a simulated file must keep at least one version of its content",
+    );
   }
 
   /**
@@ -134,29 +139,32 @@ export class MemoryFile {
    */
   failSync(): void {
     const sizeBytes = this.durableSizeBytes;
-    for (const page of this.#changedPages(this.#versions.length)) {
-      if (!this.#lost.has(page)) this.#lost.set(page, this.#pageAt(0, page));
+    for (const page of this.#listChangedPages(this.#versions.length)) {
+      if (!this.#lost.has(page)) this.#lost.set(page, this.#copyPage(0, page));
     }
-    this.#restart();
+    this.#resetVersions();
     this.#lostSizeBytes = sizeBytes;
   }
 
-  /** Loses the power. Without `random` only durable data is left. */
+  /**
+   * Simulates a power failure. Without `random`, only durable data survives. `stale` is the content
+   * of a removed file, which may reappear in unsynced sectors.
+   */
   losePower(random?: RandomLike, stale: Uint8Array = NO_BYTES): void {
     const pages = [
-      ...new Set([...this.#changedPages(this.#versions.length), ...this.#lost.keys()]),
+      ...new Set([...this.#listChangedPages(this.#versions.length), ...this.#lost.keys()]),
     ];
     pages.sort((a, b) => a - b);
     const kernelBytes = this.sizeBytes;
     const versions = this.#versions.map((version) => version.sizeBytes);
     const sizes = [this.durableSizeBytes, ...versions.slice(1), kernelBytes];
-    this.#own(Math.max(...sizes));
-    const keptEnd = this.#mix(pages, random, stale);
+    this.#ensureWritable(Math.max(...sizes));
+    const keptEnd = this.#tearSectors(pages, random, stale);
     sizes.push(Math.max(this.durableSizeBytes, Math.min(keptEnd, kernelBytes)));
     this.sizeBytes = sizes[random === undefined ? 0 : random.nextBelow(sizes.length)]!;
     this.#bytes.fill(0, this.sizeBytes);
     this.#lost.clear();
-    this.#restart();
+    this.#resetVersions();
   }
 
   /** The size that is durable. */
@@ -166,17 +174,17 @@ export class MemoryFile {
 
   /** Flips a bit of durable data; the kernel's copy, if separate, stays intact. */
   flip(position: number, bit: number): void {
-    assert(position < this.durableSizeBytes, "a bit at rest is one on the device");
-    this.#own(position + 1);
+    assert(position < this.durableSizeBytes, "only durable data can have a bit flipped");
+    this.#ensureWritable(position + 1);
     const page = Math.floor(position / PAGE_BYTES);
-    const old = this.#lost.get(page) ?? this.#oldPage(0, page);
+    const old = this.#lost.get(page) ?? this.#findOldPage(0, page);
     const holder = old ?? this.#bytes;
     const at = old === undefined ? position : position - page * PAGE_BYTES;
     holder[at] = holder[at]! ^ (1 << bit);
   }
 
   /** Makes the current state the only version. */
-  #restart(): void {
+  #resetVersions(): void {
     this.#firstVersion += this.#versions.length;
     this.#versions = [{ sizeBytes: this.sizeBytes, pages: undefined }];
     this.#lostSizeBytes = undefined;
@@ -184,8 +192,8 @@ export class MemoryFile {
     this.unsyncedBytes = 0;
   }
 
-  /** Keeps the old bytes from `start` to `end`, which are about to change (I2). */
-  #keepOld(start: number, end: number): void {
+  /** Saves the old bytes from `start` to `end`, which are about to change (I2). */
+  #saveOldPages(start: number, end: number): void {
     const version = this.#versions[this.#versions.length - 1]!;
     const limit = Math.min(end, version.sizeBytes);
     if (start >= limit) return;
@@ -195,12 +203,12 @@ export class MemoryFile {
       if (version.pages.has(page)) continue;
       const pageStart = page * PAGE_BYTES;
       const pageEnd = Math.min(pageStart + PAGE_BYTES, version.sizeBytes);
-      version.pages.set(page, copyOf(this.#bytes, pageStart, pageEnd));
+      version.pages.set(page, copyRange(this.#bytes, pageStart, pageEnd));
     }
   }
 
   /** Returns the pages written while one of the oldest `count` versions was the newest. */
-  #changedPages(count: number): Set<number> {
+  #listChangedPages(count: number): Set<number> {
     const changed = new Set<number>();
     for (let i = 0; i < count; i++) {
       const { sizeBytes, pages } = this.#versions[i]!;
@@ -214,7 +222,7 @@ export class MemoryFile {
   }
 
   /** Returns the old content of a page in the version at this index (I2), if it has changed. */
-  #oldPage(index: number, page: number): Uint8Array | undefined {
+  #findOldPage(index: number, page: number): Uint8Array | undefined {
     for (let i = index; i < this.#versions.length; i++) {
       const old = this.#versions[i]!.pages?.get(page);
       if (old !== undefined) return old;
@@ -222,42 +230,50 @@ export class MemoryFile {
     return undefined;
   }
 
-  /** Returns a copy of the page in the version at this index, no longer than the file was then. */
-  #pageAt(index: number, page: number): Uint8Array {
+  /** Returns a copy of the page in the version at this index, limited to that version's size. */
+  #copyPage(index: number, page: number): Uint8Array {
     if (index === 0) {
       const lost = this.#lost.get(page);
-      if (lost !== undefined) return copyOf(lost, 0, lost.length);
+      if (lost !== undefined) return copyRange(lost, 0, lost.length);
     }
     const start = page * PAGE_BYTES;
     const sizeBytes = index === 0 ? this.durableSizeBytes : this.#versions[index]!.sizeBytes;
     const length = Math.max(0, Math.min(PAGE_BYTES, sizeBytes - start));
-    const old = this.#oldPage(index, page);
+    const old = this.#findOldPage(index, page);
     return old === undefined
-      ? copyOf(this.#bytes, start, start + length)
-      : copyOf(old, 0, Math.min(length, old.length));
+      ? copyRange(this.#bytes, start, start + length)
+      : copyRange(old, 0, Math.min(length, old.length));
   }
 
-  /** Does step 1 in place. Returns the end of the last sector with the content of the kernel. */
-  #mix(pages: readonly number[], random: RandomLike | undefined, stale: Uint8Array): number {
-    // Some losses take little, some nearly everything, and some all from one place on.
-    const keptOfFour = random === undefined ? 0 : random.nextBelow(5);
+  /**
+   * Performs step 1 in place. Returns the end of the last sector that keeps the kernel's content.
+   */
+  #tearSectors(
+    pages: readonly number[],
+    random: RandomLike | undefined,
+    stale: Uint8Array,
+  ): number {
+    // Vary the severity: a failure may lose little, nearly everything, or all after some point.
+    // Each sector survives with a probability of `keptQuarters` / 4.
+    const keptQuarters = random === undefined ? 0 : random.nextBelow(5);
     const sectors = pages.length * (PAGE_BYTES / SECTOR_BYTES);
-    let left = random?.nextBelow(4) === 0 ? random.nextBelow(sectors + 1) : sectors;
+    let sectorsLeft = random?.nextBelow(4) === 0 ? random.nextBelow(sectors + 1) : sectors;
     const kernelBytes = this.sizeBytes;
     const durableBytes = this.durableSizeBytes;
     let keptEnd = 0;
     for (const page of pages) {
-      const durable = this.#pageAt(0, page);
+      const durable = this.#copyPage(0, page);
       const index = random === undefined ? 0 : random.nextBelow(this.#versions.length);
-      const between = index > 0 ? this.#pageAt(index, page) : undefined;
+      const intermediate = index > 0 ? this.#copyPage(index, page) : undefined;
       for (let at = 0; at < PAGE_BYTES; at += SECTOR_BYTES) {
         const position = page * PAGE_BYTES + at;
-        const isReached = left-- > 0;
-        const isKept = isReached && random !== undefined && random.nextBelow(4) < keptOfFour;
-        const isOlder = isReached && random !== undefined && random.nextBelow(OLDER_ONE_IN) === 0;
-        // A block that was cut off was not written: it is as it was, if it is still in the file.
+        const isReached = sectorsLeft-- > 0;
+        const isKept = isReached && random !== undefined && random.nextBelow(4) < keptQuarters;
+        const isOlder =
+          isReached && random !== undefined && random.nextBelow(STALE_SECTOR_ONE_IN) === 0;
+        // A truncated block was not written, so it has its old content if the truncation is lost.
         if (position >= kernelBytes) this.#putSector(durable, at, position);
-        else if (isOlder && between !== undefined) this.#putSector(between, at, position);
+        else if (isOlder && intermediate !== undefined) this.#putSector(intermediate, at, position);
         else if (isOlder && position >= durableBytes) this.#putSector(stale, position, position);
         else if (isKept) keptEnd = position + SECTOR_BYTES;
         else this.#putSector(durable, at, position);
@@ -271,23 +287,23 @@ export class MemoryFile {
     const end = Math.min(position + SECTOR_BYTES, this.#bytes.length);
     if (position >= end) return;
     this.#bytes.fill(0, position, end);
-    const room = Math.min(from + SECTOR_BYTES, from + end - position);
-    this.#bytes.set(source.subarray(from, room), position);
+    const sourceEnd = Math.min(from + SECTOR_BYTES, from + end - position);
+    this.#bytes.set(source.subarray(from, sourceEnd), position);
   }
 
-  /** Makes room for so many bytes, in an array that is not shared (I4). */
-  #own(sizeBytes: number): void {
+  /** Ensures that the array is not shared (I4), and can hold `sizeBytes`. */
+  #ensureWritable(sizeBytes: number): void {
     if (!this.#isShared && sizeBytes <= this.#bytes.length) return;
     const isGrowing = sizeBytes > this.#bytes.length && !this.#isShared;
-    const own = new Uint8Array(Math.max(isGrowing ? sizeBytes * 2 : sizeBytes, this.sizeBytes));
-    own.set(this.#bytes.subarray(0, this.sizeBytes));
-    this.#bytes = own;
+    const copy = new Uint8Array(Math.max(isGrowing ? sizeBytes * 2 : sizeBytes, this.sizeBytes));
+    copy.set(this.#bytes.subarray(0, this.sizeBytes));
+    this.#bytes = copy;
     this.#isShared = false;
   }
 }
 
 /** Copies bytes; `slice` of a Node buffer would be a view. */
-function copyOf(source: Uint8Array, start: number, end: number): Uint8Array {
+function copyRange(source: Uint8Array, start: number, end: number): Uint8Array {
   const copy = new Uint8Array(end - start);
   copy.set(source.subarray(start, end));
   return copy;

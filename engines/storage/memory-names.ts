@@ -1,10 +1,11 @@
-// The file names of a MemoryDisk: those in the kernel, and those on the device.
+// The directory entries of a MemoryDisk: the kernel's view, and the state on the device.
 //
-// Steps of `losePower`, for each change that is not on the device, in the order of the changes:
-//  1. It is lost if an earlier change of one of its names, or of a folder above them, was lost,
-//     since a journal keeps their order.
-//  2. Otherwise it is lost at random. A rename is one change: its file has the old name or the new
-// one. Then the content of every lost folder is lost as well, even if it was durable.
+// Steps of `losePower`, for each change that is not on the device yet, in order:
+//  1. The change is lost if an earlier change to one of its names, or to a folder above them, was
+//     lost, because a journal preserves their order.
+//  2. Otherwise it is lost at random. A rename is a single change: the file keeps either the old
+//     name or the new one.
+// Finally, the content of every lost folder is lost as well, even if it was durable.
 //
 // Invariants:
 //  I1. The kernel's names are the device's with all pending changes applied, in order.
@@ -13,7 +14,7 @@
 
 import assert from "node:assert";
 import path from "node:path";
-import { systemError } from "./memory-faults.ts";
+import { createSystemError } from "./memory-faults.ts";
 import type { MemoryFile, RandomLike } from "./memory-file.ts";
 
 /** A creation has no `from`, a removal no `to`, and a new folder no `file` (I2). */
@@ -43,7 +44,7 @@ export class MemoryNames {
     }
     this.#live.set(filePath, file);
     this.#durable.set(filePath, file);
-    this.#list(filePath);
+    this.#addToFolder(filePath);
   }
 
   file(filePath: string): MemoryFile | undefined {
@@ -63,7 +64,7 @@ export class MemoryNames {
     return this.#live;
   }
 
-  /** Returns the size of all files that have names. */
+  /** Returns the total size of all files that have not been removed. */
   usedBytes(): number {
     let used = 0;
     for (const file of this.#live.values()) used += file.sizeBytes;
@@ -73,16 +74,16 @@ export class MemoryNames {
   /** Creates the folder and its parents. Returns false if it exists. */
   makeFolder(dir: string): boolean {
     if (this.#folders.has(dir)) return false;
-    if (this.#live.has(dir)) throw systemError("EEXIST", dir);
+    if (this.#live.has(dir)) throw createSystemError("EEXIST", dir);
     this.makeFolder(path.dirname(dir));
-    this.#list(dir);
+    this.#addToFolder(dir);
     this.#folders.set(dir, new Set());
     this.#pending.push({ from: undefined, to: dir, file: undefined });
     return true;
   }
 
   create(filePath: string, file: MemoryFile): void {
-    assert(!this.#live.has(filePath), "a name means one file");
+    assert(!this.#live.has(filePath), "a file must be created under an unused name");
     this.#change({ from: undefined, to: filePath, file });
   }
 
@@ -90,7 +91,7 @@ export class MemoryNames {
   rename(from: string, to: string): void {
     if (from === to) return;
     const file = this.#live.get(from);
-    assert(file !== undefined, "what is renamed is there");
+    assert(file !== undefined, "a file must exist when it is renamed");
     this.#change({ from, to, file });
   }
 
@@ -101,8 +102,8 @@ export class MemoryNames {
   }
 
   /**
-   * Makes the changes of names in the folder durable, and those on which they depend. The creation
-   * of the folder itself is not included, since it is a name in its parent.
+   * Makes the folder's pending entry changes durable, along with the changes that they depend on.
+   * This excludes the creation of the folder itself, which is an entry in its parent.
    */
   sync(dir: string): void {
     const isHere = (name: string | undefined) => name !== undefined && path.dirname(name) === dir;
@@ -115,27 +116,28 @@ export class MemoryNames {
       synced.add(change);
       for (const name of [from, to]) if (name !== undefined) needed.add(name);
     }
-    for (const change of this.#pending) if (synced.has(change)) this.#land(change);
+    for (const change of this.#pending) if (synced.has(change)) this.#makeDurable(change);
     this.#pending = this.#pending.filter((change) => !synced.has(change));
   }
 
-  /** Loses the power. Without `random` only durable names are left. */
+  /** Simulates a power failure. Without `random`, only durable names survive. */
   losePower(random?: RandomLike): void {
-    const keptOfFour = random === undefined ? 0 : random.nextBelow(5);
+    // Each pending change survives with a probability of `keptQuarters` / 4.
+    const keptQuarters = random === undefined ? 0 : random.nextBelow(5);
     const lost = new Set<string>();
     for (const change of this.#pending) {
       const names = [change.from, change.to].filter((name) => name !== undefined);
-      const restsOnLost = names.some((name) => hasNameOrFolder(lost, name));
-      if (!restsOnLost && random !== undefined && random.nextBelow(4) < keptOfFour) {
-        this.#land(change);
+      const dependsOnLost = names.some((name) => hasPathOrAncestor(lost, name));
+      if (!dependsOnLost && random !== undefined && random.nextBelow(4) < keptQuarters) {
+        this.#makeDurable(change);
       } else for (const name of names) lost.add(name);
     }
     this.#pending = [];
-    this.#restart();
+    this.#reloadFromDevice();
   }
 
   /** Resets the kernel's names to those that can be reached on the device. */
-  #restart(): void {
+  #reloadFromDevice(): void {
     this.#live.clear();
     this.#folders.clear();
     this.#folders.set(ROOT, new Set());
@@ -144,20 +146,20 @@ export class MemoryNames {
       if (!this.#folders.has(path.dirname(dir))) this.#durableFolders.delete(dir);
       else if (dir !== ROOT) {
         this.#folders.set(dir, new Set());
-        this.#list(dir);
+        this.#addToFolder(dir);
       }
     }
     for (const [name, file] of this.#durable) {
       if (!this.#folders.has(path.dirname(name))) this.#durable.delete(name);
       else {
         this.#live.set(name, file);
-        this.#list(name);
+        this.#addToFolder(name);
       }
     }
   }
 
   /** Makes the change durable. */
-  #land(change: NameChange): void {
+  #makeDurable(change: NameChange): void {
     const { to, file } = change;
     if (file !== undefined) apply(this.#durable, change, file);
     else if (to !== undefined) this.#durableFolders.add(to);
@@ -170,31 +172,31 @@ export class MemoryNames {
     if (freed !== undefined && freed.sizeBytes > 0) this.freed = freed.share();
     apply(this.#live, change, file);
     this.#pending.push(change);
-    if (from !== undefined) this.#unlist(from);
-    if (to !== undefined) this.#list(to);
+    if (from !== undefined) this.#removeFromFolder(from);
+    if (to !== undefined) this.#addToFolder(to);
   }
 
-  #list(name: string): void {
+  #addToFolder(name: string): void {
     const folder = this.#folders.get(path.dirname(name));
-    assert(folder !== undefined, "I3: what has a name is in a folder");
+    assert(folder !== undefined, "I3: the parent folder of a directory entry must exist");
     folder.add(path.basename(name));
   }
 
-  #unlist(filePath: string): void {
+  #removeFromFolder(filePath: string): void {
     this.#folders.get(path.dirname(filePath))?.delete(path.basename(filePath));
   }
 }
 
 function apply(names: Map<string, MemoryFile>, { from, to }: NameChange, file: MemoryFile): void {
   if (from !== undefined) {
-    assert(names.get(from) === file, "I1: what a change rests on was done before it");
+    assert(names.get(from) === file, "I1: a file must exist when it is renamed or removed");
     names.delete(from);
   }
   if (to !== undefined) names.set(to, file);
 }
 
 /** Returns whether the set has the name, or a folder above it. */
-function hasNameOrFolder(names: ReadonlySet<string>, name: string): boolean {
+function hasPathOrAncestor(names: ReadonlySet<string>, name: string): boolean {
   for (let at = name; at !== ROOT; at = path.dirname(at)) if (names.has(at)) return true;
   return false;
 }

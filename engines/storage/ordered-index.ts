@@ -1,12 +1,13 @@
 // The ids of an index in the order of their keys, in a list of leaves with at most LEAF_MAX ids.
 //
-// The first scan builds it by sorting, and insertions maintain it from then on, so a store without
-// scans pays nothing. Ids are never removed: scans skip deleted keys by their words, until the
-// index is rebuilt.
+// The first scan builds it by sorting, and insertions maintain it from then on, so a store that is
+// never scanned has no overhead. Ids are never removed: scans skip the entries of deleted keys
+// until the index is rebuilt.
 //
 // Invariants:
 //  I1. Keys ascend strictly within a leaf and from leaf to leaf; no leaf stays empty.
-//  I2. `changes` grows with every insertion, so that a cursor knows when its place has moved.
+//  I2. `changes` grows with every insertion, so that a cursor can detect that its position is
+//      stale.
 
 import assert from "node:assert";
 import type { KeySource } from "./keys.ts";
@@ -14,7 +15,7 @@ import { sortIdsByKey } from "./sort-keys.ts";
 
 const LEAF_MAX = 512;
 const LEAF_FILL = 384;
-/** A neighbour with less room than this takes over no ids. */
+/** A full leaf only moves ids to a neighbour that has at least this many free slots. */
 const LEAF_SPARE_MIN = 64;
 
 interface Leaf {
@@ -22,7 +23,7 @@ interface Leaf {
   count: number;
 }
 
-/** A position between two ids; those before it sort before the bound. */
+/** A position between two ids: before index `at` of the leaf with index `leaf`. */
 export interface OrderedPosition {
   leaf: number;
   at: number;
@@ -74,7 +75,7 @@ export class OrderedIndex {
       const isAppend = at === last && entries.compareEntries(leaf.ids[LEAF_MAX - 1]!, id) < 0;
       // Keys that arrive in order fill each leaf completely.
       if (isAppend) this.#leaves.push({ ids: new Uint32Array(LEAF_MAX), count: 0 });
-      else this.#makeRoom(at);
+      else this.#redistributeOrSplit(at);
       if (entries.compareEntries(leaf.ids[leaf.count - 1]!, id) < 0) leaf = this.#leaves[at + 1]!;
     }
     let from = 0;
@@ -91,7 +92,7 @@ export class OrderedIndex {
 
   /** Returns the position of the first id whose key is >= `key`, or > `key` with `after`. */
   seek(key: Uint8Array, after: boolean): OrderedPosition {
-    const low = this.#leafOf(key, after);
+    const low = this.#findLeaf(key, after);
     if (low === this.#leaves.length) return { leaf: low, at: 0 };
     const leaf = this.#leaves[low]!;
     let from = 0;
@@ -104,8 +105,11 @@ export class OrderedIndex {
     return { leaf: low, at: from };
   }
 
-  /** Returns the first leaf whose last key is >= `key`, or > `key` with `after`, else the count. */
-  #leafOf(key: Uint8Array, after: boolean): number {
+  /**
+   * Returns the index of the first leaf whose last key is >= `key` (> `key` with `after`), or the
+   * number of leaves if there is none.
+   */
+  #findLeaf(key: Uint8Array, after: boolean): number {
     let low = 0;
     let high = this.#leaves.length;
     while (low < high) {
@@ -132,34 +136,34 @@ export class OrderedIndex {
   }
 
   /** Returns the id at the position, and advances it; 0 at the end. */
-  forward(place: OrderedPosition): number {
-    const leaf = this.#leaves[place.leaf];
+  forward(position: OrderedPosition): number {
+    const leaf = this.#leaves[position.leaf];
     if (leaf === undefined) return 0;
-    assert(place.at < leaf.count, "I1: a place is inside a leaf");
-    const id = leaf.ids[place.at]!;
-    if (++place.at === leaf.count) {
-      place.leaf++;
-      place.at = 0;
+    assert(position.at < leaf.count, "I1: a cursor position must be inside its index leaf");
+    const id = leaf.ids[position.at]!;
+    if (++position.at === leaf.count) {
+      position.leaf++;
+      position.at = 0;
     }
     return id;
   }
 
   /** Returns the id before the position, and moves it back; 0 at the start. */
-  backward(place: OrderedPosition): number {
-    if (place.at === 0) {
-      if (place.leaf === 0) return 0;
-      place.leaf--;
-      place.at = this.#leaves[place.leaf]!.count;
+  backward(position: OrderedPosition): number {
+    if (position.at === 0) {
+      if (position.leaf === 0) return 0;
+      position.leaf--;
+      position.at = this.#leaves[position.leaf]!.count;
     }
-    return this.#leaves[place.leaf]!.ids[--place.at]!;
+    return this.#leaves[position.leaf]!.ids[--position.at]!;
   }
 
   /**
-   * Makes room in a full leaf: it moves ids to its right neighbour, for half of the room there, or
-   * splits in two. So most leaves are at least two thirds full (as in a B*-tree; Comer, Computing
-   * Surveys 1979).
+   * Frees space in a full leaf, either by moving ids into half of the right neighbour's free slots,
+   * or by splitting the leaf in two. So most leaves are at least two thirds full (as in a B*-tree;
+   * Comer, Computing Surveys 1979).
    */
-  #makeRoom(at: number): void {
+  #redistributeOrSplit(at: number): void {
     const leaf = this.#leaves[at]!;
     const next = this.#leaves[at + 1];
     const spare = next === undefined ? 0 : LEAF_MAX - next.count;
@@ -176,6 +180,6 @@ export class OrderedIndex {
     right.ids.set(leaf.ids.subarray(half, leaf.count));
     leaf.count = half;
     this.#leaves.splice(at + 1, 0, right);
-    assert(leaf.count > 0 && right.count > 0, "I1: no leaf is empty");
+    assert(leaf.count > 0 && right.count > 0, "I1: an index leaf must not be empty after a split");
   }
 }

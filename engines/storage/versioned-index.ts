@@ -1,7 +1,7 @@
 // The key index with undo for failed writes, and with snapshots.
 //
-// The three words of a key locate its newest value; word `a` is 0 if the key is absent. Old words
-// are kept only as long as they may be needed:
+// A key's entry has three integer words, `a`, `b` and `c`, that locate its newest value; word `a`
+// is 0 if the key is absent. Old words are kept only as long as they may be needed:
 //
 //   undo     the words before each change since the last `commit`, newest first on `rollback`
 //   history  the words before each change while a snapshot is open, linked per key
@@ -14,16 +14,16 @@
 import assert from "node:assert";
 import type { Snapshot } from "../engine.ts";
 import { IdTable } from "./id-table.ts";
-import { KeyIndex, type TellChange } from "./key-index.ts";
+import { KeyIndex, type PublishIndexChange } from "./key-index.ts";
 
-/** The words of an undo entry: id, a, b, c. */
+/** The number of 32-bit words in an undo entry: id, a, b, c. */
 const UNDO_WORDS = 4;
-/** The words of a history entry: previous entry of the id + 1, a, b, c. */
+/** The number of 32-bit words in a history entry: index of the id's previous entry + 1, a, b, c. */
 const HISTORY_WORDS = 4;
 
 export class IndexSnapshot implements Snapshot {
   readonly version: number;
-  /** The index of this snapshot. */
+  /** The index that this snapshot belongs to. */
   readonly owner: VersionedIndex;
   readonly #release: (snapshot: IndexSnapshot) => void;
   open = true;
@@ -41,7 +41,10 @@ export class IndexSnapshot implements Snapshot {
   }
 }
 
-/** Called for each undone change, with the words before and after the undo. */
+/**
+ * Called for each undone change, with the words that are undone and the old words that replace
+ * them.
+ */
 export type RollbackVisitor = (
   id: number,
   a: number,
@@ -61,8 +64,8 @@ export class VersionedIndex {
   #history = new Uint32Array(0);
   #historyVersions = new Float64Array(0);
   #historyCount = 0;
-  #historyOf = new IdTable();
-  #tell: TellChange | undefined;
+  #newestHistoryEntry = new IdTable();
+  #publish: PublishIndexChange | undefined;
   /** Called after the last open snapshot was closed. */
   onNoSnapshots: () => void = () => {};
   /** The words found by the last `read`. */
@@ -94,7 +97,7 @@ export class VersionedIndex {
     this.#undo[at + 2] = entries.b(id);
     this.#undo[at + 3] = entries.c(id);
     this.#version++;
-    if (this.#snapshots.size > 0) this.#remember(id);
+    if (this.#snapshots.size > 0) this.#recordHistory(id);
     entries.set(id, a, b, c);
   }
 
@@ -109,7 +112,7 @@ export class VersionedIndex {
     while (this.#undoCount > 0) {
       const at = --this.#undoCount * UNDO_WORDS;
       const id = this.#undo[at]!;
-      assert(id !== 0, "I3: an undo entry names a key");
+      assert(id !== 0, "I3: an undo entry must have a valid key id");
       const oldA = this.#undo[at + 1]!;
       const oldB = this.#undo[at + 2]!;
       const oldC = this.#undo[at + 3]!;
@@ -132,8 +135,8 @@ export class VersionedIndex {
     this.b = entries.b(id);
     this.c = entries.c(id);
     if (snapshot === undefined || snapshot.version === this.#version) return;
-    assert(snapshot.open, "a snapshot is read only while it is open");
-    let entry = this.#historyOf.get(id);
+    assert(snapshot.open, "a snapshot must be open while it is read");
+    let entry = this.#newestHistoryEntry.get(id);
     while (entry >= 0 && this.#historyVersions[entry]! > snapshot.version) {
       const at = entry * HISTORY_WORDS;
       this.a = this.#history[at + 1]!;
@@ -143,31 +146,34 @@ export class VersionedIndex {
     }
   }
 
-  /** Lets other threads follow the index, also after it was rebuilt. */
-  share(tell: TellChange): void {
-    this.#tell = tell;
-    this.index.share(tell);
+  /** Shares the index with reader threads. It is shared again after each rebuild. */
+  share(publish: PublishIndexChange): void {
+    this.#publish = publish;
+    this.index.share(publish);
   }
 
   /** Drops absent keys. Allowed only without snapshots and uncommitted changes. */
   rebuild(): void {
-    assert(this.#snapshots.size === 0 && this.#undoCount === 0, "I2: ids are in use");
+    assert(
+      this.#snapshots.size === 0 && this.#undoCount === 0,
+      "I2: cannot rebuild the index with open snapshots or uncommitted changes",
+    );
     this.index = this.index.rebuild();
-    if (this.#tell !== undefined) this.index.share(this.#tell);
+    if (this.#publish !== undefined) this.index.share(this.#publish);
   }
 
-  #remember(id: number): void {
+  #recordHistory(id: number): void {
     const entry = this.#historyCount++;
     if (entry * HISTORY_WORDS >= this.#history.length) this.#growHistory();
     const entries = this.index.entries;
     const at = entry * HISTORY_WORDS;
-    this.#history[at] = this.#historyOf.get(id) + 1;
+    this.#history[at] = this.#newestHistoryEntry.get(id) + 1;
     this.#history[at + 1] = entries.a(id);
     this.#history[at + 2] = entries.b(id);
     this.#history[at + 3] = entries.c(id);
     this.#historyVersions[entry] = this.#version;
-    this.#historyOf.set(id, entry);
-    assert(this.#version > 0, "I1: a change has a version");
+    this.#newestHistoryEntry.set(id, entry);
+    assert(this.#version > 0, "I1: the index version must be positive after a change");
   }
 
   readonly #release = (snapshot: IndexSnapshot): void => {
@@ -175,7 +181,7 @@ export class VersionedIndex {
     if (this.#snapshots.size > 0) return;
     if (this.#historyCount > 0) {
       this.#historyCount = 0;
-      this.#historyOf = new IdTable();
+      this.#newestHistoryEntry = new IdTable();
       this.#history = new Uint32Array(0);
       this.#historyVersions = new Float64Array(0);
     }

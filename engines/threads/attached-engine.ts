@@ -1,5 +1,5 @@
-// An engine that another thread has opened: reads are made here, and writes by its owner, unless
-// the store has its own ways for several writers.
+// Access to an engine that another thread (the owner) has opened. Reads run in this thread. Writes
+// are sent to the owner, unless the store supports multiple writers natively.
 
 import {
   MessageChannel,
@@ -24,7 +24,7 @@ import type {
 } from "../engine.ts";
 import { EngineError, type EngineErrorCode } from "../errors.ts";
 import { Mailbox } from "./mailbox.ts";
-import type { AttachRequest, OwnerAnswer, OwnerMessage, OwnerRequest } from "./owner.ts";
+import type { AttachRequest, OwnerMessage, OwnerRequest, OwnerResponse } from "./owner.ts";
 
 const ATTACH_MS_MAX = 10_000;
 
@@ -33,45 +33,50 @@ function checkHandle({ process: id, thread }: EngineHandle): void {
   if (id !== process.pid) {
     throw new EngineError(
       "ENGINE_OPTION",
-      "the handle is of another process: open the folder here",
+      "the engine handle belongs to another process: open the folder in this process instead",
     );
   }
   if (thread === threadId) {
-    throw new EngineError("ENGINE_OPTION", "the handle is of this thread: use its engine itself");
+    throw new EngineError(
+      "ENGINE_OPTION",
+      "the engine handle belongs to this thread: use the engine directly instead of attaching",
+    );
   }
 }
 
-/** Does the writes of an attached engine: its owner, or the store as this thread has opened it. */
+/**
+ * Performs an attached engine's writes: either the owner, or this thread's instance of the store.
+ */
 type Writer = Pick<Engine, "put" | "delete" | "batch" | "flush">;
 
-/** What an attached engine does in this thread. */
+/** The operations that an attached engine runs in this thread. */
 type LocalEngine = Pick<
   Engine,
   "name" | "supports" | "get" | "getMany" | "scan" | "snapshot" | "stats" | "close"
 >;
 
-interface AttachedParts {
+interface AttachedEngineDeps {
   readonly handle: EngineHandle;
-  /** The engine as this thread has opened it. */
+  /** This thread's instance of the engine. */
   readonly local: LocalEngine;
   readonly owner: OwnerLink;
   readonly writer: Writer;
-  /** Whether `getMany` reads key by key, so that it needs a snapshot to see a batch whole. */
+  /** Whether `getMany` reads key by key, and so needs a snapshot to see a batch atomically. */
   readonly readsManyBySnapshot?: boolean;
 }
 
-type Opened = Omit<AttachedParts, "handle" | "owner">;
+type OpenedEngine = Omit<AttachedEngineDeps, "handle" | "owner">;
 
 /**
- * Attaches to an open engine. While `open` works the owner does not close it, so that no native
- * store is opened after its end.
+ * Attaches to an open engine. The owner does not close the engine while `open` runs, so a native
+ * store is never opened here after the owner has closed it.
  */
 export async function attachTo(
   handle: EngineHandle,
-  open: (owner: OwnerLink) => MaybePromise<Opened>,
+  open: (owner: OwnerLink) => MaybePromise<OpenedEngine>,
 ): Promise<AttachedEngine> {
   checkHandle(handle);
-  const owner = await OwnerLink.to(handle);
+  const owner = await OwnerLink.connect(handle);
   try {
     return new AttachedEngine({ handle, owner, ...(await open(owner)) });
   } catch (error) {
@@ -90,8 +95,8 @@ class AttachedEngine implements Engine {
   readonly #readsManyBySnapshot: boolean;
   #closing: Promise<void> | undefined;
 
-  constructor({ handle, local, owner, writer, ...parts }: AttachedParts) {
-    this.#readsManyBySnapshot = parts.readsManyBySnapshot === true;
+  constructor({ handle, local, owner, writer, ...options }: AttachedEngineDeps) {
+    this.#readsManyBySnapshot = options.readsManyBySnapshot === true;
     this.name = local.name;
     this.supports = { ...local.supports, compact: false, verify: false, checkpoint: false };
     this.durability = handle.options.durability;
@@ -109,10 +114,10 @@ class AttachedEngine implements Engine {
     if (snapshot !== undefined || !this.#readsManyBySnapshot) {
       return this.#local.getMany(keys, snapshot);
     }
-    const now = this.#local.snapshot();
-    const values = this.#local.getMany(keys, now);
-    if (values instanceof Promise) return values.finally(() => now.close());
-    now.close();
+    const temporarySnapshot = this.#local.snapshot();
+    const values = this.#local.getMany(keys, temporarySnapshot);
+    if (values instanceof Promise) return values.finally(() => temporarySnapshot.close());
+    temporarySnapshot.close();
     return values;
   }
 
@@ -126,12 +131,12 @@ class AttachedEngine implements Engine {
 
   put(key: Uint8Array, value: Uint8Array): MaybePromise<void> {
     checkBytes("value", value);
-    this.#admit(key, value.length);
+    this.#checkWrite(key, value.length);
     return this.#writer.put(key, value);
   }
 
   delete(key: Uint8Array): MaybePromise<void> {
-    this.#admit(key, 0);
+    this.#checkWrite(key, 0);
     return this.#writer.delete(key);
   }
 
@@ -139,7 +144,7 @@ class AttachedEngine implements Engine {
     checkBatch(batch);
     batch.forEach((key, value) => {
       if (value !== undefined) checkBytes("value", value);
-      this.#admit(key, value?.length ?? 0);
+      this.#checkWrite(key, value?.length ?? 0);
     });
     return this.#writer.batch(batch);
   }
@@ -153,18 +158,18 @@ class AttachedEngine implements Engine {
   }
 
   compact(): Promise<void> {
-    return Promise.reject(this.#ownersTask("compact"));
+    return Promise.reject(this.#createOwnerOnlyError("compact"));
   }
 
   verify(): Promise<never> {
-    return Promise.reject(this.#ownersTask("verify"));
+    return Promise.reject(this.#createOwnerOnlyError("verify"));
   }
 
   checkpoint(): Promise<void> {
-    return Promise.reject(this.#ownersTask("checkpoint"));
+    return Promise.reject(this.#createOwnerOnlyError("checkpoint"));
   }
 
-  /** Detaches this thread; the engine stays open for the others. */
+  /** Detaches this thread. The engine stays open for the other threads. */
   close(): Promise<void> {
     this.#closing ??= this.#close();
     return this.#closing;
@@ -179,53 +184,59 @@ class AttachedEngine implements Engine {
     }
   }
 
-  #admit(key: Uint8Array, valueBytes: number): void {
-    if (this.#closing !== undefined) throw closedError();
+  #checkWrite(key: Uint8Array, valueBytes: number): void {
+    if (this.#closing !== undefined) throw createClosedError();
     checkBytes("key", key);
     const { minKeyBytes, maxKeyBytes, maxValueBytes } = this.supports;
     if (key.length >= minKeyBytes && key.length <= maxKeyBytes && valueBytes <= maxValueBytes)
       return;
     const keys = `keys of ${minKeyBytes} to ${maxKeyBytes} bytes`;
-    const limits = `${keys}, and values of up to ${maxValueBytes}`;
-    throw new EngineError("ENGINE_LIMIT", `engine ${this.name} takes ${limits}`);
+    const limits = `${keys}, and values of up to ${maxValueBytes} bytes`;
+    throw new EngineError("ENGINE_LIMIT", `engine ${this.name} only accepts ${limits}`);
   }
 
-  #ownersTask(what: string): EngineError {
-    const cure = "call it in the thread that opened the engine";
-    return new EngineError("ENGINE_UNSUPPORTED", `an attached thread cannot ${what}: ${cure}`);
+  #createOwnerOnlyError(what: string): EngineError {
+    const advice = "call it in the thread that opened the engine";
+    return new EngineError(
+      "ENGINE_UNSUPPORTED",
+      `${what}() is not supported in an attached thread: ${advice}`,
+    );
   }
 }
 
-// The channel to the owner. The writes of a turn share one promise, as they would share a commit.
-// They go by the mailbox if all requests are answered. While it is in use, later ones gather.
+// The channel to the owner. Writes made in one event-loop tick share one promise, as they would
+// share a commit. If no other request is pending, they go through the mailbox, a buffer in shared
+// memory that the owner polls (mailbox.ts). While the mailbox is in use, later writes are buffered.
 
-type Waiting = PromiseWithResolvers<OwnerAnswer>;
+type PendingRequest = PromiseWithResolvers<OwnerResponse>;
 
 export class OwnerLink implements Writer {
-  /** Called when the owner is about to close the engine, and waits for this thread. */
+  /**
+   * Called when the owner is about to close the engine, and is waiting for this thread to detach.
+   */
   #onClosing: (() => void) | undefined;
   #isClosing = false;
-  readonly #early: unknown[] = [];
-  #onNews = (news: unknown): void => void this.#early.push(news);
+  readonly #earlyUpdates: unknown[] = [];
+  #onUpdate = (update: unknown): void => void this.#earlyUpdates.push(update);
   readonly #port: MessagePort;
-  readonly #waiting: Waiting[] = [];
-  readonly #gathered = new WriteBatch();
-  #turn: Waiting | undefined;
+  readonly #pending: PendingRequest[] = [];
+  readonly #bufferedWrites = new WriteBatch();
+  #bufferedResponse: PendingRequest | undefined;
   readonly #mailbox = new Mailbox();
-  /** Whether the first of `#waiting` is in the mailbox. */
+  /** Whether the oldest pending request was sent through the mailbox. */
   #isPosted = false;
   #isClosed = false;
 
   private constructor(port: MessagePort) {
     this.#port = port;
-    port.on("message", this.#hear);
+    port.on("message", this.#onMessage);
     port.on("close", () => {
-      this.#hearMailbox();
+      this.#checkMailbox();
       this.#isClosed = true;
       this.#isPosted = false;
       this.#mailbox.close();
-      this.#sendGathered();
-      for (const waiting of this.#waiting.splice(0)) waiting.reject(closedError());
+      this.#sendBufferedWrites();
+      for (const pending of this.#pending.splice(0)) pending.reject(createClosedError());
     });
     port.unref();
   }
@@ -235,67 +246,70 @@ export class OwnerLink implements Writer {
     if (this.#isClosing) close();
   }
 
-  readonly #hear = (message: OwnerMessage): void => {
+  readonly #onMessage = (message: OwnerMessage): void => {
     if (message === "closing") {
       this.#isClosing = true;
       this.#onClosing?.();
-    } else if ("news" in message) this.#onNews(message.news);
+    } else if ("update" in message) this.#onUpdate(message.update);
     else {
-      this.#hearMailbox();
-      this.#answer(message);
+      this.#checkMailbox();
+      this.#completeRequest(message);
     }
   };
 
-  readonly #hearMailbox = (): void => {
-    if (this.#isPosted && this.#mailbox.isAnswered) this.#answer({});
+  readonly #checkMailbox = (): void => {
+    if (this.#isPosted && this.#mailbox.isAcknowledged) this.#completeRequest({});
   };
 
-  #answer(answer: OwnerAnswer): void {
-    const waiting = this.#waiting.shift()!;
-    if (this.#waiting.length === 0) this.#port.unref();
-    const { error } = answer;
-    if (error === undefined) waiting.resolve(answer);
-    else waiting.reject(new EngineError(error.code as EngineErrorCode, error.message));
+  #completeRequest(response: OwnerResponse): void {
+    const pending = this.#pending.shift()!;
+    if (this.#pending.length === 0) this.#port.unref();
+    const { error } = response;
+    if (error === undefined) pending.resolve(response);
+    else pending.reject(new EngineError(error.code as EngineErrorCode, error.message));
     if (!this.#isPosted) return;
     this.#isPosted = false;
-    // An error comes by message, and leaves the wait at the mailbox open.
-    if (error !== undefined) this.#mailbox.answer();
-    if (this.#turn !== undefined) queueMicrotask(this.#endTurn);
+    // An error arrives as a message, so the wait on the mailbox must be ended here.
+    if (error !== undefined) this.#mailbox.acknowledge();
+    if (this.#bufferedResponse !== undefined) queueMicrotask(this.#onTickEnd);
   }
 
-  /** Hears at once what has arrived, and not only in the next turn of the event loop. */
+  /** Processes all received messages now, instead of in the next event-loop tick. */
   receive(): void {
     for (;;) {
       const received = receiveMessageOnPort(this.#port);
       if (received === undefined) return;
-      this.#hear(received.message);
+      this.#onMessage(received.message);
     }
   }
 
-  /** Throws ENGINE_CLOSED if the owner has gone, or has closed the engine. */
-  static async to({ thread, number }: EngineHandle): Promise<OwnerLink> {
+  /** Connects to the owner. Throws ENGINE_CLOSED if the owner has exited or closed the engine. */
+  static async connect({ thread, number }: EngineHandle): Promise<OwnerLink> {
     const { port1, port2 } = new MessageChannel();
     const link = new OwnerLink(port1);
     const mailbox = link.#mailbox.memory;
     const request: AttachRequest = { ringbenchEngine: number, port: port2, mailbox };
-    // A thread that waits for the next call alone would end.
+    // Keep this thread alive: the pending call below would not do so by itself.
     port1.ref();
     try {
       await postMessageToThread(thread, request, [port2], ATTACH_MS_MAX);
       await link.send({ kind: "writes", writes: new WriteBatch().pack() });
     } catch (cause) {
       port1.close();
-      if ((cause as { code?: string }).code !== "ERR_WORKER_MESSAGING_TIMEOUT") throw closedError();
-      const what = `the thread that opened the engine is busy: no answer in ${ATTACH_MS_MAX} ms`;
-      throw new EngineError("ENGINE_LOCKED", `${what}; attach again`, { cause });
+      if ((cause as { code?: string }).code !== "ERR_WORKER_MESSAGING_TIMEOUT")
+        throw createClosedError();
+      const what = `the thread that opened the engine did not respond within ${ATTACH_MS_MAX} ms`;
+      throw new EngineError("ENGINE_LOCKED", `${what}; it may be busy, so retry the attach`, {
+        cause,
+      });
     }
     return link;
   }
 
-  /** `hear` gets what the owner tells all threads, from the beginning. */
-  follow(hear: (news: unknown) => void): void {
-    for (const news of this.#early.splice(0)) hear(news);
-    this.#onNews = hear;
+  /** Passes the owner's updates to `listener`, starting with those received so far. */
+  subscribe(listener: (update: unknown) => void): void {
+    for (const update of this.#earlyUpdates.splice(0)) listener(update);
+    this.#onUpdate = listener;
   }
 
   async getMany(
@@ -308,82 +322,82 @@ export class OwnerLink implements Writer {
   }
 
   put(key: Uint8Array, value: Uint8Array): Promise<void> {
-    this.#gathered.put(key, value);
-    return this.#join();
+    this.#bufferedWrites.put(key, value);
+    return this.#joinBufferedWrites();
   }
 
   delete(key: Uint8Array): Promise<void> {
-    this.#gathered.delete(key);
-    return this.#join();
+    this.#bufferedWrites.delete(key);
+    return this.#joinBufferedWrites();
   }
 
   async batch(batch: Batch): Promise<void> {
-    const own = new WriteBatch();
+    const copy = new WriteBatch();
     batch.forEach((key, value) => {
-      if (value === undefined) own.delete(key);
-      else own.put(key, value);
+      if (value === undefined) copy.delete(key);
+      else copy.put(key, value);
     });
-    await this.send({ kind: "batch", writes: own.pack() });
+    await this.send({ kind: "batch", writes: copy.pack() });
   }
 
-  send(request: OwnerRequest): Promise<OwnerAnswer> {
-    // What was asked before comes first.
-    this.#sendGathered();
-    const waiting = Promise.withResolvers<OwnerAnswer>();
-    this.#post(request, waiting);
-    return waiting.promise;
+  send(request: OwnerRequest): Promise<OwnerResponse> {
+    // Send the buffered writes first, to preserve the order of requests.
+    this.#sendBufferedWrites();
+    const pending = Promise.withResolvers<OwnerResponse>();
+    this.#post(request, pending);
+    return pending.promise;
   }
 
   async flush(): Promise<void> {
     await this.send({ kind: "flush" });
   }
 
-  /** Resolves when all writes so far were answered. */
+  /** Resolves when all writes so far have succeeded or failed. */
   async settle(): Promise<void> {
-    this.#sendGathered();
-    await Promise.allSettled(this.#waiting.map(({ promise }) => promise));
+    this.#sendBufferedWrites();
+    await Promise.allSettled(this.#pending.map(({ promise }) => promise));
   }
 
   close(): void {
     this.#port.close();
   }
 
-  #join(): Promise<void> {
-    if (this.#turn === undefined) {
-      this.#turn = Promise.withResolvers<OwnerAnswer>();
-      queueMicrotask(this.#endTurn);
+  #joinBufferedWrites(): Promise<void> {
+    if (this.#bufferedResponse === undefined) {
+      this.#bufferedResponse = Promise.withResolvers<OwnerResponse>();
+      queueMicrotask(this.#onTickEnd);
     }
-    // Writers get no value.
-    return this.#turn.promise as Promise<unknown> as Promise<void>;
+    // The cast hides the response, which writers do not use.
+    return this.#bufferedResponse.promise as Promise<unknown> as Promise<void>;
   }
 
-  readonly #endTurn = (): void => {
-    if (!this.#isPosted) this.#sendGathered();
+  readonly #onTickEnd = (): void => {
+    if (!this.#isPosted) this.#sendBufferedWrites();
   };
 
-  #sendGathered(): void {
-    const turn = this.#turn;
-    if (turn === undefined) return;
-    this.#turn = undefined;
-    this.#post({ kind: "writes", writes: this.#gathered.pack() }, turn);
-    this.#gathered.clear();
+  #sendBufferedWrites(): void {
+    const response = this.#bufferedResponse;
+    if (response === undefined) return;
+    this.#bufferedResponse = undefined;
+    this.#post({ kind: "writes", writes: this.#bufferedWrites.pack() }, response);
+    this.#bufferedWrites.clear();
   }
 
-  #post(request: OwnerRequest, waiting: Waiting): void {
+  #post(request: OwnerRequest, pending: PendingRequest): void {
     if (this.#isClosed) {
-      waiting.reject(closedError());
+      pending.reject(createClosedError());
       return;
     }
-    const isFirst = this.#waiting.push(waiting) === 1;
-    // While a write waits, the thread must not end.
+    const isFirst = this.#pending.push(pending) === 1;
+    // Keep this thread alive while a request is pending.
     this.#port.ref();
     if (isFirst && request.kind === "writes" && this.#mailbox.post(request.writes)) {
       this.#isPosted = true;
-      void this.#mailbox.untilAnswered().then(this.#hearMailbox);
+      void this.#mailbox.waitForAcknowledgement().then(this.#checkMailbox);
     } else this.#port.postMessage(request);
   }
 }
 
-function closedError(): EngineError {
+function createClosedError(): EngineError {
   return new EngineError("ENGINE_CLOSED", "the thread that opened the engine has closed it");
 }

@@ -1,11 +1,12 @@
-// Reads an engine of our own in a thread that has not opened it. The owner tells what changes in
-// its structure, and the reader follows before its next read.
+// Reads a built-in engine from a thread other than the owner (the thread that opened it). The owner
+// publishes structural changes as updates, and the reader applies them before its next read.
 //
 // Steps of a `get`:
-//  1. News of the owner is followed.
-//  2. The key is read. What was moved meanwhile, or is not written yet, is read again.
-//  3. If a batch was applied meanwhile, the get begins again, as it may have seen a part of it.
-// After some tries the owner is asked, so that writes without end delay a read, and no more.
+//  1. Apply the owner's pending updates.
+//  2. Read the key. Retry if its record has been moved, or is not written yet.
+//  3. Retry if the owner applied a batch in the meantime, since the read may have seen part of it.
+// After a few attempts the read is sent to the owner, so that continuous writes can delay a read
+// but never starve it.
 
 import { WriteBatch } from "../batch.ts";
 import { checkBounds } from "../check-bytes.ts";
@@ -26,58 +27,59 @@ import { isUnchanged } from "../storage/seqlock.ts";
 import { attachTo, type OwnerLink } from "./attached-engine.ts";
 import { Control } from "./owner.ts";
 
-const TRIES = 8;
+const ATTEMPTS_MAX = 8;
 const EMPTY = new Uint8Array(0);
-const AGAIN = Symbol("again");
+const RETRY = Symbol("again");
 
-export abstract class FollowingReader<News> {
-  /** The result of `read` for a key that must be read again. */
-  static readonly again: typeof AGAIN = AGAIN;
+export abstract class FollowingReader<Update> {
+  /** The result of `read` when the read must be retried. */
+  static readonly retry: typeof RETRY = RETRY;
   readonly name: string;
   readonly supports: Capabilities;
   readonly #owner: OwnerLink;
+  /** Counters shared with the owner: its published updates, and a seqlock version (`Control`). */
   readonly #control: Int32Array;
-  #newsSeen = -1;
+  #updatesSeen = -1;
   #changesSeen = -1;
-  /** Cursors and snapshots so far. */
-  #opened = 0;
+  /** The number of cursors and snapshots opened so far, used to assign their ids. */
+  #lastId = 0;
   #isClosed = false;
 
   constructor(name: string, { control }: EngineHandle, owner: OwnerLink) {
     this.name = name;
-    // The owner serves scans, a little after the call.
+    // Scans run on the owner, and start slightly after the call, so they are not isolated.
     this.supports = { ...LOGGED_CAPABILITIES, scanIsolation: false };
     this.#owner = owner;
     this.#control = control;
   }
 
   /** Attaches to an open engine, through the reader that `make` returns. */
-  static attach<News>(
+  static attach<Update>(
     handle: EngineHandle,
-    make: (owner: OwnerLink) => FollowingReader<News>,
+    make: (owner: OwnerLink) => FollowingReader<Update>,
   ): Promise<Engine> {
     return attachTo(handle, (owner) => {
       const local = make(owner);
-      owner.follow((news) => local.follow(news as News));
+      owner.subscribe((update) => local.applyUpdate(update as Update));
       return { local, writer: owner };
     });
   }
 
-  protected abstract follow(news: News): void;
+  protected abstract applyUpdate(update: Update): void;
   /** Reads the newest value. The caller owns it. */
-  protected abstract read(key: Uint8Array): Uint8Array | undefined | typeof AGAIN;
+  protected abstract read(key: Uint8Array): Uint8Array | undefined | typeof RETRY;
   protected abstract closeFiles(): void;
 
   get(key: Uint8Array, snapshot?: Snapshot): MaybePromise<Uint8Array | undefined> {
-    if (this.#isClosed) throw this.#closedError();
+    if (this.#isClosed) throw this.#createClosedError();
     checkLimits(key, EMPTY);
     if (snapshot !== undefined) {
-      return this.#owner.getMany([key], this.#identify(snapshot)).then(([value]) => value);
+      return this.#owner.getMany([key], this.#getSnapshotId(snapshot)).then(([value]) => value);
     }
-    for (let tries = 0; tries < TRIES; tries++) {
-      if (!this.#follows()) continue;
+    for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
+      if (!this.#catchUp()) continue;
       const value = this.#tryRead(key);
-      if (value !== AGAIN && this.#isCurrent()) return value;
+      if (value !== RETRY && this.#isCurrent()) return value;
     }
     return this.#owner.getMany([key]).then(([value]) => value);
   }
@@ -86,27 +88,27 @@ export abstract class FollowingReader<News> {
     keys: readonly Uint8Array[],
     snapshot?: Snapshot,
   ): MaybePromise<(Uint8Array | undefined)[]> {
-    if (this.#isClosed) throw this.#closedError();
+    if (this.#isClosed) throw this.#createClosedError();
     for (const key of keys) checkLimits(key, EMPTY);
-    if (snapshot !== undefined) return this.#owner.getMany(keys, this.#identify(snapshot));
-    for (let tries = 0; tries < TRIES; tries++) {
-      if (!this.#follows()) continue;
+    if (snapshot !== undefined) return this.#owner.getMany(keys, this.#getSnapshotId(snapshot));
+    for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
+      if (!this.#catchUp()) continue;
       const values = keys.map((key) => this.#tryRead(key));
-      if (values.includes(AGAIN) || !this.#isCurrent()) continue;
+      if (values.includes(RETRY) || !this.#isCurrent()) continue;
       return values as (Uint8Array | undefined)[];
     }
     return this.#owner.getMany(keys);
   }
 
-  /** Steps 1 and 3: reads are of one state if this was true before, and `isCurrent` after them. */
-  #follows(): boolean {
+  /** Step 1. Reads are consistent if this returns true before them, and `#isCurrent` after them. */
+  #catchUp(): boolean {
     const changes = Atomics.load(this.#control, Control.changes);
     if ((changes & 1) === 1) return false;
     if (changes === this.#changesSeen) return true;
-    const news = Atomics.load(this.#control, Control.news);
-    if (news !== this.#newsSeen) {
+    const update = Atomics.load(this.#control, Control.updates);
+    if (update !== this.#updatesSeen) {
       this.#owner.receive();
-      this.#newsSeen = news;
+      this.#updatesSeen = update;
     }
     this.#changesSeen = changes;
     return true;
@@ -116,27 +118,27 @@ export abstract class FollowingReader<News> {
     return isUnchanged(this.#control, Control.changes, this.#changesSeen);
   }
 
-  #tryRead(key: Uint8Array): Uint8Array | undefined | typeof AGAIN {
+  #tryRead(key: Uint8Array): Uint8Array | undefined | typeof RETRY {
     try {
       return this.read(key);
     } catch (error) {
-      // It may have met something that only the next news tells of.
+      // The read may have hit a change whose update has not been applied yet.
       if (this.#isCurrent()) throw error;
-      return AGAIN;
+      return RETRY;
     }
   }
 
   scan({ snapshot, ...options }: ScanOptions = {}): Cursor {
-    if (this.#isClosed) throw this.#closedError();
+    if (this.#isClosed) throw this.#createClosedError();
     checkBounds(options);
-    const snapshotNumber = snapshot && this.#identify(snapshot);
-    return new OwnersCursor(this.#owner, ++this.#opened, options, snapshotNumber);
+    const snapshotNumber = snapshot && this.#getSnapshotId(snapshot);
+    return new RemoteCursor(this.#owner, ++this.#lastId, options, snapshotNumber);
   }
 
-  /** Of the owner, which takes it when it hears of the call. */
+  /** The owner takes the snapshot when it receives the request. */
   snapshot(): Snapshot {
-    if (this.#isClosed) throw this.#closedError();
-    return new OwnersSnapshot(this.#owner, ++this.#opened);
+    if (this.#isClosed) throw this.#createClosedError();
+    return new RemoteSnapshot(this.#owner, ++this.#lastId);
   }
 
   stats(): EngineStats {
@@ -148,19 +150,19 @@ export abstract class FollowingReader<News> {
     this.closeFiles();
   }
 
-  /** Returns the number by which the owner knows the snapshot. */
-  #identify(snapshot: Snapshot): number {
-    const isOurs = snapshot instanceof OwnersSnapshot && snapshot.owner === this.#owner;
-    if (isOurs && snapshot.isOpen) return snapshot.number;
-    throw new EngineError("ENGINE_CLOSED", "the snapshot is closed, or is not of this engine");
+  /** Returns the id under which the owner has registered the snapshot. */
+  #getSnapshotId(snapshot: Snapshot): number {
+    const isOwnSnapshot = snapshot instanceof RemoteSnapshot && snapshot.owner === this.#owner;
+    if (isOwnSnapshot && snapshot.isOpen) return snapshot.number;
+    throw new EngineError("ENGINE_CLOSED", "the snapshot is closed, or belongs to another engine");
   }
 
-  #closedError(): EngineError {
+  #createClosedError(): EngineError {
     return new EngineError("ENGINE_CLOSED", `engine ${this.name} is closed`);
   }
 }
 
-class OwnersSnapshot implements Snapshot {
+class RemoteSnapshot implements Snapshot {
   readonly number: number;
   readonly owner: OwnerLink;
   isOpen = true;
@@ -168,7 +170,7 @@ class OwnersSnapshot implements Snapshot {
   constructor(owner: OwnerLink, number: number) {
     this.owner = owner;
     this.number = number;
-    // Who reads with it gets the error.
+    // Ignore a failure here: it is reported by the reads that use the snapshot.
     owner.send({ kind: "snapshot", snapshot: number }).catch(() => {});
   }
 
@@ -179,10 +181,10 @@ class OwnersSnapshot implements Snapshot {
 }
 
 /** A cursor that the owner has opened for this thread. */
-class OwnersCursor implements Cursor {
+class RemoteCursor implements Cursor {
   readonly #owner: OwnerLink;
   readonly #cursor: number;
-  readonly #isOpen: Promise<unknown>;
+  readonly #opening: Promise<unknown>;
   #isClosed = false;
 
   constructor(
@@ -193,18 +195,18 @@ class OwnersCursor implements Cursor {
   ) {
     this.#owner = owner;
     this.#cursor = cursor;
-    // A view would be sent with its whole buffer, and `slice` of a Buffer makes one.
+    // Copy the bounds: a view (including a Buffer's `slice`) would be sent with its entire buffer.
     const copied = Object.entries(options).map(([name, value]) => {
       return [name, value instanceof Uint8Array ? new Uint8Array(value) : value];
     });
     const bounds = Object.fromEntries(copied);
-    this.#isOpen = owner.send({ kind: "scan", cursor, options: bounds, snapshot });
-    // Who reads gets the error.
-    this.#isOpen.catch(() => {});
+    this.#opening = owner.send({ kind: "scan", cursor, options: bounds, snapshot });
+    // Ignore a failure here: `next` reports it.
+    this.#opening.catch(() => {});
   }
 
   async next(): Promise<ScanChunk | undefined> {
-    await this.#isOpen;
+    await this.#opening;
     if (this.#isClosed) return undefined;
     const { records } = await this.#owner.send({ kind: "next", cursor: this.#cursor });
     if (records === undefined) return undefined;

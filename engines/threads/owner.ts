@@ -1,12 +1,13 @@
-// The thread that opened an engine, its owner, does for others what only it may do: writes, and
-// flushes. A thread that attaches sends it one end of a channel (attached-engine.ts), and a mailbox
-// for its writes (mailbox.ts).
+// The thread that opened an engine is its owner. It performs writes and flushes on behalf of other
+// threads. A thread that attaches sends the owner one end of a channel (attached-engine.ts), and a
+// mailbox for its writes (mailbox.ts).
 //
 // Invariants:
-//  I1. Requests of a thread are begun and answered in the order in which it made them. It posts to
-//      its mailbox only when all are answered, so what is there comes before any message.
-//  I2. The engine is closed only after all threads have let go of it: a native store may end the
-//      process if it is read after that.
+//  I1. A thread's requests are started and responded to in the order in which it made them. It only
+//      posts to its mailbox when no request is pending, so the mailbox's content precedes any
+//      message.
+//  I2. The engine is closed only after all threads have detached, because reading a closed native
+//      store may crash the process.
 
 import { once } from "node:events";
 import { type MessagePort, threadId } from "node:worker_threads";
@@ -21,29 +22,31 @@ import type {
   Snapshot,
 } from "../engine.ts";
 import { EngineError } from "../errors.ts";
-import { nodeFileSystem, systemClock, turn } from "../storage/machine.ts";
+import { nodeFileSystem, systemClock, yieldToEventLoop } from "../storage/machine.ts";
 import { Mailbox } from "./mailbox.ts";
 
-/** Asks the owner for a channel to the engine with this number. */
+/**
+ * Requests a channel to the shared engine whose id (`EngineHandle.number`) is `ringbenchEngine`.
+ */
 export interface AttachRequest {
   readonly ringbenchEngine: number;
   readonly port: MessagePort;
   readonly mailbox: SharedArrayBuffer;
 }
 
-/** What a thread asks of the owner. */
+/** A request from an attached thread to the owner. */
 export type OwnerRequest =
-  /** Writes that were asked for one by one. */
+  /** Individual writes that are sent together. Unlike a batch, they are not atomic. */
   | { readonly kind: "writes"; readonly writes: PackedBatch }
   | { readonly kind: "batch"; readonly writes: PackedBatch }
   | { readonly kind: "flush" }
-  /** Values that the thread cannot read by itself. */
+  /** Reads values that the attached thread cannot read itself. */
   | {
       readonly kind: "get";
       readonly keys: readonly Uint8Array[];
       readonly snapshot?: number | undefined;
     }
-  /** A cursor of the owner, under a number of the thread. */
+  /** Opens a cursor on the owner, under an id chosen by the attached thread. */
   | {
       readonly kind: "scan";
       readonly cursor: number;
@@ -51,45 +54,57 @@ export type OwnerRequest =
       readonly snapshot?: number | undefined;
     }
   | { readonly kind: "next" | "end"; readonly cursor: number }
-  /** A snapshot of the owner, under a number of the thread. */
+  /** Takes or releases a snapshot on the owner, under an id chosen by the attached thread. */
   | { readonly kind: "snapshot" | "release"; readonly snapshot: number }
-  /** The thread reads much of a part of the store, which the engine has numbered. */
+  /** Reports frequent reads of a part of the store, such as a table. The engine defines the ids. */
   | { readonly kind: "hot"; readonly part: number };
 
 /**
- * Places in `EngineHandle.control`. `news` counts pieces of news. `changes` grows with those and
- * with batches, and is odd during a batch: while it stays, a reader needs to load nothing else.
+ * Indexes into `EngineHandle.control`. `updates` counts the published updates. `changes` is a
+ * seqlock version: it grows with every update and batch, and is odd during a batch. As long as it
+ * is unchanged, a reader needs no other check.
  */
-export const Control = { news: 0, changes: 1 } as const;
+export const Control = { updates: 0, changes: 1 } as const;
 
-export interface OwnerAnswer {
-  /** Without one, the request was done. */
+export interface OwnerResponse {
+  /** Absent if the request succeeded. */
   readonly error?: { readonly code: string | undefined; readonly message: string };
-  /** The values of a get, and the records of a cursor; undefined where there is none. */
+  /** The values for `get` (undefined for a missing key), and the records for `next`. */
   readonly values?: readonly (Uint8Array | undefined)[];
   readonly records?: PackedBatch | undefined;
 }
 
-/** Answers in the order of the requests, news for who follows them, and the end of the engine. */
-export type OwnerMessage = OwnerAnswer | { readonly news: unknown } | "closing";
+/**
+ * A response (sent in request order), an update for readers, or a notice that the engine is
+ * closing.
+ */
+export type OwnerMessage = OwnerResponse | { readonly update: unknown } | "closing";
 
-interface OwnedParts {
-  /** Sent to each thread with the handle. */
+interface OwnedEngineOptions {
+  /** Engine-specific data, passed to each thread in the handle. */
   readonly native?: unknown;
-  /** Tells all that a thread must know when it attaches. */
-  readonly describe?: (tell: (news: unknown) => void) => void;
-  /** Called with the number of threads that use the engine, this one too, when it changes. */
+  /** Publishes the updates that bring a newly attached thread up to date. */
+  readonly describe?: (publish: (update: unknown) => void) => void;
+  /**
+   * Called when the number of threads that use the engine changes. The count includes the owner.
+   */
   readonly onThreads?: (threads: number) => void;
-  /** Called with the parts of the store that other threads read much. */
+  /**
+   * Called with the id of a part of the store, such as a table, that another thread reads
+   * frequently.
+   */
   readonly onHot?: (part: number) => void;
-  /** Works as the function `writeEach`, but faster, as it knows the keys ahead. */
+  /** Replaces the function `writeEach` with a faster version that can prefetch the keys. */
   readonly writeEach?: (writes: WriteBatch) => MaybePromise<void>;
 }
 
-/** Longer than a message takes there and back, also when the other thread has to be woken. */
+/**
+ * The maximum time that `gather` waits: longer than a message round trip, even if the other thread
+ * has to be woken up.
+ */
 const GATHER_NS = 1e6;
 
-const owned = new Map<number, OwnedEngine>();
+const ownedEngines = new Map<number, OwnedEngine>();
 let lastNumber = 0;
 let isListening = false;
 
@@ -97,85 +112,92 @@ let isListening = false;
 export class OwnedEngine {
   readonly handle: EngineHandle;
   readonly #engine: Engine;
-  readonly #describe: OwnedParts["describe"];
-  readonly #onThreads: OwnedParts["onThreads"];
-  readonly #onHot: OwnedParts["onHot"];
+  readonly #describe: OwnedEngineOptions["describe"];
+  readonly #onThreads: OwnedEngineOptions["onThreads"];
+  readonly #onHot: OwnedEngineOptions["onHot"];
   readonly #writeEach: (writes: WriteBatch) => MaybePromise<void>;
   readonly #control = new Int32Array(new SharedArrayBuffer(8));
   #sessions: readonly Session[] = [];
-  /** Threads that have written since the last group, and in the one before. */
-  #wrote = new Set<Session>();
-  #expected = new Set<Session>();
-  /** Changes under way, each within the one before. */
-  #changes = 0;
+  /** The threads that have written in the current commit group, and in the previous one. */
+  #currentWriters = new Set<Session>();
+  #previousWriters = new Set<Session>();
+  /** The nesting depth of `atomically` calls. */
+  #atomicDepth = 0;
 
   /** Throws ENGINE_UNSUPPORTED for an engine on a simulated file system. */
-  constructor(engine: Engine, options: EngineOptions, { native, ...parts }: OwnedParts = {}) {
+  constructor(
+    engine: Engine,
+    options: EngineOptions,
+    { native, ...callbacks }: OwnedEngineOptions = {},
+  ) {
     const { fileSystem, dir, durability, cacheBytes, writeGrouping, settings, scratch } = options;
     if (fileSystem !== nodeFileSystem) {
-      const why = "only engines on the real file system can be shared with other threads";
-      throw new EngineError("ENGINE_UNSUPPORTED", why);
+      const message = "only engines on the real file system can be shared with other threads";
+      throw new EngineError("ENGINE_UNSUPPORTED", message);
     }
     this.#engine = engine;
-    this.#describe = parts.describe;
-    this.#onThreads = parts.onThreads;
-    this.#onHot = parts.onHot;
-    this.#writeEach = parts.writeEach ?? ((writes) => writeEach(engine, writes));
+    this.#describe = callbacks.describe;
+    this.#onThreads = callbacks.onThreads;
+    this.#onHot = callbacks.onHot;
+    this.#writeEach = callbacks.writeEach ?? ((writes) => writeEach(engine, writes));
     this.handle = {
-      ...{ process: process.pid, thread: threadId, number: ++lastNumber },
+      process: process.pid,
+      thread: threadId,
+      number: ++lastNumber,
       options: { dir, durability, cacheBytes, writeGrouping, settings, scratch: scratch === true },
       control: this.#control,
       ...(native === undefined ? {} : { native }),
     };
-    owned.set(lastNumber, this);
+    ownedEngines.set(lastNumber, this);
     if (isListening) return;
     isListening = true;
     process.on("workerMessage", onWorkerMessage);
   }
 
-  /** Tells all threads, which notice it before their next read. */
-  readonly tell = (news: unknown): void => {
-    for (const { port } of this.#sessions) port.postMessage({ news } satisfies OwnerMessage);
-    Atomics.add(this.#control, Control.news, 1);
+  /** Publishes an update to all attached threads, which apply it before their next read. */
+  readonly publish = (update: unknown): void => {
+    for (const { port } of this.#sessions) port.postMessage({ update } satisfies OwnerMessage);
+    Atomics.add(this.#control, Control.updates, 1);
     Atomics.add(this.#control, Control.changes, 2);
   };
 
-  /** Begins the writes that other threads have posted. */
+  /** Starts the writes that other threads have posted to their mailboxes. */
   collect(): void {
     for (const session of this.#sessions) session.collect();
   }
 
   /**
-   * Waits for threads that wrote in the group before this one, and so are about to write again.
-   * Without it threads would take turns, each with a sync of its own.
+   * Waits briefly for the threads that wrote in the previous commit group, since they are likely to
+   * write again. Otherwise the threads would alternate, each paying for its own sync.
    */
   async gather(): Promise<void> {
     const endNs = systemClock.now() + GATHER_NS;
-    const isMissing = (it: Session) => this.#expected.has(it) && !this.#wrote.has(it);
-    while (this.#sessions.some(isMissing) && systemClock.now() < endNs) await turn();
-    this.#expected = this.#wrote;
-    this.#wrote = new Set();
+    const isMissing = (candidate: Session) =>
+      this.#previousWriters.has(candidate) && !this.#currentWriters.has(candidate);
+    while (this.#sessions.some(isMissing) && systemClock.now() < endNs) await yieldToEventLoop();
+    this.#previousWriters = this.#currentWriters;
+    this.#currentWriters = new Set();
   }
 
-  /** Runs a change that other threads must see as a whole or not at all; also within another. */
+  /** Runs a change that other threads must see atomically. Calls may be nested. */
   readonly atomically = (change: () => void): void => {
-    if (this.#changes++ === 0) Atomics.add(this.#control, Control.changes, 1);
+    if (this.#atomicDepth++ === 0) Atomics.add(this.#control, Control.changes, 1);
     try {
       change();
     } finally {
-      if (--this.#changes === 0) Atomics.add(this.#control, Control.changes, 1);
+      if (--this.#atomicDepth === 0) Atomics.add(this.#control, Control.changes, 1);
     }
   };
 
-  /** Call it before the engine is closed. Resolves when no other thread uses the engine. */
+  /** Must be called before the engine is closed. Resolves when all other threads have detached. */
   async close(): Promise<void> {
-    owned.delete(this.handle.number);
-    const gone = this.#sessions.map(({ port }) => {
+    ownedEngines.delete(this.handle.number);
+    const detached = this.#sessions.map(({ port }) => {
       port.ref();
       port.postMessage("closing" satisfies OwnerMessage);
       return once(port, "close");
     });
-    await Promise.all(gone);
+    await Promise.all(detached);
   }
 
   serve({ port, mailbox }: AttachRequest): void {
@@ -183,16 +205,16 @@ export class OwnedEngine {
       engine: this.#engine,
       onHot: this.#onHot,
       write: (writes, isAtomic) => {
-        this.#wrote.add(session);
+        this.#currentWriters.add(session);
         return isAtomic ? this.#engine.batch(writes) : this.#writeEach(writes);
       },
     });
     this.#setSessions([...this.#sessions, session]);
     port.on("close", () => {
-      this.#setSessions(this.#sessions.filter((it) => it !== session));
+      this.#setSessions(this.#sessions.filter((candidate) => candidate !== session));
       session.close();
     });
-    this.#describe?.((news) => port.postMessage({ news } satisfies OwnerMessage));
+    this.#describe?.((update) => port.postMessage({ update } satisfies OwnerMessage));
     port.on("message", (request: OwnerRequest) => session.receive(request));
     // A channel alone does not keep the process alive.
     port.unref();
@@ -204,57 +226,59 @@ export class OwnedEngine {
   }
 }
 
-interface SessionParts {
+interface SessionDeps {
   readonly engine: Engine;
-  readonly onHot: OwnedParts["onHot"];
+  readonly onHot: OwnedEngineOptions["onHot"];
   readonly write: (writes: WriteBatch, isAtomic?: boolean) => MaybePromise<void>;
 }
 
-/** What one thread has asked of the engine, and has open there. */
+/** The owner's state for one attached thread: its requests, and its open cursors and snapshots. */
 class Session {
   readonly port: MessagePort;
   readonly #mailbox: Mailbox;
   readonly #engine: Engine;
-  readonly #parts: SessionParts;
+  readonly #deps: SessionDeps;
   readonly #cursors = new Map<number, Cursor>();
   readonly #snapshots = new Map<number, Snapshot>();
-  /** Resolves when all requests so far are answered. */
-  #answered: Promise<void> = Promise.resolve();
-  /** The writes from the mailbox, until they are answered. */
+  /** Resolves when the responses to all requests so far have been sent. */
+  #responded: Promise<void> = Promise.resolve();
+  /** Holds the writes from the mailbox until they are acknowledged. */
   readonly #posted = new WriteBatch();
 
-  constructor(port: MessagePort, mailbox: Mailbox, parts: SessionParts) {
+  constructor(port: MessagePort, mailbox: Mailbox, deps: SessionDeps) {
     this.port = port;
     this.#mailbox = mailbox;
-    this.#engine = parts.engine;
-    this.#parts = parts;
-    // For an owner that has no commits of its own.
+    this.#engine = deps.engine;
+    this.#deps = deps;
+    // Watch the mailbox too, because an idle owner has no commits at which it would poll.
     void mailbox.watch(() => this.collect());
   }
 
   /** Starts the request at once, so that writers of all threads share a sync. */
   receive(request: OwnerRequest): void {
     this.collect();
-    const done = this.#do(request).catch(failureOf);
-    const answer = async () => this.port.postMessage((await done) ?? {});
-    this.#answered = this.#answered.then(answer);
+    const done = this.#execute(request).catch(toErrorResponse);
+    const respond = async () => this.port.postMessage((await done) ?? {});
+    this.#responded = this.#responded.then(respond);
   }
 
-  /** Starts the writes in the mailbox. Only their failure is answered by a message. */
+  /**
+   * Starts the writes in the mailbox. Success is signalled in the mailbox, failure by a message.
+   */
   collect(): void {
     const writes = this.#mailbox.take();
     if (writes === undefined) return;
     try {
-      const done = this.#parts.write(this.#posted.load(writes));
+      const done = this.#deps.write(this.#posted.load(writes));
       if (done === undefined) this.#succeed();
-      else this.#answered = done.then(this.#succeed, this.#fail);
+      else this.#responded = done.then(this.#succeed, this.#fail);
     } catch (error) {
       this.#fail(error);
     }
   }
 
-  readonly #succeed = (): void => this.#mailbox.answer();
-  readonly #fail = (error: unknown): void => this.port.postMessage(failureOf(error));
+  readonly #succeed = (): void => this.#mailbox.acknowledge();
+  readonly #fail = (error: unknown): void => this.port.postMessage(toErrorResponse(error));
 
   close(): void {
     this.#mailbox.close();
@@ -262,21 +286,24 @@ class Session {
     for (const snapshot of this.#snapshots.values()) snapshot.close();
   }
 
-  async #do(request: OwnerRequest): Promise<OwnerAnswer | undefined> {
+  async #execute(request: OwnerRequest): Promise<OwnerResponse | undefined> {
     const cursors = this.#cursors;
     const snapshots = this.#snapshots;
-    const asked = "snapshot" in request ? snapshots.get(request.snapshot ?? 0) : undefined;
+    const requestedSnapshot =
+      "snapshot" in request ? snapshots.get(request.snapshot ?? 0) : undefined;
     switch (request.kind) {
       case "get":
-        return { values: await this.#engine.getMany(request.keys, asked) };
+        return { values: await this.#engine.getMany(request.keys, requestedSnapshot) };
       case "scan": {
         const options =
-          asked === undefined ? request.options : { ...request.options, snapshot: asked };
+          requestedSnapshot === undefined
+            ? request.options
+            : { ...request.options, snapshot: requestedSnapshot };
         cursors.set(request.cursor, this.#engine.scan(options));
         return undefined;
       }
       case "next":
-        return { records: await nextOf(cursors.get(request.cursor)!) };
+        return { records: await readNextChunk(cursors.get(request.cursor)!) };
       case "end":
         await cursors.get(request.cursor)?.close();
         cursors.delete(request.cursor);
@@ -285,23 +312,23 @@ class Session {
         snapshots.set(request.snapshot, this.#engine.snapshot());
         return undefined;
       case "release":
-        asked?.close();
+        requestedSnapshot?.close();
         snapshots.delete(request.snapshot);
         return undefined;
       case "hot":
-        this.#parts.onHot?.(request.part);
+        this.#deps.onHot?.(request.part);
         return undefined;
       case "flush":
         await this.#engine.flush();
         return undefined;
       default:
-        await this.#parts.write(WriteBatch.unpack(request.writes), request.kind === "batch");
+        await this.#deps.write(WriteBatch.unpack(request.writes), request.kind === "batch");
         return undefined;
     }
   }
 }
 
-/** Does the writes one after the other. */
+/** Applies the writes one by one, not atomically. */
 export function writeEach(engine: Engine, writes: WriteBatch): MaybePromise<void> {
   const waiting: Promise<void>[] = [];
   try {
@@ -310,19 +337,19 @@ export function writeEach(engine: Engine, writes: WriteBatch): MaybePromise<void
       if (done !== undefined && done !== waiting.at(-1)) waiting.push(done);
     });
   } catch (error) {
-    // All get this error. Earlier writes may fail too, which must not end the process.
+    // All writers get this error. Earlier writes may reject too; avoid unhandled rejections.
     for (const done of waiting) done.catch(() => {});
     throw error;
   }
   return waiting.length <= 1 ? waiting[0] : Promise.all(waiting).then(() => {});
 }
 
-function failureOf(error: unknown): OwnerAnswer {
+function toErrorResponse(error: unknown): OwnerResponse {
   const { code, message } = error as EngineError;
   return { error: { code, message } };
 }
 
-async function nextOf(cursor: Cursor): Promise<PackedBatch | undefined> {
+async function readNextChunk(cursor: Cursor): Promise<PackedBatch | undefined> {
   const chunk = await cursor.next();
   if (chunk === undefined) return undefined;
   const records = new WriteBatch();
@@ -333,7 +360,7 @@ async function nextOf(cursor: Cursor): Promise<PackedBatch | undefined> {
 function onWorkerMessage(message: unknown): void {
   const { ringbenchEngine: number, port } = (message ?? {}) as Partial<AttachRequest>;
   if (number === undefined || port === undefined) return;
-  const engine = owned.get(number);
+  const engine = ownedEngines.get(number);
   if (engine === undefined) port.close();
   else engine.serve(message as AttachRequest);
 }

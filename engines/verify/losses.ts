@@ -1,26 +1,27 @@
-// Judges what the gaps in the files of a damaged store mean for its keys.
+// Determines which keys of a damaged store are lost or possibly stale, given the gaps in its files.
 //
-// A gap may have had the newest record of a key. Which records are older than a gap:
-//  - In another rank, those of a higher rank (store-files.ts).
-//  - In a log that was written in order, those before the next intact record.
-//  - In a segment of a hash log without its hint, all: a merge may have written it.
+// A gap may have held the newest record of a key. These records count as older than a gap:
+//  - In files of another rank: the records with a higher rank (lower ranks are newer;
+//    store-files.ts).
+//  - In a log that was written in order: the records before the next intact record.
+//  - In a hashlog segment without its hint file: all records, because a merge may have written it.
 //
 // Steps for each gap:
-//  1. A key whose record in the gap was its only one is lost. Where an older one is left, it is the
-//     one that is saved, and may be out of date; so may a key that was deleted in the gap.
-//  2. In a table, the same is true of all keys in the range of the gap that its filter may contain.
-//  3. Where a key could not be read, or might itself be damaged, any older value may be out of
-//     date. Such values are counted.
+//  1. A key whose only record was in the gap is lost. If an older record survives, that record is
+//     salvaged but may be stale. The same applies to a key that was deleted in the gap.
+//  2. In a table, the same holds for every key in the gap's range that the filter may contain.
+//  3. If a key in the gap is unreadable or may itself be damaged, any older value may be stale.
+//     Such values are only counted.
 
 import { compareKeys } from "../storage/keys.ts";
 import type { Gap, LostRecord } from "./found-records.ts";
 import type { NewestRecord, NewestRecords } from "./newest-records.ts";
 import type { StoreFile } from "./store-files.ts";
 
-/** The total length of the keys that are listed by name; beyond it they are only counted. */
-const NAMED_BYTES_MAX = 32 * 1024 * 1024;
+/** The limit on the total size of the keys that are listed. Further keys are only counted. */
+const LISTED_KEY_BYTES_MAX = 32 * 1024 * 1024;
 
-/** Keys by name, as long as there is room. */
+/** A count of keys, and as many of the keys themselves as fit within the size limit. */
 export interface KeyList {
   readonly count: number;
   readonly keys: readonly Uint8Array[];
@@ -31,88 +32,91 @@ export interface Loss {
   readonly offset: number;
   readonly bytes: number;
   readonly message: string;
-  /** Keys of which nothing is left. One that was read from damaged bytes may be wrong. */
+  /** Keys with no surviving record. A key that was read from damaged bytes may be wrong. */
   readonly lost: KeyList;
-  /** Whether other keys may be lost whose names are gone as well. */
+  /** Whether further keys may be lost that cannot be identified. */
   readonly hasNameless: boolean;
-  /** The lost keys of a table are between these, inclusive. */
+  /** The inclusive bounds of the keys that a table has lost. */
   readonly from?: Uint8Array;
   readonly to?: Uint8Array;
 }
 
-/** Values that may be out of date, since keys of this gap or of older ones are unknown. */
+/**
+ * The values that may be stale because the gap at `file` and `offset`, or an older gap, contains
+ * unidentified keys.
+ */
 export interface Suspects {
   readonly file: string;
   readonly offset: number;
   readonly count: number;
-  /** So many of them can be out of date at most. */
+  /** An upper bound on how many of the `count` values are actually stale. */
   readonly atMost: number;
 }
 
-export interface PlacedGap {
+export interface LocatedGap {
   readonly file: StoreFile;
   readonly gap: Gap;
-  /** In the rank of the file, records below this sequence are older than the gap. */
+  /** Among files of the same rank, records below this sequence number are older than the gap. */
   readonly before: number;
 }
 
-class KeyNames implements KeyList {
-  readonly #room: { bytes: number };
+class BoundedKeyList implements KeyList {
+  readonly #budget: { bytes: number };
   readonly keys: Uint8Array[] = [];
   count = 0;
 
-  constructor(room: { bytes: number }) {
-    this.#room = room;
+  constructor(budget: { bytes: number }) {
+    this.#budget = budget;
   }
 
   add(key: Uint8Array): void {
     this.count++;
-    if (this.#room.bytes < key.length) return;
-    this.#room.bytes -= key.length;
+    if (this.#budget.bytes < key.length) return;
+    this.#budget.bytes -= key.length;
     this.keys.push(key);
   }
 }
 
 export class Losses {
   readonly #newest: NewestRecords;
-  readonly #room = { bytes: NAMED_BYTES_MAX };
-  readonly #ranged = new Map<StoreFile, PlacedGap[]>();
-  #newestUnknown: PlacedGap | undefined;
-  /** The highest number of records in all such gaps. */
-  #unknownMax = 0;
+  readonly #budget = { bytes: LISTED_KEY_BYTES_MAX };
+  readonly #gapsWithRange = new Map<StoreFile, LocatedGap[]>();
+  #newestUnknownGap: LocatedGap | undefined;
+  /** An upper bound on the total number of records in the gaps with unidentified keys. */
+  #unknownRecordsMax = 0;
   readonly list: Loss[] = [];
-  /** Damage that has cost nothing. */
-  readonly harmless: PlacedGap[] = [];
+  /** Gaps that caused no data loss. */
+  readonly harmless: LocatedGap[] = [];
 
-  /** `newest` must have all records of all files. */
+  /** `newest` must already contain the records of all files. */
   constructor(newest: NewestRecords) {
     this.#newest = newest;
   }
 
-  /** For a file without which nobody knows what else is lost. */
-  addNameless(file: string, message: string): void {
+  /** Records damage to a file, such as the manifest, that leaves the extent of the loss unknown. */
+  addUnidentified(file: string, message: string): void {
     const lost = { count: 0, keys: [] };
     this.list.push({ file, offset: 0, bytes: 0, message, lost, hasNameless: true });
   }
 
-  /** Step 1. */
-  add(placed: PlacedGap): void {
-    const { file, gap } = placed;
-    const lost = new KeyNames(this.#room);
-    let isOutdated = false;
-    for (const { key, sequence, isDelete } of newestOf(gap.records)) {
+  /** Step 1: classifies the known keys of a gap as lost or possibly stale. */
+  add(located: LocatedGap): void {
+    const { file, gap } = located;
+    const lost = new BoundedKeyList(this.#budget);
+    let isStale = false;
+    for (const { key, sequence, isDelete } of keepNewestPerKey(gap.records)) {
       const known = this.#newest.find(key);
-      if (known !== undefined && !isOlder(known, placed, sequence)) continue;
+      if (known !== undefined && !isOlder(known, located, sequence)) continue;
       if (known === undefined || known.isDelete) {
         if (!isDelete || sequence === undefined) lost.add(key);
         continue;
       }
-      this.#newest.doubt(key);
-      isOutdated = true;
+      this.#newest.markMaybeStale(key);
+      isStale = true;
     }
-    const isHarmless = gap.kind === "harmless" || (gap.isKnown && lost.count === 0 && !isOutdated);
+    const isHarmless = gap.kind === "harmless" || (gap.isKnown && lost.count === 0 && !isStale);
     if (isHarmless) {
-      this.harmless.push(placed);
+      this.harmless.push(located);
       return;
     }
     const { path = file.path, offset, bytes, message, range } = gap;
@@ -122,53 +126,56 @@ export class Losses {
     this.list.push({ file: path, offset, bytes, message, lost, hasNameless, ...bounds });
     if (gap.isKnown) return;
     if (from !== undefined || to !== undefined) {
-      this.#ranged.set(file, [...(this.#ranged.get(file) ?? []), placed]);
+      this.#gapsWithRange.set(file, [...(this.#gapsWithRange.get(file) ?? []), located]);
       return;
     }
-    this.#unknownMax += gap.recordsMax ?? Number.POSITIVE_INFINITY;
-    if (this.#newestUnknown === undefined || isNewer(placed, this.#newestUnknown)) {
-      this.#newestUnknown = placed;
+    this.#unknownRecordsMax += gap.recordsMax ?? Number.POSITIVE_INFINITY;
+    if (this.#newestUnknownGap === undefined || isNewer(located, this.#newestUnknownGap)) {
+      this.#newestUnknownGap = located;
     }
   }
 
-  /** Step 2, for one key. */
-  judge(id: number): void {
-    if (this.#ranged.size === 0) return;
-    const record = this.#newest.recordOf(id);
-    if (record.isDelete || record.isDoubtful) return;
-    const key = this.#newest.keyOf(id);
-    for (const gaps of this.#ranged.values()) {
-      const placed = gapAt(gaps, key);
-      if (placed === undefined || !isOlder(record, placed)) continue;
-      if (placed.gap.range!.mayHold(key)) this.#newest.doubt(key);
+  /** Step 2: marks a key as possibly stale if a newer table gap may have contained it. */
+  checkKey(id: number): void {
+    if (this.#gapsWithRange.size === 0) return;
+    const record = this.#newest.getRecord(id);
+    if (record.isDelete || record.mayBeStale) return;
+    const key = this.#newest.getKey(id);
+    for (const gaps of this.#gapsWithRange.values()) {
+      const located = findGap(gaps, key);
+      if (located === undefined || !isOlder(record, located)) continue;
+      if (located.gap.range!.mayHold(key)) this.#newest.markMaybeStale(key);
     }
   }
 
-  /** Step 3: whether a value that is not in doubt by its name may be out of date. */
+  /** Step 3: returns whether a value may be stale only because of a gap with unidentified keys. */
   isSuspect(record: NewestRecord): boolean {
-    const unknown = this.#newestUnknown;
-    return unknown !== undefined && !record.isDoubtful && isOlder(record, unknown);
+    const unknown = this.#newestUnknownGap;
+    return unknown !== undefined && !record.mayBeStale && isOlder(record, unknown);
   }
 
-  /** The values that may be out of date, after all keys were judged. */
-  outdated(): { readonly older: KeyList; readonly suspects: Suspects | undefined } {
-    const older = new KeyNames(this.#room);
+  /**
+   * Returns the values that may be stale: `older` lists the keys that a gap is known to affect, and
+   * `suspects` counts the values of step 3. Call it after `checkKey` has run for all keys.
+   */
+  listStale(): { readonly older: KeyList; readonly suspects: Suspects | undefined } {
+    const older = new BoundedKeyList(this.#budget);
     let count = 0;
     for (const id of this.#newest.ids()) {
-      const record = this.#newest.recordOf(id);
+      const record = this.#newest.getRecord(id);
       if (record.isDelete) continue;
-      if (record.isDoubtful) older.add(this.#newest.keyOf(id));
+      if (record.mayBeStale) older.add(this.#newest.getKey(id));
       else if (this.isSuspect(record)) count++;
     }
     if (count === 0) return { older, suspects: undefined };
-    const { file, gap } = this.#newestUnknown!;
-    const atMost = Math.ceil(Math.min(count, this.#unknownMax));
+    const { file, gap } = this.#newestUnknownGap!;
+    const atMost = Math.ceil(Math.min(count, this.#unknownRecordsMax));
     return { older, suspects: { file: file.path, offset: gap.offset, count, atMost } };
   }
 }
 
-/** One record per key: the last, which has the highest sequence unless a merge wrote them. */
-function newestOf(records: readonly LostRecord[]): Iterable<LostRecord> {
+/** Keeps one record per key: the one with the highest sequence number, or else the last one. */
+function keepNewestPerKey(records: readonly LostRecord[]): Iterable<LostRecord> {
   const found = new Map<string, LostRecord>();
   for (const record of records) {
     const name = Buffer.from(record.key).toString("latin1");
@@ -178,19 +185,19 @@ function newestOf(records: readonly LostRecord[]): Iterable<LostRecord> {
   return found.values();
 }
 
-/** Whether the record is older than what was in the gap, whose sequence may be known. */
-function isOlder(record: NewestRecord, { file, before }: PlacedGap, sequence = before): boolean {
+/** Returns whether the record is older than the gap, or than `sequence` in it if that is given. */
+function isOlder(record: NewestRecord, { file, before }: LocatedGap, sequence = before): boolean {
   if (record.rank !== file.rank) return record.rank > file.rank;
   return record.sequence < sequence;
 }
 
-function isNewer(left: PlacedGap, right: PlacedGap): boolean {
+function isNewer(left: LocatedGap, right: LocatedGap): boolean {
   if (left.file.rank !== right.file.rank) return left.file.rank < right.file.rank;
   return left.before > right.before;
 }
 
-/** The gap whose range has the key. The gaps of a table are in the order of their keys. */
-function gapAt(gaps: readonly PlacedGap[], key: Uint8Array): PlacedGap | undefined {
+/** Returns the gap whose range contains the key. The gaps of a table are in key order. */
+function findGap(gaps: readonly LocatedGap[], key: Uint8Array): LocatedGap | undefined {
   let low = 0;
   let high = gaps.length;
   while (low < high) {

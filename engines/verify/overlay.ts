@@ -1,4 +1,5 @@
-// A copy-on-write file system: it reads the files of another one, and keeps all changes in memory.
+// A copy-on-write file system: it reads the files of a base file system, and keeps all changes in
+// memory.
 //
 // An engine that opens a folder recovers it: it truncates torn tails and removes leftovers of a
 // crash. With an overlay it changes nothing on disk, and the changes can be examined.
@@ -36,7 +37,7 @@ export interface OverlayChange {
   readonly file: string;
   /** The size of the file in the base; 0 if it does not exist there. */
   readonly sizeBytes: number;
-  /** The length of the beginning that was never truncated; everything after it may be new. */
+  /** The length of the prefix that was never truncated; everything after it may be new. */
   readonly keptBytes: number;
 }
 
@@ -47,7 +48,9 @@ export class OverlayFileSystem implements FileSystem {
   readonly #folders = new Set<string>();
   readonly #opened: File[] = [];
 
-  /** `onRead` is called for each range read from the base; `length` is the bytes found. */
+  /**
+   * `onRead` is called for each range read from the base, with the number of bytes actually read.
+   */
   constructor(
     base: FileSystem,
     onRead: (file: string, position: number, length: number) => void = () => {},
@@ -56,8 +59,8 @@ export class OverlayFileSystem implements FileSystem {
     this.#onRead = onRead;
   }
 
-  /** The differences to the base, sorted by path. */
-  changes(): OverlayChange[] {
+  /** Returns the differences from the base, sorted by path. */
+  listChanges(): OverlayChange[] {
     const changes: OverlayChange[] = [];
     for (const [file, content] of this.#entries) {
       const existed = this.#base.existsSync(file);
@@ -82,9 +85,9 @@ export class OverlayFileSystem implements FileSystem {
   }
 
   openSync(filePath: string, mode: OpenMode): File {
-    const found = this.#content(filePath);
-    if (found === undefined && mode === "read") throw systemError("ENOENT", filePath);
-    if (found !== undefined && mode === "create") throw systemError("EEXIST", filePath);
+    const found = this.#findContent(filePath);
+    if (found === undefined && mode === "read") throw createOverlayError("ENOENT", filePath);
+    if (found !== undefined && mode === "create") throw createOverlayError("EEXIST", filePath);
     const content = found ?? this.#create(filePath);
     return new OverlayFile(filePath, content, this.#onRead);
   }
@@ -110,8 +113,8 @@ export class OverlayFileSystem implements FileSystem {
   }
 
   renameSync(from: string, to: string): void {
-    const content = this.#content(from);
-    if (content === undefined) throw systemError("ENOENT", from);
+    const content = this.#findContent(from);
+    if (content === undefined) throw createOverlayError("ENOENT", from);
     this.#entries.set(path.resolve(from), undefined);
     this.#entries.set(path.resolve(to), content);
   }
@@ -140,7 +143,7 @@ export class OverlayFileSystem implements FileSystem {
   }
 
   /** The current file at the path (I3); undefined when there is none. */
-  #content(filePath: string): Content | undefined {
+  #findContent(filePath: string): Content | undefined {
     const file = path.resolve(filePath);
     if (this.#entries.has(file)) return this.#entries.get(file);
     if (!this.#base.existsSync(file)) return undefined;
@@ -185,21 +188,21 @@ class OverlayFile implements File {
 
   readSync(buffer: Uint8Array, offset: number, length: number, position: number): number {
     const { pages, sizeBytes } = this.#content;
-    const wanted = Math.max(0, Math.min(length, sizeBytes - position));
+    const readBytes = Math.max(0, Math.min(length, sizeBytes - position));
     if (pages.size === 0) {
-      this.#readBase(buffer, offset, wanted, position);
-      return wanted;
+      this.#readBase(buffer, offset, readBytes, position);
+      return readBytes;
     }
-    for (let done = 0; done < wanted; ) {
+    for (let done = 0; done < readBytes; ) {
       const at = position + done;
       const page = pages.get(Math.floor(at / PAGE_BYTES));
       const inPage = at % PAGE_BYTES;
-      const count = Math.min(wanted - done, PAGE_BYTES - inPage);
+      const count = Math.min(readBytes - done, PAGE_BYTES - inPage);
       if (page === undefined) this.#readBase(buffer, offset + done, count, at);
       else buffer.set(page.subarray(inPage, inPage + count), offset + done);
       done += count;
     }
-    return wanted;
+    return readBytes;
   }
 
   async read(buffer: Uint8Array, offset: number, length: number, position: number) {
@@ -257,24 +260,24 @@ class OverlayFile implements File {
   /** Reads the valid part of the base, and zeros elsewhere (I2). */
   #readBase(buffer: Uint8Array, offset: number, length: number, position: number): void {
     const { base, baseBytes } = this.#content;
-    const there = Math.max(0, Math.min(length, baseBytes - position));
-    if (base !== undefined && there > 0) {
-      const count = base.readSync(buffer, offset, there, position);
-      if (count < there) throw systemError("EIO", base.path);
-      this.#onRead(base.path, position, there);
+    const availableBytes = Math.max(0, Math.min(length, baseBytes - position));
+    if (base !== undefined && availableBytes > 0) {
+      const count = base.readSync(buffer, offset, availableBytes, position);
+      if (count < availableBytes) throw createOverlayError("EIO", base.path);
+      this.#onRead(base.path, position, availableBytes);
     }
-    buffer.fill(0, offset + there, offset + length);
+    buffer.fill(0, offset + availableBytes, offset + length);
   }
 }
 
 const SYSTEM_MESSAGES = {
   ENOENT: "no such file",
-  EEXIST: "the file exists already",
-  EIO: "the file became shorter while it was read",
+  EEXIST: "the file already exists",
+  EIO: "the file was truncated while it was being read",
 } as const;
 
-/** An error like that of the operating system. */
-function systemError(code: keyof typeof SYSTEM_MESSAGES, file: string): Error {
+/** Creates an error in the style of Node's system errors. */
+function createOverlayError(code: keyof typeof SYSTEM_MESSAGES, file: string): Error {
   const message = `${code}: ${SYSTEM_MESSAGES[code]}, '${file}'`;
   return Object.assign(new Error(message), { code, path: file });
 }

@@ -1,11 +1,12 @@
-// Decides whether a repeated result agrees with its original. Speeds belong to a machine, so it
-// compares the ratio of each pair of entries, then and now.
+// Decides whether a rerun agrees with its original result. Absolute speeds depend on the machine,
+// so the ratio within each pair of entries (stores or configurations) is compared instead. `before`
+// refers to the original result, and `now` to the rerun.
 //
-//  1. Both results are ranked as their reports rank them, which gives two verdicts for each pair.
-//  2. A third ranking, of the value now divided by the value then, shows whether the ratio of a
-//     pair has changed significantly. Its error rate is shared by all pairs of all sets.
-//  3. Only such a change can make a pair disagree, so equal stores do that by chance in at most
-//     `DEFAULT_ERROR_RATE` of the repeats.
+//  1. Both results are ranked as in their reports, which gives two verdicts for each pair.
+//  2. A third ranking, of each new value divided by the original value, shows whether the ratio of
+//     a pair has changed significantly. Its error rate is shared by all pairs of all sets.
+//  3. Only such a change can make a pair disagree, so unchanged stores disagree by chance in at
+//     most `DEFAULT_ERROR_RATE` of reruns.
 
 import {
   type Agreement,
@@ -23,12 +24,12 @@ import { rank } from "./ranking.ts";
 
 /** Ratios differ between machines, so one that changes by less than this factor still agrees. */
 export const RATIO_CHANGE_MAX = 1.5;
-/** A result lists this many pairs, the most serious first, and counts the others. */
+/** A result lists this many pairs, the most serious first, and only counts the rest. */
 const PAIRS_LISTED_MAX = 25;
 
 type Entry = RepeatedSet["entries"][number];
 
-/** A result has one claim with this text, for programs that read only its claims. */
+/** A rerun's result includes one claim with this text, for programs that read only the claims. */
 export const AGREEMENT_CLAIM = "all pairs have the order and the ratio of the original";
 
 export const CLAIM_VERDICT_BY_OUTCOME: Readonly<Record<Outcome, ClaimVerdict>> = {
@@ -54,8 +55,10 @@ export function comparePairs(sets: readonly RepeatedSet[]): PairSummary {
   });
   const counts = { disagrees: 0, changed: 0, inconclusive: 0, agrees: 0 };
   for (const { outcome } of pairs) counts[outcome]++;
-  const isIncomplete = sets.some(({ entries }) => entries.some((it) => it.before && !it.now));
-  const outcome = OUTCOMES.find((it) => counts[it] > 0 || (it === "inconclusive" && isIncomplete));
+  const isIncomplete = sets.some(({ entries }) => entries.some((item) => item.before && !item.now));
+  const outcome = OUTCOMES.find(
+    (item) => counts[item] > 0 || (item === "inconclusive" && isIncomplete),
+  );
   return {
     ...(outcome && { outcome }),
     counts,
@@ -70,18 +73,24 @@ function compareSet({ title, metric, entries }: RepeatedSet, errorRate: number) 
     const ranked = entries.filter((entry) => entry[side] !== undefined);
     return rank(new Map(ranked.map((entry) => [entry, new Map(entry[side])])), { better });
   };
-  const [then, today] = [rankRuns("before"), rankRuns("now")];
-  const common = then.places.flat().filter((entry) => entry.now !== undefined);
-  const changes = rank(new Map(common.map((it) => [it, divideRuns(it)])), { errorRate, margin: 0 });
+  const [originalRanking, rerunRanking] = [rankRuns("before"), rankRuns("now")];
+  const common = originalRanking.places.flat().filter((entry) => entry.now !== undefined);
+  const changes = rank(new Map(common.map((item) => [item, divideRuns(item)])), {
+    errorRate,
+    margin: 0,
+  });
   return common.flatMap((a, i) => {
     return common.slice(i + 1).flatMap((b) => {
-      const [before, now] = [then.compare(a, b), today.compare(a, b)];
-      // Entries without two common repeats have no interval, and JSON has no infinity.
+      const [before, now] = [originalRanking.compare(a, b), rerunRanking.compare(a, b)];
+      // Skipped, because with fewer than two common repeats the interval is infinite, which JSON
+      // cannot represent.
       if (Math.min(before.runs, now.runs) < 2) return [];
       const { verdict } = changes.compare(a, b);
       const outcome = classify(before, now, verdict === "better" || verdict === "worse");
       const names = { set: title, metric, a: a.name, b: b.name };
-      return [{ ...names, before: shorten(before), now: shorten(now), outcome }];
+      return [
+        { ...names, before: toStoredComparison(before), now: toStoredComparison(now), outcome },
+      ];
     });
   });
 }
@@ -92,18 +101,26 @@ function divideRuns({ before, now }: Entry): Map<number, number> {
   return new Map(common.map(([, value], i) => [i, value / before![i]![1]]));
 }
 
-/** Returns undefined if the original gives nothing to agree with. */
+/**
+ * Returns undefined if the original verdict was inconclusive and the ratio has not changed much.
+ */
 function classify(before: Comparison, now: Comparison, hasChanged: boolean): Outcome | undefined {
-  const isFar = Math.max(now.ratio / before.ratio, before.ratio / now.ratio) > RATIO_CHANGE_MAX;
+  const isLargeChange =
+    Math.max(now.ratio / before.ratio, before.ratio / now.ratio) > RATIO_CHANGE_MAX;
   const isSame = before.verdict === now.verdict;
   const areDecided = before.verdict !== "inconclusive" && now.verdict !== "inconclusive";
   if (hasChanged && areDecided && !isSame) return "disagrees";
-  if (hasChanged && isFar) return "changed";
+  if (hasChanged && isLargeChange) return "changed";
   if (before.verdict === "inconclusive") return undefined;
-  return isSame && !isFar ? "agrees" : "inconclusive";
+  return isSame && !isLargeChange ? "agrees" : "inconclusive";
 }
 
-function shorten({ verdict, ratio, interval, runsNeeded }: Comparison): ComparedPair["now"] {
+function toStoredComparison({
+  verdict,
+  ratio,
+  interval,
+  runsNeeded,
+}: Comparison): ComparedPair["now"] {
   return {
     verdict,
     ratio: roundValue(ratio),
@@ -112,36 +129,39 @@ function shorten({ verdict, ratio, interval, runsNeeded }: Comparison): Compared
   };
 }
 
-/** No measurement has more than five digits. */
+/** Rounds to five significant digits; no measurement is more precise than that. */
 export function roundValue(value: number): number {
   return Number(value.toPrecision(5));
 }
 
 // Text for the terminal and for pages
 
-export const PAIR_HEAD = ["pair", "outcome", "original", "now"] as const;
+export const PAIR_COLUMNS = ["pair", "outcome", "original", "now"] as const;
 
 function formatPair({ set, a, b }: Pick<ComparedPair, "set" | "a" | "b">): string {
   return `${a} / ${b} in ${set}`;
 }
 
 export function formatPairCells(pair: ComparedPair): string[] {
-  const ratios = [pair.before, pair.now].map((each) => {
-    return `${formatDigits(each.ratio)}x (${formatInterval(each)}), ${each.verdict}`;
+  const ratios = [pair.before, pair.now].map((comparison) => {
+    return (
+      `${formatDigits(comparison.ratio)}x (${formatInterval(comparison)}), ` +
+      `${comparison.verdict}`
+    );
   });
   return [`${formatPair(pair)}: ${pair.metric}`, pair.outcome, ...ratios];
 }
 
 /** Returns `3 pairs: 1 disagrees, 2 agree`. */
 export function formatCounts({ counts }: Pick<Agreement, "counts">): string {
-  const verbs = {
+  const phrases = {
     disagrees: ["disagrees", "disagree"],
-    changed: ["has another ratio", "have another ratio"],
+    changed: ["has a different ratio", "have a different ratio"],
     inconclusive: ["is inconclusive", "are inconclusive"],
     agrees: ["agrees", "agree"],
   };
   const parts = OUTCOMES.filter((outcome) => counts[outcome] > 0).map((outcome) => {
-    return `${formatCount(counts[outcome])} ${verbs[outcome][counts[outcome] === 1 ? 0 : 1]}`;
+    return `${formatCount(counts[outcome])} ${phrases[outcome][counts[outcome] === 1 ? 0 : 1]}`;
   });
   const total = countPairs(counts);
   if (total === 0) return "no pair was compared";
@@ -154,7 +174,7 @@ function countPairs(counts: Agreement["counts"]): number {
 
 const CONCLUSIONS: Readonly<Record<Outcome, string>> = {
   disagrees: "The repeat disagrees with the original",
-  changed: "The repeat finds other ratios than the original",
+  changed: "The repeat found different ratios than the original",
   inconclusive: "The repeat is inconclusive",
   agrees: "The compared pairs agree with the original",
 };
@@ -168,10 +188,13 @@ export function describeAgreement(agreement: Agreement): string[] {
       : `${CONCLUSIONS[outcome]} (${formatCounts(agreement)}).`,
   ];
   if (countPairs(counts) > pairs.length) {
-    lines.push(`The table has the ${pairs.length} most serious pairs.`);
+    lines.push(`The table shows the ${pairs.length} most serious pairs.`);
   }
-  const open = pairs.filter((pair) => pair.outcome === "inconclusive").map(({ now }) => now);
-  if (open.length > 0) lines.push(`For the inconclusive pairs ${describeRunsNeeded(open)}.`);
+  const inconclusive = pairs
+    .filter((pair) => pair.outcome === "inconclusive")
+    .map(({ now }) => now);
+  if (inconclusive.length > 0)
+    lines.push(`For the inconclusive pairs, ${describeRunsNeeded(inconclusive)}.`);
   if (pairs.length > 0) {
     const ratio = `its ratio changed by a factor of at most ${RATIO_CHANGE_MAX}`;
     lines.push(`A pair agrees if its verdict is the same and ${ratio}.`);

@@ -1,20 +1,26 @@
-// What the verdicts of all claims of a result amount to.
+// Combines the verdicts on the claims of a result. In a rerun, a claim's `before` is its verdict in
+// the original result.
 
-import type { ClaimVerdict, JudgedClaim } from "../model/claims.ts";
+import type { ClaimVerdict, EvaluatedClaim } from "../model/claims.ts";
 
-/** A claim that failed before, too, agrees with the result that is repeated. */
-export function failsAgain({ verdict, before }: JudgedClaim): boolean {
+/** Whether a claim failed in both the original result and the rerun, which counts as agreement. */
+export function failsAgain({ verdict, before }: EvaluatedClaim): boolean {
   return verdict === "fails" && before === verdict;
 }
 
-/** The verdicts that count for the exit code. */
-export function countedVerdicts(claims: readonly JudgedClaim[]): ClaimVerdict[] {
+/**
+ * Returns the verdicts that count for the exit code. Machine-dependent claims (`holds: here`) and
+ * claims that also failed in the original result do not count.
+ */
+export function listCountedVerdicts(claims: readonly EvaluatedClaim[]): ClaimVerdict[] {
   const counted = claims.filter((claim) => claim.holds === undefined && !failsAgain(claim));
   return counted.map(({ verdict }) => verdict);
 }
 
-/** Whether a repetition has found what the result before it has; `holds` if it agrees. */
-export function countedRepeat(claims: readonly JudgedClaim[]): ClaimVerdict {
+/**
+ * Returns whether a rerun reproduces the verdicts of the original result: `holds` if they agree.
+ */
+export function computeRerunVerdict(claims: readonly EvaluatedClaim[]): ClaimVerdict {
   const verdicts = claims.map(({ verdict, before }) => {
     if (verdict === "undecided" || before !== "fails") return verdict;
     return verdict === before ? "holds" : "fails";

@@ -1,12 +1,12 @@
-// The distributions behind comparisons and the tests of the gate: normal, and Student's t.
+// The probability distributions that comparisons and the gate's tests use: normal and Student's t.
 
 const HALF_LOG_TWO_PI = Math.log(2 * Math.PI) / 2;
 
 /**
  * Probability that a standard normal variable is below `z`: the series of Marsaglia (Journal of
- * Statistical Software 11/4, 2004), exact to about 15 decimals.
+ * Statistical Software 11/4, 2004), accurate to about 15 decimals.
  */
-export function normalBelow(z: number): number {
+export function normalCdf(z: number): number {
   if (z < -8) return 0;
   if (z > 8) return 1;
   let sum = z;
@@ -23,7 +23,7 @@ const P_MIN = 1e-15;
 
 /**
  * Two-sided p of a t statistic: the finite sums for integer degrees of freedom of Abramowitz and
- * Stegun, Handbook of Mathematical Functions, 26.7.3 and 4.
+ * Stegun, Handbook of Mathematical Functions, 26.7.3 and 26.7.4.
  */
 export function twoSidedP(t: number, degreesOfFreedom: number): number {
   const angle = Math.atan(Math.abs(t) / Math.sqrt(degreesOfFreedom));
@@ -39,46 +39,47 @@ export function twoSidedP(t: number, degreesOfFreedom: number): number {
   return Math.max(P_MIN, 1 - within);
 }
 
-/** The t that is exceeded, in either direction, with this probability. */
+/** Returns the two-sided critical value of t: the value that |t| exceeds with this probability. */
 export function quantileOfT(probability: number, degreesOfFreedom: number): number {
   return findQuantile(probability, degreesOfFreedom, (t) => twoSidedP(t, degreesOfFreedom));
 }
 
-/** The same for a standard normal variable: 1.96 for 0.05. */
+/** Returns the two-sided critical value of the standard normal distribution: 1.96 for 0.05. */
 export function quantileOfNormal(probability: number): number {
-  return findQuantile(probability, Number.POSITIVE_INFINITY, (z) => 2 * normalBelow(-z));
+  return findQuantile(probability, Number.POSITIVE_INFINITY, (z) => 2 * normalCdf(-z));
 }
 
 /**
- * A ranking needs the same quantiles for each of its pairs, and a bisection has 60 steps. The keys
- * are the probability and then the degrees of freedom, since formatting them as one is slow.
+ * Caches quantiles, because a ranking needs the same ones for each pair and a bisection takes 60
+ * steps. The maps are nested, by probability and then degrees of freedom, because building a
+ * combined string key is slow.
  */
 const quantiles = new Map<number, Map<number, number>>();
 
 function findQuantile(
   probability: number,
   degreesOfFreedom: number,
-  pOf: (value: number) => number,
+  computeP: (value: number) => number,
 ): number {
-  let known = quantiles.get(probability);
-  if (known === undefined) {
-    known = new Map();
-    quantiles.set(probability, known);
+  let cache = quantiles.get(probability);
+  if (cache === undefined) {
+    cache = new Map();
+    quantiles.set(probability, cache);
   }
-  let quantile = known.get(degreesOfFreedom);
+  let quantile = cache.get(degreesOfFreedom);
   if (quantile === undefined) {
-    quantile = exceededWith(probability, pOf);
-    known.set(degreesOfFreedom, quantile);
+    quantile = bisectQuantile(probability, computeP);
+    cache.set(degreesOfFreedom, quantile);
   }
   return quantile;
 }
 
-function exceededWith(probability: number, pOf: (value: number) => number): number {
+function bisectQuantile(probability: number, computeP: (value: number) => number): number {
   let [low, high] = [0, 1];
-  while (pOf(high) > probability) high *= 2;
+  while (computeP(high) > probability) high *= 2;
   for (let step = 0; step < 60; step++) {
     const middle = (low + high) / 2;
-    if (pOf(middle) > probability) low = middle;
+    if (computeP(middle) > probability) low = middle;
     else high = middle;
   }
   return high;

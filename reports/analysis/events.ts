@@ -1,25 +1,25 @@
 // Bounds the number of events of a row: short events are merged, long ones are kept.
 //
 // Steps:
-//  1. Time is cut into slots whose width is a power of two of milliseconds, so that merged events
-//     can be merged again.
+//  1. Time is divided into slots whose width in milliseconds is a power of two, so that merged
+//     events can be merged again.
 //  2. Events of one kind that begin in the same slot and last at most one slot become one event,
-//     from the first begin to the last end, with their number and the sums of time and bytes.
+//     from the first start to the last end, with their count and their total time and bytes.
 //  3. While there are still too many events, the slots are made twice as wide.
 //
-// An event that had not ended is kept as it is.
+// Unfinished events are never merged.
 
 import type { RowEvent } from "../model/result.ts";
 
-/** Milliseconds spent within an event; undefined when it had not ended. */
-export function busyMsOf(event: RowEvent): number | undefined {
+/** Returns the milliseconds spent within an event, or undefined if it is unfinished. */
+export function getEventBusyMs(event: RowEvent): number | undefined {
   if (event.busyMs !== undefined) return event.busyMs;
   return event.endMs === undefined ? undefined : event.endMs - event.startMs;
 }
 
 /**
- * Returns at most `countMax` events, sorted by start. More remain only where merging cannot go
- * further: one event per kind, and the events that had not ended.
+ * Returns at most `countMax` events, sorted by start. The limit is exceeded only if nothing more
+ * can be merged: one event per kind and all unfinished events always remain.
  */
 export function mergeEvents(events: readonly RowEvent[], countMax: number): RowEvent[] {
   let merged = [...events].sort((a, b) => a.startMs - b.startMs);
@@ -42,9 +42,9 @@ function mergeInSlots(events: readonly RowEvent[], slotMs: number): RowEvent[] {
   for (const event of events) {
     const isShort = event.endMs !== undefined && event.endMs - event.startMs <= slotMs;
     const slot = `${event.kind} ${Math.floor(event.startMs / slotMs)}`;
-    const at = isShort ? slots.get(slot) : undefined;
-    if (at !== undefined) {
-      kept[at] = join(kept[at]!, event);
+    const index = isShort ? slots.get(slot) : undefined;
+    if (index !== undefined) {
+      kept[index] = mergePair(kept[index]!, event);
       continue;
     }
     if (isShort) slots.set(slot, kept.length);
@@ -54,14 +54,14 @@ function mergeInSlots(events: readonly RowEvent[], slotMs: number): RowEvent[] {
 }
 
 /** Merges two events that have ended. */
-function join(a: RowEvent, b: RowEvent): RowEvent {
+function mergePair(a: RowEvent, b: RowEvent): RowEvent {
   const bytes = a.bytes === undefined && b.bytes === undefined ? undefined : sum(a.bytes, b.bytes);
   return {
     kind: a.kind,
     startMs: Math.min(a.startMs, b.startMs),
     endMs: Math.max(a.endMs!, b.endMs!),
     count: (a.count ?? 1) + (b.count ?? 1),
-    busyMs: sum(busyMsOf(a), busyMsOf(b)),
+    busyMs: sum(getEventBusyMs(a), getEventBusyMs(b)),
     ...(a.detail !== undefined && a.detail === b.detail ? { detail: a.detail } : {}),
     ...(bytes === undefined ? {} : { bytes }),
   };

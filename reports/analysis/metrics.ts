@@ -1,5 +1,5 @@
 // The table of metrics. Claims, `--need`, gates, charts and CSV files all read rows through it, so
-// a name has one value everywhere.
+// a metric name gives the same value everywhere.
 
 import type { Latency, Row } from "../model/result.ts";
 import {
@@ -11,14 +11,14 @@ import {
 } from "../text/format.ts";
 import type { Direction } from "./compare.ts";
 import { COMPUTATIONS, type ComputedUnit } from "./computed.ts";
-import { costFigures } from "./costs.ts";
-import { isAllFailed, mergeEncoded, rateOf, rowClock, settledRateOf } from "./latencies.ts";
+import { computeCostMetrics } from "./costs.ts";
+import { getRowClock, getRowRate, getSettledRate, isAllFailed, mergeEncoded } from "./latencies.ts";
 import type { Samples } from "./noise.ts";
 
 export type MetricUnit = "ops/s" | "ns" | "bytes" | "times" | "count" | ComputedUnit;
 
 /** A number of events among a number of operations. */
-export interface Counted {
+export interface EventCount {
   readonly count: number;
   readonly total: number;
 }
@@ -32,37 +32,49 @@ export interface Metric {
   readonly unit: MetricUnit;
   /** Absent for an engine's own statistics, whose meaning is unknown. */
   readonly better?: Direction;
-  /** Decides which faults of a row matter (validity.ts). An `outcome` counts what went wrong. */
+  /**
+   * Determines which problems of a row invalidate the metric (validity.ts). An `outcome` measures
+   * correctness or availability.
+   */
   readonly kind: "rate" | "latency" | "cost" | "outcome";
   /** Returns undefined if the row does not have the metric. */
   read(row: Row): number | undefined;
   /** Present if the metric counts events among operations. */
-  count?(row: Row): Counted | undefined;
-  /** Returns what a model expects without having seen the outcome. */
+  count?(row: Row): EventCount | undefined;
+  /** Returns the value that a model predicts, independently of the measurement. */
   predict?(row: Row): number | undefined;
-  /** The computation that gives the metric, if it is not measured. */
+  /**
+   * For a metric that is calculated from a model instead of measured, the name of that computation.
+   * Rows store such values in `figures`.
+   */
   readonly computedBy?: string;
-  /** Whether the value is misleading while compactions are behind. */
+  /** Whether the value is misleading while there is a compaction backlog. */
   readonly needsCompacted?: true;
 }
 
 const READS = ["READ", "SCAN"];
 const WRITES = ["UPDATE", "INSERT", "DELETE", "READ-MODIFY-WRITE"];
 
-/** Whether the measured part of a row wrote to the store. */
+/**
+ * Whether the measured part of a row wrote to the store. `settled` is present if the run waited for
+ * deferred syncs and compactions.
+ */
 function hasWrites({ perOperation, settled }: Row): boolean {
-  const wrote = perOperation.some((each) => WRITES.includes(each.operation) && each.count > 0);
+  const wrote = perOperation.some((entry) => WRITES.includes(entry.operation) && entry.count > 0);
   return wrote || settled !== undefined;
 }
 
 type Definition = Omit<Metric, "aliases" | "kind"> & Partial<Metric>;
 
-/** Most metrics are costs, of which less is better. */
+/** Defines a metric. By default it is a cost, for which lower is better. */
 function define(definition: Definition): Metric {
   return { aliases: [], kind: "cost", better: "lower", ...definition };
 }
 
-/** The rate while operations were sent. It rewards a store that postpones compactions. */
+/**
+ * The throughput up to the last operation, without the compactions that follow. It rewards a store
+ * that postpones compactions.
+ */
 export const OPS_PER_SEC = define({
   name: "opsPerSec",
   aliases: ["operations", "ops", "rate", "throughput", "ops/s", "operations/s"],
@@ -70,7 +82,7 @@ export const OPS_PER_SEC = define({
   unit: "ops/s",
   better: "higher",
   kind: "rate",
-  read: (row) => (row.operations === 0 ? undefined : rateOf(row)),
+  read: (row) => (row.operations === 0 ? undefined : getRowRate(row)),
 });
 
 /** The rate including the time until all writes were synced and compacted. */
@@ -81,7 +93,7 @@ export const SETTLED_OPS_PER_SEC = define({
   unit: "ops/s",
   better: "higher",
   kind: "rate",
-  read: (row) => (hasWrites(row) ? settledRateOf(row) : OPS_PER_SEC.read(row)),
+  read: (row) => (hasWrites(row) ? getSettledRate(row) : OPS_PER_SEC.read(row)),
 });
 
 function defineLatency(name: keyof Latency, label: string = name, ...aliases: string[]): Metric {
@@ -89,7 +101,7 @@ function defineLatency(name: keyof Latency, label: string = name, ...aliases: st
   return define({ name, aliases, title: `Latency, ${label}`, unit: "ns", kind: "latency", read });
 }
 
-/** In open loop this is the response time, by which stores are ranked there. */
+/** In an open loop this is the response time, and stores are ranked by it. */
 export const P99 = defineLatency("p99");
 
 const LATENCIES = [
@@ -137,7 +149,7 @@ const COSTS = [
     aliases: ["cpu"],
     title: "Processor time per operation",
     unit: "ns",
-    read: (row) => costFigures(row).cpuNsPerOperation,
+    read: (row) => computeCostMetrics(row).cpuNsPerOperation,
   }),
   PEAK_MEMORY,
   define({
@@ -158,24 +170,24 @@ const COSTS = [
     name: "deviceBytesReadPerOperation",
     title: "Read from the device per operation",
     unit: "bytes",
-    read: (row) => costFigures(row).deviceBytesReadPerOperation,
+    read: (row) => computeCostMetrics(row).deviceBytesReadPerOperation,
   }),
   define({
     name: "deviceBytesWrittenPerOperation",
     title: "Written to the device per operation",
     unit: "bytes",
-    read: (row) => costFigures(row).deviceBytesWrittenPerOperation,
+    read: (row) => computeCostMetrics(row).deviceBytesWrittenPerOperation,
   }),
   define({
     name: "deviceWriteAmplification",
     title: "Write amplification (device)",
     unit: "times",
-    read: (row) => costFigures(row).deviceWriteAmplification,
+    read: (row) => computeCostMetrics(row).deviceWriteAmplification,
   }),
   REOPEN,
 ];
 
-/** Bytes of tables that were written for each byte that memtables were flushed to. */
+/** The bytes of tables written by flushes and compactions, per byte written by memtable flushes. */
 export const TABLE_WRITE_AMPLIFICATION = define({
   name: "tableWriteAmplification",
   title: "Write amplification of tables",
@@ -195,7 +207,10 @@ export const SPACE_AMPLIFICATION = define({
   needsCompacted: true,
 });
 
-/** The share of the tables without the key in which gets looked for it all the same. */
+/**
+ * The Bloom filter false positive rate: of the tables that did not contain the key, the fraction
+ * that a get read anyway.
+ */
 export const FALSE_READS = define({
   name: "falseReads",
   title: "False reads",
@@ -272,8 +287,8 @@ const OUTCOMES = [
   }),
 ];
 
-const COMPUTED = Object.entries(COMPUTATIONS).flatMap(([computedBy, { figures }]) => {
-  return Object.entries(figures).map(([name, { unit }]) => {
+const COMPUTED = Object.entries(COMPUTATIONS).flatMap(([computedBy, { metrics }]) => {
+  return Object.entries(metrics).map(([name, { unit }]) => {
     const better = name === "efficiency" ? "higher" : "lower";
     const read = (row: Row) => row.figures?.[name];
     return define({ name, title: name, unit, better, kind: "outcome", read, computedBy });
@@ -292,20 +307,27 @@ export const METRICS: readonly Metric[] = [
 
 const STATS_PREFIX = "stats.";
 
-/** Finds a metric by name or alias, in any case. `stats.NAME` is a statistic of the engine. */
+/** Finds a metric by name or alias, ignoring case. `stats.NAME` is a statistic of the engine. */
 export function findMetric(name: string): Metric | undefined {
   const wanted = name.toLowerCase();
   const known = METRICS.find((metric) => {
-    return [metric.name, ...metric.aliases].some((each) => each.toLowerCase() === wanted);
+    return [metric.name, ...metric.aliases].some((candidate) => candidate.toLowerCase() === wanted);
   });
   if (known !== undefined || !name.startsWith(STATS_PREFIX)) return known;
-  const own = name.slice(STATS_PREFIX.length);
-  const unit = own.endsWith("Bytes") ? "bytes" : "count";
-  return { name, aliases: [], title: own, unit, kind: "cost", read: (row) => readStat(row, own) };
+  const statName = name.slice(STATS_PREFIX.length);
+  const unit = statName.endsWith("Bytes") ? "bytes" : "count";
+  return {
+    name,
+    aliases: [],
+    title: statName,
+    unit,
+    kind: "cost",
+    read: (row) => readStat(row, statName),
+  };
 }
 
-/** Separates the keys of rows that have the same run number. */
-const RUNS_MAX = 2 ** 20;
+/** Added to a sample's key to keep it distinct when rows have the same run number. */
+const DUPLICATE_RUN_OFFSET = 2 ** 20;
 
 /** Returns the values of an entry by repeat. Rows without the metric are left out. */
 export function readSamples(rows: readonly Row[], metric: Metric): Samples {
@@ -314,7 +336,7 @@ export function readSamples(rows: readonly Row[], metric: Metric): Samples {
     const value = metric.read(row);
     if (value === undefined || !Number.isFinite(value)) continue;
     let repeat = row.run;
-    while (samples.has(repeat)) repeat += RUNS_MAX;
+    while (samples.has(repeat)) repeat += DUPLICATE_RUN_OFFSET;
     samples.set(repeat, value);
   }
   return samples;
@@ -330,13 +352,17 @@ const FORMATS: Readonly<Record<MetricUnit, (value: number) => string>> = {
   periods: (value) => `${formatDigits(value)} periods`,
 };
 
-/** @param unit a `MetricUnit`; one of a later release is formatted as a count. */
+/** @param unit a `MetricUnit`; an unknown unit from a later release is formatted as a count */
 export function formatMetric(unit: string, value: number): string {
   return (Object.hasOwn(FORMATS, unit) ? FORMATS[unit as MetricUnit] : formatCount)(value);
 }
 
-/** Writes from before the measurement were acknowledged too, but only the lost ones are known. */
-function countLostWrites({ staleness }: Row): Counted | undefined {
+/**
+ * Counts lost writes. `gone` is the number of acknowledged writes of the run that the store lost.
+ * Writes from before the measurement were acknowledged too, but only the lost ones among them
+ * (`goneEarlier`) are known, so only those are added to the total.
+ */
+function countLostWrites({ staleness }: Row): EventCount | undefined {
   if (staleness?.gone === undefined) return undefined;
   const { gone, goneEarlier = 0, writes } = staleness;
   return { count: gone + goneEarlier, total: writes + goneEarlier };
@@ -345,17 +371,19 @@ function countLostWrites({ staleness }: Row): Counted | undefined {
 /** Returns the p99 of all reads or all writes of the rows together. */
 export function mergeP99(rows: readonly Row[], kind: "reads" | "writes"): number | undefined {
   const parts = rows.flatMap((row) => {
-    const clock = rowClock(row);
+    const clock = getRowClock(row);
     return row.perOperation
-      .filter((each) => (kind === "reads" ? READS : WRITES).includes(each.operation) && each[clock])
-      .map((each) => ({
-        ...each[clock]!,
-        name: each.operation,
-        encoded: each[`${clock}Histogram`],
+      .filter(
+        (entry) => (kind === "reads" ? READS : WRITES).includes(entry.operation) && entry[clock],
+      )
+      .map((entry) => ({
+        ...entry[clock]!,
+        name: entry.operation,
+        encoded: entry[`${clock}Histogram`],
       }));
   });
   if (parts.length < 2) return parts[0]?.p99;
-  // Published results have no histograms, and percentiles cannot be added.
+  // Published results have no histograms, and percentiles cannot be combined without them.
   if (parts.some(({ encoded }) => encoded === undefined)) return undefined;
   return mergeEncoded(parts.map(({ name, encoded }) => [name, encoded!]))!.summary().p99;
 }
@@ -371,19 +399,23 @@ function readTableAmplification({ stats }: Row): number | undefined {
 }
 
 function readFalseReads({ stats }: Row): number | undefined {
-  const { filterNegatives, filterFalsePositives: read } = stats;
-  if (typeof filterNegatives !== "number" || typeof read !== "number") return undefined;
-  return read + filterNegatives > 0 ? read / (read + filterNegatives) : undefined;
+  const { filterNegatives, filterFalsePositives: falsePositives } = stats;
+  if (typeof filterNegatives !== "number" || typeof falsePositives !== "number") return undefined;
+  return falsePositives + filterNegatives > 0
+    ? falsePositives / (falsePositives + filterNegatives)
+    : undefined;
 }
 
 /**
- * Returns the mean over the run, since a compaction needs space for what it replaces. If the size
- * of the data is unknown, returns what the engine reported at the end.
+ * Returns the mean over the run, because a compaction temporarily needs space for both its inputs
+ * and its outputs. If the size of the data is unknown, returns what the engine reported at the end.
  */
 function readSpaceAmplification(row: Row): number | undefined {
   const { dataBytes, stats, samples = [] } = row;
   if (dataBytes === undefined) return readStat(row, "spaceAmplification");
-  const sizes = [...samples.map((sample) => sample.stats), stats].map((each) => each.diskBytes);
+  const sizes = [...samples.map((sample) => sample.stats), stats].map(
+    (snapshot) => snapshot.diskBytes,
+  );
   const known = sizes.filter((size) => typeof size === "number");
   if (known.length === 0) return undefined;
   return known.reduce((sum, size) => sum + size, 0) / known.length / dataBytes;

@@ -1,43 +1,52 @@
-// Marks the values that validity.ts rejects, in the same words for tables, charts and CSV files.
+// Labels the values that validity.ts rejects, with the same wording in tables, charts and CSV
+// files.
 
 import type { Group } from "./groups.ts";
 import { METRICS, type Metric } from "./metrics.ts";
 import { findProblem, findRowProblems, type RowProblem } from "./validity.ts";
 
-/** The metrics of tables that show only how fast a store was. */
+/** The metrics for tables that show only throughput and latency. */
 export const SPEED_METRICS = METRICS.filter(({ kind }) => kind === "rate" || kind === "latency");
 
 type Runs = Pick<Group, "rows" | "failed">;
 
-/** Returns why the values of a group may not be used for a metric; undefined if they may. */
+/** Returns why a group's values must not be used for a metric, or undefined if they are usable. */
 export function findGroupProblem({ rows, failed }: Runs, metric: Metric): RowProblem | undefined {
   return findProblem([...failed, ...rows], metric);
 }
 
-/** Returns the name of a group for a chart of a metric: `blind (not comparable)`. */
-export function markName(group: Group, metric: Metric): string {
+/** Returns a group's name in a chart, with its problem if any, such as `lsm (not comparable)`. */
+export function formatNameWithProblem(group: Group, metric: Metric): string {
   const problem = findGroupProblem(group, metric);
   return problem === undefined ? group.subject.name : `${group.subject.name} (${problem.kind})`;
 }
 
 /**
- * Returns the first reason of each kind of problem, and names the metrics that it affects unless it
- * affects all: `compactions were behind (affects diskBytes)`. It is empty without a problem.
+ * Returns the first reason of each kind of problem, and names the metrics that the problem affects
+ * unless it affects all of them: `compactions were behind (affects diskBytes)`. Returns an empty
+ * string if there is no problem.
  *
- * @param metrics those that the output shows.
+ * @param metrics the metrics that the output shows.
  */
 export function describeProblems(runs: Runs, metrics: readonly Metric[] = METRICS): string {
   const rows = [...runs.failed, ...runs.rows];
   const shown = metrics.filter(({ read }) => rows.some((row) => read(row) !== undefined));
   const found = shown.flatMap((metric) => {
-    return rows.flatMap((row) => findRowProblems(row, metric).map((each) => ({ ...each, metric })));
+    return rows.flatMap((row) =>
+      findRowProblems(row, metric).map((problem) => ({ ...problem, metric })),
+    );
   });
-  const texts = [...Map.groupBy(found, ({ kind }) => kind).values()].map((same) => {
-    const affected = shown.filter((metric) => same.some((each) => each.metric === metric));
-    const others = shown.filter((metric) => !affected.includes(metric));
-    const list = (some: readonly Metric[]) => some.map(({ name }) => name).join(", ");
-    const which = others.length < affected.length ? `all but ${list(others)}` : list(affected);
-    return `${same[0]!.reason}${others.length === 0 ? "" : ` (affects ${which})`}`;
+  const texts = [...Map.groupBy(found, ({ kind }) => kind).values()].map((sameKind) => {
+    const affected = shown.filter((metric) =>
+      sameKind.some((problem) => problem.metric === metric),
+    );
+    const unaffected = shown.filter((metric) => !affected.includes(metric));
+    const joinNames = (subset: readonly Metric[]) => subset.map(({ name }) => name).join(", ");
+    const affectedNames =
+      unaffected.length < affected.length
+        ? `all but ${joinNames(unaffected)}`
+        : joinNames(affected);
+    return `${sameKind[0]!.reason}${unaffected.length === 0 ? "" : ` (affects ${affectedNames})`}`;
   });
   return texts.join("; ");
 }

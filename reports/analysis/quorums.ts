@@ -1,40 +1,44 @@
-// Compares costs and benefits of quorums: one line for each setting of a cluster with judged reads.
+// Compares the costs and benefits of quorum settings. The comparison has one line for each cluster
+// setting whose reads were checked for staleness.
 //
-//  1. A line is a group of a comparison set: the repeats of one setting. Failed runs are counted
-//     beside it, and are in none of its figures.
-//  2. Figures are medians over the runs; the interval of stale reads spans those of all runs.
-//  3. The RMSE is over all lines that have a prediction.
+//  1. A line is one group of a comparison set, that is, the repeats of one setting. Failed runs are
+//     counted separately and do not contribute to its values.
+//  2. Values are medians over the runs. The interval for stale reads spans the intervals of all
+//     runs.
+//  3. The root mean square error (RMSE) covers all lines that have a prediction.
 
 import type { Latency, Result, Row } from "../model/result.ts";
 import type { BarChart } from "../page/chart-spec.ts";
 import {
   type ComparisonSet,
-  conditionsKey,
+  computeSpread,
   type Group,
+  getConditionsKey,
   type Spread,
   type Subject,
-  spread,
 } from "./groups.ts";
-import { rowClock } from "./latencies.ts";
+import { getRowClock } from "./latencies.ts";
 
 export interface QuorumLine {
+  /** The engine and its cluster settings. */
   readonly subject: Subject;
   /** The comparison set of the setting; absent when all its runs failed. */
   readonly set?: ComparisonSet;
   /** The successful runs; may be empty. */
   readonly rows: readonly Row[];
   readonly failed: readonly Row[];
-  /** Measured percentage of judged reads that were stale. */
+  /** The measured percentage of checked reads that were stale. */
   readonly stale?: Spread;
+  /** The predicted percentage of stale reads. */
   readonly predicted?: number;
 }
 
-/** Operations that count as reads; those that count as writes follow. */
-export const READS: readonly string[] = ["READ"];
-export const WRITES: readonly string[] = ["UPDATE", "INSERT", "DELETE"];
+/** The operations that count as reads. */
+export const QUORUM_READ_OPERATIONS: readonly string[] = ["READ"];
+export const QUORUM_WRITE_OPERATIONS: readonly string[] = ["UPDATE", "INSERT", "DELETE"];
 
-/** Empty when no cluster had its reads judged. */
-export function quorumLines(
+/** Returns one line per quorum setting, or an empty list if no reads were checked for staleness. */
+export function buildQuorumLines(
   results: readonly Result[],
   sets: readonly ComparisonSet[],
   subjects: readonly Subject[],
@@ -42,52 +46,66 @@ export function quorumLines(
   const lines = sets.flatMap((set) =>
     set.groups
       .filter(({ rows }) => rows.some((row) => row.cluster !== undefined && row.staleness))
-      .map((group) => lineOf(set, group)),
+      .map((group) => buildLine(set, group)),
   );
   if (lines.length === 0) return [];
   const failed = results.flatMap(({ rows }) => {
     return rows.filter(({ failure, cluster }) => failure !== undefined && cluster !== undefined);
   });
-  const places = new Map(subjects.flatMap(({ rows }, i) => [...rows].map((row) => [row, i])));
-  const keyOf = (row: Row) => `${places.get(row)} ${conditionsKey(row)}`;
-  const bySetting = Map.groupBy(failed, keyOf);
-  const known = lines.map((line) => {
-    const key = keyOf(line.rows[0]!);
-    const own = bySetting.get(key) ?? [];
-    bySetting.delete(key);
-    return { ...line, failed: own };
+  const subjectIndexByRow = new Map(
+    subjects.flatMap(({ rows }, i) => [...rows].map((row) => [row, i])),
+  );
+  const getSettingKey = (row: Row) => `${subjectIndexByRow.get(row)} ${getConditionsKey(row)}`;
+  const failedBySetting = Map.groupBy(failed, getSettingKey);
+  const linesWithFailures = lines.map((line) => {
+    const key = getSettingKey(line.rows[0]!);
+    const failedRows = failedBySetting.get(key) ?? [];
+    failedBySetting.delete(key);
+    return { ...line, failed: failedRows };
   });
-  const others = [...bySetting.values()].map((own) => {
-    return { subject: subjects[places.get(own[0]!)!]!, rows: [], failed: own };
+  const failedOnlyLines = [...failedBySetting.values()].map((failedRows) => {
+    return {
+      subject: subjects[subjectIndexByRow.get(failedRows[0]!)!]!,
+      rows: [],
+      failed: failedRows,
+    };
   });
-  return [...known, ...others];
+  return [...linesWithFailures, ...failedOnlyLines];
 }
 
-function lineOf(set: ComparisonSet, { subject, rows }: Group): QuorumLine {
-  const judged = rows.flatMap(({ staleness }) => (staleness?.reads ? [staleness] : []));
-  const median = spread(judged.map(({ staleReads, reads }) => (100 * staleReads) / reads));
+function buildLine(set: ComparisonSet, { subject, rows }: Group): QuorumLine {
+  const checked = rows.flatMap(({ staleness }) => (staleness?.reads ? [staleness] : []));
+  const median = computeSpread(checked.map(({ staleReads, reads }) => (100 * staleReads) / reads));
   const stale = median && {
     ...median,
-    min: 100 * Math.min(...judged.map(({ interval }) => interval[0])),
-    max: 100 * Math.max(...judged.map(({ interval }) => interval[1])),
+    min: 100 * Math.min(...checked.map(({ interval }) => interval[0])),
+    max: 100 * Math.max(...checked.map(({ interval }) => interval[1])),
   };
-  const predicted = spread(judged.map((each) => each.predicted?.staleFraction))?.median;
+  const predicted = computeSpread(
+    checked.map((staleness) => staleness.predicted?.staleFraction),
+  )?.median;
   return {
-    ...{ subject, set, rows, failed: [] },
+    subject,
+    set,
+    rows,
+    failed: [],
     ...(stale === undefined ? {} : { stale }),
     ...(predicted === undefined ? {} : { predicted: 100 * predicted }),
   };
 }
 
-/** Latency of the most frequent operation of a row among `names`, by the clock of the row. */
-export function kindLatency(row: Row, names: readonly string[]): Latency | undefined {
+/**
+ * Returns the latency of the row's most frequent operation among `names`: response time or service
+ * time, as selected by `getRowClock`.
+ */
+export function findDominantLatency(row: Row, names: readonly string[]): Latency | undefined {
   const found = row.perOperation.filter(({ operation }) => names.includes(operation));
-  const most = found.sort((a, b) => b.count - a.count)[0];
-  return rowClock(row) === "response" ? most?.response : most?.service;
+  const mostFrequent = found.sort((a, b) => b.count - a.count)[0];
+  return getRowClock(row) === "response" ? mostFrequent?.response : mostFrequent?.service;
 }
 
-/** Root mean square error of the predictions, in percentage points; absent without any. */
-export function predictionError(lines: readonly QuorumLine[]): number | undefined {
+/** Returns the RMSE of the predictions in percentage points, or undefined if there are none. */
+export function computePredictionRmse(lines: readonly QuorumLine[]): number | undefined {
   const squares = lines.flatMap(({ stale, predicted }) =>
     stale === undefined || predicted === undefined ? [] : [(stale.median - predicted) ** 2],
   );
@@ -95,8 +113,8 @@ export function predictionError(lines: readonly QuorumLine[]): number | undefine
   return Math.sqrt(squares.reduce((sum, square) => sum + square, 0) / squares.length);
 }
 
-/** Measured stale reads of each setting as bars, with their predictions. */
-export function stalenessChart(lines: readonly QuorumLine[]): BarChart | undefined {
+/** Creates a bar chart of the measured and predicted stale reads of each setting. */
+export function createStalenessChart(lines: readonly QuorumLine[]): BarChart | undefined {
   // The same setting may have been measured under several conditions.
   const measured = lines.filter(({ set }) => set !== undefined);
   const byName = Map.groupBy(measured, ({ subject }) => subject.name);
@@ -110,7 +128,11 @@ export function stalenessChart(lines: readonly QuorumLine[]): BarChart | undefin
   });
   if (bars.length === 0) return undefined;
   return {
-    ...{ kind: "bars", id: "quorum-staleness", title: "Stale reads: predicted and measured" },
-    ...{ y: "percent", axis: "stale reads, % of all that were judged", bars },
+    kind: "bars",
+    id: "quorum-staleness",
+    title: "Stale reads: predicted and measured",
+    y: "percent",
+    axis: "stale reads, % of checked reads",
+    bars,
   };
 }

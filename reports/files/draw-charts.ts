@@ -1,38 +1,43 @@
-// The charts of a report as files for papers, drawn by the script of the page on a canvas that
-// writes SVG and PDF.
+// Exports the charts of a report as SVG and PDF files for papers. They are drawn by the report
+// page's own script, on a canvas that produces vector output.
 //
-//  1. A chart is laid out for a width in pixels, of which a millimetre has four: in a column of
-//     85 mm its letters then have 8.5 points.
-//  2. The file has this width in millimetres, and its text stays text.
+//  1. A chart is laid out at four pixels per millimetre, which gives 8.5-point text in an 85 mm
+//     column.
+//  2. The file declares its width in millimetres, and text is stored as text, not as outlines.
 
 import { Chart, Interaction, registerables } from "chart.js";
 import * as helpers from "chart.js/helpers";
 import { ReportError } from "../model/document.ts";
-import { lanesHeight } from "../page/chart-figure.ts";
+import { computeLanesHeight } from "../page/chart-markup.ts";
 import type { ChartSpec, ChartTheme } from "../page/chart-spec.ts";
-import { chartTheme } from "../page/page.ts";
+import { createChartTheme } from "../page/page.ts";
 
 export interface DrawnChart {
   readonly svg: Buffer;
   readonly pdf: Buffer;
 }
 
-/** What is used of `page/client/drawing.ts`, which is compiled for browsers. */
+/** The functions used from `page/client/drawing.ts`, which is compiled separately for browsers. */
 interface Drawing {
-  liveOf(spec: ChartSpec): { readonly chosen: number[] };
-  configOf(live: object, themeNow: () => ChartTheme): ConstructorParameters<typeof Chart>[1];
+  /** Creates a chart's interactive state. `chosen` has the selected option of each control. */
+  createLiveChart(spec: ChartSpec): { readonly chosen: number[] };
+  buildChartConfig(
+    live: object,
+    getTheme: () => ChartTheme,
+  ): ConstructorParameters<typeof Chart>[1];
 }
 
 const PX_PER_MM = 4;
 const POINTS_PER_MM = 72 / 25.4;
-const HEIGHT_SHARE = 0.7;
+const HEIGHT_TO_WIDTH_RATIO = 0.7;
 const BAR_PX = 30;
 const BARS_FRAME_PX = 60;
 
 /**
- * Rejects with ReportError REPORT_PACKAGE if the package that draws is not installed.
+ * Draws each chart as SVG and PDF. Rejects with ReportError REPORT_PACKAGE if the optional canvas
+ * package is not installed.
  *
- * @param options by the index of a chart, the options that are chosen in it
+ * @param options for each chart, the index of the selected option in each of its controls.
  */
 export async function drawCharts(
   specs: readonly ChartSpec[],
@@ -41,46 +46,50 @@ export async function drawCharts(
 ): Promise<DrawnChart[]> {
   const { createCanvas, PDFDocument, SvgExportFlag } = await loadCanvas();
   const drawing = await loadDrawing();
-  const theme = chartTheme("light");
+  const theme = createChartTheme("light");
   const width = widthMm * PX_PER_MM;
   const scale = POINTS_PER_MM / PX_PER_MM;
   return specs.map((spec, index) => {
-    const height = heightOf(spec, width);
+    const height = computeHeight(spec, width);
     const draw = (context: object) => {
-      const live = drawing.liveOf(inGrey(spec));
+      const live = drawing.createLiveChart(addDashPatterns(spec));
       live.chosen.splice(0, live.chosen.length, ...options[index]!);
-      const config = drawing.configOf(live, () => theme);
-      const fixed = { responsive: false, devicePixelRatio: 1, events: [] };
+      const config = drawing.buildChartConfig(live, () => theme);
+      const staticOptions = { responsive: false, devicePixelRatio: 1, events: [] };
       const surface = { width, height, style: {}, getContext: () => context };
       Object.defineProperty(context, "canvas", { value: surface });
-      const all = { ...config, options: { ...config.options, ...fixed } };
-      new Chart(surface as never, all as typeof config);
+      const staticConfig = { ...config, options: { ...config.options, ...staticOptions } };
+      new Chart(surface as never, staticConfig as typeof config);
     };
     const svg = createCanvas(width, height, SvgExportFlag.NoPrettyXML);
     draw(svg.getContext("2d"));
     const document = new PDFDocument({ title: spec.title });
     const page = document.beginPage(width * scale, height * scale);
     page.scale(scale, scale);
-    // Chart.js would undo the scale.
+    // Disable the transform methods, or Chart.js would reset the scale.
     draw(Object.assign(page, { setTransform: () => {}, resetTransform: () => {} }));
     document.endPage();
     return {
-      svg: inMillimetres(svg.getContent(), [width, height], spec.id),
+      svg: finishSvg(svg.getContent(), [width, height], spec.id),
       pdf: document.close(),
     };
   });
 }
 
-function heightOf(spec: ChartSpec, width: number): number {
+function computeHeight(spec: ChartSpec, width: number): number {
   if (spec.kind === "bars") return BARS_FRAME_PX + BAR_PX * spec.bars.length;
-  const isPlain = spec.kind === "heat" || spec.kind === "compare";
-  return Math.round(width * HEIGHT_SHARE) + (isPlain ? 0 : lanesHeight(spec));
+  // Lanes are the strips next to a time chart that show events such as compactions.
+  const hasNoLanes = spec.kind === "heat" || spec.kind === "compare";
+  return Math.round(width * HEIGHT_TO_WIDTH_RATIO) + (hasNoLanes ? 0 : computeLanesHeight(spec));
 }
 
 const DASHES = ["solid", "dashed", "dotted", "dash-dotted"] as const;
 
-/** Lines that differ in colour alone get dashes of their own, as paper may be grey. */
-function inGrey(spec: ChartSpec): ChartSpec {
+/**
+ * Gives distinct dash patterns to lines that differ only in colour (`slot`, an index into the
+ * palette), for greyscale printing.
+ */
+function addDashPatterns(spec: ChartSpec): ChartSpec {
   if (!("series" in spec) || spec.series.some(({ dash }) => dash !== "solid")) return spec;
   const slots = [...new Set(spec.series.map(({ slot }) => slot))];
   const series = spec.series.map((line) => {
@@ -93,21 +102,25 @@ async function loadCanvas() {
   try {
     return await import("@napi-rs/canvas");
   } catch (cause) {
-    const cure = "npm install @napi-rs/canvas";
-    const message = `charts are drawn by the package @napi-rs/canvas, which does not load: ${cure}`;
+    const advice = "npm install @napi-rs/canvas";
+    const requirement = "drawing charts requires the package @napi-rs/canvas";
+    const message = `${requirement}, which failed to load: ${advice}`;
     throw new ReportError("REPORT_PACKAGE", message, undefined, cause);
   }
 }
 
 async function loadDrawing(): Promise<Drawing> {
   Chart.register(...registerables);
-  // The script finds the library where the page has it.
+  // The client script expects Chart.js as a global, as it is in the browser.
   Object.assign(globalThis, { Chart: Object.assign(Chart, { helpers, Interaction }) });
   return import(new URL("../page/client/drawing.ts", import.meta.url).href);
 }
 
-/** @param id makes names unique on a page that has several charts */
-function inMillimetres(svg: Buffer, sizes: readonly number[], id: string): Buffer {
+/**
+ * Sets the size of the SVG in millimetres, and prefixes its element IDs with `id` so that they stay
+ * unique on a page with several charts.
+ */
+function finishSvg(svg: Buffer, sizes: readonly number[], id: string): Buffer {
   const [width, height] = sizes.map((px) => `${Number((px / PX_PER_MM).toFixed(2))}mm`);
   const frame = `width="${width}" height="${height}" viewBox="0 0 ${sizes.join(" ")}"`;
   const text = svg.toString().replace(/width="[\d.]+" height="[\d.]+"/, frame);

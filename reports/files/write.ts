@@ -1,37 +1,43 @@
-// The folder of a report: `report.html` for people, and the same figures for programs.
+// Writes a report directory: `report.html` for people, and the same data for programs.
 //
 //   report.html            the report
-//   result.json            the result itself; of several results result-1.json, result-2.json, ...
+//   result.json            the result itself; result-1.json, result-2.json, ... for several
 //   rows.csv               one line per run and operation
-//   medians.csv            the same over the repeats of a setting, and how far predictions were off
+//   medians.csv            medians over the repeats of each setting, and the prediction error
 //   intervals.csv          one line per interval
 //   events.csv             one line per flush, compaction, merge, snapshot or stall of an engine
-//   claims.md, .xml        what was claimed with its verdicts, as Markdown and as a test report
-//   samples.csv            one line per second of what the engines said of themselves
+//   claims.md, .xml        the claims and their verdicts, as Markdown and as JUnit XML
+//   samples.csv            the engines' own statistics, one line per second
 //   histograms/NAME.hlog   interval log of a row by service time, tags are operations
 //   histograms/NAME.hgrm   percentile distribution of a row by service time, in microseconds
 //   histograms/NAME.response.hlog, .hgrm   the same by response time, in open loop
 //
-// NAME is engine, benchmark, the settings and conditions in which runs differ, and run; before it
-// the number of the result where there are several.
+// NAME consists of the engine, the benchmark, the settings and conditions that vary between runs,
+// and the run number. If there are several results, it is prefixed with the result's number.
 
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
-import { labelResults, settingsOf } from "../analysis/groups.ts";
+import { createSettingDescriber, labelResults } from "../analysis/groups.ts";
 import {
-  intervalName,
+  decodeRowHistogram,
+  formatIntervalName,
   type LatencyClock,
   readHistogram,
-  rowHistogram,
 } from "../analysis/latencies.ts";
 import { formatLogHeader, formatLogInterval } from "../hdr/interval-log.ts";
 import type { Result, Row } from "../model/result.ts";
 import type { ReportPaths } from "../model/written-files.ts";
 import { type ReportOptions, reportHtml } from "../page/report-page.ts";
-import { oneLine } from "../text/plain-text.ts";
-import { claimsJunit, claimsMarkdown } from "./claims.ts";
-import { eventsCsv, intervalsCsv, mediansCsv, rowsCsv, samplesCsv } from "./csv.ts";
-import { percentileText } from "./percentile-text.ts";
+import { toSingleLine } from "../text/plain-text.ts";
+import { formatClaimsJunit, formatClaimsMarkdown } from "./claims.ts";
+import {
+  formatEventsCsv,
+  formatIntervalsCsv,
+  formatMediansCsv,
+  formatRowsCsv,
+  formatSamplesCsv,
+} from "./csv.ts";
+import { formatPercentileDistribution } from "./percentile-text.ts";
 
 /** Paths of the files in histograms/. */
 export interface HistogramPaths {
@@ -42,18 +48,18 @@ export interface HistogramPaths {
 const NANOSECONDS_PER_MICROSECOND = 1000;
 const NAME_LENGTH_MAX = 120;
 
-/** Writes one file, and keeps the earlier one if that fails. */
+/** Writes one file. If the write fails, the previous version of the file is kept. */
 type Save<T> = (path: string, content: T) => void;
 
 /**
- * Writes the report of one result, or the comparison of several. The folder is created; files of an
- * earlier report in it are replaced.
+ * Writes the report of one result, or a comparison of several. Creates the directory if necessary,
+ * and replaces the files of an earlier report in it.
  *
- * @param results at least one.
- * @param save the first for results, the second for all that can be made from them again.
- * @param histograms writes histograms/, perhaps on another thread while this one makes the page.
- * @throws ReportError REPORT_HISTOGRAM when a histogram cannot be decoded, before anything is
- *   written to `report.html`; the errors of node:fs and of `save` as they are.
+ * @param results at least one result.
+ * @param save `saveResult` writes the results; `saveDerived` writes the files derived from them.
+ * @param histograms writes histograms/, possibly on another thread while this one renders the page.
+ * @throws ReportError REPORT_HISTOGRAM if a histogram cannot be decoded, before anything is written
+ *         to `report.html`. Errors from node:fs and from the save functions propagate unchanged.
  */
 export async function writeReport(
   dir: string,
@@ -65,13 +71,16 @@ export async function writeReport(
 ): Promise<ReportPaths> {
   const labels = labelResults(results, options.labels);
   mkdirSync(join(dir, "histograms"), { recursive: true });
-  // The result is written first: everything else can be made from it again.
+  // Write the results first, because everything else can be regenerated from them.
   const resultPaths = results.map((result, i) => {
     const path = join(dir, results.length > 1 ? `result-${i + 1}.json` : "result.json");
     saveResult(path, result);
     return path;
   });
-  const [paths, texts] = await Promise.all([histograms(), textsOf(results, labels, options)]);
+  const [paths, texts] = await Promise.all([
+    histograms(),
+    renderReportFiles(results, labels, options),
+  ]);
   const write = (name: string, text: string): string => {
     const path = join(dir, name);
     saveDerived(path, text);
@@ -79,8 +88,8 @@ export async function writeReport(
   };
   const claims = results.flatMap((result) => result.claims ?? []);
   if (claims.length > 0) {
-    write("claims.md", claimsMarkdown(claims));
-    write("claims.xml", claimsJunit(claims));
+    write("claims.md", formatClaimsMarkdown(claims));
+    write("claims.xml", formatClaimsJunit(claims));
   }
   return {
     html: write("report.html", texts.html),
@@ -94,30 +103,33 @@ export async function writeReport(
   };
 }
 
-/** Asynchronous so that its error is a rejection, beside that of the histograms. */
-async function textsOf(
+/**
+ * This is async so that an error becomes a rejection, which `Promise.all` handles together with any
+ * rejection from writing the histograms.
+ */
+async function renderReportFiles(
   results: readonly Result[],
   labels: readonly string[],
   options: ReportOptions,
 ) {
   return {
     html: reportHtml(results, options),
-    rowsCsv: rowsCsv(results, labels),
-    mediansCsv: mediansCsv(results, labels),
-    intervalsCsv: intervalsCsv(results, labels),
-    eventsCsv: eventsCsv(results, labels),
-    samplesCsv: samplesCsv(results, labels),
+    rowsCsv: formatRowsCsv(results, labels),
+    mediansCsv: formatMediansCsv(results, labels),
+    intervalsCsv: formatIntervalsCsv(results, labels),
+    eventsCsv: formatEventsCsv(results, labels),
+    samplesCsv: formatSamplesCsv(results, labels),
   };
 }
 
-/** Writes histograms/, which exists already. Throws as `writeReport`. */
+/** Writes the files in histograms/, which must exist. Throws the same errors as `writeReport`. */
 export function writeHistograms(
   dir: string,
   results: readonly Result[],
   save: Save<string>,
 ): HistogramPaths {
   const paths = { hlog: [] as string[], hgrm: [] as string[] };
-  for (const { kind, name, text } of histogramFiles(results)) {
+  for (const { kind, name, text } of generateHistogramFiles(results)) {
     const path = join(dir, "histograms", name);
     save(path, text);
     paths[kind].push(path);
@@ -131,30 +143,35 @@ interface HistogramFile {
   readonly text: string;
 }
 
-function* histogramFiles(results: readonly Result[]): Generator<HistogramFile> {
+function* generateHistogramFiles(results: readonly Result[]): Generator<HistogramFile> {
   const taken = new Map<string, number>();
-  const settingOf = settingsOf(results);
+  const getSetting = createSettingDescriber(results);
   for (const [index, result] of results.entries()) {
     for (const row of result.rows) {
       const prefix = results.length > 1 ? `${index + 1}-` : "";
-      const { setting, conditions } = settingOf(row);
-      const words = [setting, row.benchmark, conditions].filter((text) => text !== "");
-      const name = uniqueName(`${prefix}${words.join("-")}`, `-run${row.run}`, taken);
+      const { setting, conditions } = getSetting(row);
+      const nameParts = [setting, row.benchmark, conditions].filter((text) => text !== "");
+      const name = createUniqueName(`${prefix}${nameParts.join("-")}`, `-run${row.run}`, taken);
       for (const clock of ["service", "response"] as const) {
         const stem = clock === "service" ? name : `${name}.response`;
-        const hlog = intervalLog(result, row, clock);
+        const hlog = formatIntervalLog(result, row, clock);
         if (hlog !== undefined) yield { kind: "hlog", name: `${stem}.hlog`, text: hlog };
-        const histogram = rowHistogram(row, clock);
+        const histogram = decodeRowHistogram(row, clock);
         if (histogram === undefined) continue;
-        const text = percentileText(histogram, { valueUnitRatio: NANOSECONDS_PER_MICROSECOND });
+        const text = formatPercentileDistribution(histogram, {
+          valueUnitRatio: NANOSECONDS_PER_MICROSECOND,
+        });
         yield { kind: "hgrm", name: `${stem}.hgrm`, text };
       }
     }
   }
 }
 
-/** The interval log of a row by one clock, without warm-up; absent when nothing was recorded. */
-function intervalLog(result: Result, row: Row, clock: LatencyClock): string | undefined {
+/**
+ * Formats a row's interval log of service or response times, without the warm-up. Returns undefined
+ * if no histograms were recorded.
+ */
+function formatIntervalLog(result: Result, row: Row, clock: LatencyClock): string | undefined {
   const lines: string[] = [];
   for (const interval of row.intervals) {
     const [histograms, maxNs] =
@@ -163,7 +180,7 @@ function intervalLog(result: Result, row: Row, clock: LatencyClock): string | un
         : [interval.responseHistograms, interval.responseMaxNs];
     if (interval.warmup || histograms === undefined) continue;
     for (const [operation, base64] of Object.entries(histograms)) {
-      const line = readHistogram(intervalName(row, operation), () =>
+      const line = readHistogram(formatIntervalName(row, operation), () =>
         formatLogInterval({
           startSeconds: interval.startMs / 1000,
           endSeconds: (interval.startMs + interval.durationMs) / 1000,
@@ -179,22 +196,22 @@ function intervalLog(result: Result, row: Row, clock: LatencyClock): string | un
   // A row has no start time of its own, so its offsets count from the start of the result.
   const startTimeMs = Date.parse(result.startedAt) || 0;
   // A line break in a name could start a forged header line.
-  const subject = oneLine(`${row.engine}, ${row.benchmark}`);
+  const subject = toSingleLine(`${row.engine}, ${row.benchmark}`);
   const comments = [
     `ringbench: ${subject}, run ${row.run}, ${clock} time in nanoseconds`,
-    "Timestamps are seconds since the start of the row; the warm-up is left out.",
+    "Timestamps are seconds since the start of the row; the warm-up is excluded.",
   ];
   return formatLogHeader({ comments, startTimeMs, baseTimeMs: startTimeMs }) + lines.join("");
 }
 
 /**
- * Returns a file name that is valid on every system and unique even where case is ignored.
+ * Returns a file name that is valid on every platform and unique even if case is ignored.
  *
- * @param end what a long name keeps of its end.
- * @param taken the names so far in lower case, each with the last number that was tried after it.
+ * @param end a suffix that is kept even if the name has to be truncated.
+ * @param taken maps each name in use, in lower case, to the last numeric suffix tried for it.
  */
-function uniqueName(wanted: string, end: string, taken: Map<string, number>): string {
-  const start = wanted.replace(/[^A-Za-z0-9._-]+/g, "_").replace(/^[.-]+/, "_");
+function createUniqueName(baseName: string, end: string, taken: Map<string, number>): string {
+  const start = baseName.replace(/[^A-Za-z0-9._-]+/g, "_").replace(/^[.-]+/, "_");
   const safe = start.slice(0, NAME_LENGTH_MAX - end.length) + end;
   const key = safe.toLowerCase();
   let name = safe;

@@ -1,14 +1,14 @@
-// Sums up an interval log.
+// Summarises an interval log.
 //
-// The intervals are merged as in HdrHistogram's own tests, which reproduces its published figures:
-// in cells of 3 significant digits and a unit of 1, at the lowest value of each cell of the
-// interval. A log with fewer digits (jHiccup writes 2) thus gives figures at the low end of its
-// cells; one with more digits is merged in its own.
+// The intervals are merged as in HdrHistogram's own tests, which reproduces its published values:
+// into a histogram with 3 significant digits and a unit of 1, using the lowest value of each source
+// cell. A log with fewer digits (jHiccup writes 2) therefore gives values at the low end of its
+// cells. A log with more digits is merged at its own precision.
 //
-// Without a filter all intervals count, whatever their tag, as in HdrHistogram: an interval logged
-// under two tags counts twice. The figures of each tag are listed separately as well.
+// Without a filter, all intervals are included regardless of their tag, as in HdrHistogram, so an
+// interval logged under two tags counts twice. Each tag is also summarised separately.
 
-import type { LogFigures, LogSummary } from "../model/hlog.ts";
+import type { LogStatistics, LogSummary } from "../model/hlog.ts";
 import { Histogram } from "./histogram.ts";
 import { IntervalLogReader, type LogFilter } from "./interval-log.ts";
 
@@ -16,12 +16,12 @@ const MERGED_DIGITS = 3;
 
 class Merger {
   #intervals = 0;
-  #merged = newMerged(MERGED_DIGITS);
+  #merged = createMergeTarget(MERGED_DIGITS);
 
   add(histogram: Histogram, intervals = 1): void {
     if (histogram.significantDigits > this.#merged.significantDigits) {
       const coarser = this.#merged;
-      this.#merged = newMerged(histogram.significantDigits);
+      this.#merged = createMergeTarget(histogram.significantDigits);
       this.#merged.add(coarser);
     }
     this.#merged.add(histogram);
@@ -32,22 +32,22 @@ class Merger {
     this.add(other.#merged, other.#intervals);
   }
 
-  figures(): LogFigures {
+  summarize(): LogStatistics {
     const [p50, p99, p999] = this.#merged.valuesAtPercentiles([50, 99, 99.9]);
     const { totalCount, max, mean } = this.#merged;
     return { intervals: this.#intervals, totalCount, p50: p50!, p99: p99!, p999: p999!, max, mean };
   }
 }
 
-function newMerged(significantDigits: number): Histogram {
+function createMergeTarget(significantDigits: number): Histogram {
   return new Histogram({ highestTrackableValue: 2, significantDigits });
 }
 
 /**
- * Sums up a log; an empty one gives zeros.
+ * Summarises a log. All statistics of an empty log are zero.
  *
- * @param text the whole log.
- * @throws HistogramError HDR_LOG, with the line, where a line or its histogram cannot be read.
+ * @param text the complete log.
+ * @throws HistogramError HDR_LOG, with the line number, if a line or its histogram cannot be read.
  */
 export function summarizeLog(text: string, filter: LogFilter = {}): LogSummary {
   const reader = new IntervalLogReader(text);
@@ -57,13 +57,13 @@ export function summarizeLog(text: string, filter: LogFilter = {}): LogSummary {
     if (merger === undefined) byTag.set(tag, (merger = new Merger()));
     merger.add(histogram);
   }
-  const whole = new Merger();
-  for (const merger of byTag.values()) whole.addMerger(merger);
+  const total = new Merger();
+  for (const merger of byTag.values()) total.addMerger(merger);
   return {
     startTimeSeconds: reader.startTimeSeconds,
     unit: reader.unit,
-    ...whole.figures(),
+    ...total.summarize(),
     ...(reader.beforeStart === 0 ? {} : { beforeStart: reader.beforeStart }),
-    tags: [...byTag].map(([tag, merger]) => ({ tag, ...merger.figures() })),
+    tags: [...byTag].map(([tag, merger]) => ({ tag, ...merger.summarize() })),
   };
 }

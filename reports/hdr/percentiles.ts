@@ -14,23 +14,27 @@ export interface PercentileStep {
 
 function checkTicks(ticks: number): void {
   if (!Number.isSafeInteger(ticks) || ticks < 1) {
-    throw new HistogramError("HDR_OPTION", `ticks per half distance: ${ticks}, not from 1`);
+    throw new HistogramError(
+      "HDR_OPTION",
+      `ticks per half distance must be a positive integer, got ${ticks}`,
+    );
   }
 }
 
 /** The next level: each halving of the distance to 100 has the same number of ticks. */
-function nextLevel(level: number, ticksPerHalfDistance: number): number {
+function computeNextLevel(level: number, ticksPerHalfDistance: number): number {
   const halvings = Math.trunc(Math.log(100 / (100 - level)) / Math.log(2)) + 1;
   return level + 100 / (ticksPerHalfDistance * 2 ** halvings);
 }
 
 /**
- * The steps of HdrHistogram's PercentileIterator: level 0, then one tick at a time, each at the
- * first cell that reaches it, and finally 100 at the last cell. An empty histogram has none.
+ * Yields the same steps as HdrHistogram's PercentileIterator: level 0, then one tick at a time,
+ * each at the first cell that reaches it, and finally 100 at the last cell. An empty histogram
+ * yields no steps.
  *
- * @param ticksPerHalfDistance an integer from 1; HdrHistogram's default is 5.
+ * @param ticksPerHalfDistance a positive integer; HdrHistogram's default is 5.
  */
-export function* percentileSteps(
+export function* iteratePercentiles(
   histogram: Histogram,
   ticksPerHalfDistance = 5,
 ): Generator<PercentileStep, void, undefined> {
@@ -45,8 +49,8 @@ export function* percentileSteps(
     const reached = (100 * totalCount) / total;
     while (level < 100 && reached >= level) {
       yield { value: histogram.layout.highestAt(index), percentile: level, totalCount };
-      const next = nextLevel(level, ticksPerHalfDistance);
-      // Beyond 2^52 values a tick is finer than a double can be; only the last step remains.
+      const next = computeNextLevel(level, ticksPerHalfDistance);
+      // With more than 2^52 values, a tick is below the precision of a double, so skip to 100.
       level = next > level ? next : 100;
       if (totalCount === total) break;
     }
@@ -63,13 +67,16 @@ export interface QuantilePoint {
 }
 
 /**
- * The latency curve of a report: `ticksPerHalfDistance` points, evenly spaced on the log axis, for
- * each halving of the distance to 100 %. The last point is the largest value, at an inverse tail of
- * the total count. An empty histogram gives no points.
+ * Computes the latency curve for a report: `ticksPerHalfDistance` points, evenly spaced on the log
+ * axis, for each halving of the distance to 100 %. The last point is the largest value, at an
+ * inverse tail of the total count. An empty histogram gives no points.
  *
- * @param ticksPerHalfDistance an integer from 1.
+ * @param ticksPerHalfDistance a positive integer.
  */
-export function quantileCurve(histogram: Histogram, ticksPerHalfDistance = 4): QuantilePoint[] {
+export function computeQuantileCurve(
+  histogram: Histogram,
+  ticksPerHalfDistance = 4,
+): QuantilePoint[] {
   checkTicks(ticksPerHalfDistance);
   const total = histogram.totalCount;
   if (total === 0) return [];

@@ -1,10 +1,10 @@
-// The documents of `cluster`, `node`, `agent`, `stores up`, `get`, `put`, `delete` and `scan`.
+// The JSON output of `cluster`, `node`, `agent`, `stores up`, `get`, `put`, `delete` and `scan`.
 
 import { z } from "zod";
 
-const textsSchema = z.array(z.string()).readonly();
+const stringListSchema = z.array(z.string()).readonly();
 
-/** A node process that serves. */
+/** A running node process. */
 export const startedNodeSchema = z.object({
   id: z.string(),
   address: z.string(),
@@ -30,7 +30,7 @@ export const clusterStatusSchema = z.object({
   node: z.string(),
   /** The version of the ring. */
   epoch: z.int(),
-  /** How far the current ring change is. */
+  /** The current step of the ring change in progress. */
   step: z.string(),
   members: z
     .array(
@@ -45,35 +45,40 @@ export const clusterStatusSchema = z.object({
     )
     .readonly(),
   /** What the ring change is waiting for. */
-  waitsFor: textsSchema,
+  waitsFor: stringListSchema,
+  /** The number of requests in progress on the node. */
   openRequests: z.int(),
   pendingHints: z.int(),
   storedBytes: z.number(),
   /** Keyspaces that the node is still rebuilding. */
-  lacking: textsSchema,
+  lacking: stringListSchema,
   /** Peers to which the node has no connection. */
-  unreached: textsSchema,
-  compactionFailures: textsSchema,
+  unreached: stringListSchema,
+  compactionFailures: stringListSchema,
 });
 
-/** Of `cluster join`, `leave` and `replace`. */
+/** The output of `cluster join`, `cluster leave` and `cluster replace`. */
 export const ringChangeSchema = z.object({
-  /** The share of the ring that moves, 0 to 1. */
+  /** The fraction of the ring that changes owner, from 0 to 1. */
   moved: z.number(),
-  /** The lowest share that must move so that every node owns its share by capacity. */
+  /** The smallest fraction that must move for ownership to be proportional to node capacity. */
   ideal: z.number(),
-  warnings: textsSchema,
+  warnings: stringListSchema,
 });
 
-/** One line of `scan`. Several values are siblings. */
-export const scanEntrySchema = z.object({ key: z.string(), values: textsSchema });
+/** One line of `scan` output. Multiple values are siblings (concurrent versions). */
+export const scanEntrySchema = z.object({ key: z.string(), values: stringListSchema });
 
-/** Of `get`, and of `put` and `delete`, which read the key after the write. */
+/** The output of `get`, and of `put` and `delete`, which read the key back after the write. */
 export const keyValueSchema = scanEntrySchema.extend({
-  /** The value for `--context` that replaces these values. */
+  /** The causal context. Pass it as `--context` to overwrite these values. */
   context: z.string().nullable(),
   /** The replicas and fallback nodes that answered, and their data centres. */
-  answeredBy: z.object({ primaries: textsSchema, fallbacks: textsSchema, dcs: textsSchema }),
+  answeredBy: z.object({
+    primaries: stringListSchema,
+    fallbacks: stringListSchema,
+    dcs: stringListSchema,
+  }),
 });
 
 export const startedAgentSchema = z.object({ address: z.string(), pid: z.int() });
@@ -81,7 +86,7 @@ export const startedAgentSchema = z.object({ address: z.string(), pid: z.int() }
 export const startedStoreSchema = z.object({
   /** The value for `--store`. */
   address: z.string(),
-  servers: textsSchema,
+  servers: stringListSchema,
 });
 
 export type StartedNode = z.infer<typeof startedNodeSchema>;

@@ -1,44 +1,55 @@
-// The document of `engines --suite faults`: what became of each engine's store after each fault.
+// The output of `engines --suite faults`: the state of each engine's store after each fault.
 
 import { z } from "zod";
 import { parseJson } from "./document.ts";
 import { FAULT_NAMES } from "./fault-kinds.ts";
 import { checkDocument, environmentSchema, type Result, resultSchema } from "./result.ts";
 
-/** Outcomes that no engine should have. */
-export const LIES = ["wrongValue", "missingKey", "resurrected", "crash", "hang"] as const;
+/** The outcomes that count as incorrect behaviour in any engine. */
+export const INCORRECT_OUTCOMES = [
+  "wrongValue",
+  "missingKey",
+  "resurrected",
+  "crash",
+  "hang",
+] as const;
 
-const count = z.int().nonnegative();
+const countSchema = z.int().nonnegative();
 const faultRowSchema = z.object({
   engine: z.string(),
   engineVersion: z.string(),
   durability: z.enum(["memory", "os", "group", "sync"]),
   fault: z.enum(FAULT_NAMES),
   /**
-   * How many were tried, and how many there are; absent where they have no end. Cases that turned
-   * out to change nothing are in neither.
+   * `cases` is the number of cases tried. `possible` is the number that exist, and is absent if it
+   * is unbounded. Neither includes cases that turned out to change nothing.
    */
-  cases: count,
-  possible: count.optional(),
-  /** An error said so, or the store did not open. */
-  detected: count,
-  /** Everything was there. */
-  recovered: count,
-  /** The last writes are gone from the file that was being written when the process ended. */
-  prefix: count,
-  /** A value that was never written, or an old one. */
-  wrongValue: count,
-  /** A key without its value. */
-  missingKey: count,
-  /** A deleted key that is back. */
-  resurrected: count,
-  /** The process ended. */
-  crash: count,
-  /** No answer. */
-  hang: count,
-  /** How the cases were made, why there are none, or why not all were tried. */
+  cases: countSchema,
+  possible: countSchema.optional(),
+  /** The engine reported an error, or the store failed to open. */
+  detected: countSchema,
+  /** All data was intact. */
+  recovered: countSchema,
+  /**
+   * Only the last writes were lost, from the file that was being written when the process ended.
+   */
+  prefix: countSchema,
+  /** A read returned a stale value, or a value that was never written. */
+  wrongValue: countSchema,
+  /** A key that should exist was not found. */
+  missingKey: countSchema,
+  /** A deleted key reappeared. */
+  resurrected: countSchema,
+  /** The process crashed. */
+  crash: countSchema,
+  /** The engine stopped responding. */
+  hang: countSchema,
+  /** How the cases were generated, why there are none, or why not all were tried. */
   note: z.string().optional(),
-  /** The first case with a lie, and the command that shows it again. */
+  /**
+   * The first case with an incorrect outcome: its description (`what`), and the command that
+   * reproduces it.
+   */
   example: z.object({ what: z.string(), command: z.string() }).optional(),
 });
 
@@ -60,7 +71,7 @@ export type FaultRow = z.infer<typeof faultRowSchema>;
 export type FaultResult = z.infer<typeof faultResultSchema>;
 
 /**
- * Parses a document of this suite or of any other run.
+ * Parses either a fault suite result or an ordinary result.
  * @throws ReportError like `parseResult`
  */
 export function parseDocument(text: string, source: string): Result | FaultResult {
@@ -71,6 +82,6 @@ export function parseDocument(text: string, source: string): Result | FaultResul
     : checkDocument(value, resultSchema, source);
 }
 
-export function liesOf(row: FaultRow): number {
-  return LIES.reduce((sum, name) => sum + row[name], 0);
+export function countIncorrectOutcomes(row: FaultRow): number {
+  return INCORRECT_OUTCOMES.reduce((sum, name) => sum + row[name], 0);
 }

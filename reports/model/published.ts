@@ -1,20 +1,23 @@
-// A result as a site keeps it: small enough for Git, with who published it, and a checksum.
+// The form in which a results site stores a result: small enough for Git, with publisher details
+// and a checksum.
 //
-//  1. Rows lose their intervals, histograms and samples, and modules their code.
-//  2. The rows stand in columns, so each name is written once, and so is a value that all have.
-//  3. The checksum covers everything else. It shows a change, not who made it.
+//  1. Rows are stored without their intervals, histograms and samples, and modules without their
+//     code.
+//  2. Rows are stored column by column, so each field name is written once, as is a value that is
+//     the same in all rows.
+//  3. The checksum covers everything else. It detects a change, but does not identify its author.
 
 import { z } from "zod";
-import { digestOf, isRecord, rounded } from "./digest.ts";
+import { hashJsonValue, isRecord, roundMeasurement } from "./digest.ts";
 import { checkVersion, parseJson, ReportError } from "./document.ts";
 import { checkDocument, type Result, type Row, resultSchema } from "./result.ts";
 
 const publisherSchema = z.object({
-  /** Who measured it; absent if they did not say. */
+  /** The person who ran the measurement; absent if anonymous. */
   by: z.string().optional(),
-  /** The stores that they make. */
+  /** The stores that the publisher develops, as a conflict-of-interest disclosure. */
   makerOf: z.array(z.string()),
-  /** An identifier of SPDX. */
+  /** An SPDX licence identifier. */
   licence: z.string(),
 });
 
@@ -22,7 +25,10 @@ const fileSchema = z.object({
   published: publisherSchema,
   sha256: z.string(),
   rowCount: z.int().min(0).max(100_000),
-  /** By the path of a field: its value in each row, null where it is absent; or that of all. */
+  /**
+   * Maps each field path to its value in each row (null where absent), or to `{ all }` if every row
+   * has the same value.
+   */
   columns: z.record(z.string(), z.union([z.array(z.unknown()), z.object({ all: z.unknown() })])),
 });
 
@@ -31,13 +37,13 @@ export type Publisher = z.infer<typeof publisherSchema>;
 export interface Published {
   readonly result: Result;
   readonly publisher: Publisher;
-  /** Whether the file is as it was published. */
+  /** Whether the checksum matches, which means that the file is unchanged since publication. */
   readonly isSealed: boolean;
 }
 
-/** When an experiment was resumed, oldest first. */
-export function resumeTimes({ startedAt, sessions = [] }: Result): string[] {
-  return sessions.map((session) => session.startedAt).filter((at) => at !== startedAt);
+/** Returns the times at which an experiment was resumed, oldest first. */
+export function listResumeTimes({ startedAt, sessions = [] }: Result): string[] {
+  return sessions.map((session) => session.startedAt).filter((time) => time !== startedAt);
 }
 
 export function isPublished(document: unknown): boolean {
@@ -50,12 +56,12 @@ export function parsePublished(text: string, source: string): Published {
   checkVersion(document, source);
   const { sha256, ...sealed } = checkDocument(document, fileSchema, source);
   const { published: publisher, columns, rowCount, ...others } = sealed;
-  const rows = rowsOf(columns, rowCount, source);
+  const rows = columnsToRows(columns, rowCount, source);
   const result = checkDocument({ ...others, rows }, resultSchema, source);
-  return { result, publisher, isSealed: digestOf(sealed) === sha256 };
+  return { result, publisher, isSealed: hashJsonValue(sealed) === sha256 };
 }
 
-/** Parses a result, or what a site has kept of one. Throws as `parsePublished`. */
+/** Parses a result in either its full or its published form. Throws like `parsePublished`. */
 export function parseAnyResult(text: string, source: string): Result {
   const document = parseJson(text, source);
   if (isPublished(document)) return parsePublished(text, source).result;
@@ -67,22 +73,22 @@ export function parseAnyResult(text: string, source: string): Result {
 type Columns = z.infer<typeof fileSchema>["columns"];
 type Fields = Record<string, unknown>;
 
-export function columnsOf(rows: readonly Row[]): Columns {
+export function rowsToColumns(rows: readonly Row[]): Columns {
   const columns = new Map<string, unknown[]>();
-  const add = (fields: Fields, prefix: string, at: number): void => {
+  const add = (fields: Fields, prefix: string, rowIndex: number): void => {
     for (const [name, value] of Object.entries(fields)) {
       const path = prefix + name.replaceAll("~", "~0").replaceAll("/", "~1");
-      if (isRecord(value)) add(value, `${path}/`, at);
+      if (isRecord(value)) add(value, `${path}/`, rowIndex);
       else if (value !== undefined) {
         if (!columns.has(path)) columns.set(path, new Array(rows.length).fill(null));
-        // Settings are compared as they are.
-        columns.get(path)![at] = SETTINGS.test(path) ? value : rounded(value);
+        // Settings are not rounded, because they are compared exactly.
+        columns.get(path)![rowIndex] = SETTING_PATH.test(path) ? value : roundMeasurement(value);
       }
     }
   };
-  for (const [at, { intervals: _, perOperation, ...row }] of rows.entries()) {
-    const byName = perOperation.map(({ operation, ...figures }) => [operation, figures]);
-    add({ ...row, perOperation: Object.fromEntries(byName) }, "", at);
+  for (const [rowIndex, { intervals: _, perOperation, ...row }] of rows.entries()) {
+    const byName = perOperation.map(({ operation, ...metrics }) => [operation, metrics]);
+    add({ ...row, perOperation: Object.fromEntries(byName) }, "", rowIndex);
   }
   return Object.fromEntries(
     [...columns].map(([path, values]) => {
@@ -93,32 +99,33 @@ export function columnsOf(rows: readonly Row[]): Columns {
   );
 }
 
-const SETTINGS = /^(?:factors|conditions|engineSettings|cluster|loop\/(?!latenessNs))/;
+const SETTING_PATH = /^(?:factors|conditions|engineSettings|cluster|loop\/(?!latenessNs))/;
 
-function rowsOf(columns: Columns, count: number, source: string): Fields[] {
+function columnsToRows(columns: Columns, count: number, source: string): Fields[] {
   const rows: Fields[] = Array.from({ length: count }, () => ({}));
   for (const [path, column] of Object.entries(columns)) {
     const names = path.split("/").map((name) => name.replaceAll("~1", "/").replaceAll("~0", "~"));
     const last = names.pop()!;
     if ((Array.isArray(column) && column.length !== count) || path.includes("__proto__")) {
-      const message = `${source}: column ${path} does not fit its ${count} rows`;
+      const message =
+        `${source}: column ${path} has an invalid name or ` + `does not have ${count} rows`;
       throw new ReportError("REPORT_SCHEMA", message, path);
     }
-    for (const [at, row] of rows.entries()) {
-      const value = Array.isArray(column) ? column[at] : column.all;
-      if (value !== null) names.reduce(fieldsIn, row)[last] = value;
+    for (const [rowIndex, row] of rows.entries()) {
+      const value = Array.isArray(column) ? column[rowIndex] : column.all;
+      if (value !== null) names.reduce(getOrCreateObject, row)[last] = value;
     }
   }
   return rows.map(({ perOperation, ...row }) => {
     const operations = Object.entries(isRecord(perOperation) ? perOperation : {});
-    const listed = operations.map(([operation, figures]) => {
-      return { operation, returns: {}, ...(figures as object) };
+    const listed = operations.map(([operation, metrics]) => {
+      return { operation, returns: {}, ...(metrics as object) };
     });
     return { stats: {}, ...row, intervals: [], perOperation: listed };
   });
 }
 
-function fieldsIn(fields: Fields, name: string): Fields {
+function getOrCreateObject(fields: Fields, name: string): Fields {
   if (!Object.hasOwn(fields, name) || !isRecord(fields[name])) fields[name] = {};
   return fields[name] as Fields;
 }

@@ -1,10 +1,11 @@
-// The pairs of entries of a repeated result, with their ratios in the original and now.
+// Renders the section that compares a reproduction with the original result. For each pair of
+// compared stores, it shows their ratio in the original and in the reproduction.
 
-import { describeAgreement, formatPairCells, PAIR_HEAD } from "../analysis/agreement.ts";
+import { describeAgreement, formatPairCells, PAIR_COLUMNS } from "../analysis/agreement.ts";
 import type { Result } from "../model/result.ts";
 import { html, type Markup } from "./markup.ts";
 
-/** Returns undefined unless the result repeats another. */
+/** Returns undefined unless the result is a reproduction of another. */
 export function renderAgreement({ agreement }: Result): Markup | undefined {
   if (agreement === undefined) return undefined;
   const [conclusion, ...notes] = describeAgreement(agreement);
@@ -12,7 +13,7 @@ export function renderAgreement({ agreement }: Result): Markup | undefined {
     return html`<tr>${formatPairCells(pair).map((text) => html`<td class="t">${text}</td>`)}</tr>`;
   });
   const table = html`<div class="scroll" tabindex="0"><table>
-<thead><tr>${PAIR_HEAD.map((text) => html`<th>${text}</th>`)}</tr></thead>
+<thead><tr>${PAIR_COLUMNS.map((text) => html`<th>${text}</th>`)}</tr></thead>
 <tbody>${rows}</tbody></table></div>`;
   return html`<section><h2>Compared with the original</h2><p>${conclusion}</p>
 ${rows.length > 0 ? table : ""}

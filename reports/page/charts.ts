@@ -1,63 +1,82 @@
-// The charts of a comparison set as plain data, without markup, colours or Chart.js.
+// Describes the charts of a comparison set as plain data, without markup, colours or Chart.js. A
+// set is one benchmark under equal conditions, with a group of runs for each store.
 //
 //  - bars: throughput of each group, with the range over its runs as error bar.
 //  - percentiles: latency over 1/(1-p), runs merged, one view per operation.
 //  - charts over time: time-charts.ts.
 
 import { type ComparisonSet, type Group, measuresHarness } from "../analysis/groups.ts";
-import { type LatencyClock, operationNames, operationsHistogram } from "../analysis/latencies.ts";
+import {
+  type LatencyClock,
+  listHistogramOperations,
+  mergeOperationHistograms,
+} from "../analysis/latencies.ts";
 import { type Metric, SETTLED_OPS_PER_SEC } from "../analysis/metrics.ts";
 import { findGroupProblem } from "../analysis/problems.ts";
 import { chooseRankingMetric } from "../analysis/verdict.ts";
 import type { Histogram } from "../hdr/histogram.ts";
-import { quantileCurve } from "../hdr/percentiles.ts";
-import { labelMetric, spreadForChart } from "./chart-metrics.ts";
+import { computeQuantileCurve } from "../hdr/percentiles.ts";
+import { getChartLabel, summarizeForChart } from "./chart-metrics.ts";
 import type { Bar, BarChart, ChartSeries, LineChart } from "./chart-spec.ts";
 
-/** Percentiles at which the curve has ticks; its table (client/tables.ts) lists the same. */
+/**
+ * The percentiles at which the curve has ticks. Its table (client/tables.ts) uses the same list.
+ */
 const PERCENTILE_TICKS: readonly number[] = [50, 90, 99, 99.9, 99.99, 99.999];
 
 /** Name of the view that merges all operations. */
 const ALL_OPERATIONS = "All operations";
 
-/** 1/(1-p) of a percentile from 0 to below 100, without rounding errors: 99.9 -> 1000. */
-function tailPosition(percentile: number): number {
+/** Returns 1/(1-p) for a percentile below 100, without rounding errors: 99.9 -> 1000. */
+function toInverseTail(percentile: number): number {
   return Number((100 / (100 - percentile)).toPrecision(8));
 }
 
 /**
- * The percentile curve as x, y pairs, y in nanoseconds and at least `floorNs`. Besides evenly
- * spaced points it has one at each tick, so the values read at ticks are exact.
+ * Returns the percentile curve as x, y pairs, with y in nanoseconds and at least `floorNs`. In
+ * addition to evenly spaced points, it has a point at each tick, so the values at ticks are exact.
  */
-function percentilePoints(histogram: Histogram, floorNs: number, density?: number): number[] {
-  const places = new Map<number, number>();
-  for (const point of quantileCurve(histogram, density)) places.set(point.inverseTail, point.value);
-  const ticks = PERCENTILE_TICKS.filter((tick) => tailPosition(tick) < histogram.totalCount);
+function computePercentilePoints(
+  histogram: Histogram,
+  floorNs: number,
+  density?: number,
+): number[] {
+  const valueByX = new Map<number, number>();
+  for (const point of computeQuantileCurve(histogram, density))
+    valueByX.set(point.inverseTail, point.value);
+  const ticks = PERCENTILE_TICKS.filter((tick) => toInverseTail(tick) < histogram.totalCount);
   const values = histogram.valuesAtPercentiles(ticks);
   ticks.forEach((tick, i) => {
-    places.set(tailPosition(tick), values[i]!);
+    valueByX.set(toInverseTail(tick), values[i]!);
   });
-  const sorted = [...places].sort((a, b) => a[0] - b[0]);
-  return sorted.flatMap(([x, value]) => [significant(x), Math.max(floorNs, value)]);
+  const sorted = [...valueByX].sort((a, b) => a[0] - b[0]);
+  return sorted.flatMap(([x, value]) => [roundForChart(x), Math.max(floorNs, value)]);
 }
 
 /**
- * The metric that ranks the set, as bars; absent when no group has it. The harness is left out
- * beside stores, since its bar would dwarf theirs.
+ * Creates a bar chart of the metric that ranks the set, or returns undefined if no group has it.
+ * The null engine, which measures only the harness, is omitted if there are stores, since its bar
+ * would dwarf theirs.
  */
-export function barChart(set: ComparisonSet): BarChart | undefined {
+export function createRankingBarChart(set: ComparisonSet): BarChart | undefined {
   const metric = chooseRankingMetric(set);
-  const chart = metricBars(set, metric);
+  const chart = createMetricBarChart(set, metric);
   if (chart === undefined) return undefined;
   if (set.open) return { ...chart, title: "Response time, p99", axis: "response time, p99" };
-  const settled = metric === SETTLED_OPS_PER_SEC ? ", compactions included" : "";
-  return { ...chart, title: `Throughput${settled}`, axis: `operations a second${settled}` };
+  const compactionsSuffix = metric === SETTLED_OPS_PER_SEC ? ", compactions included" : "";
+  return {
+    ...chart,
+    title: `Throughput${compactionsSuffix}`,
+    axis: `operations per second${compactionsSuffix}`,
+  };
 }
 
-/** Any metric as bars, with unusable values marked; absent when no group has it. */
-export function metricBars(set: ComparisonSet, metric: Metric): BarChart | undefined {
-  const bars = storesOf(set).flatMap((group): Bar[] => {
-    const values = spreadForChart(group.rows, metric);
+/**
+ * Creates a bar chart of any metric, marking unusable values; undefined if no group has the metric.
+ */
+export function createMetricBarChart(set: ComparisonSet, metric: Metric): BarChart | undefined {
+  const bars = listStoreGroups(set).flatMap((group): Bar[] => {
+    const values = summarizeForChart(group.rows, metric);
     if (values === undefined) return [];
     const { name: label, slot } = group.subject;
     const { median: value, min: low, max: high, count: runs } = values;
@@ -65,26 +84,27 @@ export function metricBars(set: ComparisonSet, metric: Metric): BarChart | undef
     return [{ label, slot, value, low, high, runs, ...(problem && { problem }) }];
   });
   if (bars.length === 0) return undefined;
-  const { name, unit } = labelMetric(metric);
+  const { name, unit } = getChartLabel(metric);
   return { kind: "bars", id: `${set.id}-bars`, title: name, y: unit, axis: name, bars };
 }
 
-/** The groups of a set without the harness, unless it is the only one. */
-export function storesOf(set: ComparisonSet): readonly Group[] {
+/** Returns the groups of a set without the null engine, unless that is the only group. */
+export function listStoreGroups(set: ComparisonSet): readonly Group[] {
   const stores = set.groups.filter((group) => !measuresHarness(group.subject));
   return stores.length > 0 ? stores : set.groups;
 }
 
-/** The latency percentiles; absent when no group recorded histograms. */
-export function percentileChart(set: ComparisonSet, floorNs: number): LineChart | undefined {
-  const names = operationNames(set.groups.flatMap((group) => group.rows));
+/** Creates the latency percentile chart, or returns undefined if no group recorded histograms. */
+export function createPercentileChart(set: ComparisonSet, floorNs: number): LineChart | undefined {
+  const names = listHistogramOperations(set.groups.flatMap((group) => group.rows));
   const series: ChartSeries[] = [];
   const views: Record<string, number[]> = {};
   const options: string[] = [];
   for (const name of names.length > 1 ? [undefined, ...names] : names) {
     const shown: number[] = [];
     for (const group of set.groups) {
-      for (const line of percentileSeries(group, name, floorNs)) shown.push(series.push(line) - 1);
+      for (const line of createPercentileSeries(group, name, floorNs))
+        shown.push(series.push(line) - 1);
     }
     if (shown.length === 0) continue;
     views[String(options.length)] = shown;
@@ -104,31 +124,31 @@ export function percentileChart(set: ComparisonSet, floorNs: number): LineChart 
   };
 }
 
-/** The curve of a group over all operations, with few points; none when nothing was recorded. */
-export function percentileLine(group: Group, floorNs: number): ChartSeries {
+/** Returns a group's coarse percentile curve over all operations; empty if nothing was recorded. */
+export function createPercentileLine(group: Group, floorNs: number): ChartSeries {
   const { name: label, slot } = group.subject;
-  const [line] = percentileSeries(group, undefined, floorNs, 2);
+  const [line] = createPercentileSeries(group, undefined, floorNs, 2);
   return line ?? { label, slot, dash: "solid", points: [] };
 }
 
 /** @param density number of points for each halving of the distance to 100 %. */
-function percentileSeries(
+function createPercentileSeries(
   group: Group,
   operation: string | undefined,
   floorNs: number,
   density?: number,
 ): ChartSeries[] {
-  const response = operationsHistogram(group.rows, "response", operation);
-  const service = operationsHistogram(group.rows, "service", operation);
-  const both = response !== undefined && service !== undefined;
+  const response = mergeOperationHistograms(group.rows, "response", operation);
+  const service = mergeOperationHistograms(group.rows, "service", operation);
+  const hasBothClocks = response !== undefined && service !== undefined;
   const lines: ChartSeries[] = [];
   const add = (histogram: Histogram | undefined, clock: LatencyClock) => {
     if (histogram === undefined || histogram.totalCount === 0) return;
     lines.push({
-      label: both ? `${group.subject.name}, ${clock}` : group.subject.name,
+      label: hasBothClocks ? `${group.subject.name}, ${clock}` : group.subject.name,
       slot: group.subject.slot,
-      dash: both && clock === "service" ? "dashed" : "solid",
-      points: percentilePoints(histogram, floorNs, density),
+      dash: hasBothClocks && clock === "service" ? "dashed" : "solid",
+      points: computePercentilePoints(histogram, floorNs, density),
     });
   };
   add(response, "response");
@@ -136,7 +156,9 @@ function percentileSeries(
   return lines;
 }
 
-/** Rounds to six digits: a chart cannot show more, and the page stays small. */
-export function significant(value: number): number {
+/**
+ * Rounds to six significant digits, which is all that a chart can show and keeps the page small.
+ */
+export function roundForChart(value: number): number {
   return Number(value.toPrecision(6));
 }

@@ -1,21 +1,23 @@
-// Makes the script of a page from modules in `client/`.
+// Bundles the modules in `client/` into the script of a page.
 
 import { readFileSync } from "node:fs";
 import { stripTypeScriptTypes } from "node:module";
 
-/** The modules as one script, without types, imports and exports. */
-export function clientScript(modules: readonly URL[]): string {
+/** Concatenates the modules into one script, without types, imports and exports. */
+export function bundleClientScript(modules: readonly URL[]): string {
   const source = modules.map((url) => readFileSync(url, "utf8")).join("\n");
-  const script = withoutTypes(source)
+  const script = stripTypes(source)
     .replace(/^import [^;]*;$/gm, "")
     .replace(/^export (?:\{\};$)?/gm, "")
     .replace(/^\s*\n|[ \t]+$/gm, "");
   return `"use strict";\n(() => {\n${script}})();\n`;
 }
 
-/** The published package has JavaScript already, which this leaves as it is. */
-function withoutTypes(source: string): string {
-  // Node warns that this function is experimental.
+/**
+ * Strips TypeScript types. The published package already contains JavaScript, which is unchanged.
+ */
+function stripTypes(source: string): string {
+  // Suppress Node's warning that `stripTypeScriptTypes` is experimental.
   const { emitWarning } = process;
   process.emitWarning = () => {};
   try {

@@ -1,4 +1,4 @@
-// The frame of all pages: one self-contained file with its charts and their scripts.
+// The template for all pages: one self-contained HTML file with its charts and their scripts.
 //
 // The content security policy allows scripts only by the hash of their text, and no requests at
 // all, so no text in a result can run as code.
@@ -8,15 +8,18 @@ import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 import type { ChartSpec, ChartTheme, PageData } from "./chart-spec.ts";
-import { clientScript } from "./client-script.ts";
-import { html, type Markup, raw, scriptJson } from "./markup.ts";
+import { bundleClientScript } from "./client-script.ts";
+import { html, type Markup, raw, toScriptJson } from "./markup.ts";
 import { CHART_BACKGROUND, EVENT_COLOURS, PALETTE } from "./palette.ts";
-import { styleSheet } from "./style.ts";
+import { buildStyleSheet } from "./style.ts";
 
-export function htmlPage(title: string, body: Markup, charts: readonly ChartSpec[]): string {
-  const themes = { light: chartTheme("light"), dark: chartTheme("dark") };
+export function renderHtmlPage(title: string, body: Markup, charts: readonly ChartSpec[]): string {
+  const themes = { light: createChartTheme("light"), dark: createChartTheme("dark") };
   const data: PageData = { themes, charts };
-  scripts ??= { libraries: [readChartLibrary(), readSvgLibrary()], client: clientScript(CLIENT) };
+  scripts ??= {
+    libraries: [readChartLibrary(), readSvgLibrary()],
+    client: bundleClientScript(CLIENT_MODULES),
+  };
   const { libraries, client } = scripts;
   const sources = [...libraries, client].map((script) => `'sha256-${sha256(script)}'`).join(" ");
   const policy = [
@@ -34,11 +37,11 @@ export function htmlPage(title: string, body: Markup, charts: readonly ChartSpec
 <meta name="color-scheme" content="light dark">
 <link rel="icon" href="data:,">
 <title>${title}</title>
-<style>${raw(styleSheet())}</style>
+<style>${raw(buildStyleSheet())}</style>
 </head>
 <body>
 ${body}
-<script type="application/json" id="ringbench-data">${scriptJson(data)}</script>
+<script type="application/json" id="ringbench-data">${toScriptJson(data)}</script>
 ${libraries.map((library) => html`<script>${raw(library)}</script>`)}
 <script>${raw(client)}</script>
 </body>
@@ -50,7 +53,7 @@ function sha256(text: string): string {
   return createHash("sha256").update(text).digest("base64");
 }
 
-export function chartTheme(theme: "light" | "dark"): ChartTheme {
+export function createChartTheme(theme: "light" | "dark"): ChartTheme {
   const light = theme === "light";
   return {
     text: light ? "#1c2126" : "#e4e8ec",
@@ -65,8 +68,8 @@ export function chartTheme(theme: "light" | "dark"): ChartTheme {
   };
 }
 
-/** Title, subtitle, and the choice of the theme. */
-export function pageHeader(title: string, meta: string | undefined): Markup {
+/** Renders the title, the subtitle and the theme selector. */
+export function renderPageHeader(title: string, meta: string | undefined): Markup {
   const themes = ["system", "light", "dark"].map((name, i) => {
     const checked = i === 0 ? html` checked` : undefined;
     return html`<label><input type="radio" name="theme" value="${name}"${checked}>${name}</label>`;
@@ -75,8 +78,11 @@ export function pageHeader(title: string, meta: string | undefined): Markup {
 <fieldset class="themes"><legend>Theme</legend>${themes}</fieldset></header>`;
 }
 
-/** The modules of the page's script. They become one, since the page may not load any. */
-const CLIENT = [
+/**
+ * The modules of the page's script. They are concatenated, because the content security policy
+ * forbids loading modules, so their top-level names must be distinct.
+ */
+const CLIENT_MODULES = [
   new URL("../text/format.ts", import.meta.url),
   new URL("../analysis/distributions.ts", import.meta.url),
   new URL("../analysis/noise.ts", import.meta.url),
@@ -98,26 +104,29 @@ const CLIENT = [
 let scripts: { readonly libraries: readonly string[]; readonly client: string } | undefined;
 
 /**
- * Source of Chart.js (UMD, minified, MIT) for a script element. The comment with the source map is
- * removed, since browsers would request the file; the licence banner stays.
+ * Returns the source of Chart.js (UMD, minified, MIT) for a script element. The source map comment
+ * is removed, since browsers would request the file; the licence banner stays.
  */
 function readChartLibrary(): string {
   // The package does not export its UMD build, so it is located next to the exported module.
   const module = createRequire(import.meta.url).resolve("chart.js");
   const source = readFileSync(join(dirname(module), "chart.umd.min.js"), "utf8");
-  return embeddable("Chart.js", source.replace(/\n?\/\/# sourceMappingURL=.*\s*$/, "\n"));
+  return checkEmbeddable("Chart.js", source.replace(/\n?\/\/# sourceMappingURL=.*\s*$/, "\n"));
 }
 
-/** Source of svgcanvas (MIT), a module of CommonJS, as the global `svgcanvas`. */
+/** Returns the source of svgcanvas (MIT), a CommonJS module, wrapped as the global `svgcanvas`. */
 function readSvgLibrary(): string {
   const source = readFileSync(createRequire(import.meta.url).resolve("svgcanvas"), "utf8");
   const script = `/* svgcanvas, MIT License, Zeno Zeng */
 (() => { const exports = (globalThis.svgcanvas = {}); ${source} })();
 `;
-  return embeddable("svgcanvas", script);
+  return checkEmbeddable("svgcanvas", script);
 }
 
-function embeddable(name: string, script: string): string {
+function checkEmbeddable(name: string, script: string): string {
   if (!/<\/script|<!--/i.test(script)) return script;
-  throw new Error(`This build of ${name} cannot be put into a page: it would end its script.`);
+  throw new Error(
+    `cannot embed this build of ${name} in a page: it contains ` +
+      "text that would close the script element",
+  );
 }

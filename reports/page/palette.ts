@@ -11,7 +11,10 @@ export interface Colour {
 
 export const CHART_BACKGROUND: Colour = { light: "#ffffff", dark: "#1b1f24" };
 
-/** Colours by slot; subjects beyond the last slot start again at the first. */
+/**
+ * The colours of stores; a "slot" is an index into this list. With more stores than slots, the
+ * colours are reused from the first.
+ */
 export const PALETTE: readonly Colour[] = [
   { light: "#0b62b5", dark: "#58a6f0" },
   { light: "#d9620a", dark: "#ff9248" },
@@ -41,10 +44,10 @@ export const EVENT_COLOURS: Readonly<Record<string, Colour>> = {
   "node-away": { light: "#8a2f6b", dark: "#e08ac0" },
 };
 
-/** Colour for kinds of events that only engines of users report. */
+/** The colour of event kinds that only third-party engines report. */
 export const UNKNOWN_EVENT: Colour = { light: "#59626c", dark: "#9aa4af" };
 
-const HOME_SLOTS: Readonly<Record<string, number>> = {
+const RESERVED_SLOTS: Readonly<Record<string, number>> = {
   hashlog: 0,
   memory: 1,
   lsm: 2,
@@ -56,21 +59,24 @@ const HOME_SLOTS: Readonly<Record<string, number>> = {
 };
 
 /**
- * Assigns a slot of the palette to each subject, in order. The first subject of a known engine gets
- * the slot of that engine. Every other subject gets the first free slot that belongs to no engine,
- * then any free slot, then starts again at the first.
+ * Assigns a palette slot to each compared store, in order. The first store of a known engine gets
+ * that engine's reserved slot. Every other store gets the first free unreserved slot, or else any
+ * free slot. When none is free, slots are reused from the first.
  */
 export function assignSlots(engines: readonly string[]): number[] {
   const taken = new Set<number>();
   const slots: (number | undefined)[] = engines.map((engine) => {
-    const home = Object.hasOwn(HOME_SLOTS, engine) ? HOME_SLOTS[engine] : undefined;
-    if (home === undefined || taken.has(home)) return undefined;
-    taken.add(home);
-    return home;
+    const reserved = Object.hasOwn(RESERVED_SLOTS, engine) ? RESERVED_SLOTS[engine] : undefined;
+    if (reserved === undefined || taken.has(reserved)) return undefined;
+    taken.add(reserved);
+    return reserved;
   });
-  const homes = new Set(Object.values(HOME_SLOTS));
+  const reservedSlots = new Set(Object.values(RESERVED_SLOTS));
   const indexes = PALETTE.map((_, index) => index);
-  const spare = [...indexes.filter((i) => !homes.has(i)), ...indexes.filter((i) => homes.has(i))];
+  const spare = [
+    ...indexes.filter((i) => !reservedSlots.has(i)),
+    ...indexes.filter((i) => reservedSlots.has(i)),
+  ];
   let overflow = 0;
   return slots.map((slot) => {
     if (slot !== undefined) return slot;

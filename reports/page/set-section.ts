@@ -1,66 +1,64 @@
-// The section of one comparison set: verdict, charts, table and notes.
+// The section of one comparison set (the stores that ran one benchmark under equal conditions):
+// verdict, charts, table and notes.
 
 import { isTooShort } from "../analysis/cores.ts";
-import { busyMsOf, mergeEvents } from "../analysis/events.ts";
 import {
   type ComparisonSet,
-  cacheOf,
+  computeSpread,
   type Group,
+  getKnownCacheBytes,
   measuresHarness,
-  medianRun,
   type Spread,
-  spread,
 } from "../analysis/groups.ts";
 import {
-  ANSWERS,
+  computeOperationRate,
+  countMeasuredOperations,
+  getRowRate,
+  getSettledRate,
+  getTotalLatencies,
   isAllFailed,
   type Latencies,
   type LatencyClock,
-  measuredOperations,
   NOT_FOUND,
-  rateOf,
-  rateOfOperation,
-  settledRateOf,
-  totalLatency,
+  SUCCESS_OUTCOMES,
 } from "../analysis/latencies.ts";
 import { type Metric, OPS_PER_SEC, P99, WRITE_AMPLIFICATION } from "../analysis/metrics.ts";
-import { markName, SPEED_METRICS } from "../analysis/problems.ts";
-import { rankingFigure, type SetVerdict } from "../analysis/verdict.ts";
+import { formatNameWithProblem, SPEED_METRICS } from "../analysis/problems.ts";
+import { type SetVerdict, summarizeRankingMetric } from "../analysis/verdict.ts";
 import type { Choice } from "../model/choice.ts";
-import type { Latency, OperationResult, Row, RowEvent } from "../model/result.ts";
-import { choiceReasons } from "../text/choice-sentences.ts";
+import type { Latency, OperationResult, Row } from "../model/result.ts";
+import { listChoiceReasons } from "../text/choice-sentences.ts";
 import {
   ABSENT,
   formatBytes,
   formatCount,
   formatDigits,
-  formatDuration,
   formatNanoseconds,
   formatRate,
 } from "../text/format.ts";
-import { mixText } from "./answer-section.ts";
-import { chartFigure } from "./chart-figure.ts";
+import { describeOperationMix } from "./answer-section.ts";
+import { renderChart } from "./chart-markup.ts";
 import type { ChartSpec } from "./chart-spec.ts";
-import { barChart, percentileChart } from "./charts.ts";
-import { html, type Markup, panel, raw, subjectName } from "./markup.ts";
-import { EVENT_COLOURS } from "./palette.ts";
-import { problemNote } from "./problem-note.ts";
+import { createPercentileChart, createRankingBarChart } from "./charts.ts";
+import { renderEventTables } from "./event-tables.ts";
+import { html, type Markup, renderPanel, renderSubjectName } from "./markup.ts";
+import { renderProblemNote } from "./problem-note.ts";
 import {
-  deviceChart,
-  ownChart,
-  processorChart,
-  readChart,
-  sampledChart,
-  writtenChart,
+  createCpuChart,
+  createDeviceIoChart,
+  createEngineStatsChart,
+  createReadAmplificationChart,
+  createSizeChart,
+  createWriteAmplificationChart,
 } from "./sample-charts.ts";
 import { type Detail, thinSet } from "./thinning.ts";
 import {
-  answeredChart,
-  failedRuns,
-  heatChart,
-  latencyChart,
-  throughputChart,
-  timeClock,
+  createHeatChart,
+  createLatencyChart,
+  createSuccessRateChart,
+  createThroughputChart,
+  getLatencyClock,
+  listFailedRuns,
 } from "./time-charts.ts";
 
 interface SetSection {
@@ -69,153 +67,182 @@ interface SetSection {
 }
 
 /**
- * @param choice the answer for this workload, which takes the place of the verdict.
- * @param floorNs smallest step of the clock; shorter latencies are drawn at it.
- * @param detail how much of the runs the charts show.
+ * @param choice the recommendation for this workload, which replaces the verdict.
+ * @param floorNs the clock resolution; shorter latencies are drawn at this value.
+ * @param detail the level of detail of the charts.
  */
-export function setSection(
+export function renderSetSection(
   { set, text }: SetVerdict,
   choice: Choice | undefined,
   floorNs: number,
   detail: Detail,
 ): SetSection {
-  const thin = thinSet(set, detail);
-  // The problems are those of all runs, also where a chart shows only the median one.
-  const mark = (shown: ComparisonSet, metric: Metric): ComparisonSet => {
+  const downsampled = thinSet(set, detail);
+  // A store is marked for problems in any of its runs, even if the chart shows only the median run.
+  const markProblems = (shown: ComparisonSet, metric: Metric): ComparisonSet => {
     const groups = shown.groups.map((group, i) => {
-      return { ...group, subject: { ...group.subject, name: markName(set.groups[i]!, metric) } };
+      return {
+        ...group,
+        subject: { ...group.subject, name: formatNameWithProblem(set.groups[i]!, metric) },
+      };
     });
     return { ...shown, groups };
   };
-  const marked = mark(thin, OPS_PER_SEC);
-  const amplified = mark(thin, WRITE_AMPLIFICATION);
+  const markedForThroughput = markProblems(downsampled, OPS_PER_SEC);
+  const markedForAmplification = markProblems(downsampled, WRITE_AMPLIFICATION);
   const charts: ChartSpec[] = [];
-  const figure = (spec: ChartSpec | undefined, caption: string): Markup | undefined => {
+  const addChart = (spec: ChartSpec | undefined, caption: string): Markup | undefined => {
     if (spec === undefined) return undefined;
     charts.push(spec);
-    return chartFigure(spec, caption);
+    return renderChart(spec, caption);
   };
-  const more = (make: () => ChartSpec | undefined, caption: string) =>
-    detail.charts === "all" ? figure(make(), caption) : undefined;
-  const figures = detail.charts !== "none" && [
-    figure(barChart(set), barsCaption(set)),
-    figure(percentileChart(mark(set, P99), floorNs), percentilesCaption(set)),
-    more(() => throughputChart(marked), throughputCaption(set)),
-    figure(latencyChart(mark(thin, P99), floorNs), latencyCaption(set)),
-    more(() => heatChart(mark(set, P99), floorNs), heatCaption(set)),
-    more(() => answeredChart(thin), answeredCaption(set)),
-    more(() => sampledChart(marked), SAMPLED_CAPTION),
-    more(() => writtenChart(amplified), `${WRITTEN_CAPTION}${lanes(set)}`),
-    more(() => readChart(amplified), READ_CAPTION),
-    more(() => ownChart(marked), SAMPLED_CAPTION),
-    more(() => processorChart(marked), PROCESS_CAPTION),
-    more(() => deviceChart(marked), PROCESS_CAPTION),
+  const addOptionalChart = (make: () => ChartSpec | undefined, caption: string) =>
+    detail.charts === "all" ? addChart(make(), caption) : undefined;
+  const chartMarkup = detail.charts !== "none" && [
+    addChart(createRankingBarChart(set), formatBarsCaption(set)),
+    addChart(createPercentileChart(markProblems(set, P99), floorNs), formatPercentilesCaption(set)),
+    addOptionalChart(
+      () => createThroughputChart(markedForThroughput),
+      formatThroughputCaption(set),
+    ),
+    addChart(
+      createLatencyChart(markProblems(downsampled, P99), floorNs),
+      formatLatencyCaption(set),
+    ),
+    addOptionalChart(
+      () => createHeatChart(markProblems(set, P99), floorNs),
+      formatHeatMapCaption(set),
+    ),
+    addOptionalChart(() => createSuccessRateChart(downsampled), formatSuccessRateCaption(set)),
+    addOptionalChart(() => createSizeChart(markedForThroughput), SAMPLED_CAPTION),
+    addOptionalChart(
+      () => createWriteAmplificationChart(markedForAmplification),
+      `${WRITTEN_CAPTION}${describeEventLanes(set)}`,
+    ),
+    addOptionalChart(() => createReadAmplificationChart(markedForAmplification), READ_CAPTION),
+    addOptionalChart(() => createEngineStatsChart(markedForThroughput), SAMPLED_CAPTION),
+    addOptionalChart(() => createCpuChart(markedForThroughput), PROCESS_CAPTION),
+    addOptionalChart(() => createDeviceIoChart(markedForThroughput), PROCESS_CAPTION),
   ];
-  const reasons = choice && choiceReasons(choice).map((line) => html`<li>${line}</li>`);
+  const reasons = choice && listChoiceReasons(choice).map((line) => html`<li>${line}</li>`);
   const body = html`<p class="conditions">${set.conditions}</p>
 <p class="set-verdict">${choice?.answer.text ?? text}</p>
 ${reasons && html`<ul class="reasons">${reasons}</ul>`}
-${operationsTable(set)}
-${notes(set)}
-<div class="charts">${figures || undefined}${eventTables(set, detail.listedMax)}</div>`;
-  const inside = [mixText(set), "each operation, latencies, charts over time"];
-  const markup = panel(set.id, set.title, inside.filter((each) => each !== "").join(": "), body);
-  return { markup, charts };
+${renderOperationsTable(set)}
+${renderNotes(set)}
+<div class="charts">${chartMarkup || undefined}${renderEventTables(set, detail.listedMax)}</div>`;
+  return { markup: renderPanel(set.id, set.title, summarizeSection(set), body), charts };
 }
 
-function repeats(set: ComparisonSet): number {
+function summarizeSection(set: ComparisonSet): string {
+  const contents = "per-operation results, latencies, charts over time";
+  return [describeOperationMix(set), contents].filter((part) => part !== "").join(": ");
+}
+
+function countRuns(set: ComparisonSet): number {
   return Math.max(...set.groups.map((group) => group.rows.length));
 }
 
-function barsCaption(set: ComparisonSet): string {
+function formatBarsCaption(set: ComparisonSet): string {
   const better = set.open ? "Shorter is better." : "Longer is better.";
-  const range = "the line through the end of a bar spans the lowest to the highest run";
-  return repeats(set) > 1
-    ? `Median over the runs; ${range}. ${better}${harness(set)}`
-    : `One run each: how far runs differ is not known. ${better}${harness(set)}`;
+  const range = "the line through the end of a bar spans the min–max range of the runs";
+  return countRuns(set) > 1
+    ? `Median over the runs; ${range}. ${better}${describeHarnessBaseline(set)}`
+    : `One run each, so run-to-run variation is unknown. ${better}${describeHarnessBaseline(set)}`;
 }
 
-/** The figure of the harness as text, since it has no bar. */
-function harness(set: ComparisonSet): string {
+/** Gives the result of the harness-only baseline as text, because it has no bar. */
+function describeHarnessBaseline(set: ComparisonSet): string {
   const group = set.groups.find((each) => measuresHarness(each.subject));
   if (group === undefined || set.groups.length === 1) return "";
-  const median = rankingFigure(set, group)?.median;
+  const median = summarizeRankingMetric(set, group)?.median;
   const text = set.open ? formatNanoseconds(median) : `${formatRate(median)} ops/s`;
-  return ` Without a bar: ${group.subject.name}, the harness alone, ${text}.`;
+  return ` Not shown as a bar: ${group.subject.name} (the harness alone), ${text}.`;
 }
 
-function percentilesCaption(set: ComparisonSet): string {
-  const runs = repeats(set) > 1 ? " All runs merged." : "";
+function formatPercentilesCaption(set: ComparisonSet): string {
+  const runs = countRuns(set) > 1 ? " All runs merged." : "";
   const clocks = set.open
-    ? "Response time (from the intended start) solid, service time (from sending) dashed."
-    : "Service time, from sending to the answer.";
+    ? "Solid: response time (from the intended start). Dashed: service time (from sending)."
+    : "Service time, from sending the request to receiving the response.";
   return `${clocks}${runs} Each curve ends at its slowest operation.`;
 }
 
-function throughputCaption(set: ComparisonSet): string {
-  const offered = set.open ? " The dashed grey line is the load that was offered." : "";
+function formatThroughputCaption(set: ComparisonSet): string {
+  const offered = set.open ? " The dashed grey line is the offered load." : "";
   const shown =
-    "Operations finished in each interval; shaded: the warm-up, which no figure counts.";
-  return `${shown}${offered}${crosses(set)}${lanes(set)}${failures(set)}`;
+    "Operations finished in each interval. Shaded: the warm-up, " +
+    "which is excluded from all metrics.";
+  const markers = `${describeErrorMarkers(set)}${describeEventLanes(set)}`;
+  return `${shown}${offered}${markers}${describeFailedRuns(set)}`;
 }
 
-function latencyCaption(set: ComparisonSet): string {
-  const clock = timeClock(set) === "response" ? "Response" : "Service";
-  const shown = "time of the operations that finished in each interval; shaded: the warm-up.";
-  return `${clock} ${shown}${crosses(set)}${lanes(set)}${failures(set)}`;
+function formatLatencyCaption(set: ComparisonSet): string {
+  const clock = getLatencyClock(set) === "response" ? "Response" : "Service";
+  const shown = "time of the operations that finished in each interval. Shaded: the warm-up.";
+  return (
+    `${clock} ` +
+    `${shown}${describeErrorMarkers(set)}${describeEventLanes(set)}${describeFailedRuns(set)}`
+  );
 }
 
-function heatCaption(set: ComparisonSet): string {
-  const runs = repeats(set) > 1 ? " The median run of each store." : "";
-  return `The stronger the colour, the more operations took so long then, on a log scale.${runs}`;
+function formatHeatMapCaption(set: ComparisonSet): string {
+  const runs = countRuns(set) > 1 ? " Shows the median run of each store." : "";
+  return (
+    "A stronger colour means more operations with that latency " +
+    `at that time (log scale).${runs}`
+  );
 }
 
-function answeredCaption(set: ComparisonSet): string {
-  const shown = "Of the operations that finished in each interval, those without an error.";
-  return `${shown}${lanes(set)}`;
+function formatSuccessRateCaption(set: ComparisonSet): string {
+  const shown = "Percentage of the operations that finished in each interval without an error.";
+  return `${shown}${describeEventLanes(set)}`;
 }
 
 const WRITTEN_CAPTION =
-  "Bytes written to files for each byte that users wrote in the interval, by what they are for.";
+  "Bytes written to files per user byte written in each interval, by purpose.";
 
 const READ_CAPTION =
-  "Bytes read from files for each byte that users read in the interval, and the size on disk " +
-  "over that of keys and values.";
+  "Read: bytes read from files per user byte read in each interval. Space: size on disk " +
+  "divided by the size of the keys and values.";
 
-const PROCESS_CAPTION = "Of the whole process, or those of all nodes: store and harness.";
+const PROCESS_CAPTION =
+  "Covers the whole process (store and harness), or the processes of all nodes.";
 
 const SAMPLED_CAPTION =
-  "What each engine said of itself at the start and the end, and about once a second between them.";
+  "Statistics reported by each engine at the start, at the end and about once a second in between.";
 
-function lanes(set: ComparisonSet): string {
+function describeEventLanes(set: ComparisonSet): string {
   const rows = set.groups.flatMap((group) => group.rows);
   const faults = rows.some((row) => (row.faults?.length ?? 0) > 0)
-    ? " Grey shade: what was done to the cluster on purpose."
+    ? " Grey shading: faults injected into the cluster."
     : "";
   if (rows.every((row) => row.events === undefined)) return faults;
   const stalls = rows.some((row) => row.events?.some((event) => event.kind === "stall"));
-  const shaded = stalls ? " Red shade: somebody waits in a stall." : "";
-  const told = "Under the lines: what the engines did by themselves, from begin to end.";
-  return ` ${told}${shaded}${faults}`;
+  const shaded = stalls ? " Red shading: operations are waiting in a stall." : "";
+  const legend = "Below the lines: the engines' background events, each from its start to its end.";
+  return ` ${legend}${shaded}${faults}`;
 }
 
-function crosses(set: ComparisonSet): string {
+function describeErrorMarkers(set: ComparisonSet): string {
   const drawn = set.groups.flatMap((group) => group.rows).filter((row) => !isAllFailed(row));
   const failed = drawn.some((row) => row.intervals.some((interval) => interval.errors > 0));
   return failed ? " Crosses: intervals with errors." : "";
 }
 
 /** Names the failed runs, which have no line in the charts. */
-function failures(set: ComparisonSet): string {
-  const failed = failedRuns(set);
-  return failed.length === 0 ? "" : ` No line, as all operations failed: ${failed.join(", ")}.`;
+function describeFailedRuns(set: ComparisonSet): string {
+  const failed = listFailedRuns(set);
+  return failed.length === 0
+    ? ""
+    : ` Not plotted because all operations failed: ${failed.join(", ")}.`;
 }
 
-/** Notes and errors of the rows; a note that all stores share appears once. */
-function notes(set: ComparisonSet): Markup | undefined {
-  const failed = failedRuns(set).map(
+/** Renders the notes and errors of the rows. A note that all stores share appears once. */
+function renderNotes(set: ComparisonSet): Markup | undefined {
+  const failed = listFailedRuns(set).map(
     (name) =>
-      html`<li><b>${name}</b>: all operations failed; no figures, and no lines over time</li>`,
+      html`<li><b>${name}</b>: all operations failed, so there are no results to show or plot</li>`,
   );
   const byNote = new Map<string, string[]>();
   for (const group of set.groups) {
@@ -235,7 +262,10 @@ function notes(set: ComparisonSet): Markup | undefined {
   return html`<ul class="notes">${failed}${items}</ul>`;
 }
 
-/** One line of the table: an operation of a group by one clock. */
+/**
+ * One line of the table: the results of one operation of one store, as either service time or
+ * response time.
+ */
 interface Line {
   readonly group: Group;
   readonly operation: string;
@@ -243,12 +273,12 @@ interface Line {
   readonly opsPerSec: Spread | undefined;
   readonly latencies: readonly (Latency | undefined)[];
   readonly count: Spread | undefined;
-  /** Reads over all runs that found nothing, which count as answers and not as errors. */
+  /** Number of reads over all runs that found no value. They count as successes, not as errors. */
   readonly notFound: number;
   readonly errors: string;
 }
 
-/** A unit shared by all figures of a column, which makes them comparable. */
+/** A unit shared by all values in a column, so that they are easy to compare. */
 interface Unit {
   readonly name: string;
   readonly size: number;
@@ -264,7 +294,7 @@ const TIME_UNITS: readonly Unit[] = [
   { name: "µs", size: 1e3 },
 ];
 
-const FIGURES: readonly (readonly [keyof Latency, string])[] = [
+const LATENCY_COLUMNS: readonly (readonly [keyof Latency, string])[] = [
   ["mean", "mean"],
   ["p50", "p50"],
   ["p95", "p95"],
@@ -274,43 +304,44 @@ const FIGURES: readonly (readonly [keyof Latency, string])[] = [
 ];
 
 /**
- * The table of figures of a comparison set: per store, one line for all operations together and one
- * for each operation.
+ * Renders the results table of a comparison set. Each store has one line for all operations
+ * combined and one line per operation.
  */
-function operationsTable(set: ComparisonSet): Markup {
-  const perGroup = set.groups.map((group) => groupLines(group, set.open));
+function renderOperationsTable(set: ComparisonSet): Markup {
+  const perGroup = set.groups.map((group) => buildGroupLines(group, set.open));
   const lines = perGroup.flat();
-  const rate = sharedUnit(
+  const rate = chooseSharedUnit(
     lines.map((line) => line.opsPerSec?.median),
     RATE_UNITS,
   );
   const p50s = lines.flatMap((line) => line.latencies.map((latency) => latency?.p50));
-  const time = sharedUnit(p50s, TIME_UNITS);
-  const clock = set.open ? html`<th rowspan="2">Clock</th>` : undefined;
-  const figures = FIGURES.map(([, name]) => html`<th class="n">${name}</th>`);
+  const time = chooseSharedUnit(p50s, TIME_UNITS);
+  const clock = set.open ? html`<th rowspan="2">Latency type</th>` : undefined;
+  const latencyHeaders = LATENCY_COLUMNS.map(([, name]) => html`<th class="n">${name}</th>`);
   const bodies = perGroup.map((group) => {
-    const rows = group.map((line, i) => lineRow(line, i, group.length, set, rate, time));
+    const rows = group.map((line, i) => renderLine(line, i, group.length, set, rate, time));
     return html`<tbody>${rows}</tbody>`;
   });
   const range = hasRange(set)
-    ? "median over the runs, lowest to highest run below it"
-    : "one run of each";
+    ? "median over the runs, with the min–max range below it"
+    : "one run each";
   return html`<div class="scroll" tabindex="0"><table class="operations">
 <caption>${set.title}: ${range}</caption>
 <thead><tr><th rowspan="2">Store</th><th rowspan="2">Operation</th>${clock}
 <th class="n" rowspan="2">Throughput<br>${rate.name}</th>
-<th class="span" colspan="${FIGURES.length}">Latency, ${time.name}</th>
-<th class="n" rowspan="2">Operations<br>a run</th><th class="n" rowspan="2">Errors<br>all runs</th>
+<th class="span" colspan="${LATENCY_COLUMNS.length}">Latency, ${time.name}</th>
+<th class="n" rowspan="2">Operations<br>per run</th>
+<th class="n" rowspan="2">Errors<br>in all runs</th>
 <th rowspan="2">Durability</th><th class="n" rowspan="2">Cache</th>
 <th class="n" rowspan="2">Runs</th></tr>
-<tr>${figures}</tr></thead>${bodies}</table></div>`;
+<tr>${latencyHeaders}</tr></thead>${bodies}</table></div>`;
 }
 
 function hasRange(set: ComparisonSet): boolean {
   return set.groups.some((group) => group.rows.length > 1);
 }
 
-function lineRow(
+function renderLine(
   line: Line,
   index: number,
   length: number,
@@ -321,60 +352,61 @@ function lineRow(
   const row = line.group.rows[0]!;
   const store =
     index === 0
-      ? html`<th scope="rowgroup" rowspan="${length}">${subjectName(line.group.subject)}
-<small>${line.group.engineVersion}</small>${problemNote(line.group, SPEED_METRICS)}</th>`
+      ? html`<th scope="rowgroup" rowspan="${length}">${renderSubjectName(line.group.subject)}
+<small>${line.group.engineVersion}</small>${renderProblemNote(line.group, SPEED_METRICS)}</th>`
       : undefined;
   const clock = set.open ? html`<td class="t">${line.clock}</td>` : undefined;
-  const figures = FIGURES.map(([name]) =>
-    spreadCell(spread(line.latencies.map((latency) => latency?.[name])), time),
+  const latencyCells = LATENCY_COLUMNS.map(([name]) =>
+    renderSpreadCell(computeSpread(line.latencies.map((latency) => latency?.[name])), time),
   );
   const total = index === 0 ? html` class="total"` : undefined;
-  const settled = index === 0 ? spread(line.group.rows.map(settledRateOf)) : undefined;
+  const settled = index === 0 ? computeSpread(line.group.rows.map(getSettledRate)) : undefined;
   const short = isTooShort(line.group) ? html`<small class="range">too short</small>` : undefined;
   const shared =
     index === 0
       ? html`<td class="t" rowspan="${length}">${row.durability}</td>
-<td rowspan="${length}">${formatBytes(cacheOf(row))}</td>
+<td rowspan="${length}">${formatBytes(getKnownCacheBytes(row))}</td>
 <td rowspan="${length}">${line.group.rows.length}${short}</td>`
       : undefined;
   return html`<tr${total}>${store}<td class="operation">${line.operation}</td>${clock}
-${spreadCell(line.opsPerSec, rate, settled)}${figures}
-<td>${formatCount(line.count?.median)}${notFoundText(line)}</td>
+${renderSpreadCell(line.opsPerSec, rate, settled)}${latencyCells}
+<td>${formatCount(line.count?.median)}${renderNotFoundCount(line)}</td>
 <td>${line.errors}</td>${shared}</tr>`;
 }
 
-function notFoundText({ notFound, group }: Line): Markup | undefined {
+function renderNotFoundCount({ notFound, group }: Line): Markup | undefined {
   if (notFound === 0) return undefined;
   const all = group.rows.length > 1 ? " in all runs" : "";
   return html`<small class="range">${formatCount(notFound)} not found${all}</small>`;
 }
 
-function spreadCell(figure: Spread | undefined, unit: Unit, settled?: Spread): Markup {
-  if (figure === undefined) return html`<td>${ABSENT}</td>`;
-  const format = (value: number) => formatFigure(value / unit.size);
+/** @param settled the throughput including the time to finish pending compactions */
+function renderSpreadCell(values: Spread | undefined, unit: Unit, settled?: Spread): Markup {
+  if (values === undefined) return html`<td>${ABSENT}</td>`;
+  const format = (value: number) => formatValue(value / unit.size);
   const range =
-    figure.count > 1
-      ? html`<small class="range">${format(figure.min)}–${format(figure.max)}</small>`
+    values.count > 1
+      ? html`<small class="range">${format(values.min)}–${format(values.max)}</small>`
       : undefined;
-  const later =
+  const settledNote =
     settled === undefined
       ? undefined
       : html`<small class="range">${format(settled.median)} with compaction</small>`;
-  return html`<td>${format(figure.median)}${range}${later}</td>`;
+  return html`<td>${format(values.median)}${range}${settledNote}</td>`;
 }
 
-function formatFigure(value: number): string {
+function formatValue(value: number): string {
   return value >= 1000 ? formatCount(value) : formatDigits(value);
 }
 
-/** The largest unit in which every figure above 0 is at least 1; else the last unit. */
-function sharedUnit(values: readonly (number | undefined)[], units: readonly Unit[]): Unit {
+/** Returns the largest unit in which every positive value is at least 1, or else the last unit. */
+function chooseSharedUnit(values: readonly (number | undefined)[], units: readonly Unit[]): Unit {
   const smallest = Math.min(...values.filter((v) => v !== undefined && v > 0).map(Number));
   const last = units[units.length - 1]!;
   return Number.isFinite(smallest) ? (units.find((u) => smallest >= u.size) ?? last) : last;
 }
 
-function groupLines(group: Group, open: boolean): Line[] {
+function buildGroupLines(group: Group, open: boolean): Line[] {
   const clocks: readonly LatencyClock[] = open ? ["response", "service"] : ["service"];
   const lines: Line[] = [];
   const add = (
@@ -385,15 +417,15 @@ function groupLines(group: Group, open: boolean): Line[] {
   ) => {
     for (const clock of clocks) {
       const latencies = rows.map((row) => row.latencies[clock]);
-      // The second clock gets a line only if it was recorded.
+      // In an open loop, service time gets a line only if it was recorded.
       if (clock !== clocks[0] && latencies.every((latency) => latency === undefined)) continue;
       lines.push({
         group,
         operation,
         clock,
-        opsPerSec: spread(rows.map((row) => row.opsPerSec)),
+        opsPerSec: computeSpread(rows.map((row) => row.opsPerSec)),
         latencies,
-        count: spread(rows.map((row) => row.count)),
+        count: computeSpread(rows.map((row) => row.count)),
         notFound,
         errors,
       });
@@ -401,15 +433,15 @@ function groupLines(group: Group, open: boolean): Line[] {
   };
   const errors = group.rows.reduce((sum, row) => sum + row.errors, 0);
   // The overall line omits not-found reads: those within a read-modify-write would count twice.
-  add("all", group.rows.map(overallLine), 0, formatCount(errors));
+  add("all", group.rows.map(buildOverallLine), 0, formatCount(errors));
   const names = new Set(group.rows.flatMap((row) => row.perOperation.map((o) => o.operation)));
   for (const name of names) {
     const found = group.rows.flatMap((row) =>
       row.perOperation.filter((o) => o.operation === name).map((o) => ({ row, operation: o })),
     );
-    const rows = found.map(({ row, operation }) => operationLine(row, operation));
+    const rows = found.map(({ row, operation }) => buildOperationLine(row, operation));
     const operations = found.map(({ operation }) => operation);
-    add(name, rows, sumReturns(operations, NOT_FOUND), failuresText(operations));
+    add(name, rows, sumReturns(operations, NOT_FOUND), formatErrorCounts(operations));
   }
   return lines;
 }
@@ -420,14 +452,18 @@ interface OperationLine {
   readonly latencies: Latencies;
 }
 
-function overallLine(row: Row): OperationLine {
-  return { opsPerSec: rateOf(row), count: measuredOperations(row), latencies: totalLatency(row) };
+function buildOverallLine(row: Row): OperationLine {
+  return {
+    opsPerSec: getRowRate(row),
+    count: countMeasuredOperations(row),
+    latencies: getTotalLatencies(row),
+  };
 }
 
-function operationLine(row: Row, operation: OperationResult): OperationLine {
+function buildOperationLine(row: Row, operation: OperationResult): OperationLine {
   const { service, response, count } = operation;
   return {
-    opsPerSec: rateOfOperation(row, operation),
+    opsPerSec: computeOperationRate(row, operation),
     count,
     latencies: { ...(service && { service }), ...(response && { response }) },
   };
@@ -437,153 +473,11 @@ function sumReturns(operations: readonly OperationResult[], outcome: string): nu
   return operations.reduce((sum, { returns }) => sum + (returns[outcome] ?? 0), 0);
 }
 
-/** Errors by outcome, summed over the runs: `0`, or `3 UNEXPECTED_STATE, 1 ERROR`. */
-function failuresText(operations: readonly OperationResult[]): string {
+/** Formats the errors by outcome, summed over the runs: `0`, or `3 UNEXPECTED_STATE, 1 ERROR`. */
+function formatErrorCounts(operations: readonly OperationResult[]): string {
   const names = new Set(operations.flatMap(({ returns }) => Object.keys(returns)));
-  const failures = [...names]
-    .filter((name) => !ANSWERS.has(name) && sumReturns(operations, name) > 0)
+  const counts = [...names]
+    .filter((name) => !SUCCESS_OUTCOMES.has(name) && sumReturns(operations, name) > 0)
     .map((name) => `${formatCount(sumReturns(operations, name))} ${name}`);
-  return failures.length === 0 ? "0" : failures.join(", ");
-}
-
-/** SVG paths of the event markers in a 12 by 12 box, the same shapes as in the charts. */
-const SHAPES: Readonly<Record<string, string>> = {
-  flush: "M6 1 11 10H1Z",
-  compaction: "M2 2H10V10H2Z",
-  merge: "M6 1.5a4.5 4.5 0 1 0 .01 0Z",
-  snapshot: "M6 1 11 6 6 11 1 6Z",
-  stall: "M6 1V11M1 6H11M2.5 2.5 9.5 9.5M9.5 2.5 2.5 9.5",
-  fault: "M1 2H11L6 11Z",
-  "node-away": "M4 2H8A2 2 0 0 1 10 4V8A2 2 0 0 1 8 10H4A2 2 0 0 1 2 8V4A2 2 0 0 1 4 2Z",
-};
-const UNKNOWN_SHAPE = "M6 1V11M1 6H11";
-
-/**
- * What the engines did by themselves: a legend of the marks in the charts over time, a summary by
- * store and kind, and a list for readers who cannot see the charts. Absent without events.
- *
- * @param listedMax largest number of listed events per store; 0 omits the list.
- */
-function eventTables(set: ComparisonSet, listedMax: number): Markup | undefined {
-  const groups = set.groups.filter((group) => kindsOf(group.rows).length > 0);
-  if (groups.length === 0) return undefined;
-  const kinds = kindsOf(groups.flatMap((group) => group.rows));
-  const items = kinds.map((kind) => html`<li>${shape(kind)}${kind}</li>`);
-  return html`<div class="events"><h3>What the engines did by themselves</h3>
-<ul class="event-kinds" aria-label="Marks under the charts over time">${items}</ul>
-${summary(groups)}${dropped(groups)}${listedMax > 0 ? list(groups, listedMax) : undefined}</div>`;
-}
-
-function shape(kind: string): Markup {
-  const known = Object.hasOwn(SHAPES, kind);
-  const path = raw(known ? SHAPES[kind]! : UNKNOWN_SHAPE);
-  const name = known && Object.hasOwn(EVENT_COLOURS, kind) ? kind : "unknown";
-  return html`<svg class="kind k-${name}" viewBox="0 0 12 12" aria-hidden="true">
-<path d="${path}"/></svg>`;
-}
-
-function kindsOf(rows: readonly Row[]): string[] {
-  const kinds = rows.flatMap((row) => (row.events ?? []).map(({ kind }) => kind));
-  return [...new Set(kinds)].sort();
-}
-
-function summary(groups: readonly Group[]): Markup {
-  const bodies = groups.map((group) => {
-    const kinds = kindsOf(group.rows);
-    const rows = kinds.map((kind, index) => {
-      const store =
-        index === 0
-          ? html`<th scope="rowgroup" rowspan="${kinds.length}">${subjectName(group.subject)}</th>`
-          : undefined;
-      return html`<tr>${store}<td class="t">${shape(kind)}${kind}</td>
-${figureCells(group.rows.map((row) => figuresOf(row, kind)))}</tr>`;
-    });
-    return html`<tbody>${rows}</tbody>`;
-  });
-  return html`<div class="scroll" tabindex="0"><table><thead><tr><th>Store</th><th>Event</th>
-<th class="n">Times<br>a run</th><th class="n">Time in all<br>a run</th>
-<th class="n">Of the<br>run</th><th class="n">Longest</th><th class="n">Bytes<br>a run</th></tr>
-</thead>${bodies}</table></div>`;
-}
-
-/** Totals of the events of one kind in one run. */
-interface KindFigures {
-  readonly times: number;
-  readonly busyMs: number;
-  readonly share: number | undefined;
-  /** Longest unmerged event; undefined when all were merged. */
-  readonly longestMs: number | undefined;
-  readonly bytes: number | undefined;
-}
-
-function figuresOf(row: Row, kind: string): KindFigures {
-  const events = (row.events ?? []).filter((event) => event.kind === kind);
-  const busyMs = sum(events.map((event) => busyMsOf(event) ?? 0));
-  const rowMs = row.warmup.ms + row.elapsedNs / 1e6;
-  const single = events.filter((event) => event.count === undefined);
-  const durations = single.map(busyMsOf).filter((ms) => ms !== undefined);
-  const bytes = events.map((event) => event.bytes).filter((each) => each !== undefined);
-  return {
-    times: sum(events.map((event) => event.count ?? 1)),
-    busyMs,
-    share: rowMs > 0 ? (100 * busyMs) / rowMs : undefined,
-    longestMs: durations.length === 0 ? undefined : Math.max(...durations),
-    bytes: bytes.length === 0 ? undefined : sum(bytes),
-  };
-}
-
-function figureCells(runs: readonly KindFigures[]): Markup[] {
-  const median = (read: (figures: KindFigures) => number | undefined) =>
-    spread(runs.map(read))?.median;
-  const share = median((figures) => figures.share);
-  const longest = spread(runs.map((figures) => figures.longestMs))?.max;
-  const texts = [
-    formatCount(median((figures) => figures.times)),
-    formatDuration(median((figures) => figures.busyMs)),
-    share === undefined ? ABSENT : `${formatDigits(share)} %`,
-    formatDuration(longest),
-    formatBytes(median((figures) => figures.bytes)),
-  ];
-  return texts.map((text) => html`<td>${text}</td>`);
-}
-
-function sum(values: readonly number[]): number {
-  return values.reduce((total, value) => total + value, 0);
-}
-
-function dropped(groups: readonly Group[]): Markup | undefined {
-  const count = sum(groups.flatMap((group) => group.rows.map((row) => row.eventsDropped ?? 0)));
-  if (count === 0) return undefined;
-  return html`<p>${formatCount(count)} more were dropped: there were too many at a time, or nothing
-was told of how they began.</p>`;
-}
-
-/** Columns with text, which are aligned to the left. */
-const TEXTS: ReadonlySet<string> = new Set(["Event", "What"]);
-
-/** Lists the events of the median run of each store. */
-function list(groups: readonly Group[], listedMax: number): Markup {
-  const rows = groups.flatMap((group) => {
-    const row = medianRun(group);
-    return mergeEvents(row.events ?? [], listedMax).map(
-      (event) => html`<tr><th scope="row">${group.subject.name}</th><td>${row.run}</td>
-<td class="t">${event.kind}</td>${eventCells(event)}</tr>`,
-    );
-  });
-  const head = ["Run", "Event", "Start, s", "Duration", "Number", "Bytes", "What"].map(
-    (name) => html`<th${TEXTS.has(name) ? undefined : html` class="n"`}>${name}</th>`,
-  );
-  return html`<details class="figures"><summary>Events as a table</summary>
-<div class="scroll" tabindex="0"><table><thead><tr><th>Store</th>${head}</tr></thead>
-<tbody>${rows}</tbody></table></div>
-<p>Of the median run of each store; short ones that lie close together stand as one, with the sum
-of their times and bytes. events.csv has every run.</p></details>`;
-}
-
-function eventCells(event: RowEvent): Markup {
-  const busyMs = busyMsOf(event);
-  const duration = busyMs === undefined ? "not over" : formatDuration(busyMs);
-  return html`<td>${(event.startMs / 1000).toFixed(3)}</td><td>${duration}</td>
-<td>${formatCount(event.count ?? 1)}</td><td>${formatBytes(event.bytes)}</td>
-<td class="t">${event.detail ?? ""}</td>`;
+  return counts.length === 0 ? "0" : counts.join(", ");
 }

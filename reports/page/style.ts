@@ -1,9 +1,17 @@
-// The style sheet of the page for light and dark themes and for print.
+// The style sheet of the page for light and dark themes and for print. Selectors whose names need
+// an explanation:
+//
+//  - `#judged`: the section on consistency checks.
+//  - `.decides`: the table of ranking and required metrics, next to its chart.
+//  - `.figures`: a table of metric values, such as the data of a chart.
+//  - `.works`: the table of different kinds of store that ran the same workload.
+//  - `.share`: a bar that shows a value relative to the highest. `.mark`: a badge.
+//  - `td.t` is a text cell, and `th.n` is the header of a numeric column.
 
 import { EVENT_COLOURS, PALETTE, UNKNOWN_EVENT } from "./palette.ts";
 
-/** The classes `c0`, `c1`, ... are the colours of subjects. */
-export function styleSheet(): string {
+/** Returns the CSS. The classes `c0`, `c1`, ... give each compared store its palette colour. */
+export function buildStyleSheet(): string {
   const slots = PALETTE.map(
     (colour, i) => `.c${i}{background:light-dark(${colour.light},${colour.dark})}`,
   );
@@ -107,7 +115,8 @@ dd { margin: 0; color: var(--muted); max-width: 100ch; }
 `;
 
 const TABLES = `
-/* A shadow at the side where more is hidden: the covers move with the table, the shadows do not. */
+/* Shows a shadow on each side where the table overflows. The first two gradients scroll with the
+  table and cover the two fixed shadows when the table is scrolled to that end. */
 .scroll {
   overflow-x: auto; margin-top: 12px;
   --shade: light-dark(rgb(0 0 0 / 0.28), rgb(0 0 0 / 0.75));

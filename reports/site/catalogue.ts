@@ -1,42 +1,48 @@
-// How the results of a site relate: which are withdrawn, which repeat others, and which versions of
-// stores are old.
+// The relations between the results of a site: which results are withdrawn, which repeat
+// (reproduce) other results, and which store versions are outdated. A result's "address" is its
+// permanent ID on the site, and `by` is its publisher.
 
 import type { Notice } from "../model/publish.ts";
-import type { Standing, StoreStanding, Summary } from "./summary.ts";
+import type { QuestionRanking, RankedStore, Summary } from "./summary.ts";
 
-export interface Listed extends Summary {
-  /** The result that it claims to repeat, but whose rows it has. It then has no `repeats`. */
+export interface ListedResult extends Summary {
+  /**
+   * The address of the result that this one claims to repeat but whose rows it has copied. If set,
+   * `repeats` is absent.
+   */
   readonly copies?: string;
+  /** Present if the result has been withdrawn or corrected. */
   readonly notice: Notice | undefined;
-  /** Results that have run this one again, and still stand. */
+  /** The repeats of this result that have not been withdrawn or corrected. */
   readonly repeatedBy: readonly Pick<Summary, "address" | "by" | "machine" | "repeats">[];
 }
 
-/** The standing of one result in one question. */
-export interface Entry {
-  readonly listed: Listed;
-  readonly standing: Standing;
+/** One result's ranking for one question (a workload on a kind of machine). */
+export interface QuestionEntry {
+  readonly listed: ListedResult;
+  readonly ranking: QuestionRanking;
 }
 
-/** The newest first. */
-export function listAll(
+/** Returns all results with their notices and repeats, newest first. */
+export function listSiteResults(
   summaries: readonly Summary[],
   notices: ReadonlyMap<string, Notice>,
-): Listed[] {
+): ListedResult[] {
   const sorted = markCopies(summaries).toSorted((a, b) => {
     return a.startedAt + a.address < b.startedAt + b.address ? 1 : -1;
   });
-  const standing = sorted.filter(({ address }) => !notices.has(address));
-  const repeats = Map.groupBy(standing, (summary) => summary.repeats?.address);
+  const current = sorted.filter(({ address }) => !notices.has(address));
+  const repeats = Map.groupBy(current, (summary) => summary.repeats?.address);
   return sorted.map((summary) => ({
-    ...{ ...summary, notice: notices.get(summary.address) },
+    ...summary,
+    notice: notices.get(summary.address),
     repeatedBy: (repeats.get(summary.address) ?? []).map(({ address, by, machine, repeats }) => {
       return { address, by, machine, repeats: repeats! };
     }),
   }));
 }
 
-function markCopies(summaries: readonly Summary[]): (Summary & Pick<Listed, "copies">)[] {
+function markCopies(summaries: readonly Summary[]): (Summary & Pick<ListedResult, "copies">)[] {
   const byAddress = new Map(summaries.map((summary) => [summary.address, summary]));
   return summaries.map((summary) => {
     const { repeats, ...others } = summary;
@@ -46,35 +52,38 @@ function markCopies(summaries: readonly Summary[]): (Summary & Pick<Listed, "cop
   });
 }
 
-/** The entries by question, the newest first, also those with a notice. */
-export function questionsOf(all: readonly Listed[]): Map<string, Entry[]> {
-  const entries = all.flatMap((listed) =>
-    listed.standings.map((standing) => ({ listed, standing })),
-  );
-  return Map.groupBy(entries, ({ standing }) => standing.question);
+/** Groups the entries by question, newest first, including withdrawn and corrected results. */
+export function groupByQuestion(all: readonly ListedResult[]): Map<string, QuestionEntry[]> {
+  const entries = all.flatMap((listed) => listed.standings.map((ranking) => ({ listed, ranking })));
+  return Map.groupBy(entries, ({ ranking }) => ranking.question);
 }
 
-export function stands({ listed }: Entry): boolean {
+export function isCurrentEntry({ listed }: QuestionEntry): boolean {
   return listed.notice === undefined;
 }
 
-/** How many others have repeated it and agree. Each name counts once, and nobody without one. */
-export function agreeing({ by, repeatedBy }: Listed): number {
+/**
+ * Counts the other publishers whose repeats agree with this result. Each name counts once, and
+ * anonymous repeats do not count.
+ */
+export function countAgreeingPublishers({ by, repeatedBy }: ListedResult): number {
   const agreed = repeatedBy.filter(({ repeats }) => repeats?.outcome === "agrees");
   const names = new Set(agreed.flatMap((each) => each.by?.trim().toLowerCase() ?? []));
   names.delete(by?.trim().toLowerCase() ?? "");
   return names.size;
 }
 
-export function statusOf({ notice }: Listed): "current" | "corrected" | "withdrawn" {
+export function getResultStatus({ notice }: ListedResult): "current" | "corrected" | "withdrawn" {
   if (notice === undefined) return "current";
   return notice.correctedBy === undefined ? "withdrawn" : "corrected";
 }
 
-/** Tells whether these entries have a newer version of a store. */
-export function oldVersions(entries: readonly Entry[]): (store: StoreStanding) => boolean {
-  const newest = new Map<string, StoreStanding>();
-  for (const each of entries.filter(stands).flatMap(({ standing }) => standing.stores)) {
+/** Returns a predicate that tests whether the entries include a newer version of a store. */
+export function createOutdatedPredicate(
+  entries: readonly QuestionEntry[],
+): (store: RankedStore) => boolean {
+  const newest = new Map<string, RankedStore>();
+  for (const each of entries.filter(isCurrentEntry).flatMap(({ ranking }) => ranking.stores)) {
     const known = newest.get(each.store);
     if (known === undefined || compareVersions(each, known) > 0) newest.set(each.store, each);
   }
@@ -87,31 +96,31 @@ export function oldVersions(entries: readonly Entry[]): (store: StoreStanding) =
 
 const NUMERIC = new Intl.Collator("en", { numeric: true });
 
-function compareReleases(left: StoreStanding, right: StoreStanding): number {
+function compareReleases(left: RankedStore, right: RankedStore): number {
   if (left.version === right.version) return 0;
   return NUMERIC.compare(left.version.split("+")[0]!, right.version.split("+")[0]!);
 }
 
-export function compareVersions(left: StoreStanding, right: StoreStanding): number {
+export function compareVersions(left: RankedStore, right: RankedStore): number {
   const [ours = "", theirs = ""] = [left.committedAt, right.committedAt];
   return compareReleases(left, right) || Number(ours > theirs) - Number(ours < theirs);
 }
 
 /**
- * The entries of one question that the first page shows: the newest, and each older one that has
- * ranked stores which no newer one has ranked together. So a later result of two slow stores does
- * not hide who led.
+ * Selects the entries of one question that the front page shows: the newest, and each older entry
+ * unless a single newer entry ranks all of its stores. This keeps a later result for two slow
+ * stores from hiding the leader.
  */
-export function answersOf(entries: readonly Entry[]): Entry[] {
-  const standing = entries.filter(stands);
-  const ranked = standing.filter((entry) => entry.standing.leaders.length > 0);
-  const shown: Entry[] = [];
+export function selectFrontPageEntries(entries: readonly QuestionEntry[]): QuestionEntry[] {
+  const current = entries.filter(isCurrentEntry);
+  const ranked = current.filter((entry) => entry.ranking.leaders.length > 0);
+  const shown: QuestionEntry[] = [];
   for (const entry of ranked) {
     const isCovered = shown.some((newer) => {
-      const names = newer.standing.stores.map(({ name }) => name);
-      return entry.standing.stores.every(({ name }) => names.includes(name));
+      const names = newer.ranking.stores.map(({ name }) => name);
+      return entry.ranking.stores.every(({ name }) => names.includes(name));
     });
     if (!isCovered) shown.push(entry);
   }
-  return shown.length > 0 ? shown : standing.slice(0, 1);
+  return shown.length > 0 ? shown : current.slice(0, 1);
 }

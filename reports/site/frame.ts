@@ -1,95 +1,105 @@
-// What all pages of a site share: their frame, one style sheet and one script.
+// The parts that all pages of a site share: the page layout, one style sheet and one script. Each
+// result has a page, named by its address (a permanent ID), and so does each "question" (a workload
+// on a kind of machine). A "repeat" is a result that reproduces another.
 //
-// Pages link to each other by relative paths, so a site works under any address, and from a folder.
+// Pages link to each other by relative paths, so a site works under any base URL and from a local
+// directory.
 
 import type { Outcome } from "../model/agreement.ts";
 import type { SiteSettings } from "../model/publish.ts";
-import { clientScript } from "../page/client-script.ts";
+import { bundleClientScript } from "../page/client-script.ts";
 import { html, type Markup } from "../page/markup.ts";
-import { styleSheet } from "../page/style.ts";
-import { agreeing, type Listed } from "./catalogue.ts";
+import { buildStyleSheet } from "../page/style.ts";
+import { countAgreeingPublishers, type ListedResult } from "./catalogue.ts";
 
-export const dataPath = (address: string) => `data/${address}.json`;
-export const resultPath = (address: string) => `r/${address}.html`;
-export const questionPath = (question: string) => `q/${question}.html`;
+export const getSiteDataPath = (address: string) => `data/${address}.json`;
+export const getResultPagePath = (address: string) => `r/${address}.html`;
+export const getQuestionPagePath = (question: string) => `q/${question}.html`;
 
-/** Nothing in a page can run as code. Browsers differ on whether 'self' is the folder of a file. */
-const POLICY = [
+/**
+ * The Content Security Policy, which blocks inline scripts. `file:` is listed because browsers
+ * disagree on whether 'self' covers the directory of a local file.
+ */
+const CONTENT_SECURITY_POLICY = [
   ...["default-src 'none'", "script-src 'self' file:"],
   ...["style-src 'self' file: 'unsafe-inline'", "img-src data:"],
 ].join("; ");
 
 interface Page {
   readonly title: string;
-  /** The way to the top folder: "" or "../". */
-  readonly up: string;
+  /** The relative path to the site root: "" or "../". */
+  readonly rootPath: string;
   readonly body: Markup;
 }
 
-export function sitePage(site: SiteSettings, { title, up, body }: Page): string {
+export function renderSitePage(site: SiteSettings, { title, rootPath, body }: Page): string {
+  const homeLink = html`<a href="${rootPath}index.html">${site.title}</a>`;
   return html`<!doctype html>
 <html lang="en">
 <head>
 <meta charset="utf-8">
-<meta http-equiv="Content-Security-Policy" content="${POLICY}">
+<meta http-equiv="Content-Security-Policy" content="${CONTENT_SECURITY_POLICY}">
 <meta name="viewport" content="width=device-width, initial-scale=1">
 <link rel="icon" href="data:,">
 <title>${title}</title>
-<link rel="stylesheet" href="${up}site.css">
-<script src="${up}site.js" defer></script>
+<link rel="stylesheet" href="${rootPath}site.css">
+<script src="${rootPath}site.js" defer></script>
 </head>
 <body><main>
-<nav><a href="${up}index.html">${site.title}</a> <a href="${up}results.html">All results</a>
-<a href="${up}rules.html">Rules</a> <a href="${up}all.csv">CSV</a></nav>
+<nav>${homeLink} <a href="${rootPath}results.html">All results</a>
+<a href="${rootPath}rules.html">Rules</a> <a href="${rootPath}all.csv">CSV</a></nav>
 <h1>${title}</h1>
 ${body}
-<p class="meta foot">Measured with ringbench. The data are under ${site.licence}.</p>
+<p class="meta foot">Measured with ringbench. The data is licensed under ${site.licence}.</p>
 </main></body>
 </html>
 `.text;
 }
 
-export function mark(text: string): Markup {
+export function renderBadge(text: string): Markup {
   return html` <span class="mark">${text}</span>`;
 }
 
-/** When and by whom, with what speaks for and against believing it. */
-export function byline(listed: Listed, up: string): Markup {
+/** Renders a result's date and publisher, with the badges that indicate how trustworthy it is. */
+export function renderByline(listed: ListedResult, rootPath: string): Markup {
   const { address, startedAt, by = "anonymous" } = listed;
-  return html`<a href="${up}${resultPath(address)}">${startedAt.slice(0, 10)}</a>
-by ${by}${trustMarks(listed)}`;
+  return html`<a href="${rootPath}${getResultPagePath(address)}">${startedAt.slice(0, 10)}</a>
+by ${by}${renderTrustBadges(listed)}`;
 }
 
-/** The predicate for one repeat with this outcome, and for several. */
-export const OUTCOME_VERBS: Readonly<Record<Outcome, readonly [string, string]>> = {
+/** The wording for each outcome of a repeat, in the singular and the plural. */
+export const OUTCOME_PHRASES: Readonly<Record<Outcome, readonly [string, string]>> = {
   disagrees: ["disagrees", "disagree"],
-  changed: ["finds other ratios", "find other ratios"],
+  changed: ["finds different ratios", "find different ratios"],
   inconclusive: ["is inconclusive", "are inconclusive"],
   agrees: ["agrees", "agree"],
 };
 
-export function trustMarks(listed: Listed): Markup[] {
+export function renderTrustBadges(listed: ListedResult): Markup[] {
   const { makerOf, repeatedBy, repeats } = listed;
-  const others = agreeing(listed);
-  const doubts = (["disagrees", "changed", "inconclusive"] as const).flatMap((outcome) => {
+  const others = countAgreeingPublishers(listed);
+  const unconfirmed = (["disagrees", "changed", "inconclusive"] as const).flatMap((outcome) => {
     const { length } = repeatedBy.filter((each) => each.repeats?.outcome === outcome);
-    const [one, many] = OUTCOME_VERBS[outcome];
-    return length === 0 ? [] : [length === 1 ? `1 repeat ${one}` : `${length} repeats ${many}`];
+    const [singular, plural] = OUTCOME_PHRASES[outcome];
+    return length === 0
+      ? []
+      : [length === 1 ? `1 repeat ${singular}` : `${length} repeats ${plural}`];
   });
   return [
-    ...(makerOf.length === 0 ? [] : [`makers of ${makerOf.join(", ")}`]),
-    ...(repeats === undefined ? [] : [`a repeat that ${OUTCOME_VERBS[repeats.outcome][0]}`]),
+    ...(makerOf.length === 0 ? [] : [`developer of ${makerOf.join(", ")}`]),
+    ...(repeats === undefined ? [] : [`a repeat that ${OUTCOME_PHRASES[repeats.outcome][0]}`]),
     ...(others === 0 ? [] : [`repeated by ${others} ${others === 1 ? "other" : "others"}`]),
-    ...doubts,
-  ].map(mark);
+    ...unconfirmed,
+  ].map(renderBadge);
 }
 
-export function siteScript(): string {
-  return clientScript([new URL("../page/client/site.ts", import.meta.url)]);
+export function buildSiteScript(): string {
+  return bundleClientScript([new URL("../page/client/site.ts", import.meta.url)]);
 }
 
-export function siteStyle(): string {
-  return `${styleSheet()}
+/** In this style sheet, `.standing` is a ranking table and `.old` marks an outdated version. */
+export function buildSiteStyle(): string {
+  return `${buildStyleSheet()}
 main { max-width: 1200px; overflow-wrap: anywhere; }
 nav { display: flex; flex-wrap: wrap; gap: 4px 18px; margin-bottom: 20px; font-size: 14px; }
 nav a:first-child { font-weight: 600; margin-right: auto; }

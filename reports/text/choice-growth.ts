@@ -1,14 +1,18 @@
-// What a choice says of other amounts of data than the one that was measured.
+// Text that extrapolates the results of the `choose` command (a `Choice`) to data sizes other than
+// the measured one. `scale.asked` holds the sizes that the user requested.
 
 import type { Choice, Scale } from "../model/choice.ts";
 import { ABSENT, formatBytes, formatDuration } from "./format.ts";
 
-/** Marks an answer that was measured with less data than was asked for. */
-export function scaleText({ asked, measured }: Scale): string {
-  const sizes = ({ dataBytes, memoryBytes }: Scale["asked"]) => {
+/** Returns the note for a result that was measured with less data than requested. */
+export function describeScaleDown({ asked, measured }: Scale): string {
+  const formatSizes = ({ dataBytes, memoryBytes }: Scale["asked"]) => {
     return `${formatBytes(dataBytes)} of data and ${formatBytes(memoryBytes)} of memory`;
   };
-  return `Scaled down: measured with ${sizes(measured)}, in the ratio of ${sizes(asked)}.`;
+  return (
+    `Scaled down: measured with ${formatSizes(measured)}, the same ` +
+    `ratio as the requested ${formatSizes(asked)}.`
+  );
 }
 
 export const GIB = 2 ** 30;
@@ -20,12 +24,12 @@ export const GROWTH_METRICS = [
 ] as const;
 
 interface GrowthTable {
-  /** The titles first. */
+  /** The rows of the table, starting with the header. */
   readonly cells: readonly (readonly string[])[];
   readonly note: string;
 }
 
-function usedCache({ cacheBytes, dataBytes }: Scale["asked"]): number {
+function getUsedCacheBytes({ cacheBytes, dataBytes }: Scale["asked"]): number {
   return Math.min(cacheBytes, dataBytes);
 }
 
@@ -49,11 +53,14 @@ function formatSlope(
   return high > 0 ? `${NOT_MEASURABLE} (up to +${format(high)})` : NOT_MEASURABLE;
 }
 
-/** What each GiB more adds; of a scaled answer, the figures at the size that was asked for. */
-export function growthTable({ growth, scale, rows }: Choice): GrowthTable | undefined {
+/**
+ * Tabulates the growth per additional GiB of data or, for a scaled-down result, the values
+ * projected to the requested size.
+ */
+export function buildGrowthTable({ growth, scale, rows }: Choice): GrowthTable | undefined {
   if (growth === undefined) return undefined;
   const { fromDataBytes, toDataBytes } = growth;
-  const moreBytes = scale === undefined ? GIB : scale.asked.dataBytes - toDataBytes;
+  const extraBytes = scale === undefined ? GIB : scale.asked.dataBytes - toDataBytes;
   const lines = growth.rows.map(({ engine, perGiB, rangePerGiB }) => {
     const row = scale && rows.find((each) => each.engine === engine);
     const cells = GROWTH_METRICS.map(({ name, format }) => {
@@ -61,21 +68,26 @@ export function growthTable({ growth, scale, rows }: Choice): GrowthTable | unde
       if (slope === undefined) return ABSENT;
       const range = rangePerGiB?.[name];
       if (scale === undefined) return formatSlope(slope, range, format);
-      const moreCache = usedCache(scale.asked) - usedCache(scale.measured);
-      const measured = (row?.[name] ?? 0) + (name === "peakMemoryBytes" ? moreCache : 0);
-      const project = (each: number) => format(measured + (Math.max(0, each) * moreBytes) / GIB);
+      const extraCacheBytes = getUsedCacheBytes(scale.asked) - getUsedCacheBytes(scale.measured);
+      const measured = (row?.[name] ?? 0) + (name === "peakMemoryBytes" ? extraCacheBytes : 0);
+      const project = (each: number) => format(measured + (Math.max(0, each) * extraBytes) / GIB);
       if ((range?.[1] ?? slope) <= 0) return NOT_MEASURABLE;
       return range === undefined ? `about ${project(slope)}` : formatRange(range, project);
     });
     return [engine, ...cells];
   });
-  const title = scale ? `Projected to ${formatBytes(scale.asked.dataBytes)}` : "Each GiB more";
-  const sizes = `${formatBytes(fromDataBytes)} and ${formatBytes(toDataBytes)}`;
-  const cache = scale === undefined ? "" : " The larger cache is added to the memory.";
+  const title = scale ? `Projected to ${formatBytes(scale.asked.dataBytes)}` : "Per additional GiB";
+  const sizesText = `${formatBytes(fromDataBytes)} and ${formatBytes(toDataBytes)}`;
+  const cache =
+    scale === undefined ? "" : " Memory includes the larger cache of the requested size.";
   const hasRanges = growth.rows.some(({ rangePerGiB }) => rangePerGiB !== undefined);
-  const ranges = hasRanges ? " Ranges have 95 % confidence, by the spread between starts." : "";
+  const ranges = hasRanges
+    ? " Ranges are 95 % confidence intervals, based on the variation between trials."
+    : "";
   return {
     cells: [[title, ...GROWTH_METRICS.map((each) => each.title)], ...lines],
-    note: `Rough: a straight line through ${sizes} of data, with the same cache.${cache}${ranges}`,
+    note:
+      `Rough estimate: linear extrapolation from ${sizesText} of data, with the same cache ` +
+      `size.${cache}${ranges}`,
   };
 }

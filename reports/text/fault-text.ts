@@ -1,9 +1,21 @@
 // The result of `engines --suite faults` as a table and sentences.
 
-import { type FaultResult, type FaultRow, LIES, liesOf } from "../model/fault-result.ts";
+import {
+  countIncorrectOutcomes,
+  type FaultResult,
+  type FaultRow,
+  INCORRECT_OUTCOMES,
+} from "../model/fault-result.ts";
 import { alignCells, formatCount } from "./format.ts";
 
-export const FAULT_COLUMNS = ["cases", "detected", "recovered", "prefix", ...LIES] as const;
+/** The number of cases, then their outcomes. `prefix` means that only the last writes were lost. */
+export const FAULT_COLUMNS = [
+  "cases",
+  "detected",
+  "recovered",
+  "prefix",
+  ...INCORRECT_OUTCOMES,
+] as const;
 
 export const COLUMN_TITLES: Readonly<Record<(typeof FAULT_COLUMNS)[number], string>> = {
   cases: "cases",
@@ -17,18 +29,18 @@ export const COLUMN_TITLES: Readonly<Record<(typeof FAULT_COLUMNS)[number], stri
   hang: "hang",
 };
 
-/** The text of a cell. Cases are "40 of 8,802" where they have an end. */
-export function cellOf(row: FaultRow, column: (typeof FAULT_COLUMNS)[number]): string {
+/** Formats a table cell. If the number of possible cases is finite, cases read "40 of 8,802". */
+export function formatFaultCell(row: FaultRow, column: (typeof FAULT_COLUMNS)[number]): string {
   const count = formatCount(row[column]);
-  const isOfMany = column === "cases" && row.possible !== undefined;
-  return isOfMany ? `${count} of ${formatCount(row.possible)}` : count;
+  const hasTotal = column === "cases" && row.possible !== undefined;
+  return hasTotal ? `${count} of ${formatCount(row.possible)}` : count;
 }
 
-export function faultText({ rows, skipped, seed, partial }: FaultResult): string {
+export function formatFaultResult({ rows, skipped, seed, partial }: FaultResult): string {
   const head = ["engine", "fault", ...FAULT_COLUMNS.map((name) => COLUMN_TITLES[name])];
   const tried = rows.filter(({ cases }) => cases > 0);
   const cells = tried.map((row) => {
-    return [row.engine, row.fault, ...FAULT_COLUMNS.map((name) => cellOf(row, name))];
+    return [row.engine, row.fault, ...FAULT_COLUMNS.map((name) => formatFaultCell(row, name))];
   });
   const examples = tried.flatMap(({ engine, fault, example }) => {
     return example === undefined
@@ -36,13 +48,13 @@ export function faultText({ rows, skipped, seed, partial }: FaultResult): string
       : [`${engine}, ${fault}: ${example.what}`, `  ${example.command}`];
   });
   const notes = [
-    ...(partial ? ["interrupted before all was tried"] : []),
-    ...notesOf(rows),
-    ...skipped.map(({ engine, reason }) => `${engine} was left out: ${reason}`),
+    ...(partial ? ["interrupted before all cases had run"] : []),
+    ...listFaultNotes(rows),
+    ...skipped.map(({ engine, reason }) => `${engine} was skipped: ${reason}`),
   ];
   const parts = [
     cells.length === 0 ? [] : alignCells([head, ...cells]),
-    [verdictOf(rows), `Seed: ${seed}`],
+    [describeFaultVerdict(rows), `Seed: ${seed}`],
     examples,
     notes.map((note) => `Note: ${note}`),
   ];
@@ -50,26 +62,37 @@ export function faultText({ rows, skipped, seed, partial }: FaultResult): string
   return `${text.join("\n\n")}\n`;
 }
 
-/** One line for each reason, with the engines and faults that it holds for. */
-export function notesOf(rows: readonly FaultRow[]): string[] {
+/** Returns one line per distinct note, with the engines and faults that it applies to. */
+export function listFaultNotes(rows: readonly FaultRow[]): string[] {
   const noted = rows.filter(({ note }) => note !== undefined);
-  return [...Map.groupBy(noted, ({ note }) => note!)].map(([note, its]) => {
-    const all = (names: readonly string[]) => [...new Set(names)].join(", ");
-    const who = all(its.map(({ engine }) => engine));
-    return `${who}: ${all(its.map(({ fault }) => fault))}: ${note}`;
+  return [...Map.groupBy(noted, ({ note }) => note!)].map(([note, notedRows]) => {
+    const joinUnique = (names: readonly string[]) => [...new Set(names)].join(", ");
+    const engineNames = joinUnique(notedRows.map(({ engine }) => engine));
+    return `${engineNames}: ${joinUnique(notedRows.map(({ fault }) => fault))}: ${note}`;
   });
 }
 
-export function verdictOf(rows: readonly FaultRow[]): string {
+export function describeFaultVerdict(rows: readonly FaultRow[]): string {
   const tried = rows.filter(({ cases }) => cases > 0);
   const engines = [...new Set(tried.map(({ engine }) => engine))];
-  if (engines.length === 0) return "No case was tried.";
-  const liars = engines.filter((name) => {
-    return rows.some((row) => row.engine === name && liesOf(row) > 0);
+  if (engines.length === 0) return "No cases were run.";
+  const failing = engines.filter((name) => {
+    return rows.some((row) => row.engine === name && countIncorrectOutcomes(row) > 0);
   });
-  const honest = engines.filter((name) => !liars.includes(name));
-  const one = (names: readonly string[]) => names.join(", ");
-  if (liars.length === 0) return `No lie, crash or hang of ${one(honest)} in these cases.`;
-  const rest = honest.length === 0 ? "" : ` Of ${one(honest)}: none.`;
-  return `Wrong or missing data without an error, a crash or a hang: ${one(liars)}.${rest}`;
+  const passing = engines.filter((name) => !failing.includes(name));
+  const joinNames = (names: readonly string[]) => names.join(", ");
+  // The suite permits this loss, but the engine reports no error for it either.
+  const hasLostLastWrites = tried.some((row) => passing.includes(row.engine) && row.prefix > 0);
+  const exception = hasLostLastWrites
+    ? ", apart from the permitted loss of the last writes (prefix)"
+    : "";
+  if (failing.length === 0) {
+    const problems = "No crash, hang, or undetected wrong or missing data";
+    return `${problems} in these cases${exception}: ${joinNames(passing)}.`;
+  }
+  const rest = passing.length === 0 ? "" : ` None of these${exception}: ${joinNames(passing)}.`;
+  return (
+    "Crashed, hung, or returned wrong or missing data without an error: " +
+    `${joinNames(failing)}.${rest}`
+  );
 }

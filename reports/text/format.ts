@@ -1,14 +1,14 @@
-// Formats figures for people: three significant digits and a unit. All functions are pure, and an
-// absent figure is a dash, never 0.
+// Formats values for display: three significant digits and a unit. All functions are pure, and an
+// absent value is shown as a dash, never as 0.
 
-import { oneLine } from "./plain-text.ts";
+import { toSingleLine } from "./plain-text.ts";
 
-/** Text for an absent figure. */
+/** Text for an absent value. */
 export const ABSENT = "–";
 
 const THIN_SPACE = "\u202f";
 
-/** 1234567 -> `1,234,567`. Rounds to whole numbers. */
+/** 1234567 -> `1,234,567`. Rounds to an integer. */
 export function formatCount(value: number | undefined): string {
   if (value === undefined || !Number.isFinite(value)) return ABSENT;
   const digits = Math.round(Math.abs(value)).toString();
@@ -28,26 +28,26 @@ export function formatDigits(value: number): string {
   return Number(value.toPrecision(2)).toString();
 }
 
-interface Step {
+interface UnitStep {
   readonly from: number;
   readonly unit: string;
 }
 
-const RATE_STEPS: readonly Step[] = [
+const RATE_STEPS: readonly UnitStep[] = [
   { from: 1e9, unit: "G" },
   { from: 1e6, unit: "M" },
   { from: 1e3, unit: "k" },
   { from: 1, unit: "" },
 ];
 
-const TIME_STEPS: readonly Step[] = [
+const TIME_STEPS: readonly UnitStep[] = [
   { from: 1e9, unit: "s" },
   { from: 1e6, unit: "ms" },
   { from: 1e3, unit: "µs" },
   { from: 1, unit: "ns" },
 ];
 
-const BYTE_STEPS: readonly Step[] = [
+const BYTE_STEPS: readonly UnitStep[] = [
   { from: 1024 ** 4, unit: "TiB" },
   { from: 1024 ** 3, unit: "GiB" },
   { from: 1024 ** 2, unit: "MiB" },
@@ -55,7 +55,7 @@ const BYTE_STEPS: readonly Step[] = [
   { from: 1, unit: "B" },
 ];
 
-function inSteps(value: number, steps: readonly Step[], separator: string): string {
+function formatWithUnit(value: number, steps: readonly UnitStep[], separator: string): string {
   const size = Math.abs(value);
   // 999.6 would print as 1000 of this unit, so it becomes 1.00 of the next.
   const step = steps.find((each) => size >= each.from * 0.9995) ?? steps[steps.length - 1]!;
@@ -65,24 +65,24 @@ function inSteps(value: number, steps: readonly Step[], separator: string): stri
 /** Operations per second, without "per second": 1230000 -> `1.23 M`. */
 export function formatRate(opsPerSec: number | undefined): string {
   if (opsPerSec === undefined || !Number.isFinite(opsPerSec)) return ABSENT;
-  return inSteps(opsPerSec, RATE_STEPS, THIN_SPACE);
+  return formatWithUnit(opsPerSec, RATE_STEPS, THIN_SPACE);
 }
 
-/** Nanoseconds in the largest unit with a whole part: 4500 -> `4.50 µs`. */
+/** Nanoseconds in the largest unit that gives a value of at least 1: 4500 -> `4.50 µs`. */
 export function formatNanoseconds(ns: number | undefined): string {
   if (ns === undefined || !Number.isFinite(ns)) return ABSENT;
-  return inSteps(ns, TIME_STEPS, THIN_SPACE);
+  return formatWithUnit(ns, TIME_STEPS, THIN_SPACE);
 }
 
 /** Bytes in binary units: 1048576 -> `1.00 MiB`. */
 export function formatBytes(bytes: number | undefined): string {
   if (bytes === undefined || !Number.isFinite(bytes)) return ABSENT;
   if (Math.abs(bytes) < 1023.5) return `${Math.round(bytes)}${THIN_SPACE}B`;
-  return inSteps(bytes, BYTE_STEPS, THIN_SPACE);
+  return formatWithUnit(bytes, BYTE_STEPS, THIN_SPACE);
 }
 
-export function compactionLeftText(bytes: number): string {
-  return `${formatBytes(bytes)} of compaction left`;
+export function describePendingCompaction(bytes: number): string {
+  return `${formatBytes(bytes)} of compaction pending`;
 }
 
 /** Milliseconds as `850 ms`, `12.3 s`, `3 min 20 s`, `2 h 5 min`. */
@@ -113,23 +113,23 @@ export function formatInstant(iso: string): string {
   return match ? `${match[1]} ${match[2]} UTC` : iso;
 }
 
-/** A ratio of two figures: 2.13 -> `2.13 times`. */
+/** A ratio of two values: 2.13 -> `2.13 times`. */
 export function formatTimes(ratio: number): string {
   return `${formatDigits(ratio)} times`;
 }
 
-/** Quotes a command so that a POSIX shell parses it into the same words. */
+/** Quotes a command so that a POSIX shell parses it into the same arguments. */
 export function formatCommand(command: readonly string[]): string {
-  return command.map(shellWord).join(" ");
+  return command.map(quoteShellArg).join(" ");
 }
 
-export function shellWord(text: string): string {
+export function quoteShellArg(text: string): string {
   return /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
 }
 
 /** Aligns rows of cells: the first column to the left, the others to the right. */
 export function alignCells(table: readonly (readonly string[])[]): string[] {
-  const rows = table.map((row) => row.map(oneLine));
+  const rows = table.map((row) => row.map(toSingleLine));
   const widths = rows[0]!.map((_, column) => Math.max(...rows.map((row) => row[column]!.length)));
   return rows.map((row) =>
     row
@@ -148,10 +148,15 @@ export function formatNames(names: readonly string[]): string {
   return parts.length < 2 ? parts.join("") : `${parts.slice(0, -1).join(", ")} and ${parts.at(-1)}`;
 }
 
-/** Rounds a share, but shows 0 or 100 only for exactly these values. */
+/** Formats a fraction as a percentage. Shows 0 % or 100 % only for exactly those values. */
 export function formatPercent(fraction: number): string {
   const text = (100 * fraction).toFixed(2);
   if (fraction > 0 && text === "0.00") return "<0.01 %";
   if (fraction < 1 && text === "100.00") return ">99.99 %";
   return `${text.replace(/\.00$/, "")} %`;
+}
+
+/** Formats a count with a noun whose plural ends in "s": `1 run`, `2,000 runs`. */
+export function formatCountWithNoun(count: number, noun: string): string {
+  return `${formatCount(count)} ${noun}${count === 1 ? "" : "s"}`;
 }

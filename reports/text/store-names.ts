@@ -1,89 +1,110 @@
-// Names stores as people tell them apart, for the page and the terminal.
+// Shortens the names of the compared stores (subjects) to the parts that distinguish them, for the
+// report page and the terminal.
 //
-//  1. What all clusters of a report have in common is in no name: `memory x3 n3 r1 w2 lww` is
-//     `r1 w2` where all the others have three nodes too.
-//  2. Beside other stores on the same machine it is `cluster r1 w2`, or `cluster of memory` if it
-//     is the only one.
-//  3. An engine with several settings is named by those that differ: `lsm tiered` and
-//     `lsm leveled`, or `lsm memtableBytes=65536` if a value says nothing alone.
+//  1. Tokens that all clusters of a report share are omitted: `memory x3 n3 r1 w2 lww` becomes `r1
+//     w2` if the clusters differ only in R and W.
+//  2. In a report that also has other kinds of store on the same machine, the name is `cluster r1
+//     w2`, or `cluster of memory` if there is only one cluster.
+//  3. Variants of an engine are named by the settings that differ: `lsm tiered` and `lsm leveled`,
+//     or `lsm memtableBytes=65536` if the value alone would be unclear.
 
 import type { Subject } from "../analysis/groups.ts";
 import type { Row } from "../model/result.ts";
 
-/** Settings of two words count as one. */
-const BETWEEN_WORDS = /(?<!\b(?:repair|fan-out)) /;
+/** Splits a name into tokens. The two-word settings `repair X` and `fan-out X` stay one token. */
+const TOKEN_SEPARATOR = /(?<!\b(?:repair|fan-out)) /;
 
-/** A level of reads or writes alone, as in `rLOCAL_ONE`. */
-const OWN_LEVEL = /^([rw])([A-Z_]+)$/;
+/** A consistency level that applies only to reads or only to writes, as in `rLOCAL_ONE`. */
+const ONE_SIDED_LEVEL = /^([rw])([A-Z_]+)$/;
 const SIDES: Readonly<Record<string, string>> = { r: "reads", w: "writes" };
 
-export function shortStoreNames(all: readonly Subject[]): Subject[] {
-  const subjects = shortVariantNames(all);
-  const isMixed = subjects.some((subject) => !isCluster(subject) || isOfOthers(rowOf(subject)));
-  const [ours, theirs] = [sharedWords(subjects, false), sharedWords(subjects, true)];
+export function shortenStoreNames(all: readonly Subject[]): Subject[] {
+  const subjects = shortenVariantNames(all);
+  const isMixed = subjects.some(
+    (subject) => !isCluster(subject) || isExternalDatabase(getFirstRow(subject)),
+  );
+  const [clusterTokens, externalTokens] = [
+    findSharedTokens(subjects, false),
+    findSharedTokens(subjects, true),
+  ];
   return subjects.map((subject) => {
-    const isOthers = isOfOthers(rowOf(subject));
-    // Without its first word nobody knows another database beside ours.
-    if (!isCluster(subject) || (isOthers && ours !== undefined)) return subject;
-    const shared = isOthers ? theirs : ours;
-    const words = subject.store.split(BETWEEN_WORDS);
-    const own = words.filter((word) => !shared!.has(word)).map(wordText);
-    const rest = subject.name.slice(subject.store.length);
-    if (isOthers || !isMixed || rowOf(subject).target === "sim") {
-      return { ...subject, name: (own.length > 0 ? own : words.map(wordText)).join(" ") + rest };
+    const isExternal = isExternalDatabase(getFirstRow(subject));
+    // An external database keeps its full name if the report also has a ringbench cluster.
+    if (!isCluster(subject) || (isExternal && clusterTokens !== undefined)) return subject;
+    const shared = isExternal ? externalTokens : clusterTokens;
+    const tokens = subject.store.split(TOKEN_SEPARATOR);
+    const distinguishing = tokens.filter((token) => !shared!.has(token)).map(formatToken);
+    const suffix = subject.name.slice(subject.store.length);
+    if (isExternal || !isMixed || getFirstRow(subject).target === "sim") {
+      return {
+        ...subject,
+        name:
+          (distinguishing.length > 0 ? distinguishing : tokens.map(formatToken)).join(" ") + suffix,
+      };
     }
-    const [engine] = words;
-    const only = engine === "cluster" ? engine : `cluster of ${engine}`;
-    return { ...subject, name: (own.length === 0 ? only : `cluster ${own.join(" ")}`) + rest };
+    const [engine] = tokens;
+    const soleName = engine === "cluster" ? engine : `cluster of ${engine}`;
+    return {
+      ...subject,
+      name:
+        (distinguishing.length === 0 ? soleName : `cluster ${distinguishing.join(" ")}`) + suffix,
+    };
   });
 }
 
-/** What all variants of an engine have in common is in no name. */
-function shortVariantNames(subjects: readonly Subject[]): Subject[] {
+/** Omits from the names the settings that all variants of an engine share. */
+function shortenVariantNames(subjects: readonly Subject[]): Subject[] {
   const engines = subjects.filter((subject) => !isCluster(subject));
-  const byEngine = Map.groupBy(engines, engineOf);
+  const byEngine = Map.groupBy(engines, getEngineName);
   return subjects.map((subject) => {
     if (isCluster(subject)) return subject;
-    const all = byEngine.get(engineOf(subject))!.map(settingsOf);
-    const telling = [...new Set(all.flatMap(Object.keys))].filter((name) => {
+    const all = byEngine.get(getEngineName(subject))!.map(parseSettings);
+    const distinguishing = [...new Set(all.flatMap(Object.keys))].filter((name) => {
       return new Set(all.map((settings) => settings[name])).size > 1;
     });
-    if (telling.length === 0) return subject;
-    const isWord = all.every((settings) => !/^(\d|true$|false$)/.test(settings[telling[0]!] ?? ""));
-    const words = telling.flatMap((name) => {
-      const value = settingsOf(subject)[name];
+    if (distinguishing.length === 0) return subject;
+    const isSelfExplanatory = all.every(
+      (settings) => !/^(\d|true$|false$)/.test(settings[distinguishing[0]!] ?? ""),
+    );
+    const tokens = distinguishing.flatMap((name) => {
+      const value = parseSettings(subject)[name];
       if (value === undefined) return [];
-      return telling.length === 1 && isWord ? [value] : [`${name}=${value}`];
+      return distinguishing.length === 1 && isSelfExplanatory ? [value] : [`${name}=${value}`];
     });
-    const rest = subject.name.slice(subject.engine.length);
-    return { ...subject, name: [engineOf(subject), ...words].join(" ") + rest };
+    const suffix = subject.name.slice(subject.engine.length);
+    return { ...subject, name: [getEngineName(subject), ...tokens].join(" ") + suffix };
   });
 }
 
-/** The engine, then its settings: `lsm compaction=tiered memtableBytes=65536`. */
-const BETWEEN_SETTINGS = / (?=\w+=)/;
+/** Splits a name into the engine and its settings: `lsm compaction=tiered memtableBytes=65536`. */
+const SETTING_SEPARATOR = / (?=\w+=)/;
 
-function engineOf({ engine }: Subject): string {
-  return engine.split(BETWEEN_SETTINGS)[0]!;
+function getEngineName({ engine }: Subject): string {
+  return engine.split(SETTING_SEPARATOR)[0]!;
 }
 
-function settingsOf({ engine }: Subject): Readonly<Record<string, string>> {
-  const [, ...words] = engine.split(BETWEEN_SETTINGS);
-  return Object.fromEntries(words.map((word) => /^(\w+)=(.*)$/s.exec(word)!.slice(1)));
+function parseSettings({ engine }: Subject): Readonly<Record<string, string>> {
+  const [, ...tokens] = engine.split(SETTING_SEPARATOR);
+  return Object.fromEntries(tokens.map((token) => /^(\w+)=(.*)$/s.exec(token)!.slice(1)));
 }
 
-/** What the short names of our clusters leave out, if they do; empty otherwise. */
-export function leftOutWords(subjects: readonly Subject[]): string {
+/**
+ * Returns the tokens omitted from the short names of ringbench clusters, or "" if there are none.
+ */
+export function formatOmittedTokens(subjects: readonly Subject[]): string {
   const isShort = subjects.some((each) => isCluster(each) && !each.name.startsWith(each.store));
-  return isShort ? [...(sharedWords(subjects, false) ?? [])].map(wordText).join(" ") : "";
+  return isShort ? [...(findSharedTokens(subjects, false) ?? [])].map(formatToken).join(" ") : "";
 }
 
-/** Other databases have levels of their own, and not our policies. */
-export function isOfOthers({ cluster }: Row): boolean {
+/**
+ * Returns whether the row measured an external database. Such a row has the database's own
+ * consistency levels instead of ringbench's quorum settings.
+ */
+export function isExternalDatabase({ cluster }: Row): boolean {
   return cluster?.reads !== undefined;
 }
 
-function rowOf({ rows }: Subject): Row {
+function getFirstRow({ rows }: Subject): Row {
   return rows.values().next().value!;
 }
 
@@ -91,15 +112,28 @@ function isCluster({ rows }: Subject): boolean {
   return [...rows].every((row) => row.cluster !== undefined && row.target !== undefined);
 }
 
-/** The words that all clusters have, of ours or of others; undefined if there are none. */
-function sharedWords(subjects: readonly Subject[], ofOthers: boolean): Set<string> | undefined {
-  const same = subjects.filter((each) => isCluster(each) && isOfOthers(rowOf(each)) === ofOthers);
+/**
+ * Returns the name tokens shared by all external databases, or by all ringbench clusters. Returns
+ * undefined if the report has no store of that kind.
+ */
+function findSharedTokens(
+  subjects: readonly Subject[],
+  isExternal: boolean,
+): Set<string> | undefined {
+  const same = subjects.filter(
+    (each) => isCluster(each) && isExternalDatabase(getFirstRow(each)) === isExternal,
+  );
   const [first, ...others] = new Set(same.map(({ store }) => store));
-  const words = others.map((name) => new Set(name.split(BETWEEN_WORDS)));
-  const common = first?.split(BETWEEN_WORDS).filter((word) => words.every((own) => own.has(word)));
+  const tokens = others.map((name) => new Set(name.split(TOKEN_SEPARATOR)));
+  const common = first
+    ?.split(TOKEN_SEPARATOR)
+    .filter((token) => tokens.every((own) => own.has(token)));
   return common && new Set(common);
 }
 
-function wordText(word: string): string {
-  return word.replace(OWN_LEVEL, (_, side: string, level: string) => `${SIDES[side]} ${level}`);
+function formatToken(token: string): string {
+  return token.replace(
+    ONE_SIDED_LEVEL,
+    (_, side: string, level: string) => `${SIDES[side]} ${level}`,
+  );
 }

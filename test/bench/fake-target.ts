@@ -1,20 +1,25 @@
-// A target of which a test says what every operation does, and clients that count what they were
-// asked for.
+// A fake target (the adapter through which a load loop calls a store) whose operations behave as
+// the test specifies, and workload clients that count the operations they generate.
 
-import { Outcome, PENDING, type Target, type TargetAnswer } from "../../bench/measure/target.ts";
+import { Outcome, PENDING, type Target, type TargetResult } from "../../bench/measure/target.ts";
 import type { Operation, WorkloadClient } from "../../workloads/workload.ts";
 
-/** What a fake store does with an operation: an outcome at once, or a promise of anything. */
+/**
+ * Handles one operation of a fake store: returns an immediate outcome, or a promise of any value.
+ */
 export type Behaviour = (client: number, operation: Operation) => Outcome | Promise<unknown>;
 
 export class FakeTarget implements Target {
   pending: Promise<unknown> = Promise.resolve();
+  /** Operations whose OperationKind is below this value need no call of `finish`. */
   readonly finishFromKind: number = 6;
+  /** Whether the store runs in other processes. */
   isElsewhere = false;
+  /** If set, the error that ends the run. */
   fatal: unknown;
-  /** What rejected promises were rejected with. */
+  /** The errors of rejected operations. */
   readonly failures: unknown[] = [];
-  /** Retries that are still to be asked for, after errors. */
+  /** How many more failed operations will be retried. */
   retries = 0;
   retryAfterNs = 0;
   readonly #behaviour: Behaviour;
@@ -23,18 +28,18 @@ export class FakeTarget implements Target {
     this.#behaviour = behaviour;
   }
 
-  start(client: number, operation: Operation): TargetAnswer {
-    const answer = this.#behaviour(client, operation);
-    if (typeof answer === "number") return answer;
-    this.pending = answer;
+  start(client: number, operation: Operation): TargetResult {
+    const result = this.#behaviour(client, operation);
+    if (typeof result === "number") return result;
+    this.pending = result;
     return PENDING;
   }
 
-  resume(): TargetAnswer {
+  resume(): TargetResult {
     return Outcome.ok;
   }
 
-  fail(_client: number, _operation: Operation, error: unknown): TargetAnswer {
+  fail(_client: number, _operation: Operation, error: unknown): TargetResult {
     this.failures.push(error);
     return Outcome.error;
   }
@@ -57,6 +62,6 @@ class CountingClient implements WorkloadClient {
   }
 }
 
-export function countingClients(count: number): CountingClient[] {
+export function createCountingClients(count: number): CountingClient[] {
   return Array.from({ length: count }, () => new CountingClient());
 }

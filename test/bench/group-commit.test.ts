@@ -1,5 +1,5 @@
-// Many logical clients on a real engine on a real disk: what was acknowledged is in its files, and
-// writers of one moment share a sync or a write.
+// Runs many logical clients against a real engine on a real disk. Every acknowledged write must be
+// in the engine's files, and concurrent writers must share one sync or write call.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -12,7 +12,7 @@ import { openEngine } from "../../engines/registry.ts";
 import { systemClock } from "../../engines/storage/machine.ts";
 import { resolveProperties } from "../../workloads/ycsb/core-settings.ts";
 import { CoreWorkload } from "../../workloads/ycsb/core-workload.ts";
-import { findPreset, presetOverrides } from "../../workloads/ycsb/presets.ts";
+import { findPreset, toPresetOverrides } from "../../workloads/ycsb/presets.ts";
 
 const CLIENTS = 64;
 const RECORDS = 1280;
@@ -28,30 +28,47 @@ afterEach(() => {
   fs.rmSync(dir, { recursive: true, force: true });
 });
 
-/** Reads of the latest records, and three times as many inserts; values follow from the keys. */
-function integrityWorkload(records: number): CoreWorkload {
+/**
+ * Creates a workload of 25 % reads of the latest records and 75 % inserts, whose values are derived
+ * from their keys.
+ */
+function createIntegrityWorkload(records: number): CoreWorkload {
   const sizes = [`recordcount=${records}`, `operationcount=${OPERATIONS}`, "fieldlength=10"];
-  const preset = presetOverrides(findPreset("workloadd"));
+  const preset = toPresetOverrides(findPreset("workloadd"));
   const mix = ["readproportion=0.25", "insertproportion=0.75", "dataintegrity=true"];
   return new CoreWorkload(resolveProperties([], [...preset, ...sizes, ...mix]), { name: "d" });
 }
 
-function drive(engine: Engine, workload: CoreWorkload, phase: "load" | "run") {
+function runWorkloadPhase(engine: Engine, workload: CoreWorkload, phase: "load" | "run") {
   return runPhase({
-    ...{ engine, workload, phase, clients: CLIENTS, operations: OPERATIONS },
-    ...{ offer: { kind: "closed" }, warmupOperations: 0, latency: true, notFoundFails: true },
-    ...{ clock: systemClock, timer: systemTimer, signal: new AbortController().signal },
+    engine,
+    workload,
+    phase,
+    clients: CLIENTS,
+    operations: OPERATIONS,
+    // The load model.
+    offer: { kind: "closed" },
+    warmupOperations: 0,
+    latency: true,
+    notFoundFails: true,
+    clock: systemClock,
+    timer: systemTimer,
+    signal: new AbortController().signal,
   });
 }
 
-/** How many of the first `count` records the store has, each with the value of its key. */
-async function intactRecords(store: string, count: number) {
-  const workload = integrityWorkload(count);
+/** Counts how many of the first `count` records are in the store with the correct value. */
+async function countIntactRecords(store: string, count: number) {
+  const workload = createIntegrityWorkload(count);
   const engine = await openEngine("hashlog", { dir: store, errorIfMissing: true });
   let intact = 0;
   const operation = {
-    ...{ kind: 2 as const, keyNumber: 0, field: -1, scanLength: 0 },
-    ...{ key: new Uint8Array(0), value: new Uint8Array(0) },
+    kind: 2 as const,
+    keyNumber: 0,
+    field: -1,
+    scanLength: 0,
+    key: new Uint8Array(0),
+    value: new Uint8Array(0),
   };
   const client = workload.loadClient(0, 1);
   for (let i = 0; i < count; i++) {
@@ -64,42 +81,45 @@ async function intactRecords(store: string, count: number) {
 }
 
 describe.each([
-  // What shares: fdatasync at `group`; at `os` nothing is synced, and the write is shared.
+  // The call that writers share: fdatasync at `group`, and write at `os`, where nothing is synced.
   ["group", "syncs"],
   ["os", "writes"],
-] as const)("hashlog at %s, 64 clients", (durability: Durability, shared) => {
-  test("what was acknowledged is in the files, and shared a call", async () => {
+] as const)("hashlog at %s, 64 clients", (durability: Durability, sharedCall) => {
+  test("acknowledged writes are in the files, and share system calls", async () => {
     const store = path.join(dir, "store");
     const options = { dir: store, durability, writeGrouping: "tick" } as const;
     const engine = await openEngine("hashlog", options);
-    const workload = integrityWorkload(RECORDS);
-    const load = await drive(engine, workload, "load");
+    const workload = createIntegrityWorkload(RECORDS);
+    const load = await runWorkloadPhase(engine, workload, "load");
     expect(load.errors).toBe(0);
     expect(load.perOperation.map(({ operation, returns }) => [operation, returns])).toEqual([
       ["INSERT", { OK: RECORDS }],
     ]);
     const loaded = engine.stats();
-    // Twenty rounds of 64 would do; a store that shares nothing needs one for each.
-    expect(loaded[shared]).toBeGreaterThan(0);
-    expect(loaded[shared]).toBeLessThan(RECORDS / 8);
+    // Twenty batches of 64 writes would suffice, whereas a store without group commit needs one
+    // call per record.
+    expect(loaded[sharedCall]).toBeGreaterThan(0);
+    expect(loaded[sharedCall]).toBeLessThan(RECORDS / 8);
     if (durability === "os") expect(loaded.syncs ?? 0).toBeLessThan(10);
 
-    const run = await drive(engine, workload, "run");
+    const run = await runWorkloadPhase(engine, workload, "run");
     expect(run.operations).toBe(OPERATIONS);
     expect(run.errors).toBe(0);
-    const counts = Object.fromEntries(run.perOperation.map((each) => [each.operation, each.count]));
+    const counts = Object.fromEntries(
+      run.perOperation.map((entry) => [entry.operation, entry.count]),
+    );
     expect(counts.READ! + counts.INSERT!).toBe(OPERATIONS);
     expect(counts.INSERT).toBeGreaterThan(OPERATIONS / 2);
     expect(counts.VERIFY).toBe(counts.READ);
-    expect(engine.stats()[shared]! - loaded[shared]!).toBeLessThan(counts.INSERT! / 8);
+    expect(engine.stats()[sharedCall]! - loaded[sharedCall]!).toBeLessThan(counts.INSERT! / 8);
 
-    // A copy of the files while the store is open, as a crash would leave them: nothing that was
-    // acknowledged may still be in memory only.
+    // Copy the files while the store is open, as a crash would leave them. No acknowledged write
+    // may exist only in memory.
     const copy = path.join(dir, "copy");
     fs.cpSync(store, copy, { recursive: true });
     const acknowledged = RECORDS + counts.INSERT!;
-    expect(await intactRecords(copy, acknowledged)).toBe(acknowledged);
+    expect(await countIntactRecords(copy, acknowledged)).toBe(acknowledged);
     await engine.close();
-    expect(await intactRecords(store, acknowledged)).toBe(acknowledged);
+    expect(await countIntactRecords(store, acknowledged)).toBe(acknowledged);
   });
 });

@@ -1,20 +1,22 @@
-// A property of all outputs together: whatever the result, no two of them contradict each other.
+// Property test: for any result, the outputs that rank stores (report, claims, site, `choose` and a
+// repeated run) never contradict each other.
 
 import { expect, test } from "vitest";
 import type { Result } from "../../reports/model/result.ts";
 import { Random } from "../../workloads/random.ts";
 import {
   type Answer,
-  askChoose,
-  askClaims,
-  askRepeat,
-  askReport,
-  askSite,
-  publish,
+  queryChoose,
+  queryClaims,
+  queryRepeat,
+  queryReport,
+  querySite,
+  toPublishedResult,
 } from "./outputs.ts";
 import { type Defect, generateResult, nameStore, type Store } from "./stores.ts";
 
 const RESULTS = 2000;
+/** Defects that make a store's rows unusable. "blind": finds no keys. "no clock": took no time. */
 const DEFECTS: readonly Defect[] = [
   "blind",
   "errors",
@@ -30,6 +32,8 @@ function generateCase(random: Random) {
     return {
       speed: pick([1, 1, 1.03, 1.2, 2, 10]),
       noise: pick([0.005, 0.05, 0.05, 0.25]),
+      // `debt` is the time of pending compactions divided by the time of the run, and `tail` is the
+      // p99 latency divided by the mean latency.
       debt: pick([0, 0, 0.3, 20]),
       tail: pick([2, 3, 50]),
       ...(random.nextDouble() < 0.15 && { defect: pick(DEFECTS) }),
@@ -43,39 +47,43 @@ function generateCase(random: Random) {
   return { stores, result: generateResult(random, stores, design), isOpen: design.isOpen };
 }
 
-function askAll(result: Result, isOpen: boolean): Record<string, Answer> {
-  const published = publish(result);
+function queryAllOutputs(result: Result, isOpen: boolean): Record<string, Answer> {
+  const published = toPublishedResult(result);
   return {
-    report: askReport(result),
-    claims: askClaims(result),
-    "run RESULT": askRepeat(result),
-    site: askSite(published),
-    "report of the published result": askReport(published),
-    // `choose` has no open loop.
-    ...(!isOpen && { choose: askChoose(result) }),
+    report: queryReport(result),
+    claims: queryClaims(result),
+    "run RESULT": queryRepeat(result),
+    site: querySite(published),
+    "report of the published result": queryReport(published),
+    // `choose` does not support open-loop load.
+    ...(!isOpen && { choose: queryChoose(result) }),
   };
 }
 
-/** Published values have five digits. */
-function differ(a: number | undefined, b: number | undefined): boolean {
+/** Compares with a tolerance, because published values are rounded to five digits. */
+function areDifferent(a: number | undefined, b: number | undefined): boolean {
   return a !== undefined && b !== undefined && Math.abs(a / b - 1) > 1e-3;
 }
 
+/**
+ * An answer's `leads` are the pairs of stores in which it declares one store better than the other,
+ * and `used` lists the stores whose rows it accepts.
+ */
 function findContradictions(one: Answer, other: Answer): string[] {
   const found = one.leads.flatMap(({ better, worse, factor }) => {
     const same = other.leads.find((lead) => lead.better === better && lead.worse === worse);
     const isReversed = other.leads.some((lead) => lead.better === worse && lead.worse === better);
     const rejected = [better, worse].filter((name) => other.used?.includes(name) === false);
     return [
-      ...(isReversed ? [`opposite directions of ${better} and ${worse}`] : []),
-      ...(differ(factor, same?.factor) ? [`two ratios of ${better} to ${worse}`] : []),
-      ...rejected.map((name) => `${name} is ranked here and rejected there`),
+      ...(isReversed ? [`${better} and ${worse} are ranked in opposite orders`] : []),
+      ...(areDifferent(factor, same?.factor) ? [`the ratios of ${better} to ${worse} differ`] : []),
+      ...rejected.map((name) => `${name} is ranked by the first and rejected by the second`),
     ];
   });
   for (const [name, value] of one.values ?? []) {
-    if (differ(value, other.values?.get(name))) found.push(`two values of ${name}`);
+    if (areDifferent(value, other.values?.get(name))) found.push(`the values of ${name} differ`);
     if (other.used?.includes(name) === false)
-      found.push(`${name} is shown here and rejected there`);
+      found.push(`${name} is shown by the first and rejected by the second`);
   }
   return found;
 }
@@ -85,7 +93,7 @@ test(`no two outputs contradict each other on ${RESULTS} generated results`, () 
   let [leads, defects] = [0, 0];
   for (let seed = 1; seed <= RESULTS; seed++) {
     const { stores, result, isOpen } = generateCase(new Random(seed));
-    const answers = Object.entries(askAll(result, isOpen));
+    const answers = Object.entries(queryAllOutputs(result, isOpen));
     const defective = stores.flatMap(({ defect }, i) => (defect ? [nameStore(i)] : []));
     defects += defective.length;
     for (const [name, answer] of answers) {
@@ -100,7 +108,7 @@ test(`no two outputs contradict each other on ${RESULTS} generated results`, () 
     }
   }
   expect(problems.slice(0, 10)).toEqual([]);
-  // Outputs that said nothing could not contradict each other.
+  // Guards against passing vacuously: outputs that rank nothing cannot contradict each other.
   expect(leads).toBeGreaterThan(10 * RESULTS);
   expect(defects).toBeGreaterThan(RESULTS / 2);
 });

@@ -1,5 +1,6 @@
 // Sends a few stores with known properties through the real commands. No verdict here depends on
-// the speed of the machine: the runs are in virtual time, or their rows are unusable.
+// the speed of the machine: the runs are in virtual time, or their rows are unusable. A claim is an
+// assertion about the results, written in the experiment file.
 
 import fs from "node:fs";
 import path from "node:path";
@@ -7,72 +8,81 @@ import { expect, test } from "vitest";
 import type { Result } from "../../reports/model/result.ts";
 import { newDir } from "../bench/cli/new-dir.ts";
 import { cli } from "../bench/cli/run-cli.ts";
-import { changedEngine } from "../support/changed-engine.ts";
+import { writeEngineVariant } from "../support/changed-engine.ts";
 
 async function runExperiment(experiment: object) {
   const dir = newDir();
   const [file, out] = [path.join(dir, "experiment.yaml"), path.join(dir, "out")];
   fs.writeFileSync(file, JSON.stringify(experiment));
-  const ended = await cli("run", file, "--out", out);
-  expect(ended.exit, ended.err).toBeLessThanOrEqual(2);
+  const outcome = await cli("run", file, "--out", out);
+  expect(outcome.exit, outcome.err).toBeLessThanOrEqual(2);
   const { claims = [] } = JSON.parse(read(out, "result.json")) as Result;
-  return { ...ended, dir: out, claims, verdicts: claims.map(({ verdict }) => verdict) };
+  return { ...outcome, dir: out, claims, verdicts: claims.map(({ verdict }) => verdict) };
 }
 
 function read(...parts: string[]): string {
   return fs.readFileSync(path.join(...parts), "utf8");
 }
 
-const TWINS = {
+const IDENTICAL_ENTRIES = {
   target: "sim",
   engine: ["one", "two"].map((as) => ({ name: "memory", as })),
 };
 
-test("of two equal entries no output prefers one, and the result can be published", async () => {
+test("no output prefers one of two identical entries, and the result is publishable", async () => {
   const { out, dir, verdicts } = await runExperiment({
-    ...{ ...TWINS, repeat: 3, claims: ["one opsPerSec > two"] },
+    ...IDENTICAL_ENTRIES,
+    repeat: 3,
+    claims: ["one opsPerSec > two"],
     workload: { name: "workloada", records: 50, operations: 200, value: [10, 11, 12] },
   });
   expect(verdicts).toEqual(["undecided"]);
   expect(out).toContain("inconclusive");
-  expect(out).not.toMatch(/\btake |\b(one|two) (led|was fastest)/);
+  expect(out).not.toMatch(/\b[Rr]ecommended: |\b(one|two) (led|was fastest)/);
   expect(await cli("publish", dir, "--check")).toMatchObject({ exit: 0 });
 });
 
-test.each([1, 2])("seed %i alone decides a claim against a number only", async (seed) => {
-  const { claims, err } = await runExperiment({
-    ...{ ...TWINS, seed, claims: ["one p99 < two", "one p99 < 1 s"] },
-    workload: { name: "workloada", records: 50, operations: 200, value: 100 },
-  });
-  expect(err).toContain('the claim "one p99 < two" will be undecided: it compares entries');
-  expect(claims).toMatchObject([
-    { verdict: "undecided", reason: expect.stringContaining("one seed") },
-    { verdict: "holds", reason: "with this seed" },
-  ]);
-});
+test.each([1, 2])(
+  "a single seed (%i) decides claims against a number, but not between entries",
+  async (seed) => {
+    const { claims, err } = await runExperiment({
+      ...IDENTICAL_ENTRIES,
+      seed,
+      claims: ["one p99 < two", "one p99 < 1 s"],
+      workload: { name: "workloada", records: 50, operations: 200, value: 100 },
+    });
+    expect(err).toContain(
+      'the claim "one p99 < two" will be undecided: comparing two configurations requires',
+    );
+    expect(claims).toMatchObject([
+      { verdict: "undecided", reason: expect.stringContaining("a single seed") },
+      { verdict: "holds", reason: "with this seed" },
+    ]);
+  },
+);
 
 test("a strict quorum has no stale read, no lost write and no error", async () => {
   const { verdicts, exit } = await runExperiment({
-    ...{ target: "sim", engine: "memory", consistency: { r: 2, w: 2 } },
+    target: "sim",
+    engine: "memory",
+    consistency: { r: 2, w: 2 },
     workload: { name: "workloada", records: 50, operations: 200, value: 100 },
     claims: ["staleReads > 0", "lostWrites > 0", "errors > 0", "errors < 0", "lostWrites = 0"],
   });
   expect([verdicts, exit]).toEqual([["fails", "fails", "fails", "holds", "holds"], 1]);
 });
 
-test("a store that finds no key is rejected by terminal, claims, report and charts", async () => {
+test("a store that finds no keys is excluded in terminal, claims, report and charts", async () => {
   const open = `async (options) => {
     const engine = await memoryModule.open(options);
     const get = () => undefined;
     return Object.assign(engine, { get, getMany: (keys) => keys.map(get) });
   }`;
-  const blind = changedEngine(newDir(), "blind", `{ open: ${open} }`);
+  const blind = writeEngineVariant(newDir(), "blind", `{ open: ${open} }`);
   const { out, dir, claims } = await runExperiment({
-    ...{
-      engine: [{ name: blind, as: "blind" }, "memory"],
-      repeat: 3,
-      claims: ["blind opsPerSec > memory"],
-    },
+    engine: [{ name: blind, as: "blind" }, "memory"],
+    repeat: 3,
+    claims: ["blind opsPerSec > memory"],
     workload: { name: "workloadc", records: 50, operations: 200, value: 100 },
   });
   const reason = "not comparable: 100 % of the reads found no record";
@@ -83,15 +93,15 @@ test("a store that finds no key is rejected by terminal, claims, report and char
   expect(await cli("charts", dir, "--out", charts)).toMatchObject({ exit: 0 });
   const tables = fs.readdirSync(charts).filter((name) => name.endsWith(".csv"));
   const lines = tables.flatMap((name) => read(charts, name).split("\n"));
-  const own = lines.filter((line) => line.includes("blind"));
-  expect(own.length).toBeGreaterThan(0);
-  expect(own.filter((line) => !line.includes("not comparable"))).toEqual([]);
+  const blindLines = lines.filter((line) => line.includes("blind"));
+  expect(blindLines.length).toBeGreaterThan(0);
+  expect(blindLines.filter((line) => !line.includes("not comparable"))).toEqual([]);
 });
 
 test("a store that fails in a later run is not ranked by its earlier ones", async () => {
   const dir = newDir();
   const opened = JSON.stringify(path.join(dir, "opened"));
-  // The file counts the runs, each of which is a new process that reads.
+  // Each run reads in a new process, so the distinct PIDs in the file count the runs.
   const open = `async (options) => {
     const [engine, fs] = [await memoryModule.open(options), await import("node:fs")];
     const get = engine.get.bind(engine);
@@ -102,7 +112,7 @@ test("a store that fails in a later run is not ranked by its earlier ones", asyn
       return get(key);
     } });
   }`;
-  const engines = `memory,${changedEngine(dir, "crash", `{ open: ${open} }`)}`;
+  const engines = `memory,${writeEngineVariant(dir, "crash", `{ open: ${open} }`)}`;
   const sizes = ["--records", "20", "--warmup", "0", "--repeat", "4", "--dir", dir];
   const { out } = await cli(
     "engines",
@@ -115,9 +125,10 @@ test("a store that fails in a later run is not ranked by its earlier ones", asyn
   expect(out).toContain("Not ranked: crash (not comparable: the store failed after 3 of 4 runs)");
 });
 
-test("a claim about the only engine is decided if that is a module of the user", async () => {
+test("a claim about the only engine is decided when that engine is a user module", async () => {
   const { verdicts } = await runExperiment({
-    ...{ engine: changedEngine(newDir(), "mine", "{}"), claims: ["errors = 0"] },
+    engine: writeEngineVariant(newDir(), "mine", "{}"),
+    claims: ["errors = 0"],
     workload: { name: "workloadc", records: 50, operations: 200, value: 100 },
   });
   expect(verdicts).toEqual(["holds"]);

@@ -1,34 +1,34 @@
-// Asks each output of ringbench what it says about one result, and puts the answers into one form.
+// Extracts the ranking that each output of ringbench gives for a result, in one common form.
 
-import { choiceOf } from "../../bench/methods/choose/choice.ts";
-import { cellsOf } from "../../bench/methods/claims/cells.ts";
-import { judgeClaims } from "../../bench/methods/claims/judge.ts";
+import { buildChoice } from "../../bench/methods/choose/choice.ts";
+import { groupIntoCells } from "../../bench/methods/claims/cells.ts";
+import { evaluateClaims } from "../../bench/methods/claims/evaluate-claims.ts";
 import { findAgreement } from "../../bench/methods/claims/repeated.ts";
-import { runAdvice } from "../../bench/methods/quorum/run-advice.ts";
+import { listRunAdvice } from "../../bench/methods/quorum/run-advice.ts";
 import type { PlannedRun } from "../../bench/plan/planned-run.ts";
-import { comparisonSets, subjectsOf } from "../../reports/analysis/groups.ts";
-import { setVerdict } from "../../reports/analysis/verdict.ts";
-import { publishedText } from "../../reports/files/published-text.ts";
+import { buildComparisonSets, listReportSubjects } from "../../reports/analysis/groups.ts";
+import { computeSetVerdict } from "../../reports/analysis/verdict.ts";
+import { formatPublishedResult } from "../../reports/files/published-text.ts";
 import { encodeBase64 } from "../../reports/hdr/codec.ts";
 import { Histogram } from "../../reports/hdr/histogram.ts";
 import { parsePublished } from "../../reports/model/published.ts";
 import type { Result, Row } from "../../reports/model/result.ts";
-import { summaryOf } from "../../reports/site/summary.ts";
+import { summariseResult } from "../../reports/site/summary.ts";
 import { WORKLOAD } from "./stores.ts";
 
 export interface Lead {
   readonly better: string;
   readonly worse: string;
-  /** By which factor it is better, from 1; absent if the output does not say. */
+  /** The factor by which `better` leads, at least 1. Absent if the output does not report it. */
   readonly factor?: number;
 }
 
 export interface Answer {
-  /** The pairs that the output puts in an order. */
+  /** The pairs of stores in which the output declares one store better than the other. */
   readonly leads: readonly Lead[];
-  /** The stores whose rows it uses; absent if the output does not say. */
+  /** The stores whose rows the output uses. Absent if the output does not report them. */
   readonly used?: readonly string[];
-  /** The values of the ranking metric that it shows, by store. */
+  /** The displayed value of the ranking metric, by store. */
   readonly values?: ReadonlyMap<string, number>;
 }
 
@@ -49,26 +49,28 @@ function makeLead(a: string, b: string, isBetter: boolean, ratio: number): Lead 
   return isBetter ? { better: a, worse: b, factor } : { better: b, worse: a, factor };
 }
 
-/** The last line in the terminal, and the verdict of the report. */
-export function askReport(result: Result): Answer {
-  const [set] = comparisonSets([result], subjectsOf([result], [""]));
-  const { places, compare } = setVerdict(set!);
+/** Returns the ranking of the report's verdict, which is also the last line in the terminal. */
+export function queryReport(result: Result): Answer {
+  const [set] = buildComparisonSets([result], listReportSubjects([result], [""]));
+  const { places, compare } = computeSetVerdict(set!);
   const ranked = places.flat();
   const leads = listPairs(ranked.map(({ group }) => group)).flatMap(([a, b]) => {
     const { verdict, ratio } = compare(a, b)!;
     if (verdict !== "better" && verdict !== "worse") return [];
     return [makeLead(a.subject.name, b.subject.name, verdict === "better", ratio)];
   });
-  const values = new Map(ranked.map(({ group, figure }) => [group.subject.name, figure.median]));
+  const values = new Map(ranked.map(({ group, summary }) => [group.subject.name, summary.median]));
   return { leads, values, ...(ranked.length > 0 && { used: [...values.keys()] }) };
 }
 
+/** `makerOf` lists the measured stores that the publisher develops (a conflict of interest). */
 const PUBLISHER = { makerOf: [], licence: "CC0-1.0" };
 
-/** The lists of a site name only those that may be first. */
-export function askSite(result: Result): Answer {
-  const [standing] = summaryOf({ result, publisher: PUBLISHER, isSealed: true }).standings;
-  const { leaders = [], stores: all = [] } = standing ?? {};
+/** Returns the ranking on a results site, whose lists name only the stores that may be first. */
+export function querySite(result: Result): Answer {
+  // A sealed result has a valid content hash. `standings` has one ranking per comparison set.
+  const [ranking] = summariseResult({ result, publisher: PUBLISHER, isSealed: true }).standings;
+  const { leaders = [], stores: all = [] } = ranking ?? {};
   const stores = all.filter(({ problem }) => problem === undefined);
   const others = stores.filter(({ name }) => !leaders.includes(name));
   return {
@@ -79,10 +81,10 @@ export function askSite(result: Result): Answer {
 }
 
 const { layout } = new Histogram();
-/** The keys are cells of the layout: a few thousand of them serve all generated runs. */
+/** Encoded histograms by cell index. A few thousand cells cover all generated runs. */
 const encodedLatencies = new Map<number, string>();
 
-/** Each run has one latency, so its histogram has one value. */
+/** Encodes a histogram with a single value, because a generated run has only one latency. */
 function encodeLatency(latencyNs: number): string {
   const cell = layout.indexOf(Math.round(latencyNs));
   if (!encodedLatencies.has(cell)) {
@@ -96,23 +98,29 @@ function encodeLatency(latencyNs: number): string {
 const QUORUM = { count: 2 };
 const QUORUM_RUN = { target: "sim", cluster: { replicas: { dc: 3 }, read: QUORUM, write: QUORUM } };
 
-/** The advice of `run`, if the stores were settings of a cluster whose reads miss nothing. */
-export function askAdvice(result: Result): Answer {
+/**
+ * Returns the recommendation of `run`, treating each store as a cluster setting without stale
+ * reads.
+ */
+export function queryAdvice(result: Result): Answer {
   const staleness = { reads: 1000, staleReads: 0, interval: [0, 0.004], lostUpdates: 0 };
   const rows = result.rows.map((row) => {
     const serviceHistogram = encodeLatency(row.latencyNs!.p50);
     const perOperation = row.perOperation.map((each) => ({ ...each, serviceHistogram }));
     return { ...row, perOperation, staleness, cluster: { nodes: 3, n: 3, r: 2, w: 2 } } as Row;
   });
-  const advice = runAdvice({ ...result, rows }, () => QUORUM_RUN as unknown as PlannedRun);
-  const [, better] = /: take (\w+):/.exec(advice.at(-1)!) ?? [];
+  const advice = listRunAdvice({ ...result, rows }, () => QUORUM_RUN as unknown as PlannedRun);
+  const [, better] = /Recommended: (\w+)[;,]/.exec(advice.at(-1)!) ?? [];
   if (better === undefined) return { leads: [] };
   const others = listStores(result).filter((name) => name !== better);
   return { leads: others.map((worse) => ({ better, worse })) };
 }
 
-/** `run RESULT`, if the repeat had exactly the rows of the original. */
-export function askRepeat(result: Result): Answer {
+/**
+ * Returns the ranking of `ringbench run RESULT`, which repeats a saved result, assuming that the
+ * repeat reproduced the original rows.
+ */
+export function queryRepeat(result: Result): Answer {
   const { pairs } = findAgreement(result, result.rows);
   const leads = pairs.flatMap(({ a, b, now: { verdict, ratio } }) => {
     if (verdict !== "better" && verdict !== "worse") return [];
@@ -121,35 +129,43 @@ export function askRepeat(result: Result): Answer {
   return { leads };
 }
 
-/** Returns the result as a site stores it. */
-export function publish(result: Result): Result {
-  return parsePublished(publishedText(result, PUBLISHER), "generated").result;
+/** Returns the result as a results site stores it. */
+export function toPublishedResult(result: Result): Result {
+  return parsePublished(formatPublishedResult(result, PUBLISHER), "generated").result;
 }
 
-/** `choose` and `start` at their last look, which has 80 % of their error rate. */
-export function askChoose(result: Result): Answer {
+/**
+ * Returns the ranking of the `choose` and `start` commands at the last check of their sequential
+ * test, which is allotted 80 % of the error rate.
+ */
+export function queryChoose(result: Result): Answer {
   const records = listStores(result).map((name) => {
     const rows = result.rows.filter(({ engine }) => engine === name);
+    // `starts` are the engine's trials.
     const starts = rows.map((row) => ({ rows: new Map([[WORKLOAD, row]]) }));
     return { engine: { name, engine: name, settings: {} }, starts };
   });
-  const { pairs, rows } = choiceOf(records, { workload: WORKLOAD, errorShare: 0.8 });
+  const { pairs, rows } = buildChoice(records, { workload: WORKLOAD, errorFraction: 0.8 });
   return {
     leads: pairs.map(({ faster, slower, ratio }) => makeLead(faster, slower, true, ratio)),
     used: rows.flatMap(({ engine, failure }) => (failure === undefined ? [engine] : [])),
   };
 }
 
-/** One claim for each pair. A claim that fails names a winner too. */
-export function askClaims(result: Result): Answer {
+/**
+ * Evaluates one claim (an assertion such as "a p99 < b") for each pair of stores. A failed claim
+ * also identifies a winner.
+ */
+export function queryClaims(result: Result): Answer {
   const [metric, sign] = isOpenLoop(result) ? ["p99", "<"] : ["settledOpsPerSec", ">"];
-  const cells = cellsOf(result.rows);
+  const cells = groupIntoCells(result.rows);
   const pairs = listPairs(listStores(result));
   const given = pairs.map(([a, b]) => ({ claim: `${a} ${metric} ${sign} ${b}` }));
-  const leads = judgeClaims(given, cells).flatMap(({ verdict, measured }, i) => {
+  const leads = evaluateClaims(given, cells).flatMap(({ verdict, measured }, i) => {
     return verdict === "undecided" ? [] : [makeLead(...pairs[i]!, verdict === "holds", measured!)];
   });
-  const levels = judgeClaims(
+  // A claim against a constant reveals each store's measured value.
+  const levels = evaluateClaims(
     listStores(result).map((name) => ({
       claim: `${name} ${metric} ${sign} 1${sign === "<" ? " s" : ""}`,
     })),

@@ -1,4 +1,4 @@
-// Generates results of stores whose speed, tail, debt and correctness are known.
+// Generates results for stores with known speed, tail latency, compaction debt and defects.
 
 import type { Result, Row } from "../../reports/model/result.ts";
 import type { Random } from "../../workloads/random.ts";
@@ -7,14 +7,15 @@ import { makeResult, makeRow } from "../reports/fixture.ts";
 
 export const WORKLOAD = "workloada";
 
+/** "blind": the store finds no keys. "no clock": the run has no elapsed time. */
 export type Defect = "blind" | "errors" | "crash" | "interrupted" | "time limit" | "no clock";
 
 export interface Store extends KnownStore {
-  /** The time of its pending compactions over the time of its operations. Default: 0. */
+  /** The time of the pending compactions divided by the time of the operations. Default: 0. */
   readonly debt?: number;
-  /** Its p99 over its mean latency. Default: 3. */
+  /** The p99 latency divided by the mean latency. Default: 3. */
   readonly tail?: number;
-  /** What goes wrong in its second run; a blind store finds no key in any run. */
+  /** A defect of the second run, except for "blind": that store finds no key in any run. */
   readonly defect?: Defect;
 }
 
@@ -22,7 +23,7 @@ export interface Design {
   readonly runs: number;
   /** The standard deviation of the logarithm of the machine's speed. Default: 0.2. */
   readonly drift?: number;
-  /** Whether the load is given, so that stores are ranked by their tails. Default: false. */
+  /** Whether the load is open-loop, in which case stores are ranked by p99. Default: false. */
   readonly isOpen?: boolean;
 }
 
@@ -51,7 +52,11 @@ function makeKnownRow({ debt = 0, tail = 3 }: Store, opsPerSec: number, isOpen: 
   const p99 = tail * mean;
   return {
     ...TEMPLATE,
-    ...{ operations: OPERATIONS, succeeded: OPERATIONS, elapsedNs, opsPerSec },
+    operations: OPERATIONS,
+    succeeded: OPERATIONS,
+    elapsedNs,
+    opsPerSec,
+    // The time of the pending compactions, and the throughput with that time included.
     settled: { ms: (debt * elapsedNs) / 1e6, opsPerSec: opsPerSec / (1 + debt) },
     latencyNs: { mean, p50: mean, p95: p99, p99, p999: p99, max: p99 },
     perOperation: listOperations("OK"),
@@ -75,6 +80,7 @@ function addDefect(defect: Defect | undefined): Partial<Row> {
     errors: { errors: 1, succeeded: OPERATIONS - 1 },
     crash: { failure: "the process ended" },
     interrupted: { partial: true },
+    // `cutShortOf` is the requested number of operations, which the run did not reach.
     "time limit": { cutShortOf: 2 * OPERATIONS },
     "no clock": { elapsedNs: 0 },
   };

@@ -1,13 +1,17 @@
-// docs/settings.md against the cluster: every table has the settings that the code takes, and no
-// other, with its defaults and ranges.
+// Checks docs/settings.md against the cluster code: each table lists exactly the settings that the
+// code accepts, with their defaults and ranges.
 
 import fs from "node:fs";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
 import { describe, expect, test } from "vitest";
 import { CLUSTER_SETTINGS } from "../../bench/spec/cluster-fields.ts";
-import { flagName, SpecFields } from "../../bench/spec/fields.ts";
-import { type ClientOptions, limitsOf, READ_MODE } from "../../cluster/client/options.ts";
+import { getFlagName, SpecFields } from "../../bench/spec/fields.ts";
+import {
+  type ClientOptions,
+  READ_MODE,
+  resolveClientLimits,
+} from "../../cluster/client/options.ts";
 import type { ClusterError } from "../../cluster/errors.ts";
 import { createKeyspace, type KeyspaceSettings } from "../../cluster/keyspace.ts";
 import {
@@ -20,8 +24,8 @@ const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 const read = (...names: string[]): string => fs.readFileSync(path.join(ROOT, ...names), "utf8");
 const page = read("docs/settings.md");
 
-/** The cells of the rows of a section, without the marks of code. */
-function rowsOf(title: string): string[][] {
+/** Returns the table rows of a section as cells, without backticks. */
+function readTableRows(title: string): string[][] {
   const section = page.split(/^# /m).find((text) => text.startsWith(`${title}\n`));
   expect(section, title).toBeDefined();
   const lines = section!.split("\n").filter((line) => line.startsWith("| `"));
@@ -31,137 +35,153 @@ function rowsOf(title: string): string[][] {
   });
 }
 
-/** The names of the fields of an interface. */
-function fieldsOf(file: string, name: string): string[] {
+/** Returns the field names of an interface, parsed from its source file. */
+function readInterfaceFields(file: string, name: string): string[] {
   const found = new RegExp(`interface ${name}\\b[^{]*\\{(.*?)\\n\\}`, "s").exec(read(file));
   expect(found, name).not.toBeNull();
   return [...found![1]!.matchAll(/^ {2}readonly (\w+)\??:/gm)].map(([, field]) => field!);
 }
 
-const KEYSPACE = rowsOf("Settings of a keyspace");
-const CLIENT = rowsOf("Settings of a client");
-const REQUEST = rowsOf("Settings of a request");
-const NODE = rowsOf("Settings of a node");
-const AUTOSCALE = rowsOf("Settings of an autoscaler");
+const KEYSPACE = readTableRows("Settings of a keyspace");
+const CLIENT = readTableRows("Settings of a client");
+const REQUEST = readTableRows("Settings of a request");
+const NODE = readTableRows("Settings of a node");
+const AUTOSCALE = readTableRows("Settings of an autoscaler");
 const OPTIONS = "cluster/client/options.ts";
 
-describe("each table has the settings of the code", () => {
-  const named = (prefix: string, names: readonly string[]) => names.map((it) => `${prefix}.${it}`);
-  const ofMode = fieldsOf("cluster/wire/message.ts", "ReadMode");
-  const ofLevel = fieldsOf("cluster/replication/consistency.ts", "Consistency");
-  const ofRequest = ["RequestOptions", "ReadOptions", "WriteOptions"].flatMap((name) =>
-    fieldsOf(OPTIONS, name),
+describe("each table lists the settings that the code declares", () => {
+  const addPrefix = (prefix: string, names: readonly string[]) =>
+    names.map((item) => `${prefix}.${item}`);
+  const modeFields = readInterfaceFields("cluster/wire/message.ts", "ReadMode");
+  const consistencyFields = readInterfaceFields(
+    "cluster/replication/consistency.ts",
+    "Consistency",
   );
-  const expanded = ofRequest.flatMap((name) => {
-    if (name === "mode") return named(name, ofMode);
-    return name === "consistency" ? named(name, ofLevel) : [name];
+  const requestFields = ["RequestOptions", "ReadOptions", "WriteOptions"].flatMap((name) =>
+    readInterfaceFields(OPTIONS, name),
+  );
+  const expanded = requestFields.flatMap((name) => {
+    if (name === "mode") return addPrefix(name, modeFields);
+    return name === "consistency" ? addPrefix(name, consistencyFields) : [name];
   });
 
-  const ofHints = fieldsOf("cluster/replication/hint-store.ts", "HintLimits");
-  const ofNode = fieldsOf("cluster/node-parts.ts", "NodeParts").flatMap((name) => {
-    return name === "hints" ? named(name, ofHints) : [name];
+  const hintFields = readInterfaceFields("cluster/replication/hint-store.ts", "HintLimits");
+  const nodeFields = readInterfaceFields("cluster/node-parts.ts", "NodeParts").flatMap((name) => {
+    return name === "hints" ? addPrefix(name, hintFields) : [name];
   });
 
   test.each([
-    ["keyspace", KEYSPACE, fieldsOf("cluster/keyspace.ts", "KeyspaceSettings")],
-    ["client", CLIENT, fieldsOf(OPTIONS, "ClientOptions")],
+    ["keyspace", KEYSPACE, readInterfaceFields("cluster/keyspace.ts", "KeyspaceSettings")],
+    ["client", CLIENT, readInterfaceFields(OPTIONS, "ClientOptions")],
     ["request", REQUEST, expanded],
-    ["node", NODE, ofNode],
+    ["node", NODE, nodeFields],
     [
       "autoscaler",
       AUTOSCALE,
-      fieldsOf("cluster/ownership/autoscale-settings.ts", "AutoscaleSettings"),
+      readInterfaceFields("cluster/ownership/autoscale-settings.ts", "AutoscaleSettings"),
     ],
   ])("%s", (_name, rows, fields) => {
     expect(fields.length).toBeGreaterThan(5);
     expect(rows.map(([name]) => name!).sort()).toEqual([...fields].sort());
   });
 
-  test("the flags of a cluster in this process", () => {
-    const rows = rowsOf("Settings of a cluster in this process");
+  test("flags of an in-process cluster", () => {
+    const rows = readTableRows("Settings of a cluster in this process");
     const listed = rows.flatMap(([flags]) => flags!.split(", "));
     const { all } = new SpecFields("cluster", [], CLUSTER_SETTINGS);
-    const flags = all.map((field) => `--${flagName(field)}`);
+    const flags = all.map((field) => `--${getFlagName(field)}`);
     expect(listed.sort()).toEqual(flags.sort());
   });
 });
 
-const number = (text: string): number => Number(text.replaceAll(",", ""));
-const code = (act: () => unknown): string => {
+const parseNumber = (text: string): number => Number(text.replaceAll(",", ""));
+const getErrorCode = (act: () => unknown): string => {
   try {
     act();
-    return "taken";
+    return "accepted";
   } catch (error) {
     return (error as ClusterError).code;
   }
 };
 const BASE = { name: "data", replicas: { dc1: 3 } } as const;
-const keyspaceOf = (more: object): KeyspaceSettings => ({ ...BASE, ...more });
+const makeKeyspaceSettings = (overrides: object): KeyspaceSettings => ({ ...BASE, ...overrides });
 
-describe("defaults and ranges", () => {
-  test("of a keyspace", () => {
+describe("the documented defaults and ranges match the code", () => {
+  test("for a keyspace", () => {
     const keyspace: Record<string, unknown> = { ...createKeyspace(BASE) };
-    for (const [name = "", unless = "", range = ""] of KEYSPACE) {
-      if (unless.startsWith("none")) continue;
-      const given = keyspace[name];
-      expect(typeof given === "number" ? number(unless) : unless, name).toBe(given);
-      const [least, most] = range.split(" to ").map(number);
-      const values = typeof given === "number" ? [least, most] : range.split(", ");
-      const wrong = typeof given === "number" ? [least! - 1, most! + 1, 1.5] : ["other"];
+    for (const [name = "", defaultText = "", range = ""] of KEYSPACE) {
+      if (defaultText.startsWith("none")) continue;
+      const actualDefault = keyspace[name];
+      expect(typeof actualDefault === "number" ? parseNumber(defaultText) : defaultText, name).toBe(
+        actualDefault,
+      );
+      const [min, max] = range.split(" to ").map(parseNumber);
+      const values = typeof actualDefault === "number" ? [min, max] : range.split(", ");
+      const wrong = typeof actualDefault === "number" ? [min! - 1, max! + 1, 1.5] : ["other"];
       for (const value of values)
-        expect(code(() => createKeyspace(keyspaceOf({ [name]: value })))).toBe("taken");
+        expect(getErrorCode(() => createKeyspace(makeKeyspaceSettings({ [name]: value })))).toBe(
+          "accepted",
+        );
       for (const value of wrong) {
-        const refused = code(() => createKeyspace(keyspaceOf({ [name]: value })));
-        expect(refused, `${name} ${value}`).toBe("CLUSTER_SETTINGS");
+        const errorCode = getErrorCode(() =>
+          createKeyspace(makeKeyspaceSettings({ [name]: value })),
+        );
+        expect(errorCode, `${name} ${value}`).toBe("CLUSTER_SETTINGS");
       }
     }
     for (const replicas of [{ a: 17 }, { a: 9, b: 8 }, { a: 0 }, {}]) {
-      expect(code(() => createKeyspace(keyspaceOf({ replicas })))).toBe("CLUSTER_SETTINGS");
+      expect(getErrorCode(() => createKeyspace(makeKeyspaceSettings({ replicas })))).toBe(
+        "CLUSTER_SETTINGS",
+      );
     }
-    expect(code(() => createKeyspace(keyspaceOf({ replicas: { a: 16, b: 0 } })))).toBe("taken");
+    expect(
+      getErrorCode(() => createKeyspace(makeKeyspaceSettings({ replicas: { a: 16, b: 0 } }))),
+    ).toBe("accepted");
   });
 
-  test("of a client", () => {
+  test("for a client", () => {
     const base = { ring: undefined as never, keyspaces: [] } satisfies ClientOptions;
-    const limits = limitsOf(base);
+    const limits = resolveClientLimits(base);
     const seen: string[] = [];
-    for (const [name = "", unless = "", range = ""] of CLIENT) {
+    for (const [name = "", defaultText = "", range = ""] of CLIENT) {
       if (!(name in limits)) continue;
       seen.push(name);
-      expect(number(unless), name).toBe(limits[name as keyof typeof limits]);
-      const [from, most] = range.replace("above ", "").split(" to ").map(number);
-      const isOpen = range.startsWith("above ");
-      const of = (value: number) => code(() => limitsOf({ ...base, [name]: value }));
-      expect(of(isOpen ? 0.001 : from!), name).toBe("taken");
-      expect(of(most!), name).toBe("taken");
-      expect(of(isOpen ? 0 : from! - 1), name).toBe("CLUSTER_SETTINGS");
-      expect(of(most! + 1), name).toBe("CLUSTER_SETTINGS");
+      expect(parseNumber(defaultText), name).toBe(limits[name as keyof typeof limits]);
+      const [from, max] = range.replace("above ", "").split(" to ").map(parseNumber);
+      const excludesMin = range.startsWith("above ");
+      const tryWith = (value: number) =>
+        getErrorCode(() => resolveClientLimits({ ...base, [name]: value }));
+      expect(tryWith(excludesMin ? 0.001 : from!), name).toBe("accepted");
+      expect(tryWith(max!), name).toBe("accepted");
+      expect(tryWith(excludesMin ? 0 : from! - 1), name).toBe("CLUSTER_SETTINGS");
+      expect(tryWith(max! + 1), name).toBe("CLUSTER_SETTINGS");
     }
     expect(seen.sort()).toEqual(Object.keys(limits).sort());
   });
 
-  test("of an autoscaler", () => {
+  test("for an autoscaler", () => {
     const base = { min: 3, max: 6 };
     const all = createAutoscale(base);
-    const of = (more: Partial<AutoscaleSettings>) =>
-      code(() => createAutoscale({ ...base, ...more }));
-    const known = (text: string): number => number(String(all[text as "min"] ?? text));
-    for (const [name = "", unless = "", range = ""] of AUTOSCALE) {
-      const given = all[name as keyof typeof all];
-      if (!unless.startsWith("none")) expect(unless.replaceAll(",", ""), name).toBe(String(given));
+    const tryWith = (overrides: Partial<AutoscaleSettings>) =>
+      getErrorCode(() => createAutoscale({ ...base, ...overrides }));
+    const resolveBound = (text: string): number => parseNumber(String(all[text as "min"] ?? text));
+    for (const [name = "", defaultText = "", range = ""] of AUTOSCALE) {
+      const actualDefault = all[name as keyof typeof all];
+      if (!defaultText.startsWith("none"))
+        expect(defaultText.replaceAll(",", ""), name).toBe(String(actualDefault));
       if (name === "isDryRun") continue;
-      const [least, most] = range.split(" to ").map(known);
-      // A bound of one setting may be another, which has a bound by this one.
-      expect(of({ [name]: least }), name).toBe("taken");
-      expect(of({ [name]: least! - 0.01 }), name).toBe("CLUSTER_SETTINGS");
-      expect(of({ [name]: most! * 1.01 + 1 }), name).toBe("CLUSTER_SETTINGS");
+      const [min, max] = range.split(" to ").map(resolveBound);
+      // A bound may be another setting, so each setting is varied with the others fixed.
+      expect(tryWith({ [name]: min }), name).toBe("accepted");
+      expect(tryWith({ [name]: min! - 0.01 }), name).toBe("CLUSTER_SETTINGS");
+      expect(tryWith({ [name]: max! * 1.01 + 1 }), name).toBe("CLUSTER_SETTINGS");
     }
-    expect(of({ min: 3.5 })).toBe("CLUSTER_SETTINGS");
-    expect(of({ maximum: 7 } as object)).toBe("CLUSTER_SETTINGS");
+    expect(tryWith({ min: 3.5 })).toBe("CLUSTER_SETTINGS");
+    expect(tryWith({ maximum: 7 } as object)).toBe("CLUSTER_SETTINGS");
   });
 
-  test("of a request", () => {
-    const row = (name: string): string[] => REQUEST.find(([it]) => it === name)!;
+  test("for a request", () => {
+    const row = (name: string): string[] => REQUEST.find(([item]) => item === name)!;
     for (const [name, value] of Object.entries(READ_MODE)) {
       expect(row(`mode.${name}`)[2]).toBe(String(value));
     }
@@ -169,9 +189,9 @@ describe("defaults and ranges", () => {
     expect(levels.split(", ")).toEqual([...LEVELS]);
   });
 
-  test("of a node", () => {
-    const [, unless] = NODE.find(([name]) => name === "requestsMax")!;
+  test("for a node", () => {
+    const [, defaultText] = NODE.find(([name]) => name === "requestsMax")!;
     const limits = read("cluster/replication/request-table.ts");
-    expect(limits).toContain(`const REQUESTS_MAX = ${number(unless!)};`);
+    expect(limits).toContain(`const REQUESTS_MAX = ${parseNumber(defaultText!)};`);
   });
 });

@@ -1,4 +1,4 @@
-// docs/engines.md against the engines: its table says what each of them supports.
+// Checks the capability table in docs/engines.md against the engines.
 
 import fs from "node:fs";
 import { expect, test } from "vitest";
@@ -7,33 +7,34 @@ import { engineNames, loadEngine } from "../../engines/registry.ts";
 
 const page = fs.readFileSync("docs/engines.md", "utf8");
 const [, section] = /^## What each engine can do$([\s\S]*?)^## /m.exec(page)!;
-const [head, , ...rows] = section!
+const [header, , ...rows] = section!
   .split("\n")
   .filter((line) => line.startsWith("|"))
   .map((line) => line.split("|").slice(1, -1));
 
-const yes = (has: boolean) => (has ? "yes" : "no");
-const count = (bytes: number) => bytes.toLocaleString("en");
+const formatYesNo = (has: boolean) => (has ? "yes" : "no");
+const formatNumber = (bytes: number) => bytes.toLocaleString("en");
 
-/** What the rows say of an engine, from the top. */
-function cellsOf(supports: Capabilities): string[] {
+/** Returns the expected cells of an engine's column, from top to bottom. */
+function formatExpectedCells(supports: Capabilities): string[] {
   const { durability, minKeyBytes, maxKeyBytes } = supports;
   return [
     durability.includes("memory") ? "all" : "all but `memory`",
-    `${minKeyBytes} to ${count(maxKeyBytes)}`,
-    yes(supports.verifiesReads),
-    yes(supports.verify),
-    yes(supports.snapshot),
-    yes(supports.checkpoint),
-    yes(supports.compact),
+    `${minKeyBytes} to ${formatNumber(maxKeyBytes)}`,
+    formatYesNo(supports.verifiesReads),
+    formatYesNo(supports.verify),
+    formatYesNo(supports.snapshot),
+    formatYesNo(supports.checkpoint),
+    formatYesNo(supports.compact),
+    // How many of the threads that share a store may write to it.
     { all: "all", readers: "one", none: "cannot be shared" }[supports.threads ?? "none"],
   ];
 }
 
-test.each(engineNames().filter((name) => name !== "null"))("what %s can do", async (name) => {
-  const column = head!.findIndex((cell) => cell.includes(`\`${name}\``));
+test.each(engineNames().filter((name) => name !== "null"))("the docs match %s", async (name) => {
+  const column = header!.findIndex((cell) => cell.includes(`\`${name}\``));
   const { supports } = await loadEngine(name);
-  expect(rows.map((cells) => cells[column]!.trim())).toEqual(cellsOf(supports));
+  expect(rows.map((cells) => cells[column]!.trim())).toEqual(formatExpectedCells(supports));
   const { scan, scanIsolation, atomicBatch, maxValueBytes } = supports;
   expect({ scan, scanIsolation, atomicBatch, maxValueBytes }).toEqual({
     scan: true,
@@ -41,7 +42,7 @@ test.each(engineNames().filter((name) => name !== "null"))("what %s can do", asy
     atomicBatch: true,
     maxValueBytes: 64 * 1024 * 1024,
   });
-  // The page names those of which a loss of power may take synced writes on macOS.
+  // The page lists the engines that may lose synced writes in a power failure on macOS.
   const macos = page.split("\n").find((line) => line.startsWith("- On macOS"))!;
   expect(macos.includes(`\`${name}\``)).toBe(supports.weakSyncOn?.includes("darwin") ?? false);
 });

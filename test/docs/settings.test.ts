@@ -1,19 +1,19 @@
-// docs/settings.md against the engines: each of them has the settings of the table, and no other.
-// `npm run -s settings:record` rewrites its tables from the declarations.
+// Checks docs/settings.md against the engines: each engine has exactly the settings in the table.
+// `npm run -s settings:record` regenerates the tables from the declarations.
 
 import fs from "node:fs";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
 import {
-  profileWords,
-  settingRangeText,
-  settingValueText,
+  formatProfileArgs,
+  formatSettingRange,
+  formatSettingValue,
 } from "../../bench/cli/commands/settings/text.ts";
 import { parseEngineSetting } from "../../bench/system/quantity.ts";
-import { declaredProfiles, declaredSettings } from "../../engines/declarations.ts";
+import { getDeclaredProfiles, getDeclaredSettings } from "../../engines/declarations.ts";
 import { EngineError } from "../../engines/errors.ts";
-import { settingDefault } from "../../engines/options.ts";
+import { getSettingDefault } from "../../engines/options.ts";
 import { engineNames, loadEngine, openEngine } from "../../engines/registry.ts";
 import { cli } from "../bench/cli/run-cli.ts";
 import { inTempDir } from "../engines/support/stores.ts";
@@ -24,26 +24,27 @@ const CACHE_BYTES = 2 ** 25;
 const modules = await Promise.all(engineNames().map(loadEngine));
 
 const settingRows = modules.flatMap((module) =>
-  Object.entries(declaredSettings(module, CACHE_BYTES)).map(([name, spec]) => [
+  Object.entries(getDeclaredSettings(module, CACHE_BYTES)).map(([name, spec]) => [
     `\`${module.name}\``,
     `\`${name}\``,
-    spec.defaultText ?? settingValueText(name, settingDefault(spec)),
-    settingRangeText(name, spec),
+    spec.defaultText ?? formatSettingValue(name, getSettingDefault(spec)),
+    formatSettingRange(name, spec),
     spec.meaning,
   ]),
 );
 
+/** A profile is a named group of an engine's settings, and `why` says when it helps. */
 const profileRows = modules.flatMap((module) =>
-  declaredProfiles(module, CACHE_BYTES).map((profile) => [
+  getDeclaredProfiles(module, CACHE_BYTES).map((profile) => [
     `\`${module.name}\``,
     `\`${profile.name}\``,
-    `\`${profileWords(profile).join(" ")}\``,
+    `\`${formatProfileArgs(profile).join(" ")}\``,
     profile.why,
   ]),
 );
 
-/** Replaces the rows of the table whose header begins with these words. */
-function withRows(text: string, header: string, cells: readonly string[][]): string {
+/** Replaces the rows of the table whose header line starts with `header`. */
+function replaceTableRows(text: string, header: string, cells: readonly string[][]): string {
   const lines = text.split("\n");
   const first = lines.findIndex((line) => line.startsWith(header)) + 2;
   expect(first, header).toBeGreaterThan(1);
@@ -53,18 +54,25 @@ function withRows(text: string, header: string, cells: readonly string[][]): str
   return lines.toSpliced(first, lines.indexOf("", first) - first, ...written).join("\n");
 }
 
-const withSettings = withRows(fs.readFileSync(PAGE, "utf8"), "| engine | setting |", settingRows);
-const page = withRows(withSettings, "| engine | profile |", profileRows);
+const withSettings = replaceTableRows(
+  fs.readFileSync(PAGE, "utf8"),
+  "| engine | setting |",
+  settingRows,
+);
+const page = replaceTableRows(withSettings, "| engine | profile |", profileRows);
 const rows = [
   ...withSettings.split("\n## ")[0]!.matchAll(/^\| `(\w+)` \| `(\w+)` \| ([^|]*?) \|/gm),
 ];
 
-test("the tables are as declared; else run `npm run -s settings:record`", async () => {
+test("the tables match the declarations (update: `npm run -s settings:record`)", async () => {
   await expect(page).toMatchFileSnapshot(PAGE);
 });
 
-/** As the refusal of a name that no engine has lists them; undefined: its package is absent. */
-async function settingsOf(engine: string): Promise<string[] | undefined> {
+/**
+ * Returns the settings that an engine lists when it rejects an unknown one, or undefined if the
+ * engine's package is not installed.
+ */
+async function listAcceptedSettings(engine: string): Promise<string[] | undefined> {
   const settings = { noSuchSetting: 1 };
   const error = await inTempDir((dir) =>
     openEngine(engine, { dir, settings }).catch((thrown: unknown) => thrown),
@@ -73,35 +81,38 @@ async function settingsOf(engine: string): Promise<string[] | undefined> {
   const { code, message } = error as EngineError;
   if (code === "ENGINE_UNAVAILABLE") return undefined;
   expect(code, message).toBe("ENGINE_OPTION");
-  if (message.includes("it has none")) return [];
-  return /it has (.*)$/.exec(message)![1]!.split(", ");
+  if (message.includes("this engine has no settings")) return [];
+  return /valid settings: (.*)$/.exec(message)![1]!.split(", ");
 }
 
-test.each(engineNames())("the settings of %s", async (engine) => {
-  const listed = rows.filter(([, of]) => of === engine).map(([, , name]) => name!);
-  const actual = await settingsOf(engine);
+test.each(engineNames())("the docs list the settings of %s", async (engine) => {
+  const listed = rows.filter(([, owner]) => owner === engine).map(([, , name]) => name!);
+  const actual = await listAcceptedSettings(engine);
   if (actual !== undefined) expect(listed.sort()).toEqual(actual.sort());
 });
 
-/** `4 KiB`, `10,000` or `true`; undefined for one that depends on others. */
-function defaultIn(name: string, text: string): unknown {
+/**
+ * Parses a documented default such as `4 KiB`, `10,000` or `true`. Returns undefined for a default
+ * that depends on other settings.
+ */
+function parseDefault(name: string, text: string): unknown {
   const plain = text.replaceAll("`", "").replaceAll(",", "");
   return /^[\d.]+( [KMG]iB)?$|^true$|^false$/.test(plain)
     ? parseEngineSetting(name, plain.replace(" ", ""))
     : undefined;
 }
 
-test.each(engineNames())("the defaults of %s", async (engine) => {
+test.each(engineNames())("the docs have the defaults of %s", async (engine) => {
   const defaults = (await loadEngine(engine)).defaults?.(CACHE_BYTES) ?? {};
-  const listed = rows.filter(([, of]) => of === engine);
+  const listed = rows.filter(([, owner]) => owner === engine);
   expect(Object.keys(defaults).sort()).toEqual(listed.map(([, , name]) => name!).sort());
   for (const [, , name, text] of listed) {
-    const value = defaultIn(name!, text!);
+    const value = parseDefault(name!, text!);
     if (value !== undefined) expect({ [name!]: defaults[name!] }).toEqual({ [name!]: value });
   }
 });
 
-test("the help of engines says where they stand", async () => {
+test("the help of `engines` says where the settings are documented", async () => {
   const { out } = await cli("engines", "--help", "--all");
   expect(out).toContain("docs/settings.md");
   expect(out).toContain("`ringbench settings`");

@@ -1,4 +1,4 @@
-// The outputs in docs/simulation.md are what their commands print.
+// Checks that the outputs quoted in docs/simulation.md match what their commands print.
 
 import fs from "node:fs";
 import { expect, test } from "vitest";
@@ -9,16 +9,17 @@ const EXAMPLES = [...PAGE.matchAll(/^ {4}\$ npm run -s ringbench -- (.+)\n((?: {
   ([, command, output]) => ({ command: command!, output: output! }),
 );
 
-const withoutTimes = (text: string): string => text.replace(/ in [\d.]+ s| \(\S+ a second\)/g, "");
+const stripTimings = (text: string): string =>
+  text.replace(/ in [\d.]+ s| \(\S+ per second\)/g, "");
 
-test("the page shows a digest", () => {
+test("the page shows the digest (hash of the execution) of a simulated run", () => {
   expect(EXAMPLES.map(({ output }) => output).join("")).toMatch(/digest +[0-9a-f]{16}/);
 });
 
 test.each(EXAMPLES)("$command", async ({ command, output }) => {
   const { out } = await cli(...command.split(" "));
-  for (const line of withoutTimes(output).trim().split(/\n */)) {
+  for (const line of stripTimings(output).trim().split(/\n */)) {
     const start = line.endsWith("...") ? line.slice(0, -3) : `${line}\n`;
-    expect(`\n${withoutTimes(out)}`).toContain(`\n${start}`);
+    expect(`\n${stripTimings(out)}`).toContain(`\n${start}`);
   }
 });

@@ -1,13 +1,18 @@
-// Goal: whoever meets an error is told what to do. Method: each code, bare, and those that the
-// engines throw in their own words.
+// Checks that every engine error includes advice on what to do: the default advice of each code,
+// and the messages that the engines write themselves.
 
 import { describe, expect, it, test } from "vitest";
-import { EngineError, type EngineErrorCode, ioError, readOnlyError } from "../../engines/errors.ts";
-import { nativeError } from "../../engines/native/native-engine.ts";
+import {
+  createReadOnlyError,
+  EngineError,
+  type EngineErrorCode,
+  ioError,
+} from "../../engines/errors.ts";
+import { convertNativeError } from "../../engines/native/native-engine.ts";
 import { engineNames, openEngine } from "../../engines/registry.ts";
 import { inTempDir } from "./support/stores.ts";
 
-/** Typed, so that a code without a line here does not compile. */
+/** The type makes a code that is missing here a compile error. */
 const CODES: Readonly<Record<EngineErrorCode, true>> = {
   ENGINE_CORRUPTION: true,
   ENGINE_LOCKED: true,
@@ -24,39 +29,39 @@ const CODES: Readonly<Record<EngineErrorCode, true>> = {
   ENGINE_UNKNOWN: true,
   ENGINE_CLOSED: true,
 };
-const CURE = /\w; \w.{10,}$/;
+const ADVICE = /\w; \w.{10,}$/;
 
-test.each(Object.keys(CODES) as EngineErrorCode[])("%s has a cure, and one only", (code) => {
+test.each(Object.keys(CODES) as EngineErrorCode[])("%s gets advice exactly once", (code) => {
   const { message } = new EngineError(code, "what went wrong");
-  expect(message).toMatch(CURE);
+  expect(message).toMatch(ADVICE);
   expect(new EngineError(code, message).message).toBe(message);
-  const own = "what went wrong; a cure of its own";
-  expect(new EngineError(code, own).message).toBe(own);
+  const withAdvice = "what went wrong; some specific advice";
+  expect(new EngineError(code, withAdvice).message).toBe(withAdvice);
 });
 
-describe("a full disk", () => {
+describe("the error for a full disk", () => {
   const full = ioError(Object.assign(new Error("ENOSPC: no space"), { code: "ENOSPC" }), "cannot");
 
-  it("has a cure for one who goes on, and for one whose command has ended", () => {
+  it("advises both how to continue and how to restart", () => {
     expect(full).toMatchObject({ code: "ENGINE_NO_SPACE" });
-    expect(full.message).toMatch(/free some space, and go on or start again: .*acknowledged/);
+    expect(full.message).toMatch(/free some space, then retry or restart: .*acknowledged/);
   });
 
-  it("names the file that did not fit, once", () => {
+  it("names the file that could not be written, once", () => {
     const cause = Object.assign(new Error("ENOSPC: no space, write"), { code: "ENOSPC" });
     const { message } = ioError(cause, "cannot sync the log", "/d/7.log");
     expect(message).toMatch(/^\/d\/7\.log: cannot sync the log: ENOSPC: no space, write; /);
     expect(ioError(cause, "cannot write /d/7.log", "/d/7.log").message).toMatch(/^cannot write/);
-    const native = nativeError(new Error("MDB_MAP_FULL"), "engine lmdb: put", "/d/data");
+    const native = convertNativeError(new Error("MDB_MAP_FULL"), "engine lmdb: put", "/d/data");
     expect(native.message).toMatch(/^\/d\/data: engine lmdb: put: MDB_MAP_FULL; /);
   });
 
-  it("keeps its words in what comes of it", () => {
-    expect(readOnlyError(full).message).toMatch(/; close the engine and open it again$/);
+  it("leads to a read-only error that has its own advice", () => {
+    expect(createReadOnlyError(full).message).toMatch(/; close the engine and open it again$/);
   });
 });
 
-test.each(engineNames())("%s names a cure for a key that is too long, and for no data", (name) =>
+test.each(engineNames())("%s gives advice for an oversized key and a missing store", (name) =>
   inTempDir(async (dir) => {
     const opened = await openEngine(name, { dir }).catch((error: EngineError) => error);
     if (opened instanceof Error) {
@@ -68,33 +73,33 @@ test.each(engineNames())("%s names a cure for a key that is too long, and for no
     const put = async () => engine.put(long, new Uint8Array(1));
     if (engine.supports.persistent) {
       const error: EngineError = await put().then(
-        () => expect.fail("it takes any key"),
+        () => expect.fail("the oversized key was accepted"),
         (thrown) => thrown,
       );
       expect(error.code).toBe("ENGINE_LIMIT");
-      expect(error.message).toMatch(CURE);
+      expect(error.message).toMatch(ADVICE);
     }
     await engine.close();
     const missing = openEngine(name, { dir: `${dir}/none`, errorIfMissing: true });
     if (!engine.supports.persistent) return missing.then((other) => other.close());
     await expect(missing).rejects.toMatchObject({
       code: "ENGINE_NOT_FOUND",
-      message: expect.stringMatching(CURE),
+      message: expect.stringMatching(ADVICE),
     });
   }),
 );
 
-describe("an error of the operating system", () => {
-  const advise = (code: string) =>
+describe("an operating system error", () => {
+  const getAdvice = (code: string) =>
     ioError(Object.assign(new Error("failed"), { code }), "cannot").message.split("; ")[1];
 
-  it("has advice of its own", () => {
+  it("has distinct advice for each errno code", () => {
     const codes = `EMFILE ENFILE ENOSPC EDQUOT EFBIG EACCES EPERM EROFS ENOENT EEXIST ENOTDIR EISDIR
       ENOTEMPTY ENAMETOOLONG ELOOP EXDEV EMLINK EIO ENXIO ENODEV ESTALE ETIMEDOUT ENOTCONN ENOLCK
       ENOMEM EBUSY ETXTBSY EAGAIN EINTR EBADF EINVAL ENOTSUP ENOSYS UNKNOWN`.split(/\s+/);
-    expect(new Set(codes.map(advise)).size).toBe(codes.length);
-    expect(advise("EMFILE")).toContain("ulimit -n");
-    expect(advise("EFBIG")).toContain("ulimit -f");
+    expect(new Set(codes.map(getAdvice)).size).toBe(codes.length);
+    expect(getAdvice("EMFILE")).toContain("ulimit -n");
+    expect(getAdvice("EFBIG")).toContain("ulimit -f");
   });
 
   it.each([
@@ -103,7 +108,9 @@ describe("an error of the operating system", () => {
     ["ENFILE", "IO error: /d/000007.ldb: Too many open files in system"],
     ["EDQUOT", "Disk quota exceeded"],
     ["EACCES", "EACCES: permission denied, open '/d/7.sst'"],
-  ])("%s has it too when only a text names it", (code, text) => {
-    expect(nativeError(new Error(text), "put", "/d").message.split("; ")[1]).toBe(advise(code));
+  ])("gets the advice for %s when only the message identifies it", (code, text) => {
+    expect(convertNativeError(new Error(text), "put", "/d").message.split("; ")[1]).toBe(
+      getAdvice(code),
+    );
   });
 });

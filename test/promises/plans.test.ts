@@ -1,5 +1,6 @@
-// Each command that measures has the plan and the rows that plans/ records, and loads as many
-// stores. `choose`, `quorum` and `start` are compared in their own tests.
+// Checks that each measuring command produces the plan (its list of runs) and the result rows
+// recorded in plans/, and opens and loads the recorded number of stores. The commands `choose`,
+// `quorum` and `start` are checked in their own tests.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -12,14 +13,17 @@ const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-plans-"));
 afterAll(() => fs.rmSync(dir, { recursive: true, force: true }));
 const engine = new CountingEngine(dir);
 
-async function compare(name: string, ...words: readonly string[]): Promise<void> {
-  const { exit, out, err } = await cli(...words, "--json");
-  if (out === "") throw new Error(`${words.join(" ")}: exit ${exit}: ${err}`);
+async function expectRecordedOutput(name: string, ...args: readonly string[]): Promise<void> {
+  const { exit, out, err } = await cli(...args, "--json");
+  if (out === "") throw new Error(`${args.join(" ")}: exit ${exit}: ${err}`);
   const document = JSON.parse(out.replaceAll(dir, "DIR"));
   await expectAsRecorded(name, { exit, document, stores: engine.take() });
 }
 
-/** Planned alone, which costs nothing. */
+/**
+ * An experiment that is only planned (--dry-run), so its size costs nothing. Each entry of `parts`
+ * is a sub-experiment, and a list of values is a sweep.
+ */
 const PLANNED = `
 seed: 3
 parts:
@@ -58,39 +62,56 @@ parts:
     workload: { name: write-read, records: 40, operations: 100 }
 `;
 
-test("run: its plan, and its rows", async () => {
+test("`run` produces the recorded plan and rows", async () => {
   const file = path.join(dir, "experiment.yaml");
   fs.writeFileSync(file, PLANNED);
-  await compare("run-plan", "run", file, "--dry-run");
+  await expectRecordedOutput("run-plan", "run", file, "--dry-run");
   fs.writeFileSync(file, MEASURED);
-  await compare("run", "run", file, "--out", path.join(dir, "run"));
+  await expectRecordedOutput("run", "run", file, "--out", path.join(dir, "run"));
 });
 
-/** Each record is there when a benchmark reads beside a writer. */
+/**
+ * The db_bench benchmarks, ordered so that every record exists by the time readwhilewriting runs.
+ */
 const DB_BENCH =
   "fillsync,fillbatch,fillrandom,overwrite,readafterwrites,readrandom,fillseq,readwhilewriting," +
   "readmissing,readseq,readreverse,seekrandom,mixgraph,compact,deleterandom";
 
 const SIZES = ["--records", "40", "--operations", "100", "--dir", dir];
 
-test("engines --suite ycsb, and the same by the file that it saves", async () => {
+test("engines --suite ycsb and the file that it saves produce the recorded rows", async () => {
   const file = path.join(dir, "saved.yaml");
-  const words = ["--engines", `${engine.file},null`, "--repeat", "2", "--save", file];
-  await compare("engines-ycsb", "engines", "--suite", "ycsb", ...words, ...SIZES);
-  await compare("engines-ycsb", "run", file, "--out", path.join(dir, "saved"));
+  const args = ["--engines", `${engine.file},null`, "--repeat", "2", "--save", file];
+  await expectRecordedOutput("engines-ycsb", "engines", "--suite", "ycsb", ...args, ...SIZES);
+  await expectRecordedOutput("engines-ycsb", "run", file, "--out", path.join(dir, "saved"));
 });
 
 test.each([
   ["patterns", "--engines", engine.file],
   ["db_bench", "--engines", engine.file, "--benchmarks", DB_BENCH],
-])("engines --suite %s", async (suite, ...more) => {
-  await compare(`engines-${suite}`, "engines", "--suite", suite, ...more, ...SIZES);
+])("engines --suite %s produces the recorded rows", async (suite, ...extraArgs) => {
+  await expectRecordedOutput(
+    `engines-${suite}`,
+    "engines",
+    "--suite",
+    suite,
+    ...extraArgs,
+    ...SIZES,
+  );
 });
 
-test("ycsb load, then run", async () => {
+test("ycsb load and ycsb run produce the recorded rows", async () => {
   const store = ["--engine", engine.file, "--dir", path.join(dir, "ycsb")];
   const sizes = ["-p", "recordcount=40", "-p", "operationcount=100"];
-  for (const verb of ["load", "run"]) {
-    await compare(`ycsb-${verb}`, "ycsb", verb, ...store, "--preset", "workloada", ...sizes);
+  for (const phase of ["load", "run"]) {
+    await expectRecordedOutput(
+      `ycsb-${phase}`,
+      "ycsb",
+      phase,
+      ...store,
+      "--preset",
+      "workloada",
+      ...sizes,
+    );
   }
 });

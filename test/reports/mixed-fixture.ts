@@ -1,35 +1,56 @@
-// Made-up runs of an engine, a cluster and Redis that did the same work.
+// Synthetic runs of the same workload on a mix of store kinds: an engine, a cluster and Redis.
 
 import type { ClusterSettings, Row } from "../../reports/model/result.ts";
 import { makeRow } from "./fixture.ts";
 
 export const CLUSTER: ClusterSettings = {
-  ...{ nodes: 3, n: 3, level: "QUORUM", conflicts: "dvv", fanOut: "all", repair: "background" },
+  nodes: 3,
+  n: 3,
+  level: "QUORUM",
+  conflicts: "dvv",
+  fanOut: "all",
+  repair: "background",
 };
 
-export function redisCluster(writes: string, n = 3): ClusterSettings {
+export function makeRedisCluster(writes: string, n = 3): ClusterSettings {
   return { nodes: n, n, reads: "primary", writes, conflicts: "lww" };
 }
 
-/** Three runs, whose rates are 2 % apart. */
-export function threeRuns(engine: string, opsPerSec: number, over: Partial<Row> = {}): Row[] {
+/** Returns three runs whose throughputs are 2 % apart. */
+export function makeThreeRuns(
+  engine: string,
+  opsPerSec: number,
+  overrides: Partial<Row> = {},
+): Row[] {
   return [1, 2, 3].map((run) => {
     const rate = opsPerSec * (1 + 0.02 * (run - 2));
-    return makeRow({ engine, run, opsPerSec: rate, intervals: 3, over });
+    return makeRow({ engine, run, opsPerSec: rate, intervals: 3, over: overrides });
   });
 }
 
+/** The throughput of each store, in operations per second. */
 export interface MixedRates {
   readonly engine?: number;
   readonly cluster?: number;
   readonly redis?: number;
 }
 
-export function makeMixedRows(rates: MixedRates, over: Partial<Row> = {}): Row[] {
+/**
+ * Returns three runs of each store; `overrides` applies only to Redis. In the cluster's name,
+ * "x3 n3" means 3 nodes and 3 replicas per key.
+ */
+export function makeMixedRows(rates: MixedRates, overrides: Partial<Row> = {}): Row[] {
   const { engine = 100_000, cluster = 2000, redis = 8000 } = rates;
   return [
-    ...threeRuns("lsm", engine, { target: "engine" }),
-    ...threeRuns("lsm x3 n3 QUORUM processes", cluster, { target: "processes", cluster: CLUSTER }),
-    ...threeRuns("redis", redis, { target: "store", cluster: redisCluster("async"), ...over }),
+    ...makeThreeRuns("lsm", engine, { target: "engine" }),
+    ...makeThreeRuns("lsm x3 n3 QUORUM processes", cluster, {
+      target: "processes",
+      cluster: CLUSTER,
+    }),
+    ...makeThreeRuns("redis", redis, {
+      target: "store",
+      cluster: makeRedisCluster("async"),
+      ...overrides,
+    }),
   ];
 }

@@ -1,5 +1,5 @@
-// Made-up runs of clusters whose reads were judged. Histograms take the time of a fixture, so all
-// rows share those of one.
+// Synthetic cluster runs with staleness measurements. Histograms are slow to build, so all rows
+// share those of one base row.
 
 import type { Result, Row, Staleness } from "../../reports/model/result.ts";
 import { makeComparison, makeResult, makeRow, seededRandom } from "./fixture.ts";
@@ -8,9 +8,11 @@ export interface QuorumOptions {
   readonly r: number;
   readonly w: number;
   readonly run?: number;
-  /** Of 100,000 reads. */
+  /** The number of stale reads out of 100,000. */
   readonly staleReads?: number;
+  /** The predicted fraction of stale reads. */
   readonly predicted?: number;
+  /** Overrides for any field of the row. */
   readonly over?: Partial<Row>;
 }
 
@@ -35,7 +37,13 @@ export function makeQuorumRow(options: QuorumOptions): Row {
     return { ...each, service: Object.fromEntries(service) as typeof each.service };
   });
   return {
-    ...{ ...base, run, opsPerSec, intervals, perOperation, target: "sim", stats: {} },
+    ...base,
+    run,
+    opsPerSec,
+    intervals,
+    perOperation,
+    target: "sim",
+    stats: {},
     cluster: { nodes: 5, n: 3, r, w, conflicts: "dvv", fanOut: "all", latency: "wan" },
     factors: { r, w },
     staleness: makeStaleness(staleReads, predicted),
@@ -46,20 +54,28 @@ export function makeQuorumRow(options: QuorumOptions): Row {
 
 function makeStaleness(staleReads: number, predicted: number | undefined): Staleness {
   const reads = 100_000;
-  const share = staleReads / reads;
-  const half = 1.96 * Math.sqrt((share * (1 - share)) / reads) + 2 / reads;
+  const staleFraction = staleReads / reads;
+  const halfWidth = 1.96 * Math.sqrt((staleFraction * (1 - staleFraction)) / reads) + 2 / reads;
   return {
-    ...{ reads, staleReads, writes: 50_000, versionsBehindMax: staleReads === 0 ? 0 : 3 },
-    interval: [Math.max(0, share - half), share + half],
+    reads,
+    staleReads,
+    writes: 50_000,
+    versionsBehindMax: staleReads === 0 ? 0 : 3,
+    interval: [Math.max(0, staleFraction - halfWidth), staleFraction + halfWidth],
     ...(staleReads === 0 ? {} : { behindMs: { p50: 4.5, p99: 31, max: 77 } }),
-    ...{ writesMissed: staleReads, lostUpdates: 0, ownWritesMissed: 0, readsGoneBack: 2 },
+    // Acknowledged writes that a later read did not see.
+    writesMissed: staleReads,
+    lostUpdates: 0,
+    // The numbers of violations of read-your-writes and of monotonic reads, respectively.
+    ownWritesMissed: 0,
+    readsGoneBack: 2,
     ...(predicted === undefined
       ? {}
       : { predicted: { staleFraction: predicted, from: "the one-way latencies of the run" } }),
   };
 }
 
-/** All of 1 <= R, W <= 3, of N = 3: where R + W is above N no read is stale. */
+/** Returns runs for every 1 <= R, W <= 3 with N = 3. No read is stale where R + W > N. */
 export function makeQuorumResult(runs: number, over: Partial<Result> = {}): Result {
   const rows: Row[] = [];
   for (const r of [1, 2, 3]) {
@@ -74,16 +90,18 @@ export function makeQuorumResult(runs: number, over: Partial<Result> = {}): Resu
   return makeResult(rows, { kind: "quorum", title: "Quorums of three replicas", ...over });
 }
 
-/** What `npm start` makes: six workloads on seven engines, then every R and W. */
+/**
+ * Returns a result like that of `npm start`: six workloads on seven engines, then every R and W.
+ */
 export function makeStartResult(): Result {
   const { rows } = makeComparison(7, ["workloada"], 3);
-  const ofEngines = ["a", "b", "c", "d", "e", "f"].flatMap((letter) => {
+  const engineRows = ["a", "b", "c", "d", "e", "f"].flatMap((letter) => {
     return rows.map((row) => ({ ...row, benchmark: `workload${letter}` }));
   });
-  return makeResult([...ofEngines, ...makeQuorumResult(1).rows]);
+  return makeResult([...engineRows, ...makeQuorumResult(1).rows]);
 }
 
-/** Ten settings of two benchmarks, five runs of each, every one of them a minute with events. */
+/** Returns 10 settings x 2 benchmarks x 5 repeats. Each run lasts a minute and has events. */
 export function makeHundredRuns(): Result {
   const random = seededRandom(100);
   const latency = base.latencyNs!;

@@ -1,7 +1,8 @@
 import fs from "node:fs";
 import { expect, test } from "vitest";
-import { commandsIn, fitted } from "../../scripts/page-commands.ts";
+import { adaptToMachine, findPageCommands } from "../../scripts/page-commands.ts";
 
+/** A docs page. A rival is an external program that benchmarks another store, as db_bench does. */
 const PAGE = `## One
     npm run -s ringbench -- engines --rival "/a/rival --engine=redb" \\
         --db-bench --db-bench-cache same --json   # a remark
@@ -11,23 +12,23 @@ Text with npm run -s ringbench -- engines in it.
     npm run -s ringbench -- ycsb load --dir data
 `;
 
-test("measuring commands are found with their headings, and fitted to the machine", () => {
-  const [first, second, ...others] = commandsIn(PAGE);
+test("benchmark commands are found with their headings, and adapted to the machine", () => {
+  const [first, second, ...others] = findPageCommands(PAGE);
   expect([first!.heading, second!.heading, others]).toEqual(["One", "Two", []]);
   const bare = { rivals: undefined, hasDbBench: false, dataDir: "d" };
-  expect(fitted(first!.words, bare)).toEqual({
-    words: ["engines"],
-    lacking: ["the rivals", "db_bench"],
+  expect(adaptToMachine(first!.args, bare)).toEqual({
+    args: ["engines"],
+    missing: ["the rival programs", "db_bench"],
   });
-  expect(fitted(first!.words, { ...bare, rivals: "r", hasDbBench: true }).words).toEqual([
+  expect(adaptToMachine(first!.args, { ...bare, rivals: "r", hasDbBench: true }).args).toEqual([
     ...["engines", "--rival", "r/rival --engine=redb"],
     ...["--db-bench", "--db-bench-cache", "same"],
   ]);
-  expect(fitted(second!.words, bare).words).toEqual(["ycsb", "load", "--dir", "d"]);
+  expect(adaptToMachine(second!.args, bare).args).toEqual(["ycsb", "load", "--dir", "d"]);
 });
 
-test("every command of the page of results that can be published is found", () => {
+test("every publishable command in docs/results.md is found", () => {
   const page = fs.readFileSync("docs/results.md", "utf8");
   const lines = page.match(/^ {4}npm run -s ringbench -- (?:engines|choose|quorum|ycsb) /gm)!;
-  expect(commandsIn(page)).toHaveLength(lines.length);
+  expect(findPageCommands(page)).toHaveLength(lines.length);
 });

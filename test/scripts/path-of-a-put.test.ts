@@ -1,4 +1,5 @@
-// One write should be readable in few files. This holds how many there are; fewer are welcome.
+// Limits the number of source files whose code runs during one put, so that the write path stays
+// easy to read.
 
 import { spawnSync } from "node:child_process";
 import path from "node:path";

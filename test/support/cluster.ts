@@ -1,8 +1,8 @@
-// Clusters whose nodes are processes, as `cluster up` starts them. The command itself runs in the
-// process of the tests, which saves the start of another one for each cluster.
+// Starts clusters of node processes with `cluster up`. The command itself runs inside the test
+// process, which saves one process start per cluster.
 
 import type { Exit } from "../../bench/system/usage.ts";
-import { cli, type Ended, heardCli, type Said } from "../bench/cli/run-cli.ts";
+import { type CliOutcome, type CliOutput, cli, runCliWithListener } from "../bench/cli/run-cli.ts";
 
 interface StartedNode {
   readonly id: string;
@@ -10,48 +10,50 @@ interface StartedNode {
   readonly pid: number;
 }
 
-export interface Up {
-  /** Undefined while it serves. */
+export interface ProcessCluster {
+  /** The command's exit code, or undefined while the cluster is running. */
   readonly exit: Exit | undefined;
   readonly err: string;
   readonly nodes: readonly StartedNode[];
-  /** What it says that clients are to be told. */
+  /** The value of RINGBENCH_CLUSTER that the command prints for clients. */
   readonly address: string;
-  /** With the command that watches the nodes. */
-  readonly ended: Promise<Ended>;
+  /** Resolves when the `cluster up` command, which supervises the nodes, exits. */
+  readonly ended: Promise<CliOutcome>;
 }
 
-/** Folders of clusters that run. */
-const running = new Map<string, Promise<Ended>>();
+/** The running `cluster up` commands, by cluster folder. */
+const running = new Map<string, Promise<CliOutcome>>();
 
-/** Resolves when all nodes serve, or when the command has ended. */
-export async function up(dir: string, ...words: string[]): Promise<Up> {
-  const argv = ["cluster", "up", "--engine", "memory", "--dir", dir, ...words, "--json"];
-  const serves = Promise.withResolvers<Said>();
-  const ended = heardCli((said) => {
-    if (said.out !== "") serves.resolve(said);
+/** Resolves when all nodes are serving, or when the command has exited. */
+export async function clusterUp(dir: string, ...args: string[]): Promise<ProcessCluster> {
+  const argv = ["cluster", "up", "--engine", "memory", "--dir", dir, ...args, "--json"];
+  const ready = Promise.withResolvers<CliOutput>();
+  const ended = runCliWithListener((output) => {
+    if (output.out !== "") ready.resolve(output);
   }, argv);
-  const first: Said | Ended = await Promise.race([serves.promise, ended]);
+  const first: CliOutput | CliOutcome = await Promise.race([ready.promise, ended]);
   const { out, err } = first;
   const exit = "exit" in first ? first.exit : undefined;
   if (exit === undefined) running.set(dir, ended);
   return {
-    ...{ exit, err, ended },
+    exit,
+    err,
+    ended,
     nodes: out === "" ? [] : JSON.parse(out).nodes,
     address: /^export RINGBENCH_CLUSTER=(\S+)$/m.exec(err)?.[1] ?? "",
   };
 }
 
-/** Resolves when the nodes have ended, and the command that watches them. */
-export async function down(dir: string): Promise<Ended> {
-  const asked = await cli("cluster", "down", "--dir", dir);
+/** Resolves when the nodes and the command that supervises them have exited. */
+export async function clusterDown(dir: string): Promise<CliOutcome> {
+  const result = await cli("cluster", "down", "--dir", dir);
   const ended = running.get(dir);
   running.delete(dir);
   await ended;
-  return asked;
+  return result;
 }
 
-/** Ends all that `up` has started and that still run. */
-export async function allDown(): Promise<void> {
-  await Promise.all([...running.keys()].map(down));
+/** Stops every cluster that `clusterUp` started and that is still running. */
+export async function stopAllClusters(): Promise<void> {
+  await Promise.all([...running.keys()].map(clusterDown));
 }

@@ -1,24 +1,28 @@
-// Executors for tests whose subject is neither the child process nor the measured value.
+// Trial executors for tests that depend neither on child processes nor on real measurements.
 //
-// The fake replaces only the store and the load generator. Phases, labels, rows and accounts come
-// from the code that makes the real ones, so they cannot differ in form.
+// A trial is a sequence of runs on one store. Its `kept` is a store folder that is reused by later
+// trials, and `kept.changes` is set once that store has been loaded. `isSample` marks one of
+// several trials on a kept store, each of which normally ends with kill -9.
+//
+// The fake replaces only the store and the load generator. Phases, labels, rows and accounting come
+// from the production code, so their format always matches the real one.
 
 import fs from "node:fs";
 import path from "node:path";
-import { quotasOf } from "../../bench/measure/loop.ts";
+import { computeQuotas } from "../../bench/measure/loop.ts";
 import type { RunOptions } from "../../bench/measure/phase.ts";
 import { Recorder } from "../../bench/measure/recorder.ts";
 import type { Settle } from "../../bench/measure/result.ts";
-import type { Measured } from "../../bench/measure/shared-workload.ts";
+import type { MeasuredOutcome } from "../../bench/measure/shared-workload.ts";
 import { newOperation, Outcome } from "../../bench/measure/target.ts";
 import { systemTimer } from "../../bench/measure/timer.ts";
-import type { PlannedRun, PlannedStart } from "../../bench/plan/planned-run.ts";
-import { executeOnOneFilling, executeStart } from "../../bench/run/execute-run.ts";
+import type { PlannedRun, PlannedTrial } from "../../bench/plan/planned-run.ts";
+import { executeOnSameDataSet, executeRealTimeTrial } from "../../bench/run/execute-run.ts";
 import { type ExecuteTrial, executeTrial } from "../../bench/run/execute-trial.ts";
-import { closeStore, openStore } from "../../bench/run/kept-stores.ts";
+import { markStoreClosed, markStoreOpen } from "../../bench/run/kept-stores.ts";
 import { Slicer } from "../../bench/run/worker/slicer.ts";
-import { loadMeasured } from "../../bench/stores/measured-engine.ts";
-import { rowNames } from "../../bench/targets/row-names.ts";
+import { loadMeasuredEngine } from "../../bench/stores/measured-engine.ts";
+import { describeClusterForRows } from "../../bench/targets/row-names.ts";
 import { type RunTarget, withSettings } from "../../bench/targets/run-target.ts";
 import { completeOptions } from "../../engines/options.ts";
 import { loadEngine } from "../../engines/registry.ts";
@@ -27,34 +31,35 @@ import type { Row } from "../../reports/model/result.ts";
 import { OperationKind } from "../../workloads/workload.ts";
 
 export interface FakeOptions {
-  /** The speed of the store, which an open loop may not reach. Default: 1000. */
+  /** The store's maximum throughput. An open loop may offer less. Default: 1000. */
   readonly opsPerSec?: (run: PlannedRun) => number;
-  /** The latency of every operation. Default: the time that the speed leaves each client. */
+  /** The latency of every operation. Default: the number of clients divided by the throughput. */
   readonly latencyNs?: (run: PlannedRun) => number;
   /**
-   * Called in the measured part of each run. If it throws, the trial fails with that error. If it
-   * aborts the signal of the benchmark, the row is partial and the last.
+   * Called in the measured phase of each run. If it throws, the trial fails with that error. If it
+   * aborts the benchmark's signal, the row is partial and no further rows follow.
    */
   readonly onRun?: (run: PlannedRun) => void | Promise<void>;
-  /** Changes a row, for example to add the staleness of a cluster, which the fake never judges. */
+  /** Modifies a row, for example to add staleness, which the fake does not measure. */
   readonly amendRow?: (row: Row, run: PlannedRun) => Row;
 }
 
-/** It is a part of a context: `cliWith(createFakeExecutor(), "run", file)`. */
+/** Can be passed as part of a CLI context: `cliWith(createFakeExecutor(), "run", file)`. */
 export interface FakeExecutor {
   readonly executeTrial: ExecuteTrial;
-  /** Advances only by the time that the runs claim to have taken. */
+  /** Advances only by the durations that the fake runs report. */
   readonly clock: Clock;
   /** All trials so far, in the order in which they began. */
-  readonly trials: readonly PlannedStart[];
+  readonly trials: readonly PlannedTrial[];
 }
 
 /**
- * The passes of db_bench (scans, batches, a writer beside readers) run on the engine `null`, at a
- * speed that is deterministic but not the given one. Computed runs are executed for real.
+ * Creates the fake executor. The special db_bench passes (scans, batches, a writer concurrent with
+ * readers) run on the `null` engine, at a deterministic speed that ignores `opsPerSec`. Runs with
+ * the target "computed", which calculate their metrics without a store, are executed for real.
  */
 export function createFakeExecutor(options: FakeOptions = {}): FakeExecutor {
-  const trials: PlannedStart[] = [];
+  const trials: PlannedTrial[] = [];
   let nowNs = 0;
   const execute: ExecuteTrial = async function* (trial, observer, host) {
     trials.push(trial);
@@ -63,7 +68,7 @@ export function createFakeExecutor(options: FakeOptions = {}): FakeExecutor {
     let { kept, runs: pending } = trial;
     while (pending.length > 0) {
       if (kept !== undefined) {
-        openStore(kept, isSample);
+        markStoreOpen(kept, isSample);
         fs.mkdirSync(kept.dir, { recursive: true });
         fs.writeFileSync(path.join(kept.dir, "records"), "fake");
       }
@@ -72,13 +77,14 @@ export function createFakeExecutor(options: FakeOptions = {}): FakeExecutor {
       const isEngine = pending[0]!.target === "engine";
       const settling = isEngine ? { ...observer, settle } : observer;
       let count = 0;
-      for await (const row of executeOnOneFilling(target, pending, settling, { kept, isSample })) {
+      for await (const row of executeOnSameDataSet(target, pending, settling, { kept, isSample })) {
         const run = pending[count++]!;
         nowNs += row.elapsedNs + 1e6 * row.warmup.ms;
         yield options.amendRow?.(row, run) ?? row;
       }
-      if (kept !== undefined && !isSample) closeStore(kept);
+      if (kept !== undefined && !isSample) markStoreClosed(kept);
       pending = observer.signal.aborted ? [] : pending.slice(count);
+      // `finds` is the state in which a run expects the store.
       kept = kept === undefined || pending[0]?.finds === "empty" ? undefined : { dir: kept.dir };
     }
   };
@@ -86,20 +92,25 @@ export function createFakeExecutor(options: FakeOptions = {}): FakeExecutor {
 }
 
 /**
- * Runs real engines in this process, one trial after the other, and all other trials as usual.
- * There are no time slices and no memory limits, and a sample is closed instead of killed.
+ * Runs trials of engines in this process, one after the other, and all other trials as usual. There
+ * are no memory limits, trials do not alternate in time slices, and the store of a sample trial is
+ * closed instead of killed.
  */
 export const executeInProcess: ExecuteTrial = async function* (trial, observer, host) {
   if (trial.runs[0]!.target !== "engine") return yield* executeTrial(trial, observer, host);
-  const { turns, dataParent } = host;
+  const { timeSlices, dataParent } = host;
   const slicer = new Slicer(trial.kept?.dir ?? dataParent, observer.signal, trial.isSample);
-  const real = { clock: slicer.time, timer: slicer.time, dataParent };
-  // A rehearsal only makes the figures better.
-  const start = { ...trial, rehearsal: [] };
-  const rows = executeStart(start, { ...observer, settle: slicer.settle }, real);
+  const realTimeHost = { clock: slicer.time, timer: slicer.time, dataParent };
+  // Skip the rehearsal (a warm-up run), which only improves the measured values.
+  const withoutRehearsal = { ...trial, rehearsal: [] };
+  const rows = executeRealTimeTrial(
+    withoutRehearsal,
+    { ...observer, settle: slicer.settle },
+    realTimeHost,
+  );
   try {
     for (;;) {
-      const step = await turns.take(() => rows.next());
+      const step = await timeSlices.runInSlices(() => rows.next());
       if (step.done) return;
       yield step.value;
     }
@@ -108,55 +119,65 @@ export const executeInProcess: ExecuteTrial = async function* (trial, observer, 
   }
 };
 
-/** The store has nothing left to do after its writes. */
-const settle: Settle = async (_store, isUnsettled) => {
-  if (isUnsettled) return undefined;
+/** Reports that the store has no pending syncs or compactions after its writes. */
+const settle: Settle = async (_store, shouldDefer) => {
+  if (shouldDefer) return undefined;
   return { syncNs: 0, compactionNs: 0, leftBytes: 0, costs: { cpuNs: 0 } };
 };
 
 async function createTarget(
   run: PlannedRun,
   dir: string,
-  isLeft: boolean,
+  isPreloaded: boolean,
   options: FakeOptions,
 ): Promise<RunTarget> {
   const isDatabase = run.target === "store";
-  const module = await loadMeasured(isDatabase ? "null" : run.engine);
+  const module = await loadMeasuredEngine(isDatabase ? "null" : run.engine);
   const store = await (await loadEngine("null")).open(completeOptions({ dir }));
   Object.assign(store, { supports: module.supports, compact: async () => {} });
   const name = isDatabase ? run.engine : withSettings(module.name, run.engineSettings);
   let nowNs = 0;
   return {
-    module: { name, version: () => "fake", ...(run.cluster && rowNames(run, run.cluster)) },
+    module: {
+      name,
+      version: () => "fake",
+      ...(run.cluster && describeClusterForRows(run, run.cluster)),
+    },
     clock: { now: () => (nowNs += 1000) },
     timer: { ...systemTimer, reference: undefined },
-    judged: undefined,
-    isLeft,
-    // The load of an engine gives the size of its data. That of a cluster would only wait.
+    // The fake has no consistency checker.
+    checked: undefined,
+    isPreloaded,
+    // An engine runs the load phase, which is needed to compute its data size. Other targets skip
+    // it to save time.
     fill: async (load) => (run.target === "engine" ? load(store) : undefined),
     open: async () => store,
-    shut: async () => dir,
+    closeTemporarily: async () => dir,
     close: () => store.close(),
     injectFaults: () => {},
     measure: (phase, _shared, planned) => measure(phase, planned, options),
   };
 }
 
-/** Records the operations of the real workload at even distances, without sending them. */
+/** Records evenly spaced operations of the real workload, without sending them. */
 async function measure(
   phase: RunOptions,
   run: PlannedRun,
   options: FakeOptions,
-): Promise<Measured> {
+): Promise<MeasuredOutcome> {
+  // `offer` is the load model: an open or a closed loop.
   const { offer, signal, maxSeconds, warmupOperations } = phase;
-  const { total, quotas } = quotasOf(phase);
+  const { total, quotas } = computeQuotas(phase);
   const clients = quotas.length;
   const speed = options.opsPerSec?.(run) ?? 1000;
   const opsPerSec = offer.kind === "open" ? Math.min(speed, offer.ratePerSec) : speed;
   const latencyNs = options.latencyNs?.(run) ?? (clients * 1e9) / speed;
-  const inTime = Math.max(1, Math.round((maxSeconds ?? Number.POSITIVE_INFINITY) * opsPerSec));
-  const planned = total === 0 ? inTime : Math.min(total, inTime);
-  // The warm-up for a time is a phase too.
+  const operationsInTimeLimit = Math.max(
+    1,
+    Math.round((maxSeconds ?? Number.POSITIVE_INFINITY) * opsPerSec),
+  );
+  const planned = total === 0 ? operationsInTimeLimit : Math.min(total, operationsInTimeLimit);
+  // A timed warm-up is a separate phase, for which onRun must not be called.
   if (maxSeconds === run.workload.seconds) await options.onRun?.(run);
   const count = signal.aborted ? Math.ceil(planned / 2) : planned;
 
@@ -172,7 +193,7 @@ async function measure(
   const finished = warmupOperations + count;
   for (let i = 0; i < finished; i++) {
     if (i > 0 && i === warmupOperations) recorder.beginMeasurement(timeAfterNs(i));
-    recorder.beat(timeAfterNs(i));
+    recorder.onHeartbeat(timeAfterNs(i));
     recorder.record(kinds[i % kinds.length]!, Outcome.ok, 0, 0, latencyNs);
   }
   const elapsedNs = timeAfterNs(finished);
@@ -181,15 +202,19 @@ async function measure(
     ...recorder.finish(elapsedNs),
     loop: describeLoop(phase, clients),
     partial: signal.aborted,
+    // The time limit ended the run before the requested total.
     ...(planned < total && !signal.aborted && { cutShortOf: total }),
     notes: [],
+    // The resource usage during the run.
     watched: { costs: { cpuNs: 1000 * count } },
   };
 }
 
 const KINDS_DRAWN = 100;
 
-/** Returns the kinds of the first operations of the workload, which the rest repeats. */
+/**
+ * Returns the kinds of the workload's first operations. The rest of the run cycles through them.
+ */
 function drawKinds({ phase, workload }: RunOptions): OperationKind[] {
   if (phase === "load") return [OperationKind.insert];
   if (workload.kinds.length === 1) return [...workload.kinds];

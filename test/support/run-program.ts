@@ -1,13 +1,12 @@
-// Runs the command line as a program, which alone answers to `import "ringbench"` in modules of
-// users.
+// Runs the CLI as a separate process. Only there does `import "ringbench"` resolve in user modules.
 
 import { spawnSync } from "node:child_process";
 import path from "node:path";
 
 const MAIN = path.resolve("bench/cli/main.ts");
 
-export function runProgram(cwd: string, ...words: readonly string[]) {
-  const { status, stdout, stderr } = spawnSync(process.execPath, [MAIN, ...words], {
+export function runProgram(cwd: string, ...args: readonly string[]) {
+  const { status, stdout, stderr } = spawnSync(process.execPath, [MAIN, ...args], {
     encoding: "utf8",
     cwd,
   });

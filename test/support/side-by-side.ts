@@ -1,4 +1,5 @@
-// What `SideBySide` takes from the lifecycle, for tests that use it without one.
+// Creates the dependencies of `SideBySide` for tests that use it on its own, outside a benchmark.
+// `SideBySide` compares engines in rounds, with one trial of each engine per round.
 
 import { systemTimer } from "../../bench/measure/timer.ts";
 import type { SideBySideOptions } from "../../bench/methods/choose/trials.ts";
@@ -6,11 +7,14 @@ import type { BenchContext } from "../../bench/run/context.ts";
 import { Scheduler } from "../../bench/run/scheduler.ts";
 import { systemClock } from "../../engines/storage/machine.ts";
 
-type Replaced = Partial<Pick<BenchContext, "clock" | "signal" | "emit" | "executeTrial">>;
+type Overrides = Partial<Pick<BenchContext, "clock" | "signal" | "emit" | "executeTrial">>;
 
-/** The machine has no capacity, which must not keep the engines of a round apart. */
+/**
+ * Creates a session and a scheduler. The scheduler is given a capacity of 0 bytes for stores; the
+ * engines of a round must run together regardless.
+ */
 export function createHost(
-  replaced: Replaced = {},
+  overrides: Overrides = {},
 ): Pick<SideBySideOptions, "session" | "scheduler"> {
   const session = {
     clock: systemClock,
@@ -18,13 +22,14 @@ export function createHost(
     signal: new AbortController().signal,
     emit: () => {},
     warn: () => {},
-    ...replaced,
+    ...overrides,
   };
-  const probe = () => Promise.reject(new Error("engines side by side are not probed"));
+  // A probe is a short run that estimates the speed of an engine.
+  const probe = () => Promise.reject(new Error("side-by-side engines must not be probed"));
   const scheduler = new Scheduler({
     ...session,
     probe,
-    virtualAtOnce: 1,
+    parallelSimulations: 1,
     findCapacityBytes: () => 0,
   });
   return { session, scheduler };

@@ -1,23 +1,24 @@
-// Where tests put their folders.
+// Chooses the temp directory for tests.
 
 import fs from "node:fs";
 import os from "node:os";
 
 const IN_MEMORY = "/dev/shm";
-const ROOM_BYTES_MIN = 4 * 2 ** 30;
+const FREE_BYTES_MIN = 4 * 2 ** 30;
 
 /**
- * The environment that puts temporary folders in memory, where there is room: stores sync often,
- * and a disk takes milliseconds for each. The nightly run uses the disk, and so does a run whose
- * TMPDIR says where.
+ * Returns a TMPDIR in memory (/dev/shm) if that has enough free space, because stores sync often
+ * and each sync takes milliseconds on a disk. The nightly run uses the disk, and an explicit TMPDIR
+ * is respected.
  *
- * Links in the path are resolved, since tests compare their folders with what `process.cwd()` and
- * git report. On macOS the temporary folder is below /var, a link to /private/var.
+ * Symbolic links in the path are resolved, since tests compare their folders with what
+ * `process.cwd()` and git report. On macOS the temp directory is below /var, a link to
+ * /private/var.
  */
-export function tempDirVariable(given: NodeJS.ProcessEnv): { readonly TMPDIR: string } {
-  const usual = { TMPDIR: fs.realpathSync(given.TMPDIR || os.tmpdir()) };
-  const isSaid = given.TMPDIR !== undefined || given.RINGBENCH_NIGHTLY === "1";
-  if (isSaid || !fs.existsSync(IN_MEMORY)) return usual;
+export function chooseTempDirVariable(env: NodeJS.ProcessEnv): { readonly TMPDIR: string } {
+  const fallback = { TMPDIR: fs.realpathSync(env.TMPDIR || os.tmpdir()) };
+  const mustUseDefault = env.TMPDIR !== undefined || env.RINGBENCH_NIGHTLY === "1";
+  if (mustUseDefault || !fs.existsSync(IN_MEMORY)) return fallback;
   const { bavail, bsize, frsize } = fs.statfsSync(IN_MEMORY);
-  return bavail * (frsize || bsize) < ROOM_BYTES_MIN ? usual : { TMPDIR: IN_MEMORY };
+  return bavail * (frsize || bsize) < FREE_BYTES_MIN ? fallback : { TMPDIR: IN_MEMORY };
 }

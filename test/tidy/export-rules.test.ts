@@ -1,30 +1,34 @@
 import { expect, test } from "vitest";
-import { entryFiles, ignoredBy } from "./checkout.ts";
+import { findEntryFiles, parseGitignore } from "./checkout.ts";
 import { checkExports } from "./export-rules.ts";
-import { planted } from "./planted.ts";
+import { parseTestFiles } from "./rule-test-helpers.ts";
 
 const entries = { files: ["main.ts"], forTests: ["kit/"] };
+/**
+ * Summarises each problem as `file:line KIND NAME`. KIND is "tests" if only tests import the name,
+ * and "dead" if nothing does. NAME is "this" if the entire file is unused.
+ */
 const check = (files: Record<string, string>) =>
-  checkExports(planted(files), entries).map(({ path, line, message }) => {
+  checkExports(parseTestFiles(files), entries).map(({ path, line, message }) => {
     const name = /imports? (\w+)/.exec(message)?.[1] ?? "";
     return `${path}:${line} ${message.startsWith("only tests") ? "tests" : "dead"} ${name}`;
   });
 
-const two = "export const x = 1;\nexport const y = 2;\n";
+const twoExports = "export const x = 1;\nexport const y = 2;\n";
 
-test("an export that nobody imports is dead", () => {
-  expect(check({ "main.ts": 'import { x } from "./a.ts";\n', "a.ts": two })).toEqual([
+test("an export that is never imported is dead", () => {
+  expect(check({ "main.ts": 'import { x } from "./a.ts";\n', "a.ts": twoExports })).toEqual([
     "a.ts:2 dead y",
   ]);
 });
 
-test("a use under another name counts, a mention in a comment or a string does not", () => {
+test("an aliased import counts as a use, but a mention in a comment or string does not", () => {
   const main = 'import { y as z } from "./a.ts";\n// x\nconst s = "x";\n';
-  expect(check({ "main.ts": main, "a.ts": two })).toEqual(["a.ts:1 dead x"]);
+  expect(check({ "main.ts": main, "a.ts": twoExports })).toEqual(["a.ts:1 dead x"]);
 });
 
-test("a file that nobody imports is dead", () => {
-  expect(check({ "main.ts": "let a;\n", "b.ts": two })).toEqual(["b.ts:1 dead it"]);
+test("a file that is never imported is dead", () => {
+  expect(check({ "main.ts": "let a;\n", "b.ts": twoExports })).toEqual(["b.ts:1 dead this"]);
 });
 
 test.each([
@@ -37,8 +41,8 @@ test.each([
   'const w = new URL("./a.ts", import.meta.url);\n',
   'const w = new URL(built ? "./a.ts" : "./a.js", import.meta.url);\n',
   'import { x } from "./a.ts";\ntype Y = typeof import("./a.ts").y;\n',
-])("%s uses both", (main) => {
-  expect(check({ "main.ts": main, "a.ts": two })).toEqual([]);
+])("%s uses both exports", (main) => {
+  expect(check({ "main.ts": main, "a.ts": twoExports })).toEqual([]);
 });
 
 test.each([
@@ -46,11 +50,11 @@ test.each([
   'const x = (await import("./a.ts")).x;\n',
   'const load = () => import("./a.ts").then((m) => m.x);\n',
   'export { x } from "./a.ts";\n',
-])("%s uses only one", (main) => {
-  expect(check({ "main.ts": main, "a.ts": two })).toEqual(["a.ts:2 dead y"]);
+])("%s uses only the export x", (main) => {
+  expect(check({ "main.ts": main, "a.ts": twoExports })).toEqual(["a.ts:2 dead y"]);
 });
 
-test("a type that a living export mentions lives; one that only a body mentions does not", () => {
+test("a type is used if a used export mentions it, unless only in a function body", () => {
   const a =
     "export interface In { a: Part }\nexport interface Part { b: 1 }\nexport type Inner = 1;\n" +
     "export function f(a: In): void {\n  const i: Inner = 1;\n}\n";
@@ -59,23 +63,25 @@ test("a type that a living export mentions lives; one that only a body mentions 
   ]);
 });
 
-test("a constant that a living export mentions is dead all the same", () => {
-  const a = "export const part = 1;\nexport const whole = [part];\n";
-  expect(check({ "main.ts": 'import { whole } from "./a.ts";\n', "a.ts": a })).toEqual([
+test("a constant is dead even if a used export mentions it", () => {
+  const a = "export const part = 1;\nexport const list = [part];\n";
+  expect(check({ "main.ts": 'import { list } from "./a.ts";\n', "a.ts": a })).toEqual([
     "a.ts:1 dead part",
   ]);
 });
 
-test("what only tests use is dead, unless it is made for tests", () => {
-  const files = { "main.ts": 'import { x } from "./a.ts";\n', "a.ts": two };
+test("an export that only tests use is dead, unless its file is meant for tests", () => {
+  const files = { "main.ts": 'import { x } from "./a.ts";\n', "a.ts": twoExports };
   const test = 'import { y } from "../a.ts";\n';
   expect(check({ ...files, "test/a.test.ts": test })).toEqual(["a.ts:2 tests y"]);
   const kit = 'import { x, y } from "../kit/a.ts";\n';
-  expect(check({ "main.ts": "let a;\n", "kit/a.ts": two, "test/a.test.ts": kit })).toEqual([]);
+  expect(check({ "main.ts": "let a;\n", "kit/a.ts": twoExports, "test/a.test.ts": kit })).toEqual(
+    [],
+  );
 });
 
-test("helpers in test/ are held to it too", () => {
-  const files = { "main.ts": "let a;\n", "test/help.ts": two };
+test("unused exports of helpers in test/ are dead too", () => {
+  const files = { "main.ts": "let a;\n", "test/help.ts": twoExports };
   const test = 'import { x } from "./help.ts";\n';
   expect(check({ ...files, "test/a.test.ts": test })).toEqual(["test/help.ts:2 dead y"]);
 });
@@ -83,14 +89,14 @@ test("helpers in test/ are held to it too", () => {
 test("entry points are read from package.json", () => {
   const text = `{"bin": {"me": "dist/bench/main.js"}, "exports": {".": {"types":
     "./dist/engines/a.d.ts"}}, "scripts": {"start": "node bench/start.ts --x"}}`;
-  expect(entryFiles(text)).toEqual(["bench/main.ts", "engines/a.ts", "bench/start.ts"]);
+  expect(findEntryFiles(text)).toEqual(["bench/main.ts", "engines/a.ts", "bench/start.ts"]);
 });
 
-test(".gitignore is understood, or refused", () => {
-  const ignored = ignoredBy("dist/\n*.tgz\n");
-  expect(ignored("dist", true)).toBe(true);
-  expect(ignored(".git", true)).toBe(true);
-  expect(ignored("a.tgz", false)).toBe(true);
-  expect(ignored("dist", false)).toBe(false);
-  expect(() => ignoredBy("a/b.ts\n")).toThrow("a/b.ts");
+test("parses folder and suffix patterns in .gitignore, and rejects other patterns", () => {
+  const isIgnored = parseGitignore("dist/\n*.tgz\n");
+  expect(isIgnored("dist", true)).toBe(true);
+  expect(isIgnored(".git", true)).toBe(true);
+  expect(isIgnored("a.tgz", false)).toBe(true);
+  expect(isIgnored("dist", false)).toBe(false);
+  expect(() => parseGitignore("a/b.ts\n")).toThrow("a/b.ts");
 });

@@ -1,75 +1,83 @@
-// No dead exports and no dead files.
+// Finds dead exports and dead files.
 //
-//  1. Every import marks the names that it takes in the file that it names.
-//  2. A type that a living export of the same file mentions lives: callers may have to name it.
-//  3. What is left is dead. A name that tests alone use is dead too, unless it is public API: the
-//     tests then hold up code that nothing needs.
+//  1. Every import marks the imported names as used in the target file.
+//  2. A type is also used if a used export of the same file mentions it, since callers may have to
+//     name the type.
+//  3. All other exports are dead. An export that only tests use is dead too, unless it is public
+//     API: otherwise the tests would keep unneeded code alive.
 
-import type { ExportFact, FileFacts } from "./facts.ts";
-import { targetOf } from "./import-rules.ts";
-import { isIn } from "./name-rules.ts";
+import type { ExportInfo, SourceFileInfo } from "./file-info.ts";
+import { resolveImport } from "./import-rules.ts";
+import { isPathInScope } from "./name-rules.ts";
 import type { Problem } from "./problem.ts";
 
 export interface EntryPoints {
-  /** Files that are run, or whose exports are the package's own: never dead. */
+  /**
+   * Files that are executed, or whose exports are the package's public API. They are never dead.
+   */
   readonly files: readonly string[];
   /** Files and folders that exist to be used by tests. */
   readonly forTests: readonly string[];
 }
 
 interface Uses {
-  /** By file: names that others take, "*" for any. */
+  /** For each file, the names that other files import from it. "*" stands for any name. */
   readonly byCode: Map<string, Set<string>>;
   readonly byTests: Map<string, Set<string>>;
 }
 
-export function checkExports(facts: readonly FileFacts[], entries: EntryPoints): Problem[] {
-  const uses = collectUses(facts);
-  return facts.flatMap((file) => {
+export function checkExports(files: readonly SourceFileInfo[], entries: EntryPoints): Problem[] {
+  const uses = collectUses(files);
+  return files.flatMap((file) => {
     if (entries.files.includes(file.path) || file.path.endsWith(".test.ts")) return [];
-    const testsCount = [...entries.forTests, "test/"].some((path) => isIn(path, file.path));
+    const doTestUsesCount = [...entries.forTests, "test/"].some((path) =>
+      isPathInScope(path, file.path),
+    );
     const code = uses.byCode.get(file.path);
     const tests = uses.byTests.get(file.path);
     if (code === undefined && tests === undefined) {
-      return [{ path: file.path, line: 1, message: "no other file imports it: delete it" }];
+      return [{ path: file.path, line: 1, message: "no other file imports this file; delete it" }];
     }
-    const taken = new Set([...(code ?? []), ...(testsCount ? (tests ?? []) : [])]);
-    return deadOf(file.exports, taken).map(({ name, line }) => {
+    const usedNames = new Set([...(code ?? []), ...(doTestUsesCount ? (tests ?? []) : [])]);
+    return findDeadExports(file.exports, usedNames).map(({ name, line }) => {
       const byTests = tests !== undefined && (tests.has(name) || tests.has("*"));
       const message = byTests
-        ? `only tests import ${name}: test it through what the code uses, or make it public API`
-        : `no other file imports ${name}: take the export away`;
+        ? `only tests import ${name}; test it through its callers, or make it public API`
+        : `no other file imports ${name}; remove the export`;
       return { path: file.path, line, message };
     });
   });
 }
 
-function collectUses(facts: readonly FileFacts[]): Uses {
+function collectUses(files: readonly SourceFileInfo[]): Uses {
   const uses: Uses = { byCode: new Map(), byTests: new Map() };
-  for (const { path, imports } of facts) {
+  for (const { path, imports } of files) {
     const table = path.startsWith("test/") ? uses.byTests : uses.byCode;
     for (const { specifier, names } of imports) {
-      const target = targetOf(path, specifier);
+      const target = resolveImport(path, specifier);
       if (target === undefined || target === path) continue;
-      const taken = table.get(target) ?? new Set();
-      for (const name of names) taken.add(name);
-      table.set(target, taken);
+      const usedNames = table.get(target) ?? new Set();
+      for (const name of names) usedNames.add(name);
+      table.set(target, usedNames);
     }
   }
   return uses;
 }
 
-function deadOf(exports: readonly ExportFact[], taken: ReadonlySet<string>): ExportFact[] {
-  if (taken.has("*")) return [];
-  const alive = new Set(exports.filter(({ name }) => taken.has(name)));
-  let grew = true;
-  while (grew) {
-    grew = false;
+function findDeadExports(
+  exports: readonly ExportInfo[],
+  usedNames: ReadonlySet<string>,
+): ExportInfo[] {
+  if (usedNames.has("*")) return [];
+  const alive = new Set(exports.filter(({ name }) => usedNames.has(name)));
+  let hasChanged = true;
+  while (hasChanged) {
+    hasChanged = false;
     for (const candidate of exports) {
       if (!candidate.isType || alive.has(candidate)) continue;
       if (![...alive].some(({ mentions }) => mentions.has(candidate.name))) continue;
       alive.add(candidate);
-      grew = true;
+      hasChanged = true;
     }
   }
   return exports.filter((e) => !alive.has(e));

@@ -1,18 +1,18 @@
 import { describe, expect, test } from "vitest";
 import {
-  checkApart,
-  checkCircles,
   checkDirections,
-  checkFolderCircles,
+  checkFolderCycles,
+  checkImportCycles,
   checkOptional,
   checkPackages,
-  packageOf,
+  checkUnreachable,
+  parsePackageName,
 } from "./import-rules.ts";
-import { places, planted } from "./planted.ts";
+import { listProblemLocations, parseTestFiles } from "./rule-test-helpers.ts";
 
 describe("checkDirections", () => {
   const check = (path: string, line: string) =>
-    places(checkDirections(planted({ [path]: `${line}\n` })));
+    listProblemLocations(checkDirections(parseTestFiles({ [path]: `${line}\n` })));
 
   const bad: [string, string][] = [
     ["engines/a.ts", 'import { b } from "../bench/b.ts";'],
@@ -25,7 +25,7 @@ describe("checkDirections", () => {
     ["bench/a.ts", 'import { b } from "../test/b.ts";'],
     ["bench/a.ts", 'import "../scripts/b.ts";'],
   ];
-  test.each(bad)("%s: %s is found", (path, line) => {
+  test.each(bad)("in %s, %s is reported", (path, line) => {
     expect(check(path, line)).toEqual([`${path}:1`]);
   });
 
@@ -39,23 +39,25 @@ describe("checkDirections", () => {
     ["test/engines/a.test.ts", 'import { b } from "../../bench/b.ts";'],
     ["engines/a.ts", '// import { b } from "../bench/b.ts";'],
   ];
-  test.each(good)("%s: %s passes", (path, line) => {
+  test.each(good)("in %s, %s is allowed", (path, line) => {
     expect(check(path, line)).toEqual([]);
   });
 });
 
-test("checkApart finds a way over other files, but not over types", () => {
-  const files = planted({
+test("checkUnreachable follows transitive imports, but not type-only imports", () => {
+  const files = parseTestFiles({
     "bench/a.ts": 'const b = await import("./b.ts");\nimport type { D } from "./d.ts";\n',
     "bench/b.ts": 'import "./a.ts";\nimport { c } from "./c.ts";\n',
     "bench/c.ts": "",
     "bench/d.ts": "",
   });
-  expect(places(checkApart(files, "bench/a.ts", "bench/c.ts"))).toEqual(["bench/b.ts:2"]);
-  expect(checkApart(files, "bench/a.ts", "bench/d.ts")).toEqual([]);
+  expect(listProblemLocations(checkUnreachable(files, "bench/a.ts", "bench/c.ts"))).toEqual([
+    "bench/b.ts:2",
+  ]);
+  expect(checkUnreachable(files, "bench/a.ts", "bench/d.ts")).toEqual([]);
 });
 
-test("checkFolderCircles finds folders of bench/ that import each other by other files", () => {
+test("checkFolderCycles finds a cycle between folders of bench/ whose files form no cycle", () => {
   const files = {
     "bench/run/a.ts": 'import type { B } from "../plan/b.ts";\nimport "../quantity.ts";\n',
     "bench/run/d.ts": "",
@@ -63,26 +65,28 @@ test("checkFolderCircles finds folders of bench/ that import each other by other
     "bench/plan/c.ts": 'import "../quantity.ts";\nimport "../run/d.ts";\n',
     "bench/system/quantity.ts": "",
   };
-  expect(places(checkFolderCircles(planted(files)))).toEqual(["bench/plan/c.ts:2"]);
-  const oneWay = { ...files, "bench/plan/c.ts": 'import "./b.ts";\n' };
-  expect(checkFolderCircles(planted(oneWay))).toEqual([]);
+  expect(listProblemLocations(checkFolderCycles(parseTestFiles(files)))).toEqual([
+    "bench/plan/c.ts:2",
+  ]);
+  const acyclic = { ...files, "bench/plan/c.ts": 'import "./b.ts";\n' };
+  expect(checkFolderCycles(parseTestFiles(acyclic))).toEqual([]);
 });
 
-describe("checkCircles", () => {
-  const check = (files: Record<string, string>) => checkCircles(planted(files));
+describe("checkImportCycles", () => {
+  const check = (files: Record<string, string>) => checkImportCycles(parseTestFiles(files));
 
-  test("files that import each other, over a third and by type alone, are found once", () => {
+  test("reports a cycle of three files once, even if it includes type-only imports", () => {
     const found = check({
       "bench/a.ts": 'import { b } from "./b.ts";\n',
       "bench/b.ts": 'import { d } from "./d.ts";\nimport type { C } from "./c.ts";\n',
       "bench/c.ts": 'type A = import("./a.ts").A;\n',
       "bench/d.ts": "",
     });
-    expect(places(found)).toEqual(["bench/c.ts:1"]);
+    expect(listProblemLocations(found)).toEqual(["bench/c.ts:1"]);
     expect(found[0]!.message).toContain("bench/a.ts -> bench/b.ts -> bench/c.ts -> bench/a.ts");
   });
 
-  test("a way to the same file by two others, and the path of a worker, are none", () => {
+  test("does not report a diamond of imports, or the URL of a worker, as a cycle", () => {
     const found = check({
       "bench/a.ts": 'import { b } from "./b.ts";\nimport { c } from "./c.ts";\n',
       "bench/b.ts": 'import { d } from "./d.ts";\n',
@@ -102,16 +106,19 @@ describe("checkPackages", () => {
     devDependencies: { vitest: "1", typescript: "1", "@types/node": "1", bench: "1" },
     scripts: { test: "vitest run", check: "tsc" },
   };
-  const all = {
+  const baseFiles = {
     "engines/a.ts": 'import { z } from "zod/mini";\n',
     "engines/native/b.ts": 'await import("@scope/native");\n',
     "bench/stores/c.ts": 'await import("driver");\n',
     "bench/micro/c.ts": 'import { Bench } from "bench";\nimport fs from "node:fs";\n',
   };
-  const check = (more: Record<string, string>, table: object = manifest) =>
-    checkPackages(planted({ ...all, ...more }), { ...manifest, ...table }).map((p) => p.message);
+  const check = (extraFiles: Record<string, string>, overrides: object = manifest) =>
+    checkPackages(parseTestFiles({ ...baseFiles, ...extraFiles }), {
+      ...manifest,
+      ...overrides,
+    }).map((p) => p.message);
 
-  test("all declared and all used passes", () => {
+  test("passes if all packages are declared and used", () => {
     expect(check({ "test/a.test.ts": 'import "vitest";\nimport "me/package.json";\n' })).toEqual(
       [],
     );
@@ -122,45 +129,53 @@ describe("checkPackages", () => {
     expect(check(named)).toEqual([]);
   });
 
-  test("an import that is not declared is found", () => {
-    expect(check({ "test/a.ts": 'import "left-pad";\n' })[0]).toContain("left-pad is not among");
+  test("reports an import of an undeclared package", () => {
+    expect(check({ "test/a.ts": 'import "left-pad";\n' })[0]).toContain(
+      "left-pad is not declared as a dependency",
+    );
   });
 
   test("shipped code may not import a development package", () => {
-    expect(check({ "engines/c.ts": 'import "bench";\n' })[0]).toContain("bench is not among");
+    expect(check({ "engines/c.ts": 'import "bench";\n' })[0]).toContain(
+      "bench is not declared as a dependency",
+    );
     expect(check({ "engines/c.ts": 'import type { B } from "bench";\n' })).toEqual([]);
   });
 
-  test("an unused package is found, also when only tests use it", () => {
+  test("reports an unused dependency, even if tests use it", () => {
     const dependencies = { zod: "1", lodash: "1" };
-    expect(check({}, { dependencies })[0]).toContain("lodash is a dependency that nothing imports");
+    expect(check({}, { dependencies })[0]).toContain("dependency lodash is never imported");
     expect(check({ "test/a.ts": 'import "lodash";\n' }, { dependencies })).toHaveLength(1);
   });
 
-  test("a tool that no script runs is found", () => {
-    expect(check({}, { scripts: { test: "vitest run" } })[0]).toContain("typescript is a dep");
+  test("reports a tool that no script runs", () => {
+    expect(check({}, { scripts: { test: "vitest run" } })[0]).toContain(
+      "dependency typescript is never",
+    );
   });
 
-  test("packageOf", () => {
-    expect(packageOf("@a/b/c.js")).toBe("@a/b");
-    expect(packageOf("a/b.js")).toBe("a");
-    expect(packageOf("node:fs")).toBeUndefined();
-    expect(packageOf("./a.ts")).toBeUndefined();
+  test("parsePackageName returns the package of a bare specifier only", () => {
+    expect(parsePackageName("@a/b/c.js")).toBe("@a/b");
+    expect(parsePackageName("a/b.js")).toBe("a");
+    expect(parsePackageName("node:fs")).toBeUndefined();
+    expect(parsePackageName("./a.ts")).toBeUndefined();
   });
 });
 
 describe("checkOptional", () => {
   const manifest = { name: "me", optionalDependencies: { "@scope/native": "1" } };
   const check = (path: string, line: string) =>
-    places(checkOptional(planted({ [path]: `${line}\n` }), manifest, "engines/native/"));
+    listProblemLocations(
+      checkOptional(parseTestFiles({ [path]: `${line}\n` }), manifest, "engines/native/"),
+    );
   const path = "engines/native/a.ts";
 
-  test("a dynamic import at home passes, and so does a type", () => {
+  test("allows dynamic and type-only imports in the designated folder", () => {
     expect(check(path, 'const a = await import("@scope/native");')).toEqual([]);
     expect(check(path, 'import type { A } from "@scope/native";')).toEqual([]);
   });
 
-  test("a static import is found, and so is any import elsewhere", () => {
+  test("reports a static import, and any import outside the designated folder", () => {
     expect(check(path, 'import { A } from "@scope/native";')).toEqual([`${path}:1`]);
     expect(check(path, 'export { A } from "@scope/native/x.js";')).toEqual([`${path}:1`]);
     const elsewhere = "bench/a.ts";

@@ -1,11 +1,12 @@
 import { describe, expect, test } from "vitest";
-import { BANS } from "./homes.ts";
-import { checkBans, checkSyntax, isIn } from "./name-rules.ts";
-import { places, planted } from "./planted.ts";
+import { BANS } from "./bans.ts";
+import { type Ban, checkBans, checkSyntax, isPathInScope } from "./name-rules.ts";
+import { listProblemLocations, parseTestFiles } from "./rule-test-helpers.ts";
 
-/** The real bans, everywhere: without homes, which have a test of their own. */
-const bans = BANS.map((ban) => ({ ...ban, homes: [] }));
-const check = (text: string) => places(checkBans(planted({ "engines/a.ts": text }), bans));
+/** The real bans without their exemptions, which are tested separately. */
+const bans = BANS.map((ban): Ban => ({ ...ban, exemptions: [] }));
+const check = (text: string) =>
+  listProblemLocations(checkBans(parseTestFiles({ "engines/a.ts": text }), bans));
 
 describe("checkBans", () => {
   const bad = [
@@ -52,7 +53,7 @@ describe("checkBans", () => {
     'import { createRequire } from "node:module";',
     'const a = require("a");',
   ];
-  test.each(bad)("%s is found, with its line", (line) => {
+  test.each(bad)("reports %s with its line number", (line) => {
     expect(check(`let x;\n${line}\n`)).toContain("engines/a.ts:2");
   });
 
@@ -75,37 +76,43 @@ describe("checkBans", () => {
     'const a = await import("./b.ts");',
     "const a = { require: 1 };",
   ];
-  test.each(good)("%s passes", (line) => {
+  test.each(good)("allows %s", (line) => {
     expect(check(`${line}\n`)).toEqual([]);
   });
 
-  const clock = { ...bans[0]!, homes: [{ path: "bench/measure/clock.ts", reason: "the one" }] };
+  const clockBan: Ban = {
+    ...bans[0]!,
+    exemptions: [{ path: "bench/measure/clock.ts", reason: "the real clock" }],
+  };
 
   test("the message says what to use instead", () => {
-    const facts = planted({
+    const files = parseTestFiles({
       "bench/measure/clock.ts": "Date.now();\n",
       "bench/a.ts": "Date.now();\n",
     });
-    const [problem, ...others] = checkBans(facts, [clock]);
-    expect(problem?.message).toMatch(/^Date\.now is a clock: take .* from outside/);
+    const [problem, ...others] = checkBans(files, [clockBan]);
+    expect(problem?.message).toMatch(/^Date\.now uses a real clock; take .* as a parameter/);
     expect(others).toEqual([]);
   });
 
-  test("a home that is not used any more is found", () => {
-    const [problem] = checkBans(planted({ "bench/measure/clock.ts": "let a;\n" }), [clock]);
-    expect(problem?.message).toContain('"bench/measure/clock.ts" needs no a clock any more');
+  test("reports an exemption that is no longer needed", () => {
+    const [problem] = checkBans(parseTestFiles({ "bench/measure/clock.ts": "let a;\n" }), [
+      clockBan,
+    ]);
+    expect(problem?.message).toContain('"bench/measure/clock.ts" no longer uses a real clock');
   });
 
-  test("a home is a file, or a folder with a slash", () => {
-    expect(isIn("engines/storage/", "engines/storage/x.ts")).toBe(true);
-    expect(isIn("engines/storage/", "engines/iota.ts")).toBe(false);
-    expect(isIn("bench/measure/clock.ts", "bench/measure/clock.ts")).toBe(true);
-    expect(isIn("bench/measure/clock.ts", "bench/clock.tsx")).toBe(false);
+  test("an exemption matches one file, or a folder if it ends with a slash", () => {
+    expect(isPathInScope("engines/storage/", "engines/storage/x.ts")).toBe(true);
+    expect(isPathInScope("engines/storage/", "engines/iota.ts")).toBe(false);
+    expect(isPathInScope("bench/measure/clock.ts", "bench/measure/clock.ts")).toBe(true);
+    expect(isPathInScope("bench/measure/clock.ts", "bench/clock.tsx")).toBe(false);
   });
 });
 
 describe("checkSyntax", () => {
-  const check = (text: string) => places(checkSyntax(planted({ "a.ts": text }), ["b.ts"]));
+  const check = (text: string) =>
+    listProblemLocations(checkSyntax(parseTestFiles({ "a.ts": text }), ["b.ts"]));
 
   const bad = [
     "enum A { B }",
@@ -119,16 +126,16 @@ describe("checkSyntax", () => {
     "const a = 1; export { a as default };",
     'export * from "./b.ts";',
   ];
-  test.each(bad)("%s is found", (line) => {
+  test.each(bad)("reports %s", (line) => {
     expect(check(`let x;\n${line}\n`)).toEqual(["a.ts:2"]);
   });
 
-  test("what only looks like it passes", () => {
+  test("allows the same keywords in strings, comments, switch cases and property names", () => {
     const text = 'const a = "enum A {}"; // namespace B\nswitch (a) { default: }\n';
     expect(check(`${text}export const b = { default: 1, enum: 2 };\n`)).toEqual([]);
   });
 
-  test("a default export passes where the tool demands it", () => {
-    expect(checkSyntax(planted({ "b.ts": "export default 1;\n" }), ["b.ts"])).toEqual([]);
+  test("allows a default export in a file whose tool requires one", () => {
+    expect(checkSyntax(parseTestFiles({ "b.ts": "export default 1;\n" }), ["b.ts"])).toEqual([]);
   });
 });

@@ -1,51 +1,58 @@
-// Globals and modules that reach outside, each allowed in its home only (homes.ts).
+// Checks the bans on globals and modules that access the outside world. Each may be used only in
+// the files that bans.ts exempts.
 
-import type { FileFacts } from "./facts.ts";
+import type { SourceFileInfo } from "./file-info.ts";
 import type { Problem } from "./problem.ts";
 
-export interface Home {
-  /** A file, or a folder with a slash at its end. */
+export interface Exemption {
+  /** The path of a file, or of a folder with a trailing slash. */
   readonly path: string;
-  /** Why it may; printed nowhere, read in review. */
+  /** Why the exemption is needed. It is never printed, and exists for code reviewers. */
   readonly reason: string;
 }
 
 export interface Ban {
+  /** Describes the banned resource in messages, such as "a real clock". */
   readonly what: string;
-  /** Globals, and members of globals: `Date.now`. A longer name that begins so is meant too. */
+  /**
+   * Banned globals and members of globals, such as `Date.now`. Their own members are banned too.
+   */
   readonly names: readonly string[];
   /** Modules that may not be imported at all, with or without `node:`. */
   readonly modules: readonly string[];
   /** Names that may not be imported from a module: `crypto.randomUUID`. */
   readonly members: readonly string[];
+  /** The advice in messages. */
   readonly instead: string;
-  readonly homes: readonly Home[];
+  readonly exemptions: readonly Exemption[];
 }
 
-/** Whether a path is the home, or lies in it. */
-export function isIn(home: string, path: string): boolean {
-  return home.endsWith("/") ? path.startsWith(home) : path === home;
+/** Returns true if `path` equals `scope`, or is inside it if `scope` ends with a slash. */
+export function isPathInScope(scope: string, path: string): boolean {
+  return scope.endsWith("/") ? path.startsWith(scope) : path === scope;
 }
 
-export function checkBans(facts: readonly FileFacts[], bans: readonly Ban[]): Problem[] {
+export function checkBans(files: readonly SourceFileInfo[], bans: readonly Ban[]): Problem[] {
   return bans.flatMap((ban) => {
-    const used = new Set<string>();
+    const usedExemptions = new Set<string>();
     const problems: Problem[] = [];
-    for (const file of facts) {
-      const uses = usesOf(file, ban);
+    for (const file of files) {
+      const uses = findBannedUses(file, ban);
       if (uses.length === 0) continue;
-      const homes = ban.homes.filter((home) => isIn(home.path, file.path));
-      for (const home of homes) used.add(home.path);
-      if (homes.length > 0) continue;
+      const exemptions = ban.exemptions.filter((exemption) =>
+        isPathInScope(exemption.path, file.path),
+      );
+      for (const exemption of exemptions) usedExemptions.add(exemption.path);
+      if (exemptions.length > 0) continue;
       for (const { name, line } of uses) {
-        const message = `${name} is ${ban.what}: ${ban.instead}`;
+        const message = `${name} uses ${ban.what}; ${ban.instead}`;
         problems.push({ path: file.path, line, message });
       }
     }
-    for (const home of ban.homes) {
-      if (used.has(home.path)) continue;
-      const message = `"${home.path}" needs no ${ban.what} any more: take it out of the homes`;
-      problems.push({ path: "test/tidy/homes.ts", line: 1, message });
+    for (const exemption of ban.exemptions) {
+      if (usedExemptions.has(exemption.path)) continue;
+      const message = `"${exemption.path}" no longer uses ${ban.what}; remove its exemption`;
+      problems.push({ path: "test/tidy/bans.ts", line: 1, message });
     }
     return problems;
   });
@@ -56,7 +63,7 @@ interface Use {
   readonly line: number;
 }
 
-function usesOf(file: FileFacts, ban: Ban): Use[] {
+function findBannedUses(file: SourceFileInfo, ban: Ban): Use[] {
   const uses: Use[] = file.names.filter(({ name }) =>
     ban.names.some((banned) => name === banned || name.startsWith(`${banned}.`)),
   );
@@ -71,20 +78,27 @@ function usesOf(file: FileFacts, ban: Ban): Use[] {
   return uses;
 }
 
-/** Constructs that are banned everywhere; `defaultExportHomes` are files whose tool demands one. */
+/**
+ * Checks for constructs that are banned everywhere. `defaultExportFiles` lists the files that a
+ * tool requires to have a default export.
+ */
 export function checkSyntax(
-  facts: readonly FileFacts[],
-  defaultExportHomes: readonly string[],
+  files: readonly SourceFileInfo[],
+  defaultExportFiles: readonly string[],
 ): Problem[] {
-  const instead = {
+  const alternatives = {
     enum: "a const object and a union of its values",
     namespace: "a module",
     "default export": "a named export",
-    "export *": "the names that are exported",
+    "export *": "a list of the exported names",
   } as const;
-  return facts.flatMap(({ path, syntax }) =>
+  return files.flatMap(({ path, syntax }) =>
     syntax
-      .filter(({ what }) => what !== "default export" || !defaultExportHomes.includes(path))
-      .map(({ what, line }) => ({ path, line, message: `${what}: use ${instead[what]} instead` })),
+      .filter(({ what }) => what !== "default export" || !defaultExportFiles.includes(path))
+      .map(({ what, line }) => ({
+        path,
+        line,
+        message: `${what} is not allowed; use ${alternatives[what]} instead`,
+      })),
   );
 }

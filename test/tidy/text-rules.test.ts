@@ -1,8 +1,8 @@
 import { describe, expect, test } from "vitest";
-import { places, word } from "./planted.ts";
+import { joinForbiddenText, listProblemLocations } from "./rule-test-helpers.ts";
 import { checkCursorMovements, checkLineLength, checkText } from "./text-rules.ts";
 
-const check = (text: string) => places(checkText("a.md", text));
+const check = (text: string) => listProblemLocations(checkText("a.md", text));
 
 describe("checkText", () => {
   test("clean text passes", () => {
@@ -12,46 +12,46 @@ describe("checkText", () => {
   });
 
   const bad: Record<string, string> = {
-    "an open end": word("// FIX", "ME: later"),
-    "another open end": word("// TO", "DO(me) later"),
-    "a third open end": word("XX", "X"),
+    "a fix-me marker": joinForbiddenText("// FIX", "ME: later"),
+    "a to-do marker": joinForbiddenText("// TO", "DO(me) later"),
+    "a triple-X marker": joinForbiddenText("XX", "X"),
     "a tab": "a\tb",
-    "a space at the end": "a ",
+    "trailing whitespace": "a ",
     "a carriage return": "a\r",
     "a control character": "a\u0007b",
     "a zero-width space": "a\u200bb",
     "a byte order mark": "\ufeffa",
     "a bidirectional override": "a\u202eb",
-    "a path of one machine": word("see /wo", "rk/here"),
-    "a home folder": word('"/ho', 'me/me/data"'),
-    "the home of root": word("(/ro", "ot/x)"),
-    "a registry": word("https://regis", "try.npmjs.org/x"),
-    "a private registry": word("http://npm.", "corp.example/x"),
-    "an address in the lock file": word('"resol', 'ved": "https://example.org/a.tgz"'),
+    "a machine-specific path": joinForbiddenText("see /wo", "rk/here"),
+    "a home folder": joinForbiddenText('"/ho', 'me/me/data"'),
+    "the home folder of root": joinForbiddenText("(/ro", "ot/x)"),
+    "a package registry": joinForbiddenText("https://regis", "try.npmjs.org/x"),
+    "a private registry": joinForbiddenText("http://npm.", "corp.example/x"),
+    "a URL in the lock file": joinForbiddenText('"resol', 'ved": "https://example.org/a.tgz"'),
   };
-  test.each(Object.entries(bad))("%s is found, with its line", (_, line) => {
+  test.each(Object.entries(bad))("reports %s with its line number", (_, line) => {
     expect(check(`fine\n${line}\nfine\n`)).toContain("a.md:2");
   });
 
-  test("Go indents with tabs, and ends no line with one", () => {
-    expect(places(checkText("a/main.go", "\treturn\n"))).toEqual([]);
-    expect(places(checkText("a/main.go", "return\t\n"))).toEqual(["a/main.go:1"]);
+  test("Go files may be indented with tabs, but may not have trailing tabs", () => {
+    expect(listProblemLocations(checkText("a/main.go", "\treturn\n"))).toEqual([]);
+    expect(listProblemLocations(checkText("a/main.go", "return\t\n"))).toEqual(["a/main.go:1"]);
   });
 
-  test("a missing newline at the end is found", () => {
+  test("reports a missing newline at the end of the file", () => {
     expect(check("one\ntwo")).toEqual(["a.md:2"]);
   });
 });
 
 describe("checkLineLength", () => {
-  const check = (text: string) => places(checkLineLength("a.ts", text));
+  const check = (text: string) => listProblemLocations(checkLineLength("a.ts", text));
 
-  test("100 columns pass and 101 do not", () => {
+  test("allows 100 columns, and reports 101", () => {
     expect(check(`${"x".repeat(100)}\n`)).toEqual([]);
     expect(check(`a\n${"x".repeat(101)}\n`)).toEqual(["a.ts:2"]);
   });
 
-  test("columns are characters", () => {
+  test("counts characters, not UTF-16 code units", () => {
     expect(check(`${"\u{1f600}".repeat(100)}\n`)).toEqual([]);
     expect(check(`${"\u{1f600}".repeat(101)}\n`)).toEqual(["a.ts:1"]);
   });
@@ -61,7 +61,7 @@ describe("checkLineLength", () => {
   });
 });
 
-test("checkCursorMovements allows colours and line ends, and anything in the display", () => {
+test("checkCursorMovements allows colours, line ends, and the progress display", () => {
   const text = String.raw`const CLEAR = "\r\x1b[K";
 const RED = "\x1b[31m";
 stderr.write("\u001B[2A");

@@ -1,5 +1,6 @@
-// Starts the slowest files first, so that no worker is left alone with one at the end of a run.
-// Vitest's own order does that only where it has cached an earlier run, which CI has not.
+// Starts the slowest files first, so that a run does not end with one worker on a slow file while
+// the other workers are idle. Vitest does this only if it has cached an earlier run, which is not
+// the case in CI.
 
 import path from "node:path";
 import { BaseSequencer, type TestSpecification } from "vitest/node";
@@ -8,10 +9,10 @@ import { readSlowFiles } from "./tiers.ts";
 export class SlowFirstSequencer extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
     const slow = readSlowFiles();
-    const rank = ({ moduleId }: TestSpecification): number => {
+    const getRank = ({ moduleId }: TestSpecification): number => {
       const index = slow.indexOf(path.relative(this.ctx.config.root, moduleId));
       return index === -1 ? slow.length : index;
     };
-    return (await super.sort(files)).toSorted((a, b) => rank(a) - rank(b));
+    return (await super.sort(files)).toSorted((a, b) => getRank(a) - getRank(b));
   }
 }

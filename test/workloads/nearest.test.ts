@@ -1,35 +1,40 @@
 import { expect, test } from "vitest";
-import { knownNames, quoted, unknownName } from "../../workloads/nearest.ts";
+import { describeUnknownName, quoteInput, suggestNames } from "../../workloads/nearest.ts";
 
 test.each([
   ["lvldb", "leveldb"],
   ["LMBD", "lmdb"],
   ["hash", "hashlog"],
   ["le", "leveldb"],
-])("%j is nearest to %s", (name, expected) => {
-  expect(knownNames(name, ["lmdb", "leveldb", "hashlog"])).toBe(`the nearest is "${expected}"`);
+])("for %j, suggests %s", (name, expected) => {
+  expect(suggestNames(name, ["lmdb", "leveldb", "hashlog"])).toBe(`did you mean "${expected}"?`);
 });
 
-test("the message is one line, whatever the name", () => {
-  expect(unknownName("engine", "lvldb", ["lmdb", "leveldb"])).toBe(
-    'unknown engine "lvldb"; the nearest is "leveldb"',
+test("the unknown-name message is a single line for any name", () => {
+  expect(describeUnknownName("engine", "lvldb", ["lmdb", "leveldb"])).toBe(
+    'unknown engine "lvldb"; did you mean "leveldb"?',
   );
-  expect(unknownName("engine", "a\nb", [])).toBe('unknown engine "a\\nb"; there is none');
-  expect(unknownName("engine", "x".repeat(500), ["lmdb"])).toContain("; there is only lmdb");
-  expect(quoted("x".repeat(500)).length).toBeLessThan(70);
+  expect(describeUnknownName("engine", "a\nb", [])).toBe(
+    'unknown engine "a\\nb"; there are no valid values',
+  );
+  expect(describeUnknownName("engine", "x".repeat(500), ["lmdb"])).toContain("; expected lmdb");
+  expect(quoteInput("x".repeat(500)).length).toBeLessThan(70);
 });
 
-test("the nearest is told only where it can have been meant", () => {
+test("a name is suggested only if it is similar enough to the input", () => {
   const properties = ["status", "table", "target", "label", "db", "exporter", "exportfile"];
-  const more = [...properties, "operationcount", "recordcount", "workload"];
-  const told = (name: string) => unknownName("property", name, more).split("; ")[1];
-  expect(told("recordcuont")).toBe('the nearest is "recordcount"');
-  expect(told("record")).toBe('the nearest is "recordcount"');
-  expect(told("tbale")).toBe('the nearest is "table"');
-  expect(told("hosts")).toBe("no known name is like it");
-  expect(told("a")).toBe("no known name is like it");
-  expect(knownNames("hosts", more, "ringbench --help")).toBe("`ringbench --help` lists them");
-  expect(unknownName("operation", "incr", ["get", "set"])).toBe(
-    'unknown operation "incr"; there are get, set',
+  const candidates = [...properties, "operationcount", "recordcount", "workload"];
+  const getAdvice = (name: string) =>
+    describeUnknownName("property", name, candidates).split("; ")[1];
+  expect(getAdvice("recordcuont")).toBe('did you mean "recordcount"?');
+  expect(getAdvice("record")).toBe('did you mean "recordcount"?');
+  expect(getAdvice("tbale")).toBe('did you mean "table"?');
+  expect(getAdvice("hosts")).toBe("no similar name exists");
+  expect(getAdvice("a")).toBe("no similar name exists");
+  expect(suggestNames("hosts", candidates, "ringbench --help")).toBe(
+    "run `ringbench --help` to list the valid names",
+  );
+  expect(describeUnknownName("operation", "incr", ["get", "set"])).toBe(
+    'unknown operation "incr"; expected one of get, set',
   );
 });

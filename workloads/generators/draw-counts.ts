@@ -1,7 +1,8 @@
-// Counts how often generators draw each item, for `ringbench generate` and for tests of the laws.
+// Counts how often a generator draws each item, for `ringbench generate` and for tests of the
+// distributions.
 
 import { checkInteger, WorkloadError } from "../errors.ts";
-import { unknownName } from "../nearest.ts";
+import { describeUnknownName } from "../nearest.ts";
 import { Random } from "../random.ts";
 import {
   Exponential,
@@ -25,7 +26,7 @@ export const DISTRIBUTIONS = [
 ] as const;
 type Distribution = (typeof DISTRIBUTIONS)[number];
 
-/** Limits the size of the array that `drawCounts` returns. */
+/** Limits the size of the array that `countDraws` returns. */
 const DRAW_ITEMS_MAX = 100_000_000;
 
 export interface DrawOptions {
@@ -33,32 +34,39 @@ export interface DrawOptions {
   readonly distribution: string;
   /** Size of the range, 1 to 100,000,000 inclusive. */
   readonly items: number;
-  /** Number of draws, from 0. */
+  /** The number of draws, at least 0. */
   readonly count: number;
   /** Integer from 0 to 2^53 - 1. */
   readonly seed: number;
-  /** Exponent of zipfian, scrambled and latest, above 0; 0.99 by default, true Zipf from 1 on. */
+  /**
+   * The exponent for zipfian, scrambled and latest. Must be above 0; default 0.99. Values of 1 or
+   * more use the exact Zipf distribution.
+   */
   readonly theta?: number;
 }
 
 /**
- * Counts how often each item 0 .. items-1 was drawn. `zipfian`: item 0 is the hottest. `latest`:
- * items-1 is the hottest, 0 is never drawn. `hotspot`: 0.8 of the draws hit the first 0.2.
- * `exponential`: 95 % are below 6/7 of the items; one more cell counts draws beyond items-1.
+ * Counts how often each item 0 .. items-1 is drawn.
+ * - `zipfian`: item 0 is the hottest.
+ * - `latest`: item items-1 is the hottest, and item 0 is never drawn.
+ * - `hotspot`: 80 % of the draws hit the first 20 % of the items.
+ * - `exponential`: 95 % of the draws hit the first 6/7 of the items. An extra element at the end
+ *   counts the draws beyond items-1.
  *
- * Throws WORKLOAD_UNKNOWN for a distribution, WORKLOAD_VALUE for a number out of range.
+ * Throws WORKLOAD_UNKNOWN for an unknown distribution, and WORKLOAD_VALUE for a number out of
+ * range.
  */
-export function drawCounts(options: DrawOptions): number[] {
+export function countDraws(options: DrawOptions): number[] {
   const { distribution, items, count, seed } = options;
   if (!(DISTRIBUTIONS as readonly string[]).includes(distribution)) {
-    const message = unknownName("distribution", distribution, DISTRIBUTIONS);
+    const message = describeUnknownName("distribution", distribution, DISTRIBUTIONS);
     throw new WorkloadError("WORKLOAD_UNKNOWN", message);
   }
   checkInteger("items", items, 1, DRAW_ITEMS_MAX);
   checkInteger("count", count, 0, Number.MAX_SAFE_INTEGER);
   checkInteger("seed", seed, 0, Number.MAX_SAFE_INTEGER);
   const theta = checkTheta(distribution, options.theta);
-  const generator = bareGenerator(distribution as Distribution, items, new Random(seed), theta);
+  const generator = createGenerator(distribution as Distribution, items, new Random(seed), theta);
   const cells = distribution === "exponential" ? items + 1 : items;
   const counts = new Float64Array(cells);
   for (let i = 0; i < count; i++) {
@@ -68,7 +76,7 @@ export function drawCounts(options: DrawOptions): number[] {
   return Array.from(counts);
 }
 
-function bareGenerator(
+function createGenerator(
   distribution: Distribution,
   items: number,
   random: Random,
@@ -78,11 +86,11 @@ function bareGenerator(
     case "uniform":
       return new Uniform(random, 0, items - 1);
     case "zipfian":
-      return rankGenerator(random, items, theta);
+      return createRankGenerator(random, items, theta);
     case "scrambled":
       return new Scrambled(random, 0, items, theta);
     case "latest":
-      return new Latest({ lastValue: items - 1 }, rankGenerator(random, items - 1, theta));
+      return new Latest({ lastValue: items - 1 }, createRankGenerator(random, items - 1, theta));
     case "hotspot":
       return new Hotspot(random, { min: 0, items, dataFraction: 0.2, operationFraction: 0.8 });
     case "exponential":
@@ -92,8 +100,8 @@ function bareGenerator(
   }
 }
 
-/** Uses YCSB's Zipfian law below theta 1, and the true Zipf law from 1 on. */
-function rankGenerator(
+/** Uses YCSB's Zipfian approximation if theta < 1, and the exact Zipf distribution otherwise. */
+function createRankGenerator(
   random: Random,
   items: number,
   theta: number,
@@ -109,5 +117,5 @@ function checkTheta(distribution: string, theta: number | undefined): number {
     throw new WorkloadError("WORKLOAD_VALUE", `theta has no effect with ${distribution}`);
   }
   if (theta > 0 && Number.isFinite(theta)) return theta;
-  throw new WorkloadError("WORKLOAD_VALUE", `theta must be above 0, not ${theta}`);
+  throw new WorkloadError("WORKLOAD_VALUE", `theta must be greater than 0, got ${theta}`);
 }

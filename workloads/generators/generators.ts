@@ -1,7 +1,7 @@
-// YCSB's generators of integers; the Zipfian ones are in zipfian.ts.
+// YCSB's integer generators. The Zipfian generators are in zipfian.ts.
 
 import { WorkloadError } from "../errors.ts";
-import { quoted } from "../nearest.ts";
+import { quoteInput } from "../nearest.ts";
 import type { Random } from "../random.ts";
 
 /** Draws integers from a distribution. */
@@ -12,7 +12,7 @@ export interface IntegerGenerator {
 /** Draws ranks from a range that may grow between draws; rank 0 is the most frequent. */
 export interface RankGenerator {
   /** Draws a rank, 0 <= rank < count; `count` is at least 1. */
-  nextOf(count: number): number;
+  nextRank(count: number): number;
 }
 
 /** Draws every integer of a range with equal probability. */
@@ -33,7 +33,7 @@ export class Uniform implements IntegerGenerator {
   }
 }
 
-/** Returns the integers of a range in order, and starts over. */
+/** Returns the integers of a range in order, wrapping around at the end. */
 export class Sequential implements IntegerGenerator {
   private readonly min: number;
   private readonly items: number;
@@ -57,7 +57,7 @@ export class Discrete implements IntegerGenerator {
   private readonly random: Random;
   private readonly values: number[] = [];
   /** Cumulative probabilities of the values, up to 1. */
-  private readonly ends: number[] = [];
+  private readonly cumulative: number[] = [];
 
   /** @param entries at least one with a weight above 0. */
   constructor(random: Random, entries: readonly Weighted[]) {
@@ -69,7 +69,7 @@ export class Discrete implements IntegerGenerator {
       if (weight <= 0) continue;
       end += weight / sum;
       this.values.push(value);
-      this.ends.push(end);
+      this.cumulative.push(end);
     }
   }
 
@@ -78,8 +78,8 @@ export class Discrete implements IntegerGenerator {
     if (last === 0) return this.values[0]!;
     const draw = this.random.nextDouble();
     let i = 0;
-    // The last value takes draws that rounding left above the sum.
-    while (i < last && draw >= this.ends[i]!) i++;
+    // If rounding leaves the cumulative sum below 1, draws above it go to the last value.
+    while (i < last && draw >= this.cumulative[i]!) i++;
     return this.values[i]!;
   }
 }
@@ -101,7 +101,7 @@ export class Exponential implements IntegerGenerator {
     this.mean = -range / Math.log(1 - percentile / 100);
   }
 
-  /** An integer from 0; Infinity once in 2^53 draws. */
+  /** Returns a non-negative integer, or Infinity with probability 2^-53. */
   next(): number {
     return Math.floor(-Math.log(this.random.nextDouble()) * this.mean);
   }
@@ -120,7 +120,8 @@ export class Hotspot implements IntegerGenerator {
     this.min = options.min;
     this.hotItems = Math.floor(options.items * options.dataFraction);
     this.coldItems = options.items - this.hotItems;
-    // When one of the sets is empty, YCSB divides by zero; here all draws hit the other.
+    // If the hot or the cold set is empty, YCSB divides by zero. Here, all draws go to the
+    // non-empty set.
     if (this.hotItems === 0) this.operationFraction = 0;
     else if (this.coldItems === 0) this.operationFraction = 1;
     else this.operationFraction = options.operationFraction;
@@ -138,22 +139,23 @@ interface HotspotOptions {
   readonly min: number;
   /** Size of the range, at least 1. */
   readonly items: number;
-  /** Share of hot items, 0 to 1, rounded down to whole items. */
+  /** The fraction of items that are hot, 0 to 1. The resulting item count is rounded down. */
   readonly dataFraction: number;
-  /** Share of draws that hit hot items, 0 to 1. */
+  /** The fraction of draws that hit hot items, 0 to 1. */
   readonly operationFraction: number;
 }
 
 /**
- * YCSB's skewed-latest generator: counts a rank back from the newest acknowledged key.
+ * YCSB's skewed-latest generator: draws a rank and subtracts it from the newest acknowledged key.
  *
- * The rank is one of `newest` items, not `newest` + 1: key 0 is drawn only if it is alone.
+ * With `newest` as the newest key number, the rank is drawn from `newest` items, not `newest` + 1,
+ * so key 0 is drawn only if it is the only key.
  */
 export class Latest implements IntegerGenerator {
   private readonly basis: { readonly lastValue: number };
   private readonly ranks: RankGenerator;
 
-  /** @param basis `lastValue` is the newest key, from 0. */
+  /** @param basis its `lastValue` is the newest key number, at least 0 */
   constructor(basis: { readonly lastValue: number }, ranks: RankGenerator) {
     this.basis = basis;
     this.ranks = ranks;
@@ -161,17 +163,17 @@ export class Latest implements IntegerGenerator {
 
   next(): number {
     const newest = this.basis.lastValue;
-    return newest === 0 ? 0 : newest - this.ranks.nextOf(newest);
+    return newest === 0 ? 0 : newest - this.ranks.nextRank(newest);
   }
 }
 
 /**
  * YCSB's histogram generator for field lengths, whose values are multiples of a block size.
  *
- * The text has a line `BlockSize<TAB>n`, then lines `bucket<TAB>count` for the buckets 0, 1, 2, ...
- * Two quirks of YCSB are kept so that its files mean the same: a draw is an integer below the sum
- * of the counts, of which bucket 0 takes one more than its count and the last bucket one less; and
- * the last bucket gives the value of the one before it.
+ * The file has a line `BlockSize<TAB>n`, followed by lines `bucket<TAB>count` for the buckets 0, 1,
+ * 2, ... Two quirks of YCSB are kept, so that its files give the same distribution. First, bucket 0
+ * is drawn as if its count were one higher, and the last bucket as if its count were one lower.
+ * Second, the last bucket yields the same value as the bucket before it.
  */
 export class HistogramGenerator implements IntegerGenerator {
   /** Largest value that can be drawn. */
@@ -207,34 +209,42 @@ export interface HistogramTable {
   readonly counts: readonly number[];
 }
 
-/** Parses a histogram file; throws WORKLOAD_PROPERTY_VALUE with the line. */
+/**
+ * Parses a histogram file. Throws WORKLOAD_PROPERTY_VALUE, with the line number, if it is
+ * malformed.
+ */
 export function parseHistogram(text: string): HistogramTable {
   const lines = text.trimEnd().split(/[ \t]*(?:\r\n|\r|\n)/);
   const head = lines[0]?.split("\t") ?? [];
-  if (head[0] !== "BlockSize") throw malformed(1, "it must be BlockSize, a tab and a number");
-  const blockSize = integer(head[1], 1, 1);
+  if (head[0] !== "BlockSize")
+    throw createMalformedError(1, "expected BlockSize, a tab and a number");
+  const blockSize = parseInteger(head[1], 1, 1);
   const counts: number[] = [];
   for (let i = 1; i < lines.length; i++) {
     const [bucket, count] = lines[i]!.split("\t");
-    if (integer(bucket, i + 1, 0) !== counts.length) {
-      throw malformed(i + 1, `it must be about bucket ${counts.length}`);
+    if (parseInteger(bucket, i + 1, 0) !== counts.length) {
+      throw createMalformedError(i + 1, `expected bucket ${counts.length}`);
     }
-    counts.push(integer(count, i + 1, 0));
+    counts.push(parseInteger(count, i + 1, 0));
   }
   const sum = counts.reduce((total, count) => total + count, 0);
-  if (sum < 1) throw malformed(lines.length, "the counts add up to nothing");
+  if (sum < 1)
+    throw createMalformedError(lines.length, "at least one count must be greater than 0");
   return { blockSize, counts };
 }
 
-function integer(text: string | undefined, line: number, min: number): number {
+function parseInteger(text: string | undefined, line: number, min: number): number {
   const value = /^\d{1,15}$/.test(text ?? "") ? Number(text) : Number.NaN;
   if (!(value >= min)) {
-    throw malformed(line, `${quoted(text ?? "")} is no whole number from ${min}`);
+    throw createMalformedError(
+      line,
+      `expected an integer of at least ${min}, got ${quoteInput(text ?? "")}`,
+    );
   }
   return value;
 }
 
-function malformed(line: number, what: string): WorkloadError {
-  const message = `fieldlengthhistogram: line ${line} of the file: ${what}`;
+function createMalformedError(line: number, problem: string): WorkloadError {
+  const message = `fieldlengthhistogram: line ${line} of the file: ${problem}`;
   return new WorkloadError("WORKLOAD_PROPERTY_VALUE", message, "fieldlengthhistogram");
 }

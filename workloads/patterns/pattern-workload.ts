@@ -1,11 +1,17 @@
-// The workload behind all patterns. A pattern chooses the kind and the key number of each
-// operation; this file adds the bytes of keys and values, and the load phase.
+// The workload implementation shared by all patterns. A pattern chooses the kind and the key number
+// of each operation; this file adds the key and value bytes, and the load phase.
 //
-//  I1. The load phase inserts each record 0 <= r < recordCount once; clients take turns.
+//  I1. The load phase inserts each record 0 <= r < recordCount once. Records are assigned to
+//      clients round-robin.
 //  I2. A client's operations depend only on the seed, its index, the number of clients, and the
-//  number of data centres.
+//      number of data centres.
 
-import { compressiblePool, DEFAULT_COMPRESSION_RATIO, KeyBuffer, sizedViews } from "../buffers.ts";
+import {
+  createCompressiblePool,
+  createSizedViews,
+  DEFAULT_COMPRESSION_RATIO,
+  KeyBuffer,
+} from "../buffers.ts";
 import { checkInteger } from "../errors.ts";
 import { Permutation } from "../generators/scatter.ts";
 import {
@@ -24,33 +30,36 @@ import {
   type Workload,
   type WorkloadClient,
 } from "../workload.ts";
-import { SIZE_COUNT, sizesOf } from "./size-law.ts";
+import { createSizeTable, SIZE_COUNT } from "./size-distribution.ts";
 
 export interface Pattern {
   /** Kinds of operation that the pattern issues. */
   readonly kinds: readonly OperationKind[];
-  /** Whether keys are sorted by number in the store; otherwise they are scattered over it. */
+  /**
+   * Whether keys sort in the order of their key numbers. Otherwise they are scattered over the key
+   * space.
+   */
   readonly ordered: boolean;
   /**
-   * Size of the range that key numbers are scattered over, if inserts go beyond the records of the
-   * load phase.
+   * The size of the range over which key numbers are scattered, for patterns that insert more
+   * records than the load phase.
    */
   readonly keyNumbers?: number;
   /** Maps a record of the load phase to its key number; by default they are equal. */
-  keyNumberOf?(record: number): number;
+  toKeyNumber?(record: number): number;
   /** Creates the chooser of client `index` of `count`. */
-  chooser(random: Random, index: number, count: number): Chooser;
+  createChooser(random: Random, index: number, count: number): Chooser;
 }
 
 export interface PatternKind {
   readonly name: string;
   /** One line for `--help` and reports. */
   readonly description: string;
-  /** Properties of the pattern, and common ones with another default. */
+  /** The pattern's own properties, and any common properties whose default it overrides. */
   readonly properties: PropertyTable<string>;
   /**
-   * Whether larger values reduce the numbers of records and operations, so that the requested
-   * number of bytes stays the same.
+   * Whether to scale down the record and operation counts when the pattern's values are larger than
+   * requested, so that the total number of bytes stays the same.
    */
   readonly sameBytes?: true;
   /** Creates the pattern; throws WORKLOAD_VALUE for an unsupported size. */
@@ -65,8 +74,9 @@ export interface PatternSize {
   readonly operations: number;
   /** Maximum number of logical clients, at least 1. */
   readonly clients: number;
-  /** Number of data centres, at least 1; client i sits in the (i mod `centres`)th. */
+  /** The number of data centres, at least 1. Client i is in data centre i mod `centres`. */
   readonly centres: number;
+  /** This load generator's position among several. */
   readonly lane: Lane;
 }
 
@@ -87,7 +97,7 @@ export interface PatternWorkloadOptions {
   readonly clients: number;
   /** Number of data centres that the clients are spread over; the default is 1. */
   readonly centres?: number;
-  /** The default is the only load generator. */
+  /** This load generator's position among several. Default: it is the only one. */
   readonly lane?: Lane;
 }
 
@@ -95,18 +105,23 @@ const KEY_BYTES_MIN = 8;
 const KEY_BYTES_MAX = 65_534;
 const VALUE_BYTES_MAX = 2 ** 30;
 
-/** Limit for the bytes of a pool beyond its longest value, which leaves enough places to start. */
+/**
+ * The maximum number of pool bytes beyond the longest value. The spare bytes let values start at
+ * different offsets.
+ */
 const POOL_SPARE_BYTES = 4 * 1024 * 1024;
 
-const NOTHING = new Uint8Array(0);
+const EMPTY_VALUE = new Uint8Array(0);
 
 /**
- * The values made last, and what they were made from. A sweep runs many workloads of one seed in a
- * row, which share them.
+ * The most recently created values, with the settings that produced them (`cacheKey`). A sweep runs
+ * many workloads with the same seed in a row, and they share these values.
  */
-let latest: { readonly made: string; readonly values: readonly Uint8Array[] } | undefined;
+let cached: { readonly cacheKey: string; readonly values: readonly Uint8Array[] } | undefined;
 
-/** Properties of every pattern; sizes are laws (size-law.ts). */
+/**
+ * The properties common to all patterns. Sizes are given as distributions (size-distribution.ts).
+ */
 const COMMON_PROPERTIES = {
   /** Size of values; the default is the `valueBytes` of the workload. */
   valuesize: textProperty(),
@@ -126,13 +141,14 @@ export class PatternWorkload implements Workload {
   readonly dataSet: string;
   readonly recordBytesMax: number;
   readonly fieldCount = 1;
+  /** This workload does not verify the values that it reads. */
   readonly check = undefined;
   private readonly clients: number;
   private readonly pattern: Pattern;
   private readonly keys: PatternKeysOptions;
   private readonly random: Random;
   private readonly makeValues: () => readonly Uint8Array[];
-  /** Created with the first client, since it takes about ten milliseconds. */
+  /** Created lazily with the first client, because that takes about ten milliseconds. */
   private values: readonly Uint8Array[] | undefined;
 
   /** Throws WORKLOAD_PROPERTY_UNKNOWN or _VALUE, and WORKLOAD_VALUE for numbers out of range. */
@@ -140,17 +156,17 @@ export class PatternWorkload implements Workload {
     checkOptions(options);
     const { valueBytes, seed, clients, centres = 1, lane = ONLY_LANE } = options;
     const reader = new PropertyReader<string>(given, { ...COMMON_PROPERTIES, ...kind.properties });
-    const valueLaw = reader.text("valuesize") ?? String(valueBytes);
-    const valueSizes = sizesOf("valuesize", valueLaw, 0, VALUE_BYTES_MAX);
-    const keyLaw = reader.text("keysize")!;
-    const keySizes = sizesOf("keysize", keyLaw, KEY_BYTES_MIN, KEY_BYTES_MAX);
-    const share = kind.sameBytes ? Math.min(1, valueBytes / meanOf(valueSizes)) : 1;
-    const records = Math.max(1, Math.round(options.records * share));
-    const operations = Math.ceil(options.operations * share);
+    const valueDistribution = reader.text("valuesize") ?? String(valueBytes);
+    const valueSizes = createSizeTable("valuesize", valueDistribution, 0, VALUE_BYTES_MAX);
+    const keyDistribution = reader.text("keysize")!;
+    const keySizes = createSizeTable("keysize", keyDistribution, KEY_BYTES_MIN, KEY_BYTES_MAX);
+    const scale = kind.sameBytes ? Math.min(1, valueBytes / computeMean(valueSizes)) : 1;
+    const records = Math.max(1, Math.round(options.records * scale));
+    const operations = Math.ceil(options.operations * scale);
     this.name = kind.name;
     this.recordCount = records;
     this.operationCount = operations;
-    this.properties = { ...reader.inForce(), valuesize: valueLaw };
+    this.properties = { ...reader.getEffectiveValues(), valuesize: valueDistribution };
     this.seed = seed;
     this.clients = clients;
     this.pattern = kind.make(reader, { records, operations, clients, centres, lane });
@@ -159,21 +175,21 @@ export class PatternWorkload implements Workload {
     const { ordered, keyNumbers = records } = this.pattern;
     const range = keyNumbers === records ? "" : ` over ${keyNumbers}`;
     const keyOrder = ordered
-      ? `${kind.name} ${JSON.stringify(reader.inForce())}`
+      ? `${kind.name} ${JSON.stringify(reader.getEffectiveValues())}`
       : `scattered${range}`;
-    this.dataSet = `${keyOrder} ${records} ${keyLaw} ${valueLaw}`;
+    this.dataSet = `${keyOrder} ${records} ${keyDistribution} ${valueDistribution}`;
     this.keys = { scattered: ordered ? undefined : keyNumbers, sizes: keySizes };
     this.random = new Random(seed);
     this.makeValues = () => {
       const ratio = reader.number("compressionratio");
-      const made = [seed, ratio, valueLaw].join(" ");
-      if (latest?.made !== made) {
+      const cacheKey = [seed, ratio, valueDistribution].join(" ");
+      if (cached?.cacheKey !== cacheKey) {
         const random = this.random.split("values");
         const bytes = this.recordBytesMax + Math.min(this.recordBytesMax, POOL_SPARE_BYTES);
-        const pool = compressiblePool(random, ratio, bytes);
-        latest = { made, values: sizedViews(random, pool, valueSizes) };
+        const pool = createCompressiblePool(random, ratio, bytes);
+        cached = { cacheKey, values: createSizedViews(random, pool, valueSizes) };
       }
-      return latest.values;
+      return cached.values;
     };
   }
 
@@ -187,16 +203,20 @@ export class PatternWorkload implements Workload {
     const choose = (operation: Operation) => {
       record += count;
       operation.kind = OperationKind.insert;
-      operation.keyNumber = pattern.keyNumberOf?.(record) ?? record;
+      operation.keyNumber = pattern.toKeyNumber?.(record) ?? record;
     };
-    return this.client({ choose }, this.random.split("load").split(index));
+    return this.createClient({ choose }, this.random.split("load").split(index));
   }
 
   /** Throws RangeError for more clients than `options.clients`. */
   runClient(index: number, count: number): WorkloadClient {
-    if (count > this.clients) throw new RangeError(`${count} clients, made for ${this.clients}`);
+    if (count > this.clients)
+      throw new RangeError(`this workload supports at most ${this.clients} clients, got ${count}`);
     const random = this.random.split("run").split(index);
-    return this.client(this.pattern.chooser(random.split("choices"), index, count), random);
+    return this.createClient(
+      this.pattern.createChooser(random.split("choices"), index, count),
+      random,
+    );
   }
 
   /** Does nothing: the operations do not depend on acknowledgements (I2). */
@@ -207,7 +227,7 @@ export class PatternWorkload implements Workload {
     return value;
   }
 
-  private client(chooser: Chooser, random: Random): WorkloadClient {
+  private createClient(chooser: Chooser, random: Random): WorkloadClient {
     this.values ??= this.makeValues();
     const keys = new PatternKeys(this.keys);
     return new PatternClient(chooser, keys, this.values, random.split("values"));
@@ -232,13 +252,13 @@ class PatternClient implements WorkloadClient {
     this.chooser.choose(operation);
     operation.key = this.keys.write(operation.keyNumber);
     operation.field = -1;
-    operation.value = writes(operation.kind)
+    operation.value = isWrite(operation.kind)
       ? this.values[this.random.nextInt32() & (SIZE_COUNT - 1)]!
-      : NOTHING;
+      : EMPTY_VALUE;
   }
 }
 
-function writes(kind: OperationKind): boolean {
+function isWrite(kind: OperationKind): boolean {
   return (
     kind === OperationKind.update ||
     kind === OperationKind.insert ||
@@ -254,12 +274,14 @@ function checkOptions(options: PatternWorkloadOptions): void {
   checkInteger("clients", options.clients, 1, 2 ** 32);
 }
 
-function meanOf(sizes: Float64Array): number {
+function computeMean(sizes: Float64Array): number {
   return sizes.reduce((sum, size) => sum + size, 0) / sizes.length;
 }
 
 interface PatternKeysOptions {
-  /** Size of the range that key numbers are scattered over; undefined keeps keys sorted. */
+  /**
+   * The size of the range over which key numbers are scattered; if undefined, keys stay in order.
+   */
   readonly scattered: number | undefined;
   /** `SIZE_COUNT` sizes of keys in ascending order, each at least 8 bytes. */
   readonly sizes: Float64Array;
@@ -271,27 +293,27 @@ const TABLE_SHIFT = 32 - Math.log2(SIZE_COUNT);
 
 /**
  * Writes the keys of one client: a number, padded to a size from a distribution. Each key is valid
- * until the next one.
+ * until the next call.
  *
  *  I1. The bytes and the length of a key depend only on its number, not on the client or the time.
  *  I2. Different numbers have different keys: the first eight bytes differ.
  */
 class PatternKeys {
-  private readonly places: Permutation | undefined;
+  private readonly permutation: Permutation | undefined;
   private readonly sizes: Float64Array;
   private readonly buffer: KeyBuffer;
   private readonly views: (Uint8Array | undefined)[] = [];
 
   constructor({ scattered, sizes }: PatternKeysOptions) {
-    this.places = scattered === undefined ? undefined : new Permutation(scattered);
+    this.permutation = scattered === undefined ? undefined : new Permutation(scattered);
     this.sizes = sizes;
     this.buffer = new KeyBuffer(sizes.at(-1)!);
   }
 
   write(keyNumber: number): Uint8Array {
-    const place = this.places === undefined ? keyNumber : this.places.at(keyNumber);
-    this.buffer.set(place);
-    const size = this.sizes[Math.imul(place | 0, GOLDEN) >>> TABLE_SHIFT]!;
+    const position = this.permutation === undefined ? keyNumber : this.permutation.at(keyNumber);
+    this.buffer.set(position);
+    const size = this.sizes[Math.imul(position | 0, GOLDEN) >>> TABLE_SHIFT]!;
     this.views[size] ??= this.buffer.bytes.subarray(0, size);
     return this.views[size];
   }

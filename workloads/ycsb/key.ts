@@ -62,7 +62,10 @@ export class KeyWriter {
     return this.writePair(this.pair[0]!, this.pair[1]!);
   }
 
-  /** Accepts a signed 64-bit number that is not negative, or -2^63, which YCSB prints too. */
+  /**
+   * Writes the key for a 64-bit number given as two 32-bit halves. The number must be non-negative
+   * or -2^63, which YCSB also prints as negative.
+   */
   writePair(high: number, low: number): Uint8Array {
     if (high < 0) return Buffer.from(`${PREFIX}-9223372036854775808`, "latin1");
     // Splits the number into units of 10^8 and the rest: 2^48 = 2814749 * 10^8 + 76710656, 2^32 =
@@ -89,9 +92,9 @@ export class KeyWriter {
     view.setUint32(end - 4, FOUR_DIGITS[digits0To7 - bottom * 10_000]!);
 
     let digits: number;
-    if (digits16To19 !== 0) digits = 16 + digitCount(digits16To19);
-    else if (digits8To15 !== 0) digits = 8 + digitCount(digits8To15);
-    else digits = digitCount(digits0To7);
+    if (digits16To19 !== 0) digits = 16 + countDigits(digits16To19);
+    else if (digits8To15 !== 0) digits = 8 + countDigits(digits8To15);
+    else digits = countDigits(digits0To7);
     if (digits < this.zeroPadding) digits = this.zeroPadding;
     view.setUint32(end - digits - 4, PREFIX_WORD);
     return this.views[digits]!;
@@ -99,7 +102,7 @@ export class KeyWriter {
 }
 
 /** Number of decimal digits of an integer below 10^8; 1 for 0. */
-function digitCount(value: number): number {
+function countDigits(value: number): number {
   if (value < 10_000) return value < 100 ? (value < 10 ? 1 : 2) : value < 1000 ? 3 : 4;
   return value < 1_000_000 ? (value < 100_000 ? 5 : 6) : value < 10_000_000 ? 7 : 8;
 }

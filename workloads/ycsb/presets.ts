@@ -1,9 +1,9 @@
-// The six core workloads of YCSB, as properties written for this project.
+// The six core YCSB workloads (A to F), defined as sets of properties.
 //
 // Each preset sets every proportion, since YCSB's defaults for reads and updates are not 0.
 
 import { WorkloadError } from "../errors.ts";
-import { unknownName } from "../nearest.ts";
+import { describeUnknownName } from "../nearest.ts";
 
 export interface Preset {
   readonly name: string;
@@ -45,7 +45,7 @@ function preset(
 export const PRESETS: readonly Preset[] = [
   preset("a", "half reads, half updates (a session store)", { read: 0.5, update: 0.5 }),
   preset("b", "95 % reads, 5 % updates (photo tags)", { read: 0.95, update: 0.05 }),
-  preset("c", "reads only (a cache of profiles)", { read: 1 }),
+  preset("c", "reads only (a user profile cache)", { read: 1 }),
   preset(
     "d",
     "95 % reads of the latest records, 5 % inserts (status updates)",
@@ -54,11 +54,11 @@ export const PRESETS: readonly Preset[] = [
   ),
   preset(
     "e",
-    "95 % scans of up to 100 records, 5 % inserts (threads of a conversation)",
+    "95 % scans of up to 100 records, 5 % inserts (threaded conversations)",
     { scan: 0.95, insert: 0.05 },
     { minscanlength: "1", maxscanlength: "100", scanlengthdistribution: "uniform" },
   ),
-  preset("f", "half reads, half read-modify-writes (a database of users)", {
+  preset("f", "half reads, half read-modify-writes (a user database)", {
     read: 0.5,
     readModifyWrite: 0.5,
   }),
@@ -69,10 +69,10 @@ export function findPreset(name: string): Preset {
   const found = PRESETS.find((candidate) => candidate.name === name);
   if (found !== undefined) return found;
   const names = PRESETS.map((candidate) => candidate.name);
-  throw new WorkloadError("WORKLOAD_UNKNOWN", unknownName("workload", name, names));
+  throw new WorkloadError("WORKLOAD_UNKNOWN", describeUnknownName("workload", name, names));
 }
 
 /** Converts a preset's properties to the overrides that `resolveProperties` takes. */
-export function presetOverrides(preset: Preset): string[] {
+export function toPresetOverrides(preset: Preset): string[] {
   return Object.entries(preset.properties).map(([name, value]) => `${name}=${value}`);
 }

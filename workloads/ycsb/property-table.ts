@@ -1,5 +1,5 @@
-// All properties of YCSB's client, measurements and core workload, and those that ringbench adds,
-// each with its default, its valid values, and the reason if it is refused.
+// All properties of YCSB's client, measurements and core workload, and those that ringbench adds.
+// Each has its default and its valid values or, if ringbench does not support it, the reason.
 
 import {
   booleanProperty,
@@ -15,12 +15,13 @@ import { ZERO_PADDING_MAX } from "./key.ts";
 
 const CORE_WORKLOAD = "site.ycsb.workloads.CoreWorkload";
 const TEXT_EXPORTER = "site.ycsb.measurements.exporter.TextMeasurementsExporter";
-/** Older versions of YCSB have their classes in the package com.yahoo.ycsb. */
-const exportersIn = (owner: string) =>
+/** Lists the exporter classes of a Java package. Older versions of YCSB use com.yahoo.ycsb. */
+const listExporterClasses = (javaPackage: string) =>
   ["Text", "JSON", "JSONArray"].map(
-    (format) => `${owner}.measurements.exporter.${format}MeasurementsExporter`,
+    (format) => `${javaPackage}.measurements.exporter.${format}MeasurementsExporter`,
   );
-const ONE_HISTOGRAM = "every operation is recorded in an HdrHistogram, and only there";
+const HDR_HISTOGRAM_ONLY =
+  "latencies are always recorded in an HdrHistogram; other measurement types are not supported";
 
 const YCSB_PROPERTIES = {
   // Data in the store.
@@ -28,12 +29,12 @@ const YCSB_PROPERTIES = {
     CORE_WORKLOAD,
     CORE_WORKLOAD,
     "com.yahoo.ycsb.workloads.CoreWorkload",
-    // The name in go-ycsb's files.
+    // go-ycsb's workload files use this name.
     "core",
   ),
   table: refusedProperty(
     "usertable",
-    "a store here is one table; give another store another folder",
+    "a store holds a single table; use a separate folder for each store",
   ),
   recordcount: integerProperty("0"),
   insertstart: integerProperty("0"),
@@ -87,22 +88,23 @@ const YCSB_PROPERTIES = {
   target: integerProperty("0", 0, INT_MAX),
   maxexecutiontime: integerProperty("0", 0, INT_MAX),
   "spin.sleep": booleanProperty("false"),
-  dotransactions: refusedProperty(undefined, "the verbs load and run choose the phase"),
-  db: refusedProperty(undefined, "the store is chosen with --store, --engine or --cluster"),
+  dotransactions: refusedProperty(undefined, "use the load or run command to select the phase"),
+  db: refusedProperty(undefined, "use --store, --engine or --cluster to select the store"),
   // Output.
   status: booleanProperty("false"),
   "status.interval": integerProperty("10", 1, 86_400),
   label: textProperty(""),
   exporter: choiceProperty(
     TEXT_EXPORTER,
-    ...exportersIn("site.ycsb"),
-    ...exportersIn("com.yahoo.ycsb"),
+    ...listExporterClasses("site.ycsb"),
+    ...listExporterClasses("com.yahoo.ycsb"),
   ),
   exportfile: textProperty(undefined),
-  // YCSB's own template sets histogram, but also prints percentiles.
+  // YCSB's workload template sets measurementtype=histogram, and YCSB still prints percentiles with
+  // it, so that value is accepted too.
   measurementtype: refusedProperty(
     "hdrhistogram",
-    ONE_HISTOGRAM,
+    HDR_HISTOGRAM_ONLY,
     "histogram",
     "hdrhistogram+histogram",
   ),
@@ -110,14 +112,14 @@ const YCSB_PROPERTIES = {
   "hdrhistogram.percentiles": textProperty("50,95,99"),
   "hdrhistogram.fileoutput": booleanProperty("false"),
   "hdrhistogram.output.path": textProperty(""),
-  "measurement.histogram.verbose": refusedProperty("false", ONE_HISTOGRAM),
-  "histogram.buckets": refusedProperty("1000", ONE_HISTOGRAM),
-  "timeseries.granularity": refusedProperty("1000", ONE_HISTOGRAM),
-  "measurement.raw.output_file": refusedProperty("", ONE_HISTOGRAM),
-  "measurement.raw.no_summary": refusedProperty("false", ONE_HISTOGRAM),
+  "measurement.histogram.verbose": refusedProperty("false", HDR_HISTOGRAM_ONLY),
+  "histogram.buckets": refusedProperty("1000", HDR_HISTOGRAM_ONLY),
+  "timeseries.granularity": refusedProperty("1000", HDR_HISTOGRAM_ONLY),
+  "measurement.raw.output_file": refusedProperty("", HDR_HISTOGRAM_ONLY),
+  "measurement.raw.no_summary": refusedProperty("false", HDR_HISTOGRAM_ONLY),
   "measurement.trackjvm": refusedProperty(
     "false",
-    "there is no JVM; stores report their memory themselves",
+    "there is no JVM; each store reports its own memory usage",
   ),
   reportlatencyforeacherror: refusedProperty(
     "false",
@@ -130,15 +132,17 @@ const YCSB_PROPERTIES = {
 const RINGBENCH_PROPERTIES = {
   /** Seed of all random choices. */
   "ringbench.seed": integerProperty("1"),
-  /** Exponent of zipfian and latest requests; true Zipf law from 1 on. */
+  /** Exponent of the zipfian and latest distributions. A value of 1 or more implies `truezipf`. */
   "ringbench.zipfian.theta": numberProperty("0.99", Number.MIN_VALUE, 100),
   /** Whether zipfian and latest requests follow the true Zipf law over the existing keys. */
   "ringbench.truezipf": booleanProperty("false"),
-  /** Approximate ratio to which values compress; the default is YCSB's own random bytes. */
+  /**
+   * Approximate compressed size as a fraction of the value's size. Default: YCSB's random bytes.
+   */
   "ringbench.compressionratio": numberProperty(undefined, 0, 1),
-  /** Whether an update that follows a read is tried again if another client came between. */
+  /** Whether a read-modify-write is retried if another client wrote the record after the read. */
   "ringbench.compareandset": booleanProperty("false"),
-  /** Seconds after which a record vanishes; 0 for never. */
+  /** Time to live of a record in seconds; 0 disables expiry. */
   "ringbench.expireseconds": integerProperty("0", 0, INT_MAX),
 } satisfies Record<string, PropertySpec>;
 

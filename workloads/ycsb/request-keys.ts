@@ -2,10 +2,11 @@
 //
 // - uniform, hotspot, sequential: over insertStart .. insertStart + insertCount - 1.
 // - zipfian: scrambled over insertStart .. insertStart + insertCount + twice the expected inserts,
-//   both inclusive. That is one key more than exists, and room for inserts, so that popular keys
-//   stay the same while the range grows. Keys not yet acknowledged are drawn again.
-// - latest: back from the last acknowledged key.
-// - exponential: back from the last acknowledged key, drawn again below 0.
+//   both inclusive. The range has one key more than exists, plus headroom for inserts, so that
+//   popular keys stay the same while records are added. A draw of an unacknowledged key is
+//   repeated.
+// - latest: a zipfian distance back from the last acknowledged key.
+// - exponential: an exponential distance back from that key; a negative result is drawn again.
 //
 // With trueZipf, zipfian ranks follow the true Zipf law over existing and expected keys, scattered
 // by a permutation instead of a hash, so that no two ranks share a key.
@@ -24,10 +25,13 @@ import { Scrambled, TrueZipf, Zipfian, ZipfianShape } from "../generators/zipfia
 import type { Random } from "../random.ts";
 import type { CoreSettings } from "./core-settings.ts";
 
-/** Room for inserts in YCSB, as a multiple of the expected number. */
-const INSERT_ROOM = 2;
+/** The headroom that YCSB reserves for inserts, as a multiple of their expected number. */
+const INSERT_HEADROOM_FACTOR = 2;
 
-/** State that the clients of a workload share: position in a sequence, growth of a shape. */
+/**
+ * Creates the key generators of a workload and holds the state that its clients share: the position
+ * of the sequential generator, and the zipfian parameters of `latest`, which grow with the inserts.
+ */
 export class RequestKeys {
   private readonly settings: CoreSettings;
   private readonly counter: AcknowledgedCounter;
@@ -44,8 +48,8 @@ export class RequestKeys {
     }
   }
 
-  /** Draws key numbers for one client, all of them acknowledged. */
-  generator(random: Random): IntegerGenerator {
+  /** Creates the key number generator of one client. It only returns acknowledged keys. */
+  createGenerator(random: Random): IntegerGenerator {
     const settings = this.settings;
     const min = settings.insertStart;
     const items = settings.insertCount;
@@ -63,24 +67,24 @@ export class RequestKeys {
         });
       case "exponential": {
         const range = settings.recordCount * settings.exponentialFraction;
-        const back = new Exponential(random, settings.exponentialPercentile, range);
-        return new BackFromLast(this.counter, back);
+        const distances = new Exponential(random, settings.exponentialPercentile, range);
+        return new BackFromLast(this.counter, distances);
       }
       case "latest":
-        return new Latest(this.counter, this.latestRanks(random));
+        return new Latest(this.counter, this.createLatestRanks(random));
       case "zipfian":
-        return new AtMostLast(this.counter, this.zipfian(random));
+        return new AcknowledgedKeys(this.counter, this.createZipfian(random));
     }
   }
 
-  private latestRanks(random: Random): Zipfian | TrueZipf {
+  private createLatestRanks(random: Random): Zipfian | TrueZipf {
     if (this.latestShape !== undefined) return new Zipfian(random, this.latestShape);
     return new TrueZipf(random, Math.max(1, this.counter.lastValue), this.settings.theta);
   }
 
-  private zipfian(random: Random): IntegerGenerator {
+  private createZipfian(random: Random): IntegerGenerator {
     const { insertStart, insertCount, operationCount, insertProportion } = this.settings;
-    const expected = Math.floor(operationCount * insertProportion * INSERT_ROOM);
+    const expected = Math.floor(operationCount * insertProportion * INSERT_HEADROOM_FACTOR);
     if (!this.settings.trueZipf) {
       const items = insertCount + expected + 1;
       return new Scrambled(random, insertStart, items, this.settings.theta);
@@ -91,7 +95,7 @@ export class RequestKeys {
 }
 
 /** Repeats the draw until the key number is acknowledged. */
-class AtMostLast implements IntegerGenerator {
+class AcknowledgedKeys implements IntegerGenerator {
   private readonly counter: AcknowledgedCounter;
   private readonly keys: IntegerGenerator;
 
@@ -108,19 +112,19 @@ class AtMostLast implements IntegerGenerator {
   }
 }
 
-/** Counts back from the last acknowledged key; repeats the draw below 0. */
+/** Counts back from the last acknowledged key, and draws again if the result is negative. */
 class BackFromLast implements IntegerGenerator {
   private readonly counter: AcknowledgedCounter;
-  private readonly back: IntegerGenerator;
+  private readonly distances: IntegerGenerator;
 
-  constructor(counter: AcknowledgedCounter, back: IntegerGenerator) {
+  constructor(counter: AcknowledgedCounter, distances: IntegerGenerator) {
     this.counter = counter;
-    this.back = back;
+    this.distances = distances;
   }
 
   next(): number {
     for (;;) {
-      const keyNumber = this.counter.lastValue - this.back.next();
+      const keyNumber = this.counter.lastValue - this.distances.next();
       if (keyNumber >= 0) return keyNumber;
     }
   }
@@ -130,16 +134,16 @@ class BackFromLast implements IntegerGenerator {
 class Scattered implements IntegerGenerator {
   private readonly ranks: IntegerGenerator;
   private readonly min: number;
-  private readonly places: Permutation;
+  private readonly permutation: Permutation;
 
   constructor(ranks: IntegerGenerator, min: number, items: number) {
     this.ranks = ranks;
     this.min = min;
-    this.places = new Permutation(items);
+    this.permutation = new Permutation(items);
   }
 
   next(): number {
-    return this.min + this.places.at(this.ranks.next());
+    return this.min + this.permutation.at(this.ranks.next());
   }
 }
 
@@ -147,7 +151,8 @@ class Scattered implements IntegerGenerator {
 const ACKNOWLEDGED_WINDOW = 2 ** 20;
 
 /**
- * Assigns key numbers to inserts, and tracks up to which number all are acknowledged.
+ * Assigns key numbers to inserts, and tracks the highest number up to which all inserts are
+ * acknowledged. Invariants:
  *
  *  I1. start - 1 <= lastValue < next key number to assign; lastValue never decreases.
  *  I2. Every number up to lastValue is acknowledged (or below start); lastValue + 1 is not.
@@ -158,39 +163,41 @@ export class AcknowledgedCounter {
   private readonly window = new Uint8Array(ACKNOWLEDGED_WINDOW);
   private readonly start: number;
   private limit: number;
-  private upcoming: number;
+  private nextValue: number;
 
   /** @param start first number to assign; all below it count as acknowledged. */
   constructor(start: number) {
     this.start = start;
     this.limit = start - 1;
-    this.upcoming = start;
+    this.nextValue = start;
   }
 
-  /** Largest number up to which all are acknowledged. */
+  /** The highest number up to which all inserts are acknowledged. */
   get lastValue(): number {
     return this.limit;
   }
 
   /** Assigns the next number. */
   next(): number {
-    return this.upcoming++;
+    return this.nextValue++;
   }
 
   /**
-   * Marks a number as acknowledged; numbers below `start` are ignored. Throws WORKLOAD_WINDOW_FULL,
-   * without a change, if the oldest unacknowledged number is a whole window behind.
+   * Marks a number as acknowledged; numbers below `start` are ignored. Throws WORKLOAD_WINDOW_FULL
+   * and changes nothing if the oldest unacknowledged number is a full window behind.
    */
   acknowledge(value: number): void {
     if (value < this.start) return;
-    if (!(value > this.limit && value < this.upcoming)) {
-      throw new RangeError(`I3: ${value} is not outstanding (${this.limit} to ${this.upcoming})`);
+    if (!(value > this.limit && value < this.nextValue)) {
+      throw new RangeError(
+        `I3: insert ${value} is not outstanding (${this.limit} to ${this.nextValue})`,
+      );
     }
     if (value > this.limit + ACKNOWLEDGED_WINDOW) {
       throw new WorkloadError(
         "WORKLOAD_WINDOW_FULL",
-        `insert ${value} was acknowledged while ${this.limit + 1} still is not: ` +
-          `at most ${ACKNOWLEDGED_WINDOW} inserts can be outstanding`,
+        `insert ${value} was acknowledged while insert ${this.limit + 1} is still ` +
+          `outstanding: at most ${ACKNOWLEDGED_WINDOW} inserts can be outstanding`,
       );
     }
     this.window[value % ACKNOWLEDGED_WINDOW] = 1;

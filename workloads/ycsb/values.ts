@@ -1,11 +1,11 @@
 // The values that clients write: records and single fields.
 //
 // There are three sources. With fields of constant length, values are views into a prepared pool of
-// random bytes at one of 16,384 places, without copying or allocation. With varying lengths, each
-// field is copied from a random place of the pool into a buffer. With dataintegrity, every byte is
+// random bytes at one of 16,384 offsets, without copying or allocation. With varying lengths, each
+// field is copied from a random offset in the pool into a buffer. With dataintegrity, every byte is
 // derived from the key.
 
-import { compressiblePool, poolViews, Scratch, ycsbPool } from "../buffers.ts";
+import { createCompressiblePool, createPoolViews, createYcsbPool, Scratch } from "../buffers.ts";
 import {
   HistogramGenerator,
   type HistogramTable,
@@ -17,36 +17,41 @@ import { Random } from "../random.ts";
 import type { CoreSettings } from "./core-settings.ts";
 import type { RecordLayout } from "./record.ts";
 
-/** Number of places in a pool at which whole values start; a power of two. */
+/** Number of offsets in a pool at which a value can start; a power of two. */
 const VIEW_COUNT = 16_384;
 
 /** Number of characters that YCSB derives from one random integer. */
 const YCSB_GROUP_BYTES = 6;
 
-/** Values for one client, each valid until its next call. */
+/** Produces the values of one client. Each value is valid until the next call. */
 export interface ValueSource {
-  /** Returns a whole record. */
+  /** Returns a complete record. */
   record(key: Uint8Array): Uint8Array;
   /** Returns the bytes of one field. */
   field(key: Uint8Array, field: number): Uint8Array;
 }
 
-/** The values made last, and what they were made from. */
-let latest: { readonly made: string; readonly values: ConstantValues } | undefined;
+/** The most recently created values, with a cache key built from their parameters. */
+let cached: { readonly cacheKey: string; readonly values: ConstantValues } | undefined;
 
 /** Pools and views of a workload with fields of constant length, shared by its clients. */
 export class ConstantValues {
   /**
-   * A suite runs many workloads of one seed and layout in a row, and filling a pool takes longer
-   * than a short run: they share one.
+   * Returns the cached values if the parameters match the previous call. A suite runs many
+   * workloads with the same seed and layout in a row, and filling a pool takes longer than a short
+   * run.
    */
-  static of(seed: number, layout: RecordLayout, ratio: number | undefined): ConstantValues {
-    const made = [seed, layout.fieldLengthMaxBytes, layout.recordBytesMax, ratio].join(" ");
-    if (latest?.made !== made) {
+  static getOrCreate(
+    seed: number,
+    layout: RecordLayout,
+    ratio: number | undefined,
+  ): ConstantValues {
+    const cacheKey = [seed, layout.fieldLengthMaxBytes, layout.recordBytesMax, ratio].join(" ");
+    if (cached?.cacheKey !== cacheKey) {
       const random = new Random(seed).split("values");
-      latest = { made, values: new ConstantValues(random, layout, ratio) };
+      cached = { cacheKey, values: new ConstantValues(random, layout, ratio) };
     }
-    return latest.values;
+    return cached.values;
   }
 
   private readonly records: Uint8Array[];
@@ -57,14 +62,14 @@ export class ConstantValues {
     const bytesMin = 2 * layout.recordBytesMax;
     const pool =
       compressionRatio === undefined
-        ? ycsbPool(random, length, bytesMin)
-        : compressiblePool(random, compressionRatio, bytesMin);
-    const places = { unit: length, count: VIEW_COUNT };
-    this.records = poolViews(random, pool, { ...places, length: layout.recordBytesMax });
-    this.fields = poolViews(random, pool, { ...places, length });
+        ? createYcsbPool(random, length, bytesMin)
+        : createCompressiblePool(random, compressionRatio, bytesMin);
+    const offsets = { unit: length, count: VIEW_COUNT };
+    this.records = createPoolViews(random, pool, { ...offsets, length: layout.recordBytesMax });
+    this.fields = createPoolViews(random, pool, { ...offsets, length });
   }
 
-  source(random: Random): ValueSource {
+  createSource(random: Random): ValueSource {
     return new PooledSource(random, this.records, this.fields);
   }
 }
@@ -109,12 +114,12 @@ export class VaryingValues {
     const ratio = settings.compressionRatio;
     this.pool =
       ratio === undefined
-        ? ycsbPool(random, YCSB_GROUP_BYTES, bytesMin)
-        : compressiblePool(random, ratio, bytesMin);
+        ? createYcsbPool(random, YCSB_GROUP_BYTES, bytesMin)
+        : createCompressiblePool(random, ratio, bytesMin);
   }
 
-  source(random: Random): ValueSource {
-    const lengths = fieldLengths(random, this.settings, this.table);
+  createSource(random: Random): ValueSource {
+    const lengths = createFieldLengthGenerator(random, this.settings, this.table);
     return new VaryingSource(random, lengths, this.layout, this.pool);
   }
 }
@@ -171,8 +176,8 @@ class VaryingSource implements ValueSource {
   }
 }
 
-/** Generator of field lengths in bytes. */
-function fieldLengths(
+/** Creates the generator of field lengths, in bytes. */
+function createFieldLengthGenerator(
   random: Random,
   settings: CoreSettings,
   table: HistogramTable | undefined,
@@ -225,8 +230,9 @@ const ZERO = 48;
  * derived from key and field name:
  *
  *  1. Start with key, ":" and field name.
- *  2. While shorter than `length`, append ":", then in decimal the hash of all so far, that ":"
- *     included, as Java's String.hashCode computes it: h = 31 h + character, modulo 2^32, signed.
+ *  2. While shorter than `length`, append ":", then in decimal the hash of the text so far, that
+ *     ":" included, as Java's String.hashCode computes it: h = 31 h + character, modulo 2^32,
+ *     signed.
  *  3. Cut to `length`.
  *
  * Such values reveal corruption and loss, but neither stale reads nor lost updates, since an update

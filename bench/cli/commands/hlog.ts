@@ -1,4 +1,4 @@
-// `ringbench hlog FILE`: prints the figures of an HdrHistogram interval log.
+// `ringbench hlog FILE`: prints summary statistics of an HdrHistogram interval log.
 
 import { Command } from "commander";
 import { HistogramError } from "../../../reports/hdr/errors.ts";
@@ -7,7 +7,7 @@ import { summarizeLog } from "../../../reports/hdr/log-summary.ts";
 import type { LogSummary } from "../../../reports/model/hlog.ts";
 import { parseTimeIn } from "../../spec/numbers.ts";
 import { readInput } from "../../system/input-file.ts";
-import { type Exit, oneOf, UsageError } from "../../system/usage.ts";
+import { type Exit, parseChoice, UsageError } from "../../system/usage.ts";
 import type { CliContext } from "../context.ts";
 
 /** Values of `--unit`, with their names in ringbench's own logs. */
@@ -28,88 +28,103 @@ interface HlogFlags {
   readonly json?: true;
 }
 
-export function hlogVerb(context: CliContext, _done: (exit: Exit) => void): Command {
+export function createHlogCommand(context: CliContext, _done: (exit: Exit) => void): Command {
   return new Command("hlog")
-    .argument("<file>", "the log")
+    .argument("<file>", "the interval log")
     .option(
       "--from <seconds>",
-      "only intervals that start so long after the log's StartTime, or later",
+      "only intervals that start at least this long after the log's StartTime",
     )
-    .option("--to <seconds>", "only intervals that start so long after it, or earlier")
+    .option(
+      "--to <seconds>",
+      "only intervals that start at most this long after the log's StartTime",
+    )
     .option("--tag <tag>", "only the intervals with this tag")
-    .option("--unit <ns|us|ms>", "unit of the values, which most logs lack")
-    .option("--json", "one JSON document on standard output")
+    .option("--unit <ns|us|ms>", "unit of the values, which most logs do not record")
+    .option("--json", "print the result as one JSON document")
     .addHelpText("after", EXAMPLE)
     .action((file: string, flags: HlogFlags) => {
-      const unit = unitOf(flags);
-      const read = summaryOf(file, {
-        ...(flags.from === undefined ? {} : { fromSeconds: secondsOf("--from", flags.from) }),
-        ...(flags.to === undefined ? {} : { toSeconds: secondsOf("--to", flags.to) }),
+      const unit = parseUnit(flags);
+      const read = readLogSummary(file, {
+        ...(flags.from === undefined ? {} : { fromSeconds: parseSeconds("--from", flags.from) }),
+        ...(flags.to === undefined ? {} : { toSeconds: parseSeconds("--to", flags.to) }),
         ...(flags.tag === undefined ? {} : { tag: flags.tag }),
       });
       const summary: LogSummary = { ...read, unit: unit ?? read.unit };
       if (read.unit !== null && summary.unit !== read.unit) {
-        const cure = "leave --unit out";
-        throw new UsageError(`${file} says that its values are in ${read.unit}: ${cure}`);
+        const advice = "remove --unit";
+        throw new UsageError(`${file} declares that its values are in ${read.unit}: ${advice}`);
       }
-      if (read.beforeStart !== undefined) context.warn(beforeStartLine(read.beforeStart));
-      if (summary.intervals === 0) context.warn("no interval of the log matches");
-      context.out(flags.json ? `${JSON.stringify(summary)}\n` : textOf(summary));
+      if (read.beforeStart !== undefined)
+        context.warn(formatEarlyIntervalsWarning(read.beforeStart));
+      if (summary.intervals === 0) context.warn("no interval in the log matches the filters");
+      context.out(flags.json ? `${JSON.stringify(summary)}\n` : formatSummary(summary));
     });
 }
 
-function unitOf({ unit }: HlogFlags): string | undefined {
-  return unit === undefined ? undefined : UNITS[oneOf("unit", unit, Object.keys(UNITS) as Unit[])];
+function parseUnit({ unit }: HlogFlags): string | undefined {
+  return unit === undefined
+    ? undefined
+    : UNITS[parseChoice("unit", unit, Object.keys(UNITS) as Unit[])];
 }
 
-function beforeStartLine(count: number): string {
-  const what = count === 1 ? "1 interval" : `${count} intervals`;
-  return `${what} began before the log's start time and ${count === 1 ? "is" : "are"} left out`;
+function formatEarlyIntervalsWarning(count: number): string {
+  const intervals = count === 1 ? "1 interval" : `${count} intervals`;
+  return (
+    `${intervals} began before the log's start time and ` + `${count === 1 ? "is" : "are"} excluded`
+  );
 }
 
-function secondsOf(flag: string, text: string): number {
+function parseSeconds(flag: string, text: string): number {
   return parseTimeIn("s", flag, text, { min: 0 });
 }
 
-/** Texts with percentiles that are mistaken for an interval log, and how to get a log instead. */
-const PERCENTILE_TEXTS = [
+/**
+ * Percentile outputs that are often mistaken for an interval log, each with advice for the user.
+ */
+const PERCENTILE_FORMATS = [
   {
     // The header, a row and the footer of HdrHistogram's outputPercentileDistribution, also as CSV.
     pattern:
       /\bValue\W+Percentile\W+TotalCount|^ *[\d.]+[ ,]+0\.0+[ ,]+\d+[ ,]+1\.00\s*$|^#\[Mean +=/m,
-    name: "HdrHistogram's percentile distribution (.hgrm), as wrk2 prints it",
-    fix: "give the log of a HistogramLogWriter (.hlog), or read the percentiles in the file itself",
+    name: "HdrHistogram's percentile distribution (.hgrm), as printed by wrk2",
+    fix:
+      "pass the log of a HistogramLogWriter (.hlog), or read the " +
+      "percentiles directly from the file",
   },
   {
     pattern: /^\[[\w-]+\], \w*PercentileLatency/m,
     name: "YCSB's summary of percentiles",
-    fix: "run YCSB with -p hdrhistogram.fileoutput=true, and give one of its .hdr files",
+    fix: "run YCSB with -p hdrhistogram.fileoutput=true, and pass one of its .hdr files",
   },
   {
     pattern: /^\s*Latency Distribution\b|^Percentiles: P50:/m,
-    name: "a table of percentiles, as wrk and db_bench print it",
-    fix: "read the percentiles in the file itself",
+    name: "a table of percentiles, as printed by wrk and db_bench",
+    fix: "read the percentiles directly from the file",
   },
 ] as const;
 
-/** Adds the file name to a HistogramError, and names the format if it is a known other one. */
-function summaryOf(file: string, filter: LogFilter): LogSummary {
+/**
+ * Reads and summarises the log. A HistogramError is rethrown with the file name and, if the file
+ * has another known format, the name of that format.
+ */
+function readLogSummary(file: string, filter: LogFilter): LogSummary {
   const text = readInput(file);
   try {
     return summarizeLog(text, filter);
   } catch (error) {
     if (!(error instanceof HistogramError)) throw error;
-    const other = PERCENTILE_TEXTS.find(({ pattern }) => pattern.test(text));
+    const other = PERCENTILE_FORMATS.find(({ pattern }) => pattern.test(text));
     const problem = other && `it is not an interval log but ${other.name}; ${other.fix}`;
     throw new HistogramError(error.code, `${file}: ${problem ?? error.message}`, { cause: error });
   }
 }
 
-function textOf(summary: LogSummary): string {
+function formatSummary(summary: LogSummary): string {
   const start = new Date(summary.startTimeSeconds * 1000).toISOString();
   const lines = [
     `start      ${summary.startTimeSeconds} (${start})`,
-    `unit       ${summary.unit ?? "not in the log: name it with --unit; YCSB writes us"}`,
+    `unit       ${summary.unit ?? "not recorded in the log: set it with --unit (YCSB uses us)"}`,
     `intervals  ${summary.intervals}`,
     `count      ${summary.totalCount}`,
     `mean       ${summary.mean}`,

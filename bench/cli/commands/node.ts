@@ -11,10 +11,10 @@ import { NodeProcess } from "../../../cluster/server/node-process.ts";
 import { loadEngine } from "../../../engines/registry.ts";
 import type { StartedNode } from "../../../reports/model/cluster.ts";
 import { Random } from "../../../workloads/random.ts";
-import { failureOf } from "../../run/failure.ts";
-import { parentProvider } from "../../stores/process-provider.ts";
-import { realWorld } from "../../stores/real-runtime.ts";
-import { endWithInput } from "../../system/folders.ts";
+import { toFailure } from "../../run/failure.ts";
+import { createParentProvider } from "../../stores/process-provider.ts";
+import { createRuntimeWithoutNetwork } from "../../stores/real-runtime.ts";
+import { exitWhenStdinCloses } from "../../system/folders.ts";
 import { readInput } from "../../system/input-file.ts";
 import { Exit, UsageError } from "../../system/usage.ts";
 import type { CliContext } from "../context.ts";
@@ -45,12 +45,12 @@ interface NodeFlags {
   readonly untilEof?: true;
 }
 
-export function nodeVerb(context: CliContext, done: (exit: Exit) => void): Command {
+export function createNodeCommand(context: CliContext, done: (exit: Exit) => void): Command {
   return new Command("node")
-    .option("--config <file>", "its settings, YAML or JSON")
-    .option("--json", "print a JSON line when it serves, and log events as JSON lines")
+    .option("--config <file>", "the node's settings file, YAML or JSON")
+    .option("--json", "print a JSON line once the node is serving, and log events as JSON lines")
     .option("--until-eof", "exit when standard input is closed")
-    .option("--schema", "print the JSON Schema of the settings, and nothing else")
+    .option("--schema", "print the JSON Schema of the settings, and exit")
     .addHelpText("after", EXAMPLE)
     .action(async (flags: NodeFlags) => {
       if (flags.schema) {
@@ -59,29 +59,36 @@ export function nodeVerb(context: CliContext, done: (exit: Exit) => void): Comma
           schema: nodeConfigSchema,
         });
       }
-      if (flags.config === undefined) throw new UsageError("--config is missing: the settings");
-      if (flags.untilEof) endWithInput();
+      if (flags.config === undefined)
+        throw new UsageError("--config is required: pass the node's settings file");
+      if (flags.untilEof) exitWhenStdinCloses();
       const config = parseNodeConfig(readInput(flags.config), process.env, flags.config);
-      done(await run(context, config, flags.json === true));
+      done(await runNode(context, config, flags.json === true));
     });
 }
 
 /** Runs until a signal, a drain or a failure ends the node. */
-async function run(context: CliContext, config: NodeConfig, isJson: boolean): Promise<Exit> {
+async function runNode(context: CliContext, config: NodeConfig, isJson: boolean): Promise<Exit> {
   const { clock, timer } = context;
   const ended = Promise.withResolvers<Exit>();
   const interrupt = new Interrupt({ warn: () => {}, clock });
   interrupt.signal.addEventListener("abort", () => ended.resolve(Exit.ok));
   const fail = (error: unknown): void => {
-    const { line, exit } = failureOf(error);
+    const { line, exit } = toFailure(error);
     context.warn(line);
     ended.resolve(exit);
   };
-  const provider = parentProvider();
+  // Lets the autoscaler start and stop nodes through the parent process, if there is one.
+  const provider = createParentProvider();
   const { signal } = interrupt;
-  const runtime = realWorld(config.id, context);
+  const runtime = createRuntimeWithoutNetwork(config.id, context);
   const starting = NodeProcess.start({
-    ...{ signal, config, runtime, turns: timer, ringRandom: new Random(1) },
+    signal,
+    config,
+    runtime,
+    // Schedules work for a later tick of the event loop.
+    turns: timer,
+    ringRandom: new Random(1),
     engine: await loadEngine(config.engine),
     ...(provider === undefined ? {} : { provider }),
     onEvent: (event) => {
@@ -97,12 +104,12 @@ async function run(context: CliContext, config: NodeConfig, isJson: boolean): Pr
     throw error;
   });
   if (running === undefined) return Exit.ok;
-  // Written now: a killed node has no orderly exit, and would have to compile again at its next
-  // start.
+  // Flush the compile cache now: a killed node never exits cleanly, and would have to compile again
+  // on its next start.
   flushCompileCache();
   const { cluster, id, dc } = config;
   const line: StartedNode = { id, address: running.address, pid: process.pid, dc, cluster };
-  context.out(isJson ? `${JSON.stringify(line)}\n` : `${id} serves at ${running.address}\n`);
+  context.out(isJson ? `${JSON.stringify(line)}\n` : `${id} is serving at ${running.address}\n`);
   const exit = await ended.promise;
   await running.stop();
   interrupt.close();

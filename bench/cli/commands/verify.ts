@@ -9,13 +9,13 @@ import {
 } from "../../../engines/verify/verify-folder.ts";
 import type { VerifyDocument } from "../../../reports/model/verify.ts";
 import { formatBytes, formatCount } from "../../../reports/text/format.ts";
-import { markOf } from "../../stores/cluster-folder.ts";
+import { readFolderMarker } from "../../stores/cluster-folder.ts";
 import { CLUSTER_FORMAT } from "../../stores/cluster-mark.ts";
 import { checkReadable } from "../../system/folders.ts";
 import { Exit, UsageError } from "../../system/usage.ts";
 import type { CliContext } from "../context.ts";
 import { ProgressDisplay } from "../terminal/progress-display.ts";
-import { clusterProblems, isClusterFolder, storesWithin } from "./cluster/problems.ts";
+import { findClusterProblems, isClusterFolder, listStoreFolders } from "./cluster/problems.ts";
 
 const EXAMPLE = `
 Examples:
@@ -23,7 +23,7 @@ Examples:
   $ ringbench verify /var/lib/store --json
 
 Works for the folder of a ringbench engine, of a node, or of a cluster with all its nodes. Lists
-every damaged file, with the first damage in it. \`ringbench repair\` salvages the rest, and lists
+every damaged file, with its first corruption. \`ringbench repair\` salvages the rest, and lists
 all losses. Memory use does not depend on the size of the folder.
 Exit code 1 if there is damage.`;
 
@@ -31,13 +31,13 @@ interface VerifyFlags {
   readonly json?: true;
 }
 
-export function verifyVerb(context: CliContext, done: (exit: Exit) => void): Command {
+export function createVerifyCommand(context: CliContext, done: (exit: Exit) => void): Command {
   return new Command("verify")
     .argument("[dir]", "the data folder")
-    .option("--json", "one JSON document on standard output")
+    .option("--json", "print the result as one JSON document")
     .addHelpText("after", EXAMPLE)
     .action(async (dir: string | undefined, flags: VerifyFlags) => {
-      if (dir === undefined) throw new UsageError("verify needs <dir>, a data folder");
+      if (dir === undefined) throw new UsageError("verify requires <dir>, a data folder");
       done(await verify(context, dir, flags));
     });
 }
@@ -47,12 +47,12 @@ async function verify(context: CliContext, dir: string, flags: VerifyFlags): Pro
   const display = new ProgressDisplay(context);
   let report: VerifiedFolder;
   try {
-    // There is no share, since some files are read several times.
+    // No progress fraction is shown, since some files are read several times.
     const onProgress = (bytesRead: number, totalBytes: number) => {
-      const text = `read ${formatBytes(bytesRead)}; the folder has ${formatBytes(totalBytes)}`;
+      const text = `read ${formatBytes(bytesRead)}; the folder holds ${formatBytes(totalBytes)}`;
       display.showStatus(text);
     };
-    const check = (each: string) => verifyFolder({ dir: each, onProgress });
+    const check = (storeDir: string) => verifyFolder({ dir: storeDir, onProgress });
     report = isClusterFolder(dir) ? await verifyCluster(dir, check) : await check(dir);
   } finally {
     display.clear();
@@ -68,19 +68,19 @@ async function verify(context: CliContext, dir: string, flags: VerifyFlags): Pro
     problems: [...report.problems],
     notes: [...report.notes],
   };
-  context.out(flags.json === true ? `${JSON.stringify(document)}\n` : reportText(dir, report));
+  context.out(flags.json === true ? `${JSON.stringify(document)}\n` : formatReport(dir, report));
   if (document.clean) return Exit.ok;
-  // The last line of the text already contains the verdict.
-  if (flags.json === true) context.warn(`${dir} is ${verdict(report)}`);
+  // Only needed with --json: the text report already ends with the verdict.
+  if (flags.json === true) context.warn(`${dir} is ${formatVerdict(report)}`);
   return Exit.bad;
 }
 
-function verdict({ problems }: FolderReport): string {
+function formatVerdict({ problems }: FolderReport): string {
   const count = problems.length;
   return count === 0 ? "clean" : `damaged: ${formatCount(count)} problem${count === 1 ? "" : "s"}`;
 }
 
-function reportText(dir: string, report: VerifiedFolder): string {
+function formatReport(dir: string, report: VerifiedFolder): string {
   const { engine, format, filesChecked, recordsChecked, bytesChecked, liveRecords } = report;
   const live = liveRecords === undefined ? "" : `, ${formatCount(liveRecords)} of them live`;
   const lines = [
@@ -88,24 +88,24 @@ function reportText(dir: string, report: VerifiedFolder): string {
     `${formatCount(filesChecked)} file${filesChecked === 1 ? "" : "s"}, ` +
       `${formatCount(recordsChecked)} record${recordsChecked === 1 ? "" : "s"}${live}, ` +
       `${formatBytes(bytesChecked)} checked`,
-    ...(report.stores ?? []).map(storeLine),
-    ...report.problems.flatMap(problemLines),
-    ...report.notes.map(noteLine),
-    verdict(report),
+    ...(report.stores ?? []).map(formatStore),
+    ...report.problems.flatMap(formatProblem),
+    ...report.notes.map(formatNote),
+    formatVerdict(report),
   ];
   return `${lines.join("\n")}\n`;
 }
 
-function storeLine({ dir, engine, clean, recordsChecked }: VerifiedStore): string {
+function formatStore({ dir, engine, clean, recordsChecked }: VerifiedStore): string {
   const verdict = clean ? "clean" : "damaged";
   return `${dir}: ${engine}, ${formatCount(recordsChecked)} records, ${verdict}`;
 }
 
-function problemLines({ file, offset, message, cure }: FolderProblem): string[] {
-  return [`PROBLEM ${file}, offset ${offset}`, `  ${message}`, `  cure: ${cure}`];
+function formatProblem({ file, offset, message, cure: fix }: FolderProblem): string[] {
+  return [`PROBLEM ${file}, offset ${offset}`, `  ${message}`, `  fix: ${fix}`];
 }
 
-function noteLine({ file, message }: FolderNote): string {
+function formatNote({ file, message }: FolderNote): string {
   return `note: ${file}: ${message}`;
 }
 
@@ -116,7 +116,7 @@ interface VerifiedStore {
   readonly recordsChecked: number;
 }
 
-/** The figures are sums over `stores`, which is absent for a single engine. */
+/** The counts are sums over `stores`, which is absent for a single engine. */
 interface VerifiedFolder extends FolderReport {
   readonly stores?: readonly VerifiedStore[];
 }
@@ -124,22 +124,22 @@ interface VerifiedFolder extends FolderReport {
 /**
  * Checks the folder of a cluster: its ring, and every store of every node.
  *
- * @param check checks the folder of one store; its errors are thrown.
+ * @param check checks the folder of one store; its errors propagate.
  */
 async function verifyCluster(
   dir: string,
   check: (dir: string) => Promise<FolderReport>,
 ): Promise<VerifiedFolder> {
   const stores: VerifiedStore[] = [];
-  const mark = markOf(dir);
-  const filesChecked = mark === undefined ? 0 : 1;
+  const marker = readFolderMarker(dir);
+  const filesChecked = marker === undefined ? 0 : 1;
   const sum = { filesChecked, recordsChecked: 0, bytesChecked: 0, liveRecords: 0 };
-  const problems = clusterProblems(dir);
+  const problems = findClusterProblems(dir);
   const notes: FolderReport["notes"][number][] = [];
-  for (const each of storesWithin(dir)) {
-    const report = await check(each);
+  for (const storeDir of listStoreFolders(dir)) {
+    const report = await check(storeDir);
     const { engine, recordsChecked } = report;
-    stores.push({ dir: each, engine, clean: report.problems.length === 0, recordsChecked });
+    stores.push({ dir: storeDir, engine, clean: report.problems.length === 0, recordsChecked });
     sum.filesChecked += report.filesChecked;
     sum.recordsChecked += recordsChecked;
     sum.bytesChecked += report.bytesChecked;
@@ -148,11 +148,11 @@ async function verifyCluster(
     notes.push(...report.notes);
   }
   const liveRecords = problems.length === 0 ? sum.liveRecords : undefined;
-  const checked = mark === undefined ? "all stores" : "the ring and the stores of all nodes";
-  const message = `${checked} were checked; a node checks the rest when it starts`;
+  const checked = marker === undefined ? "all stores" : "the ring and the stores of all nodes";
+  const message = `${checked} were checked; each node checks its other files when it starts`;
   notes.push({ file: dir, message });
   return {
-    engine: mark ?? "cluster",
+    engine: marker ?? "cluster",
     format: CLUSTER_FORMAT,
     ...sum,
     liveRecords,

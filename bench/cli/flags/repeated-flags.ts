@@ -8,8 +8,8 @@
 //     sweep over, since scripts override them by appending, as in `$BASE --records 1000`.
 
 import { type Command, CommanderError, type Option } from "commander";
-import { quoted } from "../../../workloads/nearest.ts";
-import { withoutPasswords } from "../../system/without-passwords.ts";
+import { quoteInput } from "../../../workloads/nearest.ts";
+import { redactPasswords } from "../../system/without-passwords.ts";
 
 /** A comma before a digit may be part of a number, as in `--need "ops > 10,000"`. */
 const SEPARATOR = /,(?!\d)/;
@@ -18,7 +18,7 @@ export class RepeatedFlags {
   /** The values of each flag in the order given; none for a switch. */
   readonly #values = new Map<Option, string[]>();
 
-  /** Applies the rules when the commands parse their arguments. */
+  /** Applies the three rules in the file comment when the commands parse their arguments. */
   constructor(commands: Iterable<Command>) {
     for (const command of commands) {
       for (const option of command.options) {
@@ -34,7 +34,7 @@ export class RepeatedFlags {
     }
   }
 
-  /** Returns one line for each flag, or name in a pair, of which a value was overridden. */
+  /** Returns one line for each flag, or name in a `name=value` pair, whose value was overridden. */
   notes(): string[] {
     return [...this.#values].flatMap(([option, values]) => describeOverrides(option, values));
   }
@@ -43,12 +43,12 @@ export class RepeatedFlags {
     return [...this.#values.values()].some((values) => values.length > 1);
   }
 
-  /** Returns equivalent arguments in which only flags that collect by themselves are repeated. */
+  /** Returns equivalent arguments in which only the flags with their own collector are repeated. */
   toArgs(): string[] {
     return [...this.#values].flatMap(([option, values]) => {
-      const flag = spell(option);
+      const flag = getFlagName(option);
       if (values.length === 0) return [flag];
-      if (collectsItself(option)) return values.flatMap((value) => [flag, value]);
+      if (hasOwnCollector(option)) return values.flatMap((value) => [flag, value]);
       return [flag, isSet(option) ? joinSet(option, values) : values.at(-1)!];
     });
   }
@@ -58,7 +58,7 @@ export class RepeatedFlags {
  * Merges the repeated flags in the arguments for another process, which may be an older ringbench
  * that keeps only the last value. Returns `args` itself if nothing is repeated.
  *
- * @param command an unused instance of the command that will get the arguments
+ * @param command an unused instance of the command that will receive the arguments
  */
 export function mergeRepeatedFlags(
   command: Command,
@@ -71,22 +71,22 @@ export function mergeRepeatedFlags(
     if (!repeated.hasRepeats()) return { args, notes: [] };
     return { args: [...operands, ...repeated.toArgs(), ...unknown], notes: repeated.notes() };
   } catch (error) {
-    // The process that gets the arguments reports what is wrong with them.
+    // Invalid arguments are reported by the process that receives them.
     if (error instanceof CommanderError) return { args, notes: [] };
     throw error;
   }
 }
 
-function collectsItself(option: Option): boolean {
+function hasOwnCollector(option: Option): boolean {
   return option.parseArg !== undefined || option.variadic;
 }
 
 function isSet(option: Option): boolean {
-  return option.flags.endsWith(",...>") && !collectsItself(option);
+  return option.flags.endsWith(",...>") && !hasOwnCollector(option);
 }
 
 function joinSet(option: Option, values: readonly string[]): string {
-  // Benchmarks are a sequence, in which one may run again: readrandom, compact, readrandom.
+  // Benchmarks are a sequence that may have duplicates: readrandom, compact, readrandom.
   if (option.long === "--benchmarks") return values.join(",");
   const members: string[] = [];
   for (const value of values) {
@@ -98,22 +98,22 @@ function joinSet(option: Option, values: readonly string[]): string {
 }
 
 function describeOverrides(option: Option, values: readonly string[]): string[] {
-  const flag = spell(option);
+  const flag = getFlagName(option);
   if (option.flags.endsWith("<name=value>")) {
-    // The values are not printed, since those of the environment may be secrets.
+    // The values are not printed, since environment variables may hold secrets.
     const byName = Map.groupBy(new Set(values), (pair) => pair.split("=")[0]!.trim());
     const names = [...byName].filter(([, pairs]) => pairs.length > 1).map(([name]) => name);
     return names.map((name) => `${flag} sets ${name} more than once; the last value is used`);
   }
-  if (collectsItself(option) || isSet(option)) return [];
+  if (hasOwnCollector(option) || isSet(option)) return [];
   const last = values.at(-1)!;
   const ignored = [...new Set(values)].filter((value) => value !== last);
   if (ignored.length === 0) return [];
-  const show = (value: string) => quoted(withoutPasswords(value));
+  const show = (value: string) => quoteInput(redactPasswords(value));
   const outcome = `the last value, ${show(last)}, replaces ${ignored.map(show).join(", ")}`;
   return [`${flag} is given more than once; ${outcome}`];
 }
 
-function spell(option: Option): string {
+function getFlagName(option: Option): string {
   return option.long ?? option.short!;
 }

@@ -1,12 +1,13 @@
-// Turns the fields of a spec into flags, and the given flags back into a spec.
+// Turns the fields of a spec (a command's inputs, by name) into flags, and the given flags back
+// into a spec.
 
 import { type Command, Option } from "commander";
-import { type Field, type Spec, specName } from "../../spec/fields.ts";
+import { type Field, getSpecName, type Spec } from "../../spec/fields.ts";
 
 export const DRY_RUN = ["--dry-run", "print the plan and an estimate of its duration"] as const;
 export const KEEP = [
   "--keep <dir>",
-  "keep the filled stores there, and reuse matching ones",
+  "keep the loaded stores in this folder, and reuse matching ones",
 ] as const;
 export const SAVE = ["--save <file>", "save the command as an experiment file"] as const;
 
@@ -25,9 +26,12 @@ export function addFields(command: Command, fields: readonly Field[]): Command {
   return command;
 }
 
-/** Returns the fields that the command line has, without defaults. Its order is that of factors. */
+/**
+ * Returns the fields set on the command line, without defaults. They keep the command line's order,
+ * which determines the order of the factors in a sweep.
+ */
 export function readSpec(command: Command, fields: readonly Field[]): Spec {
-  const names = fields.map(specName);
+  const names = fields.map(getSpecName);
   const given = Object.keys(command.opts()).filter((name) => {
     return names.includes(name) && command.getOptionValueSource(name) === "cli";
   });

@@ -1,53 +1,56 @@
-// The claims of a result for the terminal, and the exit code that they lead to.
+// Formats the claims of a result for the terminal, and derives the exit code from their verdicts. A
+// claim is an assertion about the measurements, such as `lsm opsPerSec > 1.5x lmdb`.
 
 import {
   describeAgreement,
   formatPairCells,
-  PAIR_HEAD,
+  PAIR_COLUMNS,
 } from "../../../reports/analysis/agreement.ts";
-import { countedVerdicts } from "../../../reports/analysis/claim-verdicts.ts";
+import { listCountedVerdicts } from "../../../reports/analysis/claim-verdicts.ts";
 import type { Result } from "../../../reports/model/result.ts";
-import { CLAIM_HEAD, claimRows, claimsSummary } from "../../../reports/text/claim-text.ts";
+import { buildClaimRows, CLAIM_HEAD, summariseClaims } from "../../../reports/text/claim-text.ts";
 import { alignCells } from "../../../reports/text/format.ts";
-import { oneLine } from "../../../reports/text/plain-text.ts";
+import { toSingleLine } from "../../../reports/text/plain-text.ts";
 import { Exit } from "../../system/usage.ts";
 import type { CliContext } from "../context.ts";
 
-export function claimsExit({ claims = [] }: Result): Exit {
-  const verdicts = countedVerdicts(claims);
+export function computeClaimsExitCode({ claims = [] }: Result): Exit {
+  const verdicts = listCountedVerdicts(claims);
   if (verdicts.includes("fails")) return Exit.bad;
-  return verdicts.includes("undecided") ? Exit.cannotTell : Exit.ok;
+  return verdicts.includes("undecided") ? Exit.inconclusive : Exit.ok;
 }
 
-/** Returns the lines of the comparison with the original, if there is one, and of the claims. */
-export function claimsTable(result: Result): string[] {
+/**
+ * Returns the lines that compare a rerun with the original result, if any, followed by the claims.
+ */
+export function formatClaimsTable(result: Result): string[] {
   return [...formatAgreement(result), ...formatClaims(result)];
 }
 
 function formatAgreement({ agreement }: Result): string[] {
   if (agreement === undefined) return [];
   const rows = agreement.pairs.map(formatPairCells);
-  const table = rows.length === 0 ? [] : [...alignCells([PAIR_HEAD, ...rows]), ""];
-  return [...table, ...describeAgreement(agreement), ""].map(oneLine);
+  const table = rows.length === 0 ? [] : [...alignCells([PAIR_COLUMNS, ...rows]), ""];
+  return [...table, ...describeAgreement(agreement), ""].map(toSingleLine);
 }
 
 function formatClaims({ claims = [] }: Result): string[] {
   if (claims.length === 0) return [];
-  const rows = alignCells([CLAIM_HEAD, ...claims.flatMap(claimRows)]).map(oneLine);
-  return [...rows, "", claimsSummary(claims), ""];
+  const rows = alignCells([CLAIM_HEAD, ...claims.flatMap(buildClaimRows)]).map(toSingleLine);
+  return [...rows, "", summariseClaims(claims), ""];
 }
 
-/** Prints them, unless the output is for programs, and returns the exit code that they lead to. */
-export function sayClaims(
+/** Prints the claims, unless the output is JSON, and returns the exit code for their verdicts. */
+export function reportClaims(
   context: CliContext,
   result: Result,
-  isDocument: boolean | undefined,
+  isJson: boolean | undefined,
 ): Exit {
-  if (isDocument !== true)
+  if (isJson !== true)
     context.out(
-      claimsTable(result)
+      formatClaimsTable(result)
         .map((line) => `${line}\n`)
         .join(""),
     );
-  return claimsExit(result);
+  return computeClaimsExitCode(result);
 }

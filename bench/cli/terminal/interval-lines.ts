@@ -6,11 +6,11 @@ import type { Progress } from "../../measure/progress.ts";
 import type { BenchEvent } from "../../run/events.ts";
 import type { ProgressDisplay } from "./progress-display.ts";
 
-/** Progress arrives every 100 ms, so a line may be up to half of that early. */
+/** Progress arrives every 100 ms, so a line may be printed up to 50 ms early. */
 const SLACK_NS = 5e7;
 
-/** The state of a phase at its last line. */
-interface Printed {
+/** The counters of a phase when its last line was printed. */
+interface PhaseSnapshot {
   readonly label: string;
   readonly finished: number;
   readonly succeeded: number;
@@ -20,7 +20,7 @@ interface Printed {
 export class IntervalLines {
   readonly #intervalNs: number;
   /** The measured phases in progress. */
-  readonly #phases = new Map<number, Printed>();
+  readonly #phases = new Map<number, PhaseSnapshot>();
 
   constructor(intervalSeconds: number) {
     this.#intervalNs = intervalSeconds * 1e9;

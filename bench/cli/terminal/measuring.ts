@@ -1,5 +1,5 @@
-// Connects a benchmark to the terminal: Ctrl-C becomes its signal, its events become progress, and
-// its outcome becomes text and an exit code.
+// Connects a benchmark to the terminal: Ctrl-C aborts it, its events are shown as progress, and its
+// outcome is converted to text and an exit code.
 
 import type { Command } from "commander";
 import { formatCommand } from "../../../reports/text/format.ts";
@@ -7,10 +7,10 @@ import type { Method, Session } from "../../run/benchmark.ts";
 import type { BenchContext } from "../../run/context.ts";
 import type { BenchEvent } from "../../run/events.ts";
 import { describeFailedRows } from "../../run/failed-rows.ts";
-import { failureOf } from "../../run/failure.ts";
+import { toFailure } from "../../run/failure.ts";
 import type { Outcome } from "../../run/lifecycle.ts";
 import { Exit } from "../../system/usage.ts";
-import { commandWithoutPasswords, jsonWithoutPasswords } from "../../system/without-passwords.ts";
+import { redactCommand, toRedactedJson } from "../../system/without-passwords.ts";
 import type { CliContext } from "../context.ts";
 import { saveCommand } from "../flags/save-command.ts";
 import { Interrupt } from "./interrupt.ts";
@@ -20,32 +20,34 @@ export interface MeasuringCommand<Details> extends DisplayOptions {
   /** The folder for the report; undefined for none. */
   readonly out: string | undefined;
   /**
-   * @param terminal prints above the progress, for answers that come while others are measured
-   * @param save handles `--save` at once, instead of after the preparation
+   * @param terminal prints above the progress bar, for results that are ready while the benchmark
+   *        is still running
+   * @param save handles `--save` immediately, instead of after the preparation
    */
   prepare(
     session: Session,
     terminal: CliContext,
     save: () => Promise<void>,
   ): ReturnType<Method<Details>>;
-  /** Receives each event after the display has. */
+  /** Receives each event after the display has processed it. */
   onEvent?(event: BenchEvent, display: ProgressDisplay): void;
   /**
-   * Prints the outcome. Returns the exit code of its verdict, which counts if nothing has failed.
+   * Prints the outcome. Returns the exit code of its verdict, which is used unless something
+   * failed.
    */
   print(outcome: Outcome<Details>): Exit | Promise<Exit>;
-  /** Whether the verdict counts even if rows have failed. Default: false. */
+  /** Whether the verdict determines the exit code even if rows have failed. Default: false. */
   readonly allowsFailedRows?: boolean;
   /**
-   * Whether the path of the report goes to standard output, unless that is JSON. Default: false.
+   * Whether to print the report's path to standard output (never with `--json`). Default: false.
    */
   readonly printsReportPath?: boolean;
-  /** The arguments that continue an interrupted benchmark. Default: those of this command. */
+  /** The arguments that resume an interrupted benchmark. Default: those of this command. */
   readonly resumeArgs?: readonly string[];
 }
 
-/** Ends a command that has started itself again, with the exit code of the new process. */
-class Restarted extends Error {
+/** Thrown to end a command that has restarted itself; carries the exit code of the new process. */
+class RestartedError extends Error {
   readonly exit: Exit;
 
   constructor(exit: Exit) {
@@ -54,7 +56,10 @@ class Restarted extends Error {
   }
 }
 
-/** Handles the flags `--dry-run`, `--save` and `--json` of the command, where it has them. */
+/**
+ * Runs a benchmark command. Also handles `--dry-run`, `--save` and `--json`, if the command has
+ * them.
+ */
 export async function runMeasuringCommand<Details>(
   context: CliContext,
   command: Command,
@@ -78,10 +83,10 @@ export async function runMeasuringCommand<Details>(
       measuring.onEvent?.(event, display);
     },
     allowMemoryLimits: async () => {
-      const { allowLimits } = await import("../memory-limits.ts");
-      // A new process handles the interrupts itself.
-      const exit = await interrupt.suspend(allowLimits);
-      if (exit !== undefined) throw new Restarted(exit);
+      const { enableMemoryLimits } = await import("../memory-limits.ts");
+      // A restarted process handles interrupts itself.
+      const exit = await interrupt.suspend(enableMemoryLimits);
+      if (exit !== undefined) throw new RestartedError(exit);
     },
   };
   const method: Method<Details> = async (session) => {
@@ -95,7 +100,7 @@ export async function runMeasuringCommand<Details>(
     const { planBenchmark, runBenchmark } = await import("../../run/lifecycle.ts");
     if (dryRun) {
       await planBenchmark(method, benchContext, async (plan, describe) => {
-        if (json) return terminal.out(`${jsonWithoutPasswords(plan)}\n`);
+        if (json) return terminal.out(`${toRedactedJson(plan)}\n`);
         const { summary, details } = await describe();
         terminal.out([...summary, ...details, ""].join("\n"));
       });
@@ -105,7 +110,7 @@ export async function runMeasuringCommand<Details>(
     display.clear();
     return await conclude(context, measuring, outcome, json === true);
   } catch (error) {
-    if (error instanceof Restarted) return error.exit;
+    if (error instanceof RestartedError) return error.exit;
     throw error;
   } finally {
     display.clear();
@@ -127,20 +132,22 @@ async function conclude<Details>(
   }
   const exit = reportFailure(context, outcome, measuring.allowsFailedRows === true) ?? verdict;
   if (canResume) {
-    const args = commandWithoutPasswords(measuring.resumeArgs ?? context.argv);
-    context.warn(`go on with: ${context.program} ${formatCommand(args)}`);
+    const args = redactCommand(measuring.resumeArgs ?? context.argv);
+    context.warn(`to resume, run: ${context.program} ${formatCommand(args)}`);
   }
   return exit;
 }
 
-/** Prints why the benchmark did not succeed, and returns that exit code; undefined if it did. */
+/**
+ * Prints why the benchmark failed, and returns the matching exit code; undefined if it succeeded.
+ */
 function reportFailure(
   { warn }: CliContext,
   { result, failures, isInterrupted }: Outcome<unknown>,
   allowsFailedRows: boolean,
 ): Exit | undefined {
-  // The cause comes last, where the user looks first.
-  for (const failure of failures.toReversed()) warn(failureOf(failure).line);
+  // The root cause is printed last, where the user looks first.
+  for (const failure of failures.toReversed()) warn(toFailure(failure).line);
   if (failures.length > 0) return Exit.failed;
   if (isInterrupted) {
     const isEmpty = result.rows.length === 0;

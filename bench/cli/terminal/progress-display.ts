@@ -5,7 +5,7 @@
 // The terminal's modes are never changed (hidden cursor, alternate screen), so it stays usable
 // however the process ends.
 
-import { figuresText } from "../../../reports/analysis/computed.ts";
+import { formatComputedValues } from "../../../reports/analysis/computed.ts";
 import { isAllFailed } from "../../../reports/analysis/latencies.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import {
@@ -18,19 +18,24 @@ import type { Progress } from "../../measure/progress.ts";
 import type { LiveState } from "../../measure/watch.ts";
 import type { BenchEvent } from "../../run/events.ts";
 import { RemainingTime } from "../../run/remaining-time.ts";
-import { type CliContext, terminalLine } from "../context.ts";
-import { watchLine, watchLines } from "./watch-lines.ts";
+import { type CliContext, sanitizeTerminalLine } from "../context.ts";
+import { formatWatchLine, formatWatchLines } from "./watch-lines.ts";
 
-/** The lengths of the bar, of which the first that fits is used. */
+/** Candidate widths of the bar; the first that fits is used. */
 const BAR_CELLS = [24, 12];
-/** Where a label would be cut to less, the details behind it are left out first. */
+/**
+ * If a label would be cut to fewer characters than this, the details after it are dropped first.
+ */
 const LABEL_LENGTH_MIN = 24;
-/** The least time between two plain lines about progress. */
-const PLAIN_EVERY_NS = 10e9;
-/** Of concurrent phases, the bar shows one for at least this time. */
+/** Minimum time between two progress lines in plain output. */
+const PLAIN_INTERVAL_NS = 10e9;
+/** With concurrent phases, the bar stays on one phase for at least this long. */
 const SWITCH_AFTER_NS = 1e9;
-/** Plain output reports a new estimate that differs by this share of it, and by this time. */
-const CORRECTION_SHARE = 0.3;
+/**
+ * Plain output prints a revised estimate only if it has changed by at least this fraction of the
+ * remaining time, and by at least CORRECTION_MS_MIN.
+ */
+const CORRECTION_FRACTION = 0.3;
 const CORRECTION_MS_MIN = 10_000;
 const CLEAR_LINE = "\r\x1b[K";
 const CLEAR_DOWN = "\r\x1b[J";
@@ -40,7 +45,7 @@ export interface DisplayOptions {
   readonly isQuiet?: boolean;
   /** Whether to show the metrics that `onState` receives. Default: false. */
   readonly isWatching?: boolean;
-  /** Whether the work may end before its share reaches 1. Default: false. */
+  /** Whether the work may end before its completed fraction reaches 1. Default: false. */
   readonly mayEndEarly?: boolean;
 }
 
@@ -49,8 +54,8 @@ type Terminal = Pick<CliContext, "stderr" | "clock" | "colour" | "warn">;
 /** The parts of a line of progress, which are shortened separately on a narrow terminal. */
 interface Line {
   readonly label: string;
-  /** The share that is done, 0 to 1; without it, there is no bar. */
-  readonly share?: number | undefined;
+  /** The completed fraction, 0 to 1; without it, there is no bar. */
+  readonly fraction?: number | undefined;
   readonly details?: string;
 }
 
@@ -64,15 +69,15 @@ export class ProgressDisplay {
   #runs: number | undefined;
   #startedRuns = 0;
   #remainingMs: number | undefined;
-  /** The estimated end on the clock, and the end that the user was last given. */
+  /** The estimated end time on the clock, and the end time that was last shown to the user. */
   #endMs: number | undefined;
   #announcedEndMs: number | undefined;
-  /** Lines on the terminal that will be overwritten; the cursor is behind or below them. */
+  /** Lines on the terminal that will be overwritten; the cursor is at their end or below them. */
   #drawn: readonly string[] = [];
   #printedNs: number;
-  /** Whether the output of an engine has left the cursor behind text. */
+  /** Whether an engine's output ended without a newline, leaving the cursor mid-line. */
   #isLineOpen = false;
-  #status: { readonly estimator: RemainingTime; share: number } | undefined;
+  #status: { readonly estimator: RemainingTime; fraction: number } | undefined;
 
   constructor(terminal: Terminal, options: DisplayOptions = {}) {
     this.#terminal = terminal;
@@ -98,24 +103,24 @@ export class ProgressDisplay {
     const label = this.#labels.get(this.#shown.phase);
     if (label === undefined || !this.#options.isWatching) return;
     const { progress } = state;
-    if (this.#hasBar) this.#draw([this.#formatBar(label, progress), ...watchLines(state)]);
-    else this.printLine(`${label}: ${formatDone(progress)}, ${watchLine(state)}`);
+    if (this.#hasBar) this.#draw([this.#formatBar(label, progress), ...formatWatchLines(state)]);
+    else this.printLine(`${label}: ${formatDone(progress)}, ${formatWatchLine(state)}`);
   };
 
   /**
-   * Shows the state of work that has no phases. A terminal shows each change, and plain output gets
-   * a line every ten seconds. Call `clear` at the end of the work.
+   * Shows the status of work that has no phases. A terminal shows each change, and plain output
+   * gets a line every ten seconds. Call `clear` at the end of the work.
    *
-   * @param share the share that is done, 0 to 1, which adds a bar and an estimate. A smaller share
-   *   than the last begins a new estimate.
+   * @param fraction the completed fraction, 0 to 1, which adds a bar and an estimate. A smaller
+   *        value than the previous one resets the estimate.
    */
-  showStatus(text: string, share?: number): void {
-    this.#show(text, share, this.#terminal.clock.now() - this.#printedNs >= PLAIN_EVERY_NS);
+  showStatus(text: string, fraction?: number): void {
+    this.#show(text, fraction, this.#terminal.clock.now() - this.#printedNs >= PLAIN_INTERVAL_NS);
   }
 
   /** Shows a status that plain output never omits. */
-  showStep(text: string, share?: number): void {
-    this.#show(text, share, true);
+  showStep(text: string, fraction?: number): void {
+    this.#show(text, fraction, true);
   }
 
   /** Prints a warning above the progress. */
@@ -131,7 +136,7 @@ export class ProgressDisplay {
   }
 
   printLine(text: string): void {
-    this.print(() => this.#terminal.stderr.write(`${terminalLine(text)}\n`));
+    this.print(() => this.#terminal.stderr.write(`${sanitizeTerminalLine(text)}\n`));
   }
 
   clear(): void {
@@ -148,17 +153,19 @@ export class ProgressDisplay {
     if (drawn.length > 0 && !this.#isLineOpen) this.#draw(drawn);
   }
 
-  /** Ends a line that an engine has begun, so that progress neither erases nor continues it. */
+  /**
+   * Terminates an engine's unfinished line, so that progress output neither erases nor extends it.
+   */
   #closeLine(): void {
     if (this.#isLineOpen) this.#terminal.stderr.write("\n");
     this.#isLineOpen = false;
   }
 
-  #show(text: string, share: number | undefined, isPlainDue: boolean): void {
+  #show(text: string, fraction: number | undefined, isPlainDue: boolean): void {
     if (this.#options.isQuiet) return;
-    this.#estimateFromShare(share);
+    this.#estimateFromFraction(fraction);
     if (this.#hasBar) {
-      const line = this.#fit({ label: terminalLine(text), share });
+      const line = this.#fit({ label: sanitizeTerminalLine(text), fraction });
       if (line !== this.#drawn[0]) this.#draw([line]);
     } else if (isPlainDue) {
       this.#printedNs = this.#terminal.clock.now();
@@ -166,28 +173,28 @@ export class ProgressDisplay {
     }
   }
 
-  #estimateFromShare(share: number | undefined): void {
-    const isInProgress = share !== undefined && share < 1;
-    if (!isInProgress || share < (this.#status?.share ?? 0)) {
+  #estimateFromFraction(fraction: number | undefined): void {
+    const isInProgress = fraction !== undefined && fraction < 1;
+    if (!isInProgress || fraction < (this.#status?.fraction ?? 0)) {
       this.#status = undefined;
       this.#remainingMs = undefined;
     }
     if (!isInProgress) return;
     this.#status ??= {
-      share,
+      fraction,
       estimator: new RemainingTime(this.#terminal.clock, (event) => {
         this.#remainingMs = event.remainingMs;
       }),
     };
-    this.#status.share = share;
-    this.#status.estimator.updateShare(share);
+    this.#status.fraction = fraction;
+    this.#status.estimator.updateFraction(fraction);
   }
 
   #start(phase: number, name: string, isMeasured: boolean): void {
     if (isMeasured) this.#startedRuns++;
     const runs = this.#runs ?? 0;
     const count = isMeasured && this.#startedRuns <= runs ? `[${this.#startedRuns}/${runs}] ` : "";
-    const label = terminalLine(`${count}${name}`);
+    const label = sanitizeTerminalLine(`${count}${name}`);
     this.#labels.set(phase, label);
     this.#printedNs = this.#terminal.clock.now();
     this.#shown = { phase, sinceNs: this.#printedNs };
@@ -207,7 +214,7 @@ export class ProgressDisplay {
     if (this.#hasBar) {
       // With metrics below it, the bar is redrawn once a second together with them.
       if (this.#drawn.length <= 1) this.#draw([this.#formatBar(label, progress)]);
-    } else if (!this.#options.isWatching && nowNs - this.#printedNs >= PLAIN_EVERY_NS) {
+    } else if (!this.#options.isWatching && nowNs - this.#printedNs >= PLAIN_INTERVAL_NS) {
       this.#printedNs = nowNs;
       const state = `${formatDone(progress)}, ${formatSpeed(progress)}`;
       this.printLine(`${label}: ${state}${this.#formatRemaining()}`);
@@ -227,23 +234,27 @@ export class ProgressDisplay {
   #updateEstimate(remainingMs: number): void {
     this.#remainingMs = remainingMs;
     this.#endMs = this.#terminal.clock.now() / 1e6 + remainingMs;
-    // The summary of the plan has given the first estimate.
+    // The first estimate was already shown in the summary of the plan.
     this.#announcedEndMs ??= this.#endMs;
   }
 
-  /** Runs that are too short for a line of progress would otherwise never show an estimate. */
+  /**
+   * Prints a revised estimate. Runs too short to get a progress line would otherwise never show
+   * one.
+   */
   #printCorrection(): void {
     const remainingMs = this.#remainingMs ?? 0;
     const changeMs = Math.abs((this.#endMs ?? 0) - (this.#announcedEndMs ?? 0));
-    const toleranceMs = Math.max(CORRECTION_MS_MIN, CORRECTION_SHARE * remainingMs);
+    const toleranceMs = Math.max(CORRECTION_MS_MIN, CORRECTION_FRACTION * remainingMs);
     if (changeMs < toleranceMs || remainingMs < CORRECTION_MS_MIN) return;
     this.#announcedEndMs = this.#endMs;
     this.printLine(`about ${formatRoughly(remainingMs)} left`);
   }
 
   #summarize(row: Row): string {
-    if (row.figures !== undefined) return terminalLine(figuresText(row));
-    if (row.invalid) return this.#red(terminalLine(row.failure!));
+    // Only rows that evaluate an algorithm without a store have `figures`, their computed metrics.
+    if (row.figures !== undefined) return sanitizeTerminalLine(formatComputedValues(row));
+    if (row.invalid) return this.#red(sanitizeTerminalLine(row.failure!));
     if (isAllFailed(row)) return this.#red(`all ${formatCount(row.operations)} operations failed`);
     const latency =
       row.latencyNs === undefined ? "" : `, p99 ${formatNanoseconds(row.latencyNs.p99)}`;
@@ -251,18 +262,20 @@ export class ProgressDisplay {
     return `${formatRate(row.opsPerSec)} ops/s${latency}${errors}${row.partial ? ", partial" : ""}`;
   }
 
-  /** Draws a bar with the cursor behind it, or a block with the cursor below it. */
+  /** Draws a single line with the cursor at its end, or a block with the cursor below it. */
   #draw(lines: readonly string[]): void {
     const { stderr } = this.#terminal;
     // Lines that have scrolled away cannot be overwritten.
     const height = Math.max(1, (stderr.rows || 24) - 1);
-    const cut = lines.slice(0, height).map((line) => terminalLine(line).slice(0, this.#width));
+    const cut = lines
+      .slice(0, height)
+      .map((line) => sanitizeTerminalLine(line).slice(0, this.#width));
     this.#closeLine();
     stderr.write(this.#eraseSequence() + (cut.length === 1 ? cut[0]! : `${cut.join("\n")}\n`));
     this.#drawn = cut;
   }
 
-  /** The last column stays free. A terminal whose size was never set reports 0 columns. */
+  /** The last column is left empty. A terminal whose size was never set reports 0 columns. */
   get #width(): number {
     return (this.#terminal.stderr.columns || 80) - 1;
   }
@@ -275,16 +288,17 @@ export class ProgressDisplay {
   #formatBar(label: string, progress: Progress): string {
     const { finished, total } = progress;
     const speed = formatSpeed(progress);
-    if (total > 0) return this.#fit({ label, share: finished / total, details: speed });
+    if (total > 0) return this.#fit({ label, fraction: finished / total, details: speed });
     return this.#fit({ label, details: `${formatCount(finished)} ${speed}` });
   }
 
   /** Shortens the bar, the label and the details, in this order, but never the estimate. */
-  #fit({ label, share, details }: Line): string {
-    const done = share === undefined ? "" : ` ${formatShare(share)}`;
+  #fit({ label, fraction, details }: Line): string {
+    const done = fraction === undefined ? "" : ` ${formatPercentDone(fraction)}`;
     const short = `${done}${this.#formatRemaining()}`;
     const long = details === undefined ? short : `${done} ${details}${this.#formatRemaining()}`;
-    const bars = share === undefined ? [] : BAR_CELLS.map((cells) => formatCells(share, cells));
+    const bars =
+      fraction === undefined ? [] : BAR_CELLS.map((cells) => formatBarCells(fraction, cells));
     const withBar = bars.map((bar) => `${label} ${bar}${long}`);
     const fitting = withBar.find((line) => line.length <= this.#width);
     if (fitting !== undefined) return fitting;
@@ -304,7 +318,10 @@ export class ProgressDisplay {
   }
 }
 
-/** Cuts out the middle, since labels differ at both ends: in the engine and in the settings. */
+/**
+ * Cuts out the middle, since labels differ at both ends: they start with the engine and end with
+ * the settings.
+ */
 function shorten(label: string, length: number): string {
   if (label.length <= length) return label;
   const kept = length - "...".length;
@@ -313,18 +330,19 @@ function shorten(label: string, length: number): string {
   return `${label.slice(0, kept - tail)}...${label.slice(label.length - tail)}`;
 }
 
-function formatCells(share: number, cells: number): string {
-  return `[${"#".repeat(Math.round(cells * Math.min(1, share))).padEnd(cells, ".")}]`;
+function formatBarCells(fraction: number, cells: number): string {
+  return `[${"#".repeat(Math.round(cells * Math.min(1, fraction))).padEnd(cells, ".")}]`;
 }
 
-function formatShare(share: number): string {
-  return `${Math.floor(100 * Math.min(1, share))} %`;
+function formatPercentDone(fraction: number): string {
+  return `${Math.floor(100 * Math.min(1, fraction))} %`;
 }
 
+/** `more` is optional text that the phase appends to its throughput. */
 function formatSpeed({ opsPerSec, more }: Progress): string {
   return `${formatRate(opsPerSec)} ops/s${more === undefined ? "" : `, ${more}`}`;
 }
 
 function formatDone({ finished, total }: Progress): string {
-  return total > 0 ? formatShare(finished / total) : `${formatCount(finished)} ops`;
+  return total > 0 ? formatPercentDone(finished / total) : `${formatCount(finished)} ops`;
 }

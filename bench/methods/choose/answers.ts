@@ -1,84 +1,101 @@
-// What `choose` gives back: one answer, or one for each combination of the values that were listed.
+// The output of `choose`: a single answer, or one per combination of the listed values. Each such
+// combination is called a question (questions.ts).
+//
+// `--try` has two stages: it screens all tuning profiles (`tried`), and then confirms the best
+// settings on freshly loaded stores (`proof`).
 
 import type { EngineProfile } from "../../../engines/engine.ts";
 import { findMissedReads } from "../../../reports/analysis/validity.ts";
 import type { Choice } from "../../../reports/model/choice.ts";
 import type { ChooseDocument, TuningDocument } from "../../../reports/model/choose.ts";
 import type { Row } from "../../../reports/model/result.ts";
-import { scaleText } from "../../../reports/text/choice-growth.ts";
-import { describeCompression, listOf } from "../../../reports/text/choice-sentences.ts";
-import type { ResultFacts } from "../../measure/result.ts";
-import { factorsText } from "../../plan/plan-text.ts";
-import { inCommon } from "../../run/config.ts";
-import type { Installed } from "./installed.ts";
+import { describeScaleDown } from "../../../reports/text/choice-growth.ts";
+import {
+  describeCompression,
+  joinWithConjunction,
+} from "../../../reports/text/choice-sentences.ts";
+import type { ResultInputs } from "../../measure/result.ts";
+import { formatFactors } from "../../plan/format-plan.ts";
+import { mergeConfigs } from "../../run/config.ts";
+import {
+  findChallenger,
+  formatProfileLines,
+  formatTuningAnswer,
+  getChosenCandidate,
+} from "./format-tuning.ts";
+import type { InstalledEngines } from "./installed.ts";
 import { describeConfig, formatTitle, type Question } from "./questions.ts";
-import { resultRows } from "./trials.ts";
-import { findOutcome, settingWords, type Tuning } from "./tuning.ts";
-import { challengerOf, chosenOf, profileLines, tuningAnswer } from "./tuning-text.ts";
+import { listResultRows } from "./trials.ts";
+import { findOutcome, formatSettingArgs, type Tuning } from "./tuning.ts";
 
-/** Its engines are installed, and its servers are among them. */
-export interface Prepared extends Question, Pick<Installed, "skipped"> {
-  /** Those of its one engine that are to be tried. */
+/** A question that is ready to measure: `engines` has only installed engines, plus the servers. */
+export interface PreparedQuestion extends Question, Pick<InstalledEngines, "skipped"> {
+  /** With `--try`: the profiles to try on the question's single engine. */
   readonly profiles?: readonly EngineProfile[];
   /** Servers that are not among the engines, because a dry run does not connect to them. */
   readonly unreached?: readonly string[];
 }
 
-export interface Answered {
-  readonly asked: Prepared;
+export interface AnsweredQuestion {
+  /** The question that this answers. */
+  readonly asked: PreparedQuestion;
+  /** The ranking of the engines, and the recommendation. */
   readonly choice: Choice;
   readonly rows: readonly Row[];
-  /** Whether no engine could be measured. */
+  /** Whether every engine failed. */
   readonly isAllFailed?: boolean;
-  /** The answer of `--try`; the choice and the rows are those of its profiles. */
+  /** The outcome of `--try`. If present, `choice` and `rows` describe the profiles. */
   readonly tuning?: Tuning;
-  /** The file with the settings of that answer. */
+  /** The file in which the recommended settings were saved. */
   readonly file?: string | undefined;
 }
 
-/**
- * Whether nothing could be measured for the answer: no engine, or with `--try` not the defaults.
- */
-export function hasFailed({ tuning, isAllFailed }: Answered): boolean {
+/** Whether the answer has no basis: every engine failed, or, with `--try`, the defaults failed. */
+export function hasFailed({ tuning, isAllFailed }: AnsweredQuestion): boolean {
   return tuning === undefined ? isAllFailed === true : tuning.verdict === "failed";
 }
 
-/** `value 400, clients 16`; empty for an answer alone. */
-export function formatName({ factors }: Pick<Question, "factors">): string {
-  return factorsText(factors);
+/** Names a question by its factors: `value 400, clients 16`. Empty if it is the only question. */
+export function formatQuestionName({ factors }: Pick<Question, "factors">): string {
+  return formatFactors(factors);
 }
 
-/** For programs: the choice alone, or `answers` with the settings in which they differ. */
-export function createDocument(answers: readonly Answered[]): ChooseDocument {
-  const toBody = (each: Answered) => (each.tuning ? createTuningDocument(each) : each.choice);
+/** Creates the JSON output: a single choice, or `answers` with the settings that vary. */
+export function createDocument(answers: readonly AnsweredQuestion[]): ChooseDocument {
+  const toBody = (each: AnsweredQuestion) =>
+    each.tuning ? createTuningDocument(each) : each.choice;
   const all = answers.map((each) => {
     return { factors: each.asked.factors, config: describeConfig(each.asked), ...toBody(each) };
   });
   const [first] = answers;
   const document: ChooseDocument =
-    formatName(first!.asked) === "" ? toBody(first!) : { answers: all };
-  // A program gets the same as from `--json`, without undefined fields.
+    formatQuestionName(first!.asked) === "" ? toBody(first!) : { answers: all };
+  // Drop undefined fields, so that library callers get exactly what `--json` prints.
   return JSON.parse(JSON.stringify(document));
 }
 
-/** A report distinguishes answers by their workloads, which are named by the questions. */
+/** Builds the result's fields. Each answer becomes a workload that is named after its question. */
 export function describeResult(
-  answers: readonly Answered[],
-): Pick<ResultFacts, "title" | "config" | "skipped" | "rows" | "choices" | "answer"> {
-  const [first] = answers as readonly [Answered];
+  answers: readonly AnsweredQuestion[],
+): Pick<ResultInputs, "title" | "config" | "skipped" | "rows" | "choices" | "answer"> {
+  const [first] = answers as readonly [AnsweredQuestion];
   const factors = Object.keys(first.asked.factors);
   const named = answers.flatMap(listWorkloads);
   const reasons = answers.flatMap(({ asked }) => asked.skipped);
   return {
-    title: factors.length === 0 ? formatTitle(first.asked) : `Engines by ${listOf(factors)}`,
-    config: inCommon(answers.map(({ asked }) => describeConfig(asked))),
+    title:
+      factors.length === 0
+        ? formatTitle(first.asked)
+        : `Engines by ${joinWithConjunction(factors)}`,
+    config: mergeConfigs(answers.map(({ asked }) => describeConfig(asked))),
     skipped: reasons.filter(({ engine }, i) => {
       return reasons.findIndex((each) => each.engine === engine) === i;
     }),
     rows: named.flatMap(({ name, rows, asked }) => {
       const own = factors.length === 0 ? {} : { factors: asked.factors };
       return rows.map((row) => {
-        // The new name no longer says that the workload reads only records that exist.
+        // Check before renaming: only the original name implies that all reads should find a
+        // record.
         const incomparable = findMissedReads(row);
         return { ...row, benchmark: name, ...own, ...(incomparable && { incomparable }) };
       });
@@ -88,81 +105,86 @@ export function describeResult(
   };
 }
 
-/** One workload of the report for an answer, or one for each stage of `--try`. */
-function listWorkloads({ asked, choice, rows, tuning }: Answered) {
-  const name = formatName(asked);
+/** Returns the report workloads of an answer: one normally, or one per stage with `--try`. */
+function listWorkloads({ asked, choice, rows, tuning }: AnsweredQuestion) {
+  const name = formatQuestionName(asked);
   if (tuning === undefined) return [{ name: name || asked.workload.name, asked, choice, rows }];
   const prefix = name && `${name}, `;
   const tried = { name: `${prefix}profiles`, asked, choice, rows };
   const { proof } = tuning;
   if (proof === undefined) return [tried];
-  const proved = resultRows(proof.records, [asked.workload.name]);
+  const proved = listResultRows(proof.records, [asked.workload.name]);
   return [{ name: `${prefix}proof`, asked, choice: proof.choice, rows: proved }, tried];
 }
 
-function describeTunings(answers: readonly Answered[]): ResultFacts["answer"] {
-  const [{ asked, tuning }] = answers as readonly [Answered];
-  const others = profileLines(tuning!);
+function describeTunings(answers: readonly AnsweredQuestion[]): ResultInputs["answer"] {
+  const [{ asked, tuning }] = answers as readonly [AnsweredQuestion];
+  const others = formatProfileLines(tuning!);
   const better = answers.filter((each) => each.tuning!.verdict === "better");
+  // The report workloads whose measurements confirm a gain.
   const proved = better.map((each) => listWorkloads(each)[0]!.name);
-  const isOneRatio = answers.every(
+  const hasSameRatio = answers.every(
     (each) => each.asked.compressionRatio === asked.compressionRatio,
   );
-  const compression = isOneRatio ? [describeCompression(asked.compressionRatio)] : [];
+  const compression = hasSameRatio ? [describeCompression(asked.compressionRatio)] : [];
   if (answers.length === 1) {
     return {
-      text: tuningAnswer(tuning!),
-      about: [...(asked.scale ? [scaleText(asked.scale)] : []), ...compression],
+      text: formatTuningAnswer(tuning!),
+      about: [...(asked.scale ? [describeScaleDown(asked.scale)] : []), ...compression],
       others,
       proved,
     };
   }
   const about = answers.map((each) => {
-    const scaled = each.asked.scale === undefined ? "" : ` ${scaleText(each.asked.scale)}`;
-    return `${formatName(each.asked)}: ${tuningAnswer(each.tuning!)}${scaled}`;
+    const scaled = each.asked.scale === undefined ? "" : ` ${describeScaleDown(each.asked.scale)}`;
+    return `${formatQuestionName(each.asked)}: ${formatTuningAnswer(each.tuning!)}${scaled}`;
   });
   return {
-    text: `The settings of ${asked.engines[0]!.engine} for each question:`,
+    text: `Tuning results of ${asked.engines[0]!.engine} for each configuration:`,
     about: [...about, ...compression],
     others,
     proved,
   };
 }
 
-/** The settings that `--try` has chosen, as arguments. */
-export function listSettingArgs({ asked, tuning }: Answered): string[] {
+/** Returns the settings that `--try` recommends, as command-line arguments. */
+export function listSettingArgs({ asked, tuning }: AnsweredQuestion): string[] {
   const { engine } = asked.engines[0]!;
-  return settingWords(chosenOf(tuning!).settings).flatMap((word) => [
+  return formatSettingArgs(getChosenCandidate(tuning!).settings).flatMap((assignment) => [
     "--setting",
-    `${engine}.${word}`,
+    `${engine}.${assignment}`,
   ]);
 }
 
-/** For programs. `settings` are those to take; `gain` is that of the best other settings. */
-function createTuningDocument(answered: Answered): TuningDocument {
+/**
+ * Creates the JSON output of `--try`. `settings` holds the recommended settings, and `gain` the
+ * speed-up of the best alternative to the defaults.
+ */
+function createTuningDocument(answered: AnsweredQuestion): TuningDocument {
   const { asked, file } = answered;
   const tuning = answered.tuning!;
   const { verdict, tried, proof } = tuning;
-  const challenger = challengerOf(tuning);
-  const [chosen, defaults] = [chosenOf(tuning), (proof ?? tried).candidates[0]!];
-  const costOf = (name: "peakMemoryBytes" | "diskBytes") => {
+  const challenger = findChallenger(tuning);
+  const [chosen, defaults] = [getChosenCandidate(tuning), (proof ?? tried).candidates[0]!];
+  const compareCost = (name: "peakMemoryBytes" | "diskBytes") => {
     return { settings: chosen[name], defaults: defaults[name] };
   };
   return {
     verdict,
     outcome: findOutcome(tuning),
-    text: tuningAnswer(tuning),
+    text: formatTuningAnswer(tuning),
     engine: asked.engines[0]!.engine,
     settings: chosen.settings,
     flags: listSettingArgs(answered),
     file,
     gain: challenger?.gain && { ...challenger.gain, settings: challenger.settings },
-    cost: { peakMemoryBytes: costOf("peakMemoryBytes"), diskBytes: costOf("diskBytes") },
+    cost: { peakMemoryBytes: compareCost("peakMemoryBytes"), diskBytes: compareCost("diskBytes") },
     tried: tried.candidates,
     proof: proof?.candidates,
     scale: asked.scale,
     noise: tried.noise,
     compressionRatio: asked.compressionRatio,
+    // The number of trials per candidate in each stage.
     starts: { profiles: tried.choice.starts, proof: proof?.choice.starts ?? 0 },
   };
 }

@@ -1,33 +1,34 @@
-// Assigns kept stores (`--keep DIR`) to the engines of a choice.
+// Assigns kept stores to the engines that `choose` compares. With `--keep DIR`, loaded stores are
+// kept in that folder, so that later benchmarks can skip the load.
 
 import type { KeptStores } from "../../run/kept-stores.ts";
 import type { WarningSink } from "../../system/usage.ts";
 import type { ComparedEngine, ComparedWorkload, SideBySideOptions } from "./trials.ts";
 
-interface Question {
+interface ComparisonSettings {
   readonly engines: readonly ComparedEngine[];
   readonly run: Pick<SideBySideOptions, "durability" | "cacheBytes" | "load" | "seed">;
   readonly workload: ComparedWorkload;
 }
 
-/** Gives each engine the folder of its records. */
-export async function keptEngines(
+/** Returns the engines, each with a kept store for its records. Servers are returned unchanged. */
+export async function assignKeptStores(
   context: WarningSink,
   stores: KeptStores | undefined,
-  { engines, run, workload }: Question,
+  { engines, run, workload }: ComparisonSettings,
 ): Promise<readonly ComparedEngine[]> {
   if (stores === undefined) return engines;
   const kept: ComparedEngine[] = [];
-  for (const each of engines) {
-    const { engine, settings: engineSettings, server } = each;
+  for (const compared of engines) {
+    const { engine, settings: engineSettings, server } = compared;
     if (server !== undefined) {
-      kept.push(each);
+      kept.push(compared);
       continue;
     }
     const measured = { ...workload, operations: 0, warmupOperations: 0 };
-    const filling = { ...run, ...run.load, engine, engineSettings, workload: measured };
-    const store = await stores.take(filling, { seed: run.seed, tell: context.warn });
-    kept.push({ ...each, kept: store });
+    const loadSettings = { ...run, ...run.load, engine, engineSettings, workload: measured };
+    const store = await stores.take(loadSettings, { seed: run.seed, notify: context.warn });
+    kept.push({ ...compared, kept: store });
   }
   return kept;
 }

@@ -1,4 +1,5 @@
-// Turns the spec of `choose` into questions: the user's traffic, and how to measure it.
+// Converts the spec of `choose` into questions. A question is one description of the user's traffic
+// together with how to measure it; a spec with lists yields one question per combination.
 
 import path from "node:path";
 import { LOGGED_VALUE_BYTES_MAX } from "../../../engines/storage/record.ts";
@@ -6,23 +7,23 @@ import { formatBytes } from "../../../reports/text/format.ts";
 import { DEFAULT_COMPRESSION_RATIO } from "../../../workloads/buffers.ts";
 import { TRACE } from "../../../workloads/patterns/trace.ts";
 import { OperationKind } from "../../../workloads/workload.ts";
-import { type Traffic, trafficOf } from "../../plan/traffic.ts";
-import { CACHE_SHARE } from "../../run/memory-limits.ts";
-import { type StoreAddressFlags, storeIn } from "../../run/store-address.ts";
+import { buildTraffic, type Traffic } from "../../plan/traffic.ts";
+import { CACHE_MEMORY_FRACTION } from "../../run/memory-limits.ts";
+import { getStoreAddressFlags, type StoreAddressFlags } from "../../run/store-address.ts";
 import { combineFlags } from "../../spec/combine-lists.ts";
 import { checkEngineFile, parseSettings, parseVariant } from "../../spec/engine-list.ts";
 import type { Spec } from "../../spec/fields.ts";
 import { parseBytes, parseCount, parseNumber, parseTimeIn } from "../../spec/numbers.ts";
 import { readTrace } from "../../system/trace-file.ts";
-import { oneOf, parseList, UsageError } from "../../system/usage.ts";
-import { readTrialSettings, workloadConfig } from "./config.ts";
-import { type Sized, scaledTo } from "./limits.ts";
-import { parseWishes } from "./requirements.ts";
+import { parseChoice, parseList, UsageError } from "../../system/usage.ts";
+import { describeWorkloadConfig, readTrialSettings } from "./config.ts";
+import { type SizedQuestion, scaleQuestion } from "./limits.ts";
+import { parseRequirements } from "./requirements.ts";
 import { CHOOSE_FIELDS, type ChooseSpec } from "./spec.ts";
 import type { ComparedEngine, SideBySideOptions } from "./trials.ts";
 
-/** Fields that are the same for all answers, whether or not they contain commas. */
-const SHARED: ReadonlySet<string> = new Set([
+/** Fields that apply to all questions, and are not expanded even if they contain commas. */
+const UNEXPANDED_FIELDS: ReadonlySet<string> = new Set([
   "engines",
   "setting",
   "memory",
@@ -35,48 +36,50 @@ const SHARED: ReadonlySet<string> = new Set([
   "growth",
 ]);
 
-/** What one answer is for, where there are several: the fields that differ, as they were given. */
+/** The fields that distinguish a question from the others, with their values as specified. */
 type Factors = Readonly<Record<string, string>>;
 
-export interface Question extends Asked {
+export interface Question extends QuestionSettings {
   readonly factors: Factors;
 }
 
-/** Combines one value of each field with one of every other. Throws UsageError. */
+/** Returns one question per combination of the listed field values. Throws UsageError. */
 export function listQuestions(given: Spec, dataParent: string): Question[] {
   const complete = CHOOSE_FIELDS.withDefaults<ChooseSpec>(given);
   return combineFlags(complete, isList).map(({ flags: spec, differing: factors }) => {
-    const asked = { ...readQuestion(spec, dataParent), factors };
-    checkTry(spec, asked);
+    const question = { ...readQuestion(spec, dataParent), factors };
+    checkTryOptions(spec, question);
     const { scaleTo } = spec;
     return scaleTo === undefined
-      ? asked
-      : scaledTo(asked, parseBytes("--scale-to", scaleTo, { min: 1 }));
+      ? question
+      : scaleQuestion(question, parseBytes("--scale-to", scaleTo, { min: 1 }));
   });
 }
 
-/** Throws UsageError for what `--try` cannot do. */
-function checkTry(spec: ChooseSpec, { engines, servers, bounds }: Asked): void {
+/** Throws UsageError if the spec combines `--try` with options that it does not support. */
+function checkTryOptions(spec: ChooseSpec, { engines, servers, bounds }: QuestionSettings): void {
   if (spec.try === undefined) {
-    if (spec.profiles !== undefined) throw new UsageError("--profiles are for --try: add it");
+    if (spec.profiles !== undefined) throw new UsageError("--profiles requires --try");
     return;
   }
   if (engines.length > 1)
-    throw new UsageError("--try is for one engine: name it, as --engines lsm");
-  if (servers.length > 0) throw new UsageError("--try is for an engine: leave --store out");
-  if (bounds.length > 1) throw new UsageError("--try answers for one --memory: keep one");
-  if (spec.growth === "on") throw new UsageError("--try measures one size: leave --growth out");
+    throw new UsageError("--try requires a single engine; select one, such as --engines lsm");
+  if (servers.length > 0)
+    throw new UsageError("--try is not supported for external databases; remove --store");
+  if (bounds.length > 1) throw new UsageError("--try supports only one --memory value");
+  if (spec.growth === "on")
+    throw new UsageError("--try measures only one data size; remove --growth");
 }
 
 function isList(name: string, text: string): boolean {
-  // 0,99 is one exponent.
+  // 0,99 is a single exponent with a decimal comma, not a list.
   const isExponent = name === "skew" && /^\d+,\d+$/.test(text);
-  return !SHARED.has(name) && !isExponent;
+  return !UNEXPANDED_FIELDS.has(name) && !isExponent;
 }
 
-export interface Asked extends Sized {
+export interface QuestionSettings extends SizedQuestion {
   readonly traffic: Traffic;
-  /** How a trace was interpreted; empty without one. */
+  /** Notes on how the trace was interpreted; empty without a trace. */
   readonly notes: readonly string[];
   /** Compressed size / original size of the values, whether it was given or is the default. */
   readonly compressionRatio: number;
@@ -84,45 +87,59 @@ export interface Asked extends Sized {
   readonly engines: readonly ComparedEngine[];
   readonly servers: readonly StoreAddressFlags[];
   readonly seconds: number;
-  /** Whether a smaller store is measured too; by default if the data are large enough to tell. */
+  /** Whether to also measure a smaller store. If undefined, it depends on the data size. */
   readonly hasGrowth: boolean | undefined;
 }
 
-function readQuestion(spec: ChooseSpec, dataParent: string): Asked {
+function readQuestion(spec: ChooseSpec, dataParent: string): QuestionSettings {
   const [store] = spec.store;
   const part = CHOOSE_FIELDS.readSettings(
     { ...spec, store },
     { workload: { name: spec.trace === undefined ? "mix" : TRACE.name } },
-    // Engines know all that a store does.
+    // Every setting that applies to an external store also applies to engines.
     store === undefined ? "engine" : "store",
   );
   const given = (spec.cache ?? spec.cacheBytes) === undefined ? undefined : part.cache[0];
   const [first, ...others] = part.memory ?? [];
   const memory = first === undefined ? [] : [first, ...others.toSorted((a, b) => b - a)];
   const bounds = memory.map((memoryBytes) => {
-    return { memoryBytes, cacheBytes: given ?? Math.floor(memoryBytes * CACHE_SHARE) };
+    return { memoryBytes, cacheBytes: given ?? Math.floor(memoryBytes * CACHE_MEMORY_FRACTION) };
   });
-  const { workload: own, ...how } = readTrialSettings(part);
+  const { workload: baseWorkload, ...trialSettings } = readTrialSettings(part);
   const { traffic, dataBytes, workload, notes } =
-    spec.trace === undefined ? readMix(spec) : readTraceTraffic(spec, spec.trace, how.load.clients);
-  if ((how.load.cores ?? 1) > 1 && Number(workload.properties.deleteproportion ?? 0) > 0) {
-    throw new UsageError("--deletes: several threads would delete the same; leave --cores out");
+    spec.trace === undefined
+      ? readMix(spec)
+      : readTraceTraffic(spec, spec.trace, trialSettings.load.clients);
+  if (
+    (trialSettings.load.cores ?? 1) > 1 &&
+    Number(workload.properties.deleteproportion ?? 0) > 0
+  ) {
+    throw new UsageError(
+      "--deletes is not supported with several threads, which would " +
+        "delete the same records; remove --cores",
+    );
   }
   const { need = "none" } = spec;
-  const wishes = need === "none" ? [] : parseWishes(need);
-  if ("wrong" in wishes) throw new UsageError(`--need: ${wishes.wrong}`);
+  const requirements = need === "none" ? [] : parseRequirements(need);
+  if ("error" in requirements) throw new UsageError(`--need: ${requirements.error}`);
   return {
-    ...{ traffic, workload: { ...own, ...workload }, dataBytes, bounds, wishes, notes },
-    compressionRatio: own.compressionRatio ?? DEFAULT_COMPRESSION_RATIO,
+    traffic,
+    workload: { ...baseWorkload, ...workload },
+    dataBytes,
+    bounds,
+    requirements,
+    notes,
+    compressionRatio: baseWorkload.compressionRatio ?? DEFAULT_COMPRESSION_RATIO,
     run: {
-      ...{ durability: part.durability[0]!, ...how },
+      durability: part.durability[0]!,
+      ...trialSettings,
       seed: part.seed,
       cacheBytes: bounds[0]?.cacheBytes ?? given ?? CACHE_BYTES,
     },
-    servers: spec.store.map((address) => ({ ...storeIn(part), store: address })),
+    servers: spec.store.map((address) => ({ ...getStoreAddressFlags(part), store: address })),
     engines: readEngines(spec).map((engine) => {
-      const isBeyond = bounds.some(({ memoryBytes }) => memoryBytes < dataBytes);
-      return isBeyond ? withoutReadAhead(engine) : engine;
+      const exceedsMemory = bounds.some(({ memoryBytes }) => memoryBytes < dataBytes);
+      return exceedsMemory ? withoutReadAhead(engine) : engine;
     }),
     seconds: parseTimeIn("s", "--seconds", spec.seconds, { min: 1, max: 7 * 86_400 }),
     dataParent,
@@ -132,33 +149,33 @@ function readQuestion(spec: ChooseSpec, dataParent: string): Asked {
 
 function hasGrowth({ growth, trace }: ChooseSpec): boolean | undefined {
   if (growth === undefined) return trace === undefined ? undefined : false;
-  if (oneOf("--growth", growth, ["on", "off"]) === "off") return false;
+  if (parseChoice("--growth", growth, ["on", "off"]) === "off") return false;
   if (trace === undefined) return true;
-  throw new UsageError("--trace has one size of the data: leave --growth out");
+  throw new UsageError("a trace has a fixed data size; remove --growth or --trace");
 }
 
-/** The default without `--memory`, as that of the other commands. */
+/** The default cache size without `--memory`, the same as in the other commands. */
 const CACHE_BYTES = 32 * 2 ** 20;
 
-type AskedTraffic = Pick<Asked, "traffic" | "dataBytes" | "workload" | "notes">;
+type TrafficSettings = Pick<QuestionSettings, "traffic" | "dataBytes" | "workload" | "notes">;
 
-const STANDARD = { key: "16", data: "256MB" };
+const DEFAULT_SIZES = { key: "16", data: "256MB" };
 
-/** Defaults that depend on other fields, for the result. */
+/** Returns the defaults that depend on other fields, to be recorded in the result. */
 export function deriveDefaults(spec: ChooseSpec) {
   const { trace, like, memory } = spec;
-  const isMixed = KINDS.some((kind) => spec[kind] !== undefined) || like !== undefined;
+  const hasExplicitMix = KINDS.some((kind) => spec[kind] !== undefined) || like !== undefined;
   return {
     ...(memory === undefined && { cache: String(CACHE_BYTES) }),
-    ...(trace === undefined && STANDARD),
-    ...(trace === undefined && !isMixed && { reads: "50%", updates: "50%" }),
+    ...(trace === undefined && DEFAULT_SIZES),
+    ...(trace === undefined && !hasExplicitMix && { reads: "50%", updates: "50%" }),
   };
 }
 
-function readMix(spec: ChooseSpec): AskedTraffic {
-  const { key, data } = { ...STANDARD, ...spec };
-  const traffic = trafficOf({
-    percent: readShares(spec),
+function readMix(spec: ChooseSpec): TrafficSettings {
+  const { key, data } = { ...DEFAULT_SIZES, ...spec };
+  const traffic = buildTraffic({
+    percent: readPercentages(spec),
     ...(spec.like === undefined ? {} : { like: spec.like }),
     ...(spec.scanLength === undefined
       ? {}
@@ -170,7 +187,7 @@ function readMix(spec: ChooseSpec): AskedTraffic {
   const dataBytes = parseBytes("--data", data, { min: 1 });
   const recordBytes = valueBytes + Number(traffic.properties.keysize);
   if (dataBytes < recordBytes) {
-    throw new UsageError(`--data ${data} is less than one record: write a unit, as 200MB`);
+    throw new UsageError(`--data ${data} is smaller than one record; add a unit, such as 200MB`);
   }
   const records = Math.max(1, Math.round(dataBytes / recordBytes));
   const { properties } = traffic;
@@ -179,17 +196,17 @@ function readMix(spec: ChooseSpec): AskedTraffic {
   return { traffic, dataBytes, workload, notes: [] };
 }
 
-/** The file says which operations there are, on which keys and with which sizes. */
-function readTraceTraffic(spec: ChooseSpec, file: string, clients: number): AskedTraffic {
+/** Reads the traffic from a trace file, which determines the operations, keys and sizes. */
+function readTraceTraffic(spec: ChooseSpec, file: string, clients: number): TrafficSettings {
   const { like, scanLength, skew, key, data } = spec;
-  const others = { ...readShares(spec), like, "scan-length": scanLength, skew, key, data };
+  const others = { ...readPercentages(spec), like, "scan-length": scanLength, skew, key, data };
   const unused = Object.entries(others).find(([, value]) => value !== undefined);
   if (unused !== undefined) {
-    throw new UsageError(`--trace has its own operations and records: leave --${unused[0]} out`);
+    throw new UsageError(`--trace defines the operations and records; remove --${unused[0]}`);
   }
   const trace = readTrace(file);
   const { kinds, notes } = trace;
-  const records = trace.keysToLoad(clients).length;
+  const records = trace.listKeysToLoad(clients).length;
   const valueBytes = parseBytes("--value", spec.value, { min: 1, max: LOGGED_VALUE_BYTES_MAX });
   const dataBytes = trace.countValueBytes(valueBytes);
   const isWriting = kinds.some(
@@ -197,24 +214,28 @@ function readTraceTraffic(spec: ChooseSpec, file: string, clients: number): Aske
   );
   const text = `the operations of ${path.basename(file)}`;
   return {
-    ...{ traffic: { properties: {}, isWriting, text }, dataBytes, notes },
+    traffic: { properties: {}, isWriting, text },
+    dataBytes,
+    notes,
     workload: { name: TRACE.name, valueBytes, properties: {}, records, trace: file },
   };
 }
 
 const KINDS = ["reads", "updates", "inserts", "scans", "deletes"] as const;
 
-function readShares(spec: ChooseSpec) {
+function readPercentages(spec: ChooseSpec) {
   const given = KINDS.filter((kind) => spec[kind] !== undefined);
-  return Object.fromEntries(given.map((kind) => [kind, parseShare(`--${kind}`, spec[kind]!)]));
+  return Object.fromEntries(given.map((kind) => [kind, parsePercentage(`--${kind}`, spec[kind]!)]));
 }
 
-function parseShare(flag: string, text: string): number {
-  const share = parseNumber(flag, text.trim().replace(/\s*%$/, ""), { min: 0, max: 100 });
-  if (share > 0 && share < 1 && !text.includes("%")) {
-    throw new UsageError(`${flag} ${text} is less than one percent: write ${100 * share}%`);
+function parsePercentage(flag: string, text: string): number {
+  const percent = parseNumber(flag, text.trim().replace(/\s*%$/, ""), { min: 0, max: 100 });
+  if (percent > 0 && percent < 1 && !text.includes("%")) {
+    throw new UsageError(
+      `${flag} ${text} would be less than one percent; did you mean ${100 * percent}%?`,
+    );
   }
-  return share;
+  return percent;
 }
 
 function parseSkew(text: string): number | "latest" {
@@ -222,15 +243,15 @@ function parseSkew(text: string): number | "latest" {
 }
 
 /**
- * LMDB's own advice for data beyond the memory: each read of a page would otherwise bring megabytes
- * that push out others.
+ * Disables read-ahead, as LMDB recommends for data larger than memory: otherwise each page read
+ * would pull in megabytes and evict other pages.
  */
 function withoutReadAhead(engine: ComparedEngine): ComparedEngine {
   if (engine.engine !== "lmdb") return engine;
   return { ...engine, settings: { readAhead: false, ...engine.settings } };
 }
 
-/** An engine may be listed twice, which shows how well this machine can tell engines apart. */
+/** Parses `--engines`. An engine may be listed twice, to show the noise level of this machine. */
 function readEngines(spec: ChooseSpec): ComparedEngine[] {
   const names = parseList("--engines", spec.engines).map((name) =>
     name.replace(/\s+(?=\w+=)/g, " "),
@@ -246,20 +267,31 @@ function readEngines(spec: ChooseSpec): ComparedEngine[] {
   });
 }
 
-export function formatTitle({ traffic, dataBytes, workload }: Asked): string {
+export function formatTitle({ traffic, dataBytes, workload }: QuestionSettings): string {
   const { valueBytes } = workload;
   return `${traffic.text}, ${formatBytes(dataBytes)} in values of ${formatBytes(valueBytes)}`;
 }
 
-/** Lists for the report what the reader set. */
-export function describeConfig({ traffic, workload, run, dataBytes, bounds, wishes }: Asked) {
+/** Returns the user's settings, for display in the report. */
+export function describeConfig({
+  traffic,
+  workload,
+  run,
+  dataBytes,
+  bounds,
+  requirements,
+}: QuestionSettings) {
   const [bound] = bounds;
-  // Its rows say how the clients ask.
+  // The load model is omitted because the rows already record it.
   const { load, ...others } = run;
-  const { offer: _, ...asked } = load;
+  const { offer: _, ...loadSettings } = load;
   return {
-    ...{ traffic: traffic.text, dataBytes, ...workloadConfig(workload), ...others, ...asked },
+    traffic: traffic.text,
+    dataBytes,
+    ...describeWorkloadConfig(workload),
+    ...others,
+    ...loadSettings,
     ...(bound === undefined ? {} : { memoryBytes: bound.memoryBytes }),
-    ...(wishes.length === 0 ? {} : { needs: wishes.map(({ text }) => text) }),
+    ...(requirements.length === 0 ? {} : { needs: requirements.map(({ text }) => text) }),
   };
 }

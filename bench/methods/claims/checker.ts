@@ -1,40 +1,42 @@
-// Evaluates one check of a claim. It holds if the whole interval of the value lies in its region,
-// and fails if no part of the interval does.
+// Evaluates one check of a claim. The check holds if the value's confidence interval lies entirely
+// inside the check's region, fails if it lies entirely outside, and is undecided otherwise. A
+// region is a range of values (checks.ts), and a cell is a set of runs with identical settings
+// (cells.ts).
 
 import { compare, estimateInterval, type Interval } from "../../../reports/analysis/compare.ts";
 import { describeRunsNeeded } from "../../../reports/analysis/comparison-text.ts";
 import { quantileOfNormal } from "../../../reports/analysis/distributions.ts";
-import { spread } from "../../../reports/analysis/groups.ts";
-import { type Counted, type Metric, readSamples } from "../../../reports/analysis/metrics.ts";
+import { computeSpread } from "../../../reports/analysis/groups.ts";
+import { type EventCount, type Metric, readSamples } from "../../../reports/analysis/metrics.ts";
 import { type Noise, poolNoise, type Samples } from "../../../reports/analysis/noise.ts";
 import { findProblem } from "../../../reports/analysis/validity.ts";
 import { type ClaimCase, type ClaimVerdict, UNBOUNDED } from "../../../reports/model/claims.ts";
 import { formatCount } from "../../../reports/text/format.ts";
-import { wilson } from "../../staleness/confidence.ts";
+import { computeWilsonInterval } from "../../staleness/confidence.ts";
 import type { Cell } from "./cells.ts";
 import type { Check, Region } from "./checks.ts";
 
 export interface Outcome extends ClaimCase {
-  /** How far the interval is inside the region, relative to its nearest end; negative outside. */
+  /** The interval's distance from the region's nearest bound, relative to it; negative outside. */
   readonly slack: number;
 }
 
-export const NOT_PREDICTED = "nothing was predicted for it";
+export const NOT_PREDICTED = "no prediction is available";
 
-export const NO_METRIC = "a run has no ";
+export const NO_METRIC = "a run did not record ";
 
-export function undecided(reason: string): Outcome {
+export function createUndecided(reason: string): Outcome {
   return { verdict: "undecided", reason, slack: Number.NEGATIVE_INFINITY };
 }
 
 interface Estimate {
   readonly measured: number;
-  /** Absent with a single run, unless that is enough. */
+  /** Absent if there is only one run, unless a single run is sufficient. */
   readonly interval?: Interval;
   readonly note?: string;
 }
 
-export class Checker {
+export class ClaimChecker {
   readonly #cells: readonly Cell[];
   readonly #errorRate: number;
   readonly #noises = new Map<string, Noise>();
@@ -47,16 +49,17 @@ export class Checker {
 
   evaluate(check: Check): Outcome {
     const { cell, metric, other, region, allowed = region } = check;
-    if (Number.isNaN(region.low) || Number.isNaN(region.high)) return undecided(NOT_PREDICTED);
+    if (Number.isNaN(region.low) || Number.isNaN(region.high))
+      return createUndecided(NOT_PREDICTED);
     const obstacle =
       findObstacle(cell, metric) ?? (other && findObstacle(other.cell, other.metric));
-    if (obstacle !== undefined) return undecided(obstacle);
+    if (obstacle !== undefined) return createUndecided(obstacle);
     const values = [check, ...(other ? [other] : [])].flatMap(readValues);
     // Only an engine's own statistics can be negative.
     const hasNegative = values.some((value) => value < 0);
-    if (other === undefined && !hasNegative && isAboutZero(region))
-      return this.#evaluateZero(check);
-    if (other !== undefined && hasNegative) return undecided("negative values have no ratio");
+    if (other === undefined && !hasNegative && isZeroTest(region)) return this.#evaluateZero(check);
+    if (other !== undefined && hasNegative)
+      return createUndecided("cannot compute a ratio of negative values");
     if (other !== undefined && values.length > 2 && values.every((value) => value === 0)) {
       // Zero is any multiple of zero, so the two sides are at the bound.
       const verdict = allowed.isOpen ? "fails" : "holds";
@@ -67,36 +70,41 @@ export class Checker {
     const measured = Math.min(estimate.measured, UNBOUNDED);
     if (interval === undefined) {
       const unit = isSimulated(cell) ? "seed" : "run";
-      const reason = `one ${unit} says nothing of the noise: repeat it`;
-      return { ...undecided(reason), ...(Number.isFinite(measured) && { measured }) };
+      const reason = `a single ${unit} cannot show the noise; add repeats`;
+      return { ...createUndecided(reason), ...(Number.isFinite(measured) && { measured }) };
     }
     const verdict = decide(interval, region, allowed);
     const notes = [
-      ...(check.with === undefined ? [] : [`beside ${check.with}`]),
+      ...(check.with === undefined ? [] : [`compared with ${check.with}`]),
       ...(note === undefined ? [] : [note]),
       ...(verdict === "undecided" ? [this.#describeRunsNeeded(check, measured)] : []),
     ];
     return {
-      ...{ verdict, measured, slack: measureSlack(interval, region) },
+      verdict,
+      measured,
+      slack: measureSlack(interval, region),
       interval: [Math.min(interval[0], UNBOUNDED), Math.min(interval[1], UNBOUNDED)],
       ...(notes.length > 0 && { reason: notes.join("; ") }),
     };
   }
 
-  /** Whether something happened is an observation. No number of runs proves that it never does. */
+  /**
+   * Evaluates `= 0` or `> 0` by direct observation instead of an interval, because no number of
+   * runs can prove that an event never happens.
+   */
   #evaluateZero({ cell, metric, region }: Check): Outcome {
     const values = readValues({ cell, metric });
     const counted = countAll(cell, metric);
-    const isShare = counted !== undefined && metric.unit === "share";
-    const measured = isShare
+    const isFraction = counted !== undefined && metric.unit === "share";
+    const measured = isFraction
       ? counted.count / counted.total
       : (counted?.count ?? Math.max(...values));
     const verdict = decide([measured, measured], region, region);
     const slack = Number.isFinite(region.high) ? -measured : measured;
     if (counted === undefined) return { verdict, measured, interval: [measured, measured], slack };
     const { count, total } = counted;
-    const [low, high] = wilson(count, total, quantileOfNormal(this.#errorRate));
-    const interval: [number, number] = isShare ? [low, high] : [low * total, high * total];
+    const [low, high] = computeWilsonInterval(count, total, quantileOfNormal(this.#errorRate));
+    const interval: [number, number] = isFraction ? [low, high] : [low * total, high * total];
     const seed = hasOneSeed(cell) ? " with this seed" : "";
     const reason = `${count === 0 ? "none" : formatCount(count)} of ${formatCount(total)}${seed}`;
     return { verdict, measured, interval, reason, slack };
@@ -110,23 +118,27 @@ export class Checker {
       const runs = cell.rows.map((row) => metric.count!(row)!);
       const { count, total } = countAll(cell, metric)!;
       const [measured, z] = [count / total, quantileOfNormal(this.#errorRate)];
-      const ofOperations = wilson(count, total, z);
-      // Operations count as samples only as long as the runs agree as independent ones would.
+      const operationInterval = computeWilsonInterval(count, total, z);
+      // Treat operations as independent samples only if the runs agree with each other as closely
+      // as independence predicts. Otherwise, also include the interval between runs.
       const isDispersed = runs.some((run) => {
-        const [low, high] = wilson(run.count, run.total, z);
+        const [low, high] = computeWilsonInterval(run.count, run.total, z);
         return measured < low || measured > high;
       });
-      const ends = [...ofOperations, ...(isDispersed ? estimateInterval(samples, options) : [])];
+      const ends = [
+        ...operationInterval,
+        ...(isDispersed ? estimateInterval(samples, options) : []),
+      ];
       return { measured, interval: [Math.min(...ends), Math.min(1, Math.max(...ends))], ...note };
     }
-    const { median, max } = spread([...samples.values()])!;
-    // A limit on errors or lost writes applies to each run, as in the gate. Elsewhere a claim shows
-    // the median, as tables do.
-    const isLimitOfEvents = metric.count !== undefined && !Number.isFinite(region.low);
-    const measured = isLimitOfEvents ? max : median;
+    const { median, max } = computeSpread([...samples.values()])!;
+    // A limit on errors or lost writes applies to each run, as in the regression gate. Other claims
+    // use the median, as the report's tables do.
+    const isEventLimit = metric.count !== undefined && !Number.isFinite(region.low);
+    const measured = isEventLimit ? max : median;
     if (hasOneSeed(cell)) return { measured, interval: [measured, measured], ...note };
     const [low, high] = estimateInterval(samples, options);
-    if (isLimitOfEvents) {
+    if (isEventLimit) {
       return { measured, interval: [max, Math.max(high, max)], note: "in the worst run" };
     }
     if (samples.size < 2) return { measured };
@@ -141,12 +153,13 @@ export class Checker {
     const noise = this.#poolNoise(metric, [cell, other!.cell]);
     const { ratio, interval, runs } = compare(left, right, { errorRate: this.#errorRate, noise });
     if (runs > 1) return { measured: ratio, interval };
-    // Two entries draw different random numbers, but two metrics of one run have the same.
+    // Two cells use different random numbers, so their ratio is noisy even in simulation. Two
+    // metrics of the same simulated run have an exact ratio.
     if (other!.cell !== cell || !hasOneSeed(cell)) return { measured: ratio };
     return { measured: ratio, interval: [ratio, ratio], note: "with this seed" };
   }
 
-  /** Plans a comparison with the end of the region that is nearest to the measured value. */
+  /** Estimates the runs needed to separate the measured value from the region's nearest bound. */
   #describeRunsNeeded({ cell, metric, other, region }: Check, measured: number): string {
     const { low, high } = region;
     const bound = Math.abs(measured - low) < Math.abs(measured - high) ? low : high;
@@ -156,7 +169,7 @@ export class Checker {
       [...(base ?? samples)].map(([repeat, value]) => [repeat, base ? value * bound : bound]),
     );
     const pooled = this.#poolNoise(metric, other ? [cell, other.cell] : [cell]);
-    const noise = other ? pooled : { ...pooled, ofDifference: pooled.ofValue };
+    const noise = other ? pooled : { ...pooled, pairedDifference: pooled.singleRun };
     const options = { errorRate: this.#errorRate, margin: 0, noise };
     return describeRunsNeeded([compare(samples, bounds, options)]);
   }
@@ -166,7 +179,8 @@ export class Checker {
       const usable = cells.filter((cell) => findObstacle(cell, metric) === undefined);
       return poolNoise(usable.map(({ rows }) => readSamples(rows, metric)));
     };
-    // Chance is larger in some settings of a computation than in others, and absent in a few.
+    // The variance of a computed metric (one that a model calculates, instead of a benchmark
+    // measuring it) depends on its settings and can be zero, so pool only the compared cells.
     if (metric.computedBy !== undefined) return pool(compared);
     const noise = this.#noises.get(metric.name) ?? pool(this.#cells);
     this.#noises.set(metric.name, noise);
@@ -174,21 +188,21 @@ export class Checker {
   }
 }
 
-/** Returns why the runs of a cell say nothing about a metric. */
+/** Returns the reason why a cell's runs cannot be used for a metric, or undefined. */
 function findObstacle({ rows }: Cell, metric: Metric): string | undefined {
-  if (rows.length === 0) return "it has not run";
+  if (rows.length === 0) return "not run yet";
   const problem = findProblem(rows, metric);
   if (problem !== undefined) return problem.reason;
   const isMissing = rows.some((row) => !Number.isFinite(metric.read(row)));
   return isMissing ? `${NO_METRIC}${metric.name}` : undefined;
 }
 
-/** Logarithms leave errors of this size, by which a ratio that equals its bound would miss it. */
-const ROUNDING = 1e-12;
+/** Tolerance for rounding errors from logarithms, so that a ratio can equal its bound. */
+const ROUNDING_TOLERANCE = 1e-12;
 
 function decide([low, high]: Interval, region: Region, allowed: Region): ClaimVerdict {
   const isBelow = (value: number, end: number, orEqual: boolean) => {
-    const isEqual = value === end || Math.abs(value / end - 1) < ROUNDING;
+    const isEqual = value === end || Math.abs(value / end - 1) < ROUNDING_TOLERANCE;
     return isEqual ? orEqual : value < end;
   };
   const isOutside =
@@ -209,7 +223,7 @@ function measureSlack([low, high]: Interval, region: Region): number {
 }
 
 /** Whether the check is `= 0` or `> 0`. */
-function isAboutZero({ low, high }: Region): boolean {
+function isZeroTest({ low, high }: Region): boolean {
   return (
     (high === 0 && (low === 0 || !Number.isFinite(low))) || (low === 0 && !Number.isFinite(high))
   );
@@ -219,7 +233,7 @@ function readValues({ cell, metric }: Pick<Check, "cell" | "metric">): number[] 
   return [...readSamples(cell.rows, metric).values()];
 }
 
-function countAll({ rows }: Cell, metric: Metric): Counted | undefined {
+function countAll({ rows }: Cell, metric: Metric): EventCount | undefined {
   if (metric.count === undefined) return undefined;
   const runs = rows.map((row) => metric.count!(row)!);
   return {
@@ -232,7 +246,7 @@ function isSimulated({ rows }: Cell): boolean {
   return rows[0]!.target === "sim";
 }
 
-/** A run in virtual time gives the same values whenever its seed is the same. */
+/** Whether the cell is a single simulated run, whose values are fully determined by its seed. */
 function hasOneSeed(cell: Cell): boolean {
   return cell.rows.length === 1 && isSimulated(cell);
 }

@@ -7,8 +7,8 @@
 //             | ("rises" | "falls") "with" SETTING
 //             | "is" ("highest" | "lowest") "over" SETTING
 //
-// What a subject and a bound may say depends on who asks: a gate compares two results, a claim the
-// runs of one.
+// The caller interprets the subject and the bound: a gate compares two results, whereas a claim
+// compares the runs within one result. `--need` states a requirement that an engine must meet.
 
 export interface Statement {
   /** Everything before the test. */
@@ -24,26 +24,26 @@ export interface Statement {
 
 const TREND = /^([^<>]+?)\s+(rises|falls)\s+with\s+(\S+)$/i;
 const EXTREME = /^([^<>]+?)\s+is\s+(highest|lowest)\s+over\s+(\S+)$/i;
-/** Without a space beside it, `=` belongs to a selector such as `r=1`. */
+/** An `=` without an adjacent space is part of a selector such as `r=1`. */
 const EQUAL = /^([^<>]+?)(?:\s+==?\s*|==?\s+)([^<>=]+)$/;
 const COMPARED =
   /^([^<>]+?)\s*(?:([<>]=?)\s*([^<>]+?))?(?:(?:^|\s+)within\s+([^<>]+?)(?:\s+of\s+([^<>]+))?)?$/i;
 
-/** Undefined for a text that has no such form. */
+/** Returns undefined if the text does not match the grammar. */
 export function parseStatement(text: string): Statement | undefined {
   const given = text.trim();
-  const [, rising, direction, along] = TREND.exec(given) ?? [];
-  if (rising !== undefined) {
+  const [, trendSubject, direction, along] = TREND.exec(given) ?? [];
+  if (trendSubject !== undefined) {
     const trend = { direction: direction!.toLowerCase() as "rises" | "falls", setting: along! };
-    return { subject: rising, trend };
+    return { subject: trendSubject, trend };
   }
-  const [, best, which, over] = EXTREME.exec(given) ?? [];
-  if (best !== undefined) {
+  const [, extremeSubject, which, over] = EXTREME.exec(given) ?? [];
+  if (extremeSubject !== undefined) {
     const extreme = { which: which!.toLowerCase() as "highest" | "lowest", setting: over! };
-    return { subject: best, extreme };
+    return { subject: extremeSubject, extreme };
   }
-  const [, equal, equals] = /\swithin\s/i.test(given) ? [] : (EQUAL.exec(given) ?? []);
-  if (equal !== undefined) return { subject: equal, equals: equals! };
+  const [, equalitySubject, equals] = /\swithin\s/i.test(given) ? [] : (EQUAL.exec(given) ?? []);
+  if (equalitySubject !== undefined) return { subject: equalitySubject, equals: equals! };
   const [, subject, sign, bound, tolerance, of] = COMPARED.exec(given) ?? [];
   if (subject === undefined) return undefined;
   return {

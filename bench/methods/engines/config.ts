@@ -1,10 +1,15 @@
-// The `config` of a result of `engines`: all settings with their defaults.
+// Builds the `config` field of an `engines` result: all settings, including their defaults.
 
 import { measureCompression } from "../../../workloads/compression.ts";
-import { clusterConfig, compressionConfig, inCommon, oneOrAll } from "../../run/config.ts";
+import {
+  buildClusterConfig,
+  buildCompressionConfig,
+  mergeConfigs,
+  unwrapSingle,
+} from "../../run/config.ts";
 import {
   type ComparedStore,
-  exampleOf,
+  getSampleWorkload,
   planSuite,
   type Suite,
   type SuiteSettings,
@@ -13,45 +18,47 @@ import type { PartSettings } from "../../spec/table.ts";
 
 const DEFAULT_WARMUP = "5 % of the operations, at most 20000";
 
-interface Compared {
+interface ComparisonSetup {
   readonly suite: Suite;
-  /** Each store with each of its settings. */
+  /** The requested runs: one entry per combination of store and settings. */
   readonly asked: readonly SuiteSettings[];
+  /** The comparison as one part of an experiment, with a list of values per setting. */
   readonly part: PartSettings;
 }
 
-/** @param stores those that took part. */
+/** @param stores the stores that took part in the comparison */
 export function describeConfig(
-  { suite, asked, part }: Compared,
+  { suite, asked, part }: ComparisonSetup,
   stores: readonly ComparedStore[],
 ): Record<string, unknown> {
   const [settings] = asked as readonly [SuiteSettings];
-  const sample = exampleOf(settings, planSuite(suite, settings, 1).runs[0]!);
+  const sample = getSampleWorkload(settings, planSuite(suite, settings, 1).runs[0]!);
   const { benchmarks, workload } = settings;
-  // A trace defines its own records, whatever the flags say.
-  const own = { records: sample.recordCount, valueBytes: sample.recordBytesMax };
+  // A trace defines its own records, regardless of the flags.
+  const traceSizes = { records: sample.recordCount, valueBytes: sample.recordBytesMax };
   const { warmup } = part.workload[0]!;
+  // An engine's `own` field holds its engine-specific settings.
   const engineSettings = part.engine.flatMap(({ name, own }) => {
-    const lists = Object.entries(own).map(([setting, values]) => [setting, oneOrAll(values)]);
+    const lists = Object.entries(own).map(([setting, values]) => [setting, unwrapSingle(values)]);
     return lists.length === 0 ? [] : [[name, Object.fromEntries(lists)]];
   });
   return {
     suite: suite.name,
     engines: part.engine.map(({ name }) => name),
     repeat: part.repeat,
-    ...inCommon(asked.map(describeSettings)),
-    ...(workload.trace !== undefined && benchmarks.length === 1 && own),
+    ...mergeConfigs(asked.map(describeSettings)),
+    ...(workload.trace !== undefined && benchmarks.length === 1 && traceSizes),
     warmupOperations: settings.cold
       ? "none: the store is cold"
       : `${warmup?.join(", ") ?? DEFAULT_WARMUP}: ${suite.warmupScope}`,
     engineSettings: Object.fromEntries(engineSettings),
-    ...clusterConfig(stores),
-    compression: compressionConfig(measureCompression(sample)),
+    ...buildClusterConfig(stores),
+    compression: buildCompressionConfig(measureCompression(sample)),
   };
 }
 
-/** What rows have, or the configuration under another name. */
-const ELSEWHERE: ReadonlySet<string> = new Set([
+/** Fields to omit, because the rows have them or the configuration uses another name for them. */
+const OMITTED_FIELDS: ReadonlySet<string> = new Set([
   ...["target", "engine", "engineSettings", "cluster", "store", "cores", "factors", "faults"],
   ...["name", "warmupOperations", "conditions"],
 ]);
@@ -62,7 +69,7 @@ function describeSettings({
   ...settings
 }: SuiteSettings): Record<string, unknown> {
   const { seconds: maxSeconds = "none", properties, ...sizes } = workload;
-  const named = Object.keys(properties).length === 0 ? {} : { properties };
-  const all = { ...sizes, ...settings, ...named, maxSeconds, loop: offer };
-  return Object.fromEntries(Object.entries(all).filter(([name]) => !ELSEWHERE.has(name)));
+  const propertiesField = Object.keys(properties).length === 0 ? {} : { properties };
+  const all = { ...sizes, ...settings, ...propertiesField, maxSeconds, loop: offer };
+  return Object.fromEntries(Object.entries(all).filter(([name]) => !OMITTED_FIELDS.has(name)));
 }

@@ -1,4 +1,5 @@
-// `engines --suite faults`: finds out which engines report damage, and which return wrong data.
+// `engines --suite faults`: injects faults to find out which engines report damaged data, and which
+// silently return wrong data.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -10,23 +11,26 @@ import { FAULT_NAMES, type FaultName } from "../../../reports/model/fault-kinds.
 import type { FaultResult, FaultRow } from "../../../reports/model/fault-result.ts";
 import { formatCommand, formatCount } from "../../../reports/text/format.ts";
 import { captureEnvironment } from "../../doctor/environment.ts";
-import { LIMITS } from "../../fault-suite/engine-child.ts";
-import { hurtEngine, type TriedEngine } from "../../fault-suite/suite.ts";
+import { FAULT_SUITE_LIMITS } from "../../fault-suite/engine-child.ts";
+import { type FaultSuiteEngine, runFaultSuiteOnEngine } from "../../fault-suite/suite.ts";
 import { parseSettings } from "../../spec/engine-list.ts";
 import type { Spec } from "../../spec/fields.ts";
 import { parseCount } from "../../spec/numbers.ts";
 import { DataDir } from "../../system/data-dir.ts";
 import { checkDataFolder } from "../../system/folders.ts";
-import { oneOf, parseList, UsageError, type WarningSink } from "../../system/usage.ts";
+import { parseChoice, parseList, UsageError, type WarningSink } from "../../system/usage.ts";
 import { ENGINES_FIELDS, type EnginesSpec, FAULTS, listEngines } from "./spec.ts";
 
-const MAX_MS = 300_000;
+/** The default time budget of the entire suite. */
+const DEFAULT_TIME_MS = 300_000;
 
 interface FaultPlan {
   /** The values of `--setting`, each as the user wrote it. */
   readonly settings: readonly string[];
+  /** The engines to test: names or module paths. */
   readonly names: readonly string[];
   readonly faults: readonly FaultName[];
+  /** The value of `--case`: the number of the only case to run. */
   readonly only: number | undefined;
   readonly durability: Durability;
   readonly seconds: number;
@@ -41,15 +45,16 @@ export function planFaults(given: Spec): FaultPlan {
   });
   const { time = [] } = workload[0]!;
   if (durability.length > 1 || time.length > 1) {
-    throw new UsageError("--suite faults takes one --durability, and one --time");
+    throw new UsageError("--suite faults accepts only one --durability and one --time");
   }
   const names = listEngines(spec);
   const named = spec.benchmarks && parseList("--benchmarks", spec.benchmarks);
-  const faults = named ? named.map((name) => oneOf("fault", name, FAULT_NAMES)) : FAULT_NAMES;
+  const faults = named ? named.map((name) => parseChoice("fault", name, FAULT_NAMES)) : FAULT_NAMES;
   const only = spec.case === undefined ? undefined : parseCount("--case", spec.case, { min: 0 });
   if (only !== undefined && (names.length > 1 || faults.length > 1)) {
     throw new UsageError(
-      "--case is one case of one engine: name them with --engines, --benchmarks",
+      "--case requires exactly one engine and one fault; select " +
+        "them with --engines and --benchmarks",
     );
   }
   return {
@@ -58,48 +63,48 @@ export function planFaults(given: Spec): FaultPlan {
     faults,
     only,
     durability: checkDurability(durability[0]!),
-    seconds: (time[0] ?? MAX_MS) / 1000,
+    seconds: (time[0] ?? DEFAULT_TIME_MS) / 1000,
     seed,
   };
 }
 
-/** Throws UsageError also for a level at which no loss is a lie. */
+/** Throws UsageError for durability `memory`, which allows any write to be lost. */
 function checkDurability(durability: Durability): Durability {
   if (durability !== "memory") return durability;
   throw new UsageError(
-    "--durability memory promises nothing after a kill, so no loss would be a lie; " +
-      "take os, group or sync",
+    "--durability memory guarantees nothing after a kill, so lost writes would not be " +
+      "violations; use os, group or sync",
   );
 }
 
-/** Engines that can take part; the others go to `skipped`. */
+/** Loads the engines that support the test, and adds the unsupported ones to `skipped`. */
 async function loadEngines(
   { names, durability, settings }: FaultPlan,
   skipped: FaultResult["skipped"],
-): Promise<TriedEngine[]> {
+): Promise<FaultSuiteEngine[]> {
   const engineSettings = parseSettings(settings, names);
-  const engines: TriedEngine[] = [];
+  const engines: FaultSuiteEngine[] = [];
   for (const specifier of names) {
     const module = await loadEngine(specifier);
     const skip = (reason: string) => skipped.push({ engine: module.name, reason });
-    if (!module.supports.persistent) skip("it keeps nothing");
+    if (!module.supports.persistent) skip("the engine does not persist data");
     else if (!module.supports.durability.includes(durability))
-      skip(`it has no level ${durability}`);
+      skip(`the engine does not support durability ${durability}`);
     else {
       const settings = engineSettings.get(specifier) ?? {};
       engines.push({ name: module.name, specifier, module, settings });
     }
   }
   return engines.map((engine) => {
-    const isAlone = engines.filter(({ name }) => name === engine.name).length === 1;
-    return isAlone ? engine : { ...engine, name: `${engine.name} (${engine.specifier})` };
+    const hasUniqueName = engines.filter(({ name }) => name === engine.name).length === 1;
+    return hasUniqueName ? engine : { ...engine, name: `${engine.name} (${engine.specifier})` };
   });
 }
 
 interface FaultContext extends WarningSink {
   readonly clock: Clock;
   readonly signal: AbortSignal;
-  /** How the user calls ringbench, for the commands that repeat a case. */
+  /** The command that invokes ringbench. It begins each command that reproduces a case. */
   readonly program: string;
   readonly argv: readonly string[];
   /** Receives the number of rows that are planned. */
@@ -107,7 +112,7 @@ interface FaultContext extends WarningSink {
   onRow(row: FaultRow): void;
 }
 
-/** @param parent of the temporary folder for data; undefined for the default */
+/** @param parent the parent of the temporary data folder; undefined selects the default */
 export async function measureFaults(
   plan: FaultPlan,
   parent: string | undefined,
@@ -143,31 +148,37 @@ export async function measureFaults(
   };
 }
 
-/** Throws UsageError. How many cases there are is known only once a store was made. */
+/**
+ * Throws UsageError if `--case` is out of range. This check runs last, because the number of cases
+ * is known only after a store has been created.
+ */
 function checkCase({ only }: FaultPlan, [row]: readonly FaultRow[]): void {
+  // `possible` is the number of cases that exist for this fault and engine.
   const { possible = 0, fault, engine } = row ?? {};
   if (only === undefined || possible === 0 || only < possible) return;
-  const count = `${fault} of ${engine} has ${formatCount(possible)}`;
-  throw new UsageError(`there is no --case ${only}: ${count}, from 0 to ${possible - 1}`);
+  const count = `fault "${fault}" has ${formatCount(possible)} cases for ${engine}`;
+  throw new UsageError(`--case must be from 0 to ${possible - 1}, got ${only}: ${count}`);
 }
 
-interface Injection {
-  readonly engines: readonly TriedEngine[];
-  /** Gets engines whose store cannot be made. */
+interface InjectionOptions {
+  readonly engines: readonly FaultSuiteEngine[];
+  /** Receives the engines for which a store cannot be created. */
   readonly skipped: FaultResult["skipped"];
   readonly dir: string;
 }
 
-/** Several engines at a time, as there are cores. Rows in the order of engines and faults. */
+/**
+ * Tests up to one engine per core concurrently. Returns the rows ordered by engine, then by fault.
+ */
 async function injectFaults(
   context: FaultContext,
   plan: FaultPlan,
-  { engines, skipped, dir }: Injection,
+  { engines, skipped, dir }: InjectionOptions,
 ): Promise<FaultRow[]> {
   const { faults, only, durability, seconds, seed, settings } = plan;
   const { clock, signal } = context;
-  const atOnce = Math.min(os.availableParallelism(), engines.length);
-  const batches = Math.ceil(engines.length / atOnce);
+  const concurrency = Math.min(os.availableParallelism(), engines.length);
+  const batches = Math.ceil(engines.length / concurrency);
   context.onBegin(engines.length * faults.length);
   const options = {
     durability,
@@ -176,36 +187,38 @@ async function injectFaults(
     dir,
     signal,
     clock,
-    limits: LIMITS,
-    secondsEach: seconds / batches / faults.length,
+    limits: FAULT_SUITE_LIMITS,
+    secondsPerFault: seconds / batches / faults.length,
     ...(only === undefined ? {} : { only }),
-    commandOf: (engine: string, fault: FaultName, n: number) => {
-      const its = settings.filter((text) => parseSettings([text], plan.names).has(engine));
-      const what = ["--engines", engine, "--benchmarks", fault, "--case", `${n}`];
-      const how = ["--durability", durability, "--seed", `${seed}`];
-      const set = its.flatMap((text) => ["--setting", text]);
-      const args = ["engines", "--suite", "faults", ...what, ...how, ...set];
+    formatReproCommand: (engine: string, fault: FaultName, n: number) => {
+      const engineSettings = settings.filter((text) =>
+        parseSettings([text], plan.names).has(engine),
+      );
+      const caseArgs = ["--engines", engine, "--benchmarks", fault, "--case", `${n}`];
+      const runArgs = ["--durability", durability, "--seed", `${seed}`];
+      const settingArgs = engineSettings.flatMap((text) => ["--setting", text]);
+      const args = ["engines", "--suite", "faults", ...caseArgs, ...runArgs, ...settingArgs];
       return `${context.program} ${formatCommand(args)}`;
     },
   };
-  const rows = new Map<TriedEngine, FaultRow[]>(engines.map((engine) => [engine, []]));
-  // Kept one by one, since an engine may fail for good after some of them.
-  const onRow = (of: TriedEngine, row: FaultRow): void => {
-    rows.get(of)!.push(row);
+  const rows = new Map<FaultSuiteEngine, FaultRow[]>(engines.map((engine) => [engine, []]));
+  // Rows are collected as they arrive, because an engine may fail permanently partway through.
+  const onRow = (engine: FaultSuiteEngine, row: FaultRow): void => {
+    rows.get(engine)!.push(row);
     context.onRow(row);
   };
-  const next = engines.values();
+  const pendingEngines = engines.values();
   const work = async (): Promise<void> => {
-    for (const engine of next) {
+    for (const engine of pendingEngines) {
       try {
-        await hurtEngine(engine, { ...options, onRow: (row) => onRow(engine, row) });
+        await runFaultSuiteOnEngine(engine, { ...options, onRow: (row) => onRow(engine, row) });
       } catch (error) {
-        const isAbsent = error instanceof EngineError && error.code === "ENGINE_UNAVAILABLE";
-        const reason = isAbsent ? "not installed" : (error as Error).message;
+        const isUnavailable = error instanceof EngineError && error.code === "ENGINE_UNAVAILABLE";
+        const reason = isUnavailable ? "not installed" : (error as Error).message;
         skipped.push({ engine: engine.name, reason });
       }
     }
   };
-  await Promise.all(Array.from({ length: atOnce }, work));
+  await Promise.all(Array.from({ length: concurrency }, work));
   return [...rows.values()].flat();
 }

@@ -3,22 +3,22 @@
 import fs from "node:fs";
 import type { Row } from "../../../reports/model/result.ts";
 import { findDbBenchmark } from "../../../workloads/db-bench/benchmarks.ts";
-import type { Program } from "../../db-bench/program.ts";
-import { latencyBuckets } from "../../measure/latency-buckets.ts";
+import type { BenchmarkProgram } from "../../db-bench/program.ts";
+import { getLatencyBuckets } from "../../measure/latency-buckets.ts";
 import { hashCode } from "../../plan/user-modules.ts";
 import type { Benchmark, Session } from "../../run/benchmark.ts";
-import { checkCanBeCold } from "../../run/cold.ts";
+import { checkColdCacheSupport } from "../../run/cold.ts";
 import { dbBenchSuite } from "../../run/db-bench-suite.ts";
 import { createExecutor, createRunExecutor } from "../../run/executor.ts";
-import { dataFolder, openKeptStores } from "../../run/kept-folder.ts";
-import { checkLimits } from "../../run/memory-limits.ts";
+import { openKeptStores, resolveDataFolder } from "../../run/kept-folder.ts";
+import { checkMemoryLimits } from "../../run/memory-limits.ts";
 import { checkResumableFolder } from "../../run/resume.ts";
 import { StartedServers } from "../../run/started-servers.ts";
-import { storeIn } from "../../run/store-address.ts";
-import { type SuiteSettings, suiteRuns } from "../../run/suite.ts";
-import { checkCores, warnOfCores } from "../../spec/engine-list.ts";
+import { getStoreAddressFlags } from "../../run/store-address.ts";
+import { listSuiteRuns, type SuiteSettings } from "../../run/suite.ts";
+import { checkCores, warnIfTooFewCores } from "../../spec/engine-list.ts";
 import type { Spec } from "../../spec/fields.ts";
-import type { AskedSettings } from "../../spec/table.ts";
+import type { CommandSettings } from "../../spec/table.ts";
 import { checkDataFolder } from "../../system/folders.ts";
 import { UsageError } from "../../system/usage.ts";
 import { describeConfig } from "./config.ts";
@@ -26,18 +26,20 @@ import { type Contender, loadContenders } from "./contenders.ts";
 import { findNativeStores } from "./native-stores.ts";
 import { describePlan } from "./plan-text.ts";
 import { connectServedStores } from "./served-stores.ts";
-import { ENGINES_FIELDS, parseQuestion, type SuiteQuestion } from "./spec.ts";
+import { ENGINES_FIELDS, parseSuiteRequest, type SuiteRequest } from "./spec.ts";
 import { compareEngines, planRounds } from "./trials.ts";
 
 export interface EnginesOptions {
   /** The parent of the temporary folders for data. Default: the output folder, or `results`. */
   readonly dir?: string | undefined;
-  /** The folder in which loaded stores are kept for later benchmarks. */
+  /** The folder in which loaded stores are kept for reuse by later benchmarks. */
   readonly keep?: string | undefined;
 }
 
 export interface EnginesDetails {
-  /** Whether every store that was skipped is optional and not installed. */
+  /**
+   * Whether at least one store was skipped, and all skipped stores are optional and not installed.
+   */
   readonly isAllAbsent: boolean;
 }
 
@@ -46,26 +48,26 @@ export async function prepareEngines(
   options: EnginesOptions,
   session: Session,
 ): Promise<Benchmark<EnginesDetails>> {
-  const question = parseQuestion(spec);
-  const { suite, common } = question;
+  const request = parseSuiteRequest(spec);
+  const { suite, common } = request;
   const { part, asked, contenders, skipped, programs, dataParent } = await openStores(
-    question,
+    request,
     options,
     session,
   );
-  const leftOut = skipped.map(({ engine, reason }) => `engine ${engine} is left out: ${reason}`);
+  const leftOut = skipped.map(({ engine, reason }) => `skipping engine ${engine}: ${reason}`);
   for (const line of leftOut) session.warn(line);
   const rounds = planRounds(suite, contenders, part.repeat);
-  const engines = asked.filter(({ engine }) => part.engine.some(({ name }) => name === engine));
+  const engineRuns = asked.filter(({ engine }) => part.engine.some(({ name }) => name === engine));
   const recorded = ENGINES_FIELDS.record(spec, {
-    targets: engines.map(({ target }) => target),
+    targets: engineRuns.map(({ target }) => target),
     derived: deriveDefaults(part),
   });
   return {
     dataParent,
     spec: recorded,
-    engines,
-    withCode: question.spec.withCode,
+    engines: engineRuns,
+    withCode: request.spec.withCode,
     plan: { runs: rounds.flat().flatMap(({ planned }) => planned), leftOut },
     journal: { spec: { ...recorded, inputs: identifyInputs(asked, programs) } },
     describe: (scheduler) => describePlan(rounds, scheduler),
@@ -74,7 +76,7 @@ export async function prepareEngines(
       const { failed, rows, ...outcome } = await compareEngines(comparison, scheduler);
       if (outcome.partial && session.out !== undefined) {
         const isKept = rounds.flat().map(({ key }) => scheduler.isDone(key));
-        session.warn(describeKept(isKept));
+        session.warn(describeSavedTrials(isKept));
       }
       const stores = contenders.map(({ store }) => store);
       const allSkipped = [...skipped, ...failed];
@@ -85,7 +87,7 @@ export async function prepareEngines(
         seed: common.seed,
         config: describeConfig({ suite, asked, part }, stores),
         skipped: allSkipped,
-        rows: question.spec.histogram ? rows.map(addBuckets) : rows,
+        rows: request.spec.histogram ? rows.map(addBuckets) : rows,
         warnings: [...stores.flatMap(({ warnings }) => warnings ?? []), ...listWarnings(rows)],
         details: {
           isAllAbsent: allSkipped.length > 0 && allSkipped.every(({ isAbsent }) => isAbsent),
@@ -95,63 +97,83 @@ export async function prepareEngines(
   };
 }
 
-/** Acquires what the trials need, except in a dry run, and finds out which stores can take part. */
-async function openStores(question: SuiteQuestion, options: EnginesOptions, session: Session) {
-  const { spec, suite, clusters, common } = question;
+/**
+ * Acquires the resources for the trials (except in a dry run), and determines which stores can take
+ * part. In the return value, `part` holds the settings in the form of one part of an experiment
+ * file, and `asked` has one entry per requested combination of store and settings.
+ */
+async function openStores(request: SuiteRequest, options: EnginesOptions, session: Session) {
+  const { spec, suite, clusters, common } = request;
   const { isDryRun, timer } = session;
-  if (options.keep !== undefined) checkCanBeKept(question);
-  const { clients, cores = [1] } = question.part.load[0]!;
+  if (options.keep !== undefined) checkKeepOption(request);
+  const { clients, cores = [1] } = request.part.load[0]!;
   const generators = checkCores(cores, Math.max(...clients), "--clients");
   await session.allowMemoryLimits(
-    question.part.memory?.map((memoryBytes) => ({ memoryBytes })) ?? [],
+    request.part.memory?.map((memoryBytes) => ({ memoryBytes })) ?? [],
   );
   const stores = isDryRun ? undefined : openKeptStores(session, options.keep);
   const dataParent = chooseDataParent(options, session);
   if (!isDryRun) checkResumableFolder(session.out);
-  if (spec.cold) checkCanBeCold(dataParent);
-  const native = findNativeStores(spec, question.part.engine);
-  const part = isDryRun ? question.part : await startDatabase(question.part, dataParent, session);
+  if (spec.cold) checkColdCacheSupport(dataParent);
+  const native = findNativeStores(spec, request.part.engine);
+  const part = isDryRun ? request.part : await startDatabase(request.part, dataParent, session);
   const execute = createExecutor(session, { dataParent, seed: common.seed, stores });
-  const served = await connectServedStores(session, storeIn(part), { suite, execute });
-  const others = [...native.stores, ...served];
-  const asked = suiteRuns(part, clusters, others).map((run) => ({ ...run, ...common }));
-  if (!isDryRun) await checkLimits(asked, createRunExecutor(session, { dataParent }));
-  warnOfCores(session, generators);
-  const loaded = await loadContenders({ suite, asked, others, dataParent, execute, timer });
+  const served = await connectServedStores(session, getStoreAddressFlags(part), { suite, execute });
+  const externalStores = [...native.stores, ...served];
+  const asked = listSuiteRuns(part, clusters, externalStores).map((run) => ({ ...run, ...common }));
+  if (!isDryRun) await checkMemoryLimits(asked, createRunExecutor(session, { dataParent }));
+  warnIfTooFewCores(session, generators);
+  const loaded = await loadContenders({
+    suite,
+    asked,
+    others: externalStores,
+    dataParent,
+    execute,
+    timer,
+  });
   const skipped = [...loaded.skipped, ...native.skipped];
   const { contenders } = loaded;
   return { part, asked, contenders, skipped, programs: native.programs, dataParent };
 }
 
-/** Throws UsageError if the first benchmark loads no records. */
-function checkCanBeKept({ suite, common: { benchmarks } }: SuiteQuestion): void {
+/**
+ * Throws UsageError if the first benchmark starts with an empty store, which leaves no loaded
+ * records for `--keep` to save.
+ */
+function checkKeepOption({ suite, common: { benchmarks } }: SuiteRequest): void {
   if (suite !== dbBenchSuite || findDbBenchmark(benchmarks[0]!).store === "filled") return;
-  const what = `--keep is for loaded records, and ${benchmarks[0]} begins without any`;
-  throw new UsageError(`${what}: name others in --benchmarks, or leave --keep out`);
+  const problem = `--keep reuses loaded records, but ${benchmarks[0]} starts with an empty store`;
+  throw new UsageError(
+    `${problem}; list another benchmark first in --benchmarks, or remove --keep`,
+  );
 }
 
 function chooseDataParent({ dir, keep }: EnginesOptions, session: Session): string {
-  if (keep !== undefined) return dataFolder(session, { keep, ...(dir !== undefined && { dir }) });
-  const isBesideReport = dir === undefined && session.out !== undefined;
-  return checkDataFolder(session, isBesideReport ? "--out" : "--dir", dir ?? session.out);
+  if (keep !== undefined)
+    return resolveDataFolder(session, { keep, ...(dir !== undefined && { dir }) });
+  const usesOutputFolder = dir === undefined && session.out !== undefined;
+  return checkDataFolder(session, usesOutputFolder ? "--out" : "--dir", dir ?? session.out);
 }
 
-/** Starts the database if `--store` only names one, and returns the settings with its address. */
+/**
+ * Starts the database if `--store` gives a kind of database instead of an address. Returns the
+ * settings with the address filled in.
+ */
 async function startDatabase(
-  part: AskedSettings,
+  part: CommandSettings,
   dataParent: string,
   session: Session,
-): Promise<AskedSettings> {
+): Promise<CommandSettings> {
   const [store] = part.store ?? [];
   if (store?.address === undefined) return part;
   const servers = new StartedServers(session, dataParent);
   session.defer(() => servers.close());
-  const address = await servers.addressOf(store.address, part.durability[0]!);
+  const address = await servers.resolveAddress(store.address, part.durability[0]!);
   return { ...part, store: [{ ...store, address }] };
 }
 
 /** Returns the defaults that depend on other fields. */
-function deriveDefaults({ workload: [workload] }: AskedSettings) {
+function deriveDefaults({ workload: [workload] }: CommandSettings) {
   const { name: benchmarks, records, operations, value } = workload!;
   const isSingle = operations === undefined && records.length === 1;
   return {
@@ -162,11 +184,12 @@ function deriveDefaults({ workload: [workload] }: AskedSettings) {
 }
 
 /**
- * Identifies what the spec only names, so that a resume notices a change. The journal does so for
- * the code of engines. Traces and programs are too large to be hashed at each start.
+ * Fingerprints the external inputs that the spec refers to, so that a resumed run detects changes
+ * to them. The journal already does this for engine code. Traces and programs are too large to hash
+ * on every invocation, so their size and modification time are used.
  */
-function identifyInputs(asked: readonly SuiteSettings[], programs: readonly Program[]) {
-  const paths = [asked[0]!.workload.trace ?? [], ...programs.map(({ words }) => words)].flat();
+function identifyInputs(asked: readonly SuiteSettings[], programs: readonly BenchmarkProgram[]) {
+  const paths = [asked[0]!.workload.trace ?? [], ...programs.map(({ argv }) => argv)].flat();
   return {
     adapters: hashCode(asked.filter(({ target }) => target === "store")),
     programs: programs.map(({ name, version }) => `${name} ${version}`),
@@ -177,26 +200,36 @@ function identifyInputs(asked: readonly SuiteSettings[], programs: readonly Prog
   };
 }
 
-/** @param isKept whether the journal has it, for each trial */
-function describeKept(isKept: readonly boolean[]): string {
+/**
+ * Describes how much of an interrupted run can be resumed.
+ *
+ * @param isKept for each trial, whether it is saved in the journal
+ */
+function describeSavedTrials(isKept: readonly boolean[]): string {
   const kept = isKept.filter(Boolean).length;
-  if (kept === 0) return "no store has finished all benchmarks, so there is nothing to continue";
+  if (kept === 0) return "no store has finished all benchmarks, so there is nothing to resume";
   const trials = `${kept} of ${isKept.length} trials (all benchmarks on one store)`;
-  const others = "the others would start again with their first benchmark";
-  return `${trials} ${kept === 1 ? "is" : "are"} kept; ${others}`;
+  const remainder =
+    "the remaining trials restart from their first benchmark when the run is resumed";
+  return `${trials} ${kept === 1 ? "is" : "are"} saved; ${remainder}`;
 }
 
-/** Engines have the names that were asked for, and other stores those of their rows. */
-function listNames(part: AskedSettings, contenders: readonly Contender[]): string[] {
-  const others = contenders.filter(
+/** Lists engines by the names that the user gave, and other stores by the names in their rows. */
+function listNames(part: CommandSettings, contenders: readonly Contender[]): string[] {
+  const externalStores = contenders.filter(
     ({ store, isProgram }) => isProgram || store.cluster !== undefined,
   );
   return [
-    ...new Set([...part.engine, ...others.map(({ store }) => store)].map(({ name }) => name)),
+    ...new Set(
+      [...part.engine, ...externalStores.map(({ store }) => store)].map(({ name }) => name),
+    ),
   ];
 }
 
-/** Finds the warnings of programs in rows, since those from the journal have no other record. */
+/**
+ * Extracts the warnings of external programs from the rows' notes. For rows restored from the
+ * journal, the notes are the only record of these warnings.
+ */
 function listWarnings(rows: readonly Row[]): string[] {
   return rows.flatMap(({ engine, notes }) =>
     notes.filter((note) => note.startsWith(`${engine} warns: `)),
@@ -204,6 +237,6 @@ function listWarnings(rows: readonly Row[]): string[] {
 }
 
 function addBuckets(row: Row): Row {
-  const buckets = latencyBuckets(row);
+  const buckets = getLatencyBuckets(row);
   return buckets.length === 0 ? row : { ...row, latencyBuckets: buckets };
 }

@@ -5,14 +5,14 @@
 //     stores run alone.
 //  2. The order rotates by one with each round and its start depends on the seed, so that no store
 //     and no setting always runs first.
-//  3. A store that fails takes no further part.
-//  4. The journal keeps only complete trials, since each benchmark works on the store that the
-//     earlier ones have left.
+//  3. A store that fails is excluded from later rounds.
+//  4. The journal keeps only complete trials, since each benchmark depends on the store contents
+//     that the earlier benchmarks left behind.
 //  5. The rows are sorted by the requested order of stores, benchmarks and settings. A repeated
 //     benchmark gets a new name (`readrandom#2`), since its rows would otherwise look like repeats.
 
 import type { Row } from "../../../reports/model/result.ts";
-import { withFactors } from "../../plan/plan-text.ts";
+import { withFactors } from "../../plan/format-plan.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
 import type { EstimatedRun } from "../../run/estimate.ts";
 import {
@@ -33,9 +33,13 @@ export interface PlannedTrial {
   readonly repeat: number;
   /** One for each benchmark. */
   readonly planned: readonly PlannedRun[];
-  /** Empty for a program, whose speed is unknown. */
+  /**
+   * The runs used to estimate the duration. Empty for an external program, whose speed is unknown.
+   */
   readonly runs: readonly EstimatedRun[];
+  /** Identifies the trial in the journal, from which an interrupted run resumes. */
   readonly key: string;
+  /** The resources needed to run side by side with other trials; undefined to run alone. */
   readonly demand: Demand | undefined;
 }
 
@@ -61,7 +65,8 @@ export function planRounds(
     const trials = contenders.map((contender): PlannedTrial => {
       const { store, settings, isProgram } = contender;
       const { runs: planned } = planSuite(suite, settings, repeat);
-      // The settings themselves would not do: a started database has another port each time.
+      // The key uses an index instead of the settings, because a database that ringbench starts
+      // gets a different port each time.
       const siblings = contenders.filter((other) => other.store.name === store.name);
       return {
         contender,
@@ -81,7 +86,7 @@ interface CompareOptions {
   /** In the order of the rows. */
   readonly contenders: readonly Contender[];
   readonly rounds: readonly (readonly PlannedTrial[])[];
-  /** The parent of the temporary folder for the data of programs. */
+  /** The parent of the temporary data folder for external programs. */
   readonly dataParent: string;
 }
 
@@ -96,35 +101,38 @@ export async function compareEngines(
     .run({
       rule: stopAfter(rounds.length),
       planRound: (round) => {
-        const left = rounds[round]!.filter(({ contender }) => !failures.has(contender));
-        return left.map((trial) => createTrial(trial, dataDir, failures));
+        const remaining = rounds[round]!.filter(({ contender }) => !failures.has(contender));
+        return remaining.map((trial) => createTrial(trial, dataDir, failures));
       },
     })
     .finally(() => dataDir.close());
   const byContender = Map.groupBy(results, ({ trial }) => trial.contender);
-  // Only stores with the same work can show what is usual.
+  // Rows can only be checked against each other, for example by the number of keys found, among
+  // stores that ran the same workload. `suite.mark` makes these checks and marks the rows that are
+  // incomparable.
   const byWorkload = Map.groupBy(contenders, ({ settings }) => JSON.stringify(settings.workload));
-  const rows = [...byWorkload.values()].flatMap((rivals) => {
-    const marked = rivals.flatMap((contender) => {
+  const rows = [...byWorkload.values()].flatMap((group) => {
+    const marked = group.flatMap((contender) => {
       const measured = byContender.get(contender)?.flatMap(({ rows }) => rows) ?? [];
-      return failures.has(contender) ? markSurvivors(measured, rounds.length) : measured;
+      return failures.has(contender) ? markIncomparable(measured, rounds.length) : measured;
     });
     return suite.mark?.(marked) ?? marked;
   });
   const [failure = fatal] = failures.values();
-  const isShort = results.filter(({ isComplete }) => isComplete).length < rounds.flat().length;
+  const hasMissingTrials =
+    results.filter(({ isComplete }) => isComplete).length < rounds.flat().length;
   const stores = contenders.map(({ store }) => store);
   return {
     rows: sortRows(rows, stores, numberRepeated(contenders[0]?.settings.benchmarks ?? [])),
     failed: [...failures].map(([{ store }, { message }]) => {
       return { engine: store.name, reason: message, isAbsent: false };
     }),
-    partial: isShort || failure !== undefined || rows.some((row) => row.partial),
+    partial: hasMissingTrials || failure !== undefined || rows.some((row) => row.partial),
     ...(failure !== undefined && { failure }),
   };
 }
 
-/** @param failures receives the error of the store */
+/** @param failures receives the error if the store fails */
 function createTrial(
   planned: PlannedTrial,
   dataDir: DataDir,
@@ -141,15 +149,20 @@ function createTrial(
         yield* nameRows(rows, store.name, settings);
       } catch (error) {
         failures.set(contender, error as Error);
-        progress.leftOut(`${store.name} goes no further: ${(error as Error).message}`);
+        progress.reportSkipped(
+          `skipping the remaining trials of ${store.name}: ${(error as Error).message}`,
+        );
         throw error;
       }
     },
   };
 }
 
-/** The runs that a store finished before it failed are its lucky ones. */
-function markSurvivors(rows: readonly Row[], repeat: number): Row[] {
+/**
+ * Marks the rows of a store that failed partway as incomparable, because the runs that it did
+ * finish have survivorship bias.
+ */
+function markIncomparable(rows: readonly Row[], repeat: number): Row[] {
   return rows.map((row) => {
     const runs = rows.filter(({ benchmark }) => benchmark === row.benchmark).length;
     if (runs === repeat) return row;
@@ -157,7 +170,7 @@ function markSurvivors(rows: readonly Row[], repeat: number): Row[] {
   });
 }
 
-/** Gives rows the name of the store and what differs, and repeated benchmarks a number. */
+/** Labels each row with the store name and the varied factors, and numbers repeated benchmarks. */
 async function* nameRows(
   rows: AsyncGenerator<Row, void, undefined>,
   engine: string,
@@ -189,7 +202,7 @@ function rotate<T>(list: readonly T[], by: number): T[] {
   return [...list.slice(first), ...list.slice(0, first)];
 }
 
-/** Sorts rows by store and benchmark, and leaves settings and runs in their order. */
+/** Sorts rows by store, benchmark and number of cores. Settings and runs keep their order. */
 function sortRows(
   rows: readonly Row[],
   stores: readonly ComparedStore[],

@@ -1,134 +1,161 @@
-// The claims of an experiment file: checked against its plan before anything runs, and judged by
-// its rows.
+// Validates the claims of an experiment file against its plan before anything runs, and evaluates
+// them against the measured rows afterwards.
 
-import type { JudgedClaim } from "../../../reports/model/claims.ts";
+import type { EvaluatedClaim } from "../../../reports/model/claims.ts";
 import type { Result, Row } from "../../../reports/model/result.ts";
 import type { ExperimentRun } from "../../plan/plan.ts";
 import { ExperimentError } from "../../spec/experiment-error.ts";
 import type { Experiment } from "../../spec/experiment-file.ts";
 import { claims } from "../../spec/file.ts";
-import { Source } from "../../spec/yaml-source.ts";
-import { cellsOf } from "../claims/cells.ts";
-import { judgeAll, mistakeIn, updateClaims } from "../claims/evaluate.ts";
-import { findUndecidable, judgeClaims, repeatsText } from "../claims/judge.ts";
+import { YamlSource } from "../../spec/yaml-source.ts";
+import { groupIntoCells } from "../claims/cells.ts";
+import {
+  describeRepeatsNeeded,
+  evaluateClaims,
+  findUndecidable,
+} from "../claims/evaluate-claims.ts";
+import { evaluateValidClaims, findClaimError, updateClaims } from "../claims/reevaluate.ts";
 
-/** An engine of the file that is not installed here. */
-interface Absent {
+/** An engine that the experiment file names but that is not installed on this machine. */
+interface MissingEngine {
   readonly engine: string;
   readonly reason: string;
 }
 
-/** Gives the runs of a user's module the name that their rows will have. */
+/**
+ * Labels the runs of a user's engine module with the name that their rows will have, by setting the
+ * run's alias (`as`).
+ */
 export function nameEngines(
   runs: readonly ExperimentRun[],
   names: ReadonlyMap<string, string>,
 ): ExperimentRun[] {
   return runs.map((run) => {
-    // The row of a cluster names its engine as the experiment does.
+    // Cluster rows already use the engine name from the experiment file.
     if (run.target !== "engine") return run;
-    // The name in a row ends at its first space, where the settings begin.
+    // In a row, the engine name ends at the first space, where its settings begin.
     const name = names.get(run.engine)?.split(" ")[0] ?? run.engine;
     return name === run.engine ? run : { ...run, as: run.as ?? name };
   });
 }
 
-/** Says how many repeats the claims need. Throws ExperimentError for those that do not fit. */
+/**
+ * Returns a message about how many repeats the claims need. Throws ExperimentError for claims that
+ * do not match the plan.
+ */
 export function checkClaims(
   experiment: Experiment,
   runs: readonly ExperimentRun[],
-  absent: readonly Absent[],
+  absent: readonly MissingEngine[],
 ): string | undefined {
   const { claims = [] } = experiment;
-  const cells = cellsOf([], runs);
-  const present = claims.filter(({ given }) => !lackOf(given.claim, experiment, absent));
-  const mistakes = present.flatMap(({ given, position }) => {
-    const message = mistakeIn(given.claim, cells) ?? loneEngineMistake(given.claim, runs);
+  const cells = groupIntoCells([], runs);
+  const checkable = claims.filter(
+    ({ given }) => !findMissingEngineReason(given.claim, experiment, absent),
+  );
+  const problems = checkable.flatMap(({ given, position }) => {
+    const message =
+      findClaimError(given.claim, cells) ?? checkClusterOnlyMetrics(given.claim, runs);
     return message === undefined ? [] : [{ position, message }];
   });
-  if (mistakes.length > 0) throw new ExperimentError(mistakes);
-  // Virtual time repeats itself.
-  if (present.length === 0 || runs.every(({ target }) => target === "sim")) return undefined;
-  return repeatsText(
-    present.map(({ given }) => given),
+  if (problems.length > 0) throw new ExperimentError(problems);
+  // A simulation is deterministic, so it needs no repeats.
+  if (checkable.length === 0 || runs.every(({ target }) => target === "sim")) return undefined;
+  return describeRepeatsNeeded(
+    checkable.map(({ given }) => given),
     cells,
   );
 }
 
 /**
- * Returns a warning for each claim that is certain to stay undecided. It is not refused, since the
- * experiments of earlier results must keep running.
+ * Returns a warning for each claim that is certain to stay undecided. Such a claim is not rejected,
+ * because the experiments stored in earlier results must remain runnable.
  */
-export function warnOfClaims(
+export function listClaimWarnings(
   { claims = [] }: Experiment,
   runs: readonly ExperimentRun[],
 ): string[] {
-  const cells = cellsOf([], runs);
+  const cells = groupIntoCells([], runs);
   const hasOneSeed = runs.every(({ target, repeat }) => target === "sim" && repeat === 1);
   return claims.flatMap(({ given: { claim } }) => {
-    const reason = mistakeIn(claim, cells) ? undefined : findUndecidable(claim, cells, hasOneSeed);
+    const reason = findClaimError(claim, cells)
+      ? undefined
+      : findUndecidable(claim, cells, hasOneSeed);
     return reason === undefined ? [] : [`the claim "${claim}" will be undecided: ${reason}`];
   });
 }
 
-function loneEngineMistake(claim: string, runs: readonly ExperimentRun[]): string | undefined {
-  const [figure] = /\b(?:staleReads|lostWrites)\b/i.exec(claim) ?? [];
-  if (figure === undefined || runs.some(({ target }) => target !== "engine")) return undefined;
-  return `an engine alone has no ${figure}: measure a cluster, as \`target: sim\``;
+function checkClusterOnlyMetrics(
+  claim: string,
+  runs: readonly ExperimentRun[],
+): string | undefined {
+  const [metric] = /\b(?:staleReads|lostWrites)\b/i.exec(claim) ?? [];
+  if (metric === undefined || runs.some(({ target }) => target !== "engine")) return undefined;
+  const advice = "measure a cluster, for example with `target: sim`";
+  return `a standalone engine has no ${metric}; ${advice}`;
 }
 
-interface Beside {
-  readonly absent: readonly Absent[];
-  /** The result that the experiment repeats. */
+interface EvaluationOptions {
+  readonly absent: readonly MissingEngine[];
+  /** The earlier result that this experiment reruns. */
   readonly earlier?: Result | undefined;
 }
 
-export function judgeExperiment(
+export function evaluateExperimentClaims(
   experiment: Experiment,
   runs: readonly ExperimentRun[],
   rows: readonly Row[],
-  { absent, earlier }: Beside,
-): JudgedClaim[] {
-  const given = (experiment.claims ?? []).map((each) => each.given);
-  const judged = judgeAll(given, cellsOf(rows, runs), (claim) => {
-    return lackOf(claim, experiment, absent);
+  { absent, earlier }: EvaluationOptions,
+): EvaluatedClaim[] {
+  const given = (experiment.claims ?? []).map((entry) => entry.given);
+  const evaluated = evaluateValidClaims(given, groupIntoCells(rows, runs), (claim) => {
+    return findMissingEngineReason(claim, experiment, absent);
   });
-  // A stricter method must not make a repeat of the same rows disagree with its original.
+  // The earlier claims are re-evaluated first. Otherwise a stricter evaluation method could make a
+  // rerun with identical rows disagree with the original.
   const original = earlier && updateClaims(earlier);
-  const before = new Map(original?.claims?.map(({ claim, verdict }) => [claim, verdict]));
-  return judged.map((each) => {
-    const verdict = before.get(each.claim);
-    return verdict === undefined ? each : { ...each, before: verdict };
+  const earlierVerdicts = new Map(original?.claims?.map(({ claim, verdict }) => [claim, verdict]));
+  return evaluated.map((entry) => {
+    const verdict = earlierVerdicts.get(entry.claim);
+    return verdict === undefined ? entry : { ...entry, before: verdict };
   });
 }
 
 /**
- * Judges the claims of an experiment file by rows that exist. Throws ExperimentError for a file
- * without claims, and for those that do not fit.
+ * Evaluates the claims of an experiment file against existing rows. Throws ExperimentError if the
+ * file has no claims, or if a claim does not match the rows.
  */
-export function judgeByRows(text: string, rows: readonly Row[]): JudgedClaim[] {
-  const source = new Source(text);
+export function evaluateClaimsAgainstRows(text: string, rows: readonly Row[]): EvaluatedClaim[] {
+  const source = new YamlSource(text);
   const given = claims.safeParse((source.data as { claims?: unknown } | null)?.claims);
-  const wrongAt = (message: string, ...path: (string | number)[]) => {
-    return new ExperimentError([{ position: source.positionOf(path), message }]);
+  const createError = (message: string, ...path: (string | number)[]) => {
+    return new ExperimentError([{ position: source.findPosition(path), message }]);
   };
-  if (!given.success) throw wrongAt("it has no `claims`: a list, as in docs/claims.md", "claims");
-  const cells = cellsOf(rows);
+  if (!given.success)
+    throw createError(
+      "missing `claims`; add a list of claims as described in docs/claims.md",
+      "claims",
+    );
+  const cells = groupIntoCells(rows);
   for (const [i, { claim }] of given.data.entries()) {
-    const message = mistakeIn(claim, cells);
-    if (message !== undefined) throw wrongAt(message, "claims", i);
+    const message = findClaimError(claim, cells);
+    if (message !== undefined) throw createError(message, "claims", i);
   }
-  return judgeClaims(given.data, cells);
+  return evaluateClaims(given.data, cells);
 }
 
-/** Why an engine that a claim names is not here; undefined if it names none of these. */
-function lackOf(
+/**
+ * If the claim names an engine that is not installed, returns the reason. Otherwise returns
+ * undefined.
+ */
+function findMissingEngineReason(
   claim: string,
   { parts }: Experiment,
-  absent: readonly Absent[],
+  absent: readonly MissingEngine[],
 ): string | undefined {
-  const words = claim.split(/[\s=]+/);
+  const tokens = claim.split(/[\s=]+/);
   const named = parts
     .flatMap(({ settings }) => settings.engine)
-    .filter(({ name, as }) => words.includes(name) || (as !== undefined && words.includes(as)));
+    .filter(({ name, as }) => tokens.includes(name) || (as !== undefined && tokens.includes(as)));
   return absent.find(({ engine }) => named.some(({ name }) => name === engine))?.reason;
 }

@@ -1,5 +1,6 @@
-// Provides the code of a result that is run again: it checks the user's files that the result
-// names, and writes those that it carries to the folder `code` of `--out`.
+// Restores the user code needed to rerun a result. Files that the result only refers to are
+// verified against their hashes. Files embedded in the result are written to the `code` folder
+// under `--out`.
 
 import fs from "node:fs";
 import path from "node:path";
@@ -8,31 +9,37 @@ import type { Result } from "../../../reports/model/result.ts";
 import {
   asSpecifier,
   combineHashes,
-  modulePath,
   readModule,
+  toModulePath,
   type UserModule,
 } from "../../plan/user-modules.ts";
 import { makeFolders } from "../../system/data-dir.ts";
-import { sha256Of } from "../../system/package-info.ts";
+import { computeSha256 } from "../../system/package-info.ts";
 import { UsageError } from "../../system/usage.ts";
 
 export interface CodeOptions {
-  /** Whether the user lets code of the result run. */
+  /** Whether the user has allowed the result's code to run (`--allow-code`). */
   readonly isAllowed: boolean;
-  /** Folder for code that the result carries. */
+  /** The folder that receives the code embedded in the result. */
   readonly out: string;
-  /** Called with code that is not allowed yet. */
+  /** Displays code that has not been allowed yet, so that the user can review it. */
   readonly show: (code: string) => void;
 }
 
 /**
- * Returns the result with the paths of the copies in place of the modules that it carries, so that
- * its experiment, claims and rows match those of the repeat. Code that is not allowed is shown, all
- * of it, and `refuseCode` has to follow. Throws UsageError for files that are missing or differ.
+ * Returns the result with the path of each embedded module replaced by the path of its copy, so
+ * that its experiment, claims and rows match those of the rerun. If the code is not allowed, this
+ * only displays all of it, and the caller must then call `refuseCode`. Throws UsageError if a file
+ * is missing or has a different hash.
  */
 export function restoreCode<T extends Result>(result: T, { isAllowed, out, show }: CodeOptions): T {
   const { modules = [] } = result;
-  const texts = new Map(modules.map((each) => [each, each.code ?? findHere(each, modules)]));
+  const texts = new Map(
+    modules.map((userModule) => [
+      userModule,
+      userModule.code ?? readLocalCode(userModule, modules),
+    ]),
+  );
   if (!isAllowed) {
     for (const [{ path: file }, code] of texts) show(`// ${file}\n${code ?? "(binary)"}\n`);
     return result;
@@ -43,27 +50,40 @@ export function restoreCode<T extends Result>(result: T, { isAllowed, out, show 
     return code !== undefined && (!imported.has(file) || experiment.includes(file));
   });
   return entries.reduce((renamed, entry) => {
-    const copy = writeCopy([entry, ...importedBy(entry, modules)], out);
+    const copy = writeCopy([entry, ...listImportedModules(entry, modules)], out);
     return renameModule(renamed, entry.path, copy);
   }, result);
 }
 
-function importedBy({ imports = [] }: UserModule, modules: readonly UserModule[]): UserModule[] {
-  return modules.filter((each) => imports.includes(each.path));
+function listImportedModules(
+  { imports = [] }: UserModule,
+  modules: readonly UserModule[],
+): UserModule[] {
+  return modules.filter((userModule) => imports.includes(userModule.path));
 }
 
-/** Returns the text of a file that the result does not carry; undefined for a binary file. */
-function findHere({ path: file, sha256 }: UserModule, modules: readonly UserModule[]) {
-  // Behind a symbolic link, only its importer leads to a file.
+/**
+ * Returns the text of a local file that the result refers to but does not embed, or undefined for a
+ * binary file.
+ */
+function readLocalCode({ path: file, sha256 }: UserModule, modules: readonly UserModule[]) {
+  // If the importer is behind a symbolic link, the file can only be resolved through that importer.
   const importer = modules.find(({ imports }) => imports?.includes(file));
-  const behindLink = () => importer && readModule(importer.path).find(({ path }) => path === file);
-  const here = readModule(file)[0] ?? behindLink();
-  if (here?.sha256 === sha256) return here.code;
-  const what = here === undefined ? "is not here" : "differs here";
-  throw new UsageError(`the result needs ${file} (SHA-256 ${sha256}), which ${what}`);
+  const findViaImporter = () =>
+    importer && readModule(importer.path).find(({ path }) => path === file);
+  const local = readModule(file)[0] ?? findViaImporter();
+  if (local?.sha256 === sha256) return local.code;
+  const problem =
+    local === undefined
+      ? "does not exist on this machine"
+      : "has different contents on this machine";
+  throw new UsageError(`the result requires ${file} (SHA-256 ${sha256}), which ${problem}`);
 }
 
-/** Replaces a path in all texts: alone, in lists and claims, and in `--setting ./mine.ts.a=1`. */
+/**
+ * Replaces a module path in every string of a document, whether it stands alone, in a list or
+ * claim, or in `--setting ./mine.ts.a=1`.
+ */
 function renameModule<T>(document: T, from: string, to: string): T {
   const escaped = from.replaceAll(/[^\w/]/g, "\\$&");
   const pattern = new RegExp(`(?<=^|[ =,])${escaped}(?=$|[ ,:#]|\\.\\w+=)`, "g");
@@ -72,25 +92,34 @@ function renameModule<T>(document: T, from: string, to: string): T {
   });
 }
 
-/** Copies a module with its imports, which follow it, and returns the path of its copy. */
+/**
+ * Copies a module (the first of `files`) and its imports, and returns the path of the module's
+ * copy.
+ */
 function writeCopy(files: readonly UserModule[], out: string): string {
-  // The hashes in the result may be any text.
-  const hashes = files.map(({ code, sha256 }) => ({ sha256: sha256Of(code ?? sha256) }));
+  // The hashes in the result are untrusted text, so they are recomputed before use in a path.
+  const hashes = files.map(({ code, sha256 }) => ({ sha256: computeSha256(code ?? sha256) }));
   const dir = path.join(out, "code", combineHashes(hashes).slice(0, 8));
-  // A symbolic link that is already there could lead out of the folder.
+  // Removed first, because an existing symbolic link could redirect writes outside the folder.
   fs.rmSync(dir, { recursive: true, force: true });
-  const copies = layOut(files.map((each) => modulePath(each.path))).map((to) => path.join(dir, to));
+  const copies = toRelativePaths(files.map((userModule) => toModulePath(userModule.path))).map(
+    (to) => path.join(dir, to),
+  );
   for (const [i, { path: file, code }] of files.entries()) {
     makeFolders(path.dirname(copies[i]!));
-    saveFile(copies[i]!, code ?? fs.readFileSync(modulePath(file)));
+    saveFile(copies[i]!, code ?? fs.readFileSync(toModulePath(file)));
   }
   // An absolute path would put the user's home folder into the new result.
   return asSpecifier(copies[0]!);
 }
 
-/** The paths of files from the nearest folder that has them all. None of them contains `..`. */
-function layOut(files: readonly string[]): string[] {
-  // The names of the author's parent folders are unknown, and do not matter.
+/**
+ * Returns the paths relative to the files' closest common parent folder, so that none contains
+ * `..`.
+ */
+function toRelativePaths(files: readonly string[]): string[] {
+  // The names of the parent folders on the original machine are unknown and irrelevant, so `_`
+  // stands in for them.
   const depth = Math.max(...files.map((file) => file.split("../").length));
   const absolute = files.map((file) => path.resolve("/_".repeat(depth), file));
   let root = path.dirname(absolute[0]!);

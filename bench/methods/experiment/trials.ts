@@ -1,17 +1,17 @@
-// Turns the runs of an experiment into trials. A run that fails gives a row with the reason, so
-// that the next one can begin. A resumed experiment repeats such runs, since their cause may be
-// gone.
+// Turns the runs of an experiment into trials. A failed run produces a row that records the reason,
+// and the experiment continues. Resuming the experiment retries failed runs, because the cause may
+// have been fixed.
 
 import type { Row } from "../../../reports/model/result.ts";
 import { findRate } from "../../plan/find-rate.ts";
+import { withFactors } from "../../plan/format-plan.ts";
 import type { ExperimentPlan, ExperimentRun } from "../../plan/plan.ts";
-import { withFactors } from "../../plan/plan-text.ts";
 import type { ExecuteRun, RunObserver } from "../../run/execute-run.ts";
 import { estimateDemand, type Scheduler, type Trial } from "../../run/scheduler.ts";
-import { emptyRow } from "../../targets/empty-row.ts";
+import { createEmptyRow } from "../../targets/empty-row.ts";
 
 interface ExperimentOutcome {
-  /** Rows in the order before shuffling, in which repeats are adjacent. */
+  /** The rows in their planned order (before shuffling), in which repeats are adjacent. */
   readonly rows: readonly Row[];
   /** The planned run of each row. */
   readonly runs: readonly ExperimentRun[];
@@ -32,22 +32,23 @@ export async function measureExperiment(
     .flatMap(({ trial, rows }) => rows.map((row) => ({ run: trial.run, row })))
     .sort((a, b) => a.run.index - b.run.index);
   const rows = measured.map(({ row }) => row);
-  const isShort = rows.length < runs.length || failure !== undefined;
+  const isIncomplete = rows.length < runs.length || failure !== undefined;
   return {
     rows,
     runs: measured.map(({ run }) => run),
-    partial: isShort || rows.some((row) => row.partial),
+    partial: isIncomplete || rows.some((row) => row.partial),
     ...(failure !== undefined && { failure }),
   };
 }
 
 function createTrial(run: ExperimentRun, execute: ExecuteRun): Trial & { run: ExperimentRun } {
-  const isAlone = run.target !== "engine" || run.search !== undefined;
+  // A search for the highest sustainable rate, like a cluster, needs the machine to itself.
+  const runsExclusively = run.target !== "engine" || run.search !== undefined;
   return {
     run,
     runs: [run],
     key: run.index,
-    demand: isAlone ? undefined : estimateDemand(run, `repeat ${run.repeat}`),
+    demand: runsExclusively ? undefined : estimateDemand(run, `repeat ${run.repeat}`),
     async *execute(observer) {
       const progress = withFactors(observer.progress, run);
       const row = await executeRun(run, execute, { ...observer, progress });
@@ -56,7 +57,10 @@ function createTrial(run: ExperimentRun, execute: ExecuteRun): Trial & { run: Ex
   };
 }
 
-/** Undefined if the run was interrupted before it had measured anything. */
+/**
+ * Executes one run and labels its row. Returns undefined if the run was interrupted before it
+ * measured anything.
+ */
 async function executeRun(
   { factors, search, ...run }: ExperimentRun,
   execute: ExecuteRun,
@@ -71,6 +75,7 @@ async function executeRun(
     };
     return applyAliases(described, run.as);
   };
+  // `offer` is the load model: a closed loop, or an open loop at a fixed rate.
   const { offer } = run;
   try {
     if (search === undefined || offer.kind === "closed") return label(await execute(run, observer));
@@ -80,11 +85,15 @@ async function executeRun(
     return label(await findRate(search, runAt));
   } catch (error) {
     if (observer.signal.aborted) return undefined;
-    return label({ ...emptyRow(run), failure: formatError(error) });
+    return label({ ...createEmptyRow(run), failure: formatError(error) });
   }
 }
 
-/** Labels the row with the `as` aliases of its settings. @param as the alias of its engine */
+/**
+ * Labels the row with the `as` aliases of its settings.
+ *
+ * @param as the alias of the row's engine
+ */
 function applyAliases(row: Row, as: string | undefined): Row {
   const { cluster, keyspace, consistency, workload = row.benchmark } = row.factors ?? {};
   const names = [cluster, keyspace, consistency].filter((name) => name !== undefined);

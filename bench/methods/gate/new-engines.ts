@@ -1,12 +1,13 @@
-// Detects engines and experiments that are new in head, so that base has nothing to compare with.
+// Detects engines and experiments that are new in head (the version under test), and so cannot be
+// measured in base (the reference version).
 //
 // Steps:
-//  1. Before base is built, everything without a source in base is new (`dist/mine.js` comes from
-//     `src/mine.ts`). Its build script is often new too, so base might not build.
-//  2. After the build, base is asked for the other engines as `--engines` would ask. An engine that
-//     it does not know is new as well,
-//  3. unless base has its source but not its output. Then the build command is missing, and a gate
-//     that considered the engine new would always pass.
+//  1. Before base is built, anything whose source file is missing from base is new (`dist/mine.js`
+//     comes from `src/mine.ts`). Its build script is often new too, so base might not build.
+//  2. After the build, each remaining engine is resolved in base the same way as for `--engines`.
+//     An engine that cannot be resolved is also new.
+//  3. The exception is an engine whose source exists in base but whose build output does not. Then
+//     the build command is missing, and a gate that treated the engine as new would always pass.
 
 import { spawnSync } from "node:child_process";
 import fs from "node:fs";
@@ -27,55 +28,63 @@ export interface NewEngineOptions {
 }
 
 /**
- * The arguments for measuring base: those of head without new engines. Undefined when none is left.
+ * Returns the arguments for measuring base: those of head, minus the new engines. Returns undefined
+ * if nothing is left to measure.
  *
- * @throws GateError GATE_RUN when base was not or cannot be built
+ * @throws GateError GATE_RUN if base was not or cannot be built
  */
-export async function wordsOfBase(
-  words: readonly string[],
+export async function getBaseArgs(
+  args: readonly string[],
   options: NewEngineOptions,
 ): Promise<readonly string[] | undefined> {
   const { base, head, buildBase } = options;
-  const [before, after] = [trackedFiles(base), trackedFiles(head)];
+  const [baseFiles, headFiles] = [listTrackedFiles(base), listTrackedFiles(head)];
   const hasSource = (files: readonly string[], name: string) =>
-    files.some((file) => isSourceOf(file, name));
+    files.some((file) => isSourceFile(file, name));
   // git lists no files outside of a repository.
-  const old = without(words, (name) => {
-    return before.length > 0 && hasSource(after, name) && !hasSource(before, name);
+  const baseArgs = removeNames(args, (name) => {
+    return baseFiles.length > 0 && hasSource(headFiles, name) && !hasSource(baseFiles, name);
   });
-  if (old === undefined) return undefined;
+  if (baseArgs === undefined) return undefined;
   await buildBase();
   const added = new Set<string>();
-  for (const name of measured(old)) if (await isNew(name, after, options)) added.add(name);
-  return without(old, (name) => added.has(name));
+  for (const name of listMeasuredNames(baseArgs))
+    if (await isNew(name, headFiles, options)) added.add(name);
+  return removeNames(baseArgs, (name) => added.has(name));
 }
 
-/** Names of the engines in `engines`, or of the experiment in `run` if it is a file. */
-function measured(words: readonly string[]): readonly string[] {
-  if (words[0] === "run") return words.slice(1).filter((word) => /\.[a-z]\w*$/i.test(word));
-  const list = words[engineList(words)] ?? "";
+/**
+ * Returns the engines of an `engines` command that are not built in, or the experiment file of a
+ * `run` command.
+ */
+function listMeasuredNames(args: readonly string[]): readonly string[] {
+  if (args[0] === "run") return args.slice(1).filter((arg) => /\.[a-z]\w*$/i.test(arg));
+  const list = args[findEngineListIndex(args)] ?? "";
   const names = list.replace("--engines=", "").split(",");
   return names.map((name) => name.trim()).filter((name) => !engineNames().includes(name));
 }
 
-/** Index of `--engines a,b` or `--engines=a,b`; -1 when absent. */
-function engineList(words: readonly string[]): number {
-  const at = words.findIndex((word) => /^--engines(?:=|$)/.test(word));
-  return words[at] === "--engines" ? at + 1 : at;
+/**
+ * Returns the index of the argument that holds the list in `--engines a,b` or `--engines=a,b`, or
+ * -1 if there is none.
+ */
+function findEngineListIndex(args: readonly string[]): number {
+  const index = args.findIndex((arg) => /^--engines(?:=|$)/.test(arg));
+  return args[index] === "--engines" ? index + 1 : index;
 }
 
-function without(
-  words: readonly string[],
-  isGone: (name: string) => boolean,
+function removeNames(
+  args: readonly string[],
+  shouldRemove: (name: string) => boolean,
 ): readonly string[] | undefined {
-  const gone = new Set(measured(words).filter(isGone));
-  if (gone.size === 0) return words;
-  if (words[0] === "run") return undefined;
-  const at = engineList(words);
-  const flag = words[at]!.startsWith("--engines=") ? "--engines=" : "";
-  const names = words[at]!.slice(flag.length).split(",");
-  const left = names.filter((name) => !gone.has(name.trim()));
-  return left.length === 0 ? undefined : words.with(at, `${flag}${left.join(",")}`);
+  const removed = new Set(listMeasuredNames(args).filter(shouldRemove));
+  if (removed.size === 0) return args;
+  if (args[0] === "run") return undefined;
+  const index = findEngineListIndex(args);
+  const flag = args[index]!.startsWith("--engines=") ? "--engines=" : "";
+  const names = args[index]!.slice(flag.length).split(",");
+  const remaining = names.filter((name) => !removed.has(name.trim()));
+  return remaining.length === 0 ? undefined : args.with(index, `${flag}${remaining.join(",")}`);
 }
 
 async function isNew(
@@ -83,22 +92,26 @@ async function isNew(
   sources: readonly string[],
   { base, head, signal }: NewEngineOptions,
 ): Promise<boolean> {
-  const [there, here] = [base, head].map((dir) => path.resolve(dir, name));
-  const isFile = fs.existsSync(here!);
+  const [basePath, headPath] = [base, head].map((dir) => path.resolve(dir, name));
+  const isFile = fs.existsSync(headPath!);
   const isExperiment = isFile && !SOURCE.test(name);
-  if (isExperiment && fs.existsSync(there!)) return false;
+  if (isExperiment && fs.existsSync(basePath!)) return false;
   if (!isExperiment) {
     if (await isKnown(name, base, signal)) return false;
-    // A name that neither version knows is a typing error, which the first run reports.
+    // A name that is unknown in both versions is a typo, which the first run reports.
     if (!(await isKnown(name, head, signal))) return false;
-    if (!isFile || fs.existsSync(there!)) return true;
+    if (!isFile || fs.existsSync(basePath!)) return true;
   }
-  const isWritten = /ts$/.test(name) || sources.includes(path.relative(head, here!));
-  const origins = sources.filter((file) => isSourceOf(file, name));
-  const isOld = origins.some((file) => fs.existsSync(path.join(base, file)));
-  if (isWritten || (origins.length > 0 && !isOld)) return true;
-  const cure = "commit it, or name the command that makes it in both (--build)";
-  throw new GateError("GATE_RUN", `base has no ${name} when it is built, and head has: ${cure}`);
+  const isHandWritten = /ts$/.test(name) || sources.includes(path.relative(head, headPath!));
+  const origins = sources.filter((file) => isSourceFile(file, name));
+  const hasSourceInBase = origins.some((file) => fs.existsSync(path.join(base, file)));
+  if (isHandWritten || (origins.length > 0 && !hasSourceInBase)) return true;
+  const advice =
+    "commit the file, or use --build with a command that generates it in both versions";
+  throw new GateError(
+    "GATE_RUN",
+    `after the build, ${name} exists in head but not in base; ${advice}`,
+  );
 }
 
 async function isKnown(name: string, dir: string, signal: AbortSignal): Promise<boolean> {
@@ -108,13 +121,13 @@ async function isKnown(name: string, dir: string, signal: AbortSignal): Promise<
 }
 
 /** Compares file names without folders: `src/mine.ts` is the source of `dist/mine.js`. */
-function isSourceOf(file: string, name: string): boolean {
+function isSourceFile(file: string, name: string): boolean {
   if (!SOURCE.test(file) && path.extname(file) !== path.extname(name)) return false;
   return path.parse(file).name === path.parse(name).name;
 }
 
 /** Tracked files below a folder, relative to it; empty without git. */
-function trackedFiles(dir: string): readonly string[] {
+function listTrackedFiles(dir: string): readonly string[] {
   const { stdout } = spawnSync("git", ["ls-files", "-z"], { cwd: dir, encoding: "utf8" });
   return (stdout ?? "").split("\0").filter((file) => file !== "");
 }

@@ -1,24 +1,26 @@
 // Stores the runs of many commits in one SQLite file.
 //
-//  I1. A result is identified by start, commit, machine and configuration; adding it again has no
-//  effect.
-//  I2. A damaged file, or one that is not a history, is refused and left unchanged.
+// Invariants:
+//  I1. A result is identified by its start time, commit, machine and configuration. Adding it again
+//      has no effect.
+//  I2. A damaged file, or a file that is not a history, is rejected and left unchanged.
 //  I3. Several results are added atomically. Concurrent writers wait.
 
 import { DatabaseSync } from "node:sqlite";
 import { GateError } from "./gate-error.ts";
-import { findStoredMetric, isSpeed, type RunSet } from "./run-set.ts";
+import { findStoredMetric, isSpeedMetric, type RunSet } from "./run-set.ts";
 
-/** Application id in the head of the file: "ring". */
+/** The application id in the SQLite header: "ring" in ASCII. */
 const APPLICATION_ID = 0x72696e67;
 const FORMAT_VERSION = 1;
-/** Maximum wait for another writer; each takes milliseconds. */
+/** The maximum time to wait for another writer. A write normally takes milliseconds. */
 const BUSY_TIMEOUT_MS = 10_000;
 
 const SQLITE_BUSY = 5;
 const SQLITE_CORRUPT = 11;
 const SQLITE_NOT_A_DATABASE = 26;
 
+/** `subject` is the store and benchmark, `figure` the metric's name, `runs` its values as JSON. */
 const METRIC_COLUMNS = `(
     result INTEGER NOT NULL REFERENCES results (id),
     position INTEGER NOT NULL,
@@ -30,8 +32,9 @@ const METRIC_COLUMNS = `(
   ) STRICT, WITHOUT ROWID`;
 
 /**
- * The table of all metrics but those of speed. Earlier releases ignore it, and would take such a
- * metric in `metrics` for a latency. Their files lack it until a result is added.
+ * The table for all metrics other than throughput and latency. It is separate because earlier
+ * releases would misread such a metric in the `metrics` table as a latency; they ignore this table.
+ * In files written by those releases, it is created when the next result is added.
  */
 const OTHER_METRICS = "other_metrics";
 
@@ -57,42 +60,43 @@ export interface StoredMetric {
   readonly machine: string;
   readonly configuration: string;
   readonly conditions: string;
-  /** Store and benchmark, as text. */
+  /** The store and benchmark, such as `hashlog readrandom`. */
   readonly subject: string;
-  readonly figure: string;
+  /** Stored in the column `figure`. */
+  readonly metricName: string;
   readonly runs: readonly number[];
 }
 
 /** Creates the file if necessary. Returns the number of new results (I1). */
 export function addToHistory(file: string, sets: readonly RunSet[]): number {
   return withDatabase(file, { readOnly: false }, (database) => {
-    return transaction(database, () => {
-      if (pragma(database, "schema_version") === 0) database.exec(TABLES);
-      check(file, database);
+    return runInTransaction(database, () => {
+      if (readPragma(database, "schema_version") === 0) database.exec(TABLES);
+      checkHistoryFile(file, database);
       database.exec(`CREATE TABLE IF NOT EXISTS ${OTHER_METRICS} ${METRIC_COLUMNS}`);
       return sets.filter((set) => insert(database, set)).length;
     });
   });
 }
 
-/** Ordered by the start of the results, then as in each result. */
+/** Returns all metrics, ordered by the start time of their result, then by their position in it. */
 export function readHistory(file: string): StoredMetric[] {
   return withDatabase(file, { readOnly: true }, (database) => {
-    check(file, database);
-    const hasOthers = pragma(database, `table_list(${OTHER_METRICS})`) !== undefined;
-    const others = hasOthers ? `UNION ALL SELECT * FROM ${OTHER_METRICS}` : "";
+    checkHistoryFile(file, database);
+    const hasOtherMetrics = readPragma(database, `table_list(${OTHER_METRICS})`) !== undefined;
+    const unionClause = hasOtherMetrics ? `UNION ALL SELECT * FROM ${OTHER_METRICS}` : "";
     const select = `
       SELECT started_at AS startedAt, commit_id AS "commit", machine, configuration, conditions,
-        subject, figure, runs
-      FROM (SELECT * FROM metrics ${others}) JOIN results ON results.id = result
+        subject, figure AS metricName, runs
+      FROM (SELECT * FROM metrics ${unionClause}) JOIN results ON results.id = result
       ORDER BY started_at, results.id, position`;
     const rows = database.prepare(select).all() as unknown as (Omit<StoredMetric, "runs"> & {
       readonly runs: string;
     })[];
-    const figures = [...new Set(rows.map(({ figure }) => figure))];
-    const known = new Set(figures.filter(findStoredMetric));
+    const metricNames = [...new Set(rows.map(({ metricName }) => metricName))];
+    const known = new Set(metricNames.filter(findStoredMetric));
     return rows
-      .filter(({ figure }) => known.has(figure))
+      .filter(({ metricName }) => known.has(metricName))
       .map((row) => ({ ...row, runs: JSON.parse(row.runs) as number[] }));
   });
 }
@@ -105,50 +109,68 @@ function insert(database: DatabaseSync, set: RunSet): boolean {
       `INSERT OR IGNORE INTO results (started_at, commit_id, machine, configuration)
         VALUES (?, ?, ?, ?)`,
     )
-    .run(startedAt, commit, sortedJson(machine), sortedJson(configuration));
+    .run(startedAt, commit, toSortedJson(machine), toSortedJson(configuration));
   if (Number(changes) === 0) return false;
-  const [speed, others] = ["metrics", OTHER_METRICS].map((table) => {
+  const [insertSpeed, insertOther] = ["metrics", OTHER_METRICS].map((table) => {
     return database.prepare(`INSERT INTO ${table} VALUES (?, ?, ?, ?, ?, ?)`);
   });
   const metrics = set.metrics.filter(({ values }) => values.length > 0);
-  for (const [position, { of, figure, conditions, values, failed }] of metrics.entries()) {
-    // Apart from results of older versions, which count them as speed.
-    const more = failed === "left out" ? ["failed operations left out"] : [];
-    const texts = [JSON.stringify([...conditions, ...more]), JSON.stringify(values)];
-    (isSpeed(figure) ? speed : others)!.run(lastInsertRowid, position, of, figure, ...texts);
+  for (const [
+    position,
+    { of: subject, metricName, conditions, values, failed },
+  ] of metrics.entries()) {
+    // `failed` says how the values account for failed operations. The extra condition separates
+    // results that exclude them from the results of older versions, which include them in the
+    // throughput.
+    const extraConditions = failed === "left out" ? ["failed operations left out"] : [];
+    const texts = [JSON.stringify([...conditions, ...extraConditions]), JSON.stringify(values)];
+    (isSpeedMetric(metricName) ? insertSpeed : insertOther)!.run(
+      lastInsertRowid,
+      position,
+      subject,
+      metricName,
+      ...texts,
+    );
   }
   return true;
 }
 
 /** Throws GateError when the file is damaged or not a history (I2). */
-function check(file: string, database: DatabaseSync): void {
-  if (pragma(database, "application_id") !== APPLICATION_ID) throw foreign(file);
-  const version = pragma(database, "user_version");
+function checkHistoryFile(file: string, database: DatabaseSync): void {
+  if (readPragma(database, "application_id") !== APPLICATION_ID) throw createNotHistoryError(file);
+  const version = readPragma(database, "user_version");
   if (version !== FORMAT_VERSION) {
-    const what = `${file} has format ${version}, and this ringbench reads ${FORMAT_VERSION}`;
-    throw new GateError("GATE_HISTORY_FOREIGN", `${what}: use the ringbench that wrote it`);
+    const problem =
+      `${file} has format version ${version}, but this version of ` +
+      `ringbench reads ${FORMAT_VERSION}`;
+    throw new GateError(
+      "GATE_HISTORY_FOREIGN",
+      `${problem}; use the version of ringbench that wrote the file`,
+    );
   }
-  if (pragma(database, "quick_check") !== "ok") throw damaged(file);
+  if (readPragma(database, "quick_check") !== "ok") throw createDamagedError(file);
 }
 
-function pragma(database: DatabaseSync, name: string): unknown {
+function readPragma(database: DatabaseSync, name: string): unknown {
   return Object.values(database.prepare(`PRAGMA ${name}`).get() ?? {})[0];
 }
 
 /** Locks out other writers before the first read (I3). */
-function transaction<T>(database: DatabaseSync, work: () => T): T {
+function runInTransaction<T>(database: DatabaseSync, work: () => T): T {
   database.exec("BEGIN IMMEDIATE");
   try {
-    const done = work();
+    const result = work();
     database.exec("COMMIT");
-    return done;
+    return result;
   } catch (error) {
     if (database.isTransaction) database.exec("ROLLBACK");
     throw error;
   }
 }
 
-/** Opens and closes the file, and adds remedies to SQLite's errors. */
+/**
+ * Opens the database, runs `work` and closes it again. SQLite errors become GateErrors with advice.
+ */
 function withDatabase<T>(
   file: string,
   options: { readonly readOnly: boolean },
@@ -161,31 +183,33 @@ function withDatabase<T>(
   } catch (error) {
     const { errcode, message } = error as { readonly errcode?: number; readonly message: string };
     if (errcode === undefined) throw error;
-    // The upper bytes only add details.
+    // The low byte is the primary result code; the upper bytes only add detail.
     const code = errcode & 0xff;
-    if (code === SQLITE_NOT_A_DATABASE) throw foreign(file);
-    if (code === SQLITE_CORRUPT) throw damaged(file);
+    if (code === SQLITE_NOT_A_DATABASE) throw createNotHistoryError(file);
+    if (code === SQLITE_CORRUPT) throw createDamagedError(file);
     const isBusy = code === SQLITE_BUSY;
-    const cure = isBusy ? "another process holds it: try again" : "see to its rights and its disk";
-    throw new GateError("GATE_HISTORY_FAILED", `${file} cannot be used (${message}): ${cure}`);
+    const advice = isBusy
+      ? "another process has locked the file, so try again"
+      : "check the file's permissions and the disk";
+    throw new GateError("GATE_HISTORY_FAILED", `cannot use ${file}: ${message}; ${advice}`);
   } finally {
     database?.close();
   }
 }
 
-function foreign(file: string): GateError {
-  const what = `${file} is no history of ringbench, and stays as it is`;
-  return new GateError("GATE_HISTORY_FOREIGN", `${what}: name another file`);
+function createNotHistoryError(file: string): GateError {
+  const problem = `${file} is not a ringbench history and was left unchanged`;
+  return new GateError("GATE_HISTORY_FOREIGN", `${problem}; use a different file`);
 }
 
-function damaged(file: string): GateError {
-  const what = `${file} is damaged, and stays as it is`;
-  const cure = "take a copy from before, or begin a new file and add the results again";
-  return new GateError("GATE_HISTORY_FAILED", `${what}: ${cure}`);
+function createDamagedError(file: string): GateError {
+  const problem = `${file} is damaged and was left unchanged`;
+  const advice = "restore it from a backup, or start a new file and add the results again";
+  return new GateError("GATE_HISTORY_FAILED", `${problem}; ${advice}`);
 }
 
-/** Equal records give equal texts, whatever the order of their keys. */
-function sortedJson(record: Readonly<Record<string, string>>): string {
+/** Serialises a record with sorted keys, so that equal records produce equal strings. */
+function toSortedJson(record: Readonly<Record<string, string>>): string {
   const entries = Object.entries(record).sort(([a], [b]) => (a < b ? -1 : 1));
   return JSON.stringify(Object.fromEntries(entries));
 }

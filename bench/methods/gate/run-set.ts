@@ -1,13 +1,13 @@
 // The data that a gate compares: the metrics of each run, by group of repeats.
 //
-// A set is read from a result, or from a baseline file, which contains nothing else.
+// A run set is read from a result or from a baseline file, which stores only this data.
 
 import {
-  comparisonSets,
-  conditionsOf,
+  buildComparisonSets,
+  computeSpread,
   type Group,
-  spread,
-  subjectsOf,
+  listReportSubjects,
+  listRowConditions,
 } from "../../../reports/analysis/groups.ts";
 import { isAllFailed, NOT_FOUND } from "../../../reports/analysis/latencies.ts";
 import {
@@ -28,11 +28,11 @@ import {
   SPEED_METRICS,
 } from "../../../reports/model/baseline.ts";
 import { ReportError } from "../../../reports/model/document.ts";
-import { resumeTimes } from "../../../reports/model/published.ts";
+import { listResumeTimes } from "../../../reports/model/published.ts";
 import type { Environment, Result, Row } from "../../../reports/model/result.ts";
 import { ABSENT } from "../../../reports/text/format.ts";
-import { quoted } from "../../../workloads/nearest.ts";
-import { COUNT_UNITS, explainSigns } from "../../system/quantity.ts";
+import { quoteInput } from "../../../workloads/nearest.ts";
+import { COUNT_UNITS, explainSeparators } from "../../system/quantity.ts";
 import { parseStatement } from "../claims/statement.ts";
 import { parseMetricValue } from "../claims/values.ts";
 
@@ -42,13 +42,13 @@ export interface RunSet {
   readonly startedAt: string;
   /** Absent outside of a git repository. */
   readonly commit?: string;
-  /** Properties of the machine by name, which must be equal for a comparison. */
+  /** Properties of the machine, by name. Two sets are comparable only if these are equal. */
   readonly machine: Readonly<Record<string, string>>;
   /** Settings that apply to all metrics, which must be equal too. */
   readonly configuration: Readonly<Record<string, string>>;
-  /** Metrics that the experiment requests, as written there; absent for none. */
+  /** The entries of the experiment's `gate` field, verbatim. Absent if there are none. */
   readonly gate?: readonly string[];
-  /** Runs whose speed is unusable, as `lsm workloada, run 3: 5 operations failed`. */
+  /** Describes each excluded run, such as `lsm workloada, run 3: 5 operations failed`. */
   readonly leftOut: readonly string[];
   readonly metrics: readonly MetricRuns[];
 }
@@ -57,40 +57,46 @@ export interface RunSet {
 export interface MetricRuns {
   /** Store, benchmark and metric: `hashlog readrandom p99`. */
   readonly name: string;
-  /** Store and benchmark: `hashlog readrandom`. */
+  /** The subject of the measurement, meaning its store and benchmark: `hashlog readrandom`. */
   readonly of: string;
-  /** The name in the table of metrics: `p99`. */
-  readonly figure: string;
+  /** The metric's name in `METRICS`, such as `p99`. */
+  readonly metricName: string;
   readonly unit: MetricUnit;
   /** Conditions of the measurement, as text. */
   readonly conditions: readonly string[];
   /** One finite value for each included run, in their order. */
   readonly values: readonly number[];
-  /** How the figures count operations that failed; absent if none did. */
+  /** How the values account for failed operations. Absent if no operation failed. */
   readonly failed?: FailedOperations;
-  /** Why some runs are unusable for this metric only. Baselines do not keep it. */
+  /** Why some runs are unusable for this metric only. Not stored in baselines. */
   readonly problem?: string;
 }
 
 /**
- * The metrics of speed, by importance. Defaults are taken from these, and earlier releases accept
- * no others in baselines and histories. In open loop the rate is given, so it says little.
+ * The speed metrics (throughput and latency) in order of importance. The default metrics are chosen
+ * from these, and earlier releases accept no others in baselines and histories. In an open loop the
+ * rate is an input, so it ranks lower.
  */
 const SPEED_BY_LOOP = {
   closed: SPEED_METRICS,
   open: ["p99", "p50", "opsPerSec", "mean", "p95", "p999", "max"],
 } as const;
 
-export function isSpeed(name: string): boolean {
+export function isSpeedMetric(name: string): boolean {
   return (SPEED_BY_LOOP.closed as readonly string[]).includes(name);
 }
 
 /**
- * The share of the reads that found their record. It is never gated: it shows whether two versions
- * did the same work, which a row of db_bench can show only next to another store.
+ * The fraction of reads that found their record. It is never gated, and only shows whether two
+ * versions did the same work. A db_bench row is checked for this only when its result includes
+ * another store to compare with.
  */
 export const FOUND_READS: Metric = {
-  ...{ name: "foundReads", aliases: [], title: "Records found", unit: "share", kind: "cost" },
+  name: "foundReads",
+  aliases: [],
+  title: "Records found",
+  unit: "share",
+  kind: "cost",
   read: ({ perOperation, faults }) => {
     const reads = perOperation.find(({ operation }) => operation === "READ");
     if (!reads?.count || faults?.length) return undefined;
@@ -98,31 +104,39 @@ export const FOUND_READS: Metric = {
   },
 };
 
-/** The share may depend on the speed, as with a concurrent writer, so the margin is wide. */
+/** The margin is wide because the fraction may depend on the speed, as with a concurrent writer. */
 const FOUND_DIFFERENCE_MAX = 0.2;
 
 /** Explains why versions with these values of `FOUND_READS` are not comparable, if they are not. */
-export function describeOtherWork(before?: number, after?: number): string | undefined {
+export function describeWorkDifference(before?: number, after?: number): string | undefined {
   if (before === undefined || after === undefined) return undefined;
   if (Math.abs(after - before) <= FOUND_DIFFERENCE_MAX) return undefined;
-  const [was, is] = [before, after].map((share) => Math.round(100 * share));
-  return `not comparable: ${is} % of the reads found their record, and ${was} % did before`;
+  const [beforePercent, afterPercent] = [before, after].map((fraction) =>
+    Math.round(100 * fraction),
+  );
+  return (
+    `not comparable: ${afterPercent} % of the reads found their record, compared with ` +
+    `${beforePercent} % before`
+  );
 }
 
-/** Finds the definition of a stored metric. Returns undefined for one of a later release. */
+/**
+ * Finds the definition of a stored metric. Returns undefined for a metric that a later release
+ * added.
+ */
 export function findStoredMetric(name: string): Metric | undefined {
   return name === FOUND_READS.name ? FOUND_READS : findMetric(name);
 }
 
 /** Returns the definition of a metric of a set. */
-export function getMetric({ figure }: Pick<MetricRuns, "figure">): Metric {
-  return findStoredMetric(figure)!;
+export function getMetric({ metricName }: Pick<MetricRuns, "metricName">): Metric {
+  return findStoredMetric(metricName)!;
 }
 
-/** Lists the metrics of speed by importance, then the rest of the table, then `others`. */
-function listMetrics(isOpenLoop: boolean, others: readonly string[]): Metric[] {
+/** Lists the speed metrics by importance, then the rest of `METRICS`, then `extraNames`. */
+function listMetrics(isOpenLoop: boolean, extraNames: readonly string[]): Metric[] {
   const speed = SPEED_BY_LOOP[isOpenLoop ? "open" : "closed"];
-  const names = new Set([...speed, ...METRICS.map(({ name }) => name), ...others.toSorted()]);
+  const names = new Set([...speed, ...METRICS.map(({ name }) => name), ...extraNames.toSorted()]);
   return [...names].flatMap((name) => findStoredMetric(name) ?? []);
 }
 
@@ -132,49 +146,56 @@ const CONFIGURATION = [
   "writerOpsPerSec",
 ];
 
-/** A metric without a direction, such as a statistic of an engine, must not change either way. */
+/**
+ * Whether the change is a regression. For a metric with no better direction, such as an engine
+ * statistic, any change is.
+ */
 export function isWorse({ better }: Metric, before: number, after: number): boolean {
   if (better === undefined) return after !== before;
   return better === "higher" ? after < before : after > before;
 }
 
-export function formatFigure(unit: MetricUnit, value: number | undefined): string {
+export function formatGateValue(unit: MetricUnit, value: number | undefined): string {
   return value === undefined ? ABSENT : formatMetric(unit, value);
 }
 
-/** Returns the median, but the worst run for errors and the like, which a median would hide. */
-export function summarizeRuns(runs: Pick<MetricRuns, "figure" | "values">): number | undefined {
-  return spread(runs.values)?.[getMetric(runs).count === undefined ? "median" : "max"];
+/**
+ * Returns the median. For counts such as errors it returns the worst run, which a median would
+ * hide.
+ */
+export function summarizeRuns(runs: Pick<MetricRuns, "metricName" | "values">): number | undefined {
+  return computeSpread(runs.values)?.[getMetric(runs).count === undefined ? "median" : "max"];
 }
 
-/** All metrics of the result by store and benchmark, the most important first. */
-export function runSetOf(result: Result): RunSet {
+/** Extracts all metrics of a result by store and benchmark, the most important first. */
+export function toRunSet(result: Result): RunSet {
   const { environment, title } = result;
-  // A history must not take a resumed result for the one that it continues.
-  const startedAt = resumeTimes(result).at(-1) ?? result.startedAt;
-  const subjects = subjectsOf([result], [""]);
-  const sets = comparisonSets([result], subjects);
+  // The resume time is used so that a history does not treat a resumed result as a duplicate of the
+  // interrupted one.
+  const startedAt = listResumeTimes(result).at(-1) ?? result.startedAt;
+  const subjects = listReportSubjects([result], [""]);
+  const sets = buildComparisonSets([result], subjects);
   const metrics = sets.flatMap((set) =>
     set.groups.flatMap((group) => {
       const name = `${group.subject.name} ${set.title}`;
       const stats = group.rows.flatMap((row) => Object.keys(row.stats));
-      const others = [FOUND_READS.name, ...stats.map((each) => `stats.${each}`)];
-      return readGroup(name, listMetrics(group.rows[0]!.loop.kind === "open", others), group);
+      const extraNames = [FOUND_READS.name, ...stats.map((statName) => `stats.${statName}`)];
+      return readGroup(name, listMetrics(group.rows[0]!.loop.kind === "open", extraNames), group);
     }),
   );
   const commit = environment.gitCommit === undefined ? {} : { commit: environment.gitCommit };
-  const machine = machineOf(environment);
-  const configuration = configurationOf(result);
+  const machine = describeMachine(environment);
+  const configuration = describeConfiguration(result);
   const gate = result.config.gate as readonly string[] | undefined;
   const leftOut = result.rows.flatMap((row) => {
     const problem = findExclusion(row, OPS_PER_SEC);
     if (problem === undefined) return [];
-    // The reason for a failed run names the run.
+    // The reason for a failed run already includes the run number.
     const run = problem.kind === "failed" ? "" : `run ${row.run}: `;
     return `${row.engine} ${row.benchmark}, ${run}${problem.reason}`;
   });
-  const facts = { title, startedAt, ...commit, machine, configuration, ...(gate && { gate }) };
-  return { ...facts, leftOut, metrics };
+  const metadata = { title, startedAt, ...commit, machine, configuration, ...(gate && { gate }) };
+  return { ...metadata, leftOut, metrics };
 }
 
 /**
@@ -187,48 +208,61 @@ export function mergeRuns(sets: readonly RunSet[]): RunSet {
   const metrics = [...Map.groupBy(known, ({ name }) => name).values()].map((all): MetricRuns => {
     const values = all.flatMap((runs) => summarizeRuns(runs) ?? []);
     const { problem } = all.find((runs) => runs.problem !== undefined) ?? {};
-    const failed = failedIn(all.map(({ failed = "none" }) => failed));
+    const failed = combineFailureCounting(all.map(({ failed = "none" }) => failed));
     return { ...all[0]!, values, ...failed, ...(problem && { problem }) };
   });
   return { ...sets[0]!, leftOut: sets.flatMap(({ leftOut }) => leftOut), metrics };
 }
 
-function readGroup(of: string, metrics: readonly Metric[], group: Group): MetricRuns[] {
+function readGroup(subject: string, metrics: readonly Metric[], group: Group): MetricRuns[] {
   const { rows } = group;
-  // Saved baselines and histories name the cache of every row, also where reports leave it out.
-  const all = [...conditionsOf(rows[0]!, rows[0]!.cacheBytes), operationsText(group)];
+  // Saved baselines and histories include the cache size for every row, even where reports omit it.
+  const all = [...listRowConditions(rows[0]!, rows[0]!.cacheBytes), formatOperations(group)];
   const conditions = all.filter((text) => text !== "");
-  const timed = rows.filter((row) => findExclusion(row, OPS_PER_SEC) === undefined);
-  const shared = { of, conditions, ...failedIn(timed.map(failedOf)) };
+  const rowsWithSpeed = rows.filter((row) => findExclusion(row, OPS_PER_SEC) === undefined);
+  const shared = {
+    of: subject,
+    conditions,
+    ...combineFailureCounting(rowsWithSpeed.map(getFailureCounting)),
+  };
   return metrics.flatMap((metric) => {
     // A benchmark that failed stays in the set, without values, so that it cannot pass unnoticed.
-    const isRequired = metric === OPS_PER_SEC || (isSpeed(metric.name) && rows.some(isAllFailed));
+    const isRequired =
+      metric === OPS_PER_SEC || (isSpeedMetric(metric.name) && rows.some(isAllFailed));
     if (!isRequired && rows.every((row) => metric.read(row) === undefined)) return [];
     const usable = rows.filter((row) => findExclusion(row, metric) === undefined);
     const values = usable.flatMap((row) => metric.read(row) ?? []).filter(Number.isFinite);
-    const [problem] = timed.flatMap((row) => findExclusion(row, metric)?.reason ?? []);
-    return { ...shared, ...nameRuns(of, metric), values, ...(problem && { problem }) };
+    const [problem] = rowsWithSpeed.flatMap((row) => findExclusion(row, metric)?.reason ?? []);
+    return {
+      ...shared,
+      ...createMetricLabels(subject, metric),
+      values,
+      ...(problem && { problem }),
+    };
   });
 }
 
-function nameRuns(of: string, { name, unit }: Metric) {
-  return { name: `${of} ${name}`, of, figure: name, unit };
+function createMetricLabels(subject: string, { name, unit }: Metric) {
+  return { name: `${subject} ${name}`, of: subject, metricName: name, unit };
 }
 
-function failedOf({ errors, succeeded }: Row): FailedOperations {
+function getFailureCounting({ errors, succeeded }: Row): FailedOperations {
   if (errors === 0) return "none";
   return succeeded === undefined ? "counted" : "left out";
 }
 
-/** The one that says most for all of them together. */
-function failedIn(all: readonly FailedOperations[]): Pick<MetricRuns, "failed"> {
-  const failed = FAILED_OPERATIONS.findLast((each) => all.includes(each)) ?? "none";
+/**
+ * Combines how several runs count failed operations. The value that comes last in
+ * `FAILED_OPERATIONS` wins.
+ */
+function combineFailureCounting(all: readonly FailedOperations[]): Pick<MetricRuns, "failed"> {
+  const failed = FAILED_OPERATIONS.findLast((counting) => all.includes(counting)) ?? "none";
   return failed === "none" ? {} : { failed };
 }
 
 /**
- * The gate compares a store with itself under the same time limit and the same faults, so it
- * deliberately uses rows that have no other problem than these.
+ * The row problems that do not exclude a run. The gate compares a store with itself under the same
+ * time limit and the same faults, so these affect both sides equally.
  */
 const TOLERATED: readonly RowProblem["kind"][] = ["time limit", "errors under faults"];
 
@@ -236,37 +270,40 @@ function findExclusion(row: Row, metric: Metric): RowProblem | undefined {
   return findRowProblems(row, metric).find(({ kind }) => !TOLERATED.includes(kind));
 }
 
-/** The requested number is a condition, since short runs include more warm-up effects. */
-function operationsText({ rows }: Group): string {
-  const asked = new Set(rows.map((row) => row.cutShortOf ?? row.operations));
-  return asked.size === 1 ? `${[...asked][0]} operations` : "";
+/**
+ * Formats the requested number of operations (`cutShortOf`, if the time limit ended the run early).
+ * It is one of the conditions, because warm-up effects weigh more in short runs.
+ */
+function formatOperations({ rows }: Group): string {
+  const requested = new Set(rows.map((row) => row.cutShortOf ?? row.operations));
+  return requested.size === 1 ? `${[...requested][0]} operations` : "";
 }
 
-function configurationOf({ config }: Result): Record<string, string> {
-  const told = [
-    ...CONFIGURATION.map((name) => [name, textOf(config[name])] as const),
-    ["workload properties", textOf(propertiesOf(config))] as const,
+function describeConfiguration({ config }: Result): Record<string, string> {
+  const entries = [
+    ...CONFIGURATION.map((name) => [name, stringifyValue(config[name])] as const),
+    ["workload properties", stringifyValue(getWorkloadProperties(config))] as const,
   ];
-  return Object.fromEntries(told.filter(([, text]) => !UNSET.has(text)));
+  return Object.fromEntries(entries.filter(([, text]) => !UNSET.has(text)));
 }
 
-/** For an experiment: the properties of all its workloads. */
-function propertiesOf(config: Result["config"]): Record<string, unknown> {
+/** Returns the properties of all workloads of an experiment, by 1-based workload number. */
+function getWorkloadProperties(config: Result["config"]): Record<string, unknown> {
   const parts = [config, ...((config.parts as Result["config"][] | undefined) ?? [])];
   const workloads = parts.flatMap(({ workload }) => (workload as Result["config"][]) ?? []);
-  const given = workloads.map(({ properties }, place) => [place + 1, properties ?? {}] as const);
+  const given = workloads.map(({ properties }, index) => [index + 1, properties ?? {}] as const);
   return Object.fromEntries(given.filter(([, properties]) => Object.keys(properties!).length > 0));
 }
 
-/** Texts of values that are unset or unchanged. */
+/** The string forms of values that are unset or at their default. */
 const UNSET: ReadonlySet<string> = new Set(["", "none", "{}", "true"]);
 
-function textOf(value: unknown): string {
+function stringifyValue(value: unknown): string {
   if (value === undefined) return "";
   return typeof value === "string" ? value : JSON.stringify(value);
 }
 
-function machineOf(environment: Environment): Record<string, string> {
+function describeMachine(environment: Environment): Record<string, string> {
   const { cpuModel, cores, memoryBytes, platform, fileSystem, node } = environment;
   return {
     CPU: cpuModel,
@@ -279,7 +316,9 @@ function machineOf(environment: Environment): Record<string, string> {
   };
 }
 
-/** The variation between runs is far larger than this rounding. */
+/**
+ * Significant digits in a baseline. The variation between runs is far larger than this rounding.
+ */
 const DIGITS = 5;
 
 export function isBaseline(value: unknown): boolean {
@@ -287,32 +326,35 @@ export function isBaseline(value: unknown): boolean {
 }
 
 /**
- * A baseline file: the figures that a gate needs, small enough to be committed, with one line per
- * group. Additions to the format are allowed; any other change raises the version.
+ * Formats a baseline file: only the values that a gate needs, with one line per group, so that it
+ * is small enough to commit. Fields may be added to the format; any other change requires a new
+ * version. In each group, `figures` holds the speed metrics and `metrics` holds the rest.
  */
-export function baselineText({ metrics, ...facts }: RunSet): string {
+export function formatBaseline({ metrics, ...metadata }: RunSet): string {
   const groups = Object.entries(Object.groupBy(metrics, ({ of }) => of)).map(([of, group]) => {
     const [{ conditions, failed = "none" }] = group as [MetricRuns];
-    const list = (wantsSpeed: boolean) => {
-      const those = group!.filter(({ figure }) => isSpeed(figure) === wantsSpeed);
-      return Object.fromEntries(those.map((runs) => [runs.figure, roundValues(runs)]));
+    const list = (isSpeedGroup: boolean) => {
+      const selected = group!.filter(
+        ({ metricName }) => isSpeedMetric(metricName) === isSpeedGroup,
+      );
+      return Object.fromEntries(selected.map((runs) => [runs.metricName, roundValues(runs)]));
     };
     return { of, conditions, failed, figures: list(true), metrics: list(false) };
   });
-  const head = {
+  const header = {
     kind: BASELINE_KIND,
     baselineVersion: BASELINE_VERSION,
-    ...facts,
+    ...metadata,
     latencyUnit: "ns",
   };
   const lines = groups.map((group) => `    ${JSON.stringify(group)}`);
-  const opened = JSON.stringify(head, null, 2).slice(0, -2);
-  return `${opened},\n  "groups": [\n${lines.join(",\n")}\n  ]\n}\n`;
+  const headerText = JSON.stringify(header, null, 2).slice(0, -2);
+  return `${headerText},\n  "groups": [\n${lines.join(",\n")}\n  ]\n}\n`;
 }
 
 /**
  * @param value parsed JSON of the file
- * @throws ReportError REPORT_SCHEMA when it is damaged, or has another version or other units
+ * @throws ReportError REPORT_SCHEMA if the file is damaged, or has an unsupported version or unit
  */
 export function parseBaseline(value: unknown, file: string): RunSet {
   const parsed = baselineSchema.safeParse(value);
@@ -321,138 +363,159 @@ export function parseBaseline(value: unknown, file: string): RunSet {
     const field = issue!.path.join(".");
     throw new ReportError("REPORT_SCHEMA", `${file}: ${field}: ${issue!.message}`, field);
   }
-  const { kind: _, baselineVersion: __, latencyUnit, groups, commit, gate, ...facts } = parsed.data;
+  const {
+    kind: _,
+    baselineVersion: __,
+    latencyUnit,
+    groups,
+    commit,
+    gate,
+    ...metadata
+  } = parsed.data;
   if (latencyUnit !== "ns") {
-    const message = `${file}: latencies in ${latencyUnit}, not in ns: make the baseline again`;
+    const message =
+      `${file}: latencies must be in ns, got ` + `${latencyUnit}; create the baseline again`;
     throw new ReportError("REPORT_SCHEMA", message, "latencyUnit");
   }
   const metrics = groups.flatMap(({ of, conditions, failed, ...group }) => {
     const stored = new Map(Object.entries({ ...group.metrics, ...group.figures }));
     const isOpenLoop = conditions.some((text) => text.startsWith("open loop"));
-    // Ignores the order of the file: programs that sort JSON keys would change the selection.
+    // The key order in the file is ignored, so that tools that sort JSON keys cannot change which
+    // metrics are selected.
     return listMetrics(isOpenLoop, [...stored.keys()]).flatMap((metric): MetricRuns[] => {
       const values = stored.get(metric.name);
       if (values === undefined) return [];
-      return [{ ...nameRuns(of, metric), conditions, values, ...failedIn([failed]) }];
+      return [
+        {
+          ...createMetricLabels(of, metric),
+          conditions,
+          values,
+          ...combineFailureCounting([failed]),
+        },
+      ];
     });
   });
   return {
-    ...facts,
+    ...metadata,
     ...(commit === undefined ? {} : { commit }),
     ...(gate === undefined ? {} : { gate }),
     metrics,
   };
 }
 
-/** Counts and shares stay exact, since a limit such as 99.9999 % depends on their last digits. */
+/** Counts and fractions are not rounded, because a limit such as 99.9999 % needs every digit. */
 function roundValues({ unit, values }: MetricRuns): readonly number[] {
   if (unit === "count" || unit === "share") return values;
   return values.map((value) => Number(value.toPrecision(DIGITS)));
 }
 
-export interface Wanted {
+export interface MetricRequest {
   /** The original text. */
   readonly text: string;
-  /** A metric and words of the names of a store and a benchmark, in any order and all optional. */
-  readonly words: readonly string[];
+  /** The metric name and parts of the store and benchmark names, in any order. Each is optional. */
+  readonly tokens: readonly string[];
   readonly limit?: Limit;
-  /** A fraction above 0. */
+  /** The smallest change that matters, as a fraction above 0. */
   readonly minChange?: number;
-  /** Whether the limit shows that no word is a metric, as in `memory < 5 ms`. */
+  /**
+   * Whether the limit's unit rules out that a token names a metric. In `memory < 5 ms`, `memory` is
+   * a store.
+   */
   readonly hasNoMetric?: true;
 }
 
-/** A value at the limit passes. */
+/** An absolute limit on a metric. A value equal to the limit passes. */
 export interface Limit {
   readonly side: "below" | "above";
   /** In the unit of the metric. */
   readonly value: number;
 }
 
-/** Finds the word that names a metric: one of speed if there is any, otherwise the last. */
-export function findMetricWord(
-  words: readonly string[],
+/** Finds the token that names a metric. Speed metrics take precedence, and the last match wins. */
+export function findMetricToken(
+  tokens: readonly string[],
 ): { readonly index: number; readonly metric: Metric } | undefined {
-  const named = words.flatMap((word, index) => {
-    const metric = findMetric(word);
+  const named = tokens.flatMap((token, index) => {
+    const metric = findMetric(token);
     return metric === undefined ? [] : { index, metric };
   });
-  return named.findLast(({ index }) => isSpeed(words[index]!)) ?? named.at(-1);
+  return named.findLast(({ index }) => isSpeedMetric(tokens[index]!)) ?? named.at(-1);
 }
 
-/** What a comma in a number leaves as the next metric of a list: `000`, `5 ms`. */
-const REST = /^\d+\s*[a-zµμ]{0,2}$/i;
-/** A word such as `level=0` may also be part of the name of a benchmark. */
+/** Matches the tail of a number that was split at its comma as if it were a list: `000`, `5 ms`. */
+const NUMBER_TAIL = /^\d+\s*[a-zµμ]{0,2}$/i;
+/** Matches `NAME = 0`. A token such as `level=0` may also be part of a benchmark name. */
 const EQUALS_ZERO = /^(.*?([^\s<>=]+))\s*=\s*0\s*%?$/;
 
 /**
  * Parses a metric to gate: `p99`, `readrandom p99`, with an absolute limit `p99 < 5 ms`, with its
- * own allowed change `p99 within 10 %`, or both. Undefined for any other text.
+ * own allowed change `p99 within 10 %`, or both. Returns undefined for any other text.
  */
-export function parseWanted(text: string): Wanted | undefined {
-  const wanted = parseOrExplain(text);
-  return typeof wanted === "string" ? undefined : wanted;
+export function parseMetricRequest(text: string): MetricRequest | undefined {
+  const request = parseOrExplain(text);
+  return typeof request === "string" ? undefined : request;
 }
 
-/** Explains why `parseWanted` refuses a text. */
-export function explainMetric(text: string): string {
+/** Explains why `parseMetricRequest` rejects a text. */
+export function explainInvalidMetric(text: string): string {
   return String(parseOrExplain(text));
 }
 
-function parseOrExplain(given: string): Wanted | string {
+function parseOrExplain(given: string): MetricRequest | string {
   const text = given.trim();
-  const refuse = (why = "") => {
+  const reject = (why = "") => {
     const examples = "p99, readrandom p50, p99 < 5 ms, opsPerSec > 50k, memory within 10 %";
-    return `${quoted(given)} is no metric${why && `: ${why}`}; write ${examples}`;
+    return `invalid metric ${quoteInput(given)}${why && `: ${why}`}; examples: ${examples}`;
   };
-  if (REST.test(text)) return refuse("a comma begins the next one, so write 10,000 as 10000");
+  if (NUMBER_TAIL.test(text)) return reject("commas separate metrics, so write 10,000 as 10000");
   const [, zero, last = ""] = EQUALS_ZERO.exec(text) ?? [];
   const isZero = findMetric(last)?.count !== undefined;
   if (!isZero && /\s=|=\s/.test(text.replace(/[<>]=/g, "<"))) {
-    return refuse("= is only for errors = 0, lostWrites = 0 and staleReads = 0");
+    return reject("= is allowed only in errors = 0, lostWrites = 0 and staleReads = 0");
   }
   const statement = parseStatement(isZero ? `${zero} <= 0` : text);
-  if (statement === undefined) return refuse();
-  const { subject, limit: asked, within, ...others } = statement;
-  // Trends and other runs are for claims: a gate compares two results.
-  if (Object.keys(others).length > 0 || within?.of !== undefined) return refuse();
-  const minChange = within && percentOf(within.tolerance);
-  if ((minChange !== undefined && !(minChange > 0)) || subject.includes("%")) return refuse();
+  if (statement === undefined) return reject();
+  const { subject, limit: givenLimit, within, ...otherClauses } = statement;
+  // Trends and references to other runs are valid only in claims; a gate compares two results.
+  if (Object.keys(otherClauses).length > 0 || within?.of !== undefined) return reject();
+  const minChange = within && parsePercentage(within.tolerance);
+  if ((minChange !== undefined && !(minChange > 0)) || subject.includes("%")) return reject();
   // Accepts the common spelling p99.9 for p999.
-  const words = subject.split(/\s+/).map((word) => word.replace(/^p(\d\d)\.(\d+)$/, "p$1$2"));
-  const wanted = { text, words, ...(minChange !== undefined && { minChange }) };
-  if (asked === undefined) return wanted;
-  const named = findMetricWord(words);
-  const speed = findMetric(asked.sign === "<" ? "p99" : "opsPerSec")!;
-  const limit = parseLimit(asked, named?.metric ?? speed);
-  if (typeof limit !== "string") return { ...wanted, limit };
+  const tokens = subject.split(/\s+/).map((token) => token.replace(/^p(\d\d)\.(\d+)$/, "p$1$2"));
+  const request = { text, tokens, ...(minChange !== undefined && { minChange }) };
+  if (givenLimit === undefined) return request;
+  const named = findMetricToken(tokens);
+  const speed = findMetric(givenLimit.sign === "<" ? "p99" : "opsPerSec")!;
+  const limit = parseLimit(givenLimit, named?.metric ?? speed);
+  if (typeof limit !== "string") return { ...request, limit };
   // An alias such as `memory` may be the name of a store, with a limit on its speed.
-  const isAlias = named !== undefined && words[named.index] !== named.metric.name;
-  const onSpeed = isAlias ? parseLimit(asked, speed) : limit;
-  if (typeof onSpeed !== "string") return { ...wanted, limit: onSpeed, hasNoMetric: true };
-  return explainSigns(asked.bound, COUNT_UNITS, false) ?? refuse(limit);
+  const isAlias = named !== undefined && tokens[named.index] !== named.metric.name;
+  const speedLimit = isAlias ? parseLimit(givenLimit, speed) : limit;
+  if (typeof speedLimit !== "string") return { ...request, limit: speedLimit, hasNoMetric: true };
+  return explainSeparators(givenLimit.bound, COUNT_UNITS, false) ?? reject(limit);
 }
 
-/** NaN for a text that is no percentage. */
-function percentOf(text: string): number {
+/** Parses a percentage into a fraction. Returns NaN if the text is not a percentage. */
+function parsePercentage(text: string): number {
   const [, number = "NaN"] = /^([\d.]+)\s*%$/.exec(text) ?? [];
   return Number(number) / 100;
 }
 
-/** Returns the reason if the limit does not fit the metric. */
+/** Returns an error message if the limit is not valid for the metric. */
 function parseLimit(
   { sign, bound }: { readonly sign: "<" | ">"; readonly bound: string },
   metric: Metric,
 ): Limit | string {
   const { name, better, kind, unit } = metric;
   if (better === (sign === "<" ? "higher" : "lower")) {
-    return `a ${better} ${name} is better, so its limit needs ${sign === "<" ? ">" : "<"}`;
+    return `a ${better} ${name} is better, so its limit must use ${sign === "<" ? ">" : "<"}`;
   }
   const value = parseMetricValue(bound, metric);
   if (typeof value === "string") return value;
   const mayBeZero = kind !== "rate" && kind !== "latency";
-  if (value < 0 || (value === 0 && !mayBeZero)) return `no ${name} is ${bound}`;
-  // Read as 500 %, a forgotten percent sign would let every version pass.
-  if (unit === "share" && value > 1 && !bound.endsWith("%")) return `write ${bound} %`;
+  if (value < 0 || (value === 0 && !mayBeZero)) return `${name} cannot be ${bound}`;
+  // Without its percent sign, 5 would be read as 500 %, and every version would pass.
+  if (unit === "share" && value > 1 && !bound.endsWith("%"))
+    return `the percent sign is missing, so write ${bound} %`;
   return { side: sign === "<" ? "below" : "above", value };
 }

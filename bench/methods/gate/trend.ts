@@ -1,4 +1,5 @@
-// Trends of a store's figures over many commits, and whether the latest change is a regression.
+// Finds trends in a store's metrics over many commits, and decides whether the latest change is a
+// regression.
 //
 // Each result contributes the median of its runs. Runs of one job share the state of the machine,
 // which varies more between jobs than between runs, so a test that treated runs as independent
@@ -9,29 +10,29 @@ import {
   OPS_PER_SEC,
   SETTLED_OPS_PER_SEC,
 } from "../../../reports/analysis/metrics.ts";
-import type { FigureTrend } from "../../../reports/index.ts";
+import type { MetricTrend } from "../../../reports/index.ts";
 import type { TrendDocument, TrendVerdict } from "../../../reports/model/gate.ts";
 import { formatCount, formatInstant } from "../../../reports/text/format.ts";
-import { oneLine } from "../../../reports/text/plain-text.ts";
+import { toSingleLine } from "../../../reports/text/plain-text.ts";
 import {
   analyzeSeries,
   type ChangePoint,
   type ChangePointSettings,
-  likelyPlaces,
+  estimateChangeRange,
 } from "../../measure/change-points.ts";
 import { GateError } from "./gate-error.ts";
 import type { StoredMetric } from "./run-history.ts";
 import {
-  describeOtherWork,
+  describeWorkDifference,
   FOUND_READS,
-  formatFigure,
+  formatGateValue,
   getMetric,
-  isSpeed,
+  isSpeedMetric,
   isWorse,
+  type MetricRequest,
   summarizeRuns,
-  type Wanted,
 } from "./run-set.ts";
-import { listNames, resolveWanted } from "./selection.ts";
+import { formatMetricNames, resolveMetricRequest } from "./selection.ts";
 
 /** With fewer results, a change of 20 % is not detectable at a noise of 5 %. */
 const RESULTS_MIN = 10;
@@ -44,14 +45,14 @@ interface TrendPoint {
 
 interface Change extends ChangePoint {
   readonly isRegression: boolean;
-  /** The change came after `after`, and by `until` with 95 % confidence. */
+  /** With 95 % confidence, the change happened after `after` and no later than `until`. */
   readonly after: TrendPoint;
   readonly until: TrendPoint;
 }
 
-/** One figure measured under constant conditions on the same machine. */
+/** One metric, measured under constant conditions on the same machine. */
 export interface Trend {
-  /** `lsm readrandom p99` */
+  /** The store, benchmark and metric, such as `lsm readrandom p99`. */
   readonly name: string;
   readonly unit: MetricUnit;
   readonly machine: string;
@@ -59,65 +60,78 @@ export interface Trend {
   readonly conditions: string;
   readonly points: readonly TrendPoint[];
   readonly changes: readonly Change[];
-  /** Indexes of the points that were left out of the search for changes. */
+  /** Indexes of the points that were excluded from the search for changes. */
   readonly outliers: readonly number[];
-  /** Whether the newest commit has the figure; others do not count for the verdict. */
+  /** Whether the newest commit has this metric. Only current trends count for the verdict. */
   readonly isCurrent: boolean;
   readonly verdict: TrendVerdict;
-  /** Sentences that qualify the verdict, or say how the metric's name was read. */
+  /** Sentences that qualify the verdict, or explain how the metric's name was interpreted. */
   readonly notes: readonly string[];
-  /** Whether it prevents a pass: its results are not comparable, or lack a requested metric. */
+  /**
+   * Whether this trend prevents a pass, because its results are not comparable or are missing a
+   * requested metric.
+   */
   readonly isBlocking?: true;
 }
 
 interface TrendOptions {
   readonly settings: ChangePointSettings;
-  /** Number of results for which a change counts as new. */
+  /** A change counts as new if it is within this many of the latest results. */
   readonly recent: number;
-  /** Undefined for the first metric of each store and benchmark, and the settled rate of writes. */
-  readonly wanted?: readonly Wanted[];
+  /**
+   * The requested metrics. If undefined, the first metric of each store and benchmark is used, plus
+   * the settled rate of benchmarks that write.
+   */
+  readonly wanted?: readonly MetricRequest[];
 }
 
 /** The results of one store and benchmark under constant conditions, by metric. */
 type Series = ReadonlyMap<string, readonly StoredMetric[]>;
 
 /**
- * Trends of the newest commit come first.
+ * Finds the trend of each selected metric. Trends that include the newest commit come first.
  *
  * @throws GateError GATE_METRIC when no result has a requested metric
  */
-export function trendsOf(metrics: readonly StoredMetric[], options: TrendOptions): Trend[] {
+export function findTrends(metrics: readonly StoredMetric[], options: TrendOptions): Trend[] {
   const newest = metrics.at(-1);
   if (newest === undefined) return [];
   const subjects = [...new Set(metrics.map(({ subject }) => subject))];
-  const selectors = options.wanted?.map((each) => resolveWanted(each, subjects));
+  const selectors = options.wanted?.map((request) => resolveMetricRequest(request, subjects));
   const unknown = selectors?.find(({ matches }) => {
-    return !metrics.some(({ subject, figure }) => matches({ of: subject, figure }));
+    // `subject` and `of` both name the store and benchmark.
+    return !metrics.some(({ subject, metricName }) => matches({ of: subject, metricName }));
   });
   if (unknown !== undefined) {
-    const has = `${listNames(metrics.map(({ figure }) => figure))} of ${subjects.join(", ")}`;
-    const message = `no metric of the history is "${unknown.text}"; it has ${has}`;
+    const available =
+      `${formatMetricNames(metrics.map(({ metricName }) => metricName))} for ` +
+      `${subjects.join(", ")}`;
+    const message = `no metric in the history matches "${unknown.text}"; available: ${available}`;
     throw new GateError("GATE_METRIC", message);
   }
-  const like = Map.groupBy(metrics, ({ subject, conditions, machine, configuration }) => {
+  const bySetup = Map.groupBy(metrics, ({ subject, conditions, machine, configuration }) => {
     return JSON.stringify([subject, conditions, machine, configuration]);
   });
-  const trends = [...like.values()].flatMap((all) => {
-    const series = Map.groupBy(all, ({ figure }) => figure);
-    const analyze = (figure: string) => analyzeMetric(series, figure, newest, options);
+  const trends = [...bySetup.values()].flatMap((all) => {
+    const series = Map.groupBy(all, ({ metricName }) => metricName);
+    const analyze = (metricName: string) => analyzeMetric(series, metricName, newest, options);
     if (selectors === undefined) return listDefaults(series).map(analyze);
-    return [...series.keys()].flatMap((figure) => {
-      const said = selectors.filter(({ matches }) => matches({ of: all[0]!.subject, figure }));
-      if (said.length === 0) return [];
-      const trend = analyze(figure);
-      return { ...trend, notes: [...trend.notes, ...said.flatMap(({ note }) => note ?? [])] };
+    return [...series.keys()].flatMap((metricName) => {
+      const requests = selectors.filter(({ matches }) =>
+        matches({ of: all[0]!.subject, metricName }),
+      );
+      if (requests.length === 0) return [];
+      const trend = analyze(metricName);
+      return { ...trend, notes: [...trend.notes, ...requests.flatMap(({ note }) => note ?? [])] };
     });
   });
   return trends.sort((a, b) => Number(b.isCurrent) - Number(a.isCurrent));
 }
 
-/** The worst verdict over the metrics of the newest commit. Short series do not count. */
-export function overallOf(trends: readonly Trend[]): TrendVerdict {
+/**
+ * Returns the worst verdict of the newest commit's metrics. Series that are too short are ignored.
+ */
+export function getOverallTrendVerdict(trends: readonly Trend[]): TrendVerdict {
   const verdicts = trends.filter(({ isCurrent }) => isCurrent).map(({ verdict }) => verdict);
   if (verdicts.includes("regressed")) return "regressed";
   if (trends.some(({ isBlocking }) => isBlocking)) return "insufficient";
@@ -125,50 +139,61 @@ export function overallOf(trends: readonly Trend[]): TrendVerdict {
   return order.find((verdict) => verdicts.includes(verdict)) ?? "insufficient";
 }
 
-/** A result has its most important metric first. */
+/** Lists the default metrics of a series. Results store their most important metric first. */
 function listDefaults(series: Series): string[] {
-  const first = [...series.keys()].filter(isSpeed).slice(0, 1);
+  const first = [...series.keys()].filter(isSpeedMetric).slice(0, 1);
   const rates = new Set(series.get(OPS_PER_SEC.name)?.map(({ runs }) => runs.join()));
-  // Without writes the two rates are one number.
-  const writes = series.get(SETTLED_OPS_PER_SEC.name)?.some(({ runs }) => !rates.has(runs.join()));
-  return writes ? [...first, SETTLED_OPS_PER_SEC.name] : first;
+  // Without writes, the settled rate (which includes compactions) equals the plain rate.
+  const hasWrites = series
+    .get(SETTLED_OPS_PER_SEC.name)
+    ?.some(({ runs }) => !rates.has(runs.join()));
+  return hasWrites ? [...first, SETTLED_OPS_PER_SEC.name] : first;
 }
 
-/** Finds the trend of a metric, and qualifies it by the other metrics of the series. */
+/**
+ * Finds the trend of a metric, and checks an improvement against the other metrics of the series.
+ */
 function analyzeMetric(
   series: Series,
-  figure: string,
+  metricName: string,
   newest: StoredMetric,
   options: TrendOptions,
 ): Trend {
   const find = (name: string) => {
     const metrics = series.get(name);
     const isCurrent = metrics?.some((metric) => isSameCommit(metric, newest)) ?? false;
-    return metrics && trendOf(metrics, isCurrent, options);
+    return metrics && computeTrend(metrics, isCurrent, options);
   };
-  const trend = find(figure)!;
+  const trend = find(metricName)!;
   const rates = series.get(OPS_PER_SEC.name) ?? [];
   if (!rates.some((metric) => isSameCommit(metric, newest))) return trend;
-  const lacking = rates.length - trend.points.length;
-  if (lacking > 0 && (!trend.isCurrent || trend.verdict === "insufficient")) {
-    const notes = [`${lacking} of ${rates.length} results lack it, so it has no verdict`];
+  const missingCount = rates.length - trend.points.length;
+  if (missingCount > 0 && (!trend.isCurrent || trend.verdict === "insufficient")) {
+    const notes = [
+      `no verdict, because the metric is missing from ${missingCount} of ${rates.length} results`,
+    ];
     return { ...trend, notes, ...(options.wanted && { isBlocking: true }) };
   }
-  const { kind } = getMetric({ figure });
+  const { kind } = getMetric({ metricName });
   if (trend.verdict !== "improved" || kind === "outcome") return trend;
-  const findShare = ({ startedAt }: TrendPoint) => {
-    const reads = series.get(FOUND_READS.name)?.find((each) => each.startedAt === startedAt);
+  const getFoundFraction = ({ startedAt }: TrendPoint) => {
+    const reads = series.get(FOUND_READS.name)?.find((stored) => stored.startedAt === startedAt);
     return reads && summarizeRuns({ ...reads, values: reads.runs });
   };
   const before = trend.changes.at(-1)!.after;
-  const otherWork = describeOtherWork(findShare(before), findShare(trend.points.at(-1)!));
-  if (otherWork !== undefined) {
-    return { ...trend, verdict: "insufficient", notes: [otherWork], isBlocking: true };
+  const workDifference = describeWorkDifference(
+    getFoundFraction(before),
+    getFoundFraction(trend.points.at(-1)!),
+  );
+  if (workDifference !== undefined) {
+    return { ...trend, verdict: "insufficient", notes: [workDifference], isBlocking: true };
   }
   if (kind === "cost" || find(OPS_PER_SEC.name)?.verdict !== "improved") return trend;
   const { verdict = "insufficient" } = find(SETTLED_OPS_PER_SEC.name) ?? {};
   if (verdict === "improved" || verdict === "insufficient") return trend;
-  const notes = ["the gain does not count: none is established with compactions included"];
+  const notes = [
+    "the improvement is ignored, because it is not significant when compactions are included",
+  ];
   return { ...trend, verdict: "unchanged", notes };
 }
 
@@ -177,16 +202,16 @@ function isSameCommit(metric: StoredMetric, newest: StoredMetric): boolean {
   return metric.commit === newest.commit;
 }
 
-function trendOf(
+function computeTrend(
   metrics: readonly StoredMetric[],
   isCurrent: boolean,
   { settings, recent }: TrendOptions,
 ): Trend {
-  const { figure, machine, configuration, conditions } = metrics[0]!;
-  const metric = getMetric({ figure });
+  const { metricName, machine, configuration, conditions } = metrics[0]!;
+  const metric = getMetric({ metricName });
   const { unit } = metric;
   const points = metrics.map(({ startedAt, commit, runs }) => {
-    return { startedAt, commit, value: summarizeRuns({ figure, values: runs })! };
+    return { startedAt, commit, value: summarizeRuns({ metricName, values: runs })! };
   });
   const values = points.map(({ value }) => value);
   const { points: changePoints, outliers } = analyzeSeries(values, settings);
@@ -196,45 +221,60 @@ function trendOf(
       .slice(all[i - 1]?.index, all[i + 1]?.index)
       .filter((index) => !outliers.includes(index));
     const levels = indexes.map((index) => values[index]!);
-    const [first, last] = likelyPlaces(levels, indexes.indexOf(found.index));
+    const [first, last] = estimateChangeRange(levels, indexes.indexOf(found.index));
     return {
       ...found,
-      ...{ isRegression, after: points[indexes[first - 1]!]!, until: points[indexes[last]!]! },
+      isRegression,
+      after: points[indexes[first - 1]!]!,
+      until: points[indexes[last]!]!,
     };
   });
   const newest = changes.at(-1);
-  const isNews = newest !== undefined && newest.index >= points.length - recent;
-  const told = isNews ? (newest.isRegression ? "regressed" : "improved") : "unchanged";
+  const isRecent = newest !== undefined && newest.index >= points.length - recent;
+  const status = isRecent ? (newest.isRegression ? "regressed" : "improved") : "unchanged";
   return {
-    ...{ name: nameOf(metrics[0]!), unit, machine, configuration, conditions },
-    ...{ points, changes, outliers, isCurrent, notes: [] },
-    verdict: points.length < RESULTS_MIN ? "insufficient" : told,
+    name: formatTrendName(metrics[0]!),
+    unit,
+    machine,
+    configuration,
+    conditions,
+    points,
+    changes,
+    outliers,
+    isCurrent,
+    notes: [],
+    verdict: points.length < RESULTS_MIN ? "insufficient" : status,
   };
 }
 
-function nameOf({ subject, figure }: StoredMetric): string {
-  return `${subject} ${figure}`;
+function formatTrendName({ subject, metricName }: StoredMetric): string {
+  return `${subject} ${metricName}`;
 }
 
-/** Smaller values of p are not exact, and shown as an upper bound. */
+/** Smaller p-values are not exact, so they are shown as an upper bound. */
 const P_SHOWN_MIN = 0.0001;
 
-export function trendDocument(trends: readonly Trend[]): TrendDocument {
+export function toTrendDocument(trends: readonly Trend[]): TrendDocument {
   return {
-    verdict: overallOf(trends),
+    verdict: getOverallTrendVerdict(trends),
     metrics: trends.map((trend) => ({
-      ...{ name: trend.name, unit: trend.unit },
+      name: trend.name,
+      unit: trend.unit,
       machine: JSON.parse(trend.machine),
       configuration: JSON.parse(trend.configuration),
       conditions: JSON.parse(trend.conditions),
-      ...{ current: trend.isCurrent, results: trend.points.length, verdict: trend.verdict },
+      current: trend.isCurrent,
+      results: trend.points.length,
+      verdict: trend.verdict,
       ...(trend.notes.length > 0 && { notes: trend.notes }),
       changePoints: trend.changes.map((change) => ({
         index: change.index,
         commits: [change.after.commit || null, change.until.commit || null],
         startedAt: trend.points[change.index]!.startedAt,
-        ...{ before: change.meanBefore, after: change.meanAfter },
-        changePercent: change.meanBefore === 0 ? null : Number((100 * changeOf(change)).toFixed(3)),
+        before: change.meanBefore,
+        after: change.meanAfter,
+        changePercent:
+          change.meanBefore === 0 ? null : Number((100 * computeRelativeChange(change)).toFixed(3)),
         p: change.p,
         verdict: change.isRegression ? "regressed" : "improved",
       })),
@@ -248,57 +288,64 @@ export function trendDocument(trends: readonly Trend[]): TrendDocument {
   };
 }
 
-export function trendText(trends: readonly Trend[]): string {
+export function formatTrends(trends: readonly Trend[]): string {
   const names = trends.map(({ name }) => name);
   const lines = trends.flatMap((trend) => {
     const { name, unit, points, changes, verdict, isCurrent } = trend;
-    const now = formatFigure(unit, points.at(-1)!.value);
-    const told = isCurrent ? verdict : "not measured any more";
-    const isOneOfMany = names.indexOf(name) !== names.lastIndexOf(name);
+    const latest = formatGateValue(unit, points.at(-1)!.value);
+    const status = isCurrent ? verdict : "no longer measured";
+    const hasDuplicateName = names.indexOf(name) !== names.lastIndexOf(name);
     return [
-      `${name}: ${told}, ${now}, ${formatCount(points.length)} results`,
-      ...(isOneOfMany ? [`  ${wayOf(trend)}`] : []),
-      ...changes.map((change) => `  ${changeText(trend, change)}`),
+      `${name}: ${status}, ${latest}, ${formatCount(points.length)} results`,
+      ...(hasDuplicateName ? [`  ${describeSetup(trend)}`] : []),
+      ...changes.map((change) => `  ${formatChange(trend, change)}`),
       ...[...describeOutliers(trend), ...trend.notes].map((line) => `  ${line}`),
     ];
   });
-  return `${[...lines, "", headline(trends)].map(oneLine).join("\n")}\n`;
+  return `${[...lines, "", formatTrendHeadline(trends)].map(toSingleLine).join("\n")}\n`;
 }
 
-export function headline(trends: readonly Trend[]): string {
-  const verdict = overallOf(trends);
+export function formatTrendHeadline(trends: readonly Trend[]): string {
+  const verdict = getOverallTrendVerdict(trends);
   const blocking = trends.find(({ isBlocking }) => isBlocking);
   if (verdict === "insufficient" && blocking) {
     return `${verdict}: ${blocking.name}: ${blocking.notes[0]}`;
   }
-  if (verdict === "insufficient") return `${verdict}: it takes ${RESULTS_MIN} results to tell`;
-  const those = trends.filter((trend) => trend.isCurrent && trend.verdict === verdict);
-  return `${verdict}: ${those.map(({ name }) => name).join(", ")}`;
+  if (verdict === "insufficient")
+    return `${verdict}: a verdict requires at least ${RESULTS_MIN} results`;
+  const matching = trends.filter((trend) => trend.isCurrent && trend.verdict === verdict);
+  return `${verdict}: ${matching.map(({ name }) => name).join(", ")}`;
 }
 
-const CHART_UNITS: Readonly<Record<MetricUnit, FigureTrend["y"]>> = {
-  ...{ "ops/s": "rate", ns: "nanoseconds", bytes: "bytes", times: "times" },
-  ...{ share: "percent", count: "count", periods: "count" },
+const CHART_UNITS: Readonly<Record<MetricUnit, MetricTrend["y"]>> = {
+  "ops/s": "rate",
+  ns: "nanoseconds",
+  bytes: "bytes",
+  times: "times",
+  share: "percent",
+  count: "count",
+  periods: "count",
 };
 
-/** Converts a trend for the page. */
-export function figureTrendOf(trend: Trend): FigureTrend {
+/** Converts a trend to chart data for the HTML report. */
+export function toTrendChart(trend: Trend): MetricTrend {
   const { name, unit, points, changes, outliers, verdict, isCurrent } = trend;
   const values = points.filter((_, i) => !outliers.includes(i)).map(({ value }) => value);
   const first =
     changes[0]?.meanBefore ?? values.reduce((sum, value) => sum + value) / values.length;
-  const told = isCurrent ? verdict : "not measured any more";
+  const status = isCurrent ? verdict : "no longer measured";
   const sentences = [
-    told,
-    ...changes.map((change) => changeText(trend, change)),
+    status,
+    ...changes.map((change) => formatChange(trend, change)),
     ...describeOutliers(trend),
     ...trend.notes,
-    wayOf(trend),
+    describeSetup(trend),
   ];
   const scale = unit === "share" ? 100 : 1;
   return {
-    ...{ name, y: CHART_UNITS[unit] },
-    points: points.map((point) => ({ commit: pointName(point), value: scale * point.value })),
+    name,
+    y: CHART_UNITS[unit],
+    points: points.map((point) => ({ commit: formatPoint(point), value: scale * point.value })),
     levels: [
       { from: 0, mean: scale * first },
       ...changes.map(({ index, meanAfter }) => ({ from: index, mean: scale * meanAfter })),
@@ -307,37 +354,46 @@ export function figureTrendOf(trend: Trend): FigureTrend {
   };
 }
 
-/** `12.3 % worse between 9f8e7d6c and 1a2b3c4d: 105 k/s to 92.1 k/s, p 0.0003` */
-function changeText({ unit }: Trend, change: Change): string {
+/**
+ * Formats a change: `12.3 % worse between 9f8e7d6c and 1a2b3c4d: 105 k/s to 92.1 k/s, p 0.0003`.
+ */
+function formatChange({ unit }: Trend, change: Change): string {
   const { after, until, meanBefore, meanAfter, isRegression, p } = change;
-  const percent = meanBefore === 0 ? "" : `${Math.abs(100 * changeOf(change)).toFixed(1)} % `;
-  const figures = [meanBefore, meanAfter].map((value) => formatFigure(unit, value)).join(" to ");
-  const chance = p < P_SHOWN_MIN ? `p below ${P_SHOWN_MIN}` : `p ${p.toFixed(4)}`;
-  const where = `between ${pointName(after)} and ${pointName(until)}`;
-  return `${percent}${isRegression ? "worse" : "better"} ${where}: ${figures}, ${chance}`;
+  const percent =
+    meanBefore === 0 ? "" : `${Math.abs(100 * computeRelativeChange(change)).toFixed(1)} % `;
+  const means = [meanBefore, meanAfter].map((value) => formatGateValue(unit, value)).join(" to ");
+  const pText = p < P_SHOWN_MIN ? `p below ${P_SHOWN_MIN}` : `p ${p.toFixed(4)}`;
+  const where = `between ${formatPoint(after)} and ${formatPoint(until)}`;
+  return `${percent}${isRegression ? "worse" : "better"} ${where}: ${means}, ${pText}`;
 }
 
-/** A long history has too many outliers to list, and the newest may be the start of a change. */
+/**
+ * Only the newest outliers are listed: a long history has too many, and the newest may be the start
+ * of a change.
+ */
 const OUTLIERS_SHOWN_MAX = 5;
 
-/** `left out as an outlier: 9f8e7d6c (10.2 k/s)`; no line without outliers. */
+/**
+ * Returns a line such as `excluded as an outlier: 9f8e7d6c (10.2 k/s)`, or no line if there are no
+ * outliers.
+ */
 function describeOutliers({ unit, points, outliers }: Trend): string[] {
   if (outliers.length === 0) return [];
   const shown = outliers.slice(-OUTLIERS_SHOWN_MAX).map((index) => {
-    return `${pointName(points[index]!)} (${formatFigure(unit, points[index]!.value)})`;
+    return `${formatPoint(points[index]!)} (${formatGateValue(unit, points[index]!.value)})`;
   });
   const earlier = outliers.length - shown.length;
   const list = [...shown, ...(earlier > 0 ? [`and ${earlier} earlier`] : [])].join(", ");
-  return [`left out as ${outliers.length === 1 ? "an outlier" : "outliers"}: ${list}`];
+  return [`excluded as ${outliers.length === 1 ? "an outlier" : "outliers"}: ${list}`];
 }
 
 /** The abbreviated commit, or the time of the measurement. */
-function pointName({ commit, startedAt }: TrendPoint): string {
+function formatPoint({ commit, startedAt }: TrendPoint): string {
   return commit === "" ? formatInstant(startedAt) : commit.slice(0, 8);
 }
 
 /** Machine, configuration and conditions, which distinguish trends of the same name. */
-function wayOf({ machine, configuration, conditions }: Trend): string {
+function describeSetup({ machine, configuration, conditions }: Trend): string {
   const named = Object.entries(JSON.parse(configuration) as Record<string, string>);
   return [
     ...Object.values(JSON.parse(machine) as Record<string, string>),
@@ -346,6 +402,6 @@ function wayOf({ machine, configuration, conditions }: Trend): string {
   ].join(", ");
 }
 
-function changeOf({ meanBefore, meanAfter }: Change): number {
+function computeRelativeChange({ meanBefore, meanAfter }: Change): number {
   return meanAfter / meanBefore - 1;
 }

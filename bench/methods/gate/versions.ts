@@ -1,38 +1,38 @@
-// The versions that a gate compares: checked out, built, and run in separate processes.
+// Checks out and builds the versions that a gate compares, and runs them in separate processes.
 
 import { execFileSync, spawn, spawnSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
 import { parseResult } from "../../../reports/index.ts";
 import { atExit } from "../../system/at-exit.ts";
-import { childEnvironment } from "../../system/child-environment.ts";
-import { DataDir, leftoverDataDirs } from "../../system/data-dir.ts";
-import { killAtEnd } from "../../system/reaper.ts";
+import { createChildEnvironment } from "../../system/child-environment.ts";
+import { DataDir, findLeftoverDataDirs } from "../../system/data-dir.ts";
+import { killOnExit } from "../../system/reaper.ts";
 import { GateError } from "./gate-error.ts";
-import { type RunSet, runSetOf } from "./run-set.ts";
+import { type RunSet, toRunSet } from "./run-set.ts";
 
 interface CheckoutOptions {
   /** A folder, or any name of a commit that git accepts. */
   readonly given: string;
   /** Folder for worktrees. */
   readonly parent: string;
-  /** Name of the side, base or head. */
+  /** Name of the side: base (the reference version) or head (the version under test). */
   readonly side: string;
   /** Receives progress messages. */
   readonly onStep: (text: string) => void;
 }
 
 /** Number of lines per stream that are shown when a build fails. */
-const LINES_TOLD = 20;
+const FAILURE_LINES_SHOWN = 20;
 
 /** A version to measure: an existing folder, or a commit in a temporary worktree. */
 export class Checkout {
-  /** Base of relative paths: the subfolder that corresponds to the current one of this process. */
+  /** The base for relative paths: the version's counterpart of this process's working directory. */
   readonly dir: string;
   readonly #options: CheckoutOptions;
   /** The worktree; undefined for an existing folder. */
-  readonly #top: string | undefined;
-  readonly #forget: () => void = () => {};
+  readonly #worktree: string | undefined;
+  readonly #cancelExitCleanup: () => void = () => {};
 
   /** @throws GateError GATE_VERSION when the version does not exist */
   constructor(options: CheckoutOptions) {
@@ -42,37 +42,39 @@ export class Checkout {
       this.dir = path.resolve(given);
       return;
     }
-    const commit = commitOf(given, side);
+    const commit = resolveCommit(given, side);
     if (given !== commit) onStep(`${side}: ${given} is ${commit.slice(0, 10)}`);
-    this.#top = path.join(parent, side);
-    this.dir = path.join(this.#top, git("rev-parse", "--show-prefix"));
-    const top = this.#top;
-    this.#forget = atExit(() => removeWorktree(top));
-    git("worktree", "add", "--detach", "--quiet", this.#top, commit);
-    // The commit may lack the current subfolder.
+    this.#worktree = path.join(parent, side);
+    this.dir = path.join(this.#worktree, git("rev-parse", "--show-prefix"));
+    const worktree = this.#worktree;
+    this.#cancelExitCleanup = atExit(() => removeWorktree(worktree));
+    git("worktree", "add", "--detach", "--quiet", this.#worktree, commit);
+    // The current subfolder may not exist in that commit.
     fs.mkdirSync(this.dir, { recursive: true });
   }
 
   /**
-   * @param command for a shell, in the folder; undefined installs the packages of a commit
-   * @throws GateError GATE_RUN when it fails
+   * @param command a shell command to run in `dir`; if undefined, a commit's npm packages are
+   *        installed
+   * @throws GateError GATE_RUN if the build fails
    */
   async build(command: string | undefined, signal: AbortSignal): Promise<void> {
-    const building = { ...this.#options, dir: this.dir, signal };
-    if (command !== undefined) await run("sh", ["-c", command], building);
-    else if (this.#top !== undefined) await installPackages({ ...building, dir: this.#top });
+    const context = { ...this.#options, dir: this.dir, signal };
+    if (command !== undefined) await runBuildCommand("sh", ["-c", command], context);
+    else if (this.#worktree !== undefined)
+      await installPackages({ ...context, dir: this.#worktree });
   }
 
   close(): void {
-    if (this.#top === undefined) return;
-    this.#forget();
-    removeWorktree(this.#top);
+    if (this.#worktree === undefined) return;
+    this.#cancelExitCleanup();
+    removeWorktree(this.#worktree);
   }
 }
 
 /** Removes worktrees that killed gates have left in a folder. */
 export function removeDeadWorktrees(parent: string): void {
-  const sides = leftoverDataDirs(parent).flatMap((dir) =>
+  const sides = findLeftoverDataDirs(parent).flatMap((dir) =>
     fs.readdirSync(dir).map((name) => path.join(dir, name)),
   );
   const dead = sides.filter((dir) => fs.existsSync(path.join(dir, ".git")));
@@ -87,16 +89,16 @@ function removeWorktree(dir: string): void {
   spawnSync("git", ["worktree", "prune"], { stdio: "ignore" });
 }
 
-/** Returns the output of git without its line end; throws when it fails. */
-export function git(...words: string[]): string {
+/** Runs git and returns its trimmed output. Throws if git fails. */
+export function git(...args: string[]): string {
   const stdio = ["ignore", "pipe", "pipe"] as const;
-  return execFileSync("git", words, { encoding: "utf8", stdio: [...stdio] }).trim();
+  return execFileSync("git", args, { encoding: "utf8", stdio: [...stdio] }).trim();
 }
 
-/** Undefined when it fails. */
-export function tryGit(...words: string[]): string | undefined {
+/** Like `git`, but returns undefined if git fails. */
+export function tryGit(...args: string[]): string | undefined {
   try {
-    return git(...words);
+    return git(...args);
   } catch {
     return undefined;
   }
@@ -112,40 +114,53 @@ export function isFolder(given: string): boolean {
   return fs.statSync(given, { throwIfNoEntry: false })?.isDirectory() === true;
 }
 
-/** Finds a commit; a branch that does not exist locally is taken from `origin`. */
-export function commitOf(given: string, side: string): string {
-  const words = ["rev-parse", "--verify", "--quiet", "--end-of-options"];
+/**
+ * Resolves a name to a commit id. A branch that does not exist locally is looked up in `origin`.
+ */
+export function resolveCommit(given: string, side: string): string {
+  const args = ["rev-parse", "--verify", "--quiet", "--end-of-options"];
   for (const name of [given, `origin/${given}`]) {
-    const commit = tryGit(...words, `${name}^{commit}`);
+    const commit = tryGit(...args, `${name}^{commit}`);
     if (commit !== undefined) return commit;
   }
-  const cure = cloneCure() ?? "`git fetch`, or look at its name";
-  throw new GateError("GATE_VERSION", `--${side} "${given}" is no folder and no commit; ${cure}`);
+  const advice = getCloneAdvice() ?? "check the name, or run `git fetch`";
+  throw new GateError(
+    "GATE_VERSION",
+    `--${side} "${given}" is neither a folder nor a commit; ${advice}`,
+  );
 }
 
-/** What a clone needs before it can have all versions; undefined if it lacks nothing. */
-export function cloneCure(): string | undefined {
+/**
+ * Returns advice if the clone is shallow or this is not a git repository, and undefined otherwise.
+ */
+export function getCloneAdvice(): string | undefined {
   const isShallow = tryGit("rev-parse", "--is-shallow-repository");
   if (isShallow === "false") return undefined;
-  if (isShallow === undefined) return "and this is no checkout of git: name a folder";
-  return "the clone is shallow: fetch it whole (`fetch-depth: 0`, or `git fetch --unshallow`)";
+  if (isShallow === undefined)
+    return "the working directory is not in a git repository, so use a folder";
+  return (
+    "the clone is shallow, so fetch the full history " +
+    "(`fetch-depth: 0`, or `git fetch --unshallow`)"
+  );
 }
 
-interface Building extends Pick<CheckoutOptions, "side" | "onStep"> {
+interface BuildContext extends Pick<CheckoutOptions, "side" | "onStep"> {
   readonly dir: string;
   readonly signal: AbortSignal;
 }
 
-/** Installs packages, or links the existing ones if both versions need the same. */
-async function installPackages(building: Building): Promise<void> {
-  const { dir } = building;
-  const home = git("rev-parse", "--show-toplevel");
-  const [own, here] = [dir, home].map((each) => readText(path.join(each, "package-lock.json")));
-  if (own === undefined) return;
-  const installed = path.join(home, "node_modules");
-  if (own === here && fs.existsSync(installed)) {
+/** Installs the packages, or links to the installed ones if the lock files are identical. */
+async function installPackages(context: BuildContext): Promise<void> {
+  const { dir } = context;
+  const repoRoot = git("rev-parse", "--show-toplevel");
+  const [versionLock, currentLock] = [dir, repoRoot].map((root) =>
+    readText(path.join(root, "package-lock.json")),
+  );
+  if (versionLock === undefined) return;
+  const installed = path.join(repoRoot, "node_modules");
+  if (versionLock === currentLock && fs.existsSync(installed)) {
     fs.symlinkSync(installed, path.join(dir, "node_modules"), "dir");
-  } else await run("npm", ["ci", "--no-audit", "--no-fund"], building);
+  } else await runBuildCommand("npm", ["ci", "--no-audit", "--no-fund"], context);
 }
 
 function readText(file: string): string | undefined {
@@ -156,28 +171,34 @@ function readText(file: string): string | undefined {
   }
 }
 
-async function run(program: string, words: readonly string[], building: Building): Promise<void> {
-  const { dir, side, signal, onStep } = building;
-  const command = program === "sh" ? words.at(-1)! : [program, ...words].join(" ");
+async function runBuildCommand(
+  program: string,
+  args: readonly string[],
+  context: BuildContext,
+): Promise<void> {
+  const { dir, side, signal, onStep } = context;
+  const command = program === "sh" ? args.at(-1)! : [program, ...args].join(" ");
   onStep(`${side}: ${command}`);
-  const ended = await runChild(program, words, { cwd: dir, signal });
-  if (ended.code === 0 || signal.aborted) return;
+  const result = await runChild(program, args, { cwd: dir, signal });
+  if (result.code === 0 || signal.aborted) return;
   // Compilers write errors to one stream, and the tools that call them write to the other.
-  const told = [ended.out, ended.err].map((text) => text.trim().split("\n").slice(-LINES_TOLD));
-  for (const line of told.flat()) onStep(line);
-  const what = `${side} cannot be built: ${command} ended with ${ended.code}`;
-  throw new GateError("GATE_RUN", `${what}: ${lastWords(ended)}`);
+  const tails = [result.out, result.err].map((text) =>
+    text.trim().split("\n").slice(-FAILURE_LINES_SHOWN),
+  );
+  for (const line of tails.flat()) onStep(line);
+  const problem = `cannot build ${side}: ${command} exited with code ${result.code}`;
+  throw new GateError("GATE_RUN", `${problem}: ${formatLastLines(result)}`);
 }
 
 const MAIN = `main${path.extname(import.meta.filename)}`;
 
 export interface MeasuredRunOptions {
-  /** Folder of the version, and base of relative paths in `words`. */
+  /** The folder of the version, which is also the base for relative paths in the arguments. */
   readonly dir: string;
   /** Main module of the ringbench to run; the default is this one. */
   readonly program?: string | undefined;
   /** Arguments of `ringbench` without `--json`, which is added. */
-  readonly words: readonly string[];
+  readonly args: readonly string[];
   /** Additional environment variables. */
   readonly env: Readonly<Record<string, string>>;
   readonly signal: AbortSignal;
@@ -187,44 +208,45 @@ export interface MeasuredRunOptions {
 
 /**
  * Measures one run of a version in a new process, so that no state of the previous run remains.
- * Undefined when interrupted.
+ * Returns undefined if interrupted.
  *
  * @throws GateError GATE_RUN when the run fails, or prints no result
  */
 export async function measureRun(options: MeasuredRunOptions): Promise<RunSet | undefined> {
-  const { dir, words, signal } = options;
+  const { dir, args, signal } = options;
   if (signal.aborted) return undefined;
-  if (words[0] !== "run") return measure(options, words);
-  // Every run needs a new folder, since an experiment would reuse the figures of a previous run.
-  const room = new DataDir(path.join(dir, "results"));
+  if (args[0] !== "run") return measure(options, args);
+  // Every run needs a new folder, because an experiment would otherwise resume and reuse the
+  // results of a previous run.
+  const tempDir = new DataDir(path.join(dir, "results"));
   try {
-    return await measure(options, [...words, "--out", room.emptyDir("report")]);
+    return await measure(options, [...args, "--out", tempDir.emptyDir("report")]);
   } finally {
-    room.close();
+    tempDir.close();
   }
 }
 
 async function measure(
   options: MeasuredRunOptions,
-  words: readonly string[],
+  args: readonly string[],
 ): Promise<RunSet | undefined> {
   const { dir, signal } = options;
-  const env = { ...childEnvironment(), ...options.env };
-  const bound = options.core === undefined ? [] : ["taskset", "-c", String(options.core)];
+  const env = { ...createChildEnvironment(), ...options.env };
+  const pinArgs = options.core === undefined ? [] : ["taskset", "-c", String(options.core)];
   const program = options.program ?? path.join(import.meta.dirname, "../../cli", MAIN);
-  const command = [...bound, process.execPath, program, ...words, "--json"];
-  const ended = await runChild(command[0]!, command.slice(1), { cwd: dir, env, signal });
+  const command = [...pinArgs, process.execPath, program, ...args, "--json"];
+  const result = await runChild(command[0]!, command.slice(1), { cwd: dir, env, signal });
   if (signal.aborted) return undefined;
-  if (ended.code === 0) return runSetOf(parseResult(ended.out, "the result of a run"));
-  const what = `ringbench ${words.join(" ")} ended with ${ended.code} in ${dir}`;
-  throw new GateError("GATE_RUN", `${what}: ${lastWords({ ...ended, out: "" })}`);
+  if (result.code === 0) return toRunSet(parseResult(result.out, "the result of a run"));
+  const problem = `ringbench ${args.join(" ")} exited with code ${result.code} in ${dir}`;
+  throw new GateError("GATE_RUN", `${problem}: ${formatLastLines({ ...result, out: "" })}`);
 }
 
-/** The ringbench of a version: the version itself, or the package installed there. */
-export function programIn(dir: string): string | undefined {
-  const own = path.join(dir, "bench/cli/main.ts");
+/** Finds the ringbench entry point of a version: in its own source tree, or in its node_modules. */
+export function findRingbenchEntry(dir: string): string | undefined {
+  const source = path.join(dir, "bench/cli/main.ts");
   const installed = path.join(dir, "node_modules/ringbench/dist/bench/cli/main.js");
-  return [own, installed].find((file) => fs.existsSync(file));
+  return [source, installed].find((file) => fs.existsSync(file));
 }
 
 interface ChildOptions {
@@ -234,8 +256,8 @@ interface ChildOptions {
   readonly signal: AbortSignal;
 }
 
-interface Ended {
-  /** 0 on success; -1 when it could not be started, or a signal ended it. */
+interface ChildResult {
+  /** The exit code, or -1 if the process could not be started or was killed by a signal. */
   readonly code: number;
   readonly out: string;
   readonly err: string;
@@ -244,11 +266,11 @@ interface Ended {
 /** Runs a program and collects its output, until it ends or the signal aborts it. */
 export async function runChild(
   program: string,
-  words: readonly string[],
+  args: readonly string[],
   { cwd, env, signal }: ChildOptions,
-): Promise<Ended> {
+): Promise<ChildResult> {
   // A process group allows stopping the children too, which a killed shell would leave running.
-  const child = spawn(program, words, { cwd, env: env ?? process.env, detached: true });
+  const child = spawn(program, args, { cwd, env: env ?? process.env, detached: true });
   const stop = () => {
     try {
       if (child.pid !== undefined) process.kill(-child.pid, "SIGTERM");
@@ -258,7 +280,7 @@ export async function runChild(
   };
   if (signal.aborted) stop();
   signal.addEventListener("abort", stop);
-  killAtEnd(child, "group");
+  killOnExit(child, "group");
   let [out, err] = ["", ""];
   child.stdin.end();
   child.stdout.setEncoding("utf8").on("data", (text: string) => {
@@ -278,7 +300,7 @@ export async function runChild(
 }
 
 /** The last lines of both outputs, since compilers write errors to either. */
-function lastWords({ out, err }: Ended): string {
+function formatLastLines({ out, err }: ChildResult): string {
   const lines = `${out}\n${err}`.split("\n").filter((line) => line.trim() !== "");
   return lines.slice(-3).join("; ");
 }

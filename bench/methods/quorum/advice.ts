@@ -1,5 +1,5 @@
 // Summarizes the measurements for each N, R and W, and recommends the cheapest choice that meets
-// the user's requirements.
+// the user's requirements. A "loss" is a failure of replicas or of entire data centres.
 
 import { DEFAULT_MARGIN } from "../../../reports/analysis/compare.ts";
 import { decodeBase64 } from "../../../reports/hdr/codec.ts";
@@ -7,35 +7,37 @@ import { Histogram } from "../../../reports/hdr/histogram.ts";
 import type { QuorumRow } from "../../../reports/model/quorum.ts";
 import type { Row, Staleness } from "../../../reports/model/result.ts";
 import { isFarFromPrediction } from "../../../reports/text/quorum-warnings.ts";
-import { CENTRE } from "../../measure/centres.ts";
+import { DEFAULT_CENTRE } from "../../measure/centres.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
-import { percentileRange } from "../../staleness/confidence.ts";
+import { computePercentileRange } from "../../staleness/confidence.ts";
 import {
-  alwaysMeet,
+  countAwaitedReplicas,
   countDurableLosses,
+  countTolerableLosses,
   type Losses,
-  lossesSurvived,
-  replicasWaitedFor,
+  quorumsAlwaysOverlap,
 } from "../../stores/measured-cluster.ts";
 
-const VOTES = { read: { level: "QUORUM" }, write: { level: "QUORUM" } } as const;
+const MAJORITY_LEVELS = { read: { level: "QUORUM" }, write: { level: "QUORUM" } } as const;
 
-const READS: ReadonlySet<string> = new Set(["READ", "SCAN"]);
+const READ_OPERATIONS: ReadonlySet<string> = new Set(["READ", "SCAN"]);
 
 /** Summarizes a run on a cluster whose reads were checked. */
 export function summarizeRun(row: Row, run: PlannedRun): QuorumRow {
   const { cluster, staleness } = row;
+  // `withLoss` is the staleness measured while the nodes in `withLoss.of` were partitioned away.
+  // `pacedRun` describes a second, slower run (pacing.ts). A fault's `of` lists the nodes it hit.
   const { predicted, lostUpdates, withLoss, pacedRun } = staleness!;
   return {
     n: cluster!.n,
-    ...waitedFor(row, run),
+    ...computeGuarantees(row, run),
     level: cluster!.level ?? null,
     sloppy: cluster!.sloppy ?? false,
     faults: (row.faults ?? []).map(({ kind, of }) => `${kind} ${of.join("+")}`),
     fanout: cluster!.fanOut ?? "all",
     opsPerSec: row.opsPerSec,
-    readLatencyNs: summarizeLatencies(row, (operation) => READS.has(operation)),
-    writeLatencyNs: summarizeLatencies(row, (operation) => !READS.has(operation)),
+    readLatencyNs: summarizeLatencies(row, (operation) => READ_OPERATIONS.has(operation)),
+    writeLatencyNs: summarizeLatencies(row, (operation) => !READ_OPERATIONS.has(operation)),
     ...summarizeStaleReads(staleness!),
     ...summarizeCentres(row),
     ...(withLoss && { withLoss: { of: withLoss.of, ...summarizeStaleReads(withLoss) } }),
@@ -60,12 +62,17 @@ function summarizeStaleReads({
   return {
     staleReadFraction: reads === 0 ? 0 : staleReads / reads,
     staleReadInterval: interval,
+    // `behindMs` is how far out of date the stale reads were.
     ...(behindMs === undefined ? {} : { staleForMs: behindMs }),
   };
 }
 
-/** @param rows by the index of their runs; undefined for a run without a row. */
-export function quorumRows(
+/**
+ * Summarizes each run that produced a row.
+ *
+ * @param rows indexed by run; undefined for a run that produced no row
+ */
+export function summarizeQuorumRuns(
   rows: readonly (Row | undefined)[],
   runs: readonly PlannedRun[],
 ): QuorumRow[] {
@@ -76,33 +83,39 @@ export function quorumRows(
   });
 }
 
-/** What requests wait for and so promise, and for levels also the losses that they survive. */
-function waitedFor(
+/**
+ * Computes how many replicas reads and writes wait for, and the guarantees that follow. For
+ * consistency levels, it also computes the losses that requests survive.
+ */
+function computeGuarantees(
   { cluster }: Row,
-  { target, cluster: asked }: PlannedRun,
+  { target, cluster: planned }: PlannedRun,
 ): Pick<QuorumRow, "r" | "w"> & Partial<QuorumRow> {
   const { n, conflicts, sloppy = false } = cluster!;
   // A running cluster reports its replicas; without data centres they are all in a single one.
-  const isGivenByRun = target !== "remote" && cluster!.replicas === undefined;
-  const replicas = cluster!.replicas ?? (isGivenByRun ? asked!.replicas : { [CENTRE]: n });
+  const usesPlannedReplicas = target !== "remote" && cluster!.replicas === undefined;
+  const replicas =
+    cluster!.replicas ?? (usesPlannedReplicas ? planned!.replicas : { [DEFAULT_CENTRE]: n });
   // A linearizable keyspace needs a majority for each key.
   const isLinearizable = conflicts === "linearizable";
-  const { read, write } = isLinearizable ? VOTES : asked!;
-  const waits = {
-    r: replicasWaitedFor(replicas, read, "read"),
-    w: replicasWaitedFor(replicas, write, "write"),
-    promisesFresh: alwaysMeet(replicas, { read, write, sloppy }),
+  const { read, write } = isLinearizable ? MAJORITY_LEVELS : planned!;
+  const guarantees = {
+    r: countAwaitedReplicas(replicas, read, "read"),
+    w: countAwaitedReplicas(replicas, write, "write"),
+    // Whether every read is guaranteed to see all acknowledged writes.
+    promisesFresh: quorumsAlwaysOverlap(replicas, { read, write, sloppy }),
+    // The largest losses that acknowledged writes survive.
     durableAgainst: countDurableLosses(replicas, write, sloppy),
   };
-  if (isLinearizable || read.level === undefined || write.level === undefined) return waits;
-  const readsSurvive = lossesSurvived(replicas, read, "read");
-  const writesSurvive = lossesSurvived(replicas, write, "write");
+  if (isLinearizable || read.level === undefined || write.level === undefined) return guarantees;
+  const readsSurvive = countTolerableLosses(replicas, read, "read");
+  const writesSurvive = countTolerableLosses(replicas, write, "write");
   const survives = {
     nodes: Math.min(readsSurvive.nodes, writesSurvive.nodes),
     centres: Math.min(readsSurvive.centres, writesSurvive.centres),
   };
   const levels = { readLevel: read.level, writeLevel: write.level };
-  return { ...waits, ...levels, survives, readsSurvive, writesSurvive };
+  return { ...guarantees, ...levels, survives, readsSurvive, writesSurvive };
 }
 
 function summarizeCentres({ cluster, staleness }: Row): Pick<QuorumRow, "centres"> {
@@ -115,51 +128,60 @@ function summarizeCentres({ cluster, staleness }: Row): Pick<QuorumRow, "centres
   return { centres: Object.fromEntries(centres) };
 }
 
-/** Latencies over all operations of a kind; response times in open loop. */
+/** Merges the latencies of the selected operations. In an open loop, these are response times. */
 function summarizeLatencies(
   row: Row,
-  isMeant: (operation: string) => boolean,
+  isSelected: (operation: string) => boolean,
 ): QuorumRow["readLatencyNs"] {
   const all = new Histogram();
   for (const { operation, responseHistogram, serviceHistogram } of row.perOperation) {
     const text = responseHistogram ?? serviceHistogram;
-    if (text !== undefined && isMeant(operation)) all.add(decodeBase64(text));
+    if (text !== undefined && isSelected(operation)) all.add(decodeBase64(text));
   }
   const [p50, p99, p999] = all.valuesAtPercentiles([50, 99, 99.9]);
-  const [low, high] = all.valuesAtPercentiles(percentileRange(99, all.totalCount));
+  const [low, high] = all.valuesAtPercentiles(computePercentileRange(99, all.totalCount));
   return { p50: p50!, p99: p99!, p999: p999!, p99Interval: [low!, high!] };
 }
 
-// The advice
+// Choosing the recommended quorum
 
 /** Requirements for a quorum; absent ones are not checked. */
 export interface QuorumRequirements {
-  /** Limit for the p99 of reads and writes, in nanoseconds; below, for only one of them. */
+  /** The limit for the p99 of both reads and writes. The next two fields limit only one of them. */
   readonly p99Ns?: number;
   readonly readP99Ns?: number;
   readonly writeP99Ns?: number;
-  /** Largest share of stale reads, 0 to 1. With losses to survive, also while they last. */
+  /**
+   * The largest allowed fraction of stale reads, 0 to 1. It also applies during any loss that must
+   * be survived.
+   */
   readonly staleness?: number;
-  /** Number of lost replicas with which requests must still succeed. */
+  /** The number of replicas that can be lost while requests must still succeed. */
   readonly surviveNodes?: number;
-  /** Number of lost data centres with which requests in the others must still succeed. */
+  /**
+   * The number of data centres that can be lost while requests in the remaining ones must still
+   * succeed.
+   */
   readonly surviveCentres?: number;
   /** Whether acknowledged writes must survive each of these losses too. */
   readonly durable?: boolean;
 }
 
-/** Returns whether the requirements name a loss of replicas or data centres. */
-export function namesLoss({ surviveNodes = 0, surviveCentres = 0 }: QuorumRequirements): boolean {
+/** Returns whether the requirements include surviving a loss of replicas or data centres. */
+export function requiresLossTolerance({
+  surviveNodes = 0,
+  surviveCentres = 0,
+}: QuorumRequirements): boolean {
   return surviveNodes + surviveCentres > 0;
 }
 
-/** Returns whether each loss that the requirements name is within the tolerated ones. */
+/** Returns whether the tolerated losses cover every loss in the requirements. */
 export function toleratesLosses({ nodes, centres }: Losses, required: QuorumRequirements): boolean {
   const { surviveNodes = 0, surviveCentres = 0 } = required;
   return nodes >= surviveNodes && centres >= surviveCentres;
 }
 
-/** Returns whether acknowledged writes survive each loss that the requirements name. */
+/** Returns whether acknowledged writes survive every loss in the requirements. */
 export function isDurable(row: QuorumRow, required: QuorumRequirements): boolean {
   return toleratesLosses(getDurableLosses(row), required);
 }
@@ -168,12 +190,12 @@ export function getDurableLosses({ w, durableAgainst }: QuorumRow): Losses {
   return durableAgainst ?? { nodes: Math.max(0, w - 1), centres: 0 };
 }
 
-/** Levels survive losses by their side; counts are the same for all data centres. */
-type Side = "reads" | "writes" | "requests";
+/** The operations that a shortfall applies to. `requests` means both reads and writes. */
+type RequestKind = "reads" | "writes" | "requests";
 
 /**
- * A requirement that a row does not surely meet. `atMost` is the upper end of the interval, given
- * if the lower one meets the requirement.
+ * A requirement that a row is not certain to meet. `atMost` is the upper end of the confidence
+ * interval, and is present only if the lower end meets the requirement.
  */
 export type Shortfall =
   | {
@@ -186,45 +208,46 @@ export type Shortfall =
       readonly kind: "staleness";
       readonly fraction: number;
       readonly atMost?: number;
-      /** Nodes or data centres that were cut off meanwhile. */
+      /** The nodes or data centres that were partitioned away during the measurement. */
       readonly without?: readonly string[];
       /** Present if `fraction` is the prediction, which is worse than the measurement. */
       readonly isPredicted?: true;
     }
-  /** The losses are those that acknowledged writes do survive. */
+  /** `Losses` holds the largest losses that acknowledged writes do survive. */
   | ({ readonly kind: "durable" } & Losses)
   /** `of` is `requests` where reads and writes have the same level. */
-  | { readonly kind: "survive"; readonly of: Side; readonly nodes: number }
-  | { readonly kind: "surviveCentres"; readonly of: Side; readonly centres: number };
+  | { readonly kind: "survive"; readonly of: RequestKind; readonly nodes: number }
+  | { readonly kind: "surviveCentres"; readonly of: RequestKind; readonly centres: number };
 
 export interface CheckedQuorum {
   readonly row: QuorumRow;
   readonly shortfalls: readonly Shortfall[];
 }
 
-export interface Advice {
+export interface QuorumAdvice {
   /** In the order of the rows. */
   readonly checked: readonly CheckedQuorum[];
-  /** Undefined when no row surely meets all requirements. */
+  /** Undefined if no row is certain to meet all requirements. */
   readonly best: QuorumRow | undefined;
   /** The other rows that meet all requirements with nearly the lowest latency. */
   readonly nearTies: readonly QuorumRow[];
   /**
-   * The row that misses the requirements by least, one that may meet them before all others;
-   * undefined when there is a best one.
+   * The row that comes closest to the requirements. Rows that may still meet them take precedence.
+   * Undefined if `best` is set.
    */
   readonly nearest: CheckedQuorum | undefined;
 }
 
-/** Whether the row may meet all requirements, and more operations can decide. */
+/** Whether the row may meet all requirements, and a run with more operations could decide it. */
 export function isUndecided(
   { shortfalls }: CheckedQuorum,
   { staleness }: QuorumRequirements,
 ): boolean {
-  return shortfalls.every((each) => {
-    // No number of reads shows that none will ever be stale.
-    const canDecide = each.kind === "p99" || (each.kind === "staleness" && staleness !== 0);
-    return canDecide && each.atMost !== undefined;
+  return shortfalls.every((shortfall) => {
+    // No finite number of reads can prove that reads are never stale.
+    const canDecide =
+      shortfall.kind === "p99" || (shortfall.kind === "staleness" && staleness !== 0);
+    return canDecide && shortfall.atMost !== undefined;
   });
 }
 
@@ -232,44 +255,53 @@ export function isUndecided(
  * Recommends the row with the lowest latency: the sum of the medians of a read and a write. Each
  * row is one run, whose noise is unknown, so among near ties the smallest quorum (R + W) wins.
  */
-export function advise(rows: readonly QuorumRow[], requirements: QuorumRequirements): Advice {
+export function recommendQuorum(
+  rows: readonly QuorumRow[],
+  requirements: QuorumRequirements,
+): QuorumAdvice {
   const checked = rows.map((row) => ({ row, shortfalls: findShortfalls(row, requirements) }));
-  const fitting = checked.filter(({ shortfalls }) => shortfalls.length === 0);
-  const lowestNs = Math.min(...fitting.map(({ row }) => sumLatencies(row, "p50")));
-  const [best, ...nearTies] = fitting
+  const qualifying = checked.filter(({ shortfalls }) => shortfalls.length === 0);
+  const lowestNs = Math.min(...qualifying.map(({ row }) => sumLatencies(row, "p50")));
+  const [best, ...nearTies] = qualifying
     .map(({ row }) => row)
     .filter((row) => sumLatencies(row, "p50") <= lowestNs * (1 + DEFAULT_MARGIN))
-    .sort((a, b) => a.r + a.w - (b.r + b.w) || byCost(a, b));
+    .sort((a, b) => a.r + a.w - (b.r + b.w) || compareByCost(a, b));
   if (best !== undefined) return { checked, best, nearTies, nearest: undefined };
-  const missedBy = ({ shortfalls }: CheckedQuorum) => {
-    return shortfalls.reduce((sum, each) => sum + distance(each, requirements), 0);
+  const sumShortfalls = ({ shortfalls }: CheckedQuorum) => {
+    return shortfalls.reduce((sum, shortfall) => sum + scoreShortfall(shortfall, requirements), 0);
   };
-  const spare = ({ survives }: QuorumRow) => survives?.nodes ?? 0;
-  const [nearest] = checked.toSorted((a, b) => {
+  const countSpareNodes = ({ survives }: QuorumRow) => survives?.nodes ?? 0;
+  const [closest] = checked.toSorted((a, b) => {
     return (
       Number(isUndecided(b, requirements)) - Number(isUndecided(a, requirements)) ||
-      missedBy(a) - missedBy(b) ||
-      spare(b.row) - spare(a.row) ||
+      sumShortfalls(a) - sumShortfalls(b) ||
+      countSpareNodes(b.row) - countSpareNodes(a.row) ||
       a.row.readLatencyNs.p50 - b.row.readLatencyNs.p50
     );
   });
-  return { checked, best, nearTies, nearest };
+  return { checked, best, nearTies, nearest: closest };
 }
 
-/** Advises among the rows whose acknowledged writes survive the required losses. */
-export function adviseDurable(rows: readonly QuorumRow[], required: QuorumRequirements): Advice {
-  return advise(
+/**
+ * Like `recommendQuorum`, but considers only rows whose acknowledged writes survive the required
+ * losses.
+ */
+export function recommendDurableQuorum(
+  rows: readonly QuorumRow[],
+  required: QuorumRequirements,
+): QuorumAdvice {
+  return recommendQuorum(
     rows.filter((row) => isDurable(row, required)),
     required,
   );
 }
 
 /** Returns the latency of a read plus that of a write, in nanoseconds. */
-export function sumLatencies(row: QuorumRow, at: "p50" | "p99"): number {
-  return row.readLatencyNs[at] + row.writeLatencyNs[at];
+export function sumLatencies(row: QuorumRow, percentile: "p50" | "p99"): number {
+  return row.readLatencyNs[percentile] + row.writeLatencyNs[percentile];
 }
 
-function byCost(a: QuorumRow, b: QuorumRow): number {
+function compareByCost(a: QuorumRow, b: QuorumRow): number {
   return (
     sumLatencies(a, "p50") - sumLatencies(b, "p50") ||
     sumLatencies(a, "p99") - sumLatencies(b, "p99") ||
@@ -277,49 +309,58 @@ function byCost(a: QuorumRow, b: QuorumRow): number {
   );
 }
 
-/** The limit for one side, infinite without one: the lower of its own and that of both. */
-export function limitNs(side: "reads" | "writes", requirements: QuorumRequirements): number {
-  const own = side === "reads" ? requirements.readP99Ns : requirements.writeP99Ns;
-  return Math.min(own ?? Number.POSITIVE_INFINITY, requirements.p99Ns ?? Number.POSITIVE_INFINITY);
+/**
+ * Returns the p99 limit for reads or writes: the lower of the specific and the general limit, or
+ * infinity if neither is set.
+ */
+export function getP99LimitNs(side: "reads" | "writes", requirements: QuorumRequirements): number {
+  const specificNs = side === "reads" ? requirements.readP99Ns : requirements.writeP99Ns;
+  return Math.min(
+    specificNs ?? Number.POSITIVE_INFINITY,
+    requirements.p99Ns ?? Number.POSITIVE_INFINITY,
+  );
 }
 
 /**
- * How far a requirement is missed, so that different ones can be added up: by the ratio to it,
- * from 0 to 1, for each of reads and writes. Stale reads that were seen only during a loss, or not
- * at all, count by their share.
+ * Scores how far a requirement is missed, so that different shortfalls can be added up. The score
+ * is based on the ratio to the requirement, and is from 0 to 1 for each of reads and writes. If
+ * stale reads were seen only during a loss, or are only possible, the score is the amount by which
+ * their fraction exceeds the limit.
  */
-function distance(it: Shortfall, requirements: QuorumRequirements): number {
+function scoreShortfall(shortfall: Shortfall, requirements: QuorumRequirements): number {
   const { staleness = 0, surviveNodes = 0, surviveCentres = 0 } = requirements;
-  const sides = "of" in it && it.of === "requests" ? 2 : 1;
-  switch (it.kind) {
+  const sides = "of" in shortfall && shortfall.of === "requests" ? 2 : 1;
+  switch (shortfall.kind) {
     case "durable":
       return 1;
     case "p99":
-      return 1 - limitNs(it.of, requirements) / (it.atMost ?? it.ns);
+      return 1 - getP99LimitNs(shortfall.of, requirements) / (shortfall.atMost ?? shortfall.ns);
     case "staleness": {
-      const isSeldom = it.atMost !== undefined || it.without !== undefined;
-      return isSeldom ? (it.atMost ?? it.fraction) - staleness : 1 - staleness / it.fraction;
+      const isRare = shortfall.atMost !== undefined || shortfall.without !== undefined;
+      return isRare
+        ? (shortfall.atMost ?? shortfall.fraction) - staleness
+        : 1 - staleness / shortfall.fraction;
     }
     case "survive":
-      return sides * (1 - (it.nodes + 1) / (surviveNodes + 1));
+      return sides * (1 - (shortfall.nodes + 1) / (surviveNodes + 1));
     case "surviveCentres":
-      return sides * (1 - (it.centres + 1) / (surviveCentres + 1));
+      return sides * (1 - (shortfall.centres + 1) / (surviveCentres + 1));
   }
 }
 
 function findShortfalls(row: QuorumRow, requirements: QuorumRequirements): Shortfall[] {
   return [
-    ...slowerThan("reads", row.readLatencyNs, limitNs("reads", requirements)),
-    ...slowerThan("writes", row.writeLatencyNs, limitNs("writes", requirements)),
-    ...lossesNotSurvived(row, requirements),
+    ...findLatencyShortfalls("reads", row.readLatencyNs, getP99LimitNs("reads", requirements)),
+    ...findLatencyShortfalls("writes", row.writeLatencyNs, getP99LimitNs("writes", requirements)),
+    ...findSurvivalShortfalls(row, requirements),
     ...(requirements.durable === true && !isDurable(row, requirements)
       ? [{ kind: "durable", ...getDurableLosses(row) } as const]
       : []),
-    ...staleBeyond(row, requirements),
+    ...findStalenessShortfalls(row, requirements),
   ];
 }
 
-function slowerThan(
+function findLatencyShortfalls(
   of: "reads" | "writes",
   { p99: ns, p99Interval: [low, atMost] = [ns, ns] }: QuorumRow["readLatencyNs"],
   limit: number,
@@ -328,19 +369,19 @@ function slowerThan(
   return [{ kind: "p99", of, ns, ...(low <= limit && { atMost }) }];
 }
 
-function lossesNotSurvived(row: QuorumRow, requirements: QuorumRequirements): Shortfall[] {
+function findSurvivalShortfalls(row: QuorumRow, requirements: QuorumRequirements): Shortfall[] {
   const { n, r, w, survives, readsSurvive = survives, writesSurvive = survives } = row;
   const { surviveNodes = 0, surviveCentres = 0 } = requirements;
   if (survives === undefined) {
     // In a sloppy quorum, fallback nodes replace lost replicas.
     if (row.sloppy) return [];
-    const left = [
+    const tolerated = [
       { kind: "survive", of: "reads", nodes: n - r },
       { kind: "survive", of: "writes", nodes: n - w },
     ] as const;
-    return left.filter(({ nodes }) => nodes < surviveNodes);
+    return tolerated.filter(({ nodes }) => nodes < surviveNodes);
   }
-  const sides: [Side, typeof survives][] =
+  const sides: [RequestKind, typeof survives][] =
     row.level === null
       ? [
           ["reads", readsSurvive!],
@@ -353,21 +394,22 @@ function lossesNotSurvived(row: QuorumRow, requirements: QuorumRequirements): Sh
   ]);
 }
 
-function staleBeyond(row: QuorumRow, { staleness }: QuorumRequirements): Shortfall[] {
+function findStalenessShortfalls(row: QuorumRow, { staleness }: QuorumRequirements): Shortfall[] {
   if (staleness === undefined) return [];
   const isPromised = row.promisesFresh ?? (row.r + row.w > row.n && !row.sloppy);
-  const seen = [row, ...(row.withLoss === undefined ? [] : [row.withLoss])];
-  const found = seen.flatMap((each): (Shortfall & { kind: "staleness" })[] => {
-    const fraction = each.staleReadFraction;
-    // The measured share may be lucky, so the upper end of the interval must meet the limit.
-    const [low, atMost] = each.staleReadInterval;
+  const measurements = [row, ...(row.withLoss === undefined ? [] : [row.withLoss])];
+  const found = measurements.flatMap((measurement): (Shortfall & { kind: "staleness" })[] => {
+    const fraction = measurement.staleReadFraction;
+    // The measured fraction may be low by chance, so the upper end of the interval must meet the
+    // limit.
+    const [low, atMost] = measurement.staleReadInterval;
     if ((isPromised && fraction === 0) || atMost <= staleness) return [];
-    const without = "of" in each ? { without: each.of } : {};
+    const without = "of" in measurement ? { without: measurement.of } : {};
     return [{ kind: "staleness", fraction, ...(low <= staleness && { atMost }), ...without }];
   });
   const predicted = row.predictedStaleFraction ?? 0;
   if (predicted > Math.max(staleness, row.staleReadInterval[1])) {
-    // If the two roughly agree, a longer run can still decide.
+    // If prediction and measurement roughly agree, a longer run can still decide.
     const { staleReadFraction: fraction, farFromPrediction } = row;
     found.push(
       farFromPrediction

@@ -1,8 +1,10 @@
-// What the survey of one question has found.
+// The findings for one question: its measurements, warnings and recommendation. A question is one
+// combination of the settings that the user listed (questions.ts), and its survey is the set of
+// runs that measure its quorums (survey.ts).
 
-import type { ResultFacts } from "../../measure/result.ts";
-import { factorsText } from "../../plan/plan-text.ts";
-import { type Advice, advise } from "./advice.ts";
+import type { ResultInputs } from "../../measure/result.ts";
+import { formatFactors } from "../../plan/format-plan.ts";
+import { type QuorumAdvice, recommendQuorum } from "./advice.ts";
 import { composeAnswer, listWarnings } from "./answer.ts";
 import type { Question } from "./questions.ts";
 import type { QuorumSurvey } from "./survey.ts";
@@ -12,13 +14,16 @@ export interface Findings {
   /** Whether runs are missing or incomplete. */
   readonly partial: boolean;
   readonly survey: QuorumSurvey;
-  /** Why some levels were left out. */
+  /** Why some consistency levels were skipped. */
   readonly leftOut: readonly string[];
   readonly warnings: readonly string[];
-  /** Absent for a partial one, since what was not measured to its end may be the better one. */
-  readonly advice: Advice | undefined;
-  /** Absent without requirements. */
-  readonly answer: ResultFacts["answer"];
+  /**
+   * Undefined if the survey is partial, because a setting that was not fully measured might be the
+   * best.
+   */
+  readonly advice: QuorumAdvice | undefined;
+  /** Undefined if there are no requirements. */
+  readonly answer: ResultInputs["answer"];
 }
 
 export function collectFindings(
@@ -28,8 +33,8 @@ export function collectFindings(
 ): Findings {
   const { requirements, cluster } = question;
   const partial = survey.isPartial();
-  const advice = partial ? undefined : advise(survey.summarize(), requirements);
-  const warnings = partial ? [] : listWarnings(survey.runs());
+  const advice = partial ? undefined : recommendQuorum(survey.summarize(), requirements);
+  const warnings = partial ? [] : listWarnings(survey.listRuns());
   const answer =
     advice && hasRequirements(question)
       ? composeAnswer(advice, requirements, cluster, warnings)
@@ -41,7 +46,10 @@ export function hasRequirements({ requirements }: Question): boolean {
   return Object.keys(requirements).length > 0;
 }
 
-/** `clients 16, valueBytes 100`; empty for a question alone. */
-export function nameQuestion({ factors }: Question): string {
-  return factorsText(factors);
+/**
+ * Returns a label such as `clients 16, valueBytes 100`, or an empty string if there is only one
+ * question. The label is part of the journal keys.
+ */
+export function formatQuestionLabel({ factors }: Question): string {
+  return formatFactors(factors);
 }

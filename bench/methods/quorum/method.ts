@@ -1,26 +1,26 @@
 // The method of `quorum`: measures the cost and benefit of N, R and W.
 //
-//  1. The spec asks one question for each combination of its values (questions.ts).
-//  2. A survey measures each 1 <= R, W <= N, or pairs of levels (survey.ts). All runs of a question
-//     have the same seed.
+//  1. The spec is expanded into questions, one for each combination of its values (questions.ts).
+//  2. For each question, a survey measures every 1 <= R, W <= N, or pairs of consistency levels
+//     (survey.ts). All runs of a question have the same seed.
 //  3. Each question is answered as soon as its survey has ended.
 //
-// A survey decides by its rows alone. After an interrupt it therefore asks for the same runs again,
-// and finds the finished ones in the journal.
+// A survey chooses its next runs only from the rows measured so far. After an interruption it
+// therefore plans the same runs again, and finds the finished ones in the journal.
 
 import { loadEngine } from "../../../engines/registry.ts";
 import type { QuorumDocument } from "../../../reports/model/quorum.ts";
-import { SIMULATED } from "../../plan/fit.ts";
+import { SIMULATED_ENGINES } from "../../plan/compatibility.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
 import type { Benchmark, Session } from "../../run/benchmark.ts";
-import { checkCanBeCold } from "../../run/cold.ts";
+import { checkColdCacheSupport } from "../../run/cold.ts";
 import { checkResumableFolder } from "../../run/resume.ts";
 import type { Scheduler } from "../../run/scheduler.ts";
 import type { Spec } from "../../spec/fields.ts";
 import { checkDataFolder } from "../../system/folders.ts";
 import { UsageError } from "../../system/usage.ts";
 import { createDocument } from "./document.ts";
-import { collectFindings, type Findings, nameQuestion } from "./findings.ts";
+import { collectFindings, type Findings, formatQuestionLabel } from "./findings.ts";
 import { describePlan, type PlannedQuestion, planQuestion } from "./plan.ts";
 import { parseQuestions } from "./questions.ts";
 import { summarizeAnswers } from "./result.ts";
@@ -31,7 +31,10 @@ import { measureSweep } from "./sweep.ts";
 export interface QuorumOptions {
   /** The parent of the temporary folders for data. Default: `results`. */
   readonly dir?: string | undefined;
-  /** Flags outside of the spec, which the `config` of a result has had in every release. */
+  /**
+   * Flags that are not part of the spec, but that every release has recorded in a result's
+   * `config`.
+   */
   readonly outputFlags?: Readonly<Record<string, unknown>>;
   /** Receives the answer to each question before the next one is measured. */
   readonly onAnswer?: ((findings: Findings) => void) | undefined;
@@ -40,7 +43,7 @@ export interface QuorumOptions {
 export interface QuorumDetails {
   /** What `--json` prints. */
   readonly document: QuorumDocument;
-  /** One for each question that was begun; never empty. */
+  /** One entry for each question that was started; never empty. */
   readonly answers: readonly Findings[];
 }
 
@@ -51,28 +54,29 @@ export async function prepareQuorum(
 ): Promise<Benchmark<QuorumDetails>> {
   const values = completeSpec(spec);
   const questions = parseQuestions(values);
-  const engines = questions.map(({ run }) => run);
-  const { seed, target, cold } = engines[0]!;
-  await session.allowMemoryLimits(engines);
+  const representativeRuns = questions.map(({ run }) => run);
+  const { seed, target, cold } = representativeRuns[0]!;
+  await session.allowMemoryLimits(representativeRuns);
   await checkEngine(values);
   if (!session.isDryRun) checkResumableFolder(session.out);
   const isVirtual = target === "sim";
   // A simulation has no data on disk.
   const dataParent = isVirtual ? process.cwd() : checkDataFolder(session, "--dir", dir);
-  if (cold) checkCanBeCold(dataParent);
+  if (cold) checkColdCacheSupport(dataParent);
   const planned = await Promise.all(questions.map(planQuestion));
   const recorded = QUORUM_FIELDS.record(spec, {
     targets: [target],
-    // Only virtual time has a model of latencies.
+    // Only simulated runs have a latency model.
     derived: isVirtual ? {} : { latency: undefined },
   });
   return {
     dataParent,
     spec: recorded,
-    engines,
+    engines: representativeRuns,
     withCode: values.withCode,
     plan: {
       runs: planned.flatMap(({ runs }) => runs).map((run, index) => ({ ...run, index })),
+      // The reasons why consistency levels were skipped.
       leftOut: [...new Set(planned.flatMap(({ leftOut }) => leftOut))],
     },
     journal: { spec: recorded },
@@ -80,9 +84,10 @@ export async function prepareQuorum(
     async measure(scheduler) {
       const answers: Findings[] = [];
       let failure: unknown;
-      for (const each of planned) {
-        if (planned.length > 1) session.warn(`measuring ${nameQuestion(each.question)}`);
-        const findings = await answerQuestion(each, scheduler, session, dataParent);
+      for (const plannedQuestion of planned) {
+        if (planned.length > 1)
+          session.warn(`measuring ${formatQuestionLabel(plannedQuestion.question)}`);
+        const findings = await answerQuestion(plannedQuestion, scheduler, session, dataParent);
         answers.push(findings);
         onAnswer?.(findings);
         failure = findings.survey.failure;
@@ -109,8 +114,8 @@ async function answerQuestion(
   session: Session,
   dataParent: string,
 ): Promise<Findings> {
-  for (const reason of leftOut) session.warn(`left out: ${reason}`);
-  const options = { dataParent, scope: nameQuestion(question) };
+  for (const reason of leftOut) session.warn(`skipped: ${reason}`);
+  const options = { dataParent, scope: formatQuestionLabel(question) };
   const sweep = (runs: readonly PlannedRun[]) => measureSweep(runs, scheduler, session, options);
   const survey = new QuorumSurvey({ ...question, sweep, signal: session.signal });
   await surveyQuestion(survey, question);
@@ -120,9 +125,10 @@ async function answerQuestion(
 /** Rejects with UsageError for an engine that the target cannot run. */
 async function checkEngine({ engine, target }: QuorumValues): Promise<void> {
   await loadEngine(engine);
-  if (target !== "sim" || SIMULATED.includes(engine)) return;
-  const which = SIMULATED.join(", ");
+  if (target !== "sim" || SIMULATED_ENGINES.includes(engine)) return;
+  const supported = SIMULATED_ENGINES.join(", ");
   throw new UsageError(
-    `--engine ${engine} cannot run in virtual time: give ${which}, or --target process`,
+    `--engine ${engine} is not supported in virtual time; use one ` +
+      `of ${supported}, or use --target process`,
   );
 }

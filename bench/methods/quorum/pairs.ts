@@ -1,33 +1,35 @@
-// Which levels of reads and writes are worth measuring together.
+// Decides which pairs of read and write consistency levels are worth measuring.
 //
-//  1. Levels have an order: a request that waits for more is not faster, and reads miss no more.
-//  2. So the pairs that are fresh enough are divided from the others by a staircase, and the
-//     fastest of them is at one of its corners. `alongTheEdge` follows the staircase, which leaves
-//     out every pair that waits for more than another one that is fresh enough.
+//  1. Levels are ordered: a level that waits for more replicas is never faster, and never causes
+//     more stale reads.
+//  2. In the grid of read and write levels, the boundary between the pairs that meet the staleness
+//     limit and those that do not is therefore a staircase, and the fastest acceptable pair is at
+//     one of its corners. `walkStalenessBoundary` follows this boundary, and so skips every pair
+//     that waits for more replicas than another acceptable pair.
 
 import { ClusterError } from "../../../cluster/errors.ts";
 import type { Level } from "../../../cluster/replication/consistency.ts";
 import type { RunFault } from "../../plan/planned-run.ts";
 import {
   type ByCentre,
-  clientCentres,
+  computeQuorumNeedInCentre,
+  countAwaitedReplicas,
   countDurableLosses,
-  evenRing,
-  lossesSurvived,
+  countTolerableLosses,
+  listClientCentres,
   type MeasuredCluster,
-  needIn,
-  replicasWaitedFor,
+  planEvenRing,
 } from "../../stores/measured-cluster.ts";
 import { type QuorumRequirements, toleratesLosses } from "./advice.ts";
 
-/** The consistency of reads and that of writes. */
+/** The consistency settings for reads and for writes. */
 export type Quorum = Pick<MeasuredCluster, "read" | "write">;
 
 /**
- * Levels from the one that waits for least. Those that wait within the client's data centre are
- * followed by the ones that stand in for them: while all answer, the nearest replicas are the same.
+ * Consistency levels, weakest first. Each local level is followed by its non-local substitutes,
+ * which wait for the same nearest replicas as long as all nodes are reachable.
  */
-const STEPS: readonly (readonly [Level, ...Level[]])[] = [
+const LEVEL_TIERS: readonly (readonly [Level, ...Level[]])[] = [
   ["LOCAL_ONE", "ONE"],
   ["LOCAL_QUORUM", "TWO", "THREE"],
   ["QUORUM"],
@@ -35,63 +37,67 @@ const STEPS: readonly (readonly [Level, ...Level[]])[] = [
   ["ALL"],
 ];
 
-const IN_ORDER: readonly Level[] = ["ANY", ...STEPS.flat()];
+const LEVEL_ORDER: readonly Level[] = ["ANY", ...LEVEL_TIERS.flat()];
 
-/** Sorts levels by what they wait for, the least first. */
-export function inOrder(levels: readonly Level[]): Level[] {
-  return levels.toSorted((a, b) => IN_ORDER.indexOf(a) - IN_ORDER.indexOf(b));
+/** Sorts levels from weakest to strongest. */
+export function sortLevels(levels: readonly Level[]): Level[] {
+  return levels.toSorted((a, b) => LEVEL_ORDER.indexOf(a) - LEVEL_ORDER.indexOf(b));
 }
 
-/** The levels with which requests go on after the losses, in order. */
-export function levelsThatSurvive(replicas: ByCentre, requirements: QuorumRequirements): Level[] {
+/**
+ * Lists the levels at which requests still succeed after the required losses (failures of replicas
+ * or data centres that the user wants to survive), weakest first.
+ */
+export function listSurvivingLevels(replicas: ByCentre, requirements: QuorumRequirements): Level[] {
   const survives = (level: Level): boolean => {
-    if (whyImpossible(replicas, level, "read") !== undefined) return false;
-    return toleratesLosses(lossesSurvived(replicas, { level }), requirements);
+    if (explainImpossibleLevel(replicas, level, "read") !== undefined) return false;
+    return toleratesLosses(countTolerableLosses(replicas, { level }), requirements);
   };
-  return STEPS.flatMap(([level, ...others]) => {
-    return survives(level) ? [level] : others.filter(survives);
+  return LEVEL_TIERS.flatMap(([level, ...substitutes]) => {
+    return survives(level) ? [level] : substitutes.filter(survives);
   });
 }
 
 /**
  * Returns the write levels whose acknowledged writes survive the losses: one for each number of
  * replicas that they wait for, the fewest first. Levels that stop accepting writes after a loss are
- * returned only if there are no others.
+ * returned only if no other level qualifies.
  *
- * @param candidates in order; the default is all levels.
+ * @param candidates sorted weakest first; the default is all levels
  */
 export function listDurableLevels(
   replicas: ByCentre,
   required: QuorumRequirements,
-  candidates: readonly Level[] = STEPS.flat(),
+  candidates: readonly Level[] = LEVEL_TIERS.flat(),
 ): Level[] {
   const durable = candidates.filter((level) => {
-    if (whyImpossible(replicas, level, "write") !== undefined) return false;
+    if (explainImpossibleLevel(replicas, level, "write") !== undefined) return false;
     return toleratesLosses(countDurableLosses(replicas, { level }), required);
   });
   const available = durable.filter((level) => acceptsWrites(replicas, level, required));
-  const countCopies = (level: Level) => replicasWaitedFor(replicas, { level }, "write");
+  const countCopies = (level: Level) => countAwaitedReplicas(replicas, { level }, "write");
   const byCopies = Map.groupBy(available.length > 0 ? available : durable, countCopies);
   return [...byCopies].sort(([a], [b]) => a - b).map(([, levels]) => levels[0]!);
 }
 
-/** Whether writes at this level go on after each of the required losses. */
+/** Whether writes at this level still succeed after each of the required losses. */
 export function acceptsWrites(
   replicas: ByCentre,
   level: Level,
   required: QuorumRequirements,
 ): boolean {
-  return toleratesLosses(lossesSurvived(replicas, { level }, "write"), required);
+  return toleratesLosses(countTolerableLosses(replicas, { level }, "write"), required);
 }
 
-/** Undefined where the replicas are enough for the level. */
-export function whyImpossible(
+/** Explains why there are too few replicas for the level. Returns undefined if there are enough. */
+export function explainImpossibleLevel(
   replicas: ByCentre,
   level: Level,
   operation: "read" | "write",
 ): string | undefined {
   try {
-    for (const dc of Object.keys(replicas)) needIn(replicas, dc, { level }, operation);
+    for (const dc of Object.keys(replicas))
+      computeQuorumNeedInCentre(replicas, dc, { level }, operation);
     return undefined;
   } catch (error) {
     if (error instanceof ClusterError) return error.message;
@@ -100,12 +106,12 @@ export function whyImpossible(
 }
 
 /**
- * Saddleback search: starts with the weakest reads and the strongest writes. From a pair that is
- * fresh enough it goes on to weaker writes, and from any other one to stronger reads.
+ * Saddleback search: starts with the weakest reads and the strongest writes. If a pair meets the
+ * staleness limit, the search moves to weaker writes, and otherwise to stronger reads.
  *
- * @param reads in order; so are the writes.
+ * @param reads sorted weakest first, as is `writes`
  */
-export async function alongTheEdge(
+export async function walkStalenessBoundary(
   reads: readonly Level[],
   writes: readonly Level[],
   isFreshEnough: (quorum: Quorum) => boolean | Promise<boolean>,
@@ -119,20 +125,20 @@ export async function alongTheEdge(
 }
 
 /**
- * Returns the faults of one run for each loss that the requirements name. A run cuts off that many
- * nodes or data centres, each from all others. Its clients still reach it, as those in a data
- * centre do that the others have lost.
+ * Returns the faults for one run per loss in the requirements. Each run partitions the given number
+ * of nodes or data centres, each from all others. Clients can still reach the isolated nodes, just
+ * as clients inside an isolated data centre can.
  *
- * @param forMs from the beginning of the measured part.
+ * @param forMs the duration of the partition, from the start of the measured phase
  */
 export function planLosses(
   { nodes, replicas }: MeasuredCluster,
   { surviveNodes = 0, surviveCentres = 0 }: QuorumRequirements,
   forMs: number,
 ): RunFault[][] {
-  const ids = evenRing(nodes, replicas).nodes.map(({ id }) => id);
+  const ids = planEvenRing(nodes, replicas).nodes.map(({ id }) => id);
   const losses = [
-    ...(surviveCentres > 0 ? [clientCentres(replicas).slice(-surviveCentres)] : []),
+    ...(surviveCentres > 0 ? [listClientCentres(replicas).slice(-surviveCentres)] : []),
     ...(surviveNodes > 0 ? [ids.slice(-surviveNodes)] : []),
   ];
   return losses.map((names) => {

@@ -1,10 +1,11 @@
-// The runs of `quorum` that are known before anything is measured, and their description.
+// The runs of `quorum` that are known before anything is measured, and their description. A
+// question is one combination of the settings that the user listed (questions.ts).
 
 import { formatRoughly } from "../../../reports/text/format.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
 import type { PlanDescription } from "../../run/benchmark.ts";
 import type { Scheduler } from "../../run/scheduler.ts";
-import { nameQuestion } from "./findings.ts";
+import { formatQuestionLabel } from "./findings.ts";
 import type { Quorum } from "./pairs.ts";
 import type { Question } from "./questions.ts";
 import { planSurvey, type SurveyPlan } from "./survey.ts";
@@ -12,7 +13,7 @@ import { identifyRun } from "./sweep.ts";
 
 export interface PlannedQuestion extends SurveyPlan {
   readonly question: Question;
-  /** The run of each of `quorums`. */
+  /** The planned run for each entry of `quorums`. */
   readonly runs: readonly PlannedRun[];
 }
 
@@ -26,35 +27,37 @@ export async function describePlan(
   scheduler: Scheduler,
 ): Promise<PlanDescription> {
   const total = planned.reduce((sum, { runs }) => sum + runs.length, 0);
-  const left = planned.flatMap(({ question, runs }) => {
-    return runs.filter((run) => !scheduler.isDone(identifyRun(run, nameQuestion(question))));
+  const remaining = planned.flatMap(({ question, runs }) => {
+    return runs.filter((run) => !scheduler.isDone(identifyRun(run, formatQuestionLabel(question))));
   });
-  const done = total - left.length;
-  const estimatedMs = await scheduler.estimateMs(left);
-  const further = [...new Set(planned.flatMap((each) => each.further))];
-  const isOpen = further.length > 0;
+  const done = total - remaining.length;
+  const estimatedMs = await scheduler.estimateMs(remaining);
+  const further = [...new Set(planned.flatMap((plan) => plan.possibleRuns))];
+  const mayAddRuns = further.length > 0;
   const settings = `${total} ${total === 1 ? "setting" : "settings"}, each measured once`;
-  const time = left.length === 0 ? "" : `; about ${formatRoughly(estimatedMs)}`;
+  const time = remaining.length === 0 ? "" : `; about ${formatRoughly(estimatedMs)}`;
   return {
     estimatedMs,
-    runs: isOpen ? undefined : left.length,
+    runs: mayAddRuns ? undefined : remaining.length,
     summary: [
-      `${settings}${time}${isOpen ? "; their results may add runs" : ""}`,
-      ...(done === 0 ? [] : [`${done} of them ${done === 1 ? "is" : "are"} done already`]),
+      `${settings}${time}${mayAddRuns ? "; more runs may follow, depending on the results" : ""}`,
+      ...(done === 0 ? [] : [`${done} of them ${done === 1 ? "is" : "are"} already done`]),
     ],
     details: [
       ...planned.flatMap(listSettings),
-      ...(isOpen ? ["the results decide on:", ...further.map((text) => `  ${text}`)] : []),
+      ...(mayAddRuns
+        ? ["runs that may follow, depending on the results:", ...further.map((text) => `  ${text}`)]
+        : []),
     ],
   };
 }
 
-function listSettings({ question, quorums, leftOut }: PlannedQuestion): string[] {
-  const name = nameQuestion(question);
+function listSettings({ question, quorums, leftOut: skipReasons }: PlannedQuestion): string[] {
+  const name = formatQuestionLabel(question);
   return [
     ...(name === "" ? [] : [`${name}:`]),
     ...quorums.map((quorum) => `  ${formatQuorum(quorum)}`),
-    ...leftOut.map((reason) => `  left out: ${reason}`),
+    ...skipReasons.map((reason) => `  skipped: ${reason}`),
   ];
 }
 

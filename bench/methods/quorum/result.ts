@@ -1,17 +1,19 @@
-// The parts of a result that follow from the answers of `quorum`.
+// Builds the parts of a result that follow from the answers of `quorum`. There is one answer per
+// question, that is, per combination of the settings that the user listed (questions.ts). An answer
+// has a headline (`text`), details (`about`) and the rejected settings (`others`).
 
 import type { Row } from "../../../reports/model/result.ts";
-import type { ResultFacts } from "../../measure/result.ts";
-import { inCommon } from "../../run/config.ts";
-import { clusterFactors } from "../../stores/measured-cluster.ts";
-import { type Findings, nameQuestion } from "./findings.ts";
+import type { ResultInputs } from "../../measure/result.ts";
+import { mergeConfigs } from "../../run/config.ts";
+import { toClusterFactors } from "../../stores/measured-cluster.ts";
+import { type Findings, formatQuestionLabel } from "./findings.ts";
 import type { QuorumValues } from "./spec.ts";
 
-/** @param values of the complete spec, with its lists */
+/** @param values the values of the complete spec, before its lists are expanded */
 export function summarizeAnswers(
   values: QuorumValues,
   answers: readonly Findings[],
-): Pick<ResultFacts, "title" | "config" | "rows" | "answer"> {
+): Pick<ResultInputs, "title" | "config" | "rows" | "answer"> {
   const configs = answers.map(({ question: { values, run } }) => {
     const { workload, clients, seed } = run;
     const { records, operations } = workload;
@@ -20,31 +22,31 @@ export function summarizeAnswers(
     return {
       ...others,
       ...Object.fromEntries(sizes.map(([name, n]) => [name, `${n}`])),
-      // A single loss is a text, as in the results of earlier releases.
+      // A single loss is stored as a string, as in the results of earlier releases.
       ...(survive.length > 0 && { survive: survive.length === 1 ? survive[0] : survive }),
     };
   });
   return {
     title: formatTitle(values),
-    config: inCommon(configs),
+    config: mergeConfigs(configs),
     rows: answers.flatMap(labelRows),
-    answer: answers.length === 1 ? answers[0]!.answer : answerToAll(answers),
+    answer: answers.length === 1 ? answers[0]!.answer : combineAnswers(answers),
   };
 }
 
-/** Rows with several answers say which they belong to. */
+/** If there are several questions, labels each row with the factors of its question. */
 function labelRows({ question: { factors }, survey }: Findings): Row[] {
-  return survey.runs().map(({ run, row }) => {
+  return survey.listRuns().map(({ run, row }) => {
     if (Object.keys(factors).length === 0) return row;
-    const { r, w, level } = clusterFactors(run.cluster!);
+    const { r, w, level } = toClusterFactors(run.cluster!);
     const quorum = level === undefined ? { r: r!, w: w! } : { level };
     return { ...row, factors: { ...factors, ...quorum } };
   });
 }
 
-function answerToAll(answers: readonly Findings[]): ResultFacts["answer"] {
+function combineAnswers(answers: readonly Findings[]): ResultInputs["answer"] {
   const texts = answers.flatMap(({ question, answer }) => {
-    return answer === undefined ? [] : [`${nameQuestion(question)}: ${answer.text}`];
+    return answer === undefined ? [] : [`${formatQuestionLabel(question)}: ${answer.text}`];
   });
   if (texts.length === 0) return undefined;
   const names = Object.keys(answers[0]!.question.factors).join(" and ");
@@ -52,7 +54,7 @@ function answerToAll(answers: readonly Findings[]): ResultFacts["answer"] {
 }
 
 function formatTitle({ n, dc, readLevel, writeLevel }: QuorumValues): string {
-  if (dc !== undefined) return `N=${n} in each of ${dc}: levels of reads and writes`;
+  if (dc !== undefined) return `N=${n} in each of ${dc}: read and write levels`;
   const isByLevel = readLevel !== undefined || writeLevel !== undefined;
-  return isByLevel ? `N=${n}: levels of reads and writes` : `N=${n}: every R and W`;
+  return isByLevel ? `N=${n}: read and write levels` : `N=${n}: every R and W`;
 }

@@ -1,9 +1,10 @@
-// The advice of `run` has one line for each set of clusters measured under the same conditions.
+// Builds the quorum advice that `run` prints: one line for each set of clusters that were measured
+// under the same conditions.
 //
-//  1. A setting with an unusable run is excluded, and named with the reason.
-//  2. The settings that promise fresh reads (advice.ts) are ranked by latency. If
-//     there is none, all settings are ranked by their share of stale reads.
-//  3. A setting is recommended only if it is better than each of the others.
+//  1. A setting with an unusable run is excluded, and listed with the reason.
+//  2. The settings that guarantee fresh reads (advice.ts) are ranked by latency. If there are none,
+//     all settings are ranked by their fraction of stale reads.
+//  3. A setting is recommended only if it is better than every other one.
 
 import {
   describeRatio,
@@ -11,11 +12,11 @@ import {
   EQUIVALENT,
 } from "../../../reports/analysis/comparison-text.ts";
 import {
-  comparisonSets,
+  buildComparisonSets,
+  computeSpread,
   type Group,
   labelResults,
-  spread,
-  subjectsOf,
+  listReportSubjects,
 } from "../../../reports/analysis/groups.ts";
 import {
   findMetric,
@@ -30,7 +31,7 @@ import type { Result, Row } from "../../../reports/model/result.ts";
 import { formatNames } from "../../../reports/text/format.ts";
 import { listQuorumWarnings } from "../../../reports/text/quorum-warnings.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
-import { advise, sumLatencies, summarizeRun } from "./advice.ts";
+import { recommendQuorum, sumLatencies, summarizeRun } from "./advice.ts";
 
 interface Setting {
   readonly name: string;
@@ -44,8 +45,11 @@ const MEDIAN_LATENCY = findMetric("p50")!;
 const STALE_READS = findMetric("staleReads")!;
 
 /** Returns the warnings about the measurement, and then the advice. */
-export function runAdvice(result: Result, findRun: (row: Row) => PlannedRun | undefined): string[] {
-  const sets = comparisonSets([result], subjectsOf([result], labelResults([result])));
+export function listRunAdvice(
+  result: Result,
+  findRun: (row: Row) => PlannedRun | undefined,
+): string[] {
+  const sets = buildComparisonSets([result], listReportSubjects([result], labelResults([result])));
   const runs = sets
     .flatMap(({ groups }) => groups)
     .flatMap(({ subject: { name }, rows }) => rows.map((row) => ({ name, row })));
@@ -64,7 +68,7 @@ function summarize(
   const summaries = new Map<Row, QuorumRow>();
   for (const row of rows) {
     const run = findRun(row);
-    // Levels of other databases are not ours to compare.
+    // Only ringbench's own clusters are compared, not the consistency levels of other databases.
     if (run?.cluster !== undefined && row.staleness?.reads) {
       summaries.set(row, summarizeRun(row, run));
     }
@@ -75,7 +79,7 @@ function summarize(
 
 function recommend(settings: readonly Setting[]): string {
   const fresh = settings.filter(({ summaries }) => {
-    const { checked } = advise([...summaries.values()], { staleness: 0 });
+    const { checked } = recommendQuorum([...summaries.values()], { staleness: 0 });
     return checked.every(({ shortfalls }) => shortfalls.length === 0);
   });
   const [candidates, metric, describe] =
@@ -92,28 +96,29 @@ function recommend(settings: readonly Setting[]): string {
 }
 
 function describeFastest(settings: readonly Setting[]): string {
-  const among = "of the settings whose reads miss nothing";
-  if (settings.length === 1) return `take ${settings[0]!.name}: ${among}, it is the only candidate`;
+  const among = "among the settings without stale reads";
+  if (settings.length === 1)
+    return `Recommended: ${settings[0]!.name}, the only candidate ${among}`;
   const lead = findLead(settings, MEDIAN_LATENCY, (summary) => sumLatencies(summary, "p50"));
   if ("tie" in lead) return `${among}, the lowest latency (median read plus write) ${lead.tie}`;
-  return `take ${lead.best.name}: ${among}, it has the lowest latency, ${lead.ratio}`;
+  return `Recommended: ${lead.best.name}; ${among}, it has the lowest latency, ${lead.ratio}`;
 }
 
 function describeFreshest(settings: readonly Setting[]): string {
-  const all = "with every setting reads may miss writes";
-  if (settings.length === 1) return all;
-  const lead = findLead(settings, STALE_READS, estimateStaleShare);
-  if ("tie" in lead) return `${all}, and the lowest share ${lead.tie}`;
+  const intro = "every setting allows stale reads";
+  if (settings.length === 1) return intro;
+  const lead = findLead(settings, STALE_READS, estimateStaleFraction);
+  if ("tie" in lead) return `${intro}, and the lowest stale fraction ${lead.tie}`;
   const isMeasured = [...lead.best.summaries.values()].every((summary) => {
-    return estimateStaleShare(summary) === summary.staleReadFraction;
+    return estimateStaleFraction(summary) === summary.staleReadFraction;
   });
-  const how = isMeasured ? "did" : "are predicted to";
-  return `${all}, least with ${lead.best.name}: ${lead.median} of them ${how}`;
+  const source = isMeasured ? "measured" : "predicted";
+  return `${intro}; ${lead.best.name} has the fewest, at ${lead.median} (${source})`;
 }
 
 type Lead =
   | { readonly best: Setting; readonly median: string; readonly ratio: string }
-  /** The predicate of a sentence about the lowest value. */
+  /** Describes a tie, as the end of a sentence that begins with "the lowest latency" or similar. */
   | { readonly tie: string };
 
 /** @param settings at least two */
@@ -125,30 +130,37 @@ function findLead(
   const samples = new Map(
     settings.map((setting) => {
       const { summaries } = setting;
-      const own = { ...metric, read: (row: Row) => read(summaries.get(row)!) };
-      return [setting, readSamples([...summaries.keys()], own)];
+      const summaryMetric = { ...metric, read: (row: Row) => read(summaries.get(row)!) };
+      return [setting, readSamples([...summaries.keys()], summaryMetric)];
     }),
   );
   const formatMedian = (setting: Setting) => {
-    return formatMetric(metric.unit, spread([...samples.get(setting)!.values()])!.median);
+    return formatMetric(metric.unit, computeSpread([...samples.get(setting)!.values()])!.median);
   };
+  // `places` groups the settings by rank, best first.
   const { places, compare } = rank(samples, { better: "lower" });
   const [best, ...others] = places.flat() as [Setting, ...Setting[]];
-  const rivals = others.filter((other) => compare(best, other).verdict !== "better");
-  if (rivals.length === 0) {
+  const unbeaten = others.filter((other) => compare(best, other).verdict !== "better");
+  if (unbeaten.length === 0) {
     const ratio = describeRatio(compare(best, others[0]!), `that of ${others[0]!.name}`);
     return { best, median: formatMedian(best), ratio };
   }
-  const names = formatNames([best, ...rivals].map((it) => `${it.name} (${formatMedian(it)})`));
-  const open = rivals.map((it) => compare(best, it)).filter((it) => it.verdict !== "equivalent");
-  if (open.length > 0) {
-    return { tie: `is inconclusive between ${names}: ${describeRunsNeeded(open)}` };
+  const names = formatNames(
+    [best, ...unbeaten].map((item) => `${item.name} (${formatMedian(item)})`),
+  );
+  const inconclusive = unbeaten
+    .map((item) => compare(best, item))
+    .filter((item) => item.verdict !== "equivalent");
+  if (inconclusive.length > 0) {
+    return { tie: `is inconclusive between ${names}: ${describeRunsNeeded(inconclusive)}` };
   }
   return { tie: `is shared by ${names}, which are ${EQUIVALENT}` };
 }
 
-/** Returns the measured share, or the predicted one if that is above the measured interval. */
-function estimateStaleShare(row: QuorumRow): number {
+/**
+ * Returns the measured stale fraction, or the predicted one if that is above the measured interval.
+ */
+function estimateStaleFraction(row: QuorumRow): number {
   const predicted = row.predictedStaleFraction ?? 0;
   return predicted > row.staleReadInterval[1] ? predicted : row.staleReadFraction;
 }

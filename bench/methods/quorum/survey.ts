@@ -1,83 +1,90 @@
-// Measures settings of reads and writes for `quorum`, and chooses which levels to try.
+// Runs the survey for one question of `quorum`: chooses which read and write settings to try, and
+// measures them. A question is one combination of the settings that the user listed (questions.ts),
+// and a loss is a failure of replicas or data centres.
 //
-//  1. Each setting is measured while all nodes answer.
-//  2. If it promises no fresh reads, and was too fast for the distance between its replicas, it is
-//     measured again at a slower pace (pacing.ts).
-//  3. If it then seems fresh enough, it is measured once more with each loss that it has to
-//     survive: reads are stale where a node or a data centre is cut off.
-//  4. With a limit for stale reads, levels are tried along the edge of what is fresh enough
-//     (pairs.ts); otherwise those that are common.
-//  5. If the best pair can lose acknowledged writes in a loss, the cheapest that cannot are added.
+//  1. Each setting is measured with all nodes reachable.
+//  2. If it does not guarantee fresh reads, and the run was too short for the distance between its
+//     replicas, it is measured again at a slower pace (pacing.ts).
+//  3. If it then appears to meet the staleness limit, it is measured once more under each loss that
+//     it must survive, because an isolated node or data centre serves stale reads.
+//  4. With a staleness limit, the levels along the boundary of that limit are tried (pairs.ts).
+//     Otherwise, commonly used levels are tried.
+//  5. If the best pair can lose acknowledged writes during a loss, the cheapest pairs that cannot
+//     are added.
 
 import { LEVELS, type Level } from "../../../cluster/replication/consistency.ts";
 import type { QuorumRow } from "../../../reports/model/quorum.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { ROUND_TRIPS_MIN } from "../../../reports/text/quorum-warnings.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
-import { modelOf } from "../../spec/latency-model.ts";
-import { alwaysMeet, type ByCentre } from "../../stores/measured-cluster.ts";
+import { loadLatencyModel } from "../../spec/latency-model.ts";
+import { type ByCentre, quorumsAlwaysOverlap } from "../../stores/measured-cluster.ts";
 import {
-  advise,
   isDurable,
-  namesLoss,
   type QuorumRequirements,
+  recommendQuorum,
+  requiresLossTolerance,
   type Shortfall,
   summarizeRun,
 } from "./advice.ts";
 import { mergePacedRun, planPacedRun } from "./pacing.ts";
 import {
-  alongTheEdge,
-  levelsThatSurvive,
+  explainImpossibleLevel,
   listDurableLevels,
+  listSurvivingLevels,
   planLosses,
   type Quorum,
-  whyImpossible,
+  walkStalenessBoundary,
 } from "./pairs.ts";
 import type { GivenLevels, Question } from "./questions.ts";
 import type { SweepOutcome } from "./sweep.ts";
 
-interface SurveyParts {
+interface SurveyOptions {
+  /** Measures a batch of runs. */
   readonly sweep: (runs: readonly PlannedRun[]) => Promise<SweepOutcome>;
   readonly signal: AbortSignal;
   readonly requirements: QuorumRequirements;
   readonly planRun: (quorum: Quorum) => PlannedRun;
 }
 
-/** Requests take a second to give up on what is cut off, and go on elsewhere only then. */
+/**
+ * The minimum duration of a loss. Requests to an isolated node take a second to time out before
+ * they are retried elsewhere.
+ */
 const LOSS_MS_MIN = 3000;
 
 /**
- * Each client keeps the pace that it had without the loss. Otherwise those that are cut off would
- * be through at once, as their writes fail sooner, and before there is much to miss.
+ * Each client keeps the pace that it had without the loss. Otherwise isolated clients, whose writes
+ * fail quickly, would finish almost at once, before there are many writes for their reads to miss.
  */
-const PACED = { kind: "open", arrivals: "constant", schedule: "client" } as const;
+const PACED_LOAD = { kind: "open", arrivals: "constant", schedule: "client" } as const;
 
-interface Measured {
+interface MeasuredSetting {
   readonly run: PlannedRun;
-  /** Undefined for a run that gave no row. */
+  /** Undefined if the run produced no row. */
   readonly row: Row | undefined;
 }
 
-interface CompletedRun extends Measured {
+interface CompletedRun extends MeasuredSetting {
   readonly row: Row;
 }
 
 export class QuorumSurvey {
-  readonly #parts: SurveyParts;
+  readonly #options: SurveyOptions;
   /** In the order of the settings. */
-  readonly #measured: Measured[] = [];
+  readonly #measured: MeasuredSetting[] = [];
   /** Whether a paced run, or one with a loss, is missing or incomplete. */
-  #lacksFollowUps = false;
-  /** The error that ended the survey early, except for an interrupt. */
+  #hasMissingFollowUps = false;
+  /** The error that ended the survey early. An interrupt does not count as an error. */
   failure: unknown;
 
-  constructor(parts: SurveyParts) {
-    this.#parts = parts;
+  constructor(options: SurveyOptions) {
+    this.#options = options;
   }
 
   /** Measures the settings concurrently in virtual time. Does nothing once the survey has ended. */
   async measure(quorums: readonly Quorum[]): Promise<void> {
-    const first = await this.#run(quorums.map(this.#parts.planRun));
+    const first = await this.#run(quorums.map(this.#options.planRun));
     const paced = await this.#followUp(first, planPacing, (row, second) => {
       return mergePacedRun(row, second.row);
     });
@@ -90,7 +97,9 @@ export class QuorumSurvey {
     return this.measure(quorums.filter((quorum) => this.#find(quorum) === undefined));
   }
 
-  /** Summarizes the settings that gave rows, or only those that were measured to their end. */
+  /**
+   * Summarizes the settings that produced rows. With `isCompleteOnly`, partial rows are skipped.
+   */
   summarize(isCompleteOnly = false): QuorumRow[] {
     return this.#measured.flatMap(({ run, row }) => {
       return row === undefined || (isCompleteOnly && row.partial) ? [] : [summarizeRun(row, run)];
@@ -104,8 +113,8 @@ export class QuorumSurvey {
     return this.#findShortfalls(run, row).every(({ kind }) => kind !== "staleness");
   }
 
-  /** The settings that gave rows. */
-  runs(): CompletedRun[] {
+  /** Returns the runs that produced rows. */
+  listRuns(): CompletedRun[] {
     return this.#measured.flatMap(({ run, row }) => (row === undefined ? [] : [{ run, row }]));
   }
 
@@ -116,28 +125,30 @@ export class QuorumSurvey {
 
   /** Whether runs are missing or incomplete. */
   isPartial(): boolean {
-    return this.#lacksFollowUps || this.#measured.some(({ row }) => row?.partial !== false);
+    return this.#hasMissingFollowUps || this.#measured.some(({ row }) => row?.partial !== false);
   }
 
-  #find({ read, write }: Quorum): Measured | undefined {
+  #find({ read, write }: Quorum): MeasuredSetting | undefined {
     return this.#measured.find(({ run: { cluster } }) => {
       return cluster!.read.level === read.level && cluster!.write.level === write.level;
     });
   }
 
-  /** Executes the further runs that each complete setting needs, and merges them into its row. */
+  /**
+   * Executes the follow-up runs for each completely measured setting, and merges them into its row.
+   */
   async #followUp(
-    settings: readonly Measured[],
+    settings: readonly MeasuredSetting[],
     plan: (run: PlannedRun, row: Row) => PlannedRun[],
     merge: (row: Row, further: CompletedRun) => Row,
-  ): Promise<Measured[]> {
+  ): Promise<MeasuredSetting[]> {
     const planned = settings.flatMap(({ run, row }, setting) => {
       return row?.partial === false ? plan(run, row).map((next) => ({ setting, next })) : [];
     });
     const executed = await this.#run(planned.map(({ next }) => next));
     const merged = [...settings];
     for (const [i, { run, row }] of executed.entries()) {
-      this.#lacksFollowUps ||= row?.partial !== false;
+      this.#hasMissingFollowUps ||= row?.partial !== false;
       if (row === undefined) continue;
       const { setting } = planned[i]!;
       merged[setting] = { ...merged[setting]!, row: merge(merged[setting]!.row!, { run, row }) };
@@ -146,31 +157,35 @@ export class QuorumSurvey {
   }
 
   #planLossRuns(run: PlannedRun, row: Row): PlannedRun[] {
-    if (!this.#needsLoss(run, row)) return [];
+    if (!this.#needsLossRun(run, row)) return [];
     const roundTripsMs = ROUND_TRIPS_MIN * 2 * (row.staleness!.oneWayMs ?? 0);
     const forMs = Math.ceil(Math.max(LOSS_MS_MIN, row.elapsedNs / 1e6, roundTripsMs));
-    const offer = { ...PACED, ratePerSec: (1000 * row.operations) / forMs };
-    const losses = planLosses(run.cluster!, this.#parts.requirements, forMs);
-    return losses.map((faults) => ({ ...run, faults, offer }));
+    const loadModel = { ...PACED_LOAD, ratePerSec: (1000 * row.operations) / forMs };
+    const losses = planLosses(run.cluster!, this.#options.requirements, forMs);
+    return losses.map((faults) => ({ ...run, faults, offer: loadModel }));
   }
 
-  async #run(runs: readonly PlannedRun[]): Promise<Measured[]> {
-    const { sweep, signal } = this.#parts;
-    const placed = runs.map((run, index) => ({ ...run, index }));
-    const isOver = this.failure !== undefined || signal.aborted;
-    if (isOver || runs.length === 0) return placed.map((run) => ({ run, row: undefined }));
-    const { rows, failure } = await sweep(placed);
+  async #run(runs: readonly PlannedRun[]): Promise<MeasuredSetting[]> {
+    const { sweep, signal } = this.#options;
+    const indexed = runs.map((run, index) => ({ ...run, index }));
+    const hasEnded = this.failure !== undefined || signal.aborted;
+    if (hasEnded || runs.length === 0) return indexed.map((run) => ({ run, row: undefined }));
+    const { rows, failure } = await sweep(indexed);
     this.failure = failure;
-    return placed.map((run, i) => ({ run, row: rows[i] }));
+    return indexed.map((run, i) => ({ run, row: rows[i] }));
   }
 
   #findShortfalls(run: PlannedRun, row: Row): readonly Shortfall[] {
-    return advise([summarizeRun(row, run)], this.#parts.requirements).checked[0]!.shortfalls;
+    return recommendQuorum([summarizeRun(row, run)], this.#options.requirements).checked[0]!
+      .shortfalls;
   }
 
-  /** Whether only a loss can show if the setting is fresh enough. */
-  #needsLoss(run: PlannedRun, row: Row): boolean {
-    const { staleness } = this.#parts.requirements;
+  /**
+   * Whether the setting must be measured under a loss to decide if it meets the staleness limit.
+   * This is unnecessary if its quorums guarantee fresh reads (`promisesFresh`).
+   */
+  #needsLossRun(run: PlannedRun, row: Row): boolean {
+    const { staleness } = this.#options.requirements;
     if (run.target !== "sim" || staleness === undefined) return false;
     const { promisesFresh, staleReadFraction } = summarizeRun(row, run);
     if (promisesFresh === true || staleReadFraction > staleness) return false;
@@ -184,7 +199,11 @@ function planPacing(run: PlannedRun, row: Row): PlannedRun[] {
   return paced === undefined ? [] : [paced];
 }
 
-/** Of several losses, the row keeps the one whose share of stale reads may be highest. */
+/**
+ * Merges a loss run into a row, as `withLoss`. Of several losses, the row keeps the one with the
+ * highest upper bound on stale reads. `of` lists the isolated nodes or data centres, and `behindMs`
+ * is how far out of date the stale reads were.
+ */
 function mergeLoss(row: Row, loss: CompletedRun): Row {
   const { reads, staleReads, interval, behindMs } = loss.row.staleness!;
   const earlier = row.staleness!.withLoss;
@@ -212,10 +231,10 @@ export async function surveyQuestion(survey: QuorumSurvey, question: Question): 
 export interface SurveyPlan {
   /** The settings that are measured whatever the results are. */
   readonly quorums: readonly Quorum[];
-  /** Why some levels are left out. */
+  /** Why some consistency levels are skipped. */
   readonly leftOut: readonly string[];
-  /** The runs that the results may add, in words. */
-  readonly further: readonly string[];
+  /** Descriptions of the runs that may follow, depending on the results. */
+  readonly possibleRuns: readonly string[];
 }
 
 export async function planSurvey(question: Question): Promise<SurveyPlan> {
@@ -226,38 +245,41 @@ export async function planSurvey(question: Question): Promise<SurveyPlan> {
     requirements,
   } = question;
   const further = describeFurtherRuns(question);
-  if (levels === undefined) return { quorums: listCounts(Number(values.n)), leftOut: [], further };
-  if (requirements.staleness === undefined) return { ...listUsualPairs(replicas, levels), further };
-  // The path along the edge is known up to the first pair whose freshness has to be measured.
-  const lasting = levelsThatSurvive(replicas, requirements);
+  if (levels === undefined)
+    return { quorums: listCounts(Number(values.n)), leftOut: [], possibleRuns: further };
+  if (requirements.staleness === undefined)
+    return { ...listUsualPairs(replicas, levels), possibleRuns: further };
+  // The search path is known in advance only up to the first pair whose staleness must be measured.
+  const surviving = listSurvivingLevels(replicas, requirements);
   const quorums: Quorum[] = [];
   let isKnown = true;
-  await alongTheEdge(levels.reads ?? lasting, levels.writes ?? lasting, (quorum) => {
+  await walkStalenessBoundary(levels.reads ?? surviving, levels.writes ?? surviving, (quorum) => {
     if (isKnown) quorums.push(quorum);
-    const isFresh = alwaysMeet(replicas, quorum);
+    const isFresh = quorumsAlwaysOverlap(replicas, quorum);
     isKnown &&= isFresh || requirements.staleness === 0;
     return isFresh;
   });
-  return { quorums, leftOut: [], further };
+  return { quorums, leftOut: [], possibleRuns: further };
 }
 
 function describeFurtherRuns({ run, cluster, levels, requirements }: Question): string[] {
   const hasLimit = requirements.staleness !== undefined;
-  const hasLoss = namesLoss(requirements);
-  const hasDistance = run.target === "sim" && cluster.wanMs + modelOf(cluster.latency).remoteMs > 0;
+  const hasLoss = requiresLossTolerance(requirements);
+  const hasDistance =
+    run.target === "sim" && cluster.wanMs + loadLatencyModel(cluster.latency).remoteMs > 0;
   return [
     levels !== undefined &&
       hasLimit &&
-      "other pairs of levels, until the cheapest one that is fresh enough is found",
+      "other pairs of levels, until the cheapest one within the staleness limit is found",
     levels !== undefined &&
       hasLoss &&
-      "the cheapest pairs that keep acknowledged writes in a loss, if the best one does not",
+      "the cheapest pairs that preserve acknowledged writes during a loss, if the best does not",
     hasDistance &&
-      "a slower run of each setting that may be stale and ends too soon for distant replicas",
+      "a slower rerun of each setting that may read stale data, if its run was too short",
     run.target === "sim" &&
       hasLimit &&
       hasLoss &&
-      "a run with each loss, for each setting that seems fresh enough without promising it",
+      "a run under each loss, for each setting that meets the staleness limit without a guarantee",
   ].filter((text) => text !== false);
 }
 
@@ -274,19 +296,21 @@ async function surveyLevels(
   requirements: QuorumRequirements,
   given: GivenLevels,
 ): Promise<void> {
-  const lasting = levelsThatSurvive(replicas, requirements);
-  const { reads = lasting, writes = lasting } = given;
-  await surveyEdge(survey, replicas, requirements, { reads, writes });
-  if (advise(survey.summarize(), { ...requirements, durable: false }).best !== undefined) return;
-  // A pair that promises fresh reads may break fewer requirements, though it stops in a loss.
-  const all = levelsThatSurvive(replicas, {});
-  const promising: Quorum[] = [];
-  await alongTheEdge(given.reads ?? all, given.writes ?? all, (quorum) => {
-    const isFresh = alwaysMeet(replicas, quorum);
-    if (isFresh) promising.push(quorum);
+  const surviving = listSurvivingLevels(replicas, requirements);
+  const { reads = surviving, writes = surviving } = given;
+  await surveyBoundary(survey, replicas, requirements, { reads, writes });
+  if (recommendQuorum(survey.summarize(), { ...requirements, durable: false }).best !== undefined)
+    return;
+  // A pair that guarantees fresh reads may violate fewer requirements, even though its requests
+  // fail during a loss.
+  const all = listSurvivingLevels(replicas, {});
+  const alwaysFresh: Quorum[] = [];
+  await walkStalenessBoundary(given.reads ?? all, given.writes ?? all, (quorum) => {
+    const isFresh = quorumsAlwaysOverlap(replicas, quorum);
+    if (isFresh) alwaysFresh.push(quorum);
     return isFresh;
   });
-  await survey.measureNew(promising);
+  await survey.measureNew(alwaysFresh);
 }
 
 /** Adds the cheapest pairs whose acknowledged writes survive the losses, if the best does not. */
@@ -296,31 +320,31 @@ async function surveyDurableLevels(
   required: QuorumRequirements,
   given: GivenLevels,
 ): Promise<void> {
-  if (!namesLoss(required)) return;
-  const { best } = advise(survey.summarize(), { ...required, durable: false });
+  if (!requiresLossTolerance(required)) return;
+  const { best } = recommendQuorum(survey.summarize(), { ...required, durable: false });
   if (best !== undefined && isDurable(best, required)) return;
-  const reads = given.reads ?? levelsThatSurvive(replicas, required);
+  const reads = given.reads ?? listSurvivingLevels(replicas, required);
   const writes = listDurableLevels(replicas, required, given.writes);
   if (required.staleness !== undefined) {
-    return surveyEdge(survey, replicas, required, { reads, writes });
+    return surveyBoundary(survey, replicas, required, { reads, writes });
   }
   const [read, write] = [reads[0], writes[0]];
   if (read === undefined || write === undefined) return;
   await survey.measureNew([{ read: { level: read }, write: { level: write } }]);
 }
 
-/** Measures the pairs along the edge between those that are fresh enough and the others. */
-async function surveyEdge(
+/** Measures the pairs along the boundary of the staleness limit (see pairs.ts). */
+async function surveyBoundary(
   survey: QuorumSurvey,
   replicas: ByCentre,
   { staleness }: QuorumRequirements,
   { reads, writes }: Readonly<Record<"reads" | "writes", readonly Level[]>>,
 ): Promise<void> {
   let next: Quorum[] = [];
-  await alongTheEdge(reads, writes, async (quorum) => {
+  await walkStalenessBoundary(reads, writes, async (quorum) => {
     next.push(quorum);
-    if (alwaysMeet(replicas, quorum)) return true;
-    // No number of reads shows that none will ever be stale.
+    if (quorumsAlwaysOverlap(replicas, quorum)) return true;
+    // No finite number of reads can prove that reads are never stale.
     if (staleness === 0) return false;
     await survey.measureNew(next);
     next = [];
@@ -329,18 +353,24 @@ async function surveyEdge(
   await survey.measureNew(next);
 }
 
-/** Pairs with fast reads: the first promises fresh ones, the second goes on without a centre. */
-const MIXED: readonly Quorum[] = [
+/**
+ * Pairs with fast reads: the first guarantees fresh reads, and the second survives the loss of a
+ * data centre.
+ */
+const MIXED_PAIRS: readonly Quorum[] = [
   { read: { level: "LOCAL_QUORUM" }, write: { level: "EACH_QUORUM" } },
   { read: { level: "LOCAL_QUORUM" }, write: { level: "QUORUM" } },
 ];
 
-/** Without a limit for stale reads: each level for both, and pairs that are common. */
+/**
+ * Lists the pairs to measure without a staleness limit: each level for both reads and writes, plus
+ * common mixed pairs.
+ */
 function listUsualPairs(
   replicas: ByCentre,
   { reads, writes }: GivenLevels,
 ): { readonly quorums: readonly Quorum[]; readonly leftOut: readonly string[] } {
-  const all = levelsThatSurvive(replicas, {});
+  const all = listSurvivingLevels(replicas, {});
   if (reads !== undefined || writes !== undefined) {
     const quorums = (reads ?? all).flatMap((read) => {
       return (writes ?? all).map((write) => ({ read: { level: read }, write: { level: write } }));
@@ -348,12 +378,12 @@ function listUsualPairs(
     return { quorums, leftOut: [] };
   }
   const leftOut: string[] = [];
-  const alike = LEVELS.filter((level) => level !== "ANY").flatMap((level): Quorum[] => {
-    const problem = whyImpossible(replicas, level, "read");
+  const symmetric = LEVELS.filter((level) => level !== "ANY").flatMap((level): Quorum[] => {
+    const problem = explainImpossibleLevel(replicas, level, "read");
     if (problem === undefined) return [{ read: { level }, write: { level } }];
     leftOut.push(problem);
     return [];
   });
-  const isOne = Object.keys(replicas).length === 1;
-  return { quorums: isOne ? alike : [...alike, ...MIXED], leftOut };
+  const hasOneCentre = Object.keys(replicas).length === 1;
+  return { quorums: hasOneCentre ? symmetric : [...symmetric, ...MIXED_PAIRS], leftOut };
 }

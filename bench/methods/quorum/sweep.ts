@@ -1,6 +1,6 @@
 // Measures the planned runs of a sweep over quorums, for `quorum` and `start`.
 
-import { digestOf } from "../../../reports/model/digest.ts";
+import { hashJsonValue } from "../../../reports/model/digest.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { InvalidRowError } from "../../measure/result.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
@@ -11,20 +11,22 @@ import type { Scheduler, Trial } from "../../run/scheduler.ts";
 import { checkDataFolder } from "../../system/folders.ts";
 
 export interface SweepOutcome {
-  /** Rows by the index of their run; undefined for a run that did not start or gave no row. */
+  /** Rows by the index of their run; undefined for a run that did not start or produced no row. */
   readonly rows: readonly (Row | undefined)[];
-  /** The error that ended the sweep early, except for an interrupt. */
+  /** The error that ended the sweep early. An interrupt does not count as an error. */
   readonly failure?: unknown;
 }
 
 interface SweepOptions {
-  /** The parent of the temporary folders for data, if it has been checked. Default: `results`. */
+  /**
+   * The parent of the temporary data folders, already validated by the caller. Default: `results`.
+   */
   readonly dataParent?: string;
   /** Distinguishes equal runs of several sweeps in one journal. */
   readonly scope?: string;
 }
 
-/** The first failure ends the sweep, since incomplete results do not answer the question. */
+/** The first failure ends the sweep, since no quorum can be recommended from incomplete results. */
 export async function measureSweep(
   runs: readonly PlannedRun[],
   scheduler: Scheduler,
@@ -46,7 +48,7 @@ export async function measureSweep(
 
 /** The key of a run in the journal. It covers all settings, but not the position in the sweep. */
 export function identifyRun({ index: _, ...settings }: PlannedRun, scope = ""): string {
-  return `quorum ${digestOf([scope, JSON.stringify(settings)])}`;
+  return `quorum ${hashJsonValue([scope, JSON.stringify(settings)])}`;
 }
 
 function createTrial(

@@ -1,19 +1,20 @@
-// One comparison of `start`: the engines side by side on all workloads, with a choice for each.
+// Runs one comparison of `start`: measures the engines side by side on all workloads, and
+// recommends an engine for each workload.
 
 import type { Choice } from "../../../reports/model/choice.ts";
 import type { Row } from "../../../reports/model/result.ts";
-import { workloadNamed } from "../../../workloads/catalogue.ts";
+import { createWorkloadByName } from "../../../workloads/catalogue.ts";
 import { measureCompression } from "../../../workloads/compression.ts";
-import type { ResultFacts } from "../../measure/result.ts";
-import { compressionConfig } from "../../run/config.ts";
-import { choiceOf, isClear } from "../choose/choice.ts";
-import { workloadConfig } from "../choose/config.ts";
+import type { ResultInputs } from "../../measure/result.ts";
+import { buildCompressionConfig } from "../../run/config.ts";
+import { buildChoice, isConclusive } from "../choose/choice.ts";
+import { describeWorkloadConfig } from "../choose/config.ts";
 import type { TrialShape } from "../choose/estimate.ts";
-import { estimateLongestStartSeconds, measure } from "../choose/measure.ts";
+import { estimateLongestRoundSeconds, measureUntilDecided } from "../choose/measure.ts";
 import {
   type EngineRecord,
   listRemaining,
-  resultRows,
+  listResultRows,
   SideBySide,
   type SideBySideOptions,
   type TrialSettings,
@@ -21,50 +22,63 @@ import {
 
 export interface Comparison {
   readonly settings: TrialSettings;
-  /** The values in which it differs from the others; empty if it is the only one. */
+  /** The values that distinguish this comparison from the others; empty if it is the only one. */
   readonly factors: Readonly<Record<string, string>>;
   /** The factors as text. */
   readonly name: string;
 }
 
-/** By the name of their workload; empty if too little was measured. */
+/** The recommendation for each workload, by workload name; empty if too little was measured. */
 export type Choices = Readonly<Record<string, Choice>>;
 
-/** In a result, the names of workloads and failed engines include that of the comparison. */
-export interface Compared extends Pick<ResultFacts, "rows" | "config"> {
+/**
+ * The outcome of a comparison. Workload names and failed engines are qualified with the
+ * comparison's name.
+ */
+export interface ComparisonOutcome extends Pick<ResultInputs, "rows" | "config"> {
   readonly choices: Choices;
-  readonly failed: ResultFacts["skipped"];
+  readonly failed: ResultInputs["skipped"];
 }
 
 interface CompareOptions extends Pick<SideBySideOptions, "dir" | "session" | "scheduler"> {
-  /** The approximate time of the comparison. */
+  /** The approximate duration of the comparison. */
   readonly seconds: number;
   readonly onChoices?: ((choices: Choices, comparison: string) => void) | undefined;
 }
 
-/** Overhead of a trial: a process, opening, and what the engine has left to do; part of loading. */
+/**
+ * The overhead of one trial: starting a process, opening the store, the engine's pending background
+ * work, and a portion of the loading time.
+ */
 const OVERHEAD_SECONDS = 2.2;
-/** Part of the time of a workload in which its code and caches warm up. */
-const WARMUP_PART = 0.25;
+/** The fraction of a workload's time that is used to warm up code and caches. */
+const WARMUP_FRACTION = 0.25;
 const WORKLOAD_SECONDS = { min: 0.05, max: 2 };
-/** In less time nothing warms up. */
+/** Workloads shorter than this get no warm-up, because it would have no effect. */
 const SHORT_SECONDS = 0.1;
 
-/** @param seconds that one trial of one engine may take */
-export function chooseShape(seconds: number, workloads: number): TrialShape {
-  const each = (seconds - OVERHEAD_SECONDS) / workloads;
-  const all = Math.min(WORKLOAD_SECONDS.max, Math.max(WORKLOAD_SECONDS.min, each));
-  const warmupSeconds = all < SHORT_SECONDS ? 0 : all * WARMUP_PART;
-  return { warmupSeconds, seconds: all - warmupSeconds };
+/**
+ * Divides the time of a trial into warm-up and measurement for each workload.
+ *
+ * @param seconds the time that one trial of one engine may take
+ */
+export function chooseTrialTiming(seconds: number, workloads: number): TrialShape {
+  const available = (seconds - OVERHEAD_SECONDS) / workloads;
+  const perWorkload = Math.min(WORKLOAD_SECONDS.max, Math.max(WORKLOAD_SECONDS.min, available));
+  const warmupSeconds = perWorkload < SHORT_SECONDS ? 0 : perWorkload * WARMUP_FRACTION;
+  return { warmupSeconds, seconds: perWorkload - warmupSeconds };
 }
 
 export async function compareEngines(
   { settings, factors, name }: Comparison,
   { seconds, onChoices, ...options }: CompareOptions,
-): Promise<Compared> {
+): Promise<ComparisonOutcome> {
   const { records, choices } = await measureEngines({ ...settings, ...options }, seconds);
   if (Object.keys(choices).length > 0) onChoices?.(choices, name);
-  const rows = resultRows(records, settings.workloads.map((each) => each.name).toSorted());
+  const rows = listResultRows(
+    records,
+    settings.workloads.map((workload) => workload.name).toSorted(),
+  );
   // A report distinguishes answers by the names of their workloads.
   const qualify = (subject: string) => (name === "" ? subject : `${subject}, ${name}`);
   return {
@@ -88,28 +102,33 @@ async function measureEngines(
   if (options.engines.length === 0) return { records: [], choices: {} };
   const workloads = options.workloads.map(({ name }) => name).toSorted();
   const run = new SideBySide(options);
-  const measured = await measure(run, {
+  const measured = await measureUntilDecided(run, {
     seconds,
-    isDecided: (all, errorShare) =>
-      workloads.every((workload) => isClear(choiceOf(all, { workload, errorShare }))),
+    isDecided: (all, errorFraction) =>
+      workloads.every((workload) => isConclusive(buildChoice(all, { workload, errorFraction }))),
   }).finally(() => run.close());
-  const { records, errorShare } = measured;
+  const { records, errorFraction } = measured;
+  // `starts` lists an engine's trials; a recommendation requires at least two.
   if (listRemaining(records).some(({ starts }) => starts.length < 2))
     return { records, choices: {} };
-  const longest = chooseShape(Number.POSITIVE_INFINITY, workloads.length);
-  const startSeconds = estimateLongestStartSeconds(measured, options, longest);
+  const longest = chooseTrialTiming(Number.POSITIVE_INFINITY, workloads.length);
+  const trialSeconds = estimateLongestRoundSeconds(measured, options, longest);
   const choices = workloads.map((workload) => {
-    return [workload, choiceOf(records, { workload, errorShare, startSeconds })] as const;
+    return [
+      workload,
+      buildChoice(records, { workload, errorFraction, roundSeconds: trialSeconds }),
+    ] as const;
   });
   return { records, choices: Object.fromEntries(choices) };
 }
 
-/** The settings by their names, as `engines` gives them. */
+/** Describes the settings under the same names that `engines` uses. */
 function describeConfig(options: TrialSettings, rows: readonly Row[]): Record<string, unknown> {
   const { workloads, engines, durability, load, cold, cacheBytes, shape, seed } = options;
-  const { offer, ...asked } = load;
+  // `offer` is the load model (open or closed loop), and `shape` is the timing of one trial.
+  const { offer, ...loadSettings } = load;
   const { name, valueBytes, compressionRatio, records } = workloads[0]!;
-  const sample = workloadNamed(name, {
+  const sample = createWorkloadByName(name, {
     records,
     operations: 1,
     valueBytes,
@@ -123,9 +142,9 @@ function describeConfig(options: TrialSettings, rows: readonly Row[]): Record<st
     repeat: Math.max(0, ...rows.map(({ run }) => run)),
     benchmarks: workloads.map(({ name }) => name).toSorted(),
     runningOrder: workloads.map(({ name }) => name),
-    ...workloadConfig(workloads[0]!),
+    ...describeWorkloadConfig(workloads[0]!),
     durability,
-    ...asked,
+    ...loadSettings,
     cacheBytes,
     latency: true,
     seed,
@@ -134,6 +153,6 @@ function describeConfig(options: TrialSettings, rows: readonly Row[]): Record<st
     maxSeconds: shape.seconds,
     loop: offer,
     engineSettings: {},
-    compression: compressionConfig(measureCompression(sample)),
+    compression: buildCompressionConfig(measureCompression(sample)),
   };
 }

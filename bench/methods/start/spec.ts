@@ -1,39 +1,43 @@
 // The fields of the spec of `start`.
 
 import { SpecFields, WITH_CODE } from "../../spec/fields.ts";
-import { SIDE_BY_SIDE } from "../choose/spec.ts";
+import { SIDE_BY_SIDE_SETTINGS } from "../choose/spec.ts";
 
 const LIST = { isList: true } as const;
 
 export const START_FIELDS = new SpecFields(
   "start",
   [
-    { flag: "--engines <name,...>", text: "which (default: as the preset first-look says)" },
+    {
+      flag: "--engines <name,...>",
+      text: "engines to compare (default: those of the preset first-look)",
+    },
     {
       flag: "--seconds <n>",
-      text: "approximate time for the engines, in each comparison",
+      text: "approximate duration of each engine comparison",
       default: "115",
     },
     {
       flag: "--quorum-operations <n>",
-      text: "for each R and W; 0: none (default: as in the preset)",
+      text: "operations for each R and W; 0 skips the quorums (default: as in the preset)",
     },
     WITH_CODE,
   ],
   {
-    ...SIDE_BY_SIDE,
+    ...SIDE_BY_SIDE_SETTINGS,
     workload: LIST,
     load: LIST,
     memory: LIST,
-    "workload.compressionRatio": { otherwise: "YCSB's random bytes" },
-    "load.clients": { otherwise: "as in the preset" },
+    "workload.compressionRatio": { defaultDescription: "YCSB's random bytes" },
+    "load.clients": { defaultDescription: "as in the preset" },
   },
 );
 
-/** A spec with its defaults. It lists only the fields that `start` reads by itself. */
+/** A spec with defaults applied. Only the fields that `start` reads directly are listed. */
 export interface StartSpec {
   readonly engines?: string;
   readonly seconds: string;
   readonly quorumOperations?: string;
+  /** Whether to embed the source of the user's modules in the result. */
   readonly withCode?: true;
 }

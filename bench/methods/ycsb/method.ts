@@ -1,15 +1,21 @@
-// The method of `ycsb load` and `ycsb run`: measures one phase of YCSB on a store that stays.
+// The method of `ycsb load` and `ycsb run`: measures one phase of YCSB on a store whose data is
+// kept afterwards.
 
 import assert from "node:assert";
 import type { Row } from "../../../reports/model/result.ts";
-import { type CompressionFigures, measureCompression } from "../../../workloads/compression.ts";
-import { wishesOf } from "../../measure/wishes.ts";
+import { type CompressionRatios, measureCompression } from "../../../workloads/compression.ts";
+import { getWorkloadRequirements } from "../../measure/workload-requirements.ts";
 import type { EngineRun } from "../../plan/engine-defaults.ts";
-import { factorsText } from "../../plan/plan-text.ts";
+import { formatFactors } from "../../plan/format-plan.ts";
 import type { Benchmark, Session } from "../../run/benchmark.ts";
-import { clusterConfig, compressionConfig, compressionLine, inCommon } from "../../run/config.ts";
+import {
+  buildClusterConfig,
+  buildCompressionConfig,
+  formatCompressionLine,
+  mergeConfigs,
+} from "../../run/config.ts";
 import type { RunObserver } from "../../run/execute-run.ts";
-import { warnOfCores } from "../../spec/engine-list.ts";
+import { warnIfTooFewCores } from "../../spec/engine-list.ts";
 import { checkReportFolder } from "../../system/folders.ts";
 import type { YcsbPlan, YcsbRun } from "./plan.ts";
 import { isServer, type PhaseName, YCSB_FIELDS } from "./spec.ts";
@@ -22,20 +28,24 @@ export interface YcsbOptions extends StoreOptions, Pick<RunObserver, "status"> {
 }
 
 export interface YcsbDetails {
-  /** One line for each thing in the rows that the user should know. */
+  /** Warnings derived from the rows, one per line. */
   readonly findings: readonly string[];
 }
 
 /**
- * Opens the store. An engine runs in this process, so the caller must be within the memory limit
- * of the plan already; only a server that is started here gets a control group of its own.
+ * Opens the store and prepares the benchmark. An engine runs in this process, so the caller must
+ * already be running under the plan's memory limit. Only a server that is started here gets its own
+ * cgroup.
  */
 export async function prepareYcsb(
   plan: YcsbPlan,
   options: YcsbOptions,
   session: Session,
 ): Promise<Benchmark<YcsbDetails>> {
-  assert(!session.isDryRun, "ycsb has no dry run, since it opens its store to describe it");
+  assert(
+    !session.isDryRun,
+    "ycsb does not support a dry run, because it must open the store to describe it",
+  );
   const { phase, runs } = plan;
   checkReportFolder(session.out);
   if (plan.startsServer) await session.allowMemoryLimits([plan]);
@@ -43,22 +53,24 @@ export async function prepareYcsb(
   const first = await stores.open(runs[0]);
   const { module, spec, workload } = first;
   if (!isServer(spec)) {
-    for (const each of runs) checkSupport(module, phase, each.workload, each.run.durability);
+    for (const ycsbRun of runs)
+      checkSupport(module, phase, ycsbRun.workload, ycsbRun.run.durability);
   }
-  // Warnings follow everything that may fail, since a failure must be a single line.
+  // Warnings are printed after all checks that may fail, so that a failure prints only one line.
   for (const warning of first.resolved.warnings) session.warn(warning);
   const cores = runs.map(({ run }) => run.cores ?? 1);
-  warnOfCores(session, cores);
+  warnIfTooFewCores(session, cores);
   return {
     dataParent: spec.dir ?? process.cwd(),
     spec: YCSB_FIELDS[phase].record(plan.spec, {
       targets: [first.run.target],
       replaced: recordProperties(first),
     }),
-    engines: runs.map((each) => describeEngine(each, first)),
+    engines: runs.map((ycsbRun) => describeEngine(ycsbRun, first)),
     withCode: spec.withCode,
     plan: { runs: runs.map(({ run }) => run), leftOut: [] },
-    // Trying the engine for an estimate would open a second store beside the user's.
+    // No estimate is made, because calibrating the engine would open a second store in addition to
+    // the user's.
     describe: async () => ({
       estimatedMs: 0,
       // A single run is not numbered.
@@ -69,7 +81,7 @@ export async function prepareYcsb(
     async measure(scheduler) {
       const benchmark = phase === "load" ? "load" : workload.name;
       const compression = measureCompression(workload);
-      session.warn(compressionLine(compression));
+      session.warn(formatCompressionLine(compression));
       options.onBegin?.(`${module.name} ${benchmark}`);
       const { status } = options;
       const { rows, opened, failure } = await measureRuns(plan, scheduler, {
@@ -77,7 +89,7 @@ export async function prepareYcsb(
         first,
         status,
       });
-      const isShort = failure !== undefined || rows.length < runs.length;
+      const isIncomplete = failure !== undefined || rows.length < runs.length;
       return {
         kind: "ycsb",
         title: `YCSB ${benchmark}: ${module.name}`,
@@ -85,7 +97,7 @@ export async function prepareYcsb(
         config: describeConfig(phase, opened, compression),
         skipped: [],
         rows,
-        partial: isShort || rows.some(({ partial }) => partial),
+        partial: isIncomplete || rows.some(({ partial }) => partial),
         failure,
         details: { findings: listFindings(first, rows) },
       };
@@ -99,14 +111,18 @@ function describeEngine({ run }: YcsbRun, first: OpenedRun): EngineRun {
   return { ...run, engine: first.run.engine, cacheBytes: Math.floor(run.cacheBytes / nodes) };
 }
 
-/** All properties replace the files and fields that they came from. Lists stay as they were. */
+/**
+ * Records the resolved properties in place of the files and flags that they came from. Flags that
+ * list several values are kept as given. `inForce` holds the effective value of each property, and
+ * `p`, `P` and `l` are YCSB's flags of those names.
+ */
 function recordProperties({ resolved, factors }: YcsbRun) {
   const isList = { threadcount: "clients" in factors, target: "rate" in factors };
   const properties = Object.entries(resolved.inForce).filter(([name]) => {
     return !isList[name as keyof typeof isList];
   });
   return {
-    p: properties.map((each) => each.join("=")),
+    p: properties.map((entry) => entry.join("=")),
     P: undefined,
     l: undefined,
     dir: undefined,
@@ -118,14 +134,16 @@ function recordProperties({ resolved, factors }: YcsbRun) {
 function describeConfig(
   phase: PhaseName,
   runs: readonly OpenedRun[],
-  compression: CompressionFigures,
+  compression: CompressionRatios,
 ): Record<string, unknown> {
   return {
     phase,
-    ...inCommon(runs.map(({ run: { durability, cacheBytes } }) => ({ durability, cacheBytes }))),
-    properties: inCommon(runs.map(({ resolved }) => resolved.inForce)),
-    ...clusterConfig([runs[0]!.module]),
-    compression: compressionConfig(compression),
+    ...mergeConfigs(
+      runs.map(({ run: { durability, cacheBytes } }) => ({ durability, cacheBytes })),
+    ),
+    properties: mergeConfigs(runs.map(({ resolved }) => resolved.inForce)),
+    ...buildClusterConfig([runs[0]!.module]),
+    compression: buildCompressionConfig(compression),
   };
 }
 
@@ -134,16 +152,19 @@ function listFindings({ module, run, workload }: OpenedRun, rows: readonly Row[]
   const operations = rows.flatMap(({ perOperation }) => perOperation);
   const missing = operations.reduce((sum, { returns }) => sum + (returns.NOT_FOUND ?? 0), 0);
   if (missing > 0) {
-    const isExpiring = wishesOf(workload).expireSeconds > 0;
-    const why = isExpiring ? "those expire" : "was it loaded with the same properties?";
+    const isExpiring = getWorkloadRequirements(workload).expireSeconds > 0;
+    const why = isExpiring
+      ? "the records of this workload expire"
+      : "was the store loaded with the same properties?";
     findings.push(`${missing} operations found no record: ${why}`);
   }
-  // The first notes of a row describe the store and the workload, whatever was measured.
-  const planned = [module, run].flatMap(({ notes = [] }) => notes);
+  // The first notes of a row are fixed descriptions of the store and the workload, so they are
+  // skipped.
+  const fixedNotes = [module, run].flatMap(({ notes = [] }) => notes);
   for (const { loop, notes, factors = {} } of rows) {
-    const which = ["invalid", factorsText(factors)].filter((text) => text !== "").join(", ");
-    if (loop.kind === "open" && loop.invalid) findings.push(`${which}: ${loop.invalidReason}`);
-    for (const note of notes.slice(planned.length)) findings.push(`${module.name}: ${note}`);
+    const label = ["invalid", formatFactors(factors)].filter((text) => text !== "").join(", ");
+    if (loop.kind === "open" && loop.invalid) findings.push(`${label}: ${loop.invalidReason}`);
+    for (const note of notes.slice(fixedNotes.length)) findings.push(`${module.name}: ${note}`);
   }
   return findings;
 }

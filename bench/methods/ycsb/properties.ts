@@ -1,14 +1,15 @@
-// Merges YCSB's properties from a preset, files, `-p` and the fields that set one. Later ones win.
+// Merges YCSB's properties from a preset, property files, `-p`, and the flags that set a property.
+// Later sources take precedence.
 
 import fs from "node:fs";
 import path from "node:path";
-import { WorkloadError } from "../../../workloads/errors.ts";
+import { joinClauses, WorkloadError } from "../../../workloads/errors.ts";
 import { mergeProperties } from "../../../workloads/properties.ts";
 import {
   type ResolvedProperties,
   resolveProperties,
 } from "../../../workloads/ycsb/core-settings.ts";
-import { findPreset, PRESETS, presetOverrides } from "../../../workloads/ycsb/presets.ts";
+import { findPreset, PRESETS, toPresetOverrides } from "../../../workloads/ycsb/presets.ts";
 import { readInput } from "../../system/input-file.ts";
 import { UsageError } from "../../system/usage.ts";
 import { RUN_SETTINGS, type YcsbSpec } from "./spec.ts";
@@ -18,11 +19,15 @@ export type ExplainProperty = (property: string) => string | undefined;
 
 /** Returns the text of the preset, followed by those of the files. Throws UsageError. */
 export function readPropertyTexts({ preset, P: files }: YcsbSpec): string[] {
-  const lines = preset === undefined ? [] : presetOverrides(findPreset(preset));
+  const lines = preset === undefined ? [] : toPresetOverrides(findPreset(preset));
   return [lines.join("\n"), ...files.map(readPropertyFile)];
 }
 
-/** Throws UsageError. @param texts as `readPropertyTexts` returns them */
+/**
+ * Resolves the properties of a spec. Throws UsageError.
+ *
+ * @param texts the result of `readPropertyTexts`
+ */
 export function resolveSpecProperties(
   spec: YcsbSpec,
   texts: readonly string[],
@@ -41,7 +46,7 @@ export function resolveSpecProperties(
   } catch (error) {
     if (!(error instanceof WorkloadError)) throw error;
     throw new UsageError(
-      formatMistakes(error, { files: ["", ...spec.P], texts, overrides }, explain),
+      formatPropertyErrors(error, { files: ["", ...spec.P], texts, overrides }, explain),
     );
   }
 }
@@ -53,11 +58,14 @@ function readCompressionRatio({ compressionRatio }: YcsbSpec): number {
   return workload[0]!.compressionRatio![0]!;
 }
 
-/** The origins of properties. `files` has the name of each text, which is empty for a preset. */
+/**
+ * The sources of the properties. `files` has the file name of each text, or an empty string for a
+ * preset.
+ */
 type Sources = Readonly<Record<"files" | "texts" | "overrides", readonly string[]>>;
 
-/** Combines all mistakes in properties, each with the name of its file. */
-function formatMistakes(
+/** Combines all property errors into one message, each with the name of its file. */
+function formatPropertyErrors(
   { all }: WorkloadError,
   { files, texts, overrides }: Sources,
   explain: ExplainProperty,
@@ -66,26 +74,26 @@ function formatMistakes(
   const overridden = mergeProperties([], overrides);
   const byFile = Map.groupBy(all, ({ property = "" }) => {
     if (overridden.has(property)) return "";
-    return files[inTexts.findLastIndex((each) => each.has(property))] ?? "";
+    return files[inTexts.findLastIndex((properties) => properties.has(property))] ?? "";
   });
   const format = ({ code, property = "", message }: WorkloadError) => {
     return code === "WORKLOAD_PROPERTY_UNKNOWN" ? (explain(property) ?? message) : message;
   };
-  // Mistakes on the command line have no file name and come first.
+  // Errors on the command line have no file name and come first.
   const sorted = [...byFile].toSorted(([a], [b]) => Number(a !== "") - Number(b !== ""));
   const parts = sorted.map(([file, errors]) => {
-    return (file === "" ? "" : `${file}: `) + [...new Set(errors.map(format))].join("; ");
+    return (file === "" ? "" : `${file}: `) + joinClauses([...new Set(errors.map(format))]);
   });
-  return parts.join("; ");
+  return joinClauses(parts);
 }
 
 /** Throws UsageError with the name of the file if it is invalid. */
 function readPropertyFile(file: string): string {
-  // A pasted command names a file in YCSB's own folder.
+  // A command copied from YCSB's documentation refers to a file in YCSB's own folder.
   const preset = PRESETS.find(({ name }) => name === path.basename(file));
   if (preset !== undefined && !fs.existsSync(file)) {
-    const fix = `--preset ${preset.name} has YCSB's workload without the file`;
-    throw new UsageError(`cannot read ${file}: there is no such file; ${fix}`);
+    const fix = `use --preset ${preset.name} to run this YCSB workload without the file`;
+    throw new UsageError(`cannot read ${file}: no such file; ${fix}`);
   }
   // Java's property files use latin1, but some are saved as UTF-8.
   const text = readInput(file, "latin1");

@@ -6,7 +6,7 @@ import type { CoreSettings } from "../../../workloads/ycsb/core-settings.ts";
 import { CoreWorkload } from "../../../workloads/ycsb/core-workload.ts";
 import { runPhase } from "../../measure/phase.ts";
 import type { EstimatedRun } from "../../run/estimate.ts";
-import { executeOnOneFilling, type RunObserver, withoutPlan } from "../../run/execute-run.ts";
+import { executeOnSameDataSet, type RunObserver, stripPlanFields } from "../../run/execute-run.ts";
 import type { Scheduler, Trial } from "../../run/scheduler.ts";
 import type { YcsbPlan } from "./plan.ts";
 import type { OpenedRun, YcsbStores } from "./stores.ts";
@@ -25,7 +25,10 @@ interface MeasuredRuns {
   readonly failure: unknown;
 }
 
-/** Ends early at an error or an interrupt. Rejects with an error that comes before any row. */
+/**
+ * Measures the runs, and stops early on an error or an interrupt. Rejects if an error occurs before
+ * any row is produced.
+ */
 export async function measureRuns(
   plan: YcsbPlan,
   scheduler: Scheduler,
@@ -49,38 +52,44 @@ export async function measureRuns(
   return { rows, opened, failure };
 }
 
-/** Describes a run for the estimate of the remaining time. */
+/**
+ * Describes a run for the estimate of the remaining time. `isLoaded` means that no time is needed
+ * to load records before the run.
+ */
 function describeWork({ runs, startsServer }: YcsbPlan, index: number): EstimatedRun {
   const { run } = runs[index]!;
   if (run.isLoad) {
-    // A load inserts each record once, whatever `operationcount` is.
+    // A load inserts each record once, regardless of `operationcount`.
     return {
       ...run,
       isLoaded: true,
       workload: { ...run.workload, operations: run.workload.records },
     };
   }
-  // There is one started server for each durability, which its first run loads.
+  // One server is started for each durability level, and the first run on it loads the records.
   const isFirstOnServer =
-    runs.findIndex((each) => each.run.durability === run.durability) === index;
+    runs.findIndex((other) => other.run.durability === run.durability) === index;
   return { ...run, isLoaded: !(startsServer && isFirstOnServer) };
 }
 
-const REPLACED =
-  "its inserts replaced those of an earlier run: to add new records, set recordcount to the " +
-  "number of records that are there";
+const OVERWRITTEN_NOTE =
+  "the inserts overwrote those of an earlier run; to add new records, set recordcount to the " +
+  "number of records in the store";
 
 async function* executeRun(opened: OpenedRun, observer: RunObserver): AsyncGenerator<Row> {
   const { target, run, factors } = opened;
   const isReplacing = !run.isLoad && (await hasFirstInsert(opened, observer.signal));
   const hasFactors = Object.keys(factors).length > 0;
-  for await (const row of executeOnOneFilling(target, [run], observer)) {
-    const notes = isReplacing ? [...row.notes, REPLACED] : row.notes;
-    yield { ...withoutPlan(row), notes, ...(hasFactors && { factors }) };
+  for await (const row of executeOnSameDataSet(target, [run], observer)) {
+    const notes = isReplacing ? [...row.notes, OVERWRITTEN_NOTE] : row.notes;
+    yield { ...stripPlanFields(row), notes, ...(hasFactors && { factors }) };
   }
 }
 
-/** Reads the first key that the run phase will insert, which only an earlier run has written. */
+/**
+ * Whether the first key that the run phase will insert already exists, which means that an earlier
+ * run wrote it.
+ */
 async function hasFirstInsert(
   { target, run, workload, resolved }: OpenedRun,
   signal: AbortSignal,
@@ -113,7 +122,7 @@ async function hasFirstInsert(
     warmupOperations: 0,
     latency: false,
     notFoundFails: true,
-    // The run itself reports a store that does not answer.
+    // Do not throw on a fatal error: the run itself reports an unresponsive store, not this probe.
     keepsFailed: true,
   });
   return perOperation.some(({ returns }) => (returns.OK ?? 0) > 0);

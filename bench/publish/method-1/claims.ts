@@ -1,7 +1,9 @@
-// The verdicts of claims by version 1 of the method. Frozen: it checks published verdicts only.
+// Evaluates claims (an experiment's expectations about its metrics) by version 1 of the statistical
+// method. The behaviour is frozen, because this code only validates verdicts that were published
+// with that version. A cell holds the repeated runs of one combination of settings.
 //
-// It differs from the current method in that `<` and `>` include their bound, one seed decides any
-// claim, and fewer kinds of rows are rejected.
+// It differs from the current method in that `<` and `>` include their bound, a single simulated
+// run (one seed) is enough to decide a claim, and fewer kinds of rows are rejected.
 
 import { quantileOfNormal } from "../../../reports/analysis/distributions.ts";
 import type { Metric } from "../../../reports/analysis/metrics.ts";
@@ -11,27 +13,27 @@ import type { Row } from "../../../reports/model/result.ts";
 import type { Cell } from "../../methods/claims/cells.ts";
 import { type Check, listCases } from "../../methods/claims/checks.ts";
 import { parseClaim } from "../../methods/claims/claim.ts";
-import { countChecks, type GivenClaim } from "../../methods/claims/judge.ts";
-import { wilson } from "../../staleness/confidence.ts";
+import { countChecks, type GivenClaim } from "../../methods/claims/evaluate-claims.ts";
+import { computeWilsonInterval } from "../../staleness/confidence.ts";
 import { type Interval, Noise, type Runs } from "./noise.ts";
 
 const ERROR_RATE = 0.05;
 const VERDICTS: readonly ClaimVerdict[] = ["fails", "undecided", "holds"];
 
 /**
- * Returns for each claim all checks that have its verdict. Which of them a result has stored
- * depended on the order of its plan.
+ * Returns, for each claim, all checks that have the claim's verdict. A result stores only one of
+ * them, which depends on the order of the experiment's runs.
  */
-export function judgeByMethod1(
+export function evaluateByMethod1(
   given: readonly GivenClaim[],
   cells: readonly Cell[],
 ): ClaimCase[][] {
   const cases = given.map(({ claim }) => listCases(parseClaim(claim, cells), cells));
-  const judge = new Judge(cells, ERROR_RATE / countChecks(cases));
-  return cases.map((own) => {
-    const all = own.flatMap(({ checks }): ClaimCase[] => {
+  const checker = new Method1Checker(cells, ERROR_RATE / countChecks(cases));
+  return cases.map((claimCases) => {
+    const all = claimCases.flatMap(({ checks }): ClaimCase[] => {
       if (checks.length === 0) return [{ verdict: "undecided" }];
-      return checks.map((check) => judge.evaluate(check));
+      return checks.map((check) => checker.evaluate(check));
     });
     const worst = VERDICTS.find((verdict) => all.some((each) => each.verdict === verdict));
     return all.filter(({ verdict }) => verdict === worst);
@@ -40,7 +42,7 @@ export function judgeByMethod1(
 
 type Estimate = { readonly measured: number; readonly interval: Interval } | undefined;
 
-class Judge {
+class Method1Checker {
   readonly #cells: readonly Cell[];
   readonly #errorRate: number;
   readonly #noises = new Map<string, Noise>();
@@ -51,6 +53,7 @@ class Judge {
   }
 
   evaluate(check: Check): ClaimCase {
+    // The claim holds if the interval lies within `region`, and fails if it lies outside `allowed`.
     const { region, allowed = region } = check;
     const isPredicted = !Number.isNaN(region.low) && !Number.isNaN(region.high);
     const estimate = isPredicted ? this.#estimate(check) : undefined;
@@ -65,27 +68,30 @@ class Judge {
     if (!isUsable(cell, metric) || (other && !isUsable(other.cell, other.metric))) return undefined;
     if (other === undefined) return this.#estimateValue(cell, metric, this.#errorRate);
     const [left, right] = [readLogs(cell, metric), readLogs(other.cell, other.metric)];
-    if (!isShare(metric) && left !== undefined && right !== undefined) {
-      if (hasOneSeed(cell) && hasOneSeed(other.cell)) return exactly(left, right);
+    if (!isFraction(metric) && left !== undefined && right !== undefined) {
+      if (hasOneSeed(cell) && hasOneSeed(other.cell)) return createExactEstimate(left, right);
       const noise = this.#poolNoise(metric, [cell, other.cell]);
-      return fromLogs(noise.difference(left, right, this.#errorRate));
+      return fromLogs(noise.estimateDifference(left, right, this.#errorRate));
     }
-    const one = this.#estimateValue(cell, metric, this.#errorRate / 2);
-    const two = this.#estimateValue(other.cell, other.metric, this.#errorRate / 2);
-    if (one === undefined || two === undefined) return undefined;
+    const numerator = this.#estimateValue(cell, metric, this.#errorRate / 2);
+    const denominator = this.#estimateValue(other.cell, other.metric, this.#errorRate / 2);
+    if (numerator === undefined || denominator === undefined) return undefined;
     return {
-      measured: one.measured / two.measured,
-      interval: [one.interval[0] / two.interval[1], one.interval[1] / two.interval[0]],
+      measured: numerator.measured / denominator.measured,
+      interval: [
+        numerator.interval[0] / denominator.interval[1],
+        numerator.interval[1] / denominator.interval[0],
+      ],
     };
   }
 
   #estimateValue(cell: Cell, metric: Metric, errorRate: number): Estimate {
     const { rows } = cell;
-    if (isShare(metric)) {
+    if (isFraction(metric)) {
       const runs = rows.map((row) => metric.count!(row)!);
       const count = runs.reduce((sum, each) => sum + each.count, 0);
       const total = runs.reduce((sum, each) => sum + each.total, 0);
-      const interval = wilson(count, total, quantileOfNormal(errorRate));
+      const interval = computeWilsonInterval(count, total, quantileOfNormal(errorRate));
       return { measured: count / total, interval };
     }
     const logs = readLogs(cell, metric);
@@ -95,8 +101,8 @@ class Judge {
       const [low, high] = [Math.min(...values), Math.max(...values)];
       return { measured: high, interval: [low, high] };
     }
-    if (hasOneSeed(cell)) return exactly(logs);
-    return fromLogs(this.#poolNoise(metric, [cell]).level(logs, errorRate));
+    if (hasOneSeed(cell)) return createExactEstimate(logs);
+    return fromLogs(this.#poolNoise(metric, [cell]).estimateMean(logs, errorRate));
   }
 
   #poolNoise(metric: Metric, compared: readonly Cell[]): Noise {
@@ -112,10 +118,11 @@ class Judge {
 }
 
 function read(row: Row, metric: Metric): number | undefined {
+  // `gone` counts the acknowledged writes that the store had lost by the end of the run.
   return metric.name === "lostWrites" ? row.staleness?.gone : metric.read(row);
 }
 
-function isShare({ name }: Metric): boolean {
+function isFraction({ name }: Metric): boolean {
   return name === "staleReads";
 }
 
@@ -123,7 +130,7 @@ function hasOneSeed({ rows }: Cell): boolean {
   return rows.length === 1 && rows[0]!.target === "sim";
 }
 
-function exactly(left: Runs, right?: Runs): Estimate {
+function createExactEstimate(left: Runs, right?: Runs): Estimate {
   const [log] = left.values();
   const [other = 0] = right?.values() ?? [];
   const measured = Math.exp(log! - other);
@@ -142,6 +149,10 @@ function readLogs({ rows }: Cell, metric: Metric): Runs | undefined {
   return new Map(values.map(([run, value]) => [run, Math.log(value)]));
 }
 
+/**
+ * The kinds of row problem that make a row unusable. "compactions behind" means that the store did
+ * not finish its compactions.
+ */
 const REJECTED = ["failed", "partial", "compactions behind"];
 
 function isUsable({ rows }: Cell, metric: Metric): boolean {

@@ -1,98 +1,116 @@
-// The intervals of claims by version 1 of the method. Frozen: it checks published verdicts only.
+// Computes the confidence intervals of claims by version 1 of the method. The behaviour is frozen,
+// because this code only validates verdicts that were published with that version.
 //
-//  1. Figures are compared by their logarithms, since settings change them by factors.
-//  2. Runs of one repeat were measured close together, so what made the machine slower then is in
-//     all of them. A comparison of two settings pairs the runs of a repeat, which takes it out.
-//  3. The spread that remains is pooled over all settings, so that a few repeats are enough. Some
-//     settings vary more than others, though, so it only counts as much as POOLED_RUNS more runs of
-//     what is compared.
+//  1. Values are compared by their logarithms, since settings change them by factors.
+//  2. The runs of one repeat were measured close together, so a slowdown of the machine affects all
+//     of them. A comparison of two settings pairs the runs of a repeat, which cancels that drift.
+//  3. The residual variance is pooled over all settings, so that a few repeats are enough. Some
+//     settings vary more than others, so the pool has only the weight of POOLED_RUNS extra runs.
 
 import { quantileOfT } from "../../../reports/analysis/distributions.ts";
 
-/** Logarithms of a figure by repeat. */
+/** The logarithms of a metric, by repeat. */
 export type Runs = ReadonlyMap<number, number>;
 
-/** The ends of an interval; equal where nothing is left to chance. */
+/** The bounds of an interval. They are equal if the value is deterministic. */
 export type Interval = readonly [low: number, high: number];
 
-interface Spread {
+interface SumOfSquares {
   readonly squares: number;
   readonly degreesOfFreedom: number;
 }
 
 export class Noise {
-  readonly #paired: Spread;
-  readonly #alone: Spread;
+  readonly #paired: SumOfSquares;
+  readonly #unpaired: SumOfSquares;
 
   /** @param all the runs of all settings */
   constructor(all: readonly Runs[]) {
-    this.#alone = sumOf(all.map((runs) => residualsOf([runs])));
-    // Only settings with the same repeats show what was common to them.
+    this.#unpaired = sumSquares(all.map((runs) => computeResiduals([runs])));
+    // The effect of a repeat can be estimated only from settings that have the same repeats.
     const blocks = Map.groupBy(all, (runs) => [...runs.keys()].sort((a, b) => a - b).join());
     const shared = [...blocks.values()].filter((group) => group.length > 1);
-    const sum = sumOf(shared.map(residualsOf));
-    // Without partners nothing is known of what a repeat has in common: the safe side is nothing.
-    this.#paired = sum.degreesOfFreedom > 0 ? sum : this.#alone;
+    const sum = sumSquares(shared.map(computeResiduals));
+    // Without such settings the effect of a repeat is unknown, so assume that there is none, which
+    // gives wider intervals.
+    this.#paired = sum.degreesOfFreedom > 0 ? sum : this.#unpaired;
   }
 
-  /** The difference of two settings; undefined for fewer than two common repeats. */
-  difference(left: Runs, right: Runs, error: number): Interval | undefined {
+  /**
+   * Returns the interval of the difference between two settings, or undefined if they have fewer
+   * than two repeats in common.
+   */
+  estimateDifference(left: Runs, right: Runs, errorRate: number): Interval | undefined {
     const common = [...left.keys()].filter((run) => right.has(run));
     if (common.length < 2) return undefined;
     const differences = common.map((run) => left.get(run)! - right.get(run)!);
     // Both sides vary, so a difference has twice the variance of a run.
-    return around(differences, { pooled: this.#paired, runs: 2, error });
+    return computeInterval(differences, { pooled: this.#paired, runs: 2, error: errorRate });
   }
 
-  /** The figure of one setting; undefined for a single run. */
-  level(runs: Runs, error: number): Interval | undefined {
+  /** Returns the interval of one setting's mean, or undefined for a single run. */
+  estimateMean(runs: Runs, errorRate: number): Interval | undefined {
     if (runs.size < 2) return undefined;
-    return around([...runs.values()], { pooled: this.#alone, runs: 1, error });
+    return computeInterval([...runs.values()], {
+      pooled: this.#unpaired,
+      runs: 1,
+      error: errorRate,
+    });
   }
 }
 
-/** More would find smaller differences, and give more wrong verdicts about unsteady settings. */
+/**
+ * A higher weight would detect smaller differences, but give more wrong verdicts for noisy
+ * settings.
+ */
 const POOLED_RUNS = 2;
 
-interface Known {
-  readonly pooled: Spread;
-  /** Runs in each value. */
+interface IntervalOptions {
+  readonly pooled: SumOfSquares;
+  /** The number of runs that contribute to each value: 2 for a difference, otherwise 1. */
   readonly runs: number;
+  /** The probability that the interval misses the true value. */
   readonly error: number;
 }
 
-function around(values: readonly number[], { pooled, runs, error }: Known): Interval | undefined {
+function computeInterval(
+  values: readonly number[],
+  { pooled, runs, error: errorRate }: IntervalOptions,
+): Interval | undefined {
   if (pooled.degreesOfFreedom === 0) return undefined;
   const middle = mean(values);
   const ownDegrees = values.length - 1;
-  const own = values.reduce((sum, value) => sum + (value - middle) ** 2, 0);
-  const others = (POOLED_RUNS * runs * pooled.squares) / pooled.degreesOfFreedom;
-  const variance = (own + others) / (ownDegrees + POOLED_RUNS);
+  const ownSquares = values.reduce((sum, value) => sum + (value - middle) ** 2, 0);
+  const pooledSquares = (POOLED_RUNS * runs * pooled.squares) / pooled.degreesOfFreedom;
+  const variance = (ownSquares + pooledSquares) / (ownDegrees + POOLED_RUNS);
   const degreesOfFreedom = Math.min(pooled.degreesOfFreedom, ownDegrees + POOLED_RUNS);
-  const reach = quantileOfT(error, degreesOfFreedom) * Math.sqrt(variance / values.length);
-  return [middle - reach, middle + reach];
+  const halfWidth = quantileOfT(errorRate, degreesOfFreedom) * Math.sqrt(variance / values.length);
+  return [middle - halfWidth, middle + halfWidth];
 }
 
-/** What neither the setting nor the repeat explains; of a single setting, what is not its mean. */
-function residualsOf(group: readonly Runs[]): Spread {
+/**
+ * Returns the sum of squares that neither the setting nor the repeat explains. For a single
+ * setting, this is the sum of squares around its mean.
+ */
+function computeResiduals(group: readonly Runs[]): SumOfSquares {
   const repeats = [...group[0]!.keys()];
   const isPaired = group.length > 1;
-  const ofSettings = group.map((runs) => mean([...runs.values()]));
-  const whole = mean(ofSettings);
-  const ofRepeats = new Map(
-    repeats.map((run) => [run, isPaired ? mean(group.map((runs) => runs.get(run)!)) : whole]),
+  const settingMeans = group.map((runs) => mean([...runs.values()]));
+  const grandMean = mean(settingMeans);
+  const repeatMeans = new Map(
+    repeats.map((run) => [run, isPaired ? mean(group.map((runs) => runs.get(run)!)) : grandMean]),
   );
   let squares = 0;
   for (const [i, runs] of group.entries()) {
     for (const [run, value] of runs) {
-      squares += (value - ofSettings[i]! - ofRepeats.get(run)! + whole) ** 2;
+      squares += (value - settingMeans[i]! - repeatMeans.get(run)! + grandMean) ** 2;
     }
   }
   const settings = isPaired ? group.length - 1 : 1;
   return { squares, degreesOfFreedom: settings * Math.max(0, repeats.length - 1) };
 }
 
-function sumOf(all: readonly Spread[]): Spread {
+function sumSquares(all: readonly SumOfSquares[]): SumOfSquares {
   return {
     squares: all.reduce((sum, { squares }) => sum + squares, 0),
     degreesOfFreedom: all.reduce((sum, each) => sum + each.degreesOfFreedom, 0),

@@ -1,12 +1,17 @@
-// Messages between the runner and a suspended worker.
+// Messages between the runner and a worker process that is suspended between requests. A "note" is
+// a progress notification during a request.
 
-/** Each request with what it asks, and its answer. */
+/**
+ * Maps each kind of request to the type of its arguments (`ask`) and of its response (`answer`).
+ */
 export type RequestMap<Requests> = {
   readonly [Kind in keyof Requests]: { readonly ask: object; readonly answer: object };
 };
 
-/** A request by its kind, or the request to end the current one early. */
-export type Request =
+/**
+ * A request of some kind with its arguments, or an interrupt that ends the current request early.
+ */
+export type WorkerRequest =
   | { readonly kind: "interrupt" }
   | { readonly kind: string; readonly ask: object };
 
@@ -19,7 +24,7 @@ export interface SerializedError {
   readonly offset: number | undefined;
 }
 
-export type Answer =
+export type WorkerResponse =
   | { readonly kind: "note"; readonly note: unknown }
   | { readonly kind: "done"; readonly answer: object }
   | { readonly kind: "failed"; readonly error: SerializedError };

@@ -1,22 +1,27 @@
-// The thread for a run in virtual time, or for one that computes. It keeps one core busy and has no
-// access to real clocks and timers.
+// The worker thread for simulated (virtual-time) runs, and for `computed` runs, which calculate a
+// metric of an algorithm without any store. It keeps one core busy and has no access to real clocks
+// or timers.
 
 import type { Row } from "../../../reports/model/result.ts";
 import { executeComputed } from "../../computed/execute-computed.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
-import { modelOf } from "../../spec/latency-model.ts";
-import { virtualTarget } from "../../targets/virtual-target.ts";
-import { executeOn } from "../execute-run.ts";
-import { type RunNote, tellingObserver } from "./trial-messages.ts";
+import { loadLatencyModel } from "../../spec/latency-model.ts";
+import { createVirtualTarget } from "../../targets/virtual-target.ts";
+import { executeOnTarget } from "../execute-run.ts";
+import { createForwardingObserver, type RunNote } from "./trial-messages.ts";
 import { serveTasks } from "./work-thread.ts";
 
 export interface VirtualRun {
   readonly run: PlannedRun;
+  /** Whether to send the history of all requests and responses to the caller. */
   readonly keepsHistory: boolean;
 }
 
-serveTasks<VirtualRun, RunNote, Row>(async ({ run, keepsHistory }, { signal, tell }) => {
-  if (run.computed !== undefined) return executeComputed(run, tellingObserver(tell));
-  const target = await virtualTarget(run, modelOf(run.cluster!.latency));
-  return executeOn(target, run, { ...tellingObserver(tell, keepsHistory), signal });
+serveTasks<VirtualRun, RunNote, Row>(async ({ run, keepsHistory }, { signal, notify }) => {
+  if (run.computed !== undefined) return executeComputed(run, createForwardingObserver(notify));
+  const target = await createVirtualTarget(run, loadLatencyModel(run.cluster!.latency));
+  return executeOnTarget(target, run, {
+    ...createForwardingObserver(notify, keepsHistory),
+    signal,
+  });
 });

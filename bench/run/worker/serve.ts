@@ -1,12 +1,15 @@
-// The worker's side of a suspended process: it serves one request at a time, and does nothing
-// in between. It ends when the runner is gone.
+// The worker's side of a suspended process. It serves one request at a time, is idle in between,
+// and exits when the runner disconnects.
 
 import module from "node:module";
-import type { Answer, Request, RequestMap } from "./messages.ts";
+import type { RequestMap, WorkerRequest, WorkerResponse } from "./messages.ts";
 
+/**
+ * One handler per kind of request. `ask` is the type of its arguments, `answer` of its response.
+ */
 export type Handlers<Requests extends RequestMap<Requests>> = {
   readonly [Kind in keyof Requests]: (
-    ask: Requests[Kind]["ask"],
+    args: Requests[Kind]["ask"],
   ) => Promise<Requests[Kind]["answer"]>;
 };
 
@@ -15,37 +18,37 @@ export function readTask<Task>(): Task {
   return JSON.parse(process.argv[2]!) as Task;
 }
 
-/** @param onInterrupt asks the current request to end early */
+/** @param onInterrupt called to end the current request early */
 export function serveRequests<Requests extends RequestMap<Requests>>(
   handlers: Handlers<Requests>,
   onInterrupt: () => void = () => {},
 ): void {
-  process.on("message", async (request: Request) => {
+  process.on("message", async (request: WorkerRequest) => {
     if (request.kind === "interrupt") {
       onInterrupt();
       return;
     }
-    let answer: Answer;
+    let response: WorkerResponse;
     try {
-      const { kind, ask } = request as { readonly kind: keyof Requests; readonly ask: never };
-      answer = { kind: "done", answer: await handlers[kind](ask) };
+      const { kind, ask: args } = request as { readonly kind: keyof Requests; readonly ask: never };
+      response = { kind: "done", answer: await handlers[kind](args) };
     } catch (error) {
       const { name, code, message, file, offset } = error as Error & Record<string, never>;
-      answer = { kind: "failed", error: { name, code, message, file, offset } };
+      response = { kind: "failed", error: { name, code, message, file, offset } };
     }
-    // Node saves what it compiled when a process ends by itself. This one may be killed as soon as
-    // it has answered.
+    // Node saves its compile cache only on a normal exit, and this process may be killed as soon as
+    // it has responded.
     module.flushCompileCache?.();
-    send(answer);
+    send(response);
   });
   process.on("disconnect", () => process.exit());
 }
 
-/** Sends the runner a note while a request is in progress. */
+/** Sends a progress notification to the runner while a request is in progress. */
 export function sendNote(note: unknown): void {
   send({ kind: "note", note });
 }
 
-function send(answer: Answer): void {
-  process.send!(answer);
+function send(response: WorkerResponse): void {
+  process.send!(response);
 }

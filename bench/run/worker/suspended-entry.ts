@@ -1,12 +1,13 @@
-// Prepares a worker process, before it imports anything else.
+// Prepares a worker process before it imports anything else.
 
 import module from "node:module";
-import { answerToOwnName } from "../../../engines/conformance/own-name.ts";
+import { registerSelfImports } from "../../../engines/conformance/self-imports.ts";
 import { disableReaper } from "../../system/reaper.ts";
 
-export function beginProcess(): void {
-  // An engine is started many times, and compiling takes most of that.
+export function initWorkerProcess(): void {
+  // An engine's process is started many times, and compilation takes most of the startup time.
   module.enableCompileCache?.();
-  answerToOwnName();
+  registerSelfImports();
+  // The runner cleans up after this process, so it needs no cleanup process of its own.
   disableReaper();
 }

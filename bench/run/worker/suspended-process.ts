@@ -1,22 +1,23 @@
 // The runner's side of a worker process that is suspended except while it serves a request.
 //
-//  I1. After its first request the process is stopped, with all threads of its engine, whenever no
-//      request is under way.
-//  I2. However the process ends, the current request and all later ones are answered.
+// Invariants:
+//  I1. After its first request, the process is stopped (SIGSTOP), including all threads of its
+//      engine, whenever no request is in progress.
+//  I2. However the process ends, the current request and all later requests are settled.
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { EngineError, type EngineErrorCode } from "../../../engines/errors.ts";
 import { WorkloadError, type WorkloadErrorCode } from "../../../workloads/errors.ts";
-import { childEnvironment } from "../../system/child-environment.ts";
+import { createChildEnvironment } from "../../system/child-environment.ts";
 import type { MemoryGroup } from "../../system/memory-group.ts";
-import { killAtEnd } from "../../system/reaper.ts";
+import { killOnExit } from "../../system/reaper.ts";
 import type { OnOutput } from "../../system/usage.ts";
-import type { Answer, RequestMap, SerializedError } from "./messages.ts";
+import type { RequestMap, SerializedError, WorkerResponse } from "./messages.ts";
 
 const STDERR_LINES = 3;
 
-/** The process ended while it had work, for example because it reached the limit of its memory. */
+/** The process exited during a request, for example because it reached its memory limit. */
 class ProcessEnded extends Error {
   constructor(message: string) {
     super(message);
@@ -25,7 +26,7 @@ class ProcessEnded extends Error {
 }
 
 interface SuspendedProcessOptions {
-  /** Limits the memory; the default is no limit. */
+  /** The cgroup that limits the process's memory. Default: no limit. */
   readonly group?: MemoryGroup | undefined;
   readonly onOutput?: OnOutput | undefined;
 }
@@ -33,26 +34,27 @@ interface SuspendedProcessOptions {
 export class SuspendedProcess<Requests extends RequestMap<Requests>> {
   readonly #child: ChildProcess;
   readonly #options: SuspendedProcessOptions;
-  readonly #gone: Promise<void>;
-  #onAnswer: (answer: Answer) => void = () => {};
-  #end: Error | undefined;
+  readonly #exited: Promise<void>;
+  #onResponse: (response: WorkerResponse) => void = () => {};
+  #exitError: Error | undefined;
   #stderrTail = "";
 
-  /** @param entry module that serves the requests; it gets its task by `readTask`. */
+  /** @param entry the module that serves the requests; it gets `task` from `readTask`. */
   constructor(entry: URL, task: object, options: SuspendedProcessOptions) {
     this.#options = options;
-    // The worker gets none of this process's flags; NODE_OPTIONS is the way to pass it some.
+    // The worker inherits none of this process's Node flags; use NODE_OPTIONS to pass it flags.
     const command = [process.execPath, fileURLToPath(entry), JSON.stringify(task)];
-    const [program, ...args] = options.group?.enter(command) ?? command;
+    const [program, ...args] = options.group?.wrapCommand(command) ?? command;
     const child = spawn(program!, args, {
       stdio: ["ignore", "pipe", "pipe", "ipc"],
-      // A group of its own, so that Ctrl-C reaches the runner alone, which then ends this process.
+      // Use a separate process group, so that Ctrl-C reaches only the runner, which then stops the
+      // worker.
       detached: true,
       serialization: "advanced",
-      env: childEnvironment(),
+      env: createChildEnvironment(),
     });
     this.#child = child;
-    killAtEnd(child, "group");
+    killOnExit(child, "group");
     child.stdout!.setEncoding("utf8").on("data", (text: string) => {
       options.onOutput?.("stdout", text);
     });
@@ -60,9 +62,9 @@ export class SuspendedProcess<Requests extends RequestMap<Requests>> {
       this.#stderrTail = (this.#stderrTail + text).slice(-4096);
       options.onOutput?.("stderr", text);
     });
-    child.on("message", (answer: Answer) => this.#onAnswer(answer));
+    child.on("message", (response: WorkerResponse) => this.#onResponse(response));
     child.on("error", (error) => this.#fail(error.message));
-    this.#gone = new Promise((resolve) => {
+    this.#exited = new Promise((resolve) => {
       child.on("close", (code, signal) => {
         this.#fail(signal === null ? `exit code ${code}` : signal);
         resolve();
@@ -71,69 +73,72 @@ export class SuspendedProcess<Requests extends RequestMap<Requests>> {
   }
 
   /**
-   * Lets the process run until it has answered. Rejects with the EngineError of the engine, or with
-   * ProcessEnded.
+   * Sends a request and resumes the process until it has responded. Rejects with the engine's
+   * EngineError, or with ProcessEnded.
    */
-  async ask<Kind extends keyof Requests & string>(
+  async request<Kind extends keyof Requests & string>(
     kind: Kind,
-    ask: Requests[Kind]["ask"],
+    args: Requests[Kind]["ask"],
     onNote: (note: unknown) => void = () => {},
   ): Promise<Requests[Kind]["answer"]> {
-    if (this.#end !== undefined) throw this.#end;
+    if (this.#exitError !== undefined) throw this.#exitError;
     this.#child.kill("SIGCONT");
     try {
       return await new Promise((resolve, reject) => {
-        this.#onAnswer = (answer) => {
-          if (answer.kind === "note") onNote(answer.note);
-          else if (answer.kind === "done") resolve(answer.answer);
-          else reject(restoreError(answer.error));
+        this.#onResponse = (response) => {
+          if (response.kind === "note") onNote(response.note);
+          else if (response.kind === "done") resolve(response.answer);
+          else reject(restoreError(response.error));
         };
-        this.#child.send({ kind, ask }, (error) => {
-          // A process that has ended says why when it closes.
+        this.#child.send({ kind, ask: args }, (error) => {
+          // The send failed, so the process is gone or unusable. Its `close` event reports the
+          // reason.
           if (error !== null) this.#child.kill();
         });
       });
     } finally {
-      this.#onAnswer = () => {};
-      if (this.#end === undefined) this.#child.kill("SIGSTOP");
+      this.#onResponse = () => {};
+      if (this.#exitError === undefined) this.#child.kill("SIGSTOP");
     }
   }
 
-  /** Asks the current request to end early. */
+  /** Signals the worker to end the current request early. */
   interrupt(): void {
-    if (this.#end === undefined) this.#child.send({ kind: "interrupt" }, () => {});
+    if (this.#exitError === undefined) this.#child.send({ kind: "interrupt" }, () => {});
   }
 
-  /** Ends the process as a crash would. Resolves when it is gone. */
+  /** Kills the process as a crash would. Resolves when it has exited. */
   kill(): Promise<void> {
-    if (this.#end === undefined) this.#finish("it was ended");
+    if (this.#exitError === undefined) this.#finish("the worker process was killed");
     this.#child.kill("SIGKILL");
-    return this.#gone;
+    return this.#exited;
   }
 
-  #fail(how: string): void {
-    if (this.#end !== undefined) return;
-    const overLimit = how === "SIGKILL" ? this.#options.group?.whyKilled() : undefined;
+  #fail(cause: string): void {
+    if (this.#exitError !== undefined) return;
+    const overLimit = cause === "SIGKILL" ? this.#options.group?.describeOomKill() : undefined;
     const lines = this.#stderrTail.trim().split("\n").slice(-STDERR_LINES).join("; ");
-    this.#finish(overLimit ?? `its process ended: ${how}${lines === "" ? "" : `; ${lines}`}`);
+    this.#finish(
+      overLimit ?? `the worker process exited: ${cause}${lines === "" ? "" : `; ${lines}`}`,
+    );
   }
 
   #finish(message: string): void {
-    this.#end = new ProcessEnded(message);
-    const { name } = this.#end;
+    this.#exitError = new ProcessEnded(message);
+    const { name } = this.#exitError;
     const unknown = { code: undefined, file: undefined, offset: undefined };
-    this.#onAnswer({ kind: "failed", error: { name, message, ...unknown } });
+    this.#onResponse({ kind: "failed", error: { name, message, ...unknown } });
   }
 }
 
-/** Recreates the error, since a message between processes has no classes. */
+/** Recreates the error, because classes are lost in messages between processes. */
 function restoreError({ code, message, file, offset }: SerializedError): Error {
   if (code?.startsWith("ENGINE_")) {
-    const place = {
+    const location = {
       ...(file === undefined ? {} : { file }),
       ...(offset === undefined ? {} : { offset }),
     };
-    return new EngineError(code as EngineErrorCode, message, place);
+    return new EngineError(code as EngineErrorCode, message, location);
   }
   if (code?.startsWith("WORKLOAD_")) return new WorkloadError(code as WorkloadErrorCode, message);
   return new ProcessEnded(message);

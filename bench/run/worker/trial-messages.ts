@@ -1,62 +1,78 @@
-// What is said between the runner and the process or thread that executes a start.
+// Messages between the runner and the process or thread that executes a trial.
 
 import type { HistoryEvent } from "../../../cluster/checking/history.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import type { Progress } from "../../measure/progress.ts";
 import type { LiveState } from "../../measure/watch.ts";
-import type { PlannedStart } from "../../plan/planned-run.ts";
-import type { RunObserver, StoreAccount } from "../execute-run.ts";
+import type { PlannedTrial } from "../../plan/planned-run.ts";
+import type { RunObserver, StoreActivity } from "../execute-run.ts";
 
-/** What the process is started with. */
-export interface ServedStart {
-  readonly start: PlannedStart;
+/** The task that the worker process is started with. */
+export interface TrialTask {
+  /** The trial to execute. */
+  readonly start: PlannedTrial;
   readonly dataParent: string;
 }
 
-export interface StartRequests {
+export interface TrialRequests {
   /** Executes the next run, or a slice of it. */
   readonly next: {
-    /** Whether nobody waits, so that the run may end in this slice. */
+    /**
+     * The arguments. If `isAlone`, no other trial is waiting, so the run may finish in this slice.
+     */
     readonly ask: { readonly isAlone: boolean };
-    /** Without `done`, the run goes on in the next slice; without a row, the start is over. */
+    /**
+     * The response. Without `done`, the run continues in the next slice. With `done` but without a
+     * row, the trial has finished.
+     */
     readonly answer: { readonly done?: { readonly row?: Row } };
   };
 }
 
-/** A call of the observer. */
+/**
+ * A call of a `RunObserver` method, as a message. `leftOut` reports skipped work, and `kept`
+ * reports the activity of a store that is kept between trials.
+ */
 export type RunNote =
   | { readonly kind: "begin"; readonly label: string; readonly timed: boolean }
   | { readonly kind: "update"; readonly progress: Progress }
   | { readonly kind: "end"; readonly row: Row | undefined }
   | { readonly kind: "leftOut"; readonly line: string }
-  | { readonly kind: "kept"; readonly account: StoreAccount }
+  | { readonly kind: "kept"; readonly account: StoreActivity }
   | { readonly kind: "state"; readonly state: LiveState }
   | { readonly kind: "history"; readonly events: readonly HistoryEvent[] };
 
-/** @param keepsHistory whether the observer wants the requests to clusters and their answers. */
-export function tellingObserver(
-  tell: (note: RunNote) => void,
+/**
+ * Creates an observer that forwards each call as a message.
+ * @param keepsHistory whether to forward the history of cluster requests and responses too.
+ */
+export function createForwardingObserver(
+  send: (note: RunNote) => void,
   keepsHistory = false,
 ): Omit<RunObserver, "signal"> {
   return {
     progress: {
-      begin: (label, timed) => tell({ kind: "begin", label, timed }),
-      update: (progress) => tell({ kind: "update", progress }),
-      end: (row) => tell({ kind: "end", row }),
-      leftOut: (line) => tell({ kind: "leftOut", line }),
+      begin: (label, timed) => send({ kind: "begin", label, timed }),
+      update: (progress) => send({ kind: "update", progress }),
+      end: (row) => send({ kind: "end", row }),
+      reportSkipped: (line) => send({ kind: "leftOut", line }),
     },
-    onState: (state) => tell({ kind: "state", state }),
-    onKept: (account) => tell({ kind: "kept", account }),
-    ...(keepsHistory ? { onHistory: (events) => tell({ kind: "history", events }) } : {}),
+    onState: (state) => send({ kind: "state", state }),
+    onStoreActivity: (activity) => send({ kind: "kept", account: activity }),
+    ...(keepsHistory ? { onHistory: (events) => send({ kind: "history", events }) } : {}),
   };
 }
 
-export function passOn(note: RunNote, { progress, onState, onKept, onHistory }: RunObserver): void {
+/** Delivers a forwarded message to the real observer. */
+export function dispatchRunNote(
+  note: RunNote,
+  { progress, onState, onStoreActivity, onHistory }: RunObserver,
+): void {
   if (note.kind === "begin") progress.begin(note.label, note.timed);
   else if (note.kind === "update") progress.update(note.progress);
   else if (note.kind === "end") progress.end(note.row);
-  else if (note.kind === "leftOut") progress.leftOut(note.line);
+  else if (note.kind === "leftOut") progress.reportSkipped(note.line);
   else if (note.kind === "state") onState?.(note.state);
-  else if (note.kind === "kept") onKept?.(note.account);
+  else if (note.kind === "kept") onStoreActivity?.(note.account);
   else onHistory?.(note.events);
 }

@@ -1,73 +1,87 @@
-// Executes a trial in a process of its own, which inherits no compiled code, memory or garbage of
-// those before it. It alternates with concurrent trials in time slices, and is suspended between.
+// Executes a trial in its own process, which inherits no compiled code, memory or garbage from
+// earlier trials. The process alternates with concurrent trials in time slices, and is suspended in
+// between.
 
 import type { Row } from "../../../reports/model/result.ts";
 import { systemTimer } from "../../measure/timer.ts";
-import type { KeptFolder, PlannedStart } from "../../plan/planned-run.ts";
+import type { KeptFolder, PlannedTrial } from "../../plan/planned-run.ts";
 import { DataDir } from "../../system/data-dir.ts";
 import { MemoryGroup } from "../../system/memory-group.ts";
-import { makeCold } from "../cold.ts";
+import { evictFromPageCache } from "../cold.ts";
 import type { RunObserver } from "../execute-run.ts";
 import { SuspendedProcess } from "./suspended-process.ts";
-import type { Turns } from "./time-slices.ts";
-import { passOn, type RunNote, type ServedStart, type StartRequests } from "./trial-messages.ts";
+import type { TimeSliceScheduler } from "./time-slices.ts";
+import {
+  dispatchRunNote,
+  type RunNote,
+  type TrialRequests,
+  type TrialTask,
+} from "./trial-messages.ts";
 
-interface ApartOptions {
-  readonly turns: Turns;
+interface ChildProcessOptions {
+  readonly timeSlices: TimeSliceScheduler;
   readonly dataParent: string;
-  /** Limits the memory, also in later starts of the store. Default: one of the start's own. */
+  /**
+   * The cgroup that limits memory across all trials of the store. Default: a cgroup for this trial.
+   */
   readonly group?: MemoryGroup | undefined;
-  /** After this time the process is killed, and the start fails. The default is no limit. */
+  /** After this time the process is killed and the trial fails. Default: no limit. */
   readonly limitMs?: number;
 }
 
-/** Limits the memory of a store in all its starts; undefined for no limit. */
-export function groupFor(
+/** Creates the cgroup that limits a store's memory in all its trials; undefined for no limit. */
+export function createMemoryGroup(
   memoryBytes: number | undefined,
   kept: KeptFolder | undefined,
 ): MemoryGroup | undefined {
   if (memoryBytes === undefined) return undefined;
-  // Pages of its files that an earlier command has left in memory would not count.
-  if (kept?.changes !== undefined) makeCold(kept.dir);
+  // Evict the store's files: pages cached by an earlier command would not count towards the limit.
+  // (`changes` is set if the kept store is already loaded.)
+  if (kept?.changes !== undefined) evictFromPageCache(kept.dir);
   return new MemoryGroup(memoryBytes);
 }
 
-const CHILD = new URL("./trial-entry.ts", import.meta.url);
+const CHILD_ENTRY = new URL("./trial-entry.ts", import.meta.url);
 
 /**
- * Works as `executeStart`, for a single engine. An interrupt ends the process of a sample at once,
- * and without it the last run does, before the engine is closed.
+ * Like `executeRealTimeTrial`, but runs a single engine in a child process. If `isSample` is set,
+ * the trial must end like a crash, so the process is killed without closing the engine: immediately
+ * on an interrupt, and otherwise after the last run.
  */
-export async function* executeApart(
-  start: PlannedStart,
+export async function* executeInChildProcess(
+  trial: PlannedTrial,
   observer: RunObserver,
-  { turns, dataParent, group: given, limitMs }: ApartOptions,
+  { timeSlices, dataParent, group: sharedGroup, limitMs }: ChildProcessOptions,
 ): AsyncGenerator<Row, void, undefined> {
   const { signal, onOutput } = observer;
-  const { memoryBytes } = start.runs[0]!;
-  const own = given === undefined ? groupFor(memoryBytes, start.kept) : undefined;
-  // Removed here, however the process ends.
+  const { memoryBytes } = trial.runs[0]!;
+  const ownGroup =
+    sharedGroup === undefined ? createMemoryGroup(memoryBytes, trial.kept) : undefined;
+  // The runner owns the directory, so that it is removed however the child process ends.
   const dataDir = new DataDir(dataParent);
-  const task: ServedStart = { start, dataParent: dataDir.path };
-  const worker = new SuspendedProcess<StartRequests>(CHILD, task, {
-    group: given ?? own,
+  const task: TrialTask = { start: trial, dataParent: dataDir.path };
+  const worker = new SuspendedProcess<TrialRequests>(CHILD_ENTRY, task, {
+    group: sharedGroup ?? ownGroup,
     onOutput,
   });
-  const { isSample = false } = start;
+  const { isSample = false } = trial;
   const interrupt = () => (isSample ? void worker.kill() : worker.interrupt());
   signal.addEventListener("abort", interrupt);
   const cancel =
     limitMs === undefined ? undefined : systemTimer.after(limitMs * 1e6, () => void worker.kill());
-  // Several generators cannot be paused together, and one of them is compared with several. Nor can
-  // the server of a database. Runs that wait for compactions are no matter of speed.
-  const isWhole = start.runs.some(({ cores, store, waitForCompactions }) => {
+  // These runs are not sliced: runs that set `cores` (several load generators cannot be paused
+  // together, and a run with one generator must be comparable with them), runs on a database
+  // server, which cannot be paused, and runs that wait for compactions, which do not measure speed.
+  const isUnsliced = trial.runs.some(({ cores, store, waitForCompactions }) => {
     return cores !== undefined || store !== undefined || waitForCompactions === true;
   });
   try {
-    for (let rows = 0; !isSample || rows < start.runs.length; rows++) {
-      const { row } = await turns.take(async (isAlone) => {
-        const ask = { isAlone: isAlone || isWhole };
-        return (await worker.ask("next", ask, (note) => passOn(note as RunNote, observer))).done;
+    for (let rows = 0; !isSample || rows < trial.runs.length; rows++) {
+      const { row } = await timeSlices.runInSlices(async (isAlone) => {
+        const args = { isAlone: isAlone || isUnsliced };
+        return (
+          await worker.request("next", args, (note) => dispatchRunNote(note as RunNote, observer))
+        ).done;
       });
       if (row === undefined) return;
       yield row;
@@ -77,6 +91,6 @@ export async function* executeApart(
     signal.removeEventListener("abort", interrupt);
     await worker.kill();
     dataDir.close();
-    own?.close();
+    ownGroup?.close();
   }
 }

@@ -1,28 +1,30 @@
-// Executes a trial on an engine in a process of its own, a run or a slice of it for each request.
+// The worker process that executes a trial on an engine. Each request executes one run, or one time
+// slice of a run. `isAlone` means that no other trial is waiting, and `settle` waits for the
+// engine's background work.
 
 import type { Row } from "../../../reports/model/result.ts";
-import { executeStart } from "../execute-run.ts";
+import { executeRealTimeTrial } from "../execute-run.ts";
 import { readTask, sendNote, serveRequests } from "./serve.ts";
 import { Slicer } from "./slicer.ts";
-import { type ServedStart, type StartRequests, tellingObserver } from "./trial-messages.ts";
+import { createForwardingObserver, type TrialRequests, type TrialTask } from "./trial-messages.ts";
 
-const { start, dataParent } = readTask<ServedStart>();
+const { start: trial, dataParent } = readTask<TrialTask>();
 const interrupt = new AbortController();
 const { signal } = interrupt;
-const slicer = new Slicer(start.kept?.dir ?? dataParent, signal, start.isSample);
+const slicer = new Slicer(trial.kept?.dir ?? dataParent, signal, trial.isSample);
 const { time, settle } = slicer;
-const heard = tellingObserver(sendNote);
+const forwarder = createForwardingObserver(sendNote);
 const observer = {
-  ...heard,
+  ...forwarder,
   signal,
-  progress: slicer.hearing(heard.progress),
-  // Nobody here knows what a server has left to do.
-  ...(start.runs[0]!.store === undefined && { settle }),
+  progress: slicer.wrapProgress(forwarder.progress),
+  // A database server's background work cannot be observed from here, so do not wait for it.
+  ...(trial.runs[0]!.store === undefined && { settle }),
 };
-const rows = executeStart(start, observer, { clock: time, timer: time, dataParent });
+const rows = executeRealTimeTrial(trial, observer, { clock: time, timer: time, dataParent });
 let next: Promise<{ readonly row?: Row }> | undefined;
 
-serveRequests<StartRequests>(
+serveRequests<TrialRequests>(
   {
     next: async ({ isAlone }) => {
       next ??= rows.next().then(({ value }) => (value === undefined ? {} : { row: value }));

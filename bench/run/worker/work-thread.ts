@@ -1,25 +1,29 @@
-// Runs long work on another thread, so that the caller can react to the user.
+// Runs long tasks on a worker thread, so that the calling thread stays responsive.
 //
 // The caller creates a `WorkThread` from a file that calls `serveTasks`. The thread processes one
-// task at a time, and answers with any number of notes, followed by a result or a failure.
+// task at a time, and responds with any number of notes (progress messages), followed by a result
+// or a failure.
 //
-//  I1. The caller's thread is never blocked by the work, and handles signals at once.
-//  I2. However the thread ends, the current task and all later ones are answered.
+// Invariants:
+//  I1. The caller's thread is never blocked by the work, and handles signals immediately.
+//  I2. However the thread ends, the current task and all later tasks are settled.
 //  I3. A thread in `idle` is running, has no task, and does not keep the process alive.
 
 import assert from "node:assert";
 import { parentPort, Worker } from "node:worker_threads";
 import {
-  workerEntry,
-  workerEnvironment,
-  workerExecArgv,
+  createWorkerEntry,
+  getWorkerEnvironment,
+  getWorkerExecArgv,
 } from "../../../engines/threads/worker-entry.ts";
 import { Exit, type OnOutput } from "../../system/usage.ts";
-import { type Failure, failureOf, ToldFailure } from "../failure.ts";
+import { type Failure, ForwardedFailure, toFailure } from "../failure.ts";
 
-type Order<Task> = { readonly kind: "task"; readonly task: Task } | { readonly kind: "interrupt" };
+type ThreadRequest<Task> =
+  | { readonly kind: "task"; readonly task: Task }
+  | { readonly kind: "interrupt" };
 
-type Answer<Note, Result> =
+type ThreadResponse<Note, Result> =
   | { readonly kind: "note"; readonly note: Note }
   | { readonly kind: "done"; readonly result: Result }
   | { readonly kind: "failed"; readonly failure: Failure };
@@ -27,22 +31,23 @@ type Answer<Note, Result> =
 const STREAMS = ["stdout", "stderr"] as const;
 
 /**
- * Threads whose task is done. They wait for the next command or run of this process:
- * loading the code again takes longer than many tasks, and a warm thread computes faster.
+ * The pool of idle threads, kept for the next command or run of this process. Loading the code
+ * again takes longer than many tasks do, and a thread with warm JIT code is faster.
  */
 const idle = new Set<WorkThread<unknown, unknown, unknown>>();
 
 export class WorkThread<Task, Note, Result> {
   readonly #worker: Worker;
   readonly #file: string;
-  #onAnswer: (answer: Answer<Note, Result>) => void = () => {};
+  #onResponse: (response: ThreadResponse<Note, Result>) => void = () => {};
   #onOutput: OnOutput | undefined;
-  #end: Failure | undefined;
+  #exitFailure: Failure | undefined;
 
   /**
-   * Returns an idle thread of the file, or starts one.
+   * Returns an idle thread that runs the file, or starts a new thread.
    *
-   * @param outOfMemory advice for the user when the work does not fit in memory; one for each file.
+   * @param outOfMemory advice for the user if the work runs out of memory; must be the same in all
+   *        calls for a file.
    */
   static take<Task, Note, Result>(file: URL, outOfMemory?: string): WorkThread<Task, Note, Result> {
     for (const thread of idle) {
@@ -56,28 +61,31 @@ export class WorkThread<Task, Note, Result> {
 
   private constructor(file: URL, outOfMemory: string | undefined) {
     this.#file = file.href;
-    this.#worker = new Worker(workerEntry(file), {
-      execArgv: workerExecArgv(),
-      env: workerEnvironment(),
+    this.#worker = new Worker(createWorkerEntry(file), {
+      execArgv: getWorkerExecArgv(),
+      env: getWorkerEnvironment(),
     });
     for (const stream of STREAMS) {
-      // With the options `stdout` and `stderr`, an idle thread would keep the process alive.
+      // Unpipe the streams instead of using the Worker options `stdout` and `stderr`, with which an
+      // idle thread would keep the process alive.
       const output = this.#worker[stream].unpipe().setEncoding("utf8");
       output.on("data", (text: string) => this.#onOutput?.(stream, text)).resume();
     }
-    this.#worker.on("message", (answer: Answer<Note, Result>) => this.#onAnswer(answer));
+    this.#worker.on("message", (response: ThreadResponse<Note, Result>) =>
+      this.#onResponse(response),
+    );
     this.#worker.on("error", (error: NodeJS.ErrnoException) => {
       const isTooBig = error.code === "ERR_WORKER_OUT_OF_MEMORY";
       this.#fail((isTooBig ? outOfMemory : undefined) ?? error.message);
     });
-    this.#worker.on("exit", () => this.#fail("the thread of the work ended"));
+    this.#worker.on("exit", () => this.#fail("the worker thread exited"));
   }
 
   /**
-   * Rejects with ToldFailure. The previous task must have been answered.
+   * Runs a task. Rejects with ForwardedFailure. The previous task must have finished.
    *
-   * @param signal asks the work to end early with a partial result.
-   * @param onOutput receives what the thread prints; without it, that is dropped.
+   * @param signal ends the work early with a partial result.
+   * @param onOutput receives the thread's output; without it, the output is dropped.
    */
   run(
     task: Task,
@@ -86,77 +94,81 @@ export class WorkThread<Task, Note, Result> {
     onOutput?: OnOutput,
   ): Promise<Result> {
     this.#onOutput = onOutput;
-    const interrupt = (): void => this.#order({ kind: "interrupt" });
-    const answered = new Promise<Result>((resolve, reject) => {
-      this.#onAnswer = (answer) => {
-        if (answer.kind === "note") onNote?.(answer.note);
-        else if (answer.kind === "done") resolve(answer.result);
-        else reject(new ToldFailure(answer.failure));
+    const interrupt = (): void => this.#send({ kind: "interrupt" });
+    const settled = new Promise<Result>((resolve, reject) => {
+      this.#onResponse = (response) => {
+        if (response.kind === "note") onNote?.(response.note);
+        else if (response.kind === "done") resolve(response.result);
+        else reject(new ForwardedFailure(response.failure));
       };
-      if (this.#end !== undefined) this.#onAnswer({ kind: "failed", failure: this.#end });
-      this.#order({ kind: "task", task });
+      if (this.#exitFailure !== undefined)
+        this.#onResponse({ kind: "failed", failure: this.#exitFailure });
+      this.#send({ kind: "task", task });
       signal?.addEventListener("abort", interrupt);
       if (signal?.aborted) interrupt();
     });
-    return answered.finally(() => signal?.removeEventListener("abort", interrupt));
+    return settled.finally(() => signal?.removeEventListener("abort", interrupt));
   }
 
-  /** Gives the thread back for later tasks. The last one must have been answered. */
+  /** Returns the thread to the pool. Its last task must have finished. */
   release(): void {
-    if (this.#end !== undefined) return;
+    if (this.#exitFailure !== undefined) return;
     this.#worker.unref();
     idle.add(this as WorkThread<unknown, unknown, unknown>);
   }
 
-  /** Terminates the thread; an unfinished task is answered with a failure. */
+  /** Terminates the thread. An unfinished task is rejected. */
   async close(): Promise<void> {
     await this.#worker.terminate();
   }
 
-  #order(order: Order<Task>): void {
-    this.#worker.postMessage(order);
+  #send(request: ThreadRequest<Task>): void {
+    this.#worker.postMessage(request);
   }
 
   #fail(message: string): void {
     idle.delete(this as WorkThread<unknown, unknown, unknown>);
-    this.#end ??= { exit: Exit.failed, code: "FAILED", line: `failed: ${message}` };
-    this.#onAnswer({ kind: "failed", failure: this.#end });
+    this.#exitFailure ??= { exit: Exit.failed, code: "FAILED", line: `failed: ${message}` };
+    this.#onResponse({ kind: "failed", failure: this.#exitFailure });
   }
 }
 
 /** The connection from a task to the caller that requested it. */
-interface Asker<Note> {
+interface TaskContext<Note> {
   readonly signal: AbortSignal;
-  tell(note: Note): void;
+  notify(note: Note): void;
 }
 
-/** Called once by the file of a thread; `work` processes each task. */
+/** Called once by a thread's entry file; `work` processes each task. */
 export function serveTasks<Task, Note, Result>(
-  work: (task: Task, asker: Asker<Note>) => Result | Promise<Result>,
+  work: (task: Task, context: TaskContext<Note>) => Result | Promise<Result>,
 ): void {
   const port = parentPort;
-  assert(port !== null, "this file is the entry of a worker thread");
-  const answer = (it: Answer<Note, Result>): void => port.postMessage(it);
-  const tell = (note: Note): void => answer({ kind: "note", note });
+  assert(port !== null, "serveTasks must be called from a worker thread");
+  const respond = (response: ThreadResponse<Note, Result>): void => port.postMessage(response);
+  const notify = (note: Note): void => respond({ kind: "note", note });
   let stop = new AbortController();
   const execute = async (task: Task): Promise<void> => {
     stop = new AbortController();
     try {
-      const result = await work(task, { signal: stop.signal, tell });
+      const result = await work(task, { signal: stop.signal, notify });
       await flushOutput();
-      answer({ kind: "done", result });
+      respond({ kind: "done", result });
     } catch (error) {
       await flushOutput();
-      answer({ kind: "failed", failure: failureOf(error) });
+      respond({ kind: "failed", failure: toFailure(error) });
     }
   };
-  port.on("message", (order: Order<Task>) => {
-    if (order.kind === "interrupt") stop.abort();
-    else void execute(order.task);
+  port.on("message", (request: ThreadRequest<Task>) => {
+    if (request.kind === "interrupt") stop.abort();
+    else void execute(request.task);
   });
 }
 
-/** Resolves when the caller has the thread's output, which travels apart from the answers. */
+/**
+ * Resolves when the caller has received the thread's output, which is sent separately from the
+ * responses.
+ */
 async function flushOutput(): Promise<void> {
   for (const stream of STREAMS) {
     if (process[stream].writableLength === 0) continue;

@@ -1,4 +1,4 @@
-// Finds the programs of Cassandra on this machine, or downloads them for who agrees.
+// Finds Cassandra's JAR files on this machine, or downloads them if the user has opted in.
 
 import { execFile } from "node:child_process";
 import fs from "node:fs";
@@ -8,10 +8,10 @@ import { promisify } from "node:util";
 import { StoreError } from "../../system/store-error.ts";
 
 const VERSION = "5.0.9";
-const SIZE = "70 MB";
+const DOWNLOAD_SIZE = "70 MB";
 
-/** What Maven needs to know to fetch Cassandra with all that it uses. */
-const PROJECT = `<project xmlns="http://maven.apache.org/POM/4.0.0">
+/** A Maven project that fetches Cassandra with all its dependencies. */
+const POM_XML = `<project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>ringbench</groupId><artifactId>cassandra</artifactId><version>1</version>
   <dependencies><dependency>
@@ -23,59 +23,70 @@ const PROJECT = `<project xmlns="http://maven.apache.org/POM/4.0.0">
 `;
 
 /**
- * Resolves to the Java archives: those of CASSANDRA_HOME, or else those that were downloaded.
+ * Resolves to the JAR files in CASSANDRA_HOME if it is set, and otherwise to the downloaded ones.
  * Rejects with STORE_PROGRAM if there are none.
  */
-export async function cassandraArchives(
-  downloads: boolean,
+export async function findCassandraJars(
+  mayDownload: boolean,
   warn: (line: string) => void = () => {},
 ): Promise<readonly string[]> {
   const home = process.env.CASSANDRA_HOME;
   if (home !== undefined) {
-    const found = archivesIn(home);
+    const found = listJars(home);
     if (found.length > 0) return found;
-    const what = `CASSANDRA_HOME is ${home}, where no Cassandra is`;
-    throw new StoreError("STORE_PROGRAM", `${what}: name the folder that has its lib`);
+    const what = `no Cassandra installation found in CASSANDRA_HOME (${home})`;
+    throw new StoreError(
+      "STORE_PROGRAM",
+      `${what}: set it to the folder that contains Cassandra's lib folder`,
+    );
   }
   const caches = process.env.XDG_CACHE_HOME || path.join(os.homedir(), ".cache");
   const cache = path.join(caches, "ringbench", `cassandra-${VERSION}`);
-  const found = archivesIn(cache);
+  const found = listJars(cache);
   if (found.length > 0) return found;
-  if (!downloads) {
-    const own = "set CASSANDRA_HOME to the folder of one";
-    const other = `ringbench stores up cassandra --download fetches ${SIZE} from Maven Central`;
-    throw new StoreError("STORE_PROGRAM", `Cassandra is not on this machine: ${own}, or ${other}`);
+  if (!mayDownload) {
+    const homeAdvice = "set CASSANDRA_HOME to an installation";
+    const downloadAdvice =
+      "run ringbench stores up cassandra --download to " +
+      `fetch ${DOWNLOAD_SIZE} from Maven Central`;
+    throw new StoreError(
+      "STORE_PROGRAM",
+      `Cassandra is not installed: ${homeAdvice}, or ${downloadAdvice}`,
+    );
   }
-  warn(`Maven fetches Cassandra ${VERSION}, ${SIZE}, from Maven Central to ${cache}`);
+  warn(`downloading Cassandra ${VERSION} (${DOWNLOAD_SIZE}) from Maven Central to ${cache}`);
   await download(cache);
-  return archivesIn(cache);
+  return listJars(cache);
 }
 
-/** Packages of Linux have some beside `lib`. */
-function archivesIn(home: string): readonly string[] {
-  const found = ["*.jar", "lib/*.jar"].flatMap((each) => fs.globSync(each, { cwd: home }));
-  const isThere = found.some((name) => /cassandra(-all)?-\d/.test(name));
-  return isThere ? found.map((name) => path.resolve(home, name)) : [];
+/** Linux packages keep some JAR files next to `lib` instead of inside it. */
+function listJars(home: string): readonly string[] {
+  const found = ["*.jar", "lib/*.jar"].flatMap((pattern) => fs.globSync(pattern, { cwd: home }));
+  const hasCassandraJar = found.some((name) => /cassandra(-all)?-\d/.test(name));
+  return hasCassandraJar ? found.map((name) => path.resolve(home, name)) : [];
 }
 
-/** The folder appears as a whole, so that one of an interrupted download is never used. */
+/**
+ * Downloads into a temporary folder and then renames it, so that an interrupted download is never
+ * used.
+ */
 async function download(cache: string): Promise<void> {
-  const part = `${cache}.${process.pid}`;
-  fs.mkdirSync(part, { recursive: true });
+  const tempDir = `${cache}.${process.pid}`;
+  fs.mkdirSync(tempDir, { recursive: true });
   try {
-    fs.writeFileSync(path.join(part, "pom.xml"), PROJECT);
+    fs.writeFileSync(path.join(tempDir, "pom.xml"), POM_XML);
     const goal = [
       "dependency:copy-dependencies",
       "-DincludeScope=runtime",
       "-DoutputDirectory=lib",
     ];
-    await promisify(execFile)("mvn", ["-q", "-B", ...goal], { cwd: part });
-    fs.renameSync(part, cache);
+    await promisify(execFile)("mvn", ["-q", "-B", ...goal], { cwd: tempDir });
+    fs.renameSync(tempDir, cache);
   } catch (error) {
-    fs.rmSync(part, { recursive: true, force: true });
+    fs.rmSync(tempDir, { recursive: true, force: true });
     const { code, stdout = "", message } = error as Error & { code?: string; stdout?: string };
-    const said = stdout.split("\n").find((line) => line.includes("ERROR")) ?? message;
-    const why = code === "ENOENT" ? "Maven (mvn) is not installed" : said.split("\n")[0];
-    throw new StoreError("STORE_PROGRAM", `Cassandra was not downloaded: ${why}`);
+    const errorLine = stdout.split("\n").find((line) => line.includes("ERROR")) ?? message;
+    const why = code === "ENOENT" ? "Maven (mvn) is not installed" : errorLine.split("\n")[0];
+    throw new StoreError("STORE_PROGRAM", `cannot download Cassandra: ${why}`);
   }
 }

@@ -1,20 +1,22 @@
-// etcd, by version 3 of its API.
+// The store adapter for etcd (v3 API).
 //
-// A record is one key under `ringbench:SPACE:`. etcd keeps keys in the order of their bytes, so
-// that scans need no more.
+// Each record is one key with the prefix `ringbench:SPACE:`, where SPACE is the namespace of a
+// run's records. etcd sorts keys bytewise, so scans need no extra index.
 //
-// Levels. Reads: a `linearizable` one waits until a majority confirms what the asked member knows.
-// A `serializable` one is answered by that member alone, which may be behind or cut off. Writes: a
-// `quorum` has each in its log, always.
+// Consistency levels. A `linearizable` read waits until a majority confirms that the contacted
+// member is up to date. A `serializable` read is served by that member alone, which may be lagging
+// or partitioned. Writes are always `quorum`: a majority has logged them.
 //
-// Members. An address may name several, which share the reads: each logical client reads from one
-// of them. Writes go to the first. If nothing answers there, the next one is asked.
+// Members. An address may list several members. Reads are spread over them, with each logical
+// client reading from one member. Writes go to the first member. If a member is unreachable, the
+// request goes to the next one.
 //
-// Durability is `group`: members sync their logs before they answer, once for all that waits. So a
-// `serializable` read may be old, and yet no acknowledged write is lost.
+// Durability is `group`: members sync their logs before they respond, with one sync for all pending
+// writes. A `serializable` read may therefore be stale, but no acknowledged write is lost.
 //
-// Logins. A token ends after some minutes, and with the member that gave it. Each connection has
-// its own, and logs in again when it is refused: nothing has happened then.
+// Authentication. A token expires after a few minutes, or when the member that issued it stops.
+// Each connection has its own token. If the token is rejected, the request had no effect, so the
+// connection logs in again and retries.
 
 import { isIP } from "node:net";
 import { checkServerIdentity, createSecureContext, type PeerCertificate } from "node:tls";
@@ -32,9 +34,9 @@ import { loadSync } from "@grpc/proto-loader";
 import { wallClockMs } from "../../../engines/storage/machine.ts";
 import type { Found, FoundRange, StoreClient } from "../../measure/store-client.ts";
 import { STORE_ERRORS, StoreError, type StoreErrorCode } from "../../system/store-error.ts";
-import { type Login, loginOf } from "./login.ts";
+import { type Login, parseLogin } from "./login.ts";
 import {
-  MEMBERS,
+  MEMBERS_PARAMETER,
   type ServedKind,
   type ServedSpace,
   type ServedStore,
@@ -42,19 +44,22 @@ import {
 } from "./served-store.ts";
 
 const PORT = 2379;
-const CONNECT_MS_MAX = 5000;
-/** etcd itself gives a request up after 7 s without a majority; this is for a lost member. */
-const ANSWER_MS_MAX = 10_000;
+const CONNECT_TIMEOUT_MS = 5000;
+/**
+ * etcd itself times a request out after 7 s without a majority; this timeout covers a member that
+ * has stopped responding.
+ */
+const RESPONSE_TIMEOUT_MS = 10_000;
 const RECONNECT_MS = 50;
-/** One request must not hold the others up for long. */
+/** Bounds the size of a delete, so that it does not block other requests for long. */
 const KEYS_PER_DELETE = 10_000;
 
 const CHANNEL_OPTIONS = {
-  // A scan may find more than the default of 4 MiB.
+  // A scan response may exceed the default limit of 4 MiB.
   "grpc.max_receive_message_length": -1,
   "grpc.initial_reconnect_backoff_ms": RECONNECT_MS,
   "grpc.max_reconnect_backoff_ms": RECONNECT_MS,
-  // What is measured is the store, and not a proxy that the environment names.
+  // Ignore HTTP proxies set in the environment, so that only the store is measured.
   "grpc.enable_http_proxy": 0,
   "grpc.enable_channelz": 0,
 } as const;
@@ -66,9 +71,9 @@ export const etcdKind: ServedKind = {
   writes: ["quorum"],
   members: true,
   async connect(address, use) {
-    const others = address.searchParams.get(MEMBERS)?.split(",") ?? [];
+    const others = address.searchParams.get(MEMBERS_PARAMETER)?.split(",") ?? [];
     const all = [address, ...others.map((host) => new URL(`${address.protocol}//${host}`))];
-    const members = new Members(all, loginOf(address));
+    const members = new Members(all, parseLogin(address));
     try {
       return await openStore(members, use);
     } catch (error) {
@@ -80,7 +85,7 @@ export const etcdKind: ServedKind = {
 
 interface RangeRequest {
   readonly key: Uint8Array;
-  /** Not inclusive; only `key` without it. */
+  /** Exclusive. If it is absent, the request covers only `key`. */
   readonly rangeEnd?: Uint8Array;
   readonly limit?: number;
   readonly serializable?: boolean;
@@ -98,7 +103,7 @@ interface PutRequest {
   readonly lease?: Lease;
 }
 
-/** Its number has 64 bits. */
+/** An opaque 64-bit lease ID. */
 type Lease = object;
 
 interface TxnRequest {
@@ -113,59 +118,68 @@ interface TxnRequest {
 
 const PROTO_FILE = fileURLToPath(new URL("./etcd.proto", import.meta.url));
 const PROTO = loadSync(PROTO_FILE, { defaults: true });
-const RANGE = methodOf<RangeRequest, RangeResponse>("KV", "Range");
-const PUT = methodOf<PutRequest, object>("KV", "Put");
-const TXN = methodOf<TxnRequest, { succeeded: boolean }>("KV", "Txn");
-const GRANT = methodOf<{ TTL: number }, { ID: Lease }>("Lease", "LeaseGrant");
-const DELETE = methodOf<Pick<RangeRequest, "key" | "rangeEnd">, object>("KV", "DeleteRange");
-const STATUS = methodOf<object, { version: string }>("Maintenance", "Status");
-const MEMBER_LIST = methodOf<object, { members: readonly object[] }>("Cluster", "MemberList");
-const LOG_IN = methodOf<Login, { token: string }>("Auth", "Authenticate");
+const RANGE = getMethod<RangeRequest, RangeResponse>("KV", "Range");
+const PUT = getMethod<PutRequest, object>("KV", "Put");
+const TXN = getMethod<TxnRequest, { succeeded: boolean }>("KV", "Txn");
+const GRANT = getMethod<{ TTL: number }, { ID: Lease }>("Lease", "LeaseGrant");
+const DELETE = getMethod<Pick<RangeRequest, "key" | "rangeEnd">, object>("KV", "DeleteRange");
+const STATUS = getMethod<object, { version: string }>("Maintenance", "Status");
+const MEMBER_LIST = getMethod<object, { members: readonly object[] }>("Cluster", "MemberList");
+const LOG_IN = getMethod<Login, { token: string }>("Auth", "Authenticate");
 
-function methodOf<Q, A>(service: string, name: string): MethodDefinition<Q, A> {
-  return (PROTO[`etcdserverpb.${service}`] as ServiceDefinition)[name] as MethodDefinition<Q, A>;
+function getMethod<Req, Res>(service: string, name: string): MethodDefinition<Req, Res> {
+  return (PROTO[`etcdserverpb.${service}`] as ServiceDefinition)[name] as MethodDefinition<
+    Req,
+    Res
+  >;
 }
 
-/** All logical clients share it, since HTTP/2 carries many requests at once. */
+/**
+ * A connection to one member. All logical clients share it, because HTTP/2 multiplexes requests.
+ */
 class Connection {
-  readonly place: string;
+  readonly endpoint: string;
   readonly #client: Client;
-  readonly #who: Login;
-  /** Has the token of who logged in. */
+  readonly #credentials: Login;
+  /** Carries the auth token after a login. */
   #metadata = new Metadata();
-  /** The last one, which may have failed. */
+  /** The most recent login attempt, which may have failed. */
   #login: Promise<void> | undefined;
 
-  constructor(address: URL, who: Login) {
-    this.#who = who;
+  constructor(address: URL, user: Login) {
+    this.#credentials = user;
     const { hostname, port, protocol } = address;
-    this.place = `${hostname}:${port || PORT}`;
+    this.endpoint = `${hostname}:${port || PORT}`;
     this.#client =
       protocol === "etcds:"
-        ? secureClient(this.place, hostname)
-        : new Client(this.place, credentials.createInsecure(), CHANNEL_OPTIONS);
+        ? createTlsClient(this.endpoint, hostname)
+        : new Client(this.endpoint, credentials.createInsecure(), CHANNEL_OPTIONS);
   }
 
-  /** Resolves to what `read` makes of the answer. Rejects with StoreError. */
-  ask<Q, A, T>(
-    method: MethodDefinition<Q, A>,
-    request: Q,
-    read: (answer: A) => T,
-    answerMsMax = ANSWER_MS_MAX,
+  /**
+   * Sends a request and resolves to the response as converted by `read`. Rejects with StoreError.
+   */
+  request<Req, Res, T>(
+    method: MethodDefinition<Req, Res>,
+    request: Req,
+    read: (response: Res) => T,
+    timeoutMs = RESPONSE_TIMEOUT_MS,
   ): Promise<T> {
-    const send = () => this.#send(method, request, read, answerMsMax, this.#metadata);
-    // RINGBENCH_STORE_PASSWORD may be meant for another store; users of etcd always have a name.
-    return this.#who.name === "" ? send() : this.#asUser(send);
+    const send = () => this.#send(method, request, read, timeoutMs, this.#metadata);
+    // Log in only if there is a user name: every etcd user has one, and a password from
+    // RINGBENCH_STORE_PASSWORD may be meant for another store.
+    return this.#credentials.name === "" ? send() : this.#sendAuthenticated(send);
   }
 
-  async #asUser<T>(send: () => Promise<T>): Promise<T> {
+  async #sendAuthenticated<T>(send: () => Promise<T>): Promise<T> {
     const login = (this.#login ??= this.#logIn());
     await login;
     try {
       return await send();
     } catch (error) {
-      if (!(error instanceof LoginOver)) throw error;
-      // Of all requests that are refused at once, the first logs in for the others.
+      if (!(error instanceof TokenExpiredError)) throw error;
+      // If several requests are rejected at once, only the first logs in again; the rest wait for
+      // that login.
       if (this.#login === login) this.#login = this.#logIn();
       await this.#login;
       return send();
@@ -173,26 +187,32 @@ class Connection {
   }
 
   async #logIn(): Promise<void> {
-    const metadataOf = ({ token }: { readonly token: string }) => {
+    const createMetadata = ({ token }: { readonly token: string }) => {
       const metadata = new Metadata();
       metadata.set("token", token);
       return metadata;
     };
     try {
-      // A token that has ended would have the login refused too.
-      const none = new Metadata();
-      this.#metadata = await this.#send(LOG_IN, this.#who, metadataOf, CONNECT_MS_MAX, none);
+      // Send no token: an expired token would make the login itself fail.
+      const emptyMetadata = new Metadata();
+      this.#metadata = await this.#send(
+        LOG_IN,
+        this.#credentials,
+        createMetadata,
+        CONNECT_TIMEOUT_MS,
+        emptyMetadata,
+      );
     } catch (error) {
       this.#login = undefined;
       throw error;
     }
   }
 
-  #send<Q, A, T>(
-    { path, requestSerialize, responseDeserialize }: MethodDefinition<Q, A>,
-    request: Q,
-    read: (answer: A) => T,
-    answerMsMax: number,
+  #send<Req, Res, T>(
+    { path, requestSerialize, responseDeserialize }: MethodDefinition<Req, Res>,
+    request: Req,
+    read: (response: Res) => T,
+    timeoutMs: number,
     metadata: Metadata,
   ): Promise<T> {
     return new Promise((resolve, reject) => {
@@ -202,10 +222,10 @@ class Connection {
         responseDeserialize,
         request,
         metadata,
-        { deadline: wallClockMs() + answerMsMax },
-        (error, answer) => {
-          if (error === null) resolve(read(answer!));
-          else reject(storeError(error, this.place));
+        { deadline: wallClockMs() + timeoutMs },
+        (error, response) => {
+          if (error === null) resolve(read(response!));
+          else reject(toStoreError(error, this.endpoint));
         },
       );
     });
@@ -216,73 +236,80 @@ class Connection {
   }
 }
 
-/** The member that takes the writes. */
-const FIRST = 0;
+/** The index of the member that receives the writes. */
+const WRITE_MEMBER = 0;
 
 class Members {
   readonly count: number;
   readonly #connections: readonly Connection[];
 
-  constructor(addresses: readonly URL[], who: Login) {
+  constructor(addresses: readonly URL[], user: Login) {
     this.count = addresses.length;
-    this.#connections = addresses.map((address) => new Connection(address, who));
+    this.#connections = addresses.map((address) => new Connection(address, user));
   }
 
   /**
-   * Asks the member with this number, or the next one if nothing answers there, since nothing has
-   * happened then. Rejects with StoreError.
+   * Sends a request to the member with the given index. If that member is unreachable, the request
+   * had no effect and is sent to the next member. Rejects with StoreError.
    */
-  async ask<Q, A, T>(
+  async request<Req, Res, T>(
     member: number,
-    method: MethodDefinition<Q, A>,
-    request: Q,
-    read: (answer: A) => T,
-    answerMsMax?: number,
+    method: MethodDefinition<Req, Res>,
+    request: Req,
+    read: (response: Res) => T,
+    timeoutMs?: number,
   ): Promise<T> {
     for (let tries = 1; ; tries++) {
       const connection = this.#connections[(member + tries - 1) % this.count]!;
       try {
-        return await connection.ask(method, request, read, answerMsMax);
+        return await connection.request(method, request, read, timeoutMs);
       } catch (error) {
-        const isThere = STORE_ERRORS.codeOf(error) !== "STORE_UNREACHABLE";
-        if (isThere || tries === this.count) throw error;
+        const isReachable = STORE_ERRORS.codeOf(error) !== "STORE_UNREACHABLE";
+        if (isReachable || tries === this.count) throw error;
       }
     }
   }
 
   close(): void {
-    for (const each of this.#connections) each.close();
+    for (const connection of this.#connections) connection.close();
   }
 }
 
 /**
- * TLS has no addresses among the names of servers, and grpc-js would send one. So another name
- * stands for it, and the certificate is compared with the address.
+ * Creates a TLS client. TLS does not allow an IP address as the server name (SNI), but grpc-js
+ * would send one. For an IP address, a placeholder name is sent instead, and the certificate is
+ * checked against the address.
  */
-function secureClient(place: string, hostname: string): Client {
+function createTlsClient(endpoint: string, hostname: string): Client {
   const host = hostname.replace(/^\[|\]$/g, "");
   const checkIdentity = (_: string, certificate: PeerCertificate) => {
     return checkServerIdentity(host, certificate);
   };
-  // The authorities that Node trusts, as with other stores; those of gRPC may be set apart.
+  // Trust Node's certificate authorities, as the other adapters do; gRPC's own may be configured
+  // differently.
   const security = credentials.createFromSecureContext(createSecureContext(), {
     checkServerIdentity: checkIdentity,
   });
   const name = isIP(host) === 0 ? {} : { "grpc.ssl_target_name_override": "etcd" };
-  return new Client(place, security, { ...CHANNEL_OPTIONS, ...name });
+  return new Client(endpoint, security, { ...CHANNEL_OPTIONS, ...name });
 }
 
-/** The value of the marker: another one is somebody else's. */
-const MARK = "made by ringbench";
+/** The value of the marker key. Any other value means that ringbench does not own the key space. */
+const MARKER_VALUE = "made by ringbench";
 
 async function openStore(members: Members, use: StoreUse): Promise<ServedStore> {
-  const versionOf = (answer: { readonly version: string }) => answer.version;
-  const version = await members.ask(FIRST, STATUS, {}, versionOf, CONNECT_MS_MAX);
-  const copies = await members.ask(FIRST, MEMBER_LIST, {}, ({ members }) => members.length);
-  const names = namesOf(use.space);
+  const getVersion = (response: { readonly version: string }) => response.version;
+  const version = await members.request(WRITE_MEMBER, STATUS, {}, getVersion, CONNECT_TIMEOUT_MS);
+  const copies = await members.request(
+    WRITE_MEMBER,
+    MEMBER_LIST,
+    {},
+    ({ members }) => members.length,
+  );
+  const names = createSpaceKeys(use.space);
   const isLinearizable = use.read === "linearizable";
-  const promise = isLinearizable ? "never stale" : "may be stale";
-  const kept = `writes by a ${use.write}: none is lost`;
+  const readGuarantee = isLinearizable ? "never stale" : "may be stale";
+  const writeGuarantee = `${use.write} writes: no acknowledged write is lost`;
   return {
     clients: Array.from({ length: members.count }, (_, member) => {
       return new EtcdClient(members, member, names, !isLinearizable);
@@ -290,65 +317,87 @@ async function openStore(members: Members, use: StoreUse): Promise<ServedStore> 
     version: `etcd ${version}`,
     copies,
     durability: "group",
+    // etcd guarantees that no fault loses an acknowledged write.
     keepsWrites: true,
+    // The consistency guarantee.
     promise: isLinearizable ? "linearizable" : "eventual",
-    notes: [`reads ${use.read}: ${promise}; ${kept}`],
-    ...spaceOn(members, names),
+    notes: [`${use.read} reads: ${readGuarantee}; ${writeGuarantee}`],
+    ...createSpace(members, names),
   };
 }
 
-function spaceOn(members: Members, { marker, records, end }: SpaceNames): ServedSpace {
+function createSpace(members: Members, { marker, records, end }: SpaceKeys): ServedSpace {
   return {
     async owner() {
-      const isAny = ({ kvs }: RangeResponse) => kvs.length > 0;
-      const marks = ({ kvs }: RangeResponse) => kvs.map(({ value }) => String(value));
-      const [mark] = await members.ask(FIRST, RANGE, { key: marker }, marks);
-      if (mark !== undefined) return mark === MARK ? "ringbench" : "somebody else";
-      const any = { key: records, rangeEnd: end, limit: 1, keysOnly: true };
-      return (await members.ask(FIRST, RANGE, any, isAny)) ? "somebody else" : "nobody";
+      const hasKeys = ({ kvs }: RangeResponse) => kvs.length > 0;
+      const getValues = ({ kvs }: RangeResponse) => kvs.map(({ value }) => String(value));
+      const [mark] = await members.request(WRITE_MEMBER, RANGE, { key: marker }, getValues);
+      if (mark !== undefined) return mark === MARKER_VALUE ? "ringbench" : "somebody else";
+      const firstRecordRequest = { key: records, rangeEnd: end, limit: 1, keysOnly: true };
+      return (await members.request(WRITE_MEMBER, RANGE, firstRecordRequest, hasKeys))
+        ? "somebody else"
+        : "nobody";
     },
-    claim: () => members.ask(FIRST, PUT, { key: marker, value: Buffer.from(MARK) }, () => {}),
+    claim: () =>
+      members.request(
+        WRITE_MEMBER,
+        PUT,
+        { key: marker, value: Buffer.from(MARKER_VALUE) },
+        () => {},
+      ),
+    // Whether the space supports scans in key order.
     hasOrder: async () => true,
     async clear() {
       const page = { key: records, rangeEnd: end, limit: KEYS_PER_DELETE, keysOnly: true };
       for (let next: Buffer | undefined = records; next !== undefined; ) {
-        const { kvs, more } = await members.ask(FIRST, RANGE, page, (answer) => answer);
-        next = more ? after(kvs.at(-1)!.key) : undefined;
-        await members.ask(FIRST, DELETE, { key: records, rangeEnd: next ?? end }, () => {});
+        const { kvs, more } = await members.request(
+          WRITE_MEMBER,
+          RANGE,
+          page,
+          (response) => response,
+        );
+        next = more ? nextKey(kvs.at(-1)!.key) : undefined;
+        await members.request(
+          WRITE_MEMBER,
+          DELETE,
+          { key: records, rangeEnd: next ?? end },
+          () => {},
+        );
       }
-      // Last, so that a clearing that was interrupted can be done again.
-      await members.ask(FIRST, DELETE, { key: marker }, () => {});
+      // Delete the marker last, so that an interrupted clear can be retried.
+      await members.request(WRITE_MEMBER, DELETE, { key: marker }, () => {});
     },
     close: async () => members.close(),
   };
 }
 
-/** Keys of a space. */
-interface SpaceNames {
+/** The marker key and the key range of one key space. */
+interface SpaceKeys {
   readonly marker: Buffer;
-  /** In front of each record's key. */
+  /** The prefix of every record key. */
   readonly records: Buffer;
   /** Greater than the key of any record. */
   readonly end: Buffer;
 }
 
-function namesOf(space: string): SpaceNames {
+function createSpaceKeys(space: string): SpaceKeys {
   const marker = `ringbench:${space}`;
   // ";" is the character after ":".
   const [records, end] = [Buffer.from(`${marker}:`), Buffer.from(`${marker};`)];
   return { marker: Buffer.from(marker), records, end };
 }
 
-/** The next key that there can be. */
-function after(key: Uint8Array): Buffer {
+/** Returns the smallest key that is greater than `key`. */
+function nextKey(key: Uint8Array): Buffer {
   return Buffer.concat([key, Buffer.alloc(1)]);
 }
 
 const DONE: Found = { values: [], attempts: 1 };
 
 /**
- * Records vanish with their lease. Those of one second share it, since each lease costs a write of
- * its own; it lasts a second longer than asked for.
+ * Implements record expiry: etcd deletes a record when its lease expires. Granting a lease costs a
+ * write, so records written within the same second share one lease, which lasts one second longer
+ * than requested.
  */
 class Leases {
   readonly #members: Members;
@@ -360,13 +409,19 @@ class Leases {
     this.#members = members;
   }
 
-  for(expireSeconds: number): Promise<Lease> {
+  acquire(expireSeconds: number): Promise<Lease> {
     const now = wallClockMs();
     if (this.#last === undefined || now >= this.#untilMs || expireSeconds !== this.#expireSeconds) {
-      const leaseOf = ({ ID }: { readonly ID: Lease }) => ID;
-      const lease = this.#members.ask(FIRST, GRANT, { TTL: expireSeconds + 1 }, leaseOf);
+      const getLeaseId = ({ ID }: { readonly ID: Lease }) => ID;
+      const lease = this.#members.request(
+        WRITE_MEMBER,
+        GRANT,
+        { TTL: expireSeconds + 1 },
+        getLeaseId,
+      );
       this.#last = lease;
-      // A refusal is of the writes that waited for it; the next write asks again.
+      // If the grant fails, only the writes that waited for it fail; the next write requests a new
+      // lease.
       lease.catch(() => {
         if (this.#last === lease) this.#last = undefined;
       });
@@ -383,7 +438,7 @@ class EtcdClient implements StoreClient {
   readonly codeOf = STORE_ERRORS.codeOf;
   readonly isFatal = STORE_ERRORS.isFatal;
   readonly #members: Members;
-  /** The one that it reads from. */
+  /** The index of the member that this client reads from. */
   readonly #member: number;
   readonly #prefix: Buffer;
   readonly #end: Buffer;
@@ -393,7 +448,7 @@ class EtcdClient implements StoreClient {
   constructor(
     members: Members,
     member: number,
-    { records, end }: SpaceNames,
+    { records, end }: SpaceKeys,
     serializable: boolean,
   ) {
     this.#members = members;
@@ -405,13 +460,13 @@ class EtcdClient implements StoreClient {
   }
 
   get(key: Uint8Array): Promise<Found> {
-    const request = { key: this.#nameOf(key), serializable: this.#serializable };
-    return this.#members.ask(this.#member, RANGE, request, foundOf);
+    const request = { key: this.#toStoreKey(key), serializable: this.#serializable };
+    return this.#members.request(this.#member, RANGE, request, toFound);
   }
 
-  /** A majority has all that any member has acknowledged. */
+  /** Uses a linearizable read, which sees every acknowledged write. */
   getFromAll(key: Uint8Array): Promise<Found> {
-    return this.#members.ask(FIRST, RANGE, { key: this.#nameOf(key) }, foundOf);
+    return this.#members.request(WRITE_MEMBER, RANGE, { key: this.#toStoreKey(key) }, toFound);
   }
 
   put(
@@ -420,10 +475,10 @@ class EtcdClient implements StoreClient {
     _context?: Uint8Array,
     expireSeconds = 0,
   ): Promise<Found> {
-    const request = { key: this.#nameOf(key), value };
-    if (expireSeconds === 0) return this.#members.ask(FIRST, PUT, request, doneOf);
-    return this.#leases.for(expireSeconds).then((lease) => {
-      return this.#members.ask(FIRST, PUT, { ...request, lease }, doneOf);
+    const request = { key: this.#toStoreKey(key), value };
+    if (expireSeconds === 0) return this.#members.request(WRITE_MEMBER, PUT, request, toDone);
+    return this.#leases.acquire(expireSeconds).then((lease) => {
+      return this.#members.request(WRITE_MEMBER, PUT, { ...request, lease }, toDone);
     });
   }
 
@@ -433,84 +488,109 @@ class EtcdClient implements StoreClient {
     value: Uint8Array,
     expireSeconds = 0,
   ): Promise<boolean> {
-    const name = this.#nameOf(key);
-    const lease = expireSeconds === 0 ? {} : { lease: await this.#leases.for(expireSeconds) };
+    const name = this.#toStoreKey(key);
+    const lease = expireSeconds === 0 ? {} : { lease: await this.#leases.acquire(expireSeconds) };
     const requestPut = { key: name, value, ...lease };
     const state =
       expected === undefined
         ? ({ target: "VERSION", version: 0 } as const)
         : ({ target: "VALUE", value: expected } as const);
     const request = { compare: [{ key: name, ...state }], success: [{ requestPut }] };
-    return this.#members.ask(FIRST, TXN, request, ({ succeeded }) => succeeded);
+    return this.#members.request(WRITE_MEMBER, TXN, request, ({ succeeded }) => succeeded);
   }
 
   delete(key: Uint8Array): Promise<Found> {
-    return this.#members.ask(FIRST, DELETE, { key: this.#nameOf(key) }, doneOf);
+    return this.#members.request(WRITE_MEMBER, DELETE, { key: this.#toStoreKey(key) }, toDone);
   }
 
   scan(from: Uint8Array, limit: number): Promise<FoundRange> {
-    const range = { key: this.#nameOf(from), rangeEnd: this.#end, limit };
+    const range = { key: this.#toStoreKey(from), rangeEnd: this.#end, limit };
     const request = { ...range, serializable: this.#serializable };
-    return this.#members.ask(this.#member, RANGE, request, this.#rangeOf);
+    return this.#members.request(this.#member, RANGE, request, this.#toFoundRange);
   }
 
-  #nameOf(key: Uint8Array): Buffer {
+  #toStoreKey(key: Uint8Array): Buffer {
     return Buffer.concat([this.#prefix, key]);
   }
 
-  readonly #rangeOf = ({ kvs, more }: RangeResponse): FoundRange => {
+  readonly #toFoundRange = ({ kvs, more }: RangeResponse): FoundRange => {
     const entries = kvs.map(({ key, value }) => {
       return { key: key.subarray(this.#prefix.length), values: [value] };
     });
-    return { entries, next: more ? after(entries.at(-1)!.key) : undefined };
+    return { entries, next: more ? nextKey(entries.at(-1)!.key) : undefined };
   };
 }
 
-const doneOf = (): Found => DONE;
+const toDone = (): Found => DONE;
 
-function foundOf({ kvs }: RangeResponse): Found {
+function toFound({ kvs }: RangeResponse): Found {
   return { values: kvs.length === 0 ? [] : [kvs[0]!.value], attempts: 1 };
 }
 
-const PASSWORD = "give the name and the password as etcd://NAME:PASSWORD@HOST:PORT";
-const AUTHORITY = "set NODE_EXTRA_CA_CERTS to the file of its authority, or use the name in it";
-const SPACE = "compact and defragment it, disarm its alarm, or raise --quota-backend-bytes";
-const SIZE = "take smaller values, or raise --max-request-bytes (1.5 MiB unless set)";
-const ADDRESS = "check the address (etcds:// if it has TLS), and start the store";
+const PASSWORD_ADVICE = "specify the user name and password as etcd://NAME:PASSWORD@HOST:PORT";
+const CERTIFICATE_ADVICE =
+  "set NODE_EXTRA_CA_CERTS to the CA certificate file, or use the " +
+  "host name that is in the certificate";
+const QUOTA_ADVICE =
+  "compact and defragment etcd and disarm its alarm, or raise --quota-backend-bytes";
+const REQUEST_SIZE_ADVICE = "use smaller values, or raise --max-request-bytes (default 1.5 MiB)";
+const ADDRESS_ADVICE = "check the address (use etcds:// for TLS) and that the store is running";
 
-/** The token has ended, or somebody has changed who may do what since it was given. */
-const LOGIN_OVER = /invalid auth token|revision of auth store is old/;
+/**
+ * Matches the errors for a token that has expired, or that was issued before the permissions last
+ * changed.
+ */
+const TOKEN_EXPIRED = /invalid auth token|revision of auth store is old/;
 
-/** A request was refused since its login has ended. */
-class LoginOver extends StoreError {}
+/** A request was rejected because its auth token is no longer valid. */
+class TokenExpiredError extends StoreError {}
 
-/** What etcd, gRPC and TLS say, as far as it is shown, and the cure. The first that fits counts. */
+/**
+ * Maps error text from etcd, gRPC and TLS to an error code and advice. The first matching pattern
+ * wins, and only the matched text is shown to the user.
+ */
 const FAILURES: readonly (readonly [RegExp, StoreErrorCode, string])[] = [
-  [/authentication is not enabled/, "STORE_PASSWORD", "leave name and password out"],
-  [LOGIN_OVER, "STORE_PASSWORD", "the login ends at once: let etcd's --auth-token last"],
-  [/authentication failed|user name is empty|permission denied/, "STORE_PASSWORD", PASSWORD],
-  [/not supported for learner/, "STORE_READ_ONLY", "give the address of a member that votes"],
-  [/database space exceeded/, "STORE_FULL", SPACE],
-  [/request is too large|message larger than max/, "STORE_UNSUPPORTED", SIZE],
-  [/alert (bad certificate|certificate required)/, "STORE_CERTIFICATE", "it wants one of clients"],
-  [/[^:. ][^:.]*certificate[^:;]*/, "STORE_CERTIFICATE", AUTHORITY],
-  [/No connection established|Name resolution failed/, "STORE_UNREACHABLE", ADDRESS],
-  [/request timed out|Deadline exceeded/, "STORE_TIMEOUT", "look at its members, and the network"],
+  [
+    /authentication is not enabled/,
+    "STORE_PASSWORD",
+    "remove the user name and password from the address",
+  ],
+  [
+    TOKEN_EXPIRED,
+    "STORE_PASSWORD",
+    "the auth token expires immediately; raise the TTL in etcd's --auth-token",
+  ],
+  [/authentication failed|user name is empty|permission denied/, "STORE_PASSWORD", PASSWORD_ADVICE],
+  [/not supported for learner/, "STORE_READ_ONLY", "use the address of a voting member"],
+  [/database space exceeded/, "STORE_FULL", QUOTA_ADVICE],
+  [/request is too large|message larger than max/, "STORE_UNSUPPORTED", REQUEST_SIZE_ADVICE],
+  [
+    /alert (bad certificate|certificate required)/,
+    "STORE_CERTIFICATE",
+    "the server requires a client certificate",
+  ],
+  [/[^:. ][^:.]*certificate[^:;]*/, "STORE_CERTIFICATE", CERTIFICATE_ADVICE],
+  [/No connection established|Name resolution failed/, "STORE_UNREACHABLE", ADDRESS_ADVICE],
+  [
+    /request timed out|Deadline exceeded/,
+    "STORE_TIMEOUT",
+    "check the etcd members and the network",
+  ],
 ];
 
-/** With these the operation may have happened. */
-const LOST: ReadonlySet<status> = new Set([
+/** After these status codes, the operation may or may not have been applied. */
+const OUTCOME_UNKNOWN: ReadonlySet<status> = new Set([
   ...[status.UNAVAILABLE, status.CANCELLED, status.INTERNAL, status.UNKNOWN],
 ]);
 
-function storeError(error: ServiceError, place: string): StoreError {
+function toStoreError(error: ServiceError, endpoint: string): StoreError {
   const { code, details } = error;
-  for (const [pattern, as, cure] of FAILURES) {
-    const said = pattern.exec(details)?.[0];
-    if (said === undefined) continue;
-    const ErrorOf = pattern === LOGIN_OVER ? LoginOver : StoreError;
-    return new ErrorOf(as, `${place}: ${said}; ${cure}`, { cause: error });
+  for (const [pattern, errorCode, advice] of FAILURES) {
+    const matchedText = pattern.exec(details)?.[0];
+    if (matchedText === undefined) continue;
+    const ErrorClass = pattern === TOKEN_EXPIRED ? TokenExpiredError : StoreError;
+    return new ErrorClass(errorCode, `${endpoint}: ${matchedText}; ${advice}`, { cause: error });
   }
-  const as = LOST.has(code) ? "STORE_LOST" : "STORE_REFUSED";
-  return new StoreError(as, `${place}: ${details.split("\n")[0]}`, { cause: error });
+  const errorCode = OUTCOME_UNKNOWN.has(code) ? "STORE_LOST" : "STORE_REFUSED";
+  return new StoreError(errorCode, `${endpoint}: ${details.split("\n")[0]}`, { cause: error });
 }

@@ -1,5 +1,5 @@
-// Cassandra on this machine: nodes that all take reads and writes, each at an address of its own,
-// since its clients look for all nodes at the same port.
+// Runs a Cassandra cluster on this machine. Every node accepts reads and writes. Each node has its
+// own IP address, because Cassandra clients expect all nodes to use the same port.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -7,9 +7,9 @@ import path from "node:path";
 import { pathToFileURL } from "node:url";
 import type { types } from "cassandra-driver";
 import type { Durability } from "../../../engines/engine.ts";
-import type { LinkWorld } from "../../faults/server-links.ts";
+import type { ServerLinkDeps } from "../../faults/server-links.ts";
 import { StoreError } from "../../system/store-error.ts";
-import { cassandraArchives } from "./cassandra-programs.ts";
+import { findCassandraJars } from "./cassandra-programs.ts";
 import { loadDriver } from "./driver.ts";
 import {
   type LocalOptions,
@@ -18,19 +18,22 @@ import {
   startServers,
 } from "./local-servers.ts";
 
-const ASK_EVERY_MS = 200;
+const POLL_INTERVAL_MS = 200;
 const HEAP_MIB_MAX = 1200;
-/** Cassandra does not work with much less. */
+/** Cassandra does not run with a much smaller heap. */
 const HEAP_MIB_MIN = 400;
 
-/** Without a sync, a node that is killed loses what it wrote last. So there is none for `os`. */
-const LOGS: Readonly<Record<"group" | "memory", string>> = {
+/**
+ * Commit log settings by durability level. There is no entry for `os`, because without a sync a
+ * killed node loses its most recent writes.
+ */
+const COMMIT_LOG_SETTINGS: Readonly<Record<"group" | "memory", string>> = {
   memory: "commitlog_sync: periodic\ncommitlog_sync_period: 10000ms",
-  // Writes wait for the next sync, which comes so long after the last one.
+  // Writes wait for the next sync, which happens one group window after the previous sync.
   group: "commitlog_sync: group\ncommitlog_sync_group_window: 2ms",
 };
 
-/** Parts of Java that Cassandra uses although they are not meant for others. */
+/** Internal JDK packages that Cassandra uses. */
 const EXPORTS = {
   "java.base": ["jdk.internal.misc", "jdk.internal.ref", "jdk.internal.util", "sun.nio.ch"],
   "java.management.rmi": ["com.sun.jmx.remote.internal.rmi"],
@@ -49,58 +52,65 @@ const OPENS = {
 interface LocalCassandraOptions extends LocalOptions {
   readonly nodes: number;
   readonly durability: Durability;
+  /** Whether Cassandra may be downloaded if it is not installed. */
   readonly downloads?: boolean;
 }
 
-/** Starts `cassandra-1` and others. Rejects with the errors of `startServers`. */
+/** Starts the nodes `cassandra-1`, `cassandra-2`, ... Rejects with the errors of `startServers`. */
 export async function startLocalCassandra(
   dir: string,
   { nodes, durability, downloads = false, ...options }: LocalCassandraOptions,
-  world: LinkWorld,
+  linkDeps: ServerLinkDeps,
 ): Promise<LocalServers> {
-  const archives = await cassandraArchives(downloads, world.warn);
-  const heapMiB = heapOf(nodes);
+  const archives = await findCassandraJars(downloads, linkDeps.warn);
+  const heapMiB = computeHeapMiB(nodes);
   const names = Array.from({ length: nodes }, (_, i) => `cassandra-${i + 1}`);
-  const log = LOGS[durability === "memory" ? "memory" : "group"];
-  const shape = { ...options, names, hasPeerPorts: true, hasOneAddress: true };
-  return startServers(dir, shape, world, (parts) => {
-    return new LocalCassandra(parts, { archives, heapMiB, log });
+  const log = COMMIT_LOG_SETTINGS[durability === "memory" ? "memory" : "group"];
+  const groupOptions = { ...options, names, hasPeerPorts: true, advertisesOneAddress: true };
+  return startServers(dir, groupOptions, linkDeps, (deps) => {
+    return new LocalCassandra(deps, { archives, heapMiB, log });
   });
 }
 
-/** Half of what is free is for the heaps: nodes take as much beside them. */
-function heapOf(nodes: number): number {
+/**
+ * Returns the heap size of each node. The heaps get half of the free memory, because the nodes use
+ * as much again off-heap.
+ */
+function computeHeapMiB(nodes: number): number {
   const freeMiB = Math.floor(os.freemem() / 2 ** 20);
   const heapMiB = Math.min(HEAP_MIB_MAX, Math.floor(freeMiB / 2 / nodes));
   if (heapMiB >= HEAP_MIB_MIN) return heapMiB;
-  const what = `${nodes} nodes of Cassandra need ${2 * nodes * HEAP_MIB_MIN} MiB of memory`;
-  throw new StoreError("STORE_PROGRAM", `${what}, and ${freeMiB} are free: start fewer`);
+  const problem = `${nodes} Cassandra nodes require ${2 * nodes * HEAP_MIB_MIN} MiB of memory`;
+  throw new StoreError(
+    "STORE_PROGRAM",
+    `${problem}, but only ${freeMiB} MiB is free; start fewer nodes`,
+  );
 }
 
-interface CassandraWays {
+interface CassandraConfig {
   readonly archives: readonly string[];
   readonly heapMiB: number;
-  /** The settings of its log. */
+  /** The commit log settings for cassandra.yaml. */
   readonly log: string;
 }
 
 class LocalCassandra extends ServerGroup {
-  readonly #ways: CassandraWays;
-  /** The same on all nodes. */
+  readonly #config: CassandraConfig;
+  /** The client port, which is the same on all nodes. */
   readonly #port: number;
   readonly #peerPort: number;
 
-  constructor(parts: ConstructorParameters<typeof ServerGroup>[0], ways: CassandraWays) {
-    super(parts);
-    this.#ways = ways;
-    this.#port = parts.ports.get(this.names[0]!)!;
-    this.#peerPort = parts.peerPorts.get(this.names[0]!)!;
+  constructor(deps: ConstructorParameters<typeof ServerGroup>[0], config: CassandraConfig) {
+    super(deps);
+    this.#config = config;
+    this.#port = deps.ports.get(this.names[0]!)!;
+    this.#peerPort = deps.peerPorts.get(this.names[0]!)!;
   }
 
-  /** Clients learn of the others from any node that serves. */
+  /** The address of any reachable node; clients discover the other nodes from it. */
   get address(): string {
-    const name = this.names.find((each) => this.isInReach(each)) ?? this.names[0]!;
-    return `cassandra://${this.hostOf(name)}:${this.#port}`;
+    const name = this.names.find((node) => this.isReachable(node)) ?? this.names[0]!;
+    return `cassandra://${this.getHost(name)}:${this.#port}`;
   }
 
   async restart(name: string): Promise<void> {
@@ -108,51 +118,55 @@ class LocalCassandra extends ServerGroup {
     await processes.stop(name);
     const home = path.join(folder.path, name);
     const settings = path.join(home, "cassandra.yaml");
-    fs.writeFileSync(settings, this.#settingsOf(name));
+    fs.writeFileSync(settings, this.#renderSettings(name));
     fs.writeFileSync(path.join(home, "logback.xml"), LOGGING);
-    const { archives, heapMiB } = this.#ways;
+    const { archives, heapMiB } = this.#config;
     const agent = archives.find((file) => path.basename(file).startsWith("jamm-"));
     const command = [
       ...["java", `-Xms${heapMiB}M`, `-Xmx${heapMiB}M`, "-Xss512k", "-XX:+UseG1GC"],
       ...["-XX:+PerfDisableSharedMem", "-Djdk.attach.allowAttachSelf=true"],
       ...(agent === undefined ? [] : [`-javaagent:${agent}`]),
-      ...wordsFor("--add-exports", EXPORTS),
-      ...wordsFor("--add-opens", OPENS),
+      ...buildModuleArgs("--add-exports", EXPORTS),
+      ...buildModuleArgs("--add-opens", OPENS),
       ...["-Dio.netty.tryReflectionSetAccessible=true", "-Djava.io.tmpdir=."],
-      // Else it closes its log once it has started.
+      // Without the foreground flag, Cassandra closes its log output after startup.
       ...["-Dcassandra-foreground=yes", "-XX:+ExitOnOutOfMemoryError"],
       ...[`-Dcassandra.config=${pathToFileURL(settings)}`, `-Dcassandra.storagedir=${home}`],
-      // There are no nodes of earlier times to wait for.
+      // Shorten the startup delays: there are no pre-existing nodes to wait for.
       ...["-Dcassandra.skip_wait_for_gossip_to_settle=0", "-Dcassandra.ring_delay_ms=1000"],
       ...["-cp", [".", ...archives].join(path.delimiter)],
       "org.apache.cassandra.service.CassandraDaemon",
     ];
     await processes.start(name, {
-      command: network?.commandFor(name, command) ?? command,
+      command: network?.wrapCommand(name, command) ?? command,
+      // The readiness check, which is polled until it returns true.
       answers: async () => {
-        // Another server may have taken the port.
-        const rows = await this.#ask(name, "SELECT cluster_name FROM system.local", 1);
+        // Check the cluster name, because another server may be listening on the port.
+        const rows = await this.#query(name, "SELECT cluster_name FROM system.local", 1);
         if (rows?.[0]?.cluster_name === this.#clusterName) return true;
-        await processes.sleep(ASK_EVERY_MS);
+        await processes.sleep(POLL_INTERVAL_MS);
         return false;
       },
     });
   }
 
   async promote(): Promise<void> {
-    const what = "Cassandra has no primary, and all its nodes take writes";
-    throw new StoreError("STORE_UNSUPPORTED", `${what}: leave promote out`);
+    const problem = "Cassandra has no primary, and every node accepts writes";
+    throw new StoreError("STORE_UNSUPPORTED", `promote is not supported: ${problem}`);
   }
 
-  /** Resolves when each node reaches all others. What one missed comes to it later. */
+  /**
+   * Resolves when every node can reach all other nodes. Writes that a node missed are delivered
+   * later.
+   */
   async recover(): Promise<void> {
-    await Promise.all(this.names.map((name) => this.bringBack(name)));
-    // Each node has a copy of these records.
+    await Promise.all(this.names.map((name) => this.recoverServer(name)));
+    // This table is replicated to every node.
     const table = "system_distributed.view_build_status";
     const query = `SELECT status FROM ${table} WHERE keyspace_name = '' AND view_name = ''`;
     for (const name of this.names) {
-      while (this.isRunning(name) && !(await this.#ask(name, query, this.names.length))) {
-        await this.parts.processes.sleep(ASK_EVERY_MS);
+      while (this.isRunning(name) && !(await this.#query(name, query, this.names.length))) {
+        await this.parts.processes.sleep(POLL_INTERVAL_MS);
       }
     }
   }
@@ -161,39 +175,42 @@ class LocalCassandra extends ServerGroup {
     return `ringbench-${this.#port}`;
   }
 
-  protected override hostOf(name: string): string {
-    return this.parts.network?.hostOf(name) ?? `127.0.0.${this.names.indexOf(name) + 1}`;
+  protected override getHost(name: string): string {
+    return this.parts.network?.getHost(name) ?? `127.0.0.${this.names.indexOf(name) + 1}`;
   }
 
-  #settingsOf(name: string): string {
-    const seeds = this.names.map((each) => `${this.hostOf(each)}:${this.#peerPort}`).join();
+  #renderSettings(name: string): string {
+    const seeds = this.names.map((node) => `${this.getHost(node)}:${this.#peerPort}`).join();
     return `cluster_name: ${this.#clusterName}
 partitioner: org.apache.cassandra.dht.Murmur3Partitioner
 endpoint_snitch: SimpleSnitch
 num_tokens: 16
 auto_bootstrap: false
-listen_address: ${this.hostOf(name)}
-rpc_address: ${this.hostOf(name)}
+listen_address: ${this.getHost(name)}
+rpc_address: ${this.getHost(name)}
 storage_port: ${this.#peerPort}
 native_transport_port: ${this.#port}
 seed_provider:
   - class_name: org.apache.cassandra.locator.SimpleSeedProvider
     parameters: [{ seeds: "${seeds}" }]
-${this.#ways.log}
+${this.#config.log}
 `;
   }
 
-  /** Undefined unless this node answers, and as many replicas with it. */
-  async #ask(name: string, query: string, replicas: number): Promise<Rows | undefined> {
+  /**
+   * Runs a query on the given node. Returns undefined unless that node and the given number of
+   * replicas respond.
+   */
+  async #query(name: string, query: string, replicas: number): Promise<Rows | undefined> {
     const driver = await loadDriver("cassandra-driver", () => import("cassandra-driver"));
     const { AllowListPolicy, RoundRobinPolicy } = driver.policies.loadBalancing;
-    const place = `${this.hostOf(name)}:${this.#port}`;
+    const endpoint = `${this.getHost(name)}:${this.#port}`;
     const client = new driver.Client({
-      contactPoints: [place],
-      policies: { loadBalancing: new AllowListPolicy(new RoundRobinPolicy(), [place]) },
+      contactPoints: [endpoint],
+      policies: { loadBalancing: new AllowListPolicy(new RoundRobinPolicy(), [endpoint]) },
     });
     try {
-      // The protocol has these numbers for the levels ONE, TWO and THREE.
+      // In the protocol, the consistency levels ONE, TWO and THREE are the numbers 1, 2 and 3.
       return (await client.execute(query, [], { consistency: replicas })).rows;
     } catch {
       return undefined;
@@ -213,7 +230,10 @@ const LOGGING = `<configuration>
 </configuration>
 `;
 
-function wordsFor(flag: string, modules: Readonly<Record<string, readonly string[]>>): string[] {
+function buildModuleArgs(
+  flag: string,
+  modules: Readonly<Record<string, readonly string[]>>,
+): string[] {
   return Object.entries(modules).flatMap(([module, packages]) => {
     return packages.flatMap((name) => [flag, `${module}/${name}=ALL-UNNAMED`]);
   });

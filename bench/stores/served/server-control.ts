@@ -1,5 +1,6 @@
-// How another process asks the one that runs the servers of a folder to do something with them: at
-// a socket in that folder, which only its user can reach.
+// The control channel through which another process sends commands (such as kill) to the process
+// that runs a group of local servers. It is a Unix socket in the servers' directory, accessible
+// only to the owning user.
 
 import { once } from "node:events";
 import fs from "node:fs";
@@ -7,48 +8,49 @@ import net from "node:net";
 import path from "node:path";
 import { text } from "node:stream/consumers";
 import { StoreError, type StoreErrorCode } from "../../system/store-error.ts";
-import { CONTROL } from "./server-folder.ts";
+import { CONTROL_DIR } from "./server-folder.ts";
 
 export interface ServerCommand {
-  /** What is to be done: kill. */
+  /** The action to perform, such as "kill". */
   readonly action: string;
-  /** With which server. */
+  /** The name of the target server. */
   readonly name: string;
 }
 
-type Answer =
+type Reply =
   | { readonly done: string }
   | { readonly code: StoreErrorCode; readonly message: string };
 
-const socketIn = (dir: string) => path.join(dir, CONTROL, "socket");
+const getSocketPath = (dir: string) => path.join(dir, CONTROL_DIR, "socket");
 
 /**
- * Carries out what others ask, until the function that it resolves to is called. Rejects when there
- * can be no socket, as in a folder with a long path.
+ * Serves commands on the control socket, and resolves to a function that stops serving. Rejects if
+ * the socket cannot be created, for example because the directory path is too long.
  *
- * @param carryOut resolves to what was done, in a line for who asked; may reject with StoreError
+ * @param execute executes a command and resolves to a one-line summary for the client; may reject
+ *        with StoreError
  */
 export async function serveCommands(
   dir: string,
-  carryOut: (command: ServerCommand) => Promise<string>,
+  execute: (command: ServerCommand) => Promise<string>,
 ): Promise<() => void> {
-  const folder = path.join(dir, CONTROL);
-  // That of a process that was killed.
+  const folder = path.join(dir, CONTROL_DIR);
+  // Remove any socket left behind by a process that was killed.
   fs.rmSync(folder, { recursive: true, force: true });
   fs.mkdirSync(folder, { mode: 0o700 });
   const sockets = new Set<net.Socket>();
   const server = net.createServer({ allowHalfOpen: true }, (socket) => {
     sockets.add(socket);
     socket.on("close", () => sockets.delete(socket));
-    // Who asked has gone, and what he wanted is done all the same.
+    // If the client disconnects, the command is still completed.
     socket.on("error", () => {});
-    let question = "";
+    let request = "";
     socket.setEncoding("utf8");
-    socket.on("data", (part) => {
-      question += part;
+    socket.on("data", (chunk) => {
+      request += chunk;
     });
     socket.on("end", async () => {
-      socket.end(JSON.stringify(await answerTo(question, carryOut)));
+      socket.end(JSON.stringify(await handleRequest(request, execute)));
     });
   });
   const close = (): void => {
@@ -57,7 +59,7 @@ export async function serveCommands(
     fs.rmSync(folder, { recursive: true, force: true });
   };
   try {
-    server.listen(socketIn(dir));
+    server.listen(getSocketPath(dir));
     await once(server, "listening");
   } catch (error) {
     close();
@@ -66,12 +68,12 @@ export async function serveCommands(
   return close;
 }
 
-async function answerTo(
-  question: string,
-  carryOut: (command: ServerCommand) => Promise<string>,
-): Promise<Answer> {
+async function handleRequest(
+  request: string,
+  execute: (command: ServerCommand) => Promise<string>,
+): Promise<Reply> {
   try {
-    return { done: await carryOut(JSON.parse(question) as ServerCommand) };
+    return { done: await execute(JSON.parse(request) as ServerCommand) };
   } catch (error) {
     const { code, message } = error as StoreError;
     return { code: error instanceof StoreError ? code : "STORE_REFUSED", message };
@@ -79,28 +81,33 @@ async function answerTo(
 }
 
 /**
- * Asks the process that runs the servers of this folder, and resolves to what was done. Rejects
- * with its StoreError, and with STORE_UNREACHABLE if there is none.
+ * Sends a command to the process that runs the servers in this directory, and resolves to its
+ * summary. Rejects with the StoreError from that process, or with STORE_UNREACHABLE if no such
+ * process is running.
  */
 export async function sendCommand(dir: string, command: ServerCommand): Promise<string> {
-  const socket = net.connect(socketIn(dir));
+  const socket = net.connect(getSocketPath(dir));
   socket.end(JSON.stringify(command));
-  let told = "";
+  let replyJson = "";
   try {
-    told = await text(socket);
+    replyJson = await text(socket);
   } catch (cause) {
-    const cure = "`ringbench stores up` starts some";
-    throw new StoreError("STORE_UNREACHABLE", `no servers of yours run in ${dir}: ${cure}`, {
-      cause,
-    });
-  }
-  if (told === "") {
+    const advice = "start them with `ringbench stores up`";
     throw new StoreError(
-      "STORE_LOST",
-      `the servers of ${dir} ended before ${command.action} was done`,
+      "STORE_UNREACHABLE",
+      `no servers owned by this user are running in ${dir}; ${advice}`,
+      {
+        cause,
+      },
     );
   }
-  const given = JSON.parse(told) as Answer;
-  if ("done" in given) return given.done;
-  throw new StoreError(given.code, given.message);
+  if (replyJson === "") {
+    throw new StoreError(
+      "STORE_LOST",
+      `the servers in ${dir} exited before ${command.action} completed`,
+    );
+  }
+  const reply = JSON.parse(replyJson) as Reply;
+  if ("done" in reply) return reply.done;
+  throw new StoreError(reply.code, reply.message);
 }

@@ -1,5 +1,5 @@
-// Draws a cluster: the locations of its nodes, one keyspace, and the settings of requests. Every
-// setting of the product is random, within the limits of rings and keyspaces.
+// Draws the shape (configuration) of a cluster: the locations of its nodes, one keyspace, and the
+// request settings. Every setting is random, within the limits of rings and keyspaces.
 
 import type { Durability } from "../../../engines/engine.ts";
 import { createKeyspace, type Keyspace } from "../../keyspace.ts";
@@ -9,57 +9,71 @@ import type { ReplicationRule, RingNode } from "../../ring/ring.ts";
 import type { RandomStream } from "../../runtime.ts";
 import type { ReadMode } from "../../wire/message.ts";
 import type { SeedPlan } from "../scenario.ts";
-import { type Distances, drawWan, roundTripMaxMs, WAN_NAMES, wanOf } from "../world/wan.ts";
-import { type AskMode, ringOfCluster, type SimulatedCluster } from "./plan.ts";
+import {
+  computeRoundTripMaxMs,
+  createPresetWan,
+  type Distances,
+  drawWan,
+  WAN_NAMES,
+} from "../world/wan.ts";
+import { planClusterRing, type SessionRequestSettings, type SimulatedCluster } from "./plan.ts";
 
 const REPLICAS_MAX = 5;
-/** Durabilities by frequency. Faults that they do not survive are omitted (draw-faults.ts). */
+/**
+ * Durability levels, repeated by weight. draw-faults.ts omits the faults that would lose
+ * acknowledged writes at the chosen level.
+ */
 const DURABILITIES: readonly Durability[] = [
   ...new Array<Durability>(8).fill("group"),
   ...(["sync", "sync", "os", "os", "memory"] as const),
 ];
-/** A low limit where overwritten siblings may remain, since every message contains them. */
+/**
+ * A low limit on siblings for the conflict policies that may keep overwritten values as siblings
+ * (sibling explosion), since every message carries all siblings.
+ */
 const EXPLODING_SIBLINGS_MAX = 20;
-/** The maximum hops of a request: to a far coordinator, to the first replica, to the others. */
-const TRIPS = 3;
+/** The maximum hops of a request: to a remote coordinator, to the first replica, to the others. */
+const HOPS_MAX = 3;
 
 export function drawShape(random: RandomStream, nodes: SeedPlan["nodes"]): SimulatedCluster {
   const ringNodes = drawRingNodes(random.split("places"), nodes);
   const replicas = drawReplicas(random.split("replicas"), ringNodes);
   const keyspace = drawKeyspace(random.split("keyspace"), replicas);
-  const own = random.split("limits");
-  const wan = drawWays(random.split("wan"), replicas);
-  const roundTripMs = roundTripMaxMs(wan ?? {});
-  const isTold = random.split("membership").nextBelow(4) > 0;
+  const limitsRandom = random.split("limits");
+  const wan = drawDistances(random.split("wan"), replicas);
+  const roundTripMs = computeRoundTripMaxMs(wan ?? {});
+  // An oracle that knows which nodes are up may replace the SWIM failure detector.
+  const usesOracle = random.split("membership").nextBelow(4) > 0;
   const shape: SimulatedCluster = {
     ringNodes,
-    partitions: 2 ** (4 + own.nextBelow(2)),
+    partitions: 2 ** (4 + limitsRandom.nextBelow(2)),
     keyspace,
-    ask: {
+    requestSettings: {
       ...drawLevels(random.split("levels"), replicas),
       mode: drawMode(random.split("mode")),
     },
-    timeoutMs: 800 + own.nextBelow(1700) + TRIPS * roundTripMs,
-    attemptTimeoutMs: 200 + own.nextBelow(600) + TRIPS * roundTripMs,
-    valueBytes: pick(own, [0, 20, 100, 1000]),
-    requestsMax: pick(own, [12, 30, 1000]),
-    ...(own.nextBelow(4) === 0 ? { pendingNode: pick(own, ringNodes).id } : {}),
+    timeoutMs: 800 + limitsRandom.nextBelow(1700) + HOPS_MAX * roundTripMs,
+    attemptTimeoutMs: 200 + limitsRandom.nextBelow(600) + HOPS_MAX * roundTripMs,
+    valueBytes: pick(limitsRandom, [0, 20, 100, 1000]),
+    requestsMax: pick(limitsRandom, [12, 30, 1000]),
+    // A pending node receives writes for keys that it does not own, as during a ring change.
+    ...(limitsRandom.nextBelow(4) === 0 ? { pendingNode: pick(limitsRandom, ringNodes).id } : {}),
     ...(wan === undefined ? {} : { wan }),
-    ...(isTold ? {} : { membership: quickProfile(roundTripMs) }),
+    ...(usesOracle ? {} : { membership: createFastSwimProfile(roundTripMs) }),
   };
-  const upkeep = drawAntiEntropy(random.split("anti-entropy"), shape.valueBytes);
-  return { ...shape, ...upkeep, ring: ringOfCluster(shape, random.split("ring")) };
+  const maintenance = drawAntiEntropy(random.split("anti-entropy"), shape.valueBytes);
+  return { ...shape, ...maintenance, ring: planClusterRing(shape, random.split("ring")) };
 }
 
 /** Distributes the nodes over one to three data centres, and over racks. */
 function drawRingNodes(random: RandomStream, nodes: SeedPlan["nodes"]): RingNode[] {
   const centres = 1 + random.nextBelow(Math.min(3, nodes.length));
   const racks = 1 + random.nextBelow(nodes.length);
-  const isEven = random.nextBelow(3) > 0;
+  const hasEqualCapacities = random.nextBelow(3) > 0;
   return nodes.map(({ id }, i) => {
     // Each data centre has at least one node.
     const dc = i < centres ? i : random.nextBelow(centres);
-    const capacity = isEven ? 1 : 1 + random.nextBelow(3);
+    const capacity = hasEqualCapacities ? 1 : 1 + random.nextBelow(3);
     return { id, capacity, rack: `r${1 + (i % racks)}`, dc: `dc${1 + dc}` };
   });
 }
@@ -68,17 +82,19 @@ function drawReplicas(random: RandomStream, nodes: readonly RingNode[]): Replica
   const replicas: Record<string, number> = {};
   for (const [dc, { length }] of Map.groupBy(nodes, (node) => node.dc)) {
     replicas[dc] = 1 + random.nextBelow(Math.min(REPLICAS_MAX, length));
-    // Prefers several replicas, as little can go wrong with one.
+    // Favours several replicas, since little can go wrong with only one.
     if (random.nextBelow(2) === 0) replicas[dc] = Math.max(replicas[dc], Math.min(3, length));
   }
   return replicas;
 }
 
-/** One in three seeds with several data centres has long distances between them. */
-function drawWays(random: RandomStream, replicas: ReplicationRule): Distances | undefined {
+/** Draws WAN latencies for one in three of the seeds that have several data centres. */
+function drawDistances(random: RandomStream, replicas: ReplicationRule): Distances | undefined {
   const dcs = Object.keys(replicas);
   if (dcs.length < 2 || random.nextBelow(3) > 0) return undefined;
-  return random.nextBelow(2) === 0 ? wanOf(pick(random, WAN_NAMES), dcs) : drawWan(random, dcs);
+  return random.nextBelow(2) === 0
+    ? createPresetWan(pick(random, WAN_NAMES), dcs)
+    : drawWan(random, dcs);
 }
 
 function drawKeyspace(random: RandomStream, replicas: ReplicationRule): Keyspace {
@@ -91,16 +107,20 @@ function drawKeyspace(random: RandomStream, replicas: ReplicationRule): Keyspace
     quorum: random.nextBelow(3) === 0 ? "sloppy" : "strict",
     durability: pick(random, DURABILITIES),
     siblingsMax: conflicts === "dvv" ? siblingsMax : Math.min(siblingsMax, EXPLODING_SIBLINGS_MAX),
+    // The number of overwritten writes whose request ids a replica keeps, to detect retries.
     requestMemory: pick(random, [3, 16, 64]),
   });
 }
 
-function drawLevels(random: RandomStream, replicas: ReplicationRule): Omit<AskMode, "mode"> {
-  const n = Object.values(replicas).reduce((sum, of) => sum + of, 0);
+function drawLevels(
+  random: RandomStream,
+  replicas: ReplicationRule,
+): Omit<SessionRequestSettings, "mode"> {
+  const n = Object.values(replicas).reduce((sum, count) => sum + count, 0);
   if (random.nextBelow(3) === 0) {
-    const levels = levelsOf(n);
-    const ofWrites: readonly Level[] = [...levels, "ANY"];
-    return { read: { level: pick(random, levels) }, write: { level: pick(random, ofWrites) } };
+    const levels = listLevels(n);
+    const writeLevels: readonly Level[] = [...levels, "ANY"];
+    return { read: { level: pick(random, levels) }, write: { level: pick(random, writeLevels) } };
   }
   const write = 1 + random.nextBelow(n);
   // In half of the remaining seeds, read quorums overlap write quorums.
@@ -109,7 +129,7 @@ function drawLevels(random: RandomStream, replicas: ReplicationRule): Omit<AskMo
   return { read: drawCount(random, read, n), write: drawCount(random, write, n) };
 }
 
-function levelsOf(n: number): Level[] {
+function listLevels(n: number): Level[] {
   const levels: Level[] = ["ONE", "QUORUM", "LOCAL_ONE", "LOCAL_QUORUM", "EACH_QUORUM", "ALL"];
   if (n >= 2) levels.push("TWO");
   if (n >= 3) levels.push("THREE");
@@ -123,6 +143,7 @@ function drawCount(random: RandomStream, count: number, n: number): Consistency 
 
 function drawMode(random: RandomStream): ReadMode {
   return {
+    // A read goes to all replicas, or only to the R replicas that it needs.
     fanOut: pick(random, ["all", "all", "r"]),
     digests: random.nextBelow(3) > 0,
     repair: pick(random, ["background", "blocking", "blocking", "off"]),
@@ -131,37 +152,44 @@ function drawMode(random: RandomStream): ReadMode {
 }
 
 /**
- * One seed in three has anti-entropy, at short intervals so that it runs while replicas differ. Its
- * slow upkeep still brings dozens of siblings of each key back before the audit.
+ * Enables anti-entropy for one seed in three, with short intervals so that it runs while replicas
+ * differ. Even the lower of the two maintenance bandwidths is enough to restore dozens of siblings
+ * of each key before the audit.
  */
 function drawAntiEntropy(
   random: RandomStream,
   valueBytes: number,
-): Pick<SimulatedCluster, "antiEntropy" | "upkeepBytesPerSecond"> {
+): Pick<SimulatedCluster, "antiEntropy" | "maintenanceBytesPerSecond"> {
   if (random.nextBelow(3) > 0) return {};
   const intervalMs = 1000 + random.nextBelow(4000);
+  // How long a difference between replicas must persist before it is repaired.
   const confirmMs = 50 + random.nextBelow(1000);
-  const upkeepBytesPerSecond = pick(random, [2e4 + 100 * valueBytes, 1e7]);
-  return { antiEntropy: { intervalMs, confirmMs }, upkeepBytesPerSecond };
+  const maintenanceBytesPerSecond = pick(random, [2e4 + 100 * valueBytes, 1e7]);
+  return { antiEntropy: { intervalMs, confirmMs }, maintenanceBytesPerSecond };
 }
 
-function pick<T>(random: RandomStream, of: readonly T[]): T {
-  return of[random.nextBelow(of.length)]!;
+function pick<T>(random: RandomStream, items: readonly T[]): T {
+  return items[random.nextBelow(items.length)]!;
 }
 
-/** The maximum round trip of a probe, except to a slow node. */
+/** The maximum round-trip time of a probe, except to a slow node. */
 const PROBE_TIMEOUT_MS = 100;
 
 /**
- * Membership settings for runs of a minute: with those of a LAN it would take seven seconds to
- * detect a death (docs/membership.md).
- * @param roundTripMs the longest round trip between two nodes
+ * Returns fast membership settings for runs of about a minute. With the LAN settings, it would take
+ * seven seconds to detect a failure (docs/membership.md).
+ * @param roundTripMs the longest round-trip time between two nodes
  */
-export function quickProfile(roundTripMs: number): Partial<SwimSettings> {
+export function createFastSwimProfile(roundTripMs: number): Partial<SwimSettings> {
   const probeTimeoutMs = PROBE_TIMEOUT_MS + Math.ceil(1.25 * roundTripMs);
   return {
-    ...{ probeTimeoutMs, probeIntervalMs: 2 * probeTimeoutMs },
-    ...{ suspicionMult: 3, suspicionMaxMult: 3, gossipIntervalMs: 50 },
-    ...{ pushPullIntervalMs: 3000, gossipToTheDeadMs: 5000, reconnectIntervalMs: 500 },
+    probeTimeoutMs,
+    probeIntervalMs: 2 * probeTimeoutMs,
+    suspicionMult: 3,
+    suspicionMaxMult: 3,
+    gossipIntervalMs: 50,
+    pushPullIntervalMs: 3000,
+    gossipToTheDeadMs: 5000,
+    reconnectIntervalMs: 500,
   };
 }

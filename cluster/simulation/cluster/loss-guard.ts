@@ -1,9 +1,9 @@
-// Prevents losses of data that a run could not survive. The number of incomplete holders of a key
-// must be lower than the number of copies of an acknowledged write; a fault that would exceed this
-// is skipped.
+// Prevents data losses that the cluster could not survive. For each key, the number of replicas
+// with incomplete data must stay below the number of copies of an acknowledged write. A fault that
+// would break this limit is skipped.
 //
-// After a loss, a node is incomplete until it reports that it is whole again. Damage may be in data
-// that is never read, so a damaged node is incomplete until its store was replaced.
+// After a disk loss, a node is incomplete until it reports that its rebuild is done. Corruption may
+// be in data that is never read, so a corrupted node is incomplete until its store is replaced.
 
 import type { Keyspace } from "../../keyspace.ts";
 import type { NodeEvent } from "../../node-parts.ts";
@@ -12,46 +12,53 @@ import type { Ring } from "../../ring/ring.ts";
 import type { NodeId } from "../../runtime.ts";
 import type { SimulatedFault } from "../world/faults.ts";
 
-/** Before this time, an empty node takes itself for a founder, and misses pending writes. */
-export const FOUNDED_MS = 4000;
+/**
+ * Before this time, a node that restarts with an empty disk would assume that the cluster is new,
+ * and would miss writes in flight.
+ */
+export const BOOTSTRAP_END_MS = 4000;
 
 export class LossGuard {
   readonly #holders: readonly (readonly NodeId[])[];
   readonly #copies: number;
-  readonly #lacking: Set<NodeId>;
+  readonly #incomplete: Set<NodeId>;
 
   /**
-   * @param holders the holders of each set of keys; all are incomplete until the cluster is founded
+   * @param holders the sets of nodes that replicate the same keys; every node counts as incomplete
+   *        until it has started
+   * @param copies the minimum number of copies of an acknowledged write
    */
   constructor(holders: readonly (readonly NodeId[])[], copies: number) {
     this.#holders = holders;
     this.#copies = copies;
-    this.#lacking = new Set(holders.flat());
+    this.#incomplete = new Set(holders.flat());
   }
 
   allows(fault: SimulatedFault): boolean {
     if (fault.kind !== "disk-loss" && fault.kind !== "corruption") return true;
     const { kind, node, atMs } = fault;
-    if (atMs < FOUNDED_MS) return false;
+    if (atMs < BOOTSTRAP_END_MS) return false;
     // Damage during a rebuild could not be distinguished from earlier damage.
-    if (kind === "corruption" && this.#lacking.has(node)) return false;
-    const lacking = new Set([...this.#lacking, node]);
-    const isWithin = this.#holders.every((nodes) => {
-      return !nodes.includes(node) || nodes.filter((it) => lacking.has(it)).length < this.#copies;
+    if (kind === "corruption" && this.#incomplete.has(node)) return false;
+    const incomplete = new Set([...this.#incomplete, node]);
+    const isWithinLimit = this.#holders.every((nodes) => {
+      return (
+        !nodes.includes(node) || nodes.filter((it) => incomplete.has(it)).length < this.#copies
+      );
     });
-    if (isWithin) this.#lacking.add(node);
-    return isWithin;
+    if (isWithinLimit) this.#incomplete.add(node);
+    return isWithinLimit;
   }
 
   onEvent(node: NodeId, event: NodeEvent): void {
     if (event.kind !== "rebuild") return;
-    if (event.phase === "done") this.#lacking.delete(node);
-    else this.#lacking.add(node);
+    if (event.phase === "done") this.#incomplete.delete(node);
+    else this.#incomplete.add(node);
   }
 }
 
-/** The holders of the keys of each vnode. */
-export function holdersOn(ring: Ring, { replicas }: Keyspace): (readonly NodeId[])[] {
+/** Returns the replicas of each vnode. */
+export function listVnodeReplicas(ring: Ring, { replicas }: Keyspace): (readonly NodeId[])[] {
   const lists = new PreferenceLists(ring, replicas);
   return Array.from(ring.tokens, (_, vnode) => lists.at(vnode).nodes);
 }

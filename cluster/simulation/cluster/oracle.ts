@@ -1,14 +1,14 @@
-// Replaces the failure detector of a simulated node. It checks the real state periodically, so its
-// answers are late and sometimes wrong.
+// Replaces the failure detector of a simulated node. It polls the true state of the simulation, so
+// its results lag behind, and it occasionally reports a live node as down on purpose.
 //
-// A node counts as up if its process runs, and the links in both directions are not cut.
+// A node counts as up if its process is running and neither direction of the link to it is cut.
 
 import type { Liveness } from "../../membership/events.ts";
 import type { NodeId, Runtime } from "../../runtime.ts";
 import type { World } from "../world/world.ts";
 
-const LOOK_MIN_MS = 100;
-const LOOK_SPREAD_MS = 400;
+const POLL_MIN_MS = 100;
+const POLL_JITTER_MS = 400;
 
 export class OracleLiveness implements Liveness {
   readonly #world: World;
@@ -16,11 +16,11 @@ export class OracleLiveness implements Liveness {
   readonly #down = new Set<NodeId>();
   #listeners: ((node: NodeId, isUp: boolean) => void)[] = [];
 
-  /** Created anew for every start of a node. */
+  /** A new instance is created every time a node starts. */
   constructor(world: World, runtime: Runtime) {
     this.#world = world;
     this.#runtime = runtime;
-    this.#lookLater();
+    this.#schedulePoll();
   }
 
   isUp(node: NodeId): boolean {
@@ -31,22 +31,24 @@ export class OracleLiveness implements Liveness {
     this.#listeners = [...this.#listeners, listener];
   }
 
-  #lookLater(): void {
+  #schedulePoll(): void {
     const { timers, random } = this.#runtime;
-    timers.after(LOOK_MIN_MS + random.nextBelow(LOOK_SPREAD_MS), () => {
+    timers.after(POLL_MIN_MS + random.nextBelow(POLL_JITTER_MS), () => {
       for (const [node, machine] of this.#world.machines) {
-        if (node !== this.#runtime.nodeId) this.#believe(node, machine.isRunning);
+        if (node !== this.#runtime.nodeId) this.#updateStatus(node, machine.isRunning);
       }
-      this.#lookLater();
+      this.#schedulePoll();
     });
   }
 
-  #believe(node: NodeId, isRunning: boolean): void {
+  #updateStatus(node: NodeId, isRunning: boolean): void {
     const { nodeId, probes } = this.#runtime;
     const { network } = this.#world;
-    const there = network.link(nodeId, node);
-    const back = network.link(node, nodeId);
-    const isCut = there.partitions + there.oneWayCuts + back.partitions + back.oneWayCuts > 0;
+    const outbound = network.link(nodeId, node);
+    const inbound = network.link(node, nodeId);
+    const isCut =
+      outbound.partitions + outbound.oneWayCuts + inbound.partitions + inbound.oneWayCuts > 0;
+    // The buggify point injects a false positive: a live node is reported as down.
     const isUp = isRunning && !isCut && !probes.buggify("a node is taken for dead");
     if (isUp === !this.#down.has(node)) return;
     if (isUp) this.#down.delete(node);

@@ -1,6 +1,6 @@
 // The plan of a simulated cluster, determined by a seed: nodes in racks and data centres, one
-// keyspace, the settings of requests, and changes of the ring. It also has helpers for drawing such
-// plans.
+// keyspace, the settings of requests, and changes of the ring. This module also has helpers for
+// generating such plans.
 
 import type { Keyspace } from "../../keyspace.ts";
 import type { SwimSettings } from "../../membership/settings.ts";
@@ -14,13 +14,13 @@ import type { NodeId, RandomStream } from "../../runtime.ts";
 import type { ReadMode } from "../../wire/message.ts";
 import type { PlannedOperation, SeedPlan } from "../scenario.ts";
 import type { SimulatedFault } from "../world/faults.ts";
-import type { DistanceOf } from "../world/network.ts";
+import type { DistanceLookup } from "../world/network.ts";
 import type { Distances } from "../world/wan.ts";
-import type { Return } from "./catch-up.ts";
-import { alwaysMeet } from "./quorums.ts";
+import type { NodeReturn } from "./catch-up.ts";
+import { doQuorumsOverlap } from "./quorums.ts";
 
 /** The consistency levels and the read mode of a session. */
-export interface AskMode {
+export interface SessionRequestSettings {
   readonly read: Consistency;
   readonly write: Consistency;
   readonly mode: ReadMode;
@@ -31,66 +31,73 @@ export interface SimulatedCluster {
   /** The number of partitions, a power of two. */
   readonly partitions: number;
   readonly keyspace: Keyspace;
-  /** Shared by all sessions of a run, since the promises depend on it. */
-  readonly ask: AskMode;
+  /** Shared by all sessions of a run, since the consistency guarantees depend on them. */
+  readonly requestSettings: SessionRequestSettings;
   /** The deadline of each request, and the timeout of each attempt, in ms. */
   readonly timeoutMs: number;
   readonly attemptTimeoutMs: number;
   /** The approximate size to which values are padded. */
   readonly valueBytes: number;
-  /** The limit on open requests per node. */
+  /** The limit on concurrent requests per node. */
   readonly requestsMax: number;
   /** Default: no anti-entropy. */
   readonly antiEntropy?: AntiEntropySettings;
-  /** The bandwidth of each node for upkeep. Default: that of the product. */
-  readonly upkeepBytesPerSecond?: number;
-  /** Missing limits are those of the product. */
+  /** Each node's bandwidth for background repair and transfers. Default: as in production. */
+  readonly maintenanceBytesPerSecond?: number;
+  /** Omitted limits have their production defaults. */
   readonly hints?: Partial<HintLimits>;
-  /** The distances between data centres. Default: none. */
+  /** The network latencies between data centres. Default: none. */
   readonly wan?: Distances;
   /** Settings of the failure detector. Default: an oracle replaces it (oracle.ts). */
   readonly membership?: Partial<SwimSettings>;
-  /** A node of the ring that is about to become a replica of every other key. */
+  /**
+   * A node of the ring that also receives the writes of all keys that it does not own, like a
+   * pending replica during a ring change.
+   */
   readonly pendingNode?: NodeId;
   /** The ring, if it is known before the run. It must have these nodes, and fit the keyspace. */
   readonly ring?: Ring;
 }
 
-/** A request for a ring with these nodes, from `atMs` on. */
-export interface RingChangeAsked {
+/** A ring change that the operator requests at `atMs`; `members` are the nodes of the new ring. */
+export interface PlannedRingChange {
   readonly atMs: number;
   readonly members: readonly NodeId[];
   /** Nodes that are dead by then, so that the change does not wait for them. */
   readonly gone?: readonly NodeId[];
-  /** Capacities that differ from those of the shape. */
+  /** Node capacities that differ from those in `SimulatedCluster.ringNodes`. */
   readonly capacities?: Readonly<Record<NodeId, number>>;
-  /** The change is given up this long after it was decided, if that is still possible. */
-  readonly givenUpAfterMs?: number;
+  /** If possible, the change is aborted this long after it was accepted. */
+  readonly abortAfterMs?: number;
 }
 
 export interface ClusterPlan extends SeedPlan {
+  /** The configuration of the cluster. */
   readonly shape: SimulatedCluster;
-  /** In the order of their times; each change waits for the end of the previous one. */
-  readonly ringChanges?: readonly RingChangeAsked[];
+  /** Sorted by time; each change waits until the previous one has finished. */
+  readonly ringChanges?: readonly PlannedRingChange[];
   /**
-   * The minimum number of replicas that have an acknowledged write on disk. If given, a fault is
-   * skipped when it would leave so many holders of a key incomplete at a time.
+   * The minimum number of replicas that have an acknowledged write on disk. If set, a fault is
+   * skipped if it would leave that many replicas of a key incomplete at once (loss-guard.ts).
    */
   readonly copies?: number;
-  /** The least time between the end of the faults and the audit. Default: 8000. */
-  readonly calmMs?: number;
-  /** Returns of nodes for which the time to catch up is measured. */
-  readonly returns?: readonly Return[];
-  /** Disables random rare paths, so that only the faults of the plan happen. */
-  readonly isCalm?: boolean;
+  /**
+   * The minimum time between the end of the faults and the final audit, which reads and repairs
+   * every key. Default: 8000.
+   */
+  readonly settleMs?: number;
+  /** The nodes that return from an outage, for which the catch-up time is measured. */
+  readonly returns?: readonly NodeReturn[];
+  /** Disables the random `buggify` faults, so that only the faults of the plan happen. */
+  readonly isBuggifyDisabled?: boolean;
   /** The length of the idle time at the end, in which nodes only do background work. */
-  readonly restMs?: number;
+  readonly idleMs?: number;
   /** Also records the state of replicas before the auditor repairs them. */
-  readonly looksBeforeAudit?: boolean;
+  readonly snapshotsBeforeAudit?: boolean;
 }
 
-/** The ring of the shape, which is the same for equal shapes. */
-export function ringOfCluster(
+/** Returns the shape's own ring if it has one, and otherwise plans a ring for the shape. */
+export function planClusterRing(
   { ringNodes, partitions, keyspace, ring }: SimulatedCluster,
   random: RandomStream,
 ): Ring {
@@ -100,66 +107,79 @@ export function ringOfCluster(
 }
 
 /** Whether a read must return every write that was acknowledged before it began. */
-export function isRegular({ keyspace, ask }: SimulatedCluster): boolean {
+export function guaranteesRegularReads({ keyspace, requestSettings }: SimulatedCluster): boolean {
   const isStrict = keyspace.quorum === "strict";
-  return isStrict && alwaysMeet(ask.read, ask.write, keyspace.replicas);
+  return (
+    isStrict && doQuorumsOverlap(requestSettings.read, requestSettings.write, keyspace.replicas)
+  );
 }
 
 // The locations of nodes and clients, and their distances.
 
-/** Sessions rotate through the data centres with replicas, and through none. */
-export function dcOfSession({ shape }: ClusterPlan, session: number): string | undefined {
+/**
+ * Assigns sessions round-robin to the data centres that have replicas, plus one slot for sessions
+ * without a data centre.
+ */
+export function getSessionDc({ shape }: ClusterPlan, session: number): string | undefined {
   const { replicas } = shape.keyspace;
   const centres = Object.keys(replicas).filter((dc) => replicas[dc]! > 0);
   return centres.length < 2 ? undefined : centres[session % (centres.length + 1)];
 }
 
-/** A client without a data centre is located in the first. */
-export function distanceOf(plan: ClusterPlan): DistanceOf | undefined {
+/** Creates the latency lookup between nodes. A client without a data centre is in the first. */
+export function createDistanceLookup(plan: ClusterPlan): DistanceLookup | undefined {
   const { ringNodes, wan } = plan.shape;
   if (wan === undefined) return undefined;
-  const dcOf = new Map(ringNodes.map(({ id, dc }) => [id, dc]));
+  const dcByNode = new Map(ringNodes.map(({ id, dc }) => [id, dc]));
   for (const { session } of plan.operations) {
-    const dc = dcOfSession(plan, session);
-    if (dc !== undefined) dcOf.set(clientOf(`s${session}`), dc);
+    const dc = getSessionDc(plan, session);
+    if (dc !== undefined) dcByNode.set(getSessionClientId(`s${session}`), dc);
   }
-  const placeOf = (node: NodeId): string => dcOf.get(node) ?? ringNodes[0]!.dc;
-  return (from, to) => wan[placeOf(from)]?.[placeOf(to)];
+  const getDc = (node: NodeId): string => dcByNode.get(node) ?? ringNodes[0]!.dc;
+  return (from, to) => wan[getDc(from)]?.[getDc(to)];
 }
 
-/** The network name of a session's client. */
-export function clientOf(session: string): NodeId {
+/** Returns the network id of a session's client. */
+export function getSessionClientId(session: string): NodeId {
   return `client-${session}`;
 }
 
-/** Common settings of most scenarios, which override those that matter to them. */
-export const USUAL_CLUSTER = {
-  ...{ partitions: 16, requestsMax: 1000, valueBytes: 50 },
-  ...{ timeoutMs: 2000, attemptTimeoutMs: 500 },
+/** Default settings; each scenario overrides those that matter to it. */
+export const DEFAULT_CLUSTER_SHAPE = {
+  partitions: 16,
+  requestsMax: 1000,
+  valueBytes: 50,
+  timeoutMs: 2000,
+  attemptTimeoutMs: 500,
 } as const;
 
 /**
- * For plans in which nodes are down for long, up to `maxMs`. A node may return with a write that
- * its client has repeated elsewhere. The others recognize it if they remember all overwritten
- * writes of the key since then. This is enough for the hottest keys (draw-operations.ts).
+ * Settings for plans in which nodes are down for up to `maxMs`. A node may return with a write that
+ * its client has since retried elsewhere. The other replicas detect the duplicate only if they
+ * still have the request ids of all writes that were overwritten in the meantime. `requestMemory`
+ * is the number of such ids kept per key; this value is enough for the hottest keys
+ * (draw-operations.ts).
  */
 export const LONG_ABSENCE = { maxMs: 60_000, requestMemory: 1000 } as const;
 
-/** Reads that ask all replicas, and repair none. */
-export const READ_ONLY_MODE: ReadMode = {
-  ...{ fanOut: "all", digests: true, repair: "off", hedge: false },
+/** Reads that query all replicas, without read repair. */
+export const NO_REPAIR_READ_MODE: ReadMode = {
+  fanOut: "all",
+  digests: true,
+  repair: "off",
+  hedge: false,
 };
 
-/** Nodes of one data centre, each in a rack of its own. */
-export function inOneCentre(ids: readonly NodeId[]): RingNode[] {
+/** Places the nodes in one data centre, each in its own rack. */
+export function placeInOneDc(ids: readonly NodeId[]): RingNode[] {
   return ids.map((id) => ({ id, capacity: 1, rack: id, dc: "dc1" }));
 }
 
 /** Sorts operations by time, and those at the same time by session. */
-export function byTimeAndSession(operations: readonly PlannedOperation[]): PlannedOperation[] {
+export function sortByTimeAndSession(operations: readonly PlannedOperation[]): PlannedOperation[] {
   return operations.toSorted((a, b) => a.atMs - b.atMs || a.session - b.session);
 }
 
-export function byTime(faults: readonly SimulatedFault[]): SimulatedFault[] {
+export function sortFaultsByTime(faults: readonly SimulatedFault[]): SimulatedFault[] {
   return faults.toSorted((a, b) => a.atMs - b.atMs);
 }

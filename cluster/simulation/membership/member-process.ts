@@ -7,12 +7,12 @@ import { Membership, type MembershipParts } from "../../membership/membership.ts
 import type { NodeId, NodeTimers, Runtime } from "../../runtime.ts";
 import type { Process } from "../world/machine.ts";
 
-/** The approximate size of an epoch, a data centre and an address. */
+/** The approximate size of real metadata: an epoch, a data centre and an address. */
 const META_BYTES = 32;
 
 interface MemberProcessOptions
   extends Pick<MembershipParts, "cluster" | "seeds" | "profile" | "detector"> {
-  /** The offset of its wall clock. */
+  /** How far the process's wall clock is ahead of the true time. */
   readonly aheadMs: number;
   readonly onEvent: (event: MembershipEvent) => void;
   /** Called when the process has joined. */
@@ -27,13 +27,13 @@ export class MemberProcess implements Process {
   readonly #runtime: Runtime;
   readonly #pausable: Pausable;
   readonly #onStart: () => void;
-  /** The version of its metadata. */
+  /** The version of the process's metadata. */
   #version = 0;
-  /** The length of the stall that begins after its next message. */
-  #pauseDueMs = 0;
-  /** The time at which it began to leave. */
+  /** The duration of the stall that begins after the next message is sent; 0 for none. */
+  #nextPauseMs = 0;
+  /** The time at which the member began to leave the cluster. */
   leftAtMs = Number.POSITIVE_INFINITY;
-  /** The times of the last stall. The end is infinite while it lasts. */
+  /** The start and end of the last stall. The end is infinite while the stall lasts. */
   pausedAtMs = Number.NEGATIVE_INFINITY;
   resumedAtMs = Number.NEGATIVE_INFINITY;
 
@@ -54,7 +54,7 @@ export class MemberProcess implements Process {
       send: (to, payload) => {
         onSend?.(payload.length);
         runtime.network.send(to, payload);
-        if (this.#pauseDueMs > 0) this.#pause();
+        if (this.#nextPauseMs > 0) this.#pause();
       },
       meta: () => this.meta,
       onMeta: (node) => onMeta?.(node),
@@ -74,6 +74,7 @@ export class MemberProcess implements Process {
         this.membership.receive(from, datagram);
       } catch (error) {
         if (!(error instanceof ClusterError) || error.code !== "CLUSTER_MESSAGE") throw error;
+        // Counts malformed datagrams that were rejected, for coverage.
         this.#runtime.probes.mark("membership refused noise");
       }
     });
@@ -89,15 +90,15 @@ export class MemberProcess implements Process {
     void this.membership.leave();
   }
 
-  /** Stalls the process for this time, right after its next message. */
+  /** Stalls the process for `forMs`, right after it sends its next message. */
   pauseAfterSend(forMs: number): void {
-    this.#pauseDueMs = forMs;
+    this.#nextPauseMs = forMs;
   }
 
   /** Stalls the process after the current callback. */
   #pause(): void {
-    const forMs = this.#pauseDueMs;
-    this.#pauseDueMs = 0;
+    const forMs = this.#nextPauseMs;
+    this.#nextPauseMs = 0;
     const { clock } = this.#runtime;
     this.pausedAtMs = clock.nowMs();
     this.resumedAtMs = Number.POSITIVE_INFINITY;
@@ -109,8 +110,8 @@ export class MemberProcess implements Process {
 }
 
 /**
- * Timers and datagrams that can be delayed by a stall. At its end, pending callbacks run as in
- * Node: first all timers, then received messages.
+ * Timers and datagrams that can be delayed by a stall. When the stall ends, pending callbacks run
+ * as in Node: first all timers, then received messages.
  */
 class Pausable {
   readonly #runtime: Runtime;
@@ -127,7 +128,7 @@ class Pausable {
         const run = (): void => {
           if (!isCancelled) callback();
         };
-        const cancel = runtime.timers.after(delayMs, () => this.#now(this.#dueTimers, run));
+        const cancel = runtime.timers.after(delayMs, () => this.#runOrDefer(this.#dueTimers, run));
         return () => {
           isCancelled = true;
           cancel();
@@ -138,11 +139,11 @@ class Pausable {
 
   receive(handler: (from: NodeId, datagram: Uint8Array) => void): void {
     this.#runtime.network.onDatagram((from, datagram) => {
-      this.#now(this.#dueDatagrams, () => handler(from, datagram));
+      this.#runOrDefer(this.#dueDatagrams, () => handler(from, datagram));
     });
   }
 
-  /** Begins a stall unless there is one. `onEnd` is called before the pending callbacks. */
+  /** Begins a stall unless one is in progress. `onEnd` is called before the pending callbacks. */
   pause(forMs: number, onEnd: () => void): void {
     if (this.#isPaused) return;
     this.#isPaused = true;
@@ -154,7 +155,7 @@ class Pausable {
     });
   }
 
-  #now(due: (() => void)[], run: () => void): void {
+  #runOrDefer(due: (() => void)[], run: () => void): void {
     if (this.#isPaused) due.push(run);
     else run();
   }

@@ -1,32 +1,32 @@
-// The plan of a run with members only, determined by a seed. After the chaos follows a script:
+// The plan of a membership-only run, determined by a seed. Random faults are followed by a script:
 //
-//   chaos       There are faults of all kinds, ten times as long as in other scenarios.
-//   deaths      One or two members die, sometimes with their disks, and restart.
+//   chaos       Random faults of all kinds, lasting ten times as long as in other scenarios.
+//   deaths      One or two members crash, sometimes losing their disks, and restart.
 //   isolation   One member is cut off for long enough to declare all others dead.
-//   pauses      Some members stall, one after the other, on a slow network without faults.
+//   pauses      Some members stall, one after the other, on a slow but otherwise healthy network.
 //   leave       One member changes its metadata, and one leaves.
 //
-// After each part there is time for all members to agree again. `boundsOf` computes this time from
+// After each phase, the members get time to converge. `computeBounds` computes the time bounds from
 // the settings, for n members on a network without faults:
 //
-//   round      (2n - 1) intervals, the longest time until a member probes another. There are 28
-//              more for a member with the worst health score: 8 + 7 + ... + 2 intervals instead of
-//              seven, since each answer improves the score by one.
-//   detect     A round and the longest suspicion; with phi, 18.42 times the longest interval that
-//              counts.
-//   refute     The time to contact n - 1 members wrongly believed dead, three at a time.
-//   converge   Refute and a round: a member that missed a rumour gets it with the next ping.
+//   round      (2n - 1) probe intervals, the longest time until a member probes a given peer. A
+//              member with the worst health score needs 28 more: its next seven probes take
+//              8 + 7 + ... + 2 intervals, since each response improves the score by one.
+//   detect     One round plus the longest suspicion timeout. With the phi accrual detector, 18.42
+//              times the longest heartbeat interval that the detector records.
+//   refute     The time to contact n - 1 members that were wrongly declared dead, three at a time.
+//   converge   Refute plus one round: a member that missed a rumour gets it with the next ping.
 
 import type { MembershipParts } from "../../membership/membership.ts";
 import {
-  membershipSettings,
-  pushPullIntervalOf,
+  computePushPullInterval,
+  computeSuspicionTimeoutMs,
+  resolveMembershipSettings,
   type SwimSettings,
-  suspicionTimeoutMs,
 } from "../../membership/settings.ts";
 import type { NodeId, RandomStream } from "../../runtime.ts";
 import type { SeedPlan } from "../scenario.ts";
-import type { DeathFault, PartitionFault, SimulatedFault, SlowFault } from "../world/faults.ts";
+import type { CrashFault, PartitionFault, SimulatedFault, SlowFault } from "../world/faults.ts";
 import { drawFaults } from "../world/nemesis.ts";
 
 /** An action of a member in the script. */
@@ -38,8 +38,8 @@ export interface MemberAction {
   readonly forMs: number;
 }
 
-/** A process that must not be admitted. */
-export interface Stranger {
+/** A node that must not be admitted: it belongs to another cluster, or its clock is skewed. */
+export interface ForeignNode {
   readonly node: NodeId;
   readonly reason: "cluster" | "clock";
 }
@@ -50,9 +50,9 @@ interface MemberShape {
   readonly detector: NonNullable<MembershipParts["detector"]>;
   readonly profile: "lan" | "local";
   readonly actions: readonly MemberAction[];
-  readonly stranger: Stranger | undefined;
-  /** The deaths in the script, which are also faults of the plan. */
-  readonly deaths: readonly DeathFault[];
+  readonly foreignNode: ForeignNode | undefined;
+  /** The crashes in the script, which are also faults of the plan. */
+  readonly deaths: readonly CrashFault[];
   readonly isolation: PartitionFault;
   readonly endMs: number;
 }
@@ -61,21 +61,25 @@ export interface MemberPlan extends SeedPlan {
   readonly shape: MemberShape;
 }
 
-const STRETCH = 10;
+const TIME_SCALE = 10;
 export const DEATHS_WITHIN_MS = 1000;
 const MEMBERS_MIN = 5;
 const MEMBERS_MAX = 15;
 const PAUSES = 4;
-/** Answers then take up to half a second, which is less than the interval of probes. */
-const SLOWNESS = 60;
+/** At this slowdown, responses take up to half a second, which is less than the probe interval. */
+const SLOWDOWN_FACTOR = 60;
 
+/**
+ * "flaky" loses, duplicates and reorders messages, "ring" is a partition in which each node reaches
+ * only its neighbours, "clog" holds messages back, and "noise" sends garbage datagrams.
+ */
 const KINDS: readonly SimulatedFault["kind"][] = [
   ...(["flaky", "partition", "ring", "one-way", "clog", "slow-node", "noise"] as const),
   ...(["kill", "kill-in-write", "power-loss", "disk-loss", "clock-jump"] as const),
 ];
 
 /** Faults that disturb the network. */
-const DISTURBING: readonly SimulatedFault["kind"][] = [
+const NETWORK_FAULTS: readonly SimulatedFault["kind"][] = [
   ...(["flaky", "partition", "ring", "one-way", "clog", "slow-node"] as const),
 ];
 
@@ -86,41 +90,51 @@ export function drawMemberPlan(random: RandomStream, chaosMs: number): MemberPla
   const seeds = members.slice(0, shape.nextBelow(2) === 0 ? 2 : count);
   const detector = shape.nextBelow(3) === 0 ? "phi" : "swim";
   const profile = shape.nextBelow(3) === 0 ? "local" : "lan";
-  const stranger = drawStranger(shape);
-  const settings = membershipSettings(profile);
-  const bounds = boundsOf(count, settings, detector);
+  const foreignNode = drawForeignNode(shape);
+  const settings = resolveMembershipSettings(profile);
+  const bounds = computeBounds(count, settings, detector);
   const script = drawScript(random.split("script"), { members, chaosMs, bounds });
   const chaos = drawFaults(random.split("faults"), {
-    ...{ nodes: members, chaosMs: chaosMs / STRETCH, kinds: KINDS, deadMax: count - 1 },
+    nodes: members,
+    chaosMs: chaosMs / TIME_SCALE,
+    kinds: KINDS,
+    // The maximum number of members that are down at once, and the mean time between faults.
+    deadMax: count - 1,
     everyMs: 300 + shape.nextBelow(2000),
   });
-  const ids = stranger === undefined ? members : [...members, stranger.node];
+  const ids = foreignNode === undefined ? members : [...members, foreignNode.node];
   return {
     nodes: ids.map((id) => ({ id, engine: "none" })),
     chaosMs,
-    faults: [...chaos.map(stretch), ...script.faults],
+    faults: [...chaos.map(scaleFault), ...script.faults],
     operations: [],
     shape: {
-      ...{ members, seeds, detector, profile, stranger },
-      ...{ actions: script.actions, deaths: script.deaths, isolation: script.isolation },
+      members,
+      seeds,
+      detector,
+      profile,
+      foreignNode,
+      actions: script.actions,
+      deaths: script.deaths,
+      isolation: script.isolation,
       endMs: script.endMs + 2 * settings.pushPullIntervalMs,
     },
   };
 }
 
-/** One seed in three has a stranger. */
-function drawStranger(random: RandomStream): Stranger | undefined {
+/** One seed in three has a foreign node. */
+function drawForeignNode(random: RandomStream): ForeignNode | undefined {
   const kind = random.nextBelow(6);
   if (kind > 1) return undefined;
   return { node: "stranger", reason: kind === 0 ? "cluster" : "clock" };
 }
 
-function stretch(fault: SimulatedFault): SimulatedFault {
-  if (!("forMs" in fault)) return { ...fault, atMs: fault.atMs * STRETCH };
-  return { ...fault, atMs: fault.atMs * STRETCH, forMs: fault.forMs * STRETCH };
+function scaleFault(fault: SimulatedFault): SimulatedFault {
+  if (!("forMs" in fault)) return { ...fault, atMs: fault.atMs * TIME_SCALE };
+  return { ...fault, atMs: fault.atMs * TIME_SCALE, forMs: fault.forMs * TIME_SCALE };
 }
 
-interface Frame {
+interface ScriptOptions {
   readonly members: readonly NodeId[];
   readonly chaosMs: number;
   readonly bounds: Bounds;
@@ -129,96 +143,111 @@ interface Frame {
 interface Script {
   readonly faults: readonly SimulatedFault[];
   readonly actions: readonly MemberAction[];
-  readonly deaths: readonly DeathFault[];
+  readonly deaths: readonly CrashFault[];
   readonly isolation: PartitionFault;
   readonly endMs: number;
 }
 
-function drawScript(random: RandomStream, { members, chaosMs, bounds }: Frame): Script {
+function drawScript(random: RandomStream, { members, chaosMs, bounds }: ScriptOptions): Script {
   const { convergeMs, detectMs, isolationMs } = bounds;
-  const drawn = (): NodeId => members[random.nextBelow(members.length)]!;
+  const pickMember = (): NodeId => members[random.nextBelow(members.length)]!;
   const deathsMs = chaosMs + convergeMs;
   const deadMs = detectMs + DEATHS_WITHIN_MS + 5000;
   const kinds = ["kill", "disk-loss", "power-loss"] as const;
-  const victims = new Set([drawn(), drawn()]);
-  const deaths = [...victims].map((node): DeathFault => {
+  const victims = new Set([pickMember(), pickMember()]);
+  const deaths = [...victims].map((node): CrashFault => {
     const kind = kinds[random.nextBelow(kinds.length)]!;
     return { kind, node, atMs: deathsMs + random.nextBelow(DEATHS_WITHIN_MS), forMs: deadMs };
   });
   const isolatedMs = deathsMs + DEATHS_WITHIN_MS + deadMs + convergeMs;
   const isolation: PartitionFault = {
-    ...{ kind: "partition", atMs: isolatedMs, forMs: isolationMs, group: [drawn()] },
+    kind: "partition",
+    atMs: isolatedMs,
+    forMs: isolationMs,
+    group: [pickMember()],
   };
   const pausesMs = isolatedMs + isolationMs + convergeMs;
   const actions: MemberAction[] = [];
   let atMs = pausesMs;
   for (let i = 0; i < PAUSES; i++) {
     const forMs = 1000 + random.nextBelow(random.nextBelow(2) === 0 ? 4000 : 30_000);
-    actions.push({ kind: "pause", node: drawn(), atMs, forMs });
+    actions.push({ kind: "pause", node: pickMember(), atMs, forMs });
     atMs += 1000 + random.nextBelow(2 * forMs);
   }
   const slow = members.map((node): SlowFault => {
-    return { kind: "slow-node", node, atMs: pausesMs, forMs: atMs - pausesMs, factor: SLOWNESS };
+    return {
+      kind: "slow-node",
+      node,
+      atMs: pausesMs,
+      forMs: atMs - pausesMs,
+      factor: SLOWDOWN_FACTOR,
+    };
   });
   const leaveMs = atMs + 30_000 + convergeMs;
-  actions.push({ kind: "meta", node: drawn(), atMs: leaveMs, forMs: 0 });
-  actions.push({ kind: "leave", node: drawn(), atMs: leaveMs + random.nextBelow(2000), forMs: 0 });
+  actions.push({ kind: "meta", node: pickMember(), atMs: leaveMs, forMs: 0 });
+  actions.push({
+    kind: "leave",
+    node: pickMember(),
+    atMs: leaveMs + random.nextBelow(2000),
+    forMs: 0,
+  });
   const endMs = leaveMs + 2000 + convergeMs;
   return { faults: [...deaths, isolation, ...slow], actions, deaths, isolation, endMs };
 }
 
-export function isDisturbing({ kind, atMs }: SimulatedFault, chaosMs: number): boolean {
-  return DISTURBING.includes(kind) && (kind !== "slow-node" || atMs < chaosMs);
+export function disturbsNetwork({ kind, atMs }: SimulatedFault, chaosMs: number): boolean {
+  return NETWORK_FAULTS.includes(kind) && (kind !== "slow-node" || atMs < chaosMs);
 }
 
 const WORST_HEALTH_INTERVALS = 28;
-const LOOKS = 3;
-/** Corresponds to threshold 8 in the exponential model. */
+const RECONNECTS_PER_INTERVAL = 3;
+/** The number of intervals at which phi reaches its threshold of 8, in the exponential model. */
 const PHI_INTERVALS = 8 * Math.LN10;
+/** The longest heartbeat interval that the phi detector records, in probe intervals. */
 const PHI_LONGEST_INTERVALS = 2;
-/** The number of intervals in which heartbeats and other news reach all members. */
+/** The number of intervals in which heartbeats and other updates reach all members. */
 const GOSSIP_INTERVALS = 5;
 
 export interface Bounds {
-  /** The maximum time until all live members believe that a dead one is dead. */
+  /** The maximum time until all live members have declared a crashed member dead. */
   readonly detectMs: number;
-  /** The maximum time during which a live member is believed dead. */
+  /** The maximum time for which a live member is seen as dead. */
   readonly refuteMs: number;
-  /** The maximum time until all live members know each other's metadata. */
+  /** The maximum time until all live members have each other's metadata. */
   readonly convergeMs: number;
-  /** The longest suspicion. */
+  /** The longest suspicion timeout. */
   readonly suspicionMaxMs: number;
   /** The maximum time until all effects of an isolation are over. */
   readonly isolationMs: number;
 }
 
-export function planBounds({ shape }: MemberPlan): Bounds {
+export function computeMemberPlanBounds({ shape }: MemberPlan): Bounds {
   const { members, profile, detector } = shape;
-  return boundsOf(members.length, membershipSettings(profile), detector);
+  return computeBounds(members.length, resolveMembershipSettings(profile), detector);
 }
 
-function boundsOf(
+function computeBounds(
   members: number,
   settings: SwimSettings,
   detector: NonNullable<MembershipParts["detector"]>,
 ): Bounds {
   const { probeIntervalMs, suspicionMult, suspicionMaxMult, reconnectIntervalMs } = settings;
   const roundMs = (2 * members - 1 + WORST_HEALTH_INTERVALS) * probeIntervalMs;
-  const suspicionMinMs = suspicionTimeoutMs(suspicionMult, members, probeIntervalMs);
+  const suspicionMinMs = computeSuspicionTimeoutMs(suspicionMult, members, probeIntervalMs);
   const suspicionMaxMs = suspicionMinMs * suspicionMaxMult;
   const gossipMs = GOSSIP_INTERVALS * probeIntervalMs;
-  const looksMs = Math.ceil((members - 1) / LOOKS) * reconnectIntervalMs;
+  const reconnectMs = Math.ceil((members - 1) / RECONNECTS_PER_INTERVAL) * reconnectIntervalMs;
   const phiMs = PHI_INTERVALS * PHI_LONGEST_INTERVALS * probeIntervalMs;
   const isPhi = detector === "phi";
-  const refuteMs = looksMs + gossipMs + (isPhi ? roundMs : 0);
+  const refuteMs = reconnectMs + gossipMs + (isPhi ? roundMs : 0);
   // An isolated member has the worst health score, and probes at an eighth of the normal rate.
-  const aloneMs = settings.awarenessMax * (2 * members - 1) * probeIntervalMs;
-  const exchangeMs = pushPullIntervalOf(settings.pushPullIntervalMs, members);
+  const isolatedRoundMs = settings.awarenessMax * (2 * members - 1) * probeIntervalMs;
+  const exchangeMs = computePushPullInterval(settings.pushPullIntervalMs, members);
   return {
     detectMs: (isPhi ? phiMs + 2 * probeIntervalMs : roundMs + suspicionMaxMs) + gossipMs,
     refuteMs,
     convergeMs: refuteMs + roundMs + (isPhi ? exchangeMs : 0),
     suspicionMaxMs,
-    isolationMs: aloneMs + suspicionMaxMs + 2 * gossipMs,
+    isolationMs: isolatedRoundMs + suspicionMaxMs + 2 * gossipMs,
   };
 }

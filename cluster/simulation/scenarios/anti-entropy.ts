@@ -2,11 +2,11 @@
 // make the replicas equal, and after that it must find no more differences.
 //
 // Steps:
-//  1. Clients write, and read only to get the context for the write. One node after the other is
-//     cut off, for longer than hints for it are kept.
+//  1. Clients only write. One node after another is cut off, each for longer than its hints are
+//     kept.
 //  2. After the last node has returned, there are no requests. The time until all replicas have
 //     caught up is measured (catch-up.ts).
-//  3. From then on, every comparison must find equal replicas.
+//  3. From then on, every anti-entropy comparison must find equal replicas.
 
 import type { Verdict } from "../../checking/history.ts";
 import { checkLostWrites } from "../../checking/lost-writes.ts";
@@ -14,54 +14,65 @@ import { checkSiblings } from "../../checking/siblings.ts";
 import { createKeyspace } from "../../keyspace.ts";
 import type { RingNode } from "../../ring/ring.ts";
 import type { RandomStream } from "../../runtime.ts";
+import { type Claim, checkScenarioClaims } from "../checkers/claims.ts";
+import { checkReplicaConvergence } from "../checkers/guarantees.ts";
+import {
+  buildTimeCounts,
+  computeScenarioMetrics,
+  countHints,
+  countRepair,
+} from "../checkers/metrics.ts";
 import type { ClusterRun } from "../cluster/cluster-run.ts";
-import { clusterScenario } from "../cluster/cluster-scenario.ts";
+import { createClusterScenario } from "../cluster/cluster-scenario.ts";
 import type { ClusterPlan } from "../cluster/plan.ts";
-import { READ_ONLY_MODE, USUAL_CLUSTER } from "../cluster/plan.ts";
-import { type Claim, judgeClaims } from "../judges/claims.ts";
-import { countHints, countRepair, figuresOf, timeCounts } from "../judges/figures.ts";
-import { judgeConvergence } from "../judges/promises.ts";
+import { DEFAULT_CLUSTER_SHAPE, NO_REPAIR_READ_MODE } from "../cluster/plan.ts";
 import type { PlannedOperation } from "../scenario.ts";
 import { drawNodes } from "../world/stores.ts";
 
 const KEYS = 200;
 const SESSIONS = 6;
-const CUTS = 3;
+const PARTITION_FAULTS = 3;
 /** Hints for a node that is down expire after this time. */
 const HINT_WINDOW_MS = 500;
 const INTERVAL_MS = 3000;
+/** How long a difference between replicas must persist before it is repaired. */
 const CONFIRM_MS = 200;
-/** A returning member is compared at once, and failed comparisons are repeated. */
+/** A returning node is compared immediately, and a failed comparison is retried. */
 const CONVERGED_MAX_MS = 2 * INTERVAL_MS;
-/** The time in which every pair of replicas is compared once more. */
-const CALM_MS = CONVERGED_MAX_MS + 2 * INTERVAL_MS;
+/** Long enough for every pair of replicas to be compared once more after they converge. */
+const SETTLE_MS = CONVERGED_MAX_MS + 2 * INTERVAL_MS;
 
 function draw(random: RandomStream, virtualMs: number): ClusterPlan {
-  const own = random.split("cuts");
-  const nodes = drawNodes(random.split("nodes"), 4 + own.nextBelow(4));
+  const partitionRandom = random.split("cuts");
+  const nodes = drawNodes(random.split("nodes"), 4 + partitionRandom.nextBelow(4));
   const ringNodes = nodes.map(({ id }, i): RingNode => {
     return { id, capacity: 1, rack: `r${i % 3}`, dc: "dc1" };
   });
-  const spellMs = Math.floor(virtualMs / CUTS);
-  const faults = Array.from({ length: CUTS }, (_, i) => {
-    const group = [nodes[own.nextBelow(nodes.length)]!.id];
-    const atMs = i * spellMs + Math.floor(0.2 * spellMs);
-    return { kind: "partition", group, atMs, forMs: (i + 1) * spellMs - atMs } as const;
+  const periodMs = Math.floor(virtualMs / PARTITION_FAULTS);
+  const faults = Array.from({ length: PARTITION_FAULTS }, (_, i) => {
+    const group = [nodes[partitionRandom.nextBelow(nodes.length)]!.id];
+    const atMs = i * periodMs + Math.floor(0.2 * periodMs);
+    return { kind: "partition", group, atMs, forMs: (i + 1) * periodMs - atMs } as const;
   });
   const level = { level: "QUORUM" } as const;
   return {
-    ...{ nodes, faults, chaosMs: virtualMs, calmMs: CALM_MS },
+    nodes,
+    faults,
+    chaosMs: virtualMs,
+    settleMs: SETTLE_MS,
     operations: drawWrites(random.split("operations"), virtualMs),
     returns: faults.slice(-1).map(({ group }) => ({ atMs: virtualMs, nodes: group })),
-    isCalm: true,
+    isBuggifyDisabled: true,
     shape: {
-      ...USUAL_CLUSTER,
+      ...DEFAULT_CLUSTER_SHAPE,
       ringNodes,
       valueBytes: 100,
+      // Replicas keep the request ids of 64 overwritten writes per key, to detect all retries.
       keyspace: createKeyspace({ name: "data", replicas: { dc1: 3 }, requestMemory: 64 }),
-      ask: {
-        ...{ read: level, write: level },
-        mode: READ_ONLY_MODE,
+      requestSettings: {
+        read: level,
+        write: level,
+        mode: NO_REPAIR_READ_MODE,
       },
       hints: { windowMs: HINT_WINDOW_MS },
       antiEntropy: { intervalMs: INTERVAL_MS, confirmMs: CONFIRM_MS },
@@ -80,46 +91,61 @@ function drawWrites(random: RandomStream, untilMs: number): PlannedOperation[] {
   return operations;
 }
 
-function judgeRepair({ catchUps }: ClusterRun, keysAfter: number): Verdict {
+function checkRepair({ catchUps }: ClusterRun, keysAfterConvergence: number): Verdict {
   const claims = catchUps.map(({ doneMs = Number.POSITIVE_INFINITY }): Claim => {
-    const message = `replicas were equal ${doneMs} ms after the last cut, not ${CONVERGED_MAX_MS}`;
+    const message =
+      `replicas converged ${doneMs} ms after the last partition; the limit is ` +
+      `${CONVERGED_MAX_MS} ms`;
     return { holds: doneMs <= CONVERGED_MAX_MS, message };
   });
-  const message = `${keysAfter} keys were moved between replicas that were equal`;
-  return judgeClaims("repair", claims.length + 1, [...claims, { holds: keysAfter === 0, message }]);
+  const message =
+    `${keysAfterConvergence} keys were transferred between ` +
+    "replicas that had already converged";
+  return checkScenarioClaims("repair", claims.length + 1, [
+    ...claims,
+    { holds: keysAfterConvergence === 0, message },
+  ]);
 }
 
-function countsOf({ catchUps, world, auditMs }: ClusterRun) {
-  const [{ back, doneMs = 0, lacking }] = catchUps as [ClusterRun["catchUps"][number]];
-  const equalMs = back.atMs + doneMs;
-  // Keys that were in transit when the last one arrived count as repair.
-  const quietMs = equalMs + INTERVAL_MS;
+function collectCounts({ catchUps, world, auditMs }: ClusterRun) {
+  const [{ nodeReturn, doneMs = 0, lacking }] = catchUps as [ClusterRun["catchUps"][number]];
+  const convergedAtMs = nodeReturn.atMs + doneMs;
+  // Transfers that were still in flight when the replicas converged count as part of the repair.
+  const quietMs = convergedAtMs + INTERVAL_MS;
   return {
-    ...{ runs: 1, lackingCopies: lacking, convergedMs: timeCounts([doneMs]) },
+    runs: 1,
+    // The (key, replica) pairs that were missing versions when the last node returned.
+    lackingCopies: lacking,
+    convergedMs: buildTimeCounts([doneMs]),
     hints: countHints(world.nodeEvents),
-    during: countRepair(world.nodeEvents, 0, back.atMs),
-    repair: countRepair(world.nodeEvents, back.atMs, quietMs),
+    // Repair traffic during the faults, while the replicas converge, and after convergence.
+    during: countRepair(world.nodeEvents, 0, nodeReturn.atMs),
+    repair: countRepair(world.nodeEvents, nodeReturn.atMs, quietMs),
     after: countRepair(world.nodeEvents, quietMs, auditMs),
   };
 }
 
-export const antiEntropy = clusterScenario({
+export const antiEntropy = createClusterScenario({
   name: "anti-entropy",
-  description: "replicas that missed writes become equal, without reads and without hints",
-  bugs: [{ name: "entropy-omits-deletes", description: "deletes are not compared" }],
+  description: "replicas that missed writes converge without read repair or hints",
+  bugs: [
+    { name: "entropy-omits-deletes", description: "anti-entropy does not compare tombstones" },
+  ],
+  // The coverage label of an anti-entropy comparison that found and repaired a difference.
   marks: ["a comparison repaired replicas"],
+  // The fault limits within which the guarantees hold.
   envelope: { diskLosses: 0, membershipChanges: 0 },
   draw,
-  judge: (run) => {
+  check: (run) => {
     const { history, final } = run;
-    const counts = countsOf(run);
+    const counts = collectCounts(run);
     const verdicts = [
-      judgeRepair(run, counts.after.keys),
-      judgeConvergence(run),
+      checkRepair(run, counts.after.keys),
+      checkReplicaConvergence(run),
       checkLostWrites(history, { conflicts: "siblings", final }),
       checkSiblings(history, { final }),
     ];
     return { verdicts, counts };
   },
-  figures: figuresOf,
+  computeMetrics: computeScenarioMetrics,
 });

@@ -1,32 +1,41 @@
-// Scenario: a cluster with random settings, mixed engines, and all kinds of faults. Each promise is
-// judged if the settings make it, and otherwise counted.
+// Scenario: a cluster with random settings, mixed engines, and all kinds of faults. An anomaly is a
+// violation if the settings guarantee that it cannot happen; otherwise it is only counted.
 
 import { PreferenceLists } from "../../ring/preference-list.ts";
 import { positionOf, type Ring } from "../../ring/ring.ts";
 import type { NodeId, RandomStream } from "../../runtime.ts";
-import { ASK_AFTER_MS, keysOf } from "../cluster/cluster-run.ts";
-import { clusterScenario } from "../cluster/cluster-scenario.ts";
+import { checkClusterGuarantees, preventsResurrection } from "../checkers/guarantees.ts";
+import { CLIENT_GRACE_MS, listPlannedKeys } from "../cluster/cluster-run.ts";
+import { createClusterScenario } from "../cluster/cluster-scenario.ts";
 import { drawClusterFaults } from "../cluster/draw-faults.ts";
 import { drawOperations } from "../cluster/draw-operations.ts";
 import { drawShape } from "../cluster/draw-shape.ts";
 import {
   type ClusterPlan,
-  isRegular,
-  ringOfCluster,
+  guaranteesRegularReads,
+  planClusterRing,
   type SimulatedCluster,
 } from "../cluster/plan.ts";
-import { judgeCluster, keepsAntichains } from "../judges/promises.ts";
 import type { PlannedOperation, PlantedBug } from "../scenario.ts";
 import { drawNodes } from "../world/stores.ts";
 
 const BUGS: readonly PlantedBug[] = [
   { name: "ack-after-one", description: "a write is acknowledged when one replica has it" },
-  { name: "ack-before-durable", description: "a replica answers before the write is on its disk" },
-  { name: "always-not-done", description: "every failed write is reported as not done" },
-  { name: "context-ignored", description: "a write does not replace what its client had read" },
+  {
+    name: "ack-before-durable",
+    description: "a replica acknowledges a write before it is on disk",
+  },
+  {
+    name: "always-not-done",
+    description: "every failed write is reported as definitely not applied",
+  },
+  {
+    name: "context-ignored",
+    description: "a write does not replace the versions that its client read",
+  },
   {
     name: "digest-as-data",
-    description: "matching digests count as an answer without the versions",
+    description: "matching digests complete a read, although no replica sent the versions",
   },
   { name: "each-quorum-by-sum", description: "EACH_QUORUM counts nodes of any data centre" },
   {
@@ -35,60 +44,79 @@ const BUGS: readonly PlantedBug[] = [
   },
   {
     name: "fresh-request-id",
-    description: "a second coordinator repeats a write under another request id",
+    description: "a second coordinator retries a write with a new request id",
   },
   { name: "hint-removed-early", description: "a hint is deleted before its target has the write" },
-  { name: "hints-count", description: "a hint for an unresponsive replica counts as its answer" },
-  { name: "hints-forgotten", description: "a node that starts does not load its hints" },
-  { name: "local-anywhere", description: "local levels count nodes of any data centre" },
-  { name: "merge-overwrites", description: "a repair replaces what is stored, newer or not" },
+  {
+    name: "hints-count",
+    description: "a hint for an unresponsive replica counts as its acknowledgement",
+  },
+  { name: "hints-forgotten", description: "a restarted node does not load its hints" },
+  {
+    name: "local-anywhere",
+    description: "LOCAL_ONE and LOCAL_QUORUM count nodes of any data centre",
+  },
+  {
+    name: "merge-overwrites",
+    description: "a repair overwrites the stored versions even if they are newer",
+  },
   { name: "mint-twice", description: "a duplicated message becomes two writes" },
   {
     name: "no-epochs",
-    description: "a replica that lost its data keeps its actor id, and reuses numbers",
+    description: "a replica that lost its data keeps its actor id, and reuses counters",
   },
-  { name: "no-hints", description: "a stand-in keeps no hint for the primary" },
+  { name: "no-hints", description: "a fallback node stores no hint for the primary" },
   {
     name: "pending-not-added",
-    description: "a node that is about to become a replica counts as one",
+    description: "a pending replica is counted towards the quorum",
   },
-  { name: "read-first-answer", description: "a read returns the answer of one replica" },
+  { name: "read-first-answer", description: "a read returns the response of a single replica" },
   { name: "read-one-less", description: "a read waits for one replica too few" },
   { name: "repair-not-blocking", description: "a read does not wait for its blocking repair" },
   {
     name: "scan-beyond-parts",
-    description: "a page continues beyond the part that a node answers for",
+    description: "a scan page extends beyond the range that a node's response covers",
   },
-  { name: "scan-first-set", description: "a scan returns the versions of one replica per key" },
-  { name: "scan-part-short", description: "a node is asked for one vnode too few" },
-  { name: "scan-repeats-a-key", description: "a page begins with the last key of the page before" },
-  { name: "scan-skips-a-key", description: "a page begins one key too late" },
-  { name: "stand-ins-in-strict", description: "stand-ins count under strict quorums" },
-  { name: "tombstones-dropped", description: "a replica ignores deletes that others send" },
-  { name: "wall-clock", description: "last write wins by the wall clock alone" },
+  {
+    name: "scan-first-set",
+    description:
+      "a scan returns one replica's versions of each key instead of merging all responses",
+  },
+  { name: "scan-part-short", description: "a scan request to a node covers one vnode too few" },
+  {
+    name: "scan-repeats-a-key",
+    description: "a scan page repeats the last key of the previous page",
+  },
+  { name: "scan-skips-a-key", description: "a scan page begins one key too late" },
+  { name: "stand-ins-in-strict", description: "fallback nodes count under strict quorums" },
+  { name: "tombstones-dropped", description: "a replica ignores deletes that other replicas send" },
+  { name: "wall-clock", description: "last-write-wins uses only the wall clock" },
 ];
 
-/** Paths of the product, each of which must be taken by some of 200 seeds. */
+/**
+ * Code paths that at least one of 200 seeds must reach. Each string is the fixed label of a
+ * `probes.mark` or `buggify` call in the cluster code, and must match it exactly.
+ */
 const MARKS: readonly string[] = [
-  "a datagram was no message",
-  "a hand-back met a failing store",
-  "a hint could not be kept",
-  "a hint was handed back",
+  "a datagram was no message", // it could not be decoded
+  "a hand-back met a failing store", // a storage error during hint delivery
+  "a hint could not be kept", // storing the hint failed
+  "a hint was handed back", // delivered to its target
   "a hint was kept",
-  "a key took an epoch",
-  "a late answer differed",
-  "a node stood in for a primary",
+  "a key took an epoch", // a write used a new actor epoch
+  "a late answer differed", // a replica's response arrived after the read had returned
+  "a node stood in for a primary", // it acted as a fallback node
   "a read repaired a replica",
   "a read waited for its repair",
   "a read was hedged",
-  "a read went on without versions that it knew of",
-  "a replica had forgotten its own events",
-  "a retry met its own write",
-  "a scan went around a node",
-  "a silent replica was passed over",
+  "a read went on without versions that it knew of", // it timed out after seeing their digest
+  "a replica had forgotten its own events", // it received its own writes, which it had lost
+  "a retry met its own write", // the retry was deduplicated
+  "a scan went around a node", // it used other replicas after a node failed
+  "a silent replica was passed over", // an unresponsive replica was skipped
   "buggify a replica fails a read",
   "buggify a replica says that it is overloaded",
-  "buggify an epoch ends early",
+  "buggify an epoch ends early", // a write is forced to use a new actor epoch
   "digests differed",
 ];
 
@@ -96,53 +124,57 @@ function draw(random: RandomStream, virtualMs: number): ClusterPlan {
   const nodes = drawNodes(random.split("nodes"), 3 + random.nextBelow(7));
   const shape = drawShape(random.split("shape"), nodes);
   const operations = drawOperations(random.split("operations"), {
-    untilMs: virtualMs + ASK_AFTER_MS,
-    hasDeletes: shape.keyspace.conflicts === "lww" || keepsAntichains(shape),
-    // A read after a scan may return less, since scans repair nothing.
-    hasScans: shape.ask.mode.repair !== "blocking",
+    untilMs: virtualMs + CLIENT_GRACE_MS,
+    hasDeletes: shape.keyspace.conflicts === "lww" || preventsResurrection(shape),
+    // Scans do no read repair, so a later read may return older data than the scan did.
+    hasScans: shape.requestSettings.mode.repair !== "blocking",
   });
-  const holders = [...new Set(holdersOf(ringOfCluster(shape, random), shape, operations))];
+  const holders = [...new Set(listKeyReplicas(planClusterRing(shape, random), shape, operations))];
   const faults = drawClusterFaults(random.split("faults"), shape, holders, virtualMs);
   const { durability } = shape.keyspace;
   return { nodes, chaosMs: virtualMs, faults, operations, durability, shape };
 }
 
-/** The nodes that hold each requested key. */
-function holdersOf(
+/** Returns the replicas of each key in the operations. */
+function listKeyReplicas(
   ring: Ring,
   { keyspace }: SimulatedCluster,
   operations: readonly PlannedOperation[],
 ): (readonly NodeId[])[] {
   const lists = new PreferenceLists(ring, keyspace.replicas);
-  return keysOf(operations).map((key) => lists.of(positionOf(Buffer.from(key))).nodes);
+  return listPlannedKeys(operations).map((key) => lists.of(positionOf(Buffer.from(key))).nodes);
 }
 
-export const defaultScenario = clusterScenario({
+export const defaultScenario = createClusterScenario({
   name: "default",
-  description: "the cluster: 3 to 9 nodes, with random settings and random faults",
+  description: "a cluster of 3 to 9 nodes, with random settings and random faults",
   bugs: BUGS,
   marks: MARKS,
+  // The settings and fault limits within which the checked guarantees hold.
   envelope: {
-    os: "where no power is lost",
-    memory: "where no process is killed",
-    diskLossesBetweenRepairs: "W-1 of the holders of a key",
+    // Plans may also use the weaker durability levels `os` (writes are not synced) and `memory`
+    // (writes may still be in the process's buffers).
+    os: "only in plans without power losses",
+    memory: "only in plans without process kills",
+    diskLossesBetweenRepairs: "W-1 replicas of each key",
     membershipChanges: 0,
   },
   holders: (plan) => {
     const { shape, operations, nodes } = plan as ClusterPlan;
     if (shape.keyspace.quorum === "sloppy") return [nodes.map(({ id }) => id)];
-    return holdersOf(shape.ring!, shape, operations);
+    return listKeyReplicas(shape.ring!, shape, operations);
   },
   draw,
-  habitsOf: ({ shape }, random) => {
+  getOverrides: ({ shape }, random) => {
     const isLww = shape.keyspace.conflicts === "lww";
+    // Whether each put returns the key's values and context, as a get does.
     const wantsValues = isLww || random.split("habits").nextBelow(2) === 0;
     return () => ({ wantsValues });
   },
-  judge: (run, plan) => {
+  check: (run, plan) => {
     const losesDisks = plan.faults.some(({ kind }) => kind === "disk-loss");
     // Data on a lost disk may not be repaired before the next read.
-    const areReadsRegular = isRegular(plan.shape) && !losesDisks;
-    return { verdicts: judgeCluster(run, plan, { areReadsRegular }) };
+    const areReadsRegular = guaranteesRegularReads(plan.shape) && !losesDisks;
+    return { verdicts: checkClusterGuarantees(run, plan, { areReadsRegular }) };
   },
 });

@@ -1,15 +1,15 @@
-// Scenario: deleted keys stay deleted, and their tombstones are eventually dropped.
+// Scenario: deleted keys stay deleted, and their tombstones are eventually purged.
 //
-// Clients delete as often as they write, and some maintain queues of short-lived keys. Each seed
-// has one of the situations in which it is hardest to drop tombstones, and other faults:
+// Clients delete as often as they write, and some maintain queues of short-lived keys. In addition
+// to random faults, each seed has one of the situations in which purging tombstones is hardest:
 //
 //   away   A node is down for longer than the others would keep tombstones.
-//   off    The dead node is also removed from the ring, and returns with its old disk.
-//   full   Some nodes are cut off, and others stand in for them. When they return, their disks are
-//          full, so that hints cannot be delivered.
-//   late   Links delay messages until a key may have been written, deleted and dropped.
+//   off    As `away`, but the node is also removed from the ring, and rejoins with its old disk.
+//   full   Some nodes are cut off, and fallback nodes take their writes. When they return, their
+//          disks are full, so that hints cannot be delivered.
+//   late   Links delay messages for long enough that a key may be written, deleted and purged.
 //
-// Then there are no requests for `restMs`. After that, no node may hold a tombstone, or a key that
+// Then there are no requests for `idleMs`. After that, no node may hold a tombstone, or a key that
 // belongs to other nodes.
 
 import type { Verdict, Violation } from "../../checking/history.ts";
@@ -19,25 +19,25 @@ import { positionOf } from "../../ring/ring.ts";
 import type { NodeId, RandomStream } from "../../runtime.ts";
 import { VersionState } from "../../versioning/dvv-set.ts";
 import { createPolicy } from "../../versioning/policy.ts";
-import { ASK_AFTER_MS, type ClusterRun } from "../cluster/cluster-run.ts";
-import { clusterScenario } from "../cluster/cluster-scenario.ts";
+import { checkClusterGuarantees } from "../checkers/guarantees.ts";
+import { CLIENT_GRACE_MS, type ClusterRun } from "../cluster/cluster-run.ts";
+import { createClusterScenario } from "../cluster/cluster-scenario.ts";
 import { drawOperations } from "../cluster/draw-operations.ts";
 import {
-  byTime,
-  byTimeAndSession,
   type ClusterPlan,
-  inOneCentre,
-  isRegular,
+  DEFAULT_CLUSTER_SHAPE,
+  guaranteesRegularReads,
   LONG_ABSENCE,
-  type RingChangeAsked,
-  ringOfCluster,
+  type PlannedRingChange,
+  placeInOneDc,
+  planClusterRing,
   type SimulatedCluster,
-  USUAL_CLUSTER,
+  sortByTimeAndSession,
+  sortFaultsByTime,
 } from "../cluster/plan.ts";
-import { judgeCluster } from "../judges/promises.ts";
 import type { PlannedOperation } from "../scenario.ts";
 import type { SimulatedFault } from "../world/faults.ts";
-import { DEATHS, drawFaults } from "../world/nemesis.ts";
+import { CRASH_FAULT_KINDS, drawFaults } from "../world/nemesis.ts";
 import { drawNodes } from "../world/stores.ts";
 
 const KINDS: readonly SimulatedFault["kind"][] = [
@@ -46,55 +46,73 @@ const KINDS: readonly SimulatedFault["kind"][] = [
 ];
 
 const GRACE_MS = 3000;
-/** Plain vector clocks are rarer: a delete may leave values that it has seen. */
+/**
+ * The conflict policies to draw from. Plain vector clocks are drawn less often than `dvv`, since
+ * with them a delete may fail to remove values that its client had read.
+ */
 const CONFLICTS = ["dvv", "dvv", "lww", "vector-clock"] as const;
 const TIMEOUT_MS = 1000;
-/** In this multiple of `graceMs`, all nodes return foreign keys, and all are asked twice. */
-const REST_GRACES = 4;
-/** Each of these sessions has a queue. */
+/**
+ * The number of grace periods in which all nodes hand off the keys that they do not own, and the
+ * tombstone reaper polls all nodes twice.
+ */
+const IDLE_GRACE_PERIODS = 4;
+/** Each of these sessions maintains a queue. */
 const QUEUE_SESSIONS = [100, 101, 102];
 const QUEUE_EVERY_MS = 300;
 /** The maximum length of a queue. */
 const QUEUE_LENGTH_MAX = 8;
-const STORIES = ["away", "off", "full", "late"] as const;
+const SITUATIONS = ["away", "off", "full", "late"] as const;
 
-type Story = (typeof STORIES)[number];
+type Situation = (typeof SITUATIONS)[number];
 
 function draw(random: RandomStream, virtualMs: number): ClusterPlan {
-  const own = random.split("shape");
-  const nodes = drawNodes(random.split("nodes"), 4 + own.nextBelow(3));
+  const shapeRandom = random.split("shape");
+  const nodes = drawNodes(random.split("nodes"), 4 + shapeRandom.nextBelow(3));
   const ids = nodes.map(({ id }) => id);
-  const story = STORIES[own.nextBelow(STORIES.length)]!;
-  const bare = drawShape(own, ids, story);
-  const operations = drawDeletes(random.split("operations"), virtualMs + ASK_AFTER_MS);
-  const others = drawFaults(random.split("faults"), {
-    ...{ nodes: ids, chaosMs: virtualMs, deadMax: 1, everyMs: 2000 + own.nextBelow(2000) },
+  const situation = SITUATIONS[shapeRandom.nextBelow(SITUATIONS.length)]!;
+  const baseShape = drawShape(shapeRandom, ids, situation);
+  const operations = drawDeletes(random.split("operations"), virtualMs + CLIENT_GRACE_MS);
+  const randomFaults = drawFaults(random.split("faults"), {
+    nodes: ids,
+    chaosMs: virtualMs,
+    deadMax: 1,
+    everyMs: 2000 + shapeRandom.nextBelow(2000),
     // With last-write-wins, clocks must differ by less than `graceMs` (docs/deletes.md).
-    kinds: bare.keyspace.conflicts === "lww" ? KINDS : [...KINDS, "clock-jump"],
+    kinds: baseShape.keyspace.conflicts === "lww" ? KINDS : [...KINDS, "clock-jump"],
   });
-  const place = { ids, untilMs: virtualMs, graceMs: GRACE_MS };
+  const options = { ids, untilMs: virtualMs, graceMs: GRACE_MS };
   return {
-    ...{ nodes, chaosMs: virtualMs, operations },
-    shape: { ...bare, ring: ringOfCluster(bare, random.split("ring")) },
-    restMs: REST_GRACES * GRACE_MS + 10_000,
-    ...drawStory(story, random.split("story"), place, others),
+    nodes,
+    chaosMs: virtualMs,
+    operations,
+    shape: { ...baseShape, ring: planClusterRing(baseShape, random.split("ring")) },
+    idleMs: IDLE_GRACE_PERIODS * GRACE_MS + 10_000,
+    ...drawSituation(situation, random.split("story"), options, randomFaults),
   };
 }
 
-function drawShape(random: RandomStream, ids: readonly NodeId[], story: Story): SimulatedCluster {
-  const n = drawReplicas(random, story);
-  const write = drawWrite(random, n, story);
-  // The reaper would have to wait for the stand-ins of a node that is down.
-  const isSloppy = story === "full" || (story !== "away" && random.nextBelow(2) === 0);
+function drawShape(
+  random: RandomStream,
+  ids: readonly NodeId[],
+  situation: Situation,
+): SimulatedCluster {
+  const n = drawReplicas(random, situation);
+  const write = drawWrite(random, n, situation);
+  // In "away", sloppy quorums would make the reaper wait for the fallbacks of the dead node.
+  const isSloppy = situation === "full" || (situation !== "away" && random.nextBelow(2) === 0);
   return {
-    ringNodes: inOneCentre(ids),
-    ...USUAL_CLUSTER,
+    ringNodes: placeInOneDc(ids),
+    ...DEFAULT_CLUSTER_SHAPE,
     keyspace: createKeyspace({
-      ...{ name: "data", replicas: { dc1: n }, requestMemory: LONG_ABSENCE.requestMemory },
+      name: "data",
+      replicas: { dc1: n },
+      // The number of request ids kept per key to detect retries.
+      requestMemory: LONG_ABSENCE.requestMemory,
       quorum: isSloppy ? "sloppy" : "strict",
       conflicts: CONFLICTS[random.nextBelow(CONFLICTS.length)]!,
     }),
-    ask: {
+    requestSettings: {
       read: { count: random.nextBelow(3) === 0 ? 1 : n - write + 1 },
       write: { count: write },
       mode: {
@@ -104,25 +122,27 @@ function drawShape(random: RandomStream, ids: readonly NodeId[], story: Story): 
         hedge: false,
       },
     },
-    ...{ timeoutMs: TIMEOUT_MS, attemptTimeoutMs: 300 },
+    timeoutMs: TIMEOUT_MS,
+    attemptTimeoutMs: 300,
+    // Anti-entropy repairs a difference once it has persisted for `confirmMs`.
     antiEntropy: { intervalMs: 2000 + random.nextBelow(2000), confirmMs: 200, graceMs: GRACE_MS },
   };
 }
 
 /** Draws N. */
-function drawReplicas(random: RandomStream, story: Story): number {
+function drawReplicas(random: RandomStream, situation: Situation): number {
   // With only two replicas, both can be on one side of a partition.
-  if (story === "full") return 2;
-  // With three replicas, messages between two can be delayed while the third asks both.
-  return story === "late" ? 3 : 2 + random.nextBelow(2);
+  if (situation === "full") return 2;
+  // With three replicas, messages between two can be delayed while the third polls both.
+  return situation === "late" ? 3 : 2 + random.nextBelow(2);
 }
 
 /** Draws W. */
-function drawWrite(random: RandomStream, n: number, story: Story): number {
-  // A replica that may have the only copy of an acknowledged write cannot be declared gone.
-  if (story === "off") return 2 + random.nextBelow(n - 1);
+function drawWrite(random: RandomStream, n: number, situation: Situation): number {
+  // A replica cannot be removed while dead if it may have the only copy of an acknowledged write.
+  if (situation === "off") return 2 + random.nextBelow(n - 1);
   // Deletes must succeed without a replica that is down or delayed.
-  return 1 + random.nextBelow(story === "full" ? n : n - 1);
+  return 1 + random.nextBelow(situation === "full" ? n : n - 1);
 }
 
 /** Turns half of the writes into deletes, and adds the queues. */
@@ -135,75 +155,81 @@ function drawDeletes(random: RandomStream, untilMs: number): PlannedOperation[] 
   });
   const length = 1 + random.split("queue").nextBelow(QUEUE_LENGTH_MAX);
   for (const session of QUEUE_SESSIONS) {
-    const keyOf = (i: number): string => `q${session}-${i}`;
+    const formatKey = (i: number): string => `q${session}-${i}`;
     for (let i = 0; i * QUEUE_EVERY_MS < untilMs; i++) {
-      const at = { session, atMs: i * QUEUE_EVERY_MS };
-      operations.push({ ...at, f: "put", key: keyOf(i) });
-      if (i >= length) operations.push({ ...at, f: "delete", key: keyOf(i - length) });
+      const common = { session, atMs: i * QUEUE_EVERY_MS };
+      operations.push({ ...common, f: "put", key: formatKey(i) });
+      if (i >= length) operations.push({ ...common, f: "delete", key: formatKey(i - length) });
     }
   }
-  return byTimeAndSession(operations);
+  return sortByTimeAndSession(operations);
 }
 
-interface StoryPart {
+interface SituationPlan {
   readonly faults: readonly SimulatedFault[];
-  readonly ringChanges?: readonly RingChangeAsked[];
+  readonly ringChanges?: readonly PlannedRingChange[];
 }
 
-interface StoryFrame {
+interface SituationOptions {
   readonly ids: readonly NodeId[];
   /** All faults end before this time. */
   readonly untilMs: number;
-  /** The setting of the reaper. Messages are delayed by less than half of it. */
+  /** The tombstone reaper's grace period. Messages are delayed by less than half of it. */
   readonly graceMs: number;
 }
 
 const CLOG_EVERY_MS = 250;
 
-/** @param others random faults, without deaths of the nodes in the story */
-function drawStory(
-  story: Story,
+/**
+ * @param randomFaults added to the result, except for crashes of the nodes that the situation uses
+ */
+function drawSituation(
+  situation: Situation,
   random: RandomStream,
-  place: StoryFrame,
-  others: readonly SimulatedFault[],
-): StoryPart {
-  switch (story) {
+  options: SituationOptions,
+  randomFaults: readonly SimulatedFault[],
+): SituationPlan {
+  switch (situation) {
     case "away":
     case "off":
-      return drawDeath(story, random, place, others);
+      return drawCrash(situation, random, options, randomFaults);
     case "full":
-      return drawCut(random, place, others);
+      return drawPartition(random, options, randomFaults);
     case "late":
-      return { faults: byTime([...others, ...drawClogs(random, place)]) };
+      return { faults: sortFaultsByTime([...randomFaults, ...drawClogs(random, options)]) };
   }
 }
 
-/** The faults without deaths of these nodes. */
-function sparing(
+/** Returns the faults without the crashes of these nodes. */
+function omitCrashes(
   faults: readonly SimulatedFault[],
   nodes: readonly NodeId[],
 ): readonly SimulatedFault[] {
   return faults.filter((fault) => {
-    return !DEATHS.has(fault.kind) || !("node" in fault) || !nodes.includes(fault.node);
+    return !CRASH_FAULT_KINDS.has(fault.kind) || !("node" in fault) || !nodes.includes(fault.node);
   });
 }
 
-function drawDeath(
-  story: Story,
+function drawCrash(
+  situation: Situation,
   random: RandomStream,
-  { ids, untilMs }: StoryFrame,
-  others: readonly SimulatedFault[],
-): StoryPart {
+  { ids, untilMs }: SituationOptions,
+  randomFaults: readonly SimulatedFault[],
+): SituationPlan {
   const node = ids[random.nextBelow(ids.length)]!;
-  // Clients with open requests to the node first wait some seconds for an answer.
-  const atMs = beginOf(random, untilMs);
+  // Clients with requests in flight to the node first wait a few seconds for a response.
+  const atMs = drawStartMs(random, untilMs);
   const forMs = Math.min(untilMs - atMs, LONG_ABSENCE.maxMs);
-  const faults = byTime([...sparing(others, [node]), { kind: "kill", atMs, forMs, node }]);
-  if (story === "away") return { faults };
+  const faults = sortFaultsByTime([
+    ...omitCrashes(randomFaults, [node]),
+    { kind: "kill", atMs, forMs, node },
+  ]);
+  if (situation === "away") return { faults };
   const members = ids.filter((id) => id !== node);
   return {
     faults,
     ringChanges: [
+      // `gone` declares the node dead, so that the ring change does not wait for it.
       { atMs: atMs + 200, members, gone: [node] },
       { atMs: atMs + forMs, members: ids },
     ],
@@ -211,14 +237,14 @@ function drawDeath(
 }
 
 /** Both sides accept writes, even for keys whose replicas are all on the other side. */
-function drawCut(
+function drawPartition(
   random: RandomStream,
-  { ids, untilMs, graceMs }: StoryFrame,
-  others: readonly SimulatedFault[],
-): StoryPart {
+  { ids, untilMs, graceMs }: SituationOptions,
+  randomFaults: readonly SimulatedFault[],
+): SituationPlan {
   const first = random.nextBelow(ids.length);
   const group = ids.map((_, i) => ids[(first + i) % ids.length]!).slice(0, ids.length >> 1);
-  const atMs = beginOf(random, untilMs);
+  const atMs = drawStartMs(random, untilMs);
   const forMs = Math.min(graceMs / 2 + random.nextBelow(graceMs), Math.ceil(untilMs / 2));
   const endMs = atMs + forMs;
   const fullMs = Math.min(graceMs, untilMs - endMs);
@@ -226,11 +252,14 @@ function drawCut(
     return { kind: "full-disk", atMs: endMs, forMs: fullMs, node, freeBytes: 0 };
   });
   // A disk can be full only while its node runs (nemesis.ts).
-  const all = [...sparing(others, group), ...full];
-  return { faults: byTime([...all, { kind: "partition", atMs, forMs, group }]) };
+  const all = [...omitCrashes(randomFaults, group), ...full];
+  return { faults: sortFaultsByTime([...all, { kind: "partition", atMs, forMs, group }]) };
 }
 
-function drawClogs(random: RandomStream, { ids, untilMs, graceMs }: StoryFrame): SimulatedFault[] {
+function drawClogs(
+  random: RandomStream,
+  { ids, untilMs, graceMs }: SituationOptions,
+): SimulatedFault[] {
   const clogs: SimulatedFault[] = [];
   const longestMs = Math.floor(0.48 * graceMs);
   for (let atMs = 1; atMs < untilMs - longestMs; atMs += CLOG_EVERY_MS) {
@@ -242,12 +271,15 @@ function drawClogs(random: RandomStream, { ids, untilMs, graceMs }: StoryFrame):
   return clogs;
 }
 
-function beginOf(random: RandomStream, untilMs: number): number {
+function drawStartMs(random: RandomStream, untilMs: number): number {
   return 1 + random.nextBelow(Math.ceil(untilMs / 8));
 }
 
-/** Checks the end of the idle time. This checker counts keys as operations. */
-async function judgeRest(
+/**
+ * Checks that after the idle time no node stores a tombstone, or a key that it does not own. The
+ * verdict's `operations` is the number of keys.
+ */
+async function checkPurged(
   { final, nodes, endRing }: Pick<ClusterRun, "final" | "nodes" | "endRing">,
   { keyspace }: SimulatedCluster,
 ): Promise<Verdict> {
@@ -258,22 +290,25 @@ async function judgeRest(
   const lists = new PreferenceLists(endRing, replicas);
   for (const key of final.keys()) {
     const owners = lists.of(positionOf(Buffer.from(key))).nodes;
-    const tell = (message: string): void => {
+    const addViolation = (message: string): void => {
       violations.push({ message: `key ${key}: ${message}`, key, events: [] });
     };
     for (const [id, node] of nodes) {
       const set = await node.held(name, Buffer.from(key));
       if (set === undefined) continue;
-      if (!owners.includes(id)) tell(`${id} has not given it back`);
+      if (!owners.includes(id))
+        addViolation(`${id} does not own the key, but has not handed it off`);
       const { siblings } = policy.read(policy.decode(set));
       if (siblings.some(({ state }) => state === VersionState.value)) continue;
-      tell(`${id} has not forgotten that it was deleted`);
+      addViolation(`${id} has not purged the tombstone`);
     }
   }
   return { checker: "rest", operations: final.size, violations, undecided: [] };
 }
 
-function countsOf({ world, final }: ClusterRun): Record<string, number> {
+function collectCounts({ world, final }: ClusterRun): Record<string, number> {
+  // `keysForgotten` counts purged tombstones, `keysGivenBack` counts keys handed off to their
+  // owners, and `timesStopped` counts the reaper's reports that it waits for members that are down.
   const counts = { keysUsed: final.size, keysForgotten: 0, keysGivenBack: 0, timesStopped: 0 };
   for (const { event } of world.nodeEvents) {
     if (event.kind === "tombstones-reaped") counts.keysForgotten += event.keys;
@@ -283,27 +318,47 @@ function countsOf({ world, final }: ClusterRun): Record<string, number> {
   return counts;
 }
 
-export const deletes = clusterScenario({
+export const deletes = createClusterScenario({
   name: "deletes",
-  description: "deleted keys stay deleted, and tombstones are dropped once all nodes agree",
+  description: "deleted keys stay deleted, and tombstones are purged once all nodes agree",
   bugs: [
-    { name: "reap-after-time", description: "tombstones are dropped after a fixed time" },
-    { name: "reap-asks-replicas-alone", description: "stand-ins are not asked for versions" },
-    { name: "reap-asks-who-is-up", description: "a node that is down is not waited for" },
-    { name: "reap-at-once", description: "messages in flight are not waited for" },
-    { name: "reap-whatever-is-there", description: "writes after the confirmation are dropped" },
-    { name: "old-members-keep-all", description: "a node that returns to the ring keeps old data" },
-    { name: "give-back-unasked", description: "a node drops versions that no other may have" },
+    { name: "reap-after-time", description: "tombstones are purged after a fixed time" },
+    { name: "reap-asks-replicas-alone", description: "the reaper does not query fallback nodes" },
+    {
+      name: "reap-asks-who-is-up",
+      description: "the reaper does not wait for nodes that are down",
+    },
+    { name: "reap-at-once", description: "the reaper does not wait for messages in flight" },
+    {
+      name: "reap-whatever-is-there",
+      description: "the reaper also purges writes made after the nodes confirmed the tombstone",
+    },
+    {
+      name: "old-members-keep-all",
+      description: "a node that rejoins the ring keeps its old data",
+    },
+    {
+      name: "give-back-unasked",
+      description: "a node drops versions without checking that their owners have them",
+    },
   ],
+  // The coverage label of a completed ring change.
   marks: ["a change of the ring came to its end"],
+  // The settings and fault limits within which the checked guarantees hold.
   envelope: { machinesDownAtOnce: 2, diskLosses: 0 },
   draw,
-  judge: async (run, plan) => {
+  check: async (run, plan) => {
     const { shape } = plan;
-    const isSure = shape.keyspace.conflicts !== "vector-clock";
-    const claims = { areReadsRegular: isSure && isRegular(shape), areDeletesForgotten: true };
-    const verdicts = [...judgeCluster(run, plan, claims), await judgeRest(run, shape)];
-    return { verdicts, counts: countsOf(run) };
+    const hasExactDeletes = shape.keyspace.conflicts !== "vector-clock";
+    const guarantees = {
+      areReadsRegular: hasExactDeletes && guaranteesRegularReads(shape),
+      areTombstonesPurged: true,
+    };
+    const verdicts = [
+      ...checkClusterGuarantees(run, plan, guarantees),
+      await checkPurged(run, shape),
+    ];
+    return { verdicts, counts: collectCounts(run) };
   },
-  figures: (counts) => ({ ...(counts as Readonly<Record<string, number>>) }),
+  computeMetrics: (counts) => ({ ...(counts as Readonly<Record<string, number>>) }),
 });

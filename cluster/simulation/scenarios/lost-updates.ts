@@ -1,9 +1,9 @@
-// Scenario: the same operations with last-write-wins and with siblings, to count lost updates.
+// Scenario: runs the same operations with last-write-wins and with siblings, to count lost updates.
 //
-// Several concurrent sessions read one of a few keys and then write it, and sometimes write without
-// a read, during faults. An acknowledged write is a lost update when it vanishes although no later
-// write had seen it (checking/lost-writes.ts): `lww` drops one of two concurrent writes, and `dvv`
-// keeps both.
+// During faults, several concurrent sessions read one of a few keys and then write it, and
+// sometimes write without reading first. An acknowledged write is a lost update if it disappears
+// although no later write was based on it (checking/lost-writes.ts): `lww` drops one of two
+// concurrent writes, whereas `dvv` keeps both.
 
 import { checkLostWrites } from "../../checking/lost-writes.ts";
 import { checkSiblings } from "../../checking/siblings.ts";
@@ -11,27 +11,27 @@ import { READ_MODE } from "../../client/options.ts";
 import { createKeyspace } from "../../keyspace.ts";
 import type { RandomStream } from "../../runtime.ts";
 import type { PolicyName } from "../../versioning/policy.ts";
-import { comparingScenario } from "../cluster/cluster-scenario.ts";
+import { checkScenarioClaims, divideOrZero } from "../checkers/claims.ts";
+import { createComparisonScenario } from "../cluster/cluster-scenario.ts";
 import type { ClusterPlan, SimulatedCluster } from "../cluster/plan.ts";
-import { byTimeAndSession, inOneCentre, USUAL_CLUSTER } from "../cluster/plan.ts";
-import { judgeClaims, share } from "../judges/claims.ts";
+import { DEFAULT_CLUSTER_SHAPE, placeInOneDc, sortByTimeAndSession } from "../cluster/plan.ts";
 import type { Counts } from "../outcome.ts";
-import type { Figures, PlannedOperation } from "../scenario.ts";
-import { drawFaults, USUAL_FAULTS } from "../world/nemesis.ts";
+import type { PlannedOperation, ScenarioMetrics } from "../scenario.ts";
+import { DEFAULT_FAULT_KINDS, drawFaults } from "../world/nemesis.ts";
 import { drawNodes } from "../world/stores.ts";
 
 const NODES = 5;
 const SESSIONS = 8;
 const KEYS = 6;
-/** One in so many writes has no read before it. */
+/** One write in this many is blind, i.e. not preceded by a read. */
 const BLIND_ONE_IN = 8;
 const PACE_MS = 400;
 
 const POLICIES: readonly PolicyName[] = ["lww", "dvv"];
 
 interface LostUpdatesPlan extends ClusterPlan {
-  /** The number of operations in the complete plan. A reduced plan need not show every effect. */
-  readonly drawn: number;
+  /** The number of operations before shrinking. A shrunk plan is not required to lose updates. */
+  readonly drawnOperationCount: number;
 }
 
 interface Tally {
@@ -44,32 +44,40 @@ function draw(random: RandomStream, virtualMs: number): LostUpdatesPlan {
   const faults = drawFaults(random.split("faults"), {
     nodes: nodes.map(({ id }) => id),
     chaosMs: virtualMs,
-    // Without clock jumps, since `lww` refuses writes when clocks differ by seconds
-    // (hybrid-clock.ts).
-    kinds: USUAL_FAULTS,
+    // No clock jumps, because `lww` rejects writes when clocks differ by seconds (hybrid-clock.ts).
+    kinds: DEFAULT_FAULT_KINDS,
     deadMax: 1,
     everyMs: 1500,
   });
   const operations = drawOperations(random.split("operations"), virtualMs);
-  const ringNodes = inOneCentre(nodes.map(({ id }) => id));
-  const shape = shapeOf(ringNodes, "dvv");
-  return { nodes, faults, operations, chaosMs: virtualMs, shape, drawn: operations.length };
+  const ringNodes = placeInOneDc(nodes.map(({ id }) => id));
+  const shape = createClusterConfig(ringNodes, "dvv");
+  return {
+    nodes,
+    faults,
+    operations,
+    chaosMs: virtualMs,
+    shape,
+    drawnOperationCount: operations.length,
+  };
 }
 
-function shapeOf(
+function createClusterConfig(
   ringNodes: SimulatedCluster["ringNodes"],
   conflicts: PolicyName,
 ): SimulatedCluster {
   const quorum = { level: "QUORUM" } as const;
   return {
     ringNodes,
-    ...USUAL_CLUSTER,
+    ...DEFAULT_CLUSTER_SHAPE,
     keyspace: createKeyspace({
-      ...{ name: "data", replicas: { dc1: 3 }, conflicts },
-      // High enough that a retry is always recognized.
+      name: "data",
+      replicas: { dc1: 3 },
+      conflicts,
+      // The number of request ids kept per key; high enough that a retry is always detected.
       requestMemory: 64,
     }),
-    ask: { read: quorum, write: quorum, mode: READ_MODE },
+    requestSettings: { read: quorum, write: quorum, mode: READ_MODE },
     attemptTimeoutMs: 600,
     valueBytes: 64,
   };
@@ -79,65 +87,69 @@ function drawOperations(random: RandomStream, untilMs: number): PlannedOperation
   const operations: PlannedOperation[] = [];
   for (let session = 0; session < SESSIONS; session++) {
     for (let atMs = random.nextBelow(PACE_MS); atMs < untilMs; ) {
-      const asked = { session, atMs, key: `k${random.nextBelow(KEYS)}` };
+      const request = { session, atMs, key: `k${random.nextBelow(KEYS)}` };
       const isBlind = random.nextBelow(BLIND_ONE_IN) === 0;
-      if (!isBlind) operations.push({ ...asked, f: "get" });
-      operations.push({ ...asked, f: "put", isBlind });
+      if (!isBlind) operations.push({ ...request, f: "get" });
+      operations.push({ ...request, f: "put", isBlind });
       atMs += 1 + random.nextBelow(2 * PACE_MS);
     }
   }
-  return byTimeAndSession(operations);
+  return sortByTimeAndSession(operations);
 }
 
-/** With siblings no update is lost. With last-write-wins some are, if the complete plan ran. */
-function judgeLostUpdates(
+/** Checks that `dvv` loses no updates, and that `lww` loses some if the complete plan ran. */
+function checkLostUpdateCount(
   policy: PolicyName,
   { acknowledgedWrites, lostUpdates }: Tally,
-  isWhole: boolean,
-): ReturnType<typeof judgeClaims> {
-  const told = `${lostUpdates} of ${acknowledgedWrites} acknowledged writes were lost as updates`;
-  const holds = policy === "dvv" ? lostUpdates === 0 : lostUpdates > 0 || !isWhole;
-  return judgeClaims("lost-updates", acknowledgedWrites, [{ holds, message: told }]);
+  isCompletePlan: boolean,
+): ReturnType<typeof checkScenarioClaims> {
+  const message = `${lostUpdates} of ${acknowledgedWrites} acknowledged writes were lost updates`;
+  const holds = policy === "dvv" ? lostUpdates === 0 : lostUpdates > 0 || !isCompletePlan;
+  return checkScenarioClaims("lost-updates", acknowledgedWrites, [{ holds, message }]);
 }
 
-function figures(counts: Counts): Figures {
+function computeMetrics(counts: Counts): ScenarioMetrics {
   const tallies = Object.entries(counts as unknown as Record<string, Tally>);
   return Object.fromEntries(
     tallies.map(([policy, tally]) => {
-      const rate = share(tally.lostUpdates, tally.acknowledgedWrites);
+      const rate = divideOrZero(tally.lostUpdates, tally.acknowledgedWrites);
       return [policy, { ...tally, lostUpdateFraction: rate }];
     }),
   );
 }
 
-export const lostUpdates = comparingScenario({
+export const lostUpdates = createComparisonScenario({
   name: "lost-updates",
-  description: "the same writes with last-write-wins and with siblings: the updates that are lost",
+  description: "counts lost updates for the same writes with last-write-wins and with siblings",
   bugs: [
-    { name: "context-ignored", description: "a write does not replace what its client had read" },
+    {
+      name: "context-ignored",
+      description: "a write does not replace the versions that its client had read",
+    },
     {
       name: "merge-overwrites",
-      description: "a replica replaces its versions with received ones",
+      description: "a replica overwrites its versions with received ones instead of merging them",
     },
     {
       name: "fresh-request-id",
-      description: "a coordinator gives a write a new request id",
+      description: "a coordinator assigns a new request id to a write",
     },
   ],
+  // The settings and fault limits within which the checked guarantees hold.
   envelope: { n: 3, r: 2, w: 2, diskLosses: 0, membershipChanges: 0 },
   draw,
-  settingsOf: ({ shape }) =>
-    POLICIES.map((name) => ({ name, shape: shapeOf(shape.ringNodes, name) })),
-  judge: (policy, { history, final }, { operations, drawn }) => {
+  listSettings: ({ shape }) =>
+    POLICIES.map((name) => ({ name, shape: createClusterConfig(shape.ringNodes, name) })),
+  check: (policy, { history, final }, { operations, drawnOperationCount }) => {
     const conflicts = policy === "lww" ? "last-write-wins" : "siblings";
     const lost = checkLostWrites(history, { conflicts, final });
     const tally: Tally = { acknowledgedWrites: lost.operations, lostUpdates: lost.lostUpdates };
     const verdicts = [
       lost,
-      judgeLostUpdates(policy, tally, operations.length === drawn),
+      checkLostUpdateCount(policy, tally, operations.length === drawnOperationCount),
       ...(policy === "dvv" ? [checkSiblings(history, { final })] : []),
     ];
     return { verdicts, counts: { ...tally } };
   },
-  figures,
+  computeMetrics,
 });

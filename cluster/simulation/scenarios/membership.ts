@@ -1,43 +1,55 @@
-// Scenario: five to fifteen members without stores, first under all kinds of faults, and then in a
-// script (membership/plan.ts) that tests each promise of membership once.
+// Scenario: five to fifteen members without stores run under all kinds of faults, and then follow a
+// script (membership/plan.ts) that tests each guarantee of the membership protocol once.
 
 import type { MembershipEvent } from "../../membership/events.ts";
-import { membershipSettings } from "../../membership/settings.ts";
+import { resolveMembershipSettings } from "../../membership/settings.ts";
 import type { NodeId, RandomStream } from "../../runtime.ts";
-import { judgeProcesses } from "../judges/liveness.ts";
-import { StallJudge, StrangerJudge, Truth, ViewJudge } from "../judges/membership.ts";
+import { checkProcessErrors } from "../checkers/liveness.ts";
+import {
+  ForeignNodeChecker,
+  GroundTruth,
+  MemberViewChecker,
+  StallChecker,
+} from "../checkers/membership.ts";
 import { MemberProcess } from "../membership/member-process.ts";
 import {
+  computeMemberPlanBounds,
   DEATHS_WITHIN_MS,
   drawMemberPlan,
   type MemberAction,
   type MemberPlan,
-  planBounds,
 } from "../membership/plan.ts";
-import { type Counts, outcomeOf, type SeedOutcome } from "../outcome.ts";
-import type { Figures, PlantedBug, Scenario, SeedPlan } from "../scenario.ts";
+import { buildSeedOutcome, type Counts, type SeedOutcome } from "../outcome.ts";
+import type { PlantedBug, Scenario, ScenarioMetrics, SeedPlan } from "../scenario.ts";
 import { STORE_DURABILITY } from "../world/stores.ts";
 import { World } from "../world/world.ts";
 
-const LOOK_EVERY_MS = 1000;
-/** The clock offset of a stranger. */
-const AHEAD_MS = 600_000;
+const CHECK_INTERVAL_MS = 1000;
+/** The clock offset of a foreign node whose clock is too far ahead for it to be admitted. */
+const FOREIGN_CLOCK_OFFSET_MS = 600_000;
 
 const MEMBERSHIP_BUGS: readonly PlantedBug[] = [
   { name: "dead-forgotten", description: "dead members are never probed again" },
-  { name: "dead-wins", description: "a death counts even with an old incarnation" },
-  { name: "foreign-taken", description: "messages of another cluster are accepted" },
-  { name: "incarnation-anew", description: "a process that restarts begins at incarnation 1" },
-  { name: "left-as-dead", description: "a member that left counts as dead" },
-  { name: "meta-unraised", description: "a member changes its metadata under its old incarnation" },
-  { name: "no-refutation", description: "an accused member does not refute" },
+  {
+    name: "dead-wins",
+    description: "a report of a member's death is accepted even with an old incarnation number",
+  },
+  { name: "foreign-taken", description: "messages from another cluster are accepted" },
+  { name: "incarnation-anew", description: "a restarted process starts again at incarnation 1" },
+  { name: "left-as-dead", description: "a member that left is treated as dead" },
+  {
+    name: "meta-unraised",
+    description: "a member changes its metadata without raising its incarnation number",
+  },
+  { name: "no-refutation", description: "a suspected member does not refute the suspicion" },
   {
     name: "push-pull-kills",
-    description: "a member that is dead in a received list is dead at once, not suspect",
+    description:
+      "a member listed as dead in a push-pull exchange is marked dead instead of suspect",
   },
   {
     name: "stale-ignored",
-    description: "a member that sends an old incarnation of itself gets no answer",
+    description: "a member that announces an outdated incarnation number is not corrected",
   },
   { name: "stall-uncounted", description: "a process does not detect its own stalls" },
   { name: "suspicion-stays", description: "a suspicion never times out" },
@@ -51,95 +63,116 @@ async function run(
   const { shape, nodes, faults, chaosMs } = plan as MemberPlan;
   const times = new DetectionTimes();
   const world: World = new World({
-    ...{ random, faults, planted, nodes: nodes.map(({ id }) => id) },
+    random,
+    faults,
+    planted,
+    nodes: nodes.map(({ id }) => id),
     boot: (runtime) => {
       const process = createProcess(runtime);
-      truth.booted(runtime.nodeId, process);
+      truth.onBooted(runtime.nodeId, process);
       return process;
     },
   });
-  const truth = new Truth(plan as MemberPlan, world);
-  const judges = {
-    views: new ViewJudge(plan as MemberPlan, truth),
-    stalls: new StallJudge(plan as MemberPlan, truth),
-    strangers: new StrangerJudge(plan as MemberPlan, truth),
+  const truth = new GroundTruth(plan as MemberPlan, world);
+  const checkers = {
+    views: new MemberViewChecker(plan as MemberPlan, truth),
+    stalls: new StallChecker(plan as MemberPlan, truth),
+    foreignNodes: new ForeignNodeChecker(plan as MemberPlan, truth),
   };
-  const see = (observer: NodeId, event: MembershipEvent): void => {
-    judges.stalls.see(observer, event);
-    judges.strangers.see(observer, event);
-    times.see(observer, event);
+  const handleEvent = (observer: NodeId, event: MembershipEvent): void => {
+    checkers.stalls.onEvent(observer, event);
+    checkers.foreignNodes.onEvent(observer, event);
+    times.recordEvent(observer, event);
     world.probes.mark(`membership ${event.kind}`);
   };
   const createProcess = (runtime: ConstructorParameters<typeof MemberProcess>[0]) => {
     const node = runtime.nodeId;
-    const stranger = node === shape.stranger?.node ? shape.stranger.reason : undefined;
+    const foreignReason = node === shape.foreignNode?.node ? shape.foreignNode.reason : undefined;
     return new MemberProcess(runtime, {
-      cluster: stranger === "cluster" ? "there" : "here",
-      ...{ seeds: shape.seeds, profile: shape.profile, detector: shape.detector },
-      aheadMs: stranger === "clock" ? AHEAD_MS : 0,
-      onEvent: (event) => see(node, event),
-      onStart: () => judges.views.started(node),
+      cluster: foreignReason === "cluster" ? "there" : "here",
+      seeds: shape.seeds,
+      profile: shape.profile,
+      detector: shape.detector,
+      aheadMs: foreignReason === "clock" ? FOREIGN_CLOCK_OFFSET_MS : 0,
+      onEvent: (event) => handleEvent(node, event),
+      onStart: () => checkers.views.onStarted(node),
     });
   };
-  const look = (): void => {
-    truth.look();
-    judges.views.look();
-    judges.strangers.look();
-    world.scheduler.schedule(LOOK_EVERY_MS * 1000, look, "plain");
+  const runChecks = (): void => {
+    truth.poll();
+    checkers.views.poll();
+    checkers.foreignNodes.poll();
+    world.scheduler.schedule(CHECK_INTERVAL_MS * 1000, runChecks, "plain");
   };
-  world.scheduler.schedule(LOOK_EVERY_MS * 1000, look, "plain");
-  const act = (action: MemberAction): void => {
-    if (action.kind === "pause") judges.stalls.paused();
-    actOn(truth.process(action.node), action);
+  world.scheduler.schedule(CHECK_INTERVAL_MS * 1000, runChecks, "plain");
+  const performAction = (action: MemberAction): void => {
+    if (action.kind === "pause") checkers.stalls.onPaused();
+    applyAction(truth.process(action.node), action);
   };
   for (const action of shape.actions) {
-    world.scheduler.schedule(action.atMs * 1000, () => act(action));
+    world.scheduler.schedule(action.atMs * 1000, () => performAction(action));
   }
-  for (const { node, atMs } of shape.deaths) {
-    world.scheduler.schedule(atMs * 1000, () => times.died(node, atMs), "plain");
-    // By then all victims have died.
-    const observed = (): void => {
-      times.observedBy(shape.members.filter((it) => world.machines.get(it)!.isRunning).length);
-    };
-    world.scheduler.schedule((atMs + DEATHS_WITHIN_MS) * 1000, observed, "plain");
-  }
+  scheduleDeathRecording(world, shape, times);
   await world.run(chaosMs, shape.endMs - chaosMs);
-  const { views, stalls, strangers } = judges;
-  const verdicts = [...views.verdicts(), stalls.verdict(), strangers.verdict()];
-  const outcome = outcomeOf(world, [], [...verdicts, judgeProcesses(world)]);
-  // There are no clients, so the actions of the script count as operations.
+  const { views, stalls, foreignNodes } = checkers;
+  const verdicts = [...views.getVerdicts(), stalls.getVerdict(), foreignNodes.getVerdict()];
+  const outcome = buildSeedOutcome(world, [], [...verdicts, checkProcessErrors(world)]);
+  // There are no clients, so the script's actions count as operations.
   const operations = shape.actions.length + shape.deaths.length;
-  return { ...outcome, operations, measures: { counts: countsOf(plan as MemberPlan, times) } };
+  return { ...outcome, operations, measures: { counts: collectCounts(plan as MemberPlan, times) } };
 }
 
-function actOn(process: MemberProcess | undefined, { kind, forMs }: MemberAction): void {
+/** Schedules the recording of each scripted death, and of how many members can detect it. */
+function scheduleDeathRecording(
+  world: World,
+  shape: MemberPlan["shape"],
+  times: DetectionTimes,
+): void {
+  for (const { node, atMs } of shape.deaths) {
+    world.scheduler.schedule(atMs * 1000, () => times.recordDeath(node, atMs), "plain");
+    // All nodes that the script kills are dead by the time this runs.
+    const countObservers = (): void => {
+      times.setObserverCount(
+        shape.members.filter((it) => world.machines.get(it)!.isRunning).length,
+      );
+    };
+    world.scheduler.schedule((atMs + DEATHS_WITHIN_MS) * 1000, countObservers, "plain");
+  }
+}
+
+function applyAction(process: MemberProcess | undefined, { kind, forMs }: MemberAction): void {
   if (kind === "pause") process?.pauseAfterSend(forMs);
   else if (kind === "meta") process?.changeMeta();
   else process?.leave();
 }
 
-/** The counts, grouped by detector. */
-function countsOf(plan: MemberPlan, times: DetectionTimes): Counts {
+/** Returns the counts of a run, keyed by the name of its failure detector. */
+function collectCounts(plan: MemberPlan, times: DetectionTimes): Counts {
   const { detector, profile } = plan.shape;
-  const { detectMs } = planBounds(plan);
-  const { probeIntervalMs } = membershipSettings(profile);
-  const shares = times.allDeadMs.reduce((sum, ms) => sum + ms / detectMs, 0);
-  return { [detector]: { ...times.counts(), intervalsMs: probeIntervalMs, boundShares: shares } };
+  const { detectMs } = computeMemberPlanBounds(plan);
+  const { probeIntervalMs } = resolveMembershipSettings(profile);
+  const boundFractions = times.allDeadMs.reduce((sum, ms) => sum + ms / detectMs, 0);
+  return {
+    [detector]: { ...times.sumCounts(), intervalsMs: probeIntervalMs, boundShares: boundFractions },
+  };
 }
 
-/** Means over the deaths, and the mean detection time relative to its bound. */
-function figures(counts: Counts): Figures {
+/**
+ * Averages the detection times over the detected deaths, also as a fraction of their upper bound.
+ */
+function computeMetrics(counts: Counts): ScenarioMetrics {
   return Object.fromEntries(
-    Object.entries(counts as Record<string, Record<string, number>>).map(([detector, it]) => {
-      const found = Math.max(1, it.found!);
+    Object.entries(counts as Record<string, Record<string, number>>).map(([detector, sums]) => {
+      const found = Math.max(1, sums.found!);
       return [
         detector,
         {
-          ...{ deaths: it.deaths!, foundByAll: it.found! },
-          firstSuspectMs: it.suspectedMs! / found,
-          firstDeadMs: it.firstDeadMs! / found,
-          allDeadMs: it.allDeadMs! / found,
-          shareOfBound: it.boundShares! / found,
+          deaths: sums.deaths!,
+          foundByAll: sums.found!,
+          firstSuspectMs: sums.suspectedMs! / found,
+          firstDeadMs: sums.firstDeadMs! / found,
+          allDeadMs: sums.allDeadMs! / found,
+          shareOfBound: sums.boundShares! / found,
         },
       ];
     }),
@@ -149,25 +182,27 @@ function figures(counts: Counts): Figures {
 interface Death {
   readonly atMs: number;
   observers: number;
+  /** The time from the death until an observer first reported the node as suspect or dead. */
   firstMs: number;
+  /** For each observer, the milliseconds from the death until it declared the node dead. */
   readonly deadAt: Map<NodeId, number>;
 }
 
-/** The detection times of the deaths in the script, on a healthy network. */
+/** Records how long the scripted deaths take to be detected, on a healthy network. */
 class DetectionTimes {
   readonly #deaths = new Map<NodeId, Death>();
 
-  died(node: NodeId, atMs: number): void {
+  recordDeath(node: NodeId, atMs: number): void {
     const [observers, firstMs] = [Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY];
     this.#deaths.set(node, { atMs, observers, firstMs, deadAt: new Map() });
   }
 
   /** Sets the number of observers that should detect each death. */
-  observedBy(observers: number): void {
+  setObserverCount(observers: number): void {
     for (const death of this.#deaths.values()) death.observers = observers;
   }
 
-  see(observer: NodeId, event: MembershipEvent): void {
+  recordEvent(observer: NodeId, event: MembershipEvent): void {
     if (event.kind !== "suspect" && event.kind !== "dead") return;
     const death = this.#deaths.get(event.node);
     if (death === undefined || death.deadAt.size === death.observers) return;
@@ -175,10 +210,11 @@ class DetectionTimes {
     if (event.kind === "dead") death.deadAt.set(observer, event.atMs - death.atMs);
   }
 
-  /** Sums over the deaths that all observers detected. */
-  counts(): Counts {
+  /** Returns sums over the deaths that all observers detected. */
+  sumCounts(): Counts {
     const found = [...this.#deaths.values()].filter((it) => it.deadAt.size === it.observers);
-    const sum = (of: (death: Death) => number) => found.reduce((total, it) => total + of(it), 0);
+    const sum = (select: (death: Death) => number) =>
+      found.reduce((total, it) => total + select(it), 0);
     return {
       deaths: this.#deaths.size,
       found: found.length,
@@ -188,7 +224,7 @@ class DetectionTimes {
     };
   }
 
-  /** The time until all observers knew of each such death, in ms. */
+  /** For each death that all observers detected, the time until the last one did, in ms. */
   get allDeadMs(): readonly number[] {
     const found = [...this.#deaths.values()].filter((it) => it.deadAt.size === it.observers);
     return found.map((it) => Math.max(...it.deadAt.values()));
@@ -197,9 +233,14 @@ class DetectionTimes {
 
 export const membershipScenario: Scenario = {
   name: "membership",
-  description: "five to fifteen members detect deaths, and agree again afterwards",
+  description:
+    "five to fifteen members detect failed nodes, and converge on one member list afterwards",
   bugs: MEMBERSHIP_BUGS,
+  // The settings and fault limits within which the checked guarantees hold.
   envelope: { durability: STORE_DURABILITY, membershipChanges: 0 },
+  // Labels passed to `probes.mark`; the result reports how often each was reached. "Reunited"
+  // counts exchanges of member lists with a member that was believed dead, and "refused" counts
+  // rejected nodes. "No verdict" means that phi accrual skipped failure detection after a stall.
   marks: [
     "membership reunited",
     "membership dropped a probe after a stall",
@@ -209,5 +250,5 @@ export const membershipScenario: Scenario = {
   ],
   draw: drawMemberPlan,
   run,
-  figures,
+  computeMetrics,
 };

@@ -1,18 +1,19 @@
-// Scenarios: nodes lose their disks (disk-loss), or bits on them change (corruption), during
-// requests and all other faults.
+// Scenarios: nodes lose their disks (disk-loss), or bits on their disks flip (corruption),
+// concurrently with requests and all other faults.
 //
-// Losses are repeated, and affect as many nodes at a time as acknowledged writes can survive: W - 1
-// holders of a key, until each has recovered (loss-guard.ts). So the promises are those of a
-// cluster without losses. In some seeds losses are random, in others they come at the worst moment:
+// Data loss is repeated, and affects as many nodes at a time as acknowledged writes can survive:
+// W-1 replicas of a key, until each has recovered (loss-guard.ts). The guarantees are therefore the
+// same as without data loss. In some seeds the losses are random; in others they are scripted for
+// the worst moment:
 //
-//   out of reach   Writes reach a quorum while the other replicas are cut off. Then one node of the
-//                  quorum loses its data, just when the others return and the rest of the quorum is
-//                  cut off. If it only copies from the nodes that it reaches, it misses the writes.
-//   under way      A write reaches one replica at once, some late, and the others never. The first
-//                  replica loses its disk, and returns before the write arrives at the replicas
-//                  from which it copies the lost data.
-//   everywhere     The disks of most nodes are damaged at once, each in records of other keys. No
-//                  store is intact, but no record is damaged on all of them.
+//  - Unreachable: writes reach a quorum while the other replicas are cut off. Then one node of the
+//    quorum loses its data, just when the other replicas return and the rest of the quorum is cut
+//    off. If it copies only from reachable nodes, it misses the writes.
+//  - In flight: a write reaches one replica immediately, some late, and the rest never. The first
+//    replica loses its disk, and restarts before the write arrives at the replicas from which it
+//    copies the lost data.
+//  - Everywhere: the disks of most nodes are corrupted at once, each in the records of different
+//    keys. No store is intact, but no record is corrupt on all nodes.
 
 import { checkLostWrites } from "../../checking/lost-writes.ts";
 import { checkRegular } from "../../checking/regular.ts";
@@ -21,23 +22,23 @@ import { createKeyspace } from "../../keyspace.ts";
 import { PreferenceLists } from "../../ring/preference-list.ts";
 import { positionOf } from "../../ring/ring.ts";
 import type { NodeId, RandomStream } from "../../runtime.ts";
-import { ASK_AFTER_MS, type ClusterRun } from "../cluster/cluster-run.ts";
-import { clusterScenario } from "../cluster/cluster-scenario.ts";
+import { divideOrZero } from "../checkers/claims.ts";
+import { checkReplicaConvergence } from "../checkers/guarantees.ts";
+import { checkProcessErrors, checkRequestLiveness } from "../checkers/liveness.ts";
+import { CLIENT_GRACE_MS, type ClusterRun } from "../cluster/cluster-run.ts";
+import { createClusterScenario } from "../cluster/cluster-scenario.ts";
 import { drawOperations } from "../cluster/draw-operations.ts";
-import { FOUNDED_MS } from "../cluster/loss-guard.ts";
+import { BOOTSTRAP_END_MS } from "../cluster/loss-guard.ts";
 import {
-  byTime,
   type ClusterPlan,
-  isRegular,
-  ringOfCluster,
+  DEFAULT_CLUSTER_SHAPE,
+  guaranteesRegularReads,
+  planClusterRing,
   type SimulatedCluster,
-  USUAL_CLUSTER,
+  sortFaultsByTime,
 } from "../cluster/plan.ts";
-import { share } from "../judges/claims.ts";
-import { judgeLiveness, judgeProcesses } from "../judges/liveness.ts";
-import { judgeConvergence } from "../judges/promises.ts";
 import type { Counts } from "../outcome.ts";
-import type { Figures, Scenario } from "../scenario.ts";
+import type { Scenario, ScenarioMetrics } from "../scenario.ts";
 import type { SimulatedFault } from "../world/faults.ts";
 import { drawFaults } from "../world/nemesis.ts";
 import { drawNodes } from "../world/stores.ts";
@@ -49,16 +50,22 @@ const KINDS: readonly SimulatedFault["kind"][] = [
   ...(["kill", "kill-in-write", "power-loss", "full-disk"] as const),
 ];
 
-/** If every disk is damaged, each node needs many keys, and in more than the ends of logs. */
-const WIDE = { keys: 120, valueBytes: 4000 };
+/**
+ * The workload for corrupting every disk. Each node needs many keys, and enough data that they are
+ * not all in the log tails, which are never corrupted.
+ */
+const LARGE_WORKLOAD = { keys: 120, valueBytes: 4000 };
 
 type DiskFault = Extract<SimulatedFault, { readonly kind: Loss }>;
 
-/** Only one node is damaged in each of these periods, so that no two are down at the same time. */
+/** Only one node is corrupted in each time slot, so that no two are down at the same time. */
 const SLOT_MS = 300;
 
-/** Damage while a node is stopped is found when it starts. */
-const LOSE: Readonly<Record<Loss, Lose>> = {
+/**
+ * The faults for each kind of loss. Corruption is injected while the node is down, so that the node
+ * detects it at startup.
+ */
+const LOSS_FAULTS: Readonly<Record<Loss, CreateLossFaults>> = {
   "disk-loss": (node, atMs, forMs) => [{ kind: "disk-loss", node, atMs, forMs }],
   corruption: (node, atMs, forMs) => [
     { kind: "kill", node, atMs, forMs },
@@ -67,42 +74,46 @@ const LOSE: Readonly<Record<Loss, Lose>> = {
 };
 
 const BUGS: Scenario["bugs"] = [
-  { name: "serves-while-rebuilding", description: "a replica that lacks keys answers reads" },
+  {
+    name: "serves-while-rebuilding",
+    description: "a replica that is still missing keys serves reads",
+  },
   { name: "rebuilt-from-one", description: "a rebuild ends after copying from a single replica" },
   {
     name: "no-epochs",
-    description: "a replica that lost its data keeps its actor id, and reuses numbers",
+    description: "a replica that lost its data keeps its actor id, and reuses counter values",
   },
 ];
 
 const DAMAGE_BUGS: Scenario["bugs"] = [
   {
     name: "empty-store-is-whole",
-    description: "a node that set its store aside answers reads from the empty one",
+    description: "a node that quarantined its corrupt store serves reads from the new, empty store",
   },
-  { name: "sound-keys-given-up", description: "nothing is read from a damaged store" },
-  { name: "damage-is-nothing", description: "a damaged record is treated as absent" },
+  { name: "sound-keys-given-up", description: "intact keys are not salvaged from a corrupt store" },
+  { name: "damage-is-nothing", description: "a corrupt record is treated as absent" },
 ];
 
-function drawOf(loss: Loss) {
+function createPlanGenerator(loss: Loss) {
   return (random: RandomStream, virtualMs: number): ClusterPlan => {
-    const own = random.split("shape");
-    const nodes = drawNodes(random.split("nodes"), 3 + own.nextBelow(4));
+    const shapeRandom = random.split("shape");
+    const nodes = drawNodes(random.split("nodes"), 3 + shapeRandom.nextBelow(4));
     const ids = nodes.map(({ id }) => id);
-    const n = ids.length >= 5 && own.nextBelow(2) === 0 ? 5 : 3;
+    const n = ids.length >= 5 && shapeRandom.nextBelow(2) === 0 ? 5 : 3;
     const majority = (n + 1) / 2;
-    const write = own.nextBelow(3) === 0 ? n : majority;
-    const bare: SimulatedCluster = {
+    const write = shapeRandom.nextBelow(3) === 0 ? n : majority;
+    const baseCluster: SimulatedCluster = {
       ringNodes: ids.map((id, i) => ({ id, capacity: 1, rack: `r${i % 3}`, dc: "dc1" })),
-      ...USUAL_CLUSTER,
+      ...DEFAULT_CLUSTER_SHAPE,
+      // `requestMemory` is the number of request ids kept per key to detect retries.
       keyspace: createKeyspace({ name: "data", replicas: { dc1: n }, requestMemory: 64 }),
-      ask: {
+      requestSettings: {
         read: { count: n - write + 1 },
         write: { count: write },
         mode: {
-          fanOut: own.nextBelow(2) === 0 ? "all" : "r",
-          digests: own.nextBelow(2) === 0,
-          repair: own.nextBelow(2) === 0 ? "background" : "off",
+          fanOut: shapeRandom.nextBelow(2) === 0 ? "all" : "r",
+          digests: shapeRandom.nextBelow(2) === 0,
+          repair: shapeRandom.nextBelow(2) === 0 ? "background" : "off",
           hedge: false,
         },
       },
@@ -110,37 +121,46 @@ function drawOf(loss: Loss) {
       attemptTimeoutMs: 400,
       valueBytes: 500,
       antiEntropy: {
-        ...{ intervalMs: 5000 + own.nextBelow(10_000), confirmMs: 200 },
+        intervalMs: 5000 + shapeRandom.nextBelow(10_000),
+        // A difference is repaired after `confirmMs`; scrubbing pauses for `restMs` between rounds.
+        confirmMs: 200,
         scrub: { bytesPerSecond: 1e6, restMs: 2000 },
       },
     };
-    const ring = ringOfCluster(bare, random.split("ring"));
-    const lists = new PreferenceLists(ring, bare.keyspace.replicas);
-    const isEverywhere = loss === "corruption" && own.nextBelow(3) === 0;
+    const ring = planClusterRing(baseCluster, random.split("ring"));
+    const lists = new PreferenceLists(ring, baseCluster.keyspace.replicas);
+    const isEverywhere = loss === "corruption" && shapeRandom.nextBelow(3) === 0;
     const operations = drawOperations(random.split("operations"), {
-      ...{ untilMs: virtualMs + ASK_AFTER_MS, hasDeletes: true, hasScans: true },
-      ...(isEverywhere ? { keys: WIDE.keys } : {}),
+      untilMs: virtualMs + CLIENT_GRACE_MS,
+      hasDeletes: true,
+      hasScans: true,
+      ...(isEverywhere ? { keys: LARGE_WORKLOAD.keys } : {}),
     });
     const holders = operations.map(({ key }) => lists.of(positionOf(Buffer.from(key))).nodes);
-    const times = { fromMs: FOUNDED_MS, untilMs: virtualMs };
+    const times = { fromMs: BOOTSTRAP_END_MS, untilMs: virtualMs };
     const plan = { nodes, chaosMs: virtualMs };
     if (isEverywhere) {
       const faults = drawDamageEverywhere(random.split("everywhere"), { nodes: ids, ...times });
-      const { valueBytes } = WIDE;
-      return { ...plan, faults, operations, shape: { ...bare, ring, valueBytes } };
+      const { valueBytes } = LARGE_WORKLOAD;
+      return { ...plan, faults, operations, shape: { ...baseCluster, ring, valueBytes } };
     }
-    // Half of the other seeds have random losses, the rest have the worst cases.
+    // Half of the remaining seeds have random losses, and half have the scripted worst cases.
     const faults =
-      own.nextBelow(2) === 0
+      shapeRandom.nextBelow(2) === 0
         ? drawChaos(random.split("faults"), loss, ids, virtualMs)
-        : drawLossStories(random.split("stories"), {
-            ...{ nodes: ids, holders, copies: write, ...times, lose: LOSE[loss] },
+        : drawScriptedLosses(random.split("stories"), {
+            nodes: ids,
+            holders,
+            copies: write,
+            ...times,
+            createLossFaults: LOSS_FAULTS[loss],
           });
     return {
-      ...{ ...plan, copies: write },
-      faults: byTime(faults),
+      ...plan,
+      copies: write,
+      faults: sortFaultsByTime(faults),
       operations,
-      shape: { ...bare, ring },
+      shape: { ...baseCluster, ring },
     };
   };
 }
@@ -152,95 +172,123 @@ function drawChaos(
   chaosMs: number,
 ): SimulatedFault[] {
   const settings = { nodes, chaosMs, deadMax: 1 };
-  const others = drawFaults(random.split("others"), { ...settings, kinds: KINDS, everyMs: 2500 });
-  const losses = drawFaults(random.split("losses"), { ...settings, kinds: [loss], everyMs: 1000 });
-  if (loss === "disk-loss") return [...others, ...losses];
-  // A node that has its data in memory finds damage late, which would delay all later losses.
-  const bySlot = new Map(losses.map((it) => [Math.floor(it.atMs / SLOT_MS), it as DiskFault]));
-  const found = [...bySlot].flatMap(([slot, { node }]) => {
-    return LOSE.corruption(node, slot * SLOT_MS, SLOT_MS / 2);
+  const otherFaults = drawFaults(random.split("others"), {
+    ...settings,
+    kinds: KINDS,
+    everyMs: 2500,
   });
-  return [...others, ...found];
+  const losses = drawFaults(random.split("losses"), { ...settings, kinds: [loss], everyMs: 1000 });
+  if (loss === "disk-loss") return [...otherFaults, ...losses];
+  // Restart each corrupted node: a running node with its data in memory detects corruption late,
+  // which would delay all later losses.
+  const bySlot = new Map(losses.map((it) => [Math.floor(it.atMs / SLOT_MS), it as DiskFault]));
+  const corruptions = [...bySlot].flatMap(([slot, { node }]) => {
+    return LOSS_FAULTS.corruption(node, slot * SLOT_MS, SLOT_MS / 2);
+  });
+  return [...otherFaults, ...corruptions];
 }
 
-/** Makes a replica lose its data, and return after `forMs`. */
-type Lose = (node: NodeId, atMs: number, forMs: number) => readonly SimulatedFault[];
+/** Returns the faults that make a replica lose its data and restart after `forMs`. */
+type CreateLossFaults = (node: NodeId, atMs: number, forMs: number) => readonly SimulatedFault[];
 
-interface StoryParts {
+interface LossScriptOptions {
   readonly nodes: readonly NodeId[];
-  /** The holders of the key of each operation. */
+  /** For each operation, the replicas of its key. */
   readonly holders: readonly (readonly NodeId[])[];
   /** The number of replicas that acknowledge a write. */
   readonly copies: number;
   readonly fromMs: number;
   readonly untilMs: number;
-  readonly lose: Lose;
+  readonly createLossFaults: CreateLossFaults;
 }
 
-/** The time between the beginnings of two stories; each takes less. */
-const EVERY_MS = 7500;
-const LACKING_MS = 1500;
-const AWAY_MS = 5000;
-const UNDER_WAY_MS = 100;
-/** Less than the time after which a client asks another coordinator. */
-const LATE_MS = 350;
-const NEVER_MS = 3000;
+/** The time between the starts of two scripts; each script takes less than this. */
+const SCRIPT_INTERVAL_MS = 7500;
+/** How long the replicas outside the write quorum are partitioned away. */
+const STALE_PARTITION_MS = 1500;
+/** How long the rest of the write quorum is partitioned away afterwards. */
+const QUORUM_PARTITION_MS = 5000;
+const IN_FLIGHT_LOSS_DELAY_MS = 100;
+/**
+ * The delay of a late write; shorter than the time after which a client tries another coordinator.
+ */
+const WRITE_DELAY_MS = 350;
+const LINK_DOWN_MS = 3000;
 
-function drawLossStories(random: RandomStream, parts: StoryParts): SimulatedFault[] {
-  const { nodes, holders, copies, fromMs, untilMs, lose } = parts;
+function drawScriptedLosses(random: RandomStream, options: LossScriptOptions): SimulatedFault[] {
+  const { nodes, holders, copies, fromMs, untilMs, createLossFaults } = options;
   const faults: SimulatedFault[] = [];
-  for (let atMs = fromMs; atMs + EVERY_MS <= untilMs; atMs += EVERY_MS) {
-    const of = holders[random.nextBelow(holders.length)]!;
-    const loser = of[0]!;
-    const keepers = of.slice(1, copies);
-    const lacking = of.slice(copies);
-    const strangers = nodes.filter((node) => !of.includes(node));
-    const isUnderWay = strangers.length > 0 && random.nextBelow(2) === 0;
-    const coordinator = strangers[random.nextBelow(Math.max(1, strangers.length))]!;
-    const story = isUnderWay
-      ? underWay(coordinator, keepers, lacking, atMs)
-      : outOfReach(keepers, lacking, atMs);
-    const loseAtMs = atMs + (isUnderWay ? UNDER_WAY_MS : LACKING_MS - 100);
-    faults.push(...story, ...lose(loser, loseAtMs, isUnderWay ? 50 : 150));
+  for (let atMs = fromMs; atMs + SCRIPT_INTERVAL_MS <= untilMs; atMs += SCRIPT_INTERVAL_MS) {
+    const replicas = holders[random.nextBelow(holders.length)]!;
+    const victim = replicas[0]!;
+    const quorumPeers = replicas.slice(1, copies);
+    const staleReplicas = replicas.slice(copies);
+    const nonReplicas = nodes.filter((node) => !replicas.includes(node));
+    const isInFlight = nonReplicas.length > 0 && random.nextBelow(2) === 0;
+    const coordinator = nonReplicas[random.nextBelow(Math.max(1, nonReplicas.length))]!;
+    const script = isInFlight
+      ? createInFlightFaults(coordinator, quorumPeers, staleReplicas, atMs)
+      : createUnreachableFaults(quorumPeers, staleReplicas, atMs);
+    const loseAtMs = atMs + (isInFlight ? IN_FLIGHT_LOSS_DELAY_MS : STALE_PARTITION_MS - 100);
+    faults.push(...script, ...createLossFaults(victim, loseAtMs, isInFlight ? 50 : 150));
   }
   return faults;
 }
 
-function outOfReach(
-  keepers: readonly NodeId[],
-  lacking: readonly NodeId[],
+function createUnreachableFaults(
+  quorumPeers: readonly NodeId[],
+  staleReplicas: readonly NodeId[],
   atMs: number,
 ): SimulatedFault[] {
-  if (lacking.length === 0) return [];
+  if (staleReplicas.length === 0) return [];
   return [
-    { kind: "partition", group: lacking, atMs, forMs: LACKING_MS },
-    { kind: "partition", group: keepers, atMs: atMs + LACKING_MS, forMs: AWAY_MS },
+    { kind: "partition", group: staleReplicas, atMs, forMs: STALE_PARTITION_MS },
+    {
+      kind: "partition",
+      group: quorumPeers,
+      atMs: atMs + STALE_PARTITION_MS,
+      forMs: QUORUM_PARTITION_MS,
+    },
   ];
 }
 
-function underWay(
+function createInFlightFaults(
   from: NodeId,
-  keepers: readonly NodeId[],
-  lacking: readonly NodeId[],
+  quorumPeers: readonly NodeId[],
+  staleReplicas: readonly NodeId[],
   atMs: number,
 ): SimulatedFault[] {
   return [
-    ...keepers.map((to): SimulatedFault => ({ kind: "clog", from, to, atMs, forMs: LATE_MS })),
-    ...lacking.map((to): SimulatedFault => ({ kind: "one-way", from, to, atMs, forMs: NEVER_MS })),
+    ...quorumPeers.map(
+      (to): SimulatedFault => ({ kind: "clog", from, to, atMs, forMs: WRITE_DELAY_MS }),
+    ),
+    ...staleReplicas.map(
+      (to): SimulatedFault => ({ kind: "one-way", from, to, atMs, forMs: LINK_DOWN_MS }),
+    ),
   ];
 }
 
 const BITS_MAX = 60;
-/** Stores recover in less time, except for writes shortly before the last damage. */
-const AGAIN_MS = 4000;
+/**
+ * The time between two rounds of corruption. Stores recover faster than this, except for writes
+ * made shortly before the previous round.
+ */
+const CORRUPTION_INTERVAL_MS = 4000;
 
-/** Damages the disks of most nodes repeatedly. Some nodes keep running, others restart. */
+/**
+ * Corrupts the disks of most nodes repeatedly, each in a different subset of the keys (`share`).
+ * Some nodes keep running, and others restart.
+ */
 function drawDamageEverywhere(
   random: RandomStream,
-  { nodes, fromMs, untilMs }: Pick<StoryParts, "nodes" | "fromMs" | "untilMs">,
+  { nodes, fromMs, untilMs }: Pick<LossScriptOptions, "nodes" | "fromMs" | "untilMs">,
 ): SimulatedFault[] {
   const faults: SimulatedFault[] = [];
-  for (let atMs = fromMs + AGAIN_MS / 2; atMs < untilMs; atMs += AGAIN_MS) {
+  for (
+    let atMs = fromMs + CORRUPTION_INTERVAL_MS / 2;
+    atMs < untilMs;
+    atMs += CORRUPTION_INTERVAL_MS
+  ) {
     for (const [i, node] of nodes.entries()) {
       if (random.nextBelow(5) === 0) continue;
       const bits = 1 + random.nextBelow(BITS_MAX);
@@ -251,33 +299,39 @@ function drawDamageEverywhere(
   return faults;
 }
 
-function countsOf({ world }: ClusterRun): Counts {
+function collectCounts({ world }: ClusterRun): Counts {
   const counts = {
     losses: (world.counts.byKind()["disk-loss"] ?? 0) + (world.counts.byKind().corruption ?? 0),
-    ...{
-      damageFound: 0,
-      scrubFindings: 0,
-      storesSetAside: 0,
-      keysSalvaged: 0,
-      rebuilds: 0,
-      uncertain: 0,
-    },
-    ...{ keysTaken: 0, bytesTaken: 0, readsRefused: 0, msUntilWhole: 0 },
+    damageFound: 0,
+    scrubFindings: 0,
+    // Corrupt stores that were quarantined and replaced with empty stores.
+    storesSetAside: 0,
+    keysSalvaged: 0,
+    rebuilds: 0,
+    // Rebuilds that may have missed acknowledged writes, because too many replicas had lost data.
+    uncertain: 0,
+    // The keys and bytes that rebuilds copied from other replicas.
+    keysTaken: 0,
+    bytesTaken: 0,
+    readsRefused: 0,
+    // The total duration of all rebuilds.
+    msUntilWhole: 0,
   };
-  /** The time since which each node is incomplete. */
-  const lacking = new Map<NodeId, number>();
+  /** The start time of each node's current rebuild. */
+  const rebuildStartsMs = new Map<NodeId, number>();
   for (const { node, event } of world.nodeEvents) {
     if (event.kind === "damage") counts.damageFound++;
     else if (event.kind === "scrub") counts.scrubFindings += event.findings;
     else if (event.kind === "store-set-aside") counts.storesSetAside++;
     else if (event.kind === "salvage") counts.keysSalvaged += event.keys;
     else if (event.kind !== "rebuild") continue;
-    else if (event.phase === "begin") lacking.set(node, lacking.get(node) ?? event.atMs);
+    else if (event.phase === "begin")
+      rebuildStartsMs.set(node, rebuildStartsMs.get(node) ?? event.atMs);
     else {
       const { keys, bytes, readsRefused, isCertain, atMs } = event;
-      const sinceMs = lacking.get(node)!;
-      lacking.delete(node);
-      if (sinceMs < FOUNDED_MS) continue;
+      const sinceMs = rebuildStartsMs.get(node)!;
+      rebuildStartsMs.delete(node);
+      if (sinceMs < BOOTSTRAP_END_MS) continue;
       counts.rebuilds++;
       counts.uncertain += isCertain ? 0 : 1;
       counts.keysTaken += keys;
@@ -289,44 +343,46 @@ function countsOf({ world }: ClusterRun): Counts {
   return counts;
 }
 
-function figures(counts: Counts): Figures {
+function computeMetrics(counts: Counts): ScenarioMetrics {
   const { msUntilWhole = 0, rebuilds = 0, ...rest } = counts as Readonly<Record<string, number>>;
-  return { ...rest, rebuilds, meanMsUntilWhole: Math.round(share(msUntilWhole, rebuilds)) };
+  return { ...rest, rebuilds, meanMsUntilWhole: Math.round(divideOrZero(msUntilWhole, rebuilds)) };
 }
 
-function scenarioOf(name: Loss, description: string): Scenario {
-  return clusterScenario({
+function createLossScenario(name: Loss, description: string): Scenario {
+  return createClusterScenario({
     name,
     description,
     bugs: name === "corruption" ? [...BUGS, ...DAMAGE_BUGS] : BUGS,
+    // The settings and fault limits within which the checked guarantees hold.
     envelope: {
       machinesDownAtOnce: 2,
-      lossesUntilWhole: "W-1 of the holders of a key",
+      // How many replicas may be missing data at once, until they have been rebuilt.
+      lossesUntilWhole: "W-1 of the replicas of a key",
       membershipChanges: 0,
     },
-    draw: drawOf(name),
-    judge: (run, { shape }) => {
+    draw: createPlanGenerator(name),
+    check: (run, { shape }) => {
       const { history, final, world, auditMs } = run;
       const verdicts = [
         checkLostWrites(history, { conflicts: "siblings", final }),
         checkSiblings(history, { final }),
-        ...(isRegular(shape) ? [checkRegular(history, { values: "siblings" })] : []),
-        judgeConvergence(run),
-        judgeLiveness(history, auditMs),
-        judgeProcesses(world),
+        ...(guaranteesRegularReads(shape) ? [checkRegular(history, { values: "siblings" })] : []),
+        checkReplicaConvergence(run),
+        checkRequestLiveness(history, auditMs),
+        checkProcessErrors(world),
       ];
-      return { verdicts, counts: countsOf(run) };
+      return { verdicts, counts: collectCounts(run) };
     },
-    figures,
+    computeMetrics,
   });
 }
 
-export const diskLoss = scenarioOf(
+export const diskLoss = createLossScenario(
   "disk-loss",
-  "nodes lose their disks repeatedly and are refilled, while reads stay regular",
+  "nodes repeatedly lose their disks and are rebuilt, while reads stay regular",
 );
 
-export const corruptionScenario = scenarioOf(
+export const corruptionScenario = createLossScenario(
   "corruption",
-  "bits on disks change: the damage is found and repaired, and never returned to clients",
+  "bits flip on disks: the corruption is detected and repaired, and never returned to clients",
 );

@@ -1,110 +1,110 @@
-// Faults as data, so that a schedule can be printed, reduced and repeated. `FaultCounts` counts how
-// often each kind had an effect.
+// Faults are plain data, so that a schedule can be printed, shrunk and replayed. `FaultCounts`
+// counts how often each kind had an effect.
 
 import type { NodeId } from "../../runtime.ts";
 
-/** The keys whose hash modulo the divisor is the remainder. */
-export type KeyShare = readonly [remainder: number, divisor: number];
+/** A subset of keys: those whose hash modulo `divisor` equals `remainder`. */
+export type KeySubset = readonly [remainder: number, divisor: number];
 
-interface Spell {
+interface FaultPeriod {
   readonly atMs: number;
   readonly forMs: number;
 }
 
 /** All links, including those of clients, lose, duplicate and reorder messages. */
-export interface FlakyFault extends Spell {
+export interface FlakyFault extends FaultPeriod {
   readonly kind: "flaky";
   readonly lossPercent: number;
   readonly duplicatePercent: number;
   readonly reorderPercent: number;
 }
 
-/** The nodes of the group and the others cannot reach each other; a bridge can reach both. */
-export interface PartitionFault extends Spell {
+/** Nodes in `group` and nodes outside it cannot reach each other; `bridge` can reach both sides. */
+export interface PartitionFault extends FaultPeriod {
   readonly kind: "partition";
   readonly group: readonly NodeId[];
   readonly bridge?: NodeId;
 }
 
-/** Each node reaches only nodes that are at most `reach` places away, around the ring. */
-export interface RingFault extends Spell {
+/** The nodes form a circle in `order`; each reaches only those at most `reach` positions away. */
+export interface RingFault extends FaultPeriod {
   readonly kind: "ring";
   readonly order: readonly NodeId[];
   readonly reach: number;
 }
 
 /** Messages from `from` do not reach `to`. */
-interface OneWayFault extends Spell {
+interface OneWayFault extends FaultPeriod {
   readonly kind: "one-way";
   readonly from: NodeId;
   readonly to: NodeId;
 }
 
 /** Messages on this link arrive after the end of the fault. */
-interface ClogFault extends Spell {
+interface ClogFault extends FaultPeriod {
   readonly kind: "clog";
   readonly from: NodeId;
   readonly to: NodeId;
 }
 
 /** Messages to and from this node arrive after the end of the fault. */
-export interface NodeClogFault extends Spell {
+export interface NodeClogFault extends FaultPeriod {
   readonly kind: "clog-node";
   readonly node: NodeId;
 }
 
-export interface SlowFault extends Spell {
+export interface SlowFault extends FaultPeriod {
   readonly kind: "slow-node";
   readonly node: NodeId;
   readonly factor: number;
 }
 
 /** Every sync takes `factor` times as long on all nodes, as if they shared their storage. */
-interface SlowDiskFault extends Spell {
+interface SlowDiskFault extends FaultPeriod {
   readonly kind: "slow-disk";
   readonly factor: number;
 }
 
-/** The disk has space for `freeBytes` more, until the end of the fault. */
-interface FullDiskFault extends Spell {
+/** The disk has only `freeBytes` of free space until the end of the fault. */
+interface FullDiskFault extends FaultPeriod {
   readonly kind: "full-disk";
   readonly node: NodeId;
   readonly freeBytes: number;
 }
 
 /** The node receives malformed datagrams. */
-export interface NoiseFault extends Spell {
+export interface NoiseFault extends FaultPeriod {
   readonly kind: "noise";
   readonly node: NodeId;
   readonly datagrams: number;
 }
 
-/** The process is killed at `atMs`, and another one starts after `forMs`. */
-export interface DeathFault extends Spell {
+/** The process is killed at `atMs`, and a new process starts after `forMs`. */
+export interface CrashFault extends FaultPeriod {
   readonly kind: "kill" | "power-loss" | "disk-loss";
   readonly node: NodeId;
 }
 
 /**
- * The process is asked to stop at `atMs`, and another one starts after `forMs`. If the old one is
- * still stopping by then, it is killed.
+ * The process begins a graceful shutdown at `atMs`, and a new process starts after `forMs`. If the
+ * old process is still shutting down by then, it is killed.
  */
-interface RestartFault extends Spell {
+interface RestartFault extends FaultPeriod {
   readonly kind: "restart";
   readonly node: NodeId;
 }
 
 /** All machines lose power at the same time, and restart after `forMs`. */
-interface BlackoutFault extends Spell {
+interface BlackoutFault extends FaultPeriod {
   readonly kind: "blackout";
 }
 
-/** The process is killed during the `changes`-th change of its disk after `atMs`. */
-interface WriteDeathFault extends Spell {
+/** The process is killed during the n-th disk modification after `atMs`, where n is `changes`. */
+interface CrashInWriteFault extends FaultPeriod {
   readonly kind: "kill-in-write";
   readonly node: NodeId;
   readonly changes: number;
-  /** If that change is a write, this share of its bytes reaches the disk. */
+  /** If that modification is a write, this percentage of its bytes reaches the disk. */
   readonly writtenPercent: number;
 }
 
@@ -112,18 +112,18 @@ interface ClockFault {
   readonly kind: "clock-jump";
   readonly atMs: number;
   readonly node: NodeId;
-  /** The jump of the clock; negative for a jump back. */
+  /** How far the clock jumps; negative for a jump backwards. */
   readonly byMs: number;
 }
 
-/** Bits on the disk change, whether the process runs or not. */
+/** Bits on the disk flip, whether or not the process is running. */
 interface CorruptionFault {
   readonly kind: "corruption";
   readonly atMs: number;
   readonly node: NodeId;
   readonly bits: number;
-  /** Damages only records of these keys. Default: anything on the disk. */
-  readonly share?: KeyShare;
+  /** Corrupts only the records of these keys. Default: anything on the disk. */
+  readonly share?: KeySubset;
 }
 
 export type SimulatedFault =
@@ -137,10 +137,10 @@ export type SimulatedFault =
   | SlowDiskFault
   | FullDiskFault
   | NoiseFault
-  | DeathFault
+  | CrashFault
   | RestartFault
   | BlackoutFault
-  | WriteDeathFault
+  | CrashInWriteFault
   | ClockFault
   | CorruptionFault;
 
@@ -181,7 +181,7 @@ export class FaultCounts {
     this.#counts.set(kind, (this.#counts.get(kind) ?? 0) + 1);
   }
 
-  /** The counts by kind, sorted; kinds without an effect are omitted. */
+  /** Returns the counts sorted by kind; kinds that had no effect are omitted. */
   byKind(): Record<string, number> {
     return Object.fromEntries([...this.#counts].sort(([a], [b]) => (a < b ? -1 : 1)));
   }

@@ -1,5 +1,5 @@
-// A network of datagrams between nodes. The seed and the faults determine whether a datagram is
-// lost, delayed, duplicated or reordered.
+// A simulated datagram network between nodes. The seed and the faults determine whether a datagram
+// is lost, delayed, duplicated or reordered.
 //
 // Steps of `send`:
 //  1. The datagram is dropped if the link is cut, or by a random loss.
@@ -20,14 +20,19 @@ import type { FaultCounts } from "./faults.ts";
 import type { EventKind, Scheduler } from "./scheduler.ts";
 import type { Distance } from "./wan.ts";
 
-/** The state of one directed link. Each fault adds to it, and later subtracts the same. */
+/**
+ * The state of one directed link. A fault adds to these fields, and subtracts the same when it
+ * ends.
+ */
 export interface LinkState {
-  /** Integers, so that each change can be reverted exactly. */
+  /** The percentages are integers, so that each change can be reverted exactly. */
   lossPercent: number;
   duplicatePercent: number;
-  /** The share of datagrams that take ten times as long, so that others overtake them. */
+  /** The percentage of datagrams that take ten times as long, so that later ones overtake them. */
   reorderPercent: number;
-  /** The number of partitions that cut the link; `oneWayCuts` cut only this direction. */
+  /**
+   * The number of partitions that cut the link; `oneWayCuts` counts cuts of this direction only.
+   */
   partitions: number;
   oneWayCuts: number;
   cloggedUntilUs: number;
@@ -50,8 +55,10 @@ class Link implements LinkState {
     this.distance = distance;
   }
 
-  /** The additional delay to another data centre. Jitter is squared: long delays are rare. */
-  wayUs(): number {
+  /**
+   * Draws the additional delay to another data centre. Jitter is squared, so long delays are rare.
+   */
+  drawWanDelayUs(): number {
     if (this.distance === undefined) return 0;
     const { oneWayMs, jitterMs } = this.distance;
     return Math.round(1000 * (oneWayMs + jitterMs * this.random.nextDouble() ** 2));
@@ -59,28 +66,28 @@ class Link implements LinkState {
 }
 
 /** The distance between two nodes or clients; undefined within one data centre. */
-export type DistanceOf = (from: NodeId, to: NodeId) => Distance | undefined;
+export type DistanceLookup = (from: NodeId, to: NodeId) => Distance | undefined;
 
 /**
- * The delay of a datagram in microseconds, without distance and faults. Undefined for the default,
- * which is that of machines in one rack.
+ * Returns the delay of a datagram in microseconds, excluding distance and faults, or undefined to
+ * use the default, which models machines in one rack.
  */
-export type DelayOf = (
+export type DelayModel = (
   from: NodeId,
   to: NodeId,
   datagram: Uint8Array,
   random: RandomStream,
 ) => number | undefined;
 
-/** Takes a datagram, and returns whether the receiver was running. */
+/** Receives a datagram, and returns whether the receiver was running. */
 type Receiver = (from: NodeId, datagram: Uint8Array) => boolean;
 
 export class SimulatedNetwork {
   readonly #scheduler: Scheduler;
   readonly #random: RandomStream;
   readonly #counts: FaultCounts;
-  readonly #distanceOf: DistanceOf;
-  readonly #delayOf: DelayOf;
+  readonly #getDistance: DistanceLookup;
+  readonly #getDelayUs: DelayModel;
   readonly #links = new Map<NodeId, Map<NodeId, Link>>();
   readonly #receivers = new Map<NodeId, { receive: Receiver; kind: EventKind }>();
   readonly #slowness = new Map<NodeId, number>();
@@ -90,17 +97,20 @@ export class SimulatedNetwork {
     scheduler: Scheduler,
     random: RandomStream,
     counts: FaultCounts,
-    distanceOf: DistanceOf = () => undefined,
-    delayOf: DelayOf = () => undefined,
+    getDistance: DistanceLookup = () => undefined,
+    getDelayUs: DelayModel = () => undefined,
   ) {
     this.#scheduler = scheduler;
     this.#random = random;
     this.#counts = counts;
-    this.#distanceOf = distanceOf;
-    this.#delayOf = delayOf;
+    this.#getDistance = getDistance;
+    this.#getDelayUs = getDelayUs;
   }
 
-  /** `plain` is for a receiver that leaves no pending promises. */
+  /**
+   * Registers a node. Pass `plain` as `kind` if `receive` leaves no pending promises, so that the
+   * scheduler need not drain the microtask queue after it.
+   */
   attach(node: NodeId, receive: Receiver, kind: EventKind = "promises"): void {
     this.#receivers.set(node, { receive, kind });
   }
@@ -109,13 +119,13 @@ export class SimulatedNetwork {
     return this.#link(from, to);
   }
 
-  /** Adds to the factor on the node's delays; a negative value reverts this. */
+  /** Adds to the multiplier for the node's delays; a negative value reverts this. */
   addSlowness(node: NodeId, times: number): void {
-    this.#slowness.set(node, this.#slownessOf(node) + times);
+    this.#slowness.set(node, this.#getSlowness(node) + times);
   }
 
-  /** The factor on all delays of the node. */
-  #slownessOf(node: NodeId): number {
+  /** Returns the multiplier for all delays of the node. */
+  #getSlowness(node: NodeId): number {
     return this.#slowness.get(node) ?? 1;
   }
 
@@ -124,37 +134,40 @@ export class SimulatedNetwork {
     return [...this.#receivers.keys()];
   }
 
-  /** `once` prevents a duplicate of this datagram. */
+  /** Sends a datagram. Pass `once` as `copies` to prevent it from being duplicated. */
   send(from: NodeId, to: NodeId, datagram: Uint8Array, copies: "any" | "once" = "any"): void {
     const link = this.#link(from, to);
     if (link.partitions + link.oneWayCuts > 0) {
       this.#counts.add(link.partitions > 0 ? "partition" : "one-way");
       return;
     }
-    if (this.#happens(link, link.lossPercent)) {
+    if (this.#drawChance(link, link.lossPercent)) {
       this.#counts.add("loss");
       return;
     }
     this.#deliver(link, from, to, datagram);
-    if (copies === "any" && this.#happens(link, link.duplicatePercent)) {
+    if (copies === "any" && this.#drawChance(link, link.duplicatePercent)) {
       this.#counts.add("duplicate");
       this.#deliver(link, from, to, datagram);
     }
   }
 
-  /** With 0 percent no random number is drawn, so that other random decisions stay the same. */
-  #happens(link: Link, percent: number): boolean {
+  /**
+   * Returns true with the given probability. At 0 percent it draws no random number, so that other
+   * random decisions stay the same.
+   */
+  #drawChance(link: Link, percent: number): boolean {
     return percent > 0 && link.random.nextBelow(100) < percent;
   }
 
   #deliver(link: Link, from: NodeId, to: NodeId, datagram: Uint8Array): void {
-    const slowness = Math.max(this.#slownessOf(from), this.#slownessOf(to));
-    const ownUs = this.#delayOf(from, to, datagram, link.random);
-    let delayUs = (ownUs ?? drawDelayUs(link.random, LAN_DELAY)) * slowness;
+    const slowness = Math.max(this.#getSlowness(from), this.#getSlowness(to));
+    const customDelayUs = this.#getDelayUs(from, to, datagram, link.random);
+    let delayUs = (customDelayUs ?? drawDelayUs(link.random, LAN_DELAY)) * slowness;
     if (slowness > 1) this.#counts.add("slow-node");
-    const isHeldBack = this.#happens(link, link.reorderPercent);
+    const isHeldBack = this.#drawChance(link, link.reorderPercent);
     if (isHeldBack) delayUs *= 10;
-    delayUs += link.wayUs();
+    delayUs += link.drawWanDelayUs();
     const clogUs = link.cloggedUntilUs - this.#scheduler.nowUs;
     if (clogUs > 0) {
       this.#counts.add("clog");
@@ -162,10 +175,10 @@ export class SimulatedNetwork {
     }
     const receiver = this.#receivers.get(to);
     if (receiver === undefined) return;
-    const number = ++link.sent;
+    const sequence = ++link.sent;
     const arrive = (): void => {
-      if (isHeldBack && number < link.lastDelivered) this.#counts.add("reorder");
-      link.lastDelivered = Math.max(link.lastDelivered, number);
+      if (isHeldBack && sequence < link.lastDelivered) this.#counts.add("reorder");
+      link.lastDelivered = Math.max(link.lastDelivered, sequence);
       if (receiver.receive(from, datagram)) this.delivered++;
     };
     this.#scheduler.schedule(delayUs, arrive, receiver.kind);
@@ -179,14 +192,14 @@ export class SimulatedNetwork {
     }
     let link = links.get(to);
     if (link === undefined) {
-      link = new Link(this.#random.split(`${from}>${to}`), this.#distanceOf(from, to));
+      link = new Link(this.#random.split(`${from}>${to}`), this.#getDistance(from, to));
       links.set(to, link);
     }
     return link;
   }
 }
 
-/** Ascending microseconds at equal steps of probability, from 0 to 1; at least two. */
+/** Delay quantiles in microseconds, at equal steps of probability from 0 to 1; at least two. */
 type DelayTable = readonly number[];
 
 /** Delays within a rack: half are below 0.25 ms, one in ten is above 0.6 ms. */
@@ -195,9 +208,9 @@ export const LAN_DELAY: DelayTable = [80, 140, 170, 195, 220, 250, 290, 340, 420
 export const SYNC_DELAY: DelayTable = [60, 80, 90, 100, 110, 120, 135, 160, 220, 500, 9000];
 
 export function drawDelayUs(random: RandomStream, table: DelayTable): number {
-  assert(table.length >= 2, "a table has at least two quantiles");
-  const place = random.nextDouble() * (table.length - 1);
-  const below = Math.floor(place);
+  assert(table.length >= 2, "a delay table must have at least two quantiles");
+  const position = random.nextDouble() * (table.length - 1);
+  const below = Math.floor(position);
   const low = table[below]!;
-  return Math.round(low + (table[below + 1]! - low) * (place - below));
+  return Math.round(low + (table[below + 1]! - low) * (position - below));
 }

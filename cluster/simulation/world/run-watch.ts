@@ -1,18 +1,18 @@
 // Lets the caller observe the progress of a run, and interrupt it.
 //
-// The watch is passed through the asynchronous context, as in guard.ts, instead of the parameters
-// of every scenario. It does not affect a run, except by ending it.
+// The `RunWatch` is passed through the asynchronous context, as in guard.ts, rather than through
+// the parameters of every scenario. It does not affect a run, except by interrupting it.
 
 import { AsyncLocalStorage } from "node:async_hooks";
 
 export interface RunWatch {
-  /** Called periodically with the virtual time of the world. */
+  /** Called periodically with the current virtual time. */
   onTime(virtualMs: number): void;
-  /** Called periodically; true ends the run. */
+  /** Called periodically; returning true interrupts the run. */
   isInterrupted(): boolean;
 }
 
-/** The run was interrupted, so there is nothing to judge. */
+/** The run was interrupted, so there is no result to check. */
 export class RunInterrupted extends Error {
   constructor() {
     super("the run was interrupted");
@@ -20,23 +20,23 @@ export class RunInterrupted extends Error {
   }
 }
 
-const watched = new AsyncLocalStorage<RunWatch>();
+const currentWatch = new AsyncLocalStorage<RunWatch>();
 
-export function whileWatched<T>(watch: RunWatch, work: () => Promise<T>): Promise<T> {
-  return watched.run(watch, work);
+export function runWithWatch<T>(watch: RunWatch, work: () => Promise<T>): Promise<T> {
+  return currentWatch.run(watch, work);
 }
 
-/** The number of events between two calls of the watch. */
-const BEAT = 1024;
+/** The number of events between two calls to the `RunWatch`. */
+const POLL_INTERVAL_EVENTS = 1024;
 
-/** Calls the watch of this context, if any. Throws RunInterrupted when it ends the run. */
-export class RunBeat {
-  readonly #watch = watched.getStore();
+/** Polls the current context's `RunWatch`, if any. Throws RunInterrupted if it requests a stop. */
+export class RunWatchPoller {
+  readonly #watch = currentWatch.getStore();
   #events = 0;
 
   /** Call this after each event. */
   tick(virtualMs: number): void {
-    if (++this.#events % BEAT !== 0 || this.#watch === undefined) return;
+    if (++this.#events % POLL_INTERVAL_EVENTS !== 0 || this.#watch === undefined) return;
     this.#watch.onTime(virtualMs);
     if (this.#watch.isInterrupted()) throw new RunInterrupted();
   }

@@ -1,12 +1,12 @@
 // Virtual time: a queue of events that run in order on one thread.
 //
 // Steps of `run`:
-//  1. The event with the lowest (time, tie, number) is removed. The tie is random, so that
-//     simultaneous events have another order in each seed.
+//  1. The event with the lowest (time, tie-breaker, sequence number) is removed. The tie-breaker is
+//     random, so simultaneous events run in a different order for each seed.
 //  2. Its callback runs.
-//  3. If the callback may have left promises, a turn of the real event loop settles them, as it
-//     ends only when the queue of microtasks is empty. Events of the simulation itself leave none,
-//     and skip this.
+//  3. If the callback may have left pending promises, one tick of the real event loop settles them
+//     by draining the microtask queue. The simulator's own ("plain") events leave none, and skip
+//     this step.
 //
 // Invariants:
 //  I1. Time never runs backwards.
@@ -14,9 +14,9 @@
 
 import assert from "node:assert";
 import type { RandomStream } from "../../runtime.ts";
-import { realTurn } from "./guard.ts";
+import { waitForEventLoopTick } from "./guard.ts";
 
-/** A handle consists of the number of the event and, in the lowest bits, its slot. */
+/** A handle consists of the event's sequence number and, in the lowest bits, its slot. */
 const SLOT_BITS = 20;
 const SLOTS = 2 ** SLOT_BITS;
 
@@ -25,15 +25,15 @@ export type EventKind = "promises" | "plain";
 export class Scheduler {
   readonly #random: RandomStream;
   #times = new Float64Array(1024);
-  #ties = new Int32Array(1024);
-  #numbers = new Float64Array(1024);
+  #tieBreakers = new Int32Array(1024);
+  #sequences = new Float64Array(1024);
   readonly #callbacks: ((() => void) | undefined)[] = [];
   readonly #mayLeavePromises: boolean[] = [];
   readonly #freeSlots: number[] = [];
-  /** A binary heap of slots, by time, tie and number. */
+  /** A binary heap of slots, ordered by time, tie-breaker and sequence number. */
   #heap = new Int32Array(1024);
   #size = 0;
-  #lastNumber = 0;
+  #lastSequence = 0;
   #nowUs = 0;
   events = 0;
 
@@ -51,44 +51,47 @@ export class Scheduler {
   }
 
   /**
-   * Runs the callback after `delayUs`, rounded to whole microseconds. `plain` is for callbacks that
-   * leave no pending promises. Returns a handle for `cancel`.
+   * Runs the callback after `delayUs`, rounded to an integer. Pass `plain` as `kind` if the
+   * callback leaves no pending promises. Returns a handle for `cancel`.
    */
   schedule(delayUs: number, callback: () => void, kind: EventKind = "promises"): number {
-    assert(delayUs >= 0, "I1: nothing happens in the past");
+    assert(delayUs >= 0, "cannot schedule an event in the past (invariant I1)");
     const slot = this.#freeSlots.pop() ?? this.#callbacks.length;
-    assert(slot < SLOTS, `at most ${SLOTS} events wait at a time`);
+    assert(slot < SLOTS, `at most ${SLOTS} events can be pending at a time`);
     if (slot >= this.#times.length) this.#grow();
     this.#times[slot] = this.#nowUs + Math.round(delayUs);
-    this.#ties[slot] = this.#random.nextInt32();
-    this.#numbers[slot] = ++this.#lastNumber;
+    this.#tieBreakers[slot] = this.#random.nextInt32();
+    this.#sequences[slot] = ++this.#lastSequence;
     this.#callbacks[slot] = callback;
     this.#mayLeavePromises[slot] = kind === "promises";
-    this.#rise(this.#size++, slot);
-    return this.#lastNumber * SLOTS + slot;
+    this.#siftUp(this.#size++, slot);
+    return this.#lastSequence * SLOTS + slot;
   }
 
   /** Does nothing when the event has already run or was cancelled. */
   cancel(handle: number): void {
     const slot = handle % SLOTS;
-    if (this.#numbers[slot] !== Math.floor(handle / SLOTS)) return;
+    if (this.#sequences[slot] !== Math.floor(handle / SLOTS)) return;
     // The slot remains in the heap until its time.
     this.#callbacks[slot] = undefined;
   }
 
-  /** Runs all events up to `untilUs`, the new current time, or until `isDone` after an event. */
+  /**
+   * Runs all events up to `untilUs` and advances the time to it. Stops early if `isDone` returns
+   * true after an event.
+   */
   async run(untilUs: number, isDone: () => boolean = () => false): Promise<void> {
     while (this.#size > 0 && this.#times[this.#heap[0]!]! <= untilUs) {
-      const slot = this.#take();
+      const slot = this.#popMin();
       const callback = this.#callbacks[slot];
       this.#release(slot);
       if (callback === undefined) continue;
-      assert(this.#times[slot]! >= this.#nowUs, "I1: time does not run backwards");
+      assert(this.#times[slot]! >= this.#nowUs, "time must not run backwards (invariant I1)");
       this.#nowUs = this.#times[slot]!;
       this.events++;
-      const settles = this.#mayLeavePromises[slot]!;
+      const mayLeavePromises = this.#mayLeavePromises[slot]!;
       callback();
-      if (settles) await realTurn();
+      if (mayLeavePromises) await waitForEventLoopTick();
       if (isDone()) return;
     }
     this.#nowUs = Math.max(this.#nowUs, untilUs);
@@ -96,18 +99,19 @@ export class Scheduler {
 
   #release(slot: number): void {
     this.#callbacks[slot] = undefined;
-    this.#numbers[slot] = 0;
+    this.#sequences[slot] = 0;
     this.#freeSlots.push(slot);
   }
 
   #isBefore(a: number, b: number): boolean {
     const times = this.#times;
     if (times[a] !== times[b]) return times[a]! < times[b]!;
-    if (this.#ties[a] !== this.#ties[b]) return this.#ties[a]! < this.#ties[b]!;
-    return this.#numbers[a]! < this.#numbers[b]!;
+    if (this.#tieBreakers[a] !== this.#tieBreakers[b])
+      return this.#tieBreakers[a]! < this.#tieBreakers[b]!;
+    return this.#sequences[a]! < this.#sequences[b]!;
   }
 
-  #rise(from: number, slot: number): void {
+  #siftUp(from: number, slot: number): void {
     let at = from;
     while (at > 0) {
       const parent = (at - 1) >>> 1;
@@ -119,7 +123,7 @@ export class Scheduler {
     this.#heap[at] = slot;
   }
 
-  #take(): number {
+  #popMin(): number {
     const heap = this.#heap;
     const first = heap[0]!;
     const moved = heap[--this.#size]!;
@@ -141,12 +145,12 @@ export class Scheduler {
     const times = new Float64Array(capacity);
     times.set(this.#times);
     this.#times = times;
-    const ties = new Int32Array(capacity);
-    ties.set(this.#ties);
-    this.#ties = ties;
-    const numbers = new Float64Array(capacity);
-    numbers.set(this.#numbers);
-    this.#numbers = numbers;
+    const tieBreakers = new Int32Array(capacity);
+    tieBreakers.set(this.#tieBreakers);
+    this.#tieBreakers = tieBreakers;
+    const sequences = new Float64Array(capacity);
+    sequences.set(this.#sequences);
+    this.#sequences = sequences;
     const heap = new Int32Array(capacity);
     heap.set(this.#heap);
     this.#heap = heap;

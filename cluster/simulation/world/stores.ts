@@ -1,8 +1,8 @@
-// The engines of simulated nodes. They are chosen by the seed, loaded before the run, and opened
-// with a durability that survives a loss of power.
+// The storage engines of simulated nodes. They are chosen by the seed, loaded before the run, and
+// opened with a durability that survives a power loss.
 //
-// Three of four stores have the lowest limits that their engine allows, so that short runs include
-// flushes, compactions, merges and snapshot files, like stores of gigabytes.
+// Three in four stores have the lowest size limits that their engine allows, so that short runs
+// include flushes, compactions, merges and snapshot files, as gigabyte-sized stores would.
 
 import type { Durability, Engine, EngineModule, EngineOptions } from "../../../engines/engine.ts";
 import { EngineError } from "../../../engines/errors.ts";
@@ -11,14 +11,17 @@ import { loadEngine } from "../../../engines/registry.ts";
 import type { NodeId, RandomStream, Runtime } from "../../runtime.ts";
 import type { SeedPlan } from "../scenario.ts";
 
-/** The durability of every store, unless a plan has another one. */
+/**
+ * The durability of every store, unless the seed's plan overrides it. With `group` (group commit),
+ * a write is acknowledged after a sync that it shares with concurrent writes.
+ */
 export const STORE_DURABILITY: Durability = "group";
 const ENGINES = ["hashlog", "lsm", "memory"] as const;
 const DATA_DIR = "/data";
 const KIB = 1024;
 const CACHE_BYTES = 1024 * KIB;
 /** The mean time between two opportunities for a compaction of a store. */
-const COMPACT_EVERY_MS = 3000;
+const COMPACTION_INTERVAL_MS = 3000;
 
 /** Draws nodes with the names n1, n2 and so on, each with its own engine. */
 export function drawNodes(random: RandomStream, count: number): SeedPlan["nodes"] {
@@ -36,21 +39,22 @@ export async function loadEngines(nodes: SeedPlan["nodes"]): Promise<Map<NodeId,
 }
 
 /** The location of a store on a machine that may have several. */
-interface StorePlace {
+interface StoreLocation {
   readonly dir: string;
   readonly durability: Durability;
 }
 
 /**
- * Opens a store on the disk of the runtime and with its clock. Each start of a node draws new
- * limits. The end of background work of an engine sets a mark, such as "lsm compaction". `watch`
- * gets all background work.
+ * Opens a store on the runtime's disk, with the runtime's clock. New size limits are drawn each
+ * time a node starts. When an engine finishes background work, a probe mark such as "lsm
+ * compaction" is counted. All background work is passed to `watch`, which reports a rejection as an
+ * error of the process.
  */
 export async function openStore(
   module: EngineModule,
   runtime: Runtime,
   watch: (work: Promise<unknown>) => void,
-  { dir = DATA_DIR, durability = STORE_DURABILITY }: Partial<StorePlace> = {},
+  { dir = DATA_DIR, durability = STORE_DURABILITY }: Partial<StoreLocation> = {},
 ): Promise<Engine> {
   const random = runtime.random.split("store").split(dir);
   const engine = await module.open(
@@ -61,17 +65,17 @@ export async function openStore(
       writeGrouping: "tick",
       cacheBytes: CACHE_BYTES,
       clock: { now: () => runtime.clock.nowMs() * 1e6 },
-      settings: random.nextBelow(4) === 0 ? {} : smallLimits(module.name, random),
+      settings: random.nextBelow(4) === 0 ? {} : drawSmallLimits(module.name, random),
       onEvent: ({ kind, phase }) => {
         if (phase === "end") runtime.probes.mark(`${module.name} ${kind}`);
       },
     }),
   );
-  if (module.supports.compact) compactNowAndThen(engine, runtime, random, watch);
+  if (module.supports.compact) scheduleRandomCompactions(engine, runtime, random, watch);
   return engine;
 }
 
-function smallLimits(engine: string, random: RandomStream): EngineOptions["settings"] {
+function drawSmallLimits(engine: string, random: RandomStream): EngineOptions["settings"] {
   switch (engine) {
     case "hashlog":
       return { segmentSizeBytes: 64 * KIB, spacePercentMax: 125 + random.nextBelow(200) };
@@ -98,26 +102,26 @@ function smallLimits(engine: string, random: RandomStream): EngineOptions["setti
   }
 }
 
-/** A full, damaged or closed store may refuse a compaction, which is no bug. */
-const REFUSALS: ReadonlySet<string> = new Set([
+/** A full, corrupt or closed store may reject a compaction; that is not a bug. */
+const EXPECTED_ERROR_CODES: ReadonlySet<string> = new Set([
   ...["ENGINE_NO_SPACE", "ENGINE_CORRUPTION", "ENGINE_CLOSED"],
 ]);
 
-function unlessRefused(error: unknown): void {
-  if (!(error instanceof EngineError) || !REFUSALS.has(error.code)) throw error;
+function rethrowUnexpected(error: unknown): void {
+  if (!(error instanceof EngineError) || !EXPECTED_ERROR_CODES.has(error.code)) throw error;
 }
 
-function compactNowAndThen(
+function scheduleRandomCompactions(
   engine: Engine,
   runtime: Runtime,
   random: RandomStream,
   watch: (work: Promise<unknown>) => void,
 ): void {
-  const delayMs = COMPACT_EVERY_MS / 2 + random.nextBelow(COMPACT_EVERY_MS);
+  const delayMs = COMPACTION_INTERVAL_MS / 2 + random.nextBelow(COMPACTION_INTERVAL_MS);
   runtime.timers.after(delayMs, () => {
     if (runtime.probes.buggify("a store is compacted")) {
-      watch((async () => engine.compact())().catch(unlessRefused));
+      watch((async () => engine.compact())().catch(rethrowUnexpected));
     }
-    compactNowAndThen(engine, runtime, random, watch);
+    scheduleRandomCompactions(engine, runtime, random, watch);
   });
 }

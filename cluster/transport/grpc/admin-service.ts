@@ -6,24 +6,24 @@ import type { ChangeRequest } from "../../ownership/change-plan.ts";
 import { encodeRing } from "../../ring/ring.ts";
 import type { NodeId } from "../../runtime.ts";
 import type { NodeAddress } from "./definition.ts";
-import { statusOf } from "./status.ts";
+import { toGrpcStatus } from "./status.ts";
 
 export interface AdminParts {
   readonly node: ClusterNode;
   readonly nodeId: NodeId;
   readonly cluster: string;
   readonly addresses: () => readonly NodeAddress[];
-  /** Returns whether there is a connection with another node now. */
+  /** Returns whether this node is currently connected to the given node. */
   readonly reaches: (node: NodeId) => boolean;
-  /** Why engines of keyspaces could not do their last compactions. */
+  /** Returns the errors with which the keyspaces' engines failed their latest compactions. */
   readonly compactionFailures: () => readonly string[];
   readonly snapshot: (name: string) => Promise<void>;
-  /** Begins an orderly stop of the process, and returns before it has ended. */
+  /** Starts a graceful shutdown of the process, and returns without waiting for it. */
   readonly drain: () => void;
 }
 
-/** The messages of ringbench.proto. */
-export interface NewcomerProto {
+/** A joining node. This and the following types mirror the messages of ringbench.proto. */
+export interface JoiningNodeProto {
   readonly id: string;
   readonly dataCentre: string;
   readonly rack: string;
@@ -31,10 +31,11 @@ export interface NewcomerProto {
 }
 
 export interface ChangeProto {
-  readonly join: readonly NewcomerProto[];
+  readonly join: readonly JoiningNodeProto[];
   readonly leave: readonly string[];
-  readonly replace: Readonly<Record<string, NewcomerProto>>;
+  readonly replace: Readonly<Record<string, JoiningNodeProto>>;
   readonly weights: Readonly<Record<string, number>>;
+  /** Nodes that are permanently down, and that the change does not wait for. */
   readonly gone: readonly string[];
   readonly force: boolean;
   readonly dryRun: boolean;
@@ -42,6 +43,7 @@ export interface ChangeProto {
 }
 
 export interface ChangeResponse {
+  /** The fraction of the ring that changes owner; `ideal` is the smallest possible fraction. */
   readonly moved: number;
   readonly ideal: number;
   readonly warnings: readonly string[];
@@ -51,6 +53,7 @@ export interface StatusResponse {
   readonly cluster: string;
   readonly node: string;
   readonly epoch: number;
+  /** The step of the current ring change: `transfer` or `switch`; `stable` if there is none. */
   readonly step: string;
   readonly members: readonly {
     readonly id: string;
@@ -60,19 +63,22 @@ export interface StatusResponse {
     readonly capacity: number;
     readonly isUp: boolean;
   }[];
+  /** The nodes that the current ring change is waiting for, each with the reason. */
   readonly waitsFor: readonly string[];
   readonly openRequests: number;
   readonly pendingHints: number;
   readonly storedBytes: number;
+  /** The keyspaces whose data this node is still missing. */
   readonly lacking: readonly string[];
+  /** The nodes of the ring to which this node has no connection. */
   readonly unreached: readonly string[];
   readonly compactionFailures: readonly string[];
 }
 
-export function adminHandlers(parts: AdminParts) {
+export function createAdminHandlers(parts: AdminParts) {
   const { node, drain, snapshot } = parts;
   return {
-    status: unary(() => statusOfNode(parts)),
+    status: unary(() => getNodeStatus(parts)),
     ring: unary(async () => ({ ring: encodeRing(node.ownership.ring) })),
     change: unary((request: ChangeProto) => change(node, request)),
     repair: unary(async () => {
@@ -94,30 +100,37 @@ function unary<Request, Response>(run: (request: Request) => Promise<Response>) 
   return (call: ServerUnaryCall<Request, Response>, done: sendUnaryData<Response>): void => {
     run(call.request).then(
       (response) => done(null, response),
-      (error: unknown) => done(statusOf(error)),
+      (error: unknown) => done(toGrpcStatus(error)),
     );
   };
 }
 
-export async function statusOfNode(
+export async function getNodeStatus(
   parts: Omit<AdminParts, "drain" | "snapshot">,
 ): Promise<StatusResponse> {
   const { node, nodeId, cluster, addresses, reaches } = parts;
   const { epoch, step, waitsFor } = await node.changeStatus();
   const byId = new Map(addresses().map(({ id, address }) => [id, address]));
   const { openRequests, hints, storedBytes, lacking } = node.stats();
-  const others = node.ownership.ring.nodes.map(({ id }) => id).filter((id) => id !== nodeId);
+  const otherNodes = node.ownership.ring.nodes.map(({ id }) => id).filter((id) => id !== nodeId);
   return {
-    ...{ cluster, node: nodeId, epoch, step, openRequests, storedBytes, lacking },
+    cluster,
+    node: nodeId,
+    epoch,
+    step,
+    openRequests,
+    storedBytes,
+    lacking,
     members: node.ownership.ring.nodes.map(({ id, dc, rack, capacity }) => {
       const isUp = id === nodeId || node.liveness.isUp(id);
       return { id, address: byId.get(id) ?? "", dataCentre: dc, rack, capacity, isUp };
     }),
+    // `why` is silent, behind or busy; `says` is the remaining work that a busy node reports.
     waitsFor: waitsFor.map(({ node: awaited, why, says }) => {
       return `${awaited} is ${why}${says === undefined ? "" : `: ${says}`}`;
     }),
     pendingHints: hints.pending,
-    unreached: others.filter((id) => !reaches(id)),
+    unreached: otherNodes.filter((id) => !reaches(id)),
     compactionFailures: parts.compactionFailures(),
   };
 }
@@ -127,26 +140,29 @@ async function change(node: ClusterNode, request: ChangeProto): Promise<ChangeRe
     await node.abandonChange();
     return { moved: 0, ideal: 0, warnings: [] };
   }
-  const preview = await node.changeRing(requestOf(request), { dryRun: request.dryRun });
+  const preview = await node.changeRing(toChangeRequest(request), { dryRun: request.dryRun });
   const { movedShare, idealShare, losses } = preview;
   return { moved: movedShare, ideal: idealShare, warnings: losses };
 }
 
-function requestOf(request: ChangeProto): ChangeRequest {
+function toChangeRequest(request: ChangeProto): ChangeRequest {
   const { join, leave, replace, weights, gone, force } = request;
   return {
-    ...{ leave, weights, gone, force },
+    leave,
+    weights,
+    gone,
+    force,
     join: join.map(({ id, dataCentre, rack, capacity }) => {
       return { id, dc: dataCentre, rack: rack || id, capacity: capacity || 1 };
     }),
     replace: Object.entries(replace).map(([old, by]) => {
       const { id, dataCentre, rack, capacity } = by;
-      const given = {
+      const overrides = {
         ...(dataCentre === "" ? {} : { dc: dataCentre }),
         ...(rack === "" ? {} : { rack }),
         ...(capacity === 0 ? {} : { capacity }),
       };
-      return { old, by: { id, ...given } };
+      return { old, by: { id, ...overrides } };
     }),
   };
 }

@@ -1,19 +1,20 @@
 // Sends the datagrams of a node or client as frames on gRPC streams. Each pair of processes shares
-// one stream, whichever opened it.
+// one stream, whichever of them opened it.
 //
 // Steps:
-//  1. `send` queues a datagram for its receiver. The datagrams of one turn of the event loop leave
-//     in the next turn, in one frame per receiver. Under load they wait while each further turn
-//     adds more, for a few turns: a frame costs both ends as much as many datagrams.
+//  1. `send` queues a datagram for its receiver. The datagrams of one event-loop tick are sent in
+//     the next tick, in one frame per receiver. Under load they are held for up to a few ticks, as
+//     long as each tick adds more: a frame costs both ends as much as many datagrams.
 //  2. A process that has something to send and no stream opens one (handshake.ts).
-//  3. If both open one at the same time, the stream of the lower name stays. The other one is
-//     closed by the process that opened it, and its datagrams still arrive.
-//  4. When a stream breaks, datagrams on their way are lost, as they may be. The next datagram
-//     opens another stream, after a pause that doubles with each failure.
+//  3. If both processes open a stream at the same time, the one opened by the process with the
+//     lower name is kept. The other stream is closed by the process that opened it, and its
+//     datagrams still arrive.
+//  4. When a stream breaks, the datagrams in flight are lost, which datagram semantics allow. The
+//     next datagram opens a new stream, after a backoff that doubles with each failure.
 //
 // Invariants:
 //  I1. The handler is never called within `send`.
-//  I2. After `close` nothing is sent, delivered or tried again.
+//  I2. After `close` nothing is sent, delivered or retried.
 
 import type { ServerDuplexStream } from "@grpc/grpc-js";
 import type { NodeId, NodeNetwork, RandomStream } from "../../runtime.ts";
@@ -26,22 +27,26 @@ import { Peer } from "./peer.ts";
 
 const RETRY_MS = 50;
 const RETRY_MAX_MS = 2000;
-/** Fewer datagrams are no sign of load, and more fill their frames well enough. */
-const GATHERED = { min: 4, max: 128 };
-const GATHER_TURNS_MAX = 3;
+/**
+ * The range of queued datagrams in which sending is delayed to batch more. Fewer than `min` do not
+ * indicate load, and `max` already fill their frames well.
+ */
+const BATCH_DATAGRAMS = { min: 4, max: 128 };
+const BATCH_TICKS_MAX = 3;
 
 type Handler = Parameters<NodeNetwork["onDatagram"]>[0];
 
 export interface GrpcNetworkParts
   extends Pick<HandshakeParts, "self" | "timers" | "dial" | "onRefused"> {
   readonly clock: { nowMs(): number };
+  /** Schedules work for the next tick of the event loop. */
   readonly turns: Pick<Turns, "nextTurn">;
   readonly random: RandomStream;
-  /** On a node: makes the first message to a client. */
+  /** On a node: creates the first message to a client. */
   readonly welcome?: (isReadOnly: boolean) => string;
-  /** Called when a node becomes reachable or unreachable; may repeat itself. */
-  readonly onPeer?: (node: NodeId, isThere: boolean) => void;
-  /** On a client: takes the first message of a node. */
+  /** Called when a node becomes reachable or unreachable; may report the same state repeatedly. */
+  readonly onPeer?: (node: NodeId, isReachable: boolean) => void;
+  /** On a client: receives the first message from a node. */
   readonly onWelcome?: (text: string) => void;
 }
 
@@ -49,14 +54,14 @@ export class GrpcNetwork implements NodeNetwork {
   readonly #parts: GrpcNetworkParts;
   readonly #handshake: Handshake;
   readonly #peers = new Map<NodeId, Peer>();
-  readonly #book = new AddressBook();
+  readonly #addressBook = new AddressBook();
   readonly #links = new Set<Link>();
-  /** Peers with datagrams to send in the next turn. */
-  #due: Peer[] = [];
-  /** The datagrams since the last flush: now, and when the last turn of waiting began. */
-  #gathered = 0;
-  #gatheredBefore = 0;
-  #gatherTurns = 0;
+  /** Peers with datagrams to send in the next tick. */
+  #peersToFlush: Peer[] = [];
+  /** The number of datagrams queued since the last flush: now, and at the previous tick. */
+  #queuedCount = 0;
+  #previousQueuedCount = 0;
+  #batchTicks = 0;
   #handler: Handler = () => {};
   #isClosed = false;
 
@@ -67,51 +72,51 @@ export class GrpcNetwork implements NodeNetwork {
       onDatagram: (from, datagram, waitedMs) => {
         if (!this.#isClosed) this.#handler(from, datagram, waitedMs);
       },
-      onFields: (fields, link) => this.#learn(fields, link),
-      onRoom: (link) => this.#peers.get(link.other.node)?.flush(),
-      onOpen: (link) => this.#adopt(link),
-      onLost: (link) => this.#lose(link),
+      onFields: (fields, link) => this.#handleFields(fields, link),
+      onCredit: (link) => this.#peers.get(link.other.node)?.flush(),
+      onOpen: (link) => this.#onLinkOpen(link),
+      onLost: (link) => this.#onLinkLost(link),
     });
     const { node: id, address, sinceMs } = parts.self;
-    if (address !== "") this.#book.learn([{ id, address, sinceMs }]);
+    if (address !== "") this.#addressBook.add([{ id, address, sinceMs }]);
   }
 
   get addresses(): readonly NodeAddress[] {
-    return this.#book.all();
+    return this.#addressBook.list();
   }
 
-  addressOf(node: NodeId): string | undefined {
-    return this.#book.of(node);
+  getAddress(node: NodeId): string | undefined {
+    return this.#addressBook.get(node);
   }
 
   onDatagram(handler: Handler): void {
     this.#handler = handler;
   }
 
-  /** Whether there is a stream to the node. If not, one is opened, unless the pause still lasts. */
-  reaches(node: NodeId): boolean {
-    const peer = this.#peers.get(node) ?? this.#newPeer(node);
-    if (peer.link === undefined && !peer.isDialled) this.#dial(peer, node);
+  /** Whether there is a stream to the node. If not, starts to open one, except during a backoff. */
+  checkConnection(node: NodeId): boolean {
+    const peer = this.#peers.get(node) ?? this.#createPeer(node);
+    if (peer.link === undefined && !peer.isDialling) this.#dial(peer, node);
     return peer.link !== undefined;
   }
 
   send(to: NodeId, datagram: Uint8Array): void {
-    const peer = this.#peers.get(to) ?? this.#newPeer(to);
-    if (peer.link === undefined && !peer.isDialled && !this.#dial(peer, to)) return;
+    const peer = this.#peers.get(to) ?? this.#createPeer(to);
+    if (peer.link === undefined && !peer.isDialling && !this.#dial(peer, to)) return;
     peer.push(datagram);
-    this.#gathered++;
-    if (peer.isDue) return;
-    peer.isDue = true;
-    if (this.#due.push(peer) === 1) this.#parts.turns.nextTurn(this.#gather);
+    this.#queuedCount++;
+    if (peer.isFlushScheduled) return;
+    peer.isFlushScheduled = true;
+    if (this.#peersToFlush.push(peer) === 1) this.#parts.turns.nextTurn(this.#batchOrFlush);
   }
 
   /** Adds addresses of nodes that are not connected yet. */
-  learn(addresses: readonly NodeAddress[]): void {
-    this.#learn({ addresses });
+  addAddresses(addresses: readonly NodeAddress[]): void {
+    this.#handleFields({ addresses });
   }
 
-  /** Connects to the node at an address. Rejects as `Handshake.open`. */
-  async meet(address: string): Promise<NodeId> {
+  /** Connects to the node at an address, and returns its id. Rejects like `Handshake.open`. */
+  async connect(address: string): Promise<NodeId> {
     const { other } = await this.#handshake.open(address, undefined);
     return other.node;
   }
@@ -121,59 +126,65 @@ export class GrpcNetwork implements NodeNetwork {
     this.#handshake.accept(stream, isReadOnly);
   }
 
-  /** Sends what still waits where there is a stream with room, and closes all streams. */
+  /** Sends the queued datagrams on streams that have credit, and closes all streams. */
   close(): void {
     this.#flush();
     this.#isClosed = true;
     for (const link of this.#links) link.end();
   }
 
-  /** Does step 1. A turn does not wait for input, so an idle process loses microseconds. */
-  readonly #gather = (): void => {
-    const count = this.#gathered;
-    const isGrowing = count >= GATHERED.min && count > this.#gatheredBefore;
-    if (!isGrowing || count >= GATHERED.max || this.#gatherTurns === GATHER_TURNS_MAX) {
+  /**
+   * Performs step 1. These ticks do not block on I/O, so they delay an idle process by
+   * microseconds.
+   */
+  readonly #batchOrFlush = (): void => {
+    const count = this.#queuedCount;
+    const isGrowing = count >= BATCH_DATAGRAMS.min && count > this.#previousQueuedCount;
+    if (!isGrowing || count >= BATCH_DATAGRAMS.max || this.#batchTicks === BATCH_TICKS_MAX) {
       this.#flush();
       return;
     }
-    this.#gatheredBefore = count;
-    this.#gatherTurns++;
-    this.#parts.turns.nextTurn(this.#gather);
+    this.#previousQueuedCount = count;
+    this.#batchTicks++;
+    this.#parts.turns.nextTurn(this.#batchOrFlush);
   };
 
   #flush(): void {
-    this.#gathered = 0;
-    this.#gatheredBefore = 0;
-    this.#gatherTurns = 0;
-    const due = this.#due;
-    this.#due = [];
+    this.#queuedCount = 0;
+    this.#previousQueuedCount = 0;
+    this.#batchTicks = 0;
+    const due = this.#peersToFlush;
+    this.#peersToFlush = [];
     for (const peer of due) {
-      peer.isDue = false;
+      peer.isFlushScheduled = false;
       peer.flush();
     }
   }
 
-  #newPeer(node: NodeId): Peer {
+  #createPeer(node: NodeId): Peer {
     const peer = new Peer();
     this.#peers.set(node, peer);
     return peer;
   }
 
-  /** Returns false during the pause after a failure; datagrams are lost then. */
+  /**
+   * Starts to open a stream. Returns false if it cannot, as during the backoff after a failure; the
+   * caller then drops the datagram.
+   */
   #dial(peer: Peer, node: NodeId): boolean {
-    const address = this.#book.of(node);
+    const address = this.#addressBook.get(node);
     const { clock, random } = this.#parts;
-    if (this.#isClosed || address === undefined || clock.nowMs() < peer.retryMs) return false;
-    peer.isDialled = true;
+    if (this.#isClosed || address === undefined || clock.nowMs() < peer.retryAtMs) return false;
+    peer.isDialling = true;
     this.#handshake.open(address, node).then(
       () => {
-        peer.isDialled = false;
+        peer.isDialling = false;
         peer.failures = 0;
       },
       () => {
-        peer.isDialled = false;
+        peer.isDialling = false;
         const pauseMs = Math.min(RETRY_MAX_MS, RETRY_MS * 2 ** peer.failures++);
-        peer.retryMs = clock.nowMs() + pauseMs * (0.5 + 0.5 * random.nextDouble());
+        peer.retryAtMs = clock.nowMs() + pauseMs * (0.5 + 0.5 * random.nextDouble());
         if (peer.link !== undefined) return;
         peer.drop();
         if (!this.#isClosed) this.#parts.onPeer?.(node, false);
@@ -182,8 +193,8 @@ export class GrpcNetwork implements NodeNetwork {
     return true;
   }
 
-  /** Does step 3. */
-  #adopt(link: Link): void {
+  /** Registers a new link, and resolves simultaneous opens (step 3). */
+  #onLinkOpen(link: Link): void {
     const { self, welcome } = this.#parts;
     const { other } = link;
     this.#links.add(link);
@@ -191,46 +202,46 @@ export class GrpcNetwork implements NodeNetwork {
       link.end();
       return;
     }
-    const peer = this.#peers.get(other.node) ?? this.#newPeer(other.node);
+    const peer = this.#peers.get(other.node) ?? this.#createPeer(other.node);
     const current = peer.link;
     const isRace =
       current !== undefined &&
       current.isDialledHere !== link.isDialledHere &&
       current.other.sinceMs === other.sinceMs;
     const isOursLower = self.node < other.node;
-    const stays = isRace && current.isDialledHere === isOursLower;
+    const keepsCurrent = isRace && current.isDialledHere === isOursLower;
     const isClient = other.address === "";
-    link.tell({
+    link.sendFields({
       addresses: this.addresses,
       ...(isClient && welcome !== undefined ? { welcome: welcome(link.isReadOnly) } : {}),
     });
-    if (!isClient) this.#learn({ addresses: [{ ...other, id: other.node }] }, link);
-    const loser = stays ? link : current;
+    if (!isClient) this.#handleFields({ addresses: [{ ...other, id: other.node }] }, link);
+    const loser = keepsCurrent ? link : current;
     if (current === undefined) this.#parts.onPeer?.(other.node, true);
-    if (!stays) peer.link = link;
+    if (!keepsCurrent) peer.link = link;
     if (loser?.isDialledHere) loser.end();
     peer.flush();
   }
 
-  #lose(link: Link): void {
+  #onLinkLost(link: Link): void {
     this.#links.delete(link);
     const { node, address } = link.other;
     const peer = this.#peers.get(node);
     if (peer?.link !== link) return;
     peer.link = undefined;
     if (!this.#isClosed) this.#parts.onPeer?.(node, false);
-    // A client that connects again has another name.
+    // A client gets a new name when it reconnects, so its entry is of no further use.
     if (address === "") this.#peers.delete(node);
   }
 
-  /** Adds addresses, and passes new ones on to all other peers. */
-  #learn({ addresses, welcome }: Partial<FrameFields>, from?: Link): void {
+  /** Passes on a welcome message, adds addresses, and forwards the new ones to all other peers. */
+  #handleFields({ addresses, welcome }: Partial<FrameFields>, from?: Link): void {
     if (welcome) this.#parts.onWelcome?.(welcome);
     // Addresses of nodes are accepted from nodes only.
     if (from?.other.address === "") return;
-    const news = this.#book.learn(addresses ?? []);
-    if (news.length === 0) return;
-    for (const link of this.#links) if (link !== from) link.tell({ addresses: news });
+    const updates = this.#addressBook.add(addresses ?? []);
+    if (updates.length === 0) return;
+    for (const link of this.#links) if (link !== from) link.sendFields({ addresses: updates });
   }
 }
 
@@ -238,7 +249,7 @@ const ADDRESS = /^[^\s/]+:\d{1,5}$/;
 
 /**
  * Parses the address of a node: `HOST:PORT`, or `CLUSTER@HOST:PORT`, which nodes of other clusters
- * refuse. `cluster` is "" for any.
+ * refuse. `cluster` is "" if the text names no cluster.
  */
 export function splitAddress(text: string): { readonly cluster: string; readonly address: string } {
   const at = text.lastIndexOf("@");
@@ -246,28 +257,28 @@ export function splitAddress(text: string): { readonly cluster: string; readonly
 }
 
 /**
- * The addresses of nodes. A process that learns a new one tells all its peers, so that they know a
- * joining node before they need it.
+ * The addresses of nodes. A process sends each new address to all its peers, so that they have the
+ * address of a joining node before they need it.
  */
 class AddressBook {
   readonly #byNode = new Map<NodeId, NodeAddress>();
 
-  of(node: NodeId): string | undefined {
+  get(node: NodeId): string | undefined {
     return this.#byNode.get(node)?.address;
   }
 
-  all(): NodeAddress[] {
+  list(): NodeAddress[] {
     return [...this.#byNode.values()];
   }
 
-  /** Returns the new addresses; malformed ones are ignored. */
-  learn(addresses: readonly NodeAddress[]): NodeAddress[] {
-    const news = addresses.filter((each) => {
-      if (!NODE_NAME.test(each.id) || !ADDRESS.test(each.address)) return false;
-      const known = this.#byNode.get(each.id);
-      return known === undefined || each.sinceMs > known.sinceMs;
+  /** Adds addresses, and returns those that are new. Malformed addresses are ignored. */
+  add(addresses: readonly NodeAddress[]): NodeAddress[] {
+    const updates = addresses.filter((entry) => {
+      if (!NODE_NAME.test(entry.id) || !ADDRESS.test(entry.address)) return false;
+      const known = this.#byNode.get(entry.id);
+      return known === undefined || entry.sinceMs > known.sinceMs;
     });
-    for (const each of news) this.#byNode.set(each.id, each);
-    return news;
+    for (const entry of updates) this.#byNode.set(entry.id, entry);
+    return updates;
   }
 }

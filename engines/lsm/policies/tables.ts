@@ -1,11 +1,14 @@
-// Sums and choices of tables, which all policies make.
+// Helpers shared by the built-in compaction policies.
 
 import type { CompactionChoice, PolicyTable } from "../policy.ts";
 
-export function bytesOf(tables: readonly PolicyTable[]): number {
+export function sumTableBytes(tables: readonly PolicyTable[]): number {
   return tables.reduce((sum, { bytes }) => sum + bytes, 0);
 }
 
-export function choiceOf(tables: readonly PolicyTable[], toLevel: number): CompactionChoice {
+export function createCompactionChoice(
+  tables: readonly PolicyTable[],
+  toLevel: number,
+): CompactionChoice {
   return { tables: tables.map(({ id }) => id), toLevel };
 }

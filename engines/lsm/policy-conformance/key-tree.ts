@@ -1,24 +1,24 @@
-// A tree of tables as the planner sees them, with keys and versions, but without bytes: a flush or
-// a merge takes microseconds. It follows a plan as the store does (compaction.ts), and looks up
-// each key that was merged.
+// An in-memory model of an LSM tree as the compaction planner sees it. Its tables have keys and
+// versions but no data, so a flush or a merge takes microseconds. The model executes a plan the way
+// the store does (compaction.ts), and then looks up every merged key to verify the result.
 //
-// An entry is a number: twice the sequence of its write, and one more if that was a put. So the
-// newest of several versions is the largest.
+// An entry is encoded as a number: twice the sequence number of its write, plus 1 for a put. The
+// newest version of a key is therefore the largest number.
 
 import { MemoryDisk } from "../../storage/memory-disk.ts";
 import type { CompactionPlan, PlanPart } from "../compaction-plan.ts";
-import { BlockCache, noTableCounters, Table } from "../table.ts";
-import { type Placed, TreeVersion } from "../version.ts";
+import { BlockCache, createTableCounters, Table } from "../table.ts";
+import { type LeveledTable, TreeVersion } from "../version.ts";
 
-/** How large the keys and records are, which changes no merge. */
+/** The simulated sizes of keys and records. They do not affect how entries are merged. */
 export interface KeyTreeSizes {
-  /** From 2 on. */
+  /** The length of a key; at least 2. */
   readonly keyBytes: number;
-  /** A multiple of 10: a delete takes a tenth. */
+  /** The size of a put. Must be a multiple of 10, because a delete takes a tenth of it. */
   readonly putBytes: number;
 }
 
-/** The number of entries with which a merge ends a table. */
+/** The number of entries after which a merge starts a new output table. */
 const TABLE_ENTRIES = 20;
 
 export interface KeyWrite {
@@ -27,7 +27,7 @@ export interface KeyWrite {
   readonly isDelete: boolean;
 }
 
-/** The entry of each key, with ascending keys. */
+/** Maps each key to its entry, in ascending key order. */
 type Entries = ReadonlyMap<number, number>;
 
 export class KeyTree {
@@ -40,7 +40,7 @@ export class KeyTree {
   readonly #newest = new Map<number, number>();
   readonly #putBytes: number;
   readonly #keyBytes: number;
-  /** The keys as bytes, made once. */
+  /** Cache of encoded keys, indexed by key number. */
   readonly #keys: Uint8Array[];
 
   constructor({ keyBytes, putBytes }: KeyTreeSizes) {
@@ -57,21 +57,22 @@ export class KeyTree {
       fresh.set(key, 2 * ++this.sequence + (isDelete ? 0 : 1));
     }
     for (const [key, entry] of fresh) this.#newest.set(key, entry);
-    const table = this.#write(sorted(fresh), this.sequence);
-    this.version = this.version.edited(new Set(), [{ level: 0, table }]);
+    const table = this.#write(sortByKey(fresh), this.sequence);
+    this.version = this.version.applyEdit(new Set(), [{ level: 0, table }]);
   }
 
-  /** Does what the store does with a plan. Returns what a read gets wrong then, if anything. */
-  follow(plan: CompactionPlan): string | undefined {
+  /** Executes a plan as the store would. Describes the first incorrect read afterwards, if any. */
+  executePlan(plan: CompactionPlan): string | undefined {
     const inputs = plan.groups.flat();
     const keys = new Set<number>();
     for (const table of inputs) for (const key of this.#entries.get(table)!.keys()) keys.add(key);
-    // Parts by range of keys end in the same tree as one merge of all; others have tables between.
+    // Parts split by key range produce the same tree as a single merge of all inputs. Other parts
+    // must be merged separately, because unrelated tables lie between them.
     const isByRange = plan.parts?.[0]?.range !== undefined;
     const parts = isByRange ? [plan] : (plan.parts ?? [plan]);
     for (const part of parts) this.#merge(plan, part);
     for (const key of keys) {
-      const problem = this.#misread(key);
+      const problem = this.#checkRead(key);
       if (problem !== undefined) return problem;
     }
     return undefined;
@@ -80,8 +81,8 @@ export class KeyTree {
   #merge({ isMove, toLevel, splits, older }: CompactionPlan, { groups }: PlanPart): void {
     const inputs = groups.flat();
     const outputs = isMove ? inputs : this.#mergeTables(inputs, older.flat(), splits);
-    const placed: Placed[] = outputs.map((table) => ({ level: toLevel, table }));
-    this.version = this.version.edited(new Set(inputs), placed);
+    const placed: LeveledTable[] = outputs.map((table) => ({ level: toLevel, table }));
+    this.version = this.version.applyEdit(new Set(inputs), placed);
     if (!isMove) for (const table of inputs) this.#entries.delete(table);
   }
 
@@ -93,12 +94,12 @@ export class KeyTree {
       }
     }
     for (const [key, entry] of merged) {
-      const hidesNothing =
-        isDelete(entry) && !older.some((table) => table.covers(this.#bytesOf(key)));
-      if (hidesNothing) merged.delete(key);
+      const isObsoleteDelete =
+        isDelete(entry) && !older.some((table) => table.covers(this.#encodeKey(key)));
+      if (isObsoleteDelete) merged.delete(key);
     }
-    const entries = [...sorted(merged)];
-    const newest = Math.max(...inputs.map(({ facts }) => facts.maxSequence));
+    const entries = [...sortByKey(merged)];
+    const newest = Math.max(...inputs.map(({ metadata }) => metadata.maxSequence));
     const size = splits ? TABLE_ENTRIES : Math.max(1, entries.length);
     return Array.from({ length: Math.ceil(entries.length / size) }, (_, i) =>
       this.#write(new Map(entries.slice(i * size, (i + 1) * size)), newest),
@@ -108,33 +109,36 @@ export class KeyTree {
   #write(entries: Entries, maxSequence: number): Table {
     const keys = [...entries.keys()];
     const deleteCount = [...entries.values()].filter(isDelete).length;
-    const facts = {
-      ...NO_FACTS,
+    const metadata = {
+      ...PLACEHOLDER_METADATA,
       id: ++this.#lastId,
       sizeBytes: (this.#putBytes / 10) * (10 * keys.length - 9 * deleteCount),
       keyCount: keys.length,
       entryCount: keys.length,
       deleteCount,
       maxSequence,
-      smallest: this.#bytesOf(keys[0]!),
-      largest: this.#bytesOf(keys.at(-1)!),
+      smallest: this.#encodeKey(keys[0]!),
+      largest: this.#encodeKey(keys.at(-1)!),
     };
-    const table = new Table(NO_FILE, facts, NO_CACHE, noTableCounters());
+    const table = new Table(NO_FILE, metadata, NO_CACHE, createTableCounters());
     this.#entries.set(table, entries);
     return table;
   }
 
-  /** Says what is wrong with the entry of the key that a read finds first, if anything. */
-  #misread(key: number): string | undefined {
+  /** Looks up the key and describes the problem if the result is not its newest version. */
+  #checkRead(key: number): string | undefined {
     const newest = this.#newest.get(key)!;
     const found = this.#find(key);
     if (found === newest || (found === undefined && isDelete(newest))) return undefined;
-    if (found === undefined || isDelete(found)) return `key ${key} is lost`;
-    return `key ${key} ${isDelete(newest) ? "was deleted, and is back" : "has an old value"}`;
+    if (found === undefined || isDelete(found)) return `key ${key} was lost`;
+    return (
+      `key ${key} ` +
+      `${isDelete(newest) ? "reappeared after it was deleted" : "has a stale value"}`
+    );
   }
 
-  /** The key at the end of as many equal bytes as its length needs. */
-  #bytesOf(key: number): Uint8Array {
+  /** Encodes a key as a 16-bit number, left-padded with `PREFIX` bytes to the key length. */
+  #encodeKey(key: number): Uint8Array {
     const known = this.#keys[key];
     if (known !== undefined) return known;
     const bytes = new Uint8Array(this.#keyBytes).fill(PREFIX);
@@ -150,7 +154,7 @@ export class KeyTree {
       if (found !== undefined) return found;
     }
     for (const i of deeper.keys()) {
-      const table = this.version.tableOf(i + 1, this.#bytesOf(key));
+      const table = this.version.findTable(i + 1, this.#encodeKey(key));
       const found = table && this.#entries.get(table)!.get(key);
       if (found !== undefined) return found;
     }
@@ -162,7 +166,7 @@ function isDelete(entry: number): boolean {
   return entry % 2 === 0;
 }
 
-function sorted(entries: Entries): Entries {
+function sortByKey(entries: Entries): Entries {
   const keys = Uint16Array.from(entries.keys()).sort();
   const ascending = new Map<number, number>();
   for (const key of keys) ascending.set(key, entries.get(key)!);
@@ -170,15 +174,24 @@ function sorted(entries: Entries): Entries {
 }
 
 const PREFIX = "k".charCodeAt(0);
-/** Keys that were made before, by their length and then by their number. */
+/** Encoded keys shared by all trees, indexed by key length and then by key number. */
 const KEYS: Uint8Array[][] = [];
 
-// The planner looks at none of these parts of a table.
+// Placeholders for the parts of a table that the planner never reads.
 
 const NO_FILE = new MemoryDisk().mount().openSync("/none", "create");
 const NO_CACHE = new BlockCache(0);
-const NO_FACTS = {
-  ...{ indexOffset: 0, indexLength: 0, filterOffset: 0, blockCount: 0 },
-  ...{ filterLength: 0, filterProbes: 0, filterKind: 0 },
-  ...{ keyBytes: 0, valueBytes: 0, baseSequence: 0, minSequence: 0, valueUses: [] },
+const PLACEHOLDER_METADATA = {
+  indexOffset: 0,
+  indexLength: 0,
+  filterOffset: 0,
+  blockCount: 0,
+  filterLength: 0,
+  filterProbes: 0,
+  filterKind: 0,
+  keyBytes: 0,
+  valueBytes: 0,
+  baseSequence: 0,
+  minSequence: 0,
+  valueUses: [],
 };

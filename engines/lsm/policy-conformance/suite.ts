@@ -1,53 +1,56 @@
-// The conformance cases of compaction policies. There is one for each rule, but what they judge is
-// done once for all of them: growing trees as data, and the lives of a store.
+// The conformance cases for compaction policies. Each case reports on one rule (see rules.ts), but
+// the work runs only once per topic: "trees" grows thousands of model trees (trees.ts), and "store"
+// takes a real store through crash cycles (store.ts). Users select cases by name. A policy declares
+// `runs`, the most sorted runs (tables) that it leaves in level 0, and `onlyRuns`, that all its
+// tables stay in level 0.
 
 import type { Outcome } from "../../conformance/suite.ts";
 import type { CompactionPolicy } from "../policy.ts";
 import type { Findings, PolicyRule } from "./rules.ts";
-import { surviveCrashes } from "./store.ts";
+import { runPolicyCrashCycles } from "./store.ts";
 import { growTrees } from "./trees.ts";
 
 interface PolicyCase {
-  /** Unique, in the form `topic: requirement`. */
+  /** A unique name of the form `topic: requirement`. */
   readonly name: string;
   readonly rule: PolicyRule;
   readonly topic: "trees" | "store";
 }
 
-const trees = (rule: PolicyRule, requirement: string): PolicyCase => {
+const createTreesCase = (rule: PolicyRule, requirement: string): PolicyCase => {
   return { name: `trees: ${requirement}`, rule, topic: "trees" };
 };
-const store = (rule: PolicyRule, requirement: string): PolicyCase => {
+const createStoreCase = (rule: PolicyRule, requirement: string): PolicyCase => {
   return { name: `store: ${requirement}`, rule, topic: "store" };
 };
 
 export const POLICY_CASES: readonly PolicyCase[] = [
-  trees("plan", "thousands of them get an answer"),
-  trees("P1", "plans name tables of one level, each once"),
-  trees("P2", "merged tables of level 0 are neighbours in age"),
-  trees("P3", "plans end when writes do"),
-  trees("P4", "level 0 has no more tables than declared"),
-  trees("onlyRuns", "a policy with only runs leaves the other levels alone"),
-  trees("debtBytes", "the estimate of what is left to merge is a number"),
-  trees("spacePercentMax", "what is not yet merged fits into its space"),
-  trees("keys", "each merge keeps the newest value of each key"),
-  store("keys", "40 losses of power cost no acknowledged write"),
-  store("plan", "each plan gets an answer"),
-  store("P1", "plans name tables of one level, each once"),
-  store("P2", "merged tables of level 0 are neighbours in age"),
-  store("P3", "plans end when writes do"),
-  store("P4", "level 0 has no more tables than declared, after the last one"),
-  store("spacePercentMax", "what is not yet merged fits into its space, after each of them"),
+  createTreesCase("plan", "`plan` returns a result for thousands of trees"),
+  createTreesCase("P1", "plans select distinct tables of one level"),
+  createTreesCase("P2", "merged level 0 tables are adjacent in age"),
+  createTreesCase("P3", "compaction terminates when writes stop"),
+  createTreesCase("P4", "level 0 has at most `runs` tables when idle"),
+  createTreesCase("onlyRuns", "a policy with `onlyRuns` writes to level 0 only"),
+  createTreesCase("debtBytes", "`debtBytes` returns a non-negative number"),
+  createTreesCase("spacePercentMax", "unmerged data stays within the space limit"),
+  createTreesCase("keys", "each merge keeps the newest value of each key"),
+  createStoreCase("keys", "no acknowledged write is lost in 40 power losses"),
+  createStoreCase("plan", "every call of `plan` returns a result"),
+  createStoreCase("P1", "plans select distinct tables of one level"),
+  createStoreCase("P2", "merged level 0 tables are adjacent in age"),
+  createStoreCase("P3", "compaction terminates when writes stop"),
+  createStoreCase("P4", "level 0 has at most `runs` tables when idle after recovery"),
+  createStoreCase("spacePercentMax", "unmerged data stays within the space limit after recovery"),
 ];
 
-/** A policy that is tested, and what was found of it so far. */
-export class PolicyTrial {
+/** Runs the cases against one policy, and caches the findings of each topic. */
+export class PolicyCaseRunner {
   readonly #policy: CompactionPolicy;
   readonly #compaction: string;
   readonly #seed: number;
   readonly #findings = new Map<PolicyCase["topic"], Findings>();
 
-  /** @param compaction the setting with which a store uses the policy */
+  /** @param compaction the value of the `compaction` setting that selects the policy */
   constructor(policy: CompactionPolicy, compaction: string, seed: number) {
     this.#policy = policy;
     this.#compaction = compaction;
@@ -55,13 +58,13 @@ export class PolicyTrial {
   }
 
   async run({ topic, rule }: PolicyCase): Promise<Outcome> {
-    const findings = this.#findings.get(topic) ?? (await this.#find(topic));
+    const findings = this.#findings.get(topic) ?? (await this.#runTopic(topic));
     this.#findings.set(topic, findings);
     return findings.get(rule) ?? { outcome: "passed" };
   }
 
-  async #find(topic: PolicyCase["topic"]): Promise<Findings> {
+  async #runTopic(topic: PolicyCase["topic"]): Promise<Findings> {
     if (topic === "trees") return growTrees(this.#policy, this.#seed);
-    return surviveCrashes(this.#policy, this.#compaction, this.#seed);
+    return runPolicyCrashCycles(this.#policy, this.#compaction, this.#seed);
   }
 }

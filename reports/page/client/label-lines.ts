@@ -1,9 +1,10 @@
-// Labels of bars, which the page and its script break alike.
+// Wraps bar labels. The page generator and the client script share this code, so that they agree on
+// the number of lines.
 
 import type { Bar } from "../chart-spec.ts";
 
-/** Breaks a label between words, and a word only where it alone is too long. */
-export function labelLines(label: string, charsMax: number): string[] {
+/** Wraps a label at spaces. A word is split only if it is longer than a line. */
+export function wrapLabel(label: string, charsMax: number): string[] {
   const lines: string[] = [];
   for (const word of label.split(" ")) {
     const line = lines[lines.length - 1];
@@ -11,14 +12,14 @@ export function labelLines(label: string, charsMax: number): string[] {
       lines[lines.length - 1] = `${line} ${word}`;
       continue;
     }
-    for (let at = 0; at === 0 || at < word.length; at += charsMax) {
-      lines.push(word.slice(at, at + charsMax));
+    for (let offset = 0; offset === 0 || offset < word.length; offset += charsMax) {
+      lines.push(word.slice(offset, offset + charsMax));
     }
   }
   return lines;
 }
 
-/** Returns the label of a bar, with the mark of an unusable value. */
-export function labelBar({ label, problem }: Bar): string {
+/** Returns the label of a bar, followed by the kind of problem if its value is unusable. */
+export function formatBarLabel({ label, problem }: Bar): string {
   return problem === undefined ? label : `${label} (${problem.kind})`;
 }

@@ -1,4 +1,6 @@
-// Goal: the load of several machines is one run: every operation once, and what is lost is said.
+// Tests that load from several machines forms a single run: every operation is executed exactly
+// once, and lost agents are reported. An agent is a process that generates load on behalf of the
+// runner, the process that coordinates the benchmark.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -6,9 +8,12 @@ import path from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { Agent } from "../../../bench/agents/agent.ts";
 import { Agents } from "../../../bench/agents/agents.ts";
-import type { ClusterPlace } from "../../../bench/agents/protocol.ts";
-import { credentialsOf, identityOf } from "../../../bench/cli/flags/cluster-connection.ts";
-import { CENTRE } from "../../../bench/measure/centres.ts";
+import type { ClusterDestination } from "../../../bench/agents/protocol.ts";
+import {
+  readClientCredentials,
+  readTlsIdentity,
+} from "../../../bench/cli/flags/cluster-connection.ts";
+import { DEFAULT_CENTRE } from "../../../bench/measure/centres.ts";
 import type { Progress } from "../../../bench/measure/progress.ts";
 import type { SharedWorkload } from "../../../bench/measure/shared-workload.ts";
 import { systemTimer } from "../../../bench/measure/timer.ts";
@@ -16,193 +21,231 @@ import { Exit } from "../../../bench/system/usage.ts";
 import { systemClock } from "../../../engines/storage/machine.ts";
 import { decodeBase64 } from "../../../reports/hdr/codec.ts";
 import { resultSchema } from "../../../reports/model/result.ts";
-import { allDown, up } from "../../support/cluster.ts";
-import { freePort } from "../../support/free-port.ts";
+import { clusterUp, stopAllClusters } from "../../support/cluster.ts";
+import { findUnusedPort } from "../../support/free-port.ts";
 import { cli } from "../cli/run-cli.ts";
 
-const HERE = "127.0.0.1:0";
+const ANY_LOCAL_PORT = "127.0.0.1:0";
 let dir: string;
 let node: string;
 const agents: Agent[] = [];
 
-const start = async (more: Partial<Parameters<typeof Agent.start>[0]> = {}): Promise<Agent> => {
-  const agent = await Agent.start({ listen: HERE, credentials: {}, ...more });
+const startAgent = async (
+  overrides: Partial<Parameters<typeof Agent.start>[0]> = {},
+): Promise<Agent> => {
+  const agent = await Agent.start({ listen: ANY_LOCAL_PORT, credentials: {}, ...overrides });
   agents.push(agent);
   return agent;
 };
 
 beforeAll(async () => {
   dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-agents-"));
-  node = (await up(path.join(dir, "cluster"), "--nodes", "1")).nodes[0]!.address;
+  node = (await clusterUp(path.join(dir, "cluster"), "--nodes", "1")).nodes[0]!.address;
 });
 
 afterAll(async () => {
   for (const agent of agents) agent.close();
-  await allDown();
+  await stopAllClusters();
   fs.rmSync(dir, { recursive: true, force: true });
 });
 
-test("an experiment gets its load from two agents: every operation once", async () => {
+test("two agents share the load of an experiment, and run every operation once", async () => {
   const file = path.join(dir, "two.yaml");
   const workload = "{name: workloadd, records: 500, operations: 3001, warmup: 100, value: 100}";
   const settings = ["target: remote", `addresses: ["${node}"]`, `workload: ${workload}`];
   fs.writeFileSync(file, [...settings, "load: {clients: 5}"].join("\n"));
-  const [a, b] = [await start(), await start()];
+  const [a, b] = [await startAgent(), await startAgent()];
   const addresses = [a.address, b.address];
   const out = ["--out", path.join(dir, "out"), "--json"];
-  const ran = await cli("run", file, "--agents", addresses.join(","), ...out);
-  expect(ran).toMatchObject({ exit: Exit.ok });
-  const [row] = resultSchema.parse(JSON.parse(ran.out)).rows;
+  const outcome = await cli("run", file, "--agents", addresses.join(","), ...out);
+  expect(outcome).toMatchObject({ exit: Exit.ok });
+  const [row] = resultSchema.parse(JSON.parse(outcome.out)).rows;
   expect(row).toMatchObject({ operations: 3001, errors: 0, cores: 2, partial: false });
   expect(row!.generators!.map(({ agent }) => agent)).toEqual(addresses);
   const counted = row!.perOperation.map((each) => decodeBase64(each.serviceHistogram!).totalCount);
   expect(counted.reduce((sum, each) => sum + each, 0)).toBe(3001);
 });
 
-test("agents and cores can read what runs with counted stale reads have left", async () => {
-  const { address } = await start();
+test("agents and extra cores can read records left by a run that counted stale reads", async () => {
+  const { address } = await startAgent();
   const mix = "{readproportion: 0.4, updateproportion: 0.4, insertproportion: 0.2}";
   const sizes = "records: 50, operations: 1000, warmup: 0, value: 100";
   const workload = `{name: workloada, ${sizes}, properties: ${mix}}`;
-  const run = (name: string, load: string, ...words: string[]) => {
+  const run = (name: string, load: string, ...args: string[]) => {
     const file = path.join(dir, `${name}.yaml`);
     const settings = ["target: remote", `addresses: ["${node}"]`, `workload: ${workload}`];
     fs.writeFileSync(file, [...settings, `load: ${load}`].join("\n"));
-    return cli("run", file, "--out", path.join(dir, name), "--json", ...words);
+    return cli("run", file, "--out", path.join(dir, name), "--json", ...args);
   };
   expect(await run("counted", "{clients: 4}")).toMatchObject({ exit: Exit.ok });
   const runs = [
     await run("agent", "{clients: 4}", "--agents", address),
     await run("cores", "{clients: 4, cores: 2}"),
   ];
-  for (const ran of runs) {
-    expect(ran).toMatchObject({ exit: Exit.ok });
-    const [row] = resultSchema.parse(JSON.parse(ran.out)).rows;
+  for (const outcome of runs) {
+    expect(outcome).toMatchObject({ exit: Exit.ok });
+    const [row] = resultSchema.parse(JSON.parse(outcome.out)).rows;
     expect(row).toMatchObject({ operations: 1000, errors: 0 });
   }
 });
 
-const PARTS = {
+/** `offer` is the load model (here a closed loop). */
+const RUN_OPTIONS = {
   clients: 4,
-  ...{ warmupOperations: 0, latency: true, notFoundFails: false, phase: "run" },
-  ...{ offer: { kind: "closed" }, clock: systemClock, timer: systemTimer },
+  warmupOperations: 0,
+  latency: true,
+  notFoundFails: false,
+  phase: "run",
+  offer: { kind: "closed" },
+  clock: systemClock,
+  timer: systemTimer,
 } as const;
 
-function loadOf(options: { readonly seconds: number; readonly signal: AbortSignal }) {
+function createLoad(options: { readonly seconds: number; readonly signal: AbortSignal }) {
   const { seconds, signal } = options;
   const sizes = { records: 100, operations: 0, valueBytes: 100, seed: 1, clients: 4 };
   const shared: SharedWorkload = { name: "workloadc", options: sizes };
-  const one = { [CENTRE]: 1 };
-  const cluster: ClusterPlace["cluster"] = {
-    ...{ nodes: one, replicas: one, conflicts: "dvv", sloppy: false, wanMs: 0 },
-    ...{ read: { count: 1 }, write: { count: 1 }, fanOut: "all", repair: "off" },
+  const onePerCentre = { [DEFAULT_CENTRE]: 1 };
+  const cluster: ClusterDestination["cluster"] = {
+    nodes: onePerCentre,
+    replicas: onePerCentre,
+    conflicts: "dvv",
+    sloppy: false,
+    wanMs: 0,
+    read: { count: 1 },
+    write: { count: 1 },
+    fanOut: "all",
+    repair: "off",
   };
-  // Agents connect to the cluster, and make the workload, by themselves.
-  const elsewhere = { engine: undefined, workload: undefined } as never;
+  // Each agent connects to the cluster and creates the workload itself.
+  const placeholders = { engine: undefined, workload: undefined } as never;
   return {
-    options: { ...(elsewhere as object), ...PARTS, operations: 0, maxSeconds: seconds, signal },
-    ...{ shared, place: { addresses: [node], cluster } },
+    options: {
+      ...(placeholders as object),
+      ...RUN_OPTIONS,
+      operations: 0,
+      maxSeconds: seconds,
+      signal,
+    },
+    shared,
+    destination: { addresses: [node], cluster },
   } as const;
 }
 
-test("a run begins, and its faults with it, when all agents are ready", async () => {
-  const both = await Agents.connect([(await start()).address, (await start()).address]);
+test("a run and its faults begin only when all agents are ready", async () => {
+  const agentPool = await Agents.connect([
+    (await startAgent()).address,
+    (await startAgent()).address,
+  ]);
   const end = new AbortController();
-  const { options, shared, place } = loadOf({ seconds: 60, signal: end.signal });
-  const seen: string[] = [];
+  const { options, shared, destination } = createLoad({ seconds: 60, signal: end.signal });
+  const events: string[] = [];
   const watched = {
     ...options,
-    onBegin: () => void seen.push("begin"),
+    onBegin: () => void events.push("begin"),
     onProgress: () => {
-      seen.push("progress");
+      events.push("progress");
       end.abort();
     },
   };
-  const nowhere = { ...place, addresses: [`127.0.0.1:${await freePort()}`] };
-  await expect(both.run(watched as never, shared, nowhere)).rejects.toThrow();
-  expect(seen).toEqual([]);
-  await both.run(watched as never, shared, place);
-  both.close();
-  expect(seen.slice(0, 2)).toEqual(["begin", "progress"]);
-  expect(seen.filter((each) => each === "begin")).toHaveLength(1);
+  const unreachable = { ...destination, addresses: [`127.0.0.1:${await findUnusedPort()}`] };
+  await expect(agentPool.run(watched as never, shared, unreachable)).rejects.toThrow();
+  expect(events).toEqual([]);
+  await agentPool.run(watched as never, shared, destination);
+  agentPool.close();
+  expect(events.slice(0, 2)).toEqual(["begin", "progress"]);
+  expect(events.filter((each) => each === "begin")).toHaveLength(1);
 });
 
-test("an agent that is lost on the way marks the run partial, and is named", async () => {
-  const [stays, goes] = [await start(), await start()];
-  const both = await Agents.connect([stays.address, goes.address]);
+test("an agent that is lost during a run is named, and makes the run partial", async () => {
+  const [surviving, lost] = [await startAgent(), await startAgent()];
+  const agentPool = await Agents.connect([surviving.address, lost.address]);
   const end = new AbortController();
-  const { options, shared, place } = loadOf({ seconds: 60, signal: end.signal });
-  let isGone = false;
-  const onProgress = ({ more = "" }: Progress) => {
-    if (!isGone) goes.close();
-    isGone = true;
-    if (more.includes(`lost ${goes.address}`)) end.abort();
+  const { options, shared, destination } = createLoad({ seconds: 60, signal: end.signal });
+  let isClosed = false;
+  const onProgress = ({ more: statusText = "" }: Progress) => {
+    if (!isClosed) lost.close();
+    isClosed = true;
+    if (statusText.includes(`lost agents: ${lost.address}`)) end.abort();
   };
-  const measured = await both.run({ ...options, onProgress } as never, shared, place);
-  both.close();
+  const measured = await agentPool.run({ ...options, onProgress } as never, shared, destination);
+  agentPool.close();
   expect(measured.partial).toBe(true);
-  expect(measured.generators!.map(({ agent }) => agent)).toEqual([stays.address]);
-  expect(measured.lostAgents).toEqual([goes.address]);
-  expect(measured.notes.join()).toContain(`agent ${goes.address}`);
-  expect(measured.notes.join()).toContain("left out");
+  expect(measured.generators!.map(({ agent }) => agent)).toEqual([surviving.address]);
+  expect(measured.lostAgents).toEqual([lost.address]);
+  expect(measured.notes.join()).toContain(`agent ${lost.address}`);
+  expect(measured.notes.join()).toContain("excluded from the results");
 });
 
-test("other versions, busy agents, taken ports and open networks are refused", async () => {
-  const old = await start({ version: "0.0.1" });
-  await expect(Agents.connect([old.address])).rejects.toThrow("is ringbench 0.0.1");
-  const one = await start();
-  const taken = await Agents.connect([one.address]);
+test("rejects other versions, busy agents, used ports and public use without TLS", async () => {
+  const old = await startAgent({ version: "0.0.1" });
+  await expect(Agents.connect([old.address])).rejects.toThrow("runs ringbench 0.0.1");
+  const one = await startAgent();
+  const firstRunner = await Agents.connect([one.address]);
   await expect(Agents.connect([one.address])).rejects.toThrow("another runner");
-  taken.close();
-  await expect(start({ listen: one.address })).rejects.toThrow("cannot be had");
-  await expect(start({ listen: "0.0.0.0:0" })).rejects.toThrow("--tls");
+  firstRunner.close();
+  await expect(startAgent({ listen: one.address })).rejects.toThrow("cannot listen on");
+  await expect(startAgent({ listen: "0.0.0.0:0" })).rejects.toThrow("--tls");
 });
 
-test("an agent opens no file that a runner names", async () => {
-  const { address } = await start();
+test("an agent refuses to open a file that a runner names", async () => {
+  const { address } = await startAgent();
   const runner = await Agents.connect([address]);
-  const { options, place } = loadOf({ seconds: 1, signal: new AbortController().signal });
+  const { options, destination } = createLoad({ seconds: 1, signal: new AbortController().signal });
   const sizes = { records: 1, operations: 0, valueBytes: 1, seed: 1, clients: 1 };
-  const trace: SharedWorkload = { name: "trace", options: sizes, trace: "/etc/hostname" };
-  await expect(runner.run(options as never, trace, place)).rejects.toThrow("no load");
+  const file = path.join(dir, "private.csv");
+  fs.writeFileSync(file, "get,a,5\n");
+  const trace: SharedWorkload = { name: "trace", options: sizes, trace: file };
+  await expect(runner.run(options as never, trace, destination)).rejects.toThrow(
+    "invalid load description",
+  );
   runner.close();
 });
 
-test("commands of faults run once, where the runner is, and no agent takes any", async () => {
-  const said = path.join(dir, "said");
-  const script = path.join(dir, "say.mjs");
+test("a fault command runs once, on the runner's machine, and agents reject it", async () => {
+  const output = path.join(dir, "marker");
+  const script = path.join(dir, "mark.mjs");
   fs.writeFileSync(
     script,
-    `import fs from "node:fs";\nfs.appendFileSync(${JSON.stringify(said)}, "x");`,
+    `import fs from "node:fs";\nfs.appendFileSync(${JSON.stringify(output)}, "x");`,
   );
-  const file = path.join(dir, "hurt.yaml");
+  const file = path.join(dir, "faults.yaml");
   const command = `{kind: command, run: [${process.execPath}, ${script}], at: 1ms}`;
   const workload = "{name: workloada, records: 50, operations: 500, value: 100}";
   const settings = ["target: remote", `addresses: ["${node}"]`, `workload: ${workload}`];
   fs.writeFileSync(file, [...settings, "load: {clients: 4}", `faults: [${command}]`].join("\n"));
-  const agents = [await start(), await start()].map(({ address }) => address);
-  const words = ["--agents", agents.join(","), "--out", path.join(dir, "hurt")];
-  const ran = await cli("run", file, ...words, "--allow-commands");
-  expect(ran).toMatchObject({ exit: Exit.ok });
-  expect(fs.readFileSync(said, "utf8")).toBe("x");
+  const agents = [await startAgent(), await startAgent()].map(({ address }) => address);
+  const args = ["--agents", agents.join(","), "--out", path.join(dir, "faults")];
+  const outcome = await cli("run", file, ...args, "--allow-commands");
+  expect(outcome).toMatchObject({ exit: Exit.ok });
+  expect(fs.readFileSync(output, "utf8")).toBe("x");
 
   const runner = await Agents.connect(agents.slice(0, 1));
-  const { options, shared, place } = loadOf({ seconds: 1, signal: new AbortController().signal });
+  const { options, shared, destination } = createLoad({
+    seconds: 1,
+    signal: new AbortController().signal,
+  });
+  // `of` lists the affected nodes; a command has none.
   const faults = [{ kind: "command", atMs: 0, of: [], run: [process.execPath, script] }];
-  const hurtful = { ...place, faults };
-  await expect(runner.run(options as never, shared, hurtful)).rejects.toThrow("no load");
+  const withFaults = { ...destination, faults };
+  await expect(runner.run(options as never, shared, withFaults)).rejects.toThrow(
+    "invalid load description",
+  );
   runner.close();
-  expect(fs.readFileSync(said, "utf8")).toBe("x");
+  expect(fs.readFileSync(output, "utf8")).toBe("x");
 });
 
-test("with certificates, only clients of the same authority are served", async () => {
+test("with TLS, an agent serves only clients with a certificate from its CA", async () => {
   const certs = path.join(dir, "certs");
   await cli("certs", "node", "a1", "--hosts", "127.0.0.1", "--dir", certs);
   await cli("certs", "client", "bob", "--dir", certs);
-  const filesOf = (name: string) =>
+  const listTlsFiles = (name: string) =>
     ["ca.pem", `${name}.pem`, `${name}-key.pem`].map((file) => path.join(certs, file)).join(",");
-  const { address } = await start({ identity: identityOf(filesOf("a1")) });
+  const { address } = await startAgent({ identity: readTlsIdentity(listTlsFiles("a1")) });
   await expect(Agents.connect([address])).rejects.toThrow(address);
-  const runner = await Agents.connect([address], credentialsOf({ tls: filesOf("bob") }));
+  const runner = await Agents.connect(
+    [address],
+    readClientCredentials({ tls: listTlsFiles("bob") }),
+  );
   runner.close();
 });

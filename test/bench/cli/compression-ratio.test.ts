@@ -1,38 +1,39 @@
-// --compression-ratio, from the flag or the experiment file to the bytes of the values.
+// Tests --compression-ratio end to end, from the flag or experiment file to the bytes of the
+// values.
 
 import fs from "node:fs";
 import path from "node:path";
 import { afterEach, expect, test, vi } from "vitest";
 import { makeWorkload } from "../../../bench/measure/shared-workload.ts";
-import { onlyRun } from "../../../bench/plan/combinations.ts";
+import { getSingleRun } from "../../../bench/plan/combinations.ts";
 import { partSchema } from "../../../bench/spec/table.ts";
-import { sharedWorkloadOf } from "../../../bench/targets/run-target.ts";
+import { toSharedWorkload } from "../../../bench/targets/run-target.ts";
 import { choiceSchema } from "../../../reports/model/choice.ts";
 import { parseResult } from "../../../reports/model/result.ts";
 import { measureCompression } from "../../../workloads/compression.ts";
-import { repeatFirstStarts } from "../../support/repeated-starts.ts";
+import { repeatFirstTrials } from "../../support/repeated-trials.ts";
 import { newDir } from "./new-dir.ts";
 import { cli, fakeCli } from "./run-cli.ts";
 
 afterEach(() => void vi.restoreAllMocks());
 
 function planRun(name: string, settings: object = {}) {
-  return onlyRun(partSchema.parse({ workload: { name, records: 300, ...settings } }));
+  return getSingleRun(partSchema.parse({ workload: { name, records: 300, ...settings } }));
 }
 
 test.each(["workloada", "mix", "queue", "mixgraph", "readrandom"])(
-  "the values of %s compress to the ratio",
+  "the values of %s compress to the requested ratio",
   (name) => {
     for (const compressionRatio of [0.2, 1]) {
       const { workload, clients } = planRun(name, { compressionRatio });
       const planned = name === "readrandom" ? { ...workload, dbBench: {} } : workload;
-      const made = makeWorkload(sharedWorkloadOf({ workload: planned, clients, seed: 1 }));
-      expect(Math.abs(measureCompression(made).lz4! - compressionRatio)).toBeLessThan(0.1);
+      const generated = makeWorkload(toSharedWorkload({ workload: planned, clients, seed: 1 }));
+      expect(Math.abs(measureCompression(generated).lz4! - compressionRatio)).toBeLessThan(0.1);
     }
   },
 );
 
-test("a run that names its default ratio is the same run, and YCSB has no such default", () => {
+test("stating the default ratio leaves a plan unchanged; YCSB workloads have none", () => {
   for (const name of ["mix", "fillrandom"]) {
     const named = planRun(name, { compressionRatio: "50%" });
     expect(JSON.stringify(named)).toBe(JSON.stringify(planRun(name)));
@@ -53,14 +54,14 @@ test("an experiment has one row for each ratio of a list", async () => {
   );
 });
 
-test("ycsb sets its property by the flag", async () => {
+test("ycsb translates the flag into its property", async () => {
   const args = ["--engine", "memory", "--dir", newDir(), "--preset", "workloada", "--json"];
   const { out } = await cli("ycsb", "load", ...args, "--compression-ratio", "25%");
   expect(out).toContain('"ringbench.compressionratio":"0.25"');
 });
 
-test("choose states the ratio that it assumes, and measures the one that is given", async () => {
-  repeatFirstStarts();
+test("choose states its default ratio, and uses the ratio that is given", async () => {
+  repeatFirstTrials();
   const dir = newDir();
   const args = ["--reads", "100%", "--data", "2MB", "--seconds", "1", "--engines", "lsm"];
   const assumed = await cli("choose", ...args, "--out", dir, "--dir", newDir());
@@ -83,7 +84,7 @@ test("choose states the ratio that it assumes, and measures the one that is give
 });
 
 test.each([["engines"], ["choose"], ["start"], ["quorum"]])(
-  "%s explains a ratio that is upside down",
+  "%s explains that a 4:1 ratio must be written as 0.25",
   async (command) => {
     const { exit, err } = await cli(command, "--compression-ratio", "4", "--out", newDir());
     expect(exit).toBe(64);
@@ -91,10 +92,10 @@ test.each([["engines"], ["choose"], ["start"], ["quorum"]])(
   },
 );
 
-test("a property that contradicts the ratio is refused", async () => {
+test("a property that conflicts with the ratio is rejected", async () => {
   const args = ["--engines", "memory", "--suite", "patterns", "--benchmarks", "mix"];
   const ratios = ["--compression-ratio", "0.2", "--property", "compressionratio=0.9"];
   const { exit, err } = await cli("engines", ...args, ...ratios, "--dir", newDir());
   expect(exit).toBe(64);
-  expect(err).toContain("compressionratio=0.9 contradicts the compression ratio 0.2");
+  expect(err).toContain("compressionratio=0.9 conflicts with the compression ratio 0.2");
 });

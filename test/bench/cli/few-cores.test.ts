@@ -1,10 +1,10 @@
-// Goal: every verb says when the load is to come from more cores than the machine has.
+// Tests that every command warns when the load is requested from more cores than the machine has.
 
 import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterAll, expect, test, vi } from "vitest";
-import { fakeCli, heardCli } from "./run-cli.ts";
+import { fakeCli, runCliWithListener } from "./run-cli.ts";
 
 const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-few-cores-"));
 const file = path.join(dir, "two.yaml");
@@ -23,32 +23,34 @@ afterAll(() => {
 const DATA = ["--dir", path.join(dir, "data")];
 const SIZES = ["--records", "100", "--benchmarks", "readrandom", "--concurrency", "2"];
 
-const TOLD = "ringbench: load from 2 cores: this machine has 1, so load generators take turns\n";
+const WARNING =
+  "ringbench: requested load from 2 cores, but this machine has " +
+  "1; load generators will share cores\n";
 
 test.each([
   ["engines", "--engines", "lsm", ...SIZES, "--cores", "1,2", ...DATA],
   ["ycsb", "run", "--engine", "null", "--preset", "workloada", "-threads", "2", "--cores", "2"],
   ["run", file, "--out", path.join(dir, "out")],
-])("%s says that two cores are more than there are", async (...words) => {
+])("%s warns once if two cores are requested on a single-core machine", async (...args) => {
   const cores = vi.spyOn(os, "availableParallelism").mockReturnValue(1);
-  const few = await fakeCli(...words);
-  expect(few.exit, few.err).toBe(0);
-  expect(few.err.split(TOLD)).toHaveLength(2);
+  const oneCore = await fakeCli(...args);
+  expect(oneCore.exit, oneCore.err).toBe(0);
+  expect(oneCore.err.split(WARNING)).toHaveLength(2);
   cores.mockReturnValue(2);
-  expect((await fakeCli(...words)).err).not.toContain("take turns");
+  expect((await fakeCli(...args)).err).not.toContain("share cores");
 });
 
-test("choose says so before it measures", async () => {
+test("choose prints the warning before it measures", async () => {
   vi.spyOn(os, "availableParallelism").mockReturnValue(1);
-  const words = ["choose", "--engines", "lmdb", "--data", "1MB", "--clients", "2", "--cores", "2"];
-  let isTold = false;
-  const ended = await heardCli(
+  const args = ["choose", "--engines", "lmdb", "--data", "1MB", "--clients", "2", "--cores", "2"];
+  let hasWarned = false;
+  const outcome = await runCliWithListener(
     ({ err }) => {
-      if (isTold || !err.includes(TOLD)) return;
-      isTold = true;
+      if (hasWarned || !err.includes(WARNING)) return;
+      hasWarned = true;
       process.emit("SIGINT");
     },
-    [...words, ...DATA],
+    [...args, ...DATA],
   );
-  expect({ isTold, exit: ended.exit }).toEqual({ isTold: true, exit: 130 });
+  expect({ hasWarned, exit: outcome.exit }).toEqual({ hasWarned: true, exit: 130 });
 });

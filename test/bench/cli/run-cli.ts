@@ -1,7 +1,7 @@
-// Runs the command line in this process, and keeps what it prints. Output of `--json` must follow
-// the schema of the command.
+// Runs the command line in this process, and captures its output. Any `--json` output is checked
+// against the schema of the command.
 
-import { VERBS } from "../../../bench/cli/commands.ts";
+import { COMMANDS } from "../../../bench/cli/commands.ts";
 import type { CliContext } from "../../../bench/cli/context.ts";
 import { main } from "../../../bench/cli/program.ts";
 import { systemTimer } from "../../../bench/measure/timer.ts";
@@ -10,53 +10,56 @@ import { systemClock } from "../../../engines/storage/machine.ts";
 import { createFakeExecutor, executeInProcess } from "../../support/fake-executor.ts";
 import { checkOutput } from "./check-output.ts";
 
-export interface Said {
+export interface CliOutput {
   readonly out: string;
   readonly err: string;
 }
 
-export interface Ended extends Said {
+export interface CliOutcome extends CliOutput {
   readonly exit: Exit;
 }
 
-export function cli(...argv: string[]): Promise<Ended> {
+export function cli(...argv: string[]): Promise<CliOutcome> {
   return cliAs("ringbench", ...argv);
 }
 
-/** As who calls the program so. */
-export function cliAs(program: string, ...argv: string[]): Promise<Ended> {
-  return heardCli(() => {}, argv, program);
+/** Runs the command line as if the user had invoked it by the name `program`. */
+export function cliAs(program: string, ...argv: string[]): Promise<CliOutcome> {
+  return runCliWithListener(() => {}, argv, program);
 }
 
 /** The parts of the context that a test may replace; see test/support/fake-executor.ts. */
-type Replaced = Partial<Pick<CliContext, "executeTrial" | "clock">>;
+type ContextOverrides = Partial<Pick<CliContext, "executeTrial" | "clock">>;
 
-export function cliWith(replaced: Replaced, ...argv: string[]): Promise<Ended> {
-  return heardCli(() => {}, argv, "ringbench", replaced);
+export function cliWith(overrides: ContextOverrides, ...argv: string[]): Promise<CliOutcome> {
+  return runCliWithListener(() => {}, argv, "ringbench", overrides);
 }
 
-/** For tests in which neither the store nor the measured values matter. */
-export function fakeCli(...argv: string[]): Promise<Ended> {
+/**
+ * Runs the command line on a fake executor, for tests in which neither the store nor the measured
+ * values matter.
+ */
+export function fakeCli(...argv: string[]): Promise<CliOutcome> {
   const { executeTrial } = createFakeExecutor();
   return cliWith({ executeTrial }, ...argv);
 }
 
-/** For tests that need the real engine, but not its process. */
-export function inProcessCli(...argv: string[]): Promise<Ended> {
+/** Runs the command line with the real engine, but in this process instead of a worker process. */
+export function inProcessCli(...argv: string[]): Promise<CliOutcome> {
   return cliWith({ executeTrial: executeInProcess }, ...argv);
 }
 
-/** @param hear Gets all that was printed so far, each time that there is more. */
-export async function heardCli(
-  hear: (said: Said) => void,
+/** Runs the command line, and passes all output so far to the listener whenever it grows. */
+export async function runCliWithListener(
+  onOutput: (output: CliOutput) => void,
   argv: readonly string[],
   program = "ringbench",
-  { executeTrial, clock = systemClock }: Replaced = {},
-): Promise<Ended> {
-  const said = { out: "", err: "" };
-  const print = (where: keyof Said) => (text: string) => {
-    said[where] += text;
-    hear(said);
+  { executeTrial, clock = systemClock }: ContextOverrides = {},
+): Promise<CliOutcome> {
+  const output = { out: "", err: "" };
+  const print = (stream: keyof CliOutput) => (text: string) => {
+    output[stream] += text;
+    onOutput(output);
   };
   const write = print("err");
   const context: CliContext = {
@@ -70,7 +73,7 @@ export async function heardCli(
     out: print("out"),
     warn: (line) => write(`ringbench: ${line}\n`),
   };
-  const exit = await main(argv, context, VERBS);
-  checkOutput(argv, said.out);
-  return { exit, ...said };
+  const exit = await main(argv, context, COMMANDS);
+  checkOutput(argv, output.out);
+  return { exit, ...output };
 }

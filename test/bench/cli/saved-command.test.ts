@@ -4,120 +4,128 @@ import path from "node:path";
 import { Command } from "commander";
 import { afterAll, expect, test } from "vitest";
 import { parse } from "yaml";
-import { VERBS } from "../../../bench/cli/commands.ts";
+import { COMMANDS } from "../../../bench/cli/commands.ts";
 import type { CliContext } from "../../../bench/cli/context.ts";
 import { saveCommand } from "../../../bench/cli/flags/save-command.ts";
 import { SavedCommand } from "../../../bench/cli/flags/saved-command.ts";
-import { SAVED } from "../../../bench/spec/file.ts";
+import { SAVED_COMMANDS } from "../../../bench/spec/file.ts";
 import { cli } from "./run-cli.ts";
 
 const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-save-"));
 afterAll(() => fs.rmSync(dir, { recursive: true, force: true }));
 const context = { program: "ringbench", warn: () => {} } as unknown as CliContext;
 
-/** The command of a verb, which does nothing. */
-async function commandOf(verb: string): Promise<Command> {
-  const [first, second] = verb.split(" ");
-  const top = (await VERBS[first!]!.load())(context, () => {});
+/** Loads the named command, and replaces its action with a no-op. */
+async function loadCommand(commandName: string): Promise<Command> {
+  const [first, second] = commandName.split(" ");
+  const top = (await COMMANDS[first!]!.load())(context, () => {});
   new Command("ringbench").addCommand(top);
   const command = top.commands.find((each) => each.name() === second) ?? top;
   return command.exitOverride().action(() => {});
 }
 
-/** What the action of a command gets. */
-async function givenTo(command: Command, words: readonly string[]) {
-  await command.parseAsync(words, { from: "user" });
+/**
+ * Parses the arguments, and returns the flags and operands that the command's action would receive.
+ */
+async function parseArgs(command: Command, args: readonly string[]) {
+  await command.parseAsync(args, { from: "user" });
   const { save: _, ...flags } = command.opts();
-  return { flags, behind: command.processedArgs };
+  return { flags, operands: command.processedArgs };
 }
 
-test.each(Object.keys(SAVED) as (keyof typeof SAVED)[])(
-  "%s: all of its flags are the same after --save",
-  async (verb) => {
-    const command = await commandOf(verb);
+test.each(Object.keys(SAVED_COMMANDS) as (keyof typeof SAVED_COMMANDS)[])(
+  "every flag of %s survives a round trip through --save",
+  async (commandName) => {
+    const command = await loadCommand(commandName);
     const outputs = ["--save", "--out", "--json", "--dir", "--keep", "--summary", "--junit"];
     outputs.push("--dry-run");
-    const asked = command.options.filter(({ long, hidden }) => !hidden && !outputs.includes(long!));
-    const words = asked.flatMap((option, i) => {
+    const savedOptions = command.options.filter(
+      ({ long, hidden }) => !hidden && !outputs.includes(long!),
+    );
+    const args = savedOptions.flatMap((option, i) => {
       const flag = option.long ?? option.short!;
       if (option.isBoolean()) return [flag];
-      // A repeatable flag, a list, and a text with commas of its own.
+      // The values cover a repeatable flag, a list, and a string that contains commas.
       const texts = [`a${i},0${i}0`, `1 ms, ${i}: b`];
       const values = Array.isArray(option.defaultValue) ? texts : [texts[i % 2]!];
       return values.flatMap((value) => [flag, value]);
     });
-    const behind = command.registeredArguments.length === 0 ? [] : ["--", "engines"];
-    const file = path.join(dir, `${verb}.yaml`);
-    const given = await givenTo(command, [...words, "--save", file, ...behind]);
+    const operands = command.registeredArguments.length === 0 ? [] : ["--", "engines"];
+    const file = path.join(dir, `${commandName}.yaml`);
+    const original = await parseArgs(command, [...args, "--save", file, ...operands]);
     await saveCommand(context, command);
     const saved = SavedCommand.read(file)!;
-    expect(saved.verb).toBe(verb);
-    const again = await commandOf(verb);
-    expect(await givenTo(again, saved.wordsFor(again))).toEqual(given);
+    expect(saved.commandName).toBe(commandName);
+    const again = await loadCommand(commandName);
+    expect(await parseArgs(again, saved.toArgs(again))).toEqual(original);
   },
 );
 
-async function savedBy(verb: string, ...words: string[]): Promise<unknown> {
+async function saveAndRead(commandName: string, ...args: string[]): Promise<unknown> {
   const file = path.join(dir, "form.yaml");
   fs.rmSync(file, { force: true });
-  const command = await commandOf(verb);
-  await givenTo(command, [...words, "--save", file]);
+  const command = await loadCommand(commandName);
+  await parseArgs(command, [...args, "--save", file]);
   await saveCommand(context, command);
   return parse(fs.readFileSync(file, "utf8"));
 }
 
-test("a file has what was given, by the names of the help, and no output or password", async () => {
+test("a saved file uses the documented flag names, and omits outputs and passwords", async () => {
   const engines = ["--engines", "lsm,null", "--value-size", "400", "--max-time", "3", "--cold"];
-  expect(await savedBy("engines", ...engines, "--dir", "data", "--out", "mine", "--json")).toEqual({
+  expect(
+    await saveAndRead("engines", ...engines, "--dir", "data", "--out", "mine", "--json"),
+  ).toEqual({
     engines: { engines: ["lsm", null], value: 400, time: "3s", cold: true },
   });
-  // A file that only ever printed its plan would be of no use.
-  expect(await savedBy("choose", "--data", "1GB", "--dry-run")).toEqual({
+  // --dry-run is not saved, because the file would then only ever print its plan.
+  expect(await saveAndRead("choose", "--data", "1GB", "--dry-run")).toEqual({
     choose: { data: "1GB" },
   });
   const ycsb = ["--store", "redis://me:secret@host", "-p", "readproportion=1", "--dir", "data"];
-  expect(await savedBy("ycsb load", ...ycsb)).toEqual({
+  expect(await saveAndRead("ycsb load", ...ycsb)).toEqual({
     "ycsb load": { store: "redis://host", p: "readproportion=1", dir: "data" },
   });
 });
 
-test("each value of a repeatable flag stays whole", async () => {
+test("a value of a repeatable flag is not split at commas", async () => {
   const store = "etcd://a:1,b:2";
-  expect(await savedBy("choose", "--store", store)).toEqual({ choose: { store } });
+  expect(await saveAndRead("choose", "--store", store)).toEqual({ choose: { store } });
   const both = ["--store", store, "--store", "redis://me:secret@c:3"];
-  expect(await savedBy("choose", ...both)).toEqual({ choose: { store: [store, "redis://c:3"] } });
+  expect(await saveAndRead("choose", ...both)).toEqual({
+    choose: { store: [store, "redis://c:3"] },
+  });
 });
 
-test("a flag varies what a file says by an earlier spelling of it", async () => {
+test("a flag overrides a setting that the file has under its old name", async () => {
   const file = path.join(dir, "earlier.yaml");
   fs.writeFileSync(file, "choose: {cacheBytes: 1MiB, clients: 4, scanLength: 7}\n");
-  const by = await commandOf("choose");
-  await givenTo(by, ["--cache", "2MiB"]);
-  const words = SavedCommand.read(file, by)!.wordsFor(await commandOf("choose"));
-  expect(words.join(" ")).toBe("--cache 2MiB --clients 4 --scan-length 7");
+  const overriding = await loadCommand("choose");
+  await parseArgs(overriding, ["--cache", "2MiB"]);
+  const args = SavedCommand.read(file, overriding)!.toArgs(await loadCommand("choose"));
+  expect(args.join(" ")).toBe("--cache 2MiB --clients 4 --scan-length 7");
 });
 
 test.each([
-  ["engines:\n  engins: lsm", '2:3: unknown flag "--engins"; the nearest is "--engines"'],
+  ["engines:\n  engins: lsm", '2:3: unknown flag "--engins"; did you mean "--engines"?'],
   ["engines:\n  suite: ycsb\n  records: none", "3:3: --records"],
   ["engines:\n  value: {a: 1}", "2:10: expected a value or a list"],
-  ["engines: [lsm]", '1:1: unknown setting "engines"; the nearest is "engine"'],
+  ["engines: [lsm]", '1:1: unknown setting "engines"; did you mean "engine"?'],
   ["engines: {}\nseed: 3", '2:1: unknown setting "seed"'],
-  ["engines: {}\nquorum: {}", "1:1: a file has one command"],
-  ["run: {file: FILE}", "has a command too"],
-])("run refuses %j", async (text, reason) => {
+  ["engines: {}\nquorum: {}", "1:1: the file must contain exactly one command"],
+  ["run: {file: FILE}", "cannot refer to a file with another saved command"],
+])("run rejects the saved command %j", async (text, reason) => {
   const file = path.join(dir, "wrong.yaml");
   fs.writeFileSync(file, text.replace("FILE", file));
   const { exit, err } = await cli("run", file);
   expect({ exit, err }).toEqual({ exit: 64, err: expect.stringContaining(reason) });
 });
 
-test("a flag of run that the command of the file lacks is refused with the command", async () => {
+test("run rejects a flag that the saved command does not have, and names the command", async () => {
   const file = path.join(dir, "dry.yaml");
   fs.writeFileSync(file, "engines: {engines: hashlog}\n");
   const { exit, err } = await cli("run", file, "--live");
   expect({ exit, err }).toEqual({
     exit: 64,
-    err: expect.stringContaining('dry.yaml is for engines: unknown flag "--live"'),
+    err: expect.stringContaining('dry.yaml is a saved engines command: unknown flag "--live"'),
   });
 });

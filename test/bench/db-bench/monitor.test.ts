@@ -1,17 +1,18 @@
-// Goal: each row of a rival has the costs of its own benchmark, and a wrong time is detected.
+// Tests that each row of an external benchmark program has the costs of its own benchmark only, and
+// that an implausible reported time is detected.
 
 import { expect, test } from "vitest";
 import { ProgramMonitor } from "../../../bench/db-bench/monitor.ts";
 import { readProcessTree } from "../../../bench/measure/process-costs.ts";
-import { costFigures } from "../../../reports/analysis/costs.ts";
+import { computeCostMetrics } from "../../../reports/analysis/costs.ts";
 import type { Row } from "../../../reports/model/result.ts";
-import { systemFiles } from "../doctor/machine.ts";
+import { createFakeSystemFiles } from "../doctor/machine.ts";
 import { VirtualTime } from "../virtual-time.ts";
 
 const ROW = { notes: [] } as unknown as Row;
 const MB = 1e6;
 
-/** A program that a test runs in virtual time. */
+/** Starts a simulated program, which the test drives in virtual time. */
 function startProgram() {
   const time = new VirtualTime();
   const state = { cpuNs: 0, sinceNs: 0, cores: 0, anonymousBytes: MB, hasExited: false };
@@ -22,10 +23,14 @@ function startProgram() {
   };
   const monitor = new ProgramMonitor({ clock: time, timer: time, readUsage });
   monitor.start(1);
+  // Lets the program run for the given time, with the given CPU and memory use.
   const work = (seconds: number, cores: number, anonymousBytes: number) => {
     Object.assign(state, { cpuNs: readCpuNs(), sinceNs: time.currentNs, cores, anonymousBytes });
     return time.runUntil(time.promiseAt(time.currentNs + seconds * 1e9, undefined));
   };
+  // Ends a benchmark whose duration the program reports as `seconds`, and returns a function that
+  // adds the benchmark's costs to a row. `hasSetup` allows untimed work before the benchmark
+  // starts.
   const report = (seconds: number, hasSetup = false) => {
     monitor.noteEnd("benchmark");
     return monitor.finishBenchmark(seconds * 1e9, hasSetup);
@@ -33,7 +38,7 @@ function startProgram() {
   return { monitor, state, work, report };
 }
 
-test("the costs exclude earlier benchmarks, and what happened between them", async () => {
+test("the costs exclude earlier benchmarks and the work between benchmarks", async () => {
   const { work, report } = startProgram();
   await work(3, 2, 500 * MB);
   const fill = report(3)(ROW);
@@ -58,15 +63,15 @@ test("the costs include a wait for compactions that the program has timed", asyn
   expect(costs!.peakAnonymousBytes).toBe(300 * MB);
 });
 
-test("a program that exits with its last line has costs; one never seen has none", async () => {
-  const seen = startProgram();
-  await seen.work(1, 1, 100 * MB);
-  seen.state.hasExited = true;
-  expect(seen.report(1)(ROW).costs!.cpuNs / 1e9).toBeCloseTo(1, 1);
-  const unseen = startProgram();
-  unseen.state.hasExited = true;
-  await unseen.work(0.01, 1, 100 * MB);
-  expect(unseen.report(0.01)(ROW)).not.toHaveProperty("costs");
+test("a program that exits after its last line has costs only if it was sampled", async () => {
+  const sampled = startProgram();
+  await sampled.work(1, 1, 100 * MB);
+  sampled.state.hasExited = true;
+  expect(sampled.report(1)(ROW).costs!.cpuNs / 1e9).toBeCloseTo(1, 1);
+  const unsampled = startProgram();
+  unsampled.state.hasExited = true;
+  await unsampled.work(0.01, 1, 100 * MB);
+  expect(unsampled.report(0.01)(ROW)).not.toHaveProperty("costs");
 });
 
 test("the CPU time of a short benchmark is marked as rough, and never shown as 0", async () => {
@@ -74,10 +79,10 @@ test("the CPU time of a short benchmark is marked as rough, and never shown as 0
   await work(0.05, 0, 100 * MB);
   const row = report(0.05)({ ...ROW, operations: 10 });
   expect(row.notes).toEqual([expect.stringContaining("rough estimate")]);
-  expect(costFigures(row).cpuNsPerOperation).toBeUndefined();
+  expect(computeCostMetrics(row).cpuNsPerOperation).toBeUndefined();
 });
 
-test("a program that prints all lines at its end gets a note instead of wrong costs", async () => {
+test("a program that buffers its output gets a note instead of wrong costs", async () => {
   const { work, report } = startProgram();
   await work(3, 2, 500 * MB);
   await work(2, 1, 100 * MB);
@@ -89,17 +94,20 @@ test.each([
   [6, false, undefined],
   [4, false, true],
   [4, true, undefined],
-])("of 6 s, %i reported with setup %s: invalid is %s", async (seconds, hasSetup, invalid) => {
-  const { monitor, work, report } = startProgram();
-  monitor.noteBegin();
-  await work(6, 1, 100 * MB);
-  expect(report(seconds, hasSetup)(ROW).invalid).toBe(invalid);
-});
+])(
+  "6 s of work reported as %i s, with setup %s, gives invalid = %s",
+  async (seconds, hasSetup, invalid) => {
+    const { monitor, work, report } = startProgram();
+    monitor.noteBegin();
+    await work(6, 1, 100 * MB);
+    expect(report(seconds, hasSetup)(ROW).invalid).toBe(invalid);
+  },
+);
 
-test("a script's usage includes its running children, and those that it has waited for", () => {
+test("a script's usage includes its running children and its reaped children", () => {
   const status = (kilobytes: number) => `RssAnon: ${kilobytes} kB\nRssFile: 1 kB\nRssShmem: 0 kB\n`;
   const stat = (ticks: string) => `1 (a) b) S 0 0 0 0 0 0 0 0 0 0 ${ticks} 20 0`;
-  const files = systemFiles({
+  const files = createFakeSystemFiles({
     "/proc/1/stat": stat("1 2 3 4"),
     "/proc/1/status": status(10),
     "/proc/1/task/1/children": "7 8 ",

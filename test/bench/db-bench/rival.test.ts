@@ -1,17 +1,18 @@
-// Rivals beside the engines: programs of the user that take db_bench's flags.
+// Tests rivals: user-supplied programs that accept db_bench's flags and are compared with the
+// built-in engines.
 
 import { spawnSync } from "node:child_process";
 import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { findRival, type Program } from "../../../bench/db-bench/program.ts";
+import { type BenchmarkProgram, findRival } from "../../../bench/db-bench/program.ts";
 import { DbBenchStore } from "../../../bench/db-bench/store.ts";
-import { SILENT } from "../../../bench/measure/progress.ts";
+import { SILENT_PROGRESS } from "../../../bench/measure/progress.ts";
 import type { SuiteSettings } from "../../../bench/run/suite.ts";
 import { DataDir } from "../../../bench/system/data-dir.ts";
 import { type Result, resultSchema } from "../../../reports/model/result.ts";
-import { builtRivals, hasProc } from "../../skips/skips.ts";
+import { hasProc, listBuiltRivals } from "../../skips/skips.ts";
 import { cli } from "../cli/run-cli.ts";
 import { writeFakeRival } from "./fake-rival.ts";
 
@@ -27,54 +28,63 @@ afterEach(() => {
   fs.rmSync(dir, { recursive: true, force: true });
 });
 
-function argv(rivals: readonly string[], ...more: string[]): string[] {
-  const asked = rivals.flatMap((rival) => ["--rival", rival]);
+function buildArgs(rivals: readonly string[], ...more: string[]): string[] {
+  const rivalFlags = rivals.flatMap((rival) => ["--rival", rival]);
   const size = ["--records", "20000", "--dir", path.join(dir, "data")];
-  return ["engines", "--engines", "memory", ...size, ...asked, ...more];
+  return ["engines", "--engines", "memory", ...size, ...rivalFlags, ...more];
 }
 
 async function compare(rivals: readonly string[], ...more: string[]): Promise<Result> {
-  const { exit, out, err } = await cli(...argv(rivals, "--json", ...more));
+  const { exit, out, err } = await cli(...buildArgs(rivals, "--json", ...more));
   expect(exit, err).toBe(0);
   return resultSchema.parse(JSON.parse(out));
 }
 
 const READS = ["--benchmarks", "fillrandom,readrandom"];
 
-test("its rows stand beside the engines', with its settings and what it returned", async () => {
+test("a rival gets rows alongside the engines, with its settings and return counts", async () => {
   const result = await compare([`"${program}" plain`], ...READS);
-  const own = result.rows.filter(({ engine }) => engine === "mock");
-  expect(own.map(({ benchmark }) => benchmark)).toEqual([
+  const rivalRows = result.rows.filter(({ engine }) => engine === "mock");
+  expect(rivalRows.map(({ benchmark }) => benchmark)).toEqual([
     ...["fillrandom", "readafterwrites", "readrandom"],
   ]);
-  expect(own[2]).toMatchObject({
-    ...{ engineVersion: "1.2-beta", operations: 20_000, opsPerSec: 500_000 },
+  expect(rivalRows[2]).toMatchObject({
+    engineVersion: "1.2-beta",
+    operations: 20_000,
+    opsPerSec: 500_000,
     stats: { userBytesRead: Math.round(0.4 * 2 ** 20) },
   });
-  expect(own[2]!.perOperation[0]!.returns).toEqual({ OK: 12_640, NOT_FOUND: 7360 });
-  expect(own[2]!.notes).toContain("its settings: Keys: 16 bytes each; Commit: each put by itself");
+  expect(rivalRows[2]!.perOperation[0]!.returns).toEqual({ OK: 12_640, NOT_FOUND: 7360 });
+  expect(rivalRows[2]!.notes).toContain(
+    "reported settings: Keys: 16 bytes each; Commit: each put by itself",
+  );
   expect(result.rows.map(({ incomparable }) => incomparable)).toEqual(
     result.rows.map(() => undefined),
   );
 });
 
-test("one that times its wait for compactions has the rate with them", async () => {
+test("a rival that times its compaction wait gets a throughput that includes it", async () => {
   const { rows } = await compare([`"${program}" waits`], "--benchmarks", "fillrandom");
   expect(rows.at(-1)!.settled).toEqual({ ms: 60, opsPerSec: 200_000 });
 });
 
-test("its row has its CPU time and peak memory, where there is /proc", async () => {
+test("a rival's row has its CPU time and peak memory on systems with /proc", async () => {
   const interrupt = new AbortController();
   const store = new DbBenchStore({
     name: "mock",
-    program: findRival(`"${program}" large`) as Program,
+    program: findRival(`"${program}" large`) as BenchmarkProgram,
   });
   const settings = {
     benchmarks: ["fillseq"],
     workload: { records: 50_000_000, operations: 1 },
     seed: 1,
   };
-  const run = { run: 1, dataDir: new DataDir(dir), signal: interrupt.signal, progress: SILENT };
+  const run = {
+    run: 1,
+    dataDir: new DataDir(dir),
+    signal: interrupt.signal,
+    progress: SILENT_PROGRESS,
+  };
   const rows: Result["rows"] = [];
   for await (const row of store.execute(settings as unknown as SuiteSettings, run)) {
     rows.push(row);
@@ -85,25 +95,29 @@ test("its row has its CPU time and peak memory, where there is /proc", async () 
   expect([cpuNs > 0, peakAnonymousBytes > 300e6]).toEqual([hasProc(), hasProc()]);
 });
 
-test("a benchmark that it skips is left out; no readafterwrites follows compact", async () => {
+test("omits a benchmark that a rival skips, and readafterwrites after compact", async () => {
   const flags = ["--json", "--benchmarks", "fillrandom,compact,readrandom"];
-  const { exit, out, err } = await cli(...argv([`"${program}" plain`], ...flags));
+  const { exit, out, err } = await cli(...buildArgs([`"${program}" plain`], ...flags));
   expect(exit, err).toBe(0);
-  const own = resultSchema.parse(JSON.parse(out)).rows.filter(({ engine }) => engine === "mock");
-  expect(own.map(({ benchmark }) => benchmark)).toEqual(["fillrandom", "readrandom"]);
+  const rivalRows = resultSchema
+    .parse(JSON.parse(out))
+    .rows.filter(({ engine }) => engine === "mock");
+  expect(rivalRows.map(({ benchmark }) => benchmark)).toEqual(["fillrandom", "readrandom"]);
 });
 
-test("the same program twice gives two stores", async () => {
+test("the same program given twice yields two stores", async () => {
   const result = await compare([`"${program}" a`, `"${program}" b`], "--benchmarks", "fillseq");
   expect(result.rows.map(({ engine }) => engine)).toEqual(["memory", "mock", "mock#2"]);
 });
 
-test("one that finds other keys is marked, in the table and in the result", async () => {
+test("a rival that finds different keys is marked in the table and in the result", async () => {
   const rivals = [`"${program}" plain`, `"${program}" finds-all`];
-  const { out } = await cli(...argv(rivals, ...READS));
+  const { out } = await cli(...buildArgs(rivals, ...READS));
   expect(out).toMatch(/^mock#2 +1 .*\(not comparable\)/m);
   expect(out).not.toMatch(/^(mock|memory) .*\(not comparable\)/m);
-  expect(out).toMatch(/Not comparable: mock#2 readrandom run 1: it found 20,000 keys, and others/);
+  expect(out).toContain(
+    "Not comparable: mock#2 readrandom run 1: it found 20,000 keys, whereas other stores",
+  );
   const { rows } = await compare(rivals, ...READS);
   const marked = rows.filter(({ incomparable }) => incomparable !== undefined);
   expect(marked.map(({ engine, benchmark }) => `${engine} ${benchmark}`)).toEqual([
@@ -111,26 +125,31 @@ test("one that finds other keys is marked, in the table and in the result", asyn
   ]);
 });
 
-describe("one that does not work is told in one line, with the cure", () => {
+describe("a broken rival is reported in one line, with advice", () => {
   test.each([
     ["./nowhere", /--rival "\.\/nowhere" cannot be started \(.*not found\); check its path/],
-    ["echo hello", /said "hello --version" when it was asked for its --version; a rival answers/],
-    ["MOCK nameless", /said "" when it was asked for its --version/],
-  ])("before anything runs: %s", async (command, expected) => {
-    const { exit, out, err } = await cli(...argv([command.replace("MOCK", `"${program}"`)]));
+    [
+      "echo hello",
+      /printed "hello --version" for --version; a program passed with --rival must print/,
+    ],
+    ["MOCK nameless", /printed "" for --version/],
+  ])("before any benchmark runs: %s", async (command, expected) => {
+    const { exit, out, err } = await cli(...buildArgs([command.replace("MOCK", `"${program}"`)]));
     expect({ exit, out }).toEqual({ exit: 64, out: "" });
     expect(err.trim().split("\n")).toHaveLength(1);
     expect(err).toMatch(expected);
   });
 
   test.each([
-    ["dies", /ENGINE_IO: mock ended with code 3: the disk is on fire; /],
+    ["dies", /ENGINE_IO: mock exited with code 3: the disk is on fire; /],
     [
       "silent",
-      /ENGINE_IO: mock ended without a line of fillrandom; it is to print one as db_bench/,
+      /ENGINE_IO: mock exited without printing a result line for fillrandom; it must print one in/,
     ],
-  ])("while it runs, and the engines go on: %s", async (mode, expected) => {
-    const { exit, out, err } = await cli(...argv([`"${program}" ${mode}`], "--json", ...READS));
+  ])("during a run, while the engines continue: %s", async (mode, expected) => {
+    const { exit, out, err } = await cli(
+      ...buildArgs([`"${program}" ${mode}`], "--json", ...READS),
+    );
     expect(exit).toBe(70);
     expect(err.trim().split("\n").at(-1)).toMatch(expected);
     const { rows, skipped } = resultSchema.parse(JSON.parse(out));
@@ -139,74 +158,81 @@ describe("one that does not work is told in one line, with the cure", () => {
     expect(skipped.map(({ engine }) => engine)).toEqual(["mock"]);
   });
 
-  test("it is for suite db_bench, and has no open loop", async () => {
-    const wrong = await cli(...argv([`"${program}" plain`], "--suite", "ycsb"));
+  test("--rival requires --suite db_bench, and is skipped under open-loop load", async () => {
+    const wrong = await cli(...buildArgs([`"${program}" plain`], "--suite", "ycsb"));
     expect(wrong.exit).toBe(64);
-    expect(wrong.err).toContain("--rival is for suite db_bench");
+    expect(wrong.err).toContain("--rival requires --suite db_bench");
     const open = await compare([`"${program}" plain`], ...READS, "--rate", "100000");
-    expect(open.skipped).toEqual([{ engine: "mock", reason: "it has no open loop" }]);
+    expect(open.skipped).toEqual([
+      { engine: "mock", reason: "it does not support open-loop load" },
+    ]);
   });
 });
 
-const built = builtRivals(process.env);
+const builtRivals = listBuiltRivals(process.env);
 
-describe.skipIf(built.length === 0)("those of bench/rivals (needs RINGBENCH_RIVALS)", () => {
-  const BENCHMARKS =
-    "fillsync,fillbatch,fillseq,fillrandom,overwrite,readafterwrites,readrandom,readmissing," +
-    "readseq,readreverse,seekrandom,deleterandom";
+describe.skipIf(builtRivals.length === 0)(
+  "the rivals in bench/rivals (needs RINGBENCH_RIVALS)",
+  () => {
+    const BENCHMARKS =
+      "fillsync,fillbatch,fillseq,fillrandom,overwrite,readafterwrites,readrandom,readmissing," +
+      "readseq,readreverse,seekrandom,deleterandom";
 
-  test("each finds the keys that the engines find, and returns as many bytes", async () => {
-    const result = await compare(built, "--benchmarks", BENCHMARKS);
-    const names = [...new Set(result.rows.map(({ engine }) => engine))];
-    expect(names).toHaveLength(1 + built.length);
-    for (const name of BENCHMARKS.split(",")) {
-      const rows = result.rows.filter(({ benchmark }) => benchmark === name);
-      expect(rows.map(({ engine }) => engine)).toEqual(names);
-      const [ours, ...theirs] = rows;
-      for (const { engine, incomparable, stats, operations } of theirs) {
-        const label = `${engine} ${name}`;
-        expect(incomparable, label).toBeUndefined();
-        expect(operations / ours!.operations, label).toBeCloseTo(1, 1);
-        if (!/^(?:read|seek)/.test(name)) continue;
-        // They print tenths of megabytes per second.
-        const expected = name === "readmissing" ? 0 : 116 * found(rows, engine);
-        expect(Math.abs((stats.userBytesRead as number) - expected), label).toBeLessThan(
-          0.05 * expected + 1e5,
+    test("each rival finds the same keys as the engines, and returns as many bytes", async () => {
+      const result = await compare(builtRivals, "--benchmarks", BENCHMARKS);
+      const names = [...new Set(result.rows.map(({ engine }) => engine))];
+      expect(names).toHaveLength(1 + builtRivals.length);
+      for (const name of BENCHMARKS.split(",")) {
+        const rows = result.rows.filter(({ benchmark }) => benchmark === name);
+        expect(rows.map(({ engine }) => engine)).toEqual(names);
+        const [ours, ...theirs] = rows;
+        for (const { engine, incomparable, stats, operations } of theirs) {
+          const label = `${engine} ${name}`;
+          expect(incomparable, label).toBeUndefined();
+          expect(operations / ours!.operations, label).toBeCloseTo(1, 1);
+          if (!/^(?:read|seek)/.test(name)) continue;
+          // Rivals print their throughput rounded to 0.1 MB/s, hence the tolerance.
+          const expected = name === "readmissing" ? 0 : 116 * countFoundKeys(rows, engine);
+          expect(Math.abs((stats.userBytesRead as number) - expected), label).toBeLessThan(
+            0.05 * expected + 1e5,
+          );
+        }
+      }
+    });
+
+    test("compact leaves no records in fjall's memtable", () => {
+      const db = path.join(dir, "db");
+      const command = `${builtRivals[0]} --db=${db} --num=20000 --benchmarks=fillseq,compact`;
+      expect(spawnSync("/bin/sh", ["-c", command]).status).toBe(0);
+      const tables = fs.globSync("keyspaces/*/tables/*", { cwd: db });
+      const sizes = tables.map((name) => fs.statSync(path.join(db, name)).size);
+      expect(Math.max(0, ...sizes)).toBeGreaterThan(20_000 * 50);
+    });
+
+    test("an unknown flag or benchmark is rejected with an error that names it", () => {
+      for (const command of builtRivals) {
+        const run = (...flags: string[]) => {
+          const args = [
+            "-c",
+            `exec ${command} "$@"`,
+            "sh",
+            `--db=${path.join(dir, "db")}`,
+            ...flags,
+          ];
+          return spawnSync("/bin/sh", args, { encoding: "utf8" });
+        };
+        expect(run("--nmu=1").stderr, command).toContain("nmu");
+        const wrong = run("--num=10", "--benchmarks=mixgraph");
+        expect(wrong.status, command).toBe(1);
+        expect(wrong.stderr, command).toContain(
+          "has no benchmark mixgraph: remove it from --benchmarks",
         );
       }
-    }
-  });
+    });
+  },
+);
 
-  test("compact leaves no records in fjall's memtable", () => {
-    const db = path.join(dir, "db");
-    const command = `${built[0]} --db=${db} --num=20000 --benchmarks=fillseq,compact`;
-    expect(spawnSync("/bin/sh", ["-c", command]).status).toBe(0);
-    const tables = fs.globSync("keyspaces/*/tables/*", { cwd: db });
-    const sizes = tables.map((name) => fs.statSync(path.join(db, name)).size);
-    expect(Math.max(0, ...sizes)).toBeGreaterThan(20_000 * 50);
-  });
-
-  test("a flag, an engine or a benchmark that there is none of is refused by name", () => {
-    for (const command of built) {
-      const run = (...flags: string[]) => {
-        const words = [
-          "-c",
-          `exec ${command} "$@"`,
-          "sh",
-          `--db=${path.join(dir, "db")}`,
-          ...flags,
-        ];
-        return spawnSync("/bin/sh", words, { encoding: "utf8" });
-      };
-      expect(run("--nmu=1").stderr, command).toContain("nmu");
-      const wrong = run("--num=10", "--benchmarks=mixgraph");
-      expect(wrong.status, command).toBe(1);
-      expect(wrong.stderr, command).toContain("has no benchmark mixgraph: leave it out");
-    }
-  });
-});
-
-function found(rows: Result["rows"], engine: string): number {
+function countFoundKeys(rows: Result["rows"], engine: string): number {
   const { perOperation } = rows.find((row) => row.engine === engine)!;
   return perOperation.reduce((sum, { returns }) => sum + (returns.OK ?? 0), 0);
 }

@@ -1,13 +1,21 @@
-// Goal: engines of ours tell of every damage, and a store that lies is found out.
+// Goal: the built-in engines detect or recover from every kind of damage, and the checker catches a
+// store that returns wrong data. The acceptable outcomes are "detected" (the engine reports an
+// error), "recovered" (all writes are present) and "prefix" (only the latest writes are missing,
+// where the fault permits that).
 
 import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterAll, describe, expect, test } from "vitest";
 import { FaultCases } from "../../../bench/fault-suite/cases.ts";
-import { casesOf, DAMAGES, type DamageName, damageOf } from "../../../bench/fault-suite/damage.ts";
-import { judgeStore } from "../../../bench/fault-suite/reading.ts";
-import { applyWrite, KEY_BYTES, statesOf } from "../../../bench/fault-suite/writes.ts";
+import { checkStoreState } from "../../../bench/fault-suite/check-store.ts";
+import {
+  countDamageCases,
+  createDamage,
+  DAMAGES,
+  type DamageName,
+} from "../../../bench/fault-suite/damage.ts";
+import { applyWrite, computeExpectedStates, KEY_BYTES } from "../../../bench/fault-suite/writes.ts";
 import type { Durability, EngineModule } from "../../../engines/engine.ts";
 import { completeOptions } from "../../../engines/options.ts";
 import { loadEngine } from "../../../engines/registry.ts";
@@ -17,48 +25,59 @@ import { Random } from "../../../workloads/random.ts";
 
 const isNightly = process.env.RINGBENCH_NIGHTLY === "1";
 const SEED = 7;
-/** A writer is killed from outside the process of the cases (suite.test.ts). */
-const INSIDE = FAULT_NAMES.filter((name) => name !== "kill -9");
+/** Every fault except "kill -9", which needs a separate process and is tested in suite.test.ts. */
+const IN_PROCESS_FAULTS = FAULT_NAMES.filter((name) => name !== "kill -9");
 
 const root = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-faults-"));
 afterAll(() => fs.rmSync(root, { recursive: true, force: true }));
 
-function prepare(module: EngineModule, durability: Durability, seed: number): Promise<FaultCases> {
+function prepareCases(
+  module: EngineModule,
+  durability: Durability,
+  seed: number,
+): Promise<FaultCases> {
   const dir = fs.mkdtempSync(path.join(root, "case-"));
-  const record = () => expect.fail("engines of ours need no recording");
+  const record = () => expect.fail("the built-in engines must not need a system call recording");
   return FaultCases.prepare({ module, durability, settings: {}, dir, record }, seed);
 }
 
-/** At `sync` the files are those of `group`, with more syncs. */
+/**
+ * `sync` writes the same files as `group`, only with more syncs, so it is tested only in the
+ * nightly run.
+ */
 const LEVELS = isNightly ? (["os", "group", "sync"] as const) : (["os", "group"] as const);
-/** The cases of a fault in a night, at two of the levels together; by day a few of each. */
-const NIGHTLY: Partial<Record<FaultName, number>> = {
+/**
+ * The number of cases per fault in the nightly run. Each durability level runs half of this number.
+ * Regular runs try only a few cases.
+ */
+const NIGHTLY_CASE_COUNTS: Partial<Record<FaultName, number>> = {
   "changed byte": 300_000,
   "crash point": 10_000,
   "power loss": 100_000,
 };
 
 describe.each(["hashlog", "lsm", "memory"])("%s", (name) => {
-  describe.each(LEVELS)("at %s", (durability) => {
-    test.each(INSIDE)("never lies after: %s", async (fault) => {
+  describe.each(LEVELS)("at durability %s", (durability) => {
+    test.each(IN_PROCESS_FAULTS)("never returns wrong data after: %s", async (fault) => {
       const module = await loadEngine(name);
-      const wanted = isNightly ? (NIGHTLY[fault] ?? 10_000) / 2 : 25;
+      const targetCases = isNightly ? (NIGHTLY_CASE_COUNTS[fault] ?? 10_000) / 2 : 25;
       let tried = 0;
-      // Once all places had their turn, the next seed damages each in another way.
-      for (let seed = SEED; tried < wanted; seed++) {
-        const cases = await prepare(module, durability, seed);
-        const { possible } = cases.scopeOf(fault);
+      // Once every position has been tried, the next seed damages each position in a different way.
+      // `possible` is the number of cases for one seed, and `what` describes a case.
+      for (let seed = SEED; tried < targetCases; seed++) {
+        const cases = await prepareCases(module, durability, seed);
+        const { possible } = cases.getScope(fault);
         const before = tried;
-        const step = Math.max(1, Math.floor(Math.min(possible, 100_000) / (wanted - tried)));
-        for (let n = 0; n < possible && tried < wanted; n += step) {
-          const answer = await cases.run(fault, n);
-          if (answer === undefined) continue;
+        const step = Math.max(1, Math.floor(Math.min(possible, 100_000) / (targetCases - tried)));
+        for (let n = 0; n < possible && tried < targetCases; n += step) {
+          const result = await cases.run(fault, n);
+          if (result === undefined) continue;
           tried++;
-          const where = `seed ${seed}, ${fault} ${n}: ${answer.what}`;
-          expect(["detected", "recovered", "prefix"], where).toContain(answer.outcome);
+          const label = `seed ${seed}, ${fault} ${n}: ${result.what}`;
+          expect(["detected", "recovered", "prefix"], label).toContain(result.outcome);
         }
         expect(tried, fault).toBeGreaterThan(before);
-        if (!isNightly || !(fault in NIGHTLY)) break;
+        if (!isNightly || !(fault in NIGHTLY_CASE_COUNTS)) break;
       }
     });
   });
@@ -71,27 +90,35 @@ describe("damage", () => {
     ["LOCK", new Uint8Array(0)],
   ]);
 
-  test.each(Object.keys(DAMAGES) as DamageName[])("%s: every place comes once", (kind) => {
-    const older = new Map([["small", Uint8Array.from([9])]]);
-    const seen = new Set<string>();
-    const count = casesOf(kind, files);
-    for (let n = 0; n < count; n++) {
-      const damage = damageOf(kind, n, { files, older, random: new Random(n) });
-      if (damage === undefined) continue;
-      expect(damage.files.get(damage.file)).not.toEqual(files.get(damage.file));
-      seen.add(`${damage.file} ${damage.from}`);
-    }
-    const least = { "changed byte": 3003, "cut file": 3003, "older file": 1, "missing file": 2 };
-    expect(seen.size).toBe((least as Record<string, number>)[kind] ?? seen.size);
-    expect(damageOf(kind, count, { files, older, random: new Random(1) })).toBeUndefined();
-  });
+  test.each(Object.keys(DAMAGES) as DamageName[])(
+    "%s: the cases cover every position once",
+    (kind) => {
+      const older = new Map([["small", Uint8Array.from([9])]]);
+      const seen = new Set<string>();
+      const count = countDamageCases(kind, files);
+      for (let n = 0; n < count; n++) {
+        const damage = createDamage(kind, n, { files, older, random: new Random(n) });
+        if (damage === undefined) continue;
+        expect(damage.files.get(damage.file)).not.toEqual(files.get(damage.file));
+        seen.add(`${damage.file} ${damage.from}`);
+      }
+      const expectedCounts = {
+        "changed byte": 3003,
+        "cut file": 3003,
+        "older file": 1,
+        "missing file": 2,
+      };
+      expect(seen.size).toBe((expectedCounts as Record<string, number>)[kind] ?? seen.size);
+      expect(createDamage(kind, count, { files, older, random: new Random(1) })).toBeUndefined();
+    },
+  );
 });
 
-describe("judgement", () => {
-  const states = statesOf(20, true);
-  const never = () => false;
+describe("checkStoreState", () => {
+  const states = computeExpectedStates(20, true);
+  const allowNoPrefix = () => false;
 
-  async function opened(writes: number) {
+  async function openWithWrites(writes: number) {
     const module = await loadEngine("memory");
     const options = { dir: "/store", fileSystem: new MemoryDisk().mount() };
     const engine = await module.open(completeOptions(options));
@@ -99,28 +126,34 @@ describe("judgement", () => {
     return engine;
   }
 
-  test("all writes, or fewer where that is allowed", async () => {
-    expect(await judgeStore(await opened(20), states, never)).toEqual({ outcome: "recovered" });
-    const engine = await opened(19);
-    expect(await judgeStore(engine, states, (n) => n >= 19)).toEqual({ outcome: "prefix" });
-    expect((await judgeStore(engine, states, never)).outcome).not.toBe("prefix");
+  test("accepts a store with all writes, or with a prefix where that is allowed", async () => {
+    expect(await checkStoreState(await openWithWrites(20), states, allowNoPrefix)).toEqual({
+      outcome: "recovered",
+    });
+    const engine = await openWithWrites(19);
+    expect(await checkStoreState(engine, states, (n) => n >= 19)).toEqual({ outcome: "prefix" });
+    expect((await checkStoreState(engine, states, allowNoPrefix)).outcome).not.toBe("prefix");
   });
 
-  test("a value that nobody wrote, a missing key, and one that is back", async () => {
-    const engine = await opened(20);
-    const there = states.at(-1)!.findIndex((write) => write > 0);
-    const gone = states.at(-1)!.indexOf(0);
-    const [key, absent] = [KEY_BYTES[there]!, KEY_BYTES[gone]!];
+  test("detects a value that was never written, a missing key and a resurrected key", async () => {
+    const engine = await openWithWrites(20);
+    const presentIndex = states.at(-1)!.findIndex((write) => write > 0);
+    const deletedIndex = states.at(-1)!.indexOf(0);
+    const [key, absent] = [KEY_BYTES[presentIndex]!, KEY_BYTES[deletedIndex]!];
     const value = (await engine.get(key))!;
     const wrong = value.slice();
     wrong[wrong.length - 1]! ^= 1;
     await engine.put(key, wrong);
-    const invented = { outcome: "wrongValue", isInvented: true };
-    expect(await judgeStore(engine, states, never)).toMatchObject(invented);
+    const invented = { outcome: "wrongValue", hasUnwrittenValue: true };
+    expect(await checkStoreState(engine, states, allowNoPrefix)).toMatchObject(invented);
     await engine.delete(key);
-    expect(await judgeStore(engine, states, never)).toMatchObject({ outcome: "missingKey" });
+    expect(await checkStoreState(engine, states, allowNoPrefix)).toMatchObject({
+      outcome: "missingKey",
+    });
     await engine.put(key, value);
     await engine.put(absent, value);
-    expect(await judgeStore(engine, states, never)).toMatchObject({ outcome: "resurrected" });
+    expect(await checkStoreState(engine, states, allowNoPrefix)).toMatchObject({
+      outcome: "resurrected",
+    });
   });
 });

@@ -1,21 +1,21 @@
-// Goal: the suite finds out who lies, hangs or dies, in its time, and agrees with what engines say
-// of themselves.
+// Goal: the fault suite detects engines that return wrong data, hang or crash. It stays within its
+// time limit, and its findings agree with the capabilities that the engines declare.
 
 import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterAll, describe, expect, test } from "vitest";
-import { LIMITS } from "../../../bench/fault-suite/engine-child.ts";
+import { FAULT_SUITE_LIMITS } from "../../../bench/fault-suite/engine-child.ts";
 import {
+  type FaultSuiteEngine,
   type FaultSuiteOptions,
-  hurtEngine,
-  type TriedEngine,
+  runFaultSuiteOnEngine,
 } from "../../../bench/fault-suite/suite.ts";
 import type { Durability } from "../../../engines/engine.ts";
 import { loadEngine } from "../../../engines/registry.ts";
 import { systemClock } from "../../../engines/storage/machine.ts";
 import type { FaultName } from "../../../reports/model/fault-kinds.ts";
-import { liesOf } from "../../../reports/model/fault-result.ts";
+import { countIncorrectOutcomes } from "../../../reports/model/fault-result.ts";
 import { hasProgram } from "../../skips/skips.ts";
 
 const isNightly = process.env.RINGBENCH_NIGHTLY === "1";
@@ -23,8 +23,11 @@ const root = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-fault-suite-"));
 afterAll(() => fs.rmSync(root, { recursive: true, force: true }));
 
 const TINY = new URL("../../../docs/examples/tiny-engine.ts", import.meta.url);
-/** The tiny engine of the manual with another line. */
-function changedEngine(name: string, from: string, to: string): string {
+/**
+ * Writes a copy of the tiny example engine from the docs with `from` replaced by `to`, and returns
+ * its path.
+ */
+function writeModifiedEngine(name: string, from: string, to: string): string {
   const text = fs.readFileSync(TINY, "utf8");
   expect(text).toContain(from);
   const file = path.join(root, `${name}.mts`);
@@ -35,81 +38,98 @@ function changedEngine(name: string, from: string, to: string): string {
 const HANG = "Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0)";
 
 const OPTIONS = {
-  ...{ durability: "os", seed: 1, secondsEach: 1e6, dir: root, clock: systemClock },
-  // However slow this machine is: these engines answer.
-  limits: { ...LIMITS, startMs: 600_000, hangMs: 600_000 },
+  durability: "os",
+  seed: 1,
+  secondsPerFault: 1e6,
+  dir: root,
+  clock: systemClock,
+  // These engines always respond, so the timeouts are long enough for even the slowest machine.
+  limits: { ...FAULT_SUITE_LIMITS, startMs: 600_000, hangMs: 600_000 },
   signal: new AbortController().signal,
-  ...{ commandOf: (_engine, _fault, n) => `${n}`, onRow: () => {} },
+  formatReproCommand: (_engine, _fault, n) => `${n}`,
+  onRow: () => {},
 } as const satisfies Partial<FaultSuiteOptions>;
 
-async function named(specifier: string): Promise<TriedEngine> {
+async function loadSuiteEngine(specifier: string): Promise<FaultSuiteEngine> {
   const module = await loadEngine(specifier);
   return { name: module.name, specifier, module, settings: {} };
 }
 
-/** So many cases of one fault. */
-async function hurt(
+/** Runs up to `casesMax` cases of one fault. */
+async function injectFault(
   specifier: string,
   fault: FaultName,
   casesMax: number,
   durability: Durability = "os",
 ) {
   const options = { ...OPTIONS, durability, faults: [fault], casesMax };
-  return hurtEngine(await named(specifier), options);
+  return runFaultSuiteOnEngine(await loadSuiteEngine(specifier), options);
 }
 
-describe("an engine that is lost with a store that it did not make", () => {
+describe("an engine that hangs or dies when it opens a store that it did not create", () => {
   const OPENING = "  const { dir, durability, fileSystem, settings } = options;";
 
-  /** @param then what it does with such a store */
-  function lostEngine(name: string, then: string): string {
+  /** @param action the statement that the engine executes when it opens such a store */
+  function writeFailingEngine(name: string, action: string): string {
     const known = "(globalThis.known ??= new WeakSet())";
-    const isStrange = `fileSystem.existsSync(dir) && !${known}.has(fileSystem)`;
-    const opening = `${OPENING}\n  if (${isStrange}) ${then};\n  ${known}.add(fileSystem);`;
-    return changedEngine(name, OPENING, opening);
+    const isUnknownStore = `fileSystem.existsSync(dir) && !${known}.has(fileSystem)`;
+    const opening = `${OPENING}\n  if (${isUnknownStore}) ${action};\n  ${known}.add(fileSystem);`;
+    return writeModifiedEngine(name, OPENING, opening);
   }
 
-  function hurtFile(specifier: string, options: Partial<FaultSuiteOptions>) {
+  function injectFileFaults(specifier: string, options: Partial<FaultSuiteOptions>) {
     const module = { version: () => "1" };
-    return hurtEngine(
+    return runFaultSuiteOnEngine(
       { name: "tiny", specifier, module, settings: {} },
       { ...OPTIONS, faults: ["changed byte", "cut file"], ...options },
     );
   }
 
-  test("a process that others tell to end says nothing against its engine", async () => {
-    const then = 'process.kill(process.pid, "SIGTERM")';
-    const rows = await hurtFile(lostEngine("interrupted", `{ ${then}; ${HANG}; }`), {});
-    const seen = { cases: 0, crash: 0, note: expect.stringContaining("it was interrupted") };
-    expect(rows).toMatchObject([seen, seen]);
+  test("a process terminated from outside does not count against its engine", async () => {
+    const action = 'process.kill(process.pid, "SIGTERM")';
+    const rows = await injectFileFaults(
+      writeFailingEngine("interrupted", `{ ${action}; ${HANG}; }`),
+      {},
+    );
+    const expectedRow = {
+      cases: 0,
+      crash: 0,
+      note: expect.stringContaining("the run was interrupted"),
+    };
+    expect(rows).toMatchObject([expectedRow, expectedRow]);
   });
 
-  test("each hang costs its case, and the rest is left out after some", async () => {
+  test("each hang ends its case, and the rest are skipped after several hangs", async () => {
     const limits = { ...OPTIONS.limits, hangMs: 1, failuresMax: 3 };
-    const rows = await hurtFile(lostEngine("hanging", HANG), { limits });
+    const rows = await injectFileFaults(writeFailingEngine("hanging", HANG), { limits });
     expect(rows).toHaveLength(2);
     for (const row of rows) {
       expect(row).toMatchObject({ cases: 3, hang: 3, crash: 0 });
-      expect(row.note).toBe("the rest was left out after 3 deaths and hangs");
-      expect(row.example!.what).toContain("case 0: no answer within 0.001 s");
+      expect(row.note).toBe("the remaining cases were skipped after 3 crashes and hangs");
+      expect(row.example!.what).toContain("case 0: no response within 0.001 s");
     }
   });
 
-  test("some deaths are enough", async () => {
-    const failuresMax = isNightly ? LIMITS.failuresMax : 3;
-    const [row] = await hurtFile(lostEngine("dying", "process.exit(7)"), {
-      ...{ faults: ["cut file"], limits: { ...OPTIONS.limits, failuresMax } },
+  test("the remaining cases are skipped after several crashes", async () => {
+    const failuresMax = isNightly ? FAULT_SUITE_LIMITS.failuresMax : 3;
+    const [row] = await injectFileFaults(writeFailingEngine("dying", "process.exit(7)"), {
+      faults: ["cut file"],
+      limits: { ...OPTIONS.limits, failuresMax },
     });
     expect(row).toMatchObject({ cases: failuresMax, hang: 0, crash: failuresMax });
-    expect(row!.note).toBe(`the rest was left out after ${failuresMax} deaths and hangs`);
+    expect(row!.note).toBe(
+      `the remaining cases were skipped after ${failuresMax} crashes and hangs`,
+    );
     expect(row!.example!.what).toContain("exit code 7");
   });
 });
 
-test("what the first faults have used up is not there for the others", async () => {
+test("later faults are skipped once the first ones have used up the time limit", async () => {
   let isOver = false;
-  const [first, second] = await hurtEngine(await named("lsm"), {
-    ...{ ...OPTIONS, faults: ["changed byte", "cut file"], casesMax: 5 },
+  const [first, second] = await runFaultSuiteOnEngine(await loadSuiteEngine("lsm"), {
+    ...OPTIONS,
+    faults: ["changed byte", "cut file"],
+    casesMax: 5,
     clock: { now: () => (isOver ? 1e30 : 0) },
     onRow: () => {
       isOver = true;
@@ -117,74 +137,80 @@ test("what the first faults have used up is not there for the others", async () 
   });
   expect(first).toMatchObject({ cases: 5 });
   expect(first).not.toHaveProperty("note");
-  const note = "not tried: the time was over; give more with --time";
+  const note = "not tried: the time limit was reached; increase --time";
   expect(second).toMatchObject({ cases: 0, note });
 });
 
-test("faults have the same share of the time that the start of the engine leaves", async () => {
+test("faults get equal shares of the time that remains after the engine has loaded", async () => {
   const mark = path.join(root, "loaded");
   const first = "function apply(";
   const load = `import fs from "node:fs";\nfs.writeFileSync(${JSON.stringify(mark)}, "");\n`;
-  const specifier = changedEngine("loading", first, load + first);
-  // To load the engine takes three quarters of the time, and each look at the clock a second.
+  const specifier = writeModifiedEngine("loading", first, load + first);
+  // Loading the engine takes three quarters of the time, and each clock reading takes one second.
   let seconds = 0;
   const clock = { now: () => (++seconds + (fs.existsSync(mark) ? 3000 : 0)) * 1e9 };
-  const rows = await hurtEngine(
+  const rows = await runFaultSuiteOnEngine(
     { name: "tiny", specifier, module: { version: () => "1" }, settings: {} },
-    { ...OPTIONS, faults: ["changed byte", "cut file"], clock, secondsEach: 2000 },
+    { ...OPTIONS, faults: ["changed byte", "cut file"], clock, secondsPerFault: 2000 },
   );
-  const [one, other] = rows.map(({ cases }) => cases) as [number, number];
-  expect(one).toBeGreaterThan(100);
-  expect(Math.abs(one - other)).toBeLessThan(5);
+  const [firstCases, secondCases] = rows.map(({ cases }) => cases) as [number, number];
+  expect(firstCases).toBeGreaterThan(100);
+  expect(Math.abs(firstCases - secondCases)).toBeLessThan(5);
 });
 
 const NATIVE = ["rocksdb", "leveldb", "lmdb", "sqlite"];
 
-test.each(["hashlog", "lsm", "memory", ...NATIVE])("%s verifies reads as it says", async (name) => {
-  const module = await loadEngine(name);
-  if (module.version().endsWith("not installed")) return;
-  const [bytes] = await hurt(name, "changed byte", 40);
-  expect(bytes!.cases).toBe(40);
-  const isInvented = bytes!.example?.what.includes("that nobody wrote") === true;
-  expect(isInvented, bytes!.example?.what).toBe(!module.supports.verifiesReads);
-});
+test.each(["hashlog", "lsm", "memory", ...NATIVE])(
+  "%s returns corrupted values only if it declares that reads are unverified",
+  async (name) => {
+    const module = await loadEngine(name);
+    if (module.version().endsWith("not installed")) return;
+    const [row] = await injectFault(name, "changed byte", 40);
+    expect(row!.cases).toBe(40);
+    const hasUnwrittenValue = row!.example?.what.includes("that was never written") === true;
+    expect(hasUnwrittenValue, row!.example?.what).toBe(!module.supports.verifiesReads);
+  },
+);
 
 test.each(["hashlog", "lsm", "memory", ...(isNightly ? NATIVE : [])])(
   "%s survives kills of its process",
   async (name) => {
     if ((await loadEngine(name)).version().endsWith("not installed")) return;
-    const [row] = await hurt(name, "kill -9", 3);
+    const [row] = await injectFault(name, "kill -9", 3);
     expect(row!.cases).toBe(3);
-    expect(liesOf(row!), row!.example?.what).toBe(0);
+    expect(countIncorrectOutcomes(row!), row!.example?.what).toBe(0);
   },
 );
 
-describe.skipIf(!hasProgram(process.env, ["strace"]))("needs strace", () => {
-  test("who acknowledges before the sync loses writes with the power", async () => {
-    const hasty = path.join(root, "hasty.mjs");
-    const sqlite = JSON.stringify(path.resolve("engines/native/sqlite.ts"));
-    fs.writeFileSync(
-      hasty,
-      `import { sqliteModule } from ${sqlite};
+describe.skipIf(!hasProgram(process.env, ["strace"]))(
+  "faults injected through recorded system calls (needs strace)",
+  () => {
+    test("an engine that acknowledges before syncing loses writes on power loss", async () => {
+      // This engine uses durability `os`, which never syncs, whatever level was requested.
+      const hasty = path.join(root, "hasty.mjs");
+      const sqlite = JSON.stringify(path.resolve("engines/native/sqlite.ts"));
+      fs.writeFileSync(
+        hasty,
+        `import { sqliteModule } from ${sqlite};
        const open = (options) => sqliteModule.open({ ...options, durability: "os" });
        export const engine = { ...sqliteModule, name: "hasty", open };`,
-    );
-    const of = async (specifier: string) => {
-      const [row] = await hurt(specifier, "power loss", 30, "group");
-      expect(row!.cases, row!.note).toBe(30);
-      return liesOf(row!);
-    };
-    expect(await of("sqlite")).toBe(0);
-    expect(await of(hasty)).toBeGreaterThan(0);
-  });
+      );
+      const runFault = async (specifier: string) => {
+        const [row] = await injectFault(specifier, "power loss", 30, "group");
+        expect(row!.cases, row!.note).toBe(30);
+        return countIncorrectOutcomes(row!);
+      };
+      expect(await runFault("sqlite")).toBe(0);
+      expect(await runFault(hasty)).toBeGreaterThan(0);
+    });
 
-  test("who acknowledges before it writes loses writes with its process or its disk", async () => {
-    const late = path.join(root, "late.mjs");
-    const sqlite = JSON.stringify(path.resolve("engines/native/sqlite.ts"));
-    // Each write waits for the next call, and nobody hears of its error.
-    fs.writeFileSync(
-      late,
-      `import { sqliteModule } from ${sqlite};
+    test("an engine that acknowledges before writing loses data under each fault", async () => {
+      const late = path.join(root, "late.mjs");
+      const sqlite = JSON.stringify(path.resolve("engines/native/sqlite.ts"));
+      // Each write is deferred until the next call, and its error is swallowed.
+      fs.writeFileSync(
+        late,
+        `import { sqliteModule } from ${sqlite};
        async function open(options) {
          const engine = await sqliteModule.open(options);
          let waiting = () => {};
@@ -198,45 +224,45 @@ describe.skipIf(!hasProgram(process.env, ["strace"]))("needs strace", () => {
            get(_, name) {
              const value = engine[name];
              if (typeof value !== "function") return value;
-             if (name === "scan") return (...words) => value.apply(engine, words);
-             return async (...words) => {
+             if (name === "scan") return (...args) => value.apply(engine, args);
+             return async (...args) => {
                await settle();
-               if (!isWrite(name)) return value.apply(engine, words);
-               waiting = () => value.apply(engine, words);
+               if (!isWrite(name)) return value.apply(engine, args);
+               waiting = () => value.apply(engine, args);
              };
            },
          });
        }
        export const engine = { ...sqliteModule, name: "late", open };`,
-    );
-    for (const [fault, casesMax] of [
-      ["crash point", 20],
-      ["full disk", 2],
-      ["failing disk", 2],
-    ] as const) {
-      const of = async (specifier: string) => {
-        const [row] = await hurt(specifier, fault, casesMax);
-        expect(row!.cases, row!.note).toBe(casesMax);
-        return row!;
-      };
-      const honest = await of("sqlite");
-      expect(liesOf(honest), honest.example?.what).toBe(0);
-      expect(honest.note).toContain("strace");
-      expect(liesOf(await of(late)), fault).toBeGreaterThan(0);
-    }
-  });
+      );
+      for (const [fault, casesMax] of [
+        ["crash point", 20],
+        ["full disk", 2],
+        ["failing disk", 2],
+      ] as const) {
+        const runFault = async (specifier: string) => {
+          const [row] = await injectFault(specifier, fault, casesMax);
+          expect(row!.cases, row!.note).toBe(casesMax);
+          return row!;
+        };
+        const honest = await runFault("sqlite");
+        expect(countIncorrectOutcomes(honest), honest.example?.what).toBe(0);
+        expect(honest.note).toContain("strace");
+        expect(countIncorrectOutcomes(await runFault(late)), fault).toBeGreaterThan(0);
+      }
+    });
 
-  test("who does not open after a crash, dies of it or hangs, is found out", async () => {
-    const sqlite = JSON.stringify(path.resolve("engines/native/sqlite.ts"));
-    for (const [end, counted, hangMs] of [
-      ['throw new Error("not closed")', "missingKey", 600_000],
-      ["process.exit(7)", "crash", 600_000],
-      [HANG, "hang", 2000],
-    ] as const) {
-      const fragile = path.join(root, `fragile-${counted}.mjs`);
-      fs.writeFileSync(
-        fragile,
-        `import fs from "node:fs";
+    test("detects an engine that fails to open, dies or hangs after a crash", async () => {
+      const sqlite = JSON.stringify(path.resolve("engines/native/sqlite.ts"));
+      for (const [end, outcome, hangMs] of [
+        ['throw new Error("not closed")', "missingKey", 600_000],
+        ["process.exit(7)", "crash", 600_000],
+        [HANG, "hang", 2000],
+      ] as const) {
+        const fragile = path.join(root, `fragile-${outcome}.mjs`);
+        fs.writeFileSync(
+          fragile,
+          `import fs from "node:fs";
          import { sqliteModule } from ${sqlite};
          const open = async (options) => {
            const mark = options.dir + "/in use";
@@ -251,21 +277,21 @@ describe.skipIf(!hasProgram(process.env, ["strace"]))("needs strace", () => {
            return engine;
          };
          export const engine = { ...sqliteModule, name: "fragile", open };`,
-      );
-      const limits = { ...OPTIONS.limits, hangMs };
-      const options = { ...OPTIONS, limits, faults: ["crash point"], casesMax: 2 } as const;
-      const [row] = await hurtEngine(await named(fragile), options);
-      expect(row!.cases, row!.note).toBe(2);
-      expect(row![counted]).toBeGreaterThan(0);
-    }
-  });
+        );
+        const limits = { ...OPTIONS.limits, hangMs };
+        const options = { ...OPTIONS, limits, faults: ["crash point"], casesMax: 2 } as const;
+        const [row] = await runFaultSuiteOnEngine(await loadSuiteEngine(fragile), options);
+        expect(row!.cases, row!.note).toBe(2);
+        expect(row![outcome]).toBeGreaterThan(0);
+      }
+    });
 
-  test("what cannot be replayed is not tried, with the reason", async () => {
-    const linking = path.join(root, "linking.mjs");
-    const sqlite = JSON.stringify(path.resolve("engines/native/sqlite.ts"));
-    fs.writeFileSync(
-      linking,
-      `import fs from "node:fs";
+    test("skips a fault whose recording cannot be replayed, and gives the reason", async () => {
+      const linking = path.join(root, "linking.mjs");
+      const sqlite = JSON.stringify(path.resolve("engines/native/sqlite.ts"));
+      fs.writeFileSync(
+        linking,
+        `import fs from "node:fs";
        import { sqliteModule } from ${sqlite};
        const open = async (options) => {
          const engine = await sqliteModule.open(options);
@@ -274,14 +300,15 @@ describe.skipIf(!hasProgram(process.env, ["strace"]))("needs strace", () => {
          return engine;
        };
        export const engine = { ...sqliteModule, name: "linking", open };`,
-    );
-    const [row] = await hurt(linking, "crash point", 5);
-    expect(row).toMatchObject({ cases: 0, hang: 0, crash: 0 });
-    expect(row!.note).toContain("not tried: no recording: link of store/ENGINE");
-  });
-});
+      );
+      const [row] = await injectFault(linking, "crash point", 5);
+      expect(row).toMatchObject({ cases: 0, hang: 0, crash: 0 });
+      expect(row!.note).toContain("not tried: cannot record system calls: link on store/ENGINE");
+    });
+  },
+);
 
-test("the row of an engine of ours says how its power is lost", async () => {
-  const [row] = await hurt("lsm", "power loss", 1);
-  expect(row).toMatchObject({ cases: 1, note: "the disk of the engine is simulated in memory" });
+test("the row of a built-in engine notes how power loss is simulated", async () => {
+  const [row] = await injectFault("lsm", "power loss", 1);
+  expect(row).toMatchObject({ cases: 1, note: "the engine's disk is simulated in memory" });
 });

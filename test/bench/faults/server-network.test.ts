@@ -2,39 +2,41 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import os from "node:os";
 import { afterEach, expect, test, vi } from "vitest";
-import { networkMisfit, ServerNetwork } from "../../../bench/faults/server-network.ts";
+import { findNamespaceProblem, ServerNetwork } from "../../../bench/faults/server-network.ts";
 import { LOCAL_KINDS } from "../../../bench/stores/served/start-local.ts";
 
 afterEach(() => {
   vi.unstubAllEnvs();
 });
 
-const cableOf = (network: string) => Object.keys(os.networkInterfaces()).includes(network);
+const hasInterface = (network: string) => Object.keys(os.networkInterfaces()).includes(network);
 
-test("where there are no network namespaces, a partition is refused with the cure", async () => {
+test("without network namespaces, a partition is rejected with advice", async () => {
   vi.stubEnv("PATH", "/nowhere");
-  const reason = /takes network namespaces, and so Linux, iproute2 and root: pause them instead/;
+  const reason =
+    /requires network namespaces, and therefore Linux, iproute2 and root: pause them instead/;
+  // `canCut` requests servers that can be partitioned from each other.
   const shape = { nodes: 3, replicas: 0, canCut: true };
-  expect(LOCAL_KINDS.redis.misfit(shape)).toMatch(reason);
-  expect(LOCAL_KINDS.cassandra.misfit(shape)).toMatch(reason);
-  expect(LOCAL_KINDS.redis.misfit({ ...shape, canCut: false })).toBeUndefined();
+  expect(LOCAL_KINDS.redis.findIncompatibility(shape)).toMatch(reason);
+  expect(LOCAL_KINDS.cassandra.findIncompatibility(shape)).toMatch(reason);
+  expect(LOCAL_KINDS.redis.findIncompatibility({ ...shape, canCut: false })).toBeUndefined();
   await expect(ServerNetwork.open(["a"])).rejects.toMatchObject({ code: "STORE_UNSUPPORTED" });
 });
 
-test.skipIf(networkMisfit() !== undefined)(
-  "with network namespaces: a killed process leaves none behind",
+test.skipIf(findNamespaceProblem() !== undefined)(
+  "with network namespaces: a killed process leaves no network behind",
   async () => {
     const program = `
     import { ServerNetwork } from "./bench/faults/server-network.ts";
     const network = await ServerNetwork.open(["a", "b"]);
-    console.log(network.hostOf("a").split(".")[2]);
+    console.log(network.getHost("a").split(".")[2]);
     setInterval(() => {}, 1e6);`;
-    const words = ["--input-type=module-typescript", "-e", program];
-    const child = spawn(process.execPath, words, { stdio: ["ignore", "pipe", "inherit"] });
-    const [number] = (await once(child.stdout, "data")) as [Buffer];
-    const cable = `ringbench${String(number).trim()}`;
-    expect(cableOf(cable)).toBe(true);
+    const args = ["--input-type=module-typescript", "-e", program];
+    const child = spawn(process.execPath, args, { stdio: ["ignore", "pipe", "inherit"] });
+    const [subnet] = (await once(child.stdout, "data")) as [Buffer];
+    const interfaceName = `ringbench${String(subnet).trim()}`;
+    expect(hasInterface(interfaceName)).toBe(true);
     child.kill("SIGKILL");
-    await vi.waitFor(() => expect(cableOf(cable)).toBe(false), { timeout: 600_000 });
+    await vi.waitFor(() => expect(hasInterface(interfaceName)).toBe(false), { timeout: 600_000 });
   },
 );

@@ -1,4 +1,5 @@
-// What a benchmark does to the program that runs it, and what it leaves when that program dies.
+// Tests how a benchmark affects the program that calls it, and that nothing is left behind when
+// that program dies.
 
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -60,25 +61,31 @@ function startCaller(spec: ExperimentSpec, flags = [fileURLToPath(CALLER)], env:
     if (line === '{"isMeasured":true}') measuring.resolve();
   });
   const ended = once(child, "close").then(([code, signal]) => ({ code, signal, stderr, lines }));
-  const failed = async () => expect.fail(`it ended early: ${(await ended).stderr}`);
+  const failed = async () => expect.fail(`the caller exited early: ${(await ended).stderr}`);
   return { child, ended, untilMeasuring: () => Promise.race([measuring.promise, failed()]) };
 }
 
-/** Folders of the control groups that the caller has put these processes in. */
+/** Lists the directories of the control groups in which the caller has placed these processes. */
 function listGroups(caller: number, pids: readonly number[]): string[] {
-  const own = new RegExp(`^\\d+:([^:]*):(.*/ringbench-${caller}-\\d+)$`, "m");
+  const groupPattern = new RegExp(`^\\d+:([^:]*):(.*/ringbench-${caller}-\\d+)$`, "m");
   return pids.flatMap((pid) => {
-    const [, controller, group] = own.exec(fs.readFileSync(`/proc/${pid}/cgroup`, "utf8")) ?? [];
+    const [, controller, group] =
+      groupPattern.exec(fs.readFileSync(`/proc/${pid}/cgroup`, "utf8")) ?? [];
     return group === undefined ? [] : [path.join("/sys/fs/cgroup", controller!, group)];
   });
 }
 
-type End = "SIGINT" | "SIGKILL" | "abort";
+type Termination = "SIGINT" | "SIGKILL" | "abort";
 
-async function expectNothingLeft(spec: ExperimentSpec, end: End, groupCount = 0): Promise<void> {
+async function expectNothingLeft(
+  spec: ExperimentSpec,
+  end: Termination,
+  groupCount = 0,
+): Promise<void> {
   const { child, ended, untilMeasuring } = startCaller(spec);
   await untilMeasuring();
   const started = listDescendants(child.pid!);
+  // The reaper is the helper process that cleans up after the caller has died.
   const reapers = listReapers(child.pid!);
   const workers = started.filter((pid) => !reapers.includes(pid));
   const groups = listGroups(child.pid!, workers).filter(fs.existsSync);
@@ -101,21 +108,21 @@ async function expectNothingLeft(spec: ExperimentSpec, end: End, groupCount = 0)
   expect(groups.filter(fs.existsSync)).toEqual([]);
 }
 
-const ENDS = ["SIGINT", "SIGKILL", "abort"] as const;
+const TERMINATIONS = ["SIGINT", "SIGKILL", "abort"] as const;
 
-describe.runIf(fs.existsSync("/proc/self/stat"))("nothing is left (needs /proc)", () => {
-  test.each(ENDS)("of an engine after %s", async (end) => {
+describe.runIf(fs.existsSync("/proc/self/stat"))("cleanup (needs /proc)", () => {
+  test.each(TERMINATIONS)("an engine run leaves nothing behind after %s", async (end) => {
     await expectNothingLeft(createSpec("engine", {}, "1h"), end);
   });
 
-  test.runIf(canLimitMemory()).each(ENDS)(
-    "of a memory limit after %s (needs control groups)",
+  test.runIf(canLimitMemory()).each(TERMINATIONS)(
+    "a run with a memory limit leaves nothing behind after %s (needs control groups)",
     async (end) => {
       await expectNothingLeft(createSpec("engine", { memory: "512MiB" }, "1h"), end, 1);
     },
   );
 
-  test("of nodes and local agents after SIGINT", async () => {
+  test("nodes and local agents leave nothing behind after SIGINT", async () => {
     await expectNothingLeft(
       createSpec("processes", { load: { clients: 2, cores: 2 } }, "1h"),
       "SIGINT",
@@ -124,7 +131,7 @@ describe.runIf(fs.existsSync("/proc/self/stat"))("nothing is left (needs /proc)"
 });
 
 /** Returns `lsm` with a compaction policy that prints when a worker loads it. */
-function createTalkingEngine() {
+function createPrintingEngine() {
   const compaction = path.join(dir, "policy.mjs");
   const code = `
     import { isMainThread } from "node:worker_threads";
@@ -142,7 +149,7 @@ test.each([
   ["engine", "glibc.malloc.hugetlb=1"],
   ["sim", "no tunables"],
 ] as const)(
-  "a worker of target %s gets no flags, and its output is passed on",
+  "a worker of target %s inherits no Node flags, and its output is forwarded",
   async (target, tunables) => {
     const flags = ["--conditions", "test", "--input-type=module", "-e", `import "${CALLER}"`];
     const env = {
@@ -152,7 +159,7 @@ test.each([
       WATCH_REPORT_DEPENDENCIES: "1",
     };
     const { ended } = startCaller(
-      createSpec(target, { engine: createTalkingEngine() }),
+      createSpec(target, { engine: createPrintingEngine() }),
       flags,
       env,
     );

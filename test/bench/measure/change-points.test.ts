@@ -1,5 +1,5 @@
-// Change points against those that Apache Otava finds: the series of its own tests, and what its
-// release 0.8.0 answers to them.
+// Compares our change points with those of Apache Otava. The series come from Otava's own tests,
+// and the expected results from its release 0.8.0.
 
 import fs from "node:fs";
 import path from "node:path";
@@ -7,19 +7,27 @@ import { describe, expect, test } from "vitest";
 import {
   CHANGE_POINT_DEFAULTS,
   type ChangePointSettings,
+  estimateChangeRange,
   findChangePoints,
-  likelyPlaces,
 } from "../../../bench/measure/change-points.ts";
 import { Random } from "../../../workloads/random.ts";
-import { normal } from "../methods/gate/noise.ts";
+import { drawBoxMullerNormal } from "../methods/gate/noise.ts";
 
 const OTAVA: ChangePointSettings = {
-  ...{ windowLength: 50, maxP: 0.001, minMagnitude: 0 },
-  ...{ minSegment: 1, likeOtava: true },
+  windowLength: 50,
+  maxP: 0.001,
+  minMagnitude: 0,
+  minSegment: 1,
+  likeOtava: true,
 };
-const OURS: ChangePointSettings = { ...OTAVA, minMagnitude: 0.05, minSegment: 3, likeOtava: false };
+const DEFAULT_MODE: ChangePointSettings = {
+  ...OTAVA,
+  minMagnitude: 0.05,
+  minSegment: 3,
+  likeOtava: false,
+};
 
-const level = (value: number, length: number) => Array<number>(length).fill(value);
+const createLevel = (value: number, length: number) => Array<number>(length).fill(value);
 const HALVED = [
   ...[1.02, 0.95, 0.99, 1.0, 1.12, 1.0, 1.01, 0.98, 1.01, 0.96],
   ...[0.5, 0.51, 0.48, 0.48, 0.55, 0.5, 0.49, 0.51, 0.5, 0.49],
@@ -31,33 +39,38 @@ const TWO_STEPS = [
 const LARGE_CHANGE = [1.02, 0.95, 0.99, 1.0, 1.12, 0.9, 0.5, 0.51, 0.48, 0.48, 0.55];
 const SMALL_CHANGE = [2.02, 2.03, 2.01, 2.04, 1.82, 1.85, 1.79, 1.81, 1.8, 1.76, 1.78];
 const FROM_ZERO = [0, 0, 0, 1.0, 1.12, 0.9, 0.5, 0.51, 0.48, 0.48, 0.55];
-const LEVELS = [...level(1, 5), ...level(5, 8), ...level(9, 8), ...level(3, 9)];
+const LEVELS = [
+  ...createLevel(1, 5),
+  ...createLevel(5, 8),
+  ...createLevel(9, 8),
+  ...createLevel(3, 9),
+];
 /** Throughput of TigerBeetle by commit: a spike, a fall, two rises, and a slow drift. */
 const TIGERBEETLE: readonly number[] = JSON.parse(
   fs.readFileSync(path.join(import.meta.dirname, "tigerbeetle.json"), "utf8"),
 );
 
-function indexes(values: readonly number[], settings: ChangePointSettings): number[] {
+function findChangeIndexes(values: readonly number[], settings: ChangePointSettings): number[] {
   return findChangePoints(values, settings).map(({ index }) => index);
 }
 
-describe("both modes find what Otava finds in clear series", () => {
+describe("both modes match Otava on series with clear changes", () => {
   test.each<[string, readonly number[], Partial<ChangePointSettings>, readonly number[]]>([
     ["one fall", HALVED, { windowLength: 10, maxP: 0.0001 }, [10]],
     ["two rises, three values apart", TWO_STEPS, {}, [5, 8]],
     ["a large change", LARGE_CHANGE, {}, [6]],
     ["a small change", SMALL_CHANGE, {}, [4]],
-    ["a large change above the floor", LARGE_CHANGE, { minMagnitude: 0.2 }, [6]],
-    ["a small change below the floor", SMALL_CHANGE, { minMagnitude: 0.2 }, []],
+    ["a change above the minimum magnitude", LARGE_CHANGE, { minMagnitude: 0.2 }, [6]],
+    ["a change below the minimum magnitude", SMALL_CHANGE, { minMagnitude: 0.2 }, []],
     ["a level of zero", FROM_ZERO, {}, [3, 6]],
     ["levels without any noise", LEVELS, { maxP: 0.05 }, [5, 13, 21]],
   ])("%s", (_, values, settings, expected) => {
-    expect(indexes(values, { ...OTAVA, ...settings })).toEqual(expected);
-    expect(indexes(values, { ...OURS, ...settings })).toEqual(expected);
+    expect(findChangeIndexes(values, { ...OTAVA, ...settings })).toEqual(expected);
+    expect(findChangeIndexes(values, { ...DEFAULT_MODE, ...settings })).toEqual(expected);
   });
 });
 
-describe("Otava's mode, on a long series", () => {
+describe("Otava-compatible mode matches Otava on a long series", () => {
   test.each<[number, number, readonly number[]]>([
     [0.01, 0.05, [15, 71]],
     [0.05, 0.05, [15, 71]],
@@ -69,55 +82,56 @@ describe("Otava's mode, on a long series", () => {
     [0.00001, 0, [71, 95, 131, 192, 212]],
   ])("p %d, magnitude %d", (maxP, minMagnitude, expected) => {
     const settings = { ...OTAVA, windowLength: 30, maxP, minMagnitude };
-    expect(indexes(TIGERBEETLE, settings)).toEqual(expected);
+    expect(findChangeIndexes(TIGERBEETLE, settings)).toEqual(expected);
   });
 });
 
-describe("our own mode", () => {
-  test("p is that of a t-test with the standard deviation of a sample", () => {
-    // 0, 1 and 3, 4: t is -4.2426 at two degrees of freedom.
-    const settings = { ...OURS, maxP: 0.1, minSegment: 2 };
+describe("the default mode", () => {
+  test("computes p with a t-test that uses the sample standard deviation", () => {
+    // For the segments [0, 1] and [3, 4], t is -4.2426 with two degrees of freedom.
+    const settings = { ...DEFAULT_MODE, maxP: 0.1, minSegment: 2 };
     const [found] = findChangePoints([0, 1, 3, 4], settings);
     expect(found).toMatchObject({ index: 2, meanBefore: 0.5, meanAfter: 3.5 });
     expect(found!.p).toBeCloseTo(0.05131670194948621, 12);
   });
 
-  test("one or two odd values at the end are no new level yet, as they are for Otava", () => {
+  test("unlike Otava, does not treat one or two trailing outliers as a new level", () => {
     const noise = [1, 1.01, 0.99, 1.02, 0.98, 1.01, 1, 0.99, 1.01, 1];
-    for (const odd of [[2], [2, 2.01]]) {
-      expect(indexes([...noise, ...odd], OTAVA)).toEqual([10]);
-      expect(indexes([...noise, ...odd], OURS)).toEqual([]);
+    for (const outliers of [[2], [2, 2.01]]) {
+      expect(findChangeIndexes([...noise, ...outliers], OTAVA)).toEqual([10]);
+      expect(findChangeIndexes([...noise, ...outliers], DEFAULT_MODE)).toEqual([]);
     }
-    expect(indexes([...noise, 2, 2.01, 1.99], OURS)).toEqual([10]);
+    expect(findChangeIndexes([...noise, 2, 2.01, 1.99], DEFAULT_MODE)).toEqual([10]);
   });
 
-  test("short and even series have no change", () => {
-    for (const values of [[], [1], [1, 2], level(7, 60)]) expect(indexes(values, OURS)).toEqual([]);
+  test("finds no change in short or constant series", () => {
+    for (const values of [[], [1], [1, 2], createLevel(7, 60)])
+      expect(findChangeIndexes(values, DEFAULT_MODE)).toEqual([]);
   });
 });
 
-describe.each([0, 0.02])("spikes, at a noise of %d", (deviation) => {
+describe.each([0, 0.02])("spikes, with noise of standard deviation %d", (deviation) => {
   const [LENGTH, STEP_AT] = [36, 24];
 
   function makeSeries(step: number, spikes: readonly number[], factor: number): number[] {
     const random = new Random(3);
     return Array.from({ length: LENGTH }, (_, i) => {
-      const noise = 1 + deviation * normal(() => random.nextDouble());
+      const noise = 1 + deviation * drawBoxMullerNormal(() => random.nextDouble());
       return 100 * (i < STEP_AT ? 1 : step) * noise * (spikes.includes(i) ? factor : 1);
     });
   }
 
-  /** One spike at every index, alone and with a second one behind it. */
-  const PLACES = [...Array(LENGTH).keys()].flatMap((i) => [
+  /** A spike at every index, both alone and followed by a second spike. */
+  const SPIKE_POSITIONS = [...Array(LENGTH).keys()].flatMap((i) => [
     [i],
     [i, i + 1],
     [i, i + 2],
     [i, i + 9],
   ]);
 
-  test.each([10, 2, 0.4, 0])("times %d do not hide or move a step", (factor) => {
+  test.each([10, 2, 0.4, 0])("of factor %d do not hide or move a step", (factor) => {
     for (const step of [1.25, 0.75]) {
-      for (const spikes of PLACES) {
+      for (const spikes of SPIKE_POSITIONS) {
         let first = STEP_AT;
         while (spikes.includes(first)) first++;
         const points = findChangePoints(makeSeries(step, spikes, factor), CHANGE_POINT_DEFAULTS);
@@ -127,10 +141,10 @@ describe.each([0, 0.02])("spikes, at a noise of %d", (deviation) => {
     }
   });
 
-  test.each([10, 2, 0.4, 0])("times %d are no change", (factor) => {
-    for (const spikes of PLACES) {
+  test.each([10, 2, 0.4, 0])("of factor %d are not reported as a change", (factor) => {
+    for (const spikes of SPIKE_POSITIONS) {
       const values = makeSeries(1, spikes, factor);
-      expect(indexes(values, CHANGE_POINT_DEFAULTS), `spikes at ${spikes}`).toEqual([]);
+      expect(findChangeIndexes(values, CHANGE_POINT_DEFAULTS), `spikes at ${spikes}`).toEqual([]);
     }
   });
 
@@ -140,16 +154,16 @@ describe.each([0, 0.02])("spikes, at a noise of %d", (deviation) => {
     [[125, 125, 100, 125, 125]],
     [[90, 81, 73, 66, 59, 53, 48, 43]],
     [[75, 50, 25, 10]],
-  ])("an uneven or growing change at the end is not taken for spikes: %j", (last) => {
+  ])("an uneven or growing change at the end is not mistaken for spikes: %j", (last) => {
     const values = [...makeSeries(1, [], 1).slice(0, 20), ...last];
-    const [first = Number.NaN] = indexes(values, CHANGE_POINT_DEFAULTS);
+    const [first = Number.NaN] = findChangeIndexes(values, CHANGE_POINT_DEFAULTS);
     expect(first).toBeGreaterThanOrEqual(20);
   });
 
-  test("three in a row are a level, unless --min-segment asks for more", () => {
+  test("three spikes in a row form a level, unless --min-segment requires more", () => {
     const values = makeSeries(1, [33, 34, 35], 2);
-    expect(indexes(values, CHANGE_POINT_DEFAULTS)).toEqual([33]);
-    expect(indexes(values, { ...CHANGE_POINT_DEFAULTS, minSegment: 4 })).toEqual([]);
+    expect(findChangeIndexes(values, CHANGE_POINT_DEFAULTS)).toEqual([33]);
+    expect(findChangeIndexes(values, { ...CHANGE_POINT_DEFAULTS, minSegment: 4 })).toEqual([]);
   });
 });
 
@@ -157,32 +171,34 @@ test("a new level is found although it is much noisier than the old one", () => 
   const quiet = Array.from({ length: 30 }, (_, i) => 100 + (i % 3));
   const noisy = [300, 250, 380, 270, 330, 220, 360];
   for (let length = 3; length <= noisy.length; length++) {
-    expect(indexes([...quiet, ...noisy.slice(0, length)], CHANGE_POINT_DEFAULTS)).toEqual([30]);
+    expect(findChangeIndexes([...quiet, ...noisy.slice(0, length)], CHANGE_POINT_DEFAULTS)).toEqual(
+      [30],
+    );
   }
 });
 
-test("a change without noise has one place", () => {
-  expect(likelyPlaces([1, 1, 1, 1, 2, 2, 2], 4)).toEqual([4, 4]);
+test("a change without noise is located at exactly one index", () => {
+  expect(estimateChangeRange([1, 1, 1, 1, 2, 2, 2], 4)).toEqual([4, 4]);
 });
 
 test("a value between two levels may belong to either", () => {
   const values = [1, 1.01, 0.99, 1, 1.5, 2, 2.01, 1.99, 2];
-  expect(likelyPlaces(values, 4)).toEqual([4, 5]);
-  expect(likelyPlaces(values, 5)).toEqual([4, 5]);
+  expect(estimateChangeRange(values, 4)).toEqual([4, 5]);
+  expect(estimateChangeRange(values, 5)).toEqual([4, 5]);
 });
 
-test("19 of 20 changes that are found came within their places", () => {
+test("at least 95 % of detected changes lie within their estimated range", () => {
   const settings = { windowLength: 50, maxP: 0.0001, minMagnitude: 0.05, minSegment: 3 };
   const random = new Random(1);
-  const level = (mean: number, length: number) =>
-    Array.from({ length }, () => mean + 0.05 * normal(() => random.nextDouble()));
+  const createLevel = (mean: number, length: number) =>
+    Array.from({ length }, () => mean + 0.05 * drawBoxMullerNormal(() => random.nextDouble()));
   const widths: number[] = [];
   let missed = 0;
   for (let i = 0; i < 300; i++) {
-    const values = [...level(1, 25), ...level(1.1, 15)];
+    const values = [...createLevel(1, 25), ...createLevel(1.1, 15)];
     const found = findChangePoints(values, { ...settings, likeOtava: false });
     if (found.length !== 1) continue;
-    const [first, last] = likelyPlaces(values, found[0]!.index);
+    const [first, last] = estimateChangeRange(values, found[0]!.index);
     widths.push(last - first + 1);
     if (first > 25 || last < 25) missed++;
   }

@@ -1,19 +1,19 @@
 import { expect, test } from "vitest";
 import { CostMeter } from "../../../bench/measure/costs.ts";
 import { hasProc } from "../../skips/skips.ts";
-import { FakeAccounts } from "./accounts.ts";
+import { FakeProcessCounters } from "./fake-process-counters.ts";
 
-test("costs are what was added since the begin, and the largest memory seen", () => {
-  const accounts = new FakeAccounts();
-  accounts.cpu = { user: 1000, system: 500 };
-  accounts.memory = { anon: 100, file: 10, shmem: 0 };
-  accounts.device = { read: 4096, written: 8192, cancelled: 4096 };
-  const meter = new CostMeter(accounts);
-  accounts.memory = { anon: 300, file: 20, shmem: 5 };
+test("costs are the counters' increases since the start, and the peak memory", () => {
+  const counters = new FakeProcessCounters();
+  counters.cpu = { user: 1000, system: 500 };
+  counters.memory = { anon: 100, file: 10, shmem: 0 };
+  counters.device = { read: 4096, written: 8192, cancelled: 4096 };
+  const meter = new CostMeter(counters);
+  counters.memory = { anon: 300, file: 20, shmem: 5 };
   meter.sample();
-  accounts.cpu = { user: 4000, system: 700 };
-  accounts.memory = { anon: 200, file: 40, shmem: 1 };
-  accounts.device = { read: 12288, written: 50_000, cancelled: 14_096 };
+  counters.cpu = { user: 4000, system: 700 };
+  counters.memory = { anon: 200, file: 40, shmem: 1 };
+  counters.device = { read: 12288, written: 50_000, cancelled: 14_096 };
   expect(meter.end()).toEqual({
     cpuNs: 3_200_000,
     peakAnonymousBytes: 300 * 1024,
@@ -24,38 +24,40 @@ test("costs are what was added since the begin, and the largest memory seen", ()
   });
 });
 
-test("deleting what was written before costs no writes, and gives none back", () => {
-  const accounts = new FakeAccounts();
-  accounts.device = { read: 0, written: 50_000, cancelled: 0 };
-  const meter = new CostMeter(accounts);
-  accounts.device = { read: 0, written: 54_096, cancelled: 50_000 };
+test("deleting previously written data counts as zero bytes written, never fewer", () => {
+  const counters = new FakeProcessCounters();
+  counters.device = { read: 0, written: 50_000, cancelled: 0 };
+  const meter = new CostMeter(counters);
+  counters.device = { read: 0, written: 54_096, cancelled: 50_000 };
   expect(meter.end().deviceBytesWritten).toBe(0);
 });
 
-test("a block of many pages counts for what was written of it", () => {
-  const accounts = new FakeAccounts();
-  accounts.device = { read: 0, written: 0, cancelled: 0, passed: 0 };
-  const meter = new CostMeter(accounts);
-  accounts.device = { read: 0, written: 500_000, cancelled: 0, passed: 4096 };
+test("a partly written multi-page block counts only the bytes actually written", () => {
+  const counters = new FakeProcessCounters();
+  // `passed` is the number of bytes passed to write calls, and `written` is what the kernel
+  // charged.
+  counters.device = { read: 0, written: 0, cancelled: 0, passed: 0 };
+  const meter = new CostMeter(counters);
+  counters.device = { read: 0, written: 500_000, cancelled: 0, passed: 4096 };
   expect(meter.end().deviceBytesWritten).toBe(4096);
 });
 
-test("figures that the system does not tell are absent", () => {
-  const accounts = new FakeAccounts();
-  accounts.absent.push("/proc/self/io");
-  accounts.memory = { anon: 1, file: 2, shmem: 3 };
+test("metrics that the system does not provide are omitted", () => {
+  const counters = new FakeProcessCounters();
+  counters.absent.push("/proc/self/io");
+  counters.memory = { anon: 1, file: 2, shmem: 3 };
   const memory = { peakAnonymousBytes: 1024, peakSharedBytes: 5 * 1024 };
-  expect(new CostMeter(accounts).end()).toEqual({ cpuNs: 0, ...memory });
-  accounts.absent.push("/proc/self/status");
-  expect(new CostMeter(accounts).end()).toEqual({ cpuNs: 0 });
+  expect(new CostMeter(counters).end()).toEqual({ cpuNs: 0, ...memory });
+  counters.absent.push("/proc/self/status");
+  expect(new CostMeter(counters).end()).toEqual({ cpuNs: 0 });
 });
 
-test("this process has costs", () => {
+test("measures the costs of the real process", () => {
   const meter = new CostMeter();
   const costs = meter.end();
   expect(costs.cpuNs).toBeGreaterThanOrEqual(0);
   if (!hasProc()) return;
-  // Node alone has some tens of megabytes of each.
+  // Node alone uses tens of megabytes of both anonymous and shared memory.
   expect(costs.peakAnonymousBytes).toBeGreaterThan(1e6);
   expect(costs.peakSharedBytes).toBeGreaterThan(1e6);
 });

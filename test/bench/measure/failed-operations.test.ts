@@ -1,13 +1,14 @@
-// Goal: an operation that failed is no speed, however soon or late the store gave it up.
+// Goal: failed operations count towards neither throughput nor latency, however quickly or slowly
+// the store fails them.
 
 import { describe, expect, test } from "vitest";
 import { mergeGenerators } from "../../../bench/agents/merge-generators.ts";
-import type { Offer } from "../../../bench/measure/offer.ts";
+import type { LoadModel } from "../../../bench/measure/load-model.ts";
 import { type RunOptions, type RunOutcome, runPhase } from "../../../bench/measure/phase.ts";
 import type { Progress } from "../../../bench/measure/progress.ts";
-import { availabilityOf, makeRow } from "../../../bench/measure/result.ts";
+import { computeAvailability, makeRow } from "../../../bench/measure/result.ts";
 import { EngineError } from "../../../engines/errors.ts";
-import { operationsHistogram } from "../../../reports/analysis/latencies.ts";
+import { mergeOperationHistograms } from "../../../reports/analysis/latencies.ts";
 import { encodeBase64 } from "../../../reports/hdr/codec.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { Random } from "../../../workloads/random.ts";
@@ -17,15 +18,21 @@ import { MapEngine } from "../map-engine.ts";
 import { VirtualTime } from "../virtual-time.ts";
 
 const SEED = 11;
-const ANSWER_NS = 50_000;
-const CLOSED: Offer = { kind: "closed" };
-const OPEN: Offer = {
-  ...{ kind: "open", arrivals: "constant", ratePerSec: 1000, schedule: "shared" },
+const RESPONSE_NS = 50_000;
+const CLOSED: LoadModel = { kind: "closed" };
+const OPEN: LoadModel = {
+  kind: "open",
+  arrivals: "constant",
+  ratePerSec: 1000,
+  schedule: "shared",
 };
 
-/** Refuses a share of the reads after `failNs`; others take ANSWER_NS, and a third find nothing. */
-async function measured(given: { offer: Offer; failing: number; failNs: number }) {
-  const { offer, failing, failNs } = given;
+/**
+ * Runs reads under the load model `offer`. The fraction `failing` of them fails after `failNs`. The
+ * remaining reads take RESPONSE_NS, and a third of them find no record.
+ */
+async function measureReads(scenario: { offer: LoadModel; failing: number; failNs: number }) {
+  const { offer, failing, failNs } = scenario;
   const random = new Random(SEED);
   const time = new VirtualTime();
   let isLoaded = false;
@@ -34,7 +41,7 @@ async function measured(given: { offer: Offer; failing: number; failNs: number }
     before: () => {
       if (!isLoaded) return;
       const isFailing = random.nextDouble() < failing;
-      time.spend(isFailing ? failNs : ANSWER_NS);
+      time.spend(isFailing ? failNs : RESPONSE_NS);
       if (isFailing) throw new EngineError("ENGINE_IO", "away");
     },
   });
@@ -43,44 +50,54 @@ async function measured(given: { offer: Offer; failing: number; failNs: number }
   const workload = new CoreWorkload(resolveProperties([], [...sizes, ...reads]), { name: "reads" });
   const progress: Progress[] = [];
   const options: RunOptions = {
-    ...{ engine: map.asEngine(), workload, phase: "load", offer: CLOSED, clients: 1 },
-    ...{ operations: 6000, warmupOperations: 0, latency: true, notFoundFails: true },
-    ...{ clock: time, timer: time, signal: new AbortController().signal },
-    onProgress: (each) => progress.push(each),
+    engine: map.asEngine(),
+    workload,
+    phase: "load",
+    offer: CLOSED,
+    clients: 1,
+    operations: 6000,
+    warmupOperations: 0,
+    latency: true,
+    notFoundFails: true,
+    clock: time,
+    timer: time,
+    signal: new AbortController().signal,
+    onProgress: (update) => progress.push(update),
   };
   await time.runUntil(runPhase(options));
   for (const key of [...map.data.keys()].filter((_, i) => i % 3 === 0)) map.data.delete(key);
   isLoaded = true;
   progress.length = 0;
   const outcome = await time.runUntil(runPhase({ ...options, phase: "run", offer }));
-  return { outcome, row: rowOf(outcome, map), progress, map };
+  return { outcome, row: buildRow(outcome, map), progress, map };
 }
 
-function rowOf(outcome: RunOutcome, map: MapEngine): Row {
+function buildRow(outcome: RunOutcome, map: MapEngine): Row {
   const module = { name: "map", version: () => "1" };
   const sizes = { records: 300, concurrency: 1, valueBytes: 1000, cacheBytes: 0 };
   const engine = { supports: map.supports, stats: () => ({}) };
-  const facts = { module, engine, benchmark: "reads", run: 1, durability: "os" as const };
-  return makeRow({ ...facts, ...sizes, notes: [] }, outcome);
+  const metadata = { module, engine, benchmark: "reads", run: 1, durability: "os" as const };
+  return makeRow({ ...metadata, ...sizes, notes: [] }, outcome);
 }
 
 describe.each([
-  ["refused at once", 100],
-  ["given up late", 2_000_000],
-])("half of the operations %s", (_name, failNs) => {
+  ["fail immediately", 100],
+  ["fail slowly", 2_000_000],
+])("when half of the operations %s", (_name, failNs) => {
   test.each([
     ["closed loop", CLOSED],
     ["open loop", OPEN],
-  ])(`%s (seed ${SEED})`, async (_loop, offer) => {
-    const { outcome, row, progress } = await measured({ offer, failing: 0.5, failNs });
+  ])(`only successes count in %s (seed ${SEED})`, async (_loop, offer) => {
+    const { outcome, row, progress } = await measureReads({ offer, failing: 0.5, failNs });
     const { operations, errors, succeeded, elapsedNs, latencyNs, intervals } = row;
     expect(operations).toBe(6000);
     expect(errors).toBeGreaterThan(2500);
     expect(succeeded).toBe(operations - errors);
     expect(row.opsPerSec).toBeCloseTo((succeeded! * 1e9) / elapsedNs, 3);
 
-    // The total has each that succeeded, those that found nothing too, and no other.
-    const all = operationsHistogram(
+    // The merged histogram holds every successful operation, including reads that found no record,
+    // and no failed ones.
+    const all = mergeOperationHistograms(
       [row],
       offer.kind === "open" ? "response" : "service",
       undefined,
@@ -88,15 +105,16 @@ describe.each([
     expect(all!.totalCount).toBe(succeeded);
     expect(latencyNs).toEqual(all!.summary());
     if (offer.kind === "closed") {
-      expect(latencyNs!.p50 / ANSWER_NS).toBeCloseTo(1, 1);
-      for (const each of intervals) expect(each.latencyNs!.p50 / ANSWER_NS).toBeCloseTo(1, 1);
+      expect(latencyNs!.p50 / RESPONSE_NS).toBeCloseTo(1, 1);
+      for (const { latencyNs } of intervals) expect(latencyNs!.p50 / RESPONSE_NS).toBeCloseTo(1, 1);
     }
 
-    // In closed loop the time counts, in which one client had an answer or none.
-    const answeredNs = succeeded! * ANSWER_NS;
-    const share = answeredNs / (answeredNs + errors * failNs);
-    const expected = offer.kind === "open" ? succeeded! / operations : share;
-    expect(availabilityOf(outcome)).toBeCloseTo(expected, 2);
+    // In a closed loop, availability is the fraction of the client's time spent on successful
+    // operations.
+    const succeededNs = succeeded! * RESPONSE_NS;
+    const succeededFraction = succeededNs / (succeededNs + errors * failNs);
+    const expected = offer.kind === "open" ? succeeded! / operations : succeededFraction;
+    expect(computeAvailability(outcome)).toBeCloseTo(expected, 2);
 
     const last = progress.at(-1)!;
     expect(last.succeeded).toBeLessThan(0.6 * last.finished);
@@ -107,22 +125,23 @@ describe.each([
   });
 });
 
-test("several generators: each and all are counted so", async () => {
-  const given = { offer: CLOSED, failing: 0.5, failNs: 100 };
-  const { outcome, map } = await measured(given);
+test("with several generators, only successes count, per generator and in total", async () => {
+  const scenario = { offer: CLOSED, failing: 0.5, failNs: 100 };
+  const { outcome, map } = await measureReads(scenario);
   const { latencies, ...rest } = outcome;
+  // The result of one generator, which was always busy, and whose store ran in another process.
   const part = { outcome: rest, latencies: encodeBase64(latencies!), busy: 1, isElsewhere: true };
   const merged = mergeGenerators([part, part], { clients: 2, operations: 12_000 });
-  const row = rowOf(merged, map);
+  const row = buildRow(merged, map);
   expect(row.succeeded).toBe(2 * (outcome.operations - outcome.errors));
   expect(row.opsPerSec).toBeCloseTo((row.succeeded! * 1e9) / outcome.elapsedNs, 3);
   expect(merged.generators![0]!.opsPerSec).toBeCloseTo(row.opsPerSec / 2, 3);
-  expect(operationsHistogram([row], "service", undefined)!.totalCount).toBe(row.succeeded);
+  expect(mergeOperationHistograms([row], "service", undefined)!.totalCount).toBe(row.succeeded);
 });
 
-test("when all failed there is no speed and no latency", async () => {
-  const { row, outcome } = await measured({ offer: CLOSED, failing: 1, failNs: 100 });
-  expect(availabilityOf(outcome)).toBe(0);
+test("when all operations fail, throughput is zero and there is no latency", async () => {
+  const { row, outcome } = await measureReads({ offer: CLOSED, failing: 1, failNs: 100 });
+  expect(computeAvailability(outcome)).toBe(0);
   expect(row).toMatchObject({ operations: 6000, errors: 6000, succeeded: 0, opsPerSec: 0 });
   expect(row).not.toHaveProperty("latencyNs");
 });

@@ -1,29 +1,30 @@
-// Goal: what our engines write through a mapping counts as written, once, for whoever measures.
+// Goal: bytes that the built-in engines write through a memory mapping count as written exactly
+// once, whether this process or another one measures them.
 
 import { spawn } from "node:child_process";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
-import { accountsOf } from "../../../bench/measure/process-costs.ts";
-import { writtenBytes } from "../../../bench/run/settle.ts";
+import { createProcessCounters } from "../../../bench/measure/process-costs.ts";
+import { readWrittenBytes } from "../../../bench/run/settle.ts";
 import { Slicer } from "../../../bench/run/worker/slicer.ts";
-import { firstLine } from "../../../bench/stores/process-cluster.ts";
+import { waitForFirstLine } from "../../../bench/stores/process-cluster.ts";
 import { openEngine } from "../../../engines/public.ts";
 import { nodeFileSystem } from "../../../engines/storage/machine.ts";
-import { inTempDir, seeded } from "../../engines/support/stores.ts";
+import { createXorshift, inTempDir } from "../../engines/support/stores.ts";
 import { hasProc } from "../../skips/skips.ts";
 
-/** Other systems than Linux do not tell what a process writes. */
+/** Only Linux reports how many bytes a process writes. */
 const procTest = test.skipIf(!hasProc());
 const SEED = 7;
 
-procTest("bytes count once, mapped or written, with cuts between (needs /proc)", async () => {
+procTest("mapped and written bytes count once, across truncations (needs /proc)", async () => {
   await inTempDir(async (dir) => {
-    const random = seeded(SEED);
+    const random = createXorshift(SEED);
     const file = nodeFileSystem.openSync(path.join(dir, "log"), "create");
     file.expectAppends!(true);
     const buffer = new Uint8Array(10_000);
-    const before = writtenBytes()!;
+    const before = readWrittenBytes()!;
     let written = 0;
     for (let step = 0; step < 20_000; step++) {
       const length = 4 * (1 + random(random(100) === 0 ? 2000 : 40));
@@ -32,7 +33,7 @@ procTest("bytes count once, mapped or written, with cuts between (needs /proc)",
       if (random(1000) === 0) file.truncateSync(Math.max(0, file.sizeSync() - 4 * random(500)));
       if (random(1000) === 0) file.syncSync();
       if (step % 5000 > 0) continue;
-      const counted = writtenBytes()! - before;
+      const counted = readWrittenBytes()! - before;
       expect(counted, `seed ${SEED}, step ${step}`).toBeGreaterThanOrEqual(written);
       // Other threads of this process may write a few lines.
       expect(counted, `seed ${SEED}, step ${step}`).toBeLessThan(written + 50_000);
@@ -41,21 +42,26 @@ procTest("bytes count once, mapped or written, with cuts between (needs /proc)",
   });
 });
 
-test.each(["memory", "hashlog", "lsm"])("%s is settled after a few small puts", async (name) => {
-  await inTempDir(async (dir) => {
-    const engine = await openEngine(name, { dir, durability: "os" });
-    const slicer = new Slicer(dir, AbortSignal.abort());
-    const value = new Uint8Array(100);
-    for (let i = 0; i < 100; i++) await engine.put(new TextEncoder().encode(`key ${i}`), value);
-    expect(await slicer.settle(engine)).toBeDefined();
-    await engine.close();
-  });
-});
+test.each(["memory", "hashlog", "lsm"])(
+  "settle notices a few small puts to %s, and syncs the store",
+  async (name) => {
+    await inTempDir(async (dir) => {
+      const engine = await openEngine(name, { dir, durability: "os" });
+      // The Slicer runs a benchmark in time slices. `settle` syncs the store and waits for its
+      // compactions, and returns undefined if nothing was written.
+      const slicer = new Slicer(dir, AbortSignal.abort());
+      const value = new Uint8Array(100);
+      for (let i = 0; i < 100; i++) await engine.put(new TextEncoder().encode(`key ${i}`), value);
+      expect(await slicer.settle(engine)).toBeDefined();
+      await engine.close();
+    });
+  },
+);
 
 const BYTES = 4 * 1024 * 1024;
 const WINDOW_BYTES_MAX = 1024 * 1024;
 
-procTest("another process sees all but the last window (needs /proc)", async () => {
+procTest("a second process counts all bytes but the last mapped window (needs /proc)", async () => {
   await inTempDir(async (dir) => {
     const machine = fileURLToPath(new URL("../../../engines/storage/machine.ts", import.meta.url));
     const program = `
@@ -68,8 +74,10 @@ procTest("another process sees all but the last window (needs /proc)", async () 
       process.stdin.resume();`;
     const child = spawn(process.execPath, ["--input-type=module", "-e", program]);
     try {
-      await firstLine(child.stdout, child);
-      const text = Buffer.from(accountsOf(child.pid!).files.readFileSync("/proc/self/io"));
+      await waitForFirstLine(child.stdout, child);
+      const text = Buffer.from(
+        createProcessCounters(child.pid!).files.readFileSync("/proc/self/io"),
+      );
       const counted = Number(/^wchar: (\d+)/m.exec(text.toString())![1]);
       expect(counted).toBeGreaterThanOrEqual(BYTES - WINDOW_BYTES_MAX);
       expect(counted).toBeLessThan(BYTES + 50_000);

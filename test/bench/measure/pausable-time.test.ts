@@ -1,55 +1,70 @@
-// Goal: a measurement that is paused has no request under way meanwhile, and gives the figures that
-// it would have given without the pause.
+// Goal: a paused measurement has no requests in flight, and yields the same metrics as it would
+// without the pause.
 
 import { describe, expect, test } from "vitest";
 import { runBatchPass } from "../../../bench/measure/passes.ts";
 import { PausableTime } from "../../../bench/measure/pausable-time.ts";
 import { type RunOptions, type RunOutcome, runPhase } from "../../../bench/measure/phase.ts";
 import type { Batch, Engine } from "../../../engines/engine.ts";
-import { workloadNamed } from "../../../workloads/catalogue.ts";
+import { createWorkloadByName } from "../../../workloads/catalogue.ts";
 import { VirtualTime } from "../virtual-time.ts";
 
 const STEP_NS = 200_000;
 const PAUSE_NS = 30e9;
 
-/** An engine that takes STEP_NS for each request, and notes what it is asked and when. */
-function noted(time: VirtualTime, waits: boolean) {
-  const state = { underWay: 0, sent: 0 };
-  const answer = <T>(value: T): T | Promise<T> => {
+/**
+ * Creates an engine that takes STEP_NS per request, and counts the requests that were sent and that
+ * are in flight.
+ */
+function createCountingEngine(time: VirtualTime, isAsync: boolean) {
+  const state = { inFlight: 0, sent: 0 };
+  const respond = <T>(value: T): T | Promise<T> => {
     state.sent++;
-    if (!waits) {
+    if (!isAsync) {
       time.spend(STEP_NS);
       return value;
     }
-    state.underWay++;
-    return time.promiseAt(time.currentNs + STEP_NS, value).finally(() => state.underWay--);
+    state.inFlight++;
+    return time.promiseAt(time.currentNs + STEP_NS, value).finally(() => state.inFlight--);
   };
   const value = new Uint8Array(10);
   const engine = {
-    ...{
-      supports: { persistent: true },
-      stats: () => ({}),
-      get: () => answer(value),
-      put: () => answer(undefined),
-    },
-    batch: (_: Batch) => answer(undefined),
+    supports: { persistent: true },
+    stats: () => ({}),
+    get: () => respond(value),
+    put: () => respond(undefined),
+    batch: (_: Batch) => respond(undefined),
   };
   return { state, engine: engine as unknown as Engine };
 }
 
-type Start = (
+type StartMeasurement = (
   common: Pick<RunOptions, "engine" | "clock" | "timer" | "signal">,
 ) => Promise<RunOutcome>;
 
 const options = { records: 100, operations: 4000, valueBytes: 10, seed: 1, clients: 8 };
 const phase: Omit<RunOptions, "engine" | "clock" | "timer" | "signal"> = {
-  workload: workloadNamed("workloadc", { ...options, properties: {} }),
-  ...{ phase: "run", offer: { kind: "closed" }, clients: 8, operations: 4000 },
-  ...{ warmupOperations: 0, latency: true, notFoundFails: false },
+  workload: createWorkloadByName("workloadc", { ...options, properties: {} }),
+  phase: "run",
+  // The load model.
+  offer: { kind: "closed" },
+  clients: 8,
+  operations: 4000,
+  warmupOperations: 0,
+  latency: true,
+  notFoundFails: false,
 };
-const MEASUREMENTS: readonly (readonly [string, boolean, Start])[] = [
-  ["a closed loop, answered at once", false, (common) => runPhase({ ...common, ...phase })],
-  ["a closed loop that waits", true, (common) => runPhase({ ...common, ...phase })],
+const MEASUREMENTS: readonly (readonly [string, boolean, StartMeasurement])[] = [
+  [
+    "a closed loop with synchronous responses",
+    false,
+    (common) => runPhase({ ...common, ...phase }),
+  ],
+  [
+    "a closed loop with asynchronous responses",
+    true,
+    (common) => runPhase({ ...common, ...phase }),
+  ],
   [
     "an open loop",
     true,
@@ -64,7 +79,7 @@ const MEASUREMENTS: readonly (readonly [string, boolean, Start])[] = [
     },
   ],
   [
-    "batches of several clients",
+    "batched writes by several clients",
     true,
     (common) => {
       const { workload, clients } = phase;
@@ -74,10 +89,10 @@ const MEASUREMENTS: readonly (readonly [string, boolean, Start])[] = [
   ],
 ];
 
-describe.each(MEASUREMENTS)("%s", (_, waits, start) => {
+describe.each(MEASUREMENTS)("%s", (_, isAsync, start) => {
   async function run(pauses: number): Promise<RunOutcome> {
     const time = new VirtualTime();
-    const { state, engine } = noted(time, waits);
+    const { state, engine } = createCountingEngine(time, isAsync);
     const pausable = new PausableTime(time, time);
     const { signal } = new AbortController();
     const outcome = start({ engine, clock: pausable, timer: pausable, signal });
@@ -85,36 +100,36 @@ describe.each(MEASUREMENTS)("%s", (_, waits, start) => {
       await time.runUntil(time.promiseAt(time.currentNs + 5e6, undefined));
       await time.runUntil(pausable.pause());
       const { sent } = state;
-      expect(state.underWay, "requests under way in a pause").toBe(0);
+      expect(state.inFlight, "requests in flight during a pause").toBe(0);
       await time.runUntil(time.promiseAt(time.currentNs + PAUSE_NS, undefined));
-      expect(state.sent, "requests sent in a pause").toBe(sent);
+      expect(state.sent, "requests sent during a pause").toBe(sent);
       expect(sent).toBeGreaterThan(0);
       pausable.resume();
     }
     return time.runUntil(outcome);
   }
 
-  test("is not seen to have been paused", async () => {
-    const [whole, paused] = [await run(0), await run(3)];
-    expect(paused.operations).toBe(whole.operations);
-    expect(paused.elapsedNs / whole.elapsedNs).toBeCloseTo(1, 1);
-    // What is due while the last requests are answered is late by the rest of their time.
-    expect(paused.latencyNs!.max - whole.latencyNs!.max).toBeLessThan(2 * STEP_NS);
+  test("yields the same metrics with and without pauses", async () => {
+    const [unpaused, paused] = [await run(0), await run(3)];
+    expect(paused.operations).toBe(unpaused.operations);
+    expect(paused.elapsedNs / unpaused.elapsedNs).toBeCloseTo(1, 1);
+    // An operation that falls due while the last requests drain is delayed by their remaining time.
+    expect(paused.latencyNs!.max - unpaused.latencyNs!.max).toBeLessThan(2 * STEP_NS);
   });
 });
 
-describe("a pause that is still waiting", () => {
+describe("a pause that has not taken effect yet, because it is waiting", () => {
   test.each([
-    ["for the next turn", 0],
+    ["for the next event-loop tick", 0],
     ["for a request", 1],
     ["for a compaction", Number.POSITIVE_INFINITY],
   ])("%s is cancelled by resume, and never stops the clock", async (_, requests) => {
     const time = new VirtualTime();
     const pausable = new PausableTime(time, time);
-    const unfollow = pausable.follow(() => requests);
+    const untrack = pausable.trackInFlight(() => requests);
     const pausing = pausable.pause();
     pausable.resume();
-    unfollow();
+    untrack();
     const isPaused = await time.runUntil(pausing);
     pausable.resume();
     const beforeNs = pausable.now();
@@ -123,7 +138,7 @@ describe("a pause that is still waiting", () => {
     expect(isPaused).toBe(false);
   });
 
-  test("is replaced by a later one", async () => {
+  test("is superseded by a later pause", async () => {
     const time = new VirtualTime();
     const pausable = new PausableTime(time, time);
     const both = Promise.all([pausable.pause(), pausable.pause()]);

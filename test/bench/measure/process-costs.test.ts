@@ -1,22 +1,25 @@
 import { expect, test } from "vitest";
-import { accountsOf, ProcessCosts } from "../../../bench/measure/process-costs.ts";
+import { createProcessCounters, ProcessCosts } from "../../../bench/measure/process-costs.ts";
 import { Watch } from "../../../bench/measure/watch.ts";
 import { VirtualTime } from "../virtual-time.ts";
-import { FakeAccounts } from "./accounts.ts";
+import { FakeProcessCounters } from "./fake-process-counters.ts";
 
-test("processor time is read from the ticks of another process, whatever its name", () => {
+test("reads the CPU time of another process, even with parentheses in its name", () => {
   const text = "40 (a) b (c) S 1 40 1 0 -1 4194304 102 0 0 0 500 20 9 9 20 0 1 0 7\n";
   const read: string[] = [];
   const readFileSync = (path: string) => {
     read.push(path);
     return Buffer.from(text);
   };
-  expect(accountsOf(40, { readFileSync }).cpuUsage()).toEqual({ user: 5e6, system: 200_000 });
+  expect(createProcessCounters(40, { readFileSync }).cpuUsage()).toEqual({
+    user: 5e6,
+    system: 200_000,
+  });
   expect(read).toEqual(["/proc/40/stat"]);
 });
 
-function twoNodes() {
-  const nodes = [new FakeAccounts(), new FakeAccounts()] as const;
+function createTwoNodes() {
+  const nodes = [new FakeProcessCounters(), new FakeProcessCounters()] as const;
   const spend = () => {
     nodes[0].cpu = { user: 1000, system: 0 };
     nodes[1].cpu = { user: 2000, system: 500 };
@@ -28,19 +31,23 @@ function twoNodes() {
   return { nodes, spend };
 }
 
-test("the costs of a cluster are the sums of its nodes", () => {
-  const { nodes, spend } = twoNodes();
+test("the costs of a cluster are the sums over its nodes", () => {
+  const { nodes, spend } = createTwoNodes();
   const costs = new ProcessCosts(nodes);
   spend();
   const expected = {
-    ...{ cpuNs: 3_500_000, peakAnonymousBytes: 11 * 1024, peakSharedBytes: 22 * 1024 },
-    ...{ deviceBytesRead: 4096, deviceBytesWritten: 12_288, deviceSource: "/proc/self/io" },
+    cpuNs: 3_500_000,
+    peakAnonymousBytes: 11 * 1024,
+    peakSharedBytes: 22 * 1024,
+    deviceBytesRead: 4096,
+    deviceBytesWritten: 12_288,
+    deviceSource: "/proc/self/io",
   };
   expect(costs.end()).toEqual(expected);
 });
 
-test("what one of them does not tell is absent, and all when one has ended", () => {
-  const { nodes, spend } = twoNodes();
+test("omits a metric that one node is missing, and all costs if a node has exited", () => {
+  const { nodes, spend } = createTwoNodes();
   nodes[1].absent.push("/proc/self/io");
   const costs = new ProcessCosts(nodes);
   spend();
@@ -52,9 +59,9 @@ test("what one of them does not tell is absent, and all when one has ended", () 
   expect(new ProcessCosts(nodes).end()).toBeUndefined();
 });
 
-test("a row has those of the processes that a watch was told of", () => {
-  const { nodes, spend } = twoNodes();
-  const watch = new Watch(new VirtualTime(), new FakeAccounts());
+test("the costs of a run are those of the processes that its Watch monitors", () => {
+  const { nodes, spend } = createTwoNodes();
+  const watch = new Watch(new VirtualTime(), new FakeProcessCounters());
   watch.processes = nodes;
   watch.begin({ stats: () => ({}), isElsewhere: true });
   watch.beginMeasurement();

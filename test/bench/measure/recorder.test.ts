@@ -1,10 +1,16 @@
 import { expect, test } from "vitest";
-import { Extra, Recorder, type RecorderOptions } from "../../../bench/measure/recorder.ts";
+import {
+  ExtraMeasurement,
+  Recorder,
+  type RecorderOptions,
+} from "../../../bench/measure/recorder.ts";
 import { Outcome } from "../../../bench/measure/target.ts";
 import { decodeBase64 } from "../../../reports/hdr/codec.ts";
 import { OperationKind } from "../../../workloads/workload.ts";
 
-function recorderWith(options: Partial<RecorderOptions>) {
+// The last three arguments of `record` are the times at which the operation was due, was sent and
+// completed, in nanoseconds.
+function createRecorder(options: Partial<RecorderOptions>) {
   return new Recorder({
     latency: true,
     openLoop: false,
@@ -14,8 +20,8 @@ function recorderWith(options: Partial<RecorderOptions>) {
   });
 }
 
-test("the warm-up is in the intervals and not in the figures", () => {
-  const recorder = recorderWith({ warmup: true });
+test("the warm-up appears in the intervals but not in the overall metrics", () => {
+  const recorder = createRecorder({ warmup: true });
   for (let i = 0; i < 6; i++) recorder.record(OperationKind.read, Outcome.ok, 0, 0, 5000);
   recorder.rotate(4e8);
   for (let i = 0; i < 4; i++) recorder.record(OperationKind.read, Outcome.ok, 0, 0, 5000);
@@ -44,8 +50,8 @@ test("the warm-up is in the intervals and not in the figures", () => {
   ]);
 });
 
-test("a warm-up that did not end is no measurement", () => {
-  const recorder = recorderWith({ warmup: true });
+test("an unfinished warm-up yields no measured operations", () => {
+  const recorder = createRecorder({ warmup: true });
   recorder.record(OperationKind.read, Outcome.ok, 0, 0, 5000);
   const result = recorder.finish(1e9);
   expect(result).toMatchObject({ operations: 0, elapsedNs: 0, perOperation: [] });
@@ -53,18 +59,19 @@ test("a warm-up that did not end is no measurement", () => {
   expect(result.latencyNs).toBeUndefined();
 });
 
-test("intervals are short in the first two seconds, and a second long after that", () => {
-  const recorder = recorderWith({ warmup: true });
+test("intervals are 100 ms long for the first two seconds, then one second", () => {
+  const recorder = createRecorder({ warmup: true });
   const beats = 50;
   for (let beat = 1; beat <= beats; beat++) {
     recorder.record(OperationKind.read, Outcome.ok, 0, 0, 1000 * beat);
     if (beat === 3) recorder.beginMeasurement(2.5e8);
-    // Timers are a little late, and the odd one is early.
-    else recorder.beat(beat * 1e8 + (beat % 7 === 0 ? -1 : 3e5));
+    // Timers fire a little late, and occasionally early.
+    else recorder.onHeartbeat(beat * 1e8 + (beat % 7 === 0 ? -1 : 3e5));
   }
   const { intervals, operations, perOperation } = recorder.finish(5e9);
   const lengths = intervals.map(({ durationMs }) => Math.round(durationMs / 10) * 10);
-  // The beat at 300 ms was the end of the warm-up at 250, so that the next is at 400.
+  // The warm-up ended at 250 ms in place of the heartbeat at 300 ms, so the next interval ends at
+  // 400 ms.
   expect(lengths.slice(0, 4)).toEqual([100, 100, 50, 150]);
   expect(lengths.slice(4, 20)).toEqual(new Array(16).fill(100));
   expect(lengths.slice(20)).toEqual([1000, 1000, 1000]);
@@ -78,8 +85,8 @@ test("intervals are short in the first two seconds, and a second long after that
   expect(perOperation[0]!.count).toBe(operations);
 });
 
-test("however many intervals there are, each has what was recorded in it", () => {
-  const recorder = recorderWith({ openLoop: true });
+test("each of many intervals holds only the latencies that were recorded in it", () => {
+  const recorder = createRecorder({ openLoop: true });
   const count = 100;
   for (let i = 1; i <= count; i++) {
     recorder.record(OperationKind.read, Outcome.ok, 0, 1000 * i, 2000 * i);
@@ -99,16 +106,16 @@ test("however many intervals there are, each has what was recorded in it", () =>
   expect(decodeBase64(perOperation[0]!.responseHistogram!).totalCount).toBe(count);
 });
 
-test("an interval of no time is none", () => {
-  const recorder = recorderWith({});
+test("an interval of zero length is not recorded", () => {
+  const recorder = createRecorder({});
   recorder.record(OperationKind.read, Outcome.ok, 0, 0, 5000);
-  recorder.beat(1e9);
+  recorder.onHeartbeat(1e9);
   recorder.rotate(1e9);
   expect(recorder.finish(1e9).intervals).toHaveLength(1);
 });
 
-test("service counts from sent, response from intended; the total is by response", () => {
-  const recorder = recorderWith({ openLoop: true });
+test("service time starts at sending; response and overall latency at the due time", () => {
+  const recorder = createRecorder({ openLoop: true });
   recorder.record(OperationKind.update, Outcome.ok, 1000, 4000, 4500);
   const { perOperation, latencyNs, intervals } = recorder.finish(5000);
   expect(perOperation[0]!.service!.max).toBe(500);
@@ -119,8 +126,8 @@ test("service counts from sent, response from intended; the total is by response
   expect(intervals[0]).toMatchObject(maxima);
 });
 
-test("failures have a histogram of their own, and their outcome counts under the operation", () => {
-  const recorder = recorderWith({});
+test("failures get their own histogram, and their status counts under the operation", () => {
+  const recorder = createRecorder({});
   recorder.record(OperationKind.read, Outcome.ok, 0, 0, 100);
   recorder.record(OperationKind.read, Outcome.notFound, 0, 0, 200);
   recorder.record(OperationKind.read, Outcome.error, 0, 0, 300);
@@ -135,8 +142,8 @@ test("failures have a histogram of their own, and their outcome counts under the
   expect(perOperation[0]!.service!.max).toBe(100);
 });
 
-test("where a miss is a fact like another, it is timed with the hits", () => {
-  const recorder = recorderWith({ notFoundFails: false });
+test("if a missing key is not a failure, its read is timed with the successful reads", () => {
+  const recorder = createRecorder({ notFoundFails: false });
   recorder.record(OperationKind.read, Outcome.notFound, 0, 0, 200);
   const { perOperation, errors } = recorder.finish(1e6);
   expect(errors).toBe(0);
@@ -144,13 +151,13 @@ test("where a miss is a fact like another, it is timed with the hits", () => {
   expect(perOperation[0]!.service!.max).toBe(200);
 });
 
-test("the steps of a read-modify-write are operations by name, and not in the total", () => {
-  const recorder = recorderWith({});
+test("read-modify-write steps count under their own names, but not in the total", () => {
+  const recorder = createRecorder({});
   recorder.record(OperationKind.read, Outcome.ok, 0, 0, 100);
   recorder.recordStep(OperationKind.read, Outcome.ok, 0, 1000);
   recorder.recordStep(OperationKind.update, Outcome.ok, 1000, 3000);
   recorder.record(OperationKind.readModifyWrite, Outcome.ok, 0, 0, 3000);
-  recorder.recordExtra(Extra.verify, Outcome.unexpectedState, 0, 0, 50);
+  recorder.recordExtra(ExtraMeasurement.verify, Outcome.unexpectedState, 0, 0, 50);
   const { perOperation, operations, errors, intervals } = recorder.finish(1e6);
   expect(operations).toBe(2);
   expect(errors).toBe(1);
@@ -168,8 +175,8 @@ test("the steps of a read-modify-write are operations by name, and not in the to
   expect(total).toEqual([2, 1, 1, 1]);
 });
 
-test("operations that share a time have an equal part of it each", () => {
-  const recorder = recorderWith({});
+test("operations that are timed together each get an equal part of the time", () => {
+  const recorder = createRecorder({});
   recorder.recordShared(OperationKind.scan, 100, 1000, 51_000);
   const { operations, latencyNs, perOperation } = recorder.finish(1e6);
   expect(operations).toBe(100);
@@ -177,8 +184,8 @@ test("operations that share a time have an equal part of it each", () => {
   expect(perOperation[0]!.returns).toEqual({ OK: 100 });
 });
 
-test("without latencies there are counts, and no histogram anywhere", () => {
-  const recorder = recorderWith({ latency: false });
+test("with latencies disabled, there are counts but no histograms", () => {
+  const recorder = createRecorder({ latency: false });
   recorder.record(OperationKind.insert, Outcome.ok, 0, 0, 100);
   const { operations, latencyNs, perOperation, intervals } = recorder.finish(1e9);
   expect(operations).toBe(1);
@@ -187,15 +194,15 @@ test("without latencies there are counts, and no histogram anywhere", () => {
   expect(intervals[0]!.latencyNs).toBeUndefined();
 });
 
-test("a status has what was done since the one before", () => {
+test("a status report covers the operations since the previous one", () => {
   const options = { latency: true, openLoop: false, startNs: 0, notFoundFails: true, status: true };
   const recorder = new Recorder(options);
   recorder.record(OperationKind.read, Outcome.ok, 0, 0, 100);
   recorder.rotate(1e9);
-  expect(recorder.takeStatus().map((each) => each.histogram.totalCount)).toEqual([1]);
+  expect(recorder.takeStatus().map((status) => status.histogram.totalCount)).toEqual([1]);
   recorder.record(OperationKind.read, Outcome.ok, 0, 0, 100);
   recorder.record(OperationKind.read, Outcome.ok, 0, 0, 100);
   recorder.rotate(2e9);
-  expect(recorder.takeStatus().map((each) => each.histogram.totalCount)).toEqual([2]);
+  expect(recorder.takeStatus().map((status) => status.histogram.totalCount)).toEqual([2]);
   expect(recorder.takeStatus()).toEqual([]);
 });

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { statsLine } from "../../../bench/cli/terminal/stats-line.ts";
+import { formatStatsLine } from "../../../bench/cli/terminal/stats-line.ts";
 import type { RunOutcome } from "../../../bench/measure/phase.ts";
 import { makeRow } from "../../../bench/measure/result.ts";
 import type { Durability } from "../../../engines/engine.ts";
@@ -7,57 +7,66 @@ import { loadEngine } from "../../../engines/registry.ts";
 import type { Group } from "../../../reports/analysis/groups.ts";
 
 const OUTCOME: RunOutcome = {
-  ...{ elapsedNs: 1, operations: 1, errors: 0, errorSamples: [], partial: false, notes: [] },
-  ...{ loop: { kind: "closed", clients: 1 }, warmup: { operations: 0, ms: 0 } },
-  ...{ latencyNs: undefined, perOperation: [], intervals: [] },
+  elapsedNs: 1,
+  operations: 1,
+  errors: 0,
+  errorSamples: [],
+  partial: false,
+  notes: [],
+  loop: { kind: "closed", clients: 1 },
+  warmup: { operations: 0, ms: 0 },
+  latencyNs: undefined,
+  perOperation: [],
+  intervals: [],
 };
 
-async function factsOf(name: string, durability: Durability) {
+async function createRowMetadata(name: string, durability: Durability) {
   const module = await loadEngine(name);
   const engine = { supports: module.supports, stats: () => ({}) };
   const sizes = { records: 1, concurrency: 1, valueBytes: 1, cacheBytes: 1 };
   return { module, engine, benchmark: "b", run: 1, durability, ...sizes, notes: [] };
 }
 
-async function noteOf(
+async function getDurabilityNote(
   name: string,
   durability: Durability,
   platform: string,
 ): Promise<string | undefined> {
-  return makeRow(await factsOf(name, durability), OUTCOME, platform).durabilityNote;
+  return makeRow(await createRowMetadata(name, durability), OUTCOME, platform).durabilityNote;
 }
 
-test("an agent that was lost counts among the load generators", async () => {
+test("a disconnected agent still counts in `cores`, the number of load generators", async () => {
   const generators = [{ agent: "a:1", opsPerSec: 1, busy: 1, isBottleneck: false }];
-  const facts = await factsOf("memory", "os");
-  const row = makeRow(facts, { ...OUTCOME, generators, lostAgents: ["b:1"] });
+  const metadata = await createRowMetadata("memory", "os");
+  const row = makeRow(metadata, { ...OUTCOME, generators, lostAgents: ["b:1"] });
   expect(row).toMatchObject({ cores: 2, generators, lostAgents: ["b:1"] });
-  expect(makeRow(facts, { ...OUTCOME, generators, lostAgents: [] })).not.toHaveProperty(
+  expect(makeRow(metadata, { ...OUTCOME, generators, lostAgents: [] })).not.toHaveProperty(
     "lostAgents",
   );
 });
 
-test("a row says what was left to compact, before the measurement or after it", async () => {
-  const facts = await factsOf("lsm", "os");
+test("a row notes pending compaction, both at the start and at the end of a run", async () => {
+  const metadata = await createRowMetadata("lsm", "os");
   const settling = { syncNs: 0, compactionNs: 0, leftBytes: 3 * 2 ** 20, costs: { cpuNs: 0 } };
-  for (const left of [{ leftBytes: 3 * 2 ** 20 }, { settling }]) {
-    const row = makeRow({ ...facts, ...left }, OUTCOME);
+  for (const pending of [{ leftBytes: 3 * 2 ** 20 }, { settling }]) {
+    const row = makeRow({ ...metadata, ...pending }, OUTCOME);
     expect(row).toMatchObject({
-      ...{ compactionLeftBytes: 3 * 2 ** 20, notes: ["3.00\u202fMiB of compaction left"] },
+      compactionLeftBytes: 3 * 2 ** 20,
+      notes: ["3.00\u202fMiB of compaction pending"],
     });
-    expect(statsLine({ rows: [row] } as unknown as Group)).toContain(row.notes[0]);
+    expect(formatStatsLine({ rows: [row] } as unknown as Group)).toContain(row.notes[0]);
   }
-  const none = makeRow({ ...facts, settling: { ...settling, leftBytes: 0 } }, OUTCOME);
-  expect(none).not.toHaveProperty("compactionLeftBytes");
-  expect(none.notes).toEqual([]);
+  const settledRow = makeRow({ ...metadata, settling: { ...settling, leftBytes: 0 } }, OUTCOME);
+  expect(settledRow).not.toHaveProperty("compactionLeftBytes");
+  expect(settledRow.notes).toEqual([]);
 });
 
-test("a row says where a level is not for this engine what it is for others", async () => {
-  expect(await noteOf("lmdb", "os", "linux")).toContain("syncs like group");
-  expect(await noteOf("leveldb", "group", "linux")).toBeUndefined();
-  expect(await noteOf("leveldb", "os", "darwin")).toBeUndefined();
-  expect(await noteOf("leveldb", "sync", "darwin")).toContain("cache of the drive");
+test("a row notes when a durability level means something else for its engine", async () => {
+  expect(await getDurabilityNote("lmdb", "os", "linux")).toContain("syncs as at durability group");
+  expect(await getDurabilityNote("leveldb", "group", "linux")).toBeUndefined();
+  expect(await getDurabilityNote("leveldb", "os", "darwin")).toBeUndefined();
+  expect(await getDurabilityNote("leveldb", "sync", "darwin")).toContain("the drive's cache");
   for (const name of ["hashlog", "sqlite"]) {
-    expect(await noteOf(name, "sync", "darwin")).toBeUndefined();
+    expect(await getDurabilityNote(name, "sync", "darwin")).toBeUndefined();
   }
 });

@@ -1,4 +1,5 @@
-// Goal: a row whose clock disagrees with an independent one is invalid, and no other row is.
+// Goal: a result row is marked invalid if, and only if, the clock of its measurement disagrees with
+// an independent clock.
 
 import { describe, expect, test } from "vitest";
 import { runBatchPass, runCompaction, runScanPass } from "../../../bench/measure/passes.ts";
@@ -6,15 +7,16 @@ import { type RunOptions, type RunOutcome, runPhase } from "../../../bench/measu
 import { Stopwatch } from "../../../bench/measure/stopwatch.ts";
 import type { Timer } from "../../../bench/measure/timer.ts";
 import type { Engine } from "../../../engines/engine.ts";
-import { workloadNamed } from "../../../workloads/catalogue.ts";
+import { createWorkloadByName } from "../../../workloads/catalogue.ts";
 import { VirtualTime } from "../virtual-time.ts";
 
 const STEP_NS = 200_000;
 const sizes = { records: 100, operations: 1000, valueBytes: 10, seed: 1, clients: 4 };
-const workload = workloadNamed("workloadc", { ...sizes, properties: {} });
+const workload = createWorkloadByName("workloadc", { ...sizes, properties: {} });
 const phase = {
   workload,
   phase: "run",
+  // The load model: a closed or an open loop.
   offer: { kind: "closed" },
   clients: 4,
   operations: 1000,
@@ -23,23 +25,23 @@ const phase = {
 } as const;
 const OPEN = { kind: "open", arrivals: "constant", schedule: "shared", ratePerSec: 1000 } as const;
 
-type Common = Pick<RunOptions, "engine" | "clock" | "timer" | "signal" | "latency">;
-type Measure = (common: Common) => Promise<RunOutcome>;
+type CommonOptions = Pick<RunOptions, "engine" | "clock" | "timer" | "signal" | "latency">;
+type Measure = (common: CommonOptions) => Promise<RunOutcome>;
 
-/** @param readClock turns the true time into that of the measurement's clock. */
+/** @param readClock converts the true time to the time that the measurement's clock shows. */
 function measureWith(measure: Measure, readClock: (trueNs: number) => number): Promise<RunOutcome> {
   const time = new VirtualTime();
-  const answer = <T>(value: T): T => {
+  const respond = <T>(value: T): T => {
     time.spend(STEP_NS);
     return value;
   };
   const engine = {
     supports: {},
     stats: () => ({}),
-    get: () => answer(new Uint8Array(10)),
-    batch: () => answer(undefined),
-    compact: () => answer(undefined),
-    scan: () => ({ next: () => answer(undefined), close: () => {} }),
+    get: () => respond(new Uint8Array(10)),
+    batch: () => respond(undefined),
+    compact: () => respond(undefined),
+    scan: () => ({ next: () => respond(undefined), close: () => {} }),
   } as unknown as Engine;
   const trueClock = { now: () => time.currentNs };
   const timer: Timer = {
@@ -71,7 +73,9 @@ describe.each<[string, Measure]>([
     ["runs fast", 1.5],
   ])("is invalid with a clock that %s", async (_, speed) => {
     const { invalidReason } = await measureWith(measure, (ns) => speed * ns);
-    expect(invalidReason).toMatch(/^its clock counted .+ while .+ passed on an independent clock$/);
+    expect(invalidReason).toMatch(
+      /^the measurement's clock counted .+ while .+ passed on an independent clock$/,
+    );
   });
 });
 
@@ -84,12 +88,15 @@ test.each([
   expect(invalidReason).toMatch(/while 20\d\sms passed/);
 });
 
-test.each([0, 1, 2, 3, 4, 5])("a preemption before reading %i is no fault", (preempted) => {
-  let readings = 0;
-  let nowNs = 0;
-  const clock = { now: () => (nowNs += readings++ === preempted ? 1e9 : 50) };
-  const stopwatch = new Stopwatch(clock, { lower: clock, upper: clock });
-  const elapsedNs = stopwatch.stop() - stopwatch.startNs;
-  expect(readings).toBe(6);
-  expect(stopwatch.check({ elapsedNs, warmup: { ms: 0 } })).toEqual({});
-});
+test.each([0, 1, 2, 3, 4, 5])(
+  "a preemption before clock reading %i does not invalidate the row",
+  (preempted) => {
+    let readings = 0;
+    let nowNs = 0;
+    const clock = { now: () => (nowNs += readings++ === preempted ? 1e9 : 50) };
+    const stopwatch = new Stopwatch(clock, { lower: clock, upper: clock });
+    const elapsedNs = stopwatch.stop() - stopwatch.startNs;
+    expect(readings).toBe(6);
+    expect(stopwatch.check({ elapsedNs, warmup: { ms: 0 } })).toEqual({});
+  },
+);

@@ -10,17 +10,20 @@ import { VirtualTime } from "../virtual-time.ts";
 
 const MS = 1e6;
 
-/** A store that takes 1 ms an operation, flushes after every 500th, and counts. */
-function tellingEngine(time: VirtualTime, say: (event: EngineEvent) => void) {
+/**
+ * Creates a store that takes 1 ms per operation, emits a flush event after every 500th, and counts
+ * its operations.
+ */
+function createEmittingEngine(time: VirtualTime, emit: (event: EngineEvent) => void) {
   let operations = 0;
   const map = new MapEngine({
     promises: false,
     before: () => {
       time.spend(MS);
       if (++operations % 500 !== 0) return;
-      say({ kind: "flush", phase: "begin", id: operations, detail: "memory" });
+      emit({ kind: "flush", phase: "begin", id: operations, detail: "memory" });
       time.spend(20 * MS);
-      say({ kind: "flush", phase: "end", id: operations, bytes: 4096 });
+      emit({ kind: "flush", phase: "end", id: operations, bytes: 4096 });
     },
   });
   const engine = map.asEngine() as Engine & { stats(): EngineStats };
@@ -31,21 +34,30 @@ function tellingEngine(time: VirtualTime, say: (event: EngineEvent) => void) {
   return engine;
 }
 
-function workload(records: number) {
+function createWorkload(records: number) {
   const overrides = [`recordcount=${records}`, "readproportion=1", "updateproportion=0"];
   return new CoreWorkload(resolveProperties([], [...overrides, "operationcount=100"]), {
     name: "test",
   });
 }
 
-async function watchedLoad(records: number, onState?: (state: LiveState) => void) {
+async function runWatchedLoad(records: number, onState?: (state: LiveState) => void) {
   const time = new VirtualTime();
   const watch = new Watch(time);
   watch.onState = onState;
   const options: RunOptions = {
-    ...{ engine: tellingEngine(time, watch.opened()), workload: workload(records) },
-    ...{ phase: "load", offer: { kind: "closed" }, clients: 1, operations: 0 },
-    ...{ warmupOperations: 0, latency: true, notFoundFails: true, clock: time, timer: time },
+    engine: createEmittingEngine(time, watch.createEventListener()),
+    workload: createWorkload(records),
+    phase: "load",
+    // The load model: a closed or an open loop.
+    offer: { kind: "closed" },
+    clients: 1,
+    operations: 0,
+    warmupOperations: 0,
+    latency: true,
+    notFoundFails: true,
+    clock: time,
+    timer: time,
     signal: new AbortController().signal,
     watch,
   };
@@ -53,9 +65,9 @@ async function watchedLoad(records: number, onState?: (state: LiveState) => void
   return { outcome, time, watch, options };
 }
 
-describe("a phase that is watched", () => {
-  test("has events and samples by the clock of its intervals", async () => {
-    const { outcome } = await watchedLoad(3000);
+describe("a phase monitored by a Watch, which records engine events and statistics", () => {
+  test("has events and samples on the same clock as its intervals", async () => {
+    const { outcome } = await runWatchedLoad(3000);
     const { events, samples, samplingMs, eventsDropped } = outcome.watched!;
     expect(events).toHaveLength(6);
     expect(eventsDropped).toBeUndefined();
@@ -64,12 +76,12 @@ describe("a phase that is watched", () => {
       expect(event).toMatchObject({ kind: "flush", detail: "memory", bytes: 4096 });
       expect(event.endMs! - event.startMs).toBeCloseTo(20, 1);
       expect(event.startMs).toBeGreaterThan(500 * (i + 1) + 20 * i - 1);
-      // The interval that the event lies in is the one whose operations took so long.
-      const around = outcome.intervals.find(
+      // The interval that contains the event must show its 20 ms in the maximum latency.
+      const interval = outcome.intervals.find(
         ({ startMs, durationMs }) =>
           startMs <= event.startMs && event.startMs < startMs + durationMs,
       )!;
-      expect(around.latencyNs!.max).toBeGreaterThan(20 * MS);
+      expect(interval.latencyNs!.max).toBeGreaterThan(20 * MS);
     }
     expect(samples!.map(({ stats }) => stats.writes)[0]).toBe(0);
     expect(samples!.at(-1)).toMatchObject({ stats: { keys: 3000, writes: 3000 } });
@@ -77,9 +89,9 @@ describe("a phase that is watched", () => {
     expect(samples!.at(-1)!.atMs).toBeCloseTo(outcome.elapsedNs / MS, 0);
   });
 
-  test("tells who looks on, about once a second, of rates and of what is under way", async () => {
+  test("reports rates and background work to onState about once a second", async () => {
     const states: LiveState[] = [];
-    const { outcome } = await watchedLoad(3000, (state) => states.push(state));
+    const { outcome } = await runWatchedLoad(3000, (state) => states.push(state));
     expect(states.length).toBeGreaterThanOrEqual(2);
     expect(states.length).toBeLessThanOrEqual(4);
     const [first, second] = states as [LiveState, LiveState];
@@ -96,7 +108,7 @@ describe("a phase that is watched", () => {
     expect(outcome.operations).toBe(3000);
   });
 
-  test("knows how old the figures of the engine are", () => {
+  test("reports the age of the engine's statistics", () => {
     const time = new VirtualTime();
     const watch = new Watch(time);
     const ages: number[] = [];
@@ -109,31 +121,36 @@ describe("a phase that is watched", () => {
     watch.begin(engine);
     for (let second = 1; second <= 12; second++) {
       time.spend(1e9);
-      watch.beat(time.now(), { finished: 0, total: 0, elapsedNs: second * 1e9, opsPerSec: 0 });
+      watch.onHeartbeat(time.now(), {
+        finished: 0,
+        total: 0,
+        elapsedNs: second * 1e9,
+        opsPerSec: 0,
+      });
     }
     expect(ages[0]).toBeCloseTo(1000, -2);
     expect(Math.max(...ages)).toBeLessThan(10_000);
     expect(ages.filter((age) => age < 100)).toHaveLength(1);
   });
 
-  test("a scan is watched too", async () => {
-    const { time, watch, options } = await watchedLoad(600);
+  test("has samples for a scan pass too", async () => {
+    const { time, watch, options } = await runWatchedLoad(600);
     const { signal } = options;
     const common = { engine: options.engine, clock: time, timer: time, signal, watch };
     const scanned = { gte: new Uint8Array() };
     const scan = options.engine.scan.bind(options.engine);
-    options.engine.scan = (given) => scan({ ...given, ...scanned });
+    options.engine.scan = (scanOptions) => scan({ ...scanOptions, ...scanned });
     const pass = { ...common, latency: true, reverse: false, limit: 600, expected: 600 };
     const outcome = await time.runUntil(runScanPass(pass));
     expect(outcome.operations).toBe(600);
     expect(outcome.watched!.samples!.length).toBeGreaterThanOrEqual(2);
   });
 
-  test("an engine that says nothing leaves nothing in the row", async () => {
+  test("has no samples or events if the engine reports none", async () => {
     const time = new VirtualTime();
     const watch = new Watch(time);
     watch.begin(new MapEngine({ promises: false }).asEngine());
     expect(watch.end()).toEqual({});
-    expect(watch.end(), "no row").toEqual({});
+    expect(watch.end(), "no measurement is in progress").toEqual({});
   });
 });

@@ -1,15 +1,15 @@
 import { expect, test } from "vitest";
 import { systemTimer } from "../../../bench/measure/timer.ts";
-import { withoutDebt } from "../../../bench/measure/without-debt.ts";
+import { throttleToCompactions } from "../../../bench/measure/without-debt.ts";
 import type { Engine } from "../../../engines/engine.ts";
 
-/** Has debt for so many looks at it. */
-function engineWith(looks: number, compactsOnWrites = false) {
+/** Creates an engine that reports compaction debt for the given number of `stats()` calls. */
+function createEngineWithDebt(polls: number, compactsOnWrites = false) {
   const written: string[] = [];
-  let left = looks;
+  let remainingPolls = polls;
   const engine = {
     supports: { compactsOnWrites },
-    stats: () => ({ compactionDebtBytes: Math.max(0, left--) }),
+    stats: () => ({ compactionDebtBytes: Math.max(0, remainingPolls--) }),
     put: (key: Uint8Array) => void written.push(String.fromCharCode(...key)),
     get: () => written.length,
   } as unknown as Engine;
@@ -18,20 +18,20 @@ function engineWith(looks: number, compactsOnWrites = false) {
 
 const clock = { now: () => 0 };
 
-test("a write waits until nothing is due, and has the key of its call", async () => {
-  const { engine, written } = engineWith(3);
-  const waiting = withoutDebt(engine, systemTimer, clock);
+test("a write waits until there is no compaction debt, and copies its key first", async () => {
+  const { engine, written } = createEngineWithDebt(3);
+  const throttled = throttleToCompactions(engine, systemTimer, clock);
   const key = Uint8Array.of(97);
-  const done = waiting.put(key, key);
+  const done = throttled.put(key, key);
   key[0] = 98;
-  expect([written.length, waiting.get(key)]).toEqual([0, 0]);
+  expect([written.length, throttled.get(key)]).toEqual([0, 0]);
   await done;
   expect(written).toEqual(["a"]);
-  expect(waiting.put(key, key)).toBeUndefined();
+  expect(throttled.put(key, key)).toBeUndefined();
   expect(written).toEqual(["a", "b"]);
 });
 
-test("an engine that compacts on writes is not waited for", () => {
-  const { engine } = engineWith(3, true);
-  expect(withoutDebt(engine, systemTimer, clock)).toBe(engine);
+test("an engine that compacts during writes is not throttled", () => {
+  const { engine } = createEngineWithDebt(3, true);
+  expect(throttleToCompactions(engine, systemTimer, clock)).toBe(engine);
 });

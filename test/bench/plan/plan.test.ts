@@ -3,62 +3,84 @@ import os from "node:os";
 import path from "node:path";
 import { expect, test } from "vitest";
 import { parseExperiment } from "../../../bench/spec/experiment-file.ts";
-import { planned } from "./plans.ts";
+import { planYamlLines } from "./plans.ts";
 
-const A = "workload: workloada";
+// Tests how an experiment file is expanded into runs. A run's `factors` are the settings that vary
+// between runs, and `offer` is its load model. `leftOut` has the reasons for skipped combinations.
+// The target `process` is a cluster in one process, and `processes` has one process per node.
+
+const WORKLOAD_A = "workload: workloada";
 const MIB = 2 ** 20;
-const sweep = ["repeat: 3", A, "consistency: {r: [1, 2, 3], w: [1, 2, 3]}"];
+const SWEEP_LINES = ["repeat: 3", WORKLOAD_A, "consistency: {r: [1, 2, 3], w: [1, 2, 3]}"];
 
-test("a file of one line is a run of an engine alone, with every default", async () => {
-  const { runs, leftOut } = await planned(A);
+test("a one-line file plans one run of a standalone engine, with all defaults", async () => {
+  const { runs, leftOut } = await planYamlLines(WORKLOAD_A);
   expect(leftOut).toEqual([]);
   expect(runs).toEqual([
     {
-      ...{ index: 0, repeat: 1, seed: expect.any(Number), target: "engine", engine: "lsm" },
+      index: 0,
+      repeat: 1,
+      seed: expect.any(Number),
+      target: "engine",
+      engine: "lsm",
       engineSettings: {},
-      ...{ durability: "os", cacheBytes: 32 * 2 ** 20, clients: 16, offer: { kind: "closed" } },
+      durability: "os",
+      cacheBytes: 32 * 2 ** 20,
+      clients: 16,
+      offer: { kind: "closed" },
       workload: {
-        ...{ name: "workloada", records: 10_000, operations: 100_000, warmupOperations: 5000 },
-        ...{ valueBytes: 1000, properties: {} },
+        name: "workloada",
+        records: 10_000,
+        operations: 100_000,
+        warmupOperations: 5000,
+        valueBytes: 1000,
+        properties: {},
       },
-      ...{ faults: [], factors: {} },
+      faults: [],
+      factors: {},
     },
   ]);
 });
 
-test("what is computed has no store, and no other database takes its place", async () => {
+test("a run that only evaluates a model has no store, and cannot be given one", async () => {
   const file = "placement: {strategy: random-tokens, tokens: [4, 16]}";
-  const { runs } = await planned(file);
+  const { runs } = await planYamlLines(file);
   expect(runs.map(({ factors }) => factors.tokens).toSorted()).toEqual([16, 4]);
   expect(runs.find(({ factors }) => factors.tokens === 4)).toMatchObject({
-    ...{ target: "computed", cacheBytes: 0, workload: { name: "placement", records: 0 } },
+    target: "computed",
+    cacheBytes: 0,
+    workload: { name: "placement", records: 0 },
     computed: { kind: "placement", strategy: "random-tokens", nodes: 30, tokens: 4, rings: 1 },
   });
-  const why = 'setting "workload" is missing';
+  const expectedError = 'setting "workload" is missing';
   for (const computing of [file, "detection: swim", "staleness: lnkd-disk"]) {
-    expect(() => parseExperiment(computing, "redis://a"), computing).toThrow(why);
+    expect(() => parseExperiment(computing, "redis://a"), computing).toThrow(expectedError);
   }
 });
 
-test("a limit of memory is for stores that have processes of their own", async () => {
-  const { runs } = await planned(A, "target: [engine, process, processes]", "memory: [1MiB, 2MiB]");
+test("a memory limit applies only to targets that run in their own processes", async () => {
+  const { runs } = await planYamlLines(
+    WORKLOAD_A,
+    "target: [engine, process, processes]",
+    "memory: [1MiB, 2MiB]",
+  );
   const found = runs.map(({ target, memoryBytes = 0 }) => `${target} ${memoryBytes / MIB}`);
-  const apart = ["engine 1", "engine 2", "processes 1", "processes 2"];
-  expect(found.toSorted()).toEqual([...apart.slice(0, 2), "process 0", ...apart.slice(2)]);
+  const limited = ["engine 1", "engine 2", "processes 1", "processes 2"];
+  expect(found.toSorted()).toEqual([...limited.slice(0, 2), "process 0", ...limited.slice(2)]);
   const { factors } = runs.find(({ target }) => target === "engine")!;
   expect(factors).toHaveProperty("memoryBytes");
 });
 
-test("a run has no setting that its target does not know", async () => {
-  const { runs } = await planned(
-    A,
+test("a run omits settings that its target does not support", async () => {
+  const { runs } = await planYamlLines(
+    WORKLOAD_A,
     "target: [engine, process]",
     "load: {waitForCompactions: true}",
   );
   const found = runs.map(({ target, waitForCompactions, factors }) => {
     return [target, waitForCompactions, factors.waitForCompactions];
   });
-  expect(new Map(found.map(([target, ...told]) => [target, told]))).toEqual(
+  expect(new Map(found.map(([target, ...values]) => [target, values]))).toEqual(
     new Map([
       ["engine", [true, "true"]],
       ["process", [undefined, "false"]],
@@ -66,13 +88,13 @@ test("a run has no setting that its target does not know", async () => {
   );
 });
 
-test("a trace has its own numbers, which limits and other workloads keep out of", async () => {
+test("a trace sets its own record and operation counts, and no other workload's", async () => {
   const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-plan-"));
   try {
     const file = path.join(dir, "a.csv");
     fs.writeFileSync(file, "operation,key,size\nget,a,\nset,b,9\nadd,c,9\n");
-    const plan = (more: string) => planned(`workload: {name: [trace, workloadc], ${more}}`);
-    const numbersOf = ({ runs }: Awaited<ReturnType<typeof planned>>) => {
+    const plan = (more: string) => planYamlLines(`workload: {name: [trace, workloadc], ${more}}`);
+    const getTraceCounts = ({ runs }: Awaited<ReturnType<typeof planYamlLines>>) => {
       const workloads = runs.map(({ workload }) => workload);
       const [{ records, operations, trace }, other] = workloads.toSorted((a, b) => {
         return a.name.localeCompare(b.name);
@@ -81,15 +103,18 @@ test("a trace has its own numbers, which limits and other workloads keep out of"
       return { records, operations, trace };
     };
     const all = { records: 1, trace: file };
-    expect(numbersOf(await plan(`trace: ${file}`))).toEqual({ ...all, operations: 3 });
-    expect(numbersOf(await plan(`trace: ${file}, time: 1s`))).toEqual({ ...all, operations: 0 });
+    expect(getTraceCounts(await plan(`trace: ${file}`))).toEqual({ ...all, operations: 3 });
+    expect(getTraceCounts(await plan(`trace: ${file}, time: 1s`))).toEqual({
+      ...all,
+      operations: 0,
+    });
   } finally {
     fs.rmSync(dir, { recursive: true });
   }
 });
 
-test("units, levels, centres, loads and faults arrive as the executor takes them", async () => {
-  const { runs } = await planned(
+test("converts units, levels, data centres, loads and faults for the executor", async () => {
+  const { runs } = await planYamlLines(
     "target: sim",
     "workload:",
     "  {name: workloadb, records: 1M, time: 2min, value: 1KiB, properties: {zeropadding: 4}}",
@@ -103,10 +128,16 @@ test("units, levels, centres, loads and faults arrive as the executor takes them
   );
   expect(runs[0]).toMatchObject({
     cluster: {
-      ...{ nodes: { eu: 3, us: 2 }, replicas: { eu: 2, us: 1 }, wanMs: 40, latency: "lnkd-ssd" },
-      ...{ conflicts: "lww", sloppy: true, write: { count: 2 } },
+      nodes: { eu: 3, us: 2 },
+      replicas: { eu: 2, us: 1 },
+      wanMs: 40,
+      latency: "lnkd-ssd",
+      conflicts: "lww",
+      sloppy: true,
+      write: { count: 2 },
       read: { level: "ONE", primaries: 1 },
-      ...{ fanOut: "r", repair: "off" },
+      fanOut: "r",
+      repair: "off",
     },
     workload: {
       records: 1e6,
@@ -117,7 +148,10 @@ test("units, levels, centres, loads and faults arrive as the executor takes them
     },
     clients: 64,
     offer: {
-      ...{ kind: "open", schedule: "shared", arrivals: "poisson", ratePerSec: 100 },
+      kind: "open",
+      schedule: "shared",
+      arrivals: "poisson",
+      ratePerSec: 100,
       change: { toPerSec: 1000, overMs: 10_000, steps: 4 },
     },
     faults: [
@@ -127,8 +161,8 @@ test("units, levels, centres, loads and faults arrive as the executor takes them
   });
 });
 
-test("lists are a run for each, and a run says what tells it from the others", async () => {
-  const { runs } = await planned(...sweep);
+test("a list yields one run per value, each labelled with its factors", async () => {
+  const { runs } = await planYamlLines(...SWEEP_LINES);
   expect(runs.length).toBe(27);
   const factors = new Set(runs.map((run) => JSON.stringify(run.factors)));
   expect([...factors].sort()).toEqual(
@@ -136,17 +170,17 @@ test("lists are a run for each, and a run says what tells it from the others", a
   );
 });
 
-test("runs with other warm-ups are no repeats of each other", async () => {
-  const { runs } = await planned("workload: {name: workloada, warmup: [0, 100]}");
+test("runs with different warm-ups are not repeats of each other", async () => {
+  const { runs } = await planYamlLines("workload: {name: workloada, warmup: [0, 100]}");
   expect(runs.map(({ factors }) => factors.warmupOperations).toSorted()).toEqual([0, 100]);
 });
 
-test("settings of an engine take lists too, and what they change is told", async () => {
-  const own = "engine: [lsm, {name: lsm, memtableBytes: [1MiB, 4MiB], tiered: true}]";
-  const { runs, leftOut } = await planned(A, own, "cache: [4MiB, 32MiB]");
-  const told = [...runs].sort((a, b) => a.index - b.index);
+test("engine settings accept lists too, and varying ones become factors", async () => {
+  const engineLine = "engine: [lsm, {name: lsm, memtableBytes: [1MiB, 4MiB], tiered: true}]";
+  const { runs, leftOut } = await planYamlLines(WORKLOAD_A, engineLine, "cache: [4MiB, 32MiB]");
+  const sorted = [...runs].sort((a, b) => a.index - b.index);
   const small = { memtableBytes: MIB, tiered: true };
-  expect(told.map(({ engineSettings, factors }) => [engineSettings, factors])).toEqual([
+  expect(sorted.map(({ engineSettings, factors }) => [engineSettings, factors])).toEqual([
     [{}, { cacheBytes: 4 * MIB }],
     [{}, { cacheBytes: 32 * MIB }],
     [small, { "lsm.memtableBytes": MIB, cacheBytes: 4 * MIB }],
@@ -159,9 +193,9 @@ test("settings of an engine take lists too, and what they change is told", async
   expect(leftOut).toEqual([expect.stringContaining("raise cacheBytes or lower memtableBytes")]);
 });
 
-test("what does not fit is left out with a reason where it fits elsewhere", async () => {
-  const { runs, leftOut } = await planned(
-    A,
+test("an invalid combination is skipped with a reason if other ones are valid", async () => {
+  const { runs, leftOut } = await planYamlLines(
+    WORKLOAD_A,
     "keyspace: {n: [1, 3]}",
     "consistency: {r: [1, 2], w: 1}",
   );
@@ -173,24 +207,30 @@ test("what does not fit is left out with a reason where it fits elsewhere", asyn
     ]),
   );
   expect(runs.length).toBe(3);
-  expect(leftOut).toEqual(["R 2 is over N 1"]);
+  expect(leftOut).toEqual(["R 2 exceeds N 1"]);
 });
 
-test("what comes to the same is run once", async () => {
+test("equivalent combinations run only once", async () => {
   const quorums = "consistency: {r: [1, 2], w: [1, 2]}";
-  const votes = ["durability: group", "keyspace: {conflicts: [dvv, linearizable]}", quorums];
-  expect((await planned(A, ...votes)).runs.length).toBe(4 + 1);
-  expect((await planned(A, "target: [engine, process]", quorums)).runs.length).toBe(1 + 4);
-  expect((await planned("workload: [workloada, workloada]")).runs.length).toBe(1);
+  const linearizableLines = [
+    "durability: group",
+    "keyspace: {conflicts: [dvv, linearizable]}",
+    quorums,
+  ];
+  expect((await planYamlLines(WORKLOAD_A, ...linearizableLines)).runs.length).toBe(4 + 1);
+  expect((await planYamlLines(WORKLOAD_A, "target: [engine, process]", quorums)).runs.length).toBe(
+    1 + 4,
+  );
+  expect((await planYamlLines("workload: [workloada, workloada]")).runs.length).toBe(1);
 });
 
-test("settings that one has and the other has not tell the two apart", async () => {
-  const { runs } = await planned(
-    A,
+test("a setting that only some items of a list have becomes a factor", async () => {
+  const { runs } = await planYamlLines(
+    WORKLOAD_A,
     "load: [{clients: 1}, {rate: 500}, {highest: {p99: 5ms, from: 9}}]",
   );
-  const told = [...runs].sort((a, b) => a.index - b.index).map(({ factors }) => factors);
-  expect(told).toEqual([
+  const sorted = [...runs].sort((a, b) => a.index - b.index).map(({ factors }) => factors);
+  expect(sorted).toEqual([
     { clients: 1 },
     { clients: 16, rate: 500 },
     { clients: 16, rate: "highest with p99 under 5 ms" },
@@ -198,8 +238,8 @@ test("settings that one has and the other has not tell the two apart", async () 
   expect(runs.find(({ search }) => search !== undefined)!.offer).toMatchObject({ ratePerSec: 9 });
 });
 
-test("each repeat runs every setting once, in an order of its own", async () => {
-  const { runs } = await planned(...sweep);
+test("each repeat runs every setting once, in a different order", async () => {
+  const { runs } = await planYamlLines(...SWEEP_LINES);
   const rounds = [0, 9, 18].map((from) => runs.slice(from, from + 9));
   rounds.forEach((round, i) => {
     expect(new Set(round.map(({ repeat }) => repeat))).toEqual(new Set([i + 1]));
@@ -210,25 +250,27 @@ test("each repeat runs every setting once, in an order of its own", async () => 
   expect([...runs].map(({ index }) => index).sort((a, b) => a - b)).toEqual([...Array(27).keys()]);
 });
 
-test("the seed of the file decides order and seeds, and every run has its own", async () => {
-  const { runs } = await planned("seed: 5", ...sweep);
-  expect((await planned("seed: 5", ...sweep)).runs).toEqual(runs);
+test("the file's seed determines the order of the runs and a distinct seed for each", async () => {
+  const { runs } = await planYamlLines("seed: 5", ...SWEEP_LINES);
+  expect((await planYamlLines("seed: 5", ...SWEEP_LINES)).runs).toEqual(runs);
   expect(new Set(runs.map(({ seed }) => seed)).size).toBe(27);
-  const others = (await planned("seed: 6", ...sweep)).runs;
+  const others = (await planYamlLines("seed: 6", ...SWEEP_LINES)).runs;
   expect(others.map(({ index }) => index)).not.toEqual(runs.map(({ index }) => index));
   expect(others.map(({ seed }) => seed)).not.toEqual(runs.map(({ seed }) => seed));
 });
 
-test("parts are experiments of their own in one plan, and take what is said outside", async () => {
-  const { runs } = await planned(
-    A,
+test("`parts` are sub-experiments of one plan, and inherit top-level settings", async () => {
+  const { runs } = await planYamlLines(
+    WORKLOAD_A,
     "repeat: 2",
     "parts:",
     "  engines: {engine: [lsm, hashlog]}",
     "  quorums: {target: sim, repeat: 1, consistency: {r: [1, 2], w: 2}}",
   );
-  const told = [...runs].sort((a, b) => a.index - b.index).map((run) => [run.repeat, run.factors]);
-  expect(told).toEqual([
+  const sorted = [...runs]
+    .sort((a, b) => a.index - b.index)
+    .map((run) => [run.repeat, run.factors]);
+  expect(sorted).toEqual([
     [1, { part: "engines", engine: "lsm" }],
     [2, { part: "engines", engine: "lsm" }],
     [1, { part: "engines", engine: "hashlog" }],
@@ -238,8 +280,8 @@ test("parts are experiments of their own in one plan, and take what is said outs
   ]);
 });
 
-test("a run over data centres is planned as the journals that there are have it", async () => {
-  const plan = await planned(
+test("a run across data centres is serialised as in existing journals", async () => {
+  const plan = await planYamlLines(
     "target: sim",
     "engine: memory",
     "cluster: {nodes: {eu: 3, us: 3}, wan: 40ms}",
@@ -247,7 +289,8 @@ test("a run over data centres is planned as the journals that there are have it"
     "consistency: LOCAL_QUORUM",
     "workload: {name: write-read, records: 300, operations: 2k, value: 100}",
   );
-  // As it was written before clients sat in every data centre: an old folder goes on.
+  // This is how the run was stored before clients were placed in every data centre. It must not
+  // change, so that an old output directory can be resumed.
   const run =
     '{"index":0,"repeat":1,"seed":353284259,"target":"sim","engine":"memory","engineSettings":{},' +
     '"durability":"os","cacheBytes":33554432,"cluster":{"nodes":{"eu":3,"us":3},' +
@@ -256,24 +299,30 @@ test("a run over data centres is planned as the journals that there are have it"
     '"workload":{"name":"write-read","records":300,"operations":2000,"warmupOperations":100,' +
     '"valueBytes":100,"properties":{}},"clients":16,"offer":{"kind":"closed"},"faults":[],' +
     '"factors":{}}';
-  expect(plan.runs.map((each) => JSON.stringify(each))).toEqual([run]);
+  expect(plan.runs.map((plannedRun) => JSON.stringify(plannedRun))).toEqual([run]);
 });
 
-test("equal entries with two names are two runs", async () => {
-  const stores = await planned(A, "store: [{start: redis, as: one}, {start: redis, as: other}]");
+test("identical list items with different `as` names are separate runs", async () => {
+  const stores = await planYamlLines(
+    WORKLOAD_A,
+    "store: [{start: redis, as: one}, {start: redis, as: other}]",
+  );
   expect(stores.runs.map(({ as }) => as).toSorted()).toEqual(["one", "other"]);
-  const loads = await planned(A, "load: [{as: one, clients: 2}, {as: other, clients: 2}]");
+  const loads = await planYamlLines(
+    WORKLOAD_A,
+    "load: [{as: one, clients: 2}, {as: other, clients: 2}]",
+  );
   expect(loads.runs.map(({ factors }) => factors.load).toSorted()).toEqual(["one", "other"]);
 });
 
-test("a name stands for what its entry sets, unless others of its group have none", async () => {
-  const factorsWith = async (load: string) => {
-    const { runs } = await planned(A, "cache: [8MiB, 16MiB]", `load: [${load}]`);
+test("an `as` alias is the factor instead of its settings, if it identifies them", async () => {
+  const listFactorNames = async (load: string) => {
+    const { runs } = await planYamlLines(WORKLOAD_A, "cache: [8MiB, 16MiB]", `load: [${load}]`);
     return new Set(runs.flatMap(({ factors }) => Object.keys(factors)));
   };
   const named = "{as: one, clients: 2}, {as: other, clients: 4}";
-  expect(await factorsWith(named)).toEqual(new Set(["cacheBytes", "load"]));
+  expect(await listFactorNames(named)).toEqual(new Set(["cacheBytes", "load"]));
   const all = new Set(["cacheBytes", "clients", "load"]);
-  expect(await factorsWith(`${named}, {clients: 8}`)).toEqual(all);
-  expect(await factorsWith("{as: one, clients: [2, 4]}")).toEqual(all);
+  expect(await listFactorNames(`${named}, {clients: 8}`)).toEqual(all);
+  expect(await listFactorNames("{as: one, clients: [2, 4]}")).toEqual(all);
 });

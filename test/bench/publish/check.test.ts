@@ -1,23 +1,23 @@
 import fs from "node:fs";
 import path from "node:path";
 import { afterEach, expect, test, vi } from "vitest";
-import { check } from "../../../bench/publish/check.ts";
+import { checkContribution } from "../../../bench/publish/check.ts";
 import type { Choice, OrderedPair } from "../../../reports/model/choice.ts";
 import { parsePublished } from "../../../reports/model/published.ts";
 import type { Result, Row } from "../../../reports/model/result.ts";
-import { repeatFirstStarts } from "../../support/repeated-starts.ts";
+import { repeatFirstTrials } from "../../support/repeated-trials.ts";
 import { newDir } from "../cli/new-dir.ts";
 import { cli } from "../cli/run-cli.ts";
-import { resultOf, TestSite } from "./results.ts";
+import { createSiteResult, TestSite } from "./results.ts";
 
 afterEach(() => void vi.restoreAllMocks());
 
-const SOUND = resultOf({ day: 1 });
+const VALID_RESULT = createSiteResult({ day: 1 });
 
 function withRow(change: (row: Row) => Partial<Row>): Result {
   return {
-    ...SOUND,
-    rows: SOUND.rows.map((row, i) => (i === 1 ? { ...row, ...change(row) } : row)),
+    ...VALID_RESULT,
+    rows: VALID_RESULT.rows.map((row, i) => (i === 1 ? { ...row, ...change(row) } : row)),
   };
 }
 
@@ -27,14 +27,18 @@ const CHOICE = {
   pairs: [],
   equal: [],
   undecided: [],
+  // The number of trials per engine.
   starts: 3,
 };
 
 const WRITTEN = { userBytesWritten: 100, bytesWritten: { log: 200, table: 100 } };
 const PAIR: OrderedPair = { faster: "lsm", slower: "lmdb", ratio: 2, ciPercent: [90, 110] };
 
-/** A result of `choose` that is sound but for these fields. */
-function chosen(over: Partial<Choice>): Result {
+/**
+ * Creates a result with a choice (the ranking and recommendation of the `choose` command) that is
+ * valid, except for the effect of the given fields.
+ */
+function createChoiceResult(overrides: Partial<Choice>): Result {
   const rows = Object.entries({ lsm: 200_018, lmdb: 100_009 }).map(([engine, opsPerSec]) => {
     return { engine, opsPerSec };
   });
@@ -43,27 +47,33 @@ function chosen(over: Partial<Choice>): Result {
     answer: { engines: ["lsm"], text: "" },
     rows,
     pairs: [PAIR],
-    ...over,
+    ...overrides,
   };
-  return { ...SOUND, choices: { workloada: choice } };
+  return { ...VALID_RESULT, choices: { workloada: choice } };
 }
 
-test("a sound choice is accepted; of settings only a proved one has a leader", async () => {
+test("accepts a valid choice, and does not rank a result with unconfirmed tuning", async () => {
   const site = new TestSite(newDir());
-  await site.add({ day: 1, over: { choices: chosen({}).choices } });
-  expect(site.text("index.html")).toContain("lsm ahead of lmdb sure: 2.00 x lmdb (1.90 to 2.10)");
+  await site.add({ day: 1, over: { choices: createChoiceResult({}).choices } });
+  expect(site.text("index.html")).toContain(
+    "lsm ahead of lmdb high confidence: 2.00 x lmdb (1.90 to 2.10)",
+  );
   const answer = { text: "The defaults are as good.", about: [], others: [], proved: [] };
-  await site.add({ day: 2, cpuModel: "Other", over: { choices: chosen({}).choices, answer } });
-  expect(site.text("index.html")).toMatch(/Slow CPU.* sure: .*Other.* not ranked/);
+  await site.add({
+    day: 2,
+    cpuModel: "Other",
+    over: { choices: createChoiceResult({}).choices, answer },
+  });
+  expect(site.text("index.html")).toMatch(/Slow CPU.* high confidence: .*Other.* not ranked/);
 });
 
 test.each([
   ["db_bench", "fillsync"],
   ["ycsb", "workloadf"],
-])("real rows of %s %s are sound", async (suite, benchmark) => {
+])("real rows of %s %s pass the check", async (suite, benchmark) => {
   const dir = newDir();
-  const words = ["--suite", suite, "--benchmarks", benchmark, "--records", "2000"];
-  await cli("engines", "--engines", "hashlog", ...words, "--out", dir);
+  const args = ["--suite", suite, "--benchmarks", benchmark, "--records", "2000"];
+  await cli("engines", "--engines", "hashlog", ...args, "--out", dir);
   expect(await cli("publish", "--check", dir)).toMatchObject({ exit: 0 });
 });
 
@@ -73,28 +83,43 @@ test.each<[string, unknown]>([
   ["succeeded, but", withRow(() => ({ errors: 1 }))],
   ["ns in its histogram", withRow(({ latencyNs }) => ({ latencyNs: { ...latencyNs!, p50: 9 } }))],
   ["unequal settings: lsm, workloada, run 2 has cache 1", withRow(() => ({ cacheBytes: 2 ** 30 }))],
-  ["durability memory, not os", withRow(() => ({ durability: "memory" }))],
-  ["by its rows the verdict is: fails", { ...SOUND, claims: [CLAIM] }],
-  ["but its rows give 0.5", { ...SOUND, claims: [{ ...CLAIM, measured: 2 }] }],
+  ["durability memory, but os was requested", withRow(() => ({ durability: "memory" }))],
+  ['but its rows give "fails"', { ...VALID_RESULT, claims: [CLAIM] }],
+  ["but its rows give 0.5", { ...VALID_RESULT, claims: [{ ...CLAIM, measured: 2 }] }],
   [
-    "the answer for workloada: lmdb has 300000",
-    { ...SOUND, choices: { workloada: { ...CHOICE, rows: [{ engine: "lmdb", opsPerSec: 3e5 }] } } },
+    "the recommendation for workloada: lmdb is listed with 300000",
+    {
+      ...VALID_RESULT,
+      choices: { workloada: { ...CHOICE, rows: [{ engine: "lmdb", opsPerSec: 3e5 }] } },
+    },
   ],
-  ["it is lmdb, but lsm by its rows", chosen({ answer: { engines: ["lmdb"], text: "" } })],
-  ["is surer than its rows allow", chosen({ pairs: [{ ...PAIR, ciPercent: [101, 102] }] })],
-  ["that lmdb is faster", chosen({ pairs: [{ ...PAIR, faster: "lmdb", slower: "lsm" }] })],
-  ["are equally fast", chosen({ pairs: [], equal: [["lsm", "lmdb"]] })],
-  ["it has 0 of the 1 pairs", chosen({ pairs: [] })],
+  [
+    "it recommends lmdb, but its rows support lsm",
+    createChoiceResult({ answer: { engines: ["lmdb"], text: "" } }),
+  ],
+  [
+    "is narrower than its rows allow",
+    createChoiceResult({ pairs: [{ ...PAIR, ciPercent: [101, 102] }] }),
+  ],
+  [
+    "that lmdb is faster",
+    createChoiceResult({ pairs: [{ ...PAIR, faster: "lmdb", slower: "lsm" }] }),
+  ],
+  ["are equally fast", createChoiceResult({ pairs: [], equal: [["lsm", "lmdb"]] })],
+  ["it compares 0 pairs of stores, expected 1", createChoiceResult({ pairs: [] })],
   ["mean is 9 ns", withRow(({ latencyNs }) => ({ latencyNs: { ...latencyNs!, mean: 9 } }))],
-  ["by its bytes", withRow(() => ({ stats: { ...WRITTEN, writeAmplification: 2 } }))],
-  ["how many succeeded", withRow(() => ({ succeeded: undefined }))],
-  ["stands twice", { ...SOUND, rows: [...SOUND.rows, SOUND.rows[0]] }],
-  ["undecided, but by its rows", { ...SOUND, claims: [{ ...CLAIM, verdict: "undecided" }] }],
-  ["measures no store", { ...SOUND, kind: "sim" }],
-  ["it has schemaVersion 7", { ...SOUND, schemaVersion: 7 }],
+  ["but the byte counts give", withRow(() => ({ stats: { ...WRITTEN, writeAmplification: 2 } }))],
+  ["is missing the number of successful operations", withRow(() => ({ succeeded: undefined }))],
+  ["appears twice", { ...VALID_RESULT, rows: [...VALID_RESULT.rows, VALID_RESULT.rows[0]] }],
+  [
+    '"undecided", but its rows give',
+    { ...VALID_RESULT, claims: [{ ...CLAIM, verdict: "undecided" }] },
+  ],
+  ["not a measurement of a store", { ...VALID_RESULT, kind: "sim" }],
+  ["it has schemaVersion 7", { ...VALID_RESULT, schemaVersion: 7 }],
   ["rows[1].run", withRow(() => ({ run: 0 }))],
-  ["it has no rows", { ...SOUND, rows: [] }],
-])("refused by name: %s", async (cause, document) => {
+  ["it has no rows", { ...VALID_RESULT, rows: [] }],
+])("rejects an inconsistent result with the cause: %s", async (cause, document) => {
   const site = new TestSite(newDir());
   const file = site.save(document);
   const { exit, out } = await cli("publish", "--check", file);
@@ -104,56 +129,62 @@ test.each<[string, unknown]>([
   expect(fs.existsSync(site.dir)).toBe(false);
 });
 
-test("whichever number of a contribution is changed, it is not sound", async () => {
+test("detects a change to any number in a published result file", async () => {
   const site = new TestSite(newDir());
   const name = `data/${await site.add({ day: 1 }, "--by", "Ada")}.json`;
   const [file, text] = [path.join(site.dir, name), site.read(name)];
   expect(await site.run("--check")).toMatchObject({
     exit: 0,
-    out: `${file}: sound; CI may repeat it\n`,
+    out: `${file}: sound; CI may rerun the benchmark\n`,
   });
-  // Line ends and indentation are no change.
+  // Line endings and indentation do not count as a change.
   fs.writeFileSync(file, JSON.stringify(JSON.parse(text), null, 2).replaceAll("\n", "\r\n"));
-  expect(check(file, undefined).isSound).toBe(true);
+  expect(checkContribution(file, undefined).isSound).toBe(true);
   const numbers = [...text.matchAll(/\d+/g)];
   expect(numbers.length).toBeGreaterThan(100);
   const unnoticed = numbers.filter(({ 0: digits, index }) => {
     const changed = String(Number(digits) + 1);
     fs.writeFileSync(file, text.slice(0, index) + changed + text.slice(index + digits.length));
-    return check(file, undefined).isSound;
+    return checkContribution(file, undefined).isSound;
   });
   expect(unnoticed).toEqual([]);
   expect(await site.run()).toMatchObject({ exit: 1, err: expect.stringContaining(file) });
 });
 
-test("what a sound result lacks is said; code is not kept, and not repeated", async () => {
+test("lists what a valid result is missing; its code is neither stored nor rerun", async () => {
   const site = new TestSite(newDir());
   const modules = [{ path: "./mine.ts", sha256: "00", code: "the code itself" }];
-  const address = await site.add({ day: 1, over: { modules, rows: SOUND.rows.slice(0, 2) } });
+  const address = await site.add({
+    day: 1,
+    over: { modules, rows: VALID_RESULT.rows.slice(0, 2) },
+  });
   expect(site.read(`data/${address}.json`)).not.toMatch(/the code itself|Histogram|intervals/);
   const { exit, out } = await site.run("--check", "--json");
   expect([exit, JSON.parse(out).results]).toMatchObject([
     0,
     [
       {
-        ...{ isSound: true, isRepeatable: false, whyNotRepeatable: "it runs code: ./mine.ts" },
+        isSound: true,
+        isRepeatable: false,
+        whyNotRepeatable: "the experiment runs custom modules: ./mine.ts",
         missing: ["--by", "3 runs", "a second store"].map((text) => expect.stringContaining(text)),
       },
     ],
   ]);
 });
 
-test("a real result is sound, and its file on the site runs again as a repeat of it", async () => {
+test("a real result is valid, and rerunning its published file counts as a repeat", async () => {
   const dir = newDir();
   const site = new TestSite(dir);
   const [first, second] = [path.join(dir, "first"), path.join(dir, "second")];
-  repeatFirstStarts();
-  const words = ["--reads", "100%", "--data", "100kB", "--seconds", "1", "--engines", "lmdb"];
-  await cli("choose", ...words, "--dir", path.join(dir, "data"), "--out", first);
+  repeatFirstTrials();
+  const args = ["--reads", "100%", "--data", "100kB", "--seconds", "1", "--engines", "lmdb"];
+  await cli("choose", ...args, "--dir", path.join(dir, "data"), "--out", first);
   const [{ address }] = JSON.parse((await site.run(first, "--json")).out).results;
   await cli("run", path.join(site.dir, "data", `${address}.json`), "--out", second);
   const [again] = JSON.parse((await site.run(second, "--json")).out).results;
   const { result } = parsePublished(site.read(`data/${again.address}.json`), "again");
+  // `repeats` is the id of the result that this one reproduces.
   expect(result.repeats).toBe(address);
   expect(site.text(`r/${address}.html`)).toContain(`The repeat ${again.address} by anonymous`);
   expect(site.text("index.html")).toContain("100 % reads");

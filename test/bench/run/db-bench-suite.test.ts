@@ -1,4 +1,5 @@
-// The suite on an engine that is watched: how it is opened, emptied and filled, and its rows.
+// Runs the db_bench suite on an instrumented engine, and checks how the engine is opened, emptied
+// and filled, and which rows result.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -10,9 +11,9 @@ import { Watch } from "../../../bench/measure/watch.ts";
 import { createSuiteExecutor } from "../../../bench/methods/engines/contenders.ts";
 import { dbBenchSuite } from "../../../bench/run/db-bench-suite.ts";
 import {
-  type ExecuteStart,
-  executeStart,
+  executeRealTimeTrial,
   type RunObserver,
+  type TrialExecutor,
 } from "../../../bench/run/execute-run.ts";
 import { planSuite, type SuiteSettings } from "../../../bench/run/suite.ts";
 import { DataDir } from "../../../bench/system/data-dir.ts";
@@ -20,7 +21,7 @@ import type { Capabilities } from "../../../engines/engine.ts";
 import { systemClock } from "../../../engines/storage/machine.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { DB_BENCHMARK_NAMES } from "../../../workloads/db-bench/benchmarks.ts";
-import { modelModule } from "../../engines/conformance/model-module.ts";
+import { createModelModule } from "../../engines/conformance/model-module.ts";
 
 let parent = "";
 let modules = "";
@@ -36,69 +37,80 @@ afterAll(() => {
 });
 
 const SETTINGS: Omit<SuiteSettings, "engine"> = {
-  ...{ target: "engine", engineSettings: {}, faults: [] },
+  target: "engine",
+  engineSettings: {},
+  faults: [],
   benchmarks: DB_BENCHMARK_NAMES,
   workload: {
-    ...{ name: "fillsync", records: 2000, operations: 2000, valueBytes: 100 },
-    ...{ warmupOperations: 0, properties: {} },
+    name: "fillsync",
+    records: 2000,
+    operations: 2000,
+    valueBytes: 100,
+    warmupOperations: 0,
+    properties: {},
   },
   durability: "os",
   clients: 1,
   cacheBytes: 1 << 20,
+  // The load model: a closed or an open loop.
   offer: { kind: "closed" },
   seed: 1,
 };
 
-interface Ran {
+interface SuiteOutcome {
   readonly rows: Row[];
-  /** Levels at which the engine was opened. */
+  /** The durability levels at which the engine was opened, in order. */
   readonly opened: string[];
-  /** What progress was told of. */
+  /** The phase labels and skip messages that were reported as progress. */
   readonly labels: string[];
 }
 
 async function run(
-  change: Partial<SuiteSettings>,
-  changed: Partial<Capabilities> = {},
+  overrides: Partial<SuiteSettings>,
+  capabilities: Partial<Capabilities> = {},
   settle?: RunObserver["settle"],
-): Promise<Ran> {
-  const supports = { ...modelModule("none").supports, ...changed };
+): Promise<SuiteOutcome> {
+  const supports = { ...createModelModule("none").supports, ...capabilities };
   const labels: string[] = [];
-  const tell = (label: string) => void labels.push(label);
-  const progress = { begin: tell, update() {}, end() {}, leftOut: tell };
-  const execute: ExecuteStart = (start, observer) => {
+  const recordLabel = (label: string) => void labels.push(label);
+  const progress = { begin: recordLabel, update() {}, end() {}, reportSkipped: recordLabel };
+  const execute: TrialExecutor = (trial, observer) => {
     const real = { clock: systemClock, timer: systemTimer, dataParent: parent };
-    return executeStart(start, { ...observer, ...(settle && { settle }) }, real);
+    return executeRealTimeTrial(trial, { ...observer, ...(settle && { settle }) }, real);
   };
-  const engine = watchedModel(supports);
+  const engine = writeInstrumentedModel(supports);
   const rows: Row[] = [];
   const dataDir = new DataDir(parent);
   try {
-    const how = { suite: dbBenchSuite, execute };
+    const suiteOptions = { suite: dbBenchSuite, execute };
     const { signal } = new AbortController();
-    const asked = { run: 1, dataDir, signal, progress };
-    const all = createSuiteExecutor({ name: "model", supports }, how);
-    for await (const row of all({ ...SETTINGS, engine, ...change }, asked)) rows.push(row);
+    const context = { run: 1, dataDir, signal, progress };
+    const executeSuite = createSuiteExecutor({ name: "model", supports }, suiteOptions);
+    for await (const row of executeSuite({ ...SETTINGS, engine, ...overrides }, context))
+      rows.push(row);
   } finally {
     dataDir.close();
   }
   return { rows, opened: openings.openedLevels.splice(0), labels };
 }
 
-/** The engine may be loaded by other code than this file. */
+/** This state is global because the engine module is loaded separately from this file. */
 const openings = globalThis as unknown as { openedLevels: string[] };
 openings.openedLevels = [];
 
-let models = 0;
+let modelCount = 0;
 
-/** Writes the module of the model engine that tells at which levels it is opened. */
-function watchedModel(supports: Capabilities): string {
-  const file = path.join(modules, `model-${++models}.mjs`);
+/**
+ * Writes an engine module that wraps the in-memory reference engine (the "model") and records the
+ * durability level of each open. Returns its path.
+ */
+function writeInstrumentedModel(supports: Capabilities): string {
+  const file = path.join(modules, `model-${++modelCount}.mjs`);
   const source = JSON.stringify(path.resolve("test/engines/conformance/model-module.ts"));
   fs.writeFileSync(
     file,
-    `import { modelModule } from ${source};
-     const model = modelModule("none");
+    `import { createModelModule } from ${source};
+     const model = createModelModule("none");
      export const engine = { ...model, supports: ${JSON.stringify(supports)},
        open: (options) => {
          globalThis.openedLevels.push(options.durability);
@@ -108,87 +120,93 @@ function watchedModel(supports: Capabilities): string {
   return file;
 }
 
-describe("the whole suite", () => {
-  let ran: Ran;
-  const rowOf = (name: string) => ran.rows.find(({ benchmark }) => benchmark === name)!;
+describe("the full suite", () => {
+  let outcome: SuiteOutcome;
+  const findRow = (name: string) => outcome.rows.find(({ benchmark }) => benchmark === name)!;
 
   beforeAll(async () => {
-    ran = await run({});
+    outcome = await run({});
   });
 
-  test("a row for each, in the order given, without errors", () => {
-    expect(ran.rows.map(({ benchmark }) => benchmark)).toEqual(DB_BENCHMARK_NAMES);
-    for (const row of ran.rows) {
+  test("produces one row per benchmark, in the given order, without errors", () => {
+    expect(outcome.rows.map(({ benchmark }) => benchmark)).toEqual(DB_BENCHMARK_NAMES);
+    for (const row of outcome.rows) {
       expect(row.errors, row.benchmark).toBe(0);
       expect(row.partial, row.benchmark).toBe(false);
       expect(row.latencyNs!.max, row.benchmark).toBeGreaterThan(0);
     }
-    expect(ran.labels.filter((label) => / load$/.test(label))).toEqual([]);
+    expect(outcome.labels.filter((label) => / load$/.test(label))).toEqual([]);
   });
 
-  test("operations: a thousandth, one, as many as there are, or all", () => {
-    const operations = Object.fromEntries(ran.rows.map((row) => [row.benchmark, row.operations]));
+  test("runs the number of operations that each benchmark defines", () => {
+    const operations = Object.fromEntries(
+      outcome.rows.map((row) => [row.benchmark, row.operations]),
+    );
     expect(operations).toMatchObject({ fillsync: 2, fillbatch: 2000, compact: 1, mixgraph: 2000 });
     expect(operations).toMatchObject({ readwhilewriting: 2000, deleterandom: 2000 });
-    // A pass meets what fillrandom and overwrite left: 1 - e^-2 of the keys.
+    // A full scan sees the keys that fillrandom and overwrite wrote: 1 - e^-2 of the key range.
     expect(operations.readseq! / 2000).toBeCloseTo(1 - Math.exp(-2), 1);
     expect(operations.readreverse).toBe(operations.readseq);
   });
 
-  test("fillsync is at sync and says so, and the rest at the level of the run", () => {
-    expect(rowOf("fillsync").durability).toBe("sync");
-    expect(rowOf("fillsync").notes.join()).toMatch(/at durability sync; the run is at os/);
-    for (const { benchmark, durability } of ran.rows.slice(1)) {
+  test("runs fillsync at durability sync, with a note, and the rest as configured", () => {
+    expect(findRow("fillsync").durability).toBe("sync");
+    expect(findRow("fillsync").notes.join()).toMatch(
+      /uses durability sync, although the run was configured with os/,
+    );
+    for (const { benchmark, durability } of outcome.rows.slice(1)) {
       expect(durability, benchmark).toBe("os");
     }
-    expect(ran.opened[0]).toBe("sync");
-    expect(ran.opened.slice(1).every((level) => level === "os")).toBe(true);
+    expect(outcome.opened[0]).toBe("sync");
+    expect(outcome.opened.slice(1).every((level) => level === "os")).toBe(true);
   });
 
-  test("figures of the engine are those of the row", () => {
+  test("each row's engine statistics cover only its own benchmark", () => {
     const bytes = Object.fromEntries(
-      ran.rows.map(({ benchmark, stats }) => [benchmark, stats.userBytesWritten]),
+      outcome.rows.map(({ benchmark, stats }) => [benchmark, stats.userBytesWritten]),
     );
     expect(bytes).toMatchObject({ fillbatch: 2000 * 116, fillrandom: 2000 * 116 });
     expect(bytes).toMatchObject({ overwrite: 2000 * 116, readrandom: 0, readseq: 0, compact: 0 });
-    // What the writer beside the readers wrote, as its note says.
-    const notes = rowOf("readwhilewriting").notes.join();
+    // The bytes of the concurrent writer match the count in the row's note.
+    const notes = findRow("readwhilewriting").notes.join();
     const [, count] = /overwrote ([\d,]+) keys/.exec(notes)!;
     expect(bytes.readwhilewriting).toBe(Number(count!.replaceAll(",", "")) * 116);
   });
 
   test("mixgraph reads, puts and scans, and counts what its gets found", () => {
-    const kinds = new Map(rowOf("mixgraph").perOperation.map((each) => [each.operation, each]));
+    const kinds = new Map(findRow("mixgraph").perOperation.map((each) => [each.operation, each]));
     expect(kinds.get("READ")!.count / 2000).toBeCloseTo(0.83, 1);
     expect(kinds.get("UPDATE")!.count / 2000).toBeCloseTo(0.14, 1);
     expect(kinds.get("SCAN")!.count).toBeGreaterThan(20);
     const found = kinds.get("READ")!.returns.OK!;
-    expect(rowOf("mixgraph").notes).toContain(`${found} of ${kinds.get("READ")!.count} gets found`);
+    expect(findRow("mixgraph").notes).toContain(
+      `${found} of ${kinds.get("READ")!.count} gets found`,
+    );
   });
 });
 
-test("what the engine cannot do is left out, with a line that says why", async () => {
-  const without = { scan: false, compact: false, durability: ["os"] as const };
-  const { rows, labels } = await run({}, without);
-  const there = rows.map(({ benchmark }) => benchmark);
-  const left = DB_BENCHMARK_NAMES.filter((name) => !there.includes(name as never));
-  expect(left).toEqual([
+test("benchmarks that the engine does not support are skipped, with the reason", async () => {
+  const limited = { scan: false, compact: false, durability: ["os"] as const };
+  const { rows, labels } = await run({}, limited);
+  const executed = rows.map(({ benchmark }) => benchmark);
+  const skipped = DB_BENCHMARK_NAMES.filter((name) => !executed.includes(name as never));
+  expect(skipped).toEqual([
     ...["fillsync", "readseq", "readreverse", "seekrandom", "mixgraph", "compact"],
   ]);
-  expect(labels).toContain("model compact is left out: it has no compaction");
-  expect(labels).toContain("model mixgraph is left out: it has no scans");
-  expect(labels).toContain("model fillsync is left out: it cannot give durability sync, only os");
+  expect(labels).toContain("skipping model compact: it does not support compaction");
+  expect(labels).toContain("skipping model mixgraph: it does not support scans");
+  expect(labels).toContain("skipping model fillsync: it does not support durability sync, only os");
 });
 
-test("after fillsync, which writes a few keys, reads are filled anew", async () => {
+test("the store is reloaded for reads after fillsync, which writes few keys", async () => {
   const { rows, labels } = await run({ benchmarks: ["fillsync", "readrandom", "readseq"] });
   expect(labels).toContain("model readrandom load");
   expect(rows[1]!.perOperation[0]!.returns).toEqual({ OK: 2000 });
   expect(rows[2]!.operations).toBe(2000);
 });
 
-test("a session gives its engine at the level that is asked for, on the same data", async () => {
-  const model = modelModule("none");
+test("a session reopens its engine on the same data at the requested durability", async () => {
+  const model = createModelModule("none");
   const dataDir = new DataDir(parent);
   const watch = new Watch(systemClock);
   const common = { module: model, durability: "os", cacheBytes: 0, writeGrouping: "one" } as const;
@@ -199,33 +217,33 @@ test("a session gives its engine at the level that is asked for, on the same dat
     watch,
   });
   const key = new Uint8Array([1]);
-  const first = await session.engine();
+  const first = await session.getEngine();
   await first.put(key, key);
   expect(first.durability).toBe("os");
-  expect(await session.engine()).toBe(first);
-  const synced = await session.engine("sync");
+  expect(await session.getEngine()).toBe(first);
+  const synced = await session.getEngine("sync");
   expect(synced.durability).toBe("sync");
   expect(await synced.get(key)).toEqual(key);
-  expect((await session.engine()).durability).toBe("os");
+  expect((await session.getEngine()).durability).toBe("os");
   await session.close();
   dataDir.close();
 });
 
-test("compactions end before a benchmark and after it, except by readafterwrites", async () => {
+test("benchmarks wait for compactions, except right before and after readafterwrites", async () => {
   const calls: string[] = [];
   const benchmarks = ["fillrandom", "readafterwrites", "readrandom"];
   await run({ benchmarks }, {}, async (_engine, isUnsettled) => {
-    calls.push(isUnsettled === true ? "left" : "settled");
+    calls.push(isUnsettled === true ? "unsettled" : "settled");
     return undefined;
   });
-  expect(calls).toEqual(["settled", "left", "left", "settled", "settled", "settled"]);
+  expect(calls).toEqual(["settled", "unsettled", "unsettled", "settled", "settled", "settled"]);
 });
 
-test("numbers out of range are found before anything runs", () => {
+test("invalid sizes and unknown benchmarks are rejected before anything runs", () => {
   const settings = { ...SETTINGS, engine: "null" };
   const workload = { ...SETTINGS.workload, records: 0 };
   expect(() => planSuite(dbBenchSuite, { ...settings, workload }, 1)).toThrow("records must be");
   expect(() => planSuite(dbBenchSuite, { ...settings, benchmarks: ["readrandm"] }, 1)).toThrow(
-    'the nearest is "readrandom"',
+    'did you mean "readrandom"?',
   );
 });

@@ -1,29 +1,32 @@
 import { expect, test } from "vitest";
-import { readAtTheEnd } from "../../../bench/run/final-reads.ts";
+import { runFinalReads } from "../../../bench/run/final-reads.ts";
 import { StalenessOracle } from "../../../bench/staleness/oracle.ts";
-import type { JudgedStore } from "../../../bench/targets/run-target.ts";
+import type { CheckedStore } from "../../../bench/targets/run-target.ts";
 
 const KEY = new TextEncoder().encode("key");
 
-/** One key was written, and a replica of it is back after so many rests. */
-async function unreadAfter(restsNeeded: number) {
+/**
+ * Runs the final reads, which look for lost writes after a run, on one key whose replica recovers
+ * after the given number of retry waits. `unread` counts the keys that could not be read.
+ */
+async function readAfterOutage(waitsNeeded: number) {
   const oracle = new StalenessOracle({ now: () => 0 }, false);
   const value = oracle.beginWrite(0, 1, KEY, new Uint8Array(8), undefined)!;
   oracle.endWrite(0);
-  let rests = 0;
+  let waits = 0;
   const getFromAll = async () => {
-    if (rests < restsNeeded) throw new Error("too few are up");
+    if (waits < waitsNeeded) throw new Error("too few replicas are up");
     return { values: [value] };
   };
-  const client = { getFromAll, codeOf: () => "UNAVAILABLE" } as unknown as JudgedStore["client"];
-  const unread = await readAtTheEnd({ client, oracle }, async () => {
-    rests++;
+  const client = { getFromAll, codeOf: () => "UNAVAILABLE" } as unknown as CheckedStore["client"];
+  const unread = await runFinalReads({ client, oracle }, async () => {
+    waits++;
   });
-  return { unread, rests, lost: oracle.figures().lostUpdates };
+  return { unread, waits, lost: oracle.computeStaleness().lostUpdates };
 }
 
-test("a key is read again when a replica was not there yet, up to three times", async () => {
-  expect(await unreadAfter(0)).toEqual({ unread: 0, rests: 0, lost: 0 });
-  expect(await unreadAfter(2)).toEqual({ unread: 0, rests: 2, lost: 0 });
-  expect(await unreadAfter(9)).toEqual({ unread: 1, rests: 2, lost: 0 });
+test("an unavailable key is retried, with at most three attempts", async () => {
+  expect(await readAfterOutage(0)).toEqual({ unread: 0, waits: 0, lost: 0 });
+  expect(await readAfterOutage(2)).toEqual({ unread: 0, waits: 2, lost: 0 });
+  expect(await readAfterOutage(9)).toEqual({ unread: 1, waits: 2, lost: 0 });
 });

@@ -1,4 +1,5 @@
-// Goal: rows and `doctor` say whether logs are written through a mapping.
+// Goal: result rows and the `doctor` command report whether write-ahead logs are written through a
+// memory mapping.
 
 import { spawnSync } from "node:child_process";
 import os from "node:os";
@@ -6,7 +7,7 @@ import path from "node:path";
 import { expect, test } from "vitest";
 import { findMappingObstacle } from "../../../engines/storage/mapped-tail.ts";
 import { type Result, resultSchema } from "../../../reports/model/result.ts";
-import { reportWarnings } from "../../../reports/text/warnings.ts";
+import { listReportWarnings } from "../../../reports/text/warnings.ts";
 import { inTempDir } from "../../engines/support/stores.ts";
 import { inProcessCli } from "../cli/run-cli.ts";
 
@@ -31,12 +32,12 @@ async function measure(flags: string, nodeOptions?: string): Promise<Result> {
 
 const listMapped = ({ rows }: Result) => rows.map(({ logMapped }) => logMapped);
 
-test("rows say whether the log was mapped, and a report of both kinds warns", async () => {
+test("rows record whether the log was mapped, and a report that mixes both warns", async () => {
   const engines = `${FILL} --engines lsm,memory,hashlog`;
   const [usual, without] = [await measure(engines), await measure(engines, NO_FFI)];
   expect(listMapped(usual)).toEqual([canMap, canMap, canMap]);
   expect(listMapped(without)).toEqual([false, false, false]);
-  const warnings = reportWarnings([usual, without], ["a", "b"]).join("\n");
+  const warnings = listReportWarnings([usual, without], ["a", "b"]).join("\n");
   expect(warnings.includes("The log of lsm, memory, hashlog was memory-mapped in")).toBe(canMap);
 }, 60_000);
 
@@ -45,7 +46,7 @@ test.each([
   [`${FILL} --durability group`, false],
   ["--nodes 3 --suite ycsb --benchmarks workloada", canMap],
 ])(
-  "with %s it is what happened, not what the machine can do",
+  "with %s, logMapped reflects the actual run, not what the machine supports",
   async (flags, expected) => {
     const args = `${ENGINES} --engines hashlog ${flags} --json --dir`.split(" ");
     const { out } = await inTempDir((dir) => inProcessCli(...args, dir));
@@ -55,13 +56,13 @@ test.each([
   60_000,
 );
 
-test("the table says how the log was written, and what the run cost", async () => {
+test("the table shows how the log was written, and the CPU cost of the run", async () => {
   expect(await run(`${ENGINES} ${FILL} --engines lsm`, NO_FFI)).toMatch(
     /; log: write\(2\); CPU: .+\/op/,
   );
 }, 60_000);
 
-test("doctor says whether logs are mapped, and why not", async () => {
+test("doctor reports whether logs are mapped, and the reason if they are not", async () => {
   expect(await run("doctor")).toMatch(canMap ? /good +mapped log +on:/ : /poor +mapped log +off/);
-  expect(await run("doctor", NO_FFI)).toMatch(/poor +mapped log +off \((node:ffi|it needs Linux)/);
+  expect(await run("doctor", NO_FFI)).toMatch(/poor +mapped log +off \((node:ffi|requires Linux)/);
 }, 60_000);

@@ -2,50 +2,52 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterAll, expect, test } from "vitest";
-import { SILENT } from "../../../bench/measure/progress.ts";
+import { SILENT_PROGRESS } from "../../../bench/measure/progress.ts";
 import { systemTimer } from "../../../bench/measure/timer.ts";
 import type { PlannedRun } from "../../../bench/plan/planned-run.ts";
-import { onlyRow } from "../../../bench/run/execute-run.ts";
-import { Turns } from "../../../bench/run/worker/time-slices.ts";
-import { executeApart } from "../../../bench/run/worker/trial-process.ts";
+import { awaitSingleRow } from "../../../bench/run/execute-run.ts";
+import { TimeSliceScheduler } from "../../../bench/run/worker/time-slices.ts";
+import { executeInChildProcess } from "../../../bench/run/worker/trial-process.ts";
 import { canLimitMemory } from "../../../bench/system/memory-group.ts";
 import { systemClock } from "../../../engines/storage/machine.ts";
-import { conditionsOf } from "../../../reports/analysis/groups.ts";
+import { listRowConditions } from "../../../reports/analysis/groups.ts";
 import { Random } from "../../../workloads/random.ts";
-import { clusterOf, executeRun, runOf } from "./runs.ts";
+import { createClusterSpec, createTestRun, executeRun } from "./runs.ts";
 
 const dataParent = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-memory-"));
 afterAll(() => fs.rmSync(dataParent, { recursive: true }));
 
-const OBSERVER = { signal: new AbortController().signal, progress: SILENT };
+const OBSERVER = { signal: new AbortController().signal, progress: SILENT_PROGRESS };
 
-/** No process of Node has room in it. */
-const TOO_LITTLE = 20 * 2 ** 20;
+/** No Node process fits in this much memory. */
+const TOO_FEW_BYTES = 20 * 2 ** 20;
 
-function rowOf(run: PlannedRun) {
-  const turns = new Turns(new Random(1));
-  return onlyRow(executeApart({ runs: [run] }, OBSERVER, { turns, dataParent }));
+function runInChildProcess(run: PlannedRun) {
+  const timeSlices = new TimeSliceScheduler(new Random(1));
+  return awaitSingleRow(
+    executeInChildProcess({ runs: [run] }, OBSERVER, { timeSlices, dataParent }),
+  );
 }
 
 test.runIf(canLimitMemory())(
-  "an engine runs within its limit, or its error names that (needs control groups)",
+  "an engine runs within its memory limit, or fails if over it (needs control groups)",
   async () => {
-    const { cluster: _, ...run } = runOf(clusterOf(1, 1), { target: "engine" });
-    const row = await rowOf({ ...run, memoryBytes: 2 ** 30 });
+    const { cluster: _, ...run } = createTestRun(createClusterSpec(1, 1), { target: "engine" });
+    const row = await runInChildProcess({ ...run, memoryBytes: 2 ** 30 });
     expect(row.memoryBytes).toBe(2 ** 30);
-    expect(conditionsOf(row).join()).toMatch(/memory 1\.00.GiB/);
-    const failing = rowOf({ ...run, memoryBytes: TOO_LITTLE });
-    await expect(failing).rejects.toThrow("more memory than its limit of 20 MiB: raise the limit");
+    expect(listRowConditions(row).join()).toMatch(/memory 1\.00.GiB/);
+    const failing = runInChildProcess({ ...run, memoryBytes: TOO_FEW_BYTES });
+    await expect(failing).rejects.toThrow("exceeded its memory limit of 20 MiB; raise the limit");
   },
 );
 
 test.runIf(canLimitMemory())(
-  "a node that its limit has ended is named (needs control groups)",
+  "the error names a node that was killed at its memory limit (needs control groups)",
   async () => {
-    const cluster = clusterOf(1, 1, { nodes: { dc1: 1 }, replicas: { dc1: 1 } });
-    const run = runOf(cluster, { target: "processes", memoryBytes: TOO_LITTLE });
+    const cluster = createClusterSpec(1, 1, { nodes: { dc1: 1 }, replicas: { dc1: 1 } });
+    const run = createTestRun(cluster, { target: "processes", memoryBytes: TOO_FEW_BYTES });
     const real = { clock: systemClock, timer: systemTimer, dataParent };
     const failing = executeRun(run, OBSERVER, real);
-    await expect(failing).rejects.toThrow("n1 needs more memory than its limit of 20 MiB");
+    await expect(failing).rejects.toThrow("n1 exceeded its memory limit of 20 MiB");
   },
 );

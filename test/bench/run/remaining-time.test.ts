@@ -1,18 +1,18 @@
-// The estimate of the remaining time, through the real scheduler, with trials on a fake clock.
+// Tests the estimate of the remaining time, using the real scheduler and trials on a fake clock.
 
 import { describe, expect, test } from "vitest";
 import { ProgressDisplay } from "../../../bench/cli/terminal/progress-display.ts";
-import { type EstimatedRun, estimateMs, estimatePhases } from "../../../bench/run/estimate.ts";
+import { type EstimatedRun, estimatePhases, estimatePlanMs } from "../../../bench/run/estimate.ts";
 import type { BenchEvent } from "../../../bench/run/events.ts";
 import { type Schedule, Scheduler, stopAfter, type Trial } from "../../../bench/run/scheduler.ts";
-import { realTurn } from "../../../cluster/simulation/world/guard.ts";
+import { waitForEventLoopTick } from "../../../cluster/simulation/world/guard.ts";
 import type { Row } from "../../../reports/model/result.ts";
-import { clusterOf, runOf } from "./runs.ts";
+import { createClusterSpec, createTestRun } from "./runs.ts";
 
 const PROGRESS_EVERY_MS = 250;
 const ROW = { operations: 1, errors: 0, opsPerSec: 1 } as Row;
-const BASE = runOf(clusterOf(1, 1));
-/** Its plan has about 2 s to load, and 8 s to measure. */
+const BASE = createTestRun(createClusterSpec(1, 1));
+/** A run that is planned to take about 2 s to load and 8 s to measure. */
 const REAL: EstimatedRun = {
   ...BASE,
   target: "process",
@@ -20,7 +20,7 @@ const REAL: EstimatedRun = {
 };
 const VIRTUAL: EstimatedRun = { ...BASE, workload: { ...BASE.workload, operations: 40_000 } };
 
-/** Advances to the earliest sleeper when nothing else is left to do. */
+/** A clock that advances to the earliest sleeper whenever the event loop is idle. */
 class FakeClock {
   nowMs = 0;
   #sleepers: { readonly untilMs: number; readonly wake: () => void }[] = [];
@@ -32,7 +32,7 @@ class FakeClock {
   }
 
   async run(work: Promise<unknown>): Promise<void> {
-    for (await realTurn(); this.#sleepers.length > 0; await realTurn()) {
+    for (await waitForEventLoopTick(); this.#sleepers.length > 0; await waitForEventLoopTick()) {
       const next = this.#sleepers.sort((a, b) => a.untilMs - b.untilMs).shift()!;
       this.nowMs = next.untilMs;
       next.wake();
@@ -87,14 +87,14 @@ interface Estimate {
 interface Trace {
   readonly estimates: readonly Estimate[];
   readonly totalMs: number;
-  /** The corrections that plain output has printed in lines of their own. */
+  /** The corrected estimates that the plain-text progress output printed as separate lines. */
   readonly corrections: readonly string[];
 }
 
-async function trace(
+async function traceEstimates(
   planned: readonly EstimatedRun[],
   createSchedules: (trial: CreateTrial) => Schedule<Trial>[],
-  virtualAtOnce = 1,
+  parallelSimulations = 1,
 ): Promise<Trace> {
   const clock = new FakeClock();
   const emitted: Omit<Estimate, "trueMs">[] = [];
@@ -109,15 +109,15 @@ async function trace(
     signal: new AbortController().signal,
     emit,
     clock,
-    virtualAtOnce,
-    probe: () => expect.fail("no engine is tried"),
+    parallelSimulations,
+    probe: () => expect.fail("no engine should be probed"),
     findCapacityBytes: () => 0,
   });
   const schedules = createSchedules((slowness, run = REAL) => {
     const phases = typeof slowness === "number" ? { load: slowness, measure: slowness } : slowness;
     return createTrial(clock, phases, run);
   });
-  scheduler.begin(estimateMs(planned, virtualAtOnce, () => undefined));
+  scheduler.begin(estimatePlanMs(planned, parallelSimulations, () => undefined));
   const runAll = async () => {
     for (const schedule of schedules) await scheduler.run(schedule);
   };
@@ -141,13 +141,22 @@ function expectSteady(estimates: readonly Estimate[]): void {
   }
 }
 
-/** From this share of the time on, the error is within this share of the truth, plus 5 s. */
-function expectAccurate({ estimates, totalMs }: Trace, from: number, error: number): void {
-  const late = estimates.filter(({ atMs }) => atMs >= from * totalMs);
+/**
+ * Expects that, after `fromFraction` of the total time, each estimate is within `errorFraction` of
+ * the true remaining time, plus 5 s.
+ */
+function expectAccurate(
+  { estimates, totalMs }: Trace,
+  fromFraction: number,
+  errorFraction: number,
+): void {
+  const late = estimates.filter(({ atMs }) => atMs >= fromFraction * totalMs);
   expect(late.length).toBeGreaterThan(0);
   for (const { atMs, remainingMs, trueMs } of late) {
     const message = `${remainingMs} ms instead of ${trueMs} ms at ${atMs} ms`;
-    expect(Math.abs(remainingMs - trueMs), message).toBeLessThanOrEqual(error * trueMs + 5000);
+    expect(Math.abs(remainingMs - trueMs), message).toBeLessThanOrEqual(
+      errorFraction * trueMs + 5000,
+    );
   }
 }
 
@@ -156,21 +165,21 @@ function repeat<T>(count: number, item: T): T[] {
 }
 
 function traceRounds(rounds: number, slowness: number | Slowness): Promise<Trace> {
-  return trace(repeat(rounds, REAL), (trial) => [
+  return traceEstimates(repeat(rounds, REAL), (trial) => [
     { planRound: () => [trial(slowness)], rule: stopAfter(rounds) },
   ]);
 }
 
 describe("the estimate is steady, never zero, and converges", () => {
-  test("if the plan is right", async () => {
+  test("if the planned time is right", async () => {
     expectAccurate(await traceRounds(10, 1), 0, 0);
   });
 
-  test("if the plan is 5 times too low", async () => {
+  test("if the planned time is 5 times too short", async () => {
     expectAccurate(await traceRounds(10, 5), 0.2, 0.1);
   });
 
-  test("if the plan is 5 times too high", async () => {
+  test("if the planned time is 5 times too long", async () => {
     expectAccurate(await traceRounds(30, 0.2), 0.3, 0.1);
   });
 
@@ -183,30 +192,32 @@ describe("the estimate is steady, never zero, and converges", () => {
 
   test("if one slow load precedes runs of the planned length", async () => {
     const loaded = { ...REAL, isLoaded: true };
-    const found = await trace([REAL, ...repeat(12, loaded)], (trial) => [
+    const found = await traceEstimates([REAL, ...repeat(12, loaded)], (trial) => [
       { planRound: () => [trial({ load: 50, measure: 1 })] },
       { planRound: () => [trial(1, loaded)], rule: stopAfter(12) },
     ]);
     expectAccurate(found, 0.6, 0.2);
   });
 
-  test("during a search for a rate, whose phases say nothing about its end", async () => {
+  test("during a rate search, whose phases do not indicate when it will end", async () => {
     const search = { ...REAL, search: { tries: 10 } } as EstimatedRun;
-    const found = await trace([search], (trial) => [{ planRound: () => [trial(10, search)] }]);
+    const found = await traceEstimates([search], (trial) => [
+      { planRound: () => [trial(10, search)] },
+    ]);
     const early = found.estimates.filter(({ atMs }) => atMs < 0.9 * found.totalMs);
     expectAccurate({ ...found, estimates: early }, 0, 0);
   });
 
   test("over several schedules in a row", async () => {
-    const found = await trace(repeat(12, REAL), (trial) =>
+    const found = await traceEstimates(repeat(12, REAL), (trial) =>
       repeat(3, { planRound: () => [trial(1), trial(1)], rule: stopAfter(2) }),
     );
     expectAccurate(found, 0, 0);
   });
 
-  test("if the stopping rule asks for many more rounds, and then for few", async () => {
+  test("if the stopping rule requests many more rounds, and then fewer", async () => {
     const findTotal = (rounds: number) => (rounds < 3 ? 4 : rounds < 8 ? 60 : 14);
-    const found = await trace(repeat(4, REAL), (trial) => [
+    const found = await traceEstimates(repeat(4, REAL), (trial) => [
       { planRound: () => [trial(1)], rule: ({ rounds }) => findTotal(rounds) - rounds },
     ]);
     expect(Math.max(...found.estimates.map(({ remainingMs }) => remainingMs))).toBeGreaterThan(
@@ -217,29 +228,29 @@ describe("the estimate is steady, never zero, and converges", () => {
 
   test("with concurrent trials in virtual time", async () => {
     const runs = repeat(16, VIRTUAL);
-    const found = await trace(
+    const found = await traceEstimates(
       runs,
       (trial) => [{ planRound: () => runs.map((run) => trial(1, run)) }],
       4,
     );
-    expect(found.totalMs).toBeCloseTo(estimateMs(runs, 4, () => undefined));
+    expect(found.totalMs).toBeCloseTo(estimatePlanMs(runs, 4, () => undefined));
     expectAccurate(found, 0, 0);
   });
 });
 
-describe("plain output", () => {
+describe("plain-text progress output", () => {
   test("does not repeat an estimate that was right", async () => {
     expect((await traceRounds(10, 1.05)).corrections).toEqual([]);
   });
 
   test("corrects a wrong estimate once", async () => {
-    // These runs are too short for lines of progress, which have the estimate too.
+    // These runs are too short to print progress lines, which would also contain the estimate.
     const { corrections } = await traceRounds(10, { load: 4, measure: 1 });
     expect(corrections).toEqual(["about 2 min left"]);
   });
 
   test("derives no estimate from trials that were not planned", async () => {
-    const found = await trace(repeat(10, REAL), (trial) => [
+    const found = await traceEstimates(repeat(10, REAL), (trial) => [
       { planRound: () => [{ ...trial(5), runs: [] }] },
       { planRound: () => [trial(1)], rule: stopAfter(10) },
     ]);

@@ -1,7 +1,12 @@
 import { expect, test } from "vitest";
 import { Journal } from "../../../bench/run/journal.ts";
-import { type RoundsDone, Scheduler, stopAfter, type Trial } from "../../../bench/run/scheduler.ts";
-import { turn } from "../../../engines/storage/machine.ts";
+import {
+  type RoundProgress,
+  Scheduler,
+  stopAfter,
+  type Trial,
+} from "../../../bench/run/scheduler.ts";
+import { yieldToEventLoop } from "../../../engines/storage/machine.ts";
 import { MemoryDisk } from "../../../engines/storage/memory-disk.ts";
 import { ENVIRONMENT, makeRow } from "../../reports/fixture.ts";
 
@@ -18,11 +23,11 @@ function setUp(journal?: Journal) {
     signal: controller.signal,
     clock: { now: () => nowNs },
     emit: () => {},
-    probe: () => expect.fail("nothing is estimated"),
-    virtualAtOnce: 1,
+    probe: () => expect.fail("no engine should be probed"),
+    parallelSimulations: 1,
     findCapacityBytes: () => 0,
   });
-  /** Each of its two runs takes a second, and calls `onRun` at its end. */
+  /** Creates a trial of two runs, each of which takes a second and then calls `onRun`. */
   const createTrial = (engine: string, onRun?: (benchmark: string) => unknown): Trial => ({
     runs: [],
     key: engine,
@@ -49,14 +54,14 @@ function openJournal(disk: MemoryDisk, spec: object = SPEC): Journal | undefined
   return journal;
 }
 
-test("the stopping rule gets the rounds and their time, and ends the schedule", async () => {
+test("the stopping rule receives the round count and time, and ends the schedule", async () => {
   const { scheduler, createTrial } = setUp();
-  const asked: RoundsDone[] = [];
+  const ruleInputs: RoundProgress[] = [];
   const { results } = await scheduler.run({
     planRound: (round) => [createTrial(`round ${round}`)],
-    rule: (done) => (asked.push(done) < 3 ? 100 : 0),
+    rule: (done) => (ruleInputs.push(done) < 3 ? 100 : 0),
   });
-  expect(asked).toEqual([
+  expect(ruleInputs).toEqual([
     { rounds: 0, roundMs: 0 },
     { rounds: 1, roundMs: 2000 },
     { rounds: 2, roundMs: 2000 },
@@ -64,10 +69,12 @@ test("the stopping rule gets the rounds and their time, and ends the schedule", 
   expect(results.map(({ trial }) => trial.key)).toEqual(["round 0", "round 1"]);
 });
 
-test("trials of one group begin each run together, however slow one of them is", async () => {
+test("trials of one group start each run together, even if one trial is slow", async () => {
   const { scheduler, log, createTrial } = setUp();
+  // Trials with the same `group` run concurrently, if the sum of their `bytes` fits the scheduler's
+  // capacity.
   const demand = { group: "", bytes: 0 };
-  const trials = [createTrial("slow", turn), createTrial("fast")];
+  const trials = [createTrial("slow", yieldToEventLoop), createTrial("fast")];
   await scheduler.run({ planRound: () => trials.map((trial) => ({ ...trial, demand })) });
   expect(log).toEqual(["fast fill", "slow fill", "fast read", "slow read"]);
 });
@@ -75,9 +82,9 @@ test("trials of one group begin each run together, however slow one of them is",
 test.each([
   [false, ["a fill", "b fill", "b read"]],
   [true, ["a fill"]],
-])("an error keeps the rows before it; with stopsAtError %s", async (stopsAtError, expected) => {
+])("rows produced before an error are kept (stopsAtError: %s)", async (stopsAtError, expected) => {
   const { scheduler, log, createTrial } = setUp();
-  const error = new Error("planted");
+  const error = new Error("injected");
   const failing = createTrial("a", (benchmark) => benchmark === "read" && Promise.reject(error));
   const { results, failure } = await scheduler.run({
     planRound: () => [failing, createTrial("b")],
@@ -88,7 +95,7 @@ test.each([
   expect(failure).toBe(stopsAtError ? error : undefined);
 });
 
-test("an interrupted trial runs again from its beginning, and complete ones do not", async () => {
+test("on resume, an interrupted trial restarts and complete trials are skipped", async () => {
   const disk = new MemoryDisk();
   const measure = async (abortIn?: string) => {
     const { scheduler, controller, log, createTrial } = setUp(openJournal(disk));
@@ -108,7 +115,7 @@ test("an interrupted trial runs again from its beginning, and complete ones do n
   });
 });
 
-test("the journal of another spec is refused once it has a row, and replaced before", async () => {
+test("a journal for a different spec is replaced if empty, and rejected otherwise", async () => {
   const disk = new MemoryDisk();
   openJournal(disk, { engines: { repeat: "5" } });
   disk.kill();

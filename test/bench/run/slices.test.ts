@@ -1,4 +1,5 @@
-// Goal: `engines` and `run` measure engines in slices, in turn, and never two at once.
+// Goal: the `engines` and `run` commands measure engines in alternating time slices, never two at
+// once.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -8,7 +9,7 @@ import { resultSchema } from "../../../reports/model/result.ts";
 import { cli } from "../cli/run-cli.ts";
 
 const OPERATIONS = 8000;
-/** What each read takes at least, so that a run has several slices on any machine. */
+/** The minimum duration of a read, so that a run spans several slices on any machine. */
 const READ_MS = 0.1;
 
 let dir: string;
@@ -28,16 +29,16 @@ beforeAll(() => {
            const get = engine.get.bind(engine);
            const close = engine.close.bind(engine);
            const lines = [];
-           engine.get = (...asked) => {
-             // All processes share this clock; timeOrigin follows that on the wall, which is set.
+           engine.get = (...args) => {
+             // All processes share hrtime, whereas timeOrigin follows the adjustable wall clock.
              const now = () => Number(process.hrtime.bigint()) / 1e6;
              const begin = now();
              lines.push("${name} " + begin);
              while (now() < begin + ${READ_MS});
-             return get(...asked);
+             return get(...args);
            };
            engine.close = () => {
-             // Only now, since a slice that writes is long.
+             // Write the log only on close, because writing would lengthen a slice.
              const text = lines.map((line) => line + "\\n").join("");
              if (text !== "") fs.appendFileSync(${JSON.stringify(log)}, text);
              return close();
@@ -50,8 +51,8 @@ beforeAll(() => {
 
 afterAll(() => fs.rmSync(dir, { recursive: true, force: true }));
 
-/** Expects that reads never overlapped. Returns how often those of another engine followed. */
-function changes(): number {
+/** Expects that reads never overlapped. Returns the number of switches between engines. */
+function countEngineSwitches(): number {
   const lines = fs.readFileSync(log, "utf8").trim().split("\n");
   fs.rmSync(log);
   const reads = lines
@@ -59,39 +60,39 @@ function changes(): number {
     .map(([name, at]) => ({ name, at: Number(at) }));
   reads.sort((a, b) => a.at - b.at);
   expect(reads.length).toBeGreaterThanOrEqual(2 * OPERATIONS);
-  const changed = reads.filter(({ name }, i) => i > 0 && name !== reads[i - 1]!.name);
-  for (const read of changed) {
+  const switches = reads.filter(({ name }, i) => i > 0 && name !== reads[i - 1]!.name);
+  for (const read of switches) {
     expect(read.at - reads[reads.indexOf(read) - 1]!.at).toBeGreaterThanOrEqual(READ_MS);
   }
-  return changed.length;
+  return switches.length;
 }
 
-const engines = () => ["first", "second"].map((name) => path.join(dir, `${name}.mjs`));
+const listEngineModules = () => ["first", "second"].map((name) => path.join(dir, `${name}.mjs`));
 
-test("in `engines`", async () => {
-  const args = ["--engines", engines().join(), "--benchmarks", "readrandom", "--json"];
+test("`engines` alternates between engines, and never runs two at once", async () => {
+  const args = ["--engines", listEngineModules().join(), "--benchmarks", "readrandom", "--json"];
   const sizes = ["--records", "100", "--operations", String(OPERATIONS), "--dir", dir];
   const { out, exit } = await cli("engines", ...args, ...sizes);
   expect(exit).toBe(0);
   const { rows } = resultSchema.parse(JSON.parse(out));
   for (const { operations, elapsedNs } of rows) {
     expect(operations).toBe(OPERATIONS);
-    // Its own time, without that of the other.
+    // Each engine is timed only during its own slices.
     expect(elapsedNs).toBeGreaterThan(OPERATIONS * READ_MS * 1e6);
   }
-  expect(changes()).toBeGreaterThanOrEqual(4);
+  expect(countEngineSwitches()).toBeGreaterThanOrEqual(4);
 });
 
-test("in `run`", async () => {
+test("`run` alternates between engines, and never runs two at once", async () => {
   const file = path.join(dir, "file.yaml");
   const workload = `{name: workloadc, records: 100, operations: ${OPERATIONS}}`;
-  fs.writeFileSync(file, `engine: ${JSON.stringify(engines())}\nworkload: ${workload}\n`);
+  fs.writeFileSync(file, `engine: ${JSON.stringify(listEngineModules())}\nworkload: ${workload}\n`);
   const { exit } = await cli("run", file, "--out", path.join(dir, "out"), "--json");
   expect(exit).toBe(0);
-  expect(changes()).toBeGreaterThanOrEqual(4);
+  expect(countEngineSwitches()).toBeGreaterThanOrEqual(4);
 });
 
-test("an engine that dies is named, and the others go on", async () => {
+test("an engine whose process dies is reported, and the other engines continue", async () => {
   const dies = path.join(dir, "dies.mjs");
   fs.writeFileSync(
     dies,
@@ -115,7 +116,9 @@ test("an engine that dies is named, and the others go on", async () => {
   );
   expect({ exit, err }).toEqual({
     exit: 70,
-    err: expect.stringContaining("dies goes no further: its process ended"),
+    err: expect.stringContaining(
+      "skipping the remaining trials of dies: the worker process exited",
+    ),
   });
   const { rows, skipped } = resultSchema.parse(JSON.parse(out));
   expect(rows.map(({ engine, benchmark }) => `${engine} ${benchmark}`)).toEqual([

@@ -1,12 +1,13 @@
-// Goal: `engines` combines the lists of its settings as `run` does, and its plans have all that the
-// table of settings knows.
+// Goal: the `engines` command combines lists of setting values as the `run` command does, and its
+// plans include every setting of an experiment. A "part" is one sub-experiment of an experiment
+// file, and a run's `factors` are the settings that vary between runs.
 
 import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterAll, describe, expect, test } from "vitest";
-import { combinationsFor, makeRun } from "../../../bench/plan/combinations.ts";
-import { planSuite, suiteRuns } from "../../../bench/run/suite.ts";
+import { listCombinations, makeRun } from "../../../bench/plan/combinations.ts";
+import { listSuiteRuns, planSuite } from "../../../bench/run/suite.ts";
 import { SUITES } from "../../../bench/run/suites.ts";
 import { partSchema } from "../../../bench/spec/table.ts";
 import { resultSchema } from "../../../reports/model/result.ts";
@@ -19,13 +20,13 @@ afterAll(() => fs.rmSync(dir, { recursive: true, force: true }));
 const WORKLOAD = { name: ["workloada", "workloadc"], records: 50 };
 
 describe("a plan", () => {
-  const factorsOf = (part: object) => {
+  const listFactors = (part: object) => {
     const all = partSchema.parse({ engine: ["lsm", "null"], workload: WORKLOAD, ...part });
-    return suiteRuns(all, [], [{ name: "db_bench" }]).map(({ factors }) => factors);
+    return listSuiteRuns(all, [], [{ name: "db_bench" }]).map(({ factors }) => factors);
   };
 
-  test("has one value of each list with one of every other", () => {
-    expect(factorsOf({ cache: ["1MiB", "2MiB"], load: { clients: [1, 1, 8] } })).toEqual(
+  test("has every combination of the values in its lists", () => {
+    expect(listFactors({ cache: ["1MiB", "2MiB"], load: { clients: [1, 1, 8] } })).toEqual(
       ["lsm", "null", "db_bench"].flatMap((engine) =>
         [2 ** 20, 2 ** 21].flatMap((cacheBytes) =>
           [1, 8].map((clients) => ({ engine, cacheBytes, clients })),
@@ -34,34 +35,41 @@ describe("a plan", () => {
     );
   });
 
-  test("gives settings of an engine to this engine alone", () => {
+  test("applies an engine's settings to that engine only", () => {
     const engine = [{ name: "lsm", memtableBytes: ["1MiB", "2MiB"] }, "null"];
-    expect(factorsOf({ engine })).toEqual([
+    expect(listFactors({ engine })).toEqual([
       { engine: "lsm", "lsm.memtableBytes": 2 ** 20 },
       { engine: "lsm", "lsm.memtableBytes": 2 ** 21 },
       ...[{ engine: "null" }, { engine: "db_bench" }],
     ]);
   });
 
-  test("has no factors where only the engines differ", () => {
-    expect(factorsOf({})).toEqual([undefined, undefined, undefined]);
+  test("has no factors if only the engines differ", () => {
+    expect(listFactors({})).toEqual([undefined, undefined, undefined]);
   });
 
-  test.each(SUITES)("of $name says all that a run of an experiment says", (suite) => {
+  test.each(SUITES)("for suite $name has every field of an experiment's run", (suite) => {
     const [name] = suite.benchmarks;
     const workload = { name, records: 50, operations: 70, time: "2s", value: 30 };
     const load = { clients: 3, rate: 50, arrivals: "poisson" };
     const part = partSchema.parse({ durability: "sync", cache: "1MiB", workload, load });
-    const [run] = suiteRuns(part);
+    const [run] = listSuiteRuns(part);
     const { runs } = planSuite(suite, { ...run!, benchmarks: [name!], seed: 1 }, 1);
-    const [choice] = combinationsFor({ value: "engine", places: [] }, part);
-    const { workload: its, ...others } = makeRun(choice!.value, undefined);
-    expect(runs[0]).toMatchObject(others);
-    expect(runs[0]!.workload).toMatchObject({ name, seconds: its.seconds, valueBytes: 30 });
+    const [combination] = listCombinations({ value: "engine", paths: [] }, part);
+    const { workload: expectedWorkload, ...expectedFields } = makeRun(
+      combination!.value,
+      undefined,
+    );
+    expect(runs[0]).toMatchObject(expectedFields);
+    expect(runs[0]!.workload).toMatchObject({
+      name,
+      seconds: expectedWorkload.seconds,
+      valueBytes: 30,
+    });
   });
 });
 
-test("each repeat begins with another of the settings, and engines share a turn", async () => {
+test("repeats rotate the order of value sizes, and engines run together at each size", async () => {
   const fake = createFakeExecutor();
   const { out } = await cliWith(
     fake,
@@ -79,30 +87,33 @@ test("each repeat begins with another of the settings, and engines share a turn"
   );
 });
 
-async function engines(...args: readonly string[]) {
+async function runEngines(...args: readonly string[]) {
   const sizes = ["--suite", "ycsb", "--benchmarks", "workloadc", "--records", "50"];
-  const ran = await inProcessCli("engines", ...sizes, ...args, "--dir", dir, "--json");
-  return { ...ran, rows: ran.exit === 0 ? resultSchema.parse(JSON.parse(ran.out)).rows : [] };
+  const outcome = await inProcessCli("engines", ...sizes, ...args, "--dir", dir, "--json");
+  return {
+    ...outcome,
+    rows: outcome.exit === 0 ? resultSchema.parse(JSON.parse(outcome.out)).rows : [],
+  };
 }
 
-test("a combination that cannot be is left out, and the others run", async () => {
-  const { rows, err } = await engines("--engines", "null", "--clients", "1,2", "--cores", "1,2");
+test("an invalid combination is skipped, and the other combinations run", async () => {
+  const { rows, err } = await runEngines("--engines", "null", "--clients", "1,2", "--cores", "1,2");
   const loads = rows.map(({ cores, concurrency }) => `${cores} for ${concurrency}`);
   expect(loads).toEqual(["1 for 1", "1 for 2", "2 for 2"]);
-  expect(err).toContain("null is left out: 2 load generators need as many clients");
+  expect(err).toContain("skipping engine null: 2 load generators require at least 2 clients");
   const memtables = ["--setting", "lsm.memtableBytes=64KiB,1MiB", "--cache", "1MiB"];
-  const tree = await engines("--engines", "lsm", ...memtables);
-  expect(tree.rows.map(({ engine }) => engine)).toEqual(["lsm memtableBytes=65536"]);
-  expect(tree.err).toContain("lsm is left out: settings of engine lsm contradict each other");
+  const lsm = await runEngines("--engines", "lsm", ...memtables);
+  expect(lsm.rows.map(({ engine }) => engine)).toEqual(["lsm memtableBytes=65536"]);
+  expect(lsm.err).toContain("skipping engine lsm: conflicting settings for engine lsm");
 });
 
 test.each([
-  ["1,000", '"1,000" can mean 1 or 1000: write one of the two'],
+  ["1,000", '"1,000" could mean 1 or 1000; write one of these'],
   [
     "16,32KiB",
-    '"16,32KiB" has a decimal comma: write 16.32KiB, or a space behind it for two values',
+    '"16,32KiB" has a decimal comma; write 16.32KiB, or add a space after the comma for two values',
   ],
-])("a number with a comma is no list: %s", async (value, says) => {
-  const { exit, err } = await engines("--engines", "null", "--value", value);
-  expect([exit, err]).toEqual([64, `ringbench: --value ${says}\n`]);
+])("a number that contains a comma is rejected as ambiguous: %s", async (value, message) => {
+  const { exit, err } = await runEngines("--engines", "null", "--value", value);
+  expect([exit, err]).toEqual([64, `ringbench: --value ${message}\n`]);
 });

@@ -1,5 +1,7 @@
-// Goal: an engine is waited for until it has nothing left to compact, as long as it gets on.
-// Method: an engine whose debt and signs of work are functions of a virtual time.
+// Goal: the harness waits until an engine has nothing left to compact, as long as the engine makes
+// progress.
+// Method: an engine whose compaction debt, CPU time and written bytes are functions of virtual
+// time.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -8,7 +10,7 @@ import { afterAll, describe, expect, test } from "vitest";
 import { SideBySide } from "../../../bench/methods/choose/trials.ts";
 import { stopAfter } from "../../../bench/run/scheduler.ts";
 import { settle } from "../../../bench/run/settle.ts";
-import { debtBytesOf, untilIdle } from "../../../bench/run/until-idle.ts";
+import { getDrainableDebtBytes, waitUntilIdle } from "../../../bench/run/until-idle.ts";
 import { hashlogModule } from "../../../engines/hashlog/hashlog.ts";
 import { memoryModule } from "../../../engines/memory/memory.ts";
 import { createHost } from "../../support/side-by-side.ts";
@@ -18,57 +20,59 @@ const MB = 1e6;
 const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-idle-"));
 afterAll(() => fs.rmSync(dir, { recursive: true }));
 
-/** Each figure by the seconds since the wait began. */
-interface Course {
+/** The engine's metrics, as functions of the seconds since the wait began. */
+interface Scenario {
   readonly debtBytes: (seconds: number) => number | undefined;
   readonly cpuSeconds?: (seconds: number) => number;
   readonly writtenBytes?: (seconds: number) => number | undefined;
-  readonly overAfter?: number;
+  readonly stopAfterSeconds?: number;
 }
 
-async function waitFor(course: Course) {
-  const { debtBytes, cpuSeconds = () => 0, writtenBytes = () => 0 } = course;
-  const { overAfter = Number.POSITIVE_INFINITY } = course;
+async function simulateWait(scenario: Scenario) {
+  const { debtBytes, cpuSeconds = () => 0, writtenBytes = () => 0 } = scenario;
+  const { stopAfterSeconds = Number.POSITIVE_INFINITY } = scenario;
   const time = new VirtualTime(0);
   const seconds = () => time.currentNs / 1e9;
-  const told: number[] = [];
-  const signs = {
-    ...{ clock: time, timer: time, cpuNs: () => 1e9 * cpuSeconds(seconds()) },
+  const reportedDebts: number[] = [];
+  const activity = {
+    clock: time,
+    timer: time,
+    cpuNs: () => 1e9 * cpuSeconds(seconds()),
     writtenBytes: () => writtenBytes(seconds()),
   };
   const { workNs, leftBytes } = await time.runUntil(
-    untilIdle(signs, {
+    waitUntilIdle(activity, {
       debtBytes: () => debtBytes(seconds()),
-      isOver: () => seconds() > overAfter,
-      onDebt: (bytes) => told.push(bytes),
+      shouldStop: () => seconds() > stopAfterSeconds,
+      onDebt: (bytes) => reportedDebts.push(bytes),
     }),
   );
-  return { waited: seconds(), worked: workNs / 1e9, leftBytes, told };
+  return { waited: seconds(), worked: workNs / 1e9, leftBytes, reportedDebts };
 }
 
-describe("an engine that tells its debt", () => {
-  test("is waited for until nothing is due, however long that takes", async () => {
-    // A compaction of five minutes lowers the debt at its end, and writes slowly until then.
-    const { waited, worked, leftBytes, told } = await waitFor({
+describe("with an engine that reports its compaction debt, the wait", () => {
+  test("lasts until the debt is zero, however long that takes", async () => {
+    // A five-minute compaction writes slowly, and lowers the debt only when it finishes.
+    const { waited, worked, leftBytes, reportedDebts } = await simulateWait({
       debtBytes: (seconds) => (seconds < 300 ? 1000 * MB : 0),
       writtenBytes: (seconds) => 1000 * Math.min(seconds, 300),
     });
     expect(leftBytes).toBe(0);
     expect(worked).toBeCloseTo(300, 0);
     expect(waited).toBeCloseTo(300, 0);
-    expect(told).toHaveLength(29);
+    expect(reportedDebts).toHaveLength(29);
   });
 
-  test("is waited for through pauses of less than ten seconds", async () => {
+  test("continues through pauses of less than ten seconds", async () => {
     const debtBytes = (seconds: number) => Math.max(0, 40 - 10 * Math.floor(seconds / 9)) * MB;
-    expect(await waitFor({ debtBytes })).toMatchObject({
+    expect(await simulateWait({ debtBytes })).toMatchObject({
       leftBytes: 0,
-      told: [30 * MB, 20 * MB, 10 * MB],
+      reportedDebts: [30 * MB, 20 * MB, 10 * MB],
     });
   });
 
-  test("is not waited for when it does nothing about it for ten seconds", async () => {
-    const { waited, worked, leftBytes } = await waitFor({
+  test("ends after ten seconds without progress", async () => {
+    const { waited, worked, leftBytes } = await simulateWait({
       debtBytes: (seconds) => (seconds < 5 ? 9 * MB : 7 * MB),
     });
     expect(leftBytes).toBe(7 * MB);
@@ -76,31 +80,31 @@ describe("an engine that tells its debt", () => {
     expect(waited).toBeCloseTo(15, 0);
   });
 
-  test("may read for two minutes without a result, but not wait in a loop for ever", async () => {
+  test("allows two minutes of CPU use without progress, but no endless loop", async () => {
     const cpuSeconds = (seconds: number) => seconds;
     const reading = (seconds: number) => (seconds < 100 ? 9 * MB : 0);
-    const done = await waitFor({ debtBytes: reading, cpuSeconds: (s) => Math.min(s, 100) });
+    const done = await simulateWait({ debtBytes: reading, cpuSeconds: (s) => Math.min(s, 100) });
     expect(done.leftBytes).toBe(0);
-    const looping = await waitFor({ debtBytes: () => 9 * MB, cpuSeconds });
+    const looping = await simulateWait({ debtBytes: () => 9 * MB, cpuSeconds });
     expect(looping).toMatchObject({ leftBytes: 9 * MB, worked: 0 });
     expect(looping.waited).toBeCloseTo(120, 0);
   });
 
-  test("may write for half an hour without a result, but not for ever", async () => {
+  test("allows half an hour of writing without progress, but no more", async () => {
     const writtenBytes = (seconds: number) => MB * seconds;
-    const done = await waitFor({ debtBytes: (s) => (s < 1700 ? 9 * MB : 0), writtenBytes });
+    const done = await simulateWait({ debtBytes: (s) => (s < 1700 ? 9 * MB : 0), writtenBytes });
     expect(done).toMatchObject({ leftBytes: 0 });
-    // Compactions that make as much work as they do.
+    // These compactions create as much debt as they clear.
     const debtBytes = (seconds: number) => (9 + (Math.floor(seconds) % 3)) * MB;
-    const endless = await waitFor({ debtBytes, writtenBytes, overAfter: 7200 });
+    const endless = await simulateWait({ debtBytes, writtenBytes, stopAfterSeconds: 7200 });
     expect(endless.leftBytes).toBeGreaterThan(0);
     expect(endless.worked).toBe(0);
     expect(endless.waited).toBeCloseTo(1800, 0);
   });
 
-  test("has ten seconds from when a debt appears, not from the begin", async () => {
-    const { leftBytes, waited } = await waitFor({
-      // It works on something else for a minute, whose result has to be compacted.
+  test("counts its ten-second timeout from when the debt appears", async () => {
+    const { leftBytes, waited } = await simulateWait({
+      // The engine does other work for a minute, and the output of that work needs compacting.
       debtBytes: (seconds) => (seconds > 60 && seconds < 68 ? MB : 0),
       cpuSeconds: (seconds) => Math.min(seconds, 61),
     });
@@ -108,37 +112,37 @@ describe("an engine that tells its debt", () => {
     expect(waited).toBeCloseTo(68, 0);
   });
 
-  test("is left when the wait is interrupted", async () => {
-    const course = { debtBytes: () => MB, cpuSeconds: (seconds: number) => seconds };
-    const { leftBytes, waited } = await waitFor({ ...course, overAfter: 3 });
+  test("ends when it is interrupted", async () => {
+    const scenario = { debtBytes: () => MB, cpuSeconds: (seconds: number) => seconds };
+    const { leftBytes, waited } = await simulateWait({ ...scenario, stopAfterSeconds: 3 });
     expect(leftBytes).toBe(MB);
     expect(waited).toBeCloseTo(3, 0);
   });
 });
 
-describe("an engine that tells no debt", () => {
+describe("with an engine that does not report its compaction debt, the wait", () => {
   const debtBytes = () => undefined;
 
-  test("is waited for until it uses neither the processor nor the disk", async () => {
-    expect((await waitFor({ debtBytes })).waited).toBeCloseTo(0.08);
-    const busy = await waitFor({ debtBytes, writtenBytes: (seconds) => Math.min(seconds, 7) });
+  test("lasts until the engine uses neither CPU nor disk", async () => {
+    expect((await simulateWait({ debtBytes })).waited).toBeCloseTo(0.08);
+    const busy = await simulateWait({ debtBytes, writtenBytes: (seconds) => Math.min(seconds, 7) });
     expect(busy.worked).toBeCloseTo(7, 1);
     expect(busy.waited).toBeCloseTo(7.08, 1);
   });
 
-  test("is left after two minutes", async () => {
-    const { waited } = await waitFor({ debtBytes, cpuSeconds: (seconds) => seconds });
+  test("ends after two minutes", async () => {
+    const { waited } = await simulateWait({ debtBytes, cpuSeconds: (seconds) => seconds });
     expect(waited).toBeCloseTo(120, 0);
   });
 });
 
-test("a debt that only writes lower is not waited for", () => {
+test("debt that only further writes can reduce is not waited for", () => {
   const stats = () => ({ compactionDebtBytes: 5 });
-  expect(debtBytesOf({ supports: hashlogModule.supports, stats })).toBeUndefined();
-  expect(debtBytesOf({ supports: memoryModule.supports, stats })).toBe(5);
+  expect(getDrainableDebtBytes({ supports: hashlogModule.supports, stats })).toBeUndefined();
+  expect(getDrainableDebtBytes({ supports: memoryModule.supports, stats })).toBe(5);
 });
 
-test("settling ends when the engine tells that nothing is due", async () => {
+test("the wait for compactions ends when the engine reports zero compaction debt", async () => {
   let debtBytes = 20;
   const engine = {
     supports: memoryModule.supports,
@@ -149,7 +153,7 @@ test("settling ends when the engine tells that nothing is due", async () => {
   expect(engine.stats().compactionDebtBytes).toBe(0);
 });
 
-test("no engine is measured while it has to compact what it has loaded or recovered", async () => {
+test("measurement waits for the compactions that follow a load or a recovery", async () => {
   const file = path.join(dir, "lazy.mjs");
   fs.writeFileSync(
     file,
@@ -157,17 +161,17 @@ test("no engine is measured while it has to compact what it has loaded or recove
      export const engine = { ...memoryModule, name: "lazy", version: () => "1",
        open: async (options) => {
          const engine = await memoryModule.open(options);
-         // It compacts a little whenever it is asked how far it is.
+         // Each call of stats() reduces the debt a little.
          let debt = 20;
          const { get, batch, stats } = engine;
-         engine.batch = (...asked) => { debt = 20; return batch.apply(engine, asked); };
+         engine.batch = (...args) => { debt = 20; return batch.apply(engine, args); };
          engine.stats = () => {
            debt = Math.max(0, debt - 1);
            return { ...stats.call(engine), compactionDebtBytes: debt };
          };
-         engine.get = (...asked) => {
+         engine.get = (...args) => {
            if (debt > 0) throw new Error("measured with a debt of " + debt);
-           return get.apply(engine, asked);
+           return get.apply(engine, args);
          };
          return engine;
        } };`,
@@ -177,7 +181,10 @@ test("no engine is measured while it has to compact what it has loaded or recove
     workloads: [{ name: "workloadc", records: 500, valueBytes: 100, properties: {} }],
     shape: { warmupSeconds: 0, seconds: 0.05 },
     load: { clients: 1, offer: { kind: "closed" } },
-    ...{ durability: "os", cacheBytes: 2 ** 20, seed: 1, dir },
+    durability: "os",
+    cacheBytes: 2 ** 20,
+    seed: 1,
+    dir,
     ...createHost(),
   });
   try {
@@ -186,6 +193,7 @@ test("no engine is measured while it has to compact what it has loaded or recove
   } finally {
     run.close();
   }
+  // `starts` holds the engine's trials.
   const [{ failure, starts }] = run.records as [(typeof run.records)[0]];
   expect(failure).toBeUndefined();
   expect(starts[0]!.rows.get("workloadc")).toMatchObject({ errors: 0, notes: [] });

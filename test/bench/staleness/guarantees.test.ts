@@ -1,6 +1,7 @@
-// The oracle against a store whose state at every time is known. So the definitions of Terry et al.
-// (Session Guarantees for Weakly Consistent Replicated Data, PDIS 1994) can be taken literally:
-// DB(t) is the set of all writes that the store had at the time t.
+// Tests the staleness oracle against a simulated store whose state is known at all times. The
+// definitions of Terry et al. (Session Guarantees for Weakly Consistent Replicated Data, PDIS 1994)
+// can therefore be applied literally: DB(t) is the set of all writes that the store had received by
+// time t.
 
 import { describe, expect, test } from "vitest";
 import { StalenessOracle } from "../../../bench/staleness/oracle.ts";
@@ -9,100 +10,117 @@ import { Random } from "../../../workloads/random.ts";
 const KEY = new TextEncoder().encode("key");
 const VALUE = new Uint8Array(20);
 const CLIENTS = 12;
-/** One more client is so slow that the others write many times during each of its operations. */
+/**
+ * One extra client acts only once every `SLOW_STEPS` steps, so the other clients write many times
+ * during each of its operations.
+ */
 const SLOW_STEPS = 300;
 const STEPS = 6000;
 const SEEDS = [1, 2, 3, 4, 5];
 
 interface State {
-  /** Numbers of all writes that the store has got, those that were replaced too. */
-  readonly had: ReadonlySet<number>;
+  /** The numbers of all writes that the store has received, including overwritten ones. */
+  readonly received: ReadonlySet<number>;
   readonly values: readonly { readonly number: number; readonly value: Uint8Array }[];
 }
 
 interface Session {
-  /** What comes next: an operation begins, the store carries it out, the client gets its answer. */
-  next: "begin" | "happen" | "end";
+  /**
+   * The next step: an operation begins, the store applies it, or the client receives the response.
+   */
+  next: "begin" | "apply" | "end";
   isWrite: boolean;
   value: Uint8Array | undefined;
   number: number;
-  /** What the last read has found, as the context of a write; undefined before one. */
+  /**
+   * The state that the last read returned, used as the context of a write; undefined before a read.
+   */
   context: State | undefined;
+  /** The writes that the oracle identified in the last read. */
   seen: ReturnType<StalenessOracle["endRead"]> | undefined;
+  /** The state that the store returns to the read in progress. */
   found: State;
+  /** The numbers of this session's own writes. */
   readonly own: Set<number>;
+  /** The numbers of the writes that this session's reads have observed. */
   readonly read: Set<number>;
 }
 
-interface Shape {
+interface SimulationOptions {
   readonly keepsSiblings: boolean;
-  /** Share of the reads that are answered by a replica that is behind. */
-  readonly late: number;
-  readonly deletes: number;
+  /** The fraction of reads that a stale replica serves. */
+  readonly staleFraction: number;
+  readonly deleteFraction: number;
 }
 
-/** Clients, the store that they ask, and how many of their reads broke which guarantee. */
-class Play {
+/** Simulates clients and a store, and counts the reads that violate each guarantee. */
+class Simulation {
   readonly #random: Random;
-  readonly #shape: Shape;
+  readonly #options: SimulationOptions;
   readonly #clock = { ns: 0, now: () => this.#clock.ns };
   readonly #sessions: readonly Session[];
-  readonly #states: State[] = [{ had: new Set(), values: [] }];
+  readonly #states: State[] = [{ received: new Set(), values: [] }];
   readonly oracle: StalenessOracle;
-  readonly broken = { ownWritesMissed: 0, readsGoneBack: 0 };
+  /** The reads that violate read-your-writes, and those that violate monotonic reads. */
+  readonly violations = { ownWritesMissed: 0, readsGoneBack: 0 };
   writes = 0;
 
-  constructor(seed: number, shape: Shape) {
+  constructor(seed: number, options: SimulationOptions) {
     this.#random = new Random(seed);
-    this.#shape = shape;
-    this.oracle = new StalenessOracle(this.#clock, shape.keepsSiblings);
+    this.#options = options;
+    this.oracle = new StalenessOracle(this.#clock, options.keepsSiblings);
     this.#sessions = Array.from({ length: CLIENTS + 1 }, () => ({
       ...({ next: "begin", isWrite: false, value: undefined, number: 0 } as const),
-      ...{ context: undefined, seen: undefined, found: this.state },
-      ...{ own: new Set<number>(), read: new Set<number>() },
+      context: undefined,
+      seen: undefined,
+      found: this.state,
+      own: new Set<number>(),
+      read: new Set<number>(),
     }));
-    for (let step = 0; step < STEPS; step++) this.#go(step);
+    for (let step = 0; step < STEPS; step++) this.#runStep(step);
   }
 
   get state(): State {
     return this.#states.at(-1)!;
   }
 
-  #go(step: number): void {
+  #runStep(step: number): void {
     this.#clock.ns += 1000;
     const client = step % SLOW_STEPS === 0 ? CLIENTS : this.#random.nextBelow(CLIENTS);
     const session = this.#sessions[client]!;
     if (session.next === "begin") this.#begin(client, session);
-    else if (session.next === "happen") this.#happen(session);
+    else if (session.next === "apply") this.#apply(session);
     else this.#end(client, session);
-    session.next = ({ begin: "happen", happen: "end", end: "begin" } as const)[session.next];
+    session.next = ({ begin: "apply", apply: "end", end: "begin" } as const)[session.next];
   }
 
-  /** Every write follows a read, and replaces what that one has found. */
+  /** Every write follows a read, and replaces the values that the read returned. */
   #begin(client: number, session: Session): void {
     session.isWrite = session.context !== undefined && this.#random.nextDouble() < 0.7;
     if (!session.isWrite) {
       this.oracle.beginRead(client, 1, KEY);
       return;
     }
-    const given = this.#random.nextDouble() < this.#shape.deletes ? undefined : VALUE;
+    const given = this.#random.nextDouble() < this.#options.deleteFraction ? undefined : VALUE;
     session.value = this.oracle.beginWrite(client, 1, KEY, given, session.seen);
     session.number = ++this.writes;
   }
 
-  #happen(session: Session): void {
+  #apply(session: Session): void {
     const { state } = this;
-    const { late, keepsSiblings } = this.#shape;
+    const { staleFraction, keepsSiblings } = this.#options;
     if (!session.isWrite) {
-      const isLate = this.#random.nextDouble() < late;
+      const isStale = this.#random.nextDouble() < staleFraction;
       const earlier = this.#states[this.#random.nextBelow(this.#states.length)]!;
-      session.found = isLate ? earlier : state;
+      session.found = isStale ? earlier : state;
       return;
     }
     const { number, value, context } = session;
-    const kept = keepsSiblings ? state.values.filter((each) => !context!.had.has(each.number)) : [];
+    const kept = keepsSiblings
+      ? state.values.filter((each) => !context!.received.has(each.number))
+      : [];
     const values = value === undefined ? kept : [...kept, { number, value }];
-    this.#states.push({ had: new Set([...state.had, number]), values });
+    this.#states.push({ received: new Set([...state.received, number]), values });
   }
 
   #end(client: number, session: Session): void {
@@ -113,46 +131,58 @@ class Play {
       session.context = undefined;
       return;
     }
-    session.seen = this.oracle.endRead(client, valuesOf(found));
+    session.seen = this.oracle.endRead(client, listValues(found));
     session.context = found;
-    if ([...own].some((each) => !found.had.has(each))) this.broken.ownWritesMissed++;
-    if ([...read].some((each) => !found.had.has(each))) this.broken.readsGoneBack++;
-    for (const number of found.had) read.add(number);
+    if ([...own].some((each) => !found.received.has(each))) this.violations.ownWritesMissed++;
+    if ([...read].some((each) => !found.received.has(each))) this.violations.readsGoneBack++;
+    for (const number of found.received) read.add(number);
   }
 }
 
-function valuesOf({ values }: State): Uint8Array[] {
+function listValues({ values }: State): Uint8Array[] {
   return values.map(({ value }) => value);
 }
 
 describe.each(SEEDS)("on one key that many clients write, seed %i", (seed) => {
   test.each([
-    { keepsSiblings: true, deletes: 0 },
-    { keepsSiblings: true, deletes: 0.2 },
-    { keepsSiblings: false, deletes: 0 },
-    { keepsSiblings: false, deletes: 0.2 },
-  ])("a store that is never behind breaks nothing: %o", (shape) => {
-    const { oracle, state, writes } = new Play(seed, { ...shape, late: 0 });
+    { keepsSiblings: true, deleteFraction: 0 },
+    { keepsSiblings: true, deleteFraction: 0.2 },
+    { keepsSiblings: false, deleteFraction: 0 },
+    { keepsSiblings: false, deleteFraction: 0.2 },
+  ])("a store that is never stale has no violations: %o", (options) => {
+    const { oracle, state, writes } = new Simulation(seed, { ...options, staleFraction: 0 });
     expect(writes).toBeGreaterThan(500);
-    for (const each of oracle.written()) oracle.endKey(each, valuesOf(state));
-    expect(oracle.figures()).toMatchObject({
-      ...{ staleReads: 0, ownWritesMissed: 0, readsGoneBack: 0, gone: 0 },
+    for (const each of oracle.listWrittenKeys()) oracle.checkFinalValues(each, listValues(state));
+    expect(oracle.computeStaleness()).toMatchObject({
+      staleReads: 0,
+      ownWritesMissed: 0,
+      readsGoneBack: 0,
+      // Acknowledged writes that the store lost.
+      gone: 0,
     });
   });
 
-  test("exactly those reads are counted that break a guarantee by its definition", () => {
-    const { oracle, broken } = new Play(seed, { keepsSiblings: true, late: 0.1, deletes: 0 });
-    expect(broken.ownWritesMissed).toBeGreaterThan(10);
-    expect(broken.readsGoneBack).toBeGreaterThan(10);
-    expect(oracle.figures()).toMatchObject(broken);
+  test("with siblings, the oracle counts exactly the reads that violate a guarantee", () => {
+    const { oracle, violations } = new Simulation(seed, {
+      keepsSiblings: true,
+      staleFraction: 0.1,
+      deleteFraction: 0,
+    });
+    expect(violations.ownWritesMissed).toBeGreaterThan(10);
+    expect(violations.readsGoneBack).toBeGreaterThan(10);
+    expect(oracle.computeStaleness()).toMatchObject(violations);
   });
 
-  test("of a single value none is counted that breaks nothing, and most of the others are", () => {
-    const { oracle, broken } = new Play(seed, { keepsSiblings: false, late: 0.1, deletes: 0 });
-    const { ownWritesMissed, readsGoneBack } = oracle.figures();
-    expect(ownWritesMissed).toBeLessThanOrEqual(broken.ownWritesMissed);
-    expect(ownWritesMissed).toBeGreaterThan(broken.ownWritesMissed / 2);
-    expect(readsGoneBack).toBeLessThanOrEqual(broken.readsGoneBack);
-    expect(readsGoneBack).toBeGreaterThan(broken.readsGoneBack / 2);
+  test("without siblings, the oracle counts most violations, and never too many", () => {
+    const { oracle, violations } = new Simulation(seed, {
+      keepsSiblings: false,
+      staleFraction: 0.1,
+      deleteFraction: 0,
+    });
+    const { ownWritesMissed, readsGoneBack } = oracle.computeStaleness();
+    expect(ownWritesMissed).toBeLessThanOrEqual(violations.ownWritesMissed);
+    expect(ownWritesMissed).toBeGreaterThan(violations.ownWritesMissed / 2);
+    expect(readsGoneBack).toBeLessThanOrEqual(violations.readsGoneBack);
+    expect(readsGoneBack).toBeGreaterThan(violations.readsGoneBack / 2);
   });
 });

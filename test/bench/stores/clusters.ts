@@ -1,9 +1,9 @@
-// Small clusters in a temporary folder, and YCSB on them.
+// Helpers that open small clusters in a temporary directory, and run YCSB on them.
 
 import { type RunOptions, type RunOutcome, runPhase } from "../../../bench/measure/phase.ts";
 import type { MeasuredStore } from "../../../bench/measure/store.ts";
 import { systemTimer, type Timer } from "../../../bench/measure/timer.ts";
-import { clusterModule } from "../../../bench/stores/in-process-cluster.ts";
+import { createClusterModule } from "../../../bench/stores/in-process-cluster.ts";
 import type { MeasuredCluster } from "../../../bench/stores/measured-cluster.ts";
 import type { Durability } from "../../../engines/engine.ts";
 import { completeOptions } from "../../../engines/options.ts";
@@ -11,11 +11,14 @@ import { loadEngine } from "../../../engines/registry.ts";
 import { systemClock } from "../../../engines/storage/machine.ts";
 import { resolveProperties } from "../../../workloads/ycsb/core-settings.ts";
 import { CoreWorkload } from "../../../workloads/ycsb/core-workload.ts";
-import { findPreset, presetOverrides } from "../../../workloads/ycsb/presets.ts";
+import { findPreset, toPresetOverrides } from "../../../workloads/ycsb/presets.ts";
 import { inTempDir } from "../../engines/support/stores.ts";
 
 export const CLUSTER: MeasuredCluster = {
-  ...{ nodes: { dc1: 3 }, replicas: { dc1: 3 }, sloppy: false, wanMs: 0 },
+  nodes: { dc1: 3 },
+  replicas: { dc1: 3 },
+  sloppy: false,
+  wanMs: 0,
   read: { count: 2 },
   write: { count: 2 },
   conflicts: "dvv",
@@ -23,9 +26,9 @@ export const CLUSTER: MeasuredCluster = {
   repair: "background",
 };
 
-export type OpenCluster = Awaited<ReturnType<ReturnType<typeof clusterModule>["open"]>>;
+export type OpenCluster = Awaited<ReturnType<ReturnType<typeof createClusterModule>["open"]>>;
 
-export interface Opening {
+export interface OpenClusterOptions {
   readonly dir: string;
   readonly changes?: Partial<MeasuredCluster>;
   readonly durability?: Durability;
@@ -33,21 +36,25 @@ export interface Opening {
   readonly timer?: Timer;
 }
 
-export async function openCluster(opening: Opening): Promise<OpenCluster> {
-  const { dir, changes = {}, durability = "os", errorIfMissing = false } = opening;
+export async function openCluster(options: OpenClusterOptions): Promise<OpenCluster> {
+  const { dir, changes = {}, durability = "os", errorIfMissing = false } = options;
   const memory = await loadEngine("memory");
-  const module = clusterModule(memory, { ...CLUSTER, ...changes }, opening.timer ?? systemTimer);
+  const module = createClusterModule(
+    memory,
+    { ...CLUSTER, ...changes },
+    options.timer ?? systemTimer,
+  );
   const writeGrouping = "tick";
   return module.open(completeOptions({ dir, durability, errorIfMissing, writeGrouping }));
 }
 
-/** Opens one in a folder of its own, and closes it whatever comes. */
+/** Opens a cluster in a temporary directory, calls `use`, and always closes the cluster. */
 export function withCluster<T>(
-  opening: Omit<Opening, "dir">,
+  options: Omit<OpenClusterOptions, "dir">,
   use: (cluster: OpenCluster) => Promise<T>,
 ): Promise<T> {
   return inTempDir(async (dir) => {
-    const cluster = await openCluster({ ...opening, dir });
+    const cluster = await openCluster({ ...options, dir });
     try {
       return await use(cluster);
     } finally {
@@ -56,13 +63,13 @@ export function withCluster<T>(
   });
 }
 
-export function ycsb(preset: string, ...more: string[]): CoreWorkload {
+export function createYcsbWorkload(preset: string, ...more: string[]): CoreWorkload {
   const sizes = ["recordcount=150", "operationcount=400", "fieldcount=3", "fieldlength=20"];
-  const overrides = [...presetOverrides(findPreset(preset)), ...sizes, ...more];
+  const overrides = [...toPresetOverrides(findPreset(preset)), ...sizes, ...more];
   return new CoreWorkload(resolveProperties([], overrides), { name: preset });
 }
 
-export function phase(
+export function runYcsbPhase(
   cluster: OpenCluster,
   workload: CoreWorkload,
   name: "load" | "run",
@@ -72,6 +79,7 @@ export function phase(
     engine: cluster,
     workload,
     phase: name,
+    // The load model: a closed or an open loop.
     offer: { kind: "closed" },
     clients,
     operations: name === "load" ? 0 : workload.operationCount,
@@ -85,6 +93,6 @@ export function phase(
   return runPhase(options);
 }
 
-export function countsOf({ perOperation }: RunOutcome): Record<string, number> {
+export function countByOperation({ perOperation }: RunOutcome): Record<string, number> {
   return Object.fromEntries(perOperation.map(({ operation, count }) => [operation, count]));
 }

@@ -1,5 +1,5 @@
-// Counters in a cluster, one for each key and with one writer each, who knows what was acknowledged
-// to it: a read that gives less has lost a write.
+// Counters in a cluster, each under its own key and with a single writer. The writer tracks the
+// last acknowledged value, so a read that returns less reveals a lost write.
 
 import type { ClusterClient } from "../../../cluster/client.ts";
 import { ClusterError } from "../../../cluster/errors.ts";
@@ -7,10 +7,11 @@ import { ClusterError } from "../../../cluster/errors.ts";
 const KEYSPACE = "data";
 
 export class Counters {
+  /** A description of each lost write that a read has revealed. */
   readonly lost: string[] = [];
-  /** Acknowledged. */
+  /** The number of acknowledged writes. */
   writes = 0;
-  /** By code of the error. */
+  /** The number of failed operations, by error code. */
   readonly failures: Record<string, number> = {};
   readonly #client: ClusterClient;
   readonly #acknowledged: number[];
@@ -23,28 +24,29 @@ export class Counters {
   }
 
   /**
-   * Nodes that begin together answer once they know that none of them has lost anything. All must:
-   * who does not yet, and one that is dead, are one too many.
+   * Waits for all nodes, then starts the writers. Nodes that start together serve requests only
+   * after establishing that none of them has lost data. All must be ready, because one unready node
+   * plus one killed node would break the quorum.
    */
   async start(): Promise<void> {
     const all = { consistency: { level: "ALL" } } as const;
-    const isFounded = (): Promise<boolean> =>
+    const isReady = (): Promise<boolean> =>
       this.#client.get(KEYSPACE, this.#key(0), all).then(
         () => true,
         () => false,
       );
-    while (!(await isFounded()));
+    while (!(await isReady()));
     this.#isRunning = true;
-    this.#writers = this.#acknowledged.map((_, i) => this.#count(i));
+    this.#writers = this.#acknowledged.map((_, i) => this.#runWriter(i));
   }
 
-  /** Resolves when so many more writes were acknowledged. */
-  async more(writes: number): Promise<void> {
-    const wanted = this.writes + writes;
-    while (this.writes < wanted) await this.#read(0).catch(() => {});
+  /** Resolves after the given number of additional writes have been acknowledged. */
+  async waitForWrites(writes: number): Promise<void> {
+    const target = this.writes + writes;
+    while (this.writes < target) await this.#read(0).catch(() => {});
   }
 
-  /** Ends the writers, and reads everything once more. */
+  /** Stops the writers, and reads every counter a final time. */
   async stop(): Promise<void> {
     this.#isRunning = false;
     await Promise.all(this.#writers);
@@ -53,7 +55,7 @@ export class Counters {
     }
   }
 
-  async #count(i: number): Promise<void> {
+  async #runWriter(i: number): Promise<void> {
     while (this.#isRunning) {
       try {
         const { value, ...seen } = await this.#read(i);
@@ -62,7 +64,7 @@ export class Counters {
         this.#acknowledged[i] = value + 1;
         this.writes++;
       } catch (error) {
-        // Nobody said that it was done, and nobody that it was not.
+        // The outcome is unknown: the write may or may not have been applied.
         if (!(error instanceof ClusterError)) throw error;
         this.failures[error.code] = (this.failures[error.code] ?? 0) + 1;
       }
@@ -70,10 +72,11 @@ export class Counters {
   }
 
   async #read(i: number): Promise<{ readonly value: number; readonly context?: Uint8Array }> {
-    const due = this.#acknowledged[i]!;
+    const acknowledged = this.#acknowledged[i]!;
     const { values, context } = await this.#client.get(KEYSPACE, this.#key(i));
     const value = Math.max(0, ...values.map((each) => Number(new TextDecoder().decode(each))));
-    if (value < due) this.lost.push(`counter ${i} is ${value}, and ${due} was acknowledged`);
+    if (value < acknowledged)
+      this.lost.push(`counter ${i} is ${value}, but ${acknowledged} was acknowledged`);
     return { value, ...(context && { context }) };
   }
 

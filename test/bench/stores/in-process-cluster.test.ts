@@ -2,7 +2,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { describe, expect, test } from "vitest";
 import { systemTimer, type Timer } from "../../../bench/measure/timer.ts";
-import { clusterModule } from "../../../bench/stores/in-process-cluster.ts";
+import { createClusterModule } from "../../../bench/stores/in-process-cluster.ts";
 import { EngineError } from "../../../engines/errors.ts";
 import { completeOptions } from "../../../engines/options.ts";
 import { loadEngine } from "../../../engines/registry.ts";
@@ -11,8 +11,8 @@ import { CLUSTER, openCluster } from "./clusters.ts";
 
 const KEY = bytes("key");
 
-describe("a cluster in this process", () => {
-  test("keeps what was written over a restart, in a folder of its own", async () => {
+describe("an in-process cluster", () => {
+  test("keeps its data across a restart, in one directory per node", async () => {
     await inTempDir(async (dir) => {
       const first = await openCluster({ dir });
       await first.client.put("ycsb", KEY, bytes("value"));
@@ -31,7 +31,7 @@ describe("a cluster in this process", () => {
     });
   });
 
-  test("a second opening writes under another name than the first", async () => {
+  test("writes under a new writer id after it is reopened", async () => {
     await inTempDir(async (dir) => {
       for (const value of ["one", "two"]) {
         const cluster = await openCluster({ dir });
@@ -45,7 +45,7 @@ describe("a cluster in this process", () => {
     });
   });
 
-  test("leaves no timer, and nothing locked", async () => {
+  test("leaves no timers or locks behind when it is closed", async () => {
     const waiting = new Set<() => void>();
     const timer: Timer = {
       ...systemTimer,
@@ -75,7 +75,7 @@ describe("a cluster in this process", () => {
     });
   });
 
-  test("a folder of another cluster or engine, or of nothing, is refused as it is", async () => {
+  test("rejects a missing directory, or one of another cluster or engine", async () => {
     await inTempDir(async (dir) => {
       const store = path.join(dir, "store");
       await expect(openCluster({ dir: store, errorIfMissing: true })).rejects.toMatchObject({
@@ -83,42 +83,42 @@ describe("a cluster in this process", () => {
       });
       expect(fs.existsSync(store)).toBe(false);
       await (await openCluster({ dir: store })).close();
-      const others = [
+      const mismatches = [
         { nodes: { dc1: 4 } },
         { replicas: { dc1: 2 } },
         { conflicts: "lww" } as const,
       ];
-      for (const changes of others) {
+      for (const changes of mismatches) {
         const error = await openCluster({ dir: store, changes }).catch((thrown: unknown) => thrown);
         expect((error as EngineError).code).toBe("ENGINE_WRONG_FOLDER");
         expect((error as EngineError).message).toContain("cluster:memory:nodes=3:n=3:dvv");
       }
       await (await openCluster({ dir: store, changes: { read: { level: "ONE" } } })).close();
       const memory = await loadEngine("memory");
-      const alone = memory.open(completeOptions({ dir: store }));
-      await expect(alone).rejects.toMatchObject({ code: "ENGINE_WRONG_FOLDER" });
+      const plainEngine = memory.open(completeOptions({ dir: store }));
+      await expect(plainEngine).rejects.toMatchObject({ code: "ENGINE_WRONG_FOLDER" });
     });
   });
 
-  test("a node that does not open takes the others with it", async () => {
+  test("closes the other nodes if one node fails to open", async () => {
     await inTempDir(async (dir) => {
       await (await openCluster({ dir })).close();
       const files = fs.readdirSync(path.join(dir, "n2"), { recursive: true, encoding: "utf8" });
       const name = files.find((each) => each.includes("ycsb") && each.endsWith("ENGINE"));
-      const mark = path.join(dir, "n2", name!);
-      const before = fs.readFileSync(mark);
-      fs.writeFileSync(mark, "something else");
+      const marker = path.join(dir, "n2", name!);
+      const before = fs.readFileSync(marker);
+      fs.writeFileSync(marker, "something else");
       await expect(openCluster({ dir })).rejects.toThrow(EngineError);
-      fs.writeFileSync(mark, before);
+      fs.writeFileSync(marker, before);
       await (await openCluster({ dir })).close();
     });
   });
 
-  test("engines on which no node can run are refused", async () => {
+  test("rejects engines that a node cannot run on", async () => {
     const engine = await loadEngine("null");
-    expect(() => clusterModule(engine, CLUSTER, systemTimer)).toThrow(/keeps nothing/);
+    expect(() => createClusterModule(engine, CLUSTER, systemTimer)).toThrow(/require persistence/);
     const memory = await loadEngine("memory");
-    const { supports, name } = clusterModule(
+    const { supports, name } = createClusterModule(
       memory,
       { ...CLUSTER, conflicts: "linearizable" },
       systemTimer,

@@ -1,23 +1,24 @@
-// Which process is a node of a folder: the number in its file may be that of another program now.
+// Tests how the process of a node is identified: the pid in its pid file may since have been reused
+// by another program.
 
 import { type ChildProcess, spawn } from "node:child_process";
 import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
-import { pidOf, stopAll } from "../../../bench/stores/process-cluster.ts";
+import { findNodePid, stopAll } from "../../../bench/stores/process-cluster.ts";
 import { hasProgram } from "../../skips/skips.ts";
-import { freePort } from "../../support/free-port.ts";
+import { findUnusedPort } from "../../support/free-port.ts";
 import { cli } from "../cli/run-cli.ts";
 
 let dir = "";
 let child: ChildProcess;
 
 beforeEach(async () => {
-  // `ps` shows neither as it is.
+  // `ps` does not print non-ASCII letters or spaces unambiguously, so the path has both.
   dir = path.join(fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-pids-")), "mäßig groß");
   for (const id of ["n1", "n2"]) fs.mkdirSync(path.join(dir, id), { recursive: true });
-  const nodes = [{ id: "n1", address: `127.0.0.1:${await freePort()}` }];
+  const nodes = [{ id: "n1", address: `127.0.0.1:${await findUnusedPort()}` }];
   fs.writeFileSync(path.join(dir, "cluster.json"), JSON.stringify({ nodes }));
 });
 
@@ -27,49 +28,54 @@ afterEach(() => {
   fs.rmSync(path.dirname(dir), { recursive: true, force: true });
 });
 
-/** Waits for its end, with these words; its number is in the folder. */
-async function run(...words: string[]): Promise<void> {
+/** Starts an idle process with the given arguments, and writes its pid to the pid file of n1. */
+async function spawnFakeNode(...args: string[]): Promise<void> {
   const script = "console.log('runs'); process.stdin.resume()";
-  child = spawn(process.execPath, ["-e", script, "--", ...words]);
+  child = spawn(process.execPath, ["-e", script, "--", ...args]);
   await new Promise((resolve) => child.stdout!.once("data", resolve));
   fs.writeFileSync(path.join(dir, "n1", "pid"), String(child.pid));
 }
 
-function isThere(): boolean {
+function isRunning(): boolean {
   return child.exitCode === null && child.signalCode === null;
 }
 
-function judge(): void {
-  test("a stranger with the number of a node is no node, and is let live", async () => {
-    await run("node", "--config", "/elsewhere/n1/node.yaml", "--json");
-    expect(pidOf(dir, "n1")).toBeUndefined();
+function defineIdentificationTests(): void {
+  test("a foreign process with a node's pid is not mistaken for it, or killed", async () => {
+    await spawnFakeNode("node", "--config", "/elsewhere/n1/node.yaml", "--json");
+    expect(findNodePid(dir, "n1")).toBeUndefined();
     expect(await cli("cluster", "down", "--dir", dir)).toMatchObject({ exit: 0 });
-    expect(isThere()).toBe(true);
+    expect(isRunning()).toBe(true);
   });
 
-  test("a node is known by its settings, by whatever path its folder is named", async () => {
-    await run("node", "--config", path.join(fs.realpathSync(dir), "n1", "node.yaml"), "--json");
+  test("a node is recognised by its config file, even through a symlink", async () => {
+    await spawnFakeNode(
+      "node",
+      "--config",
+      path.join(fs.realpathSync(dir), "n1", "node.yaml"),
+      "--json",
+    );
     const link = path.join(path.dirname(dir), "link");
     fs.symlinkSync(dir, link);
-    expect(pidOf(link, "n1")).toBe(child.pid);
-    const ended = new Promise((resolve) => child.once("exit", resolve));
+    expect(findNodePid(link, "n1")).toBe(child.pid);
+    const exited = new Promise((resolve) => child.once("exit", resolve));
     expect(await cli("cluster", "down", "--dir", link)).toMatchObject({ exit: 0 });
-    await ended;
-    expect(pidOf(dir, "n1")).toBeUndefined();
+    await exited;
+    expect(findNodePid(dir, "n1")).toBeUndefined();
   });
 }
 
-describe("with /proc", judge);
+describe("with /proc", defineIdentificationTests);
 
-describe("a node that cannot be ended is named, and the others end", () => {
-  const settings = (id: string) => path.join(fs.realpathSync(dir), id, "node.yaml");
+describe("stopAll names a node that it cannot stop, and stops the other nodes", () => {
+  const getConfigPath = (id: string) => path.join(fs.realpathSync(dir), id, "node.yaml");
   const noWait = async (): Promise<void> => {};
   let other: ChildProcess;
 
   beforeEach(async () => {
-    await run("node", "--config", settings("n1"), "--json");
+    await spawnFakeNode("node", "--config", getConfigPath("n1"), "--json");
     other = child;
-    await run("node", "--config", settings("n2"), "--json");
+    await spawnFakeNode("node", "--config", getConfigPath("n2"), "--json");
     fs.writeFileSync(path.join(dir, "n1", "pid"), String(other.pid));
     fs.writeFileSync(path.join(dir, "n2", "pid"), String(child.pid));
     const nodes = [{ id: "n1" }, { id: "n2" }];
@@ -77,7 +83,7 @@ describe("a node that cannot be ended is named, and the others end", () => {
   });
   afterEach(() => void other.kill("SIGKILL"));
 
-  /** Signals do this to the first node. */
+  /** Replaces the effect of signals to the first node with `act`. */
   function onSignal(act: () => true): void {
     const { kill } = process;
     vi.spyOn(process, "kill").mockImplementation((pid, signal) => {
@@ -85,22 +91,22 @@ describe("a node that cannot be ended is named, and the others end", () => {
     });
   }
 
-  test("because it is of another user", async () => {
+  test("if the node belongs to another user", async () => {
     onSignal(() => {
       throw Object.assign(new Error("kill EPERM"), { code: "EPERM" });
     });
-    const ended = new Promise((resolve) => child.once("exit", resolve));
-    const what = `n1, process ${other.pid}, is another user's: end it as that user`;
-    await expect(stopAll(dir, () => ended.then(noWait))).rejects.toThrow(what);
-    expect([pidOf(dir, "n1"), pidOf(dir, "n2")]).toEqual([other.pid, undefined]);
+    const exited = new Promise((resolve) => child.once("exit", resolve));
+    const message = `n1 (process ${other.pid}) belongs to another user: stop it as that user`;
+    await expect(stopAll(dir, () => exited.then(noWait))).rejects.toThrow(message);
+    expect([findNodePid(dir, "n1"), findNodePid(dir, "n2")]).toEqual([other.pid, undefined]);
   });
 
-  test("because not even SIGKILL ends it", async () => {
+  test("if the node survives SIGKILL", async () => {
     onSignal(() => true);
-    const ended = new Promise((resolve) => child.once("exit", resolve));
-    const what = `n1, process ${other.pid}, was killed and has not ended`;
-    await expect(stopAll(dir, () => ended.then(noWait))).rejects.toThrow(what);
-    expect(pidOf(dir, "n2")).toBeUndefined();
+    const exited = new Promise((resolve) => child.once("exit", resolve));
+    const message = `n1 (process ${other.pid}) was killed but has not exited`;
+    await expect(stopAll(dir, () => exited.then(noWait))).rejects.toThrow(message);
+    expect(findNodePid(dir, "n2")).toBeUndefined();
   });
 });
 
@@ -111,5 +117,5 @@ describe.skipIf(!hasProgram(process.env, ["ps"]))("without /proc (needs ps)", ()
       return !String(file).startsWith("/proc/") && existsSync(file);
     });
   });
-  judge();
+  defineIdentificationTests();
 });

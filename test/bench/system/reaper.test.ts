@@ -7,6 +7,9 @@ import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { DataDir } from "../../../bench/system/data-dir.ts";
 import { isAlive, listDescendants, listReapers } from "../../support/process-tree.ts";
 
+// The reaper is a helper process that kills a program's children and removes its temporary
+// directories after the program has died.
+
 const SYSTEM = new URL("../../../bench/system/", import.meta.url).href;
 
 let dir: string;
@@ -19,13 +22,16 @@ afterEach(() => {
   fs.rmSync(dir, { recursive: true, force: true });
 });
 
-/** Runs the code, and kills its process. Resolves when all that it has started has ended too. */
+/**
+ * Runs the code in a child process, and kills that process. Resolves once all of its descendants
+ * have exited too.
+ */
 async function runAndKill(code: string): Promise<void> {
   const program = `
     import { spawn } from "node:child_process";
     import fs from "node:fs";
     import { DataDir } from "${SYSTEM}data-dir.ts";
-    import { killAtEnd, removeAtEnd } from "${SYSTEM}reaper.ts";
+    import { killOnExit, removeOnExit } from "${SYSTEM}reaper.ts";
     ${code}
     console.log("ready");
     process.stdin.resume();`;
@@ -41,27 +47,27 @@ async function runAndKill(code: string): Promise<void> {
 }
 
 describe.runIf(fs.existsSync("/proc/self/stat"))("after kill -9 (needs /proc)", () => {
-  test("a suspended process ends, with those that it has started", async () => {
+  test("the reaper kills a suspended child process and its descendants", async () => {
     await runAndKill(`
       const child = spawn("/bin/sh", ["-c", "sleep 900 & echo; wait"], { detached: true });
-      killAtEnd(child, "group");
+      killOnExit(child, "group");
       await new Promise((resolve) => child.stdout.once("data", resolve));
       child.kill("SIGSTOP");`);
   });
 
-  test("only registered folders are removed, whatever characters their paths have", async () => {
+  test("the reaper removes only registered directories, whatever their names", async () => {
     const names = ["a b", "*", "it's", '"', "a\nb", "$(touch x)", "`touch x`", "\\n", "%s", "ü"];
     const kept = ["a", "b", "released"];
     for (const name of [...names, ...kept]) fs.mkdirSync(path.join(dir, name));
     await runAndKill(`
       const base = process.cwd() + "/";
-      const add = (name) => removeAtEnd({ kind: "folder", path: base + name, parents: [] });
+      const add = (name) => removeOnExit({ kind: "folder", path: base + name, parents: [] });
       ${JSON.stringify(names)}.forEach(add);
       add("released")();`);
     expect(fs.readdirSync(dir).sort()).toEqual(kept);
   });
 
-  test("the parents that were created for data are removed if they are empty", async () => {
+  test("the reaper removes the parents created for data if they are empty", async () => {
     await runAndKill(`
       new DataDir("empty/deep");
       new DataDir("empty/deep");
@@ -72,7 +78,7 @@ describe.runIf(fs.existsSync("/proc/self/stat"))("after kill -9 (needs /proc)", 
   });
 });
 
-test("the last of two concurrent runs removes the parent that the first has created", () => {
+test("the last of two concurrent runs removes the parent that the first created", () => {
   const parent = path.join(dir, "results");
   const both = [new DataDir(parent), new DataDir(parent)];
   for (const each of both) each.close();

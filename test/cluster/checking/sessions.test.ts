@@ -1,99 +1,146 @@
 import { describe, expect, test } from "vitest";
 import { checkSessions, type Guarantee } from "../../../cluster/checking/sessions.ts";
-import { historyOf } from "./build.ts";
+import { parseCompactHistory } from "./compact-history.ts";
 
-function broken(text: string): Partial<Record<Guarantee, number>> {
-  const { guarantees } = checkSessions(historyOf(text));
+/** Counts violations by guarantee. `text` uses the notation that compact-history.ts defines. */
+function countViolations(text: string): Partial<Record<Guarantee, number>> {
+  const { guarantees } = checkSessions(parseCompactHistory(text));
   const entries = Object.entries(guarantees).filter(([, { violated }]) => violated > 0);
   return Object.fromEntries(entries.map(([name, { violated }]) => [name, violated]));
 }
 
-describe("read your writes", () => {
+describe("the read-your-writes guarantee", () => {
   test.each([
-    ["seen", "a?put:x=1 a! a?get:x a!=1", {}],
-    ["not seen", "a?put:x=1 a! a?get:x a!", { "read-your-writes": 1 }],
-    ["not seen by another session", "a?put:x=1 a! b?get:x b!", {}],
-    ["overwritten by one who saw it", "a?put:x=1 a!>c b?put:x=2<c b! a?get:x a!=2", {}],
+    ["holds if the session reads its write", "a?put:x=1 a! a?get:x a!=1", {}],
     [
-      "hidden by one who did not",
+      "is violated if the session misses its write",
+      "a?put:x=1 a! a?get:x a!",
+      { "read-your-writes": 1 },
+    ],
+    ["holds if another session misses the write", "a?put:x=1 a! b?get:x b!", {}],
+    [
+      "holds if a writer that had seen the write overwrote it",
+      "a?put:x=1 a!>c b?put:x=2<c b! a?get:x a!=2",
+      {},
+    ],
+    [
+      "is violated if a blind write hides the write",
       "a?put:x=1 a! b?put:x=2 b! a?get:x a!=2",
       { "read-your-writes": 1 },
     ],
-    ["not acknowledged", "a?put:x=1 a~ b?get:x b!", {}],
-    ["deleted by one who saw it", "a?put:x=1 a!>c b?delete:x<c b! a?get:x a!", {}],
-    ["an own delete", "a?put:x=1 a!>c a?delete:x<c a! a?get:x a!=1", { "read-your-writes": 1 }],
+    ["holds if the write was not acknowledged", "a?put:x=1 a~ b?get:x b!", {}],
+    [
+      "holds if a session that had seen the write deleted it",
+      "a?put:x=1 a!>c b?delete:x<c b! a?get:x a!",
+      {},
+    ],
+    [
+      "is violated if the session misses its own delete",
+      "a?put:x=1 a!>c a?delete:x<c a! a?get:x a!=1",
+      { "read-your-writes": 1 },
+    ],
   ])("%s", (_, text, expected) => {
-    expect(broken(text)).toEqual(expected);
+    expect(countViolations(text)).toEqual(expected);
   });
 });
 
-describe("monotonic reads", () => {
+describe("the monotonic reads guarantee", () => {
   test.each([
-    ["grow", "z?put:x=1 z!>c z?put:x=2<c z! a?get:x a!=1 a?get:x a!=2", {}],
     [
-      "go back",
+      "holds if a later read returns a newer value",
+      "z?put:x=1 z!>c z?put:x=2<c z! a?get:x a!=1 a?get:x a!=2",
+      {},
+    ],
+    [
+      "is violated if a later read returns an older value",
       "z?put:x=1 z!>c z?put:x=2<c z! a?get:x a!=2 a?get:x a!=1",
       { "monotonic-reads": 1 },
     ],
     [
-      "lose one of two",
+      "is violated if a later read loses one of two siblings",
       "z?put:x=1 z! z?put:x=2 z! a?get:x a!=1,2 a?get:x a!=2",
       { "monotonic-reads": 1 },
     ],
-    ["of two sessions", "z?put:x=1 z!>c z?put:x=2<c z! a?get:x a!=2 b?get:x b!=1", {}],
-    ["go back twice", "z?put:x=1 z! a?get:x a!=1 a?get:x a! a?get:x a!", { "monotonic-reads": 2 }],
-  ])("%s", (_, text, expected) => {
-    expect(broken(text)).toEqual(expected);
-  });
-});
-
-describe("monotonic writes", () => {
-  const stale = "z?put:x=0 z! a?get:x a!=0>c a?put:x=1 a! a?put:x=2<c a!";
-  test.each([
-    ["both are seen", `${stale} b?get:x b!=1,2`, {}],
-    ["the second alone", `${stale} b?get:x b!=2`, { "monotonic-writes": 1 }],
-    ["the first alone", `${stale} b?get:x b!=0,1`, {}],
-    ["through one who saw the second", `${stale} b?get:x b!=1,2>d b?put:x=3<d b! c?get:x c!=3`, {}],
-    ["without a context nothing is asked", "a?put:x=1 a! a?put:x=2 a! b?get:x b!=2", {}],
-  ])("%s", (_, text, expected) => {
-    expect(broken(text)).toEqual(expected);
-  });
-});
-
-describe("writes follow reads", () => {
-  const two = "z?put:x=1 z!>c z?put:x=2<c z! a?get:x a!=1>d";
-  test.each([
-    ["with the last context", `${two} a?get:x a!=2>e a?put:x=3<e a!`, {}],
-    ["with an older one", `${two} a?get:x a!=2>e a?put:x=3<d a!`, { "writes-follow-reads": 1 }],
-    ["without a context nothing is asked", `${two} a?get:x a!=2>e a?put:x=3 a!`, {}],
     [
-      "after a delete",
+      "does not apply to reads of different sessions",
+      "z?put:x=1 z!>c z?put:x=2<c z! a?get:x a!=2 b?get:x b!=1",
+      {},
+    ],
+    [
+      "is violated once for each read that loses the value",
+      "z?put:x=1 z! a?get:x a!=1 a?get:x a! a?get:x a!",
+      { "monotonic-reads": 2 },
+    ],
+  ])("%s", (_, text, expected) => {
+    expect(countViolations(text)).toEqual(expected);
+  });
+});
+
+describe("the monotonic writes guarantee", () => {
+  const twoWrites = "z?put:x=0 z! a?get:x a!=0>c a?put:x=1 a! a?put:x=2<c a!";
+  test.each([
+    ["holds if a read returns both writes", `${twoWrites} b?get:x b!=1,2`, {}],
+    [
+      "is violated if a read returns only the second write",
+      `${twoWrites} b?get:x b!=2`,
+      { "monotonic-writes": 1 },
+    ],
+    ["holds if a read returns only the first write", `${twoWrites} b?get:x b!=0,1`, {}],
+    [
+      "holds if a later write overwrote both writes",
+      `${twoWrites} b?get:x b!=1,2>d b?put:x=3<d b! c?get:x c!=3`,
+      {},
+    ],
+    ["does not apply to writes without a context", "a?put:x=1 a! a?put:x=2 a! b?get:x b!=2", {}],
+  ])("%s", (_, text, expected) => {
+    expect(countViolations(text)).toEqual(expected);
+  });
+});
+
+describe("the writes-follow-reads guarantee", () => {
+  const staleRead = "z?put:x=1 z!>c z?put:x=2<c z! a?get:x a!=1>d";
+  test.each([
+    [
+      "holds if the write carries the latest context",
+      `${staleRead} a?get:x a!=2>e a?put:x=3<e a!`,
+      {},
+    ],
+    [
+      "is violated if the write carries an older context",
+      `${staleRead} a?get:x a!=2>e a?put:x=3<d a!`,
+      { "writes-follow-reads": 1 },
+    ],
+    ["does not apply to writes without a context", `${staleRead} a?get:x a!=2>e a?put:x=3 a!`, {}],
+    [
+      "holds if the value read earlier has since been deleted",
       "z?put:x=1 z!>c a?get:x a!=1 z?delete:x<c z! a?get:x a!>e a?put:x=3<e a!",
       {},
     ],
   ])("%s", (_, text, expected) => {
-    expect(broken(text)).toEqual(expected);
+    expect(countViolations(text)).toEqual(expected);
   });
 });
 
-test("one session over several processes", () => {
-  const [invoke, ok, ...rest] = historyOf("a?put:x=1 a! b?get:x b!");
+test("a session can span several processes", () => {
+  const [invoke, ok, ...rest] = parseCompactHistory("a?put:x=1 a! b?get:x b!");
   const events = [invoke!, ok!, ...rest.map((event) => ({ ...event, session: "a" }))];
   expect(checkSessions(events).guarantees["read-your-writes"].violated).toBe(1);
 });
 
-test("only what is claimed makes a violation; the rest is a rate with its interval", () => {
-  const events = historyOf("a?put:x=1 a! a?get:x a! a?get:x a!=1 a?get:x a!=1 a?get:x a!=1");
-  const all = checkSessions(events);
-  expect(all.violations).toHaveLength(1);
-  expect(all.violations[0]!.message).toBe(
-    'read-your-writes: the get of line 3 by a misses the put "1" (line 1) of a',
+test("only claimed guarantees cause violations, but each gets a violation rate", () => {
+  const events = parseCompactHistory(
+    "a?put:x=1 a! a?get:x a! a?get:x a!=1 a?get:x a!=1 a?get:x a!=1",
   );
-  const some = checkSessions(events, { claimed: ["monotonic-reads"] });
-  expect(some.violations).toEqual([]);
-  const { checked, violated, rate, interval } = some.guarantees["read-your-writes"];
+  const allClaimed = checkSessions(events);
+  expect(allClaimed.violations).toHaveLength(1);
+  expect(allClaimed.violations[0]!.message).toBe(
+    'read-your-writes: the get on line 3 by a does not reflect the put "1" (line 1) by a',
+  );
+  const partlyClaimed = checkSessions(events, { claimed: ["monotonic-reads"] });
+  expect(partlyClaimed.violations).toEqual([]);
+  const { checked, violated, rate, interval } = partlyClaimed.guarantees["read-your-writes"];
   expect([checked, violated, rate]).toEqual([4, 1, 0.25]);
-  // Wilson's interval of 1 in 4, computed by hand: (0.25 + z^2/8 -+ ...) / (1 + z^2/4).
+  // The Wilson score interval for 1 out of 4 at 95% confidence, computed independently of the code.
   expect(interval[0]).toBeCloseTo(0.0456, 4);
   expect(interval[1]).toBeCloseTo(0.6994, 4);
   expect(checkSessions([]).guarantees["monotonic-reads"]).toEqual({

@@ -1,4 +1,5 @@
-// Quorums by brute force: every set of voters of every size up to seven, alone and in a change.
+// Checks the quorums of an electorate (the voters of a key) by brute force: every subset of up to
+// seven voters, both for a fixed group and during a change of voters. Subsets are bit masks.
 
 import { describe, expect, test } from "vitest";
 import { Electorate } from "../../../cluster/consensus/electorate.ts";
@@ -9,12 +10,14 @@ function countBits(mask: number): number {
   return mask.toString(2).replaceAll("0", "").length;
 }
 
-function quorumsOf(electorate: Electorate): number[] {
-  const all = 2 ** electorate.members.length;
-  return Array.from({ length: all }, (_, mask) => mask).filter((mask) => electorate.isQuorum(mask));
+function listQuorums(electorate: Electorate): number[] {
+  const maskCount = 2 ** electorate.members.length;
+  return Array.from({ length: maskCount }, (_, mask) => mask).filter((mask) =>
+    electorate.isQuorum(mask),
+  );
 }
 
-const SHAPES: readonly (readonly [voters: string[], next: string[]])[] = [
+const VOTER_GROUPS: readonly (readonly [voters: string[], next: string[]])[] = [
   ...NAMES.map((_, i) => [NAMES.slice(0, i + 1), []] as [string[], string[]]),
   [
     ["n1", "n2", "n3"],
@@ -40,88 +43,98 @@ describe("an electorate", () => {
     [5, 3],
     [6, 4],
     [7, 4],
-  ])("of %i voters decides with %i", (count, majority) => {
-    const quorums = quorumsOf(new Electorate({ voters: NAMES.slice(0, count) }));
+  ])("of %i voters has quorums of at least %i", (count, majority) => {
+    const quorums = listQuorums(new Electorate({ voters: NAMES.slice(0, count) }));
     expect(Math.min(...quorums.map(countBits))).toBe(majority);
     expect(quorums.every((mask) => countBits(mask) >= majority)).toBe(true);
   });
 
-  test.each(SHAPES)("of %j, and then %j: any two quorums meet", (voters, next) => {
-    const quorums = quorumsOf(new Electorate({ voters, next }));
-    for (const a of quorums) for (const b of quorums) expect(a & b).not.toBe(0);
-  });
+  test.each(VOTER_GROUPS)(
+    "with voters %j and next voters %j has quorums that all intersect",
+    (voters, next) => {
+      const quorums = listQuorums(new Electorate({ voters, next }));
+      for (const a of quorums) for (const b of quorums) expect(a & b).not.toBe(0);
+    },
+  );
 
-  test.each(SHAPES)(
-    "of %j, and then %j: quorums of a change meet those around it",
+  test.each(VOTER_GROUPS)(
+    "changing from %j to %j has joint quorums that intersect those of both groups",
     (voters, next) => {
       if (next.length === 0) return;
       const change = new Electorate({ voters, next });
       for (const group of [voters, next]) {
-        const alone = new Electorate({ voters: group });
-        for (const mask of quorumsOf(alone)) {
-          const names = alone.members.filter((_, i) => ((mask >>> i) & 1) === 1);
-          const same = names.reduce((sum, name) => sum | (1 << change.indexOf(name)), 0);
-          for (const other of quorumsOf(change)) expect(same & other).not.toBe(0);
+        const singleGroup = new Electorate({ voters: group });
+        for (const mask of listQuorums(singleGroup)) {
+          const names = singleGroup.members.filter((_, i) => ((mask >>> i) & 1) === 1);
+          const jointMask = names.reduce((sum, name) => sum | (1 << change.indexOf(name)), 0);
+          for (const other of listQuorums(change)) expect(jointMask & other).not.toBe(0);
         }
       }
     },
   );
 
-  test.each(SHAPES)(
-    "of %j, and then %j: what outlasts a member meets its quorums",
+  test.each(VOTER_GROUPS)(
+    "with voters %j and next voters %j computes intersectsQuorumsWith correctly",
     (voters, next) => {
       const electorate = new Electorate({ voters, next });
       for (const index of electorate.members.keys()) {
-        const own = 1 << index;
+        const memberBit = 1 << index;
         const groups = [voters, next].filter((group) => group.includes(electorate.members[index]!));
-        // In one group alone a member was in quorums of that group, before or after the change.
-        const withIt = groups.flatMap((group) => {
-          const masks = quorumsOf(new Electorate({ voters: group }));
-          const places = [...group].sort().map((name) => electorate.indexOf(name));
+        // `intersectsQuorumsWith` must return whether the voters in `mask`, excluding this member,
+        // intersect every quorum that contains the member. These are the quorums of the old group
+        // and of the new group, each taken separately.
+        const quorumsWithMember = groups.flatMap((group) => {
+          const masks = listQuorums(new Electorate({ voters: group }));
+          const indexes = [...group].sort().map((name) => electorate.indexOf(name));
           return masks
-            .map((mask) => places.reduce((sum, at, i) => sum | (((mask >>> i) & 1) << at), 0))
-            .filter((mask) => (mask & own) !== 0);
+            .map((mask) => indexes.reduce((sum, bit, i) => sum | (((mask >>> i) & 1) << bit), 0))
+            .filter((mask) => (mask & memberBit) !== 0);
         });
         for (let mask = 0; mask < 2 ** electorate.members.length; mask++) {
-          const meetsAll = withIt.every((quorum) => (quorum & mask & ~own) !== 0);
-          const outlasts = electorate.outlasts(mask, index);
-          expect(outlasts, `${mask} without ${index}`).toBe(meetsAll);
+          const intersectsAll = quorumsWithMember.every(
+            (quorum) => (quorum & mask & ~memberBit) !== 0,
+          );
+          const actual = electorate.intersectsQuorumsWith(mask, index);
+          expect(actual, `${mask} without ${index}`).toBe(intersectsAll);
         }
       }
     },
   );
 
-  test.each([1, 2, 3, 4, 5])("of %i voters, of whom some are gone for good", (count) => {
+  test.each([1, 2, 3, 4, 5])("of %i voters has safe quorums if some are lost for good", (count) => {
     const voters = NAMES.slice(0, count);
     const majority = Math.floor(count / 2) + 1;
-    const before = quorumsOf(new Electorate({ voters }));
-    for (let left = 1; left < 2 ** count; left++) {
-      const gone = voters.filter((_, i) => ((left >>> i) & 1) === 0);
+    const originalQuorums = listQuorums(new Electorate({ voters }));
+    for (let remainingMask = 1; remainingMask < 2 ** count; remainingMask++) {
+      const gone = voters.filter((_, i) => ((remainingMask >>> i) & 1) === 0);
       const electorate = new Electorate({ voters, gone });
-      // By the places of before.
-      const placed = (mask: number): number =>
-        electorate.everybody.reduce((sum, name, i) => {
+      // Converts a mask over the remaining members to a mask over the original voters.
+      const toOriginalMask = (mask: number): number =>
+        electorate.allNodes.reduce((sum, name, i) => {
           return sum | (((mask >>> i) & 1) << voters.indexOf(name));
         }, 0);
-      const isForsaken = gone.length >= majority;
-      for (const quorum of quorumsOf(electorate)) {
-        if (isForsaken) expect(placed(quorum)).toBe(left);
-        else for (const other of before) expect(placed(quorum) & other).not.toBe(0);
+      const isMajorityLost = gone.length >= majority;
+      for (const quorum of listQuorums(electorate)) {
+        if (isMajorityLost) expect(toOriginalMask(quorum)).toBe(remainingMask);
+        else
+          for (const other of originalQuorums) expect(toOriginalMask(quorum) & other).not.toBe(0);
       }
       expect(electorate.isQuorum(2 ** electorate.members.length - 1)).toBe(true);
-      if (isForsaken) continue;
+      if (isMajorityLost) continue;
       for (const [index, name] of electorate.members.entries()) {
-        const own = 1 << voters.indexOf(name);
-        const withIt = before.filter((quorum) => (quorum & own) !== 0);
+        const memberBit = 1 << voters.indexOf(name);
+        const quorumsWithMember = originalQuorums.filter((quorum) => (quorum & memberBit) !== 0);
         for (let mask = 0; mask < 2 ** count; mask++) {
-          const meetsAll = withIt.every((quorum) => (quorum & placed(mask) & ~own) !== 0);
-          expect(electorate.outlasts(mask, index)).toBe(meetsAll);
+          const intersectsAll = quorumsWithMember.every(
+            (quorum) => (quorum & toOriginalMask(mask) & ~memberBit) !== 0,
+          );
+          expect(electorate.intersectsQuorumsWith(mask, index)).toBe(intersectsAll);
         }
       }
     }
   });
 
-  test("has one plan, in whichever order its voters are told", () => {
+  test("has a hash (`plan`) that depends on its groups, but not on the voters' order", () => {
     const plan = new Electorate({ voters: ["n1", "n2", "n3"] }).plan;
     expect(new Electorate({ voters: ["n3", "n1", "n2"] }).plan).toBe(plan);
     const others = [
@@ -131,12 +144,12 @@ describe("an electorate", () => {
       new Electorate({ voters: ["n1", "n2"], next: ["n3"] }),
       new Electorate({ voters: ["n3"], next: ["n1", "n2"] }),
     ];
-    const plans = new Set([plan, ...others.map((it) => it.plan)]);
+    const plans = new Set([plan, ...others.map((item) => item.plan)]);
     expect(plans.size).toBe(1 + others.length);
-    for (const it of plans) expect(Number.isSafeInteger(it) && it < 2 ** 52).toBe(true);
+    for (const item of plans) expect(Number.isSafeInteger(item) && item < 2 ** 52).toBe(true);
   });
 
-  test("has another roll for every disk of every member", () => {
+  test("has a different disk hash (roll) for every combination of disk ids", () => {
     const electorate = new Electorate({ voters: ["n1", "n2", "n3"] });
     const rolls = new Set<number>();
     const disks = [1, 2, 2 ** 32, 2 ** 32 + 1, 2 ** 48 - 1];
@@ -148,7 +161,7 @@ describe("an electorate", () => {
             ["n2", b],
             ["n3", c],
           ]);
-          rolls.add(electorate.roll({ diskOf: (node) => known.get(node)! }));
+          rolls.add(electorate.computeRoll({ getDiskId: (node) => known.get(node)! }));
         }
       }
     }

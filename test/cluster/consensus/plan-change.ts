@@ -1,9 +1,10 @@
-// A plan that changes to and fro while clients ask: from three voters to three others, and back.
+// Repeatedly changes the voters while clients send requests: from one group of three nodes to
+// another, and back.
 //
 // Steps of each change:
-//  1. Every node learns, some later than others, that both groups vote, and hands its keys over.
-//  2. When each of them has said that it is done, every node learns that the next group alone
-//     votes, and forgets what is not its own any more.
+//  1. Each node learns, after its own delay, that both groups vote, and hands over its keys.
+//  2. When all nodes have finished, each node learns that only the next group votes, and deletes
+//     the keys that it no longer votes on.
 
 import type { VoterLists } from "../../../cluster/consensus/electorate.ts";
 import type { Registers } from "../../../cluster/consensus/registers.ts";
@@ -12,16 +13,19 @@ import type { World } from "../../../cluster/simulation/world/world.ts";
 import type { RegisterProcess } from "./register-process.ts";
 
 const LAG_MAX_MS = 400;
-const REST_MS = 700;
-const LOOK_MS = 20;
+const PAUSE_MS = 700;
+const POLL_INTERVAL_MS = 20;
 
 export class PlanChange {
   readonly #groups: readonly [readonly NodeId[], readonly NodeId[]];
   readonly #lagMs = new Map<NodeId, number>();
-  /** When each stage began; stage 0 is the first group alone. */
+  /**
+   * The start time of each stage. In stage 0 only the first group votes, and in odd stages both
+   * groups vote.
+   */
   readonly #beganMs = [0];
-  /** What each process was last told to do. */
-  readonly #toldStage = new WeakMap<Registers, number>();
+  /** The last stage of which each process was notified. */
+  readonly #notifiedStage = new WeakMap<Registers, number>();
   #world: World | undefined;
 
   constructor(nodes: readonly NodeId[], random: RandomStream) {
@@ -30,14 +34,14 @@ export class PlanChange {
     for (const node of nodes) this.#lagMs.set(node, random.nextBelow(LAG_MAX_MS));
   }
 
-  /** How many times all keys were handed over. */
+  /** The number of times that all keys have been handed over. */
   get changes(): number {
     return Math.floor((this.#beganMs.length - 1) / 2);
   }
 
-  /** As the node sees it now; it never goes back. */
-  votersOf(node: NodeId): VoterLists {
-    const epoch = this.#stageOf(node);
+  /** Returns the voters in the node's current view. A node never returns to an earlier stage. */
+  getVoters(node: NodeId): VoterLists {
+    const epoch = this.#getStage(node);
     const voters = this.#groups[Math.floor(epoch / 2) % 2]!;
     const next = this.#groups[(Math.floor(epoch / 2) + 1) % 2]!;
     return epoch % 2 === 0 ? { epoch, voters } : { epoch, voters, next };
@@ -51,12 +55,12 @@ export class PlanChange {
       for (;;) {
         const stage = this.#beganMs.length - 1;
         const ready = new Set<NodeId>();
-        const untilMs = world.nowMs + LAG_MAX_MS + REST_MS;
+        const untilMs = world.nowMs + LAG_MAX_MS + PAUSE_MS;
         while (ready.size < this.#lagMs.size || world.nowMs < untilMs) {
-          await sleep(LOOK_MS);
+          await sleep(POLL_INTERVAL_MS);
           for (const [node, { registers }] of processes) {
             if (registers === undefined || !world.machines.get(node)!.isRunning) continue;
-            if (this.#tell(node, registers) === stage) ready.add(node);
+            if (this.#notify(node, registers) === stage) ready.add(node);
           }
         }
         this.#beganMs.push(world.nowMs);
@@ -65,20 +69,23 @@ export class PlanChange {
     world.scheduler.schedule(0, () => void run());
   }
 
-  #stageOf(node: NodeId): number {
+  #getStage(node: NodeId): number {
     const nowMs = (this.#world?.nowMs ?? 0) - this.#lagMs.get(node)!;
     return Math.max(0, this.#beganMs.filter((beganMs) => beganMs <= nowMs).length - 1);
   }
 
-  /** The stage of which the node has done all; undefined while it is at it. */
-  #tell(node: NodeId, registers: Registers): number | undefined {
-    const stage = this.#stageOf(node);
+  /**
+   * Notifies the node of its current stage. Returns that stage if the node has finished the stage's
+   * work, and undefined otherwise.
+   */
+  #notify(node: NodeId, registers: Registers): number | undefined {
+    const stage = this.#getStage(node);
     const isHandingOver = stage % 2 === 1;
-    if (this.#toldStage.get(registers) !== stage) {
-      this.#toldStage.set(registers, stage);
+    if (this.#notifiedStage.get(registers) !== stage) {
+      this.#notifiedStage.set(registers, stage);
       if (isHandingOver) registers.handOver();
-      else registers.forget();
+      else registers.dropFormerKeys();
     }
-    return isHandingOver && registers.whyBusy() !== undefined ? undefined : stage;
+    return isHandingOver && registers.getBusyReason() !== undefined ? undefined : stage;
   }
 }

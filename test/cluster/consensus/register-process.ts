@@ -1,8 +1,9 @@
-// A node of the simulated cluster: registers on an engine, and clients that speak JSON to it.
+// A node of the simulated cluster: it runs the registers on an engine, and serves clients that send
+// JSON requests.
 
 import type { VoterLists } from "../../../cluster/consensus/electorate.ts";
 import { Registers } from "../../../cluster/consensus/registers.ts";
-import type { RegisterAnswer, TryOrder } from "../../../cluster/consensus/request.ts";
+import type { RegisterAnswer, RetryInfo } from "../../../cluster/consensus/request.ts";
 import { ClusterError, type WriteFate } from "../../../cluster/errors.ts";
 import { createKeyspace } from "../../../cluster/keyspace.ts";
 import type { NodeId, Runtime } from "../../../cluster/runtime.ts";
@@ -12,36 +13,43 @@ import type { RequestId } from "../../../cluster/versioning/dvv-set.ts";
 import type { EngineModule } from "../../../engines/engine.ts";
 import { decodeMessage, encodeMessage } from "./datagram.ts";
 
-export interface ClientRequest extends TryOrder {
+export interface ClientRequest extends RetryInfo {
   readonly id: RequestId;
   readonly f: "get" | "put" | "cas";
   readonly key: string;
   readonly expected: string | null;
   readonly value: string | null;
   readonly timeoutMs: number;
-  /** From 1. */
+  /** The number of the attempt, starting at 1. */
   readonly attempt: number;
 }
 
-export interface ClientAnswer {
+export interface ClientResponse {
   readonly number: number;
   readonly attempt: number;
   readonly value: string | null;
   readonly isSwapped: boolean;
-  /** Of a request that failed. */
+  /**
+   * Set only if the request failed: "not-done" if it never takes effect, or "unknown" if it may.
+   */
   readonly fate: WriteFate | undefined;
 }
 
-export interface RegisterProcessParts {
+export interface RegisterProcessDeps {
   readonly module: EngineModule;
-  readonly votersOf: (node: NodeId, key: string) => VoterLists;
-  /** Keys of which the lists of voters are all that there are; undefined: nobody tells. */
-  readonly listed: readonly string[] | undefined;
+  readonly getVoters: (node: NodeId, key: string) => VoterLists;
+  /**
+   * One sample key for each distinct list of voters. If undefined, the registers are not given
+   * these lists, and a replacement disk does not refill itself by listing its peers' keys.
+   */
+  readonly sampleKeys: readonly string[] | undefined;
+  /** The number of voters of each key. */
   readonly voters: number;
+  /** Takes the promise of a background task, and reports an error if the promise rejects. */
   readonly watch: (work: Promise<unknown>) => void;
 }
 
-/** Of JSON; no message between registers begins with it. */
+/** The first byte of a JSON request. No message between registers begins with it. */
 const BRACE = 0x7b;
 
 const encoder = new TextEncoder();
@@ -49,20 +57,20 @@ const decoder = new TextDecoder();
 
 export class RegisterProcess implements Process {
   readonly #runtime: Runtime;
-  readonly #parts: RegisterProcessParts;
+  readonly #deps: RegisterProcessDeps;
   registers: Registers | undefined;
-  /** By their text: a list is one object for as long as it is the same. */
+  /** Interns voter lists by their JSON, so that equal lists are the same object. */
   readonly #lists = new Map<string, VoterLists>();
-  #allText = "";
-  #all: readonly VoterLists[] = [];
+  #allListsJson = "";
+  #allLists: readonly VoterLists[] = [];
 
-  constructor(runtime: Runtime, parts: RegisterProcessParts) {
+  constructor(runtime: Runtime, deps: RegisterProcessDeps) {
     this.#runtime = runtime;
-    this.#parts = parts;
+    this.#deps = deps;
   }
 
   async start(): Promise<void> {
-    const { module, listed, voters, watch } = this.#parts;
+    const { module, sampleKeys, voters, watch } = this.#deps;
     const { network } = this.#runtime;
     const registers = new Registers({
       runtime: this.#runtime,
@@ -71,12 +79,12 @@ export class RegisterProcess implements Process {
         replicas: { dc1: voters },
         conflicts: "linearizable",
       }),
-      votersOf: (key) => this.#votersOf(decoder.decode(key)),
+      getVoters: (key) => this.#getVoters(decoder.decode(key)),
       engine: await openStore(module, this.#runtime, watch),
       dir: "/voter",
       send: (to, payload) => network.send(to, payload),
       watch,
-      ...(listed === undefined ? {} : { lists: () => this.#listsOf(listed) }),
+      ...(sampleKeys === undefined ? {} : { lists: () => this.#getAllVoterLists(sampleKeys) }),
     });
     await registers.start();
     this.registers = registers;
@@ -86,26 +94,26 @@ export class RegisterProcess implements Process {
     });
   }
 
-  #votersOf(key: string): VoterLists {
-    const lists = this.#parts.votersOf(this.#runtime.nodeId, key);
+  #getVoters(key: string): VoterLists {
+    const lists = this.#deps.getVoters(this.#runtime.nodeId, key);
     const text = JSON.stringify(lists);
     const known = this.#lists.get(text) ?? lists;
     this.#lists.set(text, known);
     return known;
   }
 
-  #listsOf(keys: readonly string[]): readonly VoterLists[] {
-    const all = [...new Set(keys.map((key) => this.#votersOf(key)))];
+  #getAllVoterLists(keys: readonly string[]): readonly VoterLists[] {
+    const all = [...new Set(keys.map((key) => this.#getVoters(key)))];
     const text = JSON.stringify(all);
-    if (text !== this.#allText) this.#all = all;
-    this.#allText = text;
-    return this.#all;
+    if (text !== this.#allListsJson) this.#allLists = all;
+    this.#allListsJson = text;
+    return this.#allLists;
   }
 
   async #serve(client: NodeId, registers: Registers, request: ClientRequest): Promise<void> {
-    const answer = await this.#ask(registers, request).then(
-      ({ value, isSwapped }): Omit<ClientAnswer, "number" | "attempt"> => {
-        return { value: textOf(value), isSwapped, fate: undefined };
+    const response = await this.#execute(registers, request).then(
+      ({ value, isSwapped }): Omit<ClientResponse, "number" | "attempt"> => {
+        return { value: decodeOptionalText(value), isSwapped, fate: undefined };
       },
       (error: unknown) => {
         if (!(error instanceof ClusterError)) throw error;
@@ -113,23 +121,23 @@ export class RegisterProcess implements Process {
       },
     );
     const { id, attempt } = request;
-    this.#runtime.network.send(client, encodeMessage({ number: id.number, attempt, ...answer }));
+    this.#runtime.network.send(client, encodeMessage({ number: id.number, attempt, ...response }));
   }
 
-  #ask(registers: Registers, request: ClientRequest): Promise<RegisterAnswer> {
+  #execute(registers: Registers, request: ClientRequest): Promise<RegisterAnswer> {
     const { f, id, expected, value, timeoutMs } = request;
     const key = encoder.encode(request.key);
     if (f === "get") return registers.get(key, timeoutMs);
-    if (f === "put") return registers.put(key, bytesOf(value), id, timeoutMs, request);
-    const both = [bytesOf(expected), bytesOf(value)] as const;
-    return registers.compareAndSet(key, ...both, id, timeoutMs, request);
+    if (f === "put") return registers.put(key, encodeOptionalText(value), id, timeoutMs, request);
+    const expectedAndValue = [encodeOptionalText(expected), encodeOptionalText(value)] as const;
+    return registers.compareAndSet(key, ...expectedAndValue, id, timeoutMs, request);
   }
 }
 
-export function bytesOf(text: string | null): Uint8Array | undefined {
+export function encodeOptionalText(text: string | null): Uint8Array | undefined {
   return text === null ? undefined : encoder.encode(text);
 }
 
-export function textOf(bytes: Uint8Array | undefined): string | null {
+export function decodeOptionalText(bytes: Uint8Array | undefined): string | null {
   return bytes === undefined ? null : decoder.decode(bytes);
 }

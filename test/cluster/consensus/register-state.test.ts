@@ -4,80 +4,100 @@ import { fuzzMessages } from "../wire/damaged-messages.ts";
 
 const value = new TextEncoder().encode("hi");
 
-function by(number: number, openFrom = number, client = 7) {
+/** `openFrom` is the client's lowest unfinished request number. */
+function createRequest(number: number, openFrom = number, client = 7) {
   return { id: { client, number }, openFrom };
 }
 
-function hexOf(state: RegisterState): string {
+function encodeHex(state: RegisterState): string {
   return Buffer.from(state.encode()).toString("hex");
 }
 
-function outcomes(state: RegisterState, numbers: readonly number[], client = 7) {
-  return numbers.map((number) => state.outcomeOf({ client, number }));
+/**
+ * The outcome is "refused" for a compare-and-set that did not match, "over" for a request that its
+ * client has finished, and undefined if none is recorded.
+ */
+function listOutcomes(state: RegisterState, numbers: readonly number[], client = 7) {
+  return numbers.map((number) => state.findOutcome({ client, number }));
 }
 
 describe("the state of a register", () => {
-  test("has the bytes that its description shows", () => {
-    const state = EMPTY_STATE.refused(by(11)).written(value, by(12, 11));
-    expect(hexOf(state)).toBe("0368690100070b020102");
-    expect(hexOf(EMPTY_STATE)).toBe("000000");
+  test("is encoded as in the example in register-state.ts", () => {
+    const state = EMPTY_STATE.withRefusal(createRequest(11)).withWrite(
+      value,
+      createRequest(12, 11),
+    );
+    expect(encodeHex(state)).toBe("0368690100070b020102");
+    expect(encodeHex(EMPTY_STATE)).toBe("000000");
   });
 
-  test("remembers that a request was refused, and leaves the value", () => {
-    const state = EMPTY_STATE.written(value, by(12)).refused(by(13, 12));
-    const read = RegisterState.decode(state.encode());
-    expect(outcomes(read, [12, 13, 14])).toEqual(["written", "refused", undefined]);
-    expect(read.value).toEqual(value);
+  test("records a refused request without changing the value", () => {
+    const state = EMPTY_STATE.withWrite(value, createRequest(12)).withRefusal(
+      createRequest(13, 12),
+    );
+    const decoded = RegisterState.decode(state.encode());
+    expect(listOutcomes(decoded, [12, 13, 14])).toEqual(["written", "refused", undefined]);
+    expect(decoded.value).toEqual(value);
   });
 
-  test("knows of each client what it may still ask for", () => {
+  test("keeps only the outcomes of requests that their client may still retry", () => {
     let state = EMPTY_STATE;
-    // Three at a time, which end in the order of their numbers.
+    // The client has a few requests open at a time, and its lowest open number keeps rising.
     for (let i = 0; i < 100; i++)
-      state = state.written(value, by(i ^ 1, Math.max(0, (i & ~1) - 2)));
-    const read = RegisterState.decode(state.encode());
-    expect(outcomes(read, [95, 96, 97, 98, 99, 100])).toEqual([
+      state = state.withWrite(value, createRequest(i ^ 1, Math.max(0, (i & ~1) - 2)));
+    const decoded = RegisterState.decode(state.encode());
+    expect(listOutcomes(decoded, [95, 96, 97, 98, 99, 100])).toEqual([
       "over",
       ...["written", "written", "written", "written"],
       undefined,
     ]);
     expect(state.encode().length).toBeLessThan(20);
-    // What a late try says of its client changes nothing.
-    expect(outcomes(read.written(value, by(100, 0)), [95, 96])).toEqual(["over", "written"]);
+    // The outdated `openFrom` of a delayed attempt is ignored.
+    expect(listOutcomes(decoded.withWrite(value, createRequest(100, 0)), [95, 96])).toEqual([
+      "over",
+      "written",
+    ]);
   });
 
-  test("takes the oldest of too many for over", () => {
+  test("treats a client's oldest request as finished if it has over 1024 outcomes", () => {
     let state = EMPTY_STATE;
-    for (let i = 0; i < 1025; i++) state = state.written(value, by(i, 0));
-    const read = RegisterState.decode(state.encode());
-    expect(outcomes(read, [0, 1, 1024])).toEqual(["over", "written", "written"]);
+    for (let i = 0; i < 1025; i++) state = state.withWrite(value, createRequest(i, 0));
+    const decoded = RegisterState.decode(state.encode());
+    expect(listOutcomes(decoded, [0, 1, 1024])).toEqual(["over", "written", "written"]);
   });
 
-  test("forgets who was decided for longest ago, and counts them", () => {
+  test("evicts the clients with the oldest last request, and counts the evictions", () => {
     let state = EMPTY_STATE;
-    for (let client = 0; client < 256; client++) state = state.written(value, by(1, 1, client));
-    state = state.written(value, by(2, 2, 0));
-    expect(state.forgotten).toBe(0);
-    state = state.written(value, by(1, 1, 300)).written(value, by(1, 1, 301));
-    const read = RegisterState.decode(state.encode());
-    expect(read.forgotten).toBe(2);
-    expect([0, 1, 2, 3, 300, 301].map((client) => read.knows(client))).toEqual([
+    for (let client = 0; client < 256; client++)
+      state = state.withWrite(value, createRequest(1, 1, client));
+    state = state.withWrite(value, createRequest(2, 2, 0));
+    expect(state.evictions).toBe(0);
+    state = state
+      .withWrite(value, createRequest(1, 1, 300))
+      .withWrite(value, createRequest(1, 1, 301));
+    const decoded = RegisterState.decode(state.encode());
+    expect(decoded.evictions).toBe(2);
+    expect([0, 1, 2, 3, 300, 301].map((client) => decoded.hasClient(client))).toEqual([
       ...[true, false, false, true, true, true],
     ]);
-    expect(outcomes(read, [1], 1)).toEqual([undefined]);
+    expect(listOutcomes(decoded, [1], 1)).toEqual([undefined]);
   });
 
-  test("tells an empty value from none", () => {
-    for (const it of [undefined, new Uint8Array(0), value]) {
-      const bytes = EMPTY_STATE.written(it, by(1)).encode();
-      expect(RegisterState.decode(bytes).value).toEqual(it);
+  test("distinguishes an empty value from an absent value", () => {
+    for (const item of [undefined, new Uint8Array(0), value]) {
+      const bytes = EMPTY_STATE.withWrite(item, createRequest(1)).encode();
+      expect(RegisterState.decode(bytes).value).toEqual(item);
     }
   });
 
-  test("is read from what it wrote only", () => {
+  test("rejects any bytes that are not a valid encoding", () => {
     let state = EMPTY_STATE;
-    for (let i = 0; i < 12; i++) state = state.written(value, by(i, i & ~3, i % 3));
-    const states = [EMPTY_STATE, state, EMPTY_STATE.refused(by(11)).written(value, by(12, 11))];
-    fuzzMessages(states, (it) => it.encode(), RegisterState.decode);
+    for (let i = 0; i < 12; i++) state = state.withWrite(value, createRequest(i, i & ~3, i % 3));
+    const states = [
+      EMPTY_STATE,
+      state,
+      EMPTY_STATE.withRefusal(createRequest(11)).withWrite(value, createRequest(12, 11)),
+    ];
+    fuzzMessages(states, (item) => item.encode(), RegisterState.decode);
   });
 });

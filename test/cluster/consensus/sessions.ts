@@ -1,40 +1,50 @@
-// Clients of the simulated registers: each asks one thing at a time, of any node, and again of
-// another with the same id when it gets no answer or none that helps.
+// The clients of the register simulation. Each has one request in flight, which it sends to a
+// random node. If no successful response arrives in time, it retries on another node with the same
+// request id.
 //
-// Rules of the history: what no attempt may have done is a `fail`; what some attempt may still do
-// is `info`, and the session goes on as another process; a compare-and-set that met another value
-// was a read of it, and is written down as one.
+// Operations are recorded in the history as follows:
+//  - If no attempt can have been applied, the operation ends with `fail`.
+//  - If some attempt may still be applied, it ends with `info`, and the session continues under a
+//    new process number.
+//  - A compare-and-set that found a different value is recorded as a read of that value.
 
 import type { HistoryEvent, HistoryFunction } from "../../../cluster/checking/history.ts";
-import type { TryOrder } from "../../../cluster/consensus/request.ts";
+import type { RetryInfo } from "../../../cluster/consensus/request.ts";
 import type { NodeId, RandomStream } from "../../../cluster/runtime.ts";
 import type { World } from "../../../cluster/simulation/world/world.ts";
 import { decodeMessage, encodeMessage } from "./datagram.ts";
-import type { ClientAnswer, ClientRequest } from "./register-process.ts";
+import type { ClientRequest, ClientResponse } from "./register-process.ts";
 
 const ATTEMPTS_MAX = 4;
 const REQUEST_TIMEOUT_MS = 700;
 
 export interface SessionsOptions {
+  /** The number of clients. */
   readonly sessions: number;
   readonly keys: readonly string[];
   readonly pauseMaxMs: number;
-  /** An attempt without an answer for so long is followed by the next; low: two at a time. */
+  /** The time to wait for a response before retrying. A low value makes attempts overlap. */
   readonly attemptMs: number;
-  /** From then on nothing is asked until `closesAtMs`, when each session reads every key once. */
-  readonly idlesAtMs: number;
-  readonly closesAtMs: number;
+  /**
+   * No requests start between this time and `finalReadsAtMs`, when each session reads every key
+   * once.
+   */
+  readonly idleAtMs: number;
+  readonly finalReadsAtMs: number;
 }
 
-type Written = { -readonly [K in keyof HistoryEvent]: HistoryEvent[K] };
+type MutableEvent = { -readonly [K in keyof HistoryEvent]: HistoryEvent[K] };
 
-interface Asked {
-  readonly request: Omit<ClientRequest, "attempt" | keyof TryOrder>;
-  readonly invoke: Written;
+interface PendingRequest {
+  readonly request: Omit<ClientRequest, "attempt" | keyof RetryInfo>;
+  readonly invoke: MutableEvent;
   attempts: number;
-  /** Attempts that ended with nothing done; an answer may come twice. */
-  readonly undone: Set<number>;
-  retry: number | undefined;
+  /**
+   * The attempts that failed without being applied. This is a set because a response may be
+   * duplicated.
+   */
+  readonly notAppliedAttempts: Set<number>;
+  retryTimer: number | undefined;
   node: NodeId | undefined;
 }
 
@@ -47,12 +57,12 @@ class Session {
   readonly #number: number;
   readonly #history: HistoryEvent[];
   readonly #nextProcess: () => number;
-  /** What it last saw, by key. */
+  /** The last value that the session observed, by key. */
   readonly #seen = new Map<string, string | null>();
   #process: number;
-  #last = 0;
-  #asked: Asked | undefined;
-  #toClose: string[] | undefined;
+  #lastRequestNumber = 0;
+  #pending: PendingRequest | undefined;
+  #finalReadKeys: string[] | undefined;
 
   constructor(
     world: World,
@@ -72,129 +82,139 @@ class Session {
     this.#history = history;
     this.#nextProcess = nextProcess;
     this.#process = nextProcess();
+    // The event kind "plain" means that a callback leaves no promises pending.
     world.network.attach(this.#id, (_from, datagram) => this.#receive(datagram), "plain");
     this.#pause();
   }
 
   #pause(): void {
     const delayMs = 1 + this.#random.nextBelow(this.#options.pauseMaxMs);
-    this.#world.scheduler.schedule(delayMs * 1000, () => this.#goOn(), "plain");
+    this.#world.scheduler.schedule(delayMs * 1000, () => this.#startNextOperation(), "plain");
   }
 
-  #goOn(): void {
-    const { keys, idlesAtMs, closesAtMs } = this.#options;
-    if (this.#world.nowMs >= closesAtMs) {
-      this.#toClose ??= [...keys];
-      const key = this.#toClose.pop();
-      if (key !== undefined) this.#ask("get", key);
+  #startNextOperation(): void {
+    const { keys, idleAtMs, finalReadsAtMs } = this.#options;
+    if (this.#world.nowMs >= finalReadsAtMs) {
+      this.#finalReadKeys ??= [...keys];
+      const key = this.#finalReadKeys.pop();
+      if (key !== undefined) this.#startOperation("get", key);
       return;
     }
-    if (this.#world.nowMs >= idlesAtMs) {
-      const delayMs = closesAtMs - this.#world.nowMs;
-      this.#world.scheduler.schedule(delayMs * 1000, () => this.#goOn(), "plain");
+    if (this.#world.nowMs >= idleAtMs) {
+      const delayMs = finalReadsAtMs - this.#world.nowMs;
+      this.#world.scheduler.schedule(delayMs * 1000, () => this.#startNextOperation(), "plain");
       return;
     }
     const key = keys[this.#random.nextBelow(keys.length)]!;
-    // What is removed may be expected again: nothing is the one value that is not unique.
+    // After a delete, a cas may expect null again: null is the only value that is not unique.
     const f = (["get", "get", "put", "cas", "cas", "delete"] as const)[this.#random.nextBelow(6)]!;
-    this.#ask(f, key);
+    this.#startOperation(f, key);
   }
 
-  #ask(f: HistoryFunction, key: string): void {
-    const number = ++this.#last;
+  #startOperation(f: HistoryFunction, key: string): void {
+    const number = ++this.#lastRequestNumber;
     const value = f === "get" || f === "delete" ? null : `s${this.#number}:${number}`;
     const expected = this.#seen.get(key) ?? null;
-    const request: Asked["request"] = {
+    const request: PendingRequest["request"] = {
       id: { client: this.#number + 1, number },
-      ...{ key, expected, value, timeoutMs: REQUEST_TIMEOUT_MS },
+      key,
+      expected,
+      value,
+      timeoutMs: REQUEST_TIMEOUT_MS,
       f: f === "delete" ? "put" : f,
     };
-    const invoke = this.#event("invoke", f, key, f === "cas" ? [expected, value!] : value);
+    const invoke = this.#createEvent("invoke", f, key, f === "cas" ? [expected, value!] : value);
     this.#history.push(invoke);
-    this.#asked = {
+    this.#pending = {
       request,
       invoke,
       attempts: 0,
-      undone: new Set(),
-      retry: undefined,
+      notAppliedAttempts: new Set(),
+      retryTimer: undefined,
       node: undefined,
     };
-    this.#attempt(this.#asked);
+    this.#sendAttempt(this.#pending);
   }
 
-  #attempt(asked: Asked): void {
-    asked.attempts++;
-    const others = this.#nodes.filter((node) => node !== asked.node);
-    asked.node = others[this.#random.nextBelow(others.length)]!;
-    const order = {
-      openFrom: asked.request.id.number,
-      aloneMs: asked.attempts === 1 ? this.#options.attemptMs : 0,
+  #sendAttempt(pending: PendingRequest): void {
+    pending.attempts++;
+    const others = this.#nodes.filter((node) => node !== pending.node);
+    pending.node = others[this.#random.nextBelow(others.length)]!;
+    // `openFrom` is the client's lowest unfinished request number. `aloneMs` is the time for which
+    // the client promises not to send a retry, and is 0 in a retry.
+    const retryInfo = {
+      openFrom: pending.request.id.number,
+      aloneMs: pending.attempts === 1 ? this.#options.attemptMs : 0,
     };
-    const request: ClientRequest = { ...asked.request, ...order, attempt: asked.attempts };
-    // One attempt has one end, so that it may be told what came of it.
-    this.#world.network.send(this.#id, asked.node, encodeMessage(request), "once");
-    const isLast = asked.attempts === ATTEMPTS_MAX;
+    const request: ClientRequest = { ...pending.request, ...retryInfo, attempt: pending.attempts };
+    // The network must not duplicate the request, or a response of "not-done" would cover only one
+    // of the copies.
+    this.#world.network.send(this.#id, pending.node, encodeMessage(request), "once");
+    const isLast = pending.attempts === ATTEMPTS_MAX;
     const delayMs = isLast ? 2 * REQUEST_TIMEOUT_MS : this.#options.attemptMs;
-    asked.retry = this.#world.scheduler.schedule(
+    pending.retryTimer = this.#world.scheduler.schedule(
       delayMs * 1000,
       () => {
-        if (isLast) this.#end(asked, "info", asked.invoke.value);
-        else this.#attempt(asked);
+        if (isLast) this.#end(pending, "info", pending.invoke.value);
+        else this.#sendAttempt(pending);
       },
       "plain",
     );
   }
 
   #receive(datagram: Uint8Array): boolean {
-    const asked = this.#asked;
-    const answer = decodeMessage<ClientAnswer>(datagram);
-    if (asked === undefined || answer.number !== asked.request.id.number) return false;
-    if (answer.fate !== undefined) {
-      if (answer.fate === "not-done") asked.undone.add(answer.attempt);
-      const isNothingDone = asked.undone.size === ATTEMPTS_MAX;
-      if (isNothingDone && asked.request.f !== "get") this.#end(asked, "fail", asked.invoke.value);
+    const pending = this.#pending;
+    const response = decodeMessage<ClientResponse>(datagram);
+    if (pending === undefined || response.number !== pending.request.id.number) return false;
+    if (response.fate !== undefined) {
+      if (response.fate === "not-done") pending.notAppliedAttempts.add(response.attempt);
+      const isNoneApplied = pending.notAppliedAttempts.size === ATTEMPTS_MAX;
+      if (isNoneApplied && pending.request.f !== "get")
+        this.#end(pending, "fail", pending.invoke.value);
       return true;
     }
-    const { f, key } = asked.request;
-    this.#seen.set(key, answer.value);
-    if (f === "get") this.#end(asked, "ok", answer.value);
-    else if (answer.isSwapped) this.#end(asked, "ok", asked.invoke.value);
+    const { f, key } = pending.request;
+    this.#seen.set(key, response.value);
+    if (f === "get") this.#end(pending, "ok", response.value);
+    else if (response.isSwapped) this.#end(pending, "ok", pending.invoke.value);
     else {
-      asked.invoke.f = "get";
-      asked.invoke.value = null;
-      this.#end(asked, "ok", answer.value);
+      pending.invoke.f = "get";
+      pending.invoke.value = null;
+      this.#end(pending, "ok", response.value);
     }
     return true;
   }
 
-  #end(asked: Asked, type: "ok" | "info" | "fail", value: HistoryEvent["value"]): void {
-    this.#world.scheduler.cancel(asked.retry!);
-    const event = this.#event(type, asked.invoke.f, asked.request.key, value);
+  #end(pending: PendingRequest, type: "ok" | "info" | "fail", value: HistoryEvent["value"]): void {
+    this.#world.scheduler.cancel(pending.retryTimer!);
+    const event = this.#createEvent(type, pending.invoke.f, pending.request.key, value);
     this.#history.push(event);
-    this.#world.noteClient(JSON.stringify(event));
+    this.#world.traceClientAction(JSON.stringify(event));
     if (type === "info") this.#process = this.#nextProcess();
-    this.#asked = undefined;
+    this.#pending = undefined;
     this.#pause();
   }
 
-  #event(
+  #createEvent(
     type: HistoryEvent["type"],
     f: HistoryFunction,
     key: string,
     value: HistoryEvent["value"],
-  ): Written {
+  ): MutableEvent {
     return {
       index: this.#history.length,
       time: this.#world.scheduler.nowUs * 1000,
       process: this.#process,
       session: `s${this.#number}`,
-      ...{ type, f, key },
+      type,
+      f,
+      key,
       ...(value === undefined ? {} : { value }),
     };
   }
 }
 
-/** Returns what they write into. */
+/** Starts the clients, and returns the history to which they append their events. */
 export function startSessions(
   world: World,
   nodes: readonly NodeId[],
@@ -204,8 +224,8 @@ export function startSessions(
   const history: HistoryEvent[] = [];
   let processes = 0;
   for (let number = 0; number < options.sessions; number++) {
-    const own = random.split(number);
-    new Session(world, nodes, options, own, number, history, () => processes++);
+    const sessionRandom = random.split(number);
+    new Session(world, nodes, options, sessionRandom, number, history, () => processes++);
   }
   return history;
 }

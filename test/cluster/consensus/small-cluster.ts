@@ -1,4 +1,4 @@
-// A simulated cluster that a test drives by hand, in virtual time.
+// A simulated cluster that a test drives with a script, in virtual time.
 
 import type { VoterLists } from "../../../cluster/consensus/electorate.ts";
 import type { Registers } from "../../../cluster/consensus/registers.ts";
@@ -9,17 +9,24 @@ import type { SimulatedMachine } from "../../../cluster/simulation/world/machine
 import { loadEngines } from "../../../cluster/simulation/world/stores.ts";
 import { World } from "../../../cluster/simulation/world/world.ts";
 import { Random } from "../../../workloads/random.ts";
-import { bytesOf, RegisterProcess, textOf } from "./register-process.ts";
+import {
+  decodeOptionalText,
+  encodeOptionalText,
+  RegisterProcess,
+  type RegisterProcessDeps,
+} from "./register-process.ts";
 
 const TIMEOUT_MS = 1000;
 
 export interface SmallClusterOptions {
   readonly seed: number;
   readonly nodes: readonly NodeId[];
-  /** All nodes unless told. */
-  readonly votersOf?: (node: NodeId, key: string) => VoterLists;
+  /** By default, all nodes vote on every key. */
+  readonly getVoters?: (node: NodeId, key: string) => VoterLists;
+  /** The name of a bug to inject into the registers. */
   readonly planted?: string;
-  readonly hasPeers?: boolean;
+  /** Whether a replacement disk refills itself by listing its peers' keys. Default: true. */
+  readonly hasRecoveryWalk?: boolean;
 }
 
 export class SmallCluster {
@@ -32,26 +39,30 @@ export class SmallCluster {
     this.#processes = processes;
   }
 
-  /** Runs the script until it ends; throws what it throws, and what a process died of. */
+  /** Runs the script to completion. Rethrows any error of the script, or of a simulated process. */
   static async run(
     options: SmallClusterOptions,
     script: (cluster: SmallCluster) => Promise<void>,
   ): Promise<World> {
-    const { seed, nodes, planted, hasPeers = true } = options;
-    const votersOf = options.votersOf ?? (() => ({ voters: nodes }));
+    const { seed, nodes, planted, hasRecoveryWalk = true } = options;
+    const getVoters = options.getVoters ?? (() => ({ voters: nodes }));
     const engines = ["memory", "hashlog", "lsm"];
     const modules = await loadEngines(
       nodes.map((id, i) => ({ id, engine: engines[(seed + i) % engines.length]! })),
     );
     const processes = new Map<NodeId, RegisterProcess>();
     const world = new World({
-      ...{ random: new Random(seed), nodes, faults: [], planted },
+      random: new Random(seed),
+      nodes,
+      faults: [],
+      planted,
       boot: (runtime, watch) => {
         const module = modules.get(runtime.nodeId)!;
-        const listed = hasPeers ? ["any"] : undefined;
+        // The recovery walk needs one sample key for each list of voters.
+        const listed = hasRecoveryWalk ? ["any"] : undefined;
         const voters = Math.min(3, nodes.length);
-        const parts = { module, votersOf, listed, voters, watch };
-        const process = new RegisterProcess(runtime, parts);
+        const deps: RegisterProcessDeps = { module, getVoters, sampleKeys: listed, voters, watch };
+        const process = new RegisterProcess(runtime, deps);
         processes.set(runtime.nodeId, process);
         return process;
       },
@@ -65,7 +76,7 @@ export class SmallCluster {
         .finally(() => (isDone = true));
     });
     await world.run(1, 600_000, () => isDone);
-    if (!isDone) throw new Error("the script did not end within ten minutes");
+    if (!isDone) throw new Error("the script did not finish within ten minutes of virtual time");
     if (failure !== undefined) throw failure;
     if (world.errors.length > 0) throw new Error(world.errors[0]!.message);
     return world;
@@ -75,47 +86,60 @@ export class SmallCluster {
     return new Promise((resolve) => this.world.scheduler.schedule(ms * 1000, resolve));
   }
 
-  registers(node: NodeId): Registers {
+  getRegisters(node: NodeId): Registers {
     return this.#processes.get(node)!.registers!;
   }
 
-  machine(node: NodeId): SimulatedMachine {
+  getMachine(node: NodeId): SimulatedMachine {
     return this.world.machines.get(node)!;
   }
 
-  /** What the get says, or the code and fate of its error. */
+  /**
+   * Returns the key's value. If the get fails, returns the error's code and its `fate`, which is
+   * "not-done" if the request had no effect, or "unknown" if it may have had one.
+   */
   async get(node: NodeId, key: string, timeoutMs = TIMEOUT_MS): Promise<string | null> {
-    const answer = this.registers(node).get(bytesOf(key)!, timeoutMs);
-    return this.#told(answer, ({ value }) => textOf(value));
+    const answer = this.getRegisters(node).get(encodeOptionalText(key)!, timeoutMs);
+    return this.#formatOutcome(answer, ({ value }) => decodeOptionalText(value));
   }
 
   async put(node: NodeId, key: string, value: string | null): Promise<string | null> {
     const id = { client: 1, number: ++this.#requests };
-    const answer = this.registers(node).put(bytesOf(key)!, bytesOf(value), id, TIMEOUT_MS);
-    return this.#told(answer, () => "done");
+    const answer = this.getRegisters(node).put(
+      encodeOptionalText(key)!,
+      encodeOptionalText(value),
+      id,
+      TIMEOUT_MS,
+    );
+    return this.#formatOutcome(answer, () => "done");
   }
 
-  /** Waits, in virtual time, until it is so. */
-  async until(what: string, isSo: () => boolean, timeoutMs = 20_000): Promise<void> {
+  /** Waits in virtual time until the condition holds. */
+  async waitUntil(
+    description: string,
+    condition: () => boolean,
+    timeoutMs = 20_000,
+  ): Promise<void> {
     const endMs = this.world.nowMs + timeoutMs;
-    while (!isSo()) {
-      if (this.world.nowMs > endMs) throw new Error(`not within ${timeoutMs} ms: ${what}`);
+    while (!condition()) {
+      if (this.world.nowMs > endMs)
+        throw new Error(`timed out after ${timeoutMs} ms waiting until ${description}`);
       await this.sleep(20);
     }
   }
 
   async restart(node: NodeId): Promise<void> {
     this.#processes.delete(node);
-    this.machine(node).start();
-    await this.until(`${node} is up`, () => this.#processes.get(node)?.registers !== undefined);
+    this.getMachine(node).start();
+    await this.waitUntil(`${node} is up`, () => this.#processes.get(node)?.registers !== undefined);
   }
 
-  async #told(
+  async #formatOutcome(
     answer: Promise<RegisterAnswer>,
-    show: (answer: RegisterAnswer) => string | null,
+    formatResult: (answer: RegisterAnswer) => string | null,
   ): Promise<string | null> {
     try {
-      return show(await answer);
+      return formatResult(await answer);
     } catch (error) {
       if (error instanceof ClusterError) return `${error.code} ${error.fate}`;
       throw error;

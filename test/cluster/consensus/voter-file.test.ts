@@ -1,21 +1,24 @@
 import assert from "node:assert";
 import { expect, test } from "vitest";
-import { VoterFile } from "../../../cluster/consensus/standing.ts";
+import { VoterFile } from "../../../cluster/consensus/voter-eligibility.ts";
 import { MemoryDisk } from "../../../engines/storage/memory-disk.ts";
 import { Random } from "../../../workloads/random.ts";
 import { fuzz } from "../../support/fuzz.ts";
 
-function open(disk: MemoryDisk): VoterFile {
+function openVoterFile(disk: MemoryDisk): VoterFile {
   const files = disk.mount();
   return new VoterFile({ files, dir: "/voter", node: "a", random: new Random(1), nowWallMs: 0 });
 }
 
-/** Learns the disk of b, and dies in the change with that number, from 1; false: it did not die. */
-function learnAndDie(disk: MemoryDisk, change: number): boolean {
-  const file = open(disk);
-  disk.crashAt(change);
+/**
+ * Records the disk of node b, and crashes at the given disk operation, counted from 1. Returns
+ * false if the write finished before that operation.
+ */
+function recordDiskAndCrash(disk: MemoryDisk, operation: number): boolean {
+  const file = openVoterFile(disk);
+  disk.crashAt(operation);
   try {
-    file.learnDisk("b", 7);
+    file.recordDisk("b", 7);
     return false;
   } catch {
     return true;
@@ -25,36 +28,36 @@ function learnAndDie(disk: MemoryDisk, change: number): boolean {
   }
 }
 
-test("I1: what the next process finds outlives a loss of power, wherever the last one died", () => {
-  let found = 0;
-  let deaths = 0;
-  for (let change = 1; ; change++) {
+test("the contents that a process finds after any crash also survive a power loss", () => {
+  let recordedCount = 0;
+  let crashes = 0;
+  for (let operation = 1; ; operation++) {
     const disk = new MemoryDisk();
-    open(disk);
+    openVoterFile(disk);
     disk.kill();
-    if (!learnAndDie(disk, change)) break;
-    deaths++;
-    const known = open(disk).peer("b")?.disk;
-    if (known !== undefined) found++;
+    if (!recordDiskAndCrash(disk, operation)) break;
+    crashes++;
+    const known = openVoterFile(disk).getPeer("b")?.disk;
+    if (known !== undefined) recordedCount++;
     disk.losePower();
-    expect(open(disk).peer("b")?.disk, `death in change ${change}`).toBe(known);
+    expect(openVoterFile(disk).getPeer("b")?.disk, `crash at operation ${operation}`).toBe(known);
   }
-  expect(deaths).toBeGreaterThan(3);
-  expect(found).toBeGreaterThan(0);
+  expect(crashes).toBeGreaterThan(3);
+  expect(recordedCount).toBeGreaterThan(0);
 });
 
-test("a damaged file counts as none, and never gives another disk", () => {
+test("a damaged file is treated as missing, and never yields a wrong disk id", () => {
   const disk = new MemoryDisk();
-  const written = open(disk);
-  written.learnDisk("b", 7);
+  const written = openVoterFile(disk);
+  written.recordDisk("b", 7);
   const [name, sample] = [...disk.files()].find(([file]) => file.startsWith("/voter/"))!;
   fuzz({
     samples: [sample],
-    refusals: [],
-    takes(input) {
-      const file = open(new MemoryDisk(new Map([[name, input]])));
+    rejectionCodes: [],
+    accepts(input) {
+      const file = openVoterFile(new MemoryDisk(new Map([[name, input]])));
       if (file.isNew) return false;
-      assert.deepStrictEqual([file.disk, file.peer("b")], [written.disk, written.peer("b")]);
+      assert.deepStrictEqual([file.disk, file.getPeer("b")], [written.disk, written.getPeer("b")]);
       return true;
     },
   });

@@ -1,33 +1,45 @@
 import { describe, expect, test } from "vitest";
 import {
   type CentreState,
+  chooseRacks,
   type Decision,
-  decide,
+  decideScaling,
   type Load,
-  racksFor,
 } from "../../../cluster/ownership/autoscale-decision.ts";
 import { createAutoscale } from "../../../cluster/ownership/autoscale-settings.ts";
 import type { RingNode } from "../../../cluster/ring/ring.ts";
 
 const SETTINGS = createAutoscale({
-  ...{ min: 2, max: 8, requestsPerSecond: 100, storedBytes: 1000, tolerance: 0.1 },
-  ...{ intervalMs: 1000, smoothingMs: 1000, coolDownMs: 10_000 },
+  min: 2,
+  max: 8,
+  requestsPerSecond: 100,
+  storedBytes: 1000,
+  tolerance: 0.1,
+  intervalMs: 1000,
+  smoothingMs: 1000,
+  coolDownMs: 10_000,
 });
 const NOW_MS = 100_000;
 
-/** A node by its capacity, rack, and what it has to do; null: it is silent. */
-type Row = readonly [capacity: number, rack: string, requests: number | null, bytes?: number];
+/**
+ * A node's capacity, rack and load. `requests` is null if the node has sent no load report. In a
+ * decision, `need` is the capacity that the load requires, and `which` lists the nodes to remove.
+ */
+type NodeRow = readonly [capacity: number, rack: string, requests: number | null, bytes?: number];
 
-interface Case {
-  readonly nodes: readonly Row[];
+interface Scenario {
+  readonly nodes: readonly NodeRow[];
   readonly replicas?: number;
-  /** Of the looks of the last 20 s, one a second; absent: as now. */
+  /**
+   * The required capacity recorded in each past sample, one per second. The default is the current
+   * requirement.
+   */
   readonly need?: number;
-  /** For how long the ring has been as it is. */
+  /** The time since the last ring change. The default is 20 s. */
   readonly sinceMs?: number;
 }
 
-function decided({ nodes, replicas = 1, need, sinceMs = 20_000 }: Case): Decision {
+function decide({ nodes, replicas = 1, need, sinceMs = 20_000 }: Scenario): Decision {
   const members = nodes.map(
     ([capacity, rack], i): RingNode => ({ id: `n${i + 1}`, capacity, rack, dc: "dc" }),
   );
@@ -36,43 +48,114 @@ function decided({ nodes, replicas = 1, need, sinceMs = 20_000 }: Case): Decisio
     if (requests !== null) loads.set(`n${i + 1}`, { requestsPerSecond: requests, storedBytes });
   });
   const state: CentreState = { nowMs: NOW_MS, members, replicas, needs: [], self: "n1" };
-  const now = decide(state, loads, SETTINGS).need;
+  const currentNeed = decideScaling(state, loads, SETTINGS).need;
   const needs = Array.from({ length: sinceMs / 1000 }, (_, i) => ({
-    ...{ atMs: NOW_MS - sinceMs + 1000 * i, capacity: need ?? now },
+    atMs: NOW_MS - sinceMs + 1000 * i,
+    capacity: need ?? currentNeed,
   }));
-  return decide({ ...state, needs }, loads, SETTINGS);
+  return decideScaling({ ...state, needs }, loads, SETTINGS);
 }
 
-/** So many nodes in racks of their own, with the same to do. */
-const even = (count: number, requests: number, bytes = 0): Row[] =>
-  Array.from({ length: count }, (_, i): Row => [1, `r${i}`, requests, bytes]);
+/** Returns the given number of equally loaded nodes, each in its own rack. */
+const createEvenNodes = (count: number, requests: number, bytes = 0): NodeRow[] =>
+  Array.from({ length: count }, (_, i): NodeRow => [1, `r${i}`, requests, bytes]);
 
-describe("how many", () => {
-  test.each<[string, Case, Decision["action"], number]>([
-    ["as aimed at", { nodes: even(4, 100) }, "none", 0],
-    ["above the aim, within the tolerance", { nodes: even(4, 110) }, "none", 0],
-    ["above the tolerance", { nodes: even(4, 111) }, "add", 1],
-    ["ceil(4 * 1.5)", { nodes: even(4, 150) }, "add", 2],
-    ["a flash crowd, at once", { nodes: even(3, 260) }, "add", 5],
-    ["no more than the most", { nodes: even(3, 900) }, "add", 5],
-    ["at the most", { nodes: even(8, 900) }, "none", 0],
-    ["also right after a change", { nodes: even(4, 150), sinceMs: 0 }, "add", 2],
-    ["stored bytes alone", { nodes: even(4, 1, 1500) }, "add", 2],
-    ["whichever needs more", { nodes: even(4, 150, 1900) }, "add", 4],
-    ["fewer than the least", { nodes: even(1, 1) }, "add", 1],
-    ["fewer than the replicas", { nodes: even(2, 1), replicas: 3 }, "add", 1],
-    ["little to do", { nodes: even(4, 10) }, "remove", 1],
-    ["little to do, but not for long", { nodes: even(4, 10), sinceMs: 9000 }, "none", 0],
-    ["little to do, but more of late", { nodes: even(4, 10), need: 2.8 }, "none", 0],
-    ["little of late too", { nodes: even(4, 10), need: 2.6 }, "remove", 1],
-    ["one less would do, just about", { nodes: even(4, 70) }, "none", 0],
-    ["one less does, with room", { nodes: even(4, 67) }, "remove", 1],
-    ["little to do, but much stored", { nodes: even(4, 10, 800) }, "none", 0],
-    ["at the least", { nodes: even(2, 1) }, "none", 0],
-    ["as many as replicas", { nodes: even(3, 1), replicas: 3 }, "none", 0],
-    ["somebody is silent", { nodes: [...even(4, 200), [1, "r", null]] }, "none", 0],
+describe("the autoscaler", () => {
+  test.each<[string, Scenario, Decision["action"], number]>([
+    ["does nothing at the target load", { nodes: createEvenNodes(4, 100) }, "none", 0],
     [
-      "capacity counts",
+      "does nothing above the target but within the tolerance",
+      { nodes: createEvenNodes(4, 110) },
+      "none",
+      0,
+    ],
+    ["adds a node above the tolerance", { nodes: createEvenNodes(4, 111) }, "add", 1],
+    [
+      "grows from 4 to 6 nodes at 1.5 times the target",
+      { nodes: createEvenNodes(4, 150) },
+      "add",
+      2,
+    ],
+    [
+      "adds all required nodes at once after a load spike",
+      { nodes: createEvenNodes(3, 260) },
+      "add",
+      5,
+    ],
+    ["adds nodes only up to the maximum", { nodes: createEvenNodes(3, 900) }, "add", 5],
+    ["does nothing at the maximum", { nodes: createEvenNodes(8, 900) }, "none", 0],
+    [
+      "adds nodes even right after a ring change",
+      { nodes: createEvenNodes(4, 150), sinceMs: 0 },
+      "add",
+      2,
+    ],
+    ["adds nodes for stored bytes alone", { nodes: createEvenNodes(4, 1, 1500) }, "add", 2],
+    [
+      "follows the metric that requires more nodes",
+      { nodes: createEvenNodes(4, 150, 1900) },
+      "add",
+      4,
+    ],
+    ["adds a node if there are fewer than the minimum", { nodes: createEvenNodes(1, 1) }, "add", 1],
+    [
+      "adds a node if there are fewer nodes than replicas",
+      { nodes: createEvenNodes(2, 1), replicas: 3 },
+      "add",
+      1,
+    ],
+    ["removes a node under low load", { nodes: createEvenNodes(4, 10) }, "remove", 1],
+    [
+      "keeps its nodes until the cool-down period has passed",
+      { nodes: createEvenNodes(4, 10), sinceMs: 9000 },
+      "none",
+      0,
+    ],
+    [
+      "keeps its nodes if the load was recently higher",
+      { nodes: createEvenNodes(4, 10), need: 2.8 },
+      "none",
+      0,
+    ],
+    [
+      "removes a node if the recent load was low too",
+      { nodes: createEvenNodes(4, 10), need: 2.6 },
+      "remove",
+      1,
+    ],
+    [
+      "keeps a node if the rest would have no headroom",
+      { nodes: createEvenNodes(4, 70) },
+      "none",
+      0,
+    ],
+    [
+      "removes a node if the rest would have headroom",
+      { nodes: createEvenNodes(4, 67) },
+      "remove",
+      1,
+    ],
+    [
+      "keeps its nodes if requests are few but much data is stored",
+      { nodes: createEvenNodes(4, 10, 800) },
+      "none",
+      0,
+    ],
+    ["removes no node at the minimum", { nodes: createEvenNodes(2, 1) }, "none", 0],
+    [
+      "keeps at least as many nodes as replicas",
+      { nodes: createEvenNodes(3, 1), replicas: 3 },
+      "none",
+      0,
+    ],
+    [
+      "does nothing while a node sends no load report",
+      { nodes: [...createEvenNodes(4, 200), [1, "r", null]] },
+      "none",
+      0,
+    ],
+    [
+      "weights each node's target load by its capacity",
       {
         nodes: [
           [4, "a", 400],
@@ -83,7 +166,7 @@ describe("how many", () => {
       0,
     ],
     [
-      "and so do nodes of the mean",
+      "assumes that new nodes have the mean capacity",
       {
         nodes: [
           [4, "a", 600],
@@ -93,22 +176,22 @@ describe("how many", () => {
       "add",
       1,
     ],
-  ])("%s", (_what, given, action, count) => {
-    const decision = decided(given);
+  ])("%s", (_title, scenario, action, count) => {
+    const decision = decide(scenario);
     expect([decision.action, decision.count]).toEqual([action, count]);
     expect(decision.which).toHaveLength(action === "remove" ? 1 : 0);
     expect(decision.reason).not.toBe("");
   });
 
-  test("who is silent counts as if it had what is aimed at", () => {
-    expect(decided({ nodes: [...even(3, 20), [2, "r", null]] }).need).toBeCloseTo(2.6);
+  test("counts a node without a load report as loaded at the target", () => {
+    expect(decide({ nodes: [...createEvenNodes(3, 20), [2, "r", null]] }).need).toBeCloseTo(2.6);
   });
 });
 
-describe("who goes", () => {
-  test.each<[string, Case, string]>([
+describe("when scaling down, the autoscaler", () => {
+  test.each<[string, Scenario, string]>([
     [
-      "whoever stores least",
+      "removes the node that stores the least data",
       {
         nodes: [
           [1, "a", 1, 9],
@@ -120,7 +203,7 @@ describe("who goes", () => {
       "n3",
     ],
     [
-      "never who decides",
+      "never removes the deciding node",
       {
         nodes: [
           [1, "a", 1, 1],
@@ -131,7 +214,7 @@ describe("who goes", () => {
       "n3",
     ],
     [
-      "one of the fullest rack",
+      "removes a node from the rack with the most capacity",
       {
         nodes: [
           [1, "a", 1],
@@ -143,7 +226,7 @@ describe("who goes", () => {
       "n3",
     ],
     [
-      "not the last of a rack that copies need",
+      "never removes the last node of a rack that replicas need",
       {
         nodes: [
           [2, "a", 1],
@@ -155,7 +238,7 @@ describe("who goes", () => {
       "n3",
     ],
     [
-      "one that can be done without",
+      "removes only a node whose capacity is not needed",
       {
         nodes: [
           [1, "a", 60],
@@ -165,51 +248,49 @@ describe("who goes", () => {
       },
       "n3",
     ],
-    ["else the last by name", { nodes: even(5, 1) }, "n5"],
-  ])("%s", (_what, given, node) => {
-    expect(decided(given).which).toEqual([node]);
+    ["breaks ties by removing the last node by name", { nodes: createEvenNodes(5, 1) }, "n5"],
+  ])("%s", (_title, scenario, node) => {
+    expect(decide(scenario).which).toEqual([node]);
   });
 
-  test("nobody when every rack is needed", () => {
-    const { action, reason } = decided({
-      ...{
-        nodes: [
-          [1, "a", 1],
-          [1, "a", 1],
-          [1, "b", 1],
-          [1, "c", 1],
-        ],
-        replicas: 3,
-      },
+  test("removes a node as long as enough racks remain for the replicas", () => {
+    const { action, reason } = decide({
+      nodes: [
+        [1, "a", 1],
+        [1, "a", 1],
+        [1, "b", 1],
+        [1, "c", 1],
+      ],
+      replicas: 3,
     });
     expect([action, reason]).toEqual(["remove", expect.anything()]);
-    const three: Row[] = [
+    const threeRacks: NodeRow[] = [
       [5, "a", 1],
       [1, "b", 1],
       [1, "c", 1],
     ];
-    expect(decided({ nodes: three, replicas: 2 }).action).toBe("remove");
-    const two: Row[] = [
+    expect(decide({ nodes: threeRacks, replicas: 2 }).action).toBe("remove");
+    const twoRacks: NodeRow[] = [
       [1, "a", 1],
       [1, "b", 1],
       [1, "b", 1, 5],
     ];
-    expect(decided({ nodes: two, replicas: 2 }).which).toEqual(["n2"]);
+    expect(decide({ nodes: twoRacks, replicas: 2 }).which).toEqual(["n2"]);
   });
 });
 
-test("new nodes go where the least capacity is", () => {
+test("new nodes go to the rack with the least capacity", () => {
   const node = (id: string, rack: string, capacity = 1): RingNode => ({
     id,
     rack,
     capacity,
     dc: "d",
   });
-  expect(racksFor([node("a", "x"), node("b", "y"), node("c", "z")], 4)).toEqual([
+  expect(chooseRacks([node("a", "x"), node("b", "y"), node("c", "z")], 4)).toEqual([
     "x",
     "y",
     "z",
     "x",
   ]);
-  expect(racksFor([node("a", "x", 3), node("b", "y", 1)], 3)).toEqual(["y", "x", "y"]);
+  expect(chooseRacks([node("a", "x", 3), node("b", "y", 1)], 3)).toEqual(["y", "x", "y"]);
 });

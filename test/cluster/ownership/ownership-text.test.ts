@@ -12,49 +12,57 @@ import { OwnershipFile } from "../../../cluster/ownership/ownership-file.ts";
 import { RingError } from "../../../cluster/ring/ring.ts";
 import { MemoryDisk } from "../../../engines/storage/memory-disk.ts";
 import { fuzz } from "../../support/fuzz.ts";
-import { racksOf, ringOf } from "../ring/clusters.ts";
+import { createEvenRing, createRacks } from "../ring/clusters.ts";
 
-const nodes = racksOf([1, 1, 1]);
-const ring = ringOf(nodes, ["a0-0", "a1-0", "a2-0", "a0-0"]);
-const coming = ringOf(nodes.slice(0, 2), ["a0-0", "a1-0", "a1-0", "a0-0"], 2);
+const nodes = createRacks([1, 1, 1]);
+const ring = createEvenRing(nodes, ["a0-0", "a1-0", "a2-0", "a0-0"]);
+const nextRing = createEvenRing(nodes.slice(0, 2), ["a0-0", "a1-0", "a1-0", "a0-0"], 2);
+// An ownership is the ring, its voters and epoch, and any change in progress. In a change, `gone`
+// lists the nodes that are permanently lost.
 const founding = foundingOwnership("test", ring, ["a0-0", "a1-0", "a2-0"]);
-const changing = beginChange(founding, { ring: coming, voters: ["a1-0"], gone: ["a2-0"] });
+const changing = beginChange(founding, { ring: nextRing, voters: ["a1-0"], gone: ["a2-0"] });
 
-test.each([founding, changing, switchOver(changing)])("comes back as it was: $step", (it) => {
-  const text = encodeOwnership(it);
-  const back = decodeOwnership(text);
-  expect(back).toEqual(it);
-  expect(encodeOwnership(back)).toBe(text);
-});
+test.each([founding, changing, switchOver(changing)])(
+  "an ownership survives encoding and decoding in step $step",
+  (item) => {
+    const text = encodeOwnership(item);
+    const decoded = decodeOwnership(text);
+    expect(decoded).toEqual(item);
+    expect(encodeOwnership(decoded)).toBe(text);
+  },
+);
 
 test.each([
-  ["no JSON", () => "{"],
+  ["invalid JSON", () => "{"],
   ["null", () => "null"],
-  ["another format", () => changed({ format: 2 })],
-  ["no cluster", () => changed({ cluster: "" })],
-  ["a cluster with a slash", () => changed({ cluster: "a/b" })],
-  ["epoch 0", () => changed({ epoch: 0 })],
-  ["no first epoch", () => changed({ firstEpoch: undefined })],
-  ["an epoch before the first", () => changed({ firstEpoch: 9 })],
-  ["an unknown step", () => changed({ step: "soon" })],
-  ["a stable one with a change", () => changed({ step: "stable" })],
-  ["a transfer without one", () => changed({ change: null })],
-  ["no ring", () => changed({ ring: 3 })],
-  ["a ring that is none", () => changed({ ring: "{}" })],
-  ["no voters", () => changed({ voters: [] })],
-  ["a voter twice", () => changed({ voters: ["a0-0", "a0-0"] })],
-  ["a voter who is no node", () => changed({ voters: ["a9-9"] })],
-  ["a change that is none", () => changed({ change: "x" })],
-  ["gone that is no list", () => changed({ change: { ring: "", voters: [], gone: 1 } })],
-])("refuses %s", (_, text) => {
+  ["an unsupported format", () => encodeWithOverrides({ format: 2 })],
+  ["an empty cluster name", () => encodeWithOverrides({ cluster: "" })],
+  ["a cluster name with a slash", () => encodeWithOverrides({ cluster: "a/b" })],
+  ["epoch 0", () => encodeWithOverrides({ epoch: 0 })],
+  ["a missing first epoch", () => encodeWithOverrides({ firstEpoch: undefined })],
+  ["an epoch before the first epoch", () => encodeWithOverrides({ firstEpoch: 9 })],
+  ["an unknown step", () => encodeWithOverrides({ step: "soon" })],
+  ['the step "stable" with a change in progress', () => encodeWithOverrides({ step: "stable" })],
+  ['the step "transfer" without a change in progress', () => encodeWithOverrides({ change: null })],
+  ["a ring that is not a string", () => encodeWithOverrides({ ring: 3 })],
+  ["an invalid ring", () => encodeWithOverrides({ ring: "{}" })],
+  ["an empty list of voters", () => encodeWithOverrides({ voters: [] })],
+  ["a duplicate voter", () => encodeWithOverrides({ voters: ["a0-0", "a0-0"] })],
+  ["a voter that is not in the ring", () => encodeWithOverrides({ voters: ["a9-9"] })],
+  ["a change that is not an object", () => encodeWithOverrides({ change: "x" })],
+  [
+    "a list of lost nodes (`gone`) that is not an array",
+    () => encodeWithOverrides({ change: { ring: "", voters: [], gone: 1 } }),
+  ],
+])("decoding an ownership rejects %s", (_, text) => {
   expect(() => decodeOwnership(text())).toThrow(RingError);
 });
 
-test("any text is refused, or is one of these", () => {
+test("arbitrary text is either rejected, or decoded as a valid ownership", () => {
   fuzz({
-    samples: [founding, changing].map((it) => Buffer.from(encodeOwnership(it))),
-    refusals: ["RING_TEXT"],
-    takes(input) {
+    samples: [founding, changing].map((item) => Buffer.from(encodeOwnership(item))),
+    rejectionCodes: ["RING_TEXT"],
+    accepts(input) {
       const text = encodeOwnership(decodeOwnership(Buffer.from(input).toString()));
       assert.strictEqual(encodeOwnership(decodeOwnership(text)), text);
       return true;
@@ -62,25 +70,30 @@ test("any text is refused, or is one of these", () => {
   });
 });
 
-test("any text is refused, or introduces a node", () => {
+// An introduction is a node's name and settings, which it sends when it requests admission.
+test("arbitrary text is either rejected, or decoded as a valid introduction", () => {
   const keyspaces = { ks: { replicas: "a 3", policy: "dvv" }, other: {} };
   const introduction = encodeIntroduction({ node: "n1", ring: "8 fixed partitions", keyspaces });
   fuzz({
     samples: [Buffer.from(introduction)],
-    refusals: ["CLUSTER_MESSAGE"],
-    takes(input) {
+    rejectionCodes: ["CLUSTER_MESSAGE"],
+    accepts(input) {
       const {
         node,
-        ring: division,
-        keyspaces: all,
+        ring: partitioning,
+        keyspaces: decodedKeyspaces,
       } = decodeIntroduction(Buffer.from(input).toString());
-      const texts = [node, division, ...Object.values(all).flatMap((it) => Object.values(it))];
+      const texts = [
+        node,
+        partitioning,
+        ...Object.values(decodedKeyspaces).flatMap((item) => Object.values(item)),
+      ];
       return texts.every((text) => typeof text === "string");
     },
   });
 });
 
-test("any bytes are the file that was written, or set aside", () => {
+test("an ownership file is either read intact, or renamed as damaged", () => {
   const introduction = { node: "n1", ring: "", keyspaces: {} };
   const open = (disk: MemoryDisk) => new OwnershipFile(disk.mount(), "/node", introduction);
   const disk = new MemoryDisk();
@@ -88,8 +101,8 @@ test("any bytes are the file that was written, or set aside", () => {
   const [name, sample] = [...disk.files()].find(([file]) => file.endsWith("/OWNERSHIP"))!;
   fuzz({
     samples: [sample],
-    refusals: [],
-    takes(input) {
+    rejectionCodes: [],
+    accepts(input) {
       const damaged = new MemoryDisk(new Map([[name, input]]));
       const found = open(damaged).read();
       if (found !== undefined) assert.deepStrictEqual(found, changing);
@@ -99,6 +112,6 @@ test("any bytes are the file that was written, or set aside", () => {
   });
 });
 
-function changed(parts: object): string {
-  return JSON.stringify({ ...JSON.parse(encodeOwnership(changing)), ...parts });
+function encodeWithOverrides(overrides: object): string {
+  return JSON.stringify({ ...JSON.parse(encodeOwnership(changing)), ...overrides });
 }

@@ -1,18 +1,21 @@
 import { describe, expect, test } from "vitest";
 import {
+  abandonRingChange,
   beginChange,
+  completeRingChange,
   foundingOwnership,
-  giveUp,
-  membersOf,
-  nodesOf,
+  getRegisterVoters,
+  listChangeMembers,
+  listRingNodes,
   type Ownership,
-  refined,
-  settle,
+  refineRing,
   switchOver,
-  votersOf,
 } from "../../../cluster/ownership/ownership.ts";
 import type { Contact } from "../../../cluster/replication/consistency.ts";
-import { needOf, QuorumCount } from "../../../cluster/replication/quorum-count.ts";
+import {
+  computeQuorumRequirement,
+  QuorumCount,
+} from "../../../cluster/replication/quorum-count.ts";
 import { topologyOf } from "../../../cluster/replication/topology.ts";
 import { fixedPartitions } from "../../../cluster/ring/fixed-partitions.ts";
 import { plan } from "../../../cluster/ring/plan.ts";
@@ -20,118 +23,133 @@ import { PreferenceLists } from "../../../cluster/ring/preference-list.ts";
 import { randomTokens } from "../../../cluster/ring/random-tokens.ts";
 import type { Ring, RingNode } from "../../../cluster/ring/ring.ts";
 import { Random } from "../../../workloads/random.ts";
-import { keyspaceOf } from "../replication/contacts.ts";
-import { racksOf } from "../ring/clusters.ts";
+import { createUsersKeyspace } from "../replication/contacts.ts";
+import { createRacks } from "../ring/clusters.ts";
 
 const RULES = { replicas: { a: 3 } };
-const KEYSPACE = keyspaceOf(RULES.replicas);
+const KEYSPACE = createUsersKeyspace(RULES.replicas);
 
-function planned(before: Ring | undefined, nodes: readonly RingNode[], kind: string): Ring {
+function planRing(before: Ring | undefined, nodes: readonly RingNode[], kind: string): Ring {
   const strategy = kind === "fixed" ? fixedPartitions(16) : randomTokens(4);
   return plan(before, nodes, RULES, strategy, new Random(7)).ring;
 }
 
-/** A founding one, and the three steps to a ring of other nodes. */
-function stepsOf(
+/**
+ * Returns an initial ownership, followed by the three steps of a change to the nodes `after`:
+ * "transfer", "switch" and "stable". `gone` lists nodes that are permanently lost. The invariants
+ * I1 to I3 in the titles below are defined in cluster/ownership/ownership.ts.
+ */
+function createChangeSteps(
   before: readonly RingNode[],
   after: readonly RingNode[],
   kind: string,
   gone: readonly string[] = [],
 ): Ownership[] {
-  const old = planned(undefined, before, kind);
-  const ring = planned(old, after, kind);
-  const voters = (of: Ring) => of.nodes.slice(0, 3).map(({ id }) => id);
+  const old = planRing(undefined, before, kind);
+  const ring = planRing(old, after, kind);
+  const voters = (votersRing: Ring) => votersRing.nodes.slice(0, 3).map(({ id }) => id);
   const stable = foundingOwnership("test", old, voters(old));
   const transfer = beginChange(stable, { ring, voters: voters(ring), gone });
   const switched = switchOver(transfer);
-  return [stable, transfer, switched, settle(switched)];
+  return [stable, transfer, switched, completeRingChange(switched)];
 }
 
-const FOUR = racksOf([2, 2]);
-const FIVE = racksOf([2, 2, 1]);
+const FOUR_NODES = createRacks([2, 2]);
+const FIVE_NODES = createRacks([2, 2, 1]);
 
 describe("a change of the ring", () => {
-  const [stable, transfer, switched, settled] = stepsOf(FOUR, FIVE, "fixed") as [
-    Ownership,
-    Ownership,
-    Ownership,
-    Ownership,
-  ];
+  const [stable, transfer, switched, settled] = createChangeSteps(
+    FOUR_NODES,
+    FIVE_NODES,
+    "fixed",
+  ) as [Ownership, Ownership, Ownership, Ownership];
 
-  test("I1: every step has the next epoch", () => {
+  test("I1: increments the epoch with every step", () => {
     const epochs = [stable, transfer, switched, settled].map(({ epoch }) => epoch);
     expect(epochs).toEqual([1, 2, 3, 4]);
-    expect(giveUp(transfer).epoch).toBe(3);
+    expect(abandonRingChange(transfer).epoch).toBe(3);
   });
 
-  test("I2: goes on only from the step before", () => {
+  test("I2: allows each step only after the preceding step", () => {
     expect(settled.step).toBe("stable");
     expect(settled.ring.nodes).toHaveLength(5);
-    expect(giveUp(transfer).ring).toBe(stable.ring);
+    expect(abandonRingChange(transfer).ring).toBe(stable.ring);
     expect(() => beginChange(transfer, transfer.change!)).toThrow("I2");
     expect(() => switchOver(stable)).toThrow("I3");
-    expect(() => settle(transfer)).toThrow("I3");
-    expect(() => giveUp(switched)).toThrow("I3");
+    expect(() => completeRingChange(transfer)).toThrow("I3");
+    expect(() => abandonRingChange(switched)).toThrow("I3");
   });
 
-  test("members are all of both rings, but for those that are gone", () => {
-    const [, leaving] = stepsOf(FIVE, FOUR, "fixed", ["a2-0"]);
-    expect(nodesOf(leaving!)).toEqual(["a0-0", "a0-1", "a1-0", "a1-1", "a2-0"]);
-    expect(membersOf(leaving!)).toEqual(["a0-0", "a0-1", "a1-0", "a1-1"]);
-    expect(membersOf(settled)).toHaveLength(5);
+  test("has the nodes of both rings as members, except permanently lost nodes", () => {
+    const [, leaving] = createChangeSteps(FIVE_NODES, FOUR_NODES, "fixed", ["a2-0"]);
+    expect(listRingNodes(leaving!)).toEqual(["a0-0", "a0-1", "a1-0", "a1-1", "a2-0"]);
+    expect(listChangeMembers(leaving!)).toEqual(["a0-0", "a0-1", "a1-0", "a1-1"]);
+    expect(listChangeMembers(settled)).toHaveLength(5);
   });
 
-  test("both lists of voters decide how a switch ends, and those of now all else", () => {
+  test("is decided by both lists of voters in the switch step, and by one otherwise", () => {
     const { voters } = stable;
-    expect(votersOf(stable)).toEqual({ epoch: 1, voters });
-    expect(votersOf(transfer)).toEqual({ epoch: 2, voters, gone: [] });
-    expect(votersOf(switched)).toEqual({ epoch: 3, voters, next: settled.voters, gone: [] });
-    expect(votersOf(settled)).toEqual({ epoch: 4, voters: settled.voters });
+    expect(getRegisterVoters(stable)).toEqual({ epoch: 1, voters });
+    expect(getRegisterVoters(transfer)).toEqual({ epoch: 2, voters, gone: [] });
+    expect(getRegisterVoters(switched)).toEqual({
+      epoch: 3,
+      voters,
+      next: settled.voters,
+      gone: [],
+    });
+    expect(getRegisterVoters(settled)).toEqual({ epoch: 4, voters: settled.voters });
   });
 });
 
-describe.each(["fixed", "random"])("rings of %s tokens", (kind) => {
-  test("have the same owners and lists when they get the tokens of another", () => {
-    const old = planned(undefined, FOUR, kind);
-    const other = planned(old, FIVE, "fixed" === kind ? "fixed" : "random");
-    const fine = refined(old, other.tokens);
+describe.each(["fixed", "random"])("rings with %s tokens", (kind) => {
+  test("keep their owners and preference lists when refined with more tokens", () => {
+    const old = planRing(undefined, FOUR_NODES, kind);
+    const other = planRing(old, FIVE_NODES, "fixed" === kind ? "fixed" : "random");
+    const refined = refineRing(old, other.tokens);
     const lists = new PreferenceLists(old, RULES.replicas);
-    const fineLists = new PreferenceLists(fine, RULES.replicas);
+    const refinedLists = new PreferenceLists(refined, RULES.replicas);
     const random = new Random(3);
     for (let i = 0; i < 2000; i++) {
       const position = random.nextBelow(2 ** 32);
-      const owner = fine.ownerOf(fine.lookup(position)).id;
+      const owner = refined.ownerOf(refined.lookup(position)).id;
       expect(owner).toBe(old.ownerOf(old.lookup(position)).id);
-      expect(fineLists.of(position).nodes).toEqual(lists.of(position).nodes);
+      expect(refinedLists.of(position).nodes).toEqual(lists.of(position).nodes);
     }
   });
 
   const changes: [string, readonly RingNode[], readonly RingNode[]][] = [
-    ["a node joins", FOUR, FIVE],
-    ["a node leaves", FIVE, FOUR],
-    ["one takes the place of another", FIVE.slice(0, 4), FIVE.slice(1)],
-    ["two take the places of two", FIVE.slice(0, 4), [...FIVE.slice(2), ...racksOf([1], "b")]],
+    ["a node joins", FOUR_NODES, FIVE_NODES],
+    ["a node leaves", FIVE_NODES, FOUR_NODES],
+    ["one node replaces another", FIVE_NODES.slice(0, 4), FIVE_NODES.slice(1)],
+    [
+      "two nodes replace two others",
+      FIVE_NODES.slice(0, 4),
+      [...FIVE_NODES.slice(2), ...createRacks([1], "b")],
+    ],
   ];
 
-  test.each(changes)("I3: %s, and quorums of two steps in a row meet", (_, before, after) => {
+  test.each(changes)("I3: when %s, the quorums of adjacent steps intersect", (_, before, after) => {
     const nodes = after.map((node) => ({ ...node, dc: "a" }));
-    const steps = stepsOf(before, nodes, kind);
+    const steps = createChangeSteps(before, nodes, kind);
     let pairs = 0;
     for (let i = 1; i < steps.length; i++) {
-      pairs += checkMeeting(steps[i - 1]!, steps[i]!);
-      pairs += checkMeeting(steps[i]!, steps[i - 1]!);
+      pairs += checkQuorumsIntersect(steps[i - 1]!, steps[i]!);
+      pairs += checkQuorumsIntersect(steps[i]!, steps[i - 1]!);
     }
     expect(pairs).toBeGreaterThan(100);
   });
 
-  test("I3: two steps apart they may miss each other, so the check above can fail", () => {
-    const steps = stepsOf(FIVE.slice(0, 4), FIVE.slice(1), kind);
-    expect(() => checkMeeting(steps[1]!, steps[3]!)).toThrow("miss each other");
+  test("I3: quorums two steps apart may not intersect, so the check above can fail", () => {
+    const steps = createChangeSteps(FIVE_NODES.slice(0, 4), FIVE_NODES.slice(1), kind);
+    expect(() => checkQuorumsIntersect(steps[1]!, steps[3]!)).toThrow("do not intersect");
   });
 });
 
-/** Of every position, each least set of readers at the one step and of writers at the other. */
-function checkMeeting(reading: Ownership, writing: Ownership): number {
+/**
+ * Checks that, at every ring position, each read quorum under `reading` intersects each write
+ * quorum under `writing`. Returns the number of pairs checked.
+ */
+function checkQuorumsIntersect(reading: Ownership, writing: Ownership): number {
   const readers = topologyOf(reading, KEYSPACE);
   const writers = topologyOf(writing, KEYSPACE);
   let pairs = 0;
@@ -141,22 +159,22 @@ function checkMeeting(reading: Ownership, writing: Ownership): number {
     const primaries = toRead.filter(({ role }) => role === "primary");
     const pending = toWrite.filter(({ role }) => role === "pending");
     for (let r = 1; r <= 3; r++) {
-      const of = { keyspace: KEYSPACE, localDc: "a" };
+      const context = { keyspace: KEYSPACE, localDc: "a" };
       const w = 4 - r;
-      const readNeed = needOf(
+      const readRequirement = computeQuorumRequirement(
         { count: r },
-        { ...of, topology: readers, operation: "read", pending: [] },
+        { ...context, topology: readers, operation: "read", pending: [] },
       );
-      const writeNeed = needOf(
+      const writeRequirement = computeQuorumRequirement(
         { count: w },
-        { ...of, topology: writers, operation: "write", pending },
+        { ...context, topology: writers, operation: "write", pending },
       );
-      const writeSets = enough(toWrite, writeNeed);
-      for (const read of enough(primaries, readNeed)) {
+      const writeSets = listQuorums(toWrite, writeRequirement);
+      for (const read of listQuorums(primaries, readRequirement)) {
         for (const write of writeSets) {
           pairs++;
           if (read.some((node) => write.includes(node))) continue;
-          throw new Error(`${read} (step ${reading.step}) and ${write} miss each other`);
+          throw new Error(`${read} (step ${reading.step}) and ${write} do not intersect`);
         }
       }
     }
@@ -164,10 +182,13 @@ function checkMeeting(reading: Ownership, writing: Ownership): number {
   return pairs;
 }
 
-function enough(contacts: readonly Contact[], need: ReturnType<typeof needOf>): string[][] {
+function listQuorums(
+  contacts: readonly Contact[],
+  requirement: ReturnType<typeof computeQuorumRequirement>,
+): string[][] {
   const sets: string[][] = [];
   for (let mask = 0; mask < 1 << contacts.length; mask++) {
-    const count = new QuorumCount(need, contacts);
+    const count = new QuorumCount(requirement, contacts);
     const chosen = contacts.filter((_, i) => (mask & (1 << i)) !== 0);
     contacts.forEach((_, i) => {
       if ((mask & (1 << i)) !== 0) count.succeed(i);

@@ -1,6 +1,8 @@
-// A node that does nothing but follow who owns what, and vote on it.
+// A minimal node that only tracks the ring ownership (the "plan") and votes on changes to it. Its
+// Follower keeps the node's copy of the ownership up to date, and its Steward drives ring changes
+// from step to step.
 
-import { introductionOf } from "../../../cluster/ownership/admission.ts";
+import { createIntroduction } from "../../../cluster/ownership/admission.ts";
 import { Follower } from "../../../cluster/ownership/follower.ts";
 import type { Ownership } from "../../../cluster/ownership/ownership.ts";
 import {
@@ -12,10 +14,12 @@ import { Steward } from "../../../cluster/ownership/steward.ts";
 import type { NodeId, Runtime } from "../../../cluster/runtime.ts";
 import type { openStore } from "../../../cluster/simulation/world/stores.ts";
 
-interface PlanProcessParts {
+interface PlanProcessOptions {
+  /** The initial ownership. Undefined for a node that must fetch the ownership from its seeds. */
   readonly founding: Ownership | undefined;
   readonly seeds: readonly NodeId[];
   readonly openEngine: () => ReturnType<typeof openStore>;
+  /** Called whenever the node adopts an ownership. */
   readonly adopted: (ownership: Ownership) => void;
   readonly isUp: (node: NodeId) => boolean;
 }
@@ -23,31 +27,39 @@ interface PlanProcessParts {
 const PLAN = 1;
 const REGISTER = 2;
 
-/** What it says is marked by a first byte. */
+/** The first byte of each datagram is its kind: PLAN (an ownership message) or REGISTER. */
 export class PlanProcess {
   readonly follower: Follower;
   steward: Steward | undefined;
   readonly #runtime: Runtime;
+  /** Takes the promise of a background task, and reports an error if the promise rejects. */
   readonly #watch: (work: Promise<unknown>) => void;
-  readonly #parts: PlanProcessParts;
+  readonly #options: PlanProcessOptions;
   #readyAtMs = 0;
 
-  constructor(runtime: Runtime, watch: (work: Promise<unknown>) => void, parts: PlanProcessParts) {
+  constructor(
+    runtime: Runtime,
+    watch: (work: Promise<unknown>) => void,
+    parts: PlanProcessOptions,
+  ) {
     this.#runtime = runtime;
     this.#watch = watch;
-    this.#parts = parts;
+    this.#options = parts;
     this.follower = new Follower({
-      ...{ runtime, cluster: "test", dir: "/plan" },
-      introduction: introductionOf(runtime.nodeId, undefined, []),
+      runtime,
+      cluster: "test",
+      dir: "/plan",
+      introduction: createIntroduction(runtime.nodeId, undefined, []),
       send: (to, body) => {
         this.#send(PLAN, to, encodeOwnershipMessage({ ...body, cluster: "test", founding: 0 }));
       },
       adopt: (ownership) => {
         parts.adopted(ownership);
-        const takesMs = runtime.random.split(`ready ${ownership.epoch}`).nextBelow(1500);
-        this.#readyAtMs = runtime.clock.nowMs() + takesMs;
+        const busyMs = runtime.random.split(`ready ${ownership.epoch}`).nextBelow(1500);
+        this.#readyAtMs = runtime.clock.nowMs() + busyMs;
       },
-      whyBusy: () => this.#whyBusy(),
+      whyBusy: () => this.#getBusyReason(),
+      // The node has no data from an earlier membership to move aside.
       letGo: () => true,
       watch,
       onPolled: (from, epoch, why) => this.steward?.onPolled(from, epoch, why),
@@ -56,7 +68,7 @@ export class PlanProcess {
 
   async start(): Promise<void> {
     const runtime = this.#runtime;
-    const { founding, openEngine, isUp } = this.#parts;
+    const { founding, openEngine, isUp } = this.#options;
     const engine = await openEngine();
     this.follower.start(founding);
     let register: PlanRegister | undefined;
@@ -64,26 +76,30 @@ export class PlanProcess {
       const payload = datagram.subarray(1);
       if (datagram[0] === PLAN) this.follower.take(from, decodeOwnershipMessage(payload));
       else register?.receive(from, payload);
-      if (this.follower.current !== undefined && register === undefined) begin();
+      if (this.follower.current !== undefined && register === undefined) startVoting();
     });
-    const begin = (): void => {
+    const startVoting = (): void => {
       register = new PlanRegister({
-        ...{ runtime, engine, dir: "/register", watch: this.#watch },
+        runtime,
+        engine,
+        dir: "/register",
+        watch: this.#watch,
         current: () => this.follower.current!,
         send: (to, payload) => this.#send(REGISTER, to, payload),
       });
       this.#watch(register.start());
       const liveness = { isUp, onChange: () => {} };
-      const whyBusy = (): string | undefined => this.#whyBusy();
+      const whyBusy = (): string | undefined => this.#getBusyReason();
       const parts = { runtime, follower: this.follower, register, liveness, whyBusy };
       this.steward = new Steward({ ...parts, watch: this.#watch });
       this.steward.start();
     };
-    if (this.follower.current !== undefined) begin();
-    else for (const seed of this.#parts.seeds) this.follower.heardOf(seed, 1);
+    if (this.follower.current !== undefined) startVoting();
+    // Report that the seeds have epoch 1, so that the follower requests the ownership from them.
+    else for (const seed of this.#options.seeds) this.follower.heardOf(seed, 1);
   }
 
-  #whyBusy(): string | undefined {
+  #getBusyReason(): string | undefined {
     return this.#runtime.clock.nowMs() >= this.#readyAtMs ? undefined : "it has work to do";
   }
 

@@ -1,34 +1,44 @@
-// A new cluster whose nodes are slow, or start at different times.
+// A new cluster whose nodes are slow, or start at different times. A founder is a node that is
+// empty because the cluster is new, and not because it lost its disk. In a rebuild event,
+// `isCertain` means that the replica is known to have all acknowledged writes.
 
 import { expect, test } from "vitest";
 import type { NodeEvent } from "../../../cluster/node-parts.ts";
 import type { RebuildEvent } from "../../../cluster/repair/events.ts";
-import { QuorumCount, tooLate } from "../../../cluster/replication/quorum-count.ts";
+import { describeQuorumTimeout, QuorumCount } from "../../../cluster/replication/quorum-count.ts";
 import { Status } from "../../../cluster/wire/message.ts";
-import { bytes, inCluster, type SmallOptions, texts } from "../replication/small-cluster.ts";
+import {
+  bytes,
+  runInCluster,
+  type SmallClusterOptions,
+  toSortedTexts,
+} from "../replication/small-cluster.ts";
 
 const antiEntropy = { intervalMs: 1e6 };
 const ALL = { consistency: { level: "ALL" } } as const;
 
-/** Nodes in `slow` answer questions, but ask none until they are removed from it. */
-function observe(slow = new Set<string>()) {
+/**
+ * Records finished rebuilds. A node in `slow` responds to requests, but considers all other nodes
+ * down, so it sends no requests until it is removed from the set.
+ */
+function observeRebuilds(slow = new Set<string>()) {
   const done = new Map<string, RebuildEvent>();
-  const partsOf: SmallOptions["partsOf"] = (node) => ({
+  const getNodeOverrides: SmallClusterOptions["getNodeOverrides"] = (node) => ({
     liveness: { isUp: () => !slow.has(node), onChange: () => {} },
     onEvent: (event: NodeEvent) => {
       if (event.kind === "rebuild" && event.phase === "done") done.set(node, event);
     },
   });
-  return { done, options: { nodes: { dc1: 3 }, antiEntropy, partsOf } };
+  return { done, options: { nodes: { dc1: 3 }, antiEntropy, getNodeOverrides } };
 }
 
 test.each([
   { nodes: ["n3"], forMs: 4000 },
   { nodes: ["n2", "n3"], forMs: 11_000 },
-])("$nodes, too busy to ask for $forMs ms, are founders all the same", async ({ nodes, forMs }) => {
+])("$nodes still count as founders after a delay of $forMs ms", async ({ nodes, forMs }) => {
   const slow = new Set(nodes);
-  const { done, options } = observe(slow);
-  await inCluster(options, async (cluster) => {
+  const { done, options } = observeRebuilds(slow);
+  await runInCluster(options, async (cluster) => {
     const client = cluster.client({ at: "n1" });
     await client.put("data", bytes("key"), bytes("value"));
     await cluster.sleep(forMs);
@@ -38,15 +48,15 @@ test.each([
       await cluster.sleep(600);
       expect(done.get(node), node).toMatchObject({ isCertain: true });
     }
-    expect(texts((await client.get("data", bytes("key"), ALL)).values)).toEqual(["value"]);
+    expect(toSortedTexts((await client.get("data", bytes("key"), ALL)).values)).toEqual(["value"]);
     client.close();
   });
 });
 
-test("a slow founder that loses its disk waits for writes in progress like any other", async () => {
+test("a slow founder that loses its disk still waits for in-flight writes", async () => {
   const slow = new Set(["n3"]);
-  const { done, options } = observe(slow);
-  await inCluster(options, async (cluster) => {
+  const { done, options } = observeRebuilds(slow);
+  await runInCluster(options, async (cluster) => {
     await cluster.sleep(4000);
     slow.clear();
     cluster.world.machines.get("n3")!.loseDisk();
@@ -58,10 +68,10 @@ test("a slow founder that loses its disk waits for writes in progress like any o
   });
 });
 
-test("nodes that start late and find no key report no loss", async () => {
-  const { done, options } = observe();
+test("nodes that start late and find no keys report no data loss", async () => {
+  const { done, options } = observeRebuilds();
   const late = { nodes: { dc1: 3, dc2: 3 }, standBy: ["n5", "n6"] };
-  await inCluster({ ...options, ...late }, async (cluster) => {
+  await runInCluster({ ...options, ...late }, async (cluster) => {
     await cluster.sleep(20_000);
     expect(done.size).toBe(4);
     for (const node of late.standBy) cluster.world.machines.get(node)!.switchOn();
@@ -70,9 +80,10 @@ test("nodes that start late and find no key report no loss", async () => {
   });
 });
 
-test("two lost disks of three are no new cluster, even if the first copy is slow", async () => {
-  const { done, options } = observe();
-  await inCluster({ ...options, upkeepBytesPerSecond: 20_000 }, async (cluster) => {
+test("losing two of three disks is not mistaken for a new cluster if copying is slow", async () => {
+  const { done, options } = observeRebuilds();
+  // `upkeepBytesPerSecond` limits background traffic, including the copying of keys.
+  await runInCluster({ ...options, upkeepBytesPerSecond: 20_000 }, async (cluster) => {
     const client = cluster.client();
     for (let i = 0; i < 50; i++) await client.put("data", bytes(`${i}`), new Uint8Array(1000));
     client.close();
@@ -90,10 +101,10 @@ test("two lost disks of three are no new cluster, even if the first copy is slow
 });
 
 test.each([false, true])(
-  "a node that copied keys is no founder (restart: %s)",
+  "a node that has copied keys does not count as a founder (restart: %s)",
   async (restarts) => {
-    const { done, options } = observe();
-    await inCluster(options, async (cluster) => {
+    const { done, options } = observeRebuilds();
+    await runInCluster(options, async (cluster) => {
       const { machines } = cluster.world;
       const client = cluster.client();
       await client.put("data", bytes("key"), bytes("value"));
@@ -111,19 +122,19 @@ test.each([false, true])(
       }
       machines.get("n1")!.start();
       await cluster.sleep(30_000);
-      expect([...done.keys()], "only n2 may have some writes").toEqual([]);
-      await cluster.restore("n2");
+      expect([...done.keys()], "some writes may exist only on n2").toEqual([]);
+      await cluster.restart("n2");
       await cluster.sleep(30_000);
       expect(done.size).toBe(2);
       expect([...done.values()][0]).toMatchObject({ isCertain: false });
-      expect(await cluster.held("n1", "key")).toEqual(["value"]);
+      expect(await cluster.readStored("n1", "key")).toEqual(["value"]);
     });
   },
 );
 
-test("a node whose data folder was emptied founds no cluster with a new node", async () => {
-  const { done, options } = observe();
-  await inCluster(options, async (cluster) => {
+test("a node whose data folder was emptied does not found a cluster with a new node", async () => {
+  const { done, options } = observeRebuilds();
+  await runInCluster(options, async (cluster) => {
     await cluster.sleep(4000);
     done.clear();
     cluster.kill("n2");
@@ -141,27 +152,30 @@ test("a node whose data folder was emptied founds no cluster with a new node", a
   });
 });
 
-test.each([2, 3, 4])("a client's timeout after %i attempts names the rebuild", async (attempts) => {
-  await inCluster(observe().options, async (cluster) => {
-    await cluster.sleep(4000);
-    // The others have not noticed yet that n2 is down.
-    cluster.world.machines.get("n2")!.kill();
-    cluster.world.machines.get("n3")!.loseDisk();
-    cluster.world.machines.get("n3")!.start();
-    await cluster.sleep(100);
-    for (const key of ["a", "b", "c", "d"]) {
-      const client = cluster.client({ timeoutMs: 5000, attemptsMax: attempts });
-      await expect(client.get("data", bytes(key))).rejects.toMatchObject({
-        code: "CLUSTER_TIMEOUT",
-        message: expect.stringContaining("n3 is still rebuilding"),
-      });
-      client.close();
-    }
-  });
-});
+test.each([2, 3, 4])(
+  "a client timeout after %i attempts mentions the rebuild",
+  async (attempts) => {
+    await runInCluster(observeRebuilds().options, async (cluster) => {
+      await cluster.sleep(4000);
+      // The other nodes have not yet noticed that n2 is down.
+      cluster.world.machines.get("n2")!.kill();
+      cluster.world.machines.get("n3")!.loseDisk();
+      cluster.world.machines.get("n3")!.start();
+      await cluster.sleep(100);
+      for (const key of ["a", "b", "c", "d"]) {
+        const client = cluster.client({ timeoutMs: 5000, attemptsMax: attempts });
+        await expect(client.get("data", bytes(key))).rejects.toMatchObject({
+          code: "CLUSTER_TIMEOUT",
+          message: expect.stringContaining("n3 is still rebuilding"),
+        });
+        client.close();
+      }
+    });
+  },
+);
 
 test.each(["n1", "n3"])("errors of %s name the replica that is still rebuilding", async (at) => {
-  await inCluster(observe().options, async (cluster) => {
+  await runInCluster(observeRebuilds().options, async (cluster) => {
     await cluster.sleep(4000);
     cluster.world.machines.get("n3")!.loseDisk();
     cluster.world.machines.get("n3")!.start();
@@ -181,5 +195,5 @@ test("a timeout names the replica that is still rebuilding", () => {
   const contacts = ["n1", "n2", "n3"].map((node) => ({ node, dc: "a", role: "primary" }) as const);
   const count = new QuorumCount({ nodes: 2, primaries: 0, perDc: [] }, contacts);
   count.fail(2, Status.rebuilding);
-  expect(tooLate(count.again())).toContain("n3 is still rebuilding");
+  expect(describeQuorumTimeout(count.cloneWithFailures())).toContain("n3 is still rebuilding");
 });

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
-import { HashTree, minus, plus } from "../../../cluster/repair/hash-trees.ts";
-import { LEVEL_MAX, Partition, partitionsOf } from "../../../cluster/repair/key-index.ts";
+import { addHash, HashTree, subtractHash } from "../../../cluster/repair/hash-trees.ts";
+import { LEVEL_MAX, Partition, splitIntoPartitions } from "../../../cluster/repair/key-index.ts";
 import { NO_HASH } from "../../../cluster/versioning/codec.ts";
 import { getUint48, putUint48 } from "../../../cluster/wire/bytes.ts";
 import { Random } from "../../../workloads/random.ts";
@@ -19,14 +19,14 @@ function randomHash(random: Random): number {
 }
 
 describe("sums modulo 2^48", () => {
-  test("go around, and six bytes hold them", () => {
+  test("wrap around, and fit into six bytes", () => {
     const random = new Random(1);
     const bytes = new Uint8Array(10);
     for (let i = 0; i < 2000; i++) {
       const [a, b] = [randomHash(random), randomHash(random)];
       const exact = Number((BigInt(a) + BigInt(b)) % BigInt(HASH_BOUND));
-      expect(plus(a, b)).toBe(exact);
-      expect(minus(exact, b)).toBe(a);
+      expect(addHash(a, b)).toBe(exact);
+      expect(subtractHash(exact, b)).toBe(a);
       putUint48(bytes, 3, a);
       expect(getUint48(bytes, 3)).toBe(a);
     }
@@ -36,7 +36,7 @@ describe("sums modulo 2^48", () => {
 describe.each(PARTITIONS.map((partition) => [String(partition), partition] as const))(
   "the partition %s",
   (_, partition) => {
-    test("has each offset in the node that begins before it, at every level", () => {
+    test("maps each offset to the tree node whose range contains it, at every level", () => {
       const random = new Random(2);
       for (let i = 0; i < 3000; i++) {
         const level = random.nextBelow(LEVEL_MAX + 1);
@@ -53,7 +53,7 @@ describe.each(PARTITIONS.map((partition) => [String(partition), partition] as co
       expect(partition.startOf(2 ** LEVEL_MAX, LEVEL_MAX)).toBe(partition.size);
     });
 
-    test("has a tree whose sums are those of its keys, after any changes", () => {
+    test("has a tree whose sums match its keys after random changes", () => {
       const random = new Random(3);
       const keys = new Map<number, number>();
       let tree = new HashTree(partition, 6);
@@ -65,7 +65,7 @@ describe.each(PARTITIONS.map((partition) => [String(partition), partition] as co
         tree.change(position, keys.get(offset) ?? NO_HASH, after);
         if (after === NO_HASH) keys.delete(offset);
         else keys.set(offset, after);
-        if (step === 1000) tree = restored(tree);
+        if (step === 1000) tree = saveAndRestore(tree);
       }
       for (let level = tree.level; level >= 0; level--) {
         const sums = new Array(2 ** level).fill(0n);
@@ -74,6 +74,7 @@ describe.each(PARTITIONS.map((partition) => [String(partition), partition] as co
         expect(expected.map((_, node) => tree.sumOf(level, node))).toEqual(expected);
       }
       expect(tree.keys).toBe(keys.size);
+      // `fitted` reduces the number of leaves if that suits the number of keys better.
       const fitted = tree.fitted();
       expect(fitted.level).toBeLessThanOrEqual(tree.level);
       for (let node = 0; node < 2 ** fitted.level; node++) {
@@ -83,37 +84,37 @@ describe.each(PARTITIONS.map((partition) => [String(partition), partition] as co
   },
 );
 
-function restored(tree: HashTree): HashTree {
+function saveAndRestore(tree: HashTree): HashTree {
   const sums = Float64Array.from({ length: 2 ** tree.level }, (_, leaf) => tree.leaf(leaf));
   return HashTree.restore(tree.partition, tree.keys, sums);
 }
 
 describe("the leaves of a tree", () => {
-  test("have some sixteen keys", () => {
+  test("hold about sixteen keys each", () => {
     expect([0, 1, 16, 17, 33, 1_000_000, 10 ** 9].map((keys) => HashTree.levelFor(keys))).toEqual([
       ...[0, 0, 0, 1, 2, 16, LEVEL_MAX],
     ]);
   });
 
-  test("are one span where they are neighbours", () => {
+  test("are merged into one span when they are adjacent", () => {
     const partition = new Partition(2 ** 32 - 1, 15);
     expect(partition.spansOf([0, 1, 3, 6, 7], 3)).toEqual([
       { start: 0, end: 4 },
       { start: 6, end: 8 },
       { start: 12, end: 16 },
     ]);
-    // More nodes than positions: some have none.
+    // With more tree nodes than positions, some tree nodes cover no position.
     expect(new Partition(0, 3).spansOf([0, 1, 2, 3], 2)).toEqual([{ start: 0, end: 3 }]);
   });
 });
 
-describe("partitions of rings", () => {
-  test("are cut at the tokens of all", () => {
-    const cut = partitionsOf(
+describe("the partitions of several rings", () => {
+  test("are split at the tokens of every ring", () => {
+    const cut = splitIntoPartitions(
       { tokens: Uint32Array.of(10, 90) },
       { tokens: Uint32Array.of(10, 50) },
     );
     expect(cut.map(String)).toEqual(["(90, 10]", "(10, 50]", "(50, 90]"]);
-    expect(partitionsOf({ tokens: Uint32Array.of(10) })[0]!.size).toBe(2 ** 32);
+    expect(splitIntoPartitions({ tokens: Uint32Array.of(10) })[0]!.size).toBe(2 ** 32);
   });
 });

@@ -1,4 +1,6 @@
-// When an index that was left is believed, and when it is not.
+// When a node trusts the index that it finds on disk at startup, and when it rebuilds the index.
+// `doubt` marks a key as dirty: its index entry may not match its record. `release` saves the hash
+// trees in the file TREES, and `claim` loads them and deletes that file.
 
 import assert from "node:assert";
 import { describe, expect, test } from "vitest";
@@ -10,65 +12,65 @@ import { completeOptions } from "../../../engines/options.ts";
 import { loadEngine } from "../../../engines/registry.ts";
 import { MemoryDisk } from "../../../engines/storage/memory-disk.ts";
 import { fuzz } from "../../support/fuzz.ts";
-import { expectTrueIndex } from "./index-state.ts";
+import { expectIndexMatchesData } from "./index-state.ts";
 import { bytes, SmallNetwork } from "./small-network.ts";
 
-test("an index with a key in doubt is not believed after a stop", async () => {
+test("an index that had a dirty key at shutdown is rebuilt", async () => {
   const network = new SmallNetwork({ seed: 8 });
   const disk = new MemoryDisk();
   let node = await network.open("a", disk);
-  await network.ready(node);
+  await network.waitUntilReady(node);
   await node.put("k1", "v");
   await node.put("k2", "v");
   const record = (await node.data.get(bytes("k2")))!;
   node.data.get = () => {
-    throw new EngineError("ENGINE_IO", "the disk does not answer");
+    throw new EngineError("ENGINE_IO", "the disk is not responding");
   };
   await node.data.put(bytes("k1"), record);
   node.index.doubt(bytes("k1"));
-  await network.until(node.stop());
+  await network.runUntil(node.stop());
   node = await network.open("a", disk);
   expect(node.index.isReady).toBe(false);
-  await network.ready(node);
-  await expectTrueIndex(node, "after a stop in doubt");
+  await network.waitUntilReady(node);
+  await expectIndexMatchesData(node, "after a shutdown with a dirty key");
 });
 
-test("a clean index is not believed when the data are gone, or fewer", async () => {
+test("a cleanly closed index is rebuilt if some or all of the data is missing", async () => {
   for (const removed of [3000, 1]) {
     const network = new SmallNetwork({ seed: 2 });
     const disk = new MemoryDisk();
     let node = await network.open("a", disk);
-    await network.ready(node);
+    await network.waitUntilReady(node);
     for (let i = 0; i < 100; i++) await node.put(`k${i}`, "v");
-    await network.until(node.stop());
-    // Somebody takes keys away from under it.
-    const aside = await network.open("a", new MemoryDisk());
+    await network.runUntil(node.stop());
+    // Delete keys directly from the data engine, bypassing the index.
+    const otherNode = await network.open("a", new MemoryDisk());
     const files = disk.mount();
     const options = completeOptions({ dir: "/data", fileSystem: files, durability: "os" });
     const data = await (await loadEngine("memory")).open(options);
     for (let i = 0; i < removed; i++) await data.delete(Buffer.from(`k${i}`));
     await data.close();
     disk.kill();
-    await network.until(aside.stop());
+    await network.runUntil(otherNode.stop());
     node = await network.open("a", disk);
     expect(node.index.isReady).toBe(false);
-    await network.ready(node);
-    await expectTrueIndex(node, "other data");
+    await network.waitUntilReady(node);
+    await expectIndexMatchesData(node, "after keys were deleted externally");
   }
 });
 
-describe("the folder", () => {
-  test("gives the trees once, and none that are damaged", async () => {
+describe("the index folder", () => {
+  test("returns the saved trees only once, and never returns corrupt trees", async () => {
     const network = new SmallNetwork({ seed: 2 });
     const disk = new MemoryDisk();
     const node = await network.open("a", disk);
-    await network.ready(node);
+    await network.waitUntilReady(node);
     for (let i = 0; i < 200; i++) await node.put(`k${i}`, "v");
     const keys = node.index.keys;
-    await network.until(node.stop());
+    await network.runUntil(node.stop());
     const files = disk.mount();
     const file = "/index/TREES";
-    const sound = files.readFileSync(file).slice();
+    const intact = files.readFileSync(file).slice();
     const claim = (bytes: Uint8Array): number | undefined => {
       files.removeSync(file);
       const handle = files.openSync(file, "create");
@@ -78,20 +80,20 @@ describe("the folder", () => {
       expect(files.existsSync(file)).toBe(false);
       return trees?.reduce((sum, tree) => sum + tree.keys, 0);
     };
-    expect(claim(sound)).toBe(keys);
+    expect(claim(intact)).toBe(keys);
     expect(files.listSync("/index/data").length).toBeGreaterThan(1);
-    for (let at = 0; at < sound.length; at++) {
-      const damaged = sound.slice();
+    for (let at = 0; at < intact.length; at++) {
+      const damaged = intact.slice();
       damaged[at] = damaged[at]! ^ (1 << (at % 8));
       expect(claim(damaged), `byte ${at}`).toBeUndefined();
-      expect(claim(sound.slice(0, at)), `cut at ${at}`).toBeUndefined();
+      expect(claim(intact.slice(0, at)), `truncated at ${at}`).toBeUndefined();
     }
     expect(files.listSync("/index/data").filter((name) => !name.startsWith("LOCK"))).toEqual([]);
     expect(new IndexFolder(files, "/index").claim()).toBeUndefined();
   });
 });
 
-test("damaged trees are not believed", () => {
+test("a fuzzed TREES file is either rejected or decodes to the original trees", () => {
   const trees = [0, 2].map((level) =>
     HashTree.restore(new Partition(level, 2 ** 31), 40, new Float64Array(2 ** level).fill(2 ** 47)),
   );
@@ -101,17 +103,17 @@ test("damaged trees are not believed", () => {
   new IndexFolder(mount, "/index").release(trees);
   fuzz({
     samples: [disk.files().get("/index/TREES")!],
-    refusals: [],
-    takes(input) {
+    rejectionCodes: [],
+    accepts(input) {
       const files = new MemoryDisk(new Map([["/index/TREES", input]])).mount();
       const found = new IndexFolder(files, "/index").claim();
-      if (found !== undefined) assert.deepStrictEqual(found.map(textOf), trees.map(textOf));
+      if (found !== undefined) assert.deepStrictEqual(found.map(formatTree), trees.map(formatTree));
       return found !== undefined;
     },
   });
 });
 
-function textOf(tree: HashTree): string {
+function formatTree(tree: HashTree): string {
   const leaves = Array.from({ length: 2 ** tree.level }, (_, leaf) => tree.leaf(leaf));
   return [tree.partition.after, tree.partition.to, tree.keys, ...leaves].join();
 }

@@ -1,24 +1,24 @@
-// What the index and the trees of a node must be: made anew from what its data engine holds.
+// Checks the index and the hash trees of a node by recomputing them from its data engine.
 
 import { expect } from "vitest";
 import { positionOf } from "../../../cluster/ring/ring.ts";
-import { recordHashOf } from "../../../cluster/versioning/codec.ts";
+import { computeRecordHash } from "../../../cluster/versioning/codec.ts";
 import type { EntropyNode } from "./small-network.ts";
 
 const HASH_BOUND = 2 ** 48;
 
 const hex = (key: Uint8Array): string => Buffer.from(key).toString("hex");
 
-/** Throws when an entry, a sum of any node or a count is not what the data engine says. */
-export async function expectTrueIndex(node: EntropyNode, what: string): Promise<void> {
+/** Throws if an index entry, a tree sum or a key count does not match the data engine. */
+export async function expectIndexMatchesData(node: EntropyNode, label: string): Promise<void> {
   const { index, data } = node;
-  expect(index.isReady, `${what}: ready`).toBe(true);
+  expect(index.isReady, `${label}: ready`).toBe(true);
   const expected = new Map<string, number>();
   const cursor = data.scan();
   for (let chunk = await cursor.next(); chunk !== undefined; chunk = await cursor.next()) {
     for (let i = 0; i < chunk.count; i++) {
       const key = chunk.key(i).slice();
-      expected.set(hex(key), recordHashOf(key, chunk.value(i)));
+      expected.set(hex(key), computeRecordHash(key, chunk.value(i)));
     }
   }
   await cursor.close();
@@ -37,16 +37,16 @@ export async function expectTrueIndex(node: EntropyNode, what: string): Promise<
       found.set(hex(key), hash);
       return true;
     });
-    await node.network.until(visited);
+    await node.network.runUntil(visited);
     for (const [key, hash] of expected) {
       const offset = partition.offsetOf(positionOf(Buffer.from(key, "hex")));
       if (offset < partition.size) sums[partition.nodeOf(offset, tree.level)]! += BigInt(hash);
     }
-    expect(tree.keys, `${what}: keys of ${partition}`).toBe(keys);
+    expect(tree.keys, `${label}: keys of ${partition}`).toBe(keys);
     expect(
       Array.from(sums, (_, leaf) => tree.leaf(leaf)),
-      `${what}: leaves of ${partition}`,
+      `${label}: leaves of ${partition}`,
     ).toEqual(sums.map((sum) => Number(sum % BigInt(HASH_BOUND))));
   }
-  expect(new Map([...found].sort()), `${what}: entries`).toEqual(new Map([...expected].sort()));
+  expect(new Map([...found].sort()), `${label}: entries`).toEqual(new Map([...expected].sort()));
 }

@@ -1,10 +1,10 @@
-// A few nodes that repair each other, in virtual time over a network that loses, doubles and delays
-// what is sent.
+// A few nodes that repair each other in virtual time, over a network that drops, duplicates and
+// delays messages.
 
 import { AntiEntropy } from "../../../cluster/repair/anti-entropy.ts";
 import type { AntiEntropyEvent } from "../../../cluster/repair/events.ts";
 import { IndexFolder } from "../../../cluster/repair/index-folder.ts";
-import { type Partition, partitionsOf } from "../../../cluster/repair/key-index.ts";
+import { type Partition, splitIntoPartitions } from "../../../cluster/repair/key-index.ts";
 import { ByteBudget } from "../../../cluster/repair/pacing.ts";
 import { VersionIndex } from "../../../cluster/repair/version-index.ts";
 import type { NodeId, Runtime } from "../../../cluster/runtime.ts";
@@ -20,25 +20,27 @@ import { completeOptions } from "../../../engines/options.ts";
 import { loadEngine } from "../../../engines/registry.ts";
 import { MemoryDisk } from "../../../engines/storage/memory-disk.ts";
 import { Random } from "../../../workloads/random.ts";
-import { lateEngine } from "./late-engine.ts";
+import { createDelayedEngine } from "./delayed-engine.ts";
 
 export const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 
 export interface NetworkOptions {
   readonly seed: number;
-  /** Of datagrams, 0 to 1. */
+  /** The probability that a datagram is dropped, from 0 to 1. */
   readonly loss?: number;
-  readonly doubles?: number;
+  /** The probability that a datagram is duplicated, from 0 to 1. */
+  readonly duplication?: number;
   readonly delayMaxMs?: number;
+  /** The name of a bug to inject. */
   readonly planted?: string;
   readonly policy?: PolicyName;
   readonly engine?: string;
-  /** Ends of partitions. */
+  /** The ring positions at which the partitions end. */
   readonly tokens?: readonly number[];
   readonly durability?: Durability;
   readonly bytesPerSecond?: number;
-  /** The engine of the index takes its time. */
-  readonly isLate?: boolean;
+  /** Whether the engine of the index delays its reads and writes. */
+  readonly isIndexDelayed?: boolean;
 }
 
 const TOKENS = [2 ** 30, 2 ** 31, 3 * 2 ** 30, 2 ** 32 - 5];
@@ -50,15 +52,15 @@ export class SmallNetwork {
   readonly events: AntiEntropyEvent[] = [];
   readonly errors: unknown[] = [];
   readonly partitions: Partition[];
+  /** How often each coverage probe was reached, by label. */
   readonly marks = new Map<string, number>();
-  /** Datagrams are not delivered between these two. */
   readonly #options: NetworkOptions;
 
   constructor(options: NetworkOptions) {
     this.#options = options;
     this.random = new Random(options.seed);
     this.scheduler = new Scheduler(this.random.split("scheduler"));
-    this.partitions = partitionsOf({ tokens: Uint32Array.from(options.tokens ?? TOKENS) });
+    this.partitions = splitIntoPartitions({ tokens: Uint32Array.from(options.tokens ?? TOKENS) });
   }
 
   get options(): NetworkOptions {
@@ -91,10 +93,10 @@ export class SmallNetwork {
     };
   }
 
-  /** Delivers a payload, or not, or twice, some time later. */
+  /** Delivers a payload after a random delay. The payload may be dropped or duplicated. */
   send(from: NodeId, to: NodeId, payload: Uint8Array): void {
-    const { loss = 0, doubles = 0, delayMaxMs = 10 } = this.#options;
-    const times = 1 + (this.random.nextDouble() < doubles ? 1 : 0);
+    const { loss = 0, duplication = 0, delayMaxMs = 10 } = this.#options;
+    const times = 1 + (this.random.nextDouble() < duplication ? 1 : 0);
     for (let i = 0; i < times; i++) {
       if (this.random.nextDouble() < loss) continue;
       this.scheduler.schedule(this.random.nextDouble() * delayMaxMs * 1000, () => {
@@ -103,6 +105,7 @@ export class SmallNetwork {
     }
   }
 
+  /** Records the error if a background task rejects, so that `runUntil` rethrows it. */
   watch(work: Promise<unknown>): void {
     work.catch((error: unknown) => this.errors.push(error));
   }
@@ -114,18 +117,22 @@ export class SmallNetwork {
     return node;
   }
 
-  /** Runs until the work is done, and gives what it gave; throws what went wrong anywhere. */
-  async until<T>(work: Promise<T>, limitMs = 3_600_000): Promise<T> {
+  /**
+   * Runs the scheduler until `work` settles, and returns its result. Also rethrows the first error
+   * of any background task.
+   */
+  async runUntil<T>(work: Promise<T>, limitMs = 3_600_000): Promise<T> {
     let outcome: { readonly value: T } | { readonly error: unknown } | undefined;
     work.then(
       (value) => (outcome = { value }),
       (error: unknown) => (outcome = { error }),
     );
     this.scheduler.schedule(0, () => {});
-    const isOver = (): boolean => outcome !== undefined || this.errors.length > 0;
-    await this.scheduler.run(this.scheduler.nowUs + limitMs * 1000, isOver);
+    const isFinished = (): boolean => outcome !== undefined || this.errors.length > 0;
+    await this.scheduler.run(this.scheduler.nowUs + limitMs * 1000, isFinished);
     if (this.errors.length > 0) throw this.errors[0];
-    if (outcome === undefined) throw new Error(`seed ${this.#options.seed}: not done in time`);
+    if (outcome === undefined)
+      throw new Error(`seed ${this.#options.seed}: the work did not finish within the time limit`);
     const ended = outcome as { readonly value: T } | { readonly error: unknown };
     if ("error" in ended) throw ended.error;
     return ended.value;
@@ -135,18 +142,20 @@ export class SmallNetwork {
     return new Promise((resolve) => this.scheduler.schedule(ms * 1000, resolve));
   }
 
-  /** Until the index and all trees of a node are made. */
-  async ready(node: EntropyNode): Promise<void> {
-    for (let i = 0; i < 10_000 && !isReady(node); i++) await this.until(this.sleep(1));
+  /** Runs the scheduler until the index and all hash trees of the node are built. */
+  async waitUntilReady(node: EntropyNode): Promise<void> {
+    for (let i = 0; i < 10_000 && !isReady(node); i++) await this.runUntil(this.sleep(1));
     if (!isReady(node)) throw new Error(`seed ${this.#options.seed}: ${node.id} is not ready`);
   }
 }
 
 function isReady({ index }: EntropyNode): boolean {
-  return index.isReady && index.partitions.every((it) => index.treeOf(it) !== undefined);
+  return (
+    index.isReady && index.partitions.every((partition) => index.treeOf(partition) !== undefined)
+  );
 }
 
-/** Exchanges of one node with another about every partition, one after the other. */
+/** Runs an exchange between two nodes for each partition in turn, and returns the events. */
 export async function exchangeAll(
   network: SmallNetwork,
   from: EntropyNode,
@@ -154,13 +163,13 @@ export async function exchangeAll(
 ): Promise<AntiEntropyEvent[]> {
   const first = network.events.length;
   for (const partition of network.partitions) {
-    await network.until(from.entropy.compare("exchange", to, partition));
+    await network.runUntil(from.entropy.compare("exchange", to, partition));
   }
   return network.events.slice(first);
 }
 
-// One node of a small network: real engines on a disk in memory, real versions, and a replica that
-// tells the index of its changes as the real one does.
+// One node of a small network, which runs anti-entropy. It has real engines on an in-memory disk
+// and real versioning, and it notifies the index of each change as the production replica does.
 
 export class EntropyNode {
   readonly id: NodeId;
@@ -175,8 +184,8 @@ export class EntropyNode {
   readonly budget: ByteBudget;
   readonly policy: ConflictPolicy;
   readonly versions: ReplicaVersions;
-  /** Keys whose writes fail before they begin. */
-  isFull = false;
+
+  /** The number of calls to `merge`. */
   merges = 0;
   #requests = 0;
   readonly #locks = new Map<string, Promise<void>>();
@@ -198,13 +207,23 @@ export class EntropyNode {
     this.versions = new ReplicaVersions({ policy: this.policy, epochs: opened.epochs });
     const watch = (work: Promise<unknown>): void => network.watch(work);
     this.index = new VersionIndex({
-      ...{ runtime, data: this.data, engine: this.indexEngine, watch },
+      runtime,
+      data: this.data,
+      engine: this.indexEngine,
+      watch,
       partitions: network.partitions,
     });
     this.budget = new ByteBudget(runtime, { bytesPerSecond });
     this.entropy = new AntiEntropy({
-      ...{ runtime, keyspace: "data", store: this, index: this.index, budget: this.budget, watch },
-      plan: () => ({ epoch: 1, rule: 3 }),
+      runtime,
+      keyspace: "data",
+      store: this,
+      index: this.index,
+      budget: this.budget,
+      watch,
+      // The epoch of the ring and the hash of the replication rule, on which both peers must agree.
+      getPlanId: () => ({ epoch: 1, rule: 3 }),
+      // The maximum time between reading versions and sending them.
       dataMs: 60_000,
       send: (to, payload) => network.send(id, to, payload),
       onEvent: (event) => network.events.push(event),
@@ -225,15 +244,20 @@ export class EntropyNode {
       completeOptions({ ...common, dir: "/data", durability, writeGrouping: "tick" }),
     );
     const folder = new IndexFolder(fileSystem, "/index");
+    // Load the hash trees that a clean shutdown saved, if any.
     const saved = folder.claim();
-    const prompt = await module.open(
+    const undelayed = await module.open(
       completeOptions({ ...common, dir: folder.engineDir, durability: "memory" }),
     );
-    const indexEngine = network.options.isLate
-      ? lateEngine(prompt, network.random.split("late"), (ms) => network.sleep(ms))
-      : prompt;
+    const indexEngine = network.options.isIndexDelayed
+      ? createDelayedEngine(undelayed, network.random.split("late"), (ms) => network.sleep(ms))
+      : undelayed;
     const epochs = new ActorEpochs({
-      ...{ files: fileSystem, dir: "/epochs", node: id, random, nowWallMs: network.nowMs },
+      files: fileSystem,
+      dir: "/epochs",
+      node: id,
+      random,
+      nowWallMs: network.nowMs,
     });
     const opened = { data, indexEngine, folder, epochs };
     const node = new EntropyNode(network, id, runtime, disk, opened);
@@ -251,7 +275,7 @@ export class EntropyNode {
     this.network.nodes.delete(this.id);
   }
 
-  /** A write of a client that has seen what is there; without a value a delete. */
+  /** Writes like a client that has read the current value. Without a value, it deletes the key. */
   put(key: string, value?: string): Promise<void> {
     return this.change(bytes(key), (stored) => {
       const context = stored === undefined ? undefined : this.versions.read(stored).context;
@@ -267,32 +291,36 @@ export class EntropyNode {
 
   async read(key: Uint8Array): Promise<Uint8Array | undefined> {
     const stored = await this.data.get(key);
-    return stored && this.versions.shared(stored);
+    return stored && this.versions.extractVersions(stored);
   }
 
   merge(key: Uint8Array, set: Uint8Array): Promise<void> {
     this.merges++;
-    const isUnseen = this.runtime.probes.isPlanted("entropy-repair-unseen");
+    // With this planted bug, the index does not learn of repairs.
+    const skipsIndex = this.runtime.probes.isPlanted("entropy-repair-unseen");
     return this.change(
       key,
       (stored) => {
         const result = this.versions.apply(stored, set, this.runtime.clock.wallMs());
         return result.isChanged ? result.record : undefined;
       },
-      isUnseen,
+      skipsIndex,
     );
   }
 
-  /** Takes the key away with all that is known of it, as a reaper does. */
+  /** Removes the key and its version history, as the tombstone reaper does. */
   remove(key: string): Promise<void> {
     return this.change(bytes(key), () => null);
   }
 
-  /** One change of a key after the other; null takes it away. */
+  /**
+   * Changes a key under its lock. `change` returns the new record, null to remove the key, or
+   * undefined to leave it unchanged. `skipsIndex` is for a planted bug.
+   */
   async change(
     key: Uint8Array,
     change: (stored: Uint8Array | undefined) => Uint8Array | undefined | null,
-    isUnseen = false,
+    skipsIndex = false,
   ): Promise<void> {
     const text = Buffer.from(key).toString("latin1");
     const before = this.#locks.get(text);
@@ -308,7 +336,7 @@ export class EntropyNode {
       const done = record === null ? this.data.delete(key) : this.data.put(key, record);
       written = done === undefined ? undefined : Promise.resolve(done);
       written?.catch(() => {});
-      if (!isUnseen) this.index.stored(key, stored, record ?? undefined, done);
+      if (!skipsIndex) this.index.stored(key, stored, record ?? undefined, done);
     } finally {
       if (this.#locks.get(text) === held) this.#locks.delete(text);
       release();
@@ -316,13 +344,13 @@ export class EntropyNode {
     await written;
   }
 
-  /** Every key with the versions that are stored of it. */
-  async contents(): Promise<Map<string, string>> {
+  /** Returns every key with its stored versions, in hex. */
+  async readContents(): Promise<Map<string, string>> {
     const found = new Map<string, string>();
     const cursor = this.data.scan();
     for (let chunk = await cursor.next(); chunk !== undefined; chunk = await cursor.next()) {
       for (let i = 0; i < chunk.count; i++) {
-        const set = this.versions.shared(chunk.value(i));
+        const set = this.versions.extractVersions(chunk.value(i));
         found.set(Buffer.from(chunk.key(i)).toString(), Buffer.from(set).toString("hex"));
       }
     }

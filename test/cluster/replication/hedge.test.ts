@@ -3,77 +3,83 @@ import { describe, expect, test } from "vitest";
 import { HedgeBudget, type HedgeOptions } from "../../../cluster/replication/hedge.ts";
 import { Random } from "../../../workloads/random.ts";
 
+/** The number of recent latencies from which the hedge delay is computed. */
 const WINDOW = 1024;
 
-function recorded(options: HedgeOptions, latenciesMs: Iterable<number>): HedgeBudget {
+function createBudget(options: HedgeOptions, latenciesMs: Iterable<number>): HedgeBudget {
   const budget = new HedgeBudget(options);
   for (const latencyMs of latenciesMs) budget.record(latencyMs);
   return budget;
 }
 
-function times(count: number, latencyMs: number): number[] {
+function repeatLatency(count: number, latencyMs: number): number[] {
   return new Array<number>(count).fill(latencyMs);
 }
 
-describe("the delay", () => {
-  test("is not known before a hundred requests", () => {
-    const budget = recorded({ delayMaxMs: 100 }, times(99, 10));
-    expect(budget.delayMs()).toBeUndefined();
+describe("the hedge delay", () => {
+  test("is undefined until 100 requests have been recorded", () => {
+    const budget = createBudget({ delayMaxMs: 100 }, repeatLatency(99, 10));
+    expect(budget.getDelayMs()).toBeUndefined();
     budget.record(10);
-    expect(budget.delayMs()).toBeGreaterThan(10);
+    expect(budget.getDelayMs()).toBeGreaterThan(10);
   });
 
   test.each([0.5, 0.9, 0.99])(
-    "is the quantile %f of the window, an eighth too long at most",
+    "is the %f quantile of the window, overestimated by at most an eighth",
     (q) => {
       const seed = 7;
       const random = new Random(seed);
       const latencies = Array.from({ length: 3 * WINDOW }, (_, i) => {
-        // The mean changes, so that the latencies of old requests would show.
+        // The mean rises over time, so latencies from outside the window would skew the result.
         return (1 + (i >> 10)) * -Math.log(1 - random.nextDouble()) * 20;
       });
-      const budget = recorded({ quantile: q, delayMinMs: 0, delayMaxMs: 1e9 }, latencies);
+      const budget = createBudget({ quantile: q, delayMinMs: 0, delayMaxMs: 1e9 }, latencies);
       const window = latencies.slice(-WINDOW).sort((a, b) => a - b);
       const exact = window[Math.ceil(q * WINDOW) - 1]!;
-      const delayMs = budget.delayMs()!;
+      const delayMs = budget.getDelayMs()!;
       expect(delayMs, `seed ${seed}`).toBeGreaterThanOrEqual(exact);
       expect(delayMs, `seed ${seed}`).toBeLessThanOrEqual(exact * 1.125 + 1 / 64);
     },
   );
 
-  test("follows the requests, also when it was asked before", () => {
-    const budget = recorded({ delayMaxMs: 1000 }, times(WINDOW, 10));
-    expect(budget.delayMs()).toBeLessThan(12);
-    for (const latencyMs of times(WINDOW, 100)) {
+  test("adapts to new latencies, even after it has been computed", () => {
+    const budget = createBudget({ delayMaxMs: 1000 }, repeatLatency(WINDOW, 10));
+    expect(budget.getDelayMs()).toBeLessThan(12);
+    for (const latencyMs of repeatLatency(WINDOW, 100)) {
       budget.record(latencyMs);
-      budget.delayMs();
+      budget.getDelayMs();
     }
-    expect(budget.delayMs()).toBeGreaterThan(100);
-    for (const latencyMs of times(WINDOW, 3)) budget.record(latencyMs);
-    expect(budget.delayMs()).toBeLessThan(4);
+    expect(budget.getDelayMs()).toBeGreaterThan(100);
+    for (const latencyMs of repeatLatency(WINDOW, 3)) budget.record(latencyMs);
+    expect(budget.getDelayMs()).toBeLessThan(4);
   });
 
-  test("is delayMinMs at least, and absent beyond delayMaxMs", () => {
+  test("is at least delayMinMs, and undefined above delayMaxMs", () => {
     const options = { delayMinMs: 2, delayMaxMs: 50 };
-    expect(recorded(options, times(200, 0)).delayMs()).toBe(2);
-    expect(recorded(options, times(200, 0.2)).delayMs()).toBe(2);
-    expect(recorded(options, times(200, 40)).delayMs()).toBeLessThan(46);
-    expect(recorded(options, times(200, 51)).delayMs()).toBeUndefined();
-    // Three in two hundred are more than one in a hundred; one is not.
-    expect(recorded(options, [...times(197, 1), 900, 900, 900]).delayMs()).toBeUndefined();
-    expect(recorded(options, [...times(199, 1), 900]).delayMs()).toBe(2);
+    expect(createBudget(options, repeatLatency(200, 0)).getDelayMs()).toBe(2);
+    expect(createBudget(options, repeatLatency(200, 0.2)).getDelayMs()).toBe(2);
+    expect(createBudget(options, repeatLatency(200, 40)).getDelayMs()).toBeLessThan(46);
+    expect(createBudget(options, repeatLatency(200, 51)).getDelayMs()).toBeUndefined();
+    // Three slow requests in 200 exceed 1% and so move the 99th percentile; one does not.
+    expect(
+      createBudget(options, [...repeatLatency(197, 1), 900, 900, 900]).getDelayMs(),
+    ).toBeUndefined();
+    expect(createBudget(options, [...repeatLatency(199, 1), 900]).getDelayMs()).toBe(2);
   });
 
-  test("takes latencies of any length", () => {
-    const budget = recorded({ delayMaxMs: Number.MAX_VALUE }, times(200, Number.MAX_VALUE));
-    expect(budget.delayMs()).toBeGreaterThan(1e7);
-    for (const latencyMs of times(WINDOW, 1e-9)) budget.record(latencyMs);
-    expect(budget.delayMs()).toBe(1);
+  test("accepts extremely large and small latencies", () => {
+    const budget = createBudget(
+      { delayMaxMs: Number.MAX_VALUE },
+      repeatLatency(200, Number.MAX_VALUE),
+    );
+    expect(budget.getDelayMs()).toBeGreaterThan(1e7);
+    for (const latencyMs of repeatLatency(WINDOW, 1e-9)) budget.record(latencyMs);
+    expect(budget.getDelayMs()).toBe(1);
   });
 });
 
-describe("the budget", () => {
-  test.each([1, 5, 20, 100])("I1: at most %d hedges in a hundred requests", (sharePercentMax) => {
+describe("the hedge budget", () => {
+  test.each([1, 5, 20, 100])("allows at most %d hedges per 100 requests", (sharePercentMax) => {
     const random = new Random(sharePercentMax);
     const budget = new HedgeBudget({ sharePercentMax, delayMaxMs: 10 });
     let hedges = 0;
@@ -82,21 +88,21 @@ describe("the budget", () => {
       for (let tries = random.nextBelow(4); tries > 0; tries--) if (budget.tryHedge()) hedges++;
       expect(hedges * 100).toBeLessThanOrEqual(requests * sharePercentMax);
     }
-    // It can be used up, but for what is still saved.
+    // The entire budget can be used, except for up to ten hedges that are still saved.
     expect(hedges).toBeGreaterThanOrEqual(20 * sharePercentMax - 10);
   });
 
-  test("has nothing at the beginning, and saves up ten at most", () => {
+  test("starts empty, and accumulates at most ten hedges", () => {
     const budget = new HedgeBudget({ delayMaxMs: 10 });
     expect(budget.tryHedge()).toBe(false);
-    for (const latencyMs of times(10_000, 1)) budget.record(latencyMs);
+    for (const latencyMs of repeatLatency(10_000, 1)) budget.record(latencyMs);
     const taken = Array.from({ length: 12 }, () => budget.tryHedge());
     expect(taken).toEqual([...new Array(10).fill(true), false, false]);
   });
 });
 
-test("settings out of range are mistakes of the program", () => {
-  const wrong: Partial<HedgeOptions>[] = [
+test("out-of-range settings and latencies fail an assertion", () => {
+  const invalidOptions: Partial<HedgeOptions>[] = [
     { sharePercentMax: 0 },
     { sharePercentMax: 101 },
     { quantile: 0 },
@@ -105,9 +111,11 @@ test("settings out of range are mistakes of the program", () => {
     { delayMinMs: 11 },
     { delayMaxMs: Number.NaN },
   ];
-  for (const options of wrong) {
+  for (const options of invalidOptions) {
     expect(() => new HedgeBudget({ delayMaxMs: 10, ...options })).toThrow(AssertionError);
   }
-  expect(() => new HedgeBudget({ delayMaxMs: 10 }).record(-1)).toThrow("no less than 0");
-  expect(() => new HedgeBudget({ delayMaxMs: 10 }).record(Number.NaN)).toThrow("no less than 0");
+  expect(() => new HedgeBudget({ delayMaxMs: 10 }).record(-1)).toThrow("must not be negative");
+  expect(() => new HedgeBudget({ delayMaxMs: 10 }).record(Number.NaN)).toThrow(
+    "must not be negative",
+  );
 });

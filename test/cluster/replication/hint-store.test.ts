@@ -1,5 +1,9 @@
 import { expect, test } from "vitest";
-import { addAccounts, type HintAccount, NO_HINTS } from "../../../cluster/replication/backlog.ts";
+import {
+  addHintCounters,
+  type HintCounters,
+  ZERO_HINT_COUNTERS,
+} from "../../../cluster/replication/backlog.ts";
 import {
   decodeHintName,
   encodeHintName,
@@ -8,8 +12,8 @@ import {
 import {
   type HintLimits,
   HintStore,
-  hintLimitsOf,
-  type WaitingHint,
+  type PendingHint,
+  resolveHintLimits,
 } from "../../../cluster/replication/hint-store.ts";
 import { completeOptions } from "../../../engines/options.ts";
 import { loadEngine } from "../../../engines/registry.ts";
@@ -19,116 +23,136 @@ import { bytes } from "./small-cluster.ts";
 
 const clock = { now: 0, nowMs: () => clock.now, wallMs: () => 1e12 + clock.now };
 const probes = { buggify: () => false, mark: () => {}, isPlanted: () => false };
-const nothing = (): void => {};
+/** Replaces the callback of `add` that would store the hinted write's data. */
+const storeNothing = (): void => {};
 
 async function open(disk: MemoryDisk, settings: Partial<HintLimits> = {}): Promise<HintStore> {
   const module = await loadEngine("memory");
   const engine = await module.open(completeOptions({ dir: "/hints", fileSystem: disk.mount() }));
-  const hints = new HintStore({ engine, clock, probes, limits: hintLimitsOf(settings) });
+  const hints = new HintStore({ engine, clock, probes, limits: resolveHintLimits(settings) });
   await hints.load();
   return hints;
 }
 
-const hintOf = (key: string, target = "n2"): Hint => ({
+const createHint = (key: string, target = "n2"): Hint => ({
   target,
   keyspace: "data",
   key: bytes(key),
 });
-const waiting = (hints: HintStore, target = "n2"): WaitingHint[] =>
-  [...hints.waiting(target)].filter((hint) => hint !== undefined);
-const names = (found: readonly WaitingHint[]): string[] =>
+const listPending = (hints: HintStore, target = "n2"): PendingHint[] =>
+  [...hints.iteratePending(target)].filter((hint) => hint !== undefined);
+const listKeys = (found: readonly PendingHint[]): string[] =>
   found.map(({ key }) => Buffer.from(key).toString());
 
-test("the oldest comes first, also in the next run, and keeps its place", async () => {
+test("hints are listed oldest first, even after being stored again or a restart", async () => {
   const disk = new MemoryDisk();
   const first = await open(disk, { windowMs: 100 });
   for (const key of ["c", "a", "/b", "a"]) {
     clock.now += 10;
-    await first.keep(hintOf(key), 7, nothing);
+    await first.add(createHint(key), 7, storeNothing);
   }
-  expect(names(waiting(first))).toEqual(["c", "a", "/b"]);
-  const bytesOf = "n2data/".length * 3 + "ca/b".length + 3 * 7;
-  const account = { stored: 4, superseded: 1, pending: 3, bytes: bytesOf };
-  expect(first.account()).toEqual({ ...NO_HINTS, ...account });
+  expect(listKeys(listPending(first))).toEqual(["c", "a", "/b"]);
+  const totalBytes = "n2data/".length * 3 + "ca/b".length + 3 * 7;
+  const counters = { stored: 4, superseded: 1, pending: 3, bytes: totalBytes };
+  expect(first.sumCounters()).toEqual({ ...ZERO_HINT_COUNTERS, ...counters });
   disk.kill();
   const hints = await open(disk, { windowMs: 100 });
-  expect(names(waiting(hints))).toEqual(["c", "a", "/b"]);
-  expect(hints.account()).toEqual({ ...NO_HINTS, stored: 3, pending: 3, bytes: bytesOf });
-  // The window of each began when it was first kept.
+  expect(listKeys(listPending(hints))).toEqual(["c", "a", "/b"]);
+  expect(hints.sumCounters()).toEqual({
+    ...ZERO_HINT_COUNTERS,
+    stored: 3,
+    pending: 3,
+    bytes: totalBytes,
+  });
+  // The window of each hint began when the hint was first stored.
   expect(hints.isOverdue("n2")).toBe(false);
   clock.now += 75;
   expect(hints.isOverdue("n2")).toBe(true);
-  expect(waiting(hints).map(({ isOverdue }) => isOverdue)).toEqual([true, false, false]);
+  expect(listPending(hints).map(({ isOverdue }) => isOverdue)).toEqual([true, false, false]);
 });
 
-test("what is kept again while it is handed back stays", async () => {
+test("a hint that is stored again during its delivery is not removed", async () => {
   const disk = new MemoryDisk();
   const hints = await open(disk);
-  await hints.keep(hintOf("a"), 0, nothing);
-  await hints.keep(hintOf("b"), 0, nothing);
-  const [a, b] = waiting(hints);
-  await hints.keep(hintOf("a"), 0, nothing);
-  expect(hints.end(a!, "delivered")).toBe(false);
-  expect(hints.end(b!, "delivered")).toBe(true);
-  expect(hints.isKept(b!)).toBe(false);
-  await hints.keep(hintOf("b"), 0, nothing);
+  await hints.add(createHint("a"), 0, storeNothing);
+  await hints.add(createHint("b"), 0, storeNothing);
+  const [a, b] = listPending(hints);
+  await hints.add(createHint("a"), 0, storeNothing);
+  expect(hints.remove(a!, "delivered")).toBe(false);
+  expect(hints.remove(b!, "delivered")).toBe(true);
+  expect(hints.hasHintForKey(b!)).toBe(false);
+  await hints.add(createHint("b"), 0, storeNothing);
   await hints.erase(b!);
-  expect(hints.account()).toMatchObject({ stored: 4, delivered: 1, superseded: 1, pending: 2 });
+  expect(hints.sumCounters()).toMatchObject({ stored: 4, delivered: 1, superseded: 1, pending: 2 });
   disk.kill();
-  expect(names(waiting(await open(disk))).sort()).toEqual(["a", "b"]);
+  expect(listKeys(listPending(await open(disk))).sort()).toEqual(["a", "b"]);
 });
 
-test("a hint waits until what it is for is stored", async () => {
+test("a hint becomes pending only after its data has been stored", async () => {
   const hints = await open(new MemoryDisk());
   let store: (() => void) | undefined;
   const stored = new Promise<string>((resolve) => {
     store = () => resolve("stored");
   });
-  const keeping = hints.keep(hintOf("a"), 0, () => stored);
-  expect(waiting(hints)).toEqual([]);
-  expect(hints.isKept(hintOf("a"))).toBe(true);
+  const adding = hints.add(createHint("a"), 0, () => stored);
+  expect(listPending(hints)).toEqual([]);
+  expect(hints.hasHintForKey(createHint("a"))).toBe(true);
   store!();
-  expect(await keeping).toBe("stored");
-  expect(names(waiting(hints))).toEqual(["a"]);
-  const failing = hints.keep(hintOf("b"), 0, () => Promise.reject(new Error("no room")));
-  await expect(failing).rejects.toThrow("no room");
+  expect(await adding).toBe("stored");
+  expect(listKeys(listPending(hints))).toEqual(["a"]);
+  const failing = hints.add(createHint("b"), 0, () => Promise.reject(new Error("no space left")));
+  await expect(failing).rejects.toThrow("no space left");
 });
 
-test("each node has bounds of its own", async () => {
+test("the count and byte limits apply to each target node separately", async () => {
   const hints = await open(new MemoryDisk(), { countMax: 2, bytesMax: 100 });
-  const keep = async (key: string, copyBytes: number, target?: string): Promise<boolean> => {
-    const isIn = hints.admits(hintOf(key, target), copyBytes);
-    if (isIn) await hints.keep(hintOf(key, target), copyBytes, nothing);
-    return isIn;
+  const tryAdd = async (key: string, copyBytes: number, target?: string): Promise<boolean> => {
+    const isAdmitted = hints.admits(createHint(key, target), copyBytes);
+    if (isAdmitted) await hints.add(createHint(key, target), copyBytes, storeNothing);
+    return isAdmitted;
   };
-  expect(await keep("a", 93)).toBe(false);
-  expect(await keep("a", 92)).toBe(true);
-  expect(await keep("b", 0)).toBe(false);
-  expect(await keep("a", 10)).toBe(true);
-  expect(await keep("b", 0)).toBe(true);
-  expect(await keep("c", 0)).toBe(false);
-  expect(await keep("c", 0, "n3")).toBe(true);
-  expect(hints.account()).toMatchObject({ refused: 3, pending: 3 });
-  expect(hints.news().map(({ node, refused }) => [node, refused])).toEqual([
+  expect(await tryAdd("a", 93)).toBe(false);
+  expect(await tryAdd("a", 92)).toBe(true);
+  expect(await tryAdd("b", 0)).toBe(false);
+  expect(await tryAdd("a", 10)).toBe(true);
+  expect(await tryAdd("b", 0)).toBe(true);
+  expect(await tryAdd("c", 0)).toBe(false);
+  expect(await tryAdd("c", 0, "n3")).toBe(true);
+  expect(hints.sumCounters()).toMatchObject({ refused: 3, pending: 3 });
+  expect(hints.takeEvents().map(({ node, refused }) => [node, refused])).toEqual([
     ["n2", 3],
     ["n3", 0],
   ]);
-  expect(hints.news()).toEqual([]);
+  expect(hints.takeEvents()).toEqual([]);
 });
 
-test("accounts add up, and limits are numbers", () => {
-  const one: HintAccount = { ...NO_HINTS, stored: 2, pending: 1, delivered: 1, bytes: 5 };
-  expect(addAccounts(one, one)).toEqual({ ...one, stored: 4, pending: 2, delivered: 2, bytes: 10 });
-  expect(() => hintLimitsOf({ countMax: -1 })).toThrow("countMax is -1: give an integer from 0");
+test("hint counters can be summed, and a negative limit is rejected", () => {
+  const counters: HintCounters = {
+    ...ZERO_HINT_COUNTERS,
+    stored: 2,
+    pending: 1,
+    delivered: 1,
+    bytes: 5,
+  };
+  expect(addHintCounters(counters, counters)).toEqual({
+    ...counters,
+    stored: 4,
+    pending: 2,
+    delivered: 2,
+    bytes: 10,
+  });
+  expect(() => resolveHintLimits({ countMax: -1 })).toThrow(
+    "countMax must be a non-negative integer, got -1",
+  );
 });
 
-test("any name is that of one hint, or refused", () => {
+test("a fuzzed hint name is either rejected or re-encodes to the same bytes", () => {
   fuzz({
-    samples: [hintOf("key"), hintOf("", "n12")].map((hint) => encodeHintName(hint)),
-    refusals: ["CLUSTER_MESSAGE"],
-    takes(input) {
+    samples: [createHint("key"), createHint("", "n12")].map((hint) => encodeHintName(hint)),
+    rejectionCodes: ["CLUSTER_MESSAGE"],
+    accepts(input) {
       const again = encodeHintName(decodeHintName(input));
-      if (Buffer.compare(again, input) !== 0) throw new Error("two names of one hint");
+      if (Buffer.compare(again, input) !== 0) throw new Error("one hint has two encodings");
       return true;
     },
   });

@@ -1,5 +1,5 @@
-// A cluster of a few real nodes in virtual time, for tests that say step by step what happens: who
-// is believed to be up, whose messages are lost, whose disk fails.
+// A cluster of a few real nodes in virtual time, for scripted tests. The test controls which nodes
+// are considered up, which messages are lost, and which disks fail.
 
 import assert from "node:assert";
 import type { ClientOptions } from "../../../cluster/client/options.ts";
@@ -10,48 +10,52 @@ import { ClusterNode } from "../../../cluster/node.ts";
 import type { NodeParts } from "../../../cluster/node-parts.ts";
 import { PreferenceLists } from "../../../cluster/ring/preference-list.ts";
 import { positionOf, type Ring, type RingNode } from "../../../cluster/ring/ring.ts";
-import type { NodeId } from "../../../cluster/runtime.ts";
-import type { DistanceOf } from "../../../cluster/simulation/world/network.ts";
+import type { NodeId, Runtime } from "../../../cluster/runtime.ts";
+import type { DistanceLookup } from "../../../cluster/simulation/world/network.ts";
 import { World } from "../../../cluster/simulation/world/world.ts";
 import { createPolicy } from "../../../cluster/versioning/policy.ts";
 import type { Engine } from "../../../engines/engine.ts";
 import { completeOptions } from "../../../engines/options.ts";
 import { loadEngine } from "../../../engines/registry.ts";
 import { Random } from "../../../workloads/random.ts";
-import { ringOf } from "./small-ring.ts";
+import { getCachedRing } from "./small-ring.ts";
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
-const SCRIPT_MS = 600_000;
+const SCRIPT_TIMEOUT_MS = 600_000;
 
 export const bytes = (text: string): Uint8Array => encoder.encode(text);
-export const texts = (values: readonly Uint8Array[]): string[] =>
+export const toSortedTexts = (values: readonly Uint8Array[]): string[] =>
   values.map((value) => decoder.decode(value)).sort();
 
-type OwnParts =
+/** The node options that are passed on. `upkeepBytesPerSecond` limits maintenance traffic. */
+type ForwardedOption =
   | ("requestsMax" | "requestBytesMax" | "pending" | "antiEntropy" | "upkeepBytesPerSecond")
   | ("hints" | "membership" | "autoscale" | "onEvent");
 
-export interface SmallOptions extends Pick<NodeParts, OwnParts> {
-  /** n1 and on; of each data centre as many as given. */
+export interface SmallClusterOptions extends Pick<NodeParts, ForwardedOption> {
+  /** The number of nodes in each data centre. They are named n1, n2 and so on. */
   readonly nodes?: Readonly<Record<string, number>>;
-  /** So many of them make the ring; all unless told. */
+  /** How many of the nodes form the initial ring. The default is all of them. */
   readonly members?: number;
   /** Machines that are off until the test switches them on. */
   readonly standBy?: readonly NodeId[];
-  /** Of all that have it, this one has no anti-entropy. */
+  /** A node that runs without anti-entropy, even if `antiEntropy` is set. */
   readonly withoutAntiEntropy?: NodeId;
-  /** The others know these alone, and not the ring. */
+  /**
+   * If set, nodes outside the initial ring are not given the ring, and must learn it from these
+   * seed nodes.
+   */
   readonly seeds?: readonly NodeId[];
-  /** What one node has otherwise than the others; asked when it starts. */
-  readonly partsOf?: (node: NodeId) => Partial<NodeParts>;
+  /** Returns the options that differ for one node. It is called each time the node starts. */
+  readonly getNodeOverrides?: (node: NodeId) => Partial<NodeParts>;
   readonly keyspace?: Partial<KeyspaceSettings>;
   readonly client?: Partial<ClientOptions>;
   readonly engine?: string;
-  readonly distanceOf?: DistanceOf;
+  readonly getDistance?: DistanceLookup;
   /** How long a node takes to open each store. */
   readonly openingMs?: number;
-  /** Mistakes that the nodes make on purpose. */
+  /** The names of the planted bugs to enable on all nodes. */
   readonly planted?: readonly string[];
 }
 
@@ -61,38 +65,41 @@ export class SmallCluster {
   readonly ring: Ring;
   readonly keyspace: Keyspace;
   readonly nodes = new Map<NodeId, ClusterNode>();
-  /** Whose writes fail, as on a disk that is full. */
-  readonly failing = new Set<NodeId>();
-  /** Whose reads fail. */
+  /** The nodes whose writes fail, as on a full disk. */
+  readonly failingWrites = new Set<NodeId>();
+  /** The nodes whose reads fail. */
   readonly failingReads = new Set<NodeId>();
-  /** By node and folder, to change them behind its back. */
+  /**
+   * The engines, keyed by node id and directory joined with a space, so that a test can modify them
+   * directly.
+   */
   readonly engines = new Map<string, Engine>();
-  /** Every datagram from one node to another, but to and from clients. */
-  sent = 0;
-  /** How long every datagram waited unread, as nodes are told. */
+  /** The number of datagrams sent between nodes, excluding those to and from clients. */
+  datagramsSent = 0;
+  /** The queue delay that is reported to nodes for every datagram. */
   waitedMs = 0;
-  readonly #options: SmallOptions;
-  /** That of the keyspace, the last one that was opened. */
+  readonly #options: SmallClusterOptions;
+  /** The most recently opened data engine of each node. */
   readonly #engines = new Map<NodeId, Engine>();
   readonly #down = new Set<NodeId>();
   readonly #listeners: ((node: NodeId, isUp: boolean) => void)[] = [];
   #clients = 0;
 
-  constructor(options: SmallOptions, engine: Awaited<ReturnType<typeof loadEngine>>) {
+  constructor(options: SmallClusterOptions, engine: Awaited<ReturnType<typeof loadEngine>>) {
     this.#options = options;
     const { nodes = { dc1: 5 }, keyspace = {} } = options;
-    const { antiEntropy: _, ...others } = options;
+    const { antiEntropy: _, ...withoutAntiEntropy } = options;
     const centres = Object.entries(nodes).flatMap(([dc, count]) => Array<string>(count).fill(dc));
-    const named = centres.map((dc, i) => {
+    const ringNodes = centres.map((dc, i) => {
       const id = `n${i + 1}`;
       return { id, capacity: 1, rack: id, dc };
     });
     const replicas = Object.fromEntries(Object.keys(nodes).map((dc) => [dc, 3]));
     this.keyspace = createKeyspace({ name: "data", replicas, ...keyspace });
     const random = new Random(1);
-    this.ringNodes = named;
-    const members = named.slice(0, options.members);
-    this.ring = ringOf(members, { replicas: this.keyspace.replicas }, random);
+    this.ringNodes = ringNodes;
+    const members = ringNodes.slice(0, options.members);
+    this.ring = getCachedRing(members, { replicas: this.keyspace.replicas }, random);
     const liveness: Liveness = {
       isUp: (node) => !this.#down.has(node),
       onChange: (listener) => {
@@ -101,29 +108,19 @@ export class SmallCluster {
     };
     this.world = new World({
       random,
-      nodes: named.map(({ id }) => id),
+      nodes: ringNodes.map(({ id }) => id),
       faults: [],
-      standBy: options.standBy ?? [],
-      distanceOf: options.distanceOf,
+      standbyNodes: options.standBy ?? [],
+      getDistance: options.getDistance,
       boot: (runtime, watch) => {
-        const { network } = runtime;
-        const counted = {
-          send: (to: NodeId, datagram: Uint8Array) => {
-            if (!to.startsWith("client")) this.sent++;
-            network.send(to, datagram);
-          },
-          onDatagram: (hear: Parameters<typeof network.onDatagram>[0]) =>
-            network.onDatagram((from, datagram) => hear(from, datagram, this.waitedMs)),
-        };
-        // Nothing is made rarer or more common: the test says what happens.
-        const isPlanted = (bug: string) => options.planted?.includes(bug) === true;
-        const probes = { ...runtime.probes, buggify: () => false, mark: () => {}, isPlanted };
-        const own = { ...runtime, network: counted, probes };
+        const nodeRuntime = this.#instrumentRuntime(runtime);
         const isMember = members.some(({ id }) => id === runtime.nodeId);
-        const node = new ClusterNode(own, {
-          // What is not for the node it does not read.
-          ...(runtime.nodeId === options.withoutAntiEntropy ? others : options),
-          ...{ keyspaces: [this.keyspace], dir: "/node", watch },
+        const node = new ClusterNode(nodeRuntime, {
+          // The node ignores the options that are meant for this class.
+          ...(runtime.nodeId === options.withoutAntiEntropy ? withoutAntiEntropy : options),
+          keyspaces: [this.keyspace],
+          dir: "/node",
+          watch,
           ...(isMember || options.seeds === undefined ? { ring: this.ring } : {}),
           ...(options.membership === undefined ? { liveness } : {}),
           openEngine: async (name, durability, dir) => {
@@ -131,14 +128,18 @@ export class SmallCluster {
             if (options.openingMs !== undefined) await this.sleep(options.openingMs);
             const opened = await engine.open(
               completeOptions({
-                ...{ dir, fileSystem, durability, writeGrouping: "tick", cacheBytes: 65_536 },
+                dir,
+                fileSystem,
+                durability,
+                writeGrouping: "tick",
+                cacheBytes: 65_536,
                 clock: { now: () => clock.nowMs() * 1e6 },
               }),
             );
             if (name === this.keyspace.name) this.#engines.set(runtime.nodeId, opened);
-            return this.#failable(runtime.nodeId, dir, opened);
+            return this.#injectFailures(runtime.nodeId, dir, opened);
           },
-          ...options.partsOf?.(runtime.nodeId),
+          ...options.getNodeOverrides?.(runtime.nodeId),
         });
         this.nodes.set(runtime.nodeId, node);
         return node;
@@ -146,7 +147,7 @@ export class SmallCluster {
     });
   }
 
-  /** A client of its own, which asks who is up; with `at` it asks no node but this one. */
+  /** Creates a client that avoids nodes considered down. With `at`, it uses only that node. */
   client(options: Partial<ClientOptions> & { readonly at?: NodeId } = {}): ClusterClient {
     const { at, ...rest } = options;
     const { scheduler, network } = this.world;
@@ -164,7 +165,7 @@ export class SmallCluster {
         },
         random: new Random(1000 + this.#clients),
         network: {
-          send: (to, datagram) => network.send(id, at ?? this.#upFor(to), datagram),
+          send: (to, datagram) => network.send(id, at ?? this.#findUpNode(to), datagram),
           onDatagram: (handler) => {
             network.attach(id, (from, datagram) => {
               handler(from, datagram);
@@ -174,31 +175,36 @@ export class SmallCluster {
         },
       },
       {
-        ...{ ring, keyspaces: [this.keyspace], timeoutMs: 1000, attemptTimeoutMs: 1000 },
-        ...{ attemptsMax: 1, ...this.#options.client, ...rest },
+        ring,
+        keyspaces: [this.keyspace],
+        timeoutMs: 1000,
+        attemptTimeoutMs: 1000,
+        attemptsMax: 1,
+        ...this.#options.client,
+        ...rest,
       },
     );
   }
 
-  /** Primaries of a key, in order. */
-  primariesOf(key: string): readonly NodeId[] {
+  /** Returns the primaries of a key, in preference order. */
+  listPrimaries(key: string): readonly NodeId[] {
     const lists = new PreferenceLists(this.ring, this.keyspace.replicas);
     return lists.of(positionOf(bytes(key))).nodes;
   }
 
-  othersOf(key: string): NodeId[] {
-    const primaries = this.primariesOf(key);
+  listNonPrimaries(key: string): NodeId[] {
+    const primaries = this.listPrimaries(key);
     return [...this.nodes.keys()].sort().filter((node) => !primaries.includes(node));
   }
 
-  /** What everybody believes of it from now on. */
-  believe(node: NodeId, isUp: boolean): void {
+  /** Sets whether all nodes and clients consider this node to be up, regardless of its state. */
+  setBelievedUp(node: NodeId, isUp: boolean): void {
     if (isUp) this.#down.delete(node);
     else this.#down.add(node);
     for (const listener of this.#listeners) listener(node, isUp);
   }
 
-  /** Nothing that the node sends or is sent arrives, until it is called with false. */
+  /** Drops all messages to and from the node, until it is called again with false. */
   silence(node: NodeId, isSilent: boolean): void {
     const { network } = this.world;
     for (const other of network.nodes) {
@@ -208,37 +214,37 @@ export class SmallCluster {
     }
   }
 
-  /** Values that the node holds of the key. */
-  async held(node: NodeId, key: string): Promise<string[]> {
+  /** Returns the values of the key that the node stores locally. */
+  async readStored(node: NodeId, key: string): Promise<string[]> {
     const set = await this.nodes.get(node)!.held(this.keyspace.name, bytes(key));
     if (set === undefined) return [];
     const { conflicts } = this.keyspace;
-    assert(conflicts !== "linearizable", "registers hold no sets");
+    assert(conflicts !== "linearizable", "a linearizable keyspace stores no version sets");
     const policy = createPolicy(conflicts);
     const { siblings } = policy.read(policy.decode(set));
-    return texts(siblings.map((version) => version.value()));
+    return toSortedTexts(siblings.map((version) => version.value()));
   }
 
-  /** The process dies, and everybody believes so; what it had stored is there when it returns. */
+  /** Kills the node's process and marks it as down. Its stored data survives. */
   kill(node: NodeId): void {
     this.world.machines.get(node)!.kill();
-    this.believe(node, false);
+    this.setBelievedUp(node, false);
   }
 
-  /** Starts it again. */
-  async restore(node: NodeId): Promise<void> {
+  /** Restarts the node and marks it as up. */
+  async restart(node: NodeId): Promise<void> {
     this.world.machines.get(node)!.recover();
     await this.sleep(200);
-    this.believe(node, true);
+    this.setBelievedUp(node, true);
   }
 
-  /** The store of the node has lost the key, and nobody noticed. */
-  async lose(node: NodeId, key: string): Promise<void> {
+  /** Deletes the key directly from the node's engine, without the node noticing. */
+  async loseKey(node: NodeId, key: string): Promise<void> {
     await this.#engines.get(node)!.delete(bytes(key));
   }
 
-  /** In all stores of the keyspace together. */
-  stored(): { readonly records: number; readonly bytes: number } {
+  /** Returns the records and bytes of the keyspace, summed over all nodes. */
+  sumStored(): { readonly records: number; readonly bytes: number } {
     const stats = [...this.#engines.values()].map((engine) => engine.stats());
     return {
       records: stats.reduce((sum, { keys }) => sum + keys!, 0),
@@ -252,27 +258,44 @@ export class SmallCluster {
     });
   }
 
-  #upFor(node: NodeId): NodeId {
+  /** Returns a runtime that counts datagrams, reports `waitedMs`, and enables the planted bugs. */
+  #instrumentRuntime(runtime: Runtime): Runtime {
+    const { network } = runtime;
+    const countingNetwork = {
+      send: (to: NodeId, datagram: Uint8Array) => {
+        if (!to.startsWith("client")) this.datagramsSent++;
+        network.send(to, datagram);
+      },
+      onDatagram: (handler: Parameters<typeof network.onDatagram>[0]) =>
+        network.onDatagram((from, datagram) => handler(from, datagram, this.waitedMs)),
+    };
+    // Disable `buggify`, so that only the test injects faults.
+    const isPlanted = (bug: string) => this.#options.planted?.includes(bug) === true;
+    const probes = { ...runtime.probes, buggify: () => false, mark: () => {}, isPlanted };
+    return { ...runtime, network: countingNetwork, probes };
+  }
+
+  #findUpNode(node: NodeId): NodeId {
     if (!this.#down.has(node)) return node;
     return [...this.nodes.keys()].sort().find((other) => !this.#down.has(other))!;
   }
 
-  #failable(node: NodeId, dir: string, engine: Engine): Engine {
+  #injectFailures(node: NodeId, dir: string, engine: Engine): Engine {
     this.engines.set(`${node} ${dir}`, engine);
     const refuse = (): never => {
       throw Object.assign(new Error("the disk is full"), { code: "ENGINE_NO_SPACE" });
     };
     const put = engine.put.bind(engine);
-    engine.put = (key, value) => (this.failing.has(node) ? refuse() : put(key, value));
+    engine.put = (key, value) => (this.failingWrites.has(node) ? refuse() : put(key, value));
     const get = engine.get.bind(engine);
     engine.get = (key, snapshot) => (this.failingReads.has(node) ? refuse() : get(key, snapshot));
     return engine;
   }
 }
 
-/** Runs the script when all nodes are up, to its end. */
-export async function inCluster(
-  options: SmallOptions,
+/** Starts a cluster, and runs the script to completion once all nodes are up. */
+export async function runInCluster(
+  options: SmallClusterOptions,
   script: (cluster: SmallCluster) => Promise<void>,
 ): Promise<void> {
   const cluster = new SmallCluster(options, await loadEngine(options.engine ?? "memory"));
@@ -290,8 +313,8 @@ export async function inCluster(
       },
     );
   });
-  await world.run(1, SCRIPT_MS, () => outcome !== "running");
+  await world.run(1, SCRIPT_TIMEOUT_MS, () => outcome !== "running");
   if (typeof outcome === "object") throw (outcome as { error: unknown }).error;
-  assert.equal(outcome, "done", "the script came to its end in virtual time");
-  assert.deepEqual(world.errors, [], "no process failed");
+  assert.equal(outcome, "done", "the script must finish within the virtual time limit");
+  assert.deepEqual(world.errors, [], "no process may fail");
 }

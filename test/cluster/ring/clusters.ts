@@ -1,26 +1,35 @@
-// Clusters and rings for the tests of this folder.
+// Builds node lists and rings for the ring tests.
 
 import { Ring, type RingNode } from "../../../cluster/ring/ring.ts";
 
-/** Nodes of capacity 1 in one data centre: how many in each rack. */
-export function racksOf(counts: readonly number[], dc = "a"): RingNode[] {
+/**
+ * Returns nodes of capacity 1 in one data centre. `counts` has the number of nodes in each rack.
+ */
+export function createRacks(counts: readonly number[], dc = "a"): RingNode[] {
   return counts.flatMap((count, rack) =>
     Array.from({ length: count }, (_, i) => ({
-      ...{ id: `${dc}${rack}-${i}`, capacity: 1, rack: `rack${rack}`, dc },
+      id: `${dc}${rack}-${i}`,
+      capacity: 1,
+      rack: `rack${rack}`,
+      dc,
     })),
   );
 }
 
-/** Nodes of these capacities in one data centre, each in a rack of its own. */
-export function weighted(capacities: readonly number[], dc = "a"): RingNode[] {
+/** Returns nodes with the given capacities in one data centre, each in its own rack. */
+export function createWeightedNodes(capacities: readonly number[], dc = "a"): RingNode[] {
   return capacities.map((capacity, i) => {
     const id = `${dc}${String(i).padStart(3, "0")}`;
     return { id, capacity, rack: id, dc };
   });
 }
 
-/** A ring of equal vnodes with these owners, by id. */
-export function ringOf(nodes: readonly RingNode[], owners: readonly string[], epoch = 1): Ring {
+/** Returns a ring of equally sized vnodes. `owners` has the node id of each vnode. */
+export function createEvenRing(
+  nodes: readonly RingNode[],
+  owners: readonly string[],
+  epoch = 1,
+): Ring {
   const width = 2 ** 32 / owners.length;
   const ids = nodes.map(({ id }) => id).sort();
   return new Ring({
@@ -32,13 +41,13 @@ export function ringOf(nodes: readonly RingNode[], owners: readonly string[], ep
   });
 }
 
-/** The ids of the owners, vnode by vnode. */
-export function ownersOf(ring: Ring): string[] {
+/** Returns the id of each vnode's owner, in ring order. */
+export function listOwners(ring: Ring): string[] {
   return Array.from(ring.owners, (owner) => ring.nodes[owner]!.id);
 }
 
-/** How many vnodes each node has, in the order of ids. */
-export function countsOf(ring: Ring): number[] {
+/** Returns the number of vnodes of each node, ordered by node id. */
+export function countVnodes(ring: Ring): number[] {
   const counts = ring.nodes.map(() => 0);
   for (const owner of ring.owners) counts[owner]!++;
   return counts;

@@ -1,11 +1,12 @@
-// The walk against the vectors of others: Voldemort's routing, Riak's stand-ins, and Cassandra's
-// placements, these against a second algorithm that looks at each data centre by itself.
+// Checks the ring walk that builds preference lists against test vectors of other systems:
+// Voldemort's routing, Riak's fallback nodes, and Cassandra's placements. The Cassandra cases are
+// compared with a second algorithm that handles each data centre separately.
 
 import { describe, expect, test } from "vitest";
 import { activeList, fallbacksOf, PreferenceLists } from "../../../cluster/ring/preference-list.ts";
 import { type ReplicationRule, Ring, type RingNode } from "../../../cluster/ring/ring.ts";
 import { Random } from "../../../workloads/random.ts";
-import { racksOf, ringOf } from "./clusters.ts";
+import { createEvenRing, createRacks } from "./clusters.ts";
 
 const QUERIES = process.env.RINGBENCH_NIGHTLY === "1" ? 1000 : 50;
 
@@ -14,25 +15,33 @@ interface Token {
   readonly node: RingNode;
 }
 
-function ringOfTokens(tokens: readonly Token[]): Ring {
-  const rising = [...tokens].sort((a, b) => a.token - b.token);
-  const nodes = [...new Set(rising.map(({ node }) => node))];
+function createRingFromTokens(tokens: readonly Token[]): Ring {
+  const sorted = [...tokens].sort((a, b) => a.token - b.token);
+  const nodes = [...new Set(sorted.map(({ node }) => node))];
   const ids = nodes.map(({ id }) => id).sort();
   return new Ring({
-    ...{ epoch: 1, strategy: "random-tokens", nodes },
-    tokens: Uint32Array.from(rising, ({ token }) => token),
-    owners: Uint16Array.from(rising, ({ node }) => ids.indexOf(node.id)),
+    epoch: 1,
+    strategy: "random-tokens",
+    nodes,
+    tokens: Uint32Array.from(sorted, ({ token }) => token),
+    owners: Uint16Array.from(sorted, ({ node }) => ids.indexOf(node.id)),
   });
 }
 
 /**
- * By data centre: its nodes in the order of the ring; the first of each rack, then the others. With
- * more replicas than racks only the order within the list may differ from the walk.
+ * The reference algorithm for one data centre. It takes the nodes in ring order: the first of each
+ * rack, and then the rest. With more replicas than racks, its result may differ from the walk in
+ * order only.
  */
-function oracle(rising: readonly Token[], rule: ReplicationRule, position: number, dc: string) {
+function placeByReference(
+  sorted: readonly Token[],
+  rule: ReplicationRule,
+  position: number,
+  dc: string,
+) {
   const around = [
-    ...rising.filter(({ token }) => token >= position),
-    ...rising.filter(({ token }) => token < position),
+    ...sorted.filter(({ token }) => token >= position),
+    ...sorted.filter(({ token }) => token < position),
   ];
   const nodes = new Set(around.filter(({ node }) => node.dc === dc).map(({ node }) => node));
   const first = new Map<string, RingNode>();
@@ -41,21 +50,21 @@ function oracle(rising: readonly Token[], rule: ReplicationRule, position: numbe
   return [...first.values(), ...others].slice(0, rule[dc] ?? 0).map(({ id }) => id);
 }
 
-function expectLikeOracle(
+function expectMatchesReference(
   ring: Ring,
   lists: PreferenceLists,
   tokens: readonly Token[],
   position: number,
 ): void {
   const { nodes } = lists.of(position);
-  const dcOf = new Map(ring.nodes.map(({ id, dc }) => [id, dc]));
-  const rising = [...tokens].sort((a, b) => a.token - b.token);
+  const dcById = new Map(ring.nodes.map(({ id, dc }) => [id, dc]));
+  const sorted = [...tokens].sort((a, b) => a.token - b.token);
   expect(new Set(nodes).size).toBe(nodes.length);
-  for (const dc of new Set(dcOf.values())) {
-    const mine = nodes.filter((id) => dcOf.get(id) === dc);
-    const other = oracle(rising, lists.rule, position, dc);
-    expect([...mine].sort(), `${dc} at ${position}`).toEqual([...other].sort());
-    expect(mine[0]).toBe(other[0]);
+  for (const dc of new Set(dcById.values())) {
+    const actual = nodes.filter((id) => dcById.get(id) === dc);
+    const expected = placeByReference(sorted, lists.rule, position, dc);
+    expect([...actual].sort(), `${dc} at ${position}`).toEqual([...expected].sort());
+    expect(actual[0]).toBe(expected[0]);
   }
 }
 
@@ -68,11 +77,11 @@ describe("Voldemort: ConsistentRoutingStrategyTest", () => {
     [6, 9, 15],
     [4, 8, 12],
   ];
-  const nodes = racksOf([6]);
+  const nodes = createRacks([6]);
   const owners = Array.from({ length: 18 }, (_, partition) => {
-    return nodes[partitions.findIndex((of) => of.includes(partition))]!.id;
+    return nodes[partitions.findIndex((owned) => owned.includes(partition))]!.id;
   });
-  const ring = ringOf(nodes, owners);
+  const ring = createEvenRing(nodes, owners);
 
   test.each([
     [0, 1, [3]],
@@ -82,15 +91,15 @@ describe("Voldemort: ConsistentRoutingStrategyTest", () => {
     [14, 3, [0, 4, 3]],
     [4, 3, [5, 2, 4]],
     [16, 3, [3, 2, 1]],
-  ])("partition %i, %i replicas: nodes %j", (partition, replicas, expected) => {
+  ])("partition %i with %i replicas is placed on nodes %j", (partition, replicas, expected) => {
     const lists = new PreferenceLists(ring, { a: replicas });
     expect(lists.at(partition).nodes).toEqual(expected.map((node) => nodes[node]!.id));
   });
 });
 
-describe("Riak: four_node_test, with no node twice", () => {
-  const nodes = racksOf([4]).map((node, i) => ({ ...node, id: "abcd"[i]! }));
-  const ring = ringOf(nodes, [..."abcdabcd"]);
+describe("Riak: four_node_test, except that no node is used twice", () => {
+  const nodes = createRacks([4]).map((node, i) => ({ ...node, id: "abcd"[i]! }));
+  const ring = createEvenRing(nodes, [..."abcdabcd"]);
   const list = new PreferenceLists(ring, { a: 3 }).at(0);
 
   test.each([
@@ -99,18 +108,21 @@ describe("Riak: four_node_test, with no node twice", () => {
     ["ab", ["c"], ["d for a"], ["b"]],
     ["cd", ["a", "b"], [], ["c"]],
     ["abcd", [], [], ["a", "b", "c"]],
-  ])("down: %s", (down, up, standIns, unfilled) => {
-    const active = activeList(ring, 0, list, (node) => !down.includes(node));
-    const told = active.replicas.map(({ node, standsInFor }) => {
-      return standsInFor === undefined ? node : `${node} for ${standsInFor}`;
-    });
-    expect(told).toEqual([...up, ...standIns]);
-    expect(active.unfilled).toEqual(unfilled);
-  });
+  ])(
+    'chooses replicas and fallbacks when the nodes "%s" are down',
+    (down, up, fallbacks, unfilled) => {
+      const active = activeList(ring, 0, list, (node) => !down.includes(node));
+      const described = active.replicas.map(({ node, standsInFor }) => {
+        return standsInFor === undefined ? node : `${node} for ${standsInFor}`;
+      });
+      expect(described).toEqual([...up, ...fallbacks]);
+      expect(active.unfilled).toEqual(unfilled);
+    },
+  );
 
-  test("a node of another data centre stands in for nobody", () => {
-    const both = [...racksOf([2]), ...racksOf([2], "b")];
-    const ring = ringOf(both, ["a0-0", "b0-0", "a0-1", "b0-1"]);
+  test("a node in another data centre is never used as a fallback", () => {
+    const both = [...createRacks([2]), ...createRacks([2], "b")];
+    const ring = createEvenRing(both, ["a0-0", "b0-0", "a0-1", "b0-1"]);
     const list = new PreferenceLists(ring, { a: 1, b: 2 }).at(0);
     expect(fallbacksOf(ring, 0, list)).toEqual(["a0-1"]);
     const active = activeList(ring, 0, list, (node) => node !== "b0-0");
@@ -124,7 +136,7 @@ describe("Riak: four_node_test, with no node twice", () => {
 describe("Cassandra: NetworkTopologyStrategyTest", () => {
   const node = (id: string, dc: string, rack: string): RingNode => ({ id, capacity: 1, rack, dc });
 
-  test("(a) three data centres, six replicas", () => {
+  test("(a) three data centres and six replicas match the reference", () => {
     const tokens = Object.entries({
       dc1: ["123", "234", "345", "90A"],
       dc2: ["789", "890", "ABC"],
@@ -132,7 +144,7 @@ describe("Cassandra: NetworkTopologyStrategyTest", () => {
     }).flatMap(([dc, texts]) =>
       texts.map((text) => ({ token: Number.parseInt(text, 16), node: node(text, dc, "r") })),
     );
-    const ring = ringOfTokens(tokens);
+    const ring = createRingFromTokens(tokens);
     for (const rule of [
       { dc1: 3, dc2: 2, dc3: 1 },
       { dc1: 3, dc2: 3, dc3: 0 },
@@ -140,11 +152,11 @@ describe("Cassandra: NetworkTopologyStrategyTest", () => {
       const lists = new PreferenceLists(ring, rule);
       expect(lists.of(0x123).nodes[0]).toBe("123");
       expect(new Set(lists.of(0x123).nodes).size).toBe(6);
-      for (const { token } of tokens) expectLikeOracle(ring, lists, tokens, token);
+      for (const { token } of tokens) expectMatchesReference(ring, lists, tokens, token);
     }
   });
 
-  test("(b) 896 nodes in 14 racks, fourteen replicas", () => {
+  test("(b) 896 nodes in 14 racks with 14 replicas match the reference", () => {
     const racks = { dc0: 2, dc1: 4, dc2: 8 };
     const tokens: Token[] = [];
     for (const [dc, [name, count]] of Object.entries(racks).entries()) {
@@ -155,15 +167,15 @@ describe("Cassandra: NetworkTopologyStrategyTest", () => {
         }
       }
     }
-    const ring = ringOfTokens(tokens);
+    const ring = createRingFromTokens(tokens);
     const lists = new PreferenceLists(ring, { dc0: 2, dc1: 6, dc2: 6 });
     for (const position of [0x123456, 0x200000, 0x000402, 0xffffff, 0x400200]) {
       expect(new Set(lists.of(position).nodes).size).toBe(14);
-      expectLikeOracle(ring, lists, tokens, position);
+      expectMatchesReference(ring, lists, tokens, position);
     }
   });
 
-  test("(c) 100 nodes of 64 tokens in random racks of five data centres", () => {
+  test("(c) 100 nodes of 64 tokens in five data centres match the reference", () => {
     const counts = [1, 3, 5, 5, 5];
     const rule = Object.fromEntries(counts.map((replicas, dc) => [`dc${dc}`, replicas]));
     for (let seed = 1; seed <= 10; seed++) {
@@ -176,17 +188,20 @@ describe("Cassandra: NetworkTopologyStrategyTest", () => {
       const drawn = new Set<number>();
       while (drawn.size < 6400) drawn.add(random.nextBelow(2 ** 32));
       const tokens = [...drawn].map((token, i) => ({ token, node: nodes[i % 100]! }));
-      const ring = ringOfTokens(tokens);
+      const ring = createRingFromTokens(tokens);
       const lists = new PreferenceLists(ring, rule);
       for (let query = 0; query < QUERIES; query++) {
-        expectLikeOracle(ring, lists, tokens, random.nextBelow(2 ** 32));
+        expectMatchesReference(ring, lists, tokens, random.nextBelow(2 ** 32));
       }
     }
   });
 });
 
-test("fewer nodes than replicas: said for each data centre, and nobody is given twice", () => {
-  const ring = ringOf([...racksOf([2]), ...racksOf([1], "b")], ["a0-0", "b0-0", "a0-1", "a0-0"]);
+test("missing replicas are reported per data centre, and no node is listed twice", () => {
+  const ring = createEvenRing(
+    [...createRacks([2]), ...createRacks([1], "b")],
+    ["a0-0", "b0-0", "a0-1", "a0-0"],
+  );
   const lists = new PreferenceLists(ring, { a: 3, b: 1, c: 2 });
   for (let vnode = 0; vnode < 4; vnode++) {
     const { nodes, missing } = lists.at(vnode);

@@ -1,5 +1,5 @@
-// Two clusters that serve at the same address, one after the other: who asks for one by its name
-// does not get the other.
+// Two clusters use the same address, one after the other. A client that names one of them must not
+// reach the other.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -17,19 +17,21 @@ import { AdminClient } from "../../../cluster/transport/grpc/admin-client.ts";
 import { connect } from "../../../cluster/transport/grpc/connect.ts";
 import { PROTO } from "../../../cluster/transport/grpc/definition.ts";
 import { wallClockMs } from "../../../engines/storage/machine.ts";
-import { clientWorld, startAlone } from "./alone.ts";
+import { createClientRuntime, startSingleNode } from "./single-node.ts";
 
 const KEY = new TextEncoder().encode("k");
 const REFUSED = {
   code: "CLUSTER_REFUSED",
-  message: expect.stringContaining("cluster amber serves here, not basalt: start basalt again"),
+  message: expect.stringContaining(
+    "this address belongs to cluster amber, not basalt: restart cluster basalt",
+  ),
 };
 
 let dir = "";
 let node: NodeProcess;
 
 function start(cluster: string, listen: string): Promise<NodeProcess> {
-  return startAlone(path.join(dir, cluster), { cluster, listen });
+  return startSingleNode(path.join(dir, cluster), { cluster, listen });
 }
 
 beforeAll(async () => {
@@ -42,7 +44,7 @@ afterAll(async () => {
   fs.rmSync(dir, { recursive: true, force: true });
 });
 
-/** A call as that of any gRPC client; its error, or undefined. */
+/** Calls Get as a plain gRPC client would. Resolves to the error, or null on success. */
 function get(metadata: Metadata): Promise<ServiceError | null> {
   const client = new Client(node.address, credentials.createInsecure());
   const { Get } = PROTO["ringbench.v1.KeyValue"] as ServiceDefinition;
@@ -64,10 +66,12 @@ function get(metadata: Metadata): Promise<ServiceError | null> {
 }
 
 describe("a client that names its cluster", () => {
-  test("is refused by another, whatever it asks", async () => {
-    const place = `basalt@${node.address}`;
-    await expect(connect(clientWorld("c"), { addresses: [place] })).rejects.toMatchObject(REFUSED);
-    const admin = new AdminClient(place, wallClockMs);
+  test("is rejected by another cluster, for every kind of request", async () => {
+    const address = `basalt@${node.address}`;
+    await expect(connect(createClientRuntime("c"), { addresses: [address] })).rejects.toMatchObject(
+      REFUSED,
+    );
+    const admin = new AdminClient(address, wallClockMs);
     await expect(admin.change({ leave: ["n1"] })).rejects.toMatchObject(REFUSED);
     admin.close();
     const metadata = new Metadata();
@@ -77,29 +81,29 @@ describe("a client that names its cluster", () => {
     expect(error!.metadata.get("ringbench-code")).toEqual(["CLUSTER_REFUSED"]);
   });
 
-  test("is served by its own, as is one that names none", async () => {
-    for (const place of [`amber@${node.address}`, node.address]) {
-      const { client, close } = await connect(clientWorld("c"), { addresses: [place] });
+  test("is served by that cluster, as is a client that names no cluster", async () => {
+    for (const address of [`amber@${node.address}`, node.address]) {
+      const { client, close } = await connect(createClientRuntime("c"), { addresses: [address] });
       await client.put("data", KEY, KEY);
       close();
-      const admin = new AdminClient(place, wallClockMs);
+      const admin = new AdminClient(address, wallClockMs);
       expect(await admin.status()).toMatchObject({ cluster: "amber" });
       admin.close();
     }
     expect(await get(new Metadata())).toBeNull();
   });
 
-  test("may have several addresses, of which the first of its cluster will do", async () => {
+  test("may list several addresses, and uses the first that matches", async () => {
     const addresses = [`basalt@${node.address}`, `amber@${node.address}`];
-    const { client, close } = await connect(clientWorld("c"), { addresses });
+    const { client, close } = await connect(createClientRuntime("c"), { addresses });
     expect((await client.get("data", KEY)).values).toContainEqual(KEY);
     close();
   });
 });
 
-test("a client that has met a cluster does not go on with another", async () => {
+test("a connected client does not switch to another cluster at the same address", async () => {
   const options = { addresses: [node.address], attemptTimeoutMs: 50, timeoutMs: 2000 };
-  const { client, close } = await connect(clientWorld("c"), options);
+  const { client, close } = await connect(createClientRuntime("c"), options);
   await client.put("data", KEY, KEY);
   const { address } = node;
   await node.stop();

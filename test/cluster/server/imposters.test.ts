@@ -1,5 +1,5 @@
-// Clients that say that they are nodes, or speak as nodes do: a node with tokens believes none of
-// it, keeps what it has, and serves the others.
+// Clients that claim to be nodes, or send node-only messages. A node with tokens rejects them,
+// keeps its data, and continues to serve other clients.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -11,17 +11,17 @@ import { encodeOwnershipMessage } from "../../../cluster/ownership/ownership-mes
 import { PLAN_KEYSPACE } from "../../../cluster/ownership/plan-register.ts";
 import type { NodeProcess } from "../../../cluster/server/node-process.ts";
 import { connect } from "../../../cluster/transport/grpc/connect.ts";
-import { dialWith } from "../../../cluster/transport/grpc/dial.ts";
-import { metadataOf } from "../../../cluster/transport/grpc/handshake.ts";
+import { createDialler } from "../../../cluster/transport/grpc/dial.ts";
+import { encodeGreeting } from "../../../cluster/transport/grpc/handshake.ts";
 import { GrpcNetwork } from "../../../cluster/transport/grpc/network.ts";
 import { encodeMessage } from "../../../cluster/wire/codec.ts";
 import { Kind } from "../../../cluster/wire/message.ts";
-import { clientWorld, startAlone } from "./alone.ts";
+import { createClientRuntime, startSingleNode } from "./single-node.ts";
 
-const READ = "token-of-one-who-reads";
-const WRITE = "token-of-one-who-writes";
+const READ_TOKEN = "token-of-a-reading-client";
+const WRITE_TOKEN = "token-of-a-writing-client";
 const KEY = new TextEncoder().encode("k");
-const PRECIOUS = new TextEncoder().encode("precious");
+const VALUE = new TextEncoder().encode("precious");
 
 let dir = "";
 let node: NodeProcess;
@@ -29,11 +29,11 @@ let node: NodeProcess;
 beforeAll(async () => {
   dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-imposters-"));
   const tokens = path.join(dir, "tokens");
-  fs.writeFileSync(tokens, `${READ} read\n${WRITE} write\n`);
-  node = await startAlone(path.join(dir, "data"), { tokens });
-  const options = { addresses: [node.address], token: WRITE };
-  const { client, close } = await connect(clientWorld("writer"), options);
-  await client.put("data", KEY, PRECIOUS);
+  fs.writeFileSync(tokens, `${READ_TOKEN} read\n${WRITE_TOKEN} write\n`);
+  node = await startSingleNode(path.join(dir, "data"), { tokens });
+  const options = { addresses: [node.address], token: WRITE_TOKEN };
+  const { client, close } = await connect(createClientRuntime("writer"), options);
+  await client.put("data", KEY, VALUE);
   close();
 });
 
@@ -43,68 +43,78 @@ afterAll(async () => {
 });
 
 async function read(): Promise<string> {
-  const options = { addresses: [node.address], token: READ };
-  const { client, close } = await connect(clientWorld("reader"), options);
+  const options = { addresses: [node.address], token: READ_TOKEN };
+  const { client, close } = await connect(createClientRuntime("reader"), options);
   const { values } = await client.get("data", KEY);
   close();
   return values.map((value) => new TextDecoder().decode(value)).join();
 }
 
-/** Greets the node as whoever it wants to be; resolves when the node has ended the stream. */
-function speakAs(name: string, address: string, token: string | undefined) {
+/**
+ * Creates a network with the given identity; an empty address identifies a client. `lost` resolves
+ * when the node ends the stream.
+ */
+function createPeerAs(name: string, address: string, token: string | undefined) {
   const lost = Promise.withResolvers<void>();
   const network = new GrpcNetwork({
-    ...clientWorld(name),
+    ...createClientRuntime(name),
     self: { cluster: "ringbench", node: name, address, sinceMs: 1 },
-    dial: dialWith(
+    dial: createDialler(
       credentials.createInsecure(),
       token === undefined ? {} : { authorization: `Bearer ${token}` },
     ),
     onRefused: () => {},
-    onPeer: (_, isThere) => {
-      if (!isThere) lost.resolve();
+    onPeer: (_, isConnected) => {
+      if (!isConnected) lost.resolve();
     },
   });
   return { network, lost: lost.promise };
 }
 
-test("without the proof nobody is a node, with a token or without", async () => {
-  for (const token of [undefined, WRITE]) {
-    const { network } = speakAs("n2", "127.0.0.1:9", token);
-    await expect(network.meet(node.address)).rejects.toMatchObject({
+test("a peer without the node secret is rejected, even with a client token", async () => {
+  for (const token of [undefined, WRITE_TOKEN]) {
+    const { network } = createPeerAs("n2", "127.0.0.1:9", token);
+    await expect(network.connect(node.address)).rejects.toMatchObject({
       code: "CLUSTER_REFUSED",
-      message: expect.stringContaining("no node of this cluster"),
+      message: expect.stringContaining("not a node of this cluster"),
     });
     network.close();
   }
 });
 
-test.each([READ, WRITE])("a client with %s cannot tell a node what the ring is", async (token) => {
-  const { network, lost } = speakAs("n2", "", token);
-  await network.meet(node.address);
-  const { ownership } = node.node;
-  const text = encodeOwnership({ ...ownership, epoch: 1000, since: { n1: 1000 } });
-  const { cluster, founding } = ownership;
-  const payload = encodeOwnershipMessage({ kind: "tell", text, cluster, founding });
-  network.send("n1", encodeMessage({ kind: Kind.plan, keyspace: PLAN_KEYSPACE, payload }));
-  await lost;
-  network.close();
-  expect(node.node.ownership.epoch).toBe(ownership.epoch);
-  expect(await read()).toBe("precious");
-});
+test.each([READ_TOKEN, WRITE_TOKEN])(
+  "a client with %s cannot change the node's ring",
+  async (token) => {
+    const { network, lost } = createPeerAs("n2", "", token);
+    await network.connect(node.address);
+    const { ownership } = node.node;
+    // Forge an ownership record with a much newer ring epoch. `founding` identifies the cluster's
+    // initial ring.
+    const text = encodeOwnership({ ...ownership, epoch: 1000, since: { n1: 1000 } });
+    const { cluster, founding } = ownership;
+    const payload = encodeOwnershipMessage({ kind: "deliver", text, cluster, founding });
+    network.send("n1", encodeMessage({ kind: Kind.plan, keyspace: PLAN_KEYSPACE, payload }));
+    await lost;
+    network.close();
+    expect(node.node.ownership.epoch).toBe(ownership.epoch);
+    expect(await read()).toBe("precious");
+  },
+);
 
-test("a client cannot speak as a replica does", async () => {
-  const { network, lost } = speakAs("n2", "", WRITE);
-  await network.meet(node.address);
+test("a client cannot send replica messages", async () => {
+  const { network, lost } = createPeerAs("n2", "", WRITE_TOKEN);
+  await network.connect(node.address);
   network.send("n1", Uint8Array.of(Kind.merge, 1, 2, 3));
   await lost;
   network.close();
   expect(await read()).toBe("precious");
 });
 
-test("a frame that protobuf cannot read ends its stream, and nothing else", async () => {
-  const dial = dialWith(credentials.createInsecure(), { authorization: `Bearer ${READ}` });
-  const greeting = metadataOf({ cluster: "", node: "bob", address: "", sinceMs: 1 });
+test("a frame that protobuf cannot decode ends only its own stream", async () => {
+  const dial = createDialler(credentials.createInsecure(), {
+    authorization: `Bearer ${READ_TOKEN}`,
+  });
+  const greeting = encodeGreeting({ cluster: "", node: "bob", address: "", sinceMs: 1 });
   const { stream, close } = dial(node.address, greeting);
   const ended = new Promise((resolve) => stream.once("status", resolve));
   stream.on("error", () => {});
@@ -115,11 +125,11 @@ test("a frame that protobuf cannot read ends its stream, and nothing else", asyn
   expect(await read()).toBe("precious");
 });
 
-test("two clients of one name are two", async () => {
-  const options = { addresses: [node.address], token: READ };
+test("two clients with the same name are served independently", async () => {
+  const options = { addresses: [node.address], token: READ_TOKEN };
   const both = [
-    await connect(clientWorld("same"), options),
-    await connect(clientWorld("same"), options),
+    await connect(createClientRuntime("same"), options),
+    await connect(createClientRuntime("same"), options),
   ];
   for (const { client } of both) expect((await client.get("data", KEY)).values).toHaveLength(1);
   for (const { close } of both) close();

@@ -1,5 +1,5 @@
-// More requests than a node takes at a time: what is beyond is refused at once, and says so; when
-// they are over the node serves as before.
+// More concurrent requests than a node accepts: the excess is rejected at once as overloaded, and
+// afterwards the node serves requests normally.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -8,27 +8,33 @@ import { Client, credentials, type ServiceDefinition, status } from "@grpc/grpc-
 import { expect, test } from "vitest";
 import { ClusterError } from "../../../cluster/errors.ts";
 import { type BatchResponse, PROTO } from "../../../cluster/transport/grpc/definition.ts";
-import { statusOf } from "../../../cluster/transport/grpc/status.ts";
-import { startAlone } from "./alone.ts";
+import { toGrpcStatus } from "../../../cluster/transport/grpc/status.ts";
+import { startSingleNode } from "./single-node.ts";
 
 const REQUESTS_MAX = 50;
 
-test("of ten times as many the rest is refused, and nothing stays behind", async () => {
+test("requests beyond requestsMax are rejected, and none stays open", async () => {
   const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-overload-"));
-  const node = await startAlone(path.join(dir, "data"), { requestsMax: REQUESTS_MAX });
+  const node = await startSingleNode(path.join(dir, "data"), { requestsMax: REQUESTS_MAX });
   const client = new Client(node.address, credentials.createInsecure());
   const { Batch } = PROTO["ringbench.v1.KeyValue"] as ServiceDefinition;
-  const { path: at, requestSerialize, responseDeserialize } = Batch!;
+  const { path: methodPath, requestSerialize, responseDeserialize } = Batch!;
   const putAll = (count: number): Promise<(string | undefined)[]> => {
     const operations = Array.from({ length: count }, (_, i) => {
       return { id: i, put: { key: Buffer.from(`k${i}`), value: Buffer.alloc(1000) } };
     });
     return new Promise((resolve, reject) => {
       const request = { operations };
-      client.makeUnaryRequest(at, requestSerialize, responseDeserialize, request, (error, done) => {
-        if (error !== null) reject(error);
-        else resolve((done as BatchResponse).results.map(({ failure }) => failure?.code));
-      });
+      client.makeUnaryRequest(
+        methodPath,
+        requestSerialize,
+        responseDeserialize,
+        request,
+        (error, response) => {
+          if (error !== null) reject(error);
+          else resolve((response as BatchResponse).results.map(({ failure }) => failure?.code));
+        },
+      );
     });
   };
   try {
@@ -44,7 +50,7 @@ test("of ten times as many the rest is refused, and nothing stays behind", async
   }
 });
 
-test("a call that is refused for it has the status of the field", () => {
+test("CLUSTER_OVERLOADED maps to the gRPC status RESOURCE_EXHAUSTED", () => {
   const error = new ClusterError("CLUSTER_OVERLOADED", "later");
-  expect(statusOf(error)).toMatchObject({ code: status.RESOURCE_EXHAUSTED });
+  expect(toGrpcStatus(error)).toMatchObject({ code: status.RESOURCE_EXHAUSTED });
 });

@@ -1,4 +1,4 @@
-// What a node shows to people and to Prometheus, as a browser and a scraper see it.
+// The status page and Prometheus metrics of a node, as seen by a browser and a scraper.
 
 import { spawn } from "node:child_process";
 import fs from "node:fs";
@@ -8,8 +8,8 @@ import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import type { NodeProcess } from "../../../cluster/server/node-process.ts";
 import { connect } from "../../../cluster/transport/grpc/connect.ts";
 import { findChromium, openChromium } from "../../reports/page/browser.ts";
-import { freePort } from "../../support/free-port.ts";
-import { clientWorld, startAlone } from "./alone.ts";
+import { findUnusedPort } from "../../support/free-port.ts";
+import { createClientRuntime, startSingleNode } from "./single-node.ts";
 
 const executable = findChromium();
 
@@ -19,10 +19,12 @@ let url = "";
 
 beforeAll(async () => {
   dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-page-"));
-  const http = `127.0.0.1:${await freePort()}`;
+  const http = `127.0.0.1:${await findUnusedPort()}`;
   url = `http://${http}`;
-  node = await startAlone(path.join(dir, "data"), { http });
-  const { client, close } = await connect(clientWorld("writer"), { addresses: [node.address] });
+  node = await startSingleNode(path.join(dir, "data"), { http });
+  const { client, close } = await connect(createClientRuntime("writer"), {
+    addresses: [node.address],
+  });
   const bytes = new TextEncoder().encode("k");
   await client.put("data", bytes, bytes);
   close();
@@ -34,7 +36,7 @@ afterAll(async () => {
 });
 
 describe("over HTTP", () => {
-  test("metrics have what the node did, under the names of the field", async () => {
+  test("/metrics reports the node's activity under conventional metric names", async () => {
     const response = await fetch(`${url}/metrics`);
     const text = await response.text();
     expect(response.headers.get("content-type")).toContain("text/plain");
@@ -43,23 +45,27 @@ describe("over HTTP", () => {
     expect(text).toMatch(/^process_cpu_seconds_total/m);
   });
 
-  test("nothing can be changed, and no file be had", async () => {
+  test("the server is read-only, and serves no files from disk", async () => {
     expect((await fetch(`${url}/`, { method: "POST" })).status).toBe(405);
     expect((await fetch(`${url}/..%2f..%2fpackage.json`)).status).toBe(404);
     expect((await fetch(`${url}/data`)).status).toBe(404);
   });
 });
 
-test("the page is there where the program is in a folder with a blank", async () => {
+test("the page is served when the program's path contains a space", async () => {
   const home = path.join(dir, "my programs");
   for (const name of ["bench", "cluster", "engines", "reports", "workloads", "package.json"]) {
     fs.cpSync(name, path.join(home, name), { recursive: true });
   }
   fs.symlinkSync(path.resolve("node_modules"), path.join(home, "node_modules"));
-  const http = `127.0.0.1:${await freePort()}`;
+  const http = `127.0.0.1:${await findUnusedPort()}`;
   const config = path.join(home, "n1.json");
   const settings = {
-    ...{ id: "n1", listen: "127.0.0.1:0", http, dir: path.join(dir, "n1"), engine: "memory" },
+    id: "n1",
+    listen: "127.0.0.1:0",
+    http,
+    dir: path.join(dir, "n1"),
+    engine: "memory",
     nodes: [{ id: "n1", address: "127.0.0.1:1" }],
     keyspaces: [{ name: "data", replicas: { dc1: 1 }, durability: "os" }],
   };
@@ -81,22 +87,24 @@ test("the page is there where the program is in a folder with a blank", async ()
 });
 
 describe.skipIf(!executable)("in Chromium (skipped where it is not installed)", () => {
-  test("the page has the ring and the members, and says so when the node is gone", async () => {
+  test("the page shows the ring and the members, and reports an unreachable node", async () => {
     const browser = await openChromium(executable!);
     try {
       await browser.context.setOffline(false);
       const page = await browser.context.newPage();
-      const complaints: string[] = [];
-      page.on("pageerror", (error) => complaints.push(error.message));
+      const pageErrors: string[] = [];
+      page.on("pageerror", (error) => pageErrors.push(error.message));
       await page.goto(url);
       const members = page.locator("#members tr");
       await expect.poll(() => members.count()).toBe(1);
       expect(await members.first().textContent()).toContain("up");
       expect(await page.locator("#ring path").count()).toBeGreaterThan(1);
-      expect(await page.locator("#facts").textContent()).toContain("0 writes wait for others");
+      expect(await page.locator("#details").textContent()).toContain(
+        "0 pending delivery to other nodes",
+      );
       await browser.context.setOffline(true);
-      await expect.poll(() => page.locator("#note").textContent()).toContain("does not answer");
-      expect(complaints).toEqual([]);
+      await expect.poll(() => page.locator("#note").textContent()).toContain("is not responding");
+      expect(pageErrors).toEqual([]);
     } finally {
       await browser.close();
     }

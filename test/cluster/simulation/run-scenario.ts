@@ -1,4 +1,5 @@
-// Runs a scenario over seeds, without making a failing plan smaller unless it is asked for.
+// Runs a simulation scenario on the given seeds. A failing plan (the faults and operations of a
+// seed) is shrunk only if the options request it.
 
 import type { Scenario } from "../../../cluster/simulation/scenario.ts";
 import {
@@ -14,11 +15,11 @@ export function runScenario(
   scenario: Scenario,
   options: Partial<SimulationOptions> & Pick<SimulationOptions, "seeds" | "minutes">,
 ): Promise<SimulationResult> {
-  const randomOf = (seed: number): Random => new Random(seed);
-  return simulate({ scenario, shrinkAttemptsMax: 0, randomOf, ...options });
+  const createRandom = (seed: number): Random => new Random(seed);
+  return simulate({ scenario, shrinkAttemptsMax: 0, createRandom, ...options });
 }
 
-/** 1 to `count`. */
+/** Returns the integers from 1 to `count`. */
 export function upTo(count: number): number[] {
   return Array.from({ length: count }, (_, i) => i + 1);
 }

@@ -1,4 +1,5 @@
-// Messages of every kind for the tests of the codec: short and long fields, numbers up to the last.
+// Generators of every kind of message for the codec tests, with short and long fields and numbers
+// up to the maximum.
 
 import fc from "fast-check";
 import { CLUSTER_ERROR_CODES } from "../../../cluster/errors.ts";
@@ -36,19 +37,25 @@ const mode: fc.Arbitrary<ReadMode> = fc.record({
   hedge: fc.boolean(),
 });
 
-const asked = { attempt: number, epoch: number, keyspace: name, timeoutMs: number };
-const order = { openFrom: fc.constant(0), aloneMs: number };
-const replicaAsked = { number, epoch: number, keyspace: name };
+const clientRequestFields = { attempt: number, epoch: number, keyspace: name, timeoutMs: number };
+/**
+ * For deduplication: the client's lowest open request number, and the time for which it sends no
+ * retry.
+ */
+const retryFields = { openFrom: fc.constant(0), aloneMs: number };
+const replicaRequestFields = { number, epoch: number, keyspace: name };
 
+/** `fate` is whether a failed write may still have taken effect. */
 const error: fc.Arbitrary<AnswerMessage["error"]> = fc.option(
   fc.record({ code, text, fate: fc.constantFrom("not-done", "unknown") }),
   { nil: undefined },
 );
-const head = {
+const responseFields = {
   attempt: number,
   error,
   answeredBy: fc.record({
-    ...{ primaries: names, fallbacks: names },
+    primaries: names,
+    fallbacks: names,
     dcs: fc.uniqueArray(name, { maxLength: 3 }),
   }),
 };
@@ -60,63 +67,122 @@ const entry: fc.Arbitrary<ManyEntry> = fc.record(
 
 type KindName = keyof typeof Kind;
 
+/** The keys and version sets that one node returns for its part of a scan. */
 const scanPartRows = fc.array(fc.tuple(bytes, bytes), { maxLength: 4 });
 
-/** One for each kind, so that a new kind without one does not compile. */
+/** One generator per message kind. The type makes a kind without a generator a compile error. */
 export const messagesByKind: Readonly<Record<KindName, fc.Arbitrary<Message>>> = {
-  get: fc.record({ kind: fc.constant(Kind.get), ...asked, key: bytes, consistency, mode }),
+  get: fc.record({
+    kind: fc.constant(Kind.get),
+    ...clientRequestFields,
+    key: bytes,
+    consistency,
+    mode,
+  }),
   put: fc.record({
-    ...{ kind: fc.constant(Kind.put), ...asked, key: bytes, value: maybeBytes },
-    ...{ context: maybeBytes, id, ...order, consistency, wantsValues: fc.boolean() },
+    kind: fc.constant(Kind.put),
+    ...clientRequestFields,
+    key: bytes,
+    value: maybeBytes,
+    context: maybeBytes,
+    id,
+    ...retryFields,
+    consistency,
+    wantsValues: fc.boolean(),
   }),
   compareAndSet: fc.record({
-    ...{ kind: fc.constant(Kind.compareAndSet), ...asked, key: bytes },
-    ...{ expected: maybeBytes, value: maybeBytes, id, ...order },
+    kind: fc.constant(Kind.compareAndSet),
+    ...clientRequestFields,
+    key: bytes,
+    expected: maybeBytes,
+    value: maybeBytes,
+    id,
+    ...retryFields,
   }),
-  getMany: fc.record({ kind: fc.constant(Kind.getMany), ...asked, keys: list, consistency, mode }),
+  getMany: fc.record({
+    kind: fc.constant(Kind.getMany),
+    ...clientRequestFields,
+    keys: list,
+    consistency,
+    mode,
+  }),
   scan: fc.record({
-    ...{ kind: fc.constant(Kind.scan), ...asked, from: bytes, to: maybeBytes },
-    ...{ limit: number.map((value) => Math.max(1, value)), consistency },
+    kind: fc.constant(Kind.scan),
+    ...clientRequestFields,
+    from: bytes,
+    to: maybeBytes,
+    limit: number.map((value) => Math.max(1, value)),
+    consistency,
   }),
   answer: fc.record({
-    ...{ kind: fc.constant(Kind.answer), ...head, values: list, context: maybeBytes },
+    kind: fc.constant(Kind.answer),
+    ...responseFields,
+    values: list,
+    context: maybeBytes,
     isSwapped: fc.boolean(),
   }),
   manyAnswer: fc.record({
-    ...{ kind: fc.constant(Kind.manyAnswer), ...head },
-    ...{ entries: fc.array(entry, { maxLength: 4 }), next: maybeBytes },
+    kind: fc.constant(Kind.manyAnswer),
+    ...responseFields,
+    entries: fc.array(entry, { maxLength: 4 }),
+    next: maybeBytes,
   }),
   read: fc.record({
-    ...{ kind: fc.constant(Kind.read), ...replicaAsked, key: bytes },
-    ...{ isDigest: fc.boolean(), isDurable: fc.boolean() },
+    kind: fc.constant(Kind.read),
+    ...replicaRequestFields,
+    key: bytes,
+    isDigest: fc.boolean(),
+    isDurable: fc.boolean(),
   }),
   readAnswer: fc.record({
-    ...{ kind: fc.constant(Kind.readAnswer), number, status, isDigest: fc.boolean() },
-    ...{ digest: number, versions: maybeBytes },
+    kind: fc.constant(Kind.readAnswer),
+    number,
+    status,
+    isDigest: fc.boolean(),
+    digest: number,
+    versions: maybeBytes,
   }),
   coordinate: fc.record({
-    ...{ kind: fc.constant(Kind.coordinate), ...replicaAsked, key: bytes, value: maybeBytes },
-    ...{ context: maybeBytes, id, standsInFor: fc.option(name, { nil: undefined }) },
+    kind: fc.constant(Kind.coordinate),
+    ...replicaRequestFields,
+    key: bytes,
+    value: maybeBytes,
+    context: maybeBytes,
+    id,
+    standsInFor: fc.option(name, { nil: undefined }),
   }),
   coordinateAnswer: fc.record({ number, status, bytes }).map(({ bytes: versions, ...rest }) => ({
-    ...{ kind: Kind.coordinateAnswer, ...rest },
+    kind: Kind.coordinateAnswer,
+    ...rest,
     versions: rest.status === Status.ok ? versions : undefined,
   })),
   merge: fc.record({
-    ...{ kind: fc.constant(Kind.merge), ...replicaAsked, key: bytes, versions: bytes },
+    kind: fc.constant(Kind.merge),
+    ...replicaRequestFields,
+    key: bytes,
+    versions: bytes,
     standsInFor: fc.option(name, { nil: undefined }),
   }),
   mergeAnswer: fc.record({ kind: fc.constant(Kind.mergeAnswer), number, status }),
   scanPart: fc.record({
-    ...{ kind: fc.constant(Kind.scanPart), ...replicaAsked, from: bytes, to: maybeBytes },
-    ...{ limit: number.filter((it) => it > 0), vnodes: fc.array(number, { maxLength: 6 }) },
+    kind: fc.constant(Kind.scanPart),
+    ...replicaRequestFields,
+    from: bytes,
+    to: maybeBytes,
+    limit: number.filter((it) => it > 0),
+    vnodes: fc.array(number, { maxLength: 6 }),
   }),
   scanPartAnswer: fc
     .record({ number, status, rows: scanPartRows, hasMore: fc.boolean() })
     .map(({ rows, ...rest }) => ({
-      ...{ kind: Kind.scanPartAnswer, ...rest, hasMore: rest.hasMore && rows.length > 0 },
-      ...{ keys: rows.map(([key]) => key), versions: rows.map(([, set]) => set) },
+      kind: Kind.scanPartAnswer,
+      ...rest,
+      hasMore: rest.hasMore && rows.length > 0,
+      keys: rows.map(([key]) => key),
+      versions: rows.map(([, set]) => set),
     })),
+  // The remaining kinds wrap the messages of other protocols: `plan` those of ring changes, and
+  // `entropy` those of anti-entropy.
   consensus: fc.record({ kind: fc.constant(Kind.consensus), keyspace: name, payload: bytes }),
   plan: fc.record({ kind: fc.constant(Kind.plan), keyspace: name, payload: bytes }),
   entropy: fc.record({ kind: fc.constant(Kind.entropy), keyspace: name, payload: bytes }),

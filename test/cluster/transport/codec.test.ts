@@ -1,4 +1,5 @@
-// The bytes of messages: what is accepted is exactly what is written, and nothing else does harm.
+// Tests the message codec: the decoder accepts exactly the bytes that the encoder writes, and
+// rejects any other input with an error.
 
 import fs from "node:fs";
 import { fileURLToPath } from "node:url";
@@ -13,14 +14,14 @@ import { messagesByKind } from "./arbitrary-message.ts";
 
 const NIGHTLY = process.env.RINGBENCH_NIGHTLY === "1";
 const RUNS = NIGHTLY ? 5000 : 100;
-/** Samples of a kind of which every bit is flipped. */
+/** The number of sample messages per kind for the truncation and bit-flip tests. */
 const SAMPLES = NIGHTLY ? 40 : 4;
 const SEED = 5;
 
 const kinds = Object.entries(messagesByKind);
 
-/** With plain arrays for bytes, wherever they lie in memory. */
-function comparable(message: Message): unknown {
+/** Converts byte fields to plain arrays, so that comparisons ignore the underlying buffers. */
+function toComparable(message: Message): unknown {
   return JSON.parse(
     JSON.stringify(message, (_, value: unknown) =>
       value instanceof Uint8Array ? { bytes: [...value] } : value,
@@ -28,8 +29,8 @@ function comparable(message: Message): unknown {
   );
 }
 
-/** The message, or undefined when it is refused with the error of the codec; other errors pass. */
-function attempt(bytes: Uint8Array): Message | undefined {
+/** Returns the decoded message, or undefined if the codec rejects it. Rethrows other errors. */
+function tryDecode(bytes: Uint8Array): Message | undefined {
   try {
     return decodeMessage(bytes);
   } catch (error) {
@@ -42,49 +43,49 @@ function attempt(bytes: Uint8Array): Message | undefined {
 }
 
 function expectCanonical(bytes: Uint8Array): void {
-  const message = attempt(bytes);
+  const message = tryDecode(bytes);
   if (message !== undefined)
     expect(Buffer.from(encodeMessage(message))).toEqual(Buffer.from(bytes));
 }
 
-function bytesOf(hex: string): Uint8Array {
+function parseHex(hex: string): Uint8Array {
   return Uint8Array.from(Buffer.from(hex.replaceAll(" ", ""), "hex"));
 }
 
-/** Bytes of their own: those of `encodeMessage` have neighbours. */
-function samplesOf(kind: fc.Arbitrary<Message>, count: number): Uint8Array[] {
+/** Returns encoded samples, copied because the results of `encodeMessage` share a buffer. */
+function encodeSamples(kind: fc.Arbitrary<Message>, count: number): Uint8Array[] {
   return fc
     .sample(kind, { numRuns: count, seed: SEED })
     .map((message) => encodeMessage(message).slice());
 }
 
-test("there is a sample of every kind", () => {
+test("there is a generator for every message kind", () => {
   expect(kinds.map(([name]) => name).sort()).toEqual(Object.keys(Kind).sort());
 });
 
 describe.each(kinds)("%s", (_, kind) => {
-  test("comes back as it was", () => {
+  test("round-trips through the codec", () => {
     fc.assert(
       fc.property(kind, (message) => {
         const decoded = decodeMessage(encodeMessage(message));
-        expect(comparable(decoded)).toEqual(comparable(message));
+        expect(toComparable(decoded)).toEqual(toComparable(message));
         expect(Object.keys(decoded).sort()).toEqual(Object.keys(message).sort());
       }),
       { numRuns: RUNS, seed: SEED },
     );
   });
 
-  test("is refused when it is cut anywhere, or goes on", () => {
-    for (const bytes of samplesOf(kind, SAMPLES)) {
+  test("is rejected if it is truncated anywhere or has trailing bytes", () => {
+    for (const bytes of encodeSamples(kind, SAMPLES)) {
       for (let end = 0; end < bytes.length; end++) {
-        expect(attempt(bytes.subarray(0, end)), `cut at ${end}`).toBeUndefined();
+        expect(tryDecode(bytes.subarray(0, end)), `cut at ${end}`).toBeUndefined();
       }
-      expect(attempt(Uint8Array.of(...bytes, 0))).toBeUndefined();
+      expect(tryDecode(Uint8Array.of(...bytes, 0))).toBeUndefined();
     }
   });
 
-  test("with any bit flipped it is another message or none", () => {
-    for (const bytes of samplesOf(kind, SAMPLES)) {
+  test("with any bit flipped, is rejected or is the encoding of another message", () => {
+    for (const bytes of encodeSamples(kind, SAMPLES)) {
       for (let bit = 0; bit < bytes.length * 8; bit++) {
         const flipped = bytes.slice();
         flipped[bit >> 3]! ^= 1 << (bit & 7);
@@ -94,35 +95,35 @@ describe.each(kinds)("%s", (_, kind) => {
   });
 });
 
-test("bytes that nobody wrote are refused, or written the same way", () => {
+test("random bytes are rejected, or re-encode to the same bytes", () => {
   const random = new Random(SEED);
-  const all = Object.values(Kind);
+  const kindTags = Object.values(Kind);
   for (let run = 0; run < 20 * RUNS; run++) {
     const bytes = Uint8Array.from({ length: 1 + random.nextBelow(60) }, () =>
       random.nextBelow(random.nextBelow(2) === 0 ? 4 : 256),
     );
-    bytes[0] = all[random.nextBelow(all.length)]!;
+    bytes[0] = kindTags[random.nextBelow(kindTags.length)]!;
     expectCanonical(bytes);
   }
 });
 
-test("damaged messages are refused, or written the same way", () => {
+test("corrupted messages are rejected, or re-encode to the same bytes", () => {
   const messages = kinds.flatMap(([, kind]) => fc.sample(kind, { numRuns: 5, seed: SEED }));
   fuzzMessages(messages, encodeMessage, decodeMessage);
 });
 
-/** Messages are written one behind the other in a piece of memory: so much of it is left. */
-function leaveBytes(count: number): void {
-  const filler = (length: number) =>
+/** Fills the encoder's shared buffer until only `count` bytes are free. */
+function fillSharedBuffer(count: number): void {
+  const encodeFiller = (length: number) =>
     encodeMessage({ kind: Kind.consensus, keyspace: "u", payload: new Uint8Array(length) });
-  filler(20_000); // Has a piece to itself, and the next one begins another.
-  const first = filler(1);
-  const second = filler(first.buffer.byteLength - first.length - count - 5);
+  encodeFiller(20_000); // Gets its own buffer, so the next message starts a new one.
+  const first = encodeFiller(1);
+  const second = encodeFiller(first.buffer.byteLength - first.length - count - 5);
   expect(second.buffer).toBe(first.buffer);
   expect(second.byteOffset + second.length).toBe(second.buffer.byteLength - count);
 }
 
-test("bounds of bytes hold, so that no message writes beyond its piece", () => {
+test("the size bounds hold, so no message overflows the shared buffer", () => {
   const max = Number.MAX_SAFE_INTEGER;
   const name = "n".repeat(64);
   const names = new Array<string>(33).fill(name);
@@ -131,70 +132,97 @@ test("bounds of bytes hold, so that no message writes beyond its piece", () => {
   const failure = { code: "CLUSTER_CLOSED", text } as const;
   const error = { ...failure, fate: "unknown" } as const;
   const dcs = names.map((_, i) => `${i}`.padStart(64, "d"));
-  const head = { attempt: max, error, answeredBy: { primaries: names, fallbacks: names, dcs } };
+  const responseFields = {
+    attempt: max,
+    error,
+    answeredBy: { primaries: names, fallbacks: names, dcs },
+  };
   const entry = { key: value, values: new Array<Uint8Array>(500).fill(value), context: value };
-  const replicaAsked = { number: max, epoch: max, keyspace: name };
+  const replicaRequestFields = { number: max, epoch: max, keyspace: name };
   const plain = { kind: Kind.answer, context: value, isSwapped: true } as const;
   const messages: Message[] = [
-    { ...plain, ...head, values: [] },
-    { ...plain, ...head, values: [], answeredBy: { primaries: [], fallbacks: [], dcs: [] } },
-    { ...plain, ...head, values: entry.values },
-    { ...head, kind: Kind.manyAnswer, entries: [{ ...entry, error: failure }, entry], next: value },
+    { ...plain, ...responseFields, values: [] },
     {
-      ...{ kind: Kind.scanPartAnswer, number: max, status: 0, hasMore: true },
-      ...{ keys: entry.values, versions: entry.values },
+      ...plain,
+      ...responseFields,
+      values: [],
+      answeredBy: { primaries: [], fallbacks: [], dcs: [] },
+    },
+    { ...plain, ...responseFields, values: entry.values },
+    {
+      ...responseFields,
+      kind: Kind.manyAnswer,
+      entries: [{ ...entry, error: failure }, entry],
+      next: value,
     },
     {
-      ...{ ...replicaAsked, kind: Kind.scanPart, from: value, to: value, limit: max },
+      kind: Kind.scanPartAnswer,
+      number: max,
+      status: 0,
+      hasMore: true,
+      keys: entry.values,
+      versions: entry.values,
+    },
+    {
+      ...replicaRequestFields,
+      kind: Kind.scanPart,
+      from: value,
+      to: value,
+      limit: max,
       vnodes: new Array<number>(500).fill(max),
     },
   ];
   for (const message of messages) {
-    leaveBytes(5000);
+    fillSharedBuffer(5000);
     const expected = encodeMessage(message);
-    expect(comparable(decodeMessage(expected))).toEqual(comparable(message));
-    leaveBytes(expected.length - 1);
+    expect(toComparable(decodeMessage(expected))).toEqual(toComparable(message));
+    fillSharedBuffer(expected.length - 1);
     expect(Buffer.compare(encodeMessage(message), expected), `kind ${message.kind}`).toBe(0);
   }
 });
 
-test("the example in the description is what it says", () => {
+test("the example in the header comment of codec.ts is correct", () => {
   const file = new URL("../../../cluster/wire/codec.ts", import.meta.url);
   const source = fs.readFileSync(fileURLToPath(file), "utf8");
-  const example = /For example `([0-9a-f ]+)` in hexadecimal/.exec(source)![1]!;
+  const example = /For example, `([0-9a-f ]+)` in hexadecimal/.exec(source)![1]!;
   const message: Message = {
-    ...{ kind: Kind.merge, number: 300, epoch: 3, keyspace: "u" },
-    ...{
-      key: Uint8Array.of(0x68, 0x69),
-      versions: Uint8Array.of(1, 0, 255),
-      standsInFor: undefined,
-    },
+    kind: Kind.merge,
+    number: 300,
+    epoch: 3,
+    keyspace: "u",
+    key: Uint8Array.of(0x68, 0x69),
+    versions: Uint8Array.of(1, 0, 255),
+    standsInFor: undefined,
   };
-  const bytes = bytesOf(example);
-  expect(comparable(decodeMessage(bytes))).toEqual(comparable(message));
+  const bytes = parseHex(example);
+  expect(toComparable(decodeMessage(bytes))).toEqual(toComparable(message));
   expect([...encodeMessage(message)]).toEqual([...bytes]);
 });
 
-test("what is wrong is named, with its place", () => {
-  const refused = (hex: string): string => {
+test("a decoding error names the problem and its byte position", () => {
+  const getDecodeError = (hex: string): string => {
     try {
-      decodeMessage(bytesOf(hex));
+      decodeMessage(parseHex(hex));
     } catch (error) {
       if (error instanceof ClusterError) return `${error.code} ${error.position} ${error.message}`;
     }
     return "";
   };
-  expect(refused("")).toMatch(/^CLUSTER_MESSAGE 0 .*; see that all nodes/);
-  expect(refused("07")).toMatch(/ 0 .*a kind of message that does not exist: 7/);
-  expect(refused("25 01 08")).toMatch(/ 3 .*a status that does not exist: 8/);
-  expect(refused("25 01 00 00")).toMatch(/ 3 .*goes on behind its end/);
-  expect(refused("20 01 01 01 75 01 6b 02")).toMatch(/ 8 .*2 where 0 or 1 must be/);
-  expect(refused("10 01 10")).toMatch(/an error that does not exist: 16/);
-  expect(refused("10 01 01 01 ff 00")).toMatch(/a text that is not UTF-8/);
-  expect(refused("27 01 00 01 01 61 00 00")).toMatch(/keys without versions, or the reverse/);
-  expect(refused("04 01 01 01 75 01 7f")).toMatch(/a list that is longer than the message/);
-  expect(refused("01 01 01 01 75 01 01 6b 0a 00 00 00")).toMatch(/a level .* not exist: 10/);
-  expect(refused("01 01 01 01 75 01 01 6b 01 00 00 0c")).toMatch(/a mode .* not exist: 12/);
-  expect(refused("05 01 01 01 75 01 00 00 00 01 00 00")).toMatch(/a scan for no keys/);
-  expect(refused("03 01 01 01 75 01 01 6b 00 00 00 01")).toMatch(/client 0, who is nobody/);
+  expect(getDecodeError("")).toMatch(/^CLUSTER_MESSAGE 0 .*; check that all nodes/);
+  expect(getDecodeError("07")).toMatch(/ 0 .*unknown message kind 7/);
+  expect(getDecodeError("25 01 08")).toMatch(/ 3 .*unknown status 8/);
+  expect(getDecodeError("25 01 00 00")).toMatch(/ 3 .*unexpected trailing data/);
+  expect(getDecodeError("20 01 01 01 75 01 6b 02")).toMatch(/ 8 .*a flag must be 0 or 1, got 2/);
+  expect(getDecodeError("10 01 10")).toMatch(/unknown error code 16/);
+  expect(getDecodeError("10 01 01 01 ff 00")).toMatch(/text that is not valid UTF-8/);
+  expect(getDecodeError("27 01 00 01 01 61 00 00")).toMatch(
+    /different numbers of keys and versions/,
+  );
+  expect(getDecodeError("04 01 01 01 75 01 7f")).toMatch(/a list that is longer than the message/);
+  expect(getDecodeError("01 01 01 01 75 01 01 6b 0a 00 00 00")).toMatch(
+    /unknown consistency level 10/,
+  );
+  expect(getDecodeError("01 01 01 01 75 01 01 6b 01 00 00 0c")).toMatch(/invalid read mode 12/);
+  expect(getDecodeError("05 01 01 01 75 01 00 00 00 01 00 00")).toMatch(/a scan with a limit of 0/);
+  expect(getDecodeError("03 01 01 01 75 01 01 6b 00 00 00 01")).toMatch(/the invalid client id 0/);
 });

@@ -1,5 +1,6 @@
-// The sequence of epochs over restarts, crashes and damage, on a disk that loses what was not
-// synced.
+// Tests the sequence of actor epochs across restarts, crashes and corruption, on a disk that loses
+// unsynced data. An actor epoch is the incarnation number under which a replica appears in version
+// vectors. `start` reports the state in which the epoch file was found at startup.
 
 import { describe, expect, it } from "vitest";
 import { ActorEpochs } from "../../../cluster/versioning/replica-versions.ts";
@@ -11,6 +12,7 @@ import { fuzz } from "../../support/fuzz.ts";
 
 const DIR = "/replica/epochs";
 const FILE = `${DIR}/EPOCHS`;
+/** The number of epochs that one write of the file reserves. */
 const LEASE_EPOCHS = 65_536;
 
 function open(
@@ -26,11 +28,11 @@ function open(
   });
 }
 
-function take(epochs: ActorEpochs, count: number): number[] {
+function takeEpochs(epochs: ActorEpochs, count: number): number[] {
   return Array.from({ length: count }, () => epochs.next());
 }
 
-function codeOf(run: () => unknown): string | undefined {
+function getErrorCode(run: () => unknown): string | undefined {
   try {
     run();
   } catch (error) {
@@ -40,15 +42,15 @@ function codeOf(run: () => unknown): string | undefined {
 }
 
 describe("ActorEpochs", () => {
-  it("hands out no epoch twice, whichever way the process ends", () => {
+  it("never issues an epoch twice, however the process ends", () => {
     const disk = new MemoryDisk();
     const random = new Random(7);
     const seen = new Set<number>();
     let count = 0;
-    for (let life = 0; life < 60; life++) {
-      const epochs = open(disk.mount(), { seed: life });
+    for (let incarnation = 0; incarnation < 60; incarnation++) {
+      const epochs = open(disk.mount(), { seed: incarnation });
       expect(epochs.start).not.toBe("damaged");
-      for (const epoch of take(epochs, random.nextBelow(5))) {
+      for (const epoch of takeEpochs(epochs, random.nextBelow(5))) {
         expect(epochs.isCurrent(epoch)).toBe(true);
         seen.add(epoch);
         count++;
@@ -65,7 +67,7 @@ describe("ActorEpochs", () => {
     expect(seen.size).toBe(count);
   });
 
-  it("may continue its epochs after it was closed with durable data, and only then", () => {
+  it("keeps earlier epochs current only after a close with durable data", () => {
     const disk = new MemoryDisk();
     const first = open(disk.mount());
     expect(first.start).toBe("new");
@@ -93,12 +95,12 @@ describe("ActorEpochs", () => {
     expect(fourth.isCurrent(fourth.next() + 1)).toBe(false);
   });
 
-  it("writes once for so many epochs, before the first of them", () => {
+  it("writes its file once per lease of epochs, before issuing the first of them", () => {
     const disk = new MemoryDisk();
     const epochs = open(disk.mount());
     const opened = disk.operations;
     const first = epochs.next();
-    take(epochs, LEASE_EPOCHS - 1);
+    takeEpochs(epochs, LEASE_EPOCHS - 1);
     expect(disk.operations).toBe(opened);
     const last = epochs.next();
     expect(disk.operations).toBeGreaterThan(opened);
@@ -107,90 +109,90 @@ describe("ActorEpochs", () => {
     expect(open(disk.mount()).next()).toBeGreaterThan(last);
   });
 
-  it("begins elsewhere when its file is lost, and when only the time tells two lives apart", () => {
+  it("starts in a distant range after losing its file, even if only the time differs", () => {
     const disk = new MemoryDisk();
-    const lives = [
+    const incarnations = [
       { seed: 1, nowWallMs: 1000 },
       { seed: 2, nowWallMs: 1000 },
       { seed: 1, nowWallMs: 1001 },
     ];
-    const starts = lives.map((life) => {
-      const epochs = open(disk.mount(), life);
+    const firstEpochs = incarnations.map((incarnation) => {
+      const epochs = open(disk.mount(), incarnation);
       expect(epochs.start).toBe("new");
       const epoch = epochs.next();
       disk.wipe();
       return epoch;
     });
-    for (const [i, a] of starts.entries()) {
+    for (const [i, a] of firstEpochs.entries()) {
       expect(Number.isSafeInteger(a)).toBe(true);
-      for (const b of starts.slice(i + 1)) {
+      for (const b of firstEpochs.slice(i + 1)) {
         expect(Math.abs(a - b)).toBeGreaterThanOrEqual(LEASE_EPOCHS);
       }
     }
   });
 
-  it("takes a file with any byte changed, cut or of another node for lost", () => {
+  it("treats a corrupted or truncated file, or another node's file, as damaged", () => {
     const disk = new MemoryDisk();
     const epochs = open(disk.mount());
     const old = epochs.next();
     epochs.close({ dataIsDurable: true });
     disk.kill();
-    const sound = disk.mount().readFileSync(FILE);
+    const intact = disk.mount().readFileSync(FILE);
     disk.kill();
-    const broken = [
-      ...Array.from(sound, (byte, at) => sound.map((b, i) => (i === at ? byte ^ 0x10 : b))),
-      ...Array.from(sound, (_, length) => sound.slice(0, length)),
-      new Uint8Array([...sound, 0]),
+    const damagedFiles = [
+      ...Array.from(intact, (byte, at) => intact.map((b, i) => (i === at ? byte ^ 0x10 : b))),
+      ...Array.from(intact, (_, length) => intact.slice(0, length)),
+      new Uint8Array([...intact, 0]),
     ];
-    for (const bytes of broken) {
+    for (const bytes of damagedFiles) {
       const copy = new MemoryDisk(new Map([[FILE, bytes]]));
       const reopened = open(copy.mount(), { seed: 99 });
       expect(reopened.start).toBe("damaged");
       expect(reopened.isCurrent(old)).toBe(false);
     }
-    const moved = new MemoryDisk(new Map([[FILE, sound]]));
+    const moved = new MemoryDisk(new Map([[FILE, intact]]));
     expect(open(moved.mount(), { node: "b", seed: 99 }).start).toBe("damaged");
-    expect(open(new MemoryDisk(new Map([[FILE, sound]])).mount()).start).toBe("clean");
+    expect(open(new MemoryDisk(new Map([[FILE, intact]])).mount()).start).toBe("clean");
   });
 
-  it("hands out nothing after a write that failed, whatever it was that failed", () => {
+  it("issues no epoch after a failed write, whichever disk operation failed", () => {
     const probe = new MemoryDisk();
     open(probe.mount());
     for (let at = 1; at <= probe.operations; at++) {
       const disk = new MemoryDisk();
       const epochs = open(disk.mount());
-      const last = take(epochs, LEASE_EPOCHS).at(-1)!;
+      const last = takeEpochs(epochs, LEASE_EPOCHS).at(-1)!;
       disk.failAt(at);
-      const code = codeOf(() => epochs.next());
+      const code = getErrorCode(() => epochs.next());
       if (code === undefined) continue;
       expect(["ENGINE_IO", "ENGINE_READ_ONLY"]).toContain(code);
-      expect(codeOf(() => epochs.next())).toBe(code);
+      expect(getErrorCode(() => epochs.next())).toBe(code);
       disk.losePower();
       expect(open(disk.mount()).next()).toBeGreaterThan(last);
     }
   });
 
-  it("hands out nothing while the disk is full, nor after it was closed", () => {
+  it("issues no epoch while the disk is full, or after it is closed", () => {
     const disk = new MemoryDisk();
     disk.capacityBytes = 10;
-    expect(codeOf(() => open(disk.mount()))).toBe("ENGINE_NO_SPACE");
+    expect(getErrorCode(() => open(disk.mount()))).toBe("ENGINE_NO_SPACE");
     const other = new MemoryDisk();
     const epochs = open(other.mount());
-    take(epochs, LEASE_EPOCHS);
+    takeEpochs(epochs, LEASE_EPOCHS);
     other.capacityBytes = 60;
-    expect(codeOf(() => epochs.next())).toBe("ENGINE_NO_SPACE");
+    expect(getErrorCode(() => epochs.next())).toBe("ENGINE_NO_SPACE");
     other.capacityBytes = Number.POSITIVE_INFINITY;
-    expect(codeOf(() => epochs.next())).toBeUndefined();
+    expect(getErrorCode(() => epochs.next())).toBeUndefined();
     epochs.close({ dataIsDurable: true });
-    expect(codeOf(() => epochs.next())).toBe("ENGINE_CLOSED");
+    expect(getErrorCode(() => epochs.next())).toBe("ENGINE_CLOSED");
   });
 });
 
-it("takes any bytes for the file that was written, or for a damaged one", () => {
+it("reads a fuzzed file either as the original or as damaged", () => {
   const samples = [true, false].map((dataIsDurable) => {
     const disk = new MemoryDisk();
     const epochs = open(disk.mount());
-    take(epochs, 3);
+    takeEpochs(epochs, 3);
     epochs.close({ dataIsDurable });
     return disk.files().get(FILE)!;
   });
@@ -202,11 +204,11 @@ it("takes any bytes for the file that was written, or for a damaged one", () => 
   expect(written.map((text) => text.split(" ")[0])).toEqual(["clean", "crashed"]);
   fuzz({
     samples,
-    refusals: [],
-    takes(input) {
+    rejectionCodes: [],
+    accepts(input) {
       const found = readFrom(input);
       if (found.startsWith("damaged ")) return false;
-      if (!written.includes(found)) throw new Error(`${found}, not ${written}`);
+      if (!written.includes(found)) throw new Error(`expected one of ${written}, got ${found}`);
       return true;
     },
   });

@@ -1,11 +1,15 @@
-// Bytes and texts of sets and contexts: what is accepted is exactly what is written.
+// Tests the binary and text encodings of version sets and contexts: the decoders accept exactly
+// what the encoders write. A set has one entry per actor, whose `slots` are its latest versions. In
+// the text form, an entry is node@epoch:counter[client#request,...], and a trailing ~ms.counter is
+// a timestamp.
 
 import assert from "node:assert";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import {
   type Context,
-  contextOf,
+  computeContext,
+  computeVersionsHash,
   decodeContext,
   decodeSet,
   encodeContext,
@@ -13,7 +17,6 @@ import {
   formatContext,
   PolicyTag,
   parseContext,
-  versionsHashOf,
 } from "../../../cluster/versioning/codec.ts";
 import {
   compareActors,
@@ -60,10 +63,14 @@ const set: fc.Arbitrary<DvvSet> = fc
 
 const context: fc.Arbitrary<Context> = fc
   .record({ set, timeMs: number, timeCounter: number })
-  .map(({ set: of, timeMs, timeCounter }) => ({ ...contextOf(of), timeMs, timeCounter }));
+  .map(({ set: original, timeMs, timeCounter }) => ({
+    ...computeContext(original),
+    timeMs,
+    timeCounter,
+  }));
 
-function comparable(of: DvvSet | Context): unknown {
-  return of.entries.map(({ node, epoch, counter, slots }) => ({
+function toComparable(original: DvvSet | Context): unknown {
+  return original.entries.map(({ node, epoch, counter, slots }) => ({
     actor: `${node}@${epoch}:${counter}`,
     slots: slots.map((slot) => [
       [slot.client, slot.number, slot.state, slot.timeMs, slot.timeCounter],
@@ -74,42 +81,44 @@ function comparable(of: DvvSet | Context): unknown {
 
 const SAMPLES = { numRuns: 40, seed: 1 };
 
-describe("damaged bytes", () => {
-  it("of a set are refused, or are those of another, which has a hash", () => {
+describe("corrupted input", () => {
+  it("to decodeSet is rejected, or encodes another set that can be hashed", () => {
     const decode = (bytes: Uint8Array) => {
       const decoded = decodeSet(bytes, PolicyTag.dvv);
-      assert(versionsHashOf(bytes, bytes) > 0);
+      assert(computeVersionsHash(bytes, bytes) > 0);
       return decoded;
     };
-    const encode = (of: DvvSet) => encodeSet(of, PolicyTag.dvv);
+    const encode = (original: DvvSet) => encodeSet(original, PolicyTag.dvv);
     fuzzMessages(fc.sample(set, SAMPLES), encode, decode, "VERSION_STATE");
   });
 
-  it("of a set have a hash, or are refused", () => {
+  it("to computeVersionsHash is hashed or rejected", () => {
     fuzz({
-      samples: fc.sample(set, SAMPLES).map((of) => encodeSet(of, PolicyTag.dvv).slice()),
-      refusals: ["VERSION_STATE"],
-      takes: (input) => versionsHashOf(input, input) > 0,
+      samples: fc
+        .sample(set, SAMPLES)
+        .map((original) => encodeSet(original, PolicyTag.dvv).slice()),
+      rejectionCodes: ["VERSION_STATE"],
+      accepts: (input) => computeVersionsHash(input, input) > 0,
     });
   });
 
-  it("of a context are refused", () => {
+  it("to decodeContext is rejected", () => {
     fuzz({
-      samples: fc.sample(context, SAMPLES).map((of) => encodeContext(of).slice()),
-      refusals: ["VERSION_CONTEXT"],
-      takes(input, sample) {
+      samples: fc.sample(context, SAMPLES).map((original) => encodeContext(original).slice()),
+      rejectionCodes: ["VERSION_CONTEXT"],
+      accepts(input, sample) {
         decodeContext(input);
-        assert.strictEqual(Buffer.compare(input, sample), 0, "a changed context was taken");
+        assert.strictEqual(Buffer.compare(input, sample), 0, "a modified context was accepted");
         return true;
       },
     });
   });
 
-  it("of the text of a context are refused, or are those of another", () => {
+  it("to parseContext is rejected, or is the text of another context", () => {
     fuzz({
-      samples: fc.sample(context, SAMPLES).map((of) => Buffer.from(formatContext(of))),
-      refusals: ["VERSION_CONTEXT"],
-      takes(input) {
+      samples: fc.sample(context, SAMPLES).map((original) => Buffer.from(formatContext(original))),
+      rejectionCodes: ["VERSION_CONTEXT"],
+      accepts(input) {
         const text = Buffer.from(input).toString();
         assert.strictEqual(formatContext(parseContext(text)), text);
         return true;
@@ -118,8 +127,8 @@ describe("damaged bytes", () => {
   });
 });
 
-/** The result, or the code of the error; any other error is thrown on. */
-function attempt<T>(run: () => T): T | string {
+/** Returns the result, or the code of a VersioningError. Rethrows other errors. */
+function tryDecode<T>(run: () => T): T | string {
   try {
     return run();
   } catch (error) {
@@ -141,14 +150,14 @@ const mutation: fc.Arbitrary<Mutation> = fc.record({
 });
 
 function mutate(bytes: Uint8Array, { at, byte, kind }: Mutation): Uint8Array {
-  const place = at % (bytes.length + 1);
-  if (kind === "cut") return bytes.slice(0, place);
-  const rest = bytes.subarray(kind === "insert" ? place : place + 1);
-  return new Uint8Array([...bytes.subarray(0, place), byte, ...rest]);
+  const offset = at % (bytes.length + 1);
+  if (kind === "cut") return bytes.slice(0, offset);
+  const rest = bytes.subarray(kind === "insert" ? offset : offset + 1);
+  return new Uint8Array([...bytes.subarray(0, offset), byte, ...rest]);
 }
 
-describe("the bytes of a set", () => {
-  it("are those of the worked example in codec.ts", () => {
+describe("the encoding of a version set", () => {
+  it("matches the worked example in codec.ts", () => {
     const hi = new TextEncoder().encode("hi");
     const slots = [
       new Version(7, 12, VersionState.value, hi),
@@ -160,22 +169,25 @@ describe("the bytes of a set", () => {
     );
   });
 
-  it("give back the set", () => {
+  it("round-trips", () => {
     fc.assert(
-      fc.property(set, (of) => {
-        const decoded = decodeSet(encodeSet(of, PolicyTag.lww), PolicyTag.lww);
-        expect(comparable(decoded)).toEqual(comparable(of));
+      fc.property(set, (original) => {
+        const decoded = decodeSet(encodeSet(original, PolicyTag.lww), PolicyTag.lww);
+        expect(toComparable(decoded)).toEqual(toComparable(original));
       }),
       { numRuns: 500 },
     );
   });
 
-  it("take values of any length, and stay as they are when more is written", () => {
+  it("holds values of any length, and is not overwritten by later encodings", () => {
     const lengths = [0, 64, 65, 4096, 3_000_000, 100];
     const encoded = lengths.map((length) => {
       const slots = [new Version(1, 1, VersionState.value, new Uint8Array(length).fill(length))];
-      const of = { entries: [new DvvEntry({ node: "a", epoch: 1 }, 1, slots)], anonymous: [] };
-      return encodeSet(of, PolicyTag.dvv);
+      const original = {
+        entries: [new DvvEntry({ node: "a", epoch: 1 }, 1, slots)],
+        anonymous: [],
+      };
+      return encodeSet(original, PolicyTag.dvv);
     });
     for (const [i, length] of lengths.entries()) {
       const value = decodeSet(encoded[i]!, PolicyTag.dvv).entries[0]!.slots[0]!.value();
@@ -183,14 +195,16 @@ describe("the bytes of a set", () => {
     }
   });
 
-  it("are refused, or are exactly those of what they are taken for", () => {
+  it("is canonical: any input is rejected, or re-encodes to the same bytes", () => {
     const check = (bytes: Uint8Array) => {
-      const decoded = attempt(() => decodeSet(bytes, PolicyTag.dvv));
+      const decoded = tryDecode(() => decodeSet(bytes, PolicyTag.dvv));
       if (typeof decoded === "string") expect(decoded).toBe("VERSION_STATE");
       else expect(Buffer.compare(encodeSet(decoded, PolicyTag.dvv), bytes)).toBe(0);
     };
     fc.assert(
-      fc.property(set, mutation, (of, change) => check(mutate(encodeSet(of, 1), change))),
+      fc.property(set, mutation, (original, change) =>
+        check(mutate(encodeSet(original, 1), change)),
+      ),
       { numRuns: 2000 },
     );
     fc.assert(
@@ -204,36 +218,42 @@ describe("the bytes of a set", () => {
 
   it.each([
     ["actors out of order", [2, 1, 0x62, 1, 1, 0, 1, 0x61, 1, 1, 0]],
-    ["an actor twice", [2, 1, 0x61, 1, 1, 0, 1, 0x61, 1, 1, 0]],
-    ["an actor of whom nothing is known", [1, 1, 0x61, 1, 0, 0]],
-    ["more events than are counted", [1, 1, 0x61, 1, 1, 2, 0, 7, 1, 0, 7, 2]],
-    ["a number that is longer than it must be", [1, 1, 0x61, 0x81, 0x00, 1, 0]],
+    ["a duplicate actor", [2, 1, 0x61, 1, 1, 0, 1, 0x61, 1, 1, 0]],
+    ["an actor with a counter of 0", [1, 1, 0x61, 1, 0, 0]],
+    ["an actor with more slots than its counter", [1, 1, 0x61, 1, 1, 2, 0, 7, 1, 0, 7, 2]],
+    ["a varint that is not in its shortest form", [1, 1, 0x61, 0x81, 0x00, 1, 0]],
     ["an empty name", [1, 0, 1, 1, 0]],
-    ["a name with a character that it may not have", [1, 1, 0x40, 1, 1, 0]],
+    ["a name with an invalid character", [1, 1, 0x40, 1, 1, 0]],
     ["client 0", [1, 1, 0x61, 1, 1, 1, 0, 0, 1]],
-    ["flags that do not exist", [1, 1, 0x61, 1, 1, 1, 8, 7, 1]],
-  ])("are refused with %s", (_what, body) => {
+    ["unknown flags", [1, 1, 0x61, 1, 1, 1, 8, 7, 1]],
+  ])("is rejected with %s", (_what, body) => {
     const bytes = new Uint8Array([PolicyTag.dvv, ...body]);
-    expect(attempt(() => decodeSet(bytes, PolicyTag.dvv))).toBe("VERSION_STATE");
+    expect(tryDecode(() => decodeSet(bytes, PolicyTag.dvv))).toBe("VERSION_STATE");
   });
 
-  it("are refused without a wait when they claim more than there is", () => {
+  it("is rejected immediately if a count exceeds the size of the input", () => {
     const huge = [0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x0f];
-    const claims = [huge, [1, 1, 0x61, 1, ...huge, ...huge], [1, ...huge], []];
-    for (const claim of claims) {
-      const decoded = attempt(() => decodeSet(new Uint8Array([1, ...claim]), PolicyTag.dvv));
+    const oversizedCounts = [huge, [1, 1, 0x61, 1, ...huge, ...huge], [1, ...huge], []];
+    for (const body of oversizedCounts) {
+      const decoded = tryDecode(() => decodeSet(new Uint8Array([1, ...body]), PolicyTag.dvv));
       expect(decoded).toBe("VERSION_STATE");
     }
   });
 });
 
 describe("contexts", () => {
-  it("go to bytes and back, and to text and back", () => {
+  it("round-trip through both the binary and the text form", () => {
     fc.assert(
-      fc.property(context, (of) => {
-        for (const back of [decodeContext(encodeContext(of)), parseContext(formatContext(of))]) {
-          expect(comparable(back)).toEqual(comparable(of));
-          expect([back.timeMs, back.timeCounter]).toEqual([of.timeMs, of.timeCounter]);
+      fc.property(context, (original) => {
+        for (const decoded of [
+          decodeContext(encodeContext(original)),
+          parseContext(formatContext(original)),
+        ]) {
+          expect(toComparable(decoded)).toEqual(toComparable(original));
+          expect([decoded.timeMs, decoded.timeCounter]).toEqual([
+            original.timeMs,
+            original.timeCounter,
+          ]);
         }
       }),
       { numRuns: 500 },
@@ -241,7 +261,7 @@ describe("contexts", () => {
   });
 
   it.each(["{}", "{a@2:5,b@1:3}", "{a@2:5[7#12,7#11],b@1:3}", "{a@0:1}~1700000000000.3"])(
-    "%s is read as it is written",
+    "round-trip from the text %s",
     (text) => {
       expect(formatContext(parseContext(text))).toBe(text);
     },
@@ -266,30 +286,30 @@ describe("contexts", () => {
     "{a@1:1}~5",
     " {}",
     "null",
-  ])("%j is refused", (text) => {
-    expect(attempt(() => parseContext(text))).toBe("VERSION_CONTEXT");
+  ])("are not parsed from the invalid text %j", (text) => {
+    expect(tryDecode(() => parseContext(text))).toBe("VERSION_CONTEXT");
   });
 
-  it("that were changed in any byte are refused", () => {
+  it("are rejected if any byte was changed", () => {
     fc.assert(
-      fc.property(context, mutation, (of, change) => {
-        const bytes = encodeContext(of);
+      fc.property(context, mutation, (original, change) => {
+        const bytes = encodeContext(original);
         const changed = mutate(bytes, change);
         if (Buffer.compare(changed, bytes) === 0) return;
-        expect(attempt(() => decodeContext(changed))).toBe("VERSION_CONTEXT");
+        expect(tryDecode(() => decodeContext(changed))).toBe("VERSION_CONTEXT");
       }),
       { numRuns: 2000 },
     );
   });
 
-  it("that are any bytes are refused, and any text that nothing is written as", () => {
+  it("are not decoded from random bytes, or from text that is not canonical", () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 80 }), fc.string(), (bytes, text) => {
-        expect(attempt(() => decodeContext(bytes))).toBe("VERSION_CONTEXT");
-        expect(attempt(() => decodeContext(new Uint8Array([0xc1, ...bytes])))).toBe(
+        expect(tryDecode(() => decodeContext(bytes))).toBe("VERSION_CONTEXT");
+        expect(tryDecode(() => decodeContext(new Uint8Array([0xc1, ...bytes])))).toBe(
           "VERSION_CONTEXT",
         );
-        const parsed = attempt(() => parseContext(`{${text}`));
+        const parsed = tryDecode(() => parseContext(`{${text}`));
         if (typeof parsed === "string") expect(parsed).toBe("VERSION_CONTEXT");
         else expect(formatContext(parsed)).toBe(`{${text}`);
       }),
@@ -297,10 +317,10 @@ describe("contexts", () => {
     );
   });
 
-  it("hold no values: a set's bytes behind a sound checksum are refused", () => {
+  it("are rejected if they contain values, even with a valid checksum", () => {
     const slots = [new Version(1, 1, VersionState.value, new Uint8Array(3))];
     const entries = [new DvvEntry({ node: "a", epoch: 1 }, 1, slots)];
     const bytes = encodeContext({ entries, timeMs: 0, timeCounter: 0 });
-    expect(attempt(() => decodeContext(bytes))).toBe("VERSION_CONTEXT");
+    expect(tryDecode(() => decodeContext(bytes))).toBe("VERSION_CONTEXT");
   });
 });

@@ -1,4 +1,4 @@
-// Sets and clocks in the short notation of the published vectors.
+// Builds version sets and clocks from the short notation of the published test vectors.
 
 import {
   type Actor,
@@ -11,28 +11,31 @@ import {
   VersionState,
 } from "../../../cluster/versioning/dvv-set.ts";
 
-const text = new TextEncoder();
+const encoder = new TextEncoder();
 const requests = new Map<string, number>();
 
-/** A value by its text; one text is one request. */
+/** Returns a version with the given text as its value. Equal texts share a request number. */
 export function version(value: string): Version {
   const number = requests.get(value) ?? requests.size;
   requests.set(value, number);
-  return new Version(1, number, VersionState.value, text.encode(value));
+  return new Version(1, number, VersionState.value, encoder.encode(value));
 }
 
-export function textOf(of: Version): string {
-  return new TextDecoder().decode(of.value());
+export function decodeVersionText(stored: Version): string {
+  return new TextDecoder().decode(stored.value());
 }
 
-/** Actors of the vectors are single names, without epochs. */
+/** Actors in the test vectors are plain names, without epochs. */
 export function actor(name: string): Actor {
   return { node: name, epoch: 0 };
 }
 
 type EntryNotation = readonly [name: string, counter: number, values: readonly string[]];
 
-/** `{[{a,1,[v1]}],[w]}` is `set([["a", 1, ["v1"]]], ["w"])`. */
+/**
+ * Builds a set. For example, the Erlang term `{[{a,1,[v1]}],[w]}` of the test vectors is written as
+ * `set([["a", 1, ["v1"]]], ["w"])`.
+ */
 export function set(entries: readonly EntryNotation[], anonymous: readonly string[] = []): DvvSet {
   return {
     entries: entries.map(
@@ -42,16 +45,20 @@ export function set(entries: readonly EntryNotation[], anonymous: readonly strin
   };
 }
 
-/** The inverse, without what is only remembered. */
-export function notationOf(of: DvvSet): [EntryNotation[], string[]] {
-  const entries = of.entries.map(
-    ({ node, counter, slots }): EntryNotation => [node, counter, slots.filter(isLive).map(textOf)],
+/** The inverse of `set`. Omits superseded versions, which are kept only to recognise retries. */
+export function toSetNotation(dvvSet: DvvSet): [EntryNotation[], string[]] {
+  const entries = dvvSet.entries.map(
+    ({ node, counter, slots }): EntryNotation => [
+      node,
+      counter,
+      slots.filter(isLive).map(decodeVersionText),
+    ],
   );
-  return [entries, of.anonymous.map(textOf)];
+  return [entries, dvvSet.anonymous.map(decodeVersionText)];
 }
 
-/** A write of the value by somebody who has seen these entries. */
-export function written(context: readonly DvvEntry[], value: string): DvvSet {
+/** Returns a write of `value` by a client that has seen the entries in `context`. */
+export function createClientWrite(context: readonly DvvEntry[], value: string): DvvSet {
   return newWithContext(context, version(value));
 }
 

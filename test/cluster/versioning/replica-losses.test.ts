@@ -1,5 +1,5 @@
-// Random executions of replicas that crash, fall back to an earlier record and lose their disks,
-// beside a model that knows as plain sets what each of them can still know.
+// Random executions of replicas that crash, roll back to an earlier record and lose their disks. A
+// model tracks, as plain sets, which writes each replica still has in its history.
 
 import fc from "fast-check";
 import { expect, it } from "vitest";
@@ -9,16 +9,22 @@ import { ActorEpochs, ReplicaVersions } from "../../../cluster/versioning/replic
 import { MemoryDisk } from "../../../engines/storage/memory-disk.ts";
 import { Random } from "../../../workloads/random.ts";
 
-/** Whether a replica takes another epoch after a loss. */
+/**
+ * Whether a replica starts a new actor epoch (a new identity in version vectors) after it may have
+ * lost data.
+ */
 type EpochMode = "on" | "off";
 
 const REPLICAS = 3;
 const RUNS = process.env.RINGBENCH_NIGHTLY === "1" ? 10_000 : 500;
 
+/**
+ * `at` is the index of the replica that acts. A write uses the context of replica `readAt`, if any.
+ */
 type Step =
   | { readonly kind: "write"; readonly at: number; readonly readAt: number | undefined }
   | { readonly kind: "send"; readonly at: number; readonly to: number }
-  /** The engine remembers this moment: the next fall-back goes there. */
+  /** "sync" makes the current record durable, and a later "fall-back" rolls back to it. */
   | { readonly kind: "sync" | "crash" | "fall-back" | "restart" | "wipe"; readonly at: number };
 
 const replica = fc.nat(REPLICAS - 1);
@@ -49,21 +55,21 @@ const steps = fc.array(
 
 interface State {
   readonly record: Uint8Array | undefined;
-  /** The writes that the record knows of. */
+  /** The writes in the causal history of the record. */
   readonly known: ReadonlySet<number>;
 }
 
-const NOTHING: State = { record: undefined, known: new Set() };
+const EMPTY_STATE: State = { record: undefined, known: new Set() };
 
 class Replica {
   readonly #node: string;
   readonly #mode: EpochMode;
   readonly #disk = new MemoryDisk();
-  #lives = 0;
+  #incarnation = 0;
   #epochs!: ActorEpochs;
   versions!: ReplicaVersions;
-  state = NOTHING;
-  synced = NOTHING;
+  state = EMPTY_STATE;
+  synced = EMPTY_STATE;
 
   constructor(node: string, mode: EpochMode) {
     this.#node = node;
@@ -76,22 +82,22 @@ class Replica {
       files: this.#disk.mount(),
       dir: "/epochs",
       node: this.#node,
-      random: new Random(5).split(this.#node).split(this.#lives++),
+      random: new Random(5).split(this.#node).split(this.#incarnation++),
       nowWallMs: 1000,
     });
     const policy = createPolicy("dvv", { siblingsMax: 1000 });
     this.versions = new ReplicaVersions({ policy, epochs: this.#epochs, mode: this.#mode });
   }
 
-  end(kind: "crash" | "fall-back" | "restart" | "wipe"): void {
+  restartAfter(kind: "crash" | "fall-back" | "restart" | "wipe"): void {
     if (kind === "restart") {
       this.synced = this.state;
       this.#epochs.close({ dataIsDurable: true });
     }
     if (kind === "wipe") {
       this.#disk.wipe();
-      this.state = NOTHING;
-      this.synced = NOTHING;
+      this.state = EMPTY_STATE;
+      this.synced = EMPTY_STATE;
     } else this.#disk.losePower();
     if (kind === "fall-back") this.state = this.synced;
     this.#start();
@@ -112,7 +118,10 @@ class Replica {
   }
 }
 
-/** Throws at the first replica that does not hold exactly what nobody whom it knows has seen. */
+/**
+ * Runs the steps, and throws if a replica's siblings are not exactly the writes in its history that
+ * no other write in that history has seen.
+ */
 function run(mode: EpochMode, list: readonly Step[]): void {
   const replicas = ["a", "b", "c"].map((node) => new Replica(node, mode));
   const histories: ReadonlySet<number>[] = [];
@@ -138,7 +147,7 @@ function run(mode: EpochMode, list: readonly Step[]): void {
       case "send": {
         const to = replicas[step.to]!;
         if (at.state.record === undefined || at === to) break;
-        const sent = at.versions.shared(at.state.record);
+        const sent = at.versions.extractVersions(at.state.record);
         const { record } = to.versions.apply(to.state.record, sent, 1000);
         to.state = { record, known: new Set([...to.state.known, ...at.state.known]) };
         break;
@@ -147,26 +156,26 @@ function run(mode: EpochMode, list: readonly Step[]): void {
         at.synced = at.state;
         break;
       default:
-        at.end(step.kind);
+        at.restartAfter(step.kind);
     }
     for (const [i, { state }] of replicas.entries()) {
       const known = [...state.known];
-      const seen = (write: number) => known.some((other) => histories[other]!.has(write));
-      const maximal = known.filter((write) => !seen(write)).sort((a, b) => a - b);
+      const isOverwritten = (write: number) => known.some((other) => histories[other]!.has(write));
+      const maximal = known.filter((write) => !isOverwritten(write)).sort((a, b) => a - b);
       const siblings = replicas[i]!.siblings();
       if (siblings.join() !== maximal.join()) expect(siblings, `replica ${i}`).toEqual(maximal);
     }
   }
 }
 
-it("with epochs no loss of memory makes one write hide another", () => {
+it("with epochs, data loss on a replica never makes one write hide another", () => {
   fc.assert(
     fc.property(steps, (list) => run("on", list)),
     { numRuns: RUNS },
   );
 });
 
-it("without epochs some does", () => {
+it("without epochs, some data loss makes one write hide another", () => {
   const result = fc.check(
     fc.property(steps, (list) => run("off", list)),
     { numRuns: RUNS, seed: 1 },

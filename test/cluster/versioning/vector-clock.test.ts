@@ -1,15 +1,15 @@
-// The vectors of Voldemort's VectorClockTest and ReadRepairerTest.
+// The test vectors of Voldemort's VectorClockTest and ReadRepairerTest. `clock(1, 1, 2)` is a clock
+// with two events of node 1 and one of node 2. An epoch is an incarnation number of a node.
 
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import {
   compareActors,
-  compareClocks,
-  counterOf,
-  mergeClocks,
+  getActorCounter,
   type VectorClock,
 } from "../../../cluster/versioning/dvv-set.ts";
 import { type Repair, repairs } from "../../../cluster/versioning/repair-plan.ts";
+import { compareClocks, mergeClocks } from "../../../cluster/versioning/vector-clock.ts";
 import { clock } from "./notation.ts";
 
 describe("vector clocks", () => {
@@ -25,7 +25,7 @@ describe("vector clocks", () => {
     expect(compareClocks(a, b)).toBe(order);
   });
 
-  it("merges", () => {
+  it("merges two clocks by taking the maximum of each counter", () => {
     expect(mergeClocks(clock(1, 1, 1, 2, 3, 5), clock(1, 2, 2, 4))).toEqual(
       clock(1, 1, 1, 2, 2, 3, 4, 5),
     );
@@ -35,10 +35,10 @@ describe("vector clocks", () => {
   it("keeps counters above 32767", () => {
     const high = [{ node: "1", epoch: 0, counter: 32_768 }];
     expect(mergeClocks(high, clock(2))).toEqual([...high, ...clock(2)]);
-    expect(counterOf(mergeClocks(clock(1), high), high[0]!)).toBe(32_768);
+    expect(getActorCounter(mergeClocks(clock(1), high), high[0]!)).toBe(32_768);
   });
 
-  it("tells epochs of one node apart", () => {
+  it("distinguishes the epochs of one node", () => {
     const first = { node: "a", epoch: 1, counter: 5 };
     const second = { node: "a", epoch: 2, counter: 1 };
     expect(compareClocks([first], [second])).toBe("concurrent");
@@ -46,8 +46,9 @@ describe("vector clocks", () => {
     expect(compareActors(first, { node: "b", epoch: 0 })).toBeLessThan(0);
   });
 
-  // Two events of one actor from the same parent have one clock: an actor must be serial.
-  it("cannot tell two events under one number apart", () => {
+  // Two events of one actor with the same parent get the same clock, so an actor must create its
+  // events serially.
+  it("cannot distinguish two events with the same counter", () => {
     expect(compareClocks(clock(1, 1), clock(1, 1))).toBe("equal");
   });
 });
@@ -56,41 +57,48 @@ type Replies = Readonly<Record<number, readonly VectorClock[]>>;
 
 const a = clock(1, 2, 2, 3);
 const b = clock(1, 2, 3, 3);
-const everywhere = (nodes: readonly number[], of: readonly VectorClock[]) =>
-  nodes.flatMap((node) => of.map((version): [number, VectorClock] => [node, version]));
+const createRepairs = (nodes: readonly number[], versions: readonly VectorClock[]) =>
+  nodes.flatMap((node) => versions.map((version): [number, VectorClock] => [node, version]));
 
+/**
+ * Each case: a title, the clocks that each node returned, and the expected [node, clock] repairs.
+ */
 const cases: readonly (readonly [string, Replies, readonly (readonly [number, VectorClock])[]])[] =
   [
-    ["all equal", { 1: [clock(1, 2)], 2: [clock(1, 2)], 3: [clock(1, 2)] }, []],
-    ["nobody has anything", { 1: [], 2: [] }, []],
-    ["one behind", { 1: [clock(1, 2)], 2: [clock(1, 2)], 3: [clock(1)] }, [[3, clock(1, 2)]]],
-    ["one of two behind", { 1: [clock(1)], 2: [clock(1, 1)] }, [[1, clock(1, 1)]]],
+    ["all replicas are equal", { 1: [clock(1, 2)], 2: [clock(1, 2)], 3: [clock(1, 2)] }, []],
+    ["no replica has a version", { 1: [], 2: [] }, []],
     [
-      "all concurrent",
+      "one of three replicas is stale",
+      { 1: [clock(1, 2)], 2: [clock(1, 2)], 3: [clock(1)] },
+      [[3, clock(1, 2)]],
+    ],
+    ["one of two replicas is stale", { 1: [clock(1)], 2: [clock(1, 1)] }, [[1, clock(1, 1)]]],
+    [
+      "all versions are concurrent",
       { 1: [clock(1)], 2: [clock(2)], 3: [clock(3)] },
       [
-        ...everywhere([1], [clock(2), clock(3)]),
-        ...everywhere([2], [clock(1), clock(3)]),
-        ...everywhere([3], [clock(1), clock(2)]),
+        ...createRepairs([1], [clock(2), clock(3)]),
+        ...createRepairs([2], [clock(1), clock(3)]),
+        ...createRepairs([3], [clock(1), clock(2)]),
       ],
     ],
     [
-      "one ahead of two that are concurrent",
+      "one version dominates two concurrent ones",
       { 1: [clock(1, 1, 2, 2)], 2: [clock(1)], 3: [clock(2)] },
-      everywhere([2, 3], [clock(1, 1, 2, 2)]),
+      createRepairs([2, 3], [clock(1, 1, 2, 2)]),
     ],
     [
-      "an empty clock, and one ahead",
+      "one clock is empty, and one dominates the others",
       { 1: [clock()], 2: [clock(1)], 3: [clock(1)], 4: [clock(1, 1)] },
-      everywhere([1, 2, 3], [clock(1, 1)]),
+      createRepairs([1, 2, 3], [clock(1, 1)]),
     ],
     [
-      "an empty clock, two concurrent, one ahead",
+      "one clock is empty, two are concurrent, and one dominates them",
       { 1: [clock()], 2: [clock(1)], 3: [clock(2)], 4: [clock(1, 1, 2, 2)] },
-      everywhere([1, 2, 3], [clock(1, 1, 2, 2)]),
+      createRepairs([1, 2, 3], [clock(1, 1, 2, 2)]),
     ],
     [
-      "concurrent ancestors",
+      "a version has concurrent ancestors",
       { 1: [clock(3, 3)], 2: [clock(1, 2)], 3: [clock(1, 3, 3)] },
       [
         [1, clock(1, 3, 3)],
@@ -100,7 +108,7 @@ const cases: readonly (readonly [string, Replies, readonly (readonly [number, Ve
       ],
     ],
     [
-      "many",
+      "two concurrent versions dominate several older ones",
       {
         1: [clock(1, 3)],
         2: [clock(1, 2)],
@@ -109,28 +117,30 @@ const cases: readonly (readonly [string, Replies, readonly (readonly [number, Ve
         5: [b],
         6: [clock(3, 3)],
       },
-      [...everywhere([1, 2, 3, 6], [a, b]), [4, b], [5, a]],
+      [...createRepairs([1, 2, 3, 6], [a, b]), [4, b], [5, a]],
     ],
     [
-      "two nodes that both hold two concurrent versions",
+      "two nodes both hold the same two concurrent versions",
       { 1: [clock(1), clock(2)], 2: [clock(2), clock(1)] },
       [],
     ],
   ];
 
-function textsOf(plan: readonly Repair<VectorClock>[]): string[] {
+function formatRepairs(plan: readonly Repair<VectorClock>[]): string[] {
   return plan.map(({ node, version }) => `${node}: ${JSON.stringify(version)}`).sort();
 }
 
-describe("the repairs after a read", () => {
-  it.each(cases)("%s", (_name, replies, expected) => {
+describe("read repair", () => {
+  it.each(cases)("plans the expected repairs when %s", (_name, replies, expected) => {
     const single = Object.entries(replies).flatMap(([node, versions]) =>
       versions.length === 0 ? [{ node, versions }] : versions.map((v) => ({ node, versions: [v] })),
     );
-    const texts = textsOf(expected.map(([node, version]) => ({ node: String(node), version })));
+    const texts = formatRepairs(
+      expected.map(([node, version]) => ({ node: String(node), version })),
+    );
     fc.assert(
       fc.property(fc.shuffledSubarray(single, { minLength: single.length }), (shuffled) => {
-        expect(textsOf(repairs(shuffled, compareClocks))).toEqual(texts);
+        expect(formatRepairs(repairs(shuffled, compareClocks))).toEqual(texts);
       }),
       { numRuns: 50 },
     );

@@ -1,10 +1,10 @@
-// The suite as vitest tests of one engine of the registry, a test for each case that applies.
+// Runs the conformance suite on one registered engine, as one vitest test per applicable case.
 
 import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterAll, describe, expect, test } from "vitest";
-import { inapplicable } from "../../../engines/conformance/case.ts";
+import { findSkipReason } from "../../../engines/conformance/case.ts";
 import { conformanceCases, runConformanceCase } from "../../../engines/conformance/suite.ts";
 import type { EngineModule } from "../../../engines/engine.ts";
 import { EngineError } from "../../../engines/errors.ts";
@@ -13,17 +13,21 @@ import { nodeFileSystem } from "../../../engines/storage/machine.ts";
 import { OWN_ENGINES } from "../support/stores.ts";
 
 const isNightly = process.env.RINGBENCH_NIGHTLY === "1";
-/** Cases that take seconds: of the native stores, which do not change, in the nightly run alone. */
-const LONG = new RegExp(
+/**
+ * Cases that take seconds. The native stores are third-party code that rarely changes, so they run
+ * these cases only nightly.
+ */
+const SLOW_CASES = new RegExp(
   "^(crash|power|randomized|maintenance|stats|reopen|snapshots|limits: a value|" +
     "scans: (a large|bounds|from|among)|batches: 20,000)",
 );
-/** Cases that our own engines leave out by day: others ask for the same with many clients. */
-const LESSER = /^(crash|power|randomized).*(one client|one at a time)|^crash.* at (memory|sync)/;
-const OURS: readonly string[] = OWN_ENGINES.map((engine) => engine.name);
+/** Cases that our own engines run only nightly, because other cases cover the same behaviour. */
+const REDUNDANT_CASES =
+  /^(crash|power|randomized).*(one client|not grouped)|^crash.* at (memory|sync)/;
+const OWN_ENGINE_NAMES: readonly string[] = OWN_ENGINES.map((engine) => engine.name);
 
-/** Why the engine cannot be opened here: its package is absent. */
-async function unavailable(name: string, dir: string): Promise<string | undefined> {
+/** Returns the error message if the engine's package is not installed, or else undefined. */
+async function findUnavailableReason(name: string, dir: string): Promise<string | undefined> {
   try {
     await (await openEngine(name, { dir })).close();
     return undefined;
@@ -33,52 +37,60 @@ async function unavailable(name: string, dir: string): Promise<string | undefine
   }
 }
 
-function reasonsNotToRun(module: EngineModule, tempDir: string): string[] {
+function listSkipReasons(module: EngineModule, tempDir: string): string[] {
   const options = { fileSystem: nodeFileSystem, tempDir, specifier: module.name };
   const reasons = new Set<string>();
-  for (const one of conformanceCases()) {
-    const reason = inapplicable(one, module.supports, options);
+  for (const testCase of conformanceCases()) {
+    const reason = findSkipReason(testCase, module.supports, options);
     if (reason !== undefined) reasons.add(reason);
   }
   return [...reasons].sort();
 }
 
 /**
- * Defines the tests of the engine. `lacks` is every reason for which a case does not apply to
- * it: a manifest that claims less than before fails.
+ * Defines the conformance tests for an engine. `expectedSkipReasons` lists every reason for which a
+ * case does not apply to it, so the tests fail if its manifest drops a capability.
  */
-export async function engineTests(name: string, lacks: readonly string[]): Promise<void> {
+export async function defineConformanceTests(
+  name: string,
+  expectedSkipReasons: readonly string[],
+): Promise<void> {
   const root = fs.mkdtempSync(path.join(os.tmpdir(), `ringbench-${name}-`));
   afterAll(() => fs.rmSync(root, { recursive: true, force: true }));
   const module = await loadEngine(name);
 
-  test(`${name}: the cases that do not apply are those that were agreed on`, () => {
-    expect(reasonsNotToRun(module, root)).toEqual([...lacks].sort());
+  test(`${name}: cases are skipped only for the expected reasons`, () => {
+    expect(listSkipReasons(module, root)).toEqual([...expectedSkipReasons].sort());
   });
 
-  const why = await unavailable(name, path.join(root, "probe"));
-  if (why !== undefined) {
-    process.stdout.write(`the conformance of ${name} was not tested: ${why}\n`);
-    test(`${name}: an absent package is told in one line`, () => {
-      expect(why).not.toContain("\n");
+  const unavailableReason = await findUnavailableReason(name, path.join(root, "probe"));
+  if (unavailableReason !== undefined) {
+    process.stdout.write(`skipping the conformance tests of ${name}: ${unavailableReason}\n`);
+    test(`${name}: a missing package is reported in one line`, () => {
+      expect(unavailableReason).not.toContain("\n");
     });
     return;
   }
-  describe(`${name} conforms`, () => {
-    for (const one of conformanceCases()) {
+  describe(`conformance of ${name}`, () => {
+    for (const testCase of conformanceCases()) {
       const options = {
         fileSystem: nodeFileSystem,
         tempDir: path.join(root, "cases"),
         specifier: name,
       };
-      if (inapplicable(one, module.supports, options) !== undefined) continue;
-      if (!isNightly && (OURS.includes(name) ? LESSER : LONG).test(one.name)) continue;
-      test(one.name, async () => {
-        const result = await runConformanceCase(one, module, options);
-        // What a native store does on its own files cannot be seen; that is the one way out.
+      if (findSkipReason(testCase, module.supports, options) !== undefined) continue;
+      if (
+        !isNightly &&
+        (OWN_ENGINE_NAMES.includes(name) ? REDUNDANT_CASES : SLOW_CASES).test(testCase.name)
+      )
+        continue;
+      test(testCase.name, async () => {
+        const result = await runConformanceCase(testCase, module, options);
+        // A case that has started may turn out not to apply for one reason only: the suite cannot
+        // observe a native store's file I/O.
         if (result.outcome === "not-applicable") {
           expect(module.supports.verify).toBe(false);
-          expect(result.reason).toMatch(/^cannot tell: the engine writes data\//);
+          expect(result.reason).toMatch(/^inconclusive: the engine writes data\//);
         } else expect(result, JSON.stringify(result)).toMatchObject({ outcome: "passed" });
       });
     }

@@ -1,7 +1,7 @@
-import { engineTests } from "./engine-tests.ts";
+import { defineConformanceTests } from "./engine-tests.ts";
 
-await engineTests("leveldb", [
-  "supports.durability lacks memory",
+await defineConformanceTests("leveldb", [
+  "supports.durability does not include memory",
   "supports.verifiesReads is false",
   "supports.verify is false",
   "supports.checkpoint is false",

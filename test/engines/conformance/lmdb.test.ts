@@ -1,10 +1,10 @@
-import { engineTests } from "./engine-tests.ts";
+import { defineConformanceTests } from "./engine-tests.ts";
 
-await engineTests("lmdb", [
-  "supports.durability lacks memory",
+await defineConformanceTests("lmdb", [
+  "supports.durability does not include memory",
   "supports.verifiesReads is false",
   "supports.verify is false",
   "supports.compact is false",
-  "keys are at least 1 bytes",
-  "keys are at most 1978 bytes",
+  "the engine's keys are at least 1 bytes",
+  "the engine's keys are at most 1978 bytes",
 ]);

@@ -1,5 +1,5 @@
-// The model engine in another thread: its owner answers every read. Some variants do not say what
-// they got.
+// The model engine as seen from another thread. Every read is forwarded to the owner thread; the
+// variants with a planted bug then return a different result.
 
 import type { EngineHandle, Snapshot } from "../../../engines/engine.ts";
 import { EngineError } from "../../../engines/errors.ts";
@@ -9,7 +9,7 @@ import type { Bug } from "./bugs.ts";
 
 export class ModelReader extends FollowingReader<never> {
   readonly #bug: Bug;
-  /** The first and the latest value of each key. */
+  /** The first and the latest value that was read for each key. */
   readonly #seen = new Map<string, (Uint8Array | undefined)[]>();
   #gets = 0;
 
@@ -20,24 +20,26 @@ export class ModelReader extends FollowingReader<never> {
 
   override async get(key: Uint8Array, snapshot?: Snapshot): Promise<Uint8Array | undefined> {
     try {
-      const isNow = this.#bug === "another thread has no past";
-      const value = await super.get(key, isNow ? undefined : snapshot);
+      const ignoresSnapshot = this.#bug === "a reader thread ignores snapshots";
+      const value = await super.get(key, ignoresSnapshot ? undefined : snapshot);
       const seen = this.#seen.get(String(key)) ?? [value];
       this.#seen.set(String(key), [seen[0], value]);
-      if (this.#bug === "another thread keeps what it read first") return seen[0];
-      const isBack = this.#bug === "another thread goes back in time" && ++this.#gets % 5 === 0;
-      return isBack ? seen[0] : value;
+      if (this.#bug === "a reader thread caches its first read") return seen[0];
+      const returnsOldValue =
+        this.#bug === "a reader thread sees old values again" && ++this.#gets % 5 === 0;
+      return returnsOldValue ? seen[0] : value;
     } catch (error) {
-      const isHidden = this.#bug === "another thread reads a closed store";
-      if (isHidden && error instanceof EngineError) return undefined;
+      const hidesError = this.#bug === "a reader thread reads a closed store";
+      if (hidesError && error instanceof EngineError) return undefined;
       throw error;
     }
   }
 
-  protected follow(): void {}
+  protected applyUpdate(): void {}
 
-  protected read(): typeof FollowingReader.again {
-    return FollowingReader.again;
+  /** Never reads locally: `retry` makes the base class forward the read to the owner thread. */
+  protected read(): typeof FollowingReader.retry {
+    return FollowingReader.retry;
   }
 
   protected closeFiles(): void {}

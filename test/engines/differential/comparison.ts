@@ -1,38 +1,39 @@
-// One operation list, over the model and engines in step.
+// Runs one operation list on the reference model and the engines in lockstep. A subject is a
+// wrapper that applies operations to the model or to one engine.
 //
-// Steps:
-//  1. The model answers, then each engine; the first answer that is not the model's ends the run.
-//  2. An operation that an engine does not have is left out for it alone, and counted.
+// Each operation runs on the model, then on each engine. The first result that differs from the
+// model's ends the run. An operation that an engine does not support is skipped for that engine
+// only, and counted.
 
 import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { CaseRandom } from "../../../engines/conformance/bytes.ts";
 import type { EngineModule } from "../../../engines/engine.ts";
-import { difference } from "./answer.ts";
 import { EngineSubject } from "./engine-subject.ts";
 import { ModelSubject } from "./model-subject.ts";
 import type { Operation } from "./operation.ts";
+import { describeOutputDifference } from "./output.ts";
 import { describeVariant, drawVariants } from "./variant.ts";
 
-/** An engine that did not answer as the model did. */
+/** A result of an engine that differs from the model's. */
 export interface Divergence {
   readonly module: EngineModule;
   /** Index of the operation in the list. */
   readonly index: number;
-  /** What differs, or the error. */
-  readonly what: string;
-  /** The options that the engine was open under at that operation. */
+  /** A description of the difference, or of the thrown error. */
+  readonly problem: string;
+  /** The options with which the engine was open at that operation. */
   readonly variant: string;
 }
 
 export interface Comparison {
   readonly divergence: Divergence | undefined;
-  /** Operations that were left out, by engine. */
-  readonly leftOut: ReadonlyMap<string, number>;
+  /** The number of skipped operations, by engine name. */
+  readonly skipped: ReadonlyMap<string, number>;
 }
 
-/** The seed decides under which options an engine is opened, whatever others there are. */
+/** The seed determines the options of each engine, independently of the other engines. */
 export async function compareEngines(
   modules: readonly EngineModule[],
   operations: readonly Operation[],
@@ -40,16 +41,16 @@ export async function compareEngines(
 ): Promise<Comparison> {
   const root = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-differential-"));
   const subjects: EngineSubject[] = [];
-  const leftOut = new Map<string, number>();
+  const skipped = new Map<string, number>();
   try {
     for (const module of modules) {
       const variants = drawVariants(module, new CaseRandom(seed));
       subjects.push(new EngineSubject(module, path.join(root, module.name), variants));
     }
-    const divergence = await findDivergence(subjects, operations, leftOut);
-    return { divergence, leftOut };
+    const divergence = await findDivergence(subjects, operations, skipped);
+    return { divergence, skipped };
   } finally {
-    // Closing may fail as well: after a divergence anything may be wrong with an engine.
+    // Closing may fail too, because an engine can be in any state after a divergence.
     for (const subject of subjects) await subject.close().catch(() => {});
     fs.rmSync(root, { recursive: true, force: true });
   }
@@ -58,35 +59,35 @@ export async function compareEngines(
 async function findDivergence(
   subjects: readonly EngineSubject[],
   operations: readonly Operation[],
-  leftOut: Map<string, number>,
+  skipped: Map<string, number>,
 ): Promise<Divergence | undefined> {
   const model = new ModelSubject();
   for (const subject of subjects) {
-    const problem = await attempt(() => subject.open());
-    if (problem !== undefined) return diverged(subject, 0, problem);
+    const problem = await captureProblem(() => subject.open());
+    if (problem !== undefined) return createDivergence(subject, 0, problem);
   }
   for (const [index, operation] of operations.entries()) {
     const expected = model.apply(operation);
     for (const subject of subjects) {
-      const problem = await attempt(async () => {
-        const answer = await subject.apply(operation);
-        if (answer !== undefined) return difference(expected, answer);
+      const problem = await captureProblem(async () => {
+        const actual = await subject.apply(operation);
+        if (actual !== undefined) return describeOutputDifference(expected, actual);
         const { name } = subject.module;
-        leftOut.set(name, (leftOut.get(name) ?? 0) + 1);
+        skipped.set(name, (skipped.get(name) ?? 0) + 1);
         return undefined;
       });
-      if (problem !== undefined) return diverged(subject, index, problem);
+      if (problem !== undefined) return createDivergence(subject, index, problem);
     }
   }
   for (const subject of subjects) {
-    const problem = await attempt(() => subject.close());
-    if (problem !== undefined) return diverged(subject, operations.length, problem);
+    const problem = await captureProblem(() => subject.close());
+    if (problem !== undefined) return createDivergence(subject, operations.length, problem);
   }
   return undefined;
 }
 
-/** What is wrong: what the call says, or what it throws. */
-async function attempt(call: () => Promise<unknown>): Promise<string | undefined> {
+/** Returns the problem that the call returns or the error that it throws, if any, as text. */
+async function captureProblem(call: () => Promise<unknown>): Promise<string | undefined> {
   try {
     const problem = await call();
     return typeof problem === "string" ? problem : undefined;
@@ -95,6 +96,10 @@ async function attempt(call: () => Promise<unknown>): Promise<string | undefined
   }
 }
 
-function diverged({ module, variant }: EngineSubject, index: number, what: string): Divergence {
-  return { module, index, what, variant: describeVariant(variant) };
+function createDivergence(
+  { module, variant }: EngineSubject,
+  index: number,
+  problem: string,
+): Divergence {
+  return { module, index, problem, variant: describeVariant(variant) };
 }

@@ -1,4 +1,6 @@
-// A divergence told to a person: the seed, where it was seen, and the shortest list that shows it.
+// Reports a divergence of an engine from the model: the seed, the failing operation, and the
+// shortest list of operations that reproduces it. A variant is a set of options with which the
+// engine is opened.
 
 import { CaseRandom } from "../../../engines/conformance/bytes.ts";
 import { compareEngines, type Divergence } from "./comparison.ts";
@@ -9,35 +11,36 @@ import { describeVariant, drawVariants } from "./variant.ts";
 const SHRINK_RUNS_MAX = 250;
 const SHRINK_WRITES_RUNS_MAX = 40;
 
-/** Two failures of one kind: wrong answers, or errors alike but for paths and figures. */
-function kindOf({ what }: Divergence): string {
-  if (!what.startsWith("threw ")) return "answer";
-  return what.split("\n")[0]!.replaceAll(/\/\S+|\d+/g, "");
+/** Classifies a failure as a wrong result, or by its error message without paths and numbers. */
+function classifyFailure({ problem }: Divergence): string {
+  if (!problem.startsWith("threw ")) return "wrong result";
+  return problem.split("\n")[0]!.replaceAll(/\/\S+|\d+/g, "");
 }
 
-/** The list, and its batches, made short by running it over the engine that failed alone. */
+/** Shrinks the list, and the batches in it, by rerunning it on the failing engine only. */
 async function shrinkDivergence(
   divergence: Divergence,
   operations: readonly Operation[],
   seed: number,
 ): Promise<readonly Operation[]> {
-  const kind = kindOf(divergence);
+  const kind = classifyFailure(divergence);
   const fails = async (list: readonly Operation[]): Promise<number | undefined> => {
     const found = (await compareEngines([divergence.module], list, seed)).divergence;
-    return found !== undefined && kindOf(found) === kind ? found.index : undefined;
+    return found !== undefined && classifyFailure(found) === kind ? found.index : undefined;
   };
-  let short = await shrink(operations, fails, SHRINK_RUNS_MAX);
-  for (const [i, operation] of short.entries()) {
+  let shrunk = await shrink(operations, fails, SHRINK_RUNS_MAX);
+  for (const [i, operation] of shrunk.entries()) {
     if (operation.kind !== "write" || operation.writes.length < 2) continue;
-    const withWrites = (writes: readonly Write[]) => short.with(i, { ...operation, writes });
+    const withWrites = (writes: readonly Write[]) => shrunk.with(i, { ...operation, writes });
     const writes = await shrink(
       operation.writes,
-      async (some) => ((await fails(withWrites(some))) === undefined ? undefined : some.length),
+      async (subset) =>
+        (await fails(withWrites(subset))) === undefined ? undefined : subset.length,
       SHRINK_WRITES_RUNS_MAX,
     );
-    short = withWrites(writes);
+    shrunk = withWrites(writes);
   }
-  return short;
+  return shrunk;
 }
 
 export async function explainDivergence(
@@ -45,20 +48,21 @@ export async function explainDivergence(
   operations: readonly Operation[],
   seed: number,
 ): Promise<string> {
-  const { module, index, what, variant } = divergence;
-  const short = await shrinkDivergence(divergence, operations, seed);
-  const again = await compareEngines([module], short, seed);
+  const { module, index, problem, variant } = divergence;
+  const shrunk = await shrinkDivergence(divergence, operations, seed);
+  const rerun = await compareEngines([module], shrunk, seed);
   return [
-    `${module.name} is not as the model: seed ${seed}, operation ${index} of ${operations.length}`,
-    what,
+    `${module.name} diverges from the model: seed ${seed}, operation ${index} of ` +
+      `${operations.length}`,
+    problem,
     `opened with ${variant}`,
-    "A reopening goes on with the variant of its number, counted round:",
+    "A reopen operation uses the variant with its number, modulo the number of variants:",
     ...drawVariants(module, new CaseRandom(seed)).map(
-      (one, i) => `  variant ${i}: ${describeVariant(one)}`,
+      (drawn, i) => `  variant ${i}: ${describeVariant(drawn)}`,
     ),
-    again.divergence === undefined
-      ? "It did not fail again with this engine alone."
-      : `The shortest list found, which fails so: ${again.divergence.what}`,
-    ...short.map((operation, i) => `  ${i}: ${describeOperation(operation)}`),
+    rerun.divergence === undefined
+      ? "The failure did not recur with this engine alone."
+      : `The shortest failing list follows. It fails with: ${rerun.divergence.problem}`,
+    ...shrunk.map((operation, i) => `  ${i}: ${describeOperation(operation)}`),
   ].join("\n");
 }

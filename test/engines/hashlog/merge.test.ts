@@ -1,19 +1,27 @@
-// Goal: a merge gives space back and changes nothing that can be read: not for writers that go on
-// meanwhile, not for snapshots that were open, not after a crash while old files are still there.
+// Checks that a merge reclaims space without changing anything readable: for concurrent writers,
+// for open snapshots, and after a crash that leaves the old files behind.
 
 import fs from "node:fs";
 import path from "node:path";
 import { describe, expect, it } from "vitest";
 import { hashlogModule } from "../../../engines/hashlog/hashlog.ts";
 import { FaultyFileSystem } from "../support/faulty-filesystem.ts";
-import { bytes, contents, inTempDir, open, seeded, smallFiles, text } from "../support/stores.ts";
+import {
+  bytes,
+  createXorshift,
+  getSmallFileSettings,
+  inTempDir,
+  open,
+  readContents,
+  text,
+} from "../support/stores.ts";
 
-/** Only `compact` merges: auto-merge.test.ts has those that go on by themselves. */
-const settings = { ...smallFiles(hashlogModule), autoMerge: false };
+/** Only `compact` merges here; automatic merges are tested in auto-merge.test.ts. */
+const settings = { ...getSmallFileSettings(hashlogModule), autoMerge: false };
 const filler = "f".repeat(1500);
 
-describe("merge", () => {
-  it("brings the disk back to what is live", async () => {
+describe("a merge", () => {
+  it("shrinks the files to about the size of the live data", async () => {
     await inTempDir(async (dir) => {
       const engine = await open(hashlogModule, dir, { settings });
       for (let i = 0; i < 600; i++) await engine.put(bytes(`key${i % 20}`), bytes(`${i}${filler}`));
@@ -23,16 +31,16 @@ describe("merge", () => {
       expect(fs.readdirSync(dir).filter((name) => name.endsWith(".log")).length).toBe(
         engine.stats().files,
       );
-      expect((await contents(engine)).size).toBe(20);
+      expect((await readContents(engine)).size).toBe(20);
       await engine.close();
     });
   });
 
-  it("keeps what writers change while it runs", async () => {
+  it("keeps the writes that are made while it runs", async () => {
     await inTempDir(async (dir) => {
       const engine = await open(hashlogModule, dir, { settings, writeGrouping: "tick" });
       const model = new Map<string, string>();
-      const random = seeded(3);
+      const random = createXorshift(3);
       const write = async (step: number) => {
         const key = `key${random(400)}`;
         if (random(5) === 0) {
@@ -48,25 +56,25 @@ describe("merge", () => {
       const merged = engine.compact().finally(() => {
         merging = false;
       });
-      let during = 0;
-      for (; merging && during < 20_000; during++) {
-        await write(1000 + during);
-        // A sync waits for the device, and lets the reads of the merge come in meanwhile.
-        if (during % 50 === 0) await engine.flush();
+      let concurrentWrites = 0;
+      for (; merging && concurrentWrites < 20_000; concurrentWrites++) {
+        await write(1000 + concurrentWrites);
+        // A sync waits for the device, which gives the merge's reads time to complete.
+        if (concurrentWrites % 50 === 0) await engine.flush();
       }
       await merged;
-      expect(during).toBeGreaterThan(10);
-      expect(await contents(engine)).toEqual(model);
+      expect(concurrentWrites).toBeGreaterThan(10);
+      expect(await readContents(engine)).toEqual(model);
       await engine.compact();
-      expect(await contents(engine)).toEqual(model);
+      expect(await readContents(engine)).toEqual(model);
       await engine.close();
-      const again = await open(hashlogModule, dir, { settings });
-      expect(await contents(again)).toEqual(model);
-      await again.close();
+      const reopened = await open(hashlogModule, dir, { settings });
+      expect(await readContents(reopened)).toEqual(model);
+      await reopened.close();
     });
   });
 
-  it("moves no key that was written or deleted after its record was copied", async () => {
+  it("does not relocate a key that was changed after its record was copied", async () => {
     await inTempDir(async (dir) => {
       const fileSystem = new FaultyFileSystem();
       const engine = await open(hashlogModule, dir, { settings, fileSystem });
@@ -76,7 +84,7 @@ describe("merge", () => {
       }
       let reads = 0;
       fileSystem.onBackgroundRead = () => {
-        // The first pause comes when records have been copied, and their keys not moved yet.
+        // At the first background read, records have been copied but the index is not updated yet.
         if (++reads !== 1) return;
         void engine.put(bytes(key(0)), bytes("written meanwhile"));
         void engine.delete(bytes(key(4)));
@@ -87,14 +95,14 @@ describe("merge", () => {
       expect(await engine.get(bytes(key(4)))).toBeUndefined();
       expect(text(await engine.get(bytes(key(8))))).toBe(`old8${filler}`);
       await engine.close();
-      const again = await open(hashlogModule, dir, { settings });
-      expect(text(await again.get(bytes(key(0))))).toBe("written meanwhile");
-      expect(await again.get(bytes(key(4)))).toBeUndefined();
-      await again.close();
+      const reopened = await open(hashlogModule, dir, { settings });
+      expect(text(await reopened.get(bytes(key(0))))).toBe("written meanwhile");
+      expect(await reopened.get(bytes(key(4)))).toBeUndefined();
+      await reopened.close();
     });
   });
 
-  it("leaves a snapshot and a half-read scan what they were", async () => {
+  it("does not affect a snapshot or a partly read scan", async () => {
     await inTempDir(async (dir) => {
       const engine = await open(hashlogModule, dir, { settings });
       for (let i = 0; i < 900; i++) await engine.put(bytes(key(i)), bytes(`old${i}${filler}`));
@@ -116,12 +124,12 @@ describe("merge", () => {
       const pinned = fs.readdirSync(dir).length;
       snapshot.close();
       expect(fs.readdirSync(dir).length).toBeLessThan(pinned);
-      expect((await contents(engine)).size).toBe(450);
+      expect((await readContents(engine)).size).toBe(450);
       await engine.close();
     });
   });
 
-  it("brings no deleted key back when a crash leaves merged files behind a snapshot", async () => {
+  it("resurrects no deleted key when a crash leaves files that a snapshot pinned", async () => {
     await inTempDir(async (dir) => {
       const fileSystem = new FaultyFileSystem();
       const engine = await open(hashlogModule, dir, { settings, fileSystem });
@@ -130,20 +138,20 @@ describe("merge", () => {
       for (let i = 0; i < 60; i++) await engine.put(bytes("other"), bytes(`${i}${filler}`));
       engine.snapshot();
       await engine.compact();
-      fileSystem.bury();
+      fileSystem.simulateExit();
       expect(fs.readdirSync(dir).filter((name) => name.endsWith(".log")).length).toBeGreaterThan(2);
-      const again = await open(hashlogModule, dir, { settings });
-      expect([...(await contents(again)).keys()]).toEqual(["other"]);
-      await again.close();
+      const reopened = await open(hashlogModule, dir, { settings });
+      expect([...(await readContents(reopened)).keys()]).toEqual(["other"]);
+      await reopened.close();
     });
   });
 
   it("keeps a tombstone while an older file may hold its key (bitcask issue 82)", async () => {
     await inTempDir(async (dir) => {
       const engine = await open(hashlogModule, dir, { settings });
-      // The first segment has nothing dead but the victim's record, so it is merged first; its
-      // place is taken by an output with older records, beside which the tombstone must still
-      // count.
+      // The only dead record in the first segment is the victim's, so that segment is merged first.
+      // The merge output contains older records, so the tombstone must be kept as long as that
+      // output exists.
       await engine.put(bytes("victim"), bytes("alive"));
       for (let i = 0; i < 100; i++) await engine.put(bytes(key(i)), bytes(`${i}${filler}`));
       await engine.compact();
@@ -157,10 +165,10 @@ describe("merge", () => {
       for (const name of fs.readdirSync(dir)) {
         if (name.endsWith(".hint")) fs.rmSync(path.join(dir, name));
       }
-      const again = await open(hashlogModule, dir, { settings });
-      expect(await again.get(bytes("victim"))).toBeUndefined();
-      expect((await contents(again)).size).toBe(100);
-      await again.close();
+      const reopened = await open(hashlogModule, dir, { settings });
+      expect(await reopened.get(bytes("victim"))).toBeUndefined();
+      expect((await readContents(reopened)).size).toBe(100);
+      await reopened.close();
     });
   });
 });

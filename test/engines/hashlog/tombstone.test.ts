@@ -1,17 +1,17 @@
-// A merge of some of the segments keeps a tombstone as long as another segment may hold a
-// superseded record of its key, and drops it when none can.
+// A partial merge keeps a tombstone as long as another segment may hold a superseded record of its
+// key, and drops it otherwise.
 
 import { describe, expect, it } from "vitest";
-import type { MergedStore } from "../../../engines/hashlog/merge-output.ts";
+import type { MergeContext } from "../../../engines/hashlog/merge-output.ts";
 import { MergeJob } from "../../../engines/hashlog/merger.ts";
 import { type Segment, SegmentTable } from "../../../engines/hashlog/segments.ts";
 import { completeOptions } from "../../../engines/options.ts";
 import { LOG_HEADER_BYTES, scanLog } from "../../../engines/storage/log-file.ts";
 import { LogWriter } from "../../../engines/storage/log-writer.ts";
 import {
+  createRecordBuffer,
   encodeRecord,
   kindAt,
-  newRecordBuffer,
   RecordKind,
   recordBytes,
   sequenceAt,
@@ -34,10 +34,10 @@ class TestStore {
     this.table = new SegmentTable(this.options, []);
   }
 
-  /** A listed segment of records [kind, sequence, key]; nothing in it is live. */
+  /** Adds a segment with the given [kind, sequence, key] records, none of which is live. */
   add(records: readonly TestRecord[]): Segment {
     const segment = this.table.append(Math.min(...records.map(([, sequence]) => sequence)));
-    const buffer = newRecordBuffer(4096);
+    const buffer = createRecordBuffer(4096);
     for (const [kind, sequence, key] of records) {
       const value = bytes(kind === RecordKind.put ? "value" : "");
       const { id, file, sizeBytes } = segment;
@@ -52,8 +52,8 @@ class TestStore {
     return segment;
   }
 
-  /** Sequences of the tombstones that a merge of the victims leaves in their place. */
-  tombstonesAfterMerge(victims: readonly Segment[]): number[] {
+  /** Merges the given segments, and returns the sequence numbers of the surviving tombstones. */
+  mergeAndListTombstones(inputs: readonly Segment[]): number[] {
     const { options, table, versions } = this;
     const { sizeBytes, id, file } = this.#active!;
     const writer = new LogWriter({
@@ -64,7 +64,7 @@ class TestStore {
       onRollback: () => {},
     });
     writer.switchTo(id, file, sizeBytes);
-    const store: MergedStore = {
+    const store: MergeContext = {
       options,
       versions,
       writer,
@@ -72,17 +72,19 @@ class TestStore {
       active: () => this.#active!,
       sequence: () => 1000,
       changeManifest: (change) => change(),
-      written: () => {},
-      dropped: () => {},
+      onWritten: () => {},
+      onDropped: () => {},
       count: () => {},
     };
+    // `listed` holds the segments that are in the manifest.
     const before = new Set(table.listed);
-    const job = new MergeJob(store, victims, 1024 * 1024);
+    const job = new MergeJob(store, inputs, 1024 * 1024);
     for (let step = 0; step < 20 && !job.isDone; step++) job.step(100, false);
     expect(job.isDone).toBe(true);
-    expect(table.listed.some((segment) => victims.includes(segment))).toBe(false);
+    expect(table.listed.some((segment) => inputs.includes(segment))).toBe(false);
     const kept: number[] = [];
     for (const output of table.listed.filter((segment) => !before.has(segment))) {
+      // `provenBytes` is the length of the file that is known to be intact.
       const { sizeBytes: provenBytes } = output;
       const scan = { file: output.file, fileId: output.id, from: LOG_HEADER_BYTES };
       scanLog({ ...scan, durability: "os", isLast: false, provenBytes }, (buffer, at) => {
@@ -98,12 +100,29 @@ class TestStore {
 const { put, delete: remove } = RecordKind;
 
 describe("tombstones in a merge", () => {
+  // Columns: title, the records of each segment, the indexes of the segments to merge, and the
+  // sequence numbers of the surviving tombstones.
   it.each<[string, readonly TestRecord[][], readonly number[], readonly number[]]>([
-    ["an older record stands elsewhere", [[[put, 10, "key"]], [[remove, 20, "key"]]], [1], [20]],
-    ["older ones are victims, too", [[[put, 10, "key"]], [[remove, 20, "key"]]], [0, 1], []],
-    ["only later records stand elsewhere", [[[remove, 20, "key"]], [[put, 30, "x"]]], [0], []],
     [
-      "some are younger than what stands elsewhere",
+      "are kept if an older record is in another segment",
+      [[[put, 10, "key"]], [[remove, 20, "key"]]],
+      [1],
+      [20],
+    ],
+    [
+      "are dropped if all older records are merged too",
+      [[[put, 10, "key"]], [[remove, 20, "key"]]],
+      [0, 1],
+      [],
+    ],
+    [
+      "are dropped if the other segments are all newer",
+      [[[remove, 20, "key"]], [[put, 30, "x"]]],
+      [0],
+      [],
+    ],
+    [
+      "are kept only if they are newer than a record in another segment",
       [
         [[put, 10, "key"]],
         [
@@ -115,12 +134,12 @@ describe("tombstones in a merge", () => {
       [1],
       [20, 21],
     ],
-  ])("when %s", async (_name, segments, victims, expected) => {
+  ])("%s", async (_name, segments, inputs, expected) => {
     await inTempDir(async (dir) => {
       const store = new TestStore(dir);
       const listed = segments.map((records) => store.add(records));
       store.add([[put, 1000, "active"]]);
-      expect(store.tombstonesAfterMerge(victims.map((i) => listed[i]!))).toEqual(expected);
+      expect(store.mergeAndListTombstones(inputs.map((i) => listed[i]!))).toEqual(expected);
     });
   });
 });

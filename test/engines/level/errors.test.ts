@@ -1,4 +1,4 @@
-// Errors of the engine in the words of Level, with the engine's own as their cause.
+// Engine errors are translated to Level error codes, with the engine's error as the cause.
 
 import path from "node:path";
 import { describe, expect, it } from "vitest";
@@ -7,25 +7,25 @@ import { RingbenchLevel } from "../../../engines/level/level.ts";
 import { FaultyFileSystem } from "../support/faulty-filesystem.ts";
 import { MemoryFileSystem } from "../support/memory-filesystem.ts";
 import { inTempDir } from "../support/stores.ts";
-import { failure, LEVEL_ENGINES, withLevel } from "./databases.ts";
+import { captureLevelError, LEVEL_ENGINES, withLevel } from "./databases.ts";
 
 const LOCATION = path.resolve("level");
 
 describe.each(LEVEL_ENGINES)("errors of a database on %s", (engine) => {
-  it("damage is LEVEL_CORRUPTION, with the file and the offset in the cause", async () => {
+  it("corruption is LEVEL_CORRUPTION, with the file and the offset in the cause", async () => {
     const fileSystem = new MemoryFileSystem();
     const db = new RingbenchLevel(LOCATION, { engine, fileSystem });
     await db.put("key", "a value to be found");
     await db.close();
     const damaged = new MemoryFileSystem(flipBit(fileSystem.files(), "value to be found"));
     const broken = new RingbenchLevel(LOCATION, { engine, fileSystem: damaged });
-    const error = await failure(async () => {
+    const error = await captureLevelError(async () => {
       await broken.open();
       await broken.get("key");
     });
-    // It may find the damage again when it closes, and lets go of the folder all the same.
+    // Closing may hit the corruption again, but still releases the folder's lock.
     await broken.close().catch(() => broken.close());
-    // An engine that reads all of it when it opens does not open.
+    // An engine that reads all its data at startup already fails to open.
     const cause = error.code === "LEVEL_DATABASE_NOT_OPEN" ? (error.cause as Error) : error;
     expect(cause).toMatchObject({ name: "LevelError", code: "LEVEL_CORRUPTION" });
     expect(cause.cause).toBeInstanceOf(EngineError);
@@ -36,7 +36,7 @@ describe.each(LEVEL_ENGINES)("errors of a database on %s", (engine) => {
     });
   });
 
-  it("says whether the key or the value is too long, and changes nothing", async () => {
+  it("an oversized key or value gets its own code, and changes nothing", async () => {
     await withLevel(engine, {}, async (db) => {
       const { maxKeyBytes, maxValueBytes } = db.engine.supports;
       const longKey = "k".repeat(maxKeyBytes + 1);
@@ -55,7 +55,7 @@ describe.each(LEVEL_ENGINES)("errors of a database on %s", (engine) => {
         () => db.batch().put("good", "1").put(longKey, "1").write(),
       ];
       for (const call of keyCalls) {
-        expect(await failure(call)).toMatchObject({
+        expect(await captureLevelError(call)).toMatchObject({
           code: "LEVEL_INVALID_KEY",
           cause: { code: "ENGINE_LIMIT" },
         });
@@ -66,7 +66,7 @@ describe.each(LEVEL_ENGINES)("errors of a database on %s", (engine) => {
         () => db.batch().put("good", "1").put("k", longValue, binary).write(),
       ];
       for (const call of valueCalls) {
-        expect(await failure(call)).toMatchObject({
+        expect(await captureLevelError(call)).toMatchObject({
           code: "LEVEL_INVALID_VALUE",
           cause: { code: "ENGINE_LIMIT" },
         });
@@ -77,13 +77,13 @@ describe.each(LEVEL_ENGINES)("errors of a database on %s", (engine) => {
     });
   });
 
-  it("a full disk is LEVEL_IO_ERROR, and the write may be tried again", async () => {
+  it("a full disk is LEVEL_IO_ERROR, and the write can be retried", async () => {
     await inTempDir(async (dir) => {
       const fileSystem = new FaultyFileSystem();
       const db = new RingbenchLevel(path.join(dir, "data"), { engine, fileSystem });
       await db.put("before", "1");
       fileSystem.failNext("write", "ENOSPC");
-      const error = await failure(() => db.put("refused", "1"));
+      const error = await captureLevelError(() => db.put("refused", "1"));
       expect(error).toMatchObject({ code: "LEVEL_IO_ERROR", cause: { code: "ENGINE_NO_SPACE" } });
       await db.put("after", "1");
       expect(await db.keys().all()).toEqual(["after", "before"]);
@@ -91,15 +91,17 @@ describe.each(LEVEL_ENGINES)("errors of a database on %s", (engine) => {
     });
   });
 
-  it("a failed sync is LEVEL_IO_ERROR, then LEVEL_READONLY until it is opened again", async () => {
+  it("a failed sync is LEVEL_IO_ERROR, then LEVEL_READONLY until it is reopened", async () => {
     await inTempDir(async (dir) => {
       const fileSystem = new FaultyFileSystem();
       const db = new RingbenchLevel(path.join(dir, "data"), { engine, fileSystem });
       await db.put("before", "1", { sync: true });
       fileSystem.failNext("sync", "EIO");
-      const error = await failure(() => db.put("refused", "1", { sync: true }));
+      const error = await captureLevelError(() => db.put("refused", "1", { sync: true }));
       expect(["LEVEL_IO_ERROR", "LEVEL_READONLY"]).toContain(error.code);
-      expect(await failure(() => db.put("next", "1"))).toMatchObject({ code: "LEVEL_READONLY" });
+      expect(await captureLevelError(() => db.put("next", "1"))).toMatchObject({
+        code: "LEVEL_READONLY",
+      });
       expect(await db.get("before")).toBe("1");
       await db.close().catch(() => db.close());
       expect(db.status).toBe("closed");
@@ -110,19 +112,19 @@ describe.each(LEVEL_ENGINES)("errors of a database on %s", (engine) => {
     });
   });
 
-  it("refuses a snapshot of another database", async () => {
+  it("a snapshot of another database is LEVEL_NOT_SUPPORTED", async () => {
     await withLevel(engine, {}, async (db) => {
       await withLevel(engine, {}, async (other) => {
         const snapshot = other.snapshot();
-        const stranger = { ref() {}, unref() {} } as never;
-        for (const given of [snapshot, stranger]) {
+        const fakeSnapshot = { ref() {}, unref() {} } as never;
+        for (const foreign of [snapshot, fakeSnapshot]) {
           const reads = [
-            () => db.get("a", { snapshot: given }),
-            () => db.iterator({ snapshot: given }).next(),
-            () => db.clear({ snapshot: given }),
+            () => db.get("a", { snapshot: foreign }),
+            () => db.iterator({ snapshot: foreign }).next(),
+            () => db.clear({ snapshot: foreign }),
           ];
           for (const read of reads) {
-            expect(await failure(read)).toMatchObject({ code: "LEVEL_NOT_SUPPORTED" });
+            expect(await captureLevelError(read)).toMatchObject({ code: "LEVEL_NOT_SUPPORTED" });
           }
         }
       });
@@ -130,7 +132,7 @@ describe.each(LEVEL_ENGINES)("errors of a database on %s", (engine) => {
   });
 });
 
-/** The files with one bit of the text changed, in the one file that holds it. */
+/** Returns the files with one bit of `text` flipped, in the only file that contains it. */
 function flipBit(files: ReadonlyMap<string, Uint8Array>, text: string): Map<string, Uint8Array> {
   const changed = new Map<string, Uint8Array>();
   let found = 0;
@@ -143,6 +145,6 @@ function flipBit(files: ReadonlyMap<string, Uint8Array>, text: string): Map<stri
     }
     changed.set(name, copy);
   }
-  expect(found, "files that hold the text").toBe(1);
+  expect(found, "the number of files that contain the text").toBe(1);
   return changed;
 }

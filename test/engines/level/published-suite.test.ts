@@ -1,5 +1,5 @@
-// The suite that abstract-level publishes, unchanged, on the engines of our own: all of it passes,
-// with every optional feature on. It opens a thousand databases, so all of it is nightly.
+// Runs abstract-level's published test suite, unchanged, on the built-in engines. All of it must
+// pass with every optional feature enabled. It opens a thousand databases, so it runs only nightly.
 
 import path from "node:path";
 import { describe, expect, it } from "vitest";
@@ -10,15 +10,18 @@ import { LEVEL_ENGINES, withLevel } from "./databases.ts";
 import { runPublishedSuite } from "./published-suite.ts";
 
 /**
- * What abstract-level 3.1.1 asserts on classic-level 3.0.0, which has every optional feature too:
- * fewer of ours means that a feature was switched off.
+ * The number of assertions that abstract-level 3.1.1 makes on classic-level 3.0.0, which also has
+ * every optional feature. A lower count means that one of our features was disabled.
  */
 const ASSERTIONS = 5168;
 
-/** Small: half of the thousand databases stay open to the end. */
+/** The cache is small because half of the thousand databases stay open until the end. */
 const cacheBytes = 256 * 1024;
 
-/** Where the files are, and the level: at `group`, unlike `os`, writes answer by a promise. */
+/**
+ * Where the files are stored, and the durability level. At `group` (group commit), unlike at `os`
+ * (no sync), the engine's writes return a promise.
+ */
 const CASES = [
   ["memory", "os"],
   ["memory", "group"],
@@ -28,15 +31,15 @@ const isNightly = process.env.RINGBENCH_NIGHTLY === "1";
 
 describe.each(LEVEL_ENGINES)("abstract-level/test on %s", (engine) => {
   it.runIf(isNightly).each(CASES)(
-    "nightly: passes as a whole, files in %s, at %s",
+    "nightly: passes completely with %s files, at durability %s",
     async (files, durability) => {
       await inTempDir(async (dir) => {
         let count = 0;
         const result = await runPublishedSuite((options) => {
-          const onDisk = files === "disk" ? {} : { fileSystem: new MemoryFileSystem() };
+          const fileOptions = files === "disk" ? {} : { fileSystem: new MemoryFileSystem() };
           const location = path.join(dir, `db${count++}`);
-          const ours = { engine, durability, cacheBytes, ...onDisk };
-          return new RingbenchLevel(location, { ...ours, ...options });
+          const baseOptions = { engine, durability, cacheBytes, ...fileOptions };
+          return new RingbenchLevel(location, { ...baseOptions, ...options });
         });
         const { tests, passed, skipped, failures } = result;
         console.log(`abstract-level/test on ${engine}: ${passed} assertions in ${tests} tests`);
@@ -47,7 +50,7 @@ describe.each(LEVEL_ENGINES)("abstract-level/test on %s", (engine) => {
     },
   );
 
-  it("has every optional feature on", async () => {
+  it("has every optional feature enabled", async () => {
     await withLevel(engine, {}, async ({ supports }) => {
       expect(supports).toMatchObject({
         implicitSnapshots: true,

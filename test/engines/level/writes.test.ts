@@ -1,9 +1,9 @@
-// What a write and a read promise beside what the published suite asks: how safe a write is, whose
-// the bytes are, what becomes of text, and that long work lets others have a turn.
+// Tests guarantees that abstract-level's published suite does not cover: durability of writes,
+// ownership of buffers, text encoding, and yielding to the event loop during long operations.
 
 import { describe, expect, it } from "vitest";
 import type { RingbenchLevel } from "../../../engines/level/level.ts";
-import { failure, LEVEL_ENGINES, withLevel } from "./databases.ts";
+import { captureLevelError, LEVEL_ENGINES, withLevel } from "./databases.ts";
 
 const BINARY = { keyEncoding: "view", valueEncoding: "view" } as const;
 
@@ -18,21 +18,24 @@ describe.each(LEVEL_ENGINES)("a database on %s", (engine) => {
       "put in a sublevel": (db, sync) => db.sublevel("x").put("a", "1", { sync } as object),
     };
 
-  it.each(Object.entries(syncCalls))("%s with sync is synced at any level", async (_, call) => {
-    for (const durability of ["memory", "os"] as const) {
-      await withLevel(engine, { durability }, async (db) => {
-        await db.put("a", "0");
-        const before = db.engine.stats().syncs!;
-        await call(db, false);
-        expect(db.engine.stats().syncs, `${durability} without sync`).toBe(before);
-        await db.put("a", "0");
-        await call(db, true);
-        expect(db.engine.stats().syncs, `${durability} with sync`).toBeGreaterThan(before);
-      });
-    }
-  });
+  it.each(Object.entries(syncCalls))(
+    "a %s with sync: true syncs at any durability",
+    async (_, call) => {
+      for (const durability of ["memory", "os"] as const) {
+        await withLevel(engine, { durability }, async (db) => {
+          await db.put("a", "0");
+          const before = db.engine.stats().syncs!;
+          await call(db, false);
+          expect(db.engine.stats().syncs, `${durability} without sync`).toBe(before);
+          await db.put("a", "0");
+          await call(db, true);
+          expect(db.engine.stats().syncs, `${durability} with sync`).toBeGreaterThan(before);
+        });
+      }
+    },
+  );
 
-  it("sync costs nothing more where every write is synced", async () => {
+  it("adds no extra sync for sync: true at durability sync", async () => {
     await withLevel(engine, { durability: "sync" }, async (db) => {
       const before = db.engine.stats().syncs!;
       await db.put("a", "1", { sync: true });
@@ -40,7 +43,7 @@ describe.each(LEVEL_ENGINES)("a database on %s", (engine) => {
     });
   });
 
-  it("takes what it needs of its arguments at once", async () => {
+  it("copies its arguments before a call returns", async () => {
     await withLevel<void, Uint8Array, Uint8Array>(engine, { ...BINARY }, async (db) => {
       const key = Buffer.from("b");
       const value = Buffer.from("1");
@@ -60,9 +63,9 @@ describe.each(LEVEL_ENGINES)("a database on %s", (engine) => {
     });
   });
 
-  it("hands out bytes that belong to the caller", async () => {
+  it("returns buffers that the caller owns", async () => {
     await withLevel<void, Uint8Array, Uint8Array>(engine, { ...BINARY }, async (db) => {
-      // Several chunks of a cursor, which are in one memory.
+      // Enough keys for several cursor chunks, which reuse one buffer.
       const keys = Array.from({ length: 2000 }, (_, i) => Buffer.from(`key ${10_000 + i}`));
       for (const key of keys) await db.put(key, Buffer.from(`value of ${key}`));
       const expected = keys.flatMap((key) => [String(key), `value of ${key}`]);
@@ -85,16 +88,18 @@ describe.each(LEVEL_ENGINES)("a database on %s", (engine) => {
     });
   });
 
-  it("keeps text as UTF-8, of any length", async () => {
+  it("stores text of any length as UTF-8", async () => {
     await withLevel(engine, {}, async (db) => {
       const units = ["x", "ü", "€", "\u{1F600}"];
       const lengths = [0, 1, 255, 256, 257, 5461, 5462, 16_383, 16_384, 16_385];
       const texts = units.flatMap((unit) => lengths.map((length) => unit.repeat(length)));
-      texts.push("\uFEFFwith a mark", "\u0000", "a\u0000b");
+      texts.push("\uFEFFwith a byte order mark", "\u0000", "a\u0000b");
       for (const text of texts) {
         const key = text.slice(0, 16_000);
         await db.put(key, text);
-        expect(db.getSync(key) === text, `${text.length} of ${text.slice(0, 2)}`).toBe(true);
+        expect(db.getSync(key) === text, `${text.length} code units of ${text.slice(0, 2)}`).toBe(
+          true,
+        );
         expect(await db.get(key, { valueEncoding: "buffer" })).toEqual(Buffer.from(text));
         expect((await db.iterator({ gte: key, limit: 1 }).next())![1] === text).toBe(true);
       }
@@ -103,35 +108,37 @@ describe.each(LEVEL_ENGINES)("a database on %s", (engine) => {
     });
   });
 
-  it("lets others have a turn during a long iteration and a long clear", async () => {
+  it("yields to the event loop during a long iteration or a long clear", async () => {
     await withLevel(engine, {}, async (db) => {
       const batch = db.batch();
       for (let i = 0; i < 20_000; i++) batch.put(String(i), "");
       await batch.write();
-      const works: Readonly<Record<string, () => Promise<unknown>>> = {
+      const operations: Readonly<Record<string, () => Promise<unknown>>> = {
         "for await": async () => {
           for await (const _ of db.iterator());
         },
         all: () => db.keys().all(),
         clear: () => db.clear(),
       };
-      for (const [name, work] of Object.entries(works)) {
-        expect(await countTurns(work), name).toBeGreaterThan(10);
+      for (const [name, work] of Object.entries(operations)) {
+        expect(await countTicks(work), name).toBeGreaterThan(10);
       }
     });
   });
 
-  it("compactRange() gives back the space of what was deleted", async () => {
+  it("reclaims the space of deleted keys in compactRange()", async () => {
     await withLevel(engine, {}, async (db) => {
       for (let i = 0; i < 500; i++) await db.put(String(i), "x".repeat(1000));
       await db.clear();
       const before = db.engine.stats().diskBytes!;
       await db.compactRange("0", "9");
       expect(db.engine.stats().diskBytes).toBeLessThan(before / 10);
-      const missing = db.compactRange as (start: string) => Promise<void>;
-      expect(await failure(() => missing.call(db, "0"))).toBeInstanceOf(TypeError);
+      const compactWithoutEnd = db.compactRange as (start: string) => Promise<void>;
+      expect(await captureLevelError(() => compactWithoutEnd.call(db, "0"))).toBeInstanceOf(
+        TypeError,
+      );
       await db.close();
-      const closed = await failure(() => db.compactRange("0", "9"));
+      const closed = await captureLevelError(() => db.compactRange("0", "9"));
       expect(closed.code).toBe("LEVEL_DATABASE_NOT_OPEN");
       const opening = db.open();
       await db.compactRange("0", "9");
@@ -140,17 +147,17 @@ describe.each(LEVEL_ENGINES)("a database on %s", (engine) => {
   });
 });
 
-/** How often the event loop came round while the work was done. */
-async function countTurns(work: () => Promise<unknown>): Promise<number> {
+/** Counts the event-loop ticks that pass while the work runs. */
+async function countTicks(work: () => Promise<unknown>): Promise<number> {
   const { port1, port2 } = new MessageChannel();
-  let turns = 0;
+  let ticks = 0;
   port2.onmessage = () => {
-    turns++;
+    ticks++;
     port1.postMessage(0);
   };
   port1.postMessage(0);
   await work();
   port2.onmessage = null;
   port1.close();
-  return turns;
+  return ticks;
 }

@@ -1,5 +1,5 @@
-// Goal: writers wait in order, for as long as something runs that ends their wait, and no longer.
-// Method: the valve alone, with a clock that is set by hand.
+// Checks that writers wait in order, and only while background work is running that can end the
+// wait. BackPressure is tested on its own, with a manual clock.
 
 import { describe, expect, it } from "vitest";
 import type { WriteBatch } from "../../../engines/batch.ts";
@@ -9,18 +9,19 @@ import { BackPressure } from "../../../engines/lsm/back-pressure.ts";
 import { completeOptions } from "../../../engines/options.ts";
 import { bytes, text } from "../support/stores.ts";
 
-const IDLE = { level0Tables: 0, spareShare: 0, isCompacting: false };
-const SLOW = { level0Tables: 12, spareShare: 0, isCompacting: true };
-const STOP = { level0Tables: 24, spareShare: 0, isCompacting: true };
+// `spareUsage` is the fraction of the store's allowed extra disk space that unmerged data uses.
+const IDLE = { level0Tables: 0, spareUsage: 0, isCompacting: false };
+const SLOW = { level0Tables: 12, spareUsage: 0, isCompacting: true };
+const STOP = { level0Tables: 24, spareUsage: 0, isCompacting: true };
 
-interface Valve {
+interface Fixture {
   readonly pressure: BackPressure;
   readonly clock: { now(): number; time: number };
-  /** Stalls as they were told. */
+  /** The stall events that were reported. */
   readonly events: string[];
 }
 
-function valve(): Valve {
+function createFixture(): Fixture {
   const clock = { time: 1000, now: () => clock.time };
   const events: string[] = [];
   const onEvent = ({ kind, phase, id }: EngineEvent) => void events.push(`${kind} ${phase} ${id}`);
@@ -29,96 +30,98 @@ function valve(): Valve {
   return { pressure: new BackPressure(options, () => ++lastId, 11), clock, events };
 }
 
-function firstKey(batch: Batch): string {
+function getBatchKey(batch: Batch): string {
   let key = "";
-  batch.forEach((each) => {
-    key = text(each)!;
+  batch.forEach((keyBytes) => {
+    key = text(keyBytes)!;
   });
   return key;
 }
 
-function waitFor(pressure: BackPressure, key: string): Promise<void> {
+function enqueuePut(pressure: BackPressure, key: string): Promise<void> {
   return pressure.wait((batch: WriteBatch) => batch.put(bytes(key), bytes("v")));
 }
 
 describe("back-pressure", () => {
-  it("lets everything through while little waits to be compacted", () => {
-    const { pressure } = valve();
-    pressure.measure(IDLE);
-    expect(pressure.admits(2 ** 30)).toBe(true);
-    pressure.measure({ ...SLOW, isCompacting: false });
-    expect(pressure.admits(2 ** 30), "nothing runs that could end a wait").toBe(true);
+  it("admits every write while the compaction backlog is small", () => {
+    const { pressure } = createFixture();
+    pressure.update(IDLE);
+    expect(pressure.tryAdmit(2 ** 30)).toBe(true);
+    pressure.update({ ...SLOW, isCompacting: false });
+    expect(pressure.tryAdmit(2 ** 30), "no compaction is running that could end a wait").toBe(true);
   });
 
-  it("lets a share of the compaction's bytes through when it is slow", () => {
-    const { pressure } = valve();
-    for (const gauges of [SLOW, { ...IDLE, spareShare: 0.55, isCompacting: true }]) {
-      pressure.measure(IDLE);
-      pressure.measure(gauges);
+  it("admits a fraction of the compacted bytes while it throttles", () => {
+    const { pressure } = createFixture();
+    for (const gauges of [SLOW, { ...IDLE, spareUsage: 0.55, isCompacting: true }]) {
+      pressure.update(IDLE);
+      pressure.update(gauges);
       let admitted = 0;
-      let worked = 0;
+      let compactedBytes = 0;
       for (let step = 0; step < 1000; step++) {
         pressure.credit(10_000);
-        worked += 10_000;
-        while (pressure.admits(100)) admitted += 100;
+        compactedBytes += 10_000;
+        while (pressure.tryAdmit(100)) admitted += 100;
       }
-      expect(admitted).toBeGreaterThan(worked / 8);
-      expect(admitted).toBeLessThan(worked / 2);
+      expect(admitted).toBeGreaterThan(compactedBytes / 8);
+      expect(admitted).toBeLessThan(compactedBytes / 2);
     }
   });
 
-  it("lets less through the more space is taken, and never nothing", () => {
-    const { pressure } = valve();
-    const admitted = [0.3, 0.35, 0.4, 0.45, 0.55, 0.6, 2].map((spareShare) => {
-      pressure.measure({ ...IDLE, spareShare, isCompacting: true });
+  it("admits less as space usage grows, but never nothing", () => {
+    const { pressure } = createFixture();
+    const admitted = [0.3, 0.35, 0.4, 0.45, 0.55, 0.6, 2].map((spareUsage) => {
+      pressure.update({ ...IDLE, spareUsage, isCompacting: true });
       let bytes = 0;
       for (let step = 0; step < 1000; step++) {
         pressure.credit(10_000);
-        for (let put = 0; put < 100 && pressure.admits(100); put++) bytes += 100;
+        for (let put = 0; put < 100 && pressure.tryAdmit(100); put++) bytes += 100;
       }
       return bytes / 10_000_000;
     });
     const expected = [1, 1, 0.8, 0.6, 0.2, 1 / 32, 1 / 32];
-    for (const [i, share] of expected.entries()) expect(admitted[i]).toBeCloseTo(share, 2);
+    for (const [i, fraction] of expected.entries()) expect(admitted[i]).toBeCloseTo(fraction, 2);
   });
 
-  it("does not save up credit without bound", () => {
-    const { pressure } = valve();
-    pressure.measure(SLOW);
+  it("does not accumulate unlimited credit", () => {
+    const { pressure } = createFixture();
+    pressure.update(SLOW);
     for (let step = 0; step < 1000; step++) pressure.credit(10_000);
     let admitted = 0;
-    while (pressure.admits(100)) admitted += 100;
+    while (pressure.tryAdmit(100)) admitted += 100;
     expect(admitted).toBeLessThanOrEqual(10_100);
   });
 
-  it("stops at many tables of level 0, whatever the credit", () => {
-    const { pressure } = valve();
-    pressure.measure(SLOW);
+  it("stops writes when level 0 has too many tables, regardless of credit", () => {
+    const { pressure } = createFixture();
+    pressure.update(SLOW);
     pressure.credit(10_000);
-    pressure.measure(STOP);
+    pressure.update(STOP);
     pressure.credit(1_000_000);
-    expect(pressure.admits(1)).toBe(false);
-    pressure.measure(IDLE);
-    expect(pressure.admits(1)).toBe(true);
+    expect(pressure.tryAdmit(1)).toBe(false);
+    pressure.update(IDLE);
+    expect(pressure.tryAdmit(1)).toBe(true);
   });
 
-  it("keeps the order of those who wait, and counts their time once", async () => {
-    const { pressure, clock, events } = valve();
-    pressure.measure(STOP);
+  it("resumes waiting writes in order, and counts their stall time once", async () => {
+    const { pressure, clock, events } = createFixture();
+    pressure.update(STOP);
     const done: string[] = [];
-    const waits = ["a", "b", "c"].map((key) => waitFor(pressure, key).then(() => done.push(key)));
+    const waits = ["a", "b", "c"].map((key) =>
+      enqueuePut(pressure, key).then(() => done.push(key)),
+    );
     expect(pressure.hasWaiting).toBe(true);
     clock.time += 500;
     const written: string[] = [];
     pressure.resume((batch) => {
       if (written.length === 2) return "wait";
-      written.push(firstKey(batch));
+      written.push(getBatchKey(batch));
       return undefined;
     });
     expect(pressure.hasWaiting).toBe(true);
     clock.time += 300;
     pressure.resume((batch) => {
-      written.push(firstKey(batch));
+      written.push(getBatchKey(batch));
       return Promise.resolve();
     });
     await Promise.all(waits);
@@ -128,33 +131,37 @@ describe("back-pressure", () => {
     expect(events).toEqual(["stall begin 1", "stall end 1"]);
   });
 
-  it("tells each its own error, and goes on with the next", async () => {
-    const { pressure } = valve();
-    const results = ["a", "b"].map((key) => waitFor(pressure, key).catch((error: Error) => error));
+  it("rejects only the write that failed, and continues with the next", async () => {
+    const { pressure } = createFixture();
+    const results = ["a", "b"].map((key) =>
+      enqueuePut(pressure, key).catch((error: Error) => error),
+    );
     pressure.resume((batch) => {
-      if (firstKey(batch) === "a") throw new EngineError("ENGINE_NO_SPACE", "full");
+      if (getBatchKey(batch) === "a") throw new EngineError("ENGINE_NO_SPACE", "full");
       return undefined;
     });
     expect(await results[0]).toMatchObject({ code: "ENGINE_NO_SPACE" });
     expect(await results[1]).toBeUndefined();
   });
 
-  it("refuses all who wait when what they wait for fails", async () => {
-    const { pressure, clock } = valve();
-    const results = ["a", "b"].map((key) => waitFor(pressure, key).catch((error: Error) => error));
+  it("rejects all waiting writes when the background work fails", async () => {
+    const { pressure, clock } = createFixture();
+    const results = ["a", "b"].map((key) =>
+      enqueuePut(pressure, key).catch((error: Error) => error),
+    );
     clock.time += 40;
-    pressure.refuse(new EngineError("ENGINE_IO", "broken"));
+    pressure.rejectWaiting(new EngineError("ENGINE_IO", "broken"));
     for (const result of results) expect(await result).toMatchObject({ code: "ENGINE_IO" });
     expect([pressure.stallNs, pressure.hasWaiting]).toEqual([40, false]);
   });
 
-  it("keeps what it needs of a write that waits", async () => {
-    const { pressure } = valve();
+  it("copies the key and value of a waiting write", async () => {
+    const { pressure } = createFixture();
     const key = bytes("key");
     const wait = pressure.wait((batch) => batch.put(key, key));
     key.fill(0);
     pressure.resume((batch) => {
-      expect(firstKey(batch)).toBe("key");
+      expect(getBatchKey(batch)).toBe("key");
       return undefined;
     });
     await wait;

@@ -1,54 +1,54 @@
-// Goal: the thread of the first flush has started before the flush needs it, and a store that never
-// flushes has none. Method: writes with a turn of the event loop after each, in which Node reports
-// a new thread.
+// Checks that the worker thread starts before the first flush needs it, and that a store that never
+// flushes starts no thread. Each write is followed by an event-loop tick, in which Node reports any
+// new thread.
 
 import path from "node:path";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import type { File } from "../../../engines/storage/filesystem.ts";
-import { nodeFileSystem, turn } from "../../../engines/storage/machine.ts";
+import { nodeFileSystem, yieldToEventLoop } from "../../../engines/storage/machine.ts";
 import { bytes, inTempDir } from "../support/stores.ts";
-import { openTiny } from "./tiny-levels.ts";
+import { openTinyLsm } from "./tiny-levels.ts";
 
-/** The memtable takes about 60 of these. */
+/** The memtable holds about 60 of these values. */
 const VALUE = new Uint8Array(1000);
 
-/** Returns after how many writes a thread and a flush began; undefined if they did not. */
-async function beginnings(dir: string, writes: number) {
-  const began: { thread?: number; flush?: number } = {};
+/** Returns the number of writes after which the thread and the first flush started, if they did. */
+async function measureStartPoints(dir: string, writes: number) {
+  const startedAfter: { thread?: number; flush?: number } = {};
   let written = 0;
   const onThread = (): void => {
-    began.thread ??= written;
+    startedAfter.thread ??= written;
   };
   process.on("worker", onThread);
-  const engine = await openTiny(nodeFileSystem, {
+  const engine = await openTinyLsm(nodeFileSystem, {
     dir,
     background: "worker",
     onEvent: ({ kind }) => {
-      if (kind === "flush") began.flush ??= written;
+      if (kind === "flush") startedAfter.flush ??= written;
     },
   });
   try {
     for (; written < writes; written++) {
       await engine.put(bytes(`key ${written}`), VALUE);
-      await turn();
+      await yieldToEventLoop();
     }
   } finally {
     await engine.close();
     process.off("worker", onThread);
   }
-  return began;
+  return startedAfter;
 }
 
-describe("the thread of lsm", () => {
+describe("the worker thread of lsm", () => {
   it("starts before the first memtable is full", async () => {
     await inTempDir(async (dir) => {
-      const { thread, flush } = await beginnings(path.join(dir, "store"), 100);
+      const { thread, flush } = await measureStartPoints(path.join(dir, "store"), 100);
       expect(thread).toBeGreaterThan(30);
       expect(thread).toBeLessThan(flush! - 5);
     });
   });
 
-  it("leaves it to others to free the blocks of removed files", async () => {
+  it("unlinks files while they are open, so that an async close frees their blocks", async () => {
     const [open, removedWhileOpen] = [new Set<File>(), new Set<string>()];
     const { openSync, removeSync } = nodeFileSystem;
     vi.spyOn(nodeFileSystem, "openSync").mockImplementation((name, mode) => {
@@ -65,7 +65,7 @@ describe("the thread of lsm", () => {
     });
     onTestFinished(() => void vi.restoreAllMocks());
     await inTempDir(async (dir) => {
-      const engine = await openTiny(nodeFileSystem, { dir, background: "worker" });
+      const engine = await openTinyLsm(nodeFileSystem, { dir, background: "worker" });
       for (let i = 0; i < 200; i++) await engine.put(bytes(`key ${i % 70}`), VALUE);
       await engine.compact();
       await engine.close();
@@ -76,7 +76,7 @@ describe("the thread of lsm", () => {
 
   it("does not start for a store that stays small", async () => {
     await inTempDir(async (dir) => {
-      expect(await beginnings(path.join(dir, "store"), 30)).toEqual({});
+      expect(await measureStartPoints(path.join(dir, "store"), 30)).toEqual({});
     });
   });
 });

@@ -1,5 +1,6 @@
-// Goal: the cache never holds more than it may, says goodbye to all that it lets go, and lets go of
-// what is not used. Method: random use against a list of what must be there; then real tables.
+// Checks that the block cache stays within its capacity, notifies the owner of every evicted item,
+// and evicts unused items first. It is tested with random operations against a model, and then with
+// real tables.
 
 import { describe, expect, it } from "vitest";
 import {
@@ -10,19 +11,19 @@ import {
 } from "../../../engines/lsm/table.ts";
 import { hashKey } from "../../../engines/storage/record.ts";
 import { MemoryFileSystem } from "../support/memory-filesystem.ts";
-import { bytes, seeded } from "../support/stores.ts";
+import { bytes, createXorshift } from "../support/stores.ts";
 import { openTable, put, writeTable } from "./entries.ts";
 
-/** Remembers what it has, as a table does. */
+/** Tracks its cached items, as a table does. */
 class Owner implements CacheOwner {
   readonly items = new Map<number, CachedItem<number>>();
-  /** Slots that were used since the last eviction that spared them. */
+  /** The evicted slots, in order. */
   evicted: number[] = [];
 
   evict(slot: number): void {
     const item = this.items.get(slot);
     if (item === undefined) throw new Error(`slot ${slot} is not cached`);
-    expect(item.wasUsed, "an item that was used is spared once").toBe(false);
+    expect(item.wasUsed, "a recently used item must get a second chance").toBe(false);
     this.items.delete(slot);
     this.evicted.push(slot);
   }
@@ -39,9 +40,9 @@ function add(cache: BlockCache, owner: Owner, slot: number, sizeBytes: number): 
 }
 
 describe("the block cache", () => {
-  it("is bounded, and in step with its owners, under random use", () => {
+  it("stays bounded, and consistent with its owners, under random use", () => {
     for (const capacityBytes of [0, 1000, 20_000]) {
-      const random = seeded(capacityBytes + 1);
+      const random = createXorshift(capacityBytes + 1);
       const cache = new BlockCache(capacityBytes);
       const owners = [new Owner(), new Owner(), new Owner()];
       for (let step = 0; step < 4000; step++) {
@@ -66,7 +67,7 @@ describe("the block cache", () => {
     }
   });
 
-  it("keeps what is used while others come and go", () => {
+  it("keeps frequently used items while other items are evicted", () => {
     const cache = new BlockCache(20 * 1128);
     const owner = new Owner();
     for (let slot = 0; slot < 5; slot++) add(cache, owner, slot, 1000);
@@ -79,7 +80,7 @@ describe("the block cache", () => {
     expect(new Set(owner.evicted).size).toBe(480);
   });
 
-  it("gives way when everything was used", () => {
+  it("still evicts an item when all items were recently used", () => {
     const cache = new BlockCache(3 * 1128);
     const owner = new Owner();
     for (let slot = 0; slot < 3; slot++) add(cache, owner, slot, 1000);
@@ -90,41 +91,44 @@ describe("the block cache", () => {
   });
 });
 
-describe("tables behind a cache", () => {
-  it("count blocks, indexes and filters, and read right whatever is evicted", () => {
+describe("tables that share a block cache", () => {
+  it("charge it for blocks, indexes and filters, and read correctly despite evictions", () => {
     const fileSystem = new MemoryFileSystem();
-    const key = (table: number, i: number) => bytes(`${table}:${String(i).padStart(4, "0")}`);
-    const random = seeded(11);
+    const makeKey = (table: number, i: number) => bytes(`${table}:${String(i).padStart(4, "0")}`);
+    const random = createXorshift(11);
     for (const capacityBytes of [0, 3000, 12_000, 1_000_000]) {
       const cache = new BlockCache(capacityBytes);
       const tables = [0, 1, 2].map((t) => {
-        const entries = Array.from({ length: 300 }, (_, i) => put(key(t, i), i + 1, key(t, i)));
+        const entries = Array.from({ length: 300 }, (_, i) =>
+          put(makeKey(t, i), i + 1, makeKey(t, i)),
+        );
         const id = capacityBytes * 10 + t + 1;
         return openTable(fileSystem, writeTable(fileSystem, id, entries), cache);
       });
       const seeker = new TableSeeker();
-      let most = 0;
+      let peakBytes = 0;
       for (let step = 0; step < 3000; step++) {
         const t = random(3);
-        const wanted = key(t, random(300));
+        const wanted = makeKey(t, random(300));
         tables[t]!.get(wanted, hashKey(wanted), Number.POSITIVE_INFINITY, seeker);
         const { valueStart, valueLength } = seeker.inBlock;
         const value = seeker.block.subarray(valueStart, valueStart + valueLength);
-        if (Buffer.compare(value, wanted) !== 0) expect.fail(`step ${step}: a wrong value`);
-        most = Math.max(most, cache.usedBytes);
+        if (Buffer.compare(value, wanted) !== 0)
+          expect.fail(`step ${step}: get returned a wrong value`);
+        peakBytes = Math.max(peakBytes, cache.usedBytes);
       }
-      const { filterLength } = tables[0]!.facts;
-      const mapBytes = filterLength + tables[0]!.map().index.memoryBytes;
-      const one = mapBytes + 8 * 300;
-      expect(most).toBeLessThanOrEqual(Math.max(capacityBytes, one + 128));
+      const { filterLength } = tables[0]!.metadata;
+      const mapBytes = filterLength + tables[0]!.loadIndexAndFilter().index.memoryBytes;
+      const oneTableBytes = mapBytes + 8 * 300;
+      expect(peakBytes).toBeLessThanOrEqual(Math.max(capacityBytes, oneTableBytes + 128));
       if (capacityBytes === 1_000_000) {
-        expect(most).toBeGreaterThan(3 * mapBytes);
+        expect(peakBytes).toBeGreaterThan(3 * mapBytes);
         expect(cache.misses, "each block is read once").toBe(
-          tables.reduce((sum, { facts }) => sum + facts.blockCount, 0),
+          tables.reduce((sum, { metadata }) => sum + metadata.blockCount, 0),
         );
       }
       for (const table of tables) table.close();
-      expect(cache.usedBytes, "closed tables leave nothing").toBe(0);
+      expect(cache.usedBytes, "closed tables must leave nothing in the cache").toBe(0);
     }
   });
 });

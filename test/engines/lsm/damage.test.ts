@@ -1,7 +1,7 @@
-// Goal: damage, and reads that fail, are met with an error that says where, by whoever meets
-// them; the rest of the store stays readable, a compaction keeps what it could not read, and a
-// cursor passes nothing over. Method: bytes of tables are changed, and reads fail, while the
-// store is open.
+// Checks that corruption and failed reads produce an error with the location, in whichever
+// operation hits them. The rest of the store must stay readable, a compaction must keep the input
+// that it could not read, and a cursor must skip no records. Table bytes are changed, and reads are
+// made to fail, while the store is open.
 
 import path from "node:path";
 import { describe, expect, it } from "vitest";
@@ -9,16 +9,16 @@ import type { Engine } from "../../../engines/engine.ts";
 import { EngineError } from "../../../engines/errors.ts";
 import type { File, OpenMode } from "../../../engines/storage/filesystem.ts";
 import { MemoryFileSystem } from "../support/memory-filesystem.ts";
-import { bytes, contents, text, thrownBy } from "../support/stores.ts";
-import { openTiny, tablesOf } from "./tiny-levels.ts";
+import { bytes, readContents, text, thrownBy } from "../support/stores.ts";
+import { listTableFiles, openTinyLsm } from "./tiny-levels.ts";
 
 const KEYS = 300;
-const key = (i: number) => bytes(`key${String(i).padStart(4, "0")}`);
-const value = (i: number) => bytes(`${i}:${"v".repeat(400)}`);
+const makeKey = (i: number) => bytes(`key${String(i).padStart(4, "0")}`);
+const makeValue = (i: number) => bytes(`${i}:${"v".repeat(400)}`);
 
-/** A read of a table fails when it is told to. */
-class ReadFaults extends MemoryFileSystem {
-  /** Reads of tables up to the one that fails; 0: none does. */
+/** A file system that can fail a chosen read of a table file. */
+class FailingReadFileSystem extends MemoryFileSystem {
+  /** The number of table reads up to and including the one that fails, or 0 for no failure. */
   failAt = 0;
   reads = 0;
 
@@ -31,7 +31,7 @@ class ReadFaults extends MemoryFileSystem {
           return (...args: Parameters<File["readSync"]>) => {
             this.reads++;
             if (--this.failAt === 0)
-              throw Object.assign(new Error("EIO: planted"), { code: "EIO" });
+              throw Object.assign(new Error("EIO: injected fault"), { code: "EIO" });
             return target.readSync(...args);
           };
         }
@@ -42,24 +42,25 @@ class ReadFaults extends MemoryFileSystem {
   }
 }
 
-/** Some hundred keys in the tables of several levels, and a few in the memtable. */
-async function filled(fileSystem: MemoryFileSystem): Promise<Engine> {
-  const engine = await openTiny(fileSystem);
-  for (let i = 0; i < KEYS; i++) await engine.put(key((i * 7) % KEYS), value((i * 7) % KEYS));
+/** Opens a store with a few hundred keys, all compacted into tables. */
+async function openFilledStore(fileSystem: MemoryFileSystem): Promise<Engine> {
+  const engine = await openTinyLsm(fileSystem);
+  for (let i = 0; i < KEYS; i++)
+    await engine.put(makeKey((i * 7) % KEYS), makeValue((i * 7) % KEYS));
   await engine.compact();
   return engine;
 }
 
-/** The place of the key's value, in whichever table. */
-function placeOf(fileSystem: MemoryFileSystem, i: number): { file: string; offset: number } {
-  for (const file of tablesOf(fileSystem)) {
-    const offset = Buffer.from(fileSystem.readFileSync(file)).indexOf(value(i));
+/** Returns the table file and the offset of the value of key `i`. */
+function locateValue(fileSystem: MemoryFileSystem, i: number): { file: string; offset: number } {
+  for (const file of listTableFiles(fileSystem)) {
+    const offset = Buffer.from(fileSystem.readFileSync(file)).indexOf(makeValue(i));
     if (offset >= 0) return { file, offset };
   }
-  throw new Error(`key ${i} is in no table`);
+  throw new Error(`key ${i} is not in any table`);
 }
 
-function flip(fileSystem: MemoryFileSystem, file: string, offset: number): void {
+function flipBit(fileSystem: MemoryFileSystem, file: string, offset: number): void {
   const opened = fileSystem.openSync(file, "write");
   const byte = new Uint8Array(1);
   opened.readSync(byte, 0, 1, offset);
@@ -68,21 +69,21 @@ function flip(fileSystem: MemoryFileSystem, file: string, offset: number): void 
   opened.closeSync();
 }
 
-function expectDamage(error: unknown, file: string, offset: number, what: string): void {
-  expect(error, what).toBeInstanceOf(EngineError);
-  expect(error, what).toMatchObject({ code: "ENGINE_CORRUPTION", file });
+function expectCorruption(error: unknown, file: string, offset: number, label: string): void {
+  expect(error, label).toBeInstanceOf(EngineError);
+  expect(error, label).toMatchObject({ code: "ENGINE_CORRUPTION", file });
   const at = (error as EngineError).offset!;
-  expect(at, `${what}: the offset of the block`).toBeLessThanOrEqual(offset);
-  expect(at, `${what}: the offset of the block`).toBeGreaterThan(offset - 1200);
+  expect(at, `${label}: the offset of the block`).toBeLessThanOrEqual(offset);
+  expect(at, `${label}: the offset of the block`).toBeGreaterThan(offset - 1200);
 }
 
-describe("damage in a block of lsm", () => {
-  it("is refused by get, scan, verify and compact, and the rest is there", async () => {
+describe("a corrupted block in lsm", () => {
+  it("fails get, scan, verify and compact, and the other data stays readable", async () => {
     const fileSystem = new MemoryFileSystem();
-    const engine = await filled(fileSystem);
-    const { file, offset } = placeOf(fileSystem, 150);
-    flip(fileSystem, file, offset + 20);
-    expectDamage(await thrownBy(() => engine.get(key(150))), file, offset, "get");
+    const engine = await openFilledStore(fileSystem);
+    const { file, offset } = locateValue(fileSystem, 150);
+    flipBit(fileSystem, file, offset + 20);
+    expectCorruption(await thrownBy(() => engine.get(makeKey(150))), file, offset, "get");
     for (const reverse of [false, true]) {
       const cursor = engine.scan({ reverse });
       const seen: string[] = [];
@@ -91,41 +92,48 @@ describe("damage in a block of lsm", () => {
           for (let i = 0; i < chunk.count; i++) seen.push(text(chunk.key(i))!);
         }
       });
-      expectDamage(error, file, offset, "scan");
+      expectCorruption(error, file, offset, "scan");
       const order = reverse ? (i: number) => KEYS - 1 - i : (i: number) => i;
-      expect(seen, "what came before the damage").toEqual(seen.map((_, i) => text(key(order(i)))));
-      expectDamage(await thrownBy(() => cursor.next()), file, offset, "the same cursor again");
+      expect(seen, "the keys before the corrupted block").toEqual(
+        seen.map((_, i) => text(makeKey(order(i)))),
+      );
+      expectCorruption(await thrownBy(() => cursor.next()), file, offset, "the same cursor again");
       await cursor.close();
     }
     const { problems } = await engine.verify();
     expect(problems.map((problem) => problem.file)).toEqual([file]);
-    await engine.put(key(3), bytes("new"));
-    await engine.delete(key(151));
-    expectDamage(await thrownBy(() => engine.compact()), file, offset, "compact");
-    expect(fileSystem.existsSync(file), "the damaged table is kept").toBe(true);
+    await engine.put(makeKey(3), bytes("new"));
+    await engine.delete(makeKey(151));
+    expectCorruption(await thrownBy(() => engine.compact()), file, offset, "compact");
+    expect(fileSystem.existsSync(file), "the corrupted table must be kept").toBe(true);
     for (let i = 0; i < KEYS; i++) {
-      const error = await thrownBy(() => engine.get(key(i)));
-      if (error !== undefined) expectDamage(error, file, offset, `get of ${i}`);
+      const error = await thrownBy(() => engine.get(makeKey(i)));
+      if (error !== undefined) expectCorruption(error, file, offset, `get of ${i}`);
     }
-    expect(text(await engine.get(key(3)))).toBe("new");
-    expect(text(await engine.get(key(299)))).toBe(text(value(299)));
-    expectDamage(await thrownBy(() => engine.get(key(150))), file, offset, "get, later");
+    expect(text(await engine.get(makeKey(3)))).toBe("new");
+    expect(text(await engine.get(makeKey(299)))).toBe(text(makeValue(299)));
+    expectCorruption(await thrownBy(() => engine.get(makeKey(150))), file, offset, "get, later");
     await engine.close();
-    const again = await openTiny(fileSystem);
-    expect(text(await again.get(key(3)))).toBe("new");
-    expectDamage(await thrownBy(() => again.get(key(150))), file, offset, "get, reopened");
-    await again.close();
+    const reopened = await openTinyLsm(fileSystem);
+    expect(text(await reopened.get(makeKey(3)))).toBe("new");
+    expectCorruption(
+      await thrownBy(() => reopened.get(makeKey(150))),
+      file,
+      offset,
+      "get, reopened",
+    );
+    await reopened.close();
   });
 
-  it("does not stop writes before level 0 is full, and is their error then", async () => {
+  it("lets writes succeed until level 0 is full, then fails them as corruption", async () => {
     const fileSystem = new MemoryFileSystem();
-    const engine = await filled(fileSystem);
-    const { file, offset } = placeOf(fileSystem, 150);
-    flip(fileSystem, file, offset);
+    const engine = await openFilledStore(fileSystem);
+    const { file, offset } = locateValue(fileSystem, 150);
+    flipBit(fileSystem, file, offset);
     const codes: string[] = [];
     let written = 0;
     for (let i = 0; i < 1500; i++) {
-      const error = await thrownBy(() => engine.put(key(i % KEYS), bytes("w".repeat(3000))));
+      const error = await thrownBy(() => engine.put(makeKey(i % KEYS), bytes("w".repeat(3000))));
       if (error === undefined) written++;
       else codes.push((error as EngineError).code);
     }
@@ -135,10 +143,10 @@ describe("damage in a block of lsm", () => {
     expect(fileSystem.existsSync(file)).toBe(true);
   });
 
-  it("ends a checkpoint of a table that became shorter", async () => {
+  it("fails a checkpoint if the table was truncated", async () => {
     const fileSystem = new MemoryFileSystem();
-    const engine = await filled(fileSystem);
-    const [file] = tablesOf(fileSystem);
+    const engine = await openFilledStore(fileSystem);
+    const [file] = listTableFiles(fileSystem);
     const opened = fileSystem.openSync(file!, "write");
     opened.truncateSync(100);
     opened.closeSync();
@@ -148,14 +156,14 @@ describe("damage in a block of lsm", () => {
   });
 });
 
-describe("a read that fails", () => {
-  it("is an error of that scan, which passes nothing over when it goes on", async () => {
-    const fileSystem = new ReadFaults();
-    await (await filled(fileSystem)).close();
+describe("a failed read in lsm", () => {
+  it("fails the scan, which skips no records if it is continued", async () => {
+    const fileSystem = new FailingReadFileSystem();
+    await (await openFilledStore(fileSystem)).close();
     let failed = 0;
     for (let failAt = 1; failAt < 60; failAt++) {
       for (const reverse of [false, true]) {
-        const engine = await openTiny(fileSystem);
+        const engine = await openTinyLsm(fileSystem);
         const cursor = engine.scan({ reverse });
         fileSystem.failAt = failAt;
         const seen: string[] = [];
@@ -173,13 +181,13 @@ describe("a read that fails", () => {
           if (error !== undefined) codes.push((error as EngineError).code);
         }
         fileSystem.failAt = 0;
-        const what = `read ${failAt}, ${codes}`;
+        const label = `read ${failAt}, ${codes}`;
         const order = reverse ? (i: number) => KEYS - 1 - i : (i: number) => i;
-        expect(seen, what).toEqual(seen.map((_, i) => text(key(order(i)))));
-        if (codes.length === 0) expect(seen.length, what).toBe(KEYS);
+        expect(seen, label).toEqual(seen.map((_, i) => text(makeKey(order(i)))));
+        if (codes.length === 0) expect(seen.length, label).toBe(KEYS);
         else failed++;
-        expect(new Set(codes).size, what).toBeLessThanOrEqual(1);
-        if (codes.length > 0) expect(codes[0], what).toBe("ENGINE_IO");
+        expect(new Set(codes).size, label).toBeLessThanOrEqual(1);
+        if (codes.length > 0) expect(codes[0], label).toBe("ENGINE_IO");
         await cursor.close();
         await engine.close();
       }
@@ -187,23 +195,23 @@ describe("a read that fails", () => {
     expect(failed).toBeGreaterThan(50);
   });
 
-  it("in an input of a compaction loses nothing, and the next one succeeds", async () => {
+  it("of a compaction input loses nothing, and the next compaction succeeds", async () => {
     for (let failAt = 1; failAt < 40; failAt += 3) {
-      const fileSystem = new ReadFaults();
-      const engine = await filled(fileSystem);
-      for (let i = 0; i < 50; i++) await engine.put(key(i), bytes("new"));
-      const before = tablesOf(fileSystem);
+      const fileSystem = new FailingReadFileSystem();
+      const engine = await openFilledStore(fileSystem);
+      for (let i = 0; i < 50; i++) await engine.put(makeKey(i), bytes("new"));
+      const before = listTableFiles(fileSystem);
       fileSystem.failAt = failAt;
       const error = await thrownBy(() => engine.compact());
       fileSystem.failAt = 0;
       expect(error, `read ${failAt}`).toMatchObject({ code: "ENGINE_IO" });
-      const kept = await contents(engine);
+      const kept = await readContents(engine);
       await engine.compact();
-      const found = await contents(engine);
+      const found = await readContents(engine);
       expect(found).toEqual(kept);
       expect(found.size).toBe(KEYS);
-      expect(found.get(text(key(7))!)).toBe("new");
-      expect(tablesOf(fileSystem).map((name) => path.basename(name))).not.toContain(
+      expect(found.get(text(makeKey(7))!)).toBe("new");
+      expect(listTableFiles(fileSystem).map((name) => path.basename(name))).not.toContain(
         path.basename(before[0]!),
       );
       await engine.close();

@@ -1,9 +1,9 @@
-// Entries, tables and merges of the lsm engine for tests, and what they should give by brute force.
+// Test helpers for lsm entries, tables and merges, and a brute-force model of the expected results.
 
 import { EntryKind, EntryRun } from "../../../engines/lsm/block.ts";
 import { EntrySource, MergedSources, TableFeeder } from "../../../engines/lsm/entry-source.ts";
-import { BlockCache, noTableCounters, Table } from "../../../engines/lsm/table.ts";
-import { type TableFacts, tablePath } from "../../../engines/lsm/table-file.ts";
+import { BlockCache, createTableCounters, Table } from "../../../engines/lsm/table.ts";
+import { getTablePath, type TableMetadata } from "../../../engines/lsm/table-file.ts";
 import { type TableOptions, TableWriter } from "../../../engines/lsm/table-writer.ts";
 import { ValueOutput } from "../../../engines/lsm/value-file.ts";
 import type { FileSystem } from "../../../engines/storage/filesystem.ts";
@@ -11,7 +11,7 @@ import { STORE_DIR } from "../support/tiny-store.ts";
 
 export interface Entry {
   readonly key: Uint8Array;
-  /** 0: older than every snapshot. */
+  /** The sequence number; 0 means that the entry is older than every snapshot. */
   readonly sequence: number;
   readonly isDelete: boolean;
   readonly value: Uint8Array;
@@ -29,18 +29,21 @@ export function tombstone(key: Uint8Array, sequence: number): Entry {
   return { key, sequence, isDelete: true, value: NO_VALUE };
 }
 
-/** Keys ascending, the newest version of a key first: the order of a table. */
+/** The order of a table: keys ascending, and the newest version of a key first. */
 export function byKeyThenNewest(left: Entry, right: Entry): number {
   return Buffer.compare(left.key, right.key) || right.sequence - left.sequence;
 }
 
-/** Readable, for comparisons and failures. */
-export function show({ key, sequence, isDelete, value }: Entry): string {
+/** Formats an entry as text, for comparisons and failure messages. */
+export function formatTestEntry({ key, sequence, isDelete, value }: Entry): string {
   const hex = Buffer.from(key).toString("hex");
   return `${hex}@${sequence}${isDelete ? " deleted" : `=${Buffer.from(value).toString("hex")}`}`;
 }
 
-/** A key with many relatives: a few prefixes, few bytes, the empty key and 0xff among them. */
+/**
+ * Returns a random key from a small alphabet with shared prefixes, including 0xff and the empty
+ * key.
+ */
 export function randomKey(random: (below: number) => number): Uint8Array {
   const tail = Uint8Array.from({ length: random(5) }, () => [0, 1, 0x61, 0xfe, 0xff][random(5)]!);
   const prefix = new Uint8Array([0, 0, 3, 150][random(4)]!).fill(0x6b);
@@ -52,7 +55,7 @@ function randomValue(random: (below: number) => number): Uint8Array {
   return new Uint8Array(length).fill(random(256));
 }
 
-/** Entries of different keys and versions, sequences from `from` up, each used once; sorted. */
+/** Returns sorted random entries, with unique sequence numbers that start at `from`. */
 export function randomEntries(
   random: (below: number) => number,
   count: number,
@@ -65,17 +68,17 @@ export function randomEntries(
   return entries.sort(byKeyThenNewest);
 }
 
-/** Writes a table with these entries, which are sorted; sequence 0 is kept as such. */
+/** Writes a table with the given sorted entries. A sequence number of 0 is stored as 0. */
 export function writeTable(
   fileSystem: FileSystem,
   id: number,
   entries: readonly Entry[],
   options: TableOptions = PLAIN_TABLE,
-): TableFacts {
+): TableMetadata {
   const sequences = entries.map(({ sequence }) => sequence).filter((sequence) => sequence > 0);
   const base = sequences.length === 0 ? 1 : Math.min(...sequences);
   fileSystem.makeDirSync(STORE_DIR);
-  const file = fileSystem.openSync(tablePath(STORE_DIR, id), "create");
+  const file = fileSystem.openSync(getTablePath(STORE_DIR, id), "create");
   const values = new ValueOutput(fileSystem, STORE_DIR, id);
   const writer = new TableWriter(file, id, base, base, options, values);
   for (const { key, sequence, isDelete, value } of entries) {
@@ -85,22 +88,24 @@ export function writeTable(
     const kind = isDelete ? EntryKind.delete : EntryKind.value;
     writer.add(isNewKey, key, 0, key.length, sequence, isOld, kind, value, 0, length);
   }
-  const facts = writer.finish();
+  const metadata = writer.finish();
   file.closeSync();
-  return facts;
+  return metadata;
 }
 
 export function openTable(
   fileSystem: FileSystem,
-  facts: TableFacts,
+  metadata: TableMetadata,
   cache = new BlockCache(1024 * 1024),
-  counters = noTableCounters(),
+  counters = createTableCounters(),
 ): Table {
-  const file = fileSystem.openSync(tablePath(STORE_DIR, facts.id), "read");
-  return new Table(file, facts, cache, counters);
+  const file = fileSystem.openSync(getTablePath(STORE_DIR, metadata.id), "read");
+  return new Table(file, metadata, cache, counters);
 }
 
-/** All entries of groups of tables, merged; each group ascends, the newest group first. */
+/**
+ * Merges all entries of the groups of tables. Each group is in key order; the newest comes first.
+ */
 export function readGroups(groups: readonly (readonly Table[])[], reverse = false): Entry[] {
   const options = { reverse, start: undefined, aheadBytesMax: 4096, onRead: () => {} };
   const sources = groups.map(
@@ -119,12 +124,12 @@ export function readGroups(groups: readonly (readonly Table[])[], reverse = fals
 }
 
 /**
- * What a flush or a compaction has to keep of these versions, by the definition: what is newest,
- * and what is newest for a snapshot. `mayHoldOlder`: something older of the key may be elsewhere;
- * where not, the last that is kept loses its sequence, or goes if it is a delete. Undefined: a
- * flush.
+ * Returns the entries that a flush or a compaction must keep: the newest version of each key, and
+ * the newest that each snapshot can see. `mayHoldOlder` returns whether an older version of a key
+ * may exist elsewhere. If none can, the oldest kept version gets sequence number 0, or is dropped
+ * if it is a tombstone. For a flush, `mayHoldOlder` is undefined.
  */
-export function keptOf(
+export function computeKeptEntries(
   entries: readonly Entry[],
   snapshots: readonly number[],
   mayHoldOlder: ((key: Uint8Array) => boolean) | undefined,
@@ -142,16 +147,16 @@ export function keptOf(
       const visible = versions.find(({ sequence }) => sequence <= snapshot);
       if (visible !== undefined) seen.add(visible);
     }
-    const ofKey = versions.filter((version) => seen.has(version));
-    const oldest = ofKey.at(-1)!;
+    const keptVersions = versions.filter((version) => seen.has(version));
+    const oldest = keptVersions.at(-1)!;
     const isSeenByAll = oldest.sequence <= (snapshots[0] ?? Number.POSITIVE_INFINITY);
     if (mayHoldOlder !== undefined && isSeenByAll) {
       if (oldest.sequence === 0 || !mayHoldOlder(key)) {
-        ofKey.pop();
-        if (!oldest.isDelete) ofKey.push({ ...oldest, sequence: 0 });
+        keptVersions.pop();
+        if (!oldest.isDelete) keptVersions.push({ ...oldest, sequence: 0 });
       }
     }
-    kept.push(...ofKey);
+    kept.push(...keptVersions);
   }
   return kept;
 }

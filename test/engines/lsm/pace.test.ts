@@ -1,18 +1,22 @@
-// Goal: background work is spread only where that is asked for, and only while it has time.
+// Goal: background work is throttled (`Pace.spread`) only if the `spreadsWork` option is set, and
+// runs at full speed (`Pace.full`) as soon as a caller could be blocked by it.
 
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import type { Engine } from "../../../engines/engine.ts";
 import { WorkerBackground } from "../../../engines/lsm/background.ts";
 import { Pace } from "../../../engines/lsm/job.ts";
-import { nodeFileSystem, turn } from "../../../engines/storage/machine.ts";
+import { nodeFileSystem, yieldToEventLoop } from "../../../engines/storage/machine.ts";
 import { bytes, inTempDir } from "../support/stores.ts";
-import { openTiny } from "./tiny-levels.ts";
+import { openTinyLsm } from "./tiny-levels.ts";
 
-/** The memtable takes about 60 of these. */
+/** A memtable holds about 60 values of this size. */
 const VALUE = new Uint8Array(1000);
 
-/** Writes until the first flush has begun. It cannot end before the event loop turns. */
-async function duringFlush(
+/**
+ * Writes until the first flush starts, then calls `use`. The flush cannot finish before the next
+ * event-loop tick.
+ */
+async function runDuringFlush(
   spreadsWork: boolean,
   use: (engine: Engine, pace: () => Pace | undefined) => unknown,
 ): Promise<void> {
@@ -23,7 +27,7 @@ async function duringFlush(
     const onEvent = () => {
       isFlushing = true;
     };
-    const engine = await openTiny(nodeFileSystem, {
+    const engine = await openTinyLsm(nodeFileSystem, {
       dir,
       background: "worker",
       spreadsWork,
@@ -38,13 +42,13 @@ async function duringFlush(
   });
 }
 
-describe("the pace of lsm", () => {
-  it("is full by default", async () => {
-    await duringFlush(false, (_, pace) => expect(pace()).toBe(Pace.full));
+describe("the pace of lsm background work", () => {
+  it("is full speed by default", async () => {
+    await runDuringFlush(false, (_, pace) => expect(pace()).toBe(Pace.full));
   });
 
-  it("is spread until the next memtable is nearly full", async () => {
-    await duringFlush(true, (engine, pace) => {
+  it("is throttled until the next memtable is nearly full", async () => {
+    await runDuringFlush(true, (engine, pace) => {
       for (let i = 0; i < 30; i++) engine.put(bytes(`more ${i}`), VALUE);
       expect(pace()).toBe(Pace.spread);
       for (let i = 0; i < 22; i++) expect(engine.put(bytes(`last ${i}`), VALUE)).toBeUndefined();
@@ -52,19 +56,19 @@ describe("the pace of lsm", () => {
     });
   });
 
-  it("is full again when the work is done", async () => {
-    await duringFlush(true, async (engine, pace) => {
-      while (engine.stats().levels![0]!.files === 0) await turn();
+  it("returns to full speed when the flush has finished", async () => {
+    await runDuringFlush(true, async (engine, pace) => {
+      while (engine.stats().levels![0]!.files === 0) await yieldToEventLoop();
       expect(pace()).toBe(Pace.full);
     });
   });
 
   it.each<[string, (engine: Engine) => unknown]>([
-    ["a write that waits", (engine) => engine.put(bytes("large"), new Uint8Array(70_000))],
+    ["a stalled write", (engine) => engine.put(bytes("large"), new Uint8Array(70_000))],
     ["compact", (engine) => engine.compact()],
     ["close", (engine) => engine.close()],
-  ])("is full for %s", async (_name, call) => {
-    await duringFlush(true, async (engine, pace) => {
+  ])("switches to full speed for %s", async (_name, call) => {
+    await runDuringFlush(true, async (engine, pace) => {
       expect(pace()).toBe(Pace.spread);
       const done = call(engine);
       expect(pace()).toBe(Pace.full);

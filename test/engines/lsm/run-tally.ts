@@ -1,9 +1,12 @@
-// What happened inside a store during a random run: so that a test knows that it went deep.
+// Counts the events inside a store during a random run, so that a test can assert that the run
+// exercised deep levels, compactions and stalls.
 
 import type { EngineEvent } from "../../../engines/engine.ts";
 
 export class RunTally {
+  /** The deepest level that has held a table. */
   deepest = 0;
+  /** The number of tables that were moved to a deeper level without being rewritten. */
   moves = 0;
   merges = 0;
   flushes = 0;
@@ -11,15 +14,15 @@ export class RunTally {
   reopenings = 0;
   #levels: ReadonlyMap<string, number> = new Map();
 
-  noteEvent({ kind, phase }: EngineEvent): void {
+  recordEvent({ kind, phase }: EngineEvent): void {
     if (phase !== "end") return;
     if (kind === "compaction") this.merges++;
     if (kind === "flush") this.flushes++;
     if (kind === "stall") this.stalls++;
   }
 
-  /** The level of each table, by name; a table that went deeper was moved. */
-  noteLevels(levels: ReadonlyMap<string, number>): void {
+  /** Records the level of each table, by file name. A table that is now deeper counts as a move. */
+  recordLevels(levels: ReadonlyMap<string, number>): void {
     for (const [name, level] of levels) {
       const before = this.#levels.get(name);
       if (before !== undefined && level > before) this.moves++;

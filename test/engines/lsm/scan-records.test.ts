@@ -1,19 +1,19 @@
-// Goal: scans return the newest records of several tables with blocks of usual size, whatever their
-// direction, start and limit, and whatever the caller writes into the chunks. Method: a seeded mix
-// of versions and deletes, compared with a Map. Later writes, which a snapshot does not see, make
-// the same scans go the long way (scan.ts).
+// Goal: scans return the newest records from several tables with normal-sized blocks, for any
+// direction, start and limit, even if the caller overwrites the returned chunks. Method: a seeded
+// mix of overwrites and deletes, compared with a Map. The same scans are then repeated on a
+// snapshot after further writes, which forces the general multi-version merge (scan.ts).
 
 import { expect, test } from "vitest";
 import type { Engine, ScanOptions, Snapshot } from "../../../engines/engine.ts";
 import { MemoryFileSystem } from "../support/memory-filesystem.ts";
-import { bytes, seeded, text } from "../support/stores.ts";
-import { openTiny, settle } from "./tiny-levels.ts";
+import { bytes, createXorshift, text } from "../support/stores.ts";
+import { drainBackgroundWork, openTinyLsm } from "./tiny-levels.ts";
 
 const KEYS = 3000;
-/** So often repeated, a number is longer than what is copied byte by byte. */
-const LONG = 300;
+/** This many repetitions make a value too long for the byte-by-byte copy path. */
+const LONG_REPETITIONS = 300;
 
-async function scanAndSpoil(engine: Engine, options: ScanOptions): Promise<string[]> {
+async function scanAndOverwriteChunks(engine: Engine, options: ScanOptions): Promise<string[]> {
   const seen: string[] = [];
   const cursor = engine.scan(options);
   for (let chunk = await cursor.next(); chunk !== undefined; chunk = await cursor.next()) {
@@ -30,59 +30,67 @@ async function scanAndSpoil(engine: Engine, options: ScanOptions): Promise<strin
   return seen;
 }
 
-test("scans copy what they return, block by block or value by value", async () => {
-  const engine = await openTiny(new MemoryFileSystem(), {
+test("scans return copies of the newest records, for any direction, range and limit", async () => {
+  const engine = await openTinyLsm(new MemoryFileSystem(), {
     cacheBytes: 1024 * 1024,
     settings: { blockBytes: 4096, tableBytes: 32 * 1024, levelBaseBytes: 64 * 1024 },
   });
-  const below = seeded(7);
+  const random = createXorshift(7);
   const model = new Map<string, string>();
   for (let i = 0; i < 4 * KEYS; i++) {
-    const key = `key${String(below(KEYS)).padStart(5, "0")}`;
-    if (below(5) === 0) {
+    const key = `key${String(random(KEYS)).padStart(5, "0")}`;
+    if (random(5) === 0) {
       await engine.delete(bytes(key));
       model.delete(key);
       continue;
     }
-    const value = `${i}`.repeat(below(50) === 0 ? LONG : 1 + below(20));
+    const value = `${i}`.repeat(random(50) === 0 ? LONG_REPETITIONS : 1 + random(20));
     await engine.put(bytes(key), bytes(value));
     model.set(key, value);
   }
-  await settle();
+  await drainBackgroundWork();
   expect(engine.stats().levels!.filter(({ files }) => files > 0).length).toBeGreaterThan(1);
   const sorted = [...model].map(([key, value]) => `${key}=${value}`).sort();
-  const randomKey = () => `key${String(below(KEYS)).padStart(5, "0")}`;
+  const randomKey = () => `key${String(random(KEYS)).padStart(5, "0")}`;
   const options: ScanOptions[] = [{}, { reverse: true }, { keysOnly: true }];
   for (let round = 0; round < 50; round++) {
     const [from = "", to = ""] = [randomKey(), randomKey()].sort();
-    options.push({ gte: bytes(from), limit: 1 + below(100) });
-    options.push({ lt: bytes(from), limit: 1 + below(100), reverse: true });
-    const range = { [below(2) ? "gt" : "gte"]: bytes(from), [below(2) ? "lt" : "lte"]: bytes(to) };
-    options.push({ ...range, reverse: below(2) === 0, keysOnly: below(4) === 0 });
-    // One record has a way of its own (first-record.ts).
-    options.push({ ...range, limit: 1, keysOnly: below(4) === 0 });
-    options.push({ gte: bytes(from.slice(0, 3 + below(6))), limit: 1 });
+    options.push({ gte: bytes(from), limit: 1 + random(100) });
+    options.push({ lt: bytes(from), limit: 1 + random(100), reverse: true });
+    const range = {
+      [random(2) ? "gt" : "gte"]: bytes(from),
+      [random(2) ? "lt" : "lte"]: bytes(to),
+    };
+    options.push({ ...range, reverse: random(2) === 0, keysOnly: random(4) === 0 });
+    // A limit of 1 takes a separate code path (first-record.ts).
+    options.push({ ...range, limit: 1, keysOnly: random(4) === 0 });
+    options.push({ gte: bytes(from.slice(0, 3 + random(6))), limit: 1 });
   }
   const expectAll = async (snapshot?: Snapshot): Promise<void> => {
-    for (const each of options) {
-      const wanted = sorted.filter((line) => isWithin(line.slice(0, line.indexOf("=")), each));
-      if (each.reverse) wanted.reverse();
-      const seen = await scanAndSpoil(engine, { ...each, ...(snapshot && { snapshot }) });
-      const lines = each.keysOnly ? wanted.map((line) => `${line.split("=")[0]}=0`) : wanted;
-      expect(seen).toEqual(lines.slice(0, each.limit));
+    for (const scanOptions of options) {
+      const wanted = sorted.filter((line) =>
+        isWithin(line.slice(0, line.indexOf("=")), scanOptions),
+      );
+      if (scanOptions.reverse) wanted.reverse();
+      const seen = await scanAndOverwriteChunks(engine, {
+        ...scanOptions,
+        ...(snapshot && { snapshot }),
+      });
+      const lines = scanOptions.keysOnly ? wanted.map((line) => `${line.split("=")[0]}=0`) : wanted;
+      expect(seen).toEqual(lines.slice(0, scanOptions.limit));
     }
   };
   options.push({ limit: 1 }, { gt: bytes("key99999"), limit: 1 });
   await expectAll();
-  // The reads have had the tables unpacked.
-  await settle();
+  // The reads above caused the tables to be unpacked into memory; scan them again in that form.
+  await drainBackgroundWork();
   await expectAll();
   const before = engine.snapshot();
   for (let i = 0; i < 4 * KEYS; i++) {
-    if (below(5) === 0) await engine.delete(bytes(randomKey()));
-    else await engine.put(bytes(randomKey()), bytes("later".repeat(1 + below(20))));
+    if (random(5) === 0) await engine.delete(bytes(randomKey()));
+    else await engine.put(bytes(randomKey()), bytes("later".repeat(1 + random(20))));
   }
-  await settle();
+  await drainBackgroundWork();
   await expectAll(before);
   await engine.close();
 });

@@ -1,13 +1,18 @@
-// Goal: shared memory that a thread has dropped is freed, though V8 does not count it.
+// Goal: shared memory that a thread has released is freed, although V8 does not count it when
+// deciding to collect garbage. `releaseShared` counts the released bytes, and triggers a collection
+// when there are enough.
 
 import { expect, test } from "vitest";
 import { releaseShared } from "../../../engines/lsm/shared-memory.ts";
-import { turn } from "../../../engines/storage/machine.ts";
+import { yieldToEventLoop } from "../../../engines/storage/machine.ts";
 
 const MEBIBYTE = 2 ** 20;
 
-/** Makes memory that outlives collections of young objects; `onFreed` is called at its end. */
-function makeOld(sizeBytes: number, onFreed: () => void): FinalizationRegistry<void> {
+/**
+ * Allocates shared memory that survives young-generation collections. `onFreed` is called when the
+ * memory is collected.
+ */
+function allocateLongLived(sizeBytes: number, onFreed: () => void): FinalizationRegistry<void> {
   const memory = new SharedArrayBuffer(sizeBytes);
   const registry = new FinalizationRegistry<void>(onFreed);
   registry.register(memory);
@@ -15,15 +20,15 @@ function makeOld(sizeBytes: number, onFreed: () => void): FinalizationRegistry<v
   return registry;
 }
 
-test("memory is freed once 64 MiB were dropped", async () => {
-  // V8 may collect by itself now and then, but not each time.
+test("shared memory is freed once 64 MiB have been released", async () => {
+  // Repeat the test, because V8 may occasionally collect on its own, but not in every round.
   for (let round = 0; round < 5; round++) {
     let isFreed = false;
-    const registry = makeOld(16 * MEBIBYTE, () => {
+    const registry = allocateLongLived(16 * MEBIBYTE, () => {
       isFreed = true;
     });
     for (let i = 0; i < 4; i++) releaseShared(16 * MEBIBYTE);
-    for (let i = 0; i < 20_000 && !isFreed; i++) await turn();
+    for (let i = 0; i < 20_000 && !isFreed; i++) await yieldToEventLoop();
     expect(isFreed, `round ${round}`).toBe(true);
     expect(registry).toBeDefined();
   }

@@ -1,20 +1,20 @@
-// Goal: a store takes at most the space that its setting allows, however fast keys are overwritten,
-// and writers never wait for long. Method: a disk in memory, and background work that gets a turn
-// only after as many writes as would leave it far behind.
+// Goal: a store stays within the disk space that `spacePercentMax` allows, however fast keys are
+// overwritten, and writers never stall for long. Method: an in-memory disk, and background work
+// that runs only after bursts of writes, so that it would fall far behind without back-pressure.
 
 import { expect, it } from "vitest";
 import type { Engine } from "../../../engines/engine.ts";
 import { MemoryFileSystem } from "../support/memory-filesystem.ts";
-import { seeded } from "../support/stores.ts";
+import { createXorshift } from "../support/stores.ts";
 import { STORE_DIR } from "../support/tiny-store.ts";
-import { openTiny, settle } from "./tiny-levels.ts";
+import { drainBackgroundWork, openTinyLsm } from "./tiny-levels.ts";
 
 const KIB = 1024;
 const VALUE = Buffer.alloc(1000, "v");
-/** Data of 110 memtables. */
+/** The records fill 110 memtables. */
 const RECORDS = 7000;
 const DATA_BYTES = RECORDS * (4 + VALUE.length);
-/** Writes for each turn of the background, which merges 64 KiB in it. */
+/** Writes per step of background work. One step merges 64 KiB. */
 const BURST = 32;
 const SEED = 1;
 const SETTINGS = {
@@ -24,13 +24,13 @@ const SETTINGS = {
   level0Trigger: 4,
 };
 
-function keyOf(number: number): Buffer {
+function encodeKey(number: number): Buffer {
   const key = Buffer.alloc(4);
   key.writeUInt32BE(number);
   return key;
 }
 
-function bytesOnDisk(disk: MemoryFileSystem): number {
+function countBytesOnDisk(disk: MemoryFileSystem): number {
   return disk.listSync(STORE_DIR).reduce((sum, name) => {
     const file = disk.openSync(`${STORE_DIR}/${name}`, "read");
     const bytes = file.sizeSync();
@@ -39,18 +39,18 @@ function bytesOnDisk(disk: MemoryFileSystem): number {
   }, 0);
 }
 
-interface Seen {
-  /** The most bytes on disk per byte of data. */
+interface WriteStats {
+  /** The peak number of bytes on disk per byte of data. */
   readonly peak: number;
-  /** The most steps of a compaction that a burst waited for. */
+  /** The largest number of compaction steps that a burst waited for. */
   readonly longestWait: number;
 }
 
-async function write(engine: Engine, disk: MemoryFileSystem, keys: number[]): Promise<Seen> {
+async function write(engine: Engine, disk: MemoryFileSystem, keys: number[]): Promise<WriteStats> {
   let peak = 0;
   let longestWait = 0;
   for (let at = 0; at < keys.length; at += BURST) {
-    const burst = keys.slice(at, at + BURST).map((key) => engine.put(keyOf(key), VALUE));
+    const burst = keys.slice(at, at + BURST).map((key) => engine.put(encodeKey(key), VALUE));
     let isDone = false;
     const all = Promise.all(burst).then(() => {
       isDone = true;
@@ -59,18 +59,18 @@ async function write(engine: Engine, disk: MemoryFileSystem, keys: number[]): Pr
     for (; !isDone; steps++) await undefined;
     await all;
     longestWait = Math.max(longestWait, steps);
-    if (at % (4 * BURST) === 0) peak = Math.max(peak, bytesOnDisk(disk) / DATA_BYTES);
+    if (at % (4 * BURST) === 0) peak = Math.max(peak, countBytesOnDisk(disk) / DATA_BYTES);
   }
   return { peak, longestWait };
 }
 
-it("overwrites keep the space below the limit, and wait for a few steps at most", async () => {
+it("overwrites stay within the space limit, and stall only briefly", async () => {
   const disk = new MemoryFileSystem();
-  const engine = await openTiny(disk, { settings: SETTINGS });
-  const each = Array.from({ length: RECORDS }, (_, i) => (i * 4327) % RECORDS);
-  await write(engine, disk, each);
-  await settle();
-  const random = seeded(SEED);
+  const engine = await openTinyLsm(disk, { settings: SETTINGS });
+  const allKeys = Array.from({ length: RECORDS }, (_, i) => (i * 4327) % RECORDS);
+  await write(engine, disk, allKeys);
+  await drainBackgroundWork();
+  const random = createXorshift(SEED);
   const { peak, longestWait } = await write(
     engine,
     disk,
@@ -78,6 +78,6 @@ it("overwrites keep the space below the limit, and wait for a few steps at most"
   );
   await engine.close();
   expect(peak, `seed ${SEED}`).toBeLessThan(1.3);
-  // The whole store has 110 steps.
+  // Compacting the entire store would take 110 steps.
   expect(longestWait, `seed ${SEED}`).toBeLessThan(100);
 });

@@ -1,5 +1,5 @@
-// Goal: a table gives back its entries by key and by range, forward and back, for every size of
-// block. Method: random entries against a search through the list; corners one by one.
+// Goal: a table returns its entries by key and by range, in both directions, for every block size.
+// Method: random entries checked against a linear search, and one test for each edge case.
 
 import { describe, expect, it } from "vitest";
 import { EntryRun, LookupResult } from "../../../engines/lsm/block.ts";
@@ -9,45 +9,45 @@ import { BlockCache, type Table, TableSeeker } from "../../../engines/lsm/table.
 import {
   BlockReader,
   encodeFooter,
-  readFacts,
-  tablePath,
+  getTablePath,
+  readTableMetadata,
 } from "../../../engines/lsm/table-file.ts";
 import type { TableOptions } from "../../../engines/lsm/table-writer.ts";
 import { hashKey } from "../../../engines/storage/record.ts";
 import { MemoryFileSystem } from "../support/memory-filesystem.ts";
-import { bytes, seeded } from "../support/stores.ts";
+import { bytes, createXorshift } from "../support/stores.ts";
 import { STORE_DIR } from "../support/tiny-store.ts";
 import {
   type Entry,
+  formatTestEntry,
   openTable,
   PLAIN_TABLE,
   put,
   randomEntries,
   randomKey,
   readGroups,
-  show,
   writeTable,
 } from "./entries.ts";
 
-function tableOf(entries: readonly Entry[], options: TableOptions = PLAIN_TABLE): Table {
+function createTable(entries: readonly Entry[], options: TableOptions = PLAIN_TABLE): Table {
   const fileSystem = new MemoryFileSystem();
-  const facts = writeTable(fileSystem, 7, entries, options);
-  const file = fileSystem.openSync(tablePath(STORE_DIR, 7), "read");
-  expect(readFacts(file, 7), "the file says what the writer says").toEqual(facts);
-  return openTable(fileSystem, facts);
+  const metadata = writeTable(fileSystem, 7, entries, options);
+  const file = fileSystem.openSync(getTablePath(STORE_DIR, 7), "read");
+  expect(readTableMetadata(file, 7), "the stored metadata equals the writer's").toEqual(metadata);
+  return openTable(fileSystem, metadata);
 }
 
-/** The same table, read from an image. */
-function unpackedTableOf(entries: readonly Entry[], options?: TableOptions): Table {
+/** Like the function above, but the table is read from its unpacked in-memory image. */
+function createUnpackedTable(entries: readonly Entry[], options?: TableOptions): Table {
   const fileSystem = new MemoryFileSystem();
-  const facts = writeTable(fileSystem, 7, entries, options);
-  const table = openTable(fileSystem, facts, new BlockCache(2 ** 30));
+  const metadata = writeTable(fileSystem, 7, entries, options);
+  const table = openTable(fileSystem, metadata, new BlockCache(2 ** 30));
   const steps = runJob({ kind: "unpack", dir: STORE_DIR, tableId: 7 }, fileSystem);
   let step = steps.next();
   while (step.done !== true) step = steps.next();
-  table.takeImage(step.value.image!);
-  // With its index in memory it needs the file no more.
-  table.map();
+  table.installImage(step.value.image!);
+  // Once the index and the filter are loaded, the table no longer needs its file.
+  table.loadIndexAndFilter();
   table.file.closeSync();
   return table;
 }
@@ -58,12 +58,12 @@ function expectGet(table: Table, entries: readonly Entry[], key: Uint8Array, seq
     (entry) => Buffer.compare(entry.key, key) === 0 && entry.sequence <= sequence,
   );
   if (!table.covers(key)) {
-    expect(expected, `${what} is covered`).toBeUndefined();
+    expect(expected, `${what} must be outside the table's key range`).toBeUndefined();
     return;
   }
   const seeker = new TableSeeker();
   const found = table.get(key, hashKey(key), sequence, seeker);
-  if (expected === undefined) expect(found, what).toBe(LookupResult.nothing);
+  if (expected === undefined) expect(found, what).toBe(LookupResult.notFound);
   else {
     expect(found, what).toBe(expected.isDelete ? LookupResult.tombstone : LookupResult.value);
     const { valueStart, valueLength } = seeker.inBlock;
@@ -72,8 +72,8 @@ function expectGet(table: Table, entries: readonly Entry[], key: Uint8Array, seq
   }
 }
 
-/** Keys with sequences from the bound on, in its direction. */
-function scanned(tables: readonly Table[], reverse: boolean, start: Bound): string[] {
+/** Returns `key@sequence` for each entry from `start` onwards, in the given direction. */
+function scanTables(tables: readonly Table[], reverse: boolean, start: Bound): string[] {
   const options = { reverse, start, aheadBytesMax: 1024, onRead: () => {} };
   const source = new EntrySource(new TableFeeder(tables, options), reverse, start, new EntryRun());
   const seen: string[] = [];
@@ -94,15 +94,16 @@ function expectScan(tables: readonly Table[], entries: readonly Entry[], start: 
     if (reverse) expected.reverse();
     const names = expected.map((e) => `${Buffer.from(e.key).toString("hex")}@${e.sequence}`);
     const { key, inclusive } = start;
-    const what = `${reverse ? "back" : "on"} from ${Buffer.from(key).toString("hex")} ${inclusive}`;
-    expect(scanned(tables, reverse, start), what).toEqual(names);
+    const what =
+      `${reverse ? "back" : "forward"} from ` + `${Buffer.from(key).toString("hex")} ${inclusive}`;
+    expect(scanTables(tables, reverse, start), what).toEqual(names);
   }
 }
 
-/** Each block's keys, read from the file. */
-function keysOfBlocks(table: Table): Uint8Array[][] {
-  const { offsets, blockCount } = table.map().index;
-  const reader = new BlockReader(table.file, table.facts.id);
+/** Reads the keys of each block from the file. */
+function readBlockKeys(table: Table): Uint8Array[][] {
+  const { offsets, blockCount } = table.loadIndexAndFilter().index;
+  const reader = new BlockReader(table.file, table.metadata.id);
   return Array.from({ length: blockCount }, (_, i) => {
     const run = new EntryRun();
     run.decode(reader.read(offsets[i]!, offsets[i + 1]! - offsets[i]!), 0);
@@ -118,14 +119,18 @@ describe("a table", () => {
     { blockBytes: 256, filterBitsPerKey: 10, compress: true },
     { blockBytes: 4096, filterBitsPerKey: 10, compress: true },
     { blockBytes: 256, filterBitsPerKey: 10, compress: true, isUnpacked: true },
-  ])("gives back random entries by key and by range: %o", ({ isUnpacked = false, ...options }) => {
+  ])("returns random entries by key and by range: %o", ({ isUnpacked = false, ...options }) => {
     for (let seed = 1; seed <= 12; seed++) {
-      const random = seeded(seed);
+      const random = createXorshift(seed);
       const entries = randomEntries(random, 1 + random(250), 1000);
-      const table = isUnpacked ? unpackedTableOf(entries, options) : tableOf(entries, options);
-      expect(readGroups([[table]]).map(show), `seed ${seed}`).toEqual(entries.map(show));
-      const backward = readGroups([[table]], true).map(show);
-      expect(backward, `seed ${seed}`).toEqual(entries.map(show).reverse());
+      const table = isUnpacked
+        ? createUnpackedTable(entries, options)
+        : createTable(entries, options);
+      expect(readGroups([[table]]).map(formatTestEntry), `seed ${seed}`).toEqual(
+        entries.map(formatTestEntry),
+      );
+      const backward = readGroups([[table]], true).map(formatTestEntry);
+      expect(backward, `seed ${seed}`).toEqual(entries.map(formatTestEntry).reverse());
       const keys = [
         ...entries.map(({ key }) => key),
         ...Array.from({ length: 40 }, () => randomKey(random)),
@@ -138,29 +143,29 @@ describe("a table", () => {
     }
   });
 
-  it("has its versions of a key in one block, and bounds that tell blocks apart", () => {
-    const random = seeded(3);
+  it("keeps all versions of a key in one block, which the index finds", () => {
+    const random = createXorshift(3);
     const entries = randomEntries(random, 400, 1);
-    const table = tableOf(entries, { blockBytes: 64, filterBitsPerKey: 0, compress: false });
-    const blocks = keysOfBlocks(table);
+    const table = createTable(entries, { blockBytes: 64, filterBitsPerKey: 0, compress: false });
+    const blocks = readBlockKeys(table);
     expect(blocks.length).toBeGreaterThan(20);
-    const { index } = table.map();
+    const { index } = table.loadIndexAndFilter();
     for (const [i, keys] of blocks.entries()) {
       const before = blocks[i - 1]?.at(-1);
       if (before !== undefined) expect(Buffer.compare(before, keys[0]!)).toBeLessThan(0);
-      for (const key of keys) expect(index.blockOf(key)).toBe(i);
+      for (const key of keys) expect(index.findBlock(key)).toBe(i);
     }
   });
 
-  it("has keys that only zeros and their ends tell apart, across blocks", () => {
+  it("distinguishes keys across blocks that differ only in trailing zeros and ones", () => {
     const keys = [0, 1, 2, 3, 4, 5, 6, 7, 8, 9].flatMap((zeros) => [
       Uint8Array.from([0x61, ...new Uint8Array(zeros)]),
       Uint8Array.from([0x61, ...new Uint8Array(zeros), 1]),
     ]);
     keys.sort(Buffer.compare);
     const entries = keys.map((key, i) => put(key, i + 1, new Uint8Array(64).fill(i)));
-    const table = tableOf(entries, { blockBytes: 64, filterBitsPerKey: 10, compress: false });
-    expect(table.facts.blockCount).toBe(keys.length);
+    const table = createTable(entries, { blockBytes: 64, filterBitsPerKey: 10, compress: false });
+    expect(table.metadata.blockCount).toBe(keys.length);
     for (const key of keys) {
       expectGet(table, entries, key, Number.POSITIVE_INFINITY);
       expectScan([table], entries, { key, inclusive: true });
@@ -168,10 +173,10 @@ describe("a table", () => {
     }
   });
 
-  it("may have one entry, an empty key, and nothing else", () => {
+  it("can hold a single entry, with an empty, short or maximum-length key", () => {
     for (const key of [new Uint8Array(0), bytes("k"), new Uint8Array(65_535).fill(0xff)]) {
       const entries = [put(key, 2 ** 40, new Uint8Array(0))];
-      for (const table of [tableOf(entries), unpackedTableOf(entries)]) {
+      for (const table of [createTable(entries), createUnpackedTable(entries)]) {
         expectGet(table, entries, key, Number.POSITIVE_INFINITY);
         expectGet(table, entries, key, 2 ** 40 - 1);
         expectScan([table], entries, { key, inclusive: true });
@@ -180,7 +185,7 @@ describe("a table", () => {
     }
   });
 
-  it("has values beyond its blocks and its write buffer, and keys of 64 KiB", () => {
+  it("holds values larger than a block or the write buffer, and 64 KiB keys", () => {
     const long = (last: number) => new Uint8Array(65_535).fill(1).fill(last, 65_534);
     const entries = [
       put(bytes("\0"), 1, new Uint8Array(300_000).fill(5)),
@@ -190,7 +195,9 @@ describe("a table", () => {
     ];
     for (const compress of [false, true]) {
       const options = { blockBytes: 4096, filterBitsPerKey: 10, compress };
-      const table = compress ? unpackedTableOf(entries, options) : tableOf(entries, options);
+      const table = compress
+        ? createUnpackedTable(entries, options)
+        : createTable(entries, options);
       expect(readGroups([[table]]).map(({ value }) => value.length)).toEqual(
         entries.map(({ value }) => value.length),
       );
@@ -199,9 +206,9 @@ describe("a table", () => {
     }
   });
 
-  it("is read with others that follow it as one", () => {
+  it("is scanned together with adjacent tables as one sorted run", () => {
     const fileSystem = new MemoryFileSystem();
-    const entries = randomEntries(seeded(4), 300, 1);
+    const entries = randomEntries(createXorshift(4), 300, 1);
     const cuts = entries.flatMap(({ key }, i) => {
       const isNew = i > 0 && Buffer.compare(entries[i - 1]!.key, key) !== 0;
       return isNew && i % 5 === 0 ? [i] : [];
@@ -217,19 +224,19 @@ describe("a table", () => {
     }
   });
 
-  it("says what is in it", () => {
-    const entries = randomEntries(seeded(8), 100, 500);
-    const { facts } = tableOf(entries);
-    expect(facts.entryCount).toBe(100);
-    expect(facts.deleteCount).toBe(entries.filter(({ isDelete }) => isDelete).length);
-    expect(facts.keyBytes).toBe(entries.reduce((sum, { key }) => sum + key.length, 0));
-    expect(facts.valueBytes).toBe(entries.reduce((sum, { value }) => sum + value.length, 0));
-    expect([facts.minSequence, facts.maxSequence]).toEqual([500, 599]);
-    expect(facts.smallest).toEqual(entries[0]!.key);
-    expect(facts.largest).toEqual(entries.at(-1)!.key);
+  it("reports its counts, sizes and bounds in its metadata", () => {
+    const entries = randomEntries(createXorshift(8), 100, 500);
+    const { metadata } = createTable(entries);
+    expect(metadata.entryCount).toBe(100);
+    expect(metadata.deleteCount).toBe(entries.filter(({ isDelete }) => isDelete).length);
+    expect(metadata.keyBytes).toBe(entries.reduce((sum, { key }) => sum + key.length, 0));
+    expect(metadata.valueBytes).toBe(entries.reduce((sum, { value }) => sum + value.length, 0));
+    expect([metadata.minSequence, metadata.maxSequence]).toEqual([500, 599]);
+    expect(metadata.smallest).toEqual(entries[0]!.key);
+    expect(metadata.largest).toEqual(entries.at(-1)!.key);
   });
 
-  it("is not written when its tail is beyond what its footer can say", () => {
+  it("never gets a footer whose offset was truncated to 32 bits", () => {
     let footer: Uint8Array;
     try {
       footer = encodeFooter(2 ** 32 + 5, 100);
@@ -237,6 +244,8 @@ describe("a table", () => {
       expect((error as Error).name).toMatch(/AssertionError|EngineError/);
       return;
     }
-    expect(footer, "a footer that says another offset").not.toEqual(encodeFooter(5, 100));
+    expect(footer, "the footer must not encode a truncated offset").not.toEqual(
+      encodeFooter(5, 100),
+    );
   });
 });

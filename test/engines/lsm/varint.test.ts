@@ -1,18 +1,18 @@
-// Goal: every whole number up to 2^53 - 1 is read back, by each of the readers, and followed by
-// what follows it. Method: all powers of two and their neighbours, and random numbers.
+// Goal: every decoder reads back any integer up to 2^53 - 1, and stops at the start of the next
+// one. Method: all powers of two and their neighbours, and random numbers.
 
 import { describe, expect, it } from "vitest";
 import {
-  longVarint,
+  readLongVarint,
   VARINT_BYTES_MAX,
   VarintReader,
   varintBytes,
   writeVarint,
 } from "../../../engines/storage/varint.ts";
-import { seeded } from "../support/stores.ts";
+import { createXorshift } from "../support/stores.ts";
 
-function numbers(): number[] {
-  const random = seeded(5);
+function createNumbers(): number[] {
+  const random = createXorshift(5);
   const list = [0];
   for (let exponent = 0; exponent <= 53; exponent++) {
     for (const near of [2 ** exponent - 1, 2 ** exponent, 2 ** exponent + 1]) {
@@ -26,8 +26,8 @@ function numbers(): number[] {
 }
 
 describe("varint", () => {
-  it("reads back what was written, one after the other", () => {
-    const list = numbers();
+  it("reads back a sequence of numbers", () => {
+    const list = createNumbers();
     const bytes = new Uint8Array(list.length * VARINT_BYTES_MAX);
     let at = 0;
     for (const number of list) {
@@ -41,16 +41,16 @@ describe("varint", () => {
     expect(reader.at).toBe(at);
   });
 
-  it("goes on from the third byte", () => {
+  it("readLongVarint finishes a number whose first two bytes are already decoded", () => {
     const bytes = new Uint8Array(VARINT_BYTES_MAX);
-    for (const number of numbers().filter((each) => each >= 2 ** 14)) {
+    for (const number of createNumbers().filter((each) => each >= 2 ** 14)) {
       writeVarint(bytes, 0, number);
       const low = (bytes[0]! & 127) | ((bytes[1]! & 127) << 7);
-      expect(longVarint(bytes, 2, low), `${number}`).toBe(number);
+      expect(readLongVarint(bytes, 2, low), `${number}`).toBe(number);
     }
   });
 
-  it("takes one byte below 128, and eight for the largest", () => {
+  it("uses one byte below 128, and eight bytes for the largest safe integer", () => {
     expect(varintBytes(127)).toBe(1);
     expect(varintBytes(128)).toBe(2);
     expect(varintBytes(Number.MAX_SAFE_INTEGER)).toBe(VARINT_BYTES_MAX);

@@ -1,30 +1,31 @@
-// The conformance suite once more, on a budget and files so small that each case evicts and rolls.
-// Every day only the cases that can tell the difference; in the nightly run all.
+// Runs the conformance suite again, with a memory budget and files so small that every case evicts
+// values and rolls over to new files. A normal run has only the cases that these sizes can affect;
+// the nightly run has all of them.
 
 import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterAll, describe, expect, test } from "vitest";
-import { inapplicable } from "../../../engines/conformance/case.ts";
+import { findSkipReason } from "../../../engines/conformance/case.ts";
 import { conformanceCases, runConformanceCase } from "../../../engines/conformance/suite.ts";
 import { nodeFileSystem } from "../../../engines/storage/machine.ts";
 import { engine } from "./tiny-memory.ts";
 
-const EVERYDAY = /^(cursors|snapshots|maintenance: [^f]|power: a loss at group)/;
+const DEFAULT_CASES = /^(cursors|snapshots|maintenance: [^f]|power: a power loss at group)/;
 
-describe("memory on a tiny budget conforms", () => {
+describe("conformance of the memory engine with a tiny budget", () => {
   const tempDir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-tiny-memory-"));
   afterAll(() => fs.rmSync(tempDir, { recursive: true, force: true }));
   const specifier = fileURLToPath(new URL("./tiny-memory.ts", import.meta.url));
   const options = { fileSystem: nodeFileSystem, tempDir, specifier };
   const isNightly = process.env.RINGBENCH_NIGHTLY === "1";
-  for (const one of conformanceCases()) {
-    if (inapplicable(one, engine.supports, options) !== undefined) continue;
-    if (!isNightly && !EVERYDAY.test(one.name)) continue;
-    test(one.name, async () => {
-      const result = await runConformanceCase(one, engine, options);
-      expect(result).toMatchObject({ name: one.name, outcome: "passed" });
+  for (const testCase of conformanceCases()) {
+    if (findSkipReason(testCase, engine.supports, options) !== undefined) continue;
+    if (!isNightly && !DEFAULT_CASES.test(testCase.name)) continue;
+    test(testCase.name, async () => {
+      const result = await runConformanceCase(testCase, engine, options);
+      expect(result).toMatchObject({ name: testCase.name, outcome: "passed" });
     });
   }
 });

@@ -1,5 +1,6 @@
-// Goal: snapshot files replace what was before them in small steps, and nobody notices: not readers
-// of now or of the past, not writers, not writes that are undone meanwhile.
+// Goal: a snapshot file (the memory engine's dump of all live records) replaces the earlier data
+// files in small steps, without affecting reads, reads from `snapshot()` views, writes, or writes
+// that are rolled back in the meantime. The writer of the file pauses at each asynchronous read.
 
 import fs from "node:fs";
 import path from "node:path";
@@ -11,7 +12,7 @@ import { completeOptions } from "../../../engines/options.ts";
 import type { File, OpenMode } from "../../../engines/storage/filesystem.ts";
 import { nodeFileSystem, systemClock } from "../../../engines/storage/machine.ts";
 import { FaultyFileSystem } from "../support/faulty-filesystem.ts";
-import { bytes, contents, inTempDir, open, seeded, text } from "../support/stores.ts";
+import { bytes, createXorshift, inTempDir, open, readContents, text } from "../support/stores.ts";
 import { TINY_SETTINGS, engine as tinyModule } from "./tiny-memory.ts";
 
 const COUNT = 1200;
@@ -22,12 +23,12 @@ async function fill(engine: Engine): Promise<void> {
   for (let i = 0; i < COUNT; i++) await engine.put(bytes(key(i)), bytes(newValue(i)));
 }
 
-function filesOf(dir: string): string[] {
+function listDataFiles(dir: string): string[] {
   return fs.readdirSync(dir).filter((name) => /\.(log|snap)$/.test(name));
 }
 
-describe("a snapshot file", () => {
-  it("leaves open snapshots and half-read scans what they were", async () => {
+describe("writing a snapshot file", () => {
+  it("does not affect open snapshots or partly read scans", async () => {
     await inTempDir(async (dir) => {
       const engine = await open(tinyModule, dir);
       await fill(engine);
@@ -49,16 +50,16 @@ describe("a snapshot file", () => {
         seen += chunk.count;
       }
       expect(seen).toBe(COUNT);
-      const pinned = filesOf(dir).length;
+      const pinned = listDataFiles(dir).length;
       snapshot.close();
       await engine.compact();
-      expect((await contents(engine)).size).toBe(COUNT / 2);
+      expect((await readContents(engine)).size).toBe(COUNT / 2);
       await engine.close();
-      expect(filesOf(dir).length).toBeLessThan(pinned);
+      expect(listDataFiles(dir).length).toBeLessThan(pinned);
     });
   });
 
-  it("waits for the one before, however many are asked for at once", async () => {
+  it("runs one at a time when several compactions are requested at once", async () => {
     await inTempDir(async (dir) => {
       const phases: string[] = [];
       const onEvent = ({ phase, id }: EngineEvent) => void phases.push(`${phase} ${id}`);
@@ -70,12 +71,12 @@ describe("a snapshot file", () => {
       await fill(engine);
       await Promise.all([engine.compact(), engine.compact(), engine.compact()]);
       expect(phases).toEqual(["begin 1", "end 1", "begin 2", "end 2", "begin 3", "end 3"]);
-      expect((await contents(engine)).size).toBe(COUNT);
+      expect((await readContents(engine)).size).toBe(COUNT);
       await engine.close();
     });
   });
 
-  it("is due at twice the live records, however often the store was opened since", async () => {
+  it("starts when the files are twice the size of the live data, even across reopens", async () => {
     await inTempDir(async (dir) => {
       let begun = 0;
       const onEvent = ({ phase }: EngineEvent) => void (begun += phase === "begin" ? 1 : 0);
@@ -94,7 +95,7 @@ describe("a snapshot file", () => {
     });
   });
 
-  it("is told of, begin and end, and gives dead space back", async () => {
+  it("emits begin and end events, and reclaims dead space", async () => {
     await inTempDir(async (dir) => {
       const events: EngineEvent[] = [];
       const onEvent = (event: EngineEvent) => void events.push(event);
@@ -113,12 +114,12 @@ describe("a snapshot file", () => {
       expect(engine.stats().spaceAmplification).toBeLessThan(1.2);
       expect(engine.stats().deadBytes).toBeLessThan(1000);
       await engine.close();
-      expect(filesOf(dir).length).toBe(engine.stats().files);
-      expect(filesOf(dir).filter((name) => name.endsWith(".snap")).length).toBeGreaterThan(2);
+      expect(listDataFiles(dir).length).toBe(engine.stats().files);
+      expect(listDataFiles(dir).filter((name) => name.endsWith(".snap")).length).toBeGreaterThan(2);
     });
   });
 
-  it("takes small steps, with other work between them", async () => {
+  it("proceeds in small steps, with other work between them", async () => {
     await inTempDir(async (dir) => {
       const fileSystem = new FaultyFileSystem();
       const settings = { memoryBytes: 2 ** 20, snapshotLogBytes: 2 ** 40 };
@@ -137,7 +138,7 @@ describe("a snapshot file", () => {
       };
       await engine.compact();
       fileSystem.onBackgroundRead = () => {};
-      expect(read, "most of it was not in memory").toBeGreaterThan(3_000_000);
+      expect(read, "most values must be read from disk").toBeGreaterThan(3_000_000);
       expect(readMax).toBeLessThanOrEqual(72 * 1024);
       expect(pauses).toBeGreaterThan(40);
       const check = async (engine: Engine) => {
@@ -149,23 +150,23 @@ describe("a snapshot file", () => {
       };
       await check(engine);
       await engine.close();
-      const again = await open(memoryModule, dir, { settings });
-      await check(again);
-      await again.close();
+      const reopened = await open(memoryModule, dir, { settings });
+      await check(reopened);
+      await reopened.close();
     });
   });
 });
 
-/** The longest turns of the event loop while a million keys go to a snapshot file. */
-async function longestTurns(dir: string): Promise<string> {
+/** Measures the longest event-loop ticks while a million keys are written to a snapshot file. */
+async function measureLongestTicks(dir: string): Promise<string> {
   const settings = { snapshotLogBytes: 2 ** 40 };
   const engine = await memoryModule.open(completeOptions({ dir, settings }));
   const value = new Uint8Array(100).fill(7);
-  const random = seeded(1);
+  const random = createXorshift(1);
   for (let i = 0; i < 1_000_000; i++) await engine.put(bytes(`k${i}`.padStart(16, "0")), value);
   await engine.flush();
   const probe = nodeFileSystem.openSync(path.join(dir, "ENGINE"), "read");
-  const turns: number[] = [];
+  const ticksMs: number[] = [];
   let isDone = false;
   const compacted = engine.compact().finally(() => {
     isDone = true;
@@ -176,29 +177,31 @@ async function longestTurns(dir: string): Promise<string> {
     await engine.get(key);
     await engine.put(key, value);
     const now = systemClock.now();
-    turns.push((now - last) / 1e6);
+    ticksMs.push((now - last) / 1e6);
     last = now;
   }
   await compacted;
   probe.closeSync();
   await engine.close();
-  turns.sort((left, right) => right - left);
-  const p999 = turns[Math.floor(turns.length / 1000)]!;
-  const longest = turns.slice(0, 5).map((ms) => ms.toFixed(2));
-  return `${longest.join(", ")} ms; p99.9 ${p999.toFixed(2)} ms of ${turns.length} turns`;
+  ticksMs.sort((left, right) => right - left);
+  const p999 = ticksMs[Math.floor(ticksMs.length / 1000)]!;
+  const longest = ticksMs.slice(0, 5).map((ms) => ms.toFixed(2));
+  return `${longest.join(", ")} ms; p99.9 ${p999.toFixed(2)} ms of ${ticksMs.length} ticks`;
 }
 
 if (process.env.RINGBENCH_NIGHTLY === "1") {
-  describe("a snapshot file of a million keys", () => {
-    it("does not stop the world: for people to read, on a quiet machine", async () => {
+  describe("writing a snapshot file of a million keys", () => {
+    it("prints its longest pauses, for manual review on an idle machine", async () => {
       await inTempDir(async (dir) => {
-        process.stdout.write(`longest turns during a snapshot: ${await longestTurns(dir)}\n`);
+        process.stdout.write(
+          `longest ticks during a snapshot: ${await measureLongestTicks(dir)}\n`,
+        );
       });
     });
   });
 }
 
-/** Syncs of logs off the thread wait for a gate; `renames` counts the manifests. */
+/** Asynchronous syncs of log files wait for `gate`. `renames` counts manifest updates. */
 class GatedFileSystem extends FaultyFileSystem {
   gate: Promise<void> = Promise.resolve();
   renames = 0;
@@ -219,11 +222,17 @@ class GatedFileSystem extends FaultyFileSystem {
 }
 
 /**
- * A compaction with a write, to key `i`, that is visible from pause `from` of its phase on, and
- * whose own write(2) fails at pause `until`, unless something wrote it before. Phase 1 copies
- * records, phase 2 moves words: the first rename lists the new log, the second the snapshot file.
+ * Runs a compaction concurrently with a write to key `i`. The write becomes visible at pause `from`
+ * of the given phase, and its write(2) fails at pause `until`, unless it was written earlier. Phase
+ * 1 copies records, and begins with the rename of the manifest that lists the new log. Phase 2
+ * updates the index entries, and begins with the rename that lists the snapshot file.
  */
-async function compactAround(phase: 1 | 2, i: number, from: number, until: number): Promise<void> {
+async function compactWithFailingWrite(
+  phase: 1 | 2,
+  i: number,
+  from: number,
+  until: number,
+): Promise<void> {
   await inTempDir(async (dir) => {
     const fileSystem = new GatedFileSystem();
     const settings = { memoryBytes: 64 * 1024, snapshotLogBytes: 2 ** 40 };
@@ -239,7 +248,8 @@ async function compactAround(phase: 1 | 2, i: number, from: number, until: numbe
       pauses++;
       if (pauses === from) {
         fileSystem.gate = gate.promise;
-        // While the sync of this write waits, the next one is visible, and not written yet.
+        // While the sync of this write is blocked, the next write is visible but not yet in the
+        // file.
         void engine.put(bytes("first"), bytes("synced"));
         code = Promise.resolve()
           .then(() => {})
@@ -261,21 +271,21 @@ async function compactAround(phase: 1 | 2, i: number, from: number, until: numbe
     );
     expect(["done", "ENGINE_NO_SPACE"]).toContain(await compacted);
     gate.resolve();
-    expect(pauses, "both pauses came").toBeGreaterThanOrEqual(until);
+    expect(pauses, "both pauses must be reached").toBeGreaterThanOrEqual(until);
     const wanted = (await code) === "done" ? "newest" : newValue(i);
     expect(text(await engine.get(bytes(key(i))))).toBe(wanted);
     await engine.close();
     engine = await open(memoryModule, dir, { settings });
     expect(text(await engine.get(bytes(key(i))))).toBe(wanted);
-    expect((await contents(engine)).size).toBe(20_001);
+    expect((await readContents(engine)).size).toBe(20_001);
     await engine.close();
   });
 }
 
-describe("a write that is undone during a snapshot", () => {
-  it("while records are copied, leaves its key with its old value", () =>
-    compactAround(1, 10_000, 10, 55));
+describe("a write that is rolled back while a snapshot file is written", () => {
+  it("leaves the old value, if records are being copied", () =>
+    compactWithFailingWrite(1, 10_000, 10, 55));
 
-  it("while words are moved, leaves its key with its old value", () =>
-    compactAround(2, 19_999, 1, 1));
+  it("leaves the old value, if the index is being updated", () =>
+    compactWithFailingWrite(2, 19_999, 1, 1));
 });

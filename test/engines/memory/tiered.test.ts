@@ -1,5 +1,6 @@
-// Goal: values that do not fit into memory are read from their files, verified, and nothing that
-// is read depends on where a value is. Method: stores many times larger than their budget.
+// Goal: values that do not fit in memory are read from their files and verified, and the result of
+// a read never depends on where the value is. Method: stores many times larger than their memory
+// budget.
 
 import fs from "node:fs";
 import path from "node:path";
@@ -11,7 +12,7 @@ import { memoryModule } from "../../../engines/memory/memory.ts";
 import { completeOptions } from "../../../engines/options.ts";
 import { hashKey } from "../../../engines/storage/record.ts";
 import { FaultyFileSystem } from "../support/faulty-filesystem.ts";
-import { bytes, contents, inTempDir, open, seeded, text } from "../support/stores.ts";
+import { bytes, createXorshift, inTempDir, open, readContents, text } from "../support/stores.ts";
 import { TINY_SETTINGS, engine as tinyModule } from "./tiny-memory.ts";
 
 const COUNT = 1200;
@@ -22,35 +23,39 @@ async function fill(engine: Engine): Promise<void> {
   for (let i = 0; i < COUNT; i++) await engine.put(bytes(key(i)), bytes(newValue(i)));
 }
 
-const logsOf = (dir: string) => fs.readdirSync(dir).filter((name) => name.endsWith(".log"));
+const listLogs = (dir: string) => fs.readdirSync(dir).filter((name) => name.endsWith(".log"));
 const misses = (engine: Engine) => engine.stats().cacheMisses!;
 const hits = (engine: Engine) => engine.stats().cacheHits!;
 
-describe("a store larger than its budget", () => {
-  it("reads every value, keeps within the budget, and says how it went", async () => {
+describe("a store larger than its memory budget", () => {
+  it("reads every value, stays within the budget, and counts hits and misses", async () => {
     await inTempDir(async (dir) => {
       const engine = await open(tinyModule, dir);
       await fill(engine);
-      const withinBudget = () =>
+      const expectWithinBudget = () =>
         expect(engine.stats().memoryBytes!.values).toBeLessThanOrEqual(TINY_SETTINGS.memoryBytes);
-      withinBudget();
+      expectWithinBudget();
       for (let i = 0; i < COUNT; i++)
         expect(text(await engine.get(bytes(key(i))))).toBe(newValue(i));
       expect(hits(engine) + misses(engine)).toBe(COUNT);
       expect(misses(engine)).toBeGreaterThan(COUNT / 2);
       expect(engine.stats().bytesRead!.get).toBeGreaterThan(misses(engine) * 200);
       expect(await engine.get(bytes("absent"))).toBeUndefined();
-      expect(misses(engine) + hits(engine), "an absent key is neither").toBe(COUNT);
-      withinBudget();
+      expect(misses(engine) + hits(engine), "an absent key is neither a hit nor a miss").toBe(
+        COUNT,
+      );
+      expectWithinBudget();
       await engine.close();
-      const again = await open(tinyModule, dir);
-      expect(again.stats().memoryBytes!.values).toBeLessThanOrEqual(TINY_SETTINGS.memoryBytes);
-      expect(await contents(again)).toEqual(new Map(range().map((i) => [key(i), newValue(i)])));
-      await again.close();
+      const reopened = await open(tinyModule, dir);
+      expect(reopened.stats().memoryBytes!.values).toBeLessThanOrEqual(TINY_SETTINGS.memoryBytes);
+      expect(await readContents(reopened)).toEqual(
+        new Map(range().map((i) => [key(i), newValue(i)])),
+      );
+      await reopened.close();
     });
   });
 
-  it("keeps a value that is read often in memory, and a scan leaves no trace", async () => {
+  it("keeps frequently read values in memory, even across a scan", async () => {
     await inTempDir(async (dir) => {
       const engine = await open(tinyModule, dir);
       await fill(engine);
@@ -61,9 +66,9 @@ describe("a store larger than its budget", () => {
       }
       const before = misses(engine);
       const { values } = engine.stats().memoryBytes!;
-      expect((await contents(engine)).size).toBe(COUNT);
+      expect((await readContents(engine)).size).toBe(COUNT);
       expect(engine.stats().bytesRead!.scan).toBeGreaterThan(100_000);
-      expect(misses(engine), "a scan is no miss").toBe(before);
+      expect(misses(engine), "a scan must not count as a miss").toBe(before);
       expect(engine.stats().memoryBytes!.values).toBe(values);
       for (const i of hot) await engine.get(bytes(key(i)));
       expect(misses(engine) - before).toBeLessThan(hot.length / 10);
@@ -71,29 +76,29 @@ describe("a store larger than its budget", () => {
     });
   });
 
-  it("answers gets from where it would have without the scans between them", async () => {
-    const outcome = (withScans: boolean) =>
+  it("has the same hits and misses with and without interleaved scans", async () => {
+    const countHitsAndMisses = (withScans: boolean) =>
       inTempDir(async (dir) => {
         const engine = await open(tinyModule, dir);
-        const random = seeded(11);
+        const random = createXorshift(11);
         await fill(engine);
         for (let i = 0; i < 4000; i++) {
           await engine.get(bytes(key(random(random(COUNT) + 1))));
-          if (withScans && i % 250 === 0) await contents(engine);
+          if (withScans && i % 250 === 0) await readContents(engine);
         }
         const counts = [hits(engine), misses(engine)];
         await engine.close();
         return counts;
       });
-    expect(await outcome(true)).toEqual(await outcome(false));
+    expect(await countHitsAndMisses(true)).toEqual(await countHitsAndMisses(false));
   });
 
-  it("finds damage of a value that is not in memory, and names file and offset", async () => {
+  it("reports the file and offset of a corrupted value that is not in memory", async () => {
     await inTempDir(async (dir) => {
       const settings = { ...TINY_SETTINGS, fileSizeBytes: 2 ** 20, snapshotLogBytes: 2 ** 20 };
       const engine = await open(memoryModule, dir, { settings });
       await fill(engine);
-      const [name] = logsOf(dir);
+      const [name] = listLogs(dir);
       const content = fs.readFileSync(path.join(dir, name!));
       const at = content.indexOf(`0:${"v".repeat(200)}`);
       content[at + 50]! ^= 4;
@@ -114,18 +119,18 @@ describe("a store larger than its budget", () => {
     });
   });
 
-  it("reads the old value after a write that failed, whatever was in memory", async () => {
+  it("returns the old value after a failed write", async () => {
     await inTempDir(async (dir) => {
       const fileSystem = new FaultyFileSystem();
       const engine = await open(tinyModule, dir, { fileSystem });
       await engine.put(bytes("key"), bytes("old"));
-      const refused = [
+      const failingWrites = [
         () => engine.put(bytes("key"), bytes("new")),
         () => engine.delete(bytes("key")),
         () => engine.put(bytes("other"), bytes("new")),
         () => engine.batch(new WriteBatch().put(bytes("key"), bytes("new")).delete(bytes("key"))),
       ];
-      for (const write of refused) {
+      for (const write of failingWrites) {
         fileSystem.failNext("write", "ENOSPC");
         expect(write).toThrow(/ENOSPC/);
         expect(text(await engine.get(bytes("key")))).toBe("old");
@@ -135,7 +140,7 @@ describe("a store larger than its budget", () => {
     });
   });
 
-  it("keeps keys of one hash apart", async () => {
+  it("distinguishes keys with the same hash", async () => {
     const first = new Map<number, string>();
     let pair: [string, string] | undefined;
     for (let i = 0; pair === undefined; i++) {
@@ -147,17 +152,17 @@ describe("a store larger than its budget", () => {
       const engine = await open(tinyModule, dir);
       for (const name of pair) await engine.put(bytes(name), bytes(`of ${name}`));
       for (const name of pair) expect(text(await engine.get(bytes(name)))).toBe(`of ${name}`);
-      expect([...(await contents(engine)).values()]).toEqual(
+      expect([...(await readContents(engine)).values()]).toEqual(
         pair.map((name) => `of ${name}`).sort(),
       );
       await engine.delete(bytes(pair[0]));
       expect(await engine.get(bytes(pair[0]))).toBeUndefined();
-      expect([...(await contents(engine)).keys()]).toEqual([pair[1]]);
+      expect([...(await readContents(engine)).keys()]).toEqual([pair[1]]);
       await engine.close();
     });
   });
 
-  it("times a sample of gets, from memory and from files apart", async () => {
+  it("samples the latency of gets, separately for hits and misses", async () => {
     await inTempDir(async (dir) => {
       let now = 0;
       const fileSystem = new FaultyFileSystem();
@@ -175,7 +180,7 @@ describe("a store larger than its budget", () => {
     });
   });
 
-  it("refuses settings out of range", async () => {
+  it("rejects out-of-range and unknown settings", async () => {
     await inTempDir(async (dir) => {
       for (const settings of [{ memoryBytes: 1000 }, { fileSizeBytes: 1 }, { unheardOf: 1 }]) {
         await expect(open(memoryModule, dir, { settings })).rejects.toMatchObject({
@@ -186,15 +191,16 @@ describe("a store larger than its budget", () => {
   });
 });
 
-describe("random calls on a tiny budget", () => {
+describe("random operations with a tiny budget", () => {
+  // Write grouping: `one` writes each put separately, and `tick` combines the puts of one tick.
   it.each<[number, Durability, "one" | "tick"]>([
     [1, "memory", "one"],
     [2, "os", "one"],
     [3, "os", "tick"],
     [4, "group", "tick"],
-  ])("seed %i at %s, writes by %s: are those of a Map", async (seed, durability, writeGrouping) => {
+  ])("match a Map: seed %i, %s, grouping %s", async (seed, durability, writeGrouping) => {
     await inTempDir(async (dir) => {
-      const random = seeded(seed);
+      const random = createXorshift(seed);
       const options = { durability, writeGrouping };
       let engine = await open(tinyModule, dir, options);
       const model = new Map<string, string>();
@@ -223,12 +229,12 @@ describe("random calls on a tiny budget", () => {
         } else if (action < 38) {
           expect(text(await engine.get(bytes(name))), what).toBe(model.get(name));
           const old = text(await engine.get(bytes(name), snapshot));
-          expect(old, `${what}, in the past`).toBe(snapshotState.get(name));
+          expect(old, `${what}, from the snapshot`).toBe(snapshotState.get(name));
         } else if (action === 38 && random(10) === 0) {
           background = engine.compact();
           if (random(2) === 0) await background;
         } else if (random(20) === 0) {
-          expect(await contents(engine), what).toEqual(model);
+          expect(await readContents(engine), what).toEqual(model);
           snapshot.close();
           if (random(2) === 0) {
             await background;
@@ -245,9 +251,9 @@ describe("random calls on a tiny budget", () => {
       await engine.checkpoint(copy);
       await engine.close();
       for (const folder of [dir, copy]) {
-        const again = await open(tinyModule, folder, options);
-        expect(await contents(again), folder).toEqual(model);
-        await again.close();
+        const reopened = await open(tinyModule, folder, options);
+        expect(await readContents(reopened), folder).toEqual(model);
+        await reopened.close();
       }
     });
   });

@@ -1,4 +1,4 @@
-// The order and the number of commits, on a store that commits when it is told to.
+// Tests the order and number of commits, using a fake store whose commits the test completes.
 
 import { expect, test } from "vitest";
 import { WriteBatch } from "../../../engines/batch.ts";
@@ -10,13 +10,16 @@ import {
   SingleCommits,
 } from "../../../engines/native/leveldb.ts";
 
-/** Notes each commit as its keys, and leaves it under way until `finish`. */
+/**
+ * Records the keys of each commit, and leaves the commit pending until `finish` is called. A put of
+ * key 2 is recorded as "2", and a delete as "-2".
+ */
 class SlowStore {
   readonly commits: string[][] = [];
   readonly syncs: boolean[] = [];
   readonly #waiting: { resolve: () => void; reject: (error: Error) => void }[] = [];
 
-  get underWay(): number {
+  get pendingCommits(): number {
     return this.#waiting.length;
   }
 
@@ -58,16 +61,20 @@ class SlowStore {
 
 const key = (n: number) => Uint8Array.of(n);
 const VALUE = Uint8Array.of(9);
-const same = (error: unknown) => error as Error;
+const passError = (error: unknown) => error as Error;
 
-/** Lets promises that can go on go on. */
+/** Runs pending microtasks. */
 async function settle(): Promise<void> {
   for (let i = 0; i < 10; i++) await undefined;
 }
 
-test("single commits: one each, one at a time, in the order of the calls", async () => {
+test("single commits: each call is one commit, run one at a time in call order", async () => {
   const store = new SlowStore();
-  const queue: CommitQueue = new SingleCommits(store as unknown as ClassicLevelStore, true, same);
+  const queue: CommitQueue = new SingleCommits(
+    store as unknown as ClassicLevelStore,
+    true,
+    passError,
+  );
   const done = [
     queue.put(key(1), VALUE),
     queue.delete(key(2)),
@@ -76,7 +83,7 @@ test("single commits: one each, one at a time, in the order of the calls", async
   ];
   for (let i = 1; i <= 4; i++) {
     await settle();
-    expect(store.underWay).toBe(1);
+    expect(store.pendingCommits).toBe(1);
     expect(store.commits.length).toBe(i);
     store.finish();
   }
@@ -85,9 +92,9 @@ test("single commits: one each, one at a time, in the order of the calls", async
   expect(store.syncs).toEqual([true, true, true, true]);
 });
 
-test("single commits: a failure is told to its writer, and the next goes on", async () => {
+test("single commits: a failure rejects only its own write, and the next one runs", async () => {
   const store = new SlowStore();
-  const queue = new SingleCommits(store as unknown as ClassicLevelStore, false, same);
+  const queue = new SingleCommits(store as unknown as ClassicLevelStore, false, passError);
   const first = queue.put(key(1), VALUE);
   const second = queue.put(key(2), VALUE);
   first.catch(() => {});
@@ -100,9 +107,9 @@ test("single commits: a failure is told to its writer, and the next goes on", as
   expect(store.commits).toEqual([["1"], ["2"]]);
 });
 
-test("grouped commits: a turn is one, and what comes meanwhile is the next", async () => {
+test("grouped commits: writes of one tick share a commit; later ones share the next", async () => {
   const store = new SlowStore();
-  const queue = new GroupedCommits(store as unknown as ClassicLevelStore, true, same);
+  const queue = new GroupedCommits(store as unknown as ClassicLevelStore, true, passError);
   const first = queue.put(key(1), VALUE);
   expect(queue.delete(key(2))).toBe(first);
   expect(store.commits).toEqual([]);
@@ -111,7 +118,7 @@ test("grouped commits: a turn is one, and what comes meanwhile is the next", asy
   const second = queue.put(key(3), VALUE);
   const batch = queue.batch(new WriteBatch().put(key(4), VALUE));
   await settle();
-  expect(store.underWay).toBe(1);
+  expect(store.pendingCommits).toBe(1);
   store.finish();
   await first;
   await settle();
@@ -123,9 +130,9 @@ test("grouped commits: a turn is one, and what comes meanwhile is the next", asy
   await Promise.all([second, batch]);
 });
 
-test("grouped commits: writers that one commit woke meet again in the next", async () => {
+test("grouped commits: writers resumed by one commit share the next commit", async () => {
   const store = new SlowStore();
-  const queue = new GroupedCommits(store as unknown as ClassicLevelStore, false, same);
+  const queue = new GroupedCommits(store as unknown as ClassicLevelStore, false, passError);
   const client = async (n: number) => {
     for (let i = 0; i < 3; i++) await queue.put(key(n), VALUE);
   };
@@ -138,9 +145,9 @@ test("grouped commits: writers that one commit woke meet again in the next", asy
   expect(store.commits).toEqual(Array.from({ length: 3 }, () => ["1", "2", "3", "4"]));
 });
 
-test("grouped commits: settled waits for what is gathered and what is under way", async () => {
+test("grouped commits: settled() waits for both queued and running commits", async () => {
   const store = new SlowStore();
-  const queue = new GroupedCommits(store as unknown as ClassicLevelStore, false, same);
+  const queue = new GroupedCommits(store as unknown as ClassicLevelStore, false, passError);
   queue.put(key(1), VALUE).catch(() => {});
   await settle();
   queue.put(key(2), VALUE).catch(() => {});

@@ -1,5 +1,7 @@
-// What adapters do at `os` so that a flush lasts, seen from outside; that it does last is for
-// test/engines/power-loss/.
+// Tests the visible behaviour of the native adapters at durability `os` (no sync per write) after a
+// flush. An engine whose unsynced writes could destroy flushed data then switches to a stronger
+// durability level, `osOnceFlushed`, unless the store is disposable (`scratch`). The tests in
+// test/engines/power-loss/ check that the flushed data actually survives.
 
 import { execFileSync } from "node:child_process";
 import path from "node:path";
@@ -8,44 +10,52 @@ import { afterEach, expect, test, vi } from "vitest";
 import type { Engine } from "../../../engines/engine.ts";
 import { loadEngine, openEngine } from "../../../engines/registry.ts";
 import type { Result } from "../../../reports/model/result.ts";
-import { bytes, contents, inTempDir, text } from "../support/stores.ts";
+import { bytes, inTempDir, readContents, text } from "../support/stores.ts";
 
 const MAIN = path.join(import.meta.dirname, "../../../bench/cli/main.ts");
 
 afterEach(() => vi.restoreAllMocks());
 
-/** The package may have been left out. */
+/** The engine's package is optional, and may not be installed. */
 async function isInstalled(name: string): Promise<boolean> {
   return !(await loadEngine(name)).version().endsWith("not installed");
 }
 
-async function levelsOf(dir: string, scratch: boolean): Promise<(string | undefined)[]> {
+async function collectReportedLevels(
+  dir: string,
+  scratch: boolean,
+): Promise<(string | undefined)[]> {
   const levels: (string | undefined)[] = [];
-  const note = (engine: Engine) => levels.push(engine.stats().durability);
-  for (let life = 0; life < 2; life++) {
+  const recordLevel = (engine: Engine) => levels.push(engine.stats().durability);
+  for (let cycle = 0; cycle < 2; cycle++) {
     const engine = await openEngine("lmdb", { dir, scratch });
-    await engine.put(bytes("k"), bytes(String(life)));
-    note(engine);
+    await engine.put(bytes("k"), bytes(String(cycle)));
+    recordLevel(engine);
     await engine.flush();
-    await engine.put(bytes("k"), bytes(String(life)));
-    note(engine);
+    await engine.put(bytes("k"), bytes(String(cycle)));
+    recordLevel(engine);
     expect(engine.durability).toBe("os");
     await engine.close();
   }
   return levels;
 }
 
-test("lmdb works at the level of its manifest from the first flush on, and says so", async () => {
+test("lmdb switches to its `osOnceFlushed` level at the first flush, and reports it", async () => {
   if (!(await isInstalled("lmdb"))) return;
   const { osOnceFlushed } = (await loadEngine("lmdb")).supports;
   expect(osOnceFlushed).toBe("group");
   await inTempDir(async (dir) => {
-    expect(await levelsOf(`${dir}/kept`, false)).toEqual([undefined, "group", "group", "group"]);
-    expect(await levelsOf(`${dir}/scratch`, true)).toEqual(Array(4).fill(undefined));
+    expect(await collectReportedLevels(`${dir}/kept`, false)).toEqual([
+      undefined,
+      "group",
+      "group",
+      "group",
+    ]);
+    expect(await collectReportedLevels(`${dir}/scratch`, true)).toEqual(Array(4).fill(undefined));
   });
 });
 
-test.each(["lmdb", "sqlite"])("%s: what was open goes on over the first flush", async (name) => {
+test.each(["lmdb", "sqlite"])("%s: open readers survive the first flush", async (name) => {
   if (!(await isInstalled(name))) return;
   await inTempDir(async (dir) => {
     const engine = await openEngine(name, { dir });
@@ -59,7 +69,7 @@ test.each(["lmdb", "sqlite"])("%s: what was open goes on over the first flush", 
     expect((await cursor.next())?.count).toBe(1);
     await cursor.close();
     snapshot.close();
-    expect(await contents(engine)).toEqual(
+    expect(await readContents(engine)).toEqual(
       new Map([
         ["a", "2"],
         ["b", "2"],
@@ -69,10 +79,10 @@ test.each(["lmdb", "sqlite"])("%s: what was open goes on over the first flush", 
   });
 });
 
-test("a benchmark that loads, flushes and opens again measures lmdb at os itself", async () => {
+test("a benchmark that loads, flushes and reopens still measures lmdb at os", async () => {
   if (!(await isInstalled("lmdb"))) return;
-  const what = ["--engines", "lmdb", "--benchmarks", "overwrite", "--records", "500"];
-  const args = [MAIN, "engines", ...what, "--durability", "os", "--json"];
+  const selection = ["--engines", "lmdb", "--benchmarks", "overwrite", "--records", "500"];
+  const args = [MAIN, "engines", ...selection, "--durability", "os", "--json"];
   const output = execFileSync(process.execPath, args, { encoding: "utf8", stdio: "pipe" });
   const { rows } = JSON.parse(output) as Pick<Result, "rows">;
   expect(rows.map(({ durability, stats }) => [durability, stats.durability])).toEqual([
@@ -80,12 +90,12 @@ test("a benchmark that loads, flushes and opens again measures lmdb at os itself
   ]);
 });
 
-test("sqlite asks for syncs that reach the disk on macOS too", async () => {
+test("sqlite enables fullfsync, so that syncs reach the disk on macOS too", async () => {
   const exec = vi.spyOn(DatabaseSync.prototype, "exec");
   await inTempDir(async (dir) => {
     await (await openEngine("sqlite", { dir, durability: "sync" })).close();
   });
-  const asked = exec.mock.calls.join(";");
-  expect(asked).toMatch(/PRAGMA fullfsync = ON/);
-  expect(asked).toMatch(/PRAGMA checkpoint_fullfsync = ON/);
+  const statements = exec.mock.calls.join(";");
+  expect(statements).toMatch(/PRAGMA fullfsync = ON/);
+  expect(statements).toMatch(/PRAGMA checkpoint_fullfsync = ON/);
 });

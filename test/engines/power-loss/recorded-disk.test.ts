@@ -1,5 +1,8 @@
 import { expect, test } from "vitest";
-import { type DiskEvent, filesAfterPowerLoss } from "../../../engines/power-loss/recorded-disk.ts";
+import {
+  computeFilesAfterPowerLoss,
+  type DiskEvent,
+} from "../../../engines/power-loss/recorded-disk.ts";
 import { Random } from "../../../workloads/random.ts";
 
 const open = (file: string): DiskEvent => ({ kind: "open", file });
@@ -10,15 +13,15 @@ const synced = (file: string, sync: number): DiskEvent[] => [
   { kind: "sync-begin", file, sync },
   { kind: "sync-end", file, sync },
 ];
-/** The recorded folder itself. */
+/** The path of the recorded folder itself. */
 const FOLDER = "";
 
-/** What of each file was seen, over many losses. */
-function seen(events: readonly DiskEvent[]): Record<string, string[]> {
+/** Simulates many power losses, and returns the distinct contents that each file was left with. */
+function collectOutcomes(events: readonly DiskEvent[]): Record<string, string[]> {
   const found: Record<string, Set<string>> = {};
   const names = new Set(events.map((event) => event.file));
   for (let seed = 0; seed < 300; seed++) {
-    const files = filesAfterPowerLoss(events, new Random(seed));
+    const files = computeFilesAfterPowerLoss(events, new Random(seed));
     for (const name of names) {
       const bytes = files.get(name);
       found[name] ??= new Set();
@@ -28,21 +31,21 @@ function seen(events: readonly DiskEvent[]): Record<string, string[]> {
   return Object.fromEntries(Object.entries(found).map(([name, all]) => [name, [...all].sort()]));
 }
 
-test("what was synced is there, and of the rest all, some or nothing", () => {
+test("synced data survives, and unsynced data may or may not", () => {
   const events = [open("a"), write("a", "old"), ...synced("a", 1), write("a", "new")];
-  expect(seen(events)).toEqual({ a: ["absent", "new", "old"] });
-  const { a, b } = seen([...events, ...synced(FOLDER, 2), open("b")]);
+  expect(collectOutcomes(events)).toEqual({ a: ["absent", "new", "old"] });
+  const { a, b } = collectOutcomes([...events, ...synced(FOLDER, 2), open("b")]);
   expect({ a, b }).toEqual({ a: ["new", "old"], b: ["", "absent"] });
 });
 
-test("names change in their order, and a synced folder keeps them", () => {
+test("directory changes survive in order, and a folder sync makes them durable", () => {
   const changes: DiskEvent[] = [
     ...[open("a"), open("c"), ...synced(FOLDER, 1)],
     { kind: "rename", file: "a", to: "b" },
     { kind: "remove", file: "c" },
   ];
-  const left = (seed: number) =>
-    [...filesAfterPowerLoss(changes, new Random(seed)).keys()].sort().join();
-  const all = new Set(Array.from({ length: 100 }, (_, seed) => left(seed)));
+  const listSurvivors = (seed: number) =>
+    [...computeFilesAfterPowerLoss(changes, new Random(seed)).keys()].sort().join();
+  const all = new Set(Array.from({ length: 100 }, (_, seed) => listSurvivors(seed)));
   expect([...all].sort()).toEqual(["a,c", "b", "b,c"]);
 });

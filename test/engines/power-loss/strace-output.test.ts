@@ -6,18 +6,18 @@ import { fuzz } from "../../support/fuzz.ts";
 
 const hex = (text: string) =>
   [...Buffer.from(text)].map((byte) => `\\x${byte.toString(16).padStart(2, "0")}`).join("");
-const quoted = (name: string) => `"${hex(`/room/${name}`)}"`;
-const file = (fd: number, name: string) => `${fd}<${hex(`/room/${name}`)}>`;
+const quoted = (name: string) => `"${hex(`/data/${name}`)}"`;
+const file = (fd: number, name: string) => `${fd}<${hex(`/data/${name}`)}>`;
 const open = (fd: number, name: string, flags = "O_RDWR|O_CREAT") =>
   `7 openat(AT_FDCWD<${hex("/")}>, ${quoted(name)}, ${flags}, 0644) = ${file(fd, name)}`;
-const read = (...lines: string[]) => readTrace(Buffer.from(lines.join("\n")), "/room");
+const read = (...lines: string[]) => readTrace(Buffer.from(lines.join("\n")), "/data");
 
-const PARTS = `[{iov_base="${hex("t")}", iov_len=1}, {iov_base="${hex("wo")}", iov_len=2}]`;
+const IOVECS = `[{iov_base="${hex("t")}", iov_len=1}, {iov_base="${hex("wo")}", iov_len=2}]`;
 const WRITES = [
   open(3, "a"),
   `7 write(${file(3, "a")}, "${hex("one")}", 3) = 3`,
   `8 fdatasync(${file(3, "a")} <unfinished ...>`,
-  `7 writev(${file(3, "a")}, ${PARTS}, 2) = 3`,
+  `7 writev(${file(3, "a")}, ${IOVECS}, 2) = 3`,
   "8 <... fdatasync resumed>)               = 0",
   `7 pwrite64(${file(3, "a")}, "${hex("x")}", 1, 9) = 1`,
   `7 unlink(${quoted("none")}) = -1 ENOENT (No such file or directory)`,
@@ -25,12 +25,12 @@ const WRITES = [
   "8 +++ exited with 0 +++",
 ];
 
-test("positions follow from what was written before; threads are told apart", () => {
-  const told = read(...WRITES).map((event) => {
+test("tracks file positions across writes, and matches calls by thread", () => {
+  const events = read(...WRITES).map((event) => {
     const at = event.kind === "write" ? [event.position, Buffer.from(event.bytes).toString()] : [];
     return [event.kind, ...at];
   });
-  expect(told).toEqual([
+  expect(events).toEqual([
     ["open"],
     ["write", 0, "one"],
     ["sync-begin"],
@@ -40,9 +40,9 @@ test("positions follow from what was written before; threads are told apart", ()
   ]);
 });
 
-test("files and folders are synced, renamed and removed by their names", () => {
+test("parses syncs, renames and removals of files and folders", () => {
   const events = read(
-    `7 fsync(5<${hex("/room")}>) = 0`,
+    `7 fsync(5<${hex("/data")}>) = 0`,
     `7 rename(${quoted("a")}, ${quoted("b")}) = 0`,
     `7 unlink(${quoted("c")}) = 0`,
   );
@@ -59,25 +59,33 @@ const map = (name: string) =>
 const punch = (flags: string) => `7 fallocate(${file(3, "a")}, ${flags}, 0, 4096) = 0`;
 
 test.each([
-  ["a file that is written through a memory map", map("a"), "mmap of a is not modelled"],
-  ["a second name", `7 link(${quoted("a")}, ${quoted("b")}) = 0`, "link of a is not modelled"],
-  ["a hole", punch("FALLOC_FL_KEEP_SIZE|FALLOC_FL_PUNCH_HOLE"), "fallocate of a is not modelled"],
+  ["a file that is written through a memory map", map("a"), "mmap on a is not supported"],
+  ["a hard link", `7 link(${quoted("a")}, ${quoted("b")}) = 0`, "link on a is not supported"],
   [
-    "a copied descriptor",
-    `7 write(${file(9, "a")}, "${hex("x")}", 1) = 1`,
-    "copied descriptor of a",
+    "a punched hole",
+    punch("FALLOC_FL_KEEP_SIZE|FALLOC_FL_PUNCH_HOLE"),
+    "fallocate on a is not supported",
   ],
-  ["a write that was not recorded whole", `7 write(${file(3, "a")}, "", 1) = 1`, "1 bytes belong"],
-  ["a line that was cut off", `7 unlink(${quoted("a")}`, "where a call with its result belongs"],
-])("%s cannot be judged", (_, line, message) => {
+  [
+    "a duplicated descriptor",
+    `7 write(${file(9, "a")}, "${hex("x")}", 1) = 1`,
+    "duplicated descriptor on a",
+  ],
+  [
+    "a write with truncated data",
+    `7 write(${file(3, "a")}, "", 1) = 1`,
+    "expected 1 bytes of data",
+  ],
+  ["a truncated line", `7 unlink(${quoted("a")}`, "expected a system call and its result"],
+])("rejects a trace with %s", (_, line, message) => {
   expect(() => read(open(3, "a"), line)).toThrow(message);
 });
 
-test("room that is only reserved, and locks in memory, change no file", () => {
+test("ignores preallocation and memory-mapped lock files", () => {
   expect(read(punch("FALLOC_FL_KEEP_SIZE"), map("lock.mdb"))).toEqual([]);
 });
 
-/** Throws if an event cannot have happened. */
+/** Throws if the event is impossible. */
 function check(event: DiskEvent, begun: Set<number>): void {
   assert(!event.file.startsWith(".."), event.file);
   const isSize = (number: number) => Number.isSafeInteger(number) && number >= 0;
@@ -87,26 +95,26 @@ function check(event: DiskEvent, begun: Set<number>): void {
   if (event.kind === "sync-end") assert(begun.delete(event.sync), `sync ${event.sync}`);
 }
 
-test("any text is a list of events, or refused", () => {
-  const others = [
+test("fuzzing: any input yields valid events or is rejected", () => {
+  const otherCalls = [
     open(4, "log", "O_WRONLY|O_CREAT|O_TRUNC|O_APPEND|O_DSYNC"),
     `7 write(${file(4, "log")}, "${hex("x")}", 1) = 1`,
     `7 lseek(${file(4, "log")}, 7, SEEK_SET) = 7`,
     `7 ftruncate(${file(4, "log")}, 4096) = 0`,
     `7 truncate(${quoted("log")}, 12) = 0`,
-    `7 pwritev2(${file(4, "log")}, ${PARTS}, 2, 4, 0) = 3`,
+    `7 pwritev2(${file(4, "log")}, ${IOVECS}, 2, 4, 0) = 3`,
     punch("FALLOC_FL_KEEP_SIZE"),
     map("lock.mdb"),
-    `7 renameat(AT_FDCWD<${hex("/")}>, ${quoted("a")}, 5<${hex("/room")}>, ${quoted("b")}) = 0`,
-    `7 fsync(5<${hex("/room")}>) = 0`,
+    `7 renameat(AT_FDCWD<${hex("/")}>, ${quoted("a")}, 5<${hex("/data")}>, ${quoted("b")}) = 0`,
+    `7 fsync(5<${hex("/data")}>) = 0`,
     `7 unlinkat(AT_FDCWD<${hex("/")}>, ${quoted("b")}, 0) = 0`,
   ];
   fuzz({
-    samples: [WRITES, others].map((lines) => Buffer.from(lines.join("\n"))),
-    refusals: ["ENGINE_UNSUPPORTED", "ENGINE_CORRUPTION"],
-    takes(input) {
+    samples: [WRITES, otherCalls].map((lines) => Buffer.from(lines.join("\n"))),
+    rejectionCodes: ["ENGINE_UNSUPPORTED", "ENGINE_CORRUPTION"],
+    accepts(input) {
       const begun = new Set<number>();
-      for (const event of readTrace(input, "/room")) check(event, begun);
+      for (const event of readTrace(input, "/data")) check(event, begun);
       return true;
     },
   });

@@ -1,5 +1,6 @@
-// A process that writes to one store after the other while strace looks on. In a file beside each
-// store it notes, by number, each operation that has been made durable, and all before it.
+// A child process that writes to each store in sequence, under strace. Whenever an operation and
+// all earlier ones are durable, it appends the operation's number to a file named DURABLE next to
+// the store.
 
 import fs from "node:fs";
 import path from "node:path";
@@ -12,29 +13,38 @@ export interface WriterTask {
   /** An empty folder. */
   readonly dir: string;
   readonly options: Pick<EngineOptions, "durability" | "cacheBytes" | "settings">;
-  /** Operations between an opening and a closing of the store. */
-  readonly lives: readonly number[];
-  /** Flushes after so many operations, in the first half of each life, at levels below `group`. */
+  /** The number of operations in each open-close cycle of the store. */
+  readonly operationsPerCycle: readonly number[];
+  /**
+   * Below durability `group`, the number of operations between flushes in the first half of each
+   * cycle.
+   */
   readonly flushEvery: number;
 }
 
-async function write({ engine: name, dir, options, lives, flushEvery }: WriterTask): Promise<void> {
-  const notes = fs.openSync(path.join(dir, "DURABLE"), "w");
-  const note = (operation: number) => fs.writeSync(notes, `${operation}\n`);
+async function write({
+  engine: name,
+  dir,
+  options,
+  operationsPerCycle,
+  flushEvery,
+}: WriterTask): Promise<void> {
+  const durableFile = fs.openSync(path.join(dir, "DURABLE"), "w");
+  const markDurable = (operation: number) => fs.writeSync(durableFile, `${operation}\n`);
   const isSynced = ["group", "sync"].includes(options.durability);
   let next = 0;
-  for (const operations of lives) {
+  for (const operations of operationsPerCycle) {
     const engine = await openEngine(name, { dir: path.join(dir, "store"), ...options });
     for (let i = 1; i <= operations; i++) {
       await applyToEngine(engine, next++);
-      if (isSynced) note(next - 1);
+      if (isSynced) markDurable(next - 1);
       else if (i % flushEvery === 0 && i * 2 <= operations) {
         await engine.flush();
-        note(next - 1);
+        markDurable(next - 1);
       }
     }
     await engine.close();
-    note(next - 1);
+    markDurable(next - 1);
   }
 }
 

@@ -1,29 +1,34 @@
-// What a loss of power may leave of a MemoryDisk, worked out the slow way: from whole copies of
-// every state that a sync began with, and from every set of names that may be left.
+// A slow reference model of the states that a power loss may leave on a MemoryDisk. It keeps a full
+// copy of a file at the start of each sync, and enumerates every set of file names that may
+// survive.
 
 const SECTOR_BYTES = 512;
 
 interface ModelFile {
-  /** The device's state, then that at the begin of each sync that has not ended. */
-  readonly begun: Uint8Array[];
+  /** The durable contents, followed by the contents at the start of each unfinished sync. */
+  readonly syncStates: Uint8Array[];
+  /** The current contents, including unsynced writes. */
   now: Uint8Array;
 }
 
+/** The directory entries: each file by its name. */
 type Names = Map<string, ModelFile>;
 
+/** A directory change: a creation (only `to`), a removal (only `from`), or a rename. */
 interface Change {
   readonly from?: string;
   readonly to?: string;
   readonly file: ModelFile;
 }
 
-const NOTHING = new Uint8Array(0);
+const EMPTY = new Uint8Array(0);
 
 export class DiskModel {
   #live: Names = new Map();
   #durable: Names = new Map();
   #pending: Change[] = [];
-  #freed: Uint8Array = NOTHING;
+  /** The contents of the last removed or replaced file, which may reappear in appended sectors. */
+  #freed: Uint8Array = EMPTY;
 
   names(): string[] {
     return [...this.#live.keys()].sort();
@@ -34,7 +39,7 @@ export class DiskModel {
   }
 
   create(name: string): void {
-    this.#change({ to: name, file: { begun: [NOTHING], now: NOTHING } });
+    this.#change({ to: name, file: { syncStates: [EMPTY], now: EMPTY } });
   }
 
   rename(from: string, to: string): void {
@@ -60,14 +65,14 @@ export class DiskModel {
     file.now = now;
   }
 
-  /** Returns what the sync does when it ends. */
+  /** Starts a sync, and returns the function that completes it. */
   beginSync(name: string): () => void {
     const file = this.#live.get(name)!;
     const state = file.now.slice();
-    file.begun.push(state);
+    file.syncStates.push(state);
     return () => {
-      const at = file.begun.indexOf(state);
-      if (at > 0) file.begun.splice(0, at);
+      const at = file.syncStates.indexOf(state);
+      if (at > 0) file.syncStates.splice(0, at);
     };
   }
 
@@ -76,21 +81,28 @@ export class DiskModel {
     this.#durable = new Map(this.#live);
   }
 
-  /** What is wrong with that a loss of power left these files; undefined: nothing. */
-  judge(left: ReadonlyMap<string, Uint8Array>, isHarsh: boolean): string | undefined {
+  /**
+   * Returns why a power loss cannot have left these files, or undefined if it can. With
+   * `losesAllUnsynced`, all unsynced changes must have been lost.
+   */
+  checkSurvivors(
+    survivors: ReadonlyMap<string, Uint8Array>,
+    losesAllUnsynced: boolean,
+  ): string | undefined {
     const problems: string[] = [];
-    for (const names of isHarsh ? [this.#durable] : this.#possibleNames()) {
-      const problem = this.#judgeNames(names, left, isHarsh);
+    for (const names of losesAllUnsynced ? [this.#durable] : this.#possibleNames()) {
+      const problem = this.#checkAgainstNames(names, survivors, losesAllUnsynced);
       if (problem === undefined) return undefined;
       problems.push(problem);
     }
     return problems.join("; or ");
   }
 
-  /** These files are on the device, and there is nothing else. */
-  adopt(left: ReadonlyMap<string, Uint8Array>): void {
+  /** Resets the model to a disk that durably holds exactly these files. */
+  adopt(survivors: ReadonlyMap<string, Uint8Array>): void {
     this.#durable = new Map();
-    for (const [name, bytes] of left) this.#durable.set(name, { begun: [bytes], now: bytes });
+    for (const [name, bytes] of survivors)
+      this.#durable.set(name, { syncStates: [bytes], now: bytes });
     this.#live = new Map(this.#durable);
     this.#pending = [];
   }
@@ -102,7 +114,10 @@ export class DiskModel {
     this.#pending.push(change);
   }
 
-  /** The names after each choice of changes, without those that rest on a lost one. */
+  /**
+   * Returns the names left by each subset of the pending changes. A change that depends on a lost
+   * change is lost too.
+   */
   #possibleNames(): Names[] {
     const possible: Names[] = [];
     for (let choice = 0; choice < 2 ** this.#pending.length; choice++) {
@@ -119,33 +134,35 @@ export class DiskModel {
     return possible;
   }
 
-  #judgeNames(
+  #checkAgainstNames(
     names: Names,
-    left: ReadonlyMap<string, Uint8Array>,
-    isHarsh: boolean,
+    survivors: ReadonlyMap<string, Uint8Array>,
+    losesAllUnsynced: boolean,
   ): string | undefined {
     const expected = [...names.keys()].sort().join(" ");
-    const found = [...left.keys()].sort().join(" ");
-    if (expected !== found) return `the names are ${found}, not ${expected}`;
+    const found = [...survivors.keys()].sort().join(" ");
+    if (expected !== found) return `the file names are ${found}, expected ${expected}`;
     for (const [name, file] of names) {
-      const bytes = left.get(name)!;
-      const isRight = isHarsh ? isEqual(bytes, file.begun[0]!) : this.#isPossible(file, bytes);
-      if (!isRight) return `${name} has ${bytes.length} bytes that were not to be expected`;
+      const bytes = survivors.get(name)!;
+      const isRight = losesAllUnsynced
+        ? isEqual(bytes, file.syncStates[0]!)
+        : this.#isPossible(file, bytes);
+      if (!isRight) return `${name} has impossible contents (${bytes.length} bytes)`;
     }
     return undefined;
   }
 
-  #isPossible({ begun, now }: ModelFile, bytes: Uint8Array): boolean {
-    const states = [...begun, now];
+  #isPossible({ syncStates, now }: ModelFile, bytes: Uint8Array): boolean {
+    const states = [...syncStates, now];
     const [durable] = states;
-    // Either a size that it had, or the end of a sector that was kept of what it has now.
+    // The size is either one that the file has had, or the end of a surviving appended sector.
     const isSize = states.some((state) => state.length === bytes.length);
     const isSectorEnd = bytes.length % SECTOR_BYTES === 0 && bytes.length > durable!.length;
     if (!isSize && !(isSectorEnd && bytes.length <= now.length)) return false;
     for (let at = 0; at < bytes.length; at += SECTOR_BYTES) {
       const end = Math.min(at + SECTOR_BYTES, bytes.length);
       const allowed = at >= durable!.length ? [...states, this.#freed] : states;
-      if (!allowed.some((state) => isEqual(bytes.subarray(at, end), padded(state, at, end)))) {
+      if (!allowed.some((state) => isEqual(bytes.subarray(at, end), slicePadded(state, at, end)))) {
         return false;
       }
     }
@@ -158,7 +175,7 @@ function apply(names: Names, { from, to, file }: Change): void {
   if (to !== undefined) names.set(to, file);
 }
 
-function padded(bytes: Uint8Array, start: number, end: number): Uint8Array {
+function slicePadded(bytes: Uint8Array, start: number, end: number): Uint8Array {
   const part = new Uint8Array(end - start);
   part.set(bytes.subarray(start, end));
   return part;

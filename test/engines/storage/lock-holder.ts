@@ -1,22 +1,22 @@
-// A process that locks the folder that it is given, says how that went, and holds on until its
-// input ends. `release-0.1` locks as that release did; `no-binary` as on a machine for which
-// fs-native-extensions has no binary.
+// A child process that locks the given folder, prints the outcome, and holds the lock until its
+// stdin closes. Mode `release-0.1` locks through an exclusive SQLite transaction, as ringbench 0.1
+// did; `no-binary` simulates a platform for which fs-native-extensions has no binary.
 
 import fs from "node:fs";
 import Module from "node:module";
 import path from "node:path";
 import { DatabaseSync } from "node:sqlite";
 
-const [how, dir = ""] = process.argv.slice(2);
+const [mode, dir = ""] = process.argv.slice(2);
 
 async function lock(): Promise<void> {
-  if (how === "release-0.1") {
+  if (mode === "release-0.1") {
     const database = new DatabaseSync(path.join(dir, "LOCK"));
     database.exec("PRAGMA journal_mode = MEMORY; BEGIN EXCLUSIVE");
     process.once("exit", () => database.close());
     return;
   }
-  if (how === "no-binary") {
+  if (mode === "no-binary") {
     const loader = Module as unknown as { _load: (name: string, ...more: unknown[]) => unknown };
     const load = loader._load;
     loader._load = (name, ...more) => {

@@ -1,5 +1,10 @@
-// What each level waits for, and who waits together: a log on a file whose syncs end when the test
-// says so.
+// Tests what a write waits for at each durability level, and which writes are grouped. The log is
+// written to a fake file whose syncs the test completes.
+//
+// The durability levels are `memory` (buffered in the process), `os` (written but not synced),
+// `group` (group commit) and `sync` (one sync per write). Write grouping `one` writes each put
+// separately, and `tick` combines the puts of one tick. A `scratch` store is disposable. A sync
+// mark is a log record that stores the offset up to which the file was synced.
 
 import { describe, expect, it } from "vitest";
 import type { Durability } from "../../../engines/engine.ts";
@@ -8,12 +13,12 @@ import { LogWriter } from "../../../engines/storage/log-writer.ts";
 import { RecordKind } from "../../../engines/storage/record.ts";
 import { bytes } from "../support/stores.ts";
 
-/** A file in memory that tells what was done to it. */
+/** A fake file that records the calls made on it. */
 class TestFile implements File {
   readonly path = "test.log";
   readonly calls: string[] = [];
   sizeBytes = 0;
-  /** The syncs that have not ended, oldest first. */
+  /** The pending syncs, oldest first. */
   readonly syncs: PromiseWithResolvers<void>[] = [];
 
   readSync(): number {
@@ -27,7 +32,7 @@ class TestFile implements File {
     this.sizeBytes = position + length;
   }
   syncSync(): void {
-    this.calls.push("sync now");
+    this.calls.push("sync (blocking)");
   }
   sync(): Promise<void> {
     this.calls.push("sync");
@@ -36,7 +41,7 @@ class TestFile implements File {
     return pending.promise;
   }
   truncateSync(sizeBytes: number): void {
-    this.calls.push(`cut to ${sizeBytes}`);
+    this.calls.push(`truncate to ${sizeBytes}`);
   }
   sizeSync(): number {
     return this.sizeBytes;
@@ -44,7 +49,7 @@ class TestFile implements File {
   closeSync(): void {}
 }
 
-function start(durability: Durability, writeGrouping: "one" | "tick", scratch = false) {
+function createWriter(durability: Durability, writeGrouping: "one" | "tick", scratch = false) {
   const file = new TestFile();
   const writer = new LogWriter({
     durability,
@@ -63,58 +68,61 @@ function start(durability: Durability, writeGrouping: "one" | "tick", scratch = 
   return { file, writer, put };
 }
 
-/** Lets every microtask that is due run. */
+/** Runs pending microtasks. */
 const settle = async () => {
   for (let i = 0; i < 20; i++) await undefined;
 };
 
-/** 20 + 4 + 8 bytes. */
-const RECORD = 32;
-const MARK = 20;
+/** The size of a record: a 20-byte header, a 4-byte key and an 8-byte value. */
+const RECORD_BYTES = 32;
+const SYNC_MARK_BYTES = 20;
 
 describe("LogWriter", () => {
-  it("writes nothing before the acknowledgement at memory, and one write(2) each at os", () => {
-    const memory = start("memory", "one");
+  it("acknowledges without writing at memory, and issues one write(2) per put at os", () => {
+    const memory = createWriter("memory", "one");
     expect(memory.put()).toBeUndefined();
     expect(memory.file.calls).toEqual([]);
-    const os = start("os", "one");
+    const os = createWriter("os", "one");
     expect(os.put()).toBeUndefined();
     expect(os.put()).toBeUndefined();
-    expect(os.file.calls).toEqual([`write ${RECORD} at 24`, `write ${RECORD} at ${24 + RECORD}`]);
+    expect(os.file.calls).toEqual([
+      `write ${RECORD_BYTES} at 24`,
+      `write ${RECORD_BYTES} at ${24 + RECORD_BYTES}`,
+    ]);
   });
 
   it("shares one write and one promise among the writers of a tick", async () => {
-    const { file, put } = start("os", "tick");
+    const { file, put } = createWriter("os", "tick");
     const first = put();
     expect(put()).toBe(first);
     expect(put()).toBe(first);
     expect(file.calls).toEqual([]);
     await first;
-    expect(file.calls).toEqual([`write ${3 * RECORD} at 24`]);
+    expect(file.calls).toEqual([`write ${3 * RECORD_BYTES} at 24`]);
     const next = put();
     expect(next).not.toBe(first);
     await next;
   });
 
-  it("syncs each write at sync, with a mark in the log from the second on", () => {
-    const { file, put } = start("sync", "one");
+  it("syncs each write at sync, and adds a sync mark before all but the first", () => {
+    const { file, put } = createWriter("sync", "one");
     put();
     put();
     expect(file.calls).toEqual([
-      `write ${RECORD} at 24`,
-      "sync now",
-      `write ${MARK + RECORD} at ${24 + RECORD}`,
-      "sync now",
+      `write ${RECORD_BYTES} at 24`,
+      "sync (blocking)",
+      `write ${SYNC_MARK_BYTES + RECORD_BYTES} at ${24 + RECORD_BYTES}`,
+      "sync (blocking)",
     ]);
   });
 
   it("acknowledges a group only when a sync that began after its write has ended", async () => {
-    const { file, put } = start("group", "tick");
+    const { file, put } = createWriter("group", "tick");
     const done: string[] = [];
     void Promise.resolve(put()).then(() => done.push("first"));
     await settle();
-    expect(file.calls).toEqual([`write ${RECORD} at 24`, "sync"]);
-    // This one comes while the sync runs: it must not be acknowledged by it.
+    expect(file.calls).toEqual([`write ${RECORD_BYTES} at 24`, "sync"]);
+    // These writes arrive while the sync is running, so that sync must not acknowledge them.
     void Promise.resolve(put()).then(() => done.push("second"));
     void Promise.resolve(put()).then(() => done.push("third"));
     await settle();
@@ -124,14 +132,14 @@ describe("LogWriter", () => {
     await settle();
     expect(done).toEqual(["first"]);
     expect(file.syncs.length).toBe(2);
-    expect(file.calls.at(-2)).toBe(`write ${2 * RECORD} at ${24 + RECORD}`);
+    expect(file.calls.at(-2)).toBe(`write ${2 * RECORD_BYTES} at ${24 + RECORD_BYTES}`);
     file.syncs[1]!.resolve();
     await settle();
     expect(done).toEqual(["first", "second", "third"]);
   });
 
-  it("gives a failed sync to all that wait, and takes no more writes", async () => {
-    const { file, put } = start("group", "tick");
+  it("rejects all waiting writes when a sync fails, and accepts no more", async () => {
+    const { file, put } = createWriter("group", "tick");
     const first = Promise.resolve(put());
     const outcome = Promise.allSettled([first, settle().then(() => put())]);
     await settle();
@@ -141,30 +149,30 @@ describe("LogWriter", () => {
     );
     expect(codes).toEqual(["ENGINE_IO", "ENGINE_IO"]);
     expect(() => put()).toThrow(expect.objectContaining({ code: "ENGINE_READ_ONLY" }));
-    expect(file.syncs.length, "a failed sync is never tried again").toBe(1);
+    expect(file.syncs.length, "a failed sync must not be retried").toBe(1);
   });
 
-  it("seals a file with all of it on the device, or of a scratch store at os written", () => {
+  it("writes and syncs a file when sealing it; scratch stores below group skip the sync", () => {
     for (const durability of ["memory", "os", "group", "sync"] as const) {
       for (const scratch of [false, true]) {
-        const { file, writer, put } = start(durability, "tick", scratch);
+        const { file, writer, put } = createWriter(durability, "tick", scratch);
         void put();
         const isSynced = writer.seal();
-        expect(file.sizeBytes, durability).toBe(24 + RECORD);
-        const promised = !scratch || durability === "group" || durability === "sync";
-        expect(file.calls.at(-1)?.startsWith("sync"), durability).toBe(promised);
-        expect(isSynced).toBe(promised);
+        expect(file.sizeBytes, durability).toBe(24 + RECORD_BYTES);
+        const shouldSync = !scratch || durability === "group" || durability === "sync";
+        expect(file.calls.at(-1)?.startsWith("sync"), durability).toBe(shouldSync);
+        expect(isSynced).toBe(shouldSync);
       }
     }
   });
 
   it("writes and syncs everything on flush, at every level", async () => {
     for (const durability of ["memory", "os", "group", "sync"] as const) {
-      const { file, writer, put } = start(durability, "tick");
+      const { file, writer, put } = createWriter(durability, "tick");
       const put1 = put();
       const flushed = writer.flush();
       await settle();
-      expect(file.sizeBytes, durability).toBe(24 + RECORD);
+      expect(file.sizeBytes, durability).toBe(24 + RECORD_BYTES);
       while (file.syncs.length > 0) {
         file.syncs.shift()!.resolve();
         await settle();

@@ -1,28 +1,36 @@
-// Goal: what a user can get wrong is refused by an error that says where and what, and the folder
-// is left as it was. Method: each thing done once to a small store in memory, for each engine.
+// Goal: a user's mistake is rejected with an error that names the problem and its location, and the
+// folder is left unchanged. Method: for each engine, make each mistake once on a small in-memory
+// store. The marker file, ENGINE, names a folder's engine and format. `checkDamagedStore` returns
+// the outcome "right" if all data reads back correctly.
 
 import path from "node:path";
 import { describe, expect, it } from "vitest";
 import type { EngineModule } from "../../../engines/engine.ts";
 import { EngineError } from "../../../engines/errors.ts";
 import { LOG_HEADER_BYTES } from "../../../engines/storage/log-file.ts";
-import { checksumWords, newRecordBuffer } from "../../../engines/storage/record.ts";
+import { checksumWords, createRecordBuffer } from "../../../engines/storage/record.ts";
 import { FaultyFileSystem } from "../support/faulty-filesystem.ts";
 import { type Files, MemoryFileSystem } from "../support/memory-filesystem.ts";
-import { type OpenOptions, OWN_ENGINES, open, smallFiles, stride } from "../support/stores.ts";
+import {
+  getSampleStride,
+  getSmallFileSettings,
+  type OpenOptions,
+  OWN_ENGINES,
+  open,
+} from "../support/stores.ts";
 import {
   buildTinyStore,
+  checkDamagedStore,
   expectSameFiles,
-  judge,
   STORE_DIR,
   type TinyStore,
 } from "../support/tiny-store.ts";
 
 const COUNT = 20;
-const MARK = path.join(STORE_DIR, "ENGINE");
+const MARKER_PATH = path.join(STORE_DIR, "ENGINE");
 
-/** The error of opening, which must be of this kind and leave all as it was. */
-async function refusal(
+/** Opens the files and returns the error, which must be an EngineError. No file may change. */
+async function expectOpenToFail(
   module: EngineModule,
   files: Files,
   what: string,
@@ -31,25 +39,29 @@ async function refusal(
   const fileSystem = new MemoryFileSystem(files);
   let error: unknown;
   try {
-    await open(module, STORE_DIR, { fileSystem, settings: smallFiles(module), ...options });
+    await open(module, STORE_DIR, {
+      fileSystem,
+      settings: getSmallFileSettings(module),
+      ...options,
+    });
   } catch (thrown) {
     error = thrown;
   }
   expect(error, `${what}: ${error}`).toBeInstanceOf(EngineError);
   expectSameFiles(fileSystem.files(), files, what);
   if (fileSystem.existsSync(STORE_DIR)) {
-    fileSystem.lockSync(STORE_DIR).release(); // Throws when the refused open has kept the lock.
+    fileSystem.lockSync(STORE_DIR).release(); // Throws if the failed open kept the lock.
   }
   return error as EngineError;
 }
 
-function textOf(bytes: Uint8Array): string {
+function decodeText(bytes: Uint8Array): string {
   return new TextDecoder().decode(bytes);
 }
 
-/** The log with a header that says another format, and verifies. */
+/** Returns a copy of the log whose header has another format number and a valid checksum. */
 function withLogFormat(log: Uint8Array, format: number): Uint8Array {
-  const { words, bytes } = newRecordBuffer(LOG_HEADER_BYTES);
+  const { words, bytes } = createRecordBuffer(LOG_HEADER_BYTES);
   bytes.set(log.subarray(0, LOG_HEADER_BYTES));
   words[1] = format;
   const checked = LOG_HEADER_BYTES / 4 - 1;
@@ -59,31 +71,35 @@ function withLogFormat(log: Uint8Array, format: number): Uint8Array {
   return changed;
 }
 
-describe.each(OWN_ENGINES)("$name refuses, and leaves the folder as it was:", (module) => {
+describe.each(OWN_ENGINES)("$name rejects, without changing the folder,", (module) => {
   const build = (clean: boolean): Promise<TinyStore> => buildTinyStore(module, "os", clean, COUNT);
 
-  it.each(["4", "10", "4294967296"])("a folder of format %s", async (format) => {
+  it.each(["4", "10", "4294967296"])("a folder with format %s", async (format) => {
     const { files } = await build(true);
-    const mark = `ringbench-engine ${module.name} ${format}\n`;
-    const newer = new Map(files).set(MARK, new TextEncoder().encode(mark));
-    const error = await refusal(module, newer, `format ${format}`);
-    expect(error).toMatchObject({ code: "ENGINE_WRONG_FOLDER", file: MARK, offset: 0 });
+    const marker = `ringbench-engine ${module.name} ${format}\n`;
+    const newer = new Map(files).set(MARKER_PATH, new TextEncoder().encode(marker));
+    const error = await expectOpenToFail(module, newer, `format ${format}`);
+    expect(error).toMatchObject({ code: "ENGINE_WRONG_FOLDER", file: MARKER_PATH, offset: 0 });
     expect(error.message).toContain(STORE_DIR);
     expect(error.message).toContain(`format ${format}`);
   });
 
-  it("a mark with any bit changed, as damage", async () => {
+  it("a marker file with any bit flipped, as corruption", async () => {
     const { files } = await build(true);
-    const mark = files.get(MARK)!;
-    for (let bit = 0; bit < 8 * mark.length; bit += stride(7)) {
-      const changed = mark.slice();
+    const marker = files.get(MARKER_PATH)!;
+    for (let bit = 0; bit < 8 * marker.length; bit += getSampleStride(7)) {
+      const changed = marker.slice();
       changed[bit >> 3]! ^= 1 << (bit % 8);
-      const error = await refusal(module, new Map(files).set(MARK, changed), `bit ${bit}`);
-      expect(error, `bit ${bit}`).toMatchObject({ code: "ENGINE_CORRUPTION", file: MARK });
+      const error = await expectOpenToFail(
+        module,
+        new Map(files).set(MARKER_PATH, changed),
+        `bit ${bit}`,
+      );
+      expect(error, `bit ${bit}`).toMatchObject({ code: "ENGINE_CORRUPTION", file: MARKER_PATH });
     }
   });
 
-  it("a log of a newer format", async () => {
+  it("a log with a newer format", async () => {
     for (const clean of [true, false]) {
       const store = await build(clean);
       const logs = [...store.files.keys()].filter((name) => /\.(log|snap)$/.test(name));
@@ -91,7 +107,7 @@ describe.each(OWN_ENGINES)("$name refuses, and leaves the folder as it was:", (m
       for (const log of logs) {
         const changed = withLogFormat(store.files.get(log)!, 2);
         const files = new Map(store.files).set(log, changed);
-        const error = await refusal(module, files, `${log} of format 2`);
+        const error = await expectOpenToFail(module, files, `${log} of format 2`);
         expect(["ENGINE_CORRUPTION", "ENGINE_WRONG_FOLDER"]).toContain(error.code);
         expect(error).toMatchObject({ file: log, offset: 4 });
         expect(error.message).toContain("format 2");
@@ -99,14 +115,14 @@ describe.each(OWN_ENGINES)("$name refuses, and leaves the folder as it was:", (m
     }
   });
 
-  it("a manifest of a newer format", async () => {
+  it("a manifest with a newer format", async () => {
     const { files } = await build(true);
     const manifest = path.join(STORE_DIR, "MANIFEST");
-    const changed = textOf(files.get(manifest)!).replace(
+    const changed = decodeText(files.get(manifest)!).replace(
       "ringbench-manifest 1",
       "ringbench-manifest 2",
     );
-    const error = await refusal(
+    const error = await expectOpenToFail(
       module,
       new Map(files).set(manifest, new TextEncoder().encode(changed)),
       "a manifest of format 2",
@@ -115,70 +131,84 @@ describe.each(OWN_ENGINES)("$name refuses, and leaves the folder as it was:", (m
     expect(error.file).toBe(manifest);
   });
 
-  it.each([true, false])("a missing file of each kind, closed %s", async (clean) => {
-    const store = await build(clean);
-    for (const missing of store.files.keys()) {
-      const files = new Map(store.files);
-      files.delete(missing);
-      const what = `without ${path.basename(missing)}`;
-      if (missing.endsWith(".hint")) {
-        expect((await judge(store, files, what)).outcome, what).toBe("right");
-        continue;
+  it.each([true, false])(
+    "a store with any file but a hint file missing (closed cleanly: %s)",
+    async (clean) => {
+      const store = await build(clean);
+      for (const missing of store.files.keys()) {
+        const files = new Map(store.files);
+        files.delete(missing);
+        const what = `without ${path.basename(missing)}`;
+        if (missing.endsWith(".hint")) {
+          expect((await checkDamagedStore(store, files, what)).outcome, what).toBe("right");
+          continue;
+        }
+        const error = await expectOpenToFail(module, files, what);
+        const isMarker = missing === MARKER_PATH;
+        expect(error.code, what).toBe(isMarker ? "ENGINE_WRONG_FOLDER" : "ENGINE_CORRUPTION");
+        if (isMarker)
+          expect(files.has(error.file!), `${what}: the error must name an existing file`).toBe(
+            true,
+          );
+        else expect(error, what).toMatchObject({ file: missing, offset: 0 });
       }
-      const error = await refusal(module, files, what);
-      const isMark = missing === MARK;
-      expect(error.code, what).toBe(isMark ? "ENGINE_WRONG_FOLDER" : "ENGINE_CORRUPTION");
-      if (isMark) expect(files.has(error.file!), `${what}: it names what it found`).toBe(true);
-      else expect(error, what).toMatchObject({ file: missing, offset: 0 });
-    }
-  });
+    },
+  );
 
-  it.each([true, false])("an empty file of each kind, closed %s", async (clean) => {
-    const store = await build(clean);
-    for (const emptied of store.files.keys()) {
-      const files = new Map(store.files).set(emptied, new Uint8Array(0));
-      const what = `${path.basename(emptied)} emptied`;
-      const { outcome, error } = await judge(store, files, what);
-      if (emptied.endsWith(".hint") && outcome === "right") continue;
-      expect(outcome, what).toBe("refused at open");
-      expect(error!.file, what).toBe(emptied);
-    }
-  });
+  it.each([true, false])(
+    "a store with any file but a hint file emptied (closed cleanly: %s)",
+    async (clean) => {
+      const store = await build(clean);
+      for (const emptied of store.files.keys()) {
+        const files = new Map(store.files).set(emptied, new Uint8Array(0));
+        const what = `${path.basename(emptied)} emptied`;
+        const { outcome, error } = await checkDamagedStore(store, files, what);
+        if (emptied.endsWith(".hint") && outcome === "right") continue;
+        expect(outcome, what).toBe("refused at open");
+        expect(error!.file, what).toBe(emptied);
+      }
+    },
+  );
 
-  it("settings out of range, of the wrong kind, or unknown", async () => {
+  it("settings that are out of range, of the wrong type, or unknown", async () => {
     const { files } = await build(true);
-    for (const name of Object.keys(smallFiles(module))) {
+    for (const name of Object.keys(getSmallFileSettings(module))) {
       for (const value of [-1, 0.5, Number.NaN, Number.POSITIVE_INFINITY, 2 ** 53, "many", true]) {
-        const settings = { ...smallFiles(module), [name]: value };
+        const settings = { ...getSmallFileSettings(module), [name]: value };
         const what = `${name} ${value}`;
-        const error = await refusal(module, files, what, { settings });
+        const error = await expectOpenToFail(module, files, what, { settings });
         expect(error.code, what).toBe("ENGINE_OPTION");
         expect(error.message, what).toContain(name);
         expect(error.message, what).toContain(String(value));
       }
     }
-    const unknown = await refusal(module, files, "unknown", { settings: { segmentSize: 1 } });
+    const unknown = await expectOpenToFail(module, files, "unknown", {
+      settings: { segmentSize: 1 },
+    });
     expect(unknown.code).toBe("ENGINE_OPTION");
-    for (const name of Object.keys(smallFiles(module))) expect(unknown.message).toContain(name);
-    const nothing = await refusal(module, new Map(), "unknown", { settings: { segmentSize: 1 } });
-    expect(nothing.code, "no folder is made for refused options").toBe("ENGINE_OPTION");
+    for (const name of Object.keys(getSmallFileSettings(module)))
+      expect(unknown.message).toContain(name);
+    const withoutStore = await expectOpenToFail(module, new Map(), "unknown", {
+      settings: { segmentSize: 1 },
+    });
+    expect(withoutStore.code, "invalid options must not create a folder").toBe("ENGINE_OPTION");
   });
 
-  it("a folder of any other engine of ours", async () => {
+  it("a folder written by another of ringbench's engines", async () => {
     const { files } = await build(true);
-    for (const other of OWN_ENGINES.filter((one) => one !== module)) {
-      const settings = smallFiles(other);
-      const error = await refusal(other, files, `opened as ${other.name}`, { settings });
-      expect(error).toMatchObject({ code: "ENGINE_WRONG_FOLDER", file: MARK });
+    for (const other of OWN_ENGINES.filter((candidate) => candidate !== module)) {
+      const settings = getSmallFileSettings(other);
+      const error = await expectOpenToFail(other, files, `opened as ${other.name}`, { settings });
+      expect(error).toMatchObject({ code: "ENGINE_WRONG_FOLDER", file: MARKER_PATH });
       expect(error.message).toContain(module.name);
       expect(error.message).toContain(other.name);
     }
   });
 });
 
-describe.each(OWN_ENGINES)("$name, when opening meets a failing disk", (module) => {
+describe.each(OWN_ENGINES)("$name, when the disk fails during open,", (module) => {
   it.each(["ENOSPC", "EIO"])(
-    "with %s at each call: a typed error, and nothing lost",
+    "throws an EngineError and loses nothing, for %s at each operation",
     async (code) => {
       for (const clean of [true, false]) {
         const store = await buildTinyStore(module, "os", clean, COUNT);
@@ -186,7 +216,7 @@ describe.each(OWN_ENGINES)("$name, when opening meets a failing disk", (module) 
           const what = `${module.name}, ${code} at operation ${failAt}, closed ${clean}`;
           const memory = new MemoryFileSystem(store.files);
           const fileSystem = new FaultyFileSystem({ failAt, code, partial: 0.5 }, memory);
-          const options = { fileSystem, settings: smallFiles(module) };
+          const options = { fileSystem, settings: getSmallFileSettings(module) };
           const opening = open(module, STORE_DIR, options).then(
             (engine) => engine.close(),
             (error: unknown) => error,
@@ -200,7 +230,9 @@ describe.each(OWN_ENGINES)("$name, when opening meets a failing disk", (module) 
           }
           expect(fileSystem.openFiles, `${what}: files left open`).toBe(0);
           memory.lockSync(STORE_DIR).release();
-          expect((await judge(store, memory.files(), what)).outcome, what).toBe("right");
+          expect((await checkDamagedStore(store, memory.files(), what)).outcome, what).toBe(
+            "right",
+          );
           if (fileSystem.operations < failAt) break;
         }
       }

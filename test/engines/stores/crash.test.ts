@@ -1,7 +1,8 @@
-// Goal: whatever operation the process dies at, the store opens again with a prefix of the writes
-// that holds every acknowledged one; and again when it dies while it opens. Method: a fixed run of
-// writes, merges and snapshots is counted once, then repeated with an end at every single changing
-// operation of the file system; what is left is opened with an end at every operation of that.
+// Goal: whichever operation the process crashes at, the store reopens with a prefix of the writes
+// that includes every acknowledged one, even if it crashes again during recovery. Method: count the
+// mutating file system operations of a fixed workload of writes and compactions, then repeat the
+// workload with a crash at each of them. Recovery from each result is likewise crashed at each of
+// its operations.
 
 import path from "node:path";
 import { describe, expect, it } from "vitest";
@@ -13,12 +14,12 @@ import { Random } from "../../../workloads/random.ts";
 import type { Files } from "../support/memory-filesystem.ts";
 import {
   bytes,
-  contents,
+  createXorshift,
+  getSampleStride,
+  getSmallFileSettings,
   OWN_ENGINES,
   open,
-  seeded,
-  smallFiles,
-  stride,
+  readContents,
 } from "../support/stores.ts";
 import { STORE_DIR } from "../support/tiny-store.ts";
 
@@ -27,12 +28,13 @@ const NEVER = Number.POSITIVE_INFINITY;
 interface Progress {
   /** The state after each write, in order; index 0 is the empty store. */
   readonly states: Map<string, string>[];
+  /** The index in `states` of the last acknowledged write. */
   acknowledged: number;
 }
 
-/** Writes that overwrite, delete and batch, over several files, with a merge in between. */
-async function run(engine: Engine, progress: Progress): Promise<void> {
-  const random = seeded(7);
+/** Runs overwrites, deletes and batches that span several files, with compactions in between. */
+async function runWorkload(engine: Engine, progress: Progress): Promise<void> {
+  const random = createXorshift(7);
   for (let step = 0; step < 60; step++) {
     const next = new Map(progress.states.at(-1));
     const key = `key${random(12)}`;
@@ -61,19 +63,19 @@ async function run(engine: Engine, progress: Progress): Promise<void> {
   }
 }
 
-/** `torn`: a power loss after which some of what was not synced is there, in pieces. */
-type End = "kill" | "power loss" | "torn";
+/** `torn` is a power loss after which arbitrary pieces of the unsynced data survive. */
+type CrashKind = "kill" | "power loss" | "torn";
 
-function leave(disk: MemoryDisk, end: End, seed: number): Files {
-  if (end === "kill") disk.kill();
-  else disk.losePower(end === "torn" ? new Random(seed) : undefined);
+function crashDisk(disk: MemoryDisk, crashKind: CrashKind, seed: number): Files {
+  if (crashKind === "kill") disk.kill();
+  else disk.losePower(crashKind === "torn" ? new Random(seed) : undefined);
   return disk.files();
 }
 
 interface Crash {
   readonly files: Files;
   readonly progress: Progress;
-  /** Changing operations of the whole run; undefined when it ended before. */
+  /** The number of mutating operations in the workload; undefined if it crashed before the end. */
   readonly operations: number | undefined;
 }
 
@@ -81,51 +83,54 @@ async function crashAt(
   module: EngineModule,
   durability: Durability,
   operation: number,
-  end: End,
+  crashKind: CrashKind,
 ): Promise<Crash> {
   const disk = new MemoryDisk();
   disk.crashAt(operation, operation === NEVER ? 0 : (operation % 4) * 0.3);
   const fileSystem = disk.mount();
   const progress: Progress = { states: [new Map()], acknowledged: 0 };
   try {
-    const settings = smallFiles(module);
+    const settings = getSmallFileSettings(module);
     const engine = await open(module, STORE_DIR, { durability, fileSystem, settings });
-    await run(engine, progress);
+    await runWorkload(engine, progress);
     await engine.close();
   } catch (error) {
     if (!disk.hasCrashed) throw error;
   }
   const operations = disk.hasCrashed ? undefined : disk.operations;
   const seed = operation === NEVER ? 0 : operation;
-  return { files: leave(disk, end, seed), progress, operations };
+  return { files: crashDisk(disk, crashKind, seed), progress, operations };
 }
 
-/** Opens what is left; fails unless it is a prefix with all that was promised. Its content. */
+/**
+ * Recovers the store, asserts that it holds a prefix with all guaranteed writes, and returns its
+ * contents.
+ */
 async function expectPrefix(
   module: EngineModule,
   durability: Durability,
   { files, progress }: Crash,
   what: string,
 ): Promise<Map<string, string>> {
-  const settings = smallFiles(module);
+  const settings = getSmallFileSettings(module);
   const fileSystem = new MemoryDisk(files).mount();
   const engine = await open(module, STORE_DIR, { durability, fileSystem, settings });
-  const found = await contents(engine);
-  const matches = progress.states.findLastIndex((state) => sameContent(state, found));
-  expect(matches, `${what}: not a prefix`).toBeGreaterThanOrEqual(0);
-  const promised = durability === "memory" ? 0 : progress.acknowledged;
-  expect(matches, `${what}: acknowledged writes are missing`).toBeGreaterThanOrEqual(promised);
+  const found = await readContents(engine);
+  const stateIndex = progress.states.findLastIndex((state) => hasSameContents(state, found));
+  expect(stateIndex, `${what}: not a prefix`).toBeGreaterThanOrEqual(0);
+  const guaranteed = durability === "memory" ? 0 : progress.acknowledged;
+  expect(stateIndex, `${what}: acknowledged writes are missing`).toBeGreaterThanOrEqual(guaranteed);
   expect((await engine.verify()).problems, what).toEqual([]);
   expectNoOrphans(fileSystem, what);
   await engine.put(bytes("after"), bytes("crash"));
   await engine.close();
-  const again = await open(module, STORE_DIR, { durability, fileSystem, settings });
-  expect(await contents(again), what).toEqual(new Map(found).set("after", "crash"));
-  await again.close();
+  const reopened = await open(module, STORE_DIR, { durability, fileSystem, settings });
+  expect(await readContents(reopened), what).toEqual(new Map(found).set("after", "crash"));
+  await reopened.close();
   return found;
 }
 
-function sameContent(a: ReadonlyMap<string, string>, b: ReadonlyMap<string, string>): boolean {
+function hasSameContents(a: ReadonlyMap<string, string>, b: ReadonlyMap<string, string>): boolean {
   if (a.size !== b.size) return false;
   for (const [key, value] of a) if (b.get(key) !== value) return false;
   return true;
@@ -138,12 +143,13 @@ function expectNoOrphans(fileSystem: FileSystem, what: string): void {
     .listSync(STORE_DIR)
     .filter((name) => /\.(log|snap|hint|sst|tmp)$/.test(name))
     .filter((name) => !listed.includes(name.replace(/hint$/, "log")));
-  expect(orphans, `${what}: files that nothing refers to`).toEqual([]);
+  expect(orphans, `${what}: unreferenced files`).toEqual([]);
 }
 
 describe.each(OWN_ENGINES)("$name", (module) => {
-  // By day the rows try different places, since most of them make the same changes.
-  it.each<[Durability, End, number]>([
+  // The last column is the stride of a normal run. The strides differ so that the rows, which
+  // mostly perform the same operations, crash at different points.
+  it.each<[Durability, CrashKind, number]>([
     ["memory", "kill", 17],
     ["os", "kill", 11],
     ["group", "kill", 19],
@@ -153,36 +159,41 @@ describe.each(OWN_ENGINES)("$name", (module) => {
     ["group", "torn", 12],
     ["sync", "torn", 15],
   ])(
-    "at %s, after a %s at every operation, keeps a prefix with every acknowledged write",
-    async (durability, end, everyday) => {
-      const { operations } = await crashAt(module, durability, NEVER, end);
+    "at %s, keeps a prefix with all acknowledged writes after a crash (%s) at any operation",
+    async (durability, crashKind, defaultStride) => {
+      const { operations } = await crashAt(module, durability, NEVER, crashKind);
       expect(operations).toBeGreaterThan(30);
-      for (let operation = 1; operation <= operations!; operation += stride(everyday)) {
-        const what = `${module.name} at ${durability}, ${end} at operation ${operation}`;
-        const crash = await crashAt(module, durability, operation, end);
+      for (
+        let operation = 1;
+        operation <= operations!;
+        operation += getSampleStride(defaultStride)
+      ) {
+        const what = `${module.name} at ${durability}, ${crashKind} at operation ${operation}`;
+        const crash = await crashAt(module, durability, operation, crashKind);
         await expectPrefix(module, durability, crash, what);
       }
     },
   );
 
-  it.each<[Durability, End]>([
+  it.each<[Durability, CrashKind]>([
     ["os", "kill"],
     ["group", "power loss"],
     ["group", "torn"],
   ])(
-    "at %s, after a %s, and another at every operation of opening, is the same",
-    async (durability, end) => {
-      const { operations } = await crashAt(module, durability, NEVER, end);
-      const settings = smallFiles(module);
-      let second = 0;
-      for (let operation = 1; operation <= operations!; operation += stride(61)) {
-        const crash = await crashAt(module, durability, operation, end);
-        const once = `${module.name} at ${durability}, ${end} at operation ${operation}`;
-        const found = await expectPrefix(module, durability, crash, once);
+    "at %s, recovers the same data if recovery itself crashes (%s) at any operation",
+    async (durability, crashKind) => {
+      const { operations } = await crashAt(module, durability, NEVER, crashKind);
+      const settings = getSmallFileSettings(module);
+      let recoveryCrashes = 0;
+      for (let operation = 1; operation <= operations!; operation += getSampleStride(61)) {
+        const crash = await crashAt(module, durability, operation, crashKind);
+        const firstCrash =
+          `${module.name} at ${durability}, ${crashKind} at ` + `operation ${operation}`;
+        const found = await expectPrefix(module, durability, crash, firstCrash);
         let { files } = crash;
         for (let at = 1; ; at++) {
-          const what = `${once}, then at operation ${at} of opening`;
-          // Each end follows on what the one before left: a machine that fails at every start.
+          const what = `${firstCrash}, then at operation ${at} of recovery`;
+          // Each crash starts from the files left by the previous one, as in a crash loop.
           const disk = new MemoryDisk(files);
           disk.crashAt(at, (at % 3) * 0.4);
           const fileSystem = disk.mount();
@@ -192,30 +203,33 @@ describe.each(OWN_ENGINES)("$name", (module) => {
             if (!disk.hasCrashed) throw new Error(`${what}: ${error}`, { cause: error });
           }
           if (!disk.hasCrashed) break;
-          second++;
-          files = leave(disk, end, operation * 1000 + at);
-          const again = await expectPrefix(module, durability, { ...crash, files }, what);
-          expect(sameContent(again, found), `${what}: not what one opening gives`).toBe(true);
+          recoveryCrashes++;
+          files = crashDisk(disk, crashKind, operation * 1000 + at);
+          const reopened = await expectPrefix(module, durability, { ...crash, files }, what);
+          expect(
+            hasSameContents(reopened, found),
+            `${what}: differs from an uninterrupted recovery`,
+          ).toBe(true);
         }
       }
-      expect(second).toBeGreaterThan(10);
+      expect(recoveryCrashes).toBeGreaterThan(10);
     },
   );
 
   it.each<Durability>(["memory", "os"])(
-    "at %s, after a power loss, keeps all that was before a flush",
+    "at %s, keeps all flushed writes after a power loss",
     async (durability) => {
       const disk = new MemoryDisk();
       const fileSystem = disk.mount();
-      const settings = smallFiles(module);
+      const settings = getSmallFileSettings(module);
       const engine = await open(module, STORE_DIR, { durability, fileSystem, settings });
       for (let i = 0; i < 100; i++) await engine.put(bytes(`key${i}`), bytes("v".repeat(3000)));
       await engine.flush();
       disk.losePower();
-      const left = { durability, fileSystem: disk.mount(), settings };
-      const again = await open(module, STORE_DIR, left);
-      expect((await contents(again)).size).toBe(100);
-      await again.close();
+      const reopenOptions = { durability, fileSystem: disk.mount(), settings };
+      const reopened = await open(module, STORE_DIR, reopenOptions);
+      expect((await readContents(reopened)).size).toBe(100);
+      await reopened.close();
     },
   );
 });

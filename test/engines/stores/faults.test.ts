@@ -1,5 +1,7 @@
-// Goal: a write that fails changes nothing and is followed by working writes; a sync that fails is
-// final. Method: each write, sync and file creation in turn fails with ENOSPC or EIO, half written.
+// Goal: a failed write has no effect and later writes succeed, whereas a failed sync makes the
+// store read-only. Method: make each write, sync and file creation fail, one per run, with ENOSPC
+// or EIO. A failing write is half written. Write grouping `one` writes each put separately, and
+// `tick` combines the puts of one tick.
 
 import { describe, expect, it } from "vitest";
 import type { Durability, EngineModule } from "../../../engines/engine.ts";
@@ -7,7 +9,14 @@ import { EngineError } from "../../../engines/errors.ts";
 import type { FileSystem } from "../../../engines/storage/filesystem.ts";
 import { FaultyFileSystem } from "../support/faulty-filesystem.ts";
 import { MemoryFileSystem } from "../support/memory-filesystem.ts";
-import { bytes, contents, OWN_ENGINES, open, smallFiles, stride } from "../support/stores.ts";
+import {
+  bytes,
+  getSampleStride,
+  getSmallFileSettings,
+  OWN_ENGINES,
+  open,
+  readContents,
+} from "../support/stores.ts";
 import { STORE_DIR } from "../support/tiny-store.ts";
 
 const WRITES = 40;
@@ -19,13 +28,13 @@ async function runWithFault(
   writeGrouping: "one" | "tick",
   fileSystem: FaultyFileSystem,
 ): Promise<{ acknowledged: Map<string, string>; codes: string[] }> {
-  const options = { durability, writeGrouping, fileSystem, settings: smallFiles(module) };
+  const options = { durability, writeGrouping, fileSystem, settings: getSmallFileSettings(module) };
   const engine = await open(module, STORE_DIR, options);
   const acknowledged = new Map<string, string>();
   const codes: string[] = [];
   for (let i = 0; i < WRITES; i += 4) {
     const group = [0, 1, 2, 3].map(async (j) => {
-      // Overwrites free a place for the next value, new keys take one: both, in turn.
+      // Mix overwrites, which free space for the next value, with new keys, which use space.
       const key = (i + j) % 3 === 2 ? `new${i + j}` : `key${(i + j) % 11}`;
       const value = `${i + j}:${"v".repeat(3000)}`;
       await engine.put(bytes(key), bytes(value));
@@ -36,20 +45,20 @@ async function runWithFault(
       expect(result.reason, String(result.reason)).toBeInstanceOf(EngineError);
       codes.push((result.reason as EngineError).code);
     }
-    expect(await contents(engine), "what was refused is not visible").toEqual(acknowledged);
+    expect(await readContents(engine), "failed writes must not be visible").toEqual(acknowledged);
   }
   await engine.close().catch((error: EngineError) => codes.push(error.code));
-  fileSystem.bury();
+  fileSystem.simulateExit();
   return { acknowledged, codes };
 }
 
-async function reopened(
+async function readAfterReopening(
   module: EngineModule,
   fileSystem: FileSystem,
 ): Promise<Map<string, string>> {
-  const settings = smallFiles(module);
+  const settings = getSmallFileSettings(module);
   const engine = await open(module, STORE_DIR, { fileSystem, settings });
-  const found = await contents(engine);
+  const found = await readContents(engine);
   await engine.close();
   return found;
 }
@@ -60,28 +69,31 @@ describe.each(OWN_ENGINES)("$name with a full disk", (module) => {
     ["os", "tick"],
     ["group", "tick"],
     ["sync", "one"],
-  ])("at %s, writes by %s: refuses one write, keeps the rest, goes on", async (level, grouping) => {
-    let refusals = 0;
-    for (let failAt = 8; failAt < 70; failAt += stride(5)) {
-      const memory = new MemoryFileSystem();
-      const fault = { failAt, code: "ENOSPC", partial: 0.5, only: "write" };
-      const fileSystem = new FaultyFileSystem(fault, memory);
-      const { acknowledged, codes } = await runWithFault(module, level, grouping, fileSystem);
-      for (const code of codes) expect(code).toBe("ENGINE_NO_SPACE");
-      refusals += codes.length;
-      expect(await reopened(module, memory), `write ${failAt}`).toEqual(acknowledged);
-    }
-    expect(refusals).toBeGreaterThan(0);
-  });
+  ])(
+    "at %s, grouping %s: fails one write, keeps the others, and continues",
+    async (level, grouping) => {
+      let failures = 0;
+      for (let failAt = 8; failAt < 70; failAt += getSampleStride(5)) {
+        const memory = new MemoryFileSystem();
+        const fault = { failAt, code: "ENOSPC", partial: 0.5, only: "write" };
+        const fileSystem = new FaultyFileSystem(fault, memory);
+        const { acknowledged, codes } = await runWithFault(module, level, grouping, fileSystem);
+        for (const code of codes) expect(code).toBe("ENGINE_NO_SPACE");
+        failures += codes.length;
+        expect(await readAfterReopening(module, memory), `write ${failAt}`).toEqual(acknowledged);
+      }
+      expect(failures).toBeGreaterThan(0);
+    },
+  );
 });
 
 describe.each(OWN_ENGINES)("$name when a sync fails", (module) => {
   it.each<Durability>(["group", "sync"])(
-    "at %s takes no more writes until reopened",
+    "at %s accepts no more writes until it is reopened",
     async (level) => {
       const memory = new MemoryFileSystem();
       const fileSystem = new FaultyFileSystem({ failAt: 6, code: "EIO", only: "sync" }, memory);
-      const options = { durability: level, fileSystem, settings: smallFiles(module) };
+      const options = { durability: level, fileSystem, settings: getSmallFileSettings(module) };
       const engine = await open(module, STORE_DIR, options);
       const codes: string[] = [];
       const acknowledged = new Map<string, string>();
@@ -96,30 +108,33 @@ describe.each(OWN_ENGINES)("$name when a sync fails", (module) => {
       expect(codes[0]).toBe("ENGINE_IO");
       expect(codes.length).toBeGreaterThan(3);
       for (const code of codes.slice(1)) expect(code).toBe("ENGINE_READ_ONLY");
-      // There is nothing to write, and yet no answer would ever come.
+      // Deleting an absent key writes nothing, but must still be rejected rather than hang.
       const deleted = Promise.resolve().then(() => engine.delete(bytes("absent")));
       await expect(deleted).rejects.toMatchObject({ code: "ENGINE_READ_ONLY" });
       for (const [key, value] of acknowledged) {
         expect(await engine.get(bytes(key))).toEqual(bytes(value));
       }
       await engine.close().catch(() => {});
-      fileSystem.bury();
-      const found = await reopened(module, memory);
+      fileSystem.simulateExit();
+      const found = await readAfterReopening(module, memory);
       for (const [key, value] of acknowledged) expect(found.get(key)).toBe(value);
     },
   );
 });
 
-describe.each(OWN_ENGINES)("$name when any one call fails", (module) => {
-  it("keeps what was acknowledged, and opens again with exactly that", async () => {
+describe.each(OWN_ENGINES)("$name when a single file operation fails", (module) => {
+  it("keeps exactly the acknowledged writes, also after reopening", async () => {
     let failures = 0;
     let readOnly = 0;
     let operations = 60;
-    for (let failAt = 20; failAt <= operations; failAt += stride(3)) {
+    for (let failAt = 20; failAt <= operations; failAt += getSampleStride(3)) {
       const memory = new MemoryFileSystem();
       const code = failAt % 4 < 2 ? "ENOSPC" : "EIO";
       const fileSystem = new FaultyFileSystem({ failAt, code, partial: 0.5 }, memory);
-      const engine = await open(module, STORE_DIR, { fileSystem, settings: smallFiles(module) });
+      const engine = await open(module, STORE_DIR, {
+        fileSystem,
+        settings: getSmallFileSettings(module),
+      });
       const acknowledged = new Map<string, string>();
       const attempt = async (run: () => void | Promise<void>, done: () => void) => {
         try {
@@ -153,20 +168,22 @@ describe.each(OWN_ENGINES)("$name when any one call fails", (module) => {
         }
       }
       const what = `${module.name}, operation ${failAt}, ${code}`;
-      expect(await contents(engine), what).toEqual(acknowledged);
+      expect(await readContents(engine), what).toEqual(acknowledged);
       await engine.close().catch((error) => expect(error, what).toBeInstanceOf(EngineError));
       operations = Math.max(operations, fileSystem.operations);
-      fileSystem.bury();
-      expect(await reopened(module, memory), `${what}: after reopening`).toEqual(acknowledged);
+      fileSystem.simulateExit();
+      expect(await readAfterReopening(module, memory), `${what}: after reopening`).toEqual(
+        acknowledged,
+      );
     }
     expect(failures).toBeGreaterThan(10);
-    expect(readOnly, "a folder that could not be synced ends writing").toBeGreaterThan(0);
+    expect(readOnly, "a failed folder sync must make the store read-only").toBeGreaterThan(0);
   });
 });
 
 describe.each(OWN_ENGINES)("$name closed on a full disk", (module) => {
-  it("says so, lets go of everything, and opens again with a prefix", async () => {
-    const settings = smallFiles(module);
+  it("reports the error, releases all files, and reopens with a prefix", async () => {
+    const settings = getSmallFileSettings(module);
     const memory = new MemoryFileSystem();
     const options = { durability: "memory", settings } as const;
     const first = await open(module, STORE_DIR, { ...options, fileSystem: memory });
@@ -178,17 +195,17 @@ describe.each(OWN_ENGINES)("$name closed on a full disk", (module) => {
     fileSystem.failNext("write", "ENOSPC");
     await expect(engine.close()).rejects.toMatchObject({ code: "ENGINE_NO_SPACE" });
     expect(fileSystem.openFiles).toBe(0);
-    const again = await open(module, STORE_DIR, { ...options, fileSystem: memory });
-    expect([...(await contents(again)).keys()]).toEqual(["kept"]);
-    await again.close();
+    const reopenedEngine = await open(module, STORE_DIR, { ...options, fileSystem: memory });
+    expect([...(await readContents(reopenedEngine)).keys()]).toEqual(["kept"]);
+    await reopenedEngine.close();
   });
 });
 
 describe.each(OWN_ENGINES)("$name closed after a failed sync", (module) => {
   it.each<Durability>(["memory", "os", "group", "sync"])(
-    "at %s says so, however often it is asked, and lets go of everything",
+    "at %s reports the error on every close, and releases all files",
     async (durability) => {
-      const settings = smallFiles(module);
+      const settings = getSmallFileSettings(module);
       const memory = new MemoryFileSystem();
       const first = await open(module, STORE_DIR, { durability, settings, fileSystem: memory });
       await first.put(bytes("kept"), bytes("value"));
@@ -197,7 +214,8 @@ describe.each(OWN_ENGINES)("$name closed after a failed sync", (module) => {
       const engine = await open(module, STORE_DIR, { durability, settings, fileSystem });
       fileSystem.failNext("sync", "EIO");
       const flushing = expect(engine.flush()).rejects.toMatchObject({ code: "ENGINE_IO" });
-      // The sync is under way: at `memory` this is acknowledged at once, and never written.
+      // The sync is in progress. At `memory`, this write is acknowledged immediately but never
+      // written.
       const writing = Promise.resolve(engine.put(bytes("late"), bytes("value")));
       const isAcknowledged = writing.then(
         () => true,
@@ -211,11 +229,16 @@ describe.each(OWN_ENGINES)("$name closed after a failed sync", (module) => {
         await expect(close).rejects.toMatchObject({ code: "ENGINE_READ_ONLY" });
       }
       expect(fileSystem.openFiles).toBe(0);
-      const again = await open(module, STORE_DIR, { durability, settings, fileSystem: memory });
-      const found = [...(await contents(again)).keys()];
-      if (durability === "memory") expect(found, "what close spoke of").toEqual(["kept"]);
+      const reopenedEngine = await open(module, STORE_DIR, {
+        durability,
+        settings,
+        fileSystem: memory,
+      });
+      const found = [...(await readContents(reopenedEngine)).keys()];
+      if (durability === "memory")
+        expect(found, "close reported this write as lost, so it must be absent").toEqual(["kept"]);
       else expect(found).toContain("kept");
-      await again.close();
+      await reopenedEngine.close();
     },
   );
 });

@@ -1,9 +1,9 @@
-// A store of a few hundred bytes a file, in memory, and the judgement of what is read from a
+// Builds an in-memory store with a few hundred bytes per file, and checks what is read from a
 // damaged copy of it.
 //
-// What may come of damage: the right answer; ENGINE_CORRUPTION (or, where the mark of the folder
-// was hit, ENGINE_WRONG_FOLDER) that names file and offset; an earlier state of the store, which
-// the caller allows or not. Never a key that is wrong, missing, or back again.
+// Damage has three allowed outcomes: the correct data; ENGINE_CORRUPTION with the file and offset
+// (or ENGINE_WRONG_FOLDER, if the marker file was damaged); or an earlier state of the store, which
+// the caller may accept or reject. A wrong, missing or resurrected key is never allowed.
 
 import path from "node:path";
 import { expect } from "vitest";
@@ -11,7 +11,7 @@ import { WriteBatch } from "../../../engines/batch.ts";
 import type { Durability, Engine, EngineModule } from "../../../engines/engine.ts";
 import { EngineError } from "../../../engines/errors.ts";
 import { type Files, MemoryFileSystem } from "./memory-filesystem.ts";
-import { bytes, open, smallFiles, text } from "./stores.ts";
+import { bytes, getSmallFileSettings, open, text } from "./stores.ts";
 
 export const STORE_DIR = "/store";
 
@@ -19,11 +19,11 @@ export interface TinyStore {
   readonly module: EngineModule;
   readonly durability: Durability;
   readonly files: Files;
-  /** Values of `keys` after each write, in order, the empty store first. */
+  /** The values of `keys` after each write, starting with the empty store. */
   readonly states: readonly (readonly (string | undefined)[])[];
-  /** The file that the last write went to; undefined when it was closed since. */
+  /** The file that received the last write; undefined if the store was closed cleanly. */
   readonly openFile: string | undefined;
-  /** Every key that was ever written, and one that was not, in order. */
+  /** Every key that was ever written, plus one that was not, in sorted order. */
   readonly keys: readonly string[];
 }
 
@@ -33,11 +33,11 @@ interface Step {
   readonly value?: string;
 }
 
-/** Writes that overwrite, delete and batch, in front of a compaction and behind it. */
-function script(count: number, word: string): Step[] {
+/** Creates overwrites, deletes and batches, both before and after a compaction. */
+function createSteps(count: number, valuePrefix: string): Step[] {
   const steps: Step[] = [];
   const put = (key: string, value: string) => steps.push({ kind: "put", key, value });
-  for (let i = 0; i < count; i++) put(`key${i % Math.ceil(count / 2)}`, `${word}${i}`);
+  for (let i = 0; i < count; i++) put(`key${i % Math.ceil(count / 2)}`, `${valuePrefix}${i}`);
   put("empty", "");
   steps.push({ kind: "delete", key: "key1" }, { kind: "compact" });
   steps.push({ kind: "delete", key: "key2" }, { kind: "batch", key: "key0", value: "both" });
@@ -48,22 +48,23 @@ function script(count: number, word: string): Step[] {
 }
 
 /**
- * `count` is about half of its writes, `word` begins its values. `clean`: closed; else as a kill
- * leaves it, with all that was acknowledged at `os` and above.
+ * Builds a store with about 2 × `count` writes, whose first values start with `valuePrefix`. If
+ * `clean` is true, the store is closed. Otherwise it is left as after a kill, with every write that
+ * was acknowledged at `os` and above.
  */
 export async function buildTinyStore(
   module: EngineModule,
   durability: Durability,
   clean: boolean,
   count: number,
-  word = "value",
+  valuePrefix = "value",
 ): Promise<TinyStore> {
   const fileSystem = new MemoryFileSystem();
-  const settings = smallFiles(module);
+  const settings = getSmallFileSettings(module);
   const engine = await open(module, STORE_DIR, { durability, fileSystem, settings });
   const states: Map<string, string>[] = [new Map()];
   let before: Files = new Map();
-  for (const step of script(count, word)) {
+  for (const step of createSteps(count, valuePrefix)) {
     before = fileSystem.files();
     if (step.kind === "compact") await engine.compact();
     else states.push(await write(engine, step, states.at(-1)!));
@@ -71,7 +72,7 @@ export async function buildTinyStore(
   const grown = [...fileSystem.files()].filter(
     ([name, content]) => content.length !== before.get(name)?.length,
   );
-  expect(grown, "the last write went to one file").toHaveLength(1);
+  expect(grown, "the last write must change exactly one file").toHaveLength(1);
   if (clean) await engine.close();
   const keys = [...new Set(states.flatMap((state) => [...state.keys()])), "never"].sort();
   return {
@@ -105,40 +106,53 @@ async function write(
 }
 
 export interface Verdict {
-  readonly outcome: "right" | "prefix" | "refused" | "refused at open";
   /**
-   * Number of the newest state that agrees with all that was read; undefined when nothing opened.
+   * `right`: all data is correct. `prefix`: an earlier state was read. `refused`: a read failed.
    */
+  readonly outcome: "right" | "prefix" | "refused" | "refused at open";
+  /** The index of the newest state that matches all reads; undefined if the store did not open. */
   readonly state: number | undefined;
   readonly error: EngineError | undefined;
 }
 
-/** Reads everything by `get`, forward and backward. Fails for whatever may not come of damage. */
-export async function judge(store: TinyStore, files: Files, what: string): Promise<Verdict> {
+/**
+ * Reads every key by `get` and by scans in both directions. Fails if the outcome is not allowed.
+ */
+export async function checkDamagedStore(
+  store: TinyStore,
+  files: Files,
+  what: string,
+): Promise<Verdict> {
   const { module, durability, states } = store;
   const fileSystem = new MemoryFileSystem(files);
-  const settings = smallFiles(module);
+  const settings = getSmallFileSettings(module);
   let engine: Engine;
   try {
     engine = await open(module, STORE_DIR, { durability, fileSystem, settings });
   } catch (error) {
-    const refusal = checkRefusal(error, what);
+    const openError = expectCorruptionError(error, what);
     expectSameFiles(fileSystem.files(), files, what);
-    return { outcome: "refused at open", state: undefined, error: refusal };
+    return { outcome: "refused at open", state: undefined, error: openError };
   }
   const seen = await readAll(engine, store, what);
-  await engine.close().catch((error: unknown) => checkRefusal(error, `${what}, at close`));
-  const state = states.findLastIndex((known) => seen.every((read) => agrees(read, known)));
+  await engine.close().catch((error: unknown) => expectCorruptionError(error, `${what}, at close`));
+  const state = states.findLastIndex((known) => seen.every((read) => matchesState(read, known)));
   const error = seen.find((read) => read.error !== undefined)?.error;
   if (state < 0) {
-    expect.fail(`${what}: read what never was: ${JSON.stringify(seen.map((read) => read.values))}`);
+    expect.fail(
+      `${what}: the reads match no state of the store: ` +
+        `${JSON.stringify(seen.map((read) => read.values))}`,
+    );
   }
   const last = states.length - 1;
   const outcome = state < last ? "prefix" : error === undefined ? "right" : "refused";
   return { outcome, state, error };
 }
 
-/** What was read of each key: its value, ABSENT, or UNKNOWN where there was an error before it. */
+/**
+ * The result for each key: its value, undefined if absent, or UNKNOWN if an error prevented the
+ * read.
+ */
 interface Read {
   readonly values: readonly (string | undefined | typeof UNKNOWN)[];
   readonly error: EngineError | undefined;
@@ -146,7 +160,7 @@ interface Read {
 
 const UNKNOWN = Symbol("unknown");
 
-function agrees(read: Read, state: readonly (string | undefined)[]): boolean {
+function matchesState(read: Read, state: readonly (string | undefined)[]): boolean {
   return read.values.every((value, i) => value === UNKNOWN || value === state[i]);
 }
 
@@ -159,7 +173,7 @@ async function readAll(engine: Engine, store: TinyStore, what: string): Promise<
     try {
       values.push(text(await engine.get(bytes(key))));
     } catch (thrown) {
-      error = checkRefusal(thrown, `${what}, get ${key}`);
+      error = expectCorruptionError(thrown, `${what}, get ${key}`);
       values.push(UNKNOWN);
     }
   }
@@ -168,7 +182,7 @@ async function readAll(engine: Engine, store: TinyStore, what: string): Promise<
   return reads;
 }
 
-/** Keys that a scan went past are absent; those that it did not reach for an error are unknown. */
+/** Scans the store. Keys that the scan skipped are absent; keys after an error are unknown. */
 async function readScan(
   engine: Engine,
   keys: readonly string[],
@@ -178,7 +192,7 @@ async function readScan(
   const values = keys.map((): string | undefined | typeof UNKNOWN => UNKNOWN);
   const order = reverse ? keys.map((_, i) => keys.length - 1 - i) : keys.map((_, i) => i);
   let passed = 0;
-  const pass = (end: number) => {
+  const markAbsentUpTo = (end: number) => {
     for (; passed < end; passed++) values[order[passed]!] = undefined;
   };
   try {
@@ -187,22 +201,23 @@ async function readScan(
       for (let i = 0; i < chunk.count; i++) {
         const key = text(chunk.key(i))!;
         const at = order.findIndex((index) => keys[index] === key);
-        expect(at, `${what}: a scan gave ${key} out of order, or it never was`).toBeGreaterThan(
-          passed - 1,
-        );
-        pass(at);
+        expect(
+          at,
+          `${what}: the scan returned ${key}, which is out of order or unknown`,
+        ).toBeGreaterThan(passed - 1);
+        markAbsentUpTo(at);
         values[order[passed++]!] = text(chunk.value(i));
       }
     }
-    pass(keys.length);
+    markAbsentUpTo(keys.length);
     return { values, error: undefined };
   } catch (thrown) {
-    return { values, error: checkRefusal(thrown, `${what}, scan`) };
+    return { values, error: expectCorruptionError(thrown, `${what}, scan`) };
   }
 }
 
-/** An error of the right kind, that says where. */
-function checkRefusal(error: unknown, what: string): EngineError {
+/** Asserts that the error has an allowed code, and names the location of the damage. */
+function expectCorruptionError(error: unknown, what: string): EngineError {
   if (!(error instanceof EngineError)) throw new Error(`${what}: ${error}`, { cause: error });
   expect(["ENGINE_CORRUPTION", "ENGINE_WRONG_FOLDER"], `${what}: ${error}`).toContain(error.code);
   expect(error.file, `${what}: ${error}`).toBeDefined();
@@ -216,12 +231,12 @@ function checkRefusal(error: unknown, what: string): EngineError {
   return error;
 }
 
-/** What was refused at open must be left as it was. */
+/** Asserts that a failed open left all files unchanged. */
 export function expectSameFiles(actual: Files, expected: Files, what: string): void {
   expect([...actual.keys()].sort(), `${what}: files`).toEqual([...expected.keys()].sort());
   for (const [name, content] of expected) {
     const now = actual.get(name)!;
     const same = now.length === content.length && Buffer.compare(now, content) === 0;
-    if (!same) expect.fail(`${what}: the refused open changed ${name}`);
+    if (!same) expect.fail(`${what}: the failed open changed ${name}`);
   }
 }

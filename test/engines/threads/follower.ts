@@ -1,9 +1,10 @@
-// The thread of shared-log.test.ts: reads random keys, and says which are not as they may be.
+// The reader thread of shared-log.test.ts. It reads random keys, and reports any value that is
+// stale or was never written.
 
 import { parentPort, workerData } from "node:worker_threads";
 import type { EngineHandle } from "../../../engines/engine.ts";
 import { loadEngine } from "../../../engines/registry.ts";
-import { turn } from "../../../engines/storage/machine.ts";
+import { yieldToEventLoop } from "../../../engines/storage/machine.ts";
 import { Random } from "../../../workloads/random.ts";
 import { valueAt } from "./value-at.ts";
 
@@ -12,7 +13,10 @@ export interface FollowerData {
   readonly handle: EngineHandle;
   readonly keys: number;
   readonly seed: number;
-  /** For each key the version that was begun, and then the one that was written. */
+  /**
+   * Two entries per key: the version of the last write that started, and of the last that
+   * completed.
+   */
   readonly versions: Int32Array<SharedArrayBuffer>;
   readonly stop: Int32Array<SharedArrayBuffer>;
 }
@@ -32,13 +36,13 @@ while (Atomics.load(stop, 0) === 0) {
     // Odd versions are deletes.
     const text = value && Buffer.from(value).toString();
     const version = Number.parseInt(text ?? "", 10);
-    const isFine =
+    const isValid =
       text === undefined
         ? atMost > atLeast || atLeast % 2 === 1 || atLeast === 0
         : version >= atLeast && version <= atMost && text === valueAt(key, version);
-    if (!isFine && wrong.length < 5) wrong.push(`${key}: ${text}, ${atLeast} to ${atMost}`);
+    if (!isValid && wrong.length < 5) wrong.push(`${key}: ${text}, ${atLeast} to ${atMost}`);
   }
-  await turn();
+  await yieldToEventLoop();
 }
 await engine.close();
 parentPort!.postMessage({ wrong, reads });

@@ -1,23 +1,26 @@
-/** The number of unpacked tables that each thread has, for tests that import this first. */
+/**
+ * Worker data for counting a thread's table images: the lsm tables that it holds fully in memory,
+ * decompressed. Import this module before the engine.
+ */
 
 import { workerData } from "node:worker_threads";
 import { Table } from "../../../engines/lsm/table.ts";
 
 export interface CountedData {
-  /** One number for each thread, and the place of this one. */
+  /** One counter per thread. `threadIndex` selects the counter of this thread. */
   readonly images: Int32Array<SharedArrayBuffer>;
-  readonly place: number;
+  readonly threadIndex: number;
 }
 
-const { images, place } = workerData as CountedData;
-const { takeImage, dropImage } = Table.prototype;
+const { images, threadIndex } = workerData as CountedData;
+const { installImage, dropImage } = Table.prototype;
 
-Table.prototype.takeImage = function (parts): void {
-  takeImage.call(this, parts);
-  Atomics.add(images, place, 1);
+Table.prototype.installImage = function (parts): void {
+  installImage.call(this, parts);
+  Atomics.add(images, threadIndex, 1);
 };
 
 Table.prototype.dropImage = function (): void {
-  if (this.image !== undefined) Atomics.sub(images, place, 1);
+  if (this.image !== undefined) Atomics.sub(images, threadIndex, 1);
   dropImage.call(this);
 };

@@ -1,10 +1,11 @@
-// A thread of images.test.ts: reads all keys when it is told to, and is idle otherwise.
+// A worker thread of images.test.ts. For each message with a number of keys, it reads those keys
+// and replies with the number of wrong values. The message 0 makes it exit.
 
 import "./image-counter.ts";
 import { parentPort, workerData } from "node:worker_threads";
 import type { EngineHandle } from "../../../engines/engine.ts";
 import { loadEngine } from "../../../engines/registry.ts";
-import { ascending, valueAt } from "./value-at.ts";
+import { createOrderedKey, valueAt } from "./value-at.ts";
 
 const { handle } = workerData as { handle: EngineHandle };
 const port = parentPort!;
@@ -17,7 +18,7 @@ port.on("message", async (keys: number) => {
   }
   let wrong = 0;
   for (let key = 0; key < keys; key++) {
-    const value = await engine.get(ascending(key));
+    const value = await engine.get(createOrderedKey(key));
     if (value === undefined || Buffer.from(value).toString() !== valueAt(key, 0)) wrong++;
   }
   port.postMessage(wrong);

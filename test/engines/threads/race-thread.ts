@@ -1,4 +1,6 @@
-// The worker of races.test.ts: runs the real writers and readers under the memory model.
+// The worker thread of races.test.ts. It runs the real writers and readers under the model checker
+// in memory-model.ts. The writer is the owner: the thread that opened the engine. A mailbox is a
+// shared-memory slot through which another thread submits writes to it.
 
 import "./memory-model.ts";
 import assert from "node:assert";
@@ -22,12 +24,12 @@ import {
   timestamp,
 } from "./memory-model.ts";
 
-/** Keys and their new values, in Latin-1; null deletes. */
+/** Keys and their new values, in Latin-1. A null value is a delete. */
 export type Writes = Readonly<Record<string, string | null>>;
 
 export interface Step {
   readonly writes: Writes;
-  /** Without it the writes are made one by one. */
+  /** How the writes are submitted. By default they are made one at a time. */
   readonly by?: "batch" | "failed batch" | "mailbox";
 }
 
@@ -42,7 +44,10 @@ export interface Scenario {
 export interface Outcome {
   /** The number of steps that were acknowledged before the reader began. */
   readonly acknowledged: number;
-  /** The values of each read. It ends early where the reader had to ask the owner. */
+  /**
+   * The values returned by each read. The list ends early if the reader had to fall back to a
+   * request to the owner.
+   */
   readonly values: readonly (readonly (string | null)[])[];
   readonly error?: string;
 }
@@ -64,12 +69,12 @@ function toBatch(writes: Writes): WriteBatch {
   return batch;
 }
 
-/** The owner's end of a channel, which keeps the news with their times. */
+/** The owner's end of a message channel, which records each update with its timestamp. */
 class RecordingPort extends EventEmitter {
-  readonly messages: { time: number; news: unknown }[] = [];
+  readonly messages: { time: number; update: unknown }[] = [];
 
-  postMessage({ news }: { news?: unknown }): void {
-    if (news !== undefined) this.messages.push({ time: timestamp(), news });
+  postMessage({ update }: { update?: unknown }): void {
+    if (update !== undefined) this.messages.push({ time: timestamp(), update });
   }
 
   unref(): void {}
@@ -77,13 +82,13 @@ class RecordingPort extends EventEmitter {
   /** Returns the reader's end, for one run. */
   connect(): OwnerLink {
     const waiting = [...this.messages];
-    let onNews = (_news: unknown): void => {};
+    let onUpdate = (_update: unknown): void => {};
     const deliver = (time: number): void => {
-      while (waiting.length > 0 && waiting[0]!.time <= time) onNews(waiting.shift()!.news);
+      while (waiting.length > 0 && waiting[0]!.time <= time) onUpdate(waiting.shift()!.update);
     };
     const link: Partial<OwnerLink> = {
-      follow(listener) {
-        onNews = listener;
+      subscribe(listener) {
+        onUpdate = listener;
         deliver(0);
       },
       receive() {
@@ -115,15 +120,15 @@ async function write(engine: Engine, mailbox: Mailbox, { writes, by }: Step): Pr
 }
 
 async function post(mailbox: Mailbox, batch: WriteBatch): Promise<number> {
-  const { answer } = Mailbox.prototype;
+  const { acknowledge } = Mailbox.prototype;
   let time = 0;
-  Mailbox.prototype.answer = function () {
-    answer.call(this);
+  Mailbox.prototype.acknowledge = function () {
+    acknowledge.call(this);
     time ||= timestamp();
   };
   mailbox.post(batch.pack());
-  await mailbox.untilAnswered();
-  Mailbox.prototype.answer = answer;
+  await mailbox.waitForAcknowledgement();
+  Mailbox.prototype.acknowledge = acknowledge;
   return time;
 }
 
@@ -144,7 +149,9 @@ function read(reader: Engine, { reads }: Scenario): Omit<Outcome, "acknowledged"
         keys.length === 1 ? reader.get(toBytes(keys[0]!)) : reader.getMany(keys.map(toBytes)),
       );
       if (found instanceof Promise) break;
-      values.push((Array.isArray(found) ? found : [found]).map((it) => (it ? toText(it) : null)));
+      values.push(
+        (Array.isArray(found) ? found : [found]).map((value) => (value ? toText(value) : null)),
+      );
     }
     return { values };
   } catch (error) {
@@ -154,7 +161,8 @@ function read(reader: Engine, { reads }: Scenario): Omit<Outcome, "acknowledged"
 
 async function exploreEngine(name: string, dir: string, scenario: Scenario): Promise<string[]> {
   const module = await loadEngine(name);
-  // At `sync` no write goes through a mapping, so `writeToFullDisk` can fail it.
+  // At durability `sync` no write goes through a memory mapping, so `writeToFullDisk` can make the
+  // write fail.
   const engine = await openEngine(name, {
     dir,
     durability: "sync",
@@ -172,7 +180,7 @@ async function exploreEngine(name: string, dir: string, scenario: Scenario): Pro
     await record(async () => {
       for (const step of scenario.steps) times.push(await write(engine, mailbox, step));
     });
-    OwnerLink.to = async () => port.connect();
+    OwnerLink.connect = async () => port.connect();
     return await explore(async () => {
       const reader = await module.attach!(handle);
       const acknowledged = choose([...times.keys()]);
@@ -187,17 +195,17 @@ async function exploreEngine(name: string, dir: string, scenario: Scenario): Pro
   }
 }
 
-function sharedIndex(): KeyIndex {
+function createSharedIndex(): KeyIndex {
   const index = new KeyIndex();
   index.insert(toBytes("first"));
   index.share(() => {});
   return index;
 }
 
-/** Single structures, where checks in the layers above would hide a race. */
+/** Checks of individual data structures, whose races could be masked by checks in higher layers. */
 const PROTOCOLS = {
   async "index entry"() {
-    const index = sharedIndex();
+    const index = createSharedIndex();
     const { entries } = index;
     const id = index.find(toBytes("first"));
     entries.set(id, 1, 100, 5);
@@ -211,7 +219,7 @@ const PROTOCOLS = {
   },
 
   async "index slot"() {
-    const index = sharedIndex();
+    const index = createSharedIndex();
     await record(() => index.insert(toBytes("key")));
     return explore(() =>
       replay(() => {
@@ -222,7 +230,7 @@ const PROTOCOLS = {
   },
 
   async "block cache"() {
-    // One set of eight frames, so the later blocks replace all earlier ones.
+    // The cache has one set of eight frames, so the later blocks replace all earlier ones.
     const blocks = SharedBlocks.ofSize(300, 4)!;
     const add = (block: number) => blocks.add(1, block, toBytes(`b${block}`));
     for (let block = 0; block < 8; block++) add(block);

@@ -1,4 +1,5 @@
-// Goal: even if an index entry is wrong, an attached thread returns no bytes of another record.
+// Goal: an attached thread never returns bytes of another record, even if an index entry is wrong.
+// It reads a record either from a file or from the log's tail, which is in shared memory.
 
 import fs from "node:fs";
 import path from "node:path";
@@ -6,13 +7,13 @@ import { describe, expect, test } from "vitest";
 import type { EngineHandle } from "../../../engines/engine.ts";
 import { KeyIndex } from "../../../engines/storage/key-index.ts";
 import { LogReader } from "../../../engines/storage/log-reader.ts";
-import { encodeRecord, newRecordBuffer, RecordKind } from "../../../engines/storage/record.ts";
+import { createRecordBuffer, encodeRecord, RecordKind } from "../../../engines/storage/record.ts";
 import type { OwnerLink } from "../../../engines/threads/attached-engine.ts";
 import { inTempDir } from "../support/stores.ts";
 
 const FILE = { id: 1, name: "log" };
 const KEY = Buffer.from("key");
-const LOG = newRecordBuffer(256);
+const LOG = createRecordBuffer(256);
 
 let end = 0;
 function append(kind: RecordKind, key: Uint8Array, value: string): number {
@@ -21,33 +22,33 @@ function append(kind: RecordKind, key: Uint8Array, value: string): number {
   return at;
 }
 
-const OWN = append(RecordKind.put, KEY, "abc");
-const OTHER = append(RecordKind.put, Buffer.from("kez"), "xyz");
-const DELETE = append(RecordKind.delete, KEY, "");
+const MATCHING_OFFSET = append(RecordKind.put, KEY, "abc");
+const OTHER_KEY_OFFSET = append(RecordKind.put, Buffer.from("kez"), "xyz");
+const DELETE_OFFSET = append(RecordKind.delete, KEY, "");
 
 class Reader extends LogReader {
-  /** Reads the key while its index entry has this offset and length. */
+  /** Reads the key through an index entry with the given offset and length. */
   readAt(source: string, offset: number, valueLength: number): string {
     const index = new KeyIndex();
     index.entries.set(index.insert(KEY), 1, offset, valueLength);
-    index.share((news) => this.follow(news));
-    this.follow({ kind: "file", slot: 1, file: FILE });
+    index.share((update) => this.applyUpdate(update));
+    this.applyUpdate({ kind: "file", slot: 1, file: FILE });
     if (source === "the tail") {
-      this.follow({ kind: "tail", part: { fileId: FILE.id, start: 0, end, buffer: LOG } });
+      this.applyUpdate({ kind: "tail", part: { fileId: FILE.id, start: 0, end, buffer: LOG } });
     }
     const value = this.read(KEY);
     this.closeFiles();
-    return value === LogReader.again ? "retry" : Buffer.from(value as Uint8Array).toString();
+    return value === LogReader.retry ? "retry" : Buffer.from(value as Uint8Array).toString();
   }
 }
 
-describe.each(["the tail", "a file"])("from %s", (source) => {
+describe.each(["the tail", "a file"])("a read from %s", (source) => {
   test.each([
-    ["the right record", OWN, 3, "abc"],
-    ["a length that reaches into the next record", OWN, 20, "retry"],
-    ["a length that differs only within the padding", OWN, 2, "retry"],
-    ["a record of another key", OTHER, 3, "retry"],
-    ["a delete", DELETE, 0, "retry"],
+    ["returns the value if the index entry is correct", MATCHING_OFFSET, 3, "abc"],
+    ["retries if the length extends into the next record", MATCHING_OFFSET, 20, "retry"],
+    ["retries if the length differs only within the padding", MATCHING_OFFSET, 2, "retry"],
+    ["retries if the record belongs to another key", OTHER_KEY_OFFSET, 3, "retry"],
+    ["retries if the record is a delete", DELETE_OFFSET, 0, "retry"],
   ])("%s", async (_, offset, valueLength, expected) => {
     await inTempDir(async (dir) => {
       fs.writeFileSync(path.join(dir, FILE.name), LOG.bytes);

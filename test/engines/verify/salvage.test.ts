@@ -1,25 +1,32 @@
-// Goal: what is sound on a damaged disk is found there, and nothing that was never written. Method:
-// a store of several files, of which one bit after the other is changed.
+// Goal: salvaging finds the intact records on a damaged disk, and never returns a record that was
+// not written. Method: a store of several files, with one random bit flipped in each run.
 
 import { describe, expect, test } from "vitest";
 import { MemoryDisk } from "../../../engines/storage/memory-disk.ts";
 import { salvageRecords } from "../../../engines/verify/salvage.ts";
 import { Random } from "../../../workloads/random.ts";
-import { bytes, contents, OWN_ENGINES, open, smallFiles, text } from "../support/stores.ts";
+import {
+  bytes,
+  getSmallFileSettings,
+  OWN_ENGINES,
+  open,
+  readContents,
+  text,
+} from "../support/stores.ts";
 
 const SEEDS = process.env.RINGBENCH_NIGHTLY === "1" ? 500 : 12;
 const DIR = "/store";
 const KEYS = 150;
-/** Records that may be lost: those of one block, or one. */
+/** The number of records that may be lost: a single record, or one table block. */
 const LOST_MAX = 4;
 
 const valueAt = (key: number, round: number): string => `${key} ${round} ${"v".repeat(300)}`;
 
-/** Each key written three times, and every tenth deleted. */
-async function filled(module: (typeof OWN_ENGINES)[number]) {
+/** Builds a store by writing each key three times and deleting every tenth. */
+async function buildStore(module: (typeof OWN_ENGINES)[number]) {
   const disk = new MemoryDisk();
   const fileSystem = disk.mount();
-  const settings = smallFiles(module);
+  const settings = getSmallFileSettings(module);
   const engine = await open(module, DIR, { fileSystem, durability: "group", settings });
   for (let round = 0; round < 3; round++) {
     const writes = Array.from({ length: KEYS }, (_, i) =>
@@ -28,38 +35,39 @@ async function filled(module: (typeof OWN_ENGINES)[number]) {
     await Promise.all(writes);
   }
   for (let i = 0; i < KEYS; i += 10) await engine.delete(bytes(`k${i}`));
-  const expected = await contents(engine);
+  const expected = await readContents(engine);
   await engine.close();
   return { disk, expected };
 }
 
-function salvaged(fileSystem: Parameters<typeof salvageRecords>[0]): Map<string, string> {
+function collectSalvaged(fileSystem: Parameters<typeof salvageRecords>[0]): Map<string, string> {
   const found = new Map<string, string>();
   for (const record of salvageRecords(fileSystem, DIR)) {
     if (record === undefined) continue;
     const key = text(record.key)!;
-    expect(found.has(key), `${key} comes once`).toBe(false);
+    expect(found.has(key), `${key} must be returned only once`).toBe(false);
     found.set(key, text(record.value)!);
   }
   return found;
 }
 
 describe.each(OWN_ENGINES)("$name", (module) => {
-  test("gives all that it holds when nothing is damaged", async () => {
-    const { disk, expected } = await filled(module);
-    expect(salvaged(new MemoryDisk(disk.files()).mount())).toEqual(expected);
+  test("salvages every record when nothing is damaged", async () => {
+    const { disk, expected } = await buildStore(module);
+    expect(collectSalvaged(new MemoryDisk(disk.files()).mount())).toEqual(expected);
   });
 
-  test("loses what a changed bit is in, and nothing else", async () => {
+  test("loses only the record or block that contains a flipped bit", async () => {
     let lost = 0;
-    const { disk: sound, expected } = await filled(module);
+    const { disk: intact, expected } = await buildStore(module);
     for (let seed = 1; seed <= SEEDS; seed++) {
-      const disk = new MemoryDisk(sound.files());
+      const disk = new MemoryDisk(intact.files());
       const [bit] = disk.rot(new Random(seed), 1, DIR, (file, sizeBytes) =>
-        // The map of a table is at its end: without it nothing says where blocks begin.
+        // Spare the second half of a table: its index is at the end, and is needed to locate
+        // blocks.
         file.endsWith(".sst") ? sizeBytes / 2 : sizeBytes,
       );
-      const found = salvaged(disk.mount());
+      const found = collectSalvaged(disk.mount());
       const wrong = [...expected.keys()].filter((key) => found.get(key) !== expected.get(key));
       expect(wrong.length, `${JSON.stringify(bit)}: ${wrong}`).toBeLessThanOrEqual(LOST_MAX);
       lost += wrong.length;

@@ -1,33 +1,33 @@
 import { describe, expect, test } from "vitest";
-import { busyMsOf, mergeEvents } from "../../../reports/analysis/events.ts";
+import { getEventBusyMs, mergeEvents } from "../../../reports/analysis/events.ts";
 import type { RowEvent } from "../../../reports/model/result.ts";
 import { seededRandom } from "../fixture.ts";
 
 const KINDS = ["flush", "compaction", "stall"];
 
-/** Most last a moment, a few last long, and some were not over. */
-function manyEvents(seed: number, count: number): RowEvent[] {
+/** Generates events: most are brief, a few are long, and some are unfinished. */
+function generateEvents(seed: number, count: number): RowEvent[] {
   const random = seededRandom(seed);
   return Array.from({ length: count }, () => {
     const startMs = 60_000 * random();
-    const lastMs = random() < 0.02 ? 5000 * random() : 10 * random();
+    const durationMs = random() < 0.02 ? 5000 * random() : 10 * random();
     return {
       kind: KINDS[Math.floor(random() * KINDS.length)]!,
       startMs,
-      ...(random() < 0.001 ? {} : { endMs: startMs + lastMs }),
+      ...(random() < 0.001 ? {} : { endMs: startMs + durationMs }),
       ...(random() < 0.5 ? { bytes: Math.floor(1000 * random()) } : {}),
     };
   });
 }
 
-function totals(events: readonly RowEvent[], kind: string) {
+function computeTotals(events: readonly RowEvent[], kind: string) {
   const ofKind = events.filter((event) => event.kind === kind);
   const sum = (read: (event: RowEvent) => number) =>
     ofKind.reduce((total, event) => total + read(event), 0);
   return {
     count: sum((event) => event.count ?? 1),
     bytes: sum((event) => event.bytes ?? 0),
-    busyMs: Math.round(sum((event) => busyMsOf(event) ?? 0)),
+    busyMs: Math.round(sum((event) => getEventBusyMs(event) ?? 0)),
     open: ofKind.filter((event) => event.endMs === undefined).length,
     first: Math.min(...ofKind.map((event) => event.startMs)),
     last: Math.max(...ofKind.map((event) => event.endMs ?? 0)),
@@ -35,25 +35,30 @@ function totals(events: readonly RowEvent[], kind: string) {
 }
 
 describe("merging events", () => {
-  test.each([1, 2, 3, 4, 5])("loses no number, time or byte, seed %d", (seed) => {
-    const events = manyEvents(seed, 5000);
-    for (const countMax of [1000, 200, 40]) {
-      const merged = mergeEvents(events, countMax);
-      expect(merged.length).toBeLessThanOrEqual(countMax);
-      for (const kind of KINDS) expect(totals(merged, kind)).toEqual(totals(events, kind));
-      const starts = merged.map((event) => event.startMs);
-      expect(starts).toEqual([...starts].sort((a, b) => a - b));
-    }
-  });
+  test.each([1, 2, 3, 4, 5])(
+    "preserves the count, duration and bytes of each kind, seed %d",
+    (seed) => {
+      const events = generateEvents(seed, 5000);
+      for (const countMax of [1000, 200, 40]) {
+        const merged = mergeEvents(events, countMax);
+        expect(merged.length).toBeLessThanOrEqual(countMax);
+        for (const kind of KINDS)
+          expect(computeTotals(merged, kind)).toEqual(computeTotals(events, kind));
+        const startTimes = merged.map((event) => event.startMs);
+        expect(startTimes).toEqual([...startTimes].sort((a, b) => a - b));
+      }
+    },
+  );
 
-  test("what was merged can be merged again", () => {
-    const events = manyEvents(9, 5000);
+  test("can be applied to events that are already merged", () => {
+    const events = generateEvents(9, 5000);
     const twice = mergeEvents(mergeEvents(events, 500), 50);
     expect(twice.length).toBeLessThanOrEqual(50);
-    for (const kind of KINDS) expect(totals(twice, kind)).toEqual(totals(events, kind));
+    for (const kind of KINDS)
+      expect(computeTotals(twice, kind)).toEqual(computeTotals(events, kind));
   });
 
-  test("long ones stay as they are while short ones are merged", () => {
+  test("combines short events, and leaves long events unchanged", () => {
     const long = { kind: "compaction", startMs: 100, endMs: 9000, detail: "all of it" };
     const short = Array.from({ length: 500 }, (_, i) => {
       return { kind: "compaction", startMs: i * 20, endMs: i * 20 + 1 };
@@ -62,7 +67,7 @@ describe("merging events", () => {
     expect(merged).toContainEqual(long);
   });
 
-  test("few enough are only put in order", () => {
+  test("only sorts the events if their number is within the limit", () => {
     const events = [
       { kind: "flush", startMs: 5, endMs: 6, detail: "b" },
       { kind: "flush", startMs: 1, endMs: 2, detail: "a" },
@@ -70,17 +75,24 @@ describe("merging events", () => {
     expect(mergeEvents(events, 2)).toEqual([events[1], events[0]]);
   });
 
-  test("of details the one that all have stays", () => {
-    const of = (startMs: number, detail: string) => ({
-      ...{ kind: "stall", startMs, endMs: startMs + 1 },
+  test("keeps a detail only if all merged events share it", () => {
+    const createStall = (startMs: number, detail: string) => ({
+      kind: "stall",
+      startMs,
+      endMs: startMs + 1,
       detail,
     });
-    expect(mergeEvents([of(0, "debt"), of(1, "debt")], 1)[0]!.detail).toBe("debt");
-    const differing = mergeEvents([of(0, "debt"), of(1, "files"), of(2, "debt")], 1);
+    expect(mergeEvents([createStall(0, "debt"), createStall(1, "debt")], 1)[0]!.detail).toBe(
+      "debt",
+    );
+    const differing = mergeEvents(
+      [createStall(0, "debt"), createStall(1, "files"), createStall(2, "debt")],
+      1,
+    );
     expect(differing).toEqual([{ kind: "stall", startMs: 0, endMs: 3, count: 3, busyMs: 3 }]);
   });
 
-  test("ends where nothing can be merged: more kinds than places, and none that is over", () => {
+  test("may exceed the limit if events are unfinished or all of different kinds", () => {
     const open = Array.from({ length: 30 }, (_, i) => ({ kind: "merge", startMs: i }));
     expect(mergeEvents(open, 10)).toHaveLength(30);
     const kinds = Array.from({ length: 30 }, (_, i) => {

@@ -1,63 +1,84 @@
 import { describe, expect, test } from "vitest";
-import { comparisonSets, labelResults, subjectsOf } from "../../../reports/analysis/groups.ts";
+import {
+  buildComparisonSets,
+  labelResults,
+  listReportSubjects,
+} from "../../../reports/analysis/groups.ts";
 import type { Result, Row } from "../../../reports/model/result.ts";
 import { makeResult } from "../fixture.ts";
 import { makeQuorumRow } from "../quorum-fixture.ts";
 
-function names(results: readonly Result[]): string[] {
-  return subjectsOf(results, ["a", "b"]).map(({ name }) => name);
+/**
+ * A subject is a store with particular settings, which a report compares with other subjects.
+ * "a" and "b" are the labels of the results.
+ */
+function listSubjectNames(results: readonly Result[]): string[] {
+  return listReportSubjects(results, ["a", "b"]).map(({ name }) => name);
 }
 
-function factored(factors: Row["factors"], over: Partial<Row> = {}): Row {
+/** A row's factors are the values of the settings that its experiment varies. */
+function createRowWithFactors(factors: Row["factors"], over: Partial<Row> = {}): Row {
   return makeQuorumRow({ r: 1, w: 1, over: { ...over, ...(factors && { factors }) } });
 }
 
 describe("the subjects of a report", () => {
-  test("one setting: the engine alone; several: what they differ in", () => {
+  test("are named by engine, plus the settings in which they differ", () => {
     const rows = [makeQuorumRow({ r: 1, w: 1 }), makeQuorumRow({ r: 1, w: 1, run: 2 })];
-    expect(names([makeResult(rows)])).toEqual(["memory"]);
+    expect(listSubjectNames([makeResult(rows)])).toEqual(["memory"]);
     const more = [...rows, makeQuorumRow({ r: 1, w: 2 })];
-    expect(names([makeResult(more)])).toEqual(["memory w1", "memory w2"]);
+    expect(listSubjectNames([makeResult(more)])).toEqual(["memory w1", "memory w2"]);
     const cluster = { ...rows[0]!.cluster!, conflicts: "lww", sloppy: true };
     const lww = makeQuorumRow({ r: 1, w: 1, over: { cluster } });
-    expect(names([makeResult([rows[0]!, lww])])).toEqual(["memory dvv", "memory lww sloppy"]);
+    expect(listSubjectNames([makeResult([rows[0]!, lww])])).toEqual([
+      "memory dvv",
+      "memory lww sloppy",
+    ]);
   });
 
-  test("a setting has one name in all results, and stands beside itself", () => {
+  test("keep their names across results, and are listed together by setting", () => {
     const one = makeResult([makeQuorumRow({ r: 1, w: 1 })]);
     const two = makeResult([makeQuorumRow({ r: 2, w: 1 }), makeQuorumRow({ r: 1, w: 1 })]);
-    expect(names([one, two])).toEqual(["memory r1 · a", "memory r1 · b", "memory r2 · b"]);
+    expect(listSubjectNames([one, two])).toEqual([
+      "memory r1 · a",
+      "memory r1 · b",
+      "memory r2 · b",
+    ]);
   });
 
-  test("a factor that nothing else tells parts what would pass for repeats", () => {
-    const told = [factored({ clients: 8 }, { concurrency: 8 }), factored({ clients: 9 })];
-    expect(names([makeResult([told[0]!, { ...told[1]!, concurrency: 9 }])])).toEqual(["memory"]);
-    const skew = [factored({ theta: 0.5 }), factored({ theta: 0.99 })];
-    expect(names([makeResult(skew)])).toEqual(["memory theta 0.5", "memory theta 0.99"]);
+  test("are split by a factor that no other field of the row shows", () => {
+    const byClients = [
+      createRowWithFactors({ clients: 8 }, { concurrency: 8 }),
+      createRowWithFactors({ clients: 9 }),
+    ];
+    expect(
+      listSubjectNames([makeResult([byClients[0]!, { ...byClients[1]!, concurrency: 9 }])]),
+    ).toEqual(["memory"]);
+    const skew = [createRowWithFactors({ theta: 0.5 }), createRowWithFactors({ theta: 0.99 })];
+    expect(listSubjectNames([makeResult(skew)])).toEqual(["memory theta 0.5", "memory theta 0.99"]);
   });
 
-  test("runs under other conditions are not compared, and titles name the conditions", () => {
+  test("are not compared across conditions, and each set's title names its conditions", () => {
     const conditions: readonly Partial<Row>[] = [
       { conditions: { pause: 5 } },
       { conditions: { pause: 9 } },
       { waitForCompactions: true },
     ];
     const results = conditions.map((over) => makeResult([makeQuorumRow({ r: 1, w: 1, over })]));
-    const sets = comparisonSets(results, subjectsOf(results, ["a", "b", "c"]));
+    const sets = buildComparisonSets(results, listReportSubjects(results, ["a", "b", "c"]));
     const titles = sets.map(({ title }) => title.split(" · ")[1]);
     expect(titles).toEqual(["pause 5", "pause 9", "writes wait for compactions"]);
   });
 
-  test("a run that failed is in no comparison, and none is across targets or faults", () => {
+  test("are compared without failed runs, and never across targets or faults", () => {
     const faults = [{ kind: "kill", atMs: 1000, of: ["n2"] }];
     const rows = [
-      factored({}),
-      factored({}, { failure: "no node answered" }),
-      factored({}, { target: "processes" }),
-      factored({}, { faults }),
+      createRowWithFactors({}),
+      createRowWithFactors({}, { failure: "no node answered" }),
+      createRowWithFactors({}, { target: "processes" }),
+      createRowWithFactors({}, { faults }),
     ];
     const results = [makeResult(rows)];
-    const sets = comparisonSets(results, subjectsOf(results, [""]));
+    const sets = buildComparisonSets(results, listReportSubjects(results, [""]));
     expect(sets.map((set) => set.groups.flatMap((group) => group.rows))).toEqual([
       [rows[0]],
       [rows[2]],
@@ -67,9 +88,9 @@ describe("the subjects of a report", () => {
   });
 });
 
-test("the work for a row does not grow with their number", () => {
-  /** How often fields of rows are read to group them, by row. */
-  const readsOf = (count: number, over: (i: number) => Partial<Row>): number => {
+test("the work of grouping each row does not grow with the number of rows", () => {
+  /** Returns the average number of field reads per row that grouping makes. */
+  const countReadsPerRow = (count: number, over: (i: number) => Partial<Row>): number => {
     let reads = 0;
     const rows = Array.from({ length: count }, (_, i) => {
       const row = makeQuorumRow({ r: 1, w: 1, over: over(i) });
@@ -81,7 +102,7 @@ test("the work for a row does not grow with their number", () => {
       });
     });
     const results = [makeResult(rows)];
-    comparisonSets(results, subjectsOf(results, labelResults(results)));
+    buildComparisonSets(results, listReportSubjects(results, labelResults(results)));
     return reads / count;
   };
   const sweeps: readonly ((i: number) => Partial<Row>)[] = [
@@ -90,5 +111,6 @@ test("the work for a row does not grow with their number", () => {
     (i) => ({ engine: `engine ${i}` }),
     (i) => ({ run: i + 1 }),
   ];
-  for (const over of sweeps) expect(readsOf(400, over)).toBeLessThan(1.1 * readsOf(100, over));
+  for (const over of sweeps)
+    expect(countReadsPerRow(400, over)).toBeLessThan(1.1 * countReadsPerRow(100, over));
 });

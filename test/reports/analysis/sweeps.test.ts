@@ -1,23 +1,27 @@
 import { expect, test } from "vitest";
-import { subjectsOf } from "../../../reports/analysis/groups.ts";
-import { sweepsOf } from "../../../reports/analysis/sweeps.ts";
+import { listReportSubjects } from "../../../reports/analysis/groups.ts";
+import { findSweeps } from "../../../reports/analysis/sweeps.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { makeResult, makeRow } from "../fixture.ts";
 
+/** The values that a run had for the settings that its experiment varies. */
 type Factors = NonNullable<Row["factors"]>;
 
-function varied(factors: Factors, over: Partial<Row> = {}): Row {
+function createRowWithFactors(factors: Factors, over: Partial<Row> = {}): Row {
   const engine = String(factors.engine ?? "lsm");
   return makeRow({ engine, intervals: 2, over: { factors, ...over } });
 }
 
-function sweepsIn(rows: readonly Row[]) {
-  return sweepsOf(subjectsOf([makeResult(rows)], [""]));
+function findRowSweeps(rows: readonly Row[]) {
+  return findSweeps(listReportSubjects([makeResult(rows)], [""]));
 }
 
-/** Each line as its label and the x values, with the number of runs of each. */
-function shapeOf(rows: readonly Row[]) {
-  return sweepsIn(rows).map(({ title, setting, lines }) => {
+/**
+ * Describes each sweep as its title, its setting and its lines. A line is its label followed by "x:
+ * number of runs" for each point.
+ */
+function describeSweeps(rows: readonly Row[]) {
+  return findRowSweeps(rows).map(({ title, setting, lines }) => {
     const points = lines.map((line) => {
       return [line.label, ...line.points.map(({ x, rows }) => `${x}: ${rows.length}`)].join(" ");
     });
@@ -27,26 +31,26 @@ function shapeOf(rows: readonly Row[]) {
 
 const SIZES = [1024, 64, 256];
 
-test("a line for each engine, a point for each value, in their order", () => {
+test("a sweep has one line per engine and one point per value, in ascending order", () => {
   const rows = ["lsm", "hashlog", "null"].flatMap((engine) => {
     return SIZES.flatMap((valueBytes) => {
-      return [1, 2].map((run) => varied({ engine, valueBytes }, { run, valueBytes }));
+      return [1, 2].map((run) => createRowWithFactors({ engine, valueBytes }, { run, valueBytes }));
     });
   });
-  expect(shapeOf(rows)).toEqual([
+  expect(describeSweeps(rows)).toEqual([
     ["workloada", "valueBytes", "lsm 64: 2 256: 2 1024: 2", "hashlog 64: 2 256: 2 1024: 2"],
   ]);
   const two = rows.filter(({ valueBytes }) => valueBytes !== 256);
-  expect(shapeOf(two), "two values are no sweep").toEqual([]);
+  expect(describeSweeps(two), "two values are too few for a sweep").toEqual([]);
 });
 
-test("other settings make other lines, and a second sweep makes charts of its own", () => {
+test("an unswept setting splits the lines; a second swept setting splits the charts", () => {
   const settings = ["true", "false"].flatMap((tiered) => {
     return SIZES.flatMap((valueBytes) => {
       return [1, 2, 3, 4].map((clients) => ({ "lsm.tiered": tiered, valueBytes, clients }));
     });
   });
-  const charts = shapeOf(settings.map((each) => varied(each)));
+  const charts = describeSweeps(settings.map((each) => createRowWithFactors(each)));
   expect(charts.map(([title, setting]) => [title, setting])).toEqual([
     ["workloada, valueBytes=64 B".replace(" B", "\u202fB"), "clients"],
     ["workloada, valueBytes=256 B".replace(" B", "\u202fB"), "clients"],
@@ -58,17 +62,22 @@ test("other settings make other lines, and a second sweep makes charts of its ow
   ]);
 });
 
-test("what follows from the setting is no setting of its own", () => {
-  const rows = [1, 2, 3].map((size) => varied({ memoryBytes: 4 * size, cacheBytes: size }));
-  expect(shapeOf(rows)).toEqual([["workloada", "memoryBytes", "lsm 4: 1 8: 1 12: 1"]]);
+test("a setting that is derived from the swept setting is ignored", () => {
+  const rows = [1, 2, 3].map((size) =>
+    createRowWithFactors({ memoryBytes: 4 * size, cacheBytes: size }),
+  );
+  expect(describeSweeps(rows)).toEqual([["workloada", "memoryBytes", "lsm 4: 1 8: 1 12: 1"]]);
 });
 
-test("a value at which all runs failed is a gap with its reason", () => {
+test("a value at which all runs failed becomes a gap, with the reason", () => {
   const failure = "ENGINE_NO_SPACE: the disk is full";
   const rows = SIZES.map((valueBytes) => {
-    return varied({ valueBytes }, valueBytes === 256 ? { failure, operations: 0 } : {});
+    return createRowWithFactors(
+      { valueBytes },
+      valueBytes === 256 ? { failure, operations: 0 } : {},
+    );
   });
-  const [sweep] = sweepsIn(rows);
+  const [sweep] = findRowSweeps(rows);
   expect(sweep!.lines[0]!.points.map((point) => point.failure)).toEqual([
     undefined,
     failure,
@@ -76,15 +85,16 @@ test("a value at which all runs failed is a gap with its reason", () => {
   ]);
 });
 
-test("what was computed is swept too, however often it was computed", () => {
+test("computed rows form one sweep, even if their numbers of sampled rings differ", () => {
   const rows = [1, 10, 100].map((tokens) => {
+    // `rings` is the number of sampled token rings, and `figures` holds the calculated metrics.
     const factors = { strategy: "plain-random", tokens, rings: 101 - tokens };
     return makeRow({ engine: "computed", over: { factors, figures: { spread: 1 / tokens } } });
   });
-  expect(shapeOf(rows)).toEqual([["workloada", "tokens", " 1: 1 10: 1 100: 1"]]);
+  expect(describeSweeps(rows)).toEqual([["workloada", "tokens", " 1: 1 10: 1 100: 1"]]);
 });
 
-test("the answers of choose, which are named by their factors, are one sweep", () => {
+test("rows of the `choose` command, named after their factors, form one sweep", () => {
   const rows = [64, 256, 1024].flatMap((valueBytes) => {
     const factors = { value: `${valueBytes}` };
     const benchmark = `value ${valueBytes}`;
@@ -92,41 +102,43 @@ test("the answers of choose, which are named by their factors, are one sweep", (
       return makeRow({ engine, benchmark, intervals: 2, over: { factors, valueBytes } });
     });
   });
-  expect(shapeOf(rows)).toEqual([
-    ["all answers", "valueBytes", "lsm 64: 1 256: 1 1024: 1", "lmdb 64: 1 256: 1 1024: 1"],
+  expect(describeSweeps(rows)).toEqual([
+    ["all combinations", "valueBytes", "lsm 64: 1 256: 1 1024: 1", "lmdb 64: 1 256: 1 1024: 1"],
   ]);
 });
 
-test("the answers of start are a sweep for each of their workloads", () => {
+test("rows of `npm start` form one sweep per workload", () => {
   const rows = [1, 4, 16].flatMap((clients) => {
     return ["workloada", "workloadc"].map((workload) => {
       const over = { factors: { clients: `${clients}` }, concurrency: clients };
       return makeRow({ benchmark: `${workload}, clients ${clients}`, intervals: 2, over });
     });
   });
-  expect(shapeOf(rows)).toEqual(
+  expect(describeSweeps(rows)).toEqual(
     ["workloada", "workloadc"].map((name) => [name, "clients", "hashlog 1: 1 4: 1 16: 1"]),
   );
 });
 
-test("results without factors are swept by their fields", () => {
+test("rows without factors form sweeps over their fields", () => {
   const cores = [1, 2, 4].map((count) => {
     const elapsedNs = count === 4 ? 1e8 : 1e10;
     return makeRow({ engine: "lmdb", intervals: 2, over: { cores: count, elapsedNs } });
   });
-  expect(shapeOf(cores), "too short a run tells nothing of cores").toEqual([
-    ["workloada", "cores", "lmdb 1: 1 2: 1 4: 0"],
-  ]);
+  expect(
+    describeSweeps(cores),
+    "a run that is too short does not show the effect of cores",
+  ).toEqual([["workloada", "cores", "lmdb 1: 1 2: 1 4: 0"]]);
 });
 
-test("the knee is where throughput over latency is highest, if more load was tried", () => {
-  const at = (ratePerSec: number) => {
+test("the knee maximises throughput / latency, and requires a point beyond it", () => {
+  const createRowAtRate = (ratePerSec: number) => {
     const opsPerSec = Math.min(ratePerSec, 500);
     const mean = ratePerSec < 500 ? 1e6 : 1e9;
     const latencyNs = { mean, p50: mean, p95: mean, p99: mean, p999: mean, max: mean };
-    return varied({ rate: ratePerSec }, { opsPerSec, latencyNs });
+    return createRowWithFactors({ rate: ratePerSec }, { opsPerSec, latencyNs });
   };
-  const kneeOf = (...rates: number[]) => sweepsIn(rates.map(at))[0]!.lines[0]!.knee;
-  expect(kneeOf(100, 400, 500, 800)).toBe(1);
-  expect(kneeOf(100, 200, 300)).toBeUndefined();
+  const findKnee = (...rates: number[]) =>
+    findRowSweeps(rates.map(createRowAtRate))[0]!.lines[0]!.knee;
+  expect(findKnee(100, 400, 500, 800)).toBe(1);
+  expect(findKnee(100, 200, 300)).toBeUndefined();
 });

@@ -1,6 +1,6 @@
 // Reads CSV independently of the code that writes it.
 
-/** Enough of RFC 4180 to read back what was written. */
+/** Implements enough of RFC 4180 to read back the files that ringbench writes. */
 export function parseCsv(text: string): Record<string, string>[] {
   const rows: string[][] = [[]];
   const cell = /("(?:[^"]|"")*"|[^,\n]*)(,|\n|$)/gy;
@@ -10,6 +10,6 @@ export function parseCsv(text: string): Record<string, string>[] {
     rows.at(-1)!.push(match[1]!.replace(/^"(.*)"$/s, "$1").replaceAll('""', '"'));
     if (match[2] === "\n") rows.push([]);
   }
-  const [head, ...lines] = rows.filter((row) => row.length > 0);
-  return lines.map((line) => Object.fromEntries(head!.map((name, i) => [name, line[i]!])));
+  const [header, ...lines] = rows.filter((row) => row.length > 0);
+  return lines.map((line) => Object.fromEntries(header!.map((name, i) => [name, line[i]!])));
 }

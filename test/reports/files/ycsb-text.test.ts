@@ -1,41 +1,41 @@
 import { describe, expect, test } from "vitest";
-import { ycsbJsonArray, ycsbText } from "../../../reports/files/ycsb-text.ts";
+import { formatYcsbJsonArray, formatYcsbText } from "../../../reports/files/ycsb-text.ts";
 import { encodeBase64 } from "../../../reports/hdr/codec.ts";
 import { Histogram } from "../../../reports/hdr/histogram.ts";
 import { ReportError } from "../../../reports/model/document.ts";
 import type { OperationResult, Row } from "../../../reports/model/result.ts";
 import { makeRow } from "../fixture.ts";
 
-function histogram(values: readonly number[]): string {
-  const made = new Histogram();
-  for (const value of values) made.record(value);
-  return encodeBase64(made);
+function encodeValues(values: readonly number[]): string {
+  const recorded = new Histogram();
+  for (const value of values) recorded.record(value);
+  return encodeBase64(recorded);
 }
 
-function operation(name: string, values: readonly number[], over = {}): OperationResult {
+function createOperation(name: string, values: readonly number[], over = {}): OperationResult {
   return {
     operation: name,
     count: values.length,
     returns: { OK: values.length },
-    serviceHistogram: histogram(values),
+    serviceHistogram: encodeValues(values),
     ...over,
   };
 }
 
-/** 2000 operations in 1234.9 ms. */
-function row(perOperation: readonly OperationResult[], over: Partial<Row> = {}): Row {
+/** Creates a row of 2000 operations in 1234.9 ms. */
+function createRow(perOperation: readonly OperationResult[], over: Partial<Row> = {}): Row {
   const elapsedNs = 1_234_900_000;
   const opsPerSec = 2000 / (elapsedNs / 1e9);
   return makeRow({ over: { perOperation: [...perOperation], elapsedNs, opsPerSec, ...over } });
 }
 
-describe("YCSB's text", () => {
-  test("line by line as its default exporter prints it", () => {
-    const read = operation("READ", [1999, 2000, 2001, 2002], {
+describe("the YCSB text output", () => {
+  test("matches YCSB's default exporter line by line", () => {
+    const read = createOperation("READ", [1999, 2000, 2001, 2002], {
       returns: { OK: 4, NOT_FOUND: 1 },
     });
-    const update = operation("UPDATE", [500]);
-    expect(ycsbText(row([read, update]))).toBe(
+    const update = createOperation("UPDATE", [500]);
+    expect(formatYcsbText(createRow([read, update]))).toBe(
       [
         "[OVERALL], RunTime(ms), 1234",
         "[OVERALL], Throughput(ops/sec), 1620.7455429497568",
@@ -74,15 +74,19 @@ describe("YCSB's text", () => {
     [100, "100th"],
     [99.9, "99.9"],
     [99.99, "99.99"],
-  ])("percentile %d is %sPercentileLatency(us)", (percentile, name) => {
-    const text = ycsbText(row([operation("READ", [5000])]), { percentiles: [percentile] });
+  ])("labels percentile %d as %sPercentileLatency(us)", (percentile, name) => {
+    const text = formatYcsbText(createRow([createOperation("READ", [5000])]), {
+      percentiles: [percentile],
+    });
     expect(text).toContain(`[READ], ${name}PercentileLatency(us), 5\n`);
   });
 
-  test("measurement.interval chooses between service, response and both", () => {
-    const both = row([operation("READ", [1000], { responseHistogram: histogram([9000]) })]);
+  test("shows service time, response time or both, as measurement.interval selects", () => {
+    const both = createRow([
+      createOperation("READ", [1000], { responseHistogram: encodeValues([9000]) }),
+    ]);
     const max = (interval: "op" | "intended" | "both") =>
-      ycsbText(both, { interval }).match(/^.*MaxLatency.*$/gm);
+      formatYcsbText(both, { interval }).match(/^.*MaxLatency.*$/gm);
     expect(max("op")).toEqual(["[READ], MaxLatency(us), 1"]);
     expect(max("intended")).toEqual(["[READ], MaxLatency(us), 9"]);
     expect(max("both")).toEqual([
@@ -91,45 +95,47 @@ describe("YCSB's text", () => {
     ]);
   });
 
-  test("only failures: an empty block, as in YCSB; without latencies counts alone", () => {
+  test("prints zeros if all operations failed, and only counts without latencies", () => {
     const failed: OperationResult = { operation: "READ", count: 3, returns: { ERROR: 3 } };
-    expect(ycsbText(row([failed]))).toContain(
+    expect(formatYcsbText(createRow([failed]))).toContain(
       "[READ], Operations, 0\n[READ], AverageLatency(us), 0.0\n[READ], MinLatency(us), 0\n",
     );
-    const off = row([failed]);
-    delete off.latencyNs;
-    expect(ycsbText(off)).toMatch(/\[READ\], Operations, 3\n\[READ\], Return=ERROR, 3\n$/);
+    const withoutLatencies = createRow([failed]);
+    delete withoutLatencies.latencyNs;
+    expect(formatYcsbText(withoutLatencies)).toMatch(
+      /\[READ\], Operations, 3\n\[READ\], Return=ERROR, 3\n$/,
+    );
   });
 
-  test("a run below a millisecond has the row's own throughput", () => {
-    const text = ycsbText(row([], { elapsedNs: 500_000, opsPerSec: 2e7 }));
+  test("uses the row's own throughput for a run shorter than a millisecond", () => {
+    const text = formatYcsbText(createRow([], { elapsedNs: 500_000, opsPerSec: 2e7 }));
     expect(text).toBe("[OVERALL], RunTime(ms), 0\n[OVERALL], Throughput(ops/sec), 2.0E7\n");
   });
 
-  test("the throughput is of all operations, whatever became of them, as in YCSB", () => {
+  test("includes failed operations in the throughput, as YCSB does", () => {
     const returns = { OK: 500, ERROR: 1500 };
     const read: OperationResult = { operation: "READ", count: 2000, returns };
     const counts = { operations: 2000, succeeded: 500, errors: 1500, opsPerSec: 500 / 1.2349 };
-    const text = ycsbText(row([read], counts));
+    const text = formatYcsbText(createRow([read], counts));
     expect(text).toContain(`Throughput(ops/sec), ${2_000_000 / 1234}\n`);
     expect(text).toContain("[READ], Return=OK, 500\n[READ], Return=ERROR, 1500\n");
   });
 
-  test("an interrupted run is labelled, a whole one is not", () => {
+  test("labels an interrupted run as partial, but not a complete run", () => {
     const options = { engine: "hashlog", intervals: 2, operations: ["READ"] };
-    const whole = makeRow({ ...options, over: { partial: false } });
-    expect(ycsbText(whole)).not.toContain("Partial");
-    expect(ycsbText({ ...whole, partial: true })).toContain("[OVERALL], Partial, 1\n");
+    const complete = makeRow({ ...options, over: { partial: false } });
+    expect(formatYcsbText(complete)).not.toContain("Partial");
+    expect(formatYcsbText({ ...complete, partial: true })).toContain("[OVERALL], Partial, 1\n");
   });
 
-  test("a damaged histogram is a typed error", () => {
-    const bad = row([operation("READ", [], { serviceHistogram: "AAAA" })]);
-    expect(() => ycsbText(bad)).toThrow(ReportError);
+  test("throws a ReportError for a damaged histogram", () => {
+    const bad = createRow([createOperation("READ", [], { serviceHistogram: "AAAA" })]);
+    expect(() => formatYcsbText(bad)).toThrow(ReportError);
   });
 });
 
-test("YCSB's JSON array, as Jackson spaces it", () => {
-  const text = ycsbJsonArray(row([]));
+test("the YCSB JSON array is formatted as Jackson formats it", () => {
+  const text = formatYcsbJsonArray(createRow([]));
   expect(text).toBe(
     [
       "[ {",

@@ -1,4 +1,4 @@
-// The report for everybody: axe-core's rules, the keyboard, a narrow screen.
+// Accessibility of the HTML report: axe-core's rules, keyboard use and narrow screens.
 
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
@@ -7,11 +7,11 @@ import type { Result } from "../../../reports/model/result.ts";
 import { makeResult, makeRow } from "../fixture.ts";
 import { makeQuorumResult, makeQuorumRow, makeStartResult } from "../quorum-fixture.ts";
 import { findChromium } from "./browser.ts";
-import { reportPages, unfold } from "./browser-page.ts";
+import { setUpReportPages, unfold } from "./browser-page.ts";
 
 const executable = findChromium();
 
-/** Those of axe-core's rules that look at colours. */
+/** The axe-core rules that depend on colours. */
 const COLOUR_RULES = ["color-contrast", "link-in-text-block"];
 
 /** A report with every kind of panel. */
@@ -25,52 +25,52 @@ function makeFullResult(): Result {
     return makeRow({ loop: { ...open, invalid: false }, intervals: 2 });
   });
   const failed = makeQuorumRow({ r: 1, w: 1, run: 3, over: { failure: "no node answered" } });
-  const told = makeRow({ engine: "lsm", over: { events, faults, errors: 3 } });
-  return makeResult([...makeQuorumResult(1).rows, failed, ...loads, told]);
+  const rowWithEvents = makeRow({ engine: "lsm", over: { events, faults, errors: 3 } });
+  return makeResult([...makeQuorumResult(1).rows, failed, ...loads, rowWithEvents]);
 }
 
-describe.skipIf(!executable)("everybody can read it (Chromium; skipped without)", () => {
-  const pages = reportPages(executable);
+describe.skipIf(!executable)("accessibility of the report (needs Chromium)", () => {
+  const pages = setUpReportPages(executable);
 
-  test("axe-core finds nothing to mend, neither in light colours nor in dark ones", async () => {
+  test("axe-core finds no violations in the light or the dark theme", async () => {
     await pages.open([fullResult], "light");
     await pages.page.evaluate(`document.querySelectorAll("details").forEach((each) => {
       each.open = true;
     })`);
     const axe = fileURLToPath(import.meta.resolve("axe-core/axe.min.js"));
     await pages.page.evaluate(readFileSync(axe, "utf8"));
-    const found = (options: object) =>
+    const findViolations = (options: object) =>
       pages.page.evaluate(`axe.run(${JSON.stringify(options)}).then(({ violations }) =>
         violations.map(({ id, help, nodes }) =>
           [id, help, nodes.length, ...nodes.slice(0, 3).map((node) => node.html)].join(" | ")))`);
     const background = "getComputedStyle(document.body).backgroundColor";
     const light = await pages.page.evaluate(background);
-    expect(await found({})).toEqual([]);
-    // The elements are the same in the dark.
+    expect(await findViolations({})).toEqual([]);
+    // The dark theme has the same elements, so only the colour rules run again.
     await pages.page.emulateMedia({ colorScheme: "dark" });
     expect(await pages.page.evaluate(background)).not.toBe(light);
-    expect(await found({ runOnly: COLOUR_RULES })).toEqual([]);
+    expect(await findViolations({ runOnly: COLOUR_RULES })).toEqual([]);
   });
 
-  test("on a phone and on a screen nothing is cut off, but for tables that scroll", async () => {
+  test("only scrollable tables overflow, at phone and at desktop width", async () => {
     await pages.load([fullResult]);
-    const wide = `[...document.querySelectorAll("main *")]
+    const listOverflowing = `[...document.querySelectorAll("main *")]
       .filter((each) => each.getBoundingClientRect().right > innerWidth + 1)
       .filter((each) => !each.closest(".scroll"))
       .map((each) => each.outerHTML.slice(0, 120))`;
-    const expectWhole = async () => {
+    const expectNothingClipped = async () => {
       for (const width of [390, 1280]) {
         await pages.page.setViewportSize({ width, height: 800 });
-        await expect.poll(() => pages.page.evaluate(wide)).toEqual([]);
+        await expect.poll(() => pages.page.evaluate(listOverflowing)).toEqual([]);
         expect(await pages.page.evaluate("document.documentElement.scrollWidth")).toBe(width);
       }
     };
-    await expectWhole();
+    await expectNothingClipped();
     await unfold(pages.page);
-    await expectWhole();
+    await expectNothingClipped();
   });
 
-  test("the answer and its table fit a screen, and all that is not folded eight more", async () => {
+  test("the summary fits on the first screen, and the folded page on ten screens", async () => {
     await pages.load([makeStartResult()]);
     await pages.page.setViewportSize({ width: 1280, height: 800 });
     const bottom = `document.getElementById("overview").getBoundingClientRect().bottom`;
@@ -78,29 +78,29 @@ describe.skipIf(!executable)("everybody can read it (Chromium; skipped without)"
     const height = "document.documentElement.scrollHeight";
     expect(await pages.page.evaluate(height)).toBeLessThan(8000);
     await unfold(pages.page);
-    expect(await pages.page.evaluate(height), "there is more").toBeGreaterThan(8000);
+    expect(await pages.page.evaluate(height), "the unfolded page is longer").toBeGreaterThan(8000);
   });
 
-  test("choices, tables and themes are reached and used by keyboard", async () => {
+  test("the theme selector and the data tables work with the keyboard", async () => {
     await pages.open([fullResult]);
     const { keyboard } = pages.page;
-    const focused = (read: string) => pages.page.evaluate(`document.activeElement.${read}`);
+    const readFocused = (read: string) => pages.page.evaluate(`document.activeElement.${read}`);
     await keyboard.press("Tab");
-    expect(await focused("name")).toBe("theme");
+    expect(await readFocused("name")).toBe("theme");
     await keyboard.press("ArrowRight");
-    expect(await focused("value")).toBe("light");
+    expect(await readFocused("value")).toBe("light");
     expect(await pages.page.evaluate("document.documentElement.dataset.theme")).toBe("light");
     const summary = pages.page.locator("details.figures:has(#quorum-staleness-table) summary");
     await summary.focus();
     await keyboard.press("Enter");
     await expect.poll(() => pages.page.locator("#quorum-staleness-table tr").count()).toBe(10);
     await keyboard.press("Tab");
-    expect(await focused("id"), "a table that scrolls takes the arrows").toBe(
+    expect(await readFocused("id"), "a scrollable table receives the focus").toBe(
       "quorum-staleness-table",
     );
   });
 
-  test("each store has a shape of its own on its lines", async () => {
+  test("each store's line has a distinct point shape", async () => {
     const rows = ["hashlog", "lmdb", "lsm"].map((engine) => makeRow({ engine, intervals: 3 }));
     await pages.open([makeResult(rows)]);
     const shapes = await pages.page.evaluate(`

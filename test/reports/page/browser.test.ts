@@ -1,4 +1,5 @@
-// The report in a real browser: every chart draws, no network is asked, nothing complains.
+// Checks the report in a real browser: every chart is drawn, with no network requests and no
+// console errors.
 
 import fs from "node:fs";
 import { describe, expect, test } from "vitest";
@@ -8,7 +9,7 @@ import { makeComparison, makeResult, makeRow } from "../fixture.ts";
 import { makeMixedRows } from "../mixed-fixture.ts";
 import { makeQuorumRow } from "../quorum-fixture.ts";
 import { findChromium, readCanvases } from "./browser.ts";
-import { colours, expectDrawn, reportPages } from "./browser-page.ts";
+import { expectDrawn, listDatasetColours, setUpReportPages } from "./browser-page.ts";
 
 const OPEN: Loop = {
   kind: "open",
@@ -18,32 +19,35 @@ const OPEN: Loop = {
   invalid: false,
 };
 
-/** The colour of the offered load on paper, which is no store's. */
+/** The printed colour of the offered-load line. It is not in the palette for stores. */
 const MUTED = "#59626c";
 
-/** Two stores with three runs each, for the tests that look at one part of a page. */
+/**
+ * Two stores with three runs each, for tests of a single part of the page. The ids of a comparison
+ * set's charts begin with `set-N`.
+ */
 const TWO_STORES = makeComparison(2, ["workloada"], 3);
 
 const executable = findChromium();
 
-describe.skipIf(!executable)("the report in Chromium (skipped where it is not installed)", () => {
-  const pages = reportPages(executable);
+describe.skipIf(!executable)("the report in a browser (needs Chromium)", () => {
+  const pages = setUpReportPages(executable);
 
   test.each(["light", "dark"] as const)("every chart draws all its colours, %s", async (theme) => {
     await pages.open([makeComparison(4, ["workloada", "workloadb"], 3)], theme);
     const canvases = await pages.page.evaluate(readCanvases);
     expectDrawn(canvases, 2 * 5);
     const palette = PALETTE.map((colour) => colour[theme]);
-    for (const colour of colours(canvases)) expect(palette).toContain(colour);
-    // A heat map is of one store at a time.
-    const ofSets = canvases.filter(({ id }) => id.startsWith("set-"));
-    const counts = ofSets.map(({ id, datasets }) => [id.endsWith("-heat"), datasets.length]);
+    for (const colour of listDatasetColours(canvases)) expect(palette).toContain(colour);
+    // A heat map shows one store at a time.
+    const setCanvases = canvases.filter(({ id }) => id.startsWith("set-"));
+    const counts = setCanvases.map(({ id, datasets }) => [id.endsWith("-heat"), datasets.length]);
     const lines = Array.from({ length: 4 }, () => [false, 4]);
-    const ofSet = [...lines, [true, 1]];
-    expect(counts).toEqual([...ofSet, ...ofSet]);
+    const countsPerSet = [...lines, [true, 1]];
+    expect(counts).toEqual([...countsPerSet, ...countsPerSet]);
   });
 
-  test("open loop: solid and dashed lines, the offered load, errors, one interval", async () => {
+  test("draws open-loop runs, a run with errors and a run of a single interval", async () => {
     const rows = [
       makeRow({ loop: OPEN, opsPerSec: 50_000 }),
       makeRow({ engine: "lmdb", medianNs: 40_000, loop: OPEN, opsPerSec: 30_000 }),
@@ -52,7 +56,7 @@ describe.skipIf(!executable)("the report in Chromium (skipped where it is not in
     rows[0]!.intervals[2]!.errors = 1;
     await pages.open([makeResult(rows)]);
     const canvases = await pages.page.evaluate(readCanvases);
-    // A lone interval is a lone dot, with few pixels: enough that it is there.
+    // A single interval is drawn as one dot, so only a few pixels are expected.
     const lone = canvases.filter((each) => /^set-2-(throughput|latency)$/.test(each.id));
     expect(lone).toHaveLength(2);
     for (const canvas of lone) {
@@ -64,7 +68,7 @@ describe.skipIf(!executable)("the report in Chromium (skipped where it is not in
     );
   });
 
-  test("a button saves a chart as SVG, in which text stays text", async () => {
+  test("a button saves a chart as SVG, with labels as text elements", async () => {
     await pages.open([TWO_STORES]);
     const { page } = pages;
     const before = await page.evaluate(readCanvases);
@@ -75,10 +79,10 @@ describe.skipIf(!executable)("the report in Chromium (skipped where it is not in
     const svg = fs.readFileSync(await saved.path(), "utf8");
     expect(svg).toMatch(/^<svg/);
     expect(svg).toMatch(/<text[^>]*>hashlog<\/text>/);
-    expect(await page.evaluate(readCanvases), "the page keeps its charts").toEqual(before);
+    expect(await page.evaluate(readCanvases), "saving leaves the charts unchanged").toEqual(before);
   });
 
-  test("a bar for each quorum, with its range and a diamond for the prediction", async () => {
+  test("draws a staleness bar for each quorum, and a diamond for the prediction", async () => {
     const rows = [makeQuorumRow({ r: 1, w: 1, staleReads: 5000, predicted: 0.1 })];
     await pages.open([makeResult([...rows, makeQuorumRow({ r: 1, w: 2, staleReads: 3000 })])]);
     const canvases = await pages.page.evaluate(readCanvases);
@@ -86,7 +90,8 @@ describe.skipIf(!executable)("the report in Chromium (skipped where it is not in
       canvases.filter(({ id }) => id === "quorum-staleness"),
       0,
     );
-    // The edge of the diamond is drawn in the colour of the text, twice as far out as the bar.
+    // The diamond (10 %) is twice as far from the axis as the end of the bar (5 %). Its outline is
+    // drawn, and the space between the two is empty.
     const drawn = await pages.page.evaluate(`(() => {
       const { ctx, scales, currentDevicePixelRatio: ratio } = Chart.getChart("quorum-staleness");
       const y = scales.y.getPixelForValue(0) * ratio;
@@ -100,7 +105,7 @@ describe.skipIf(!executable)("the report in Chromium (skipped where it is not in
     expect((drawn as number[])[0]).toBeGreaterThan(60);
   });
 
-  test("the theme can be chosen, and the charts follow", async () => {
+  test("switching the theme recolours the page and its charts", async () => {
     await pages.open([TWO_STORES], "light");
     const background = () =>
       pages.page.evaluate("getComputedStyle(document.body).backgroundColor") as Promise<string>;
@@ -109,13 +114,15 @@ describe.skipIf(!executable)("the report in Chromium (skipped where it is not in
     expect(await background()).not.toBe(light);
     const canvases = await pages.page.evaluate(readCanvases);
     expectDrawn(canvases, 5);
-    expect(colours(canvases)).toContain(PALETTE[0]!.dark);
+    expect(listDatasetColours(canvases)).toContain(PALETTE[0]!.dark);
     await pages.page.getByText("light", { exact: true }).click();
     expect(await background()).toBe(light);
-    expect(colours(await pages.page.evaluate(readCanvases))).toContain(PALETTE[0]!.light);
+    expect(listDatasetColours(await pages.page.evaluate(readCanvases))).toContain(
+      PALETTE[0]!.light,
+    );
   });
 
-  test("the choices redraw", async () => {
+  test("changing a chart's controls redraws it", async () => {
     await pages.open([TWO_STORES]);
     const chart = (id: string, read: string) =>
       pages.page.evaluate(`Chart.getChart(document.getElementById("${id}")).${read}`);
@@ -140,14 +147,14 @@ describe.skipIf(!executable)("the report in Chromium (skipped where it is not in
     expectDrawn(await pages.page.evaluate(readCanvases), 5);
   });
 
-  test("figures as a table: what the chart shows, also after a choice", async () => {
+  test("a chart's data table shows the plotted values and follows its controls", async () => {
     await pages.open([TWO_STORES]);
     const table = pages.page.locator("#set-1-throughput-table");
-    expect(await table.locator("table").count(), "made when it is opened").toBe(0);
+    expect(await table.locator("table").count(), "the table is built only when opened").toBe(0);
     await pages.page.locator("details.figures:has(#set-1-throughput-table) summary").click();
     await expect.poll(() => table.locator("tr").count()).toBe(11);
-    const heads = () => table.locator("tr").first().locator("th").allTextContents();
-    expect(await heads()).toEqual(["Point", "hashlog", "memory"]);
+    const readHeaders = () => table.locator("tr").first().locator("th").allTextContents();
+    expect(await readHeaders()).toEqual(["Point", "hashlog", "memory"]);
     const second = () => table.locator("tr").nth(1).locator("td").first().textContent();
     expect(await second()).toMatch(/^[\d.]+ k at 1\.0 s, warm-up$/);
     const before = await table.textContent();
@@ -161,7 +168,7 @@ describe.skipIf(!executable)("the report in Chromium (skipped where it is not in
     expect(await rows.nth(1).textContent()).toMatch(/^50 %[\d.]+ (ns|µs)/);
   });
 
-  test("charts of a folded part are drawn when it is opened, by hand or by a link", async () => {
+  test("charts in a folded panel are drawn when a click or a link opens it", async () => {
     await pages.load([makeComparison(2, ["workloada", "workloadb"], 3)]);
     const drawn = async () => {
       const canvases = await pages.page.evaluate(readCanvases);
@@ -176,21 +183,26 @@ describe.skipIf(!executable)("the report in Chromium (skipped where it is not in
     await expect.poll(drawn).toContain("set-2");
     await pages.page.locator("#set-1 > summary").click();
     const widths = `["set-1-bars", "set-2-bars"].map((id) => Chart.getChart(id)?.width)`;
-    const room = `document.querySelector("#set-1 .canvas").clientWidth`;
-    const expected = await pages.page.evaluate(room);
+    const availableWidth = `document.querySelector("#set-1 .canvas").clientWidth`;
+    const expected = await pages.page.evaluate(availableWidth);
     expect(expected).toBeLessThan(500);
     await expect.poll(() => pages.page.evaluate(widths)).toEqual([expected, expected]);
   });
 
-  test("a phone shows what engines do, and what they take of memory and disk", async () => {
-    const figures = { opsPerSec: 1_230_000, readP99Ns: 123_000, writeP99Ns: 123_000 };
+  test("throughput, peak memory and disk size are visible at phone width", async () => {
+    const metrics = { opsPerSec: 1_230_000, readP99Ns: 123_000, writeP99Ns: 123_000 };
     const sizes = { peakMemoryBytes: 123 * 2 ** 20, diskBytes: 123 * 2 ** 20, reopenMs: 123 };
     const names = [{ engine: "hashlog" }, { engine: "lmdb", durability: "group" }];
-    const rows = names.map((name) => ({ ...name, ...figures, ...sizes }));
+    const rows = names.map((name) => ({ ...name, ...metrics, ...sizes }));
     const measured = names.map(({ engine }) => makeRow({ engine, benchmark: "mix" }));
+    // A stored recommendation of `ringbench choose`; `starts` is the number of trials per engine.
     const mix = {
-      ...{ answer: { engines: ["hashlog"], text: "Take hashlog." }, rows, starts: 4 },
-      ...{ pairs: [], equal: [], undecided: [["hashlog", "lmdb"]] as [string, string][] },
+      answer: { engines: ["hashlog"], text: "Recommended: hashlog." },
+      rows,
+      starts: 4,
+      pairs: [],
+      equal: [],
+      undecided: [["hashlog", "lmdb"]] as [string, string][],
     };
     await pages.load([makeResult(measured, { choices: { mix } })]);
     await pages.page.setViewportSize({ width: 390, height: 800 });
@@ -219,16 +231,16 @@ describe.skipIf(!executable)("the report in Chromium (skipped where it is not in
         }).map((each) => each.innerText.replace(/\\s+/g, " "))`,
       )) as string[];
       expect(seen[0]).toMatch(/^The cluster of lsm was slower than redis \(4\.00 times/);
-      const heads = ["Store", "Operations/s", "p99", "Loses acknowledged writes if"];
-      expect(seen.slice(1, 5)).toEqual(heads);
-      // Each with its range, and what it may lose.
+      const headers = ["Store", "Operations/s", "p99", "Loses acknowledged writes if"];
+      expect(seen.slice(1, 5)).toEqual(headers);
+      // Three rows of four cells: store, throughput and p99 with their ranges, and data loss.
       expect(seen.slice(5)).toHaveLength(12);
       expect(seen.at(-1)).toBe("2 machines fail at once");
       expect(seen.at(-3)).toMatch(/^2\.00 k 1\.96 k–2\.04 k$/);
     },
   );
 
-  test("a phone shows the whole name of each bar, on several lines", async () => {
+  test("long bar labels wrap at phone width and are not cut off", async () => {
     const names = ["here", "there"].map((place) => `a cluster with a long name that ran ${place}`);
     const rows = names.flatMap((engine) => makeRow({ engine, intervals: 2 }));
     await pages.load([makeResult(rows)]);
@@ -248,7 +260,7 @@ describe.skipIf(!executable)("the report in Chromium (skipped where it is not in
     expect(shown).toEqual({ names, cut: [] });
   });
 
-  test("the percentile axis has the field's ticks", async () => {
+  test("the percentile axis has the conventional ticks", async () => {
     await pages.open([TWO_STORES]);
     const ticks = await pages.page.evaluate(
       `Chart.getChart(document.getElementById("set-1-percentiles"))
@@ -257,7 +269,7 @@ describe.skipIf(!executable)("the report in Chromium (skipped where it is not in
     expect(ticks).toEqual(["50 %", "90 %", "99 %", "99.9 %", "99.99 %"]);
   });
 
-  test("on paper: light colours, no controls, no table cut off", async () => {
+  test("a printed page has light colours, no controls and no clipped tables", async () => {
     const names = ["READ", "UPDATE", "READ-MODIFY-WRITE"];
     const wide = [1, 2, 3].map((run) =>
       makeRow({ run, loop: OPEN, operations: names, benchmark: "workloadf", opsPerSec: 55_000 }),
@@ -267,11 +279,12 @@ describe.skipIf(!executable)("the report in Chromium (skipped where it is not in
     await pages.page.setViewportSize({ width: 1039, height: 710 });
     await pages.page.emulateMedia({ media: "print", colorScheme: "dark" });
     const palette = PALETTE.map((colour) => colour.light);
-    const first = async () => colours(await pages.page.evaluate(readCanvases))[0];
-    await expect.poll(first).toBe(palette[0]);
+    const readFirstColour = async () =>
+      listDatasetColours(await pages.page.evaluate(readCanvases))[0];
+    await expect.poll(readFirstColour).toBe(palette[0]);
     const canvases = await pages.page.evaluate(readCanvases);
     expectDrawn(canvases, 10);
-    for (const colour of colours(canvases).filter((each) => each !== MUTED))
+    for (const colour of listDatasetColours(canvases).filter((each) => each !== MUTED))
       expect(palette).toContain(colour);
     expect(await pages.page.evaluate("getComputedStyle(document.body).color")).toBe(
       "rgb(28, 33, 38)",
@@ -281,15 +294,15 @@ describe.skipIf(!executable)("the report in Chromium (skipped where it is not in
         .filter((box) => box.scrollWidth > box.clientWidth + 1).map((box) => box.textContent)`,
     );
     expect(cut).toEqual([]);
-    expect(await pages.page.getByText("Figures as a table").first().isVisible()).toBe(false);
+    expect(await pages.page.getByText("Data as a table").first().isVisible()).toBe(false);
     expect((await pages.page.pdf({ preferCSSPageSize: true })).length).toBeGreaterThan(20_000);
     await pages.page.emulateMedia({ media: "screen", colorScheme: "dark" });
-    // The page hears of the change in a task of its own.
-    const back = async () => colours(await pages.page.evaluate(readCanvases));
-    await expect.poll(back).toContain(PALETTE[0]!.dark);
+    // The page receives the media change asynchronously.
+    const readColours = async () => listDatasetColours(await pages.page.evaluate(readCanvases));
+    await expect.poll(readColours).toContain(PALETTE[0]!.dark);
   });
 
-  test("hostile names run nothing and ask for nothing", async () => {
+  test("names that contain HTML run no scripts and cause no requests", async () => {
     const bad = '</script><script>alert("ran")</script><img src="https://example.com/x">';
     const same = { engine: bad, benchmark: bad, operations: [bad] };
     const row = makeRow({ ...same, over: { notes: [bad] } });

@@ -1,104 +1,111 @@
-// Each bare generator against its exact law, by chi-square over two million draws with a fixed
-// seed.
+// Compares each generator with its exact distribution, using a chi-square test over two million
+// draws with a fixed seed.
 
 import { describe, expect, test } from "vitest";
-import { DISTRIBUTIONS, drawCounts } from "../../../workloads/generators/draw-counts.ts";
-import { chiSquareP } from "./chi-square.ts";
+import { countDraws, DISTRIBUTIONS } from "../../../workloads/generators/draw-counts.ts";
+import { computeChiSquarePValue } from "./chi-square.ts";
 import {
-  exponentialLaw,
-  hotspotLaw,
+  computeExponentialDistribution,
+  computeHotspotDistribution,
+  computeScrambledDistribution,
+  computeYcsbZipfianDistribution,
+  computeZipfDistribution,
   naiveZeta,
-  scrambledLaw,
-  ycsbZipfianLaw,
-  zipfLaw,
-} from "./laws.ts";
+} from "./exact-distributions.ts";
 
 const ITEMS = 1000;
 const DRAWS = 2_000_000;
 const SEEDS = process.env.RINGBENCH_NIGHTLY === "1" ? [1, 2, 3] : [1];
 
-/** A law that holds is refused by chance once in ten thousand seeds. */
+/** The significance level: a correct generator fails for one seed in 10,000. */
 const ALPHA = 1e-4;
 
 function draw(distribution: string, seed: number, theta?: number): number[] {
   const options = { distribution, items: ITEMS, count: DRAWS, seed };
-  return drawCounts(theta === undefined ? options : { ...options, theta });
+  return countDraws(theta === undefined ? options : { ...options, theta });
 }
 
-function mean(counts: readonly number[]): number {
+function computeMean(counts: readonly number[]): number {
   return counts.reduce((sum, count, item) => sum + item * count, 0) / DRAWS;
 }
 
-const LAWS: Readonly<Record<string, () => number[]>> = {
+const EXACT_DISTRIBUTIONS: Readonly<Record<string, () => number[]>> = {
   uniform: () => new Array<number>(ITEMS).fill(1 / ITEMS),
-  zipfian: () => ycsbZipfianLaw(ITEMS, 0.99),
-  scrambled: () => scrambledLaw(ITEMS),
-  latest: () => [0, ...ycsbZipfianLaw(ITEMS - 1, 0.99).reverse()],
-  hotspot: () => hotspotLaw(ITEMS),
-  exponential: () => exponentialLaw(ITEMS),
+  zipfian: () => computeYcsbZipfianDistribution(ITEMS, 0.99),
+  scrambled: () => computeScrambledDistribution(ITEMS),
+  latest: () => [0, ...computeYcsbZipfianDistribution(ITEMS - 1, 0.99).reverse()],
+  hotspot: () => computeHotspotDistribution(ITEMS),
+  exponential: () => computeExponentialDistribution(ITEMS),
 };
 
-describe("generators follow their exact laws", () => {
-  test.each(Object.keys(LAWS))("%s", (distribution) => {
-    const law = LAWS[distribution]!();
-    expect(law.reduce((sum, chance) => sum + chance, 0)).toBeCloseTo(1, 9);
+describe("generators follow their exact distributions", () => {
+  test.each(Object.keys(EXACT_DISTRIBUTIONS))("%s", (distribution) => {
+    const probabilities = EXACT_DISTRIBUTIONS[distribution]!();
+    expect(probabilities.reduce((sum, probability) => sum + probability, 0)).toBeCloseTo(1, 9);
     for (const seed of SEEDS) {
-      const p = chiSquareP(draw(distribution, seed), law);
+      const p = computeChiSquarePValue(draw(distribution, seed), probabilities);
       expect(p, `${distribution}, seed ${seed}`).toBeGreaterThan(ALPHA);
     }
   });
 
-  test("sequential gives every item in turn", () => {
+  test("sequential cycles through the items", () => {
     expect(draw("sequential", 1)).toEqual(new Array(ITEMS).fill(DRAWS / ITEMS));
-    const uneven = drawCounts({ distribution: "sequential", items: 3, count: 7, seed: 1 });
+    const uneven = countDraws({ distribution: "sequential", items: 3, count: 7, seed: 1 });
     expect(uneven).toEqual([3, 2, 2]);
   });
 
   test.each([0.5, 0.8, 0.999])("zipfian with theta %f", (theta) => {
-    const p = chiSquareP(draw("zipfian", 1, theta), ycsbZipfianLaw(ITEMS, theta));
+    const p = computeChiSquarePValue(
+      draw("zipfian", 1, theta),
+      computeYcsbZipfianDistribution(ITEMS, theta),
+    );
     expect(p).toBeGreaterThan(ALPHA);
   });
 
-  test.each([1, 1.2, 2, 3.5])("theta %f, where the true Zipf law takes over", (theta) => {
-    const law = zipfLaw(ITEMS, theta);
-    expect(chiSquareP(draw("zipfian", 1, theta), law)).toBeGreaterThan(ALPHA);
-    const latest = [0, ...zipfLaw(ITEMS - 1, theta).reverse()];
-    expect(chiSquareP(draw("latest", 1, theta), latest)).toBeGreaterThan(ALPHA);
+  test.each([1, 1.2, 2, 3.5])("theta %f, for which the exact Zipf generator is used", (theta) => {
+    const probabilities = computeZipfDistribution(ITEMS, theta);
+    expect(computeChiSquarePValue(draw("zipfian", 1, theta), probabilities)).toBeGreaterThan(ALPHA);
+    const latest = [0, ...computeZipfDistribution(ITEMS - 1, theta).reverse()];
+    expect(computeChiSquarePValue(draw("latest", 1, theta), latest)).toBeGreaterThan(ALPHA);
   });
 });
 
-describe("the test can fail", () => {
-  test("the true Zipf law is refused for YCSB's zipfian: rank 2 is overweight by 17 %", () => {
+describe("the chi-square test detects wrong distributions", () => {
+  test("YCSB's zipfian differs from exact Zipf: rank 2 is drawn 17 % too often", () => {
     const counts = draw("zipfian", 1);
-    expect(chiSquareP(counts, zipfLaw(ITEMS, 0.99))).toBeLessThan(1e-100);
-    const truth = zipfLaw(ITEMS, 0.99)[2]!;
+    expect(computeChiSquarePValue(counts, computeZipfDistribution(ITEMS, 0.99))).toBeLessThan(
+      1e-100,
+    );
+    const truth = computeZipfDistribution(ITEMS, 0.99)[2]!;
     expect(counts[2]! / DRAWS / truth).toBeGreaterThan(1.15);
     expect(counts[2]! / DRAWS / truth).toBeLessThan(1.19);
   });
 
-  test("a uniform law that is 2 % off in its halves is refused", () => {
+  test("a uniform distribution differs from one whose halves are off by 2 %", () => {
     const tilted = Array.from({ length: ITEMS }, (_, i) => (i < ITEMS / 2 ? 1.02 : 0.98) / ITEMS);
-    expect(chiSquareP(draw("uniform", 1), tilted)).toBeLessThan(1e-6);
+    expect(computeChiSquarePValue(draw("uniform", 1), tilted)).toBeLessThan(1e-6);
   });
 
-  test("the neighbouring exponent of a zipfian is refused", () => {
-    expect(chiSquareP(draw("zipfian", 1), ycsbZipfianLaw(ITEMS, 0.985))).toBeLessThan(1e-6);
+  test("a zipfian with theta 0.99 differs from one with theta 0.985", () => {
+    expect(
+      computeChiSquarePValue(draw("zipfian", 1), computeYcsbZipfianDistribution(ITEMS, 0.985)),
+    ).toBeLessThan(1e-6);
   });
 });
 
-describe("published figures of the real YCSB", () => {
+describe("generators match values published for YCSB", () => {
   test("zipfian: the first ranks and the mean", () => {
-    const law = ycsbZipfianLaw(ITEMS, 0.99);
+    const probabilities = computeYcsbZipfianDistribution(ITEMS, 0.99);
     const known = [0.129384, 0.065142, 0.05104, 0.036339, 0.028259, 0.023136, 0.019594, 0.016998];
-    known.forEach((chance, rank) => {
-      expect(law[rank]).toBeCloseTo(chance, 5);
+    known.forEach((probability, rank) => {
+      expect(probabilities[rank]).toBeCloseTo(probability, 5);
     });
-    expect(Math.abs(mean(draw("zipfian", 1)) - 131.771)).toBeLessThan(0.6);
+    expect(Math.abs(computeMean(draw("zipfian", 1)) - 131.771)).toBeLessThan(0.6);
   });
 
   test("latest, hotspot and exponential: means and tails", () => {
-    expect(Math.abs(mean(draw("latest", 1)) - 867.28)).toBeLessThan(0.6);
-    expect(Math.abs(mean(draw("hotspot", 1)) - 199.46)).toBeLessThan(0.8);
+    expect(Math.abs(computeMean(draw("latest", 1)) - 867.28)).toBeLessThan(0.6);
+    expect(Math.abs(computeMean(draw("hotspot", 1)) - 199.46)).toBeLessThan(0.8);
     const exponential = draw("exponential", 1);
     const beyond = exponential[ITEMS]! / DRAWS;
     expect(Math.abs(beyond - 0.0303)).toBeLessThan(0.0005);
@@ -106,7 +113,7 @@ describe("published figures of the real YCSB", () => {
     expect(Math.abs(below857 / DRAWS - 0.95008)).toBeLessThan(0.0008);
   });
 
-  test("scrambled: the hottest item gets 1/zeta and its share of the tail", () => {
+  test("scrambled: the hottest item has probability 1/zeta, plus its part of the tail", () => {
     const counts = draw("scrambled", 1);
     const hottest = Math.max(...counts) / DRAWS;
     expect(hottest).toBeGreaterThan(1 / 26.469);
@@ -116,38 +123,38 @@ describe("published figures of the real YCSB", () => {
 });
 
 describe("arguments", () => {
-  test("the same seed gives the same counts, another seed others", () => {
+  test("the counts are determined by the seed", () => {
     for (const distribution of DISTRIBUTIONS) {
       const options = { distribution, items: 50, count: 2000, seed: 7 };
-      expect(drawCounts(options)).toEqual(drawCounts(options));
+      expect(countDraws(options)).toEqual(countDraws(options));
       if (distribution === "sequential") continue;
-      expect(drawCounts({ ...options, seed: 8 })).not.toEqual(drawCounts(options));
+      expect(countDraws({ ...options, seed: 8 })).not.toEqual(countDraws(options));
     }
   });
 
-  test("every size from one item on keeps draws inside", () => {
+  test("draws stay in range for 1 to 5 items", () => {
     for (const distribution of DISTRIBUTIONS) {
       for (const items of [1, 2, 3, 4, 5]) {
-        const counts = drawCounts({ distribution, items, count: 500, seed: 1 });
+        const counts = countDraws({ distribution, items, count: 500, seed: 1 });
         expect(counts).toHaveLength(distribution === "exponential" ? items + 1 : items);
         expect(counts.reduce((sum, count) => sum + count, 0)).toBe(500);
       }
     }
   });
 
-  test("what is wrong is named", () => {
+  test("invalid options are rejected with a message that names them", () => {
     const good = { distribution: "uniform", items: 10, count: 10, seed: 1 };
-    expect(() => drawCounts({ ...good, distribution: "zipfan" })).toThrow(
-      'unknown distribution "zipfan"; the nearest is "zipfian"',
+    expect(() => countDraws({ ...good, distribution: "zipfan" })).toThrow(
+      'unknown distribution "zipfan"; did you mean "zipfian"?',
     );
-    expect(() => drawCounts({ ...good, items: 0 })).toThrow("items must be");
-    expect(() => drawCounts({ ...good, count: -1 })).toThrow("count must be");
-    expect(() => drawCounts({ ...good, seed: 1.5 })).toThrow("seed must be");
-    expect(() => drawCounts({ ...good, theta: 0.5 })).toThrow("theta has no effect with uniform");
-    expect(() => drawCounts({ ...good, distribution: "zipfian", theta: 0 })).toThrow("theta");
+    expect(() => countDraws({ ...good, items: 0 })).toThrow("items must be");
+    expect(() => countDraws({ ...good, count: -1 })).toThrow("count must be");
+    expect(() => countDraws({ ...good, seed: 1.5 })).toThrow("seed must be");
+    expect(() => countDraws({ ...good, theta: 0.5 })).toThrow("theta has no effect with uniform");
+    expect(() => countDraws({ ...good, distribution: "zipfian", theta: 0 })).toThrow("theta");
   });
 
-  test("the laws of this test: zeta as published", () => {
+  test("the reference implementation of zeta matches the published value", () => {
     expect(naiveZeta(1000, 0.99)).toBeCloseTo(7.728953217284729, 12);
   });
 });

@@ -1,32 +1,38 @@
 import { expect, test } from "vitest";
 import { OperationKind } from "../../../workloads/workload.ts";
-import { chiSquareP } from "../generators/chi-square.ts";
-import { take } from "../operation.ts";
-import { countsOf, named } from "./patterns.ts";
+import { computeChiSquarePValue } from "../generators/chi-square.ts";
+import { takeClientOperations } from "../operation.ts";
+import { countOccurrences, createTestWorkload } from "./patterns.ts";
 
 const CHURN = {
-  ...{ readproportion: "80", updateproportion: "5" },
-  ...{ insertproportion: "5", deleteproportion: "5", scanproportion: "5" },
+  readproportion: "80",
+  updateproportion: "5",
+  insertproportion: "5",
+  deleteproportion: "5",
+  scanproportion: "5",
 };
 
-test("operations come in the shares that were named", () => {
-  const operations = take(named("mix", { properties: CHURN }).runClient(0, 1), 8000);
-  const counts = countsOf(
+test("operations occur in the configured proportions", () => {
+  const operations = takeClientOperations(
+    createTestWorkload("mix", { properties: CHURN }).runClient(0, 1),
+    8000,
+  );
+  const counts = countOccurrences(
     operations.map(({ kind }) => kind),
     6,
   ).filter((count) => count > 0);
-  expect(chiSquareP(counts, [0.8, 0.05, 0.05, 0.05, 0.05])).toBeGreaterThan(1e-3);
+  expect(computeChiSquarePValue(counts, [0.8, 0.05, 0.05, 0.05, 0.05])).toBeGreaterThan(1e-3);
   for (const { kind, scanLength } of operations) {
     expect(scanLength).toBe(kind === OperationKind.scan ? 50 : 0);
   }
 });
 
-test("inserts are new, deletes take the oldest, and nothing else asks for what is gone", () => {
-  const workload = named("mix", { properties: CHURN });
+test("inserts add new keys, deletes remove the oldest, and the rest use live keys", () => {
+  const workload = createTestWorkload("mix", { properties: CHURN });
   const clients = [workload.runClient(0, 2), workload.runClient(1, 2)];
   let [oldest, next] = [0, 1000];
-  for (let turn = 0; turn < 20_000; turn++) {
-    const { kind, keyNumber } = take(clients[turn % 2]!, 1)[0]!;
+  for (let step = 0; step < 20_000; step++) {
+    const { kind, keyNumber } = takeClientOperations(clients[step % 2]!, 1)[0]!;
     if (kind === OperationKind.insert) expect(keyNumber).toBe(next++);
     else if (kind === OperationKind.delete) expect(keyNumber).toBe(oldest++);
     else expect(keyNumber >= oldest && keyNumber < next).toBe(true);
@@ -34,34 +40,45 @@ test("inserts are new, deletes take the oldest, and nothing else asks for what i
   expect(next).toBeGreaterThan(1500);
 });
 
-test("a later run goes on with the records that the earlier one left", () => {
+test("a later run continues from the records that an earlier run left", () => {
+  // The earlier run inserted 70 records after the 1000 loaded ones, and deleted 30.
   const properties = { insertproportion: "1", inserted: "70", deleted: "30" };
-  const operations = take(named("mix", { properties }).runClient(0, 1), 100);
+  const operations = takeClientOperations(
+    createTestWorkload("mix", { properties }).runClient(0, 1),
+    100,
+  );
   const inserts = operations.filter(({ kind }) => kind === OperationKind.insert);
   expect(inserts[0]!.keyNumber).toBe(1070);
 });
 
-test("skew 0 asks for all records alike, and latest for the newest most often", () => {
+test("skew 0 is uniform, and the latest distribution favours the newest record", () => {
   const reads = { readproportion: "1", updateproportion: "0" };
-  const drawn = (properties: Record<string, string>) => {
-    const workload = named("mix", { records: 10, properties: { ...reads, ...properties } });
-    return countsOf(
-      take(workload.runClient(0, 1), 5000).map(({ keyNumber }) => keyNumber),
+  const countKeyDraws = (properties: Record<string, string>) => {
+    const workload = createTestWorkload("mix", {
+      records: 10,
+      properties: { ...reads, ...properties },
+    });
+    return countOccurrences(
+      takeClientOperations(workload.runClient(0, 1), 5000).map(({ keyNumber }) => keyNumber),
       10,
     );
   };
-  const even = Array.from({ length: 10 }, () => 0.1);
-  expect(chiSquareP(drawn({ skew: "0" }), even)).toBeGreaterThan(1e-3);
-  const latest = drawn({ requestdistribution: "latest" });
+  const uniform = Array.from({ length: 10 }, () => 0.1);
+  expect(computeChiSquarePValue(countKeyDraws({ skew: "0" }), uniform)).toBeGreaterThan(1e-3);
+  const latest = countKeyDraws({ requestdistribution: "latest" });
   expect(latest[9]).toBe(Math.max(...latest));
-  expect(drawn({})[0]).toBeGreaterThan(1000);
+  expect(countKeyDraws({})[0]).toBeGreaterThan(1000);
 });
 
-test("keys of later inserts lie among the loaded ones, each only once", () => {
+test("inserted keys are unique and interleave with the loaded keys", () => {
   const properties = { insertproportion: "1", readproportion: "0", updateproportion: "0" };
-  const workload = named("mix", { properties });
-  const loaded = take(workload.loadClient(0, 1), 1000).map(({ key }) => Buffer.from(key));
-  const added = take(workload.runClient(0, 1), 1000).map(({ key }) => Buffer.from(key));
+  const workload = createTestWorkload("mix", { properties });
+  const loaded = takeClientOperations(workload.loadClient(0, 1), 1000).map(({ key }) =>
+    Buffer.from(key),
+  );
+  const added = takeClientOperations(workload.runClient(0, 1), 1000).map(({ key }) =>
+    Buffer.from(key),
+  );
   expect(new Set([...loaded, ...added].map((key) => key.toString("hex"))).size).toBe(2000);
   const sorted = loaded.toSorted(Buffer.compare);
   const middle = added.filter((key) => Buffer.compare(key, sorted[500]!) < 0).length;
@@ -69,7 +86,9 @@ test("keys of later inserts lie among the loaded ones, each only once", () => {
   expect(middle).toBeLessThan(600);
 });
 
-test("proportions that are all 0 are refused", () => {
+test("rejects proportions that are all 0", () => {
   const properties = { readproportion: "0", updateproportion: "0" };
-  expect(() => named("mix", { properties })).toThrow("every proportion is 0");
+  expect(() => createTestWorkload("mix", { properties })).toThrow(
+    "at least one proportion must be greater than 0",
+  );
 });

@@ -5,17 +5,17 @@ import { PROPERTY_TABLE, type PropertyName } from "../../../workloads/ycsb/prope
 
 const BASE = ["recordcount=1000"];
 
-function failure(...overrides: string[]): WorkloadError {
+function catchResolveError(...overrides: string[]): WorkloadError {
   try {
     resolveProperties([], [...BASE, ...overrides]);
   } catch (error) {
     expect(error).toBeInstanceOf(WorkloadError);
     return error as WorkloadError;
   }
-  return expect.fail(`${overrides.join(" ")} was taken`);
+  return expect.fail(`${overrides.join(" ")} was accepted`);
 }
 
-/** YCSB's defaults, from its documentation, apart from the table. */
+/** YCSB's defaults, taken from its documentation and independent of PROPERTY_TABLE. */
 const YCSB_DEFAULTS: Readonly<Record<string, string>> = {
   operationcount: "0",
   insertstart: "0",
@@ -53,8 +53,9 @@ const YCSB_DEFAULTS: Readonly<Record<string, string>> = {
   "hdrhistogram.output.path": "",
 };
 
-describe("values in force", () => {
-  test("YCSB's defaults", () => {
+describe("effective property values", () => {
+  test("default to those of YCSB", () => {
+    // `inForce` has the effective value of every property.
     const { inForce, warnings } = resolveProperties([], BASE);
     expect(inForce).toMatchObject(YCSB_DEFAULTS);
     expect(inForce.recordcount).toBe("1000");
@@ -65,12 +66,12 @@ describe("values in force", () => {
     expect(warnings).toEqual([]);
   });
 
-  test("every name is taken at its default, and some are refused otherwise, with a reason", () => {
+  test("may equal any default; unsupported properties reject every other value", () => {
     for (const name of Object.keys(PROPERTY_TABLE) as PropertyName[]) {
       const spec = PROPERTY_TABLE[name];
       if (spec.default !== undefined) resolveProperties([], [...BASE, `${name}=${spec.default}`]);
       if (spec.refused === undefined) continue;
-      const error = failure(`${name}=other`);
+      const error = catchResolveError(`${name}=other`);
       expect(error.code).toBe("WORKLOAD_PROPERTY_REFUSED");
       expect(error.property).toBe(name);
       expect(error.message).toContain(name);
@@ -78,13 +79,13 @@ describe("values in force", () => {
     }
   });
 
-  test("recordcount 0 is YCSB's 2^31 - 1, and said so", () => {
+  test("use YCSB's 2^31 - 1 records if recordcount is not set, with a warning", () => {
     const { core, warnings } = resolveProperties([""]);
     expect(core.recordCount).toBe(2 ** 31 - 1);
     expect(warnings[0]).toContain("recordcount");
   });
 
-  test("classes by the names that older versions and go-ycsb give them", () => {
+  test("accept the class names of older YCSB versions and of go-ycsb", () => {
     const exporter = "com.yahoo.ycsb.measurements.exporter.JSONMeasurementsExporter";
     for (const workload of ["com.yahoo.ycsb.workloads.CoreWorkload", "core"]) {
       const { client } = resolveProperties([`workload=${workload}`], [`exporter=${exporter}`]);
@@ -92,7 +93,7 @@ describe("values in force", () => {
     }
   });
 
-  test("what the client needs", () => {
+  test("include the settings of the client", () => {
     const { client } = resolveProperties(
       ["threadcount=8\ntarget=5000\nhdrhistogram.percentiles=50, 99.9\nstatus=true"],
       [
@@ -122,24 +123,24 @@ describe("values in force", () => {
     });
   });
 
-  test("traps of YCSB are said aloud", () => {
-    const warned = (...overrides: string[]) =>
+  test("come with warnings about YCSB's surprising behaviours", () => {
+    const getWarnings = (...overrides: string[]) =>
       resolveProperties([], [...BASE, ...overrides]).warnings.join("\n");
-    expect(warned("readproportion=1")).toContain("updateproportion is not set");
-    expect(warned("readproportion=1", "updateproportion=0")).toBe("");
-    expect(warned("insertorder=random")).toContain("takes it as ordered");
+    expect(getWarnings("readproportion=1")).toContain("updateproportion is not set");
+    expect(getWarnings("readproportion=1", "updateproportion=0")).toBe("");
+    expect(getWarnings("insertorder=random")).toContain("treating it as ordered");
     const zipf = ["requestdistribution=zipfian", "ringbench.zipfian.theta=1.2"];
-    expect(warned(...zipf)).toContain("true Zipf");
+    expect(getWarnings(...zipf)).toContain("exact Zipf");
   });
 });
 
-describe("refusals", () => {
-  test("an unknown name, with the nearest", () => {
-    const error = failure("recrodcount=5");
+describe("invalid properties are rejected", () => {
+  test("an unknown name, with a suggestion", () => {
+    const error = catchResolveError("recrodcount=5");
     expect(error.code).toBe("WORKLOAD_PROPERTY_UNKNOWN");
-    expect(error.message).toBe('unknown property "recrodcount"; the nearest is "recordcount"');
-    expect(failure("ringbench.sed=5").message).toContain('"ringbench.seed"');
-    expect(failure("toString=1").code).toBe("WORKLOAD_PROPERTY_UNKNOWN");
+    expect(error.message).toBe('unknown property "recrodcount"; did you mean "recordcount"?');
+    expect(catchResolveError("ringbench.sed=5").message).toContain('"ringbench.seed"');
+    expect(catchResolveError("toString=1").code).toBe("WORKLOAD_PROPERTY_UNKNOWN");
   });
 
   test.each([
@@ -174,7 +175,7 @@ describe("refusals", () => {
     ["ringbench.zipfian.theta", "0"],
     ["ringbench.compressionratio", "1.1"],
   ])("%s=%s", (name, value) => {
-    const error = failure("requestdistribution=zipfian", `${name}=${value}`);
+    const error = catchResolveError("requestdistribution=zipfian", `${name}=${value}`);
     expect(error.code).toBe("WORKLOAD_PROPERTY_VALUE");
     expect(error.property).toBe(name);
     expect(error.message).toContain(name);
@@ -192,13 +193,13 @@ describe("refusals", () => {
     [["ringbench.truezipf=true"], "ringbench.truezipf"],
     [["ringbench.zipfian.theta=0.5"], "ringbench.zipfian.theta"],
     [["fieldlength=2000000000"], "fieldlength"],
-  ])("%j do not go together", (overrides, property) => {
-    const error = failure(...overrides);
+  ])("the invalid combination %j", (overrides, property) => {
+    const error = catchResolveError(...overrides);
     expect(error.code).toBe("WORKLOAD_PROPERTY_VALUE");
     expect(error.property).toBe(property);
   });
 
-  test("a minimum field length that no distribution uses is no error", () => {
+  test("but minfieldlength is not checked if the distribution does not use it", () => {
     expect(resolveProperties([], [...BASE, "minfieldlength=200"]).core.fieldLengthBytes).toBe(100);
   });
 });

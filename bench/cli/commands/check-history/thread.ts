@@ -1,8 +1,10 @@
-// The thread on which `ringbench check-history` judges files, since a search may block it for
-// minutes.
+// The worker thread on which `ringbench check-history` checks files, since a search can block its
+// thread for minutes.
 
 import type { FileResult } from "../../../../reports/model/check-history.ts";
 import { serveTasks } from "../../../run/worker/work-thread.ts";
-import { type JudgeTask, judgeFile } from "./check-file.ts";
+import { checkHistoryFile, type HistoryCheckTask } from "./check-file.ts";
 
-serveTasks<JudgeTask, never, FileResult>(({ file, options }) => judgeFile(file, options));
+serveTasks<HistoryCheckTask, never, FileResult>(({ file, options }) =>
+  checkHistoryFile(file, options),
+);

@@ -1,57 +1,66 @@
-// The answers of `choose` for the terminal.
+// Formats the recommendations of `choose` for the terminal. There is one for each "question"
+// (`asked`), which is a combination of the listed flag values. Its `choice` holds the ranking of
+// the engines, and its `tuning` the outcome of `--try`.
 
 import type { Choice } from "../../../../reports/model/choice.ts";
-import { scaleText } from "../../../../reports/text/choice-growth.ts";
+import { describeScaleDown } from "../../../../reports/text/choice-growth.ts";
 import {
   describeCompression,
-  isOpen,
-  labelOf,
-  listOf,
-  rivalsOf,
+  findRivalEngines,
+  formatEngineLabel,
+  joinWithConjunction,
+  mayMeetRequirements,
 } from "../../../../reports/text/choice-sentences.ts";
-import { alignCells, formatCommand, shellWord } from "../../../../reports/text/format.ts";
-import { type Answered, formatName, listSettingArgs } from "../../../methods/choose/answers.ts";
-import { choiceText } from "../../../methods/choose/choice-text.ts";
-import { tuningCells, tuningText } from "../../../methods/choose/tuning-text.ts";
+import { alignCells, formatCommand, quoteShellArg } from "../../../../reports/text/format.ts";
+import {
+  type AnsweredQuestion,
+  formatQuestionName,
+  listSettingArgs,
+} from "../../../methods/choose/answers.ts";
+import { formatChoice } from "../../../methods/choose/format-choice.ts";
+import { formatTuning, formatTuningCells } from "../../../methods/choose/format-tuning.ts";
 
-export function formatAnswer(answered: Answered): string {
-  const name = formatName(answered.asked);
+export function formatAnswer(answered: AnsweredQuestion): string {
+  const name = formatQuestionName(answered.asked);
   const { choice, tuning } = answered;
-  const text = tuning === undefined ? choiceText(choice) : tuningText(tuning, explainUse(answered));
+  const text =
+    tuning === undefined ? formatChoice(choice) : formatTuning(tuning, explainUse(answered));
   return `${name === "" ? "" : `${name}:\n`}${text}${name && "\n"}`;
 }
 
-/** The table at the end; empty for an answer alone. */
-export function formatAnswerTable(answers: readonly Answered[]): string {
+/** Formats the final summary table. Returns "" if there is only one recommendation. */
+export function formatAnswerTable(answers: readonly AnsweredQuestion[]): string {
   const names = Object.keys(answers[0]!.asked.factors);
   if (names.length === 0) return "";
   const lines = answers.map(({ asked, choice, tuning }) => {
-    const said = tuning === undefined ? sureness(choice) : tuningCells(tuning);
-    return [...Object.values(asked.factors), ...said];
+    const cells = tuning === undefined ? describeConfidence(choice) : formatTuningCells(tuning);
+    return [...Object.values(asked.factors), ...cells];
   });
-  return `${alignCells([[...names, "answer", "how sure"], ...lines]).join("\n")}\n`;
+  return `${alignCells([[...names, "answer", "confidence"], ...lines]).join("\n")}\n`;
 }
 
-/** The best engines, and whether another may be as fast. */
-function sureness(choice: Choice): [engines: string, sure: string] {
+/** Returns the table cells for the best engines, and for whether another engine may be as fast. */
+function describeConfidence(choice: Choice): [engines: string, confidence: string] {
   const { answer, rows } = choice;
   const [best] = answer.engines;
-  if (best === undefined) return ["none", rows.some(isOpen) ? "undecided" : "sure"];
-  const labels = (names: readonly string[]) => names.map((name) => labelOf(name, rows));
-  const engines = listOf(labels(answer.engines), "or");
-  const rivals = rivalsOf(choice, best);
-  if (rivals.length > 0) return [engines, `${listOf(labels(rivals))} may be as fast`];
-  return [engines, rows.length === 1 ? "measured alone" : "sure"];
+  if (best === undefined)
+    return ["none", rows.some(mayMeetRequirements) ? "undecided" : "conclusive"];
+  const labels = (names: readonly string[]) => names.map((name) => formatEngineLabel(name, rows));
+  const engines = joinWithConjunction(labels(answer.engines), "or");
+  const contenders = findRivalEngines(choice, best);
+  if (contenders.length > 0)
+    return [engines, `${joinWithConjunction(labels(contenders))} may be as fast`];
+  return [engines, rows.length === 1 ? "only engine measured" : "conclusive"];
 }
 
-/** Lines that say how to use the answer. */
-function explainUse(answered: Answered): string[] {
+/** Returns lines that explain how to apply the recommendation. */
+function explainUse(answered: AnsweredQuestion): string[] {
   const { asked, tuning, file } = answered;
   const isBetter = tuning?.verdict === "better";
   return [
-    ...(asked.scale === undefined ? [] : [scaleText(asked.scale)]),
+    ...(asked.scale === undefined ? [] : [describeScaleDown(asked.scale)]),
     ...(isBetter ? [`As flags: ${formatCommand(listSettingArgs(answered))}`] : []),
-    ...(file === undefined ? [] : [`As a file: ringbench choose ${shellWord(file)}`]),
+    ...(file === undefined ? [] : [`As a file: ringbench choose ${quoteShellArg(file)}`]),
     describeCompression(asked.compressionRatio),
   ];
 }

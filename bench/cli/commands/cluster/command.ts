@@ -1,4 +1,4 @@
-// `ringbench cluster`: starts, observes, changes and breaks a real cluster.
+// `ringbench cluster`: starts, monitors, reconfigures and stops a cluster of node processes.
 
 import { Command } from "commander";
 import { ClusterError } from "../../../../cluster/errors.ts";
@@ -11,18 +11,22 @@ import { wallClockMs } from "../../../../engines/storage/machine.ts";
 import type { ClusterStatus, RingChange } from "../../../../reports/model/cluster.ts";
 import { formatBytes, formatCount } from "../../../../reports/text/format.ts";
 import {
-  answering,
-  nodesIn,
+  findRespondingNodes,
+  readNodeList,
   setStopped,
   startNodeProcess,
   stopAll,
 } from "../../../stores/process-cluster.ts";
 import { type Exit, UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
-import { type AddressFlags, addClusterAddress, addressesOf } from "../../flags/cluster-address.ts";
-import { credentialsOf } from "../../flags/cluster-connection.ts";
-import { addCommand } from "./add.ts";
-import { sleeper, upCommand } from "./up.ts";
+import {
+  type AddressFlags,
+  addClusterAddress,
+  readClusterAddresses,
+} from "../../flags/cluster-address.ts";
+import { readClientCredentials } from "../../flags/cluster-connection.ts";
+import { createClusterAddCommand } from "./add.ts";
+import { createClusterUpCommand, createSleepFunction } from "./up.ts";
 
 const EXAMPLE = `
 Examples:
@@ -45,83 +49,92 @@ interface ChangeFlags extends AddressFlags {
   readonly json?: true;
 }
 
-export function clusterVerb(context: CliContext, done: (exit: Exit) => void): Command {
-  const verb = new Command("cluster").helpCommand(false).addHelpText("after", EXAMPLE);
-  verb.addCommand(upCommand(context, done));
-  verb.addCommand(startCommand(context));
-  verb.addCommand(addCommand(context));
-  verb.addCommand(downCommand(context));
-  verb.addCommand(statusCommand(context));
-  for (const command of changeCommands(context)) verb.addCommand(command);
-  return verb;
+export function createClusterCommand(context: CliContext, done: (exit: Exit) => void): Command {
+  const clusterCommand = new Command("cluster").helpCommand(false).addHelpText("after", EXAMPLE);
+  clusterCommand.addCommand(createClusterUpCommand(context, done));
+  clusterCommand.addCommand(createStartNodeCommand(context));
+  clusterCommand.addCommand(createClusterAddCommand(context));
+  clusterCommand.addCommand(createDownCommand(context));
+  clusterCommand.addCommand(createStatusCommand(context));
+  for (const command of createChangeCommands(context)) clusterCommand.addCommand(command);
+  return clusterCommand;
 }
 
-function startCommand(context: CliContext): Command {
+function createStartNodeCommand(context: CliContext): Command {
   return new Command("start")
     .description("restart a node that was stopped or killed")
-    .argument("<id>", "its name")
+    .argument("<id>", "name of the node")
     .requiredOption("--dir <dir>", "the folder of the cluster")
-    .option("--json", "{id, address, pid, dc} when it serves")
+    .option("--json", "print {id, address, pid, dc} once the node is serving")
     .action(async (id: string, { dir, json }: { readonly dir: string; readonly json?: true }) => {
       const started = await startNodeProcess(dir, id);
-      const text = `${id} serves at ${started.address}, pid ${started.pid}`;
+      const text = `${id} is serving at ${started.address}, pid ${started.pid}`;
       context.out(`${json ? JSON.stringify(started) : text}\n`);
     });
 }
 
-function downCommand(context: CliContext): Command {
+function createDownCommand(context: CliContext): Command {
   return new Command("down")
-    .description("shut down all nodes of a folder, and keep their data")
+    .description("shut down all nodes in a folder, and keep their data")
     .requiredOption("--dir <dir>", "the folder of the cluster")
     .action(async ({ dir }: { readonly dir: string }) => {
-      nodesIn(dir);
+      readNodeList(dir);
       setStopped(dir, true);
-      await stopAll(dir, sleeper(context));
-      const strangers = await answering(dir);
-      if (strangers.length === 0) {
-        context.out(`all nodes of ${dir} are down; their data stay there\n`);
+      await stopAll(dir, createSleepFunction(context));
+      const foreignNodes = await findRespondingNodes(dir);
+      if (foreignNodes.length === 0) {
+        context.out(`all nodes in ${dir} are down; their data is kept\n`);
         return;
       }
-      const names = strangers.map(({ id, address }) => `${id} at ${address}`).join(", ");
-      const why = "this folder did not start them, or was moved or copied since";
-      const cure = "end their processes by hand, or from the folder that they were started in";
-      throw new ClusterError("CLUSTER_SETTINGS", `still there: ${names}; ${why}: ${cure}`);
+      const names = foreignNodes.map(({ id, address }) => `${id} at ${address}`).join(", ");
+      const reason =
+        "they were not started from this folder, or the folder has since been moved or copied";
+      const advice =
+        "stop their processes manually, or run this command on the folder they were started from";
+      throw new ClusterError(
+        "CLUSTER_SETTINGS",
+        `nodes are still running: ${names}; ${reason}: ${advice}`,
+      );
     });
 }
 
-function statusCommand(context: CliContext): Command {
+function createStatusCommand(context: CliContext): Command {
   const command = new Command("status")
     .description("show which nodes are up, and the state of the ring")
-    .option("--json", "one JSON document on standard output");
+    .option("--json", "print the result as one JSON document");
   return addClusterAddress(command).action(async (flags: AddressFlags & { json?: true }) => {
-    const status: ClusterStatus = await ask(flags, (admin) => admin.status());
-    context.out(flags.json ? `${JSON.stringify(status)}\n` : statusText(status));
+    const status: ClusterStatus = await callAdmin(flags, (admin) => admin.status());
+    context.out(flags.json ? `${JSON.stringify(status)}\n` : formatStatus(status));
   });
 }
 
-function statusText(status: StatusResponse): string {
+/** `lacking` lists the keyspaces whose data the node is still rebuilding. */
+function formatStatus(status: StatusResponse): string {
   const { cluster, node, epoch, step, members, waitsFor, lacking } = status;
   const { pendingHints, storedBytes, unreached, compactionFailures } = status;
   const width = Math.max(...members.map(({ id }) => id.length));
   return `${[
-    `${cluster}, as ${node} sees it: ring ${epoch}, ${step}`,
+    `${cluster}, as seen by ${node}: ring epoch ${epoch}, ${step}`,
     ...members.map(({ id, address, dataCentre, rack, isUp }) => {
       return `${id.padEnd(width)}  ${isUp ? "up  " : "DOWN"}  ${address}  ${dataCentre} ${rack}`;
     }),
-    ...waitsFor.map((text) => `the change waits: ${text}`),
-    ...unreached.map((name) => `${node} has no connection with ${name}`),
+    ...waitsFor.map((text) => `ring change pending: ${text}`),
+    ...unreached.map((name) => `${node} has no connection to ${name}`),
     ...lacking.map((name) => {
-      return `${node} is still rebuilding keyspace "${name}": other replicas answer its reads`;
+      return `${node} is still rebuilding keyspace "${name}": other replicas serve its reads`;
     }),
-    ...compactionFailures.map((why) => `compactions of ${node} failed: ${why}`),
-    `${node} stores ${formatBytes(storedBytes)}, and keeps ${formatCount(pendingHints)} hints`,
+    ...compactionFailures.map((reason) => `compactions failed on ${node}: ${reason}`),
+    `${node} stores ${formatBytes(storedBytes)} and ${formatCount(pendingHints)} pending hints`,
   ].join("\n")}\n`;
 }
 
-/** Uses the first address that answers. */
-async function ask<T>(flags: AddressFlags, run: (admin: AdminClient) => Promise<T>): Promise<T> {
-  const [first, ...others] = addressesOf(flags);
-  const { credentials, token } = credentialsOf(flags);
+/** Runs an admin request against the first address that responds. */
+async function callAdmin<T>(
+  flags: AddressFlags,
+  run: (admin: AdminClient) => Promise<T>,
+): Promise<T> {
+  const [first, ...others] = readClusterAddresses(flags);
+  const { credentials, token } = readClientCredentials(flags);
   for (const address of [first!, ...others]) {
     const admin = new AdminClient(address, wallClockMs, credentials, token);
     try {
@@ -133,34 +146,36 @@ async function ask<T>(flags: AddressFlags, run: (admin: AdminClient) => Promise<
       admin.close();
     }
   }
-  throw new UsageError("--cluster has no address");
+  throw new UsageError("--cluster requires at least one address");
 }
 
-function newcomer(id: string, { dc = "", rack = "", capacity = "0" }: ChangeFlags) {
+function describeNewMember(id: string, { dc = "", rack = "", capacity = "0" }: ChangeFlags) {
   return { id, dataCentre: dc, rack, capacity: Number(capacity) };
 }
 
-function changeCommands(context: CliContext): Command[] {
+function createChangeCommands(context: CliContext): Command[] {
   const change = async (flags: ChangeFlags, request: Partial<ChangeProto>): Promise<void> => {
     const { force = false, dryRun = false } = flags;
-    const done: RingChange = await ask(flags, (admin) =>
+    const response: RingChange = await callAdmin(flags, (admin) =>
       admin.change({ ...request, force, dryRun }),
     );
-    const moved = `${(100 * done.moved).toFixed(1)} % of the ring`;
-    const text = [`${dryRun ? "would move" : "moves"} ${moved}`, ...done.warnings].join("\n");
-    context.out(`${flags.json ? JSON.stringify(done) : text}\n`);
+    const moved = `${(100 * response.moved).toFixed(1)} % of the ring`;
+    const text = [`${dryRun ? "would move" : "moves"} ${moved}`, ...response.warnings].join("\n");
+    context.out(`${flags.json ? JSON.stringify(response) : text}\n`);
   };
   const join = new Command("join")
     .description("add a running node that was started with seeds of this cluster")
-    .argument("<id>", "its name")
-    .option("--dc <name>", "its data centre", "dc1")
-    .option("--rack <name>", "its rack (default: one of its own)")
-    .option("--capacity <n>", "its share of the data, relative to others", "1")
-    .action((id: string, flags: ChangeFlags) => change(flags, { join: [newcomer(id, flags)] }));
+    .argument("<id>", "name of the node")
+    .option("--dc <name>", "data centre of the node", "dc1")
+    .option("--rack <name>", "rack of the node (default: a rack of its own)")
+    .option("--capacity <n>", "the node's share of the data, relative to other nodes", "1")
+    .action((id: string, flags: ChangeFlags) =>
+      change(flags, { join: [describeNewMember(id, flags)] }),
+    );
   const leave = new Command("leave")
-    .description("remove a node, and move its data to others")
-    .argument("<id>", "its name")
-    .option("--gone", "it is permanently lost: do not wait for it")
+    .description("remove a node, and move its data to the remaining nodes")
+    .argument("<id>", "name of the node")
+    .option("--gone", "the node is permanently lost: do not wait for it")
     .action((id: string, flags: ChangeFlags) => {
       return change(flags, flags.gone ? { gone: [id] } : { leave: [id] });
     });
@@ -168,42 +183,42 @@ function changeCommands(context: CliContext): Command[] {
     .description("replace a node with a new one")
     .argument("<old>", "the node to replace")
     .argument("<new>", "the new node, which must be running")
-    .option("--gone", "the old one is permanently lost: do not wait for it")
-    .action((old: string, by: string, flags: ChangeFlags) => {
+    .option("--gone", "the old node is permanently lost: do not wait for it")
+    .action((old: string, replacement: string, flags: ChangeFlags) => {
       const gone = flags.gone ? [old] : [];
-      return change(flags, { replace: { [old]: newcomer(by, flags) }, gone });
+      return change(flags, { replace: { [old]: describeNewMember(replacement, flags) }, gone });
     });
   const repair = addClusterAddress(
     new Command("repair").description(
-      "compare the replicas of a node with all others, and repair them",
+      "compare a node's replicas with those on all other nodes, and repair them",
     ),
-  ).action(async (flags: AddressFlags) => void (await ask(flags, (admin) => admin.repair())));
+  ).action(async (flags: AddressFlags) => void (await callAdmin(flags, (admin) => admin.repair())));
   const snapshot = addClusterAddress(
     new Command("snapshot")
       .description("take a snapshot of the stores of a node")
       .argument(
         "<name>",
-        "name of the snapshot: a new folder in `snapshots`, beside the node's data",
+        "name of the snapshot: a new folder in `snapshots`, next to the node's data",
       ),
   ).action(async (name: string, flags: AddressFlags) => {
-    await ask(flags, (admin) => admin.snapshot(name));
+    await callAdmin(flags, (admin) => admin.snapshot(name));
   });
   const ring = addClusterAddress(new Command("ring").description("print the ring as text")).action(
     async (flags: AddressFlags) => {
-      context.out(`${(await ask(flags, (admin) => admin.ring())).ring}\n`);
+      context.out(`${(await callAdmin(flags, (admin) => admin.ring())).ring}\n`);
     },
   );
   const abandon = addClusterAddress(
     new Command("abandon").description("abandon the current ring change"),
   ).action(async (flags: AddressFlags) => {
-    await ask(flags, (admin) => admin.change({ abandon: true }));
-    context.out("abandoned: the ring has its old owners\n");
+    await callAdmin(flags, (admin) => admin.change({ abandon: true }));
+    context.out("ring change abandoned: the previous ownership is restored\n");
   });
   const changes = [join, leave, replace].map((command) => {
     return addClusterAddress(command)
       .option("--dry-run", "show which data would move or be lost, and change nothing")
-      .option("--force", "even if replicas or writes may be lost")
-      .option("--json", "one JSON document on standard output");
+      .option("--force", "proceed even if replicas or writes may be lost")
+      .option("--json", "print the result as one JSON document");
   });
   return [...changes, abandon, ring, repair, snapshot];
 }

@@ -2,7 +2,6 @@
 // the suite on one compaction policy.
 
 import { Command } from "commander";
-import type { ListedCase } from "../../../../engines/conformance/subject.ts";
 import {
   type SupervisedReport,
   type SupervisedResult,
@@ -15,10 +14,9 @@ import {
   formatCount,
   formatNanoseconds,
   formatRate,
-  shellWord,
+  quoteShellArg,
 } from "../../../../reports/text/format.ts";
-import { oneLine } from "../../../../reports/text/plain-text.ts";
-import { unknownName } from "../../../../workloads/nearest.ts";
+import { toSingleLine } from "../../../../reports/text/plain-text.ts";
 import { prepareEngines } from "../../../methods/engines/method.ts";
 import { dbBenchSuite } from "../../../run/db-bench-suite.ts";
 import { runBenchmark } from "../../../run/lifecycle.ts";
@@ -30,6 +28,7 @@ import { Exit, UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
 import { Interrupt } from "../../terminal/interrupt.ts";
 import { ProgressDisplay } from "../../terminal/progress-display.ts";
+import { selectCases } from "./select-cases.ts";
 
 const EXAMPLE = `
 Examples:
@@ -38,7 +37,7 @@ Examples:
   $ ringbench conform hashlog --no-bench --json
   $ ringbench conform ./my-policy.ts
 
-MODULE is a file, a package that is installed here, or an engine of ringbench. It exports an
+MODULE is a file, a locally installed package, or a built-in engine. It exports an
 EngineModule as \`engine\`, or a CompactionPolicy as \`policy\`. Exit code 1 when a rule is
 broken.`;
 
@@ -51,19 +50,22 @@ interface ConformFlags {
   readonly json?: true;
 }
 
-export function conformVerb(context: CliContext, done: (exit: Exit) => void): Command {
+export function createConformCommand(context: CliContext, done: (exit: Exit) => void): Command {
   return new Command("conform")
     .argument("[module]", "the engine or compaction policy: a file, a package or a name")
     .option("--seed <n>", "seed of the random cases", "1")
-    .option("--filter <text>", "only cases whose name contains it, and no benchmark")
-    .option("--timeout <seconds>", "how long one case may take", "60")
-    .option("--no-bench", "leave the benchmark out")
-    .option("--dir <dir>", "where the data goes, removed at the end", "results")
-    .option("--json", "one JSON document on standard output")
+    .option(
+      "--filter <text>",
+      "run only cases whose name contains the text, and skip the benchmark",
+    )
+    .option("--timeout <seconds>", "time limit per case", "60")
+    .option("--no-bench", "skip the benchmark")
+    .option("--dir <dir>", "folder for temporary data, removed afterwards", "results")
+    .option("--json", "print the result as one JSON document")
     .addHelpText("after", EXAMPLE)
     .action(async (module: string | undefined, flags: ConformFlags) => {
       if (module === undefined)
-        throw new UsageError("conform needs <module>, the engine or policy to test");
+        throw new UsageError("conform requires <module>, the engine or policy to test");
       done(await conform(context, module, flags));
     });
 }
@@ -86,25 +88,30 @@ async function conform(context: CliContext, specifier: string, flags: ConformFla
       seed,
       deadlineMs,
       signal: interrupt.signal,
-      onLoaded: (facts, cases) => {
+      onLoaded: (engineInfo, cases) => {
         isLoaded = true;
-        const chosen = chosenCases(cases, flags.filter);
-        progress.announce(titleOf(facts.policy, facts.name, facts.version), chosen.length);
+        const chosen = selectCases(cases, flags.filter);
+        progress.announce(
+          formatTitle(engineInfo.policy, engineInfo.name, engineInfo.version),
+          chosen.length,
+        );
         return chosen;
       },
       onBegin: (name) => progress.begin(name),
       onResult: (result) => progress.finish(result),
     }).catch((error) => {
       const waitedMs = (context.clock.now() - startNs) / 1e6;
-      throw isLoaded || waitedMs < deadlineMs ? error : openHangs(specifier, deadlineMs, error);
+      throw isLoaded || waitedMs < deadlineMs
+        ? error
+        : createOpenTimeoutError(specifier, deadlineMs, error);
     });
     display.clear();
-    const found = documentOf(context.program, specifier, seed, report);
-    // The short benchmark would hardly compact anything.
-    const isEngine = found.policy === undefined;
+    const conformance = buildDocument(context.program, specifier, seed, report);
+    // Policies are not benchmarked, because the short benchmark would hardly trigger compactions.
+    const isEngine = conformance.policy === undefined;
     const withBench = flags.bench && flags.filter === undefined && isEngine;
     const benchmark =
-      withBench && found.conforms && !found.partial
+      withBench && conformance.conforms && !conformance.partial
         ? await measureBriefly(context, {
             specifier,
             seed,
@@ -113,10 +120,10 @@ async function conform(context: CliContext, specifier: string, flags: ConformFla
             display,
           })
         : undefined;
-    const document = benchmark === undefined ? found : { ...found, benchmark };
+    const document = benchmark === undefined ? conformance : { ...conformance, benchmark };
     if (flags.json === true) context.out(`${JSON.stringify(document)}\n`);
-    else context.out(conformText(document, withBench));
-    return exitOf(context, document, interrupt.signal.aborted);
+    else context.out(formatConformReport(document, withBench));
+    return reportOutcome(context, document, interrupt.signal.aborted);
   } finally {
     display.clear();
     dataDir.close();
@@ -124,43 +131,39 @@ async function conform(context: CliContext, specifier: string, flags: ConformFla
   }
 }
 
-/** The error for an engine that did not answer its first call of `open` before the cases. */
-function openHangs(specifier: string, deadlineMs: number, cause: unknown): EngineError {
+/** Creates the error for an engine whose first `open` call, before any case has run, times out. */
+function createOpenTimeoutError(
+  specifier: string,
+  deadlineMs: number,
+  cause: unknown,
+): EngineError {
   return new EngineError(
     "ENGINE_UNAVAILABLE",
-    `engine ${specifier}: \`open\` hangs, or the module does when it is imported: ` +
-      `no answer within ${deadlineMs / 1000} s; fix it, or raise --timeout`,
+    `engine ${specifier}: \`open\` or the import of the module hangs: no response within ` +
+      `${deadlineMs / 1000} s; fix the engine, or raise --timeout`,
     { cause },
   );
 }
 
-/** Throws UsageError when no name contains the text of `--filter`. */
-function chosenCases(cases: readonly ListedCase[], filter = ""): readonly ListedCase[] {
-  const chosen = cases.filter(({ name }) => name.includes(filter));
-  if (chosen.length > 0) return chosen;
-  const topics = [...new Set(cases.map(({ name }) => name.split(":")[0]!))];
-  const unknown = unknownName("topic of a case", filter, topics);
-  throw new UsageError(`${unknown} (${topics.join(", ")})`);
-}
-
-function documentOf(
+/** A case's `claims` are the capabilities in the engine's `supports` that the case tests. */
+function buildDocument(
   program: string,
   module: string,
   seed: number,
   report: SupervisedReport,
 ): ConformDocument {
-  const { facts, results } = report;
+  const { info, results } = report;
   const count = (outcome: SupervisedResult["outcome"]) =>
     results.filter((result) => result.outcome === outcome).length;
   const broken = results.filter(({ outcome }) => outcome === "failed").map(({ rule }) => rule);
   return {
     schemaVersion: 1,
     module,
-    engine: facts.name,
-    ...(facts.policy === undefined ? {} : { policy: facts.policy }),
-    version: facts.version,
-    description: facts.description,
-    supports: { ...facts.supports },
+    engine: info.name,
+    ...(info.policy === undefined ? {} : { policy: info.policy }),
+    version: info.version,
+    description: info.description,
+    supports: { ...info.supports },
     seed,
     conforms: broken.length === 0,
     passed: count("passed"),
@@ -172,21 +175,24 @@ function documentOf(
       ...result,
       claims: [...result.claims],
       ...(result.outcome === "failed"
-        ? { repeat: repeatCommand(program, module, seed, result.name) }
+        ? { repeat: formatReproCommand(program, module, seed, result.name) }
         : {}),
     })),
   };
 }
 
-function repeatCommand(program: string, module: string, seed: number, name: string): string {
-  return `${program} conform ${shellWord(module)} --seed ${seed} --filter ${shellWord(name)}`;
+function formatReproCommand(program: string, module: string, seed: number, name: string): string {
+  return (
+    `${program} conform ${quoteShellArg(module)} --seed ` +
+    `${seed} --filter ${quoteShellArg(name)}`
+  );
 }
 
-function exitOf(context: CliContext, document: ConformDocument, interrupted: boolean): Exit {
+function reportOutcome(context: CliContext, document: ConformDocument, interrupted: boolean): Exit {
   if (document.failed > 0) {
     const rules = document.brokenRules.join(", ");
     const name = document.policy ?? document.engine;
-    context.warn(`${name} does not conform: ${document.failed} cases fail (${rules})`);
+    context.warn(`${name} does not conform: ${document.failed} cases failed (${rules})`);
     return Exit.bad;
   }
   if (interrupted) {
@@ -195,51 +201,58 @@ function exitOf(context: CliContext, document: ConformDocument, interrupted: boo
   }
   const errors = document.benchmark?.rows.reduce((sum, row) => sum + row.errors, 0) ?? 0;
   if (errors === 0) return Exit.ok;
-  context.warn(`${errors} operations of the benchmark failed`);
+  context.warn(`${errors} benchmark operations failed`);
   return Exit.bad;
 }
 
-function titleOf(policy: string | undefined, engine: string, version: string): string {
+function formatTitle(policy: string | undefined, engine: string, version: string): string {
   const name = `${engine} ${version}`;
   return policy === undefined ? name : `${policy}, a compaction policy of ${name}`;
 }
 
-const MARKS = { passed: "pass", failed: "FAIL", "not-applicable": " -  " } as const;
+const OUTCOME_LABELS = { passed: "pass", failed: "FAIL", "not-applicable": " -  " } as const;
 
-function conformText(document: ConformDocument, withBench: boolean): string {
+function formatConformReport(document: ConformDocument, withBench: boolean): string {
   const { engine, policy, version, passed, failed, notApplicable, partial } = document;
-  const title = titleOf(policy, engine, version);
-  const lines = [oneLine(policy === undefined ? `${title}: ${document.description}` : title), ""];
+  const title = formatTitle(policy, engine, version);
+  const lines = [
+    toSingleLine(policy === undefined ? `${title}: ${document.description}` : title),
+    "",
+  ];
   const width = Math.max(10, ...document.cases.map(({ rule }) => rule.length));
-  for (const one of document.cases) {
-    const claims = one.claims.map((claim) => `supports.${claim}`).join(", ");
-    const detail = one.outcome === "not-applicable" ? `: ${one.reason}` : "";
-    lines.push(`${MARKS[one.outcome]}  ${one.rule.padEnd(width)}  ${one.name}${detail}`);
-    if (one.outcome !== "failed") continue;
-    lines.push(`      rule ${one.rule}: ${one.ruleText}`);
+  for (const testCase of document.cases) {
+    const claims = testCase.claims.map((claim) => `supports.${claim}`).join(", ");
+    const detail = testCase.outcome === "not-applicable" ? `: ${testCase.reason}` : "";
+    lines.push(
+      `${OUTCOME_LABELS[testCase.outcome]}  ${testCase.rule.padEnd(width)}  ` +
+        `${testCase.name}${detail}`,
+    );
+    if (testCase.outcome !== "failed") continue;
+    lines.push(`      rule ${testCase.rule}: ${testCase.ruleText}`);
     if (claims !== "") lines.push(`      claimed by ${claims}`);
-    lines.push(`      seen: ${one.message}`);
-    lines.push(`      again: ${one.repeat}`);
+    lines.push(`      observed: ${testCase.message}`);
+    lines.push(`      to reproduce: ${testCase.repeat}`);
   }
   lines.push("");
   const verdict = document.conforms ? "conforms" : "does not conform";
   const counts = `${passed} passed, ${failed} failed, ${notApplicable} not claimed or not testable`;
   lines.push(
-    `${oneLine(policy ?? engine)} ${partial ? "was not tested to the end" : verdict}: ${counts}`,
+    `${toSingleLine(policy ?? engine)} ` +
+      `${partial ? "was only partially tested" : verdict}: ${counts}`,
   );
   if (!document.conforms) {
     lines.push("Broken rules:");
     const texts = new Map(document.cases.map(({ rule, ruleText }) => [rule, ruleText]));
     for (const rule of document.brokenRules) lines.push(`  ${rule}: ${texts.get(rule)}`);
-    if (withBench) lines.push("No benchmark, since the engine is incorrect.");
+    if (withBench) lines.push("The benchmark was skipped, since the engine is incorrect.");
   }
   lines.push("");
-  if (document.benchmark !== undefined) lines.push(benchmarkText(document.benchmark), "");
+  if (document.benchmark !== undefined) lines.push(formatBenchmark(document.benchmark), "");
   return lines.join("\n");
 }
 
 const RECORDS = 30_000;
-/** Limit for each benchmark, so that a slow engine gives a partial row instead of a long wait. */
+/** Time limit per benchmark, so that a slow engine yields a partial row instead of a long wait. */
 const TIME_MAX = "5s";
 const CACHE = "32MiB";
 
@@ -255,7 +268,8 @@ interface BenchmarkOptions {
 
 /**
  * Runs a short benchmark, which shows whether the engine works in the harness, and its rough speed.
- * It uses the harness of `engines` with the durability `os`, or the first that the engine has.
+ * It uses the harness of `engines` with the durability `os`, or else the first level that the
+ * engine supports.
  */
 async function measureBriefly(
   context: CliContext,
@@ -279,7 +293,7 @@ async function measureBriefly(
       out: undefined,
       signal: interrupt.signal,
       emit: display.onEvent,
-      // The spec has no memory limit.
+      // This benchmark sets no memory limit, so it needs no permission to create cgroups.
       allowMemoryLimits: async () => {},
     },
   );
@@ -288,11 +302,12 @@ async function measureBriefly(
   return { indicative: true, records: RECORDS, rows: result.rows };
 }
 
-function benchmarkText({ records, rows }: ConformBenchmark): string {
+function formatBenchmark({ records, rows }: ConformBenchmark): string {
   const lines = [
-    `A short benchmark of ${formatCount(records)} records of ` +
-      `${dbBenchSuite.defaultValueBytes} bytes at ${rows[0]?.durability ?? "no level"}. ` +
-      "Indicative: compare with `ringbench engines`.",
+    `Short benchmark with ${formatCount(records)} records of ` +
+      `${dbBenchSuite.defaultValueBytes} bytes, durability ` +
+      `${rows[0]?.durability ?? "unknown"}. Indicative only: use ` +
+      "`ringbench engines` to compare engines.",
   ];
   for (const row of rows) {
     const p99 = row.latencyNs === undefined ? "" : `, p99 ${formatNanoseconds(row.latencyNs.p99)}`;
@@ -304,7 +319,7 @@ function benchmarkText({ records, rows }: ConformBenchmark): string {
   return lines.join("\n");
 }
 
-/** Plain output has a line after this many cases. */
+/** Non-interactive output prints one progress line per this many cases. */
 const CASES_PER_STEP = 10;
 
 /** Shows the current case, so that the user sees where the suite hangs. */
@@ -324,7 +339,7 @@ class CaseProgress {
     this.#display.printLine(`${title}: ${cases} cases`);
   }
 
-  /** Shows no share, since a few cases take most of the time. */
+  /** Shows no progress fraction, since a few cases take most of the time. */
   begin(name: string): void {
     this.#number++;
     this.#display.showStatus(`${this.#count} ${name} ...`);

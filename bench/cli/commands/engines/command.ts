@@ -7,13 +7,13 @@ import { parseTimeIn } from "../../../spec/numbers.ts";
 import { type Exit, UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
 import { readSpec } from "../../flags/spec-flags.ts";
-import { printResult } from "../../terminal/conclude.ts";
 import { IntervalLines } from "../../terminal/interval-lines.ts";
 import { runMeasuringCommand } from "../../terminal/measuring.ts";
-import { checkFaultFlags, type EnginesFlags, enginesCommand } from "./flags.ts";
+import { printResult } from "../../terminal/print-result.ts";
+import { checkFaultFlags, defineEnginesFlags, type EnginesFlags } from "./flags.ts";
 
-export function enginesVerb(context: CliContext, done: (exit: Exit) => void): Command {
-  return enginesCommand().action(async (flags: EnginesFlags, command: Command) => {
+export function createEnginesCommand(context: CliContext, done: (exit: Exit) => void): Command {
+  return defineEnginesFlags().action(async (flags: EnginesFlags, command: Command) => {
     const spec = readSpec(command, ENGINES_FIELDS.all);
     if (flags.suite === FAULTS) {
       checkFaultFlags(command);
@@ -26,7 +26,7 @@ export function enginesVerb(context: CliContext, done: (exit: Exit) => void): Co
 async function compare(context: CliContext, command: Command, spec: Spec): Promise<Exit> {
   const flags = command.opts<EnginesFlags>();
   const { dir, keep, out, statsIntervalSeconds: interval } = flags;
-  if (flags.schema) throw new UsageError("--schema is for --suite faults");
+  if (flags.schema) throw new UsageError("--schema requires --suite faults");
   const intervalLines =
     interval === undefined
       ? undefined
@@ -42,6 +42,7 @@ async function compare(context: CliContext, command: Command, spec: Spec): Promi
       return printResult(context, outcome, {
         json: flags.json === true,
         histogram: flags.histogram === true,
+        // True if all skipped engines are optional ones that are not installed.
         isAllAbsent: outcome.details.isAllAbsent,
       });
     },

@@ -1,21 +1,22 @@
-// `ringbench gate ab`: measures two versions alternately on one machine until the result is clear.
+// `ringbench gate ab`: measures two versions, the old ("base") and the new ("head"), alternately on
+// one machine until the result is conclusive.
 
 import path from "node:path";
 import { Command } from "commander";
-import { baseOf } from "../../../methods/gate/base-version.ts";
-import { wordsOfBase } from "../../../methods/gate/new-engines.ts";
+import { findBaseVersion } from "../../../methods/gate/base-version.ts";
+import { getBaseArgs } from "../../../methods/gate/new-engines.ts";
 import {
-  inTurn,
-  type Look,
+  createConcurrentMeasurer,
+  createSequentialMeasurer,
+  type InterimAnalysis,
   type MeasurePair,
   runTrial,
   type Side,
-  together,
 } from "../../../methods/gate/trial.ts";
 import {
   Checkout,
+  findRingbenchEntry,
   measureRun,
-  programIn,
   removeDeadWorktrees,
 } from "../../../methods/gate/versions.ts";
 import { parseCount } from "../../../spec/numbers.ts";
@@ -27,16 +28,16 @@ import { collect } from "../../flags/spec-flags.ts";
 import { Interrupt } from "../../terminal/interrupt.ts";
 import { ProgressDisplay } from "../../terminal/progress-display.ts";
 import {
-  addOutputs,
-  addRules,
+  addGateOutputFlags,
+  addGateRuleFlags,
   checkOutputs,
-  DEFAULT_WORDS,
-  judgementOptions,
-  measuredWords,
+  DEFAULT_GATE_ARGS,
   type OutputFlags,
+  parseEvaluationOptions,
   type RulesFlags,
-  tellJudgement,
-  tellVerdict,
+  reportGateEvaluation,
+  resolveMeasuredArgs,
+  writeGithubVerdict,
 } from "./flags.ts";
 
 const EXAMPLE = `
@@ -48,8 +49,8 @@ Examples:
   $ ringbench gate ab --base . --head-env NODE_OPTIONS=--max-semi-space-size=64
 
 The command after -- runs in both versions, each time in a new process. Default:
-${DEFAULT_WORDS.join(" ")}.
-Its paths are relative to the version. A folder is measured as it is, a commit in a worktree.`;
+${DEFAULT_GATE_ARGS.join(" ")}.
+Paths in it are relative to each version. A folder is measured in place, a commit in a worktree.`;
 
 interface AbFlags extends RulesFlags, OutputFlags {
   readonly base?: string;
@@ -61,123 +62,161 @@ interface AbFlags extends RulesFlags, OutputFlags {
   readonly headEnv: string[];
 }
 
-export function abCommand(context: CliContext, done: (exit: Exit) => void): Command {
+export function createGateAbCommand(context: CliContext, done: (exit: Exit) => void): Command {
   const command = new Command("ab")
     .description("compare two versions, and confirm differences in a second round")
-    .argument("[command...]", "what is measured: engines or run, with their flags, behind --")
+    .argument("[command...]", "the command to measure, after --: engines or run, with its flags")
     .option(
       "--base <version>",
-      "old version: a folder, or a commit, branch or tag (default: where head left the " +
-        "default branch; on that branch, the last commit, or without changes the one before)",
+      "old version: a folder, commit, branch or tag (default: the merge base with the " +
+        "default branch; on that branch, the last commit, or its parent if nothing is modified)",
     )
     .option("--head <version>", "new version", ".")
     .option("--runs <n>", "maximum number of runs per version and round", "20")
-    .option("--together", "run both at the same time on one core, for noisy machines; Linux")
-    .option("--build <command>", "builds a version in its folder (default: npm ci, for a commit)")
-    .option("--base-env <name=value>", "for the processes of base; repeatable", collect, [])
-    .option("--head-env <name=value>", "for those of head; repeatable", collect, [])
+    .option("--together", "run both concurrently on one core, for noisy machines (Linux only)")
+    .option(
+      "--build <command>",
+      "command that builds a version in its folder (default for a commit: npm ci)",
+    )
+    .option(
+      "--base-env <name=value>",
+      "environment variable for the old version; repeatable",
+      collect,
+      [],
+    )
+    .option(
+      "--head-env <name=value>",
+      "environment variable for the new version; repeatable",
+      collect,
+      [],
+    )
     .option("--save <file>", "save the command as an experiment file");
-  return addOutputs(addRules(command))
+  return addGateOutputFlags(addGateRuleFlags(command))
     .addHelpText("after", EXAMPLE)
     .action(async (given: string[], flags: AbFlags, command: Command) => {
-      const words = await measuredWords(context, given);
+      const args = await resolveMeasuredArgs(context, given);
       await saveCommand(context, command);
-      done(await compareVersions(context, words, flags));
+      done(await compareVersions(context, args, flags));
     });
 }
 
 async function compareVersions(
   context: CliContext,
-  words: readonly string[],
+  args: readonly string[],
   flags: AbFlags,
 ): Promise<Exit> {
   checkOutputs(flags);
-  const maxRuns = parseCount("--runs", flags.runs, { min: 6, max: 1000 });
-  const env = {
-    base: parseEnv("--base-env", flags.baseEnv),
-    head: parseEnv("--head-env", flags.headEnv),
-  };
-  const options = judgementOptions(flags);
-  const rules = { ...options.rules, ...(flags.together && { isPaired: flags.together }) };
-  const judging = { ...options, rules };
-  const found = baseOf({ given: flags.base ?? "", head: flags.head, env: process.env });
-  if (found === undefined) {
-    context.warn("nothing to compare with: there is no commit before this one");
-    tellVerdict("new");
+  const { maxRuns, env, evaluationSettings } = parseTrialFlags(flags);
+  const baseVersion = findBaseVersion({
+    given: flags.base ?? "",
+    head: flags.head,
+    env: process.env,
+  });
+  if (baseVersion === undefined) {
+    context.warn("nothing to compare with: this commit has no parent");
+    writeGithubVerdict("new");
     return Exit.ok;
   }
-  const note = `base is ${found.version}, ${found.reason}`;
+  const note = `base is ${baseVersion.version}, ${baseVersion.reason}`;
   context.warn(note);
   const display = new ProgressDisplay(context, { mayEndEarly: true });
   const interrupt = new Interrupt({ clock: context.clock, warn: display.warn });
   const { signal } = interrupt;
   const parent = path.resolve("results");
   removeDeadWorktrees(parent);
-  const room = new DataDir(parent);
-  const open: Checkout[] = [];
+  const tempDir = new DataDir(parent);
+  const checkouts: Checkout[] = [];
   const checkout = (side: Side, version: string): Checkout => {
-    const made = new Checkout({ given: version, side, parent: room.path, onStep: context.warn });
-    open.push(made);
-    return made;
+    const created = new Checkout({
+      given: version,
+      side,
+      parent: tempDir.path,
+      onStep: context.warn,
+    });
+    checkouts.push(created);
+    return created;
   };
   try {
-    // Head is built before base is checked out below it, since its compiler could include base.
+    // Head is built before base is checked out inside head's folder, since head's compiler could
+    // otherwise pick up base's files.
     const head = checkout("head", flags.head);
     await head.build(flags.build, signal);
-    const base = checkout("base", found.version);
+    const base = checkout("base", baseVersion.version);
     const buildBase = () => base.build(flags.build, signal);
     const dirs = { base: base.dir, head: head.dir, signal, buildBase };
-    const old = await wordsOfBase(words, dirs);
-    if (old !== words) context.warn("base lacks an engine that head has: it is new");
-    const measure = measureOf({ base, head }, { words, old, env, signal, ...flags });
-    const judgement = await runTrial({
-      ...judging,
+    const baseArgs = await getBaseArgs(args, dirs);
+    if (baseArgs !== args)
+      context.warn("an engine does not exist in the base version: treating that engine as new");
+    const measure = createPairMeasurer({ base, head }, { args, baseArgs, env, signal, ...flags });
+    const evaluation = await runTrial({
+      ...evaluationSettings,
       maxRuns,
-      ...(old !== words && { allowNew: true }),
+      ...(baseArgs !== args && { allowNew: true }),
       measure: withProgress(measure, display, maxRuns),
-      onLook: (look) => display.warn(formatLook(look)),
+      onAnalysis: (interim) => display.warn(formatInterimResult(interim)),
     });
     display.clear();
-    if (judgement !== undefined) {
-      const noted = { ...judgement, notes: [note, ...judgement.notes] };
-      return tellJudgement(context, noted, flags, { base: found });
+    if (evaluation !== undefined) {
+      const withNote = { ...evaluation, notes: [note, ...evaluation.notes] };
+      return reportGateEvaluation(context, withNote, flags, { base: baseVersion });
     }
     context.warn("interrupted: no verdict");
     return Exit.interrupted;
   } finally {
     display.clear();
-    for (const each of open) each.close();
-    room.close();
+    for (const opened of checkouts) opened.close();
+    tempDir.close();
     interrupt.close();
   }
 }
 
-interface Measuring {
-  readonly words: readonly string[];
-  /** Arguments of base: those engines that base has; undefined if it has none of them. */
-  readonly old: readonly string[] | undefined;
+function parseTrialFlags(flags: AbFlags) {
+  const maxRuns = parseCount("--runs", flags.runs, { min: 6, max: 1000 });
+  const env = {
+    base: parseEnv("--base-env", flags.baseEnv),
+    head: parseEnv("--head-env", flags.headEnv),
+  };
+  const options = parseEvaluationOptions(flags);
+  const rules = { ...options.rules, ...(flags.together && { isPaired: flags.together }) };
+  const evaluationSettings = { ...options, rules };
+  return { maxRuns, env, evaluationSettings };
+}
+
+interface MeasureOptions {
+  readonly args: readonly string[];
+  /** Arguments for base, restricted to the engines that exist in base; undefined if none does. */
+  readonly baseArgs: readonly string[] | undefined;
   readonly env: Readonly<Record<Side, Readonly<Record<string, string>>>>;
   readonly signal: AbortSignal;
   readonly together?: true;
 }
 
-function measureOf(versions: Readonly<Record<Side, Checkout>>, measuring: Measuring): MeasurePair {
-  const { words, old, env, signal } = measuring;
-  const programs = [versions.base, versions.head].map(({ dir }) => programIn(dir));
-  const isOwn = programs.every((program) => program !== undefined);
-  const runOf = (side: Side) => {
+function createPairMeasurer(
+  versions: Readonly<Record<Side, Checkout>>,
+  options: MeasureOptions,
+): MeasurePair {
+  const { args, baseArgs, env, signal } = options;
+  const programs = [versions.base, versions.head].map(({ dir }) => findRingbenchEntry(dir));
+  const hasOwnProgram = programs.every((program) => program !== undefined);
+  const createRunOptions = (side: Side) => {
     const { dir } = versions[side];
-    const program = isOwn ? programIn(dir) : undefined;
-    return { dir, program, words, env: env[side], signal };
+    const program = hasOwnProgram ? findRingbenchEntry(dir) : undefined;
+    return { dir, program, args, env: env[side], signal };
   };
-  // If base has none of the engines, a second head runs instead, so that head's figures are taken
-  // under the same load as in later comparisons.
-  const base = old === undefined ? runOf("head") : { ...runOf("base"), words: old };
-  const sides = { base, head: runOf("head") };
-  const measure = measuring.together ? together(sides) : inTurn((side) => measureRun(sides[side]));
-  if (old !== undefined) return measure;
+  // If base has none of the engines, a second copy of head runs in its place, so that head is
+  // measured under the same machine load as in later comparisons.
+  const base =
+    baseArgs === undefined
+      ? createRunOptions("head")
+      : { ...createRunOptions("base"), args: baseArgs };
+  const sides = { base, head: createRunOptions("head") };
+  const measure = options.together
+    ? createConcurrentMeasurer(sides)
+    : createSequentialMeasurer((side) => measureRun(sides[side]));
+  if (baseArgs !== undefined) return measure;
   return async (order, round) => {
     const pair = await measure(order, round);
+    // Base is reported with no metrics and no excluded runs, so all of head's metrics count as new.
     return pair && { ...pair, base: { ...pair.head, leftOut: [], metrics: [] } };
   };
 }
@@ -186,13 +225,13 @@ function parseEnv(flag: string, pairs: readonly string[]): Record<string, string
   return Object.fromEntries(
     pairs.map((pair) => {
       const at = pair.indexOf("=");
-      if (at < 1) throw new UsageError(`${flag} "${pair}" is not NAME=VALUE`);
+      if (at < 1) throw new UsageError(`${flag} must be NAME=VALUE, got "${pair}"`);
       return [pair.slice(0, at), pair.slice(at + 1)];
     }),
   );
 }
 
-/** @param maxRuns the largest number of runs per version and round */
+/** Wraps `measure` so that it displays progress. `maxRuns` is the limit per version and round. */
 function withProgress(
   measure: MeasurePair,
   display: ProgressDisplay,
@@ -201,7 +240,7 @@ function withProgress(
   const pairsByRound = { 1: 0, 2: 0 };
   return async (order, round) => {
     const prefix = round === 1 ? "" : "second round, ";
-    const describe = (pairs: number) => `${prefix}${pairs} of at most ${maxRuns} runs of each`;
+    const describe = (pairs: number) => `${prefix}${pairs} of at most ${maxRuns} runs per version`;
     if (pairsByRound[round] === 0) display.showStatus(describe(0), 0);
     const pair = await measure(order, round);
     const pairs = ++pairsByRound[round];
@@ -210,12 +249,15 @@ function withProgress(
   };
 }
 
-function formatLook({ runs, judgement }: Look): string {
-  const compared = judgement.metrics.filter(({ isNew }) => !isNew);
+function formatInterimResult({ runs, evaluation }: InterimAnalysis): string {
+  const compared = evaluation.metrics.filter(({ isNew }) => !isNew);
   const changes = compared.map(({ name, ratio, verdict }) => {
     if (ratio === undefined) return `${name} ${verdict}`;
     const percent = (100 * (ratio - 1)).toFixed(1);
     return `${name} ${ratio > 1 ? "+" : ""}${percent} %`;
   });
-  return `after ${runs} runs of each: ${changes.length === 0 ? "all is new" : changes.join(", ")}`;
+  return (
+    `after ${runs} runs per version: ` +
+    `${changes.length === 0 ? "all metrics are new" : changes.join(", ")}`
+  );
 }

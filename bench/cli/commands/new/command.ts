@@ -1,24 +1,24 @@
 // `ringbench new`: writes a starter project.
 //
 //  1. Plan the files (engine.ts, gate.ts), and refuse if any of them exists.
-//  2. Pack ringbench for the project (tarball.ts).
+//  2. Pack ringbench as a tarball for the project (tarball.ts).
 //  3. Write all files, or none.
 
 import fs from "node:fs";
 import path from "node:path";
 import { Command } from "commander";
 import { saveDerivedFile } from "../../../../engines/storage/save-file.ts";
-import { shellWord } from "../../../../reports/text/format.ts";
+import { quoteShellArg } from "../../../../reports/text/format.ts";
 import { makeFolders } from "../../../system/data-dir.ts";
 import { checkFolder } from "../../../system/folders.ts";
-import { ringbenchVersion } from "../../../system/package-info.ts";
+import { getRingbenchVersion } from "../../../system/package-info.ts";
 import { removeFolders } from "../../../system/resources.ts";
-import { oneOf, UsageError } from "../../../system/usage.ts";
+import { parseChoice, UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
 import { Interrupt } from "../../terminal/interrupt.ts";
-import { engineStarter } from "./engine.ts";
-import { type GateStarterFlags, gateStarter } from "./gate.ts";
-import { fileList, MODULE_TYPES, type ModuleType, type Starter } from "./starter.ts";
+import { createEngineStarter } from "./engine.ts";
+import { createGateStarter, type GateStarterFlags } from "./gate.ts";
+import { formatFileList, MODULE_TYPES, type ModuleType, type Starter } from "./starter.ts";
 import { packRingbench, type Tarball } from "./tarball.ts";
 
 const EXAMPLE = `
@@ -27,56 +27,65 @@ Examples:
   $ ringbench new engine mine --type commonjs
   $ ringbench new gate . --engine dist/mine.js
 
-No existing file is changed. The files, and what to do next: docs/starting-a-project.md.`;
+Existing files are never changed. Generated files and next steps: docs/starting-a-project.md.`;
 
-const FROM = "tarball or address of the ringbench to pin (default: the one that runs)";
+const FROM_HELP = "tarball or URL of the ringbench version to pin (default: the running version)";
 
 interface NewFlags {
   readonly type?: string;
   readonly from?: string;
 }
 
-export function newVerb(context: CliContext): Command {
+export function createNewCommand(context: CliContext): Command {
   const engine = new Command("engine")
-    .description("a project with an engine, its conformance test, a benchmark and CI")
+    .description("create a project with an engine, its conformance test, a benchmark and CI")
     .argument("<dir>", "folder of the project; the engine is named after it")
-    .option("--type <type>", "module, or commonjs, which tsc compiles (default: module)")
+    .option("--type <type>", "module, or commonjs compiled with tsc (default: module)")
     .action((dir: string, flags: NewFlags) => {
-      const type = typeOf(flags) ?? "module";
-      create(context, dir, flags, (tarball) => engineStarter(dir, type, tarball));
+      const type = parseModuleType(flags) ?? "module";
+      createProject(context, dir, flags, (tarball) => createEngineStarter(dir, type, tarball));
     });
   const gate = new Command("gate")
-    .description("a performance gate for an existing repository")
-    .argument("<dir>", "top folder of the repository")
-    .option("--engine <file>", "its engine module, from that folder (default: write an adapter)")
-    .option("--build <command>", "builds a version (default: what its package.json needs)")
-    .option("--type <type>", "of the adapter: module or commonjs (default: as the repository)")
+    .description("add a performance gate to an existing repository")
+    .argument("<dir>", "root folder of the repository")
+    .option("--engine <file>", "engine module, relative to <dir> (default: generate an adapter)")
+    .option(
+      "--build <command>",
+      "command that builds a version (default: derived from package.json)",
+    )
+    .option(
+      "--type <type>",
+      "module type of the adapter: module or commonjs (default: the repository's)",
+    )
     .action((dir: string, flags: NewFlags & Omit<GateStarterFlags, "type">) => {
-      const asked = { ...flags, type: typeOf(flags) };
-      create(context, dir, flags, (tarball) => gateStarter(dir, asked, tarball));
+      const gateFlags = { ...flags, type: parseModuleType(flags) };
+      createProject(context, dir, flags, (tarball) => createGateStarter(dir, gateFlags, tarball));
     });
-  const verb = new Command("new").helpCommand(false).addHelpText("after", EXAMPLE);
+  const newCommand = new Command("new").helpCommand(false).addHelpText("after", EXAMPLE);
   for (const command of [engine, gate]) {
-    verb.addCommand(command.option("--from <source>", FROM).addHelpText("after", EXAMPLE));
+    newCommand.addCommand(
+      command.option("--from <source>", FROM_HELP).addHelpText("after", EXAMPLE),
+    );
   }
-  return verb;
+  return newCommand;
 }
 
-function typeOf({ type }: NewFlags): ModuleType | undefined {
-  return type === undefined ? undefined : oneOf("--type", type, MODULE_TYPES);
+function parseModuleType({ type }: NewFlags): ModuleType | undefined {
+  return type === undefined ? undefined : parseChoice("--type", type, MODULE_TYPES);
 }
 
-function create(
+function createProject(
   context: CliContext,
   dir: string,
   { from }: NewFlags,
   plan: (tarball: Tarball) => Starter,
 ): void {
   checkFolder("the project", dir);
-  // Packing takes seconds, so mistakes are looked for before, with an empty tarball.
-  checkAbsent(dir, plan({ version: ringbenchVersion(), bytes: Buffer.alloc(0) }));
+  // Packing takes seconds, so check for errors first, with an empty placeholder tarball.
+  checkAbsent(dir, plan({ version: getRingbenchVersion(), bytes: Buffer.alloc(0) }));
   if (from === undefined) context.warn("packing ringbench for the project");
-  // Ctrl-C then ends the program that packs, and this one stays to remove their folder.
+  // With this handler Ctrl-C ends only the packing subprocess, so that this process survives to
+  // remove the temp directory.
   const interrupt = new Interrupt(context);
   let starter: Starter;
   try {
@@ -87,8 +96,8 @@ function create(
   checkAbsent(dir, starter);
   writeAll(dir, starter);
   const home = path.join(dir, starter.home);
-  const steps = [...(home === "." ? [] : [`cd ${shellWord(home)}`]), ...starter.steps];
-  context.out(`Wrote to ${path.resolve(dir)}:\n${fileList(starter.files, "  ")}\n\n`);
+  const steps = [...(home === "." ? [] : [`cd ${quoteShellArg(home)}`]), ...starter.steps];
+  context.out(`Wrote to ${path.resolve(dir)}:\n${formatFileList(starter.files, "  ")}\n\n`);
   context.out(`Next:\n${steps.map((step) => `  ${step}\n`).join("")}`);
   for (const note of starter.notes) context.out(`\n${note}\n`);
 }
@@ -96,15 +105,15 @@ function create(
 function checkAbsent(dir: string, { files }: Starter): void {
   const names = files.map((file) => file.path);
   for (const name of names) checkFolder("the folder", path.dirname(path.join(dir, name)));
-  // A link counts too, also if it leads nowhere.
+  // A symbolic link counts as an existing file, even if it is dangling.
   const found = names.filter((name) => {
     return fs.lstatSync(path.join(dir, name), { throwIfNoEntry: false }) !== undefined;
   });
   if (found.length === 0) return;
-  const them = found.length === 1 ? "it" : "them";
+  const pronoun = found.length === 1 ? "it" : "them";
   throw new UsageError(
-    `${dir} already has ${found.join(", ")}, so nothing was written: ` +
-      `move ${them} away, or name another folder`,
+    `${dir} already contains ${found.join(", ")}, so nothing was written: move ${pronoun} away, ` +
+      "or choose another folder",
   );
 }
 
@@ -113,15 +122,15 @@ function writeAll(dir: string, { files }: Starter): void {
   try {
     for (const { path: name, content } of files) {
       const file = path.join(dir, name);
-      const made = makeFolders(path.dirname(file));
+      const createdFolders = makeFolders(path.dirname(file));
       undo.unshift(() => {
         fs.rmSync(file, { force: true });
-        removeFolders(made);
+        removeFolders(createdFolders);
       });
       saveDerivedFile(file, content);
     }
   } catch (error) {
-    // Half a project would make the next attempt fail.
+    // A partially written project would make the next attempt fail.
     for (const step of undo) step();
     throw error;
   }

@@ -1,17 +1,24 @@
-// The files of `ringbench new engine`: a project around a copy of the example engine.
+// The files that `ringbench new engine` generates: a project built around a copy of the example
+// engine.
 
 import fs from "node:fs";
 import path from "node:path";
 import { engineNames } from "../../../../engines/registry.ts";
-import { packageDir } from "../../../system/package-info.ts";
-import { type ModuleType, packageFiles, type Starter, starterText, withReadme } from "./starter.ts";
+import { getPackageDir } from "../../../system/package-info.ts";
+import {
+  createPackageFiles,
+  type ModuleType,
+  renderStarterTemplate,
+  type Starter,
+  withReadme,
+} from "./starter.ts";
 import type { Tarball } from "./tarball.ts";
 
 const SOURCE = "src/engine.ts";
 const NAME_LENGTH_MAX = 40;
 
-export function engineStarter(dir: string, type: ModuleType, tarball: Tarball): Starter {
-  const name = nameOf(dir);
+export function createEngineStarter(dir: string, type: ModuleType, tarball: Tarball): Starter {
+  const name = deriveEngineName(dir);
   // Node strips types, but does not turn `import` into `require`.
   const isCompiled = type === "commonjs";
   const engine = isCompiled ? "./dist/engine.js" : `./${SOURCE}`;
@@ -25,12 +32,18 @@ export function engineStarter(dir: string, type: ModuleType, tarball: Tarball): 
     ringbench: "ringbench",
   };
   const compilerOptions = {
-    ...{ target: "es2024", module: "nodenext", types: ["node"], strict: true, skipLibCheck: true },
+    target: "es2024",
+    module: "nodenext",
+    types: ["node"],
+    strict: true,
+    skipLibCheck: true,
     ...(isCompiled
       ? { rootDir: "src", outDir: "dist" }
       : {
-          ...{ noEmit: true, allowImportingTsExtensions: true },
-          ...{ erasableSyntaxOnly: true, verbatimModuleSyntax: true },
+          noEmit: true,
+          allowImportingTsExtensions: true,
+          erasableSyntaxOnly: true,
+          verbatimModuleSyntax: true,
         }),
   };
   const tools = ["typescript", "@types/node"];
@@ -38,22 +51,25 @@ export function engineStarter(dir: string, type: ModuleType, tarball: Tarball): 
   const files = [
     {
       path: SOURCE,
-      about: "the engine: records in memory, and a log; make it yours",
-      content: exampleNamed(name),
+      about: "the engine (in-memory records plus a log); replace it with your own",
+      content: renderExampleEngine(name),
     },
-    ...packageFiles({ home: ".", name, type, scripts, tools, ignored }, tarball),
+    ...createPackageFiles({ home: ".", name, type, scripts, tools, ignored }, tarball),
     {
       path: "tsconfig.json",
-      about: isCompiled ? "compiles src/ to CommonJS in dist/" : "checks types; there is no build",
+      about: isCompiled
+        ? "compiles src/ to CommonJS in dist/"
+        : "type checking only; there is no build step",
       content: `${JSON.stringify({ compilerOptions, include: ["src"] }, null, 2)}\n`,
     },
     {
       path: ".github/workflows/ci.yml",
-      about: "runs the test and the benchmark on GitHub, and keeps the report",
-      content: starterText("engine-workflow.yml"),
+      about: "runs the test and the benchmark on GitHub, and uploads the report",
+      content: renderStarterTemplate("engine-workflow.yml"),
     },
   ];
-  const readme = (list: string) => starterText("engine-readme.txt", { name, engine, files: list });
+  const readme = (list: string) =>
+    renderStarterTemplate("engine-readme.txt", { name, engine, files: list });
   return {
     home: ".",
     files: withReadme(files, ".", readme),
@@ -62,16 +78,18 @@ export function engineStarter(dir: string, type: ModuleType, tarball: Tarball): 
   };
 }
 
-/** The name of the folder, as one that suits a package and is not taken by ringbench. */
-function nameOf(dir: string): string {
+/**
+ * Derives a valid package name from the folder name, avoiding names that ringbench already uses.
+ */
+function deriveEngineName(dir: string): string {
   const given = path.basename(path.resolve(dir)).toLowerCase().slice(0, NAME_LENGTH_MAX);
   const name = given.match(/[a-z\d]+/g)?.join("-") ?? "mine";
   return [...engineNames(), "ringbench", "node"].includes(name) ? `my-${name}` : name;
 }
 
-function exampleNamed(name: string): string {
+function renderExampleEngine(name: string): string {
   return fs
-    .readFileSync(path.join(packageDir(), "docs/examples/tiny-engine.ts"), "utf8")
+    .readFileSync(path.join(getPackageDir(), "docs/examples/tiny-engine.ts"), "utf8")
     .replaceAll(/^ *\/\/ biome-ignore format: a line .*\n|biome-ignore format: /gm, "")
     .replaceAll("openTiny", "openStore")
     .replaceAll(/\btiny\b/g, name);

@@ -1,25 +1,25 @@
-// The files of `ringbench new gate`. They are a package of their own within the repository, so that
-// its package.json, its lock file and its version of Node stay as they are.
+// The files that `ringbench new gate` generates. They form a separate package inside the
+// repository, so that the repository's package.json, lock file and Node version stay unchanged.
 
 import fs from "node:fs";
 import path from "node:path";
-import { shellWord } from "../../../../reports/text/format.ts";
+import { quoteShellArg } from "../../../../reports/text/format.ts";
 import { readInput } from "../../../system/input-file.ts";
 import { UsageError } from "../../../system/usage.ts";
 import {
+  createPackageFiles,
   type ModuleType,
-  packageFiles,
+  renderStarterTemplate,
   type Starter,
   type StarterFile,
-  starterText,
   withReadme,
 } from "./starter.ts";
 import type { Tarball } from "./tarball.ts";
 
-const HOME = "perf-gate";
-const ADAPTER = `${HOME}/gated-engine.js`;
-const WORKFLOW = `.github/workflows/${HOME}.yml`;
-const OTHER_LOCKS = ["pnpm-lock.yaml", "yarn.lock", "bun.lock", "bun.lockb"];
+const PACKAGE_DIR = "perf-gate";
+const ADAPTER = `${PACKAGE_DIR}/gated-engine.js`;
+const WORKFLOW = `.github/workflows/${PACKAGE_DIR}.yml`;
+const NON_NPM_LOCK_FILES = ["pnpm-lock.yaml", "yarn.lock", "bun.lock", "bun.lockb"];
 
 export interface GateStarterFlags {
   readonly engine?: string;
@@ -34,74 +34,80 @@ interface RepositoryManifest {
   readonly devDependencies?: object;
 }
 
-/** @throws UsageError when the repository cannot have a gate with these flags */
-export function gateStarter(dir: string, flags: GateStarterFlags, tarball: Tarball): Starter {
+/** @throws UsageError when a gate cannot be set up in the repository with these flags */
+export function createGateStarter(dir: string, flags: GateStarterFlags, tarball: Tarball): Starter {
   if (!fs.existsSync(path.join(dir, ".git"))) {
     throw new UsageError(
-      `${dir} is not the top folder of a git repository, and a gate compares commits: ` +
-        "name that folder, or run `git init` first",
+      `${dir} is not the root of a git repository, which a gate requires to compare commits: ` +
+        "pass the root folder, or run `git init` first",
     );
   }
-  const manifest = manifestOf(dir);
+  const manifest = readManifest(dir);
   const type = flags.type ?? (manifest.type === "module" ? "module" : "commonjs");
-  const build = flags.build ?? buildOf(dir, manifest);
-  const isBuilt = flags.build !== undefined || manifest.scripts?.build !== undefined;
-  const isOwn = flags.engine !== undefined;
-  const engine = isOwn ? engineIn(dir, flags.engine, isBuilt) : ADAPTER;
+  const build = flags.build ?? inferBuildCommand(dir, manifest);
+  const hasBuildStep = flags.build !== undefined || manifest.scripts?.build !== undefined;
+  const hasCustomEngine = flags.engine !== undefined;
+  const engine = hasCustomEngine ? resolveEnginePath(dir, flags.engine, hasBuildStep) : ADAPTER;
   const scripts = { gate: "sh gate.sh", ringbench: "cd .. && ringbench" };
-  const words = { build: shellWord(build || "true"), engine: shellWord(`./${engine}`) };
+  const templateValues = {
+    build: quoteShellArg(build || "true"),
+    engine: quoteShellArg(`./${engine}`),
+  };
   const files = [
-    ...(isOwn ? [] : [adapterOf(type)]),
+    ...(hasCustomEngine ? [] : [createAdapterFile(type)]),
     {
-      path: `${HOME}/gate.sh`,
-      about: "how a version is built, and what is measured",
-      content: starterText("gate.sh", words),
+      path: `${PACKAGE_DIR}/gate.sh`,
+      about: "defines how a version is built, and what is measured",
+      content: renderStarterTemplate("gate.sh", templateValues),
     },
-    ...packageFiles({ home: HOME, name: HOME, type, scripts, tools: [], ignored: [] }, tarball),
+    ...createPackageFiles(
+      { home: PACKAGE_DIR, name: PACKAGE_DIR, type, scripts, tools: [], ignored: [] },
+      tarball,
+    ),
     {
       path: WORKFLOW,
       about: "runs the gate for each pull request on GitHub",
-      content: starterText("gate-workflow.yml"),
+      content: renderStarterTemplate("gate-workflow.yml"),
     },
   ];
-  const untilEdited = isOwn
+  const placeholderNotes = hasCustomEngine
     ? []
-    : [`The gate measures a Map until you call your store in ${ADAPTER}.`];
+    : [`The gate measures a placeholder Map until you connect your store in ${ADAPTER}.`];
   return {
-    home: HOME,
-    files: withReadme(files, HOME, (list) =>
-      starterText("gate-readme.txt", { files: [list, ...untilEdited].join("\n\n") }),
+    home: PACKAGE_DIR,
+    files: withReadme(files, PACKAGE_DIR, (list) =>
+      renderStarterTemplate("gate-readme.txt", { files: [list, ...placeholderNotes].join("\n\n") }),
     ),
-    // The gate knows by git that an adapter is new.
+    // `git add` is needed because the gate uses git to detect that the adapter is new.
     steps: ["npm install", `git add . ../${WORKFLOW}`, "npm run gate"],
     notes: [
-      ...untilEdited,
+      ...placeholderNotes,
       "Commit these files with the package-lock.json that `npm install` writes.",
     ],
   };
 }
 
-function manifestOf(dir: string): RepositoryManifest {
+function readManifest(dir: string): RepositoryManifest {
   const file = path.join(dir, "package.json");
   if (!fs.existsSync(file)) return {};
   const text = readInput(file);
   try {
     return JSON.parse(text) ?? {};
   } catch (error) {
-    throw new UsageError(`${file} is not JSON (${(error as Error).message}): correct it first`);
+    throw new UsageError(`${file} is not valid JSON (${(error as Error).message}): fix it first`);
   }
 }
 
-/** The command that makes a fresh checkout ready to run; empty if it needs none. */
-function buildOf(dir: string, manifest: RepositoryManifest): string {
+/** Returns the command that makes a fresh checkout ready to run, or "" if none is needed. */
+function inferBuildCommand(dir: string, manifest: RepositoryManifest): string {
   const has = (name: string) => fs.existsSync(path.join(dir, name));
   const steps: string[] = [];
-  const other = OTHER_LOCKS.find(has);
+  const otherLockFile = NON_NPM_LOCK_FILES.find(has);
   if (has("package-lock.json") || has("npm-shrinkwrap.json")) steps.push("npm ci");
-  else if (other !== undefined) {
+  else if (otherLockFile !== undefined) {
     throw new UsageError(
-      `${dir} has ${other}, which npm does not follow: ` +
-        "name the command that installs and builds it with --build",
+      `${dir} has ${otherLockFile}, which npm does not support: use --build to set the ` +
+        "command that installs and builds the project",
     );
   } else if (manifest.dependencies ?? manifest.devDependencies) {
     steps.push("npm install --no-package-lock");
@@ -110,28 +116,33 @@ function buildOf(dir: string, manifest: RepositoryManifest): string {
   return steps.join(" && ");
 }
 
-/** Returns the path from the top of the repository, which leads to each version's own file. */
-function engineIn(dir: string, given: string, isBuilt: boolean): string {
+/**
+ * Returns the engine's path relative to the repository root, so that each version loads its own
+ * copy.
+ */
+function resolveEnginePath(dir: string, given: string, hasBuildStep: boolean): string {
   const file = path.resolve(dir, given);
   const engine = path.relative(dir, file);
   if (engine.split(path.sep)[0] === "..") {
     throw new UsageError(
-      `--engine ${given} is outside of ${dir}, so both versions would be the same: ` +
-        "name a file of the repository",
+      `--engine ${given} is outside ${dir}, so both versions would measure the same file: ` +
+        "use a file inside the repository",
     );
   }
   if (engine.includes(",")) {
-    throw new UsageError(`--engine ${given} has a comma, which separates engines: name one file`);
+    throw new UsageError(
+      `--engine ${given} contains a comma, which separates engines: pass a single file`,
+    );
   }
   const found = fs.statSync(file, { throwIfNoEntry: false });
-  if (found === undefined ? isBuilt : found.isFile()) return engine;
+  if (found === undefined ? hasBuildStep : found.isFile()) return engine;
   throw new UsageError(
-    `--engine ${given}: there is no file ${file}; name it from the top of the repository, ` +
-      "or the command that makes it with --build",
+    `--engine ${given}: ${file} does not exist; use a path relative to the repository root, ` +
+      "or use --build to set the command that creates it",
   );
 }
 
-function adapterOf(type: ModuleType): StarterFile {
+function createAdapterFile(type: ModuleType): StarterFile {
   const syntax =
     type === "module"
       ? {
@@ -146,7 +157,7 @@ function adapterOf(type: ModuleType): StarterFile {
         };
   return {
     path: ADAPTER,
-    about: "the adapter that is measured; call your store in it",
-    content: starterText("gate-adapter.txt", syntax),
+    about: "the adapter that is measured; connect your store here",
+    content: renderStarterTemplate("gate-adapter.txt", syntax),
   };
 }

@@ -1,8 +1,8 @@
-// What the starter projects have in common: their shape, templates, and pinned packages.
+// Code shared by the starter projects: types, templates, and pinned packages.
 
 import fs from "node:fs";
 import path from "node:path";
-import { packageDir } from "../../../system/package-info.ts";
+import { getPackageDir } from "../../../system/package-info.ts";
 import type { Tarball } from "./tarball.ts";
 
 /** The values of `type` in a package.json. */
@@ -10,29 +10,35 @@ export const MODULE_TYPES = ["module", "commonjs"] as const;
 export type ModuleType = (typeof MODULE_TYPES)[number];
 
 export interface StarterFile {
-  /** From the folder that the user names. */
+  /** Relative to the folder given on the command line. */
   readonly path: string;
-  /** One line, which is printed and stands in the README. */
+  /** One-line description, which is printed and listed in the README. */
   readonly about: string;
   readonly content: string | Buffer;
 }
 
 export interface Starter {
-  /** Folder of its package.json, from the folder that the user names. */
+  /** Folder of the project's package.json, relative to the folder given on the command line. */
   readonly home: string;
   readonly files: readonly StarterFile[];
-  /** Commands to type in `home`. */
+  /** Commands that the user should run next, in `home`. */
   readonly steps: readonly string[];
   readonly notes: readonly string[];
 }
 
-/** A file of the folder `starters`, with each `{{name}}` replaced. */
-export function starterText(name: string, values: Readonly<Record<string, string>> = {}): string {
+/** Reads a template from the `starters` folder, and replaces each `{{name}}` with its value. */
+export function renderStarterTemplate(
+  name: string,
+  values: Readonly<Record<string, string>> = {},
+): string {
   const text = fs.readFileSync(path.join(import.meta.dirname, "starters", name), "utf8");
   return text.replaceAll(/\{\{(\w+)\}\}/g, (_, key: string) => values[key]!);
 }
 
-export function fileList(files: readonly Omit<StarterFile, "content">[], indent: string): string {
+export function formatFileList(
+  files: readonly Omit<StarterFile, "content">[],
+  indent: string,
+): string {
   const width = Math.max(...files.map((file) => file.path.length));
   return files.map((file) => `${indent}${file.path.padEnd(width)}  ${file.about}`).join("\n");
 }
@@ -43,8 +49,11 @@ export function withReadme(
   home: string,
   text: (list: string) => string,
 ): StarterFile[] {
-  const readme = { path: path.join(home, "README.md"), about: "the commands, and this list" };
-  return [...files, { ...readme, content: text(fileList([...files, readme], "    ")) }];
+  const readme = {
+    path: path.join(home, "README.md"),
+    about: "the commands to run, and this file list",
+  };
+  return [...files, { ...readme, content: text(formatFileList([...files, readme], "    ")) }];
 }
 
 interface PackageOptions {
@@ -52,37 +61,45 @@ interface PackageOptions {
   readonly name: string;
   readonly type: ModuleType;
   readonly scripts: Readonly<Record<string, string>>;
-  /** Development packages of ringbench that the project needs besides Node. */
+  /** Names of ringbench's devDependencies that the project needs in addition to Node. */
   readonly tools: readonly string[];
   /** Folders that git ignores besides node_modules. */
   readonly ignored: readonly string[];
 }
 
-interface OwnManifest {
+interface RingbenchManifest {
   readonly devDependencies: Readonly<Record<string, string>>;
   readonly allowScripts: Readonly<Record<string, boolean>>;
 }
 
-/** The files that let `npm install` bring the pinned ringbench, and a Node that can run it. */
-export function packageFiles(options: PackageOptions, tarball: Tarball): StarterFile[] {
+/**
+ * Creates the files with which `npm install` installs the pinned ringbench and a Node that can run
+ * it.
+ */
+export function createPackageFiles(options: PackageOptions, tarball: Tarball): StarterFile[] {
   const { home, name, type, scripts, tools, ignored } = options;
-  const own: OwnManifest = JSON.parse(
-    fs.readFileSync(path.join(packageDir(), "package.json"), "utf8"),
+  const ringbenchManifest: RingbenchManifest = JSON.parse(
+    fs.readFileSync(path.join(getPackageDir(), "package.json"), "utf8"),
   );
   const vendored = `vendor/ringbench-${tarball.version}.tgz`;
   const pinned = ["node", ...tools].map((tool) => {
-    return [tool, own.devDependencies[tool]!.replace("^", "")] as const;
+    return [tool, ringbenchManifest.devDependencies[tool]!.replace("^", "")] as const;
   });
-  // In the order in which npm writes them.
+  // Sorted, because npm writes them in that order.
   const packages = [...pinned, ["ringbench", `file:${vendored}`] as const].sort();
   const manifest = {
-    ...{ name, private: true, type, scripts, devDependencies: Object.fromEntries(packages) },
-    // From version 12 on, npm runs no other install scripts; that of `node` fetches the program.
-    allowScripts: own.allowScripts,
+    name,
+    private: true,
+    type,
+    scripts,
+    devDependencies: Object.fromEntries(packages),
+    // Since version 12, npm runs only the install scripts listed here. The script of the `node`
+    // package downloads the Node binary.
+    allowScripts: ringbenchManifest.allowScripts,
   };
   const rules = [
     ...["node_modules", ...ignored].map((folder) => `${folder}/`),
-    "# CI needs these, whatever other rules ignore.",
+    "# CI needs these files, even if other rules would ignore them.",
     ...["!vendor/", "!vendor/*.tgz", "!package-lock.json"],
   ];
   return [
@@ -98,7 +115,7 @@ export function packageFiles(options: PackageOptions, tarball: Tarball): Starter
     },
     {
       path: path.join(home, ".gitignore"),
-      about: "keeps generated files out of git, and the tarball in it",
+      about: "ignores generated files, but keeps the tarball tracked",
       content: `${rules.join("\n")}\n`,
     },
   ];

@@ -1,13 +1,22 @@
-// The text of `quorum`: one answer, or one for each combination of the values that were listed.
+// Formats the output of `quorum`: one recommendation for each "question", which is a combination of
+// the listed flag values. A question's `survey` holds its measurements of the quorum settings.
 
 import { alignCells } from "../../../../reports/text/format.ts";
-import { type Advice, isDurable, type QuorumRequirements } from "../../../methods/quorum/advice.ts";
-import { quorumName } from "../../../methods/quorum/answer.ts";
-import { type Findings, hasRequirements, nameQuestion } from "../../../methods/quorum/findings.ts";
+import {
+  isDurable,
+  type QuorumAdvice,
+  type QuorumRequirements,
+} from "../../../methods/quorum/advice.ts";
+import { formatQuorumName } from "../../../methods/quorum/answer.ts";
+import {
+  type Findings,
+  formatQuestionLabel,
+  hasRequirements,
+} from "../../../methods/quorum/findings.ts";
 import { formatPartialSweep, formatSweep, QUORUM_HINT } from "./table.ts";
 
 export function formatAnswer({ question, survey, warnings, advice, answer }: Findings): string {
-  const name = nameQuestion(question);
+  const name = formatQuestionLabel(question);
   const text =
     advice === undefined
       ? formatPartialSweep(survey.summarize(true), survey.settings)
@@ -15,7 +24,10 @@ export function formatAnswer({ question, survey, warnings, advice, answer }: Fin
   return name === "" ? text : `${name}:\n${text}\n`;
 }
 
-/** The text after the last answer: a table of all, or how to get an answer. */
+/**
+ * Formats the closing text: a table of all recommendations, or a hint on how to get a
+ * recommendation.
+ */
 export function formatOverview(answers: readonly Findings[]): string {
   const [{ question, advice }] = answers as readonly [Findings];
   const names = Object.keys(question.factors);
@@ -33,9 +45,9 @@ export function formatOverview(answers: readonly Findings[]): string {
   return `${alignCells([[...names, "answer"], ...lines]).join("\n")}\n`;
 }
 
-function formatAdvice(advice: Advice | undefined, requirements: QuorumRequirements): string {
-  if (advice === undefined) return "not measured to the end";
+function formatAdvice(advice: QuorumAdvice | undefined, requirements: QuorumRequirements): string {
+  if (advice === undefined) return "measurement incomplete";
   if (advice.best === undefined) return "none";
   const risk = isDurable(advice.best, requirements) ? "" : " (can lose acknowledged writes)";
-  return `${quorumName(advice.best)}${risk}`;
+  return `${formatQuorumName(advice.best)}${risk}`;
 }

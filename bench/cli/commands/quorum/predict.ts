@@ -4,7 +4,7 @@ import type { QuorumPrediction } from "../../../../reports/model/quorum.ts";
 import { alignCells, formatCount } from "../../../../reports/text/format.ts";
 import { type PredictionState, predictQuorums, VERSIONS } from "../../../methods/quorum/predict.ts";
 import type { Spec } from "../../../spec/fields.ts";
-import { missesVersions, type PredictionRow } from "../../../staleness/prediction.ts";
+import { computeKStalenessProbability, type PredictionRow } from "../../../staleness/prediction.ts";
 import type { CliContext } from "../../context.ts";
 import { ProgressDisplay } from "../../terminal/progress-display.ts";
 import type { QuorumFlags } from "./flags.ts";
@@ -24,48 +24,48 @@ export function printPrediction(context: CliContext, spec: Spec, flags: QuorumFl
 function formatProgress({ samplesDrawn, samples, rowsDone, rows }: PredictionState): string {
   return samplesDrawn < samples
     ? `${formatCount(samplesDrawn)} of ${formatCount(samples)} samples drawn`
-    : `${rowsDone} of ${rows} rows predicted`;
+    : `${rowsDone} of ${rows} combinations of R and W predicted`;
 }
 
-const HEAD = [
+const HEADER = [
   ...["R", "W", "read p99.9", "write p99.9", "P(t=0)", "t for 99.9 %"],
   ...VERSIONS.map((k) => `k=${k}`),
 ];
 
 const LEGEND = `
-read, write p99.9: what one in a thousand waits longer than, in ms, as any time here.
-P(t=0): how likely a read sees a write that was acknowledged just as it began.
-t for 99.9 %: so long after the acknowledgement 99.9 % of the reads see the write.
-k: how likely a read sees one of the last k versions, in percent, however soon it comes and
-   though nothing spreads beyond the W that acknowledged.
+read, write p99.9: 99.9th percentile latency. All times are in ms.
+P(t=0): probability, in percent, that a read sees a write acknowledged just as the read began.
+t for 99.9 %: time after the acknowledgement at which 99.9 % of reads see the write.
+k: probability, in percent, that a read sees one of the last k versions, however soon it starts and
+   even if writes never spread beyond the W replicas that acknowledged them.
 `;
 
 function formatPrediction(document: QuorumPrediction): string {
   const { latency, description, seed, samples, rows } = document;
   const title =
-    `Predicted for ${latency} (${description}), N = ${rows[0]!.n}: reads go to all N, ` +
-    "without repair or hedging.";
+    `Predicted for ${latency} (${description}), N = ${rows[0]!.n}: reads go to all N ` +
+    "replicas, without repair or hedging.";
   const source = `${formatCount(samples)} samples, seed ${seed}.`;
-  const table = alignCells([HEAD, ...rows.map(formatCells)]);
+  const table = alignCells([HEADER, ...rows.map(formatCells)]);
   return `${[title, source, "", ...table].join("\n")}\n${LEGEND}`;
 }
 
 function formatCells({ n, r, w, ...row }: PredictionRow): string[] {
   return [
-    ...[`${r}`, `${w}`, milliseconds(row.readP999Ms), milliseconds(row.writeP999Ms)],
-    ...[percent(1 - row.pConsistentAtZero), milliseconds(row.t999Ms)],
-    ...VERSIONS.map((k) => percent(missesVersions(n, r, w, k))),
+    ...[`${r}`, `${w}`, formatMilliseconds(row.readP999Ms), formatMilliseconds(row.writeP999Ms)],
+    ...[formatHitPercent(1 - row.pConsistentAtZero), formatMilliseconds(row.t999Ms)],
+    ...VERSIONS.map((k) => formatHitPercent(computeKStalenessProbability(n, r, w, k))),
   ];
 }
 
 /** Uses up to three decimals, fewer for larger times. */
-function milliseconds(ms: number): string {
+function formatMilliseconds(ms: number): string {
   if (ms === 0) return "0";
   return ms.toFixed(ms < 10 ? 3 : ms < 1000 ? 1 : 0);
 }
 
-/** Probability of no miss in percent; a value below 1 is never shown as 100. */
-function percent(miss: number): string {
+/** Converts a miss probability to the percentage of hits, which is never rounded up to 100. */
+function formatHitPercent(miss: number): string {
   if (miss === 0) return "100";
   const text = (100 * (1 - miss)).toFixed(2);
   return text === "100.00" ? ">99.99" : text;

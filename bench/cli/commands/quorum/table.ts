@@ -1,4 +1,5 @@
-// Prints the settings of a sweep as a table, for `quorum` and `start`.
+// Prints the measured quorum settings (R and W, or consistency levels) as a table, for `quorum` and
+// `start`.
 
 import type { QuorumRow } from "../../../../reports/model/quorum.ts";
 import type { Result } from "../../../../reports/model/result.ts";
@@ -9,14 +10,14 @@ import {
   formatPercent,
   formatRate,
 } from "../../../../reports/text/format.ts";
-import type { Advice } from "../../../methods/quorum/advice.ts";
+import type { QuorumAdvice } from "../../../methods/quorum/advice.ts";
 
 interface Column {
   readonly name: string;
   readonly text: (row: QuorumRow) => string;
 }
 
-const COSTS: readonly Column[] = [
+const COST_COLUMNS: readonly Column[] = [
   { name: "ops/s", text: ({ opsPerSec }) => formatRate(opsPerSec) },
   { name: "read p50", text: ({ readLatencyNs }) => formatNanoseconds(readLatencyNs.p50) },
   { name: "p99", text: ({ readLatencyNs }) => formatNanoseconds(readLatencyNs.p99) },
@@ -29,28 +30,29 @@ const PREDICTED: Column = {
   text: ({ predictedStaleFraction: fraction }) =>
     fraction === null ? "–" : formatPercent(fraction),
 };
-const LOSSES: readonly Column[] = [
-  { name: "lost", text: ({ lostUpdates }) => `${lostUpdates}` },
+const FAILURE_COLUMNS: readonly Column[] = [
+  { name: "lost updates", text: ({ lostUpdates }) => `${lostUpdates}` },
   { name: "available", text: ({ availability }) => formatPercent(availability) },
 ];
 
-const AGE: Column = {
-  name: "stale for",
+const STALENESS_P50: Column = {
+  name: "staleness p50",
   text: ({ staleForMs }) => (staleForMs === undefined ? "–" : formatDuration(staleForMs.p50)),
 };
-const AGE_MAX: Column = {
-  name: "at most",
+const STALENESS_MAX: Column = {
+  name: "max",
   text: ({ staleForMs }) => (staleForMs === undefined ? "–" : formatDuration(staleForMs.max)),
 };
-const PROMISED: Column = {
+const FRESHNESS_GUARANTEE: Column = {
   name: "fresh reads",
   text: ({ promisesFresh, staleReadFraction }) => {
-    if (promisesFresh === true) return "promised";
-    return staleReadFraction === 0 ? "while all answer" : "no";
+    if (promisesFresh === true) return "guaranteed";
+    return staleReadFraction === 0 ? "if all replicas respond" : "no";
   },
 };
-const LOSS: Column = {
-  name: "stale in a loss",
+/** `withLoss` comes from a separate run in which some nodes were partitioned from the rest. */
+const STALE_IN_OUTAGE: Column = {
+  name: "stale in an outage",
   text: ({ withLoss }) => {
     if (withLoss === undefined) return "–";
     const { staleReadFraction, staleForMs } = withLoss;
@@ -59,11 +61,16 @@ const LOSS: Column = {
   },
 };
 
-/** Returns the columns for rows of R and W, or for levels, which add the data centres. */
-function columnsFor(rows: readonly QuorumRow[]): readonly Column[] {
-  const seen = [
-    ...(rows.some(({ staleForMs }) => staleForMs !== undefined) ? [AGE, AGE_MAX] : []),
-    ...(rows.some(({ withLoss }) => withLoss !== undefined) ? [LOSS] : []),
+/**
+ * Returns the table's columns. Rows with consistency levels instead of R and W also get a column
+ * for each data centre.
+ */
+function selectColumns(rows: readonly QuorumRow[]): readonly Column[] {
+  const observed = [
+    ...(rows.some(({ staleForMs }) => staleForMs !== undefined)
+      ? [STALENESS_P50, STALENESS_MAX]
+      : []),
+    ...(rows.some(({ withLoss }) => withLoss !== undefined) ? [STALE_IN_OUTAGE] : []),
   ];
   const [first] = rows;
   if (first?.readLevel === undefined) {
@@ -71,7 +78,7 @@ function columnsFor(rows: readonly QuorumRow[]): readonly Column[] {
       { name: "R", text: ({ r }: QuorumRow) => `${r}` },
       { name: "W", text: ({ w }: QuorumRow) => `${w}` },
     ];
-    return [...counts, ...COSTS, PREDICTED, ...seen, ...LOSSES];
+    return [...counts, ...COST_COLUMNS, PREDICTED, ...observed, ...FAILURE_COLUMNS];
   }
   const levels = [
     { name: "reads", text: ({ readLevel }: QuorumRow) => readLevel! },
@@ -82,18 +89,27 @@ function columnsFor(rows: readonly QuorumRow[]): readonly Column[] {
     text: (row: QuorumRow) => formatPercent(row.centres![dc]!.staleReadFraction),
   }));
   const predicted = rows.some((row) => row.predictedStaleFraction !== null) ? [PREDICTED] : [];
-  return [...levels, ...COSTS, ...predicted, ...centres, ...seen, PROMISED, ...LOSSES];
+  return [
+    ...levels,
+    ...COST_COLUMNS,
+    ...predicted,
+    ...centres,
+    ...observed,
+    FRESHNESS_GUARANTEE,
+    ...FAILURE_COLUMNS,
+  ];
 }
 
 export const QUORUM_HINT =
   "For a recommendation, add limits: --p99 MS --staleness P --survive nodes=1";
 
 /**
- * @param warnings go before the table, unless there is an answer, which contains them.
- * @param answer goes before the table; absent where nothing was asked for.
+ * @param warnings printed before the table, unless there is an answer, which already contains them.
+ * @param answer the recommendation, printed before the table with its details (`about`) and the
+ *        rejected alternatives (`others`); absent if the user set no requirements.
  */
 export function formatSweep(
-  { checked }: Advice,
+  { checked }: QuorumAdvice,
   warnings: readonly string[],
   answer?: Result["answer"],
 ): string {
@@ -105,15 +121,16 @@ export function formatSweep(
   return `${[answer.text, ...more, "", ...table].join("\n")}\n`;
 }
 
-/** Prints an interrupted sweep. @param rows the settings that were measured to their end */
+/** Formats an interrupted sweep. `rows` are the settings whose measurement completed. */
 export function formatPartialSweep(rows: readonly QuorumRow[], settings: number): string {
   const table = rows.length === 0 ? [] : [...formatTable(rows), ""];
-  const said = `${rows.length} of ${settings} settings were measured: too few for advice`;
-  return `${[...table, said].join("\n")}\n`;
+  const consequence = "too few for a recommendation";
+  const note = `only ${rows.length} of ${settings} settings were measured: ${consequence}`;
+  return `${[...table, note].join("\n")}\n`;
 }
 
 function formatTable(rows: readonly QuorumRow[]): string[] {
-  const columns = columnsFor(rows);
+  const columns = selectColumns(rows);
   const head = columns.map(({ name }) => name);
   return alignCells([head, ...rows.map((row) => columns.map(({ text }) => text(row)))]);
 }

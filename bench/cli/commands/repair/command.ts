@@ -1,26 +1,27 @@
-// `ringbench repair DIR --out NEW`: saves what can be read of a damaged data folder into a new one.
+// `ringbench repair DIR --out NEW`: salvages the readable records of a damaged data folder into a
+// new folder.
 //
-// The new folder is written beside its place under a temporary name, synced, and renamed. So it
-// appears whole or not at all.
+// The new folder is written under a temporary name in the same parent folder, synced, and renamed,
+// so it appears either complete or not at all.
 
 import fs from "node:fs";
 import path from "node:path";
 import { Command } from "commander";
-import { dataFiles } from "../../../../engines/storage/file-tree.ts";
+import { listDataFiles } from "../../../../engines/storage/file-tree.ts";
 import { nodeFileSystem } from "../../../../engines/storage/machine.ts";
 import { STORE_FORMATS } from "../../../../engines/verify/check-store.ts";
 import type { KeyList, Loss } from "../../../../engines/verify/losses.ts";
 import { type RepairedStore, repairStore } from "../../../../engines/verify/repair-store.ts";
 import type { RepairDocument } from "../../../../reports/model/repair.ts";
-import { formatBytes, formatCount, shellWord } from "../../../../reports/text/format.ts";
+import { formatBytes, formatCount, quoteShellArg } from "../../../../reports/text/format.ts";
 import { DataDir } from "../../../system/data-dir.ts";
-import { checkReadable, warnOfLeftovers } from "../../../system/folders.ts";
-import { Exit, oneOf, UsageError } from "../../../system/usage.ts";
+import { checkReadable, warnAboutLeftovers } from "../../../system/folders.ts";
+import { Exit, parseChoice, UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
 import { Interrupt } from "../../terminal/interrupt.ts";
 import { ProgressDisplay } from "../../terminal/progress-display.ts";
 import { isClusterFolder } from "../cluster/problems.ts";
-import { hasLoss, type RepairedCluster, repairCluster, vouchersIn } from "./cluster.ts";
+import { hasLoss, listCompletenessFiles, type RepairedCluster, repairCluster } from "./cluster.ts";
 
 const EXAMPLE = `
 Examples:
@@ -30,7 +31,7 @@ Examples:
 Works for the folder of a ringbench engine, of a node, or of a cluster with all its nodes. Lists
 lost records, and values that may be out of date. Needs memory for all keys, but not for values.
 Exit code 0 if everything was saved; 1 if a record is lost or may be out of date; 2 if nothing could
-be read, and there is no new folder.`;
+be read, in which case no folder is created.`;
 
 const ENGINES = STORE_FORMATS.map(({ identity }) => identity.engine);
 
@@ -40,17 +41,17 @@ interface RepairFlags {
   readonly json?: true;
 }
 
-export function repairVerb(context: CliContext, done: (exit: Exit) => void): Command {
+export function createRepairCommand(context: CliContext, done: (exit: Exit) => void): Command {
   return new Command("repair")
     .argument("[dir]", "the data folder, which is not changed")
     .option("--out <new>", "the folder to write, which must not exist")
     .option("--engine <name>", "the engine, if it cannot be detected")
-    .option("--json", "one JSON document on standard output")
+    .option("--json", "print the result as one JSON document")
     .addHelpText("after", EXAMPLE)
     .action(async (dir: string | undefined, flags: RepairFlags) => {
-      if (dir === undefined) throw new UsageError("repair needs <dir>, a data folder");
-      if (flags.out === undefined) throw new UsageError("repair needs --out, a new folder");
-      if (flags.engine !== undefined) oneOf("engine for repair", flags.engine, ENGINES);
+      if (dir === undefined) throw new UsageError("repair requires <dir>, a data folder");
+      if (flags.out === undefined) throw new UsageError("repair requires --out, a new folder");
+      if (flags.engine !== undefined) parseChoice("engine for repair", flags.engine, ENGINES);
       done(await repair(context, dir, flags.out, flags));
     });
 }
@@ -62,30 +63,30 @@ async function repair(
   flags: RepairFlags,
 ): Promise<Exit> {
   checkReadable(dir);
-  checkNew(dir, out);
+  checkOutputIsNew(dir, out);
   const parent = path.dirname(path.resolve(out));
-  const home = deepestFolder(parent);
-  warnOfLeftovers(context, parent);
+  const existingAncestor = findExistingAncestor(parent);
+  warnAboutLeftovers(context, parent);
   const interrupt = new Interrupt({ warn: () => {}, clock: context.clock });
   const display = new ProgressDisplay(context);
-  const work = new DataDir(parent);
+  const tempDir = new DataDir(parent);
   try {
     const { signal } = interrupt;
-    const temporary = path.join(work.path, "repaired");
+    const temporary = path.join(tempDir.path, "repaired");
     const onRead = showBytesRead(dir, display);
     const repairOne = (options: Parameters<typeof repairStore>[0]): Promise<RepairedStore> =>
       repairStore({ ...options, onRead, signal });
     const found = await repairFolder(dir, temporary, out, flags.engine, repairOne);
-    const document = documentOf(dir, out, found);
+    const document = buildDocument(dir, out, found);
     if (document.saved !== "nothing") {
       signal.throwIfAborted();
-      publish(temporary, out, home);
+      publish(temporary, out, existingAncestor);
     }
     display.clear();
-    context.out(flags.json === true ? `${JSON.stringify(document)}\n` : reportText(document));
+    context.out(flags.json === true ? `${JSON.stringify(document)}\n` : formatReport(document));
     if (document.saved === "all") return Exit.ok;
-    if (flags.json === true) context.warn(verdict(document));
-    return document.saved === "part" ? Exit.bad : Exit.cannotTell;
+    if (flags.json === true) context.warn(formatVerdict(document));
+    return document.saved === "part" ? Exit.bad : Exit.inconclusive;
   } catch (error) {
     if (!interrupt.signal.aborted) throw error;
     display.clear();
@@ -93,39 +94,43 @@ async function repair(
     return Exit.interrupted;
   } finally {
     display.clear();
-    work.close();
+    tempDir.close();
     interrupt.close();
   }
 }
 
-/** Throws UsageError when the new folder exists, or would be in the damaged one. */
-function checkNew(dir: string, out: string): void {
+/** Throws UsageError if the new folder already exists, or would be inside the damaged folder. */
+function checkOutputIsNew(dir: string, out: string): void {
   if (fs.lstatSync(out, { throwIfNoEntry: false }) !== undefined) {
-    throw new UsageError(`--out ${out} exists already: name a new folder`);
+    throw new UsageError(`--out ${out} already exists: choose a new folder`);
   }
   if (!fs.existsSync(dir)) return;
-  const home = fs.realpathSync(deepestFolder(path.resolve(out)));
-  const inner = path.relative(fs.realpathSync(dir), home);
+  const existingAncestor = fs.realpathSync(findExistingAncestor(path.resolve(out)));
+  const inner = path.relative(fs.realpathSync(dir), existingAncestor);
   if (inner.split(path.sep)[0] === ".." || path.isAbsolute(inner)) return;
-  throw new UsageError(`--out ${out} is within ${dir}, which is not to be changed: name another`);
+  throw new UsageError(
+    `--out ${out} is inside ${dir}, which must not be modified: choose another folder`,
+  );
 }
 
-/** The deepest folder on the way to `dir` that exists. */
-function deepestFolder(dir: string): string {
+/** Returns `dir` if it exists, or else its nearest existing ancestor. */
+function findExistingAncestor(dir: string): string {
   let found = dir;
   while (!fs.existsSync(found)) found = path.dirname(found);
   return found;
 }
 
-/** Shows no share, since a repair reads some files several times. */
+/** Shows bytes but no progress fraction, since a repair reads some files several times. */
 function showBytesRead(dir: string, display: ProgressDisplay): (bytes: number) => void {
   const isFolder = fs.statSync(dir, { throwIfNoEntry: false })?.isDirectory() === true;
-  const files = isFolder ? dataFiles(nodeFileSystem, dir) : [];
+  const files = isFolder ? listDataFiles(nodeFileSystem, dir) : [];
   const totalBytes = files.reduce((sum, file) => sum + fs.statSync(file).size, 0);
   let bytesRead = 0;
   return (bytes) => {
     bytesRead += bytes;
-    display.showStatus(`read ${formatBytes(bytesRead)}; the folder has ${formatBytes(totalBytes)}`);
+    display.showStatus(
+      `read ${formatBytes(bytesRead)}; the folder holds ${formatBytes(totalBytes)}`,
+    );
   };
 }
 
@@ -140,50 +145,62 @@ async function repairFolder(
     return await repairCluster({ dir, out, target, engine, repair: repairOne });
   }
   const store = await repairOne({ dir, out, ...(engine === undefined ? {} : { engine }) });
-  const [voucher] = hasLoss(store) ? vouchersIn(path.dirname(path.resolve(dir))) : [];
-  const message = "it declares the damaged store intact: repair the folder of the node instead";
-  const notes = voucher === undefined ? [] : [{ file: voucher, message }];
+  const [completenessFile] = hasLoss(store)
+    ? listCompletenessFiles(path.dirname(path.resolve(dir)))
+    : [];
+  const message =
+    "this file still marks the damaged store as intact: repair the node's folder instead";
+  const notes = completenessFile === undefined ? [] : [{ file: completenessFile, message }];
   return { stores: [{ dir, store }], problems: [], notes };
 }
 
-/** Gives the finished folder its name, durably. `home` is the folder that was there before. */
-function publish(temporary: string, out: string, home: string): void {
-  if (fs.existsSync(out)) throw new UsageError(`--out ${out} was made meanwhile: name another`);
+/**
+ * Durably renames the finished folder to `out`. Parent folders are synced up to `existingAncestor`,
+ * the nearest ancestor that existed before the repair.
+ */
+function publish(temporary: string, out: string, existingAncestor: string): void {
+  if (fs.existsSync(out))
+    throw new UsageError(`--out ${out} was created during the repair: choose another folder`);
   fs.renameSync(temporary, out);
-  for (let each = path.dirname(path.resolve(out)); ; each = path.dirname(each)) {
-    nodeFileSystem.syncDirSync(each);
-    if (each === home) return;
+  for (let folder = path.dirname(path.resolve(out)); ; folder = path.dirname(folder)) {
+    nodeFileSystem.syncDirSync(folder);
+    if (folder === existingAncestor) return;
   }
 }
 
-function documentOf(dir: string, out: string, found: RepairedCluster): RepairDocument {
+/**
+ * Builds the `--json` output. `older` lists the keys whose salvaged value may be stale. `suspect`
+ * lists damage whose keys are unknown, so that any earlier value may be stale. `hasNameless` means
+ * that a loss includes keys that cannot be identified, and `cure` is the advice for a problem.
+ */
+function buildDocument(dir: string, out: string, found: RepairedCluster): RepairDocument {
   const stores = found.stores.map(({ store }) => store);
-  const isWhole = !stores.some(hasLoss) && found.problems.length === 0;
-  const isNothing = !isWhole && stores.every(({ recordsFound }) => recordsFound === 0);
+  const isComplete = !stores.some(hasLoss) && found.problems.length === 0;
+  const isNothingSaved = !isComplete && stores.every(({ recordsFound }) => recordsFound === 0);
   return {
     schemaVersion: 1,
     dir,
-    ...(isNothing ? {} : { out }),
-    saved: isWhole ? "all" : isNothing ? "nothing" : "part",
+    ...(isNothingSaved ? {} : { out }),
+    saved: isComplete ? "all" : isNothingSaved ? "nothing" : "part",
     recordsSaved: stores.reduce((sum, { recordsSaved }) => sum + recordsSaved, 0),
-    stores: found.stores.map(({ dir: each, store: { engine, recordsSaved } }) => {
-      return { dir: each, engine, recordsSaved };
+    stores: found.stores.map(({ dir: folder, store: { engine, recordsSaved } }) => {
+      return { dir: folder, engine, recordsSaved };
     }),
     lost: [
       ...found.problems.map(({ file, offset, message, cure }) => {
-        const nothing = { bytes: 0, keyCount: 0, keys: [], hasNameless: false };
-        return { file, offset, message: `${message}; ${cure}`, ...nothing };
+        const emptyLoss = { bytes: 0, keyCount: 0, keys: [], hasNameless: false };
+        return { file, offset, message: `${message}; ${cure}`, ...emptyLoss };
       }),
-      ...stores.flatMap(({ losses }) => losses.map(lossOf)),
+      ...stores.flatMap(({ losses }) => losses.map(toLossEntry)),
     ],
     older: found.stores
       .filter(({ store }) => store.older.count > 0)
-      .map(({ dir: each, store }) => ({ dir: each, ...keysOf(store.older) })),
+      .map(({ dir: folder, store }) => ({ dir: folder, ...toKeyFields(store.older) })),
     suspect: stores.flatMap(({ suspects }) => (suspects === undefined ? [] : [{ ...suspects }])),
     notes: [
       ...stores.flatMap(({ notes }) =>
         notes.map(({ keys, ...note }) => {
-          return keys === undefined ? note : { ...note, keys: keys.map(keyName) };
+          return keys === undefined ? note : { ...note, keys: keys.map(formatKey) };
         }),
       ),
       ...found.notes,
@@ -191,70 +208,75 @@ function documentOf(dir: string, out: string, found: RepairedCluster): RepairDoc
   };
 }
 
-function lossOf({ lost, from, to, ...place }: Loss): RepairDocument["lost"][number] {
+function toLossEntry({ lost, from, to, ...location }: Loss): RepairDocument["lost"][number] {
   const bounds = {
-    ...(from === undefined ? {} : { from: keyName(from) }),
-    ...(to === undefined ? {} : { to: keyName(to) }),
+    ...(from === undefined ? {} : { from: formatKey(from) }),
+    ...(to === undefined ? {} : { to: formatKey(to) }),
   };
-  return { ...place, ...keysOf(lost), ...bounds };
+  return { ...location, ...toKeyFields(lost), ...bounds };
 }
 
-const keysOf = ({ count, keys }: KeyList) => ({ keyCount: count, keys: keys.map(keyName) });
+const toKeyFields = ({ count, keys }: KeyList) => ({ keyCount: count, keys: keys.map(formatKey) });
 
-function keyName(key: Uint8Array): string {
+function formatKey(key: Uint8Array): string {
   const bytes = Buffer.from(key);
   const text = bytes.toString();
   const isText = !text.startsWith("0x") && Buffer.from(text).equals(bytes);
   return isText ? text : `0x${bytes.toString("hex")}`;
 }
 
-function reportText(document: RepairDocument): string {
+function formatReport(document: RepairDocument): string {
   const { lost, older, suspect, notes } = document;
   const lines = [
     ...document.stores.map(
       ({ dir, engine, recordsSaved }) => `${dir}: ${engine}, ${formatCount(recordsSaved)} saved`,
     ),
-    ...lost.flatMap(lossLines),
+    ...lost.flatMap(formatLoss),
     ...older.flatMap(({ dir, ...keys }) => [
-      `OLDER ${dir}: ${formatCount(keys.keyCount)} values may be older than the last, or deleted`,
-      ...keyLines(keys),
+      `OLDER ${dir}: ${formatCount(keys.keyCount)} values may have been overwritten or ` +
+        "deleted by lost writes",
+      ...formatKeys(keys),
     ]),
     ...suspect.map(({ file, offset, count, atMost }) => {
-      const what = `${formatCount(atMost)} of ${formatCount(count)} other values from before it`;
-      return `OLDER ${file}, offset ${offset}: up to ${what} may be older, too`;
+      const values =
+        `${formatCount(atMost)} of ${formatCount(count)} other ` +
+        "values written before the damage";
+      return `OLDER ${file}, offset ${offset}: up to ${values} may also be out of date`;
     }),
     ...notes.map(({ file, message, keys = [] }) => {
-      const names = keyLines({ keyCount: keys.length, keys }).join("");
+      const names = formatKeys({ keyCount: keys.length, keys }).join("");
       return `note: ${file}: ${message}${names === "" ? "" : `;${names.slice(1)}`}`;
     }),
-    verdict(document),
+    formatVerdict(document),
   ];
   return `${lines.join("\n")}\n`;
 }
 
-function lossLines(loss: RepairDocument["lost"][number]): string[] {
+function formatLoss(loss: RepairDocument["lost"][number]): string[] {
   const { file, offset, message, from, to, hasNameless } = loss;
   const range =
     from === undefined && to === undefined
       ? []
-      : [`  keys from ${from ?? "the first"} to ${to ?? "the last"}`];
-  const nameless = hasNameless ? ["  more keys may be lost, whose names are unknown"] : [];
-  const place = [`LOST ${file}, offset ${offset}`, `  ${message}`];
-  return [...place, ...range, ...keyLines(loss), ...nameless];
+      : [`  keys from ${from ?? "the first key"} to ${to ?? "the last key"}`];
+  const unidentified = hasNameless
+    ? ["  more keys may be lost, but they cannot be identified"]
+    : [];
+  const location = [`LOST ${file}, offset ${offset}`, `  ${message}`];
+  return [...location, ...range, ...formatKeys(loss), ...unidentified];
 }
 
-const NAMED_MAX = 10;
+const LISTED_KEYS_MAX = 10;
 
-function keyLines({ keyCount, keys }: { readonly keyCount: number; readonly keys: string[] }) {
+function formatKeys({ keyCount, keys }: { readonly keyCount: number; readonly keys: string[] }) {
   if (keyCount === 0) return [];
-  const names = keys.slice(0, NAMED_MAX).join(", ");
-  const others = keyCount - Math.min(NAMED_MAX, keys.length);
-  const rest = others === 0 ? "" : ` and ${formatCount(others)} more, which --json lists`;
+  const names = keys.slice(0, LISTED_KEYS_MAX).join(", ");
+  const others = keyCount - Math.min(LISTED_KEYS_MAX, keys.length);
+  const rest = others === 0 ? "" : ` and ${formatCount(others)} more (use --json to list them)`;
   return [`  keys: ${names}${rest}`];
 }
 
-function verdict({ dir, out, saved, recordsSaved }: RepairDocument): string {
-  if (out === undefined) return `nothing could be read of ${dir}`;
-  const where = `${formatCount(recordsSaved)} records are in ${shellWord(out)}`;
-  return saved === "all" ? `all saved: ${where}` : `saved in part: ${where}`;
+function formatVerdict({ dir, out, saved, recordsSaved }: RepairDocument): string {
+  if (out === undefined) return `nothing could be read from ${dir}`;
+  const summary = `${formatCount(recordsSaved)} records are in ${quoteShellArg(out)}`;
+  return saved === "all" ? `all saved: ${summary}` : `partially saved: ${summary}`;
 }

@@ -1,10 +1,10 @@
-// `run --agents` and `--tls`: who sends the load, and with which credentials.
+// `run --agents` and `--tls`: selects the machines that generate the load, and their credentials.
 
 import type { ExperimentPlan } from "../../../plan/plan.ts";
 import type { PlannedRun } from "../../../plan/planned-run.ts";
 import type { LoadSource } from "../../../run/execute-trial.ts";
 import { UsageError } from "../../../system/usage.ts";
-import { addressesIn } from "../../flags/cluster-address.ts";
+import { parseAddressList } from "../../flags/cluster-address.ts";
 
 export interface LoadFlags {
   readonly agents?: string;
@@ -18,26 +18,32 @@ export async function connectLoadSource(
 ): Promise<LoadSource> {
   const { agents, tls } = flags;
   if (agents === undefined && tls === undefined) return {};
-  const { credentialsOf } = await import("../../flags/cluster-connection.ts");
-  const credentials = credentialsOf(flags);
+  const { readClientCredentials } = await import("../../flags/cluster-connection.ts");
+  const credentials = readClientCredentials(flags);
   if (agents === undefined) return { credentials, tls };
-  const isElsewhere = ({ target, store }: PlannedRun) => {
+  // An address with "#" names a custom adapter module, which exists only on this machine.
+  const isRemote = ({ target, store }: PlannedRun) => {
     return target === "remote" || (store?.address !== undefined && !store.address.includes("#"));
   };
-  const other = runs.find((run) => !isElsewhere(run));
-  if (other !== undefined) {
-    const what = `--agents load what runs already, and the file has target ${other.target}`;
-    const fix = "give `target: remote` with its addresses, or the address of a store";
-    throw new UsageError(`${what}: ${fix}`);
+  const localRun = runs.find((run) => !isRemote(run));
+  if (localRun !== undefined) {
+    const problem =
+      "--agents requires a running cluster or database, but the " +
+      `file has target ${localRun.target}`;
+    const advice = "use `target: remote` with the cluster's addresses, or the address of a store";
+    throw new UsageError(`${problem}: ${advice}`);
   }
   if (runs.some(({ workload }) => workload.trace !== undefined)) {
-    throw new UsageError("--agents have no file of a trace: leave them out");
+    throw new UsageError(
+      "--agents is not supported with a trace workload, since agents do not have the trace " +
+        "file: remove --agents",
+    );
   }
-  const addresses = addressesIn("--agents", agents);
-  const few = runs.find(({ clients }) => clients < addresses.length);
-  if (few !== undefined) {
-    const what = `--agents: ${addresses.length} agents need as many clients`;
-    throw new UsageError(`${what}, and the file has ${few.clients}`);
+  const addresses = parseAddressList("--agents", agents);
+  const runWithTooFewClients = runs.find(({ clients }) => clients < addresses.length);
+  if (runWithTooFewClients !== undefined) {
+    const problem = `--agents: ${addresses.length} agents require at least as many clients`;
+    throw new UsageError(`${problem}, but the file has ${runWithTooFewClients.clients}`);
   }
   const { Agents } = await import("../../../agents/agents.ts");
   return { credentials, agents: await Agents.connect(addresses, credentials) };

@@ -2,12 +2,12 @@
 
 import { Command } from "commander";
 import {
-  declaredProfiles,
-  declaredSettings,
-  malformedDeclaration,
+  findMalformedDeclaration,
+  getDeclaredProfiles,
+  getDeclaredSettings,
 } from "../../../../engines/declarations.ts";
 import type { EngineModule } from "../../../../engines/engine.ts";
-import { settingDefault } from "../../../../engines/options.ts";
+import { getSettingDefault } from "../../../../engines/options.ts";
 import { engineNames, loadEngine } from "../../../../engines/registry.ts";
 import type {
   DeclaredEngine,
@@ -16,7 +16,12 @@ import type {
 import { parseBytes } from "../../../spec/numbers.ts";
 import { type Exit, UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
-import { profileWords, settingDefaultText, settingRangeText, settingValueText } from "./text.ts";
+import {
+  formatProfileArgs,
+  formatSettingDefault,
+  formatSettingRange,
+  formatSettingValue,
+} from "./text.ts";
 
 const EXAMPLE = `
 Examples:
@@ -24,68 +29,74 @@ Examples:
   $ ringbench settings lsm rocksdb --cache 1GiB
   $ ringbench settings docs/examples/tiny-engine.ts --json
 
-Give a setting with --setting ENGINE.NAME=VALUE. \`ringbench choose --try\` measures the profiles.`;
+To change one, use --setting ENGINE.NAME=VALUE. \`ringbench choose --try\` tests the profiles.`;
 
 interface SettingsFlags {
   readonly cache: string;
   readonly json?: true;
 }
 
-export function settingsVerb(context: CliContext, _done: (exit: Exit) => void): Command {
+export function createSettingsCommand(context: CliContext, _done: (exit: Exit) => void): Command {
   return new Command("settings")
-    .argument("[engines...]", "names, or paths of your own modules (default: all names)")
-    .option("--cache <size>", "the cache, which some defaults and profiles follow", "32MiB")
-    .option("--json", "one JSON document on standard output")
+    .argument(
+      "[engines...]",
+      "engine names, or paths of your own modules (default: all built-in engines)",
+    )
+    .option("--cache <size>", "cache size, on which some defaults and profiles depend", "32MiB")
+    .option("--json", "print the result as one JSON document")
     .addHelpText("after", EXAMPLE)
     .action(async (given: readonly string[], flags: SettingsFlags) => {
       const cacheBytes = parseBytes("--cache", flags.cache, { min: 0 });
       const modules: EngineModule[] = [];
       for (const name of given.length > 0 ? given : engineNames()) {
-        modules.push(await loadFor(name, cacheBytes));
+        modules.push(await loadAndValidate(name, cacheBytes));
       }
       if (flags.json) {
-        const engines = modules.map((module) => documentOf(module, cacheBytes));
+        const engines = modules.map((module) => describeEngine(module, cacheBytes));
         const document: SettingsDocument = { cacheBytes, engines };
         context.out(`${JSON.stringify(document)}\n`);
         return;
       }
-      const title = `Defaults and profiles for ${settingValueText("Bytes", cacheBytes)} of cache`;
-      const parts = modules.map((module) => linesOf(module, cacheBytes).join("\n"));
+      const title = `Defaults and profiles for ${formatSettingValue("Bytes", cacheBytes)} of cache`;
+      const parts = modules.map((module) => formatEngine(module, cacheBytes).join("\n"));
       context.out(`${[title, ...parts].join("\n\n").replaceAll("`", "")}\n`);
     });
 }
 
-/** Loading checks the declarations of a user's module only for the default cache. */
-async function loadFor(name: string, cacheBytes: number): Promise<EngineModule> {
+/**
+ * Loads an engine, and validates its declarations for this cache size. `loadEngine` validates a
+ * user's module only for the default size.
+ */
+async function loadAndValidate(name: string, cacheBytes: number): Promise<EngineModule> {
   const module = await loadEngine(name);
-  const wrong = malformedDeclaration(module, cacheBytes);
-  if (wrong === undefined) return module;
-  throw new UsageError(`engine ${name} with a cache of ${cacheBytes} bytes: ${wrong}`);
+  const problem = findMalformedDeclaration(module, cacheBytes);
+  if (problem === undefined) return module;
+  throw new UsageError(`engine ${name} with a cache of ${cacheBytes} bytes: ${problem}`);
 }
 
-function documentOf(module: EngineModule, cacheBytes: number): DeclaredEngine {
-  const settings = Object.entries(declaredSettings(module, cacheBytes)).map(([name, spec]) => {
-    return [name, { ...spec, default: settingDefault(spec) }] as const;
+function describeEngine(module: EngineModule, cacheBytes: number): DeclaredEngine {
+  const settings = Object.entries(getDeclaredSettings(module, cacheBytes)).map(([name, spec]) => {
+    return [name, { ...spec, default: getSettingDefault(spec) }] as const;
   });
   return {
     name: module.name,
     description: module.description,
     settings: Object.fromEntries(settings),
-    profiles: declaredProfiles(module, cacheBytes),
+    profiles: getDeclaredProfiles(module, cacheBytes),
   };
 }
 
-function linesOf(module: EngineModule, cacheBytes: number): string[] {
+function formatEngine(module: EngineModule, cacheBytes: number): string[] {
   const lines = [`${module.name}: ${module.description}`];
-  const specs = Object.entries(declaredSettings(module, cacheBytes));
+  const specs = Object.entries(getDeclaredSettings(module, cacheBytes));
   if (specs.length === 0) lines.push("  declares no settings");
   for (const [name, spec] of specs) {
-    const range = settingRangeText(name, spec);
-    lines.push(`  ${name}: ${spec.meaning}`, `      default  ${settingDefaultText(name, spec)}`);
+    const range = formatSettingRange(name, spec);
+    lines.push(`  ${name}: ${spec.meaning}`, `      default  ${formatSettingDefault(name, spec)}`);
     if (range !== "") lines.push(`      range    ${range}`);
   }
-  for (const profile of declaredProfiles(module, cacheBytes)) {
-    lines.push(`  profile ${profile.name}: ${profileWords(profile).join(" ")}`);
+  for (const profile of getDeclaredProfiles(module, cacheBytes)) {
+    lines.push(`  profile ${profile.name}: ${formatProfileArgs(profile).join(" ")}`);
     lines.push(`      ${profile.why}`);
   }
   return lines;

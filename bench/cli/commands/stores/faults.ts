@@ -1,10 +1,10 @@
-// `ringbench stores kill`, `pause`, `resume`, `restart` and `promote`: faults of the servers that
-// `stores up` has started. That process owns them. So it carries the commands out, and tells its
-// own user about them.
+// `ringbench stores kill`, `pause`, `resume`, `restart` and `promote`: inject faults into the
+// servers that `stores up` started. The `stores up` process owns the servers, so it executes these
+// commands, and also reports them on its own terminal.
 
 import { Command } from "commander";
-import { shellWord } from "../../../../reports/text/format.ts";
-import { knownNames, quoted } from "../../../../workloads/nearest.ts";
+import { quoteShellArg } from "../../../../reports/text/format.ts";
+import { quoteInput, suggestNames } from "../../../../workloads/nearest.ts";
 import type { LocalServers } from "../../../stores/served/local-servers.ts";
 import { type ServerCommand, sendCommand } from "../../../stores/served/server-control.ts";
 import { StoreError } from "../../../system/store-error.ts";
@@ -20,7 +20,7 @@ interface Action {
 const ACTIONS: Readonly<Record<string, Action>> = {
   kill: {
     help: "kill a server, like kill -9",
-    done: "is killed",
+    done: "was killed",
     run: (servers, name) => servers.kill(name),
   },
   pause: {
@@ -30,41 +30,41 @@ const ACTIONS: Readonly<Record<string, Action>> = {
   },
   resume: {
     help: "resume a paused server",
-    done: "goes on",
-    run: (servers, name) => servers.goOn(name),
+    done: "has resumed",
+    run: (servers, name) => servers.resume(name),
   },
   restart: {
-    help: "restart a server, after a clean shutdown if it runs",
-    done: "runs again",
+    help: "restart a server, shutting it down cleanly first if it is running",
+    done: "is running again",
     run: (servers, name) => servers.restart(name),
   },
   promote: {
     help: "fail over to a replica, or make a member the leader",
-    done: "takes the writes",
+    done: "now accepts writes",
     run: (servers, name) => servers.promote(name),
   },
 };
 
-export function faultCommands(context: CliContext): Command[] {
+export function createServerFaultCommands(context: CliContext): Command[] {
   return Object.entries(ACTIONS).map(([action, { help }]) => {
     return new Command(action)
       .description(help)
-      .argument("<name>", "the server, as `stores up` names it: redis-2")
-      .requiredOption("--dir <dir>", "the folder that `stores up` was given")
+      .argument("<name>", "server name, as printed by `stores up`: redis-2")
+      .requiredOption("--dir <dir>", "the folder that was passed to `stores up`")
       .action(async (name: string, { dir }: { readonly dir: string }) => {
         context.out(`${await sendCommand(dir, { action, name })}\n`);
       });
   });
 }
 
-/** The servers of `stores up`, and what its user knows of them. */
-export class CommandedServers {
+/** Executes fault commands on the servers of `stores up`, and tracks their last reported state. */
+export class ServerFaultController {
   readonly #context: CliContext;
   readonly #dir: string;
   readonly #servers: LocalServers;
   readonly #down = new Set<string>();
   readonly #paused = new Set<string>();
-  /** Those with a command under way. */
+  /** Servers with a command in progress. */
   readonly #busy = new Set<string>();
 
   constructor(context: CliContext, dir: string, servers: LocalServers) {
@@ -73,20 +73,20 @@ export class CommandedServers {
     this.#servers = servers;
   }
 
-  /** Tells which servers have ended, or run again, without a command. */
-  tellChanges(): void {
+  /** Reports servers that have exited or come back up other than through a command. */
+  reportChanges(): void {
     for (const name of this.#servers.names) {
       const isDown = !this.#servers.isRunning(name);
       if (isDown === this.#down.has(name) || this.#busy.has(name)) continue;
-      this.#note(name);
-      const what = isDown ? `has ended; ${this.#restartOf(name)}` : "runs again";
-      this.#context.warn(`${name} ${what}`);
+      this.#recordState(name);
+      const change = isDown ? `has exited; ${this.#formatRestartAdvice(name)}` : "is running again";
+      this.#context.warn(`${name} ${change}`);
     }
   }
 
-  /** Resolves to what was done. Rejects with StoreError when it cannot be done. */
-  async carryOut({ action, name }: ServerCommand): Promise<string> {
-    const reason = this.#whyNot(action, name);
+  /** Resolves to a description of the outcome. Rejects with StoreError if the command fails. */
+  async execute({ action, name }: ServerCommand): Promise<string> {
+    const reason = this.#findRejectionReason(action, name);
     if (reason !== undefined) throw new StoreError("STORE_UNSUPPORTED", reason);
     const { run, done } = ACTIONS[action]!;
     const { address } = this.#servers;
@@ -95,40 +95,47 @@ export class CommandedServers {
       await run(this.#servers, name);
     } finally {
       this.#busy.delete(name);
-      this.#note(name);
+      this.#recordState(name);
     }
     if (action === "pause") this.#paused.add(name);
     else if (action !== "promote") this.#paused.delete(name);
     if (action === "restart" && this.#down.has(name)) {
-      const why = "its data is older than that of the primary, which is unreachable";
-      throw new StoreError("STORE_UNREACHABLE", `${name} stays down: ${why}; restart that first`);
+      const cause = "its data is older than that of the primary, which is unreachable";
+      throw new StoreError(
+        "STORE_UNREACHABLE",
+        `${name} remains down: ${cause}; restart the primary first`,
+      );
     }
-    const now = this.#servers.address;
-    const line = `${name} ${done}${now === address ? "" : `: --store ${now}`}`;
+    const newAddress = this.#servers.address;
+    const line = `${name} ${done}${newAddress === address ? "" : `: --store ${newAddress}`}`;
     this.#context.warn(line);
     return line;
   }
 
-  #whyNot(action: string, name: string): string | undefined {
+  #findRejectionReason(action: string, name: string): string | undefined {
     const { names } = this.#servers;
     if (!Object.hasOwn(ACTIONS, action))
-      return `these servers do not support ${quoted(action)}: start them again`;
-    if (!names.includes(name)) return `no server ${quoted(name)} here; ${knownNames(name, names)}`;
-    if (this.#busy.has(name)) return `${name} is busy with another command: wait until it ends`;
+      return `these servers do not support ${quoteInput(action)}: rerun \`stores up\``;
+    if (!names.includes(name))
+      return `unknown server ${quoteInput(name)}; ${suggestNames(name, names)}`;
+    if (this.#busy.has(name)) return `${name} is busy with another command: wait until it finishes`;
     if (action === "restart" || action === "promote") return undefined;
-    if (!this.#servers.isRunning(name)) return `${name} is down already; ${this.#restartOf(name)}`;
-    if (action === "pause" && this.#paused.has(name)) return `${name} is paused already`;
+    if (!this.#servers.isRunning(name))
+      return `${name} is already down; ${this.#formatRestartAdvice(name)}`;
+    if (action === "pause" && this.#paused.has(name)) return `${name} is already paused`;
     if (action === "resume" && !this.#paused.has(name)) return `${name} is not paused`;
     return undefined;
   }
 
-  #note(name: string): void {
+  #recordState(name: string): void {
     if (this.#servers.isRunning(name)) this.#down.delete(name);
     else this.#down.add(name);
   }
 
-  #restartOf(name: string): string {
+  #formatRestartAdvice(name: string): string {
     const { program } = this.#context;
-    return `\`${program} stores restart ${name} --dir ${shellWord(this.#dir)}\` starts it again`;
+    return (
+      `restart it with \`${program} stores restart ${name} ` + `--dir ${quoteShellArg(this.#dir)}\``
+    );
   }
 }

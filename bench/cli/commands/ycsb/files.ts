@@ -1,7 +1,11 @@
 // The output of `ycsb` in YCSB's own formats: measurements, histogram files and status lines.
 
 import { saveFile } from "../../../../engines/storage/save-file.ts";
-import { ycsbJsonArray, ycsbMeasurements, ycsbText } from "../../../../reports/files/ycsb-text.ts";
+import {
+  formatYcsbJsonArray,
+  formatYcsbText,
+  listYcsbMeasurements,
+} from "../../../../reports/files/ycsb-text.ts";
 import { decodeBase64 } from "../../../../reports/hdr/codec.ts";
 import { Histogram } from "../../../../reports/hdr/histogram.ts";
 import { formatLogHeader, formatLogInterval } from "../../../../reports/hdr/interval-log.ts";
@@ -33,13 +37,13 @@ export function writeYcsbOutput(
   if (isJson) out(`${JSON.stringify(result)}\n`);
   else if (client.exportFile === undefined) out(formatText());
   const [first] = result.rows;
-  // An interrupt before the first run must not replace the files of an earlier one.
+  // An interrupt before the first run must not overwrite the files of an earlier invocation.
   if (first === undefined) return;
   if (client.exportFile !== undefined) saveFile(client.exportFile, formatText());
   if (client.histogramFileOutput) writeYcsbHistograms(first, client, Date.parse(result.startedAt));
 }
 
-/** Names the settings that distinguish a run, in the style of YCSB, which has no such lines. */
+/** Formats the settings that distinguish a run. YCSB has no such lines; they imitate its style. */
 function formatFactors({ factors = {} }: Row): string {
   const lines = Object.entries(factors).map(([name, value]) => {
     return `[OVERALL], ${name[0]!.toUpperCase()}${name.slice(1)}, ${value}\n`;
@@ -52,11 +56,11 @@ function formatMeasurements(row: Row, client: ClientProperties): string {
   const options = { percentiles: client.percentiles, interval: client.measurementInterval };
   switch (client.exporter) {
     case "text":
-      return ycsbText(row, options);
+      return formatYcsbText(row, options);
     case "json-array":
-      return `${ycsbJsonArray(row, options)}\n`;
+      return `${formatYcsbJsonArray(row, options)}\n`;
     case "json":
-      return ycsbMeasurements(row, options)
+      return listYcsbMeasurements(row, options)
         .map(({ metric, measurement, value }) => JSON.stringify({ metric, measurement, value }))
         .map((line) => `${line}\n`)
         .join("");
@@ -64,49 +68,50 @@ function formatMeasurements(row: Row, client: ClientProperties): string {
 }
 
 /**
- * Writes `<path><operation>.hdr` for each operation, with intervals in microseconds, by the clocks
- * of `measurementInterval`. The intervals are those of the recorder, while YCSB's are as long as
- * those of its status lines.
+ * Writes `<path><operation>.hdr` for each operation, with latencies in microseconds.
+ * `measurementInterval` selects service time, response time (from the intended start), or both. The
+ * log's intervals are those of the recorder, whereas YCSB uses its status interval.
  */
 function writeYcsbHistograms(row: Row, client: ClientProperties, startedAtMs: number): void {
-  const { measurementInterval: clocks, histogramOutputPath: pathPrefix } = client;
+  const { measurementInterval: latencyKind, histogramOutputPath: pathPrefix } = client;
   const names = new Set(row.intervals.flatMap((each) => Object.keys(each.serviceHistograms ?? {})));
   for (const name of names) {
     const service = (interval: Interval) => interval.serviceHistograms?.[name];
-    // In closed loop, operations are due when they are sent, so both times are equal.
+    // In a closed loop, the intended start is the send time, so response and service time are
+    // equal.
     const response = (interval: Interval) =>
       interval.responseHistograms?.[name] ?? service(interval);
     const files: [string, (interval: Interval) => string | undefined][] = [];
-    if (clocks !== "intended") files.push([name, service]);
-    if (clocks === "intended") files.push([name, response]);
-    if (clocks === "both") files.push([`Intended-${name}`, response]);
+    if (latencyKind !== "intended") files.push([name, service]);
+    if (latencyKind === "intended") files.push([name, response]);
+    if (latencyKind === "both") files.push([`Intended-${name}`, response]);
     for (const [label, encoded] of files) {
-      const text = logText(row, label, startedAtMs, encoded);
+      const text = formatHistogramLog(row, label, startedAtMs, encoded);
       saveFile(`${pathPrefix}${label}.hdr`, text);
     }
   }
 }
 
-function logText(
+function formatHistogramLog(
   row: Row,
   label: string,
   startTimeMs: number,
-  encodedOf: (interval: Interval) => string | undefined,
+  getEncoded: (interval: Interval) => string | undefined,
 ): string {
   const comments = [`[Logging for: ${label}]`];
   const lines = [formatLogHeader({ comments, startTimeMs, baseTimeMs: startTimeMs })];
   for (const interval of row.intervals) {
-    const encoded = encodedOf(interval);
+    const encoded = getEncoded(interval);
     if (encoded === undefined || interval.warmup) continue;
     const startSeconds = interval.startMs / 1000;
     const endSeconds = startSeconds + interval.durationMs / 1000;
-    const histogram = inMicroseconds(decodeBase64(encoded));
+    const histogram = toMicroseconds(decodeBase64(encoded));
     lines.push(formatLogInterval({ startSeconds, endSeconds, histogram }));
   }
   return lines.join("");
 }
 
-function inMicroseconds(histogram: Histogram): Histogram {
+function toMicroseconds(histogram: Histogram): Histogram {
   const scaled = new Histogram();
   for (const { lowestValue, highestValue, count } of histogram.recordedCells()) {
     scaled.recordCount(Math.floor((lowestValue + highestValue) / 2000), count);
@@ -114,12 +119,12 @@ function inMicroseconds(histogram: Histogram): Histogram {
   return scaled;
 }
 
-// YCSB's status line shows the metrics since the previous one, in microseconds
+// YCSB's status line shows latencies since the previous line, in microseconds.
 
 const PERCENTILES = [50, 90, 99, 99.9, 99.99] as const;
 
 /** @param nowMs milliseconds since the epoch, printed in local time like YCSB. */
-export function ycsbStatusLine(
+export function formatYcsbStatusLine(
   label: string,
   nowMs: number,
   progress: Progress,
@@ -128,10 +133,10 @@ export function ycsbStatusLine(
   const seconds = Math.trunc(progress.elapsedNs / 1e9);
   const rate = formatRate(progress.opsPerSec);
   const parts = [
-    `${label}${timestamp(nowMs)} ${seconds} sec: ${progress.finished} operations; `,
+    `${label}${formatTimestamp(nowMs)} ${seconds} sec: ${progress.finished} operations; `,
     `${rate} current ops/sec; `,
-    remaining(progress),
-    ...operations.map(block),
+    formatRemainingTime(progress),
+    ...operations.map(formatOperationStatus),
   ];
   return parts.join("").trimEnd();
 }
@@ -141,15 +146,16 @@ function formatRate(opsPerSec: number): string {
   return String(Number(opsPerSec.toFixed(2)));
 }
 
-function timestamp(ms: number): string {
+function formatTimestamp(ms: number): string {
   const date = new Date(ms);
-  const two = (value: number) => String(value).padStart(2, "0");
-  const day = `${date.getFullYear()}-${two(date.getMonth() + 1)}-${two(date.getDate())}`;
-  const time = `${two(date.getHours())}:${two(date.getMinutes())}:${two(date.getSeconds())}`;
+  const padTwoDigits = (value: number) => String(value).padStart(2, "0");
+  const month = padTwoDigits(date.getMonth() + 1);
+  const day = `${date.getFullYear()}-${month}-${padTwoDigits(date.getDate())}`;
+  const time = [date.getHours(), date.getMinutes(), date.getSeconds()].map(padTwoDigits).join(":");
   return `${day} ${time}:${String(date.getMilliseconds()).padStart(3, "0")}`;
 }
 
-function remaining(progress: Progress): string {
+function formatRemainingTime(progress: Progress): string {
   const { finished, total, elapsedNs } = progress;
   if (total === 0 || finished === 0) return "";
   const seconds = Math.ceil(((total - finished) * elapsedNs) / finished / 1e9);
@@ -158,28 +164,28 @@ function remaining(progress: Progress): string {
     [3600, "hour"],
     [60, "minute"],
   ] as const;
-  const words: string[] = [];
+  const parts: string[] = [];
   let rest = seconds;
   for (const [size, unit] of units) {
     const count = Math.floor(rest / size);
     rest -= count * size;
-    if (count > 0) words.push(`${count} ${unit}${count === 1 ? "" : "s"}`);
+    if (count > 0) parts.push(`${count} ${unit}${count === 1 ? "" : "s"}`);
   }
-  if (words.length === 0 || rest > 0) words.push(`${rest} second${rest === 1 ? "" : "s"}`);
-  return `est completion in ${words.join(" ")} `;
+  if (parts.length === 0 || rest > 0) parts.push(`${rest} second${rest === 1 ? "" : "s"}`);
+  return `est completion in ${parts.join(" ")} `;
 }
 
-function block({ operation, histogram }: OperationStatus): string {
+function formatOperationStatus({ operation, histogram }: OperationStatus): string {
   const us = (ns: number) => Math.trunc(ns / 1000);
   const values = histogram.valuesAtPercentiles(PERCENTILES);
   const percentiles = PERCENTILES.map((percentile, i) => `${percentile}=${us(values[i]!)}`);
   const mean = Number((histogram.mean / 1000).toFixed(2));
-  const facts = [
+  const fields = [
     `Count=${histogram.totalCount}`,
     `Max=${us(histogram.max)}`,
     `Min=${us(histogram.min)}`,
     `Avg=${mean}`,
     ...percentiles,
   ];
-  return `[${operation}: ${facts.join(", ")}] `;
+  return `[${operation}: ${fields.join(", ")}] `;
 }

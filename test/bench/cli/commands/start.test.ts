@@ -5,14 +5,14 @@ import { afterEach, expect, test, vi } from "vitest";
 import { resultSchema } from "../../../../reports/model/result.ts";
 import { expectAsRecorded } from "../../../promises/plans.ts";
 import { createFakeExecutor } from "../../../support/fake-executor.ts";
-import { repeatFirstStarts } from "../../../support/repeated-starts.ts";
+import { repeatFirstTrials } from "../../../support/repeated-trials.ts";
 import { cli, cliWith } from "../run-cli.ts";
 
 afterEach(() => void vi.restoreAllMocks());
 
-test("start: A to F in that order, however they ran, then every R and W", async () => {
+test("start reports YCSB workloads A to F in order, then each quorum pair R and W", async () => {
   const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-start-"));
-  repeatFirstStarts();
+  repeatFirstTrials();
   try {
     const out = path.join(dir, "out");
     const args = [
@@ -25,13 +25,14 @@ test("start: A to F in that order, however they ran, then every R and W", async 
       "--out",
       out,
     ];
-    const ran = await cli("start", ...args);
-    expect(ran.exit).toBe(0);
-    expect(ran.out).toContain(`report: ${path.join(out, "report.html")}\n`);
-    expect(ran.out).toMatch(/R {2}W .* stale reads {2}predicted/);
+    const outcome = await cli("start", ...args);
+    expect(outcome.exit).toBe(0);
+    expect(outcome.out).toContain(`report: ${path.join(out, "report.html")}\n`);
+    expect(outcome.out).toMatch(/R {2}W .* stale reads {2}predicted/);
     const text = fs.readFileSync(path.join(out, "result.json"), "utf8");
     const result = resultSchema.parse(JSON.parse(text));
-    await expectAsRecorded("start", { exit: ran.exit, document: result, isTimed: true });
+    // Compares with a golden file. `isTimed` omits the operation counts, which vary in a timed run.
+    await expectAsRecorded("start", { exit: outcome.exit, document: result, isTimed: true });
     const { rows: all, config, choices } = result;
     const rows = all.filter(({ target }) => target === undefined);
     const quorums = all.filter(({ target }) => target === "sim");
@@ -47,20 +48,24 @@ test("start: A to F in that order, however they ran, then every R and W", async 
         ),
       ),
     );
-    // What wrote has its part of the syncs and compactions at the end of a start.
+    // Only workloads that wrote are charged for the syncs and compactions at the end of a trial,
+    // which `settled` records.
     for (const { engine, perOperation, settled } of rows) {
       if (engine === "null") continue;
       const wrote = perOperation.some(({ operation }) => /UPDATE|INSERT/.test(operation));
       expect(settled !== undefined).toBe(wrote);
     }
-    const tables = [...ran.out.matchAll(/^workload(.): memory did /gm)].map(([, letter]) => letter);
+    const tables = [...outcome.out.matchAll(/^workload(.): memory reached /gm)].map(
+      ([, letter]) => letter,
+    );
     expect(tables).toEqual(letters);
-    // The engine null measures the harness, and is no choice.
+    // The null engine only measures the harness overhead, so it is never recommended.
     expect(await cli("publish", "--check", out)).toMatchObject({ exit: 0 });
     const page = fs.readFileSync(path.join(out, "report.html"), "utf8");
     expect(page).toContain("Only memory was measured.");
     expect(config.benchmarks).toEqual(letters.map((letter) => `workload${letter}`));
     expect((config.runningOrder as string[])[0]).toBe("workloadc");
+    // `choices` holds the engine recommendation for each workload.
     expect(Object.keys(choices!)).toEqual(config.benchmarks);
     for (const { answer, rows } of Object.values(choices!)) {
       expect(answer.engines).toEqual([rows[0]!.engine]);
@@ -71,30 +76,30 @@ test("start: A to F in that order, however they ran, then every R and W", async 
   }
 });
 
-test("start: several values have a comparison each, told apart in rows and answers", async () => {
+test("start runs one comparison per listed value, and labels its rows and answers", async () => {
   const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-start-lists-"));
   try {
-    const words = ["--engines", "memory", "--seconds", "1", "--quorum-operations", "0"];
-    const ran = await cliWith(
+    const args = ["--engines", "memory", "--seconds", "1", "--quorum-operations", "0"];
+    const outcome = await cliWith(
       createFakeExecutor(),
       "start",
-      ...words,
+      ...args,
       "--clients",
       "1,3",
       "--out",
       path.join(dir, "out"),
     );
-    expect(ran, ran.err).toMatchObject({ exit: 0 });
-    expect(ran.out.match(/^clients \d:$/gm)).toEqual(["clients 1:", "clients 3:"]);
+    expect(outcome, outcome.err).toMatchObject({ exit: 0 });
+    expect(outcome.out.match(/^clients \d:$/gm)).toEqual(["clients 1:", "clients 3:"]);
     const text = fs.readFileSync(path.join(dir, "out", "result.json"), "utf8");
     const { rows, choices, config, experiment } = resultSchema.parse(JSON.parse(text));
-    const named = ["1", "3"].flatMap((clients) => {
+    const expectedNames = ["1", "3"].flatMap((clients) => {
       return ["a", "b", "c", "d", "e", "f"].map(
         (letter) => `workload${letter}, clients ${clients}`,
       );
     });
-    expect(Object.keys(choices!)).toEqual(named);
-    expect([...new Set(rows.map(({ benchmark }) => benchmark))]).toEqual(named);
+    expect(Object.keys(choices!)).toEqual(expectedNames);
+    expect([...new Set(rows.map(({ benchmark }) => benchmark))]).toEqual(expectedNames);
     for (const { benchmark, concurrency } of rows) {
       expect(benchmark).toContain(`clients ${concurrency}`);
     }
@@ -105,7 +110,10 @@ test("start: several values have a comparison each, told apart in rows and answe
   }
 });
 
-test("start keeps no stores, and says what does", async () => {
-  const ran = await cli("start", "--keep", "stores");
-  expect(ran).toMatchObject({ exit: 64, err: expect.stringMatching(/inserts.*engines --suite/) });
+test("start rejects --keep, and suggests the command that supports it", async () => {
+  const outcome = await cli("start", "--keep", "stores");
+  expect(outcome).toMatchObject({
+    exit: 64,
+    err: expect.stringMatching(/inserts.*engines --suite/),
+  });
 });

@@ -1,225 +1,274 @@
 import { expect, test } from "vitest";
-import { choiceOf, isClear } from "../../../../bench/methods/choose/choice.ts";
-import { choiceText } from "../../../../bench/methods/choose/choice-text.ts";
-import { parseWishes, type Wish } from "../../../../bench/methods/choose/requirements.ts";
+import { buildChoice, isConclusive } from "../../../../bench/methods/choose/choice.ts";
+import { formatChoice } from "../../../../bench/methods/choose/format-choice.ts";
+import {
+  parseRequirements,
+  type Requirement,
+} from "../../../../bench/methods/choose/requirements.ts";
 import type { EngineRecord, TrialSample } from "../../../../bench/methods/choose/trials.ts";
 import { loadEngine } from "../../../../engines/registry.ts";
 import { METHOD_VERSION } from "../../../../reports/analysis/compare.ts";
 import { choiceSchema } from "../../../../reports/model/choice.ts";
 import type { Row } from "../../../../reports/model/result.ts";
-import { choicesAnswer, rivalsOf } from "../../../../reports/text/choice-sentences.ts";
+import { findRivalEngines, summariseChoices } from "../../../../reports/text/choice-sentences.ts";
 import { makeRow } from "../../../reports/fixture.ts";
+
+// Tests `buildChoice`, which turns the trials of several engines into a "choice": the ranking and
+// recommendation that the `choose` command prints. The stored field `starts` holds the trials,
+// `wishes` the verdict for each of the user's limits, and `misses` the limits that are violated.
 
 const { supports } = await loadEngine("lsm");
 const { intervals, perOperation } = makeRow({ intervals: 1, operations: ["READ"] });
 
-interface Figures {
+interface EngineTraits {
   readonly errors?: number;
+  /** The number of reads that found no record. */
   readonly missed?: number;
+  /** The time spent on compactions after each trial. */
   readonly settleNs?: number;
+  /** The compaction backlog that remains after each trial. */
   readonly leftBytes?: number;
-  /** Operations of the intervals of a start. */
-  readonly course?: readonly number[];
+  /** The number of operations in each interval of a trial. */
+  readonly intervalOperations?: readonly number[];
   readonly persistent?: boolean;
-  /** What it works at, if that is not what was asked for. */
+  /** The durability that the engine actually uses, if it differs from the requested one. */
   readonly durability?: string;
 }
 
-/** An engine with these rates, one for each start. */
-function engine(name: string, rates: readonly number[], given: Figures = {}): EngineRecord {
-  const { errors = 0, missed = 0, settleNs = 0, leftBytes = 0 } = given;
-  const { course = [], persistent = true } = given;
-  const stats = given.durability === undefined ? {} : { durability: given.durability };
-  const starts = rates.map((rate, i): TrialSample => {
+/** Creates the record of an engine with one trial for each of these rates. */
+function createRecord(
+  name: string,
+  rates: readonly number[],
+  traits: EngineTraits = {},
+): EngineRecord {
+  const { errors = 0, missed = 0, settleNs = 0, leftBytes = 0 } = traits;
+  const { intervalOperations = [], persistent = true } = traits;
+  const stats = traits.durability === undefined ? {} : { durability: traits.durability };
+  const trials = rates.map((rate, i): TrialSample => {
     const returns = { OK: rate - missed, NOT_FOUND: missed };
     const ms = settleNs / 1e6;
-    const over: Partial<Row> = {
-      ...{ elapsedNs: 1e9, operations: rate, opsPerSec: rate, errors, stats, reopenMs: 5 },
+    const overrides: Partial<Row> = {
+      elapsedNs: 1e9,
+      operations: rate,
+      opsPerSec: rate,
+      errors,
+      stats,
+      reopenMs: 5,
       ...(errors > 0 && { errorSamples: ["disk full"] }),
       ...(settleNs > 0 && { settled: { ms, opsPerSec: rate / (1 + ms / 1e3) } }),
       ...(leftBytes > 0 && { compactionLeftBytes: leftBytes }),
       perOperation: [{ ...perOperation[0]!, count: rate, returns }],
-      intervals: course.map((count) => ({
-        ...{ ...intervals[0]!, durationMs: 100, warmup: false, operations: count },
+      intervals: intervalOperations.map((count) => ({
+        ...intervals[0]!,
+        durationMs: 100,
+        warmup: false,
+        operations: count,
       })),
     };
-    const row = makeRow({ engine: name, benchmark: "mix", run: i + 1, over });
+    const row = makeRow({ engine: name, benchmark: "mix", run: i + 1, over: overrides });
     return { rows: new Map([["mix", row]]) };
   });
-  const record = { engine: { name, engine: name, settings: {} }, starts };
+  const record = { engine: { name, engine: name, settings: {} }, starts: trials };
   return { ...record, supports: { ...supports, persistent } };
 }
 
-const SUBJECT = { workload: "mix" };
-const SLOW = engine("slow", [100, 101, 100, 101]);
+const CHOICE_OPTIONS = { workload: "mix" };
+const SLOW = createRecord("slow", [100, 101, 100, 101]);
 
-test("the fastest is the answer, and what it leads by is said", () => {
-  const { answer, pairs } = choiceOf([SLOW, engine("fast", [200, 201, 201, 200])], SUBJECT);
+test("recommends the fastest engine, and states its lead", () => {
+  const { answer, pairs } = buildChoice(
+    [SLOW, createRecord("fast", [200, 201, 201, 200])],
+    CHOICE_OPTIONS,
+  );
   const text = expect.stringMatching(
-    /^Take fast: 200 operations\/s\. fast was 2\.00 times as fast as slow \(1\.9\d to 2\.0\d\)\.$/,
+    "^Recommended: fast \\(200 operations/s\\)\\. " +
+      "fast was 2\\.00 times as fast as slow \\(1\\.9\\d to 2\\.0\\d\\)\\.$",
   );
   expect(answer).toEqual({ engines: ["fast"], text });
   expect(pairs).toHaveLength(1);
 });
 
-test("an engine alone is not recommended, since nothing was compared", () => {
-  const text = "slow did 100 operations/s. No other engine was measured.";
-  expect(choiceOf([SLOW], SUBJECT).answer).toEqual({ engines: ["slow"], text });
+test("a single engine is not recommended, since nothing was compared", () => {
+  const text = "slow reached 100 operations/s. No other engine was measured.";
+  expect(buildChoice([SLOW], CHOICE_OPTIONS).answer).toEqual({ engines: ["slow"], text });
 });
 
-test("where another may be as fast, the first one led, and nobody is told to take it", () => {
-  const shaky = engine("shaky", [130, 230, 120, 240]);
-  const wild = engine("wild", [290, 150, 280, 140]);
-  const { answer, undecided } = choiceOf([shaky, wild, engine("last", [1, 1, 1, 1])], SUBJECT);
+test("if another engine may be as fast, the leader is named but not recommended", () => {
+  const shaky = createRecord("shaky", [130, 230, 120, 240]);
+  const wild = createRecord("wild", [290, 150, 280, 140]);
+  const { answer, undecided } = buildChoice(
+    [shaky, wild, createRecord("last", [1, 1, 1, 1])],
+    CHOICE_OPTIONS,
+  );
   expect(undecided).toEqual([["shaky", "wild"]]);
   expect(answer.text).toMatch(/^wild led with 203 operations\/s, but shaky may be as fast: /);
-  const wishes = parseWishes("operations < 600") as readonly Wish[];
-  const all = [shaky, wild, engine("over", [900, 900, 900, 900])];
-  expect(choiceOf(all, { ...SUBJECT, wishes }).answer.text).toMatch(
-    /^wild led those that keep the limits, with 203 operations\/s, but shaky may be as fast: /,
+  const requirements = parseRequirements("operations < 600") as readonly Requirement[];
+  const all = [shaky, wild, createRecord("over", [900, 900, 900, 900])];
+  expect(buildChoice(all, { ...CHOICE_OPTIONS, requirements }).answer.text).toMatch(
+    new RegExp(
+      "^wild led among the engines that meet the limits, with 203 operations/s, " +
+        "but shaky may be as fast: ",
+    ),
   );
   expect(answer.text).toMatch(/ wild was 203 times as fast as last \([\d.]+ to [\d.]+\)\.$/);
 });
 
-test("an engine at another durability has it in its name, and no factor", () => {
-  const safe = engine("safe", [50, 51, 50, 51], { durability: "group" });
-  const choice = choiceOf([SLOW, safe, engine("last", [10, 10, 10, 10])], SUBJECT);
+test("an engine at another durability is labelled with it, and gets no ratio", () => {
+  const safe = createRecord("safe", [50, 51, 50, 51], { durability: "group" });
+  const choice = buildChoice([SLOW, safe, createRecord("last", [10, 10, 10, 10])], CHOICE_OPTIONS);
   expect(choice.answer.text).toContain("slow was 10.0 times as fast as last (");
-  const text = choiceText(choice);
+  const text = formatChoice(choice);
   expect(text).toMatch(/^safe \(group\) +50\.5 /m);
-  expect(text).toMatch(/^safe \(group\): slower than slow; works at durability group/m);
-  const ahead = choiceOf(
-    [SLOW, engine("safe", [200, 201, 200, 201], { durability: "group" })],
-    SUBJECT,
+  expect(text).toMatch(/^safe \(group\): slower than slow; runs at durability group/m);
+  const ahead = buildChoice(
+    [SLOW, createRecord("safe", [200, 201, 200, 201], { durability: "group" })],
+    CHOICE_OPTIONS,
   );
-  expect(ahead.answer).toEqual({ engines: ["safe"], text: "Take safe (group): 200 operations/s." });
-  expect(choiceText(ahead)).toMatch(/^slow: slower than safe \(group\)$/m);
+  expect(ahead.answer).toEqual({
+    engines: ["safe"],
+    text: "Recommended: safe (group) (200 operations/s).",
+  });
+  expect(formatChoice(ahead)).toMatch(/^slow: slower than safe \(group\)$/m);
 });
 
-test("a significant lead of 5 % wins, also if its interval reaches into the margin", () => {
-  const ahead = engine("ahead", [107, 109, 108, 107]);
-  const choice = choiceOf([SLOW, ahead], SUBJECT);
+test("a significant lead wins, even if its interval extends below the 5 % margin", () => {
+  const ahead = createRecord("ahead", [107, 109, 108, 107]);
+  const choice = buildChoice([SLOW, ahead], CHOICE_OPTIONS);
   expect(choice.pairs[0]!.ciPercent[0]).toBeLessThan(5);
-  expect(choice.answer.text).toMatch(/^Take ahead: 108 operations\/s\. /);
-  // The stored text of an older choice doubts such a lead, and its marks must agree with the text.
-  expect(rivalsOf({ ...choice, method: undefined }, "ahead")).toEqual(["slow"]);
+  expect(choice.answer.text).toMatch(/^Recommended: ahead \(108 operations\/s\)\. /);
+  // A choice stored by an older version of the statistical method describes such a lead as
+  // doubtful, so the slower engine must still be listed as possibly as fast.
+  expect(findRivalEngines({ ...choice, method: undefined }, "ahead")).toEqual(["slow"]);
 });
 
-test("an inconclusive pair has its ratio, and the starts and seconds that would decide", () => {
-  const near = engine("near", [104, 118, 106, 120]);
-  const choice = choiceOf([SLOW, near], { ...SUBJECT, startSeconds: 7 });
+test("an inconclusive pair has its ratio, and the trials and seconds needed to decide", () => {
+  const near = createRecord("near", [104, 118, 106, 120]);
+  const choice = buildChoice([SLOW, near], { ...CHOICE_OPTIONS, roundSeconds: 7 });
   expect(choiceSchema.parse(choice)).toMatchObject({
-    ...{ method: METHOD_VERSION, undecided: [["slow", "near"]] },
+    method: METHOD_VERSION,
+    undecided: [["slow", "near"]],
     inconclusive: [{ ahead: "near", behind: "slow", ratio: expect.closeTo(1.112, 2) }],
   });
-  const needed = "about 8 starts of each would decide (--seconds 60).";
+  const needed = "about 8 trials of each would decide (--seconds 60).";
   expect(choice.answer.text).toContain(`but slow may be as fast: ${needed}`);
-  expect(choicesAnswer(new Map(Object.entries({ a: choice, b: choice })))).toContain(needed);
-  expect(choiceText(choice)).toMatch(
+  expect(summariseChoices(new Map(Object.entries({ a: choice, b: choice })))).toContain(needed);
+  expect(formatChoice(choice)).toMatch(
     /^slow: inconclusive against near, which was 1\.11 times as fast \(0\.9\d to 1\.3\d\)$/m,
   );
-  expect(choiceOf([SLOW, near], SUBJECT).answer.text).toMatch(/would decide\.$/);
+  expect(buildChoice([SLOW, near], CHOICE_OPTIONS).answer.text).toMatch(/would decide\.$/);
 });
 
-test("compactions that were left count for traffic that writes", () => {
-  const lazy = engine("lazy", [150, 150, 151, 150], { settleNs: 1e9 });
-  expect(choiceOf([SLOW, lazy], SUBJECT).answer.engines).toEqual(["slow"]);
-  const [, row] = choiceOf([SLOW, lazy], SUBJECT).rows;
+test("pending compactions count against an engine if the traffic writes", () => {
+  const lazy = createRecord("lazy", [150, 150, 151, 150], { settleNs: 1e9 });
+  expect(buildChoice([SLOW, lazy], CHOICE_OPTIONS).answer.engines).toEqual(["slow"]);
+  const [, row] = buildChoice([SLOW, lazy], CHOICE_OPTIONS).rows;
   expect(row).toMatchObject({ engine: "lazy", opsPerSecBusy: expect.closeTo(150, 0) });
 });
 
-test("what an engine did not compact is told beside its figures", () => {
-  const choice = choiceOf(
-    [SLOW, engine("behind", [50, 51, 50, 51], { leftBytes: 2 ** 30 })],
-    SUBJECT,
+test("an engine's pending compaction is shown next to its metrics", () => {
+  const choice = buildChoice(
+    [SLOW, createRecord("behind", [50, 51, 50, 51], { leftBytes: 2 ** 30 })],
+    CHOICE_OPTIONS,
   );
   expect(choice.rows.map((row) => row.compactionLeftBytes)).toEqual([undefined, 2 ** 30]);
-  expect(choiceText(choice)).toMatch(/^behind: .*1\.00 GiB of compaction left$/m);
+  expect(formatChoice(choice)).toMatch(/^behind: .*1\.00 GiB of compaction pending$/m);
 });
 
-test("who refuses quickly, loses records or keeps nothing is no answer", () => {
+test("an engine that fails, loses records or persists nothing is not recommended", () => {
   const quick = [900, 900, 901, 900];
   const records = [
     SLOW,
-    engine("full", quick, { errors: 3 }),
-    engine("lossy", quick, { missed: 100 }),
-    engine("stuck", [900, 0, 901, 900]),
-    engine("null", quick, { persistent: false }),
+    createRecord("full", quick, { errors: 3 }),
+    createRecord("lossy", quick, { missed: 100 }),
+    createRecord("stuck", [900, 0, 901, 900]),
+    createRecord("null", quick, { persistent: false }),
   ];
-  const { answer, rows, harness } = choiceOf(records, SUBJECT);
+  const { answer, rows, harness } = buildChoice(records, CHOICE_OPTIONS);
   expect(answer.engines).toEqual(["slow"]);
   expect(rows.map(({ engine, failure }) => [engine, failure])).toEqual([
     ["slow", undefined],
     ["full", "3 operations failed: disk full"],
     ["lossy", "not comparable: 12 % of the reads found no record"],
-    ["stuck", "a start finished no operation"],
+    ["stuck", "a trial completed no operations"],
   ]);
+  // The null engine is not ranked, because it only measures the overhead of the harness.
   expect(harness!.engine).toBe("null");
 });
 
-test("an answer keeps the limits that the reader named", () => {
-  const fast = engine("fast", [200, 201, 201, 200]);
-  const wishes = parseWishes("reopen < 1 s, operations < 150") as readonly Wish[];
-  const { answer, rows } = choiceOf([SLOW, fast], { ...SUBJECT, wishes });
+test("the recommended engine meets the user's limits", () => {
+  const fast = createRecord("fast", [200, 201, 201, 200]);
+  const requirements = parseRequirements(
+    "reopen < 1 s, operations < 150",
+  ) as readonly Requirement[];
+  const { answer, rows } = buildChoice([SLOW, fast], { ...CHOICE_OPTIONS, requirements });
   expect(answer).toEqual({
     engines: ["slow"],
-    text: "Take slow: 100 operations/s. slow keeps reopen < 1 s and operations < 150.",
+    text: "Recommended: slow (100 operations/s). slow meets reopen < 1 s and operations < 150.",
   });
   const twins = [SLOW, { ...SLOW, engine: { ...SLOW.engine, name: "twin" } }];
-  const both = choiceOf(twins, { ...SUBJECT, wishes }).answer.text;
-  expect(both).toContain("slow and twin keep reopen < 1 s and operations < 150.");
-  expect(choiceOf([fast], { ...SUBJECT, wishes }).answer.text).toBe(
-    "No engine keeps reopen < 1 s and operations < 150.",
+  const both = buildChoice(twins, { ...CHOICE_OPTIONS, requirements }).answer.text;
+  expect(both).toContain("slow and twin meet reopen < 1 s and operations < 150.");
+  expect(buildChoice([fast], { ...CHOICE_OPTIONS, requirements }).answer.text).toBe(
+    "No engine meets reopen < 1 s and operations < 150.",
   );
-  const failed = [{ ...fast, failure: "no room" }];
-  expect(choiceOf(failed, { ...SUBJECT, wishes }).answer.text).toBe("No engine could be measured.");
+  const failed = [{ ...fast, failure: "out of space" }];
+  expect(buildChoice(failed, { ...CHOICE_OPTIONS, requirements }).answer.text).toBe(
+    "No engine could be measured.",
+  );
   expect(rows[0]).toMatchObject({ engine: "fast", misses: ["operations < 150"] });
 });
 
-test("an engine that may keep a limit or not is neither taken nor refused", () => {
-  const wishes = parseWishes("operations > 150") as readonly Wish[];
-  const shaky = engine("shaky", [130, 230, 120, 240]);
-  const open = choiceOf([SLOW, shaky], { ...SUBJECT, wishes });
+test("an engine that may or may not meet a limit is neither recommended nor rejected", () => {
+  const requirements = parseRequirements("operations > 150") as readonly Requirement[];
+  const shaky = createRecord("shaky", [130, 230, 120, 240]);
+  const open = buildChoice([SLOW, shaky], { ...CHOICE_OPTIONS, requirements });
   expect(open.answer).toEqual({
     engines: [],
     text: expect.stringMatching(
-      /^Undecided: shaky may keep operations > 150, or may not: about \d+ starts of each/,
+      /^Inconclusive: shaky may or may not meet operations > 150: about \d+ trials of each/,
     ),
   });
-  expect(isClear(open)).toBe(false);
-  expect(open.rows.map(({ wishes, misses }) => [wishes![0]!.verdict, misses])).toEqual([
+  expect(isConclusive(open)).toBe(false);
+  expect(
+    open.rows.map(({ wishes: requirements, misses }) => [requirements![0]!.verdict, misses]),
+  ).toEqual([
     ["undecided", undefined],
     ["broken", ["operations > 150"]],
   ]);
-  expect(choiceText(open)).toMatch(/^shaky: may keep operations > 150 or not: it is at \d/m);
+  expect(formatChoice(open)).toMatch(/^shaky: may or may not meet operations > 150: measured \d/m);
 
-  const sure = choiceOf([engine("sure", [160, 161, 160, 161]), shaky], { ...SUBJECT, wishes });
-  expect(sure.answer.engines).toEqual(["sure"]);
-  expect(sure.answer.text).toContain("sure keeps operations > 150. shaky did more, and may keep");
-});
-
-test("a limit on what was not measured asks for no longer run", () => {
-  const wishes = parseWishes("write p99 < 1 ms") as readonly Wish[];
-  const choice = choiceOf([SLOW], { ...SUBJECT, wishes });
-  expect(choice.answer.text).toMatch(
-    /^Undecided: slow may .*: this traffic gives no figure for it/,
-  );
-  expect(isClear(choice)).toBe(true);
-});
-
-test("figures that still rise within each start are named, and ask for more time", () => {
-  const level = [50, 50, 51, 50, 50, 51, 50, 50, 50, 51];
-  const steady = engine("steady", [100, 101, 100, 101], { course: level });
-  const rising = engine("rising", [200, 201, 201, 200], {
-    course: level.map((count, i) => (i < 6 ? count : 2 * count)),
+  const sure = buildChoice([createRecord("sure", [160, 161, 160, 161]), shaky], {
+    ...CHOICE_OPTIONS,
+    requirements,
   });
-  const { rows } = choiceOf([steady, rising, SLOW], SUBJECT);
+  expect(sure.answer.engines).toEqual(["sure"]);
+  expect(sure.answer.text).toContain(
+    "sure meets operations > 150. shaky had higher throughput and may also meet",
+  );
+});
+
+test("a limit on an unmeasured metric does not call for a longer run", () => {
+  const requirements = parseRequirements("write p99 < 1 ms") as readonly Requirement[];
+  const choice = buildChoice([SLOW], { ...CHOICE_OPTIONS, requirements });
+  expect(choice.answer.text).toMatch(
+    /^Inconclusive: slow may .*: this traffic does not produce the metric/,
+  );
+  expect(isConclusive(choice)).toBe(true);
+});
+
+test("metrics that still rise within each trial are named, and need more time", () => {
+  const level = [50, 50, 51, 50, 50, 51, 50, 50, 50, 51];
+  const steady = createRecord("steady", [100, 101, 100, 101], { intervalOperations: level });
+  const rising = createRecord("rising", [200, 201, 201, 200], {
+    intervalOperations: level.map((count, i) => (i < 6 ? count : 2 * count)),
+  });
+  const { rows } = buildChoice([steady, rising, SLOW], CHOICE_OPTIONS);
   expect(rows.map(({ engine, steady, unsteady }) => [engine, steady, unsteady])).toEqual([
     ["rising", false, ["rate"]],
     ["steady", true, undefined],
     ["slow", undefined, undefined],
   ]);
-  expect(isClear(choiceOf([steady, rising], SUBJECT))).toBe(false);
-  const twice = engine("twice", [200, 201, 201, 200], { course: level });
-  expect(isClear(choiceOf([steady, twice], SUBJECT))).toBe(true);
+  expect(isConclusive(buildChoice([steady, rising], CHOICE_OPTIONS))).toBe(false);
+  const twice = createRecord("twice", [200, 201, 201, 200], { intervalOperations: level });
+  expect(isConclusive(buildChoice([steady, twice], CHOICE_OPTIONS))).toBe(true);
 });

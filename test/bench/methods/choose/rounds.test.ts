@@ -1,7 +1,8 @@
-// The rounds of a comparison and their stopping rule, on a fake executor.
+// Tests the rounds of a comparison of engines and their stopping rule, with a fake executor. In
+// each round every engine runs one trial, which is recorded in `starts`.
 
 import { expect, test } from "vitest";
-import { measure } from "../../../../bench/methods/choose/measure.ts";
+import { measureUntilDecided } from "../../../../bench/methods/choose/measure.ts";
 import { SideBySide } from "../../../../bench/methods/choose/trials.ts";
 import type { ExecuteTrial } from "../../../../bench/run/execute-trial.ts";
 import { stopAfter } from "../../../../bench/run/scheduler.ts";
@@ -23,7 +24,7 @@ function createComparison(host: Parameters<typeof createHost>[0]): SideBySide {
   });
 }
 
-test("engines load one at a time, and share each round even without capacity", async () => {
+test("engines load one at a time, but always run concurrently within a round", async () => {
   const fake = createFakeExecutor();
   let running = 0;
   const runningAtStart: number[] = [];
@@ -39,33 +40,35 @@ test("engines load one at a time, and share each round even without capacity", a
   expect(fake.trials.map(({ runs }) => runs[0]!.seed)).toEqual([1, 1, 2, 2, 3, 3]);
 });
 
+// `isClear` is whether the interim check finds a decisive result. `errorFraction` is the fraction
+// of the allowed statistical error rate that the deciding check may use.
 test.each([
-  { seconds: 12, isClear: true, looks: [6], rounds: 6, errorShare: 0.2 },
-  { seconds: 12, isClear: false, looks: [6], rounds: 12, errorShare: 0.8 },
-  { seconds: 5, isClear: true, looks: [4], rounds: 4, errorShare: 0.2 },
-  { seconds: 1, isClear: true, looks: [], rounds: 4, errorShare: 0.8 },
-])("rounds of 1 s have at most one early look: %j", async ({ seconds, isClear, ...expected }) => {
+  { seconds: 12, isClear: true, interimChecks: [6], rounds: 6, errorFraction: 0.2 },
+  { seconds: 12, isClear: false, interimChecks: [6], rounds: 12, errorFraction: 0.8 },
+  { seconds: 5, isClear: true, interimChecks: [4], rounds: 4, errorFraction: 0.2 },
+  { seconds: 1, isClear: true, interimChecks: [], rounds: 4, errorFraction: 0.8 },
+])("rounds of 1 s get at most one interim check: %j", async ({ seconds, isClear, ...expected }) => {
   const { executeTrial, trials } = createFakeExecutor();
   const run = createComparison({ executeTrial, clock: { now: () => trials.length * 0.5e9 } });
-  const looks: number[] = [];
-  const { records, errorShare } = await measure(run, {
+  const interimChecks: number[] = [];
+  const { records, errorFraction } = await measureUntilDecided(run, {
     seconds,
-    isDecided: ([first], share) => {
-      expect(share).toBe(0.2);
-      looks.push(first!.starts.length);
+    isDecided: ([first], fraction) => {
+      expect(fraction).toBe(0.2);
+      interimChecks.push(first!.starts.length);
       return isClear;
     },
   });
-  expect({ looks, rounds: records[0]!.starts.length, errorShare }).toEqual(expected);
+  expect({ interimChecks, rounds: records[0]!.starts.length, errorFraction }).toEqual(expected);
 });
 
-test("an interrupted round gives no sample, but keeps the failure of an engine", async () => {
+test("an interrupted round yields no sample, but keeps an engine's failure", async () => {
   const stop = new AbortController();
   const fake = createFakeExecutor();
-  const executeTrial: ExecuteTrial = async function* (trial, ...others) {
+  const executeTrial: ExecuteTrial = async function* (trial, ...rest) {
     const { engine, repeat } = trial.runs[0]!;
     if (repeat === 3 && engine === "lsm") throw new Error("wrong value");
-    yield* fake.executeTrial(trial, ...others);
+    yield* fake.executeTrial(trial, ...rest);
     if (repeat === 3) stop.abort();
   };
   const run = createComparison({ executeTrial, signal: stop.signal });

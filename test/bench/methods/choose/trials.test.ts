@@ -3,25 +3,30 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { choiceOf } from "../../../../bench/methods/choose/choice.ts";
-import { choiceText } from "../../../../bench/methods/choose/choice-text.ts";
-import { measure } from "../../../../bench/methods/choose/measure.ts";
+import { buildChoice } from "../../../../bench/methods/choose/choice.ts";
+import { formatChoice } from "../../../../bench/methods/choose/format-choice.ts";
+import { measureUntilDecided } from "../../../../bench/methods/choose/measure.ts";
 import {
-  resultRows,
+  listResultRows,
   SideBySide,
   type SideBySideOptions,
 } from "../../../../bench/methods/choose/trials.ts";
-import { sizeOf } from "../../../../bench/run/data-files.ts";
+import { measureDiskUsage } from "../../../../bench/run/data-files.ts";
 import { stopAfter } from "../../../../bench/run/scheduler.ts";
 import { DISK_BYTES } from "../../../../reports/analysis/metrics.ts";
 import { choiceSchema } from "../../../../reports/model/choice.ts";
 import { hasGnuDd, hasProc } from "../../../skips/skips.ts";
 import { createHost } from "../../../support/side-by-side.ts";
 
+// Tests `SideBySide`, which compares real engines in rounds of one trial each. A record's `starts`
+// are its trials, and a "choice" is the ranking and recommendation that is built from them.
+
 const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-side-"));
 const CHURN = {
-  ...{ readproportion: "60", updateproportion: "10" },
-  ...{ insertproportion: "20", deleteproportion: "10" },
+  readproportion: "60",
+  updateproportion: "10",
+  insertproportion: "20",
+  deleteproportion: "10",
 };
 const OPTIONS: SideBySideOptions = {
   engines: [
@@ -32,7 +37,9 @@ const OPTIONS: SideBySideOptions = {
   workloads: [{ name: "mix", records: 500, valueBytes: 100, properties: CHURN }],
   shape: { warmupSeconds: 0.1, seconds: 0.2 },
   load: { clients: 4, offer: { kind: "closed" } },
-  ...{ durability: "os", cacheBytes: 2 ** 20, seed: 1 },
+  durability: "os",
+  cacheBytes: 2 ** 20,
+  seed: 1,
   dir,
   ...createHost(),
 };
@@ -53,7 +60,7 @@ afterAll(() => {
   fs.rmSync(dir, { recursive: true });
 });
 
-test("every start goes on with the records that the last one left after kill -9", async () => {
+test("each trial finds the records that the previous trial wrote before kill -9", async () => {
   const [hashlog] = run.records;
   expect(hashlog!.failure).toBeUndefined();
   expect(hashlog!.changes!.inserted).toBeGreaterThan(0);
@@ -66,21 +73,22 @@ test("every start goes on with the records that the last one left after kill -9"
   }
 });
 
-test("the rows have the size of the folder and the time to reopen that the choice shows", () => {
-  const { rows } = choiceOf(run.records, { workload: "mix" });
+test("the choice shows the disk size and reopen time of the measured rows", () => {
+  const { rows } = buildChoice(run.records, { workload: "mix" });
   const shown = rows.find(({ engine }) => engine === "hashlog")!;
-  const own = resultRows(run.records.slice(0, 1), ["mix"]);
-  expect(DISK_BYTES.read(own.at(-1)!)).toBe(sizeOf(path.join(dir, "hashlog")));
-  expect(shown.diskBytes).toBe(DISK_BYTES.read(own.at(-1)!));
-  expect(shown.reopenMs).toBeCloseTo((own[0]!.reopenMs! + own[1]!.reopenMs!) / 2);
+  const measured = listResultRows(run.records.slice(0, 1), ["mix"]);
+  expect(DISK_BYTES.read(measured.at(-1)!)).toBe(measureDiskUsage(path.join(dir, "hashlog")));
+  expect(shown.diskBytes).toBe(DISK_BYTES.read(measured.at(-1)!));
+  expect(shown.reopenMs).toBeCloseTo((measured[0]!.reopenMs! + measured[1]!.reopenMs!) / 2);
 });
 
-test("every start finds what two threads have inserted at different speeds", async () => {
+test("every trial finds the records that two threads inserted at different speeds", async () => {
   const properties = { readproportion: "50", insertproportion: "50", skew: "0" };
   const shared = new SideBySide({
-    ...{ ...OPTIONS, engines: [{ name: "shared", engine: "hashlog", settings: {} }] },
+    ...OPTIONS,
+    engines: [{ name: "shared", engine: "hashlog", settings: {} }],
     workloads: [{ name: "mix", records: 10, valueBytes: 100, properties }],
-    // One thread has two of them, and the other one.
+    // One thread runs two clients, and the other thread runs one.
     load: { clients: 3, cores: 2, offer: { kind: "closed" } },
   });
   await shared.load();
@@ -91,7 +99,7 @@ test("every start finds what two threads have inserted at different speeds", asy
   expect(read!.returns).toEqual({ OK: read!.count });
 });
 
-// An engine without files is measured as it is.
+// The null engine has no files, so it is measured normally and is not marked as cold.
 test.skipIf(!hasGnuDd())("a cold start has no warm-up (needs GNU dd)", async () => {
   const engines = ["lsm", "null"].map((name) => ({
     name: `${name} cold`,
@@ -125,12 +133,13 @@ test("progress names the engine that is loaded, and then each trial", () => {
   ]);
 });
 
-test("records that an earlier command has left are not loaded", async () => {
+test("reuses a store that an earlier command kept, without loading it again", async () => {
   const { changes } = run.records[0]!;
-  const kept = { dir: path.join(dir, "hashlog"), changes: changes!, isWorn: true };
+  const kept = { dir: path.join(dir, "hashlog"), changes: changes!, isPreconditioned: true };
   const shown: string[] = [];
   const later = new SideBySide({
-    ...{ ...OPTIONS, engines: [{ ...OPTIONS.engines[0]!, kept }] },
+    ...OPTIONS,
+    engines: [{ ...OPTIONS.engines[0]!, kept }],
     ...recordLabels(shown),
   });
   await later.load();
@@ -142,55 +151,58 @@ test("records that an earlier command has left are not loaded", async () => {
   expect(read!.returns).toEqual({ OK: read!.count });
 });
 
-test("an engine that cannot take part says why, and the others go on", () => {
-  const { rows, answer } = choiceOf(run.records, { workload: "mix" });
+test("an engine that cannot run reports why, and the other engines continue", () => {
+  const { rows, answer } = buildChoice(run.records, { workload: "mix" });
   expect(rows.find(({ engine }) => engine === "broken")!.failure).toContain("noSuchSetting");
   expect(answer.engines.length).toBeGreaterThan(0);
 });
 
-test("the choice has what its schema says, and its text names each engine", async () => {
-  const choice = choiceOf(run.records, { workload: "mix" });
+test("the choice matches its schema, and its text names each engine", async () => {
+  const choice = buildChoice(run.records, { workload: "mix" });
   expect(choiceSchema.strict().parse(choice)).toEqual(choice);
-  const text = choiceText(choice);
+  const text = formatChoice(choice);
   for (const name of ["hashlog", "memory", "broken"]) expect(text).toContain(name);
-  const rows = resultRows(run.records, ["mix"]);
+  const rows = listResultRows(run.records, ["mix"]);
   expect(rows.map(({ engine, run }) => `${engine} ${run}`)).toEqual([
     ...["hashlog 1", "hashlog 2", "memory 1", "memory 2"],
   ]);
-  for (const row of rows) expect(row.operations).toBe(sumOf(row.perOperation));
+  for (const row of rows) expect(row.operations).toBe(sumCounts(row.perOperation));
 });
 
 test("the measurement ends when no engine is left", async () => {
-  const lost = new SideBySide({ ...OPTIONS, engines: [OPTIONS.engines[1]!] });
-  const { records } = await measure(lost, {
+  const failing = new SideBySide({ ...OPTIONS, engines: [OPTIONS.engines[1]!] });
+  const { records } = await measureUntilDecided(failing, {
     seconds: 60,
     isDecided: () => false,
   });
-  lost.close();
-  expect(choiceOf(records, { workload: "mix" }).answer.engines).toEqual([]);
+  failing.close();
+  expect(buildChoice(records, { workload: "mix" }).answer.engines).toEqual([]);
 });
 
-test("nothing stays behind", () => {
+test("no process is left running after close", () => {
   run.close();
   const commands = listCommandLines();
   expect(commands.filter((command) => command.includes(dir))).toEqual([]);
 });
 
-function sumOf(operations: readonly { operation: string; count: number }[]): number {
+function sumCounts(operations: readonly { operation: string; count: number }[]): number {
   return operations.reduce((sum, { count }) => sum + count, 0);
 }
 
-/** Returns those of all processes. Small Linux images have no `ps`, and macOS has no /proc. */
+/**
+ * Lists the command lines of all processes. Small Linux images have no `ps`, and macOS has no
+ * /proc.
+ */
 function listCommandLines(): string[] {
   if (!hasProc())
     return execFileSync("ps", ["-Aww", "-o", "args="], { encoding: "utf8" }).split("\n");
   return fs
     .readdirSync("/proc")
     .filter((name) => /^\d+$/.test(name))
-    .map((id) => commandOf(id));
+    .map((id) => readCommandLine(id));
 }
 
-function commandOf(id: string): string {
+function readCommandLine(id: string): string {
   try {
     return fs.readFileSync(`/proc/${id}/cmdline`, "utf8");
   } catch {

@@ -1,5 +1,6 @@
-// The step for GitHub workflows, in the repository of a user: one engine in TypeScript that its own
-// build compiles. The steps of action.yml are run with bash, as a runner does.
+// Tests the GitHub Action in a user's repository, which contains one TypeScript engine and its own
+// build. The steps of action.yml are run with bash, as on a GitHub runner. The action is a
+// performance gate: it compares the commit under test (head) with an earlier one (base).
 
 import { execFileSync, spawnSync } from "node:child_process";
 import fs from "node:fs";
@@ -21,24 +22,24 @@ interface Action {
 }
 
 const ROOT = process.cwd();
-const ZEROS = "0".repeat(40);
+const NULL_COMMIT_ID = "0".repeat(40);
 const action = parse(fs.readFileSync("action.yml", "utf8")) as Action;
-let room = "";
+let tempDir = "";
 let repository = "";
 
 beforeAll(() => {
-  room = fs.realpathSync(fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-action-")));
-  repository = path.join(room, "repository");
+  tempDir = fs.realpathSync(fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-action-")));
+  repository = path.join(tempDir, "repository");
   fs.mkdirSync(repository);
   git("init", "--quiet", "--initial-branch", "main");
-  commit("begin", { "README.md": "An engine is to come.\n" });
+  commit("begin", { "README.md": "An engine will be added later.\n" });
 });
-afterAll(() => fs.rmSync(room, { recursive: true, force: true }));
+afterAll(() => fs.rmSync(tempDir, { recursive: true, force: true }));
 
-function git(...words: string[]): string {
-  const who = ["-c", "user.name=a", "-c", "user.email=a@localhost"];
+function git(...args: string[]): string {
+  const identity = ["-c", "user.name=a", "-c", "user.email=a@localhost"];
   const options = { cwd: repository, encoding: "utf8", stdio: "pipe" } as const;
-  return execFileSync("git", [...who, ...words], options).trim();
+  return execFileSync("git", [...identity, ...args], options).trim();
 }
 
 function commit(message: string, files: Readonly<Record<string, string>>): string {
@@ -51,8 +52,8 @@ function commit(message: string, files: Readonly<Record<string, string>>): strin
   return git("rev-parse", "HEAD");
 }
 
-/** What GitHub puts in place of `${{ a.b || c.d }}`. */
-function filledIn(text: string, context: object): string {
+/** Expands expressions of the form `${{ a.b || c.d }}`, as GitHub does. */
+function expandExpressions(text: string, context: object): string {
   return text.replace(/\$\{\{(.*?)\}\}/g, (_, expression: string) => {
     const values = expression.split("||").map((term) => {
       const names = term.trim().split(".");
@@ -62,7 +63,10 @@ function filledIn(text: string, context: object): string {
   });
 }
 
-/** What GitHub tells a job of its event: the payload, and variables that begin with GITHUB_. */
+/**
+ * The information that GitHub gives a job about its event: the payload, and the variables that
+ * begin with GITHUB_.
+ */
 interface Event {
   readonly EVENT_NAME?: string;
   readonly REF?: string;
@@ -70,44 +74,53 @@ interface Event {
   readonly payload?: Readonly<Record<string, unknown>>;
 }
 
-/** A pull request as GitHub has merged it for the test. Its payload has a base that is outdated. */
-function requestFor(target: string, outdated = target): Event {
+/**
+ * Merges HEAD into `target`, as GitHub does to test a pull request, and returns the event. The
+ * payload names `outdated` as the base.
+ */
+function createPullRequestEvent(target: string, outdated = target): Event {
   const head = git("rev-parse", "HEAD");
   git("switch", "--quiet", "--detach", target);
-  git("merge", "--quiet", "--no-ff", "-m", "a request", head);
+  git("merge", "--quiet", "--no-ff", "-m", "a pull request", head);
   const payload = { before: outdated, pull_request: { base: { sha: outdated } } };
   const SHA = git("rev-parse", "HEAD");
   return { EVENT_NAME: "pull_request", REF: "refs/pull/7/merge", SHA, payload };
 }
 
-/** Runs the steps in the checkout as it is now. */
-function runAction(event: Event, given: Readonly<Record<string, string>>) {
+/** Runs the action's steps in the current state of the checkout. */
+function runAction(event: Event, givenInputs: Readonly<Record<string, string>>) {
   const { EVENT_NAME = "workflow_dispatch", REF = "refs/heads/main", SHA = "", payload } = event;
   const github = { event: { repository: { default_branch: "main" }, ...payload } };
   const defaults = Object.entries(action.inputs).map(([name, input]) => {
-    return [name, filledIn(input.default, { github })];
+    return [name, expandExpressions(input.default, { github })];
   });
-  const inputs = { ...Object.fromEntries(defaults), ...given };
-  const output = path.join(room, "output");
-  const summary = path.join(room, "summary.md");
+  const inputs = { ...Object.fromEntries(defaults), ...givenInputs };
+  const output = path.join(tempDir, "output");
+  const summary = path.join(tempDir, "summary.md");
   for (const file of [output, summary]) fs.writeFileSync(file, "");
-  const eventFile = path.join(room, "event.json");
+  const eventFile = path.join(tempDir, "event.json");
   fs.writeFileSync(eventFile, JSON.stringify(github.event));
   let log = "";
   for (const { run, env = {} } of action.runs.steps) {
-    const own = Object.entries(env).map(([name, text]) => [
+    const stepEnv = Object.entries(env).map(([name, text]) => [
       name,
-      filledIn(text, { github, inputs }),
+      expandExpressions(text, { github, inputs }),
     ]);
     const { status, stdout, stderr } = spawnSync("bash", ["-eo", "pipefail", "-c", run], {
       cwd: repository,
       encoding: "utf8",
       env: {
         ...process.env,
-        ...{ GITHUB_ACTIONS: "true", GITHUB_ACTION_PATH: ROOT, RUNNER_TEMP: room },
-        ...{ GITHUB_OUTPUT: output, GITHUB_STEP_SUMMARY: summary, GITHUB_EVENT_PATH: eventFile },
-        ...{ GITHUB_EVENT_NAME: EVENT_NAME, GITHUB_REF: REF, GITHUB_SHA: SHA },
-        ...Object.fromEntries(own),
+        GITHUB_ACTIONS: "true",
+        GITHUB_ACTION_PATH: ROOT,
+        RUNNER_TEMP: tempDir,
+        GITHUB_OUTPUT: output,
+        GITHUB_STEP_SUMMARY: summary,
+        GITHUB_EVENT_PATH: eventFile,
+        GITHUB_EVENT_NAME: EVENT_NAME,
+        GITHUB_REF: REF,
+        GITHUB_SHA: SHA,
+        ...Object.fromEntries(stepEnv),
       },
     });
     log += stdout + stderr;
@@ -129,9 +142,12 @@ const PROJECT = {
   "src/mine.ts": fs.readFileSync("docs/examples/tiny-engine.ts", "utf8"),
 };
 
-test("an engine comes to a repository, and is changed", () => {
+test("gates the commit that adds an engine, and later changes to that engine", () => {
   const alone = runAction({}, inputs);
-  expect(alone, "by hand, on the only commit").toMatchObject({ status: 0, verdict: "verdict=new" });
+  expect(alone, "a manual run on the only commit").toMatchObject({
+    status: 0,
+    verdict: "verdict=new",
+  });
   expect(alone.log).toContain("nothing to compare with");
 
   const empty = git("rev-parse", "HEAD");
@@ -139,9 +155,10 @@ test("an engine comes to a repository, and is changed", () => {
   git("update-ref", "refs/remotes/origin/main", empty);
   git("switch", "--quiet", "--create", "engine");
   const added = commit("an engine", PROJECT);
-  const request = runAction(requestFor(empty), inputs);
-  expect(request, "a pull request that brings the engine").toMatchObject({
-    ...{ status: 0, verdict: "verdict=new" },
+  const request = runAction(createPullRequestEvent(empty), inputs);
+  expect(request, "a pull request that adds the engine").toMatchObject({
+    status: 0,
+    verdict: "verdict=new",
     summary: expect.stringContaining("new: tiny fillrandom opsPerSec"),
   });
 
@@ -149,97 +166,109 @@ test("an engine comes to a repository, and is changed", () => {
   git("update-ref", "refs/remotes/origin/main", added);
   commit("a change", { "src/mine.ts": `${PROJECT["src/mine.ts"]}\n// Better.\n` });
   const limit = { ...inputs, metrics: "opsPerSec > 1" };
-  const push = runAction({ EVENT_NAME: "push", payload: { before: ZEROS } }, limit);
+  const push = runAction({ EVENT_NAME: "push", payload: { before: NULL_COMMIT_ID } }, limit);
   expect(push, "the first push of a branch").toMatchObject({
-    ...{ status: 0, verdict: "verdict=unchanged" },
-    log: expect.stringContaining(`base is ${added}, where head left origin/main`),
+    status: 0,
+    verdict: "verdict=unchanged",
+    log: expect.stringContaining(`base is ${added}, the merge base of head and origin/main`),
   });
-  // Head is built by now. Base is not, and an engine that looks new each time would always pass.
+  // Head has been built by now, but base has not. That must be an error, because an engine that
+  // appears new every time would always pass.
   const forced: Event = { EVENT_NAME: "push", payload: { before: "1".repeat(40) } };
   for (const event of [{}, forced]) {
     const unbuilt = runAction(event, { ...limit, build: "" });
-    expect(unbuilt, "by hand, and pushed by force").toMatchObject({
-      ...{ status: 70, verdict: "" },
-      log: expect.stringMatching(`base is ${added}, [^]*no ./dist/mine.js .*--build`),
+    expect(unbuilt, "a manual run and a force push").toMatchObject({
+      status: 70,
+      verdict: "",
+      log: expect.stringMatching(`base is ${added}, [^]*./dist/mine.js .* not in base; .*--build`),
     });
   }
 });
 
-test("each event has its base, also where actions/checkout has fetched one commit", () => {
-  // What is told of the base comes before the build, which ends at once.
-  const baseFor = (event: Event) => {
+test("finds the base for each event, even if actions/checkout fetched one commit", () => {
+  // The base is logged before the build, which fails immediately.
+  const findBase = (event: Event) => {
     const { log } = runAction(event, { build: "false" });
     return /base is (\w+)/.exec(log)?.[1] ?? log;
   };
-  const source = path.join(room, "source");
+  const source = path.join(tempDir, "source");
   repository = source;
   fs.mkdirSync(source);
   git("init", "--quiet", "--initial-branch", "main");
   const [first, second] = ["1", "2"].map((text) => commit(text, { text }));
   const third = commit("3", { text: "3" });
-  expect(baseFor({ EVENT_NAME: "push", payload: { before: first } }), "two pushed").toBe(first);
-  expect(baseFor({}), "by hand").toBe(second);
+  expect(
+    findBase({ EVENT_NAME: "push", payload: { before: first } }),
+    "a push of two commits",
+  ).toBe(first);
+  expect(findBase({}), "a manual run").toBe(second);
 
   git("switch", "--quiet", "--create", "note", first!);
   commit("a note", { note: "" });
-  const request = requestFor(third, second);
-  expect(baseFor(request), "a request that is behind").toBe(third);
+  const request = createPullRequestEvent(third, second);
+  expect(findBase(request), "a pull request that is behind its target").toBe(third);
   git("update-ref", String(request.REF), "HEAD");
   git("switch", "--quiet", "note");
 
-  repository = path.join(room, "shallow");
+  repository = path.join(tempDir, "shallow");
   fs.mkdirSync(repository);
   git("init", "--quiet");
   git("remote", "add", "origin", `file://${source}`);
   git("fetch", "--quiet", "--depth=1", "origin", `+${request.SHA}:refs/remotes/pull/7/merge`);
   git("switch", "--quiet", "--detach", "refs/remotes/pull/7/merge");
-  expect(baseFor(request), "one commit").toBe(third);
+  expect(findBase(request), "a checkout of one commit").toBe(third);
 });
 
-test("pull_request_target fails on the default branch, and a merge group has its parent", () => {
-  const source = path.join(room, "queue");
+test("rejects the default branch in pull_request_target; a merge group uses its parent", () => {
+  const source = path.join(tempDir, "queue");
   repository = source;
   fs.mkdirSync(source);
   git("init", "--quiet", "--initial-branch", "main");
   const main = commit("main", { text: "main" });
   git("switch", "--quiet", "--create", "queue");
-  // A queue that rebases has several commits for one request.
+  // A merge queue that rebases has several commits for one pull request.
   const [ahead, , SHA] = ["ahead", "first", "second"].map((text) => commit(text, { text }));
   git("switch", "--quiet", "main");
   const payload = { pull_request: { head: { sha: SHA } } };
   expect(
     runAction({ EVENT_NAME: "pull_request_target", SHA: main, payload }, { build: "false" }),
   ).toMatchObject({
-    ...{ status: 64, verdict: "" },
-    log: expect.stringContaining(`head is neither ${SHA!.slice(0, 10)}`),
+    status: 64,
+    verdict: "",
+    log: expect.stringContaining(
+      `head is neither the last commit of the pull request (${SHA!.slice(0, 10)})`,
+    ),
   });
 
   // By default actions/checkout fetches one commit.
-  repository = path.join(room, "queue-shallow");
+  repository = path.join(tempDir, "queue-shallow");
   fs.mkdirSync(repository);
   git("init", "--quiet");
   git("remote", "add", "origin", `file://${source}`);
   git("fetch", "--quiet", "--depth=1", "origin", "queue");
   git("switch", "--quiet", "--detach", "FETCH_HEAD");
   const group: Event = {
-    ...{ EVENT_NAME: "merge_group", REF: "refs/heads/gh-readonly-queue/main/pr-7", SHA: SHA! },
+    EVENT_NAME: "merge_group",
+    REF: "refs/heads/gh-readonly-queue/main/pr-7",
+    SHA: SHA!,
     payload: { merge_group: { base_sha: ahead } },
   };
   const engine = path.join(ROOT, "docs/examples/tiny-engine.ts");
   const command = COMMAND.replace("./dist/mine.js", engine);
   const limit = { ...inputs, build: "", command, metrics: "opsPerSec > 1" };
   expect(runAction(group, limit)).toMatchObject({
-    ...{ status: 0, verdict: "verdict=unchanged" },
+    status: 0,
+    verdict: "verdict=unchanged",
     log: expect.stringContaining(`base is ${ahead}, the parent of the merge group`),
   });
 });
 
-const whenNightly = test.skipIf(process.env.RINGBENCH_NIGHTLY !== "1");
+const nightlyTest = test.skipIf(process.env.RINGBENCH_NIGHTLY !== "1");
 
-whenNightly.each(NPM_VERSIONS)(
-  "nightly: npm %i installs all engines, and no tools",
+nightlyTest.each(NPM_VERSIONS)(
+  "nightly: npm %i installs all engines, but no development tools",
   async (npm) => {
-    const copy = path.join(room, `action-${npm}`);
+    const copy = path.join(tempDir, `action-${npm}`);
     for (const file of execFileSync("git", ["ls-files", "-z"], { encoding: "utf8" }).split("\0")) {
       if (file !== "") fs.cpSync(file, path.join(copy, file));
     }
@@ -253,50 +282,60 @@ whenNightly.each(NPM_VERSIONS)(
       return !["node", "@types/node"].includes(name) && fs.existsSync(path.join(packages, name));
     });
     expect(unwanted).toEqual([]);
-    const words = ["--engines", engineNames().join(","), "--benchmarks", "fillrandom", "--json"];
-    const main = ["bench/cli/main.ts", "engines", "--records", "100", ...words];
+    const args = ["--engines", engineNames().join(","), "--benchmarks", "fillrandom", "--json"];
+    const main = ["bench/cli/main.ts", "engines", "--records", "100", ...args];
     const node = path.join(packages, ".bin/node");
     const measured = spawnSync(node, main, { cwd: copy, encoding: "utf8" });
-    expect(measured.stderr).not.toContain("left out");
+    expect(measured.stderr).not.toContain("skipping");
     expect(JSON.parse(measured.stdout).rows).toHaveLength(engineNames().length);
   },
 );
 
-whenNightly("nightly: an engine that is compiled with the types of the package", () => {
-  const npm = (cwd: string, ...words: string[]) => {
+nightlyTest("nightly: gates an engine that is compiled against the package's types", () => {
+  const npm = (cwd: string, ...args: string[]) => {
     const env = { ...process.env, npm_config_prefer_offline: "true" };
-    return execFileSync("npm", words, { cwd, env, encoding: "utf8", stdio: "pipe" }).trim();
+    return execFileSync("npm", args, { cwd, env, encoding: "utf8", stdio: "pipe" }).trim();
   };
-  const tarball = npm(ROOT, "pack", "--silent", "--pack-destination", room).split("\n").at(-1)!;
+  const tarball = npm(ROOT, "pack", "--silent", "--pack-destination", tempDir).split("\n").at(-1)!;
   const { devDependencies } = JSON.parse(fs.readFileSync("package.json", "utf8"));
-  const wanted = ["typescript", "@types/node"].map((name) => `${name}@${devDependencies[name]}`);
-  repository = path.join(room, "typed");
+  const buildPackages = ["typescript", "@types/node"].map(
+    (name) => `${name}@${devDependencies[name]}`,
+  );
+  repository = path.join(tempDir, "typed");
   fs.mkdirSync(repository);
   git("init", "--quiet", "--initial-branch", "main");
-  fs.copyFileSync(path.join(room, tarball), path.join(repository, tarball));
+  fs.copyFileSync(path.join(tempDir, tarball), path.join(repository, tarball));
   const manifest = { private: true, type: "module", scripts: { build: "tsc" } };
-  const begun = commit("begin", {
+  const firstCommit = commit("begin", {
     ".gitignore": PROJECT[".gitignore"],
     "package.json": JSON.stringify(manifest),
   });
-  npm(repository, "install", "--save-dev", "--no-audit", "--no-fund", `./${tarball}`, ...wanted);
+  npm(
+    repository,
+    "install",
+    "--save-dev",
+    "--no-audit",
+    "--no-fund",
+    `./${tarball}`,
+    ...buildPackages,
+  );
   const { noCheck: _, ...options } = compiler;
   const compilerOptions = { ...options, strict: true, types: ["node"] };
   const added = commit("an engine", {
     "tsconfig.json": JSON.stringify({ compilerOptions }),
     "src/mine.ts": PROJECT["src/mine.ts"],
   });
-  const given = { ...inputs, build: "npm ci && npm run build" };
-  const first = runAction(requestFor(begun), given);
+  const givenInputs = { ...inputs, build: "npm ci && npm run build" };
+  const first = runAction(createPullRequestEvent(firstCommit), givenInputs);
   expect(first.verdict, first.log).toBe("verdict=new");
   git("switch", "--quiet", "--detach", added);
   commit("a change", { "src/mine.ts": `${PROJECT["src/mine.ts"]}\n// Better.\n` });
-  const limit = { ...given, metrics: "opsPerSec > 1" };
+  const limit = { ...givenInputs, metrics: "opsPerSec > 1" };
   const second = runAction({ EVENT_NAME: "push", payload: { before: added } }, limit);
   expect(second.verdict, second.log).toBe("verdict=unchanged");
-  commit("a slip", {
+  commit("a typo", {
     "src/mine.ts": PROJECT["src/mine.ts"].replace("fileSystem,", "fileSytem,"),
   });
-  const slip = runAction({ EVENT_NAME: "push", payload: { before: added } }, limit);
-  expect([slip.status, slip.log]).toEqual([70, expect.stringContaining("fileSytem")]);
+  const withTypo = runAction({ EVENT_NAME: "push", payload: { before: added } }, limit);
+  expect([withTypo.status, withTypo.log]).toEqual([70, expect.stringContaining("fileSytem")]);
 });

@@ -1,28 +1,29 @@
-// Runs that were recorded once, as `gate ab --together` measures them: twelve pairs of the same
-// version, and twelve whose head was a fifth slower (scripts/slowed-engine.ts). Between the runs of
-// a side the rate varied by a factor of two.
+// Uses runs that were recorded with `gate ab --together`, which runs an old version (base) and a
+// new one (head) concurrently on one core: twelve pairs of the same version, and twelve whose head
+// was 20 % slower (scripts/slowed-engine.ts). Between the runs of one side, the rate varied by a
+// factor of two.
 
 import fs from "node:fs";
 import { expect, test } from "vitest";
-import { DEFAULT_RULES, judgeSets } from "../../../../bench/methods/gate/judge.ts";
-import { parseBaseline, parseWanted } from "../../../../bench/methods/gate/run-set.ts";
+import { DEFAULT_RULES, evaluateRunSets } from "../../../../bench/methods/gate/evaluation.ts";
+import { parseBaseline, parseMetricRequest } from "../../../../bench/methods/gate/run-set.ts";
 
-function judged(name: string) {
+function evaluateRecording(name: string) {
   const [base, head] = ["base", "head"].map((side) => {
     const file = new URL(`./recorded/${name}-${side}.json`, import.meta.url);
     return parseBaseline(JSON.parse(fs.readFileSync(file, "utf8")), file.pathname);
   });
   const rules = { ...DEFAULT_RULES, isPaired: true } as const;
-  const wanted = [parseWanted("opsPerSec")!];
-  return judgeSets(base!, head!, { rules, wanted, allowDifferent: false });
+  const wanted = [parseMetricRequest("opsPerSec")!];
+  return evaluateRunSets(base!, head!, { rules, wanted, allowDifferent: false });
 }
 
-test("the same version twice is unchanged", () => {
-  expect(judged("same").verdict).toBe("unchanged");
+test("the same version on both sides is unchanged", () => {
+  expect(evaluateRecording("same").verdict).toBe("unchanged");
 });
 
-test("a fifth slower has regressed, by about that much", () => {
-  const { verdict, metrics } = judged("slower");
+test("a head that is 20 % slower has regressed by about that much", () => {
+  const { verdict, metrics } = evaluateRecording("slower");
   expect(verdict).toBe("regressed");
   expect(1 / metrics[0]!.ratio!).toBeGreaterThan(1.1);
   expect(1 / metrics[0]!.ratio!).toBeLessThan(1.3);

@@ -1,28 +1,29 @@
-// Versions as `gate ab` gets them: folders as they are, commits in worktrees that are gone at the
-// end; and what the gate makes of a pair whose figures are given.
+// Tests how `gate ab`, the A/B performance gate, obtains the old version (base) and the new one
+// (head): directories are used as they are, and commits are checked out into temporary worktrees.
+// Also tests the gate's verdict for a pair of versions with fixed results.
 
 import { execFileSync } from "node:child_process";
 import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { wordsOfBase } from "../../../../bench/methods/gate/new-engines.ts";
+import { getBaseArgs } from "../../../../bench/methods/gate/new-engines.ts";
 import { Checkout, measureRun } from "../../../../bench/methods/gate/versions.ts";
 import { hasProc, hasProgram } from "../../../skips/skips.ts";
 import { cli } from "../../cli/run-cli.ts";
 
 let dir = "";
-let home = "";
+let originalCwd = "";
 
 beforeAll(() => {
-  home = process.cwd();
+  originalCwd = process.cwd();
   dir = fs.realpathSync(fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-versions-")));
 });
 afterAll(() => fs.rmSync(dir, { recursive: true, force: true }));
 
-describe("a checkout", () => {
-  const git = (...words: string[]) => {
-    const who = [
+describe("Checkout", () => {
+  const git = (...args: string[]) => {
+    const identity = [
       "-c",
       "user.name=a",
       "-c",
@@ -30,16 +31,16 @@ describe("a checkout", () => {
       "-c",
       "advice.detachedHead=0",
     ];
-    return execFileSync("git", [...who, ...words], {
+    return execFileSync("git", [...identity, ...args], {
       cwd: path.join(dir, "repository"),
       encoding: "utf8",
     });
   };
-  const make = async (given: string, build?: string, from = "repository") => {
+  const buildCheckout = async (given: string, build?: string, from = "repository") => {
     process.chdir(path.join(dir, from));
     try {
-      const parts = { given, side: "base", parent: path.join(dir, "room") };
-      const checkout = new Checkout({ ...parts, onStep: () => {} });
+      const options = { given, side: "base", parent: path.join(dir, "worktrees") };
+      const checkout = new Checkout({ ...options, onStep: () => {} });
       try {
         await checkout.build(build, new AbortController().signal);
         return checkout;
@@ -48,18 +49,18 @@ describe("a checkout", () => {
         throw error;
       }
     } finally {
-      process.chdir(home);
+      process.chdir(originalCwd);
     }
   };
   const close = (checkout: Checkout) => {
     process.chdir(path.join(dir, "repository"));
     checkout.close();
-    process.chdir(home);
+    process.chdir(originalCwd);
   };
 
   beforeAll(() => {
     fs.mkdirSync(path.join(dir, "repository"));
-    fs.mkdirSync(path.join(dir, "room"));
+    fs.mkdirSync(path.join(dir, "worktrees"));
     git("init", "--quiet");
     for (const version of ["one", "two"]) {
       fs.writeFileSync(path.join(dir, "repository/version"), version);
@@ -70,8 +71,8 @@ describe("a checkout", () => {
     }
   });
 
-  test("a commit is checked out, built, and leaves nothing behind", async () => {
-    const checkout = await make("HEAD~1", "cat version > built");
+  test("checks out and builds a commit, and leaves nothing behind", async () => {
+    const checkout = await buildCheckout("HEAD~1", "cat version > built");
     expect(fs.readFileSync(path.join(checkout.dir, "built"), "utf8")).toBe("one");
     expect(fs.readFileSync(path.join(dir, "repository/version"), "utf8")).toBe("two");
     close(checkout);
@@ -79,145 +80,154 @@ describe("a checkout", () => {
     expect(git("worktree", "list").trim().split("\n")).toHaveLength(1);
   });
 
-  test("it begins where this process is in its own checkout", async () => {
-    const checkout = await make("HEAD", "true", "repository/deep");
+  test("uses the subdirectory that corresponds to the working directory", async () => {
+    const checkout = await buildCheckout("HEAD", "true", "repository/deep");
     expect(fs.readdirSync(checkout.dir)).toEqual(["file"]);
     close(checkout);
   });
 
-  test("a folder is taken as it is, and stays", async () => {
+  test("uses a directory as it is, and does not remove it", async () => {
     const folder = path.join(dir, "repository");
-    const checkout = await make(folder);
+    const checkout = await buildCheckout(folder);
     close(checkout);
     expect(checkout.dir).toBe(folder);
     expect(fs.existsSync(folder)).toBe(true);
   });
 
-  test("what is no version, or cannot be built, says so and leaves nothing", async () => {
-    await expect(make("v9")).rejects.toThrow('--base "v9" is no folder and no commit; `git fetch`');
-    await expect(make("--help")).rejects.toThrow("no commit");
-    await expect(make("v9", undefined, "room")).rejects.toThrow("this is no checkout of git");
-    const failing = make("HEAD", "echo TS2304; exit 3");
-    await expect(failing).rejects.toThrow(/cannot be built: .* ended with 3: TS2304/);
-    expect(fs.readdirSync(path.join(dir, "room"))).toEqual([]);
+  test("reports an unknown version or a failed build, and leaves nothing behind", async () => {
+    await expect(buildCheckout("v9")).rejects.toThrow(
+      '--base "v9" is neither a folder nor a commit; check the name, or run `git fetch`',
+    );
+    await expect(buildCheckout("--help")).rejects.toThrow("nor a commit");
+    await expect(buildCheckout("v9", undefined, "worktrees")).rejects.toThrow(
+      "the working directory is not in a git repository",
+    );
+    const failing = buildCheckout("HEAD", "echo TS2304; exit 3");
+    await expect(failing).rejects.toThrow(/cannot build base: .* exited with code 3: TS2304/);
+    expect(fs.readdirSync(path.join(dir, "worktrees"))).toEqual([]);
   });
 });
 
-test("base is measured without the engines that came with head", async () => {
+test("base is measured without the engines that only head has", async () => {
   const [base, head] = ["old", "new"].map((name) => path.join(dir, name)) as [string, string];
-  for (const each of [base, head]) {
-    fs.mkdirSync(each);
-    fs.copyFileSync("test/fixtures/base-engine.ts", path.join(each, "kept.ts"));
+  for (const versionDir of [base, head]) {
+    fs.mkdirSync(versionDir);
+    fs.copyFileSync("test/fixtures/base-engine.ts", path.join(versionDir, "kept.ts"));
   }
   fs.copyFileSync("test/fixtures/base-engine.ts", path.join(head, "added.ts"));
   fs.writeFileSync(path.join(head, "added.yaml"), "engine: memory\n");
   let builds = 0;
   const buildBase = async () => void builds++;
   const options = { base, head, signal: new AbortController().signal, buildBase };
-  const old = (...words: string[]) => wordsOfBase(words, options);
+  const toBaseArgs = (...args: string[]) => getBaseArgs(args, options);
   const rest = ["--records", "9"];
   const all = ["engines", "--engines", "memory,./kept.ts,./added.ts", ...rest];
-  expect(await old(...all)).toEqual(["engines", "--engines", "memory,./kept.ts", ...rest]);
-  expect(await old("engines", "--engines=./added.ts", ...rest)).toBeUndefined();
-  // A slip of the pen is nothing new: the run tells of it.
-  const slip = ["engines", "--engines", "./aded.ts"];
-  expect(await old(...slip)).toEqual(slip);
-  expect(await old("run", "quorum")).toEqual(["run", "quorum"]);
-  await expect(old("run", "added.yaml")).rejects.toThrow("--build");
+  expect(await toBaseArgs(...all)).toEqual(["engines", "--engines", "memory,./kept.ts", ...rest]);
+  expect(await toBaseArgs("engines", "--engines=./added.ts", ...rest)).toBeUndefined();
+  // A misspelled engine does not count as new: it is kept, so that the run reports the error.
+  const typo = ["engines", "--engines", "./aded.ts"];
+  expect(await toBaseArgs(...typo)).toEqual(typo);
+  expect(await toBaseArgs("run", "quorum")).toEqual(["run", "quorum"]);
+  await expect(toBaseArgs("run", "added.yaml")).rejects.toThrow("--build");
   expect(builds).toBe(5);
 });
 
-test("every run of an experiment has its own folder, and leaves none", async () => {
+test("every run of an experiment gets its own directory, which is then removed", async () => {
   const file = path.join(dir, "tiny.yaml");
   const workload = "workload: {name: workloadc, records: 50, operations: 200, warmup: 0}";
   fs.writeFileSync(file, `engine: memory\n${workload}\n`);
   const { signal } = new AbortController();
   const rates = [];
   for (const _ of [1, 2]) {
-    const set = await measureRun({ dir, words: ["run", file], env: {}, signal });
+    const set = await measureRun({ dir, args: ["run", file], env: {}, signal });
     rates.push(set!.metrics[0]!.values[0]);
   }
-  // In one folder the second would have gone on where the first ended, and told its figures again.
+  // In a shared directory, the second run would have resumed the first and reported the same
+  // values.
   expect(rates[0]).not.toBe(rates[1]);
   expect(fs.existsSync(path.join(dir, "results"))).toBe(false);
 });
 
-test("a run that fails says why", async () => {
-  const words = ["engines", "--engines", "nosuch"];
-  const run = measureRun({ dir, words, env: {}, signal: new AbortController().signal });
-  await expect(run).rejects.toThrow(/ended with 64 .*nosuch/);
+test("a failed run reports its exit code and error", async () => {
+  const args = ["engines", "--engines", "nosuch"];
+  const run = measureRun({ dir, args, env: {}, signal: new AbortController().signal });
+  await expect(run).rejects.toThrow(/exited with code 64 .*nosuch/);
 });
 
 /**
- * A version whose ringbench prints a result with the rate that it is given, and notes whose turn it
- * was and on which cores: the verdict then follows from figures, on however busy a machine.
+ * The source of a fake ringbench version. It prints a result with the rate in $RATE, and logs which
+ * side ran and on which cores. The verdict therefore depends on fixed values, however busy the
+ * machine is.
  */
-const VERSION = `
+const FAKE_VERSION_SOURCE = `
 import fs from "node:fs";
 import path from "node:path";
 const side = path.basename(process.cwd());
 const linux = fs.existsSync("/proc/self/status");
 const status = linux ? fs.readFileSync("/proc/self/status", "utf8") : "";
 const cores = /^Cpus_allowed_list:\\s*(.*)$/m.exec(status)?.[1];
-fs.appendFileSync("../turns", JSON.stringify({ side, cores }) + "\\n");
-const turn = fs.readFileSync("../turns", "utf8").length;
+fs.appendFileSync("../runs.log", JSON.stringify({ side, cores }) + "\\n");
+const tick = fs.readFileSync("../runs.log", "utf8").length;
 const result = JSON.parse(fs.readFileSync("../result.json", "utf8"));
-for (const row of result.rows) row.opsPerSec = Number(process.env.RATE) * (1 + (turn % 7) / 1000);
+for (const row of result.rows) row.opsPerSec = Number(process.env.RATE) * (1 + (tick % 7) / 1000);
 process.stdout.write(JSON.stringify(result));
 `;
 
-describe("a pair of versions with given figures", () => {
+describe("a pair of versions with fixed results", () => {
   let pair = "";
-  const measured = ["engines", "--engines", "memory", "--benchmarks", "readrandom"];
+  const benchmarkArgs = ["engines", "--engines", "memory", "--benchmarks", "readrandom"];
 
   beforeAll(async () => {
     pair = path.join(dir, "pair");
     for (const side of ["base", "head"]) {
       fs.mkdirSync(path.join(pair, side, "bench/cli"), { recursive: true });
-      fs.writeFileSync(path.join(pair, side, "bench/cli/main.ts"), VERSION);
+      fs.writeFileSync(path.join(pair, side, "bench/cli/main.ts"), FAKE_VERSION_SOURCE);
     }
     const tiny = ["--records", "50", "--operations", "100", "--warmup", "0", "--json"];
-    const { out } = await cli(...measured, ...tiny);
+    const { out } = await cli(...benchmarkArgs, ...tiny);
     fs.writeFileSync(path.join(pair, "result.json"), out);
   });
 
   async function compare(headRate: number, ...flags: string[]) {
-    fs.rmSync(path.join(pair, "turns"), { force: true });
+    fs.rmSync(path.join(pair, "runs.log"), { force: true });
     const versions = ["--base", path.join(pair, "base"), "--head", path.join(pair, "head")];
     const rates = ["--base-env", "RATE=100000", "--head-env", `RATE=${headRate}`];
-    const judged = ["--runs", "10", "--metrics", "opsPerSec", "--json", ...flags];
-    const words = [...versions, ...rates, ...judged, "--", ...measured];
-    const { exit, out, err } = await cli("gate", "ab", ...words);
-    const lines = fs.readFileSync(path.join(pair, "turns"), "utf8").trim().split("\n");
-    const turns = lines.map((line) => JSON.parse(line) as { side: string; cores?: string });
-    return { exit, err, turns, judgement: JSON.parse(out) };
+    const gateFlags = ["--runs", "10", "--metrics", "opsPerSec", "--json", ...flags];
+    const args = [...versions, ...rates, ...gateFlags, "--", ...benchmarkArgs];
+    const { exit, out, err } = await cli("gate", "ab", ...args);
+    const lines = fs.readFileSync(path.join(pair, "runs.log"), "utf8").trim().split("\n");
+    const runs = lines.map((line) => JSON.parse(line) as { side: string; cores?: string });
+    return { exit, err, runs, evaluation: JSON.parse(out) };
   }
 
-  test("both run, in turn, and the slower one has regressed in two rounds", async () => {
-    const { exit, err, turns, judgement } = await compare(50_000);
-    expect([exit, judgement.verdict], err).toEqual([1, "regressed"]);
-    expect(judgement.metrics[0].changePercent).toBeCloseTo(-50, 0);
-    expect(judgement.base).toEqual({ version: path.join(pair, "base"), reason: "as --base says" });
-    expect(judgement.notes[0]).toBe(`base is ${pair}/base, as --base says`);
+  test("run alternately, and a slower head is found to regress in both rounds", async () => {
+    const { exit, err, runs, evaluation } = await compare(50_000);
+    expect([exit, evaluation.verdict], err).toEqual([1, "regressed"]);
+    expect(evaluation.metrics[0].changePercent).toBeCloseTo(-50, 0);
+    expect(evaluation.base).toEqual({
+      version: path.join(pair, "base"),
+      reason: "given by --base",
+    });
+    expect(evaluation.notes[0]).toBe(`base is ${pair}/base, given by --base`);
     expect(err).toContain("second round");
-    const order = turns.map(({ side }) => side);
+    const order = runs.map(({ side }) => side);
     expect(order.slice(0, 4)).toEqual(["base", "head", "head", "base"]);
     expect(order.filter((side) => side === "base")).toHaveLength(order.length / 2);
   });
 
-  test("the same figures on both sides are no change", async () => {
-    const { exit, err, judgement } = await compare(100_000);
-    expect([exit, judgement.verdict], err).toEqual([0, "unchanged"]);
+  test("are unchanged if both report the same rate", async () => {
+    const { exit, err, evaluation } = await compare(100_000);
+    expect([exit, evaluation.verdict], err).toEqual([0, "unchanged"]);
     expect(err).not.toContain("second round");
   });
 
   const hasTaskset = hasProgram(process.env, ["taskset"]);
   const canPin = hasTaskset && hasProc();
-  test.skipIf(!canPin)("both at once share one core (needs taskset, needs /proc)", async () => {
-    const { exit, err, turns, judgement } = await compare(50_000, "--together");
-    expect([exit, judgement.verdict], err).toEqual([1, "regressed"]);
-    expect(new Set(turns.map(({ side }) => side)).size).toBe(2);
-    const cores = new Set(turns.map((turn) => turn.cores));
+  test.skipIf(!canPin)("share one core with --together (needs taskset, needs /proc)", async () => {
+    const { exit, err, runs, evaluation } = await compare(50_000, "--together");
+    expect([exit, evaluation.verdict], err).toEqual([1, "regressed"]);
+    expect(new Set(runs.map(({ side }) => side)).size).toBe(2);
+    const cores = new Set(runs.map((run) => run.cores));
     expect([...cores]).toEqual([expect.stringMatching(/^\d+$/)]);
   });
 });

@@ -1,70 +1,87 @@
 import { expect, test } from "vitest";
-import { advise, isUndecided } from "../../../../bench/methods/quorum/advice.ts";
+import { isUndecided, recommendQuorum } from "../../../../bench/methods/quorum/advice.ts";
 import type { QuorumRow } from "../../../../reports/model/quorum.ts";
 
-/** Each more replica that is waited for costs a millisecond; what is not strict is stale. */
-function rowOf(r: number, w: number): QuorumRow {
-  const waits = (count: number) => ({ p50: count * 1e6, p99: 2 * count * 1e6, p999: 9e6 });
+/**
+ * Creates a row in which each awaited replica adds a millisecond, and reads are stale unless R + W
+ * > N.
+ */
+function createRow(r: number, w: number): QuorumRow {
+  const createLatency = (count: number) => ({ p50: count * 1e6, p99: 2 * count * 1e6, p999: 9e6 });
   const fraction = r + w > 3 ? 0 : 0.1;
   return {
-    ...{ n: 3, r, w, level: null, sloppy: false, faults: [], fanout: "all", opsPerSec: 1 },
-    ...{ readLatencyNs: waits(r), writeLatencyNs: waits(w), staleReadFraction: fraction },
-    ...{ staleReadInterval: [fraction * 0.9, fraction * 1.1 + 0.001], lostUpdates: 0 },
-    ...{ predictedStaleFraction: null, availability: 1 },
+    n: 3,
+    r,
+    w,
+    level: null,
+    sloppy: false,
+    faults: [],
+    fanout: "all",
+    opsPerSec: 1,
+    readLatencyNs: createLatency(r),
+    writeLatencyNs: createLatency(w),
+    staleReadFraction: fraction,
+    staleReadInterval: [fraction * 0.9, fraction * 1.1 + 0.001],
+    lostUpdates: 0,
+    predictedStaleFraction: null,
+    availability: 1,
   };
 }
 
-const ROWS = [1, 2, 3].flatMap((r) => [1, 2, 3].map((w) => rowOf(r, w)));
+const ROWS = [1, 2, 3].flatMap((r) => [1, 2, 3].map((w) => createRow(r, w)));
 
-const bestOf = (requirements: Parameters<typeof advise>[1]): string | undefined => {
-  const { best } = advise(ROWS, requirements);
+const findBest = (requirements: Parameters<typeof recommendQuorum>[1]): string | undefined => {
+  const { best } = recommendQuorum(ROWS, requirements);
   return best && `${best.r} ${best.w}`;
 };
 
-test("the one that waits least of those that give what is asked for", () => {
-  expect(bestOf({})).toBe("1 1");
-  expect(bestOf({ staleness: 0.12 })).toBe("1 1");
-  expect(bestOf({ staleness: 0.01 })).toBe("1 3");
-  expect(bestOf({ staleness: 0, surviveNodes: 1 })).toBe("2 2");
-  expect(bestOf({ staleness: 0, surviveNodes: 1, p99Ns: 3e6 })).toBeUndefined();
+test("recommends the lowest-latency quorum that meets the requirements", () => {
+  expect(findBest({})).toBe("1 1");
+  expect(findBest({ staleness: 0.12 })).toBe("1 1");
+  expect(findBest({ staleness: 0.01 })).toBe("1 3");
+  expect(findBest({ staleness: 0, surviveNodes: 1 })).toBe("2 2");
+  expect(findBest({ staleness: 0, surviveNodes: 1, p99Ns: 3e6 })).toBeUndefined();
 });
 
-test("what the others lack is said, all of it", () => {
-  const { checked } = advise(ROWS, { staleness: 0.01, surviveNodes: 1, p99Ns: 5e6 });
-  const ofPair = (r: number, w: number) => checked[3 * (r - 1) + w - 1]!.shortfalls;
-  expect(ofPair(2, 2)).toEqual([]);
-  expect(ofPair(1, 1)).toEqual([{ kind: "staleness", fraction: 0.1 }]);
-  expect(ofPair(1, 3)).toEqual([
+test("lists every shortfall of each quorum", () => {
+  const { checked } = recommendQuorum(ROWS, { staleness: 0.01, surviveNodes: 1, p99Ns: 5e6 });
+  const getShortfalls = (r: number, w: number) => checked[3 * (r - 1) + w - 1]!.shortfalls;
+  expect(getShortfalls(2, 2)).toEqual([]);
+  expect(getShortfalls(1, 1)).toEqual([{ kind: "staleness", fraction: 0.1 }]);
+  expect(getShortfalls(1, 3)).toEqual([
     { kind: "p99", of: "writes", ns: 6e6 },
+    // Writes tolerate the failure of zero nodes.
     { kind: "survive", of: "writes", nodes: 0 },
   ]);
 });
 
-test("where few reads were stale and few were counted, it says how many may be", () => {
+test("reports the upper bound on stale reads when too few reads were counted", () => {
   const row = {
     ...ROWS[0]!,
     staleReadFraction: 0,
     staleReadInterval: [0, 0.02] as [number, number],
   };
-  const { checked } = advise([row], { staleness: 0.01 });
+  const { checked } = recommendQuorum([row], { staleness: 0.01 });
   expect(checked[0]!.shortfalls).toEqual([{ kind: "staleness", fraction: 0, atMost: 0.02 }]);
 });
 
-test("reads and writes have limits of their own", () => {
-  // A replica more costs two milliseconds at the 99th percentile.
-  expect(bestOf({ staleness: 0.01, readP99Ns: 3e6 })).toBe("1 3");
-  expect(bestOf({ staleness: 0.01, writeP99Ns: 3e6 })).toBe("3 1");
-  expect(bestOf({ staleness: 0.01, p99Ns: 5e6 })).toBe("2 2");
-  expect(bestOf({ staleness: 0.01, p99Ns: 5e6, writeP99Ns: 3e6 })).toBeUndefined();
+test("reads and writes can have separate latency limits", () => {
+  // Each additional replica adds two milliseconds at the 99th percentile.
+  expect(findBest({ staleness: 0.01, readP99Ns: 3e6 })).toBe("1 3");
+  expect(findBest({ staleness: 0.01, writeP99Ns: 3e6 })).toBe("3 1");
+  expect(findBest({ staleness: 0.01, p99Ns: 5e6 })).toBe("2 2");
+  expect(findBest({ staleness: 0.01, p99Ns: 5e6, writeP99Ns: 3e6 })).toBeUndefined();
 });
 
-test("what was seen to be fresh is checked with the loss, what is promised is not", () => {
+test("staleness is also checked during a failure, unless freshness is guaranteed", () => {
   const fresh = { staleReadFraction: 0, staleReadInterval: [0, 0.0001] as [number, number] };
+  // `withLoss` is the staleness measured with the data centre "ap" partitioned away.
+  // `promisesFresh` is whether the quorums guarantee that every read sees all acknowledged writes.
   const loss = { of: ["ap"], staleReadFraction: 0.108, staleReadInterval: [0.1, 0.12] };
   const withLoss = loss as QuorumRow["withLoss"];
   const seen: QuorumRow = { ...ROWS[0]!, ...fresh, promisesFresh: false, withLoss };
   const findShortfalls = (row: QuorumRow, staleness: number) => {
-    return advise([row], { staleness }).checked[0]!.shortfalls;
+    return recommendQuorum([row], { staleness }).checked[0]!.shortfalls;
   };
   expect(findShortfalls(seen, 0.01)).toEqual([
     { kind: "staleness", fraction: 0.108, without: ["ap"] },
@@ -74,45 +91,61 @@ test("what was seen to be fresh is checked with the loss, what is promised is no
   expect(findShortfalls({ ...seen, withLoss: undefined }, 0)).toHaveLength(1);
 });
 
-test("if nothing fits, the one that misses the requirements by least is named", () => {
-  const nearestOf = (requirements: Parameters<typeof advise>[1]) => {
-    const { row, shortfalls } = advise(ROWS, requirements).nearest!;
+test("if no quorum meets the requirements, the nearest one is named", () => {
+  const findNearest = (requirements: Parameters<typeof recommendQuorum>[1]) => {
+    const { row, shortfalls } = recommendQuorum(ROWS, requirements).nearest!;
     return [row.r, row.w, ...shortfalls.map(({ kind }) => kind)];
   };
-  // 2 2 takes 4 ms where 3.9 ms are wanted; 1 1 would be stale.
-  expect(nearestOf({ staleness: 0, surviveNodes: 1, p99Ns: 3.9e6 })).toEqual([2, 2, "p99", "p99"]);
-  expect(advise(ROWS, { staleness: 0 }).nearest).toBeUndefined();
+  // R=2 W=2 takes 4 ms, but the limit is 3.9 ms. R=1 W=1 would return stale reads.
+  expect(findNearest({ staleness: 0, surviveNodes: 1, p99Ns: 3.9e6 })).toEqual([
+    2,
+    2,
+    "p99",
+    "p99",
+  ]);
+  expect(recommendQuorum(ROWS, { staleness: 0 }).nearest).toBeUndefined();
 });
 
-test("a limit within the interval of a figure is undecided", () => {
-  const waits = { p50: 1e6, p99: 4e6, p999: 9e6, p99Interval: [3e6, 5e6] as [number, number] };
+test("a limit within the interval of a metric is undecided", () => {
+  const latency = { p50: 1e6, p99: 4e6, p999: 9e6, p99Interval: [3e6, 5e6] as [number, number] };
   const row: QuorumRow = {
-    ...{ ...ROWS[0]!, readLatencyNs: waits },
-    ...{ staleReadFraction: 0.02, staleReadInterval: [0.01, 0.03] },
+    ...ROWS[0]!,
+    readLatencyNs: latency,
+    staleReadFraction: 0.02,
+    staleReadInterval: [0.01, 0.03],
   };
-  const verdictOf = (requirements: Parameters<typeof advise>[1]) => {
-    const { best, nearest } = advise([ROWS[8]!, row], requirements);
+  /**
+   * Returns whether `row` meets the requirements ("kept"), violates them ("broken") or may do
+   * either.
+   */
+  const findVerdict = (requirements: Parameters<typeof recommendQuorum>[1]) => {
+    const { best, nearest } = recommendQuorum([ROWS[8]!, row], requirements);
     if (best !== undefined) return best === row ? "kept" : "other";
     return isUndecided(nearest!, requirements) ? "undecided" : "broken";
   };
   const limits = [2.9e6, 3.9e6, 4.1e6, 5.1e6];
-  expect(limits.map((readP99Ns) => verdictOf({ readP99Ns }))).toEqual([
+  expect(limits.map((readP99Ns) => findVerdict({ readP99Ns }))).toEqual([
     ...["broken", "undecided", "undecided", "kept"],
   ]);
-  const shares = [0.009, 0.019, 0.021, 0.031].map((staleness) => ({ staleness, readP99Ns: 5.1e6 }));
-  expect(shares.map(verdictOf)).toEqual(["broken", "undecided", "undecided", "kept"]);
-  // What surely breaks another requirement is not undecided.
-  expect(verdictOf({ readP99Ns: 4.1e6, surviveNodes: 3 })).toBe("broken");
-  // Fresh reads are promised or not, however few were stale.
+  const stalenessLimits = [0.009, 0.019, 0.021, 0.031].map((staleness) => ({
+    staleness,
+    readP99Ns: 5.1e6,
+  }));
+  expect(stalenessLimits.map(findVerdict)).toEqual(["broken", "undecided", "undecided", "kept"]);
+  // A quorum that certainly violates another requirement is not undecided.
+  expect(findVerdict({ readP99Ns: 4.1e6, surviveNodes: 3 })).toBe("broken");
+  // A staleness of zero requires a guarantee, so measuring no stale reads does not make it
+  // undecided.
   const fresh: QuorumRow = { ...row, staleReadFraction: 0, staleReadInterval: [0, 0.01] };
-  const { nearest } = advise([fresh], { staleness: 0 });
+  const { nearest } = recommendQuorum([fresh], { staleness: 0 });
   expect(isUndecided(nearest!, { staleness: 0 })).toBe(false);
 });
 
-test("the worse of measurement and prediction decides", () => {
+test("the worse of the measured and the predicted staleness decides", () => {
   const lucky: QuorumRow = { ...ROWS[0]!, staleReadFraction: 0, staleReadInterval: [0, 0.007] };
   const check = (row: QuorumRow, predictedStaleFraction: number, staleness: number) => {
-    return advise([{ ...row, predictedStaleFraction }], { staleness }).checked[0]!.shortfalls;
+    return recommendQuorum([{ ...row, predictedStaleFraction }], { staleness }).checked[0]!
+      .shortfalls;
   };
   const far: QuorumRow = { ...lucky, farFromPrediction: true };
   expect(check(far, 0.3, 0.01)).toEqual([{ kind: "staleness", fraction: 0.3, isPredicted: true }]);
@@ -122,16 +155,16 @@ test("the worse of measurement and prediction decides", () => {
   expect(check(ROWS[0]!, 0, 0.01)).toEqual([{ kind: "staleness", fraction: 0.1 }]);
 });
 
-test("among near ties the smallest quorum is recommended", () => {
-  const withWrites = (r: number, p50: number): QuorumRow => {
+test("among quorums with nearly equal latency, the smallest is recommended", () => {
+  const createRowWithWriteLatency = (r: number, p50: number): QuorumRow => {
     return {
-      ...rowOf(r, 2),
+      ...createRow(r, 2),
       readLatencyNs: { p50: 0, p99: 0, p999: 0 },
       writeLatencyNs: { p50, p99: p50, p999: p50 },
     };
   };
-  const large = withWrites(3, 100);
-  const [near, far] = [withWrites(2, 104), withWrites(2, 106)];
-  expect(advise([large, near], {})).toMatchObject({ best: near, nearTies: [large] });
-  expect(advise([large, far], {})).toMatchObject({ best: large, nearTies: [] });
+  const large = createRowWithWriteLatency(3, 100);
+  const [near, far] = [createRowWithWriteLatency(2, 104), createRowWithWriteLatency(2, 106)];
+  expect(recommendQuorum([large, near], {})).toMatchObject({ best: near, nearTies: [large] });
+  expect(recommendQuorum([large, far], {})).toMatchObject({ best: large, nearTies: [] });
 });

@@ -1,4 +1,5 @@
-// The method of `quorum`: its plan, and how it continues after an interrupt.
+// Tests the `quorum` command, which sweeps over quorum settings: the runs that it plans, and how it
+// resumes after an interrupt. A run's `offer` is its load model.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -8,7 +9,7 @@ import { systemTimer } from "../../../../bench/measure/timer.ts";
 import { prepareQuorum } from "../../../../bench/methods/quorum/method.ts";
 import { QUORUM_FIELDS } from "../../../../bench/methods/quorum/spec.ts";
 import type { PlannedRun } from "../../../../bench/plan/planned-run.ts";
-import { onlyRow } from "../../../../bench/run/execute-run.ts";
+import { awaitSingleRow } from "../../../../bench/run/execute-run.ts";
 import { type ExecuteTrial, executeTrial } from "../../../../bench/run/execute-trial.ts";
 import { runBenchmark } from "../../../../bench/run/lifecycle.ts";
 import { systemClock } from "../../../../engines/storage/machine.ts";
@@ -18,17 +19,18 @@ import { cli } from "../../cli/run-cli.ts";
 const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-quorum-"));
 afterAll(() => fs.rmSync(dir, { recursive: true, force: true }));
 
-/** A simulation always gives the same row, so each is executed once for all tests. */
+/** A simulation always yields the same row, so each one runs only once for all tests. */
 const simulated = new Map<string, Row>();
 
-/** @param interruptAt the number of runs that end before the interrupt */
-async function sweep(input: object, out?: string, interruptAt?: number) {
+/** @param interruptAt the number of runs that finish before the interrupt */
+async function runSweep(input: object, out?: string, interruptAt?: number) {
   const controller = new AbortController();
   const executed: PlannedRun[] = [];
   const execute: ExecuteTrial = async function* (trial, observer, host) {
     const run = trial.runs[0]!;
     const key = JSON.stringify({ ...run, index: 0 });
-    if (!simulated.has(key)) simulated.set(key, await onlyRow(executeTrial(trial, observer, host)));
+    if (!simulated.has(key))
+      simulated.set(key, await awaitSingleRow(executeTrial(trial, observer, host)));
     if (executed.length === interruptAt) controller.abort();
     const partial = controller.signal.aborted;
     if (!partial) executed.push(run);
@@ -55,79 +57,81 @@ describe("an interrupted sweep", () => {
     ...TINY,
     dc: ["a:1", "b:1", "c:1"],
     wan: "10ms",
-    // The paced runs of both questions are equal, since they have 12 clients at most.
+    // The two client counts share their paced runs (slower reruns with think time), because those
+    // use at most 12 clients.
     clients: [12, 24],
     readLevel: "ONE",
     writeLevel: "ONE",
     staleness: 1,
     survive: ["dc=1", "nodes=1"],
   };
-  let complete: Awaited<ReturnType<typeof sweep>>;
+  let complete: Awaited<ReturnType<typeof runSweep>>;
   beforeAll(async () => {
-    complete = await sweep(spec);
+    complete = await runSweep(spec);
   }, 120_000);
 
-  test("continues at any point, and gives the document of an uninterrupted one", async () => {
+  test("resumes from any point, and yields the JSON output of an uninterrupted sweep", async () => {
     const { executed, details, result } = complete;
     expect(details.answers).toHaveLength(2);
     expect(executed.some(({ faults }) => faults.length > 0)).toBe(true);
     expect(executed.some(({ offer }) => offer.kind === "closed" && offer.thinkMs)).toBe(true);
     for (let count = 0; count < executed.length; count++) {
       const out = path.join(dir, `after-${count}`);
-      const first = await sweep(spec, out, count);
+      const first = await runSweep(spec, out, count);
       expect(first).toMatchObject({ isInterrupted: true, failures: [], result: { partial: true } });
-      const second = await sweep(spec, out);
+      const second = await runSweep(spec, out);
       expect(second.executed, `after ${count} runs`).toHaveLength(executed.length - count);
       expect(JSON.stringify(second.details.document)).toBe(JSON.stringify(details.document));
       expect(JSON.stringify(second.result.rows)).toBe(JSON.stringify(result.rows));
     }
   });
 
-  test("ends with a result that can be published, and that is not replaced", async () => {
+  test("ends with a publishable result, which a later sweep does not overwrite", async () => {
     const out = path.join(dir, "twice");
-    await sweep(spec, out, 1);
-    await sweep(spec, out, 2);
-    const { result, executed } = await sweep(spec, out);
+    await runSweep(spec, out, 1);
+    await runSweep(spec, out, 2);
+    const { result, executed } = await runSweep(spec, out);
     expect(result.sessions!.map(({ rowCount }) => rowCount)).toEqual([1, 2, executed.length]);
     expect(fs.readdirSync(out)).not.toContain("runs.jsonl");
     const checked = await cli("publish", "--check", out);
     expect(checked, checked.out + checked.err).toMatchObject({ exit: 0 });
-    await expect(sweep(spec, out)).rejects.toThrow(/--out .*twice/);
+    await expect(runSweep(spec, out)).rejects.toThrow(/--out .*twice/);
   });
 
-  test("is not continued by another spec", async () => {
+  test("cannot be resumed with a different spec", async () => {
     const out = path.join(dir, "other");
-    await sweep(spec, out, 1);
-    await expect(sweep({ ...spec, staleness: 0.5 }, out)).rejects.toThrow("another experiment");
+    await runSweep(spec, out, 1);
+    await expect(runSweep({ ...spec, staleness: 0.5 }, out)).rejects.toThrow("another experiment");
   });
 
-  test("is not continued after its file of latencies has changed", async () => {
+  test("cannot be resumed after its latency file has changed", async () => {
     const [out, latency] = [path.join(dir, "edited"), path.join(dir, "latency.csv")];
     const writeLatencies = (maxMs: number) => {
+      // The four legs of the WARS latency model: write, acknowledgement, read and response.
       const lines = [..."WARS"].map((leg) => `${leg},0,0.1\n${leg},1,${maxMs}\n`);
       fs.writeFileSync(latency, `leg,quantile,latencyMs\n${lines.join("")}`);
     };
-    const ofFile = { ...TINY, n: 1, clients: [1, 2], latency };
+    const specWithFile = { ...TINY, n: 1, clients: [1, 2], latency };
     writeLatencies(1);
-    await sweep(ofFile, out, 1);
+    await runSweep(specWithFile, out, 1);
     writeLatencies(9);
-    await expect(sweep(ofFile, out)).rejects.toThrow("another experiment");
+    await expect(runSweep(specWithFile, out)).rejects.toThrow("another experiment");
   });
 
-  test("had planned the first run of each question", async () => {
+  test("starts each client count with the run that --dry-run lists", async () => {
     const args =
       "--dc a:1,b:1,c:1 --wan 10ms --clients 12,24 --records 48 --operations 100 --seed 5";
     const levels = "--read-level ONE --write-level ONE --staleness 1 --survive dc=1";
     const { out } = await cli("quorum", ...`${args} ${levels} --dry-run --json`.split(" "));
-    const firsts = complete.executed.filter(({ faults, offer }) => {
+    const firstRuns = complete.executed.filter(({ faults, offer }) => {
       return faults.length === 0 && offer.kind === "closed" && !offer.thinkMs;
     });
-    expect(JSON.parse(out).runs).toEqual(firsts.map((run, index) => ({ ...run, index })));
+    expect(JSON.parse(out).runs).toEqual(firstRuns.map((run, index) => ({ ...run, index })));
   });
 });
 
 describe("a dry run", () => {
-  test("lists every R and W, and leaves nothing", async () => {
+  test("lists every R and W, and writes no files", async () => {
     const out = path.join(dir, "dry");
     const ran = await cli("quorum", "--n", "2", "--dry-run", "--out", out);
     expect(ran).toMatchObject({ exit: 0, err: "" });
@@ -138,14 +142,15 @@ describe("a dry run", () => {
     expect(fs.existsSync(out)).toBe(false);
   });
 
-  test("says which runs depend on results", async () => {
+  test("lists the runs that depend on earlier results", async () => {
     const args = "--dc a:3,b:3,c:3 --wan 40ms --staleness 0.01 --survive dc=1 --dry-run";
     const { out } = await cli("quorum", ...args.split(" "));
     expect(out).toContain(
-      "their results may add runs\n  LOCAL_ONE for reads and QUORUM for writes\n",
+      "more runs may follow, depending on the results\n  LOCAL_ONE " +
+        "for reads and QUORUM for writes\n",
     );
     expect(out).toMatch(
-      /the results decide on:\n {2}other pairs.*\n.*acknowledged.*\n.*slower run.*\n.*each loss/,
+      /on the results:\n {2}other pairs.*\n.*acknowledged.*\n.*slower rerun.*\n.*each loss/,
     );
   });
 });

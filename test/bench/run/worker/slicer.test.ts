@@ -1,19 +1,22 @@
 import fs from "node:fs";
 import path from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { SILENT } from "../../../../bench/measure/progress.ts";
+import { SILENT_PROGRESS } from "../../../../bench/measure/progress.ts";
 import { Slicer } from "../../../../bench/run/worker/slicer.ts";
 import { memoryModule } from "../../../../engines/memory/memory.ts";
 import { systemClock } from "../../../../engines/storage/machine.ts";
 import { inTempDir } from "../../../engines/support/stores.ts";
 
+// A `Slicer` divides a worker's measurement into time slices, so that several workers can alternate
+// on one machine. Settling is the syncing and compacting that a store does after a run.
+
 const SYNC_NS = 5e7;
 
-test("the syncs between slices are a part of what the store did after its writes", async () => {
+test("syncs between slices count towards the store's settling time", async () => {
   await inTempDir(async (dir) => {
     const slicer = new Slicer(dir, AbortSignal.abort());
     const slice = slicer.run(new Promise(() => {}), false);
-    slicer.hearing(SILENT).begin("run", true);
+    slicer.wrapProgress(SILENT_PROGRESS).begin("run", true);
     fs.writeFileSync(path.join(dir, "log"), new Uint8Array(8192));
     const sync = vi.spyOn(fs, "fdatasyncSync").mockImplementationOnce(() => {
       const endNs = systemClock.now() + SYNC_NS;
@@ -24,29 +27,32 @@ test("the syncs between slices are a part of what the store did after its writes
     sync.mockRestore();
     const { supports } = memoryModule;
     const settling = await slicer.settle({
-      ...{ supports, durability: "os", stats: () => ({}), flush: () => {} },
+      supports,
+      durability: "os",
+      stats: () => ({}),
+      flush: () => {},
     });
     expect(settling!.syncNs).toBeGreaterThanOrEqual(SYNC_NS);
   });
 });
 
-test("a slice that is due in a compaction does not stop the clock of the next run", async () => {
+test("a slice that expires in a compaction does not stop the next run's clock", async () => {
   vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "setImmediate"] });
   onTestFinished(() => void vi.useRealTimers());
   await inTempDir(async (dir) => {
     const slicer = new Slicer(dir, AbortSignal.abort());
     const compaction = Promise.withResolvers<void>();
     const first = slicer.run(compaction.promise, false);
-    const unfollow = slicer.time.follow(() => Number.POSITIVE_INFINITY);
-    slicer.hearing(SILENT).begin("compact", true);
+    const stopTracking = slicer.time.trackInFlight(() => Number.POSITIVE_INFINITY);
+    slicer.wrapProgress(SILENT_PROGRESS).begin("compact", true);
     await vi.advanceTimersByTimeAsync(100);
-    unfollow();
+    stopTracking();
     const { supports } = memoryModule;
     await slicer.settle({ supports, durability: "os", stats: () => ({}), flush: () => {} }, true);
     compaction.resolve();
     await first;
 
-    // The runner suspends the process at any point after the row, and later asks for the next one.
+    // The runner may suspend the process at any point after a row, and requests the next row later.
     vi.advanceTimersByTime(20);
     await Promise.resolve();
     void slicer.run(new Promise(() => {}), true);

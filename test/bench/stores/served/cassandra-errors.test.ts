@@ -1,62 +1,80 @@
 import driver from "cassandra-driver";
 import { expect, test } from "vitest";
-import { cassandraError } from "../../../../bench/stores/served/cassandra-errors.ts";
+import { translateCassandraError } from "../../../../bench/stores/served/cassandra-errors.ts";
 import { StoreError } from "../../../../bench/system/store-error.ts";
 
 const { errors, types } = driver;
 const { responseErrorCodes } = types;
 
-const answer = (code: number, message = "it says why") => new errors.ResponseError(code, message);
-const lost = Object.assign(new Error("Socket was closed"), { isSocketError: true });
+const createResponseError = (code: number, message = "message from the driver") =>
+  new errors.ResponseError(code, message);
+const socketError = Object.assign(new Error("Socket was closed"), { isSocketError: true });
 
 test.each([
-  ["a wrong password", answer(responseErrorCodes.badCredentials), "STORE_PASSWORD"],
-  ["no password", new errors.AuthenticationError("it says why"), "STORE_PASSWORD"],
-  ["a missing right", answer(responseErrorCodes.unauthorized), "STORE_PASSWORD"],
-  ["replicas that are down", answer(responseErrorCodes.unavailableException), "STORE_REPLICAS"],
-  ["replicas that fail", answer(responseErrorCodes.writeFailure), "STORE_REPLICAS"],
-  ["a slow write", answer(responseErrorCodes.writeTimeout), "STORE_TIMEOUT"],
-  ["a slow read", answer(responseErrorCodes.readTimeout), "STORE_TIMEOUT"],
-  ["silence", new errors.OperationTimedOutError("it says why"), "STORE_TIMEOUT"],
-  ["a lost connection", lost, "STORE_LOST"],
+  ["a wrong password", createResponseError(responseErrorCodes.badCredentials), "STORE_PASSWORD"],
+  ["no password", new errors.AuthenticationError("message from the driver"), "STORE_PASSWORD"],
+  ["a missing permission", createResponseError(responseErrorCodes.unauthorized), "STORE_PASSWORD"],
   [
-    "nobody there",
+    "replicas that are down",
+    createResponseError(responseErrorCodes.unavailableException),
+    "STORE_REPLICAS",
+  ],
+  ["replicas that fail", createResponseError(responseErrorCodes.writeFailure), "STORE_REPLICAS"],
+  ["a slow write", createResponseError(responseErrorCodes.writeTimeout), "STORE_TIMEOUT"],
+  ["a slow read", createResponseError(responseErrorCodes.readTimeout), "STORE_TIMEOUT"],
+  [
+    "a client-side timeout",
+    new errors.OperationTimedOutError("message from the driver"),
+    "STORE_TIMEOUT",
+  ],
+  ["a lost connection", socketError, "STORE_LOST"],
+  [
+    "a refused connection",
     new errors.NoHostAvailableError({ a: new Error("refused") }),
     "STORE_UNREACHABLE",
   ],
   [
-    "a port with TLS",
-    new errors.NoHostAvailableError({ a: new errors.OperationTimedOutError("it says why") }),
+    "a TLS port that never responds",
+    new errors.NoHostAvailableError({
+      a: new errors.OperationTimedOutError("message from the driver"),
+    }),
     "STORE_UNREACHABLE",
   ],
-  ["an unknown name", new errors.NoHostAvailableError({}, "no host"), "STORE_UNREACHABLE"],
+  ["an unknown host name", new errors.NoHostAvailableError({}, "no host"), "STORE_UNREACHABLE"],
   [
-    "what the only node says",
-    new errors.NoHostAvailableError({ a: answer(responseErrorCodes.badCredentials) }),
+    "the error of the only node, wrapped by the driver",
+    new errors.NoHostAvailableError({ a: createResponseError(responseErrorCodes.badCredentials) }),
     "STORE_PASSWORD",
   ],
   [
-    "a level for writes only",
-    answer(responseErrorCodes.invalid, "EACH_QUORUM ConsistencyLevel is only supported for writes"),
+    "a write-only level used for a read",
+    createResponseError(
+      responseErrorCodes.invalid,
+      "EACH_QUORUM ConsistencyLevel is only supported for writes",
+    ),
     "STORE_LEVEL",
   ],
   [
-    "ScyllaDB's refusal of transactions on tablets",
-    answer(
+    "ScyllaDB's rejection of transactions on tablets",
+    createResponseError(
       responseErrorCodes.invalid,
       "Cannot use LightWeight Transactions for table a.b: LWT is not yet supported with tablets",
     ),
     "STORE_UNSUPPORTED",
   ],
-  ["a node that joins", answer(responseErrorCodes.isBootstrapping), "STORE_UNREACHABLE"],
-  ["anything else", answer(responseErrorCodes.overloaded), "STORE_REFUSED"],
-])("%s is one line with a code", (_, error, code) => {
-  const made = cassandraError(error, "here:9042");
-  expect(made).toBeInstanceOf(StoreError);
-  expect(made).toMatchObject({ code, message: expect.stringMatching(/^here:9042: [^\n]+$/) });
+  [
+    "a bootstrapping node",
+    createResponseError(responseErrorCodes.isBootstrapping),
+    "STORE_UNREACHABLE",
+  ],
+  ["any other server error", createResponseError(responseErrorCodes.overloaded), "STORE_REFUSED"],
+])("%s becomes a one-line error with a code", (_, error, code) => {
+  const translated = translateCassandraError(error, "here:9042");
+  expect(translated).toBeInstanceOf(StoreError);
+  expect(translated).toMatchObject({ code, message: expect.stringMatching(/^here:9042: [^\n]+$/) });
 });
 
-test("a mistake of ringbench stays what it is", () => {
-  const mistake = new TypeError("Not a valid blob");
-  expect(cassandraError(mistake, "here")).toBe(mistake);
+test("a bug in ringbench is passed through unchanged", () => {
+  const bug = new TypeError("Not a valid blob");
+  expect(translateCassandraError(bug, "here")).toBe(bug);
 });

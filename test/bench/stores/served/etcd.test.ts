@@ -7,27 +7,36 @@ import { etcdKind } from "../../../../bench/stores/served/etcd.ts";
 import type { StoreUse } from "../../../../bench/stores/served/served-store.ts";
 import { parseStoreAddress } from "../../../../bench/stores/served/store-kinds.ts";
 import { hasProgram } from "../../../skips/skips.ts";
-import { freePort } from "../../../support/free-port.ts";
-import { endServers, startServer } from "../../../support/server-process.ts";
-import { storeCases } from "./store-cases.ts";
+import { findUnusedPort } from "../../../support/free-port.ts";
+import { startServer, stopServers } from "../../../support/server-process.ts";
+import { defineStoreTests } from "./store-cases.ts";
 
+// A store's `promise` is its consistency guarantee for reads, and `keepsWrites` is whether it
+// guarantees that no fault loses an acknowledged write. `claim()` marks a key space as owned by
+// ringbench.
+
+/** The default connection options: the key space, and the read and write consistency levels. */
 const USE: StoreUse = {
-  ...{ space: "case", read: "linearizable", write: "quorum", clients: 1, scans: false },
+  space: "case",
+  read: "linearizable",
+  write: "quorum",
+  clients: 1,
+  scans: false,
 };
 
-describe.skipIf(!hasProgram(process.env, ["etcd"]))("needs etcd", () => {
+describe.skipIf(!hasProgram(process.env, ["etcd"]))("the etcd store (needs etcd)", () => {
   const dir = mkdtempSync(join(tmpdir(), "ringbench-etcd-"));
   afterAll(() => rmSync(dir, { recursive: true, force: true }));
-  afterAll(endServers);
+  afterAll(stopServers);
 
-  /** Resolves to the port of a new store. */
+  /** Starts a new etcd server, and resolves to its port. */
   const start = async (scheme: "http" | "https", ...more: string[]): Promise<number> => {
-    const [port, peerPort] = [await freePort(), await freePort()];
+    const [port, peerPort] = [await findUnusedPort(), await findUnusedPort()];
     const url = `${scheme}://127.0.0.1:${port}`;
-    const own = ["--listen-client-urls", url, "--advertise-client-urls", url];
+    const clientUrls = ["--listen-client-urls", url, "--advertise-client-urls", url];
     const peers = ["--listen-peer-urls", `http://127.0.0.1:${peerPort}`];
     const data = ["--data-dir", join(dir, `${port}`), "--unsafe-no-fsync"];
-    await startServer("etcd", [...data, ...own, ...peers, ...more], port);
+    await startServer("etcd", [...data, ...clientUrls, ...peers, ...more], port);
     return port;
   };
   let port = 0;
@@ -39,16 +48,16 @@ describe.skipIf(!hasProgram(process.env, ["etcd"]))("needs etcd", () => {
     port = await start("http");
   });
 
-  storeCases({
+  defineStoreTests({
     connect,
-    intrude: async (space) => {
+    writeForeignData: async (space) => {
       const other = await connect({ space });
       await other.clients[0]!.put(new Uint8Array([1]), new Uint8Array([1]));
       await other.close();
     },
   });
 
-  test("the neighbours of a space stay when it is cleared", async () => {
+  test("clearing a key space leaves the adjacent key spaces intact", async () => {
     const stores = await Promise.all(["a", "a-b", "b"].map((space) => connect({ space })));
     for (const { clients } of stores) await clients[0]!.put(Buffer.from("k"), Buffer.from("v"));
     await stores[0]!.clear();
@@ -60,7 +69,7 @@ describe.skipIf(!hasProgram(process.env, ["etcd"]))("needs etcd", () => {
     }
   });
 
-  test("a serializable read promises less, and finds the same on one member", async () => {
+  test("serializable reads are eventually consistent, but fresh on one member", async () => {
     const store = await connect({ read: "serializable" });
     expect(store).toMatchObject({ copies: 1, durability: "group", promise: "eventual" });
     expect(store.keepsWrites).toBe(true);
@@ -71,8 +80,8 @@ describe.skipIf(!hasProgram(process.env, ["etcd"]))("needs etcd", () => {
     await store.close();
   });
 
-  test("nobody at the address, and an unknown certificate, are one line each", async () => {
-    await expect(connect({}, `etcd://127.0.0.1:${await freePort()}`)).rejects.toMatchObject({
+  test("an unreachable address and an untrusted certificate give one-line errors", async () => {
+    await expect(connect({}, `etcd://127.0.0.1:${await findUnusedPort()}`)).rejects.toMatchObject({
       code: "STORE_UNREACHABLE",
       message: expect.stringMatching(/^127\.0\.0\.1:\d+: No connection established; check .*$/),
     });
@@ -83,7 +92,7 @@ describe.skipIf(!hasProgram(process.env, ["etcd"]))("needs etcd", () => {
     });
   });
 
-  test("a full store says so, and still reads", async () => {
+  test("a full store rejects writes with STORE_FULL, and still serves reads", async () => {
     const full = await start("http", "--quota-backend-bytes", "100000");
     const store = await connect({}, `etcd://127.0.0.1:${full}`);
     const [client] = store.clients;
@@ -95,7 +104,7 @@ describe.skipIf(!hasProgram(process.env, ["etcd"]))("needs etcd", () => {
     await store.close();
   });
 
-  test("a value that is too large for the server ends the run, and says what to do", async () => {
+  test("a value that is too large for the server ends the run, with advice", async () => {
     const small = await start("http", "--max-request-bytes", "2000");
     for (const [at, bytes] of [
       [port, 1.5 * 2 ** 20],
@@ -106,7 +115,7 @@ describe.skipIf(!hasProgram(process.env, ["etcd"]))("needs etcd", () => {
       const [client] = store.clients;
       await expect(client!.put(Buffer.from("k"), Buffer.alloc(bytes))).rejects.toMatchObject({
         code: "STORE_UNSUPPORTED",
-        message: expect.stringMatching(/; take smaller values, or raise --max-request-bytes/),
+        message: expect.stringMatching(/; use smaller values, or raise --max-request-bytes/),
       });
       expect(client!.isFatal("STORE_UNSUPPORTED")).toBe(true);
       await store.clear();
@@ -114,46 +123,46 @@ describe.skipIf(!hasProgram(process.env, ["etcd"]))("needs etcd", () => {
     }
   });
 
-  test("a password without a name is that of another store", async () => {
+  test("a password in an address without a user name is ignored", async () => {
     const store = await connect({}, `etcd://:secret@127.0.0.1:${port}`);
     expect(await store.owner()).toBe("nobody");
     await store.close();
   });
 
-  test("a login that has ended is made again, for all requests that are refused", async () => {
-    const guarded = await start("http");
-    const endLogins = await demandPasswords(guarded);
+  test("an expired token is renewed, and all rejected requests are retried", async () => {
+    const authPort = await start("http");
+    const expireTokens = await enableAuthentication(authPort);
     vi.stubEnv("RINGBENCH_STORE_PASSWORD", "p@ss");
-    const { url } = await parseStoreAddress(`etcd://root@127.0.0.1:${guarded}`);
+    const { url } = await parseStoreAddress(`etcd://root@127.0.0.1:${authPort}`);
     vi.unstubAllEnvs();
     const store = await etcdKind.connect(url, USE);
     const [client] = store.clients;
-    for (let turn = 0; turn < 3; turn++) {
-      await client!.put(Buffer.from("k"), Buffer.from(`${turn}`));
-      await endLogins();
+    for (let round = 0; round < 3; round++) {
+      await client!.put(Buffer.from("k"), Buffer.from(`${round}`));
+      await expireTokens();
       const reads = Array.from({ length: 20 }, () => client!.get(Buffer.from("k")));
-      for (const { values } of await Promise.all(reads)) expect(String(values)).toBe(`${turn}`);
+      for (const { values } of await Promise.all(reads)) expect(String(values)).toBe(`${round}`);
     }
     await store.clear();
     await store.close();
   });
 
-  test("with passwords, only who has one comes in, and no message repeats it", async () => {
-    const guarded = await start("http");
-    await demandPasswords(guarded);
-    const place = `127.0.0.1:${guarded}`;
-    const store = await connect({}, `etcd://root:p%40ss@${place}`);
+  test("with authentication, a bad login is rejected without showing the password", async () => {
+    const authPort = await start("http");
+    await enableAuthentication(authPort);
+    const endpoint = `127.0.0.1:${authPort}`;
+    const store = await connect({}, `etcd://root:p%40ss@${endpoint}`);
     await store.claim();
     expect(await store.owner()).toBe("ringbench");
     await store.close();
-    for (const who of ["root:secret@", "nobody:secret@", ""]) {
-      const refused = connect({}, `etcd://${who}${place}`).then((open) => open.owner());
+    for (const login of ["root:secret@", "nobody:secret@", ""]) {
+      const refused = connect({}, `etcd://${login}${endpoint}`).then((open) => open.owner());
       await expect(refused).rejects.toMatchObject({
         code: "STORE_PASSWORD",
         message: expect.not.stringMatching("secret"),
       });
     }
-    await expect(connect({}, `etcd://me:100%secret@${place}`)).rejects.toMatchObject({
+    await expect(connect({}, `etcd://me:100%secret@${endpoint}`)).rejects.toMatchObject({
       code: "STORE_ADDRESS",
       message: expect.not.stringMatching("secret"),
     });
@@ -161,34 +170,34 @@ describe.skipIf(!hasProgram(process.env, ["etcd"]))("needs etcd", () => {
 });
 
 /**
- * Lets only root in, with the password "p@ss". Resolves to what ends the logins of root, as time
- * does: a new password, which is the same.
+ * Enables authentication for the user root, with the password "p@ss". Resolves to a function that
+ * invalidates root's tokens, as expiry would, by setting the same password again.
  */
-async function demandPasswords(port: number): Promise<() => Promise<void>> {
+async function enableAuthentication(port: number): Promise<() => Promise<void>> {
   const client = new Client(`127.0.0.1:${port}`, credentials.createInsecure());
   const metadata = new Metadata();
-  // All these messages are short texts in the fields 1, 2 and so on.
+  // Each of these protobuf messages consists of short strings in fields 1, 2 and so on.
   const encode = (texts: readonly string[]) => {
     return Buffer.concat(
       texts.map((text, i) => Buffer.from([(i + 1) * 8 + 2, text.length, ...Buffer.from(text)])),
     );
   };
-  const ask = (name: string, ...texts: string[]) => {
+  const callAuth = (name: string, ...texts: string[]) => {
     return new Promise<string>((resolve, reject) => {
       const path = `/etcdserverpb.Auth/${name}`;
-      client.makeUnaryRequest(path, encode, String, texts, metadata, (error, answer) => {
-        if (error === null) resolve(answer!);
+      client.makeUnaryRequest(path, encode, String, texts, metadata, (error, response) => {
+        if (error === null) resolve(response!);
         else reject(error);
       });
     });
   };
-  await ask("UserAdd", "root", "p@ss");
-  await ask("UserGrantRole", "root", "root");
-  await ask("AuthEnable");
+  await callAuth("UserAdd", "root", "p@ss");
+  await callAuth("UserGrantRole", "root", "root");
+  await callAuth("AuthEnable");
   return async () => {
     metadata.remove("token");
-    const [token] = /[a-zA-Z]{16}\.\d+/.exec(await ask("Authenticate", "root", "p@ss"))!;
+    const [token] = /[a-zA-Z]{16}\.\d+/.exec(await callAuth("Authenticate", "root", "p@ss"))!;
     metadata.set("token", token);
-    await ask("UserChangePassword", "root", "p@ss");
+    await callAuth("UserChangePassword", "root", "p@ss");
   };
 }

@@ -9,11 +9,14 @@ import type { LocalServers } from "../../../../bench/stores/served/local-servers
 import type { ServedStore } from "../../../../bench/stores/served/served-store.ts";
 import { systemClock } from "../../../../engines/storage/machine.ts";
 
-const WORLD = { clock: systemClock, timer: systemTimer };
+// Tests the Cassandra nodes that ringbench starts locally. A store's `claim()` creates its key
+// space and marks it as owned by ringbench. `recover()` brings the killed nodes back.
+
+const SYSTEM_TIME = { clock: systemClock, timer: systemTimer };
 const KEY = new Uint8Array([1]);
 
 let parent = "";
-const closing: (() => Promise<void>)[] = [];
+const cleanups: (() => Promise<void>)[] = [];
 
 beforeEach(() => {
   parent = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-cassandra-"));
@@ -21,7 +24,7 @@ beforeEach(() => {
 
 afterEach(async () => {
   vi.unstubAllEnvs();
-  for (const close of closing.splice(0).reverse()) await close();
+  for (const close of cleanups.splice(0).reverse()) await close();
   fs.rmSync(parent, { recursive: true, force: true });
 });
 
@@ -29,42 +32,44 @@ const start = (
   options: Partial<Parameters<typeof startLocalCassandra>[1]> = {},
 ): Promise<LocalServers> => {
   const shape = { nodes: 3, durability: "group", ...options } as const;
-  return startLocalCassandra(path.join(parent, "data"), shape, WORLD);
+  return startLocalCassandra(path.join(parent, "data"), shape, SYSTEM_TIME);
 };
 
-describe("without programs", () => {
-  test("who has none learns how to get them, and nothing is made", async () => {
+describe("without a Cassandra installation", () => {
+  test("the error explains how to install it, and no files are created", async () => {
     vi.stubEnv("CASSANDRA_HOME", undefined);
     vi.stubEnv("XDG_CACHE_HOME", parent);
     await expect(start()).rejects.toMatchObject({
       code: "STORE_PROGRAM",
-      message: expect.stringMatching(/^Cassandra is not on this machine: .* --download fetches/),
+      message: expect.stringMatching(/^Cassandra is not installed: .* --download to fetch/),
     });
     vi.stubEnv("PATH", parent);
     await expect(start({ downloads: true })).rejects.toMatchObject({
       code: "STORE_PROGRAM",
-      message: "Cassandra was not downloaded: Maven (mvn) is not installed",
+      message: "cannot download Cassandra: Maven (mvn) is not installed",
     });
     fs.rmdirSync(path.join(parent, "ringbench"));
     vi.stubEnv("CASSANDRA_HOME", parent);
     await expect(start()).rejects.toMatchObject({
       code: "STORE_PROGRAM",
-      message: expect.stringMatching(/where no Cassandra is: name the folder that has its lib$/),
+      message: expect.stringMatching(
+        /^no Cassandra installation found .*: set it to the folder that contains .* lib folder$/,
+      ),
     });
     expect(fs.readdirSync(parent)).toEqual([]);
   });
 });
 
 describe.skipIf(!process.env.CASSANDRA_HOME)("with CASSANDRA_HOME", () => {
-  test("a node that is started for os keeps its last write when it is killed", async () => {
+  test("a node started with durability os keeps its last write when killed", async () => {
     const use = { space: "case", read: "ONE", write: "ONE", clients: 1, scans: false };
     const connect = async (servers: LocalServers): Promise<ServedStore> => {
       const store = await cassandraKind.connect(new URL(servers.address), use);
-      closing.push(() => store.close());
+      cleanups.push(() => store.close());
       return store;
     };
     const servers = await start({ nodes: 1, durability: "os" });
-    closing.push(() => servers.close());
+    cleanups.push(() => servers.close());
     const store = await connect(servers);
     expect(store).toMatchObject({ durability: "group" });
     await store.claim();
@@ -73,18 +78,18 @@ describe.skipIf(!process.env.CASSANDRA_HOME)("with CASSANDRA_HOME", () => {
     await servers.restart("cassandra-1");
     expect((await (await connect(servers)).clients[0]!.get(KEY)).values).toHaveLength(1);
     await servers.close();
-    const others = await start({ nodes: 1, durability: "memory" });
-    closing.push(() => others.close());
-    expect(await connect(others)).toMatchObject({ durability: "memory" });
+    const memoryServers = await start({ nodes: 1, durability: "memory" });
+    cleanups.push(() => memoryServers.close());
+    expect(await connect(memoryServers)).toMatchObject({ durability: "memory" });
   });
 
-  test("a node that was away reads old values at ONE, and none at QUORUM", async () => {
+  test("a node that missed a write returns a stale value at ONE, not at QUORUM", async () => {
     const servers = await start();
-    closing.push(() => servers.close());
+    cleanups.push(() => servers.close());
     const connect = async (read: string): Promise<ServedStore> => {
       const use = { space: "case", read, write: "QUORUM", clients: 1, scans: false };
       const store = await cassandraKind.connect(new URL(servers.address), use);
-      closing.push(() => store.close());
+      cleanups.push(() => store.close());
       return store;
     };
     const put = ({ clients }: ServedStore, value: number) => {
@@ -95,10 +100,10 @@ describe.skipIf(!process.env.CASSANDRA_HOME)("with CASSANDRA_HOME", () => {
     expect(before).toMatchObject({ copies: 3, durability: "group" });
     await before.claim();
     await put(before, 1);
-    // A read from all repairs those that do not have it yet.
+    // A read at ALL repairs the replicas that do not have the write yet.
     expect(await get(before)).toBe(1);
     await servers.kill("cassandra-1");
-    // The clients know the others too. What was on its way to the first may be lost.
+    // The clients fail over to the other nodes. Requests in flight to the first node may be lost.
     await vi.waitFor(() => put(before, 2), { timeout: 600_000 });
     await servers.kill("cassandra-2");
     await servers.kill("cassandra-3");

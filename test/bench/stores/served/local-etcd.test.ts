@@ -11,25 +11,29 @@ import { systemClock } from "../../../../engines/storage/machine.ts";
 import { hasProgram } from "../../../skips/skips.ts";
 import { pause } from "../../../support/pause.ts";
 
+// Tests the etcd members that ringbench starts locally. `cut` partitions a member from the others,
+// which requires the option `canCut`, and `recover` undoes kills, pauses and partitions. `promote`
+// makes a member the leader. The option `keeps` preserves the data after closing.
+
 const KEY = btoa("key");
 
 let parent = "";
-const closing: (() => Promise<void>)[] = [];
+const cleanups: (() => Promise<void>)[] = [];
 
 beforeEach(() => {
   parent = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-etcd-"));
 });
 
 afterEach(async () => {
-  for (const close of closing.splice(0)) await close();
+  for (const close of cleanups.splice(0)) await close();
   fs.rmSync(parent, { recursive: true, force: true });
 });
 
 async function start(options: LocalOptions): Promise<LocalServers> {
-  const world = { clock: systemClock, timer: systemTimer };
+  const systemTime = { clock: systemClock, timer: systemTimer };
   const dir = path.join(parent, "data");
-  const servers = await startLocalEtcd(dir, { members: 3, ...options }, world);
-  closing.push(() => servers.close());
+  const servers = await startLocalEtcd(dir, { members: 3, ...options }, systemTime);
+  cleanups.push(() => servers.close());
   return servers;
 }
 
@@ -37,40 +41,40 @@ async function connect(address: string, read: string): Promise<ServedStore> {
   const { kind, url } = await parseStoreAddress(address);
   const use = { space: "case", read, write: "quorum", clients: 3, scans: false };
   const store = await kind.connect(url, use);
-  closing.unshift(() => store.close());
+  cleanups.unshift(() => store.close());
   return store;
 }
 
-/** Other tests may have the ports for a while. */
-async function startOnceFree(): Promise<LocalServers> {
+/** Retries, because other tests may hold the ports for a while. */
+async function startWhenPortsAreFree(): Promise<LocalServers> {
   for (;;) {
     try {
       return await start({});
     } catch (error) {
-      if (!/some are taken/.test(String(error))) throw error;
+      if (!/some are in use/.test(String(error))) throw error;
       await pause();
     }
   }
 }
 
-/** By the JSON that every member takes. The first one of the address is asked. */
-async function ask(address: string, call: string, request: object) {
+/** Calls the JSON API, which every member serves, on the first member in the address. */
+async function callKv(address: string, call: string, request: object) {
   const url = `${address.replace("etcd:", "http:").split(",")[0]}/v3/kv/${call}`;
-  const answer = await fetch(url, { method: "POST", body: JSON.stringify(request) });
-  expect(answer.status).toBe(200);
-  return (await answer.json()) as { readonly kvs?: readonly { readonly value: string }[] };
+  const response = await fetch(url, { method: "POST", body: JSON.stringify(request) });
+  expect(response.status).toBe(200);
+  return (await response.json()) as { readonly kvs?: readonly { readonly value: string }[] };
 }
 
 const put = (address: string, value: string) => {
-  return ask(address, "put", { key: KEY, value: btoa(value) });
+  return callKv(address, "put", { key: KEY, value: btoa(value) });
 };
 const get = async (address: string, serializable = false) => {
-  const { kvs = [] } = await ask(address, "range", { key: KEY, serializable });
+  const { kvs = [] } = await callKv(address, "range", { key: KEY, serializable });
   return kvs.map(({ value }) => atob(value)).join();
 };
 
-describe.skipIf(!hasProgram(process.env, ["etcd"]))("needs etcd", () => {
-  test("two of three members serve on, and one alone cannot lead", async () => {
+describe.skipIf(!hasProgram(process.env, ["etcd"]))("local etcd servers (needs etcd)", () => {
+  test("two of three members keep serving, but a single member cannot lead", async () => {
     const servers = await start({});
     expect(servers.names).toEqual(["etcd-1", "etcd-2", "etcd-3"]);
     const first = servers.address;
@@ -88,7 +92,7 @@ describe.skipIf(!hasProgram(process.env, ["etcd"]))("needs etcd", () => {
     expect(fs.readdirSync(parent)).toEqual([]);
   });
 
-  test("a member that is cut off stays behind, and catches up", async () => {
+  test("a partitioned member falls behind, and catches up when reconnected", async () => {
     const servers = await start({ canCut: true });
     const first = servers.address;
     await put(first, "before");
@@ -100,11 +104,12 @@ describe.skipIf(!hasProgram(process.env, ["etcd"]))("needs etcd", () => {
     expect(await get(first, true)).toBe("after");
   });
 
-  test("clients of a member that is cut off read old values only at serializable", async () => {
+  test("a partitioned member returns stale values only to serializable reads", async () => {
     const servers = await start({ canCut: true });
-    const old = await connect(servers.address, "serializable");
-    const exact = await connect(servers.address, "linearizable");
-    const write = (value: number) => old.clients[0]!.put(Buffer.from("k"), Buffer.from([value]));
+    const serializable = await connect(servers.address, "serializable");
+    const linearizable = await connect(servers.address, "linearizable");
+    const write = (value: number) =>
+      serializable.clients[0]!.put(Buffer.from("k"), Buffer.from([value]));
     const read = async ({ clients }: ServedStore, member: number) => {
       return (await clients[member]!.get(Buffer.from("k"))).values[0]?.[0];
     };
@@ -112,30 +117,34 @@ describe.skipIf(!hasProgram(process.env, ["etcd"]))("needs etcd", () => {
     await servers.recover();
     await servers.cut("etcd-3");
     await write(2);
-    expect([await read(old, 0), await read(old, 1), await read(old, 2)]).toEqual([2, 2, 1]);
-    // etcd gives up after seven seconds, which may pass on a busy machine.
-    const late = read(exact, 2).catch(({ code }) => code);
+    expect([
+      await read(serializable, 0),
+      await read(serializable, 1),
+      await read(serializable, 2),
+    ]).toEqual([2, 2, 1]);
+    // etcd times out after seven seconds, which a busy machine may exceed.
+    const late = read(linearizable, 2).catch(({ code }) => code);
     await servers.heal("etcd-3");
     expect([2, "STORE_TIMEOUT"]).toContain(await late);
   });
 
-  test("clients of a member that has died ask another one", async () => {
+  test("clients of a killed member fail over to another member", async () => {
     const servers = await start({});
     const store = await connect(servers.address, "linearizable");
     await store.clients[0]!.put(Buffer.from("k"), Buffer.from("v"));
     await servers.kill("etcd-1");
-    // What was under way is lost, and the others need a moment to elect.
+    // Requests in flight are lost, and the remaining members need a moment to elect a leader.
     const found = await vi.waitFor(() => store.clients[0]!.get(Buffer.from("k")), {
       timeout: 600_000,
     });
     expect(found.values).toEqual([Buffer.from("v")]);
   });
 
-  test("data that is kept is served again, at the same ports", async () => {
+  test("kept data is served again after a restart, on the same ports", async () => {
     const first = await start({ keeps: true, canCut: true });
     await put(first.address, "kept");
     await first.close();
-    const second = await startOnceFree();
+    const second = await startWhenPortsAreFree();
     expect(second.address).toBe(first.address);
     expect(await get(second.address)).toBe("kept");
   });

@@ -1,46 +1,52 @@
-// The cases that every store behind `ServedStore` must pass.
+// The test cases that every adapter for an external database server (`ServedStore`) must pass.
+// Foreign data is data that ringbench did not write.
 
 import { expect, test } from "vitest";
 import {
-  Lacking,
+  MissingFeatureError,
   STORE_CASES,
   type StoreCaseContext,
 } from "../../../../bench/stores/served/conformance.ts";
-import { enterSpace } from "../../../../bench/stores/served/served-store.ts";
+import { claimSpace } from "../../../../bench/stores/served/served-store.ts";
 
-interface Cases extends StoreCaseContext {
-  /** Writes, as somebody else, what would be in the way of the space. */
-  readonly intrude: (space: string) => Promise<void>;
+interface StoreTestOptions extends StoreCaseContext {
+  /** Writes foreign data that conflicts with the given key space. */
+  readonly writeForeignData: (space: string) => Promise<void>;
   /** Whether the store can scan keys in their order. Default: true. */
   readonly hasScans?: boolean;
-  /** What else the store has not. */
-  readonly lacks?: readonly string[];
+  /** Other features that the store does not support, as `MissingFeatureError` names them. */
+  readonly missingFeatures?: readonly string[];
 }
 
-export function storeCases({ connect, intrude, hasScans = true, lacks = [] }: Cases): void {
+export function defineStoreTests({
+  connect,
+  writeForeignData,
+  hasScans = true,
+  missingFeatures = [],
+}: StoreTestOptions): void {
   for (const { name, needs, run } of STORE_CASES) {
     if (needs === undefined || hasScans) {
       test(name, async () => {
-        const lacking = await run({ connect }).catch((error) => {
-          if (error instanceof Lacking) return error.message;
+        const missing = await run({ connect }).catch((error) => {
+          if (error instanceof MissingFeatureError) return error.message;
           throw error;
         });
-        if (lacking !== undefined) expect(lacks).toContain(lacking);
+        if (missing !== undefined) expect(missingFeatures).toContain(missing);
       });
     }
   }
 
-  test("keys of somebody else are refused, and stay", async () => {
+  test("a key space with foreign keys is rejected and left unchanged", async () => {
     const store = await connect({ space: "taken" });
-    const entry = { space: "taken", scans: false, place: "here" };
-    await intrude("taken");
+    const entry = { space: "taken", scans: false, endpoint: "here" };
+    await writeForeignData("taken");
     expect(await store.owner()).toBe("somebody else");
-    await expect(enterSpace(store, { ...entry, isNew: true })).rejects.toMatchObject({
+    await expect(claimSpace(store, { ...entry, isNew: true })).rejects.toMatchObject({
       code: "STORE_FOREIGN",
     });
-    const inTheWay = { connect: () => connect({ space: "taken" }) };
+    const occupied = { connect: () => connect({ space: "taken" }) };
     for (const { name, run } of STORE_CASES) {
-      await expect(run(inTheWay), name).rejects.toMatchObject({ code: "STORE_FOREIGN" });
+      await expect(run(occupied), name).rejects.toMatchObject({ code: "STORE_FOREIGN" });
     }
     expect(await store.owner()).toBe("somebody else");
     await store.clear();

@@ -3,31 +3,38 @@ import { createKeyspace } from "../../../../cluster/keyspace.ts";
 import { runCluster } from "../../../../cluster/simulation/cluster/cluster-run.ts";
 import {
   type ClusterPlan,
-  inOneCentre,
-  READ_ONLY_MODE,
-  USUAL_CLUSTER,
+  DEFAULT_CLUSTER_SHAPE,
+  NO_REPAIR_READ_MODE,
+  placeInOneDc,
 } from "../../../../cluster/simulation/cluster/plan.ts";
 import { defaultScenario } from "../../../../cluster/simulation/scenarios/default.ts";
 import { Random } from "../../../../workloads/random.ts";
 import { runScenario } from "../run-scenario.ts";
 
-const REST_MS = 5000;
+// A simulated run has a fault phase (`chaosMs`), a time to settle, and then an audit, which reads
+// every key and compares the replicas. The `shape` of a plan is the configuration of its cluster.
+
+const IDLE_MS = 5000;
 
 const PLAN: ClusterPlan = {
-  ...{ chaosMs: 100, calmMs: 100, restMs: REST_MS, faults: [], operations: [] },
+  chaosMs: 100,
+  settleMs: 100,
+  idleMs: IDLE_MS,
+  faults: [],
+  operations: [],
   nodes: [{ id: "n1", engine: "memory" }],
   shape: {
-    ringNodes: inOneCentre(["n1"]),
-    ...USUAL_CLUSTER,
+    ringNodes: placeInOneDc(["n1"]),
+    ...DEFAULT_CLUSTER_SHAPE,
     keyspace: createKeyspace({ name: "data", replicas: { dc1: 1 } }),
-    ask: { read: { count: 1 }, write: { count: 1 }, mode: READ_ONLY_MODE },
+    requestSettings: { read: { count: 1 }, write: { count: 1 }, mode: NO_REPAIR_READ_MODE },
   },
 };
 
-test("the idle time follows the audit, whichever of the two begins first", async () => {
+test("a run continues for the full idle period after the audit begins", async () => {
   for (let seed = 1; seed <= 8; seed++) {
     const { world, auditMs } = await runCluster(PLAN, new Random(seed), undefined);
-    expect(world.nowMs, `seed ${seed}`).toBeGreaterThanOrEqual(auditMs + REST_MS);
+    expect(world.nowMs, `seed ${seed}`).toBeGreaterThanOrEqual(auditMs + IDLE_MS);
   }
 });
 
@@ -41,9 +48,10 @@ async function runWithRebuild(rebuildMs: number) {
     operations: [0, 1].map((session) => ({ session, atMs: 1000, f: "get", key: "k" })),
     shape: {
       ...PLAN.shape,
-      ringNodes: inOneCentre(ids),
+      ringNodes: placeInOneDc(ids),
       keyspace: createKeyspace({ name: "data", replicas: { dc1: 3 } }),
-      ask: { read: { count: 3 }, write: { count: 3 }, mode: READ_ONLY_MODE },
+      requestSettings: { read: { count: 3 }, write: { count: 3 }, mode: NO_REPAIR_READ_MODE },
+      // A rebuild first waits for the writes in flight, which take up to `longestWriteMs`.
       antiEntropy: { intervalMs: 1e6, longestWriteMs: rebuildMs },
     },
   };
@@ -55,13 +63,13 @@ test("the audit and the last reads wait for a rebuild", async () => {
   expect(await runWithRebuild(40_000)).toEqual([]);
 });
 
-test("a rebuild that does not end is a violation", async () => {
+test("a rebuild that does not finish in time is a violation", async () => {
   expect(await runWithRebuild(100_000)).toContain(
     "n2 is still rebuilding 60 s after the planned start of the audit",
   );
 });
 
-test("seed 114 of default, whose rebuilds outlasted a fixed wait, violates nothing", async () => {
+test("default seed 114, whose rebuilds once outlasted a fixed wait, passes", async () => {
   const { violations } = await runScenario(defaultScenario, { seeds: [114], minutes: 1 });
   expect(violations.map(({ message }) => message)).toEqual([]);
 });

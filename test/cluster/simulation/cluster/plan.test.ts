@@ -6,8 +6,8 @@ import { drawPlan } from "../../../../cluster/simulation/simulate.ts";
 import { Random } from "../../../../workloads/random.ts";
 import { upTo } from "../run-scenario.ts";
 
-/** The maximum number of writes of one key from the begin of a fault to its end. */
-function writesMax({ faults, operations }: ClusterPlan): number {
+/** Returns the maximum number of writes to one key during a single fault. */
+function countMaxWritesDuringFault({ faults, operations }: ClusterPlan): number {
   const times = new Map<string, number[]>();
   for (const { f, key, atMs } of operations) {
     if (f !== "get") times.set(key, [...(times.get(key) ?? []), atMs]);
@@ -21,13 +21,14 @@ function writesMax({ faults, operations }: ClusterPlan): number {
 }
 
 test.each([deletes, hintsScenario])(
-  "$name: a write of a node that was away is remembered until it returns",
+  "$name: writes to one key during a fault never outnumber its remembered request IDs",
   (scenario) => {
     for (const seed of upTo(8)) {
       for (const minutes of [1, 3]) {
         const plan = drawPlan(scenario, new Random(seed), minutes) as ClusterPlan;
+        // The number of request IDs that a key remembers per actor, to recognise retries.
         const { requestMemory } = plan.shape.keyspace;
-        expect(writesMax(plan), `seed ${seed}`).toBeLessThanOrEqual(requestMemory);
+        expect(countMaxWritesDuringFault(plan), `seed ${seed}`).toBeLessThanOrEqual(requestMemory);
       }
     }
   },

@@ -4,30 +4,42 @@ import { isNightly, runScenario, upTo } from "../run-scenario.ts";
 
 const MINUTES = 0.2;
 
-interface Side {
+/** The metrics of the strict (`cp`) or the sloppy (`ap`) run. */
+interface RunMetrics {
+  /** The requests sent (`asked`) and successful (`answered`) on each side of the partition. */
   readonly minority: { readonly asked: number; readonly answered: number };
   readonly majority: { readonly asked: number; readonly availability: number };
   readonly reads: number;
   readonly staleReads: number;
   readonly keysWithSiblings: number;
+  /** The keys that still have siblings after a client has reconciled them. */
   readonly keysWithSiblingsAfter: number;
+  /** The keys whose replicas differ at the end. */
   readonly keysUnequal: number;
 }
 
-/** By what each is seen, and the first seed that shows it; a few of them every time. */
+/**
+ * Each bug, the checker that catches it, and the first seed that exposes it. Only the first bug is
+ * tested outside the nightly run. The "regular" checker enforces regular-register semantics.
+ */
 const BUGS = [
+  // A digest response is treated as if it contained the versions.
   ["digest-as-data", "regular", 1],
+  // A write does not replace the versions that its client had read.
   ["context-ignored", "reconciliation", 1],
+  // A read returns the response of a single replica.
   ["read-first-answer", "regular", 5],
 ].slice(0, isNightly ? 3 : 1) as [string, string, number][];
 
-describe("the scenario of one partition", () => {
-  test("strict quorums refuse the minority, sloppy ones answer it and reconcile", async () => {
+describe("the CAP scenario (one network partition)", () => {
+  test("strict quorums reject the minority; sloppy ones serve it and reconcile", async () => {
     const seeds = upTo(isNightly ? 100 : 1);
     const { violations, measures } = await runScenario(cap, {
-      ...{ seeds, minutes: MINUTES },
+      seeds,
+      minutes: MINUTES,
       onSeed: (_seed, { timeline = [], virtualMs }) => {
-        // Two sides are cut from each other under both settings, which run one after the other.
+        // The network is partitioned in both the strict and the sloppy run, which follow each
+        // other.
         const cuts = timeline.filter(({ kind }) => kind === "fault partition");
         expect(cuts.map(({ startMs }) => startMs > virtualMs / 2)).toEqual([
           false,
@@ -38,8 +50,11 @@ describe("the scenario of one partition", () => {
       },
     });
     expect(violations.map(({ seed, message }) => `seed ${seed}: ${message}`)).toEqual([]);
-    const figures = cap.figures!(measures.counts!) as unknown as Record<"cp" | "ap", Side>;
-    const { cp, ap } = figures;
+    const metrics = cap.computeMetrics!(measures.counts!) as unknown as Record<
+      "cp" | "ap",
+      RunMetrics
+    >;
+    const { cp, ap } = metrics;
     expect(cp.minority).toMatchObject({ answered: 0, availability: 0 });
     expect(cp.minority.asked).toBeGreaterThan(100 * seeds.length);
     expect(cp.majority.availability).toBeGreaterThan(0.99);
@@ -51,12 +66,13 @@ describe("the scenario of one partition", () => {
     expect(ap).toMatchObject({ keysWithSiblingsAfter: 0, keysUnequal: 0 });
   });
 
-  test("the same seed gives the same digest, and the history tells both runs apart", async () => {
+  test("a seed has a stable digest, and the history keeps the two runs apart", async () => {
     const digests: string[] = [];
     const run = (seeds: number[]) =>
       runScenario(cap, {
         seeds,
         minutes: 0.01,
+        // Run only the faults and operations with these indexes in the seed's plan.
         kept: { faults: [0, 1], operations: Array.from({ length: 60 }, (_, i) => i) },
         onSeed: (_seed, { digest, history }) => {
           digests.push(digest);
@@ -75,18 +91,21 @@ describe("the scenario of one partition", () => {
     expect(digests[2]).not.toBe(digests[0]);
   });
 
-  test("of a part of the plan nothing is claimed that only the whole shows", async () => {
+  test("a partial run skips the checks that need all faults and operations", async () => {
     const kept = { faults: [], operations: [0, 1] };
     const { violations } = await runScenario(cap, { seeds: [1], minutes: MINUTES, kept });
     expect(violations).toEqual([]);
   });
 
-  test.each(BUGS)("%s is caught by %s", async (planted, checker, seed) => {
-    const { violations } = await runScenario(cap, {
-      seeds: [seed],
-      minutes: MINUTES,
-      planted,
-    });
-    expect(violations.map((it) => it.checker)).toContain(checker);
-  });
+  test.each(BUGS)(
+    "the planted bug %s is caught by the %s checker",
+    async (planted, checker, seed) => {
+      const { violations } = await runScenario(cap, {
+        seeds: [seed],
+        minutes: MINUTES,
+        planted,
+      });
+      expect(violations.map((violation) => violation.checker)).toContain(checker);
+    },
+  );
 });

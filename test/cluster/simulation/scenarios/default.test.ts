@@ -1,10 +1,10 @@
 import fs from "node:fs";
 import path from "node:path";
 import { describe, expect, test } from "vitest";
-import { isRegular } from "../../../../cluster/simulation/cluster/plan.ts";
+import { guaranteesRegularReads } from "../../../../cluster/simulation/cluster/plan.ts";
 import { defaultScenario } from "../../../../cluster/simulation/scenarios/default.ts";
 import { hintsScenario } from "../../../../cluster/simulation/scenarios/hints.ts";
-import { reduce } from "../../../../cluster/simulation/shrink.ts";
+import { selectPlanSubset } from "../../../../cluster/simulation/shrink.ts";
 import {
   drawPlan,
   type SimulationOptions,
@@ -13,35 +13,46 @@ import {
 import { Random } from "../../../../workloads/random.ts";
 import { isNightly, runScenario, upTo } from "../run-scenario.ts";
 
-const SHORT = 0.1;
+const SHORT_MINUTES = 0.1;
 
 function run(options: Partial<SimulationOptions>): Promise<SimulationResult> {
-  return runScenario(defaultScenario, { seeds: [7], minutes: SHORT, ...options });
+  return runScenario(defaultScenario, { seeds: [7], minutes: SHORT_MINUTES, ...options });
 }
 
-/** In no scenario: a simulated node opens in no time, and its disk has room for a few hints. */
-const UNREACHED = ["a client came before the node was open", "hints could not be written again"];
+/**
+ * A probe mark is a coverage label that counts how often a simulation reaches a code path. No
+ * scenario reaches these two (a request that arrives during startup, and a failure to restore hints
+ * to a new engine): a simulated node starts instantly, and its disk always has space for a few
+ * hints.
+ */
+const UNREACHED_MARKS = [
+  "a client came before the node was open",
+  "hints could not be written again",
+];
 
 describe("the default scenario", () => {
-  test("a seed has one digest, and two seeds have two", async () => {
+  test("gives the same digest for one seed, and a different one for another", async () => {
     const first = await run({});
     expect(first).toEqual(await run({}));
     expect((await run({ seeds: [8] })).digest).not.toBe(first.digest);
   });
 
-  test("no promise is broken in a few short seeds", async () => {
+  test("violates no guarantee in short runs of a few seeds", async () => {
     const { violations, checked, operations, virtualHours } = await run({
       seeds: upTo(isNightly ? 8 : 4),
     });
     expect(violations.map(({ seed, message }) => `seed ${seed}: ${message}`)).toEqual([]);
     expect(operations / virtualHours / 3600).toBeGreaterThan(20);
+    // The checkers that ran. "answers" checks the replicas that a response names, "many" multi-key
+    // reads, "processes" unexpected errors, "regular" regular-register semantics, and "sessions"
+    // session guarantees.
     expect(Object.keys(checked).sort()).toEqual([
       ...["answers", "convergence", "hints", "liveness", "lost-writes", "many", "processes"],
       ...["regular", "sessions", "siblings"],
     ]);
   });
 
-  test("seeds differ in everything that can be set", () => {
+  test("varies every setting across seeds", () => {
     const seen = new Map<string, Set<string>>();
     const add = (name: string, value: unknown): void => {
       seen.set(name, (seen.get(name) ?? new Set()).add(JSON.stringify(value)));
@@ -50,13 +61,13 @@ describe("the default scenario", () => {
       const { shape, nodes, faults } = drawPlan(
         defaultScenario,
         new Random(seed),
-        SHORT,
+        SHORT_MINUTES,
       ) as never as {
-        shape: Parameters<typeof isRegular>[0];
+        shape: Parameters<typeof guaranteesRegularReads>[0];
         nodes: { engine: string }[];
         faults: { kind: string }[];
       };
-      const { keyspace, ask, ringNodes } = shape;
+      const { keyspace, requestSettings, ringNodes } = shape;
       add("nodes", nodes.length);
       add("centres", new Set(ringNodes.map(({ dc }) => dc)).size);
       for (const { engine } of nodes) add("engines", engine);
@@ -64,12 +75,13 @@ describe("the default scenario", () => {
       add("conflicts", keyspace.conflicts);
       add("quorum", keyspace.quorum);
       add("durability", keyspace.durability);
-      add("repair", ask.mode.repair);
-      add("fanOut", ask.mode.fanOut);
+      add("repair", requestSettings.mode.repair);
+      add("fanOut", requestSettings.mode.fanOut);
       add("pending", shape.pendingNode !== undefined);
-      add("regular", isRegular(shape));
-      if (ask.write.level !== undefined) add("write level", ask.write.level);
-      if (ask.read.level !== undefined) add("read level", ask.read.level);
+      add("regular", guaranteesRegularReads(shape));
+      if (requestSettings.write.level !== undefined)
+        add("write level", requestSettings.write.level);
+      if (requestSettings.read.level !== undefined) add("read level", requestSettings.read.level);
       for (const { kind } of faults) add("fault", kind);
     }
     const counts = Object.fromEntries([...seen].map(([name, values]) => [name, values.size]));
@@ -81,7 +93,7 @@ describe("the default scenario", () => {
     expect(counts.fault).toBeGreaterThan(12);
   });
 
-  test("the list of marks is that of the product, with those that hints alone reach", () => {
+  test("and the hints scenario list every probe mark in the production code", () => {
     const folders = ["", "replication", "versioning", "client"];
     const files = folders.flatMap((folder) => {
       const dir = path.join("cluster", folder);
@@ -94,23 +106,31 @@ describe("the default scenario", () => {
         found.add(site === "buggify" ? `buggify ${name}` : name!);
       }
     }
-    const listed = new Set([...defaultScenario.marks!, ...hintsScenario.marks!, ...UNREACHED]);
+    const listed = new Set([
+      ...defaultScenario.marks!,
+      ...hintsScenario.marks!,
+      ...UNREACHED_MARKS,
+    ]);
     expect([...found].sort()).toEqual([...listed].sort());
   });
 
   if (!isNightly) return;
 
-  test("what fails is made smaller, and still fails the same way", async () => {
+  test("shrinks a failing plan to a smaller one that fails the same checker", async () => {
+    // With this bug, a read waits for one replica too few. `kept` is the subset of the plan's
+    // faults and operations that still fails.
     const planted = { seeds: [1], planted: "read-one-less" };
     const { violations } = await run({ ...planted, shrinkAttemptsMax: 6 });
-    const { plan, kept, checker } = violations.find((it) => it.checker === "answers")!;
-    const smaller = reduce(plan, kept!);
+    const { plan, kept, checker } = violations.find(
+      (violation) => violation.checker === "answers",
+    )!;
+    const smaller = selectPlanSubset(plan, kept!);
     expect(smaller.operations.length).toBeLessThan(plan.operations.length / 10);
     const again = await run({ ...planted, kept: kept! });
-    expect(again.violations.map((it) => it.checker)).toContain(checker);
+    expect(again.violations.map((violation) => violation.checker)).toContain(checker);
   });
 
-  test("200 seeds of a minute: nothing is broken, and everything has happened", async () => {
+  test("passes 200 one-minute seeds, which reach every fault kind and mark", async () => {
     let fewest = Number.POSITIVE_INFINITY;
     const { violations, faultsByKind, marks } = await run({
       seeds: upTo(200),
@@ -125,7 +145,7 @@ describe("the default scenario", () => {
     for (const [kind, count] of Object.entries(faultsByKind)) {
       expect(count, kind).toBeGreaterThanOrEqual(200);
     }
-    const never = Object.entries(marks).filter(([, count]) => count === 0);
-    expect(never).toEqual([]);
+    const unreached = Object.entries(marks).filter(([, count]) => count === 0);
+    expect(unreached).toEqual([]);
   });
 });

@@ -9,22 +9,28 @@ import type {
 import { Random } from "../../../../workloads/random.ts";
 import { isNightly, runScenario, upTo } from "../run-scenario.ts";
 
-/** A few of them every time, from the first seed on that is known to show it. */
+/**
+ * Each bug, with the first seed known to expose it. Outside the nightly run, only the first three
+ * are tested, starting at that seed.
+ */
 const BUGS = [
-  ["consensus-amnesia-votes", 13],
-  ["consensus-retry-twice", 1],
-  ["consensus-stale-get", 1],
-  ["consensus-does-doubtful", 1],
-  ["consensus-early-answer", 1],
-  ["consensus-minority", 1],
-  ["consensus-no-promise", 1],
+  ["consensus-amnesia-votes", 13], // A voter that lost its disk votes again immediately.
+  ["consensus-retry-twice", 1], // A retry is applied again.
+  ["consensus-stale-get", 1], // A get reads from only a minority of the voters.
+  ["consensus-does-doubtful", 1], // An operation with an unknown outcome is applied again.
+  ["consensus-early-answer", 1], // A voter responds before its vote is on disk.
+  ["consensus-minority", 1], // One vote fewer than a majority is accepted.
+  ["consensus-no-promise", 1], // A voter forgets its promises.
 ] as const;
 
-/** Seeds in which registers forget on purpose, so that nothing is claimed of the cut. */
-const FORGETFUL: ReadonlySet<number> = new Set([2]);
+/**
+ * Seeds in which registers deliberately evict clients from their table for deduplicating retries,
+ * so that availability during the partition is not checked.
+ */
+const EVICTING_SEEDS: ReadonlySet<number> = new Set([2]);
 
-/** The cut of a data centre in the plan of a seed. */
-function cutOf(seed: number): PartitionFault | undefined {
+/** Returns the partition that cuts off a data centre in the plan of a seed, if there is one. */
+function findDcPartition(seed: number): PartitionFault | undefined {
   const { faults, shape } = drawPlan(linearizable, new Random(seed), 0.2) as ClusterPlan;
   return faults.find((fault): fault is PartitionFault => {
     if (fault.kind !== "partition" || fault.forMs !== 3000) return false;
@@ -34,7 +40,7 @@ function cutOf(seed: number): PartitionFault | undefined {
 }
 
 describe("the scenario of a linearizable keyspace", () => {
-  test("every key is linearizable, and most of what was asked is answered", async () => {
+  test("keeps every key linearizable, and serves most requests", async () => {
     let swapped = 0;
     const seeds = upTo(isNightly ? 200 : 3);
     const { violations, measures, faultsByKind } = await runScenario(linearizable, {
@@ -45,18 +51,19 @@ describe("the scenario of a linearizable keyspace", () => {
       },
     });
     expect(violations.map(({ seed, message }) => `seed ${seed}: ${message}`)).toEqual([]);
-    const figures = linearizable.figures!(measures.counts!);
+    const metrics = linearizable.computeMetrics!(measures.counts!);
     const {
-      linearizable: orders,
+      linearizable: results,
       asked,
       retried,
-    } = figures as unknown as {
+    } = metrics as unknown as {
       linearizable: Record<string, number>;
+      /** By operation type: the number of requests sent, and the fraction that succeeded. */
       asked: Record<string, { asked: number; availability: number }>;
       retried: number;
     };
-    expect(orders).toMatchObject({
-      linearizable: orders.histories,
+    expect(results).toMatchObject({
+      linearizable: results.histories,
       notLinearizable: 0,
       unknown: 0,
     });
@@ -70,37 +77,44 @@ describe("the scenario of a linearizable keyspace", () => {
   });
 
   test.each(BUGS.slice(0, isNightly ? BUGS.length : 3))(
-    "%s is caught by linearizability",
+    "catches the planted bug %s with the linearizability checker",
     async (planted, first) => {
-      // Each seed is a few hundred milliseconds; most bugs are seen by one of the first.
+      // Each seed takes a few hundred milliseconds, and most bugs are caught in the first few.
       for (let seed = isNightly ? 1 : first; seed <= (isNightly ? 1000 : 60); seed++) {
         const options = { seeds: [seed], minutes: 0.2, planted };
         const { violations } = await runScenario(linearizable, options);
         if (violations.some(({ checker }) => checker === "linearizability")) return;
       }
-      expect.fail("no seed shows it");
+      expect.fail("no seed exposes the bug");
     },
   );
 
-  test("with a data centre cut off the others go on, but not when all are", async () => {
-    const seed = upTo(60).find((it) => cutOf(it) !== undefined && !FORGETFUL.has(it))!;
+  test("stays available with one data centre cut off, but not with all of them", async () => {
+    const seed = upTo(60).find(
+      (candidate) => findDcPartition(candidate) !== undefined && !EVICTING_SEEDS.has(candidate),
+    )!;
     const plan = drawPlan(linearizable, new Random(seed), 0.2) as ClusterPlan;
-    const judged = async (faults: readonly SimulatedFault[]) => {
+    const checkAvailability = async (faults: readonly SimulatedFault[]) => {
       const random = new Random(seed).split("run");
       const { verdicts } = await linearizable.run({ ...plan, faults }, random, undefined);
-      const { operations, violations } = verdicts.find((it) => it.checker === "availability")!;
-      return { hasAsked: operations > 0, violations: violations.length };
+      const { operations, violations } = verdicts.find(
+        (candidate) => candidate.checker === "availability",
+      )!;
+      return { hasRequests: operations > 0, violations: violations.length };
     };
-    const cut = cutOf(seed)!;
-    expect(await judged(plan.faults)).toEqual({ hasAsked: true, violations: 0 });
+    const cut = findDcPartition(seed)!;
+    expect(await checkAvailability(plan.faults)).toEqual({ hasRequests: true, violations: 0 });
     const others = plan.shape.ringNodes.filter(({ id }) => !cut.group.includes(id));
     const group = others.filter(({ dc }) => dc === others[0]!.dc).map(({ id }) => id);
-    // Longer than a client waits.
+    // These partitions last longer than the client timeout.
     const longer = { ...cut, atMs: cut.atMs - 1, forMs: 4900 };
     const all = [...plan.faults, longer, { ...longer, group }];
-    expect(await judged(all)).toEqual({ hasAsked: true, violations: 1 });
-    // Without it there is nothing to judge.
-    const none = plan.faults.filter((fault) => fault.atMs !== cut.atMs);
-    expect(await judged(none)).toEqual({ hasAsked: false, violations: 0 });
+    expect(await checkAvailability(all)).toEqual({ hasRequests: true, violations: 1 });
+    // Without the partition there is nothing to check.
+    const withoutPartition = plan.faults.filter((fault) => fault.atMs !== cut.atMs);
+    expect(await checkAvailability(withoutPartition)).toEqual({
+      hasRequests: false,
+      violations: 0,
+    });
   });
 });

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import type { SeedPlan } from "../../../../cluster/simulation/scenario.ts";
 import { registerScenario } from "../../../../cluster/simulation/scenarios/register.ts";
-import { reduce } from "../../../../cluster/simulation/shrink.ts";
+import { selectPlanSubset } from "../../../../cluster/simulation/shrink.ts";
 import type {
   SimulationOptions,
   SimulationResult,
@@ -13,7 +13,7 @@ function run(options: Partial<SimulationOptions>): Promise<SimulationResult> {
 }
 
 describe("the register scenario", () => {
-  test("no promise is broken, while every kind of fault changes outcomes", async () => {
+  test("violates no guarantee, while every kind of fault takes effect", async () => {
     const seeds = upTo(isNightly ? 500 : 6);
     const minutes = isNightly ? 1 : 0.3;
     const { violations, faultsByKind, checked, marks } = await run({ seeds, minutes });
@@ -25,12 +25,13 @@ describe("the register scenario", () => {
       ].sort(),
     );
     expect(checked.linearizability).toBeGreaterThan(300 * seeds.length);
+    // Coverage marks name the code paths that were reached; "buggify" marks are forced rare events.
     expect(Object.keys(marks)).toEqual(
       expect.arrayContaining([
         "buggify a store is compacted",
-        "buggify consensus asks again early",
-        "consensus met its own request",
-        "consensus read finished a write",
+        "buggify consensus asks again early", // A request to the voters was resent early.
+        "consensus met its own request", // An earlier attempt was already decided.
+        "consensus read finished a write", // A read completed an unfinished write.
         "hashlog merge",
         "lsm compaction",
         "lsm flush",
@@ -39,8 +40,10 @@ describe("the register scenario", () => {
     );
   });
 
-  test.each(registerScenario.bugs)("$name is caught: $description", async ({ name }) => {
-    // The seeds that pass without it are the same. By day the search begins where one is known.
+  test.each(registerScenario.bugs)("catches the bug $name: $description", async ({ name }) => {
+    // These seeds pass without the bug. Outside the nightly run, start at a seed known to expose
+    // it.
+    // With "blind-store", a replica replaces a newer value with an older one.
     const first = !isNightly && name === "blind-store" ? 12 : 1;
     let isCaught = false;
     await run({
@@ -48,15 +51,19 @@ describe("the register scenario", () => {
       minutes: isNightly ? 0.5 : 0.3,
       planted: name,
       onSeed: (_seed, { verdicts }) => {
-        const judge = name === "silent-read" ? "liveness" : "linearizability";
-        isCaught = verdicts.some((it) => it.checker === judge && it.violations.length > 0);
+        // With "silent-read", the response to a completed read is never sent.
+        const checker = name === "silent-read" ? "liveness" : "linearizability";
+        isCaught = verdicts.some(
+          (verdict) => verdict.checker === checker && verdict.violations.length > 0,
+        );
       },
       isInterrupted: () => isCaught,
     });
     expect(isCaught).toBe(true);
   });
 
-  test.runIf(isNightly)("nightly: what fails is made smaller, and fails the same way", async () => {
+  test.runIf(isNightly)("nightly: shrinks a failing plan, keeping the failure", async () => {
+    // With this bug, half of the replicas count as a majority.
     const options = { seeds: [1], planted: "small-quorum" };
     let attempts = 0;
     const { violations } = await run({
@@ -65,8 +72,9 @@ describe("the register scenario", () => {
       onAttempt: () => attempts++,
     });
     expect(attempts).toBeGreaterThan(10);
+    // `kept` is the subset of the plan's faults and operations that still fails.
     const { plan, kept, checker } = violations[0]!;
-    const smaller: SeedPlan = reduce(plan, kept!);
+    const smaller: SeedPlan = selectPlanSubset(plan, kept!);
     expect(smaller.faults.length).toBeLessThan(plan.faults.length / 4);
     expect(smaller.operations.length).toBeLessThan(plan.operations.length / 20);
     const again = await run({ ...options, kept: kept! });

@@ -7,13 +7,13 @@ import { Worker } from "node:worker_threads";
 import { gzip, gzipSync } from "node:zlib";
 import { describe, expect, test } from "vitest";
 import {
-  realTurn,
+  runIsolated,
   StrayCallError,
-  whileForbidden,
+  waitForEventLoopTick,
 } from "../../../../cluster/simulation/world/guard.ts";
 
-/** What must not be asked for, by the name that the error has. */
-const STRAYS: Readonly<Record<string, () => unknown>> = {
+/** Calls that are forbidden in a simulation, keyed by the name that appears in the error. */
+const FORBIDDEN_CALLS: Readonly<Record<string, () => unknown>> = {
   setInterval: () => setInterval(() => {}, 1),
   setImmediate: () => setImmediate(() => {}),
   "Date.now": () => Date.now(),
@@ -31,56 +31,61 @@ const STRAYS: Readonly<Record<string, () => unknown>> = {
   "sqlite.prepare": () => new DatabaseSync(":memory:").prepare("SELECT 1"),
 };
 
-describe("the guard of virtual time", () => {
+describe("the guard against non-deterministic calls in a simulation", () => {
   test("a real timer fails the run, even when the code caught the error", async () => {
-    const stray = whileForbidden(async () => {
+    const stray = runIsolated(async () => {
       try {
         setTimeout(() => {}, 1);
       } catch {
-        // As a careless product would.
+        // Careless code under test would swallow the error like this.
       }
     });
     await expect(stray).rejects.toThrow(StrayCallError);
   });
 
-  test.each(Object.entries(STRAYS))("%s is out of reach, also after a turn", async (name, call) => {
-    await expect(whileForbidden(async () => void call())).rejects.toThrow(`${name} was called`);
-    const later = whileForbidden(async () => {
-      await realTurn();
-      call();
-    });
-    await expect(later).rejects.toThrow(StrayCallError);
-  });
+  test.each(Object.entries(FORBIDDEN_CALLS))(
+    "rejects %s, even after an event-loop tick",
+    async (name, call) => {
+      await expect(runIsolated(async () => void call())).rejects.toThrow(`${name} was called`);
+      const later = runIsolated(async () => {
+        await waitForEventLoopTick();
+        call();
+      });
+      await expect(later).rejects.toThrow(StrayCallError);
+    },
+  );
 
-  test("promises of files and timers are out of reach too", async () => {
-    const reading = whileForbidden(async () => void (await readFile("package.json")));
+  test("also rejects the promise-based file and timer functions", async () => {
+    const reading = runIsolated(async () => void (await readFile("package.json")));
     await expect(reading).rejects.toThrow("readFile was called");
-    const waiting = whileForbidden(async () => void (await pause(1)));
+    const waiting = runIsolated(async () => void (await pause(1)));
     await expect(waiting).rejects.toThrow("setTimeout was called");
   });
 
-  test("what gives the same whenever it is called is not", async () => {
-    await whileForbidden(async () => {
+  test("allows deterministic calls", async () => {
+    await runIsolated(async () => {
       expect(new Date(5).getTime()).toBe(5);
       expect(gzipSync(new Uint8Array(1)).length).toBeGreaterThan(1);
       expect(Math.max(1, 2)).toBe(2);
     });
   });
 
-  test("who lives in the same process, and is not of the run, is left in peace", async () => {
+  test("does not affect code in the same process that is not part of the run", async () => {
     const seen: unknown[] = [];
-    // Begun outside, it goes on while the run does.
-    const host = realTurn().then(() => seen.push(Date.now() > 0, existsSync("package.json")));
-    await whileForbidden(async () => {
-      for (let i = 0; i < 3; i++) await realTurn();
+    // This promise starts outside the run, and continues while the run is in progress.
+    const host = waitForEventLoopTick().then(() =>
+      seen.push(Date.now() > 0, existsSync("package.json")),
+    );
+    await runIsolated(async () => {
+      for (let i = 0; i < 3; i++) await waitForEventLoopTick();
       expect(seen).toEqual([true, true]);
     });
     await host;
   });
 
-  test("everything works again afterwards", async () => {
+  test("restores the real functions after the run", async () => {
     const before = [globalThis.Date, Date.now, setImmediate];
-    await expect(whileForbidden(async () => {})).resolves.toBeUndefined();
+    await expect(runIsolated(async () => {})).resolves.toBeUndefined();
     expect([globalThis.Date, Date.now, setImmediate]).toEqual(before);
     expect(existsSync("package.json")).toBe(true);
     expect(new DatabaseSync(":memory:").isOpen).toBe(true);

@@ -7,25 +7,26 @@ import { Random } from "../../../../workloads/random.ts";
 
 const DATAGRAMS = 2000;
 
-interface Seen {
+interface Deliveries {
   readonly numbers: number[];
   readonly timesUs: number[];
   readonly faults: Record<string, number>;
 }
 
-/** Sends so many datagrams from a to b, one each millisecond, over a link in that state. */
+/** Sends `DATAGRAMS` datagrams from a to b, one per millisecond, over a link in the given state. */
 async function sendAll(
   seed: number,
   state: Partial<LinkState>,
   slowness = 1,
   distance?: Distance,
-): Promise<Seen> {
+): Promise<Deliveries> {
   const random = new Random(seed);
   const counts = new FaultCounts();
   const scheduler = new Scheduler(random.split("ties"));
-  const ways = (from: string, to: string) => (`${from}${to}` === "ab" ? distance : undefined);
-  const network = new SimulatedNetwork(scheduler, random.split("network"), counts, ways);
-  const seen: Seen = { numbers: [], timesUs: [], faults: {} };
+  const getDistance = (from: string, to: string) =>
+    `${from}${to}` === "ab" ? distance : undefined;
+  const network = new SimulatedNetwork(scheduler, random.split("network"), counts, getDistance);
+  const seen: Deliveries = { numbers: [], timesUs: [], faults: {} };
   network.attach("b", (from, datagram) => {
     expect(from).toBe("a");
     seen.numbers.push(datagram[0]! + 256 * datagram[1]!);
@@ -36,6 +37,7 @@ async function sendAll(
   network.addSlowness("b", slowness - 1);
   for (let i = 0; i < DATAGRAMS; i++) {
     const datagram = new Uint8Array([i % 256, i >>> 8]);
+    // A "plain" event leaves no pending promises, so the scheduler need not wait for any.
     scheduler.schedule(1000 * i, () => network.send("a", "b", datagram), "plain");
   }
   await scheduler.run(10_000_000);
@@ -43,7 +45,7 @@ async function sendAll(
 }
 
 describe("the simulated network", () => {
-  test("delivers everything once when nothing is wrong, each with a delay", async () => {
+  test("delivers each datagram once, with a delay, when there are no faults", async () => {
     const { numbers, timesUs, faults } = await sendAll(1, {});
     expect([...numbers].sort((a, b) => a - b)).toEqual(
       Array.from({ length: DATAGRAMS }, (_, i) => i),
@@ -54,29 +56,29 @@ describe("the simulated network", () => {
     expect(faults).toEqual({});
   });
 
-  test("loses and doubles about as many as it was told, and counts them", async () => {
+  test("drops and duplicates about the configured percentage, and counts them", async () => {
     const lost = await sendAll(2, { lossPercent: 10 });
     expect(lost.faults.loss).toBe(DATAGRAMS - lost.numbers.length);
     expect(lost.faults.loss! / DATAGRAMS).toBeCloseTo(0.1, 1);
-    const twice = await sendAll(3, { duplicatePercent: 20 });
-    expect(twice.faults.duplicate).toBe(twice.numbers.length - DATAGRAMS);
-    expect(twice.faults.duplicate! / DATAGRAMS).toBeCloseTo(0.2, 1);
+    const duplicated = await sendAll(3, { duplicatePercent: 20 });
+    expect(duplicated.faults.duplicate).toBe(duplicated.numbers.length - DATAGRAMS);
+    expect(duplicated.faults.duplicate! / DATAGRAMS).toBeCloseTo(0.2, 1);
   });
 
-  test("to another data centre there is the way, the same on a slow node", async () => {
+  test("adds the WAN delay between data centres, which a slow node does not multiply", async () => {
     const distance = { oneWayMs: 100, jitterMs: 20 };
-    const wayMs = async (slowness: number): Promise<number[]> => {
+    const measureDelaysMs = async (slowness: number): Promise<number[]> => {
       const { numbers, timesUs } = await sendAll(5, {}, slowness, distance);
       return numbers.map((number, i) => timesUs[i]! / 1000 - number).sort((a, b) => a - b);
     };
-    const ways = await wayMs(1);
-    expect(ways[0]).toBeGreaterThan(100);
-    expect(ways[DATAGRAMS / 2]).toBeLessThan(106);
-    expect(ways.at(-1)).toBeLessThan(125);
-    expect((await wayMs(10))[DATAGRAMS / 2]).toBeLessThan(112);
+    const delaysMs = await measureDelaysMs(1);
+    expect(delaysMs[0]).toBeGreaterThan(100);
+    expect(delaysMs[DATAGRAMS / 2]).toBeLessThan(106);
+    expect(delaysMs.at(-1)).toBeLessThan(125);
+    expect((await measureDelaysMs(10))[DATAGRAMS / 2]).toBeLessThan(112);
   });
 
-  test("what must not arrive twice does not", async () => {
+  test('never duplicates a datagram that is sent in "once" mode', async () => {
     const scheduler = new Scheduler(new Random(1));
     const network = new SimulatedNetwork(scheduler, new Random(2), new FaultCounts());
     let received = 0;
@@ -90,32 +92,32 @@ describe("the simulated network", () => {
     expect(received).toBe(3);
   });
 
-  test("a link that is cut drops, and says by what", async () => {
-    const parted = await sendAll(4, { partitions: 1 });
-    expect(parted.numbers).toEqual([]);
-    expect(parted.faults).toEqual({ partition: DATAGRAMS });
+  test("a cut link drops datagrams, and counts them by kind of fault", async () => {
+    const partitioned = await sendAll(4, { partitions: 1 });
+    expect(partitioned.numbers).toEqual([]);
+    expect(partitioned.faults).toEqual({ partition: DATAGRAMS });
     expect((await sendAll(4, { oneWayCuts: 1 })).faults).toEqual({ "one-way": DATAGRAMS });
   });
 
-  test("a clogged link delivers nothing before the clog is over, and then all", async () => {
+  test("a clogged link holds all datagrams until the clog ends, then delivers them", async () => {
     const { numbers, timesUs, faults } = await sendAll(5, { cloggedUntilUs: 1_000_000 });
     expect(numbers.length).toBe(DATAGRAMS);
     expect(Math.min(...timesUs)).toBeGreaterThan(1_000_000);
     expect(faults.clog).toBe(1000);
   });
 
-  test("reordering lets later ones overtake; a slow node takes longer", async () => {
+  test("reordering lets later datagrams overtake, and a slow node adds delay", async () => {
     const plain = await sendAll(6, {});
     expect(plain.faults.reorder).toBeUndefined();
     const reordered = await sendAll(6, { reorderPercent: 50 });
     expect(reordered.faults.reorder!).toBeGreaterThan(DATAGRAMS / 10);
     const slow = await sendAll(6, {}, 20);
-    const last = (seen: Seen): number => seen.timesUs.at(-1)!;
-    expect(last(slow)).toBeGreaterThan(last(plain));
+    const getLastArrivalUs = (seen: Deliveries): number => seen.timesUs.at(-1)!;
+    expect(getLastArrivalUs(slow)).toBeGreaterThan(getLastArrivalUs(plain));
     expect(slow.faults["slow-node"]).toBe(DATAGRAMS);
   });
 
-  test("a seed gives the same deliveries again, another one others", async () => {
+  test("the same seed gives the same deliveries, and another seed does not", async () => {
     const state = { lossPercent: 10, duplicatePercent: 10, reorderPercent: 10 };
     expect(await sendAll(7, state)).toEqual(await sendAll(7, state));
     expect(await sendAll(7, state)).not.toEqual(await sendAll(8, state));

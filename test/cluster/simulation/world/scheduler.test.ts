@@ -3,20 +3,21 @@ import { describe, expect, test } from "vitest";
 import { Scheduler } from "../../../../cluster/simulation/world/scheduler.ts";
 import { Random } from "../../../../workloads/random.ts";
 
-function schedulerOf(seed: number): Scheduler {
+function createScheduler(seed: number): Scheduler {
   return new Scheduler(new Random(seed));
 }
 
-describe("virtual time", () => {
-  test("events run in the order of their times, in whichever they were asked for", async () => {
+describe("the virtual-time scheduler", () => {
+  test("runs events in time order, whatever order they were scheduled in", async () => {
     await fc.assert(
       fc.asyncProperty(
         fc.array(fc.nat(1000), { maxLength: 3000 }),
         fc.nat(),
         async (delays, seed) => {
-          const scheduler = schedulerOf(seed);
+          const scheduler = createScheduler(seed);
           const seen: number[] = [];
           for (const delay of delays) {
+            // A "plain" event leaves no pending promises, so the scheduler need not wait for any.
             scheduler.schedule(delay, () => seen.push(scheduler.nowUs), "plain");
           }
           await scheduler.run(2000);
@@ -29,9 +30,9 @@ describe("virtual time", () => {
     );
   });
 
-  test("events of one instant come in an order of the seed's own", async () => {
-    const orderOf = async (seed: number): Promise<string> => {
-      const scheduler = schedulerOf(seed);
+  test("runs simultaneous events in an order that the seed determines", async () => {
+    const recordOrder = async (seed: number): Promise<string> => {
+      const scheduler = createScheduler(seed);
       let order = "";
       for (const name of "abcdefgh") {
         scheduler.schedule(5, () => {
@@ -41,14 +42,14 @@ describe("virtual time", () => {
       await scheduler.run(5);
       return order;
     };
-    expect(await orderOf(1)).toBe(await orderOf(1));
+    expect(await recordOrder(1)).toBe(await recordOrder(1));
     const orders = new Set<string>();
-    for (let seed = 0; seed < 10; seed++) orders.add(await orderOf(seed));
+    for (let seed = 0; seed < 10; seed++) orders.add(await recordOrder(seed));
     expect(orders.size).toBeGreaterThan(8);
   });
 
-  test("promises settle before the next event, however many they are", async () => {
-    const scheduler = schedulerOf(1);
+  test("settles a promise chain of any length before the next event", async () => {
+    const scheduler = createScheduler(1);
     const seen: string[] = [];
     const work = async (): Promise<void> => {
       for (let i = 0; i < 1000; i++) await undefined;
@@ -60,8 +61,8 @@ describe("virtual time", () => {
     expect(seen).toEqual(["settled at 1", "next"]);
   });
 
-  test("what was cancelled does not run, and its handle harms no later event", async () => {
-    const scheduler = schedulerOf(1);
+  test("skips a cancelled event, and its stale handle cannot cancel a later one", async () => {
+    const scheduler = createScheduler(1);
     const seen: string[] = [];
     const first = scheduler.schedule(1, () => seen.push("first"));
     scheduler.cancel(first);
@@ -73,8 +74,8 @@ describe("virtual time", () => {
     expect(seen).toEqual(["second"]);
   });
 
-  test("an event may end the run, and the rest stays for the next", async () => {
-    const scheduler = schedulerOf(1);
+  test("honours the stop condition, and keeps the other events for the next run", async () => {
+    const scheduler = createScheduler(1);
     const seen: number[] = [];
     for (const delay of [1, 2, 3]) scheduler.schedule(delay, () => seen.push(delay));
     await scheduler.run(10, () => seen.length === 2);
@@ -83,7 +84,8 @@ describe("virtual time", () => {
     expect(seen).toEqual([1, 2, 3]);
   });
 
-  test("nothing can be scheduled in the past", () => {
-    expect(() => schedulerOf(1).schedule(-1, () => {})).toThrow("I1");
+  test("rejects an event that is scheduled in the past", () => {
+    // Invariant I1 of scheduler.ts: time never runs backwards.
+    expect(() => createScheduler(1).schedule(-1, () => {})).toThrow("I1");
   });
 });

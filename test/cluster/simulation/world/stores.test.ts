@@ -4,10 +4,13 @@ import { World } from "../../../../cluster/simulation/world/world.ts";
 import { Random } from "../../../../workloads/random.ts";
 
 const NODES = ["hashlog", "lsm", "memory"].map((engine) => ({ id: engine, engine }));
-const COMPACTED = "buggify a store is compacted";
+/** A mark counts how often a code path was reached. This one is a compaction forced at random. */
+const FORCED_COMPACTION_MARK = "buggify a store is compacted";
 
-/** Marks of a run in which each store overwrites 100 keys with 600 KB in all. */
-async function marksOf(seed: number): Promise<Record<string, number>> {
+/**
+ * Returns the probe marks of a run in which each store overwrites 100 keys with 600 KB in total.
+ */
+async function collectMarks(seed: number): Promise<Record<string, number>> {
   const modules = await loadEngines(NODES);
   const world = new World({
     random: new Random(seed),
@@ -15,6 +18,7 @@ async function marksOf(seed: number): Promise<Record<string, number>> {
     faults: [],
     boot: (runtime, watch) => ({
       async start() {
+        // `watch` reports a rejected background promise as an error of the run.
         const engine = await openStore(modules.get(runtime.nodeId)!, runtime, watch);
         const value = new Uint8Array(300);
         const write = async (count: number): Promise<void> => {
@@ -32,11 +36,12 @@ async function marksOf(seed: number): Promise<Record<string, number>> {
 }
 
 describe("the stores of a simulation", () => {
-  test("do by themselves, within seconds, all that large stores do", async () => {
+  test("flush, merge, compact and snapshot on their own within seconds", async () => {
     const marks = new Set<string>();
     for (let seed = 1; seed <= 4; seed++) {
-      const passed = Object.keys(await marksOf(seed));
-      if (!passed.includes(COMPACTED)) for (const mark of passed) marks.add(mark);
+      const seedMarks = Object.keys(await collectMarks(seed));
+      if (!seedMarks.includes(FORCED_COMPACTION_MARK))
+        for (const mark of seedMarks) marks.add(mark);
     }
     expect([...marks]).toEqual(
       expect.arrayContaining(["hashlog merge", "lsm compaction", "lsm flush", "memory snapshot"]),

@@ -1,4 +1,5 @@
-// One end of a stream, whose other end does what the test says.
+// Tests a link, which is one end of a gRPC stream with credit-based flow control. The test controls
+// the other end.
 
 import { expect, test } from "vitest";
 import { decodeFrame, encodeFrame, Link } from "../../../../cluster/transport/grpc/link.ts";
@@ -8,70 +9,71 @@ const MIB = 1024 * 1024;
 
 class OtherEnd {
   nowMs = 1000;
-  ended = 0;
-  /** Bytes of datagrams that came here. */
+  endCalls = 0;
+  /** The total size of the datagrams that the link has sent to this end. */
   sentBytes = 0;
-  readonly waited: number[] = [];
-  rooms = 0;
+  /** The queueing delay that the link reported for each received datagram. */
+  readonly waitsMs: number[] = [];
+  creditEvents = 0;
   readonly link: Link;
 
-  /** @param reads Whether what is written here leaves the process at once. */
+  /** @param reads Whether this end reads, so that the link's writes complete immediately. */
   constructor(reads: boolean) {
     const stream = {
       write: (frame: Buffer, done: () => void) => {
         this.sentBytes += decodeFrame(frame, () => {}).datagramBytes;
         if (reads) done();
       },
-      end: () => this.ended++,
+      end: () => this.endCalls++,
     };
     const other = { cluster: "c", node: "b", address: "h:1", sinceMs: 1 };
     const ends = { other, isDialledHere: true, isReadOnly: false };
     this.link = new Link(stream, ends, {
       clock: { nowMs: () => this.nowMs },
-      onDatagram: (_from, _datagram, waitedMs) => this.waited.push(waitedMs),
+      onDatagram: (_from, _datagram, waitedMs) => this.waitsMs.push(waitedMs),
       onFields: () => {},
-      onRoom: () => this.rooms++,
+      onCredit: () => this.creditEvents++,
     });
   }
 }
 
-test("who grants room for ever and reads nothing is cut off, with little kept for it", () => {
+test("a peer that grants credit but never reads is disconnected at a buffer limit", () => {
   const end = new OtherEnd(false);
   const datagrams = Array.from({ length: 64 }, () => new Uint8Array(MIB));
-  let given = 0;
-  while (end.ended === 0 && given < 1000) {
+  let accepted = 0;
+  while (end.endCalls === 0 && accepted < 1000) {
     end.link.receive(encodeFrame([], 0, Number.MAX_SAFE_INTEGER));
-    given += end.link.send(datagrams);
+    accepted += end.link.send(datagrams);
   }
-  expect(end.ended).toBe(1);
+  expect(end.endCalls).toBe(1);
   expect(end.sentBytes).toBeLessThanOrEqual(64 * MIB + 9 * MIB);
 });
 
-test("a large answer cuts nobody off, and one that no message can carry is not sent", () => {
+test("a large response keeps the link open, and an oversized one is dropped", () => {
   const end = new OtherEnd(false);
   const peer = new Peer();
   peer.link = end.link;
   for (const mib of [300, 70]) peer.push(new Uint8Array(mib * MIB));
   peer.flush();
-  expect(end).toMatchObject({ ended: 0, sentBytes: 70 * MIB });
+  expect(end).toMatchObject({ endCalls: 0, sentBytes: 70 * MIB });
 });
 
-test("no grant makes more room than the window", () => {
+test("granted credit is capped at the window size", () => {
   const end = new OtherEnd(true);
   const datagrams = Array.from({ length: 64 }, () => new Uint8Array(MIB));
   expect(end.link.send(datagrams)).toBe(8);
   expect(end.link.send(datagrams)).toBe(0);
   end.link.receive(encodeFrame([], 0, 1e12));
-  expect(end.rooms).toBe(1);
+  expect(end.creditEvents).toBe(1);
   expect(end.link.send(datagrams)).toBe(8);
 });
 
-test("it is told how long a datagram has waited, where the frame says when it left", () => {
+test("a link reports the queueing delay of datagrams whose frame has a send time", () => {
   const end = new OtherEnd(true);
   const datagram = new Uint8Array(3);
   end.link.receive(encodeFrame([datagram], 3, 0, 50_000));
   end.nowMs += 700;
   end.link.receive(encodeFrame([datagram, datagram], 6, 0, 50_100));
   end.link.receive(encodeFrame([datagram], 3, 0));
-  expect(end.waited).toEqual([0, 600, 600, 0]);
+  expect(end.waitsMs).toEqual([0, 600, 600, 0]);
 });

@@ -1,53 +1,58 @@
-// Real sockets of this machine, within one process.
+// Tests the gRPC network over real loopback sockets, within one process.
 
 import { credentials } from "@grpc/grpc-js";
 import { afterEach, describe, expect, test, vi } from "vitest";
 import { systemTimer } from "../../../../bench/measure/timer.ts";
 import type { NodeTimers } from "../../../../cluster/runtime.ts";
 import { Access } from "../../../../cluster/transport/grpc/access.ts";
-import { dialWith } from "../../../../cluster/transport/grpc/dial.ts";
+import { createDialler } from "../../../../cluster/transport/grpc/dial.ts";
 import { Link } from "../../../../cluster/transport/grpc/link.ts";
 import { GrpcNetwork } from "../../../../cluster/transport/grpc/network.ts";
 import { GrpcServer } from "../../../../cluster/transport/grpc/server.ts";
 import { Kind } from "../../../../cluster/wire/message.ts";
 import { systemClock } from "../../../../engines/storage/machine.ts";
 import { Random } from "../../../../workloads/random.ts";
-import { freePort } from "../../../support/free-port.ts";
+import { findUnusedPort } from "../../../support/free-port.ts";
 
-interface End {
+interface Endpoint {
   readonly network: GrpcNetwork;
   readonly address: string;
   readonly refusals: string[];
   close(): void;
 }
 
-const ends: End[] = [];
-let begun = 0;
+const endpoints: Endpoint[] = [];
+let startedCount = 0;
 
 async function open(
   node: string,
   cluster = "c",
   listen = "127.0.0.1:0",
   isClient = false,
-): Promise<End> {
+): Promise<Endpoint> {
   const refusals: string[] = [];
   const timers: NodeTimers = {
     after: (delayMs, callback) => systemTimer.after(delayMs * 1e6, callback),
   };
   const server = new GrpcServer({
-    ...{ access: new Access(undefined, false), timers, connectionsMax: 100, messageBytesMax: 1e9 },
-    onRefused: (_, why) => refusals.push(why),
+    access: new Access(undefined, false),
+    timers,
+    connectionsMax: 100,
+    messageBytesMax: 1e9,
+    onRefused: (_, reason) => refusals.push(reason),
   });
   const port = await server.listen(listen);
   const address = `127.0.0.1:${port}`;
+  // `sinceMs` is the start time of the process, and `turns` schedules work for a later event-loop
+  // tick.
   const network = new GrpcNetwork({
-    self: { cluster, node, address: isClient ? "" : address, sinceMs: ++begun },
+    self: { cluster, node, address: isClient ? "" : address, sinceMs: ++startedCount },
     clock: { nowMs: () => systemClock.now() / 1e6 },
     timers,
     turns: systemTimer,
     random: new Random(1),
-    dial: dialWith(credentials.createInsecure()),
-    onRefused: (_, why) => refusals.push(why),
+    dial: createDialler(credentials.createInsecure()),
+    onRefused: (_, reason) => refusals.push(reason),
   });
   server.servePeers(network);
   server.isServing = true;
@@ -55,67 +60,67 @@ async function open(
     network.close();
     server.close();
   };
-  const end = { network, address, refusals, close };
-  ends.push(end);
-  return end;
+  const endpoint = { network, address, refusals, close };
+  endpoints.push(endpoint);
+  return endpoint;
 }
 
-/** The next `count` datagrams that come, as texts, in order. */
-function hear({ network }: End, count: number): Promise<string[]> {
-  const heard: string[] = [];
+/** Resolves with the next `count` datagrams that arrive, as text, in order. */
+function receiveTexts({ network }: Endpoint, count: number): Promise<string[]> {
+  const received: string[] = [];
   return new Promise((resolve) => {
     network.onDatagram((from, datagram) => {
-      heard.push(`${from} ${new TextDecoder().decode(datagram)}`);
-      if (heard.length === count) resolve(heard);
+      received.push(`${from} ${new TextDecoder().decode(datagram)}`);
+      if (received.length === count) resolve(received);
     });
   });
 }
 
-function say({ network }: End, to: string, text: string): void {
+function sendText({ network }: Endpoint, to: string, text: string): void {
   network.send(to, new TextEncoder().encode(text));
 }
 
 afterEach(() => {
-  for (const end of ends.splice(0)) end.close();
+  for (const endpoint of endpoints.splice(0)) endpoint.close();
   vi.unstubAllEnvs();
   vi.restoreAllMocks();
 });
 
-describe("nodes on gRPC streams", () => {
-  test("hear each other in order, both ways, on one stream", async () => {
+describe("nodes connected by gRPC streams", () => {
+  test("receive datagrams in order, in both directions, on one stream", async () => {
     const [a, b] = [await open("a"), await open("b")];
-    await b.network.meet(a.address);
+    await b.network.connect(a.address);
     const texts = Array.from({ length: 5000 }, (_, i) => `${i}`);
-    const heard = [hear(a, texts.length), hear(b, texts.length)];
+    const received = [receiveTexts(a, texts.length), receiveTexts(b, texts.length)];
     for (const text of texts) {
-      say(a, "b", text);
-      say(b, "a", text);
+      sendText(a, "b", text);
+      sendText(b, "a", text);
     }
-    expect(await heard[0]).toEqual(texts.map((text) => `b ${text}`));
-    expect(await heard[1]).toEqual(texts.map((text) => `a ${text}`));
+    expect(await received[0]).toEqual(texts.map((text) => `b ${text}`));
+    expect(await received[1]).toEqual(texts.map((text) => `a ${text}`));
   });
 
   test.each([
-    { what: "a few datagrams", perTurn: [3, 3], frames: [3, 3] },
-    { what: "datagrams that keep coming", perTurn: [4, 1, 1, 1, 1], frames: [7, 1] },
-    { what: "datagrams that pause", perTurn: [4, 1, 0, 1], frames: [5, 1] },
-    { what: "many datagrams", perTurn: [100, 28, 1], frames: [128, 1] },
-  ])("put $what into frames of $frames", async ({ perTurn, frames }) => {
+    { what: "a few datagrams", perTick: [3, 3], frames: [3, 3] },
+    { what: "a steady flow of datagrams", perTick: [4, 1, 1, 1, 1], frames: [7, 1] },
+    { what: "datagrams with a pause", perTick: [4, 1, 0, 1], frames: [5, 1] },
+    { what: "many datagrams", perTick: [100, 28, 1], frames: [128, 1] },
+  ])("batch $what into frames of $frames", async ({ perTick, frames }) => {
     const [a, b] = [await open("a"), await open("b")];
-    await a.network.meet(b.address);
+    await a.network.connect(b.address);
     const send = vi.spyOn(Link.prototype, "send");
     const due: (() => void)[] = [];
     vi.spyOn(systemTimer, "nextTurn").mockImplementation((callback) => void due.push(callback));
-    for (const count of perTurn) {
-      for (let i = 0; i < count; i++) say(a, "b", "hello");
+    for (const count of perTick) {
+      for (let i = 0; i < count; i++) sendText(a, "b", "hello");
       for (const callback of due.splice(0)) callback();
     }
     expect(send.mock.calls.map(([datagrams]) => datagrams.length)).toEqual(frames);
   });
 
-  test("move more than the window, and a datagram that is larger than it", async () => {
+  test("transfer more than the window, including a datagram larger than it", async () => {
     const [a, b] = [await open("a"), await open("b")];
-    await b.network.meet(a.address);
+    await b.network.connect(a.address);
     const sizes = [9 * 1024 * 1024, ...Array<number>(40).fill(500_000), 1];
     const lengths: number[] = [];
     const done = new Promise<void>((resolve) => {
@@ -129,87 +134,87 @@ describe("nodes on gRPC streams", () => {
     expect(lengths).toEqual(sizes);
   });
 
-  test("do not believe a client that says where nodes are", async () => {
+  test("ignore node addresses that a client sends", async () => {
     const a = await open("a");
-    const heard = hear(a, 1);
+    const received = receiveTexts(a, 1);
     const { network } = await open("c", "c", undefined, true);
-    await network.meet(a.address);
-    network.learn([{ id: "b", address: "elsewhere:1", sinceMs: 9e15 }]);
+    await network.connect(a.address);
+    network.addAddresses([{ id: "b", address: "elsewhere:1", sinceMs: 9e15 }]);
     network.send("a", Uint8Array.of(Kind.get));
-    await heard;
-    expect(a.network.addressOf("b")).toBeUndefined();
+    await received;
+    expect(a.network.getAddress("b")).toBeUndefined();
   });
 
-  test("learn of a third from each other", async () => {
+  test("learn the address of a third node from each other", async () => {
     const [a, b, c] = [await open("a"), await open("b"), await open("c")];
-    await b.network.meet(a.address);
-    const known = hear(c, 1);
-    await c.network.meet(a.address);
-    while (b.network.addresses.length < 3) await turn();
-    say(b, "c", "hello");
-    expect(await known).toEqual(["b hello"]);
+    await b.network.connect(a.address);
+    const receivedByC = receiveTexts(c, 1);
+    await c.network.connect(a.address);
+    while (b.network.addresses.length < 3) await waitForTick();
+    sendText(b, "c", "hello");
+    expect(await receivedByC).toEqual(["b hello"]);
   });
 
-  test("of another cluster, or with the same name, are refused with the reason", async () => {
+  test("are rejected with a reason if the cluster differs or the name is the same", async () => {
     const [a, b, a2] = [await open("a"), await open("b", "other"), await open("a")];
     const code = "CLUSTER_REFUSED";
-    await expect(b.network.meet(a.address)).rejects.toMatchObject({ code });
-    await expect(a2.network.meet(a.address)).rejects.toMatchObject({ code });
+    await expect(b.network.connect(a.address)).rejects.toMatchObject({ code });
+    await expect(a2.network.connect(a.address)).rejects.toMatchObject({ code });
     expect(a.refusals).toEqual([
-      "b is of cluster other, a of c",
-      "a is the name of both: give each node a name of its own",
+      "b belongs to cluster other, but a belongs to cluster c",
+      "both ends are named a: use a unique name for each node",
     ]);
     expect(b.refusals).toEqual([a.refusals[0]]);
   });
 
-  test("find each other again after one was started anew", async () => {
+  test("reconnect after one of them restarts", async () => {
     const [a, b] = [await open("a"), await open("b")];
-    await b.network.meet(a.address);
+    await b.network.connect(a.address);
     b.close();
-    const again = await open("b", "c", b.address);
-    const heard = hear(again, 1);
-    let isHeard = false;
-    const first = heard.then(([text]) => {
-      isHeard = true;
+    const restarted = await open("b", "c", b.address);
+    const received = receiveTexts(restarted, 1);
+    let hasReceived = false;
+    const first = received.then(([text]) => {
+      hasReceived = true;
       return text;
     });
-    while (!isHeard) {
-      say(a, "b", "still there");
-      await turn();
+    while (!hasReceived) {
+      sendText(a, "b", "still there");
+      await waitForTick();
     }
     expect(await first).toBe("a still there");
   });
 
   test.each(["grpc_proxy", "https_proxy", "http_proxy"])(
-    "go past the proxy of %s, unless they are told to use it",
+    "ignore the proxy in %s, unless RINGBENCH_USE_PROXY is set",
     async (variable) => {
-      const [a, b, noProxy] = [await open("a"), await open("b"), await open("c")];
+      const [a, b, notAProxy] = [await open("a"), await open("b"), await open("c")];
       for (const name of ["no_proxy", "no_grpc_proxy"]) vi.stubEnv(name, "");
-      vi.stubEnv(variable, `http://${noProxy.address}`);
-      expect(await b.network.meet(a.address)).toBe("a");
+      vi.stubEnv(variable, `http://${notAProxy.address}`);
+      expect(await b.network.connect(a.address)).toBe("a");
       vi.stubEnv("RINGBENCH_USE_PROXY", "1");
       const code = "CLUSTER_UNAVAILABLE";
-      await expect(b.network.meet(a.address)).rejects.toMatchObject({ code });
+      await expect(b.network.connect(a.address)).rejects.toMatchObject({ code });
     },
   );
 
-  test("say whom they reach, and call who is missing", async () => {
+  test("report whether a peer is connected, and dial it if it is not", async () => {
     const [a, b] = [await open("a"), await open("b")];
-    expect(a.network.reaches("b")).toBe(false);
-    a.network.learn([{ id: "b", address: b.address, sinceMs: 1 }]);
-    while (!a.network.reaches("b")) await turn();
-    while (!b.network.reaches("a")) await turn();
+    expect(a.network.checkConnection("b")).toBe(false);
+    a.network.addAddresses([{ id: "b", address: b.address, sinceMs: 1 }]);
+    while (!a.network.checkConnection("b")) await waitForTick();
+    while (!b.network.checkConnection("a")) await waitForTick();
   });
 
-  test("that nobody answers for are unavailable", async () => {
+  test("fail to connect to a closed port, or to listen on one that is in use", async () => {
     const a = await open("a");
-    await expect(a.network.meet(`127.0.0.1:${await freePort()}`)).rejects.toMatchObject({
+    await expect(a.network.connect(`127.0.0.1:${await findUnusedPort()}`)).rejects.toMatchObject({
       code: "CLUSTER_UNAVAILABLE",
     });
     await expect(open("b", "c", a.address)).rejects.toMatchObject({ code: "CLUSTER_SETTINGS" });
   });
 });
 
-function turn(): Promise<void> {
+function waitForTick(): Promise<void> {
   return new Promise((resolve) => systemTimer.nextTurn(resolve));
 }

@@ -1,17 +1,23 @@
 import { expect, test } from "vitest";
 import { formatAnswer, formatAnswerTable } from "../../../../../bench/cli/commands/choose/text.ts";
-import { type Answered, describeResult } from "../../../../../bench/methods/choose/answers.ts";
+import {
+  type AnsweredQuestion,
+  describeResult,
+} from "../../../../../bench/methods/choose/answers.ts";
 import { OPS_PER_SEC } from "../../../../../reports/analysis/metrics.ts";
 import { findProblem } from "../../../../../reports/analysis/validity.ts";
 import type { Choice } from "../../../../../reports/model/choice.ts";
 import { makeRow } from "../../../../reports/fixture.ts";
-import { askChoose } from "./ask-choose.ts";
+import { parseChooseArgs } from "./parse-choose-args.ts";
 
-const ask = (...args: string[]) => askChoose(args, "results");
+// A question is one configuration for which `choose` recommends an engine. Its `factors` are the
+// values of the swept flags, and its `Choice` is the stored answer, in which `starts` counts the
+// trials. A question's `bounds` are its memory limits.
+const parseQuestions = (...args: string[]) => parseChooseArgs(args, "results");
 
-test("each value is combined with each other, and some texts have commas of their own", () => {
-  const words = ["--clients", "1,16", "--value", "400,4KiB", "--durability", "os,os"];
-  const shared = [
+test("lists expand to all combinations, except for --need, --engines and --memory", () => {
+  const sweptArgs = ["--clients", "1,16", "--value", "400,4KiB", "--durability", "os,os"];
+  const sharedArgs = [
     "--need",
     "disk < 1 GB, cpu < 1 ms",
     "--engines",
@@ -19,42 +25,42 @@ test("each value is combined with each other, and some texts have commas of thei
     "--memory",
     "1GB,2GB",
   ];
-  const asked = ask(...words, ...shared);
-  expect(asked.map(({ factors }) => factors)).toEqual([
+  const questions = parseQuestions(...sweptArgs, ...sharedArgs);
+  expect(questions.map(({ factors }) => factors)).toEqual([
     { value: "400", clients: "1" },
     { value: "400", clients: "16" },
     { value: "4KiB", clients: "1" },
     { value: "4KiB", clients: "16" },
   ]);
-  const { run, workload, wishes, engines, bounds } = asked[3]!;
+  const { run, workload, requirements, engines, bounds } = questions[3]!;
   expect([run.load.clients, workload.valueBytes]).toEqual([16, 4096]);
-  expect([wishes, engines, bounds].map(({ length }) => length)).toEqual([2, 2, 2]);
-  expect(ask().map(({ factors }) => factors)).toEqual([{}]);
+  expect([requirements, engines, bounds].map(({ length }) => length)).toEqual([2, 2, 2]);
+  expect(parseQuestions().map(({ factors }) => factors)).toEqual([{}]);
 });
 
-test("factors are in the order of the command line, since they name the rows", () => {
-  const [first] = ask("--clients", "1,16", "--data", "1MB,2MB");
+test("factors keep their command-line order, because row names are built from them", () => {
+  const [first] = parseQuestions("--clients", "1,16", "--data", "1MB,2MB");
   expect(Object.keys(first!.factors)).toEqual(["clients", "data"]);
 });
 
-function answered(value: string, over: Partial<Choice>): Answered {
-  const [asked] = ask();
+function createAnsweredQuestion(value: string, overrides: Partial<Choice>): AnsweredQuestion {
+  const [asked] = parseQuestions();
   const rows = ["lsm", "lmdb"].map((engine) => ({ engine, opsPerSec: 90 }));
-  const choice = { answer: { engines: ["lsm"], text: "Take it." }, rows, starts: 4 };
+  const choice = { answer: { engines: ["lsm"], text: "Recommended: lsm." }, rows, starts: 4 };
   return {
     asked: { ...asked!, factors: { value }, skipped: [] },
-    choice: { ...choice, pairs: [], equal: [], undecided: [], ...over },
+    choice: { ...choice, pairs: [], equal: [], undecided: [], ...overrides },
     rows: [],
   };
 }
 
-test("a row that missed its records stays unusable under the name of its question", () => {
+test("a row whose reads found no records stays unusable after it is renamed", () => {
   const row = makeRow({ benchmark: "mix", intervals: 2, operations: ["READ"] });
   const perOperation = row.perOperation.map((each) => {
     return { ...each, returns: { NOT_FOUND: each.count } };
   });
   const { rows } = describeResult([
-    { ...answered("1", {}), rows: [row, { ...row, perOperation }] },
+    { ...createAnsweredQuestion("1", {}), rows: [row, { ...row, perOperation }] },
   ]);
   expect(rows.map((each) => [each.benchmark, findProblem([each], OPS_PER_SEC)?.kind])).toEqual([
     ["value 1", undefined],
@@ -62,21 +68,21 @@ test("a row that missed its records stays unusable under the name of its questio
   ]);
 });
 
-test("each answer has its settings above it, and the table at the end says how sure it is", () => {
-  const none = { engines: [], text: "No engine keeps it." };
+test("each answer is headed by its settings, and the summary table shows confidence", () => {
+  const none = { engines: [], text: "No engine meets the requirements." };
   const answers = [
-    answered("1", {}),
-    answered("2", { undecided: [["lmdb", "lsm"]] }),
-    answered("3", { rows: [{ engine: "lsm" }] }),
-    answered("4", { answer: none }),
+    createAnsweredQuestion("1", {}),
+    createAnsweredQuestion("2", { undecided: [["lmdb", "lsm"]] }),
+    createAnsweredQuestion("3", { rows: [{ engine: "lsm" }] }),
+    createAnsweredQuestion("4", { answer: none }),
   ];
-  expect(formatAnswer(answers[0]!)).toMatch(/^value 1:\nTake it\.\n/);
+  expect(formatAnswer(answers[0]!)).toMatch(/^value 1:\nRecommended: lsm\.\n/);
   const lines = formatAnswerTable(answers).trimEnd().split("\n");
   expect(lines.map((line) => line.trim().split(/ {2,}/))).toEqual([
-    ["value", "answer", "how sure"],
-    ["1", "lsm", "sure"],
+    ["value", "answer", "confidence"],
+    ["1", "lsm", "conclusive"],
     ["2", "lsm", "lmdb may be as fast"],
-    ["3", "lsm", "measured alone"],
-    ["4", "none", "sure"],
+    ["3", "lsm", "only engine measured"],
+    ["4", "none", "conclusive"],
   ]);
 });

@@ -1,70 +1,74 @@
-// A cluster in a folder grows by one command, and ends by one.
+// Tests `cluster add` and `cluster down` on a local cluster that is stored in a folder.
 
 import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { nodesIn, pidOf } from "../../../../../bench/stores/process-cluster.ts";
-import { allDown, down, up } from "../../../../support/cluster.ts";
+import { findNodePid, readNodeList } from "../../../../../bench/stores/process-cluster.ts";
+import { clusterDown, clusterUp, stopAllClusters } from "../../../../support/cluster.ts";
 import { cli } from "../../run-cli.ts";
 
-let room = "";
+let tempDir = "";
 let dir = "";
 
 beforeEach(() => {
-  room = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-add-"));
-  dir = path.join(room, "data");
+  tempDir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-add-"));
+  dir = path.join(tempDir, "data");
 });
 
 afterEach(async () => {
-  await allDown();
-  fs.rmSync(room, { recursive: true, force: true });
+  await stopAllClusters();
+  fs.rmSync(tempDir, { recursive: true, force: true });
 });
 
-const add = (...words: string[]) => cli("cluster", "add", "--dir", dir, ...words);
+const runClusterAdd = (...args: string[]) => cli("cluster", "add", "--dir", dir, ...args);
 
-test("a node that is added has its part of the ring, and ends with the others", async () => {
-  const { nodes, ended } = await up(dir, "--nodes", "2", "--n", "2");
+test("an added node owns part of the ring, and stops with the other nodes", async () => {
+  const { nodes, ended } = await clusterUp(dir, "--nodes", "2", "--n", "2");
   const { address } = nodes[0]!;
   expect(await cli("put", "k", "v", "--cluster", address)).toMatchObject({ exit: 0 });
 
-  const added = await add("--json");
+  const added = await runClusterAdd("--json");
   expect(added, added.err).toMatchObject({ exit: 0 });
   const node = JSON.parse(added.out);
-  expect(node).toMatchObject({ id: "n3", dc: "dc1", pid: pidOf(dir, "n3") });
-  expect(added.err).toMatch(/% of the ring moves/);
+  expect(node).toMatchObject({ id: "n3", dc: "dc1", pid: findNodePid(dir, "n3") });
+  expect(added.err).toMatch(/moving .*% of the ring/);
   const status = JSON.parse((await cli("cluster", "status", "--cluster", address, "--json")).out);
   expect(status).toMatchObject({ step: "stable", cluster: node.cluster });
   expect(status.members.map(({ id }: { id: string }) => id).sort()).toEqual(["n1", "n2", "n3"]);
   expect(await cli("get", "k", "--cluster", node.address)).toMatchObject({ out: "v\n" });
 
-  // What the cluster refuses leaves nothing behind.
-  const refused = await add("--dc", "elsewhere");
+  // A node that the cluster rejects leaves no files behind.
+  const refused = await runClusterAdd("--dc", "elsewhere");
   expect(refused).toMatchObject({ exit: 70, out: "" });
   expect(refused.err).toContain("CLUSTER_CHANGE: n4 is in data centre elsewhere");
-  expect(nodesIn(dir).map(({ id }) => id)).toEqual(["n1", "n2", "n3"]);
+  expect(readNodeList(dir).map(({ id }) => id)).toEqual(["n1", "n2", "n3"]);
   expect(fs.existsSync(path.join(dir, "n4"))).toBe(false);
 
-  // Under another name the folder does not know its processes, and says which go on.
-  const moved = path.join(room, "moved");
+  // A copy of the folder is not linked to the processes, so `cluster down` on the copy fails and
+  // lists the nodes that are still running.
+  const moved = path.join(tempDir, "moved");
   fs.cpSync(dir, moved, { recursive: true });
-  const strangers = await cli("cluster", "down", "--dir", moved);
-  expect(strangers).toMatchObject({ exit: 64 });
-  for (const { id, address: at } of nodesIn(dir)) expect(strangers.err).toContain(`${id} at ${at}`);
+  const downFromCopy = await cli("cluster", "down", "--dir", moved);
+  expect(downFromCopy).toMatchObject({ exit: 64 });
+  for (const { id, address: nodeAddress } of readNodeList(dir))
+    expect(downFromCopy.err).toContain(`${id} at ${nodeAddress}`);
 
-  const downed = await down(dir);
-  expect(downed).toMatchObject({ exit: 0, out: expect.stringContaining("are down") });
-  expect(nodesIn(dir).filter(({ id }) => pidOf(dir, id) !== undefined)).toEqual([]);
-  // Who watches the nodes took none that was being added for one that ended.
-  expect((await ended).err).not.toContain("has ended");
+  const downResult = await clusterDown(dir);
+  expect(downResult).toMatchObject({ exit: 0, out: expect.stringContaining("are down") });
+  expect(readNodeList(dir).filter(({ id }) => findNodePid(dir, id) !== undefined)).toEqual([]);
+  // `cluster up`, which monitors the nodes, did not mistake a joining node for one that exited.
+  expect((await ended).err).not.toContain("has exited");
 });
 
-test("without a cluster that runs there is nothing to join", async () => {
-  expect((await add()).err).toContain("has no cluster");
-  await up(dir, "--nodes", "1");
-  await down(dir);
-  const stopped = await add();
+test("cluster add fails without a running cluster, or with an invalid capacity", async () => {
+  expect((await runClusterAdd()).err).toContain("contains no cluster");
+  await clusterUp(dir, "--nodes", "1");
+  await clusterDown(dir);
+  const stopped = await runClusterAdd();
   expect(stopped).toMatchObject({ exit: 64 });
-  expect(stopped.err).toMatch(/no node of .* runs.*cluster up --dir/);
-  expect((await add("--capacity", "much")).err).toContain("--capacity much: give a number above 0");
+  expect(stopped.err).toMatch(/no node in .* is running.*cluster up --dir/);
+  expect((await runClusterAdd("--capacity", "much")).err).toContain(
+    "--capacity must be a positive number, got much",
+  );
 });

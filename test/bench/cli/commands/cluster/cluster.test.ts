@@ -17,8 +17,8 @@ afterAll(() => {
 
 const SMALL = ["-p", "recordcount=100", "-p", "operationcount=200", "-p", "fieldlength=10"];
 
-describe("a cluster in the process", () => {
-  test("ycsb loads it, and runs on it by another call", async () => {
+describe("an in-process cluster", () => {
+  test("is loaded by `ycsb load`, and reopened by a separate `ycsb run`", async () => {
     const store = ["--engine", "memory", "--nodes", "3", "--dir", path.join(dir, "store")];
     const workload = ["--preset", "workloada", ...SMALL, "-threads", "8"];
     const load = await cli("ycsb", "load", ...store, ...workload);
@@ -28,6 +28,7 @@ describe("a cluster in the process", () => {
     const run = await cli("ycsb", "run", ...store, ...workload, ...quorum, "--json");
     expect(run).toMatchObject({ exit: 0 });
     const [row] = resultSchema.parse(JSON.parse(run.out)).rows;
+    // The label gives the engine, the number of nodes (x3), and N, R and W.
     expect(row).toMatchObject({ engine: "memory x3 n3 r1 w3", durability: "os", errors: 0 });
     expect(row!.operations).toBe(200);
     expect(row!.notes[0]).toContain("N 3, R 1, W 3");
@@ -36,35 +37,35 @@ describe("a cluster in the process", () => {
     expect(row!.cluster).toEqual(settings);
     const { config } = resultSchema.parse(JSON.parse(run.out));
     expect(config.cluster).toEqual({ "memory x3 n3 r1 w3": settings });
-    // Three replicas write what came once; a record is merged out of what is read.
+    // Each write is stored on three replicas, and an update reads and rewrites the entire record.
     const { stats } = row!;
     expect(stats.writeAmplification).toBeGreaterThan(3);
     expect(stats.writeAmplification).toBeLessThan(9);
     const other = await cli("ycsb", "run", ...store, ...workload, "--n", "2");
     expect(other).toMatchObject({ exit: 64 });
-    expect(other.err).toContain("give --engine memory --nodes 3 --n 3 --conflicts dvv, or");
+    expect(other.err).toContain("use --engine memory --nodes 3 --n 3 --conflicts dvv, or");
     const alone = await cli("ycsb", "run", "--engine", "memory", ...store.slice(4), ...workload);
     expect(alone).toMatchObject({ exit: 64 });
-    expect(alone.err).toContain("give --engine memory --nodes 3 --n 3 --conflicts dvv");
+    expect(alone.err).toContain("use --engine memory --nodes 3 --n 3 --conflicts dvv");
     const none = [...store.slice(0, 4), "--dir", path.join(dir, "nothing")];
     const unloaded = await cli("ycsb", "run", ...none, ...workload);
     expect(unloaded).toMatchObject({ exit: 64 });
     expect(unloaded.err).toMatch(
-      /load it first, by ringbench ycsb load --engine memory --nodes 3 --n 3/,
+      /load it first with ringbench ycsb load --engine memory --nodes 3 --n 3/,
     );
     expect(fs.existsSync(path.join(dir, "nothing"))).toBe(false);
   });
 
-  test("an engine's folder is no cluster's", async () => {
+  test("cannot be opened in the folder of a single engine", async () => {
     const store = ["--engine", "memory", "--dir", path.join(dir, "alone")];
     const workload = ["--preset", "workloadc", ...SMALL];
     expect(await cli("ycsb", "load", ...store, ...workload)).toMatchObject({ exit: 0 });
     const { exit, err } = await cli("ycsb", "run", ...store, ...workload, "--nodes", "3");
     expect(exit).toBe(64);
-    expect(err).toContain("holds data of engine memory, which is no cluster: leave --nodes out");
+    expect(err).toContain("contains data of engine memory, not a cluster: remove --nodes");
   });
 
-  test("verify checks the ring and every store of every node", async () => {
+  test("has its ring and every store of every node checked by `verify`", async () => {
     const folder = path.join(dir, "verified");
     const store = ["--engine", "memory", "--nodes", "3", "--dir", folder];
     await cli("ycsb", "load", ...store, "--preset", "workloada", ...SMALL);
@@ -72,11 +73,13 @@ describe("a cluster in the process", () => {
     expect(exit).toBe(0);
     const { engine, clean, stores, recordsChecked } = JSON.parse(out);
     expect([engine, clean]).toEqual(["cluster:memory:nodes=3:n=3:dvv", true]);
-    const data = stores.filter((each: { dir: string }) => each.dir.includes("keyspaces"));
-    expect(data.map((each: { dir: string }) => path.relative(folder, each.dir))).toEqual(
-      ["n1", "n2", "n3"].map((node) => path.join(node, "keyspaces", "ycsb", "data")),
+    const data = stores.filter((storeReport: { dir: string }) =>
+      storeReport.dir.includes("keyspaces"),
     );
-    for (const each of data) expect(each.recordsChecked).toBeGreaterThanOrEqual(100);
+    expect(
+      data.map((storeReport: { dir: string }) => path.relative(folder, storeReport.dir)),
+    ).toEqual(["n1", "n2", "n3"].map((node) => path.join(node, "keyspaces", "ycsb", "data")));
+    for (const storeReport of data) expect(storeReport.recordsChecked).toBeGreaterThanOrEqual(100);
     expect(recordsChecked).toBeGreaterThanOrEqual(300);
     const [log] = fs.readdirSync(data[1].dir).filter((name: string) => name.endsWith(".log"));
     const file = path.join(data[1].dir, log!);
@@ -91,12 +94,12 @@ describe("a cluster in the process", () => {
     expect((await cli("verify", folder)).out).toContain(`PROBLEM ${path.join(folder, "RING")}`);
   });
 
-  test("engines has rows of clusters beside those of the engines", async () => {
-    const what = ["--engines", "memory,null", "--suite", "ycsb", "--benchmarks", "workloadb"];
+  test("gets its own rows in `engines`, after the rows of the single engines", async () => {
+    const selection = ["--engines", "memory,null", "--suite", "ycsb", "--benchmarks", "workloadb"];
     const size = ["--records", "100", "--operations", "200", "--value-size", "50"];
     const shape = ["--nodes", "3", "--r", "1,2", "--w", "1,2", "--concurrency", "4"];
     const { exit, out, err } = await cli(
-      ...["engines", ...what, ...size, ...shape, "--dir", dir, "--json"],
+      ...["engines", ...selection, ...size, ...shape, "--dir", dir, "--json"],
     );
     expect(exit).toBe(0);
     const { rows, skipped, config } = resultSchema.parse(JSON.parse(out));
@@ -106,36 +109,38 @@ describe("a cluster in the process", () => {
     expect(config.engines).toEqual(["memory", "null"]);
     expect(Object.keys(config.cluster as object)).toEqual(names.slice(2));
     expect(rows.map(({ cluster }) => cluster?.r)).toEqual([undefined, undefined, 1, 2]);
-    const left = ["null x3 n3 r1 w1", "null x3 n3 r2 w2"];
-    expect(skipped.map(({ engine }) => engine)).toEqual(left);
-    expect(err).toContain("engine null x3 n3 r1 w1 is left out: engine null keeps nothing");
+    const skippedNames = ["null x3 n3 r1 w1", "null x3 n3 r2 w2"];
+    expect(skipped.map(({ engine }) => engine)).toEqual(skippedNames);
+    expect(err).toContain(
+      "skipping engine null x3 n3 r1 w1: engine null cannot be used for cluster nodes",
+    );
   });
 
   test.each([
-    ["--r 1", /--r is for a cluster: give --nodes/],
-    ["--fan-out r", /--fan-out is for a cluster/],
+    ["--r 1", /--r requires a cluster; add --nodes/],
+    ["--fan-out r", /--fan-out requires a cluster/],
     ["--nodes 0", /--nodes "0" must be at least 1/],
-    ["--nodes 2 --n 3", /--n 3 replicas on --nodes 2/],
-    ["--nodes 3 --r 1", /--r: r and w go together/],
-    ["--nodes 3 --w 1", /--w: r and w go together/],
+    ["--nodes 2 --n 3", /--n 3 requires at least 3 nodes, got --nodes 2/],
+    ["--nodes 3 --r 1", /--r: r and w must be set together/],
+    ["--nodes 3 --w 1", /--w: r and w must be set together/],
     [
       "--nodes 3 --r 1 --w 1 --level ONE",
-      /--level: level is for reads and writes: leave r and w out/,
+      /--level: level cannot be combined with r and w; remove r and w/,
     ],
-    ["--nodes 3 --r 4 --w 1", /CLUSTER_SETTINGS: R 4 is over N 3/],
-    ["--nodes 3 --level TREE", /--level: unknown level "TREE"; the nearest is "THREE"/],
-    ["--nodes 3 --level ANY", /level ANY is for writes alone/],
-    ["--nodes 3 --conflicts newest", /"newest"; there are dvv, vector-clock, lww, linear/],
+    ["--nodes 3 --r 4 --w 1", /CLUSTER_SETTINGS: R 4 exceeds N 3/],
+    ["--nodes 3 --level TREE", /--level: unknown level "TREE"; did you mean "THREE"\?/],
+    ["--nodes 3 --level ANY", /level ANY is valid only for writes/],
+    ["--nodes 3 --conflicts newest", /"newest"; expected one of dvv, vector-clock, lww, linear/],
     ["--nodes 3 --conflicts linearizable --r 1 --w 1", /--r has no effect with/],
     [
       "--nodes 3 --conflicts linearizable",
-      /a vote must outlive a loss of power: durability group, not os/,
+      /requires durability group or sync, so that votes survive a power loss, got os/,
     ],
-    ["--nodes 3 --level ONE,TWO", /one level/],
-    ["--nodes 3 --r 1,2 --w 1", /list as many/],
-    ["--nodes 3 --r 1,1 --w 2,2", /x3 n3 r1 w2 is given twice/],
-    ["--nodes 3 --level ONE,ONE", /x3 n3 ONE is given twice/],
-  ])("ycsb run %s is refused", async (flags, message) => {
+    ["--nodes 3 --level ONE,TWO", /only one consistency level/],
+    ["--nodes 3 --r 1,2 --w 1", /must list the same number of values/],
+    ["--nodes 3 --r 1,1 --w 2,2", /x3 n3 r1 w2 is specified twice/],
+    ["--nodes 3 --level ONE,ONE", /x3 n3 ONE is specified twice/],
+  ])("ycsb run %s is rejected", async (flags, message) => {
     const store = ["--engine", "memory", "--dir", path.join(dir, "none")];
     const workload = ["--preset", "workloadc", ...SMALL];
     const { exit, err } = await cli("ycsb", "run", ...store, ...workload, ...flags.split(" "));
@@ -144,9 +149,9 @@ describe("a cluster in the process", () => {
     expect(fs.existsSync(path.join(dir, "none"))).toBe(false);
   });
 
-  test("engines: only suite ycsb has clusters", async () => {
+  test("`engines --nodes` requires a suite that supports clusters", async () => {
     const { exit, err } = await cli("engines", "--engines", "memory", "--nodes", "3");
     expect(exit).toBe(64);
-    expect(err).toContain("--nodes is for suites ycsb and patterns: add --suite ycsb");
+    expect(err).toContain("--nodes requires suite ycsb or patterns; add --suite ycsb");
   });
 });

@@ -1,5 +1,5 @@
-// What `engines` prints beside its table of throughput and latency: histograms, lines while it
-// runs, figures of the engines.
+// Tests the output of `engines` other than its table of throughput and latency: histograms,
+// progress lines and engine statistics.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -7,8 +7,8 @@ import path from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { IntervalLines } from "../../../../../bench/cli/terminal/interval-lines.ts";
 import { ProgressDisplay } from "../../../../../bench/cli/terminal/progress-display.ts";
-import { statsLine } from "../../../../../bench/cli/terminal/stats-line.ts";
-import { latencyBuckets } from "../../../../../bench/measure/latency-buckets.ts";
+import { formatStatsLine } from "../../../../../bench/cli/terminal/stats-line.ts";
+import { getLatencyBuckets } from "../../../../../bench/measure/latency-buckets.ts";
 import { emitPhases } from "../../../../../bench/run/phase-events.ts";
 import { encodeBase64 } from "../../../../../reports/hdr/codec.ts";
 import { Histogram } from "../../../../../reports/hdr/histogram.ts";
@@ -27,7 +27,7 @@ afterAll(() => fs.rmSync(dir, { recursive: true }));
 describe("--histogram", () => {
   const common = ["engines", "--engines", "null", "--records", "1000", "--benchmarks", "fillseq"];
 
-  test("a table for each row behind the tables of the engines", async () => {
+  test("prints a histogram for each row after the result tables", async () => {
     const { out, exit } = await cli(...common, "--histogram", "--dir", dir);
     expect(exit).toBe(0);
     const [, block] = out.split("null fillseq, run 1: nanoseconds per INSERT\n");
@@ -38,7 +38,7 @@ describe("--histogram", () => {
     expect((await cli(...common, "--dir", dir)).out).not.toContain("nanoseconds per");
   });
 
-  test("buckets in the JSON", async () => {
+  test("adds the buckets to the JSON output", async () => {
     const { out } = await cli(...common, "--histogram", "--json", "--dir", dir);
     const [row] = resultSchema.parse(JSON.parse(out)).rows;
     const counts = row!.latencyBuckets!.map(({ buckets }) =>
@@ -49,13 +49,13 @@ describe("--histogram", () => {
     expect(resultSchema.parse(JSON.parse(without)).rows[0]!.latencyBuckets).toBeUndefined();
   });
 
-  test("limits are db_bench's, and every value is in its bucket", () => {
+  test("uses db_bench's bucket limits, and counts each value in the right bucket", () => {
     const histogram = new Histogram();
     const values = [1, 2, 3, 5, 6, 11, 15, 76, 77, 110, 111, 171, 1300, 1301, 6500, 9950, 14_001];
     for (const value of values) histogram.record(value);
     const serviceHistogram = encodeBase64(histogram);
     const row = { perOperation: [{ operation: "READ", serviceHistogram }] } as unknown as Row;
-    const { buckets } = latencyBuckets(row)[0]!;
+    const { buckets } = getLatencyBuckets(row)[0]!;
     expect(buckets.map(({ fromNs, toNs, count }) => [fromNs, toNs, count])).toEqual([
       ...[
         [0, 1, 1],
@@ -96,15 +96,15 @@ describe("--stats-interval-seconds", () => {
     // A narrow space separates values from their units.
     return { lines: addTrial(), addTrial, text: () => text.replaceAll("\u202f", " ") };
   }
-  const at = (seconds: number, finished: number) =>
+  const createProgress = (seconds: number, finished: number) =>
     ({ finished, total: 0, elapsedNs: seconds * 1e9, opsPerSec: 0 }) as const;
 
-  test("what was done since the last line and since the start", () => {
+  test("prints the operations since the last line and since the start", () => {
     const { lines, text } = setUp(2);
     lines.begin("hashlog readrandom", true);
     for (let tenth = 1; tenth <= 45; tenth++) {
       const finished = tenth <= 20 ? 1000 * tenth : 20_000 + 3000 * (tenth - 20);
-      lines.update(at(tenth / 10, finished));
+      lines.update(createProgress(tenth / 10, finished));
     }
     lines.end(undefined);
     expect(text().trimEnd().split("\n")).toEqual([
@@ -115,79 +115,90 @@ describe("--stats-interval-seconds", () => {
     ]);
   });
 
-  test("each benchmark counts from its own start; what is not timed has no lines", () => {
+  test("counts each benchmark from its own start, and skips untimed phases", () => {
     const { lines, text } = setUp(1);
     lines.begin("hashlog fill", false);
-    lines.update(at(5, 100));
+    lines.update(createProgress(5, 100));
     lines.begin("hashlog readseq", true);
-    lines.update(at(0.9, 50));
-    lines.update(at(1.1, 110));
+    lines.update(createProgress(0.9, 50));
+    lines.update(createProgress(1.1, 110));
     expect(text()).toBe(
       "hashlog readseq: 1.1 s: 110 operations, 100 ops/s; 110 since the start, 100 ops/s\n",
     );
   });
 
-  test("engines side by side are counted separately", () => {
+  test("counts concurrent engines separately", () => {
     const { lines, addTrial, text } = setUp(1);
     const other = addTrial();
     lines.begin("hashlog readseq", true);
     other.begin("lsm readseq", true);
-    lines.update(at(1, 100));
-    other.update(at(1, 300));
+    lines.update(createProgress(1, 100));
+    other.update(createProgress(1, 300));
     expect(text().trimEnd().split("\n")).toEqual([
       "hashlog readseq: 1.0 s: 100 operations, 100 ops/s; 100 since the start, 100 ops/s",
       "lsm readseq: 1.0 s: 300 operations, 300 ops/s; 300 since the start, 300 ops/s",
     ]);
   });
 
-  test("it must be a number", async () => {
+  test("rejects a value that is not a number", async () => {
     const argv = ["engines", "--engines", "null", "--stats-interval-seconds", "often"];
     expect(await cli(...argv)).toMatchObject({ exit: 64 });
   });
 });
 
-describe("figures of an engine", () => {
-  const group = (...stats: Row["stats"][]) =>
+describe("the line of engine statistics", () => {
+  const createGroup = (...stats: Row["stats"][]) =>
     ({ rows: stats.map((each) => ({ stats: each, perOperation: [] })) }) as unknown as Parameters<
-      typeof statsLine
+      typeof formatStatsLine
     >[0];
 
-  const lineOf = (...stats: Row["stats"][]) => statsLine(group(...stats)).replaceAll("\u202f", " ");
+  const formatLine = (...stats: Row["stats"][]) =>
+    formatStatsLine(createGroup(...stats)).replaceAll("\u202f", " ");
 
-  test("as far as they are known, medians over the runs", () => {
-    const one = {
-      ...{ writeAmplification: 2, spaceAmplification: 1.25, stalls: 4, stallNs: 3e6 },
-      ...{ cacheHits: 90, cacheMisses: 10, filterChecks: 1000, filterFalsePositives: 9 },
+  test("shows the median over the runs of each available statistic", () => {
+    const typical = {
+      writeAmplification: 2,
+      spaceAmplification: 1.25,
+      stalls: 4,
+      stallNs: 3e6,
+      cacheHits: 90,
+      cacheMisses: 10,
+      filterChecks: 1000,
+      filterFalsePositives: 9,
     };
     const line =
-      "amplification: write 2.00, space 1.25; stalls: 4 of 3.00 ms; " +
+      "amplification: write 2.00, space 1.25; stalls: 4, 3.00 ms in total; " +
       "cache hits: 90.0 %; filter false positives: 0.90 %";
-    expect(lineOf(one)).toBe(line);
-    const others = [{ ...one, writeAmplification: 1 }, one, { ...one, writeAmplification: 9 }];
-    expect(lineOf(...others)).toBe(line);
+    expect(formatLine(typical)).toBe(line);
+    const runs = [
+      { ...typical, writeAmplification: 1 },
+      typical,
+      { ...typical, writeAmplification: 9 },
+    ];
+    expect(formatLine(...runs)).toBe(line);
   });
 
-  test("what reads found and returned, over all runs", () => {
-    const row = (hits: number) => {
-      const returns = { OK: hits, NOT_FOUND: 1000 - hits };
+  test("shows the keys found and the bytes returned, over all runs", () => {
+    const row = (hitCount: number) => {
+      const returns = { OK: hitCount, NOT_FOUND: 1000 - hitCount };
       return {
-        // A fifth of it was read before the measurement.
+        // A fifth of these bytes were read during the warm-up.
         stats: { userBytesRead: 2560 },
         operations: 1000,
         warmup: { operations: 250 },
         perOperation: [{ operation: "READ", count: 1000, returns }],
       };
     };
-    const read = { rows: [row(600), row(650)] } as unknown as Parameters<typeof statsLine>[0];
-    expect(statsLine(read).replaceAll("\u202f", " ")).toBe(
-      "keys found: 62.5 %; returned: 2.00 KiB",
+    const read = { rows: [row(600), row(650)] } as unknown as Parameters<typeof formatStatsLine>[0];
+    expect(formatStatsLine(read).replaceAll("\u202f", " ")).toBe(
+      "keys found: 62.5 %; returned by reads: 2.00 KiB",
     );
   });
 
-  test("what is not known is left out, and never 0", () => {
-    expect(statsLine(group({}))).toBe("");
-    expect(statsLine(group({ diskBytes: 5, cacheHits: 3 }))).toBe("");
-    expect(statsLine(group({ cacheHits: 0, cacheMisses: 0 }))).toBe("");
-    expect(statsLine(group({ stalls: 0, stallNs: 0 }))).toBe("stalls: 0");
+  test("omits an unavailable statistic instead of showing 0", () => {
+    expect(formatStatsLine(createGroup({}))).toBe("");
+    expect(formatStatsLine(createGroup({ diskBytes: 5, cacheHits: 3 }))).toBe("");
+    expect(formatStatsLine(createGroup({ cacheHits: 0, cacheMisses: 0 }))).toBe("");
+    expect(formatStatsLine(createGroup({ stalls: 0, stallNs: 0 }))).toBe("stalls: 0");
   });
 });

@@ -3,7 +3,10 @@ import os from "node:os";
 import path from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { ProgressDisplay } from "../../../../../bench/cli/terminal/progress-display.ts";
-import { watchLine, watchLines } from "../../../../../bench/cli/terminal/watch-lines.ts";
+import {
+  formatWatchLine,
+  formatWatchLines,
+} from "../../../../../bench/cli/terminal/watch-lines.ts";
 import type { LiveState } from "../../../../../bench/measure/watch.ts";
 import { emitPhases } from "../../../../../bench/run/phase-events.ts";
 import { type Result, resultSchema } from "../../../../../reports/model/result.ts";
@@ -14,7 +17,7 @@ import { Terminal } from "../../terminal.ts";
 
 const MIB = 1024 * 1024;
 
-function stateOf(given: Partial<LiveState> = {}): LiveState {
+function createState(overrides: Partial<LiveState> = {}): LiveState {
   return {
     progress: { finished: 250, total: 1000, elapsedNs: 2e9, opsPerSec: 150 },
     meanOpsPerSec: 125,
@@ -42,57 +45,67 @@ function stateOf(given: Partial<LiveState> = {}): LiveState {
     },
     statsAgeMs: 400,
     previousStats: { cacheHits: 100, cacheMisses: 100 },
+    // `work` lists the background jobs in progress, and `ended` counts the finished jobs by kind.
     work: [{ kind: "compaction", detail: "4 files\u001b[2J", ms: 1200 }],
     ended: new Map([
       ["flush", 12],
       ["compaction", 3],
     ]),
-    ...given,
+    ...overrides,
   };
 }
 
-/** With plain spaces, to be read more easily. */
-function plain(lines: readonly string[]): string[] {
+/**
+ * Replaces narrow no-break spaces with plain ones, so that the expected lines are easier to read.
+ */
+function normaliseSpaces(lines: readonly string[]): string[] {
   return lines.map((line) => line.replaceAll("\u202f", " "));
 }
 
-describe("the figures", () => {
-  test("on a terminal: a line for each part", () => {
-    expect(plain(watchLines(stateOf()))).toEqual([
+describe("formatting of the live metrics", () => {
+  test("formatWatchLines prints one line per group of metrics", () => {
+    expect(normaliseSpaces(formatWatchLines(createState()))).toEqual([
       "  throughput     150 ops/s now, 125 mean; p99 now 42.0 µs",
       "  memory         4.00 MiB: index 3.00 MiB, cache 1.00 MiB",
-      "  disk           9.00 MiB in 3 files, dead 1.00 MiB, debt 2.00 MiB",
+      "  disk           9.00 MiB in 3 files, dead 1.00 MiB, compaction debt 2.00 MiB",
       "  amplification  write 1.50, read 2.00, space 1.10",
-      "  cache, filters 90.0 % hits now; 0.90 % of filter checks false positives",
+      "  cache, filters 90.0 % cache hits now; 0.90 % filter false positives",
       "  stalls         2 (3.00 ms)",
-      "  levels         0: 4 of 1.00 MiB, 2: 9 of 8.00 MiB",
-      "  background     compaction (4 files [2J) for 1.20 s; in this row: 12 flush, 3 compaction",
+      "  levels         L0: 4 files (1.00 MiB), L2: 9 files (8.00 MiB)",
+      "  background     compaction (4 files [2J) for 1.20 s; " +
+        "completed in this run: 12 flush, 3 compaction",
     ]);
   });
 
-  test("in one line", () => {
-    expect(plain([watchLine(stateOf())])).toEqual([
+  test("formatWatchLine prints the main metrics on a single line", () => {
+    expect(normaliseSpaces([formatWatchLine(createState())])).toEqual([
       "150 ops/s now, 125 mean, p99 now 42.0 µs, memory 4.00 MiB, disk 9.00 MiB, " +
-        "write ampl. 1.50, debt 2.00 MiB, 90.0 % hits now, stalls 2 (3.00 ms), " +
+        "write ampl. 1.50, compaction debt 2.00 MiB, 90.0 % cache hits now, stalls 2 (3.00 ms), " +
         "compaction (4 files [2J) for 1.20 s",
     ]);
   });
 
-  test("figures of the engine that are not of the last second say how old they are", () => {
-    const old = stateOf({ statsAgeMs: 8200 });
-    expect(plain(watchLines(old))[1]).toBe("  engine         figures 8.20 s old");
-    expect(plain([watchLine(old)])[0]).toContain("p99 now 42.0 µs, figures 8.20 s old, memory");
+  test("engine statistics that are older than a second are shown with their age", () => {
+    const old = createState({ statsAgeMs: 8200 });
+    expect(normaliseSpaces(formatWatchLines(old))[1]).toBe(
+      "  engine         statistics 8.20 s old",
+    );
+    expect(normaliseSpaces([formatWatchLine(old)])[0]).toContain(
+      "p99 now 42.0 µs, statistics 8.20 s old, memory",
+    );
   });
 
-  test("what an engine cannot know is left out", () => {
-    const bare = stateOf({ stats: {}, p99Ns: undefined, work: [], ended: new Map() });
-    expect(plain(watchLines(bare))).toEqual(["  throughput     150 ops/s now, 125 mean"]);
-    expect(plain([watchLine(bare)])).toEqual(["150 ops/s now, 125 mean"]);
+  test("statistics that the engine does not report are omitted", () => {
+    const bare = createState({ stats: {}, p99Ns: undefined, work: [], ended: new Map() });
+    expect(normaliseSpaces(formatWatchLines(bare))).toEqual([
+      "  throughput     150 ops/s now, 125 mean",
+    ]);
+    expect(normaliseSpaces([formatWatchLine(bare)])).toEqual(["150 ops/s now, 125 mean"]);
   });
 });
 
-describe("the view", () => {
-  function viewOn(stream: Terminal | { write(text: string): void }, watch = true) {
+describe("the live view", () => {
+  function createView(stream: Terminal | { write(text: string): void }, watch = true) {
     const clock = new VirtualTime(0);
     const warn = (line: string) => stream.write(`ringbench: ${line}\n`);
     const display = new ProgressDisplay(
@@ -103,20 +116,20 @@ describe("the view", () => {
     return { ...emitPhases(display.onEvent), onState: display.onState, warn: display.warn };
   }
 
-  test("on a terminal a block is drawn over itself, and goes at the end of the row", () => {
+  test("redraws its block in place on a terminal, and erases it when the run ends", () => {
     const terminal = new Terminal();
-    const view = viewOn(terminal);
+    const view = createView(terminal);
     view.begin("lsm fillrandom", true);
     expect(terminal.screen).toEqual(["[1/2] lsm fillrandom ..."]);
-    view.update(stateOf().progress);
+    view.update(createState().progress);
     expect(terminal.screen).toHaveLength(1);
-    view.onState(stateOf());
+    view.onState(createState());
     expect(terminal.screen).toHaveLength(9);
     expect(terminal.screen[0]).toContain("[1/2] lsm fillrandom [######....");
     expect(terminal.isAtLineStart).toBe(true);
-    view.update(stateOf().progress);
-    view.onState(stateOf({ stats: { stalls: 0 } }));
-    expect(plain(terminal.screen).slice(1)).toEqual([
+    view.update(createState().progress);
+    view.onState(createState({ stats: { stalls: 0 } }));
+    expect(normaliseSpaces(terminal.screen).slice(1)).toEqual([
       "  throughput     150 ops/s now, 125 mean; p99 now 42.0 µs",
       "  stalls         0",
       expect.stringContaining("  background     compaction"),
@@ -125,66 +138,69 @@ describe("the view", () => {
     expect(terminal.screen).toEqual([]);
   });
 
-  test("a warning stands above the block, which stays", () => {
+  test("prints a warning above the block, and keeps the block", () => {
     const terminal = new Terminal();
-    const view = viewOn(terminal);
+    const view = createView(terminal);
     view.begin("lsm fillrandom", true);
-    view.onState(stateOf());
+    view.onState(createState());
     const block = terminal.screen;
     view.warn("interrupted: finishing the current step");
     expect(terminal.screen).toEqual([
       "ringbench: interrupted: finishing the current step",
       ...block,
     ]);
-    view.onState(stateOf());
+    view.onState(createState());
     expect(terminal.screen.slice(1)).toEqual(block);
     expect(terminal.isAtLineStart, "a second Ctrl-C may end the process here").toBe(true);
   });
 
-  test("nothing wraps, nothing scrolls, and no mode of the terminal is changed", () => {
+  test("never wraps, scrolls or changes a terminal mode", () => {
     const terminal = new Terminal(30, 6);
-    const view = viewOn(terminal);
+    const view = createView(terminal);
     view.begin("a name that is far longer than the terminal is wide", true);
-    for (let i = 0; i < 5; i++) view.onState(stateOf());
+    for (let i = 0; i < 5; i++) view.onState(createState());
     expect(terminal.screen).toHaveLength(5);
-    // biome-ignore lint/suspicious/noControlCharactersInRegex: escapes are what this is about.
+    // biome-ignore lint/suspicious/noControlCharactersInRegex: the test inspects escapes.
     const escapes = new Set(terminal.text.match(/\x1b\[[^A-Za-z]*[A-Za-z]/g));
     expect([...escapes].filter((each) => !/^.\[\d*[AJK]$/.test(each))).toEqual([]);
   });
 
-  test("without a terminal: a line for each state, and no escapes", () => {
+  test("prints one line per update, without escapes, if there is no terminal", () => {
     let text = "";
-    const view = viewOn({
+    const view = createView({
       write: (part) => {
         text += part;
       },
     });
     view.begin("lsm fillrandom", true);
-    view.update(stateOf().progress);
-    view.onState(stateOf());
-    view.onState(stateOf());
-    const lines = plain(text.trimEnd().split("\n"));
+    view.update(createState().progress);
+    view.onState(createState());
+    view.onState(createState());
+    const lines = normaliseSpaces(text.trimEnd().split("\n"));
     expect(lines).toHaveLength(3);
     expect(lines[1]).toMatch(/^\[1\/2\] lsm fillrandom: 25 %, 150 ops\/s now, .*debt 2.00 MiB/);
     expect(text).not.toContain("\u001b");
   });
 
-  test("without --watch states change nothing", () => {
+  test("ignores updates of the live metrics without --watch", () => {
     const terminal = new Terminal();
-    const view = viewOn(terminal, false);
+    const view = createView(terminal, false);
     view.begin("lsm fillrandom", true);
-    view.onState(stateOf());
+    view.onState(createState());
     expect(terminal.screen).toEqual(["[1/2] lsm fillrandom ..."]);
   });
 });
 
-/** An engine of the user's own: it answers as `null` does, and tells of a flush every 500 puts. */
-function tellingModule(root: string): string {
+/**
+ * Returns the source of a custom engine that behaves like `null`, but reports a flush every 500
+ * puts.
+ */
+function generateReportingEngine(root: string): string {
   const engine = JSON.stringify(path.join(root, "engines/null/null.ts"));
   return `import { nullModule } from ${engine};
 export const engine = {
   ...nullModule,
-  name: "telling",
+  name: "reporting",
   async open(options) {
     const inner = await nullModule.open(options);
     let puts = 0;
@@ -214,23 +230,24 @@ describe("from the command line", () => {
 
   beforeAll(() => {
     dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-watch-"));
-    engine = path.join(dir, "telling.ts");
-    fs.writeFileSync(engine, tellingModule(process.cwd()));
+    engine = path.join(dir, "reporting.ts");
+    fs.writeFileSync(engine, generateReportingEngine(process.cwd()));
   });
 
   afterAll(() => {
     fs.rmSync(dir, { recursive: true, force: true });
   });
 
-  function expectTold(result: Result, puts: number): void {
+  function expectEventsAndSamples(result: Result, puts: number): void {
     resultSchema.parse(result);
     const [row] = result.rows;
     expect(row!.events).toHaveLength(puts / 500);
     expect(row!.events![0]).toMatchObject({ kind: "flush", detail: "memory", bytes: 4096 });
     const { cpuNs, deviceBytesRead, deviceBytesWritten, ...stats } = row!.samples!.at(-1)!.stats;
     expect(stats).toEqual({ writes: puts, diskBytes: 100 * puts });
-    // Without /proc nothing shows that this engine wrote no file, so the run lets it settle.
-    // That is in the costs of the row, but in no sample.
+    // Without /proc, the runner cannot see that this engine wrote no files, so it waits for the
+    // engine's syncs and compactions to finish (`settled`). The CPU time of that wait is in the
+    // row's costs, but not in any sample.
     if (hasProc() || row!.settled === undefined) expect(cpuNs).toBe(row!.costs!.cpuNs);
     else expect(cpuNs).toBeLessThanOrEqual(row!.costs!.cpuNs);
     expect({ deviceBytesRead, deviceBytesWritten }).toEqual({
@@ -239,10 +256,10 @@ describe("from the command line", () => {
     });
   }
 
-  test("engines: the events of a row are in the result, the page and the CSV", async () => {
+  test("`engines` writes background events to the result, the page and the CSV", async () => {
     const out = path.join(dir, "out");
     const size = ["--benchmarks", "fillrandom", "--records", "5000", "--durability", "memory"];
-    const ran = await cli(
+    const run = await cli(
       "engines",
       "--engines",
       engine,
@@ -252,31 +269,40 @@ describe("from the command line", () => {
       out,
       "--watch",
     );
-    expect(ran.err).not.toContain("failed");
-    expect(ran.exit).toBe(0);
-    expectTold(JSON.parse(ran.out) as Result, 5000);
+    expect(run.err).not.toContain("failed");
+    expect(run.exit).toBe(0);
+    expectEventsAndSamples(JSON.parse(run.out) as Result, 5000);
     const csv = fs.readFileSync(path.join(out, "events.csv"), "utf8").split("\n");
     expect(csv[0]).toContain("kind,startMs,endMs,busyMs,count,bytes,detail");
     expect(csv).toHaveLength(1 + 10 + 1);
     const page = fs.readFileSync(path.join(out, "report.html"), "utf8");
-    expect(page.includes("What the engines did by themselves")).toBe(true);
+    expect(page.includes("Background events of the engines")).toBe(true);
   });
 
-  test("ycsb: -s and --watch together", async () => {
+  test("`ycsb` accepts -s and --watch together", async () => {
     const workload = ["--preset", "workloada", "-p", "recordcount=3000"];
-    const open = ["--engine", engine, "--dir", path.join(dir, "ycsb"), "--durability", "memory"];
-    const ran = await cli("ycsb", "load", ...open, ...workload, "-s", "--watch", "--json");
-    expect(ran.exit).toBe(0);
-    expectTold(JSON.parse(ran.out) as Result, 3000);
-    expect(ran.err).toMatch(/^telling load: .+ ops\/s, p99 /m);
+    const storeArgs = [
+      "--engine",
+      engine,
+      "--dir",
+      path.join(dir, "ycsb"),
+      "--durability",
+      "memory",
+    ];
+    const run = await cli("ycsb", "load", ...storeArgs, ...workload, "-s", "--watch", "--json");
+    expect(run.exit).toBe(0);
+    expectEventsAndSamples(JSON.parse(run.out) as Result, 3000);
+    expect(run.err).toMatch(/^reporting load: .+ ops\/s, p99 /m);
   });
 
-  test("--watch shows the figures every second", async () => {
+  test("--watch prints the metrics every second", async () => {
     const limit = ["--operations", "1e9", "--records", "1000", "--max-time", "1.3"];
-    const what = ["--benchmarks", "fillrandom", "--durability", "memory", ...limit];
-    const ran = await cli("engines", "--engines", engine, ...what, "--watch");
-    const states = plain(ran.err.split("\n")).filter((line) => line.includes("ops/s now"));
+    const benchmarkArgs = ["--benchmarks", "fillrandom", "--durability", "memory", ...limit];
+    const run = await cli("engines", "--engines", engine, ...benchmarkArgs, "--watch");
+    const states = normaliseSpaces(run.err.split("\n")).filter((line) =>
+      line.includes("ops/s now"),
+    );
     expect(states.length).toBeGreaterThanOrEqual(1);
-    expect(states[0]).toMatch(/^\[1\/1\] telling fillrandom: \d+ %, .* mean, p99 now .*disk /);
+    expect(states[0]).toMatch(/^\[1\/1\] reporting fillrandom: \d+ %, .* mean, p99 now .*disk /);
   });
 });

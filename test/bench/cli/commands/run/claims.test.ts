@@ -1,4 +1,6 @@
-// Claims of an experiment file, from the command line to the exit code.
+// Tests the claims of an experiment file end to end, from the command line to the exit code. A
+// claim is an assertion about the results: "r=2 staleReads < 1 %" selects the rows with R = 2 and
+// bounds a metric, and "safe p99 > fast" compares a metric between two named settings.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -7,9 +9,9 @@ import { pathToFileURL } from "node:url";
 import { isDeepStrictEqual } from "node:util";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import type { PlannedRun } from "../../../../../bench/plan/planned-run.ts";
-import { wilson } from "../../../../../bench/staleness/confidence.ts";
+import { computeWilsonInterval } from "../../../../../bench/staleness/confidence.ts";
 import type { Result, Row } from "../../../../../reports/model/result.ts";
-import { changedEngine } from "../../../../support/changed-engine.ts";
+import { writeEngineVariant } from "../../../../support/changed-engine.ts";
 import { createFakeExecutor } from "../../../../support/fake-executor.ts";
 import { cli, cliWith, fakeCli, inProcessCli } from "../../run-cli.ts";
 
@@ -23,9 +25,9 @@ afterAll(() => {
   fs.rmSync(dir, { recursive: true, force: true });
 });
 
-function fileOf(name: string, claims: readonly string[]): string {
+function writeExperiment(name: string, claims: readonly string[]): string {
   const file = path.join(dir, name);
-  // Virtual time has no noise, so that one run of each decides.
+  // Virtual time has no noise, so a single run of each setting is conclusive.
   const lines = [
     "target: sim",
     "engine: memory",
@@ -42,25 +44,34 @@ function readsOneReplica({ cluster }: PlannedRun): boolean {
   return isDeepStrictEqual(cluster!.read, { count: 1 });
 }
 
-test("run and report judge the claims, and the exit code says it", async () => {
+test("`run` and `report` evaluate the claims, and set the exit code accordingly", async () => {
   const out = path.join(dir, "run");
-  const file = fileOf("all.yaml", ["r=2 staleReads < 1 %", "r=1 staleReads > 1 %"]);
-  const ran = await cli("run", file, "--out", out);
-  expect(ran).toMatchObject({ exit: 0 });
-  expect(ran.out).toMatch(/^r=1 staleReads > 1 % +holds/m);
+  const file = writeExperiment("all.yaml", ["r=2 staleReads < 1 %", "r=1 staleReads > 1 %"]);
+  const outcome = await cli("run", file, "--out", out);
+  expect(outcome).toMatchObject({ exit: 0 });
+  expect(outcome.out).toMatch(/^r=1 staleReads > 1 % +holds/m);
   const result = JSON.parse(fs.readFileSync(path.join(out, "result.json"), "utf8")) as Result;
   expect(result.claims!.map(({ verdict }) => verdict)).toEqual(["holds", "holds"]);
   expect(fs.readFileSync(path.join(out, "report.html"), "utf8")).toContain("<h2>Claims</h2>");
   expect(fs.readFileSync(path.join(out, "claims.md"), "utf8")).toContain("| holds |");
 
-  const others = fileOf("others.yaml", ["{claim: r=1 staleReads < 1 %, published: 0 %}"]);
-  const judged = await cli("report", out, "--claims", others, "--out", path.join(dir, "other"));
-  expect(judged).toMatchObject({ exit: 1, out: expect.stringMatching(/fails .* 0 %$/m) });
+  const otherClaims = writeExperiment("others.yaml", [
+    "{claim: r=1 staleReads < 1 %, published: 0 %}",
+  ]);
+  const reported = await cli(
+    "report",
+    out,
+    "--claims",
+    otherClaims,
+    "--out",
+    path.join(dir, "other"),
+  );
+  expect(reported).toMatchObject({ exit: 1, out: expect.stringMatching(/fails .* 0 %$/m) });
   const junit = fs.readFileSync(path.join(dir, "other", "claims.xml"), "utf8");
   expect(junit).toContain('tests="1" failures="1"');
 });
 
-test("names of entries stand for them in rows and claims, and equal ones are two", async () => {
+test("`as` aliases label rows and claims, and distinguish identical settings", async () => {
   const file = path.join(dir, "names.yaml");
   const lines = [
     "target: sim",
@@ -90,17 +101,17 @@ test("names of entries stand for them in rows and claims, and equal ones are two
     ]),
   );
   expect(rows).toHaveLength(30);
-  // Their names say in what they differ.
+  // The aliases replace the individual settings as factors.
   expect(Object.keys(rows[0]!.factors!).sort()).toEqual(["consistency", "load", "workload"]);
 });
 
-test("run RESULT tells that an engine writes 30 % more than it did", async () => {
-  // The module stays as it is, or the result would refuse it.
-  const counted = path.join(dir, "counted.txt");
-  const writing = (factor: number) => fs.writeFileSync(counted, String(factor));
-  const stats = `{ async open(options) {
+test("`run RESULT` detects that an engine writes 30 % more than before", async () => {
+  // The factor is read from a file, because a rerun would reject a modified module.
+  const factorFile = path.join(dir, "counted.txt");
+  const setWriteFactor = (factor: number) => fs.writeFileSync(factorFile, String(factor));
+  const overrides = `{ async open(options) {
     const { readFileSync } = process.getBuiltinModule("fs");
-    const factor = Number(readFileSync(${JSON.stringify(counted)}, "utf8"));
+    const factor = Number(readFileSync(${JSON.stringify(factorFile)}, "utf8"));
     const engine = await memoryModule.open(options);
     const stats = engine.stats.bind(engine);
     engine.stats = () => {
@@ -111,54 +122,55 @@ test("run RESULT tells that an engine writes 30 % more than it did", async () =>
     return engine;
   } }`;
   const file = path.join(dir, "writes.yaml");
-  const engine = changedEngine(dir, "writes", stats);
+  const engine = writeEngineVariant(dir, "writes", overrides);
   const workload = "{name: workloada, records: 500, operations: 2000}";
   fs.writeFileSync(file, `{repeat: 3, engine: ${engine}, workload: ${workload}}`);
   const first = path.join(dir, "writes");
-  writing(1);
+  setWriteFactor(1);
   expect(await inProcessCli("run", file, "--out", first)).toMatchObject({ exit: 0 });
   const again = (name: string) => {
     return inProcessCli("run", first, "--allow-code", "--out", path.join(dir, `writes-${name}`));
   };
   const same = await again("same");
   expect(same).toMatchObject({ exit: 0, out: expect.stringMatching(/^writeAmpl.* holds/m) });
-  writing(1.3);
+  setWriteFactor(1.3);
   const more = await again("more");
   expect(more).toMatchObject({ exit: 1, out: expect.stringMatching(/^writeAmpl.* fails/m) });
 });
 
-/** A tenth of the reads from a single replica are stale, and no others. */
+/** Adds staleness to a row: 10 % of the reads are stale with R = 1, and none otherwise. */
 function addStaleReads(row: Row, run: PlannedRun): Row {
   const [reads, staleReads] = [20_000, readsOneReplica(run) ? 2000 : 0];
   const staleness = {
     reads,
     staleReads,
-    interval: wilson(staleReads, reads),
+    interval: computeWilsonInterval(staleReads, reads),
     versionsBehindMax: Math.sign(staleReads),
     writes: reads,
     writesMissed: staleReads,
     lostUpdates: 0,
     ownWritesMissed: staleReads,
+    // Violations of monotonic reads.
     readsGoneBack: 0,
   };
   return { ...row, staleness };
 }
 
-test("run RESULT runs its experiment again, and says what agrees", async () => {
+test("`run RESULT` reruns the experiment, and reports which metrics agree", async () => {
   const fake = createFakeExecutor({ amendRow: addStaleReads });
   const run = (source: string, out: string) => cliWith(fake, "run", source, "--out", out);
   const [first, again] = [path.join(dir, "first"), path.join(dir, "again")];
-  const file = fileOf("again.yaml", ["r=2 staleReads < 1 %", "r=2 staleReads > 50 %"]);
+  const file = writeExperiment("again.yaml", ["r=2 staleReads < 1 %", "r=2 staleReads > 50 %"]);
   expect(await run(file, first)).toMatchObject({ exit: 1 });
   fs.rmSync(file);
-  const ran = await run(first, again);
-  expect(ran).toMatchObject({ exit: 0 });
-  expect(ran.out).toMatch(/^r=1 w=1 staleReads within 2 points of [\d.]+ % +holds/m);
-  // What fails again agrees with the result.
-  expect(ran.out).toMatch(/^r=2 staleReads > 50 % \(failed before, too\) +fails/m);
-  expect(ran.out).toMatch(/^\d of \d claims hold, 1 fails \(as before\)\.$/m);
+  const outcome = await run(first, again);
+  expect(outcome).toMatchObject({ exit: 0 });
+  expect(outcome.out).toMatch(/^r=1 w=1 staleReads within 2 points of [\d.]+ % +holds/m);
+  // A claim that failed before and fails again agrees with the earlier result.
+  expect(outcome.out).toMatch(/^r=2 staleReads > 50 % \(also failed before\) +fails/m);
+  expect(outcome.out).toMatch(/^\d of \d claims hold, 1 fails \(as before\)\.$/m);
 
-  // As if the engine or the machine of the first run had been another one.
+  // Alters the first result, as if it had been measured on a different engine or machine.
   const document = path.join(first, "result.json");
   const result = JSON.parse(fs.readFileSync(document, "utf8")) as Result;
   result.rows[0]!.staleness!.staleReads *= 2;
@@ -167,54 +179,54 @@ test("run RESULT runs its experiment again, and says what agrees", async () => {
   expect(other).toMatchObject({ exit: 1, out: expect.stringMatching(/^r=1 .* fails/m) });
 });
 
-test("a result with code runs only if that is allowed, after the code was shown", async () => {
-  const mine = path.join(dir, "mine.mjs");
+test("a result that contains code prints it, and runs only with --allow-code", async () => {
+  const engineFile = path.join(dir, "mine.mjs");
   const memory = pathToFileURL(path.resolve("engines/memory/memory.ts")).href;
-  fs.writeFileSync(mine, `export { memoryModule as engine } from "${memory}";\n`);
+  fs.writeFileSync(engineFile, `export { memoryModule as engine } from "${memory}";\n`);
   const file = path.join(dir, "mine.yaml");
   fs.writeFileSync(
     file,
-    `engine: ${mine}\nworkload: {name: workloada, records: 50, operations: 50}`,
+    `engine: ${engineFile}\nworkload: {name: workloada, records: 50, operations: 50}`,
   );
   const out = path.join(dir, "mine");
   expect(await fakeCli("run", file, "--with-code", "--out", out)).toMatchObject({ exit: 0 });
-  fs.rmSync(mine);
+  fs.rmSync(engineFile);
   const refused = await cli("run", out, "--out", path.join(dir, "refused"));
   expect(refused).toMatchObject({ exit: 64, err: expect.stringContaining("--allow-code") });
   expect(refused.out).toContain("export { memoryModule as engine }");
   const allowed = await cli("run", out, "--allow-code", "--out", path.join(dir, "allowed"));
   expect(allowed).toMatchObject({ exit: 0 });
 
-  // A result that conceals its code.
+  // Removes the list of modules, so that the result conceals its code.
   const document = path.join(out, "result.json");
   const { modules: _, ...result } = JSON.parse(fs.readFileSync(document, "utf8")) as Result;
   fs.writeFileSync(document, JSON.stringify(result));
-  const ran = path.join(dir, "ran");
-  const code = `process.getBuiltinModule("fs").writeFileSync(${JSON.stringify(ran)}, "");\n`;
-  fs.writeFileSync(mine, `${code}export { memoryModule as engine } from "${memory}";\n`);
+  const markerFile = path.join(dir, "ran");
+  const code = `process.getBuiltinModule("fs").writeFileSync(${JSON.stringify(markerFile)}, "");\n`;
+  fs.writeFileSync(engineFile, `${code}export { memoryModule as engine } from "${memory}";\n`);
   const concealed = await cli("run", out, "--out", path.join(dir, "concealed"));
   expect(concealed).toMatchObject({ exit: 64, err: expect.stringContaining("--allow-code") });
-  expect(fs.existsSync(ran)).toBe(false);
+  expect(fs.existsSync(markerFile)).toBe(false);
 });
 
-test("a claim that does not fit is refused before anything runs, with its place", async () => {
-  const file = fileOf("wrong.yaml", ["r=1 staleReads > 1 %", "r=3 staleReads > 1 %"]);
+test("an invalid claim is rejected with its line and column before anything runs", async () => {
+  const file = writeExperiment("wrong.yaml", ["r=1 staleReads > 1 %", "r=3 staleReads > 1 %"]);
   const { exit, err } = await cli("run", file, "--out", path.join(dir, "wrong"));
   expect([exit, err]).toEqual([
     64,
-    expect.stringContaining('wrong.yaml:7:5: unknown value of r "3"; there are 1, 2'),
+    expect.stringContaining('wrong.yaml:7:5: unknown value of r "3"; expected one of 1, 2'),
   ]);
   expect(fs.existsSync(path.join(dir, "wrong"))).toBe(false);
 });
 
-test("a claim alone is no list, and virtual time needs no repeats", async () => {
+test("a single claim needs no list, and requires no repeats in virtual time", async () => {
   const lines = ["engine: memory", "workload: {name: workloada, records: 10, operations: 10}"];
   const dryRun = async (...more: readonly string[]) => {
     const file = path.join(dir, "alone.yaml");
     fs.writeFileSync(file, `${[...lines, "claims: p99 < 5 ms", ...more].join("\n")}\n`);
     const { exit, out } = await cli("run", file, "--dry-run", "--out", dir);
-    return { exit, needs: /claims: .* takes \d+ repeats/.test(out) };
+    return { exit, needsRepeats: /claims: .* requires \d+ repeats/.test(out) };
   };
-  expect(await dryRun()).toEqual({ exit: 0, needs: true });
-  expect(await dryRun("target: sim")).toEqual({ exit: 0, needs: false });
+  expect(await dryRun()).toEqual({ exit: 0, needsRepeats: true });
+  expect(await dryRun("target: sim")).toEqual({ exit: 0, needsRepeats: false });
 });

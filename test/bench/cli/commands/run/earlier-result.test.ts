@@ -6,10 +6,12 @@ import type { EarlierResult } from "../../../../../bench/methods/experiment/earl
 import { restoreCode } from "../../../../../bench/methods/experiment/restore-code.ts";
 import { cli } from "../../run-cli.ts";
 
+// A result can embed the source of its engine modules, which `restoreCode` writes back to files for
+// a rerun. The result is untrusted input, so its paths and hashes must not choose where they go.
 const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-earlier-"));
 afterAll(() => fs.rmSync(dir, { recursive: true, force: true }));
 
-test("all code of a result is shown before any may run, and no hash says where it goes", () => {
+test("embedded code is shown first, and a forged hash cannot escape the output folder", () => {
   const files = ["./one.mjs", "./two.mjs"];
   const earlier = {
     experiment: { engine: files },
@@ -31,7 +33,7 @@ test("all code of a result is shown before any may run, and no hash says where i
     expect(path.relative(path.join(out, "code"), copy)).not.toMatch(/^\.\./);
 });
 
-test("restored imports stay in the folder, wherever their paths and links there lead", () => {
+test("restored imports stay in the output folder, despite `..` paths and symlinks", () => {
   const home = fs.mkdtempSync(path.join(dir, "restored-"));
   const [out, outside] = [path.join(home, "out"), path.join(home, "outside")];
   const imports = ["../up.mjs", `${"../".repeat(20)}${outside}/a.mjs`, `${outside}/b.mjs`];
@@ -53,22 +55,22 @@ test("restored imports stay in the folder, wherever their paths and links there 
 });
 
 test.each(["", '"schemaVersion": 1, '])(
-  "an experiment named result.json runs no code: %s",
-  async (more) => {
+  "an experiment file named result.json cannot run code: %s",
+  async (extraField) => {
     const folder = fs.mkdtempSync(path.join(dir, "named-"));
-    const [module, mark, file] = ["m.mjs", "mark", "result.json"].map((name) =>
+    const [module, markerFile, file] = ["m.mjs", "mark", "result.json"].map((name) =>
       path.join(folder, name),
     );
     fs.writeFileSync(
       module!,
-      `process.getBuiltinModule("fs").writeFileSync(${JSON.stringify(mark)}, "")`,
+      `process.getBuiltinModule("fs").writeFileSync(${JSON.stringify(markerFile)}, "")`,
     );
-    fs.writeFileSync(file!, `{"title": "A", ${more}"engine": ${JSON.stringify(module)}}`);
+    fs.writeFileSync(file!, `{"title": "A", ${extraField}"engine": ${JSON.stringify(module)}}`);
     for (const given of [file!, folder]) {
       const { exit, err } = await cli("run", given, "--out", path.join(folder, "out"));
       expect(exit, err).not.toBe(0);
       expect(err).toContain("result.json");
     }
-    expect(fs.existsSync(mark!)).toBe(false);
+    expect(fs.existsSync(markerFile!)).toBe(false);
   },
 );

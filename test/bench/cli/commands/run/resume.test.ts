@@ -1,15 +1,17 @@
-// A result says when, where and with what code its rows were measured, also after a resume.
+// Tests that a result records when, where and with which code its rows were measured, even after a
+// resume. A session is one invocation that added rows, and the journal (runs.jsonl) lists the
+// finished runs. A result's address is the hash-based name that identifies it on the results site.
 
 import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterAll, afterEach, beforeAll, expect, test, vi } from "vitest";
-import { addressOf } from "../../../../../reports/analysis/address.ts";
+import { getResultAddress } from "../../../../../reports/analysis/address.ts";
 import {
   compareEnvironments,
   fingerprintRows,
 } from "../../../../../reports/analysis/provenance.ts";
-import { publishedText } from "../../../../../reports/files/published-text.ts";
+import { formatPublishedResult } from "../../../../../reports/files/published-text.ts";
 import { parsePublished } from "../../../../../reports/model/published.ts";
 import { parseResult, type Result } from "../../../../../reports/model/result.ts";
 import { cli, fakeCli } from "../../run-cli.ts";
@@ -40,12 +42,12 @@ function dropLastRun(out: string): void {
   fs.writeFileSync(path.join(out, "runs.jsonl"), read(out, "runs.jsonl").replace(/.*\n$/, ""));
 }
 
-/** Removes all that earlier releases did not record. */
+/** Removes the fields that earlier releases did not record. */
 function makeLegacy(out: string): string {
-  const added = ["at", "session", "sessions", "measuredAt", "measuredOn"];
+  const newerFields = ["at", "session", "sessions", "measuredAt", "measuredOn"];
   const strip = (line: string) => {
     return JSON.stringify(JSON.parse(line), (key, value) =>
-      added.includes(key) ? undefined : value,
+      newerFields.includes(key) ? undefined : value,
     );
   };
   for (const name of ["runs.jsonl", "result.json"]) {
@@ -65,16 +67,19 @@ function pickMeasured({ startedAt, finishedAt, environment, rows }: Result) {
 test.each([
   ["this release", copyFinished],
   ["an earlier release", () => makeLegacy(copyFinished())],
-])("a finished experiment of %s keeps its dates and environment anywhere", async (_, prepare) => {
-  const out = prepare();
-  const before = readResult(out);
-  moveToOtherMachine();
-  expect(await fakeCli("run", FILE, "--out", out)).toMatchObject({ exit: 0 });
-  expect(pickMeasured(readResult(out))).toEqual(pickMeasured(before));
-  expect(addressOf(readResult(out))).toBe(addressOf(before));
-});
+])(
+  "a finished result of %s keeps its dates and environment on another machine",
+  async (_, prepare) => {
+    const out = prepare();
+    const before = readResult(out);
+    moveToOtherMachine();
+    expect(await fakeCli("run", FILE, "--out", out)).toMatchObject({ exit: 0 });
+    expect(pickMeasured(readResult(out))).toEqual(pickMeasured(before));
+    expect(getResultAddress(readResult(out))).toBe(getResultAddress(before));
+  },
+);
 
-test("a resumed result dates each row and each session, also once it is published", async () => {
+test("a resumed result has a date for each row and session, also when published", async () => {
   const out = copyFinished();
   const before = readResult(out);
   expect(await fakeCli("run", FILE, "--repeat", "3", "--out", out)).toMatchObject({ exit: 0 });
@@ -83,41 +88,51 @@ test("a resumed result dates each row and each session, also once it is publishe
   expect([first, second!.rowCount]).toEqual([before.sessions![0], 1]);
   expect([result.startedAt, result.finishedAt]).toEqual([before.startedAt, second!.finishedAt]);
   expect(result.environment.loadAverage).toBe(before.environment.loadAverage);
-  const stamps = ({ rows }: Result) => rows.map((row) => [row.measuredAt, row.measuredOn]);
+  const listStamps = ({ rows }: Result) => rows.map((row) => [row.measuredAt, row.measuredOn]);
   const added = [expect.stringMatching(/^\d{4}-.*Z$/), before.rows[0]!.measuredOn];
-  expect(stamps(result)).toEqual([...stamps(before), added]);
+  expect(listStamps(result)).toEqual([...listStamps(before), added]);
   expect(added[1]).toMatch(/^[0-9a-f]{10}$/);
-  expect(addressOf(result)).not.toBe(addressOf(before));
-  expect(read(out, "report.html")).toContain("resumed until");
+  expect(getResultAddress(result)).not.toBe(getResultAddress(before));
+  expect(read(out, "report.html")).toContain("resumed, finished");
 
-  const text = publishedText(result, { makerOf: [], licence: "CC0-1.0" });
+  const text = formatPublishedResult(result, { makerOf: [], licence: "CC0-1.0" });
   const published = parsePublished(text, "published").result;
-  expect([published.sessions, stamps(published)]).toEqual([result.sessions, stamps(result)]);
+  expect([published.sessions, listStamps(published)]).toEqual([
+    result.sessions,
+    listStamps(result),
+  ]);
   expect(fingerprintRows(published)).toEqual(fingerprintRows(result));
 });
 
 test.each([
   ["this release", copyFinished],
   ["an earlier release", () => makeLegacy(copyFinished())],
-])("runs of %s are not continued on another machine, and are kept", async (_, prepare) => {
+])("runs of %s are kept, but cannot be resumed on another machine", async (_, prepare) => {
   const out = prepare();
   const files = () => [read(out, "runs.jsonl"), read(out, "result.json")];
   const before = files();
   moveToOtherMachine();
   const { exit, err } = await fakeCli("run", FILE, "--repeat", "3", "--out", out);
-  expect(err).toMatch(/another machine or version \(memory \d+ GiB, not \d+ GiB\).*a new folder/);
+  expect(err).toMatch(
+    /another machine or version \(memory \d+ GiB, not \d+ GiB\).*a new directory/,
+  );
   expect([exit, files()]).toEqual([64, before]);
 });
 
-test("another Node, commit or source file keeps rows apart; load and other files do not", () => {
-  const then = { ...readResult(FINISHED).environment, node: "v1", gitCommit: "a", gitChanges: {} };
-  const compare = (over: object) => compareEnvironments(then, { ...then, ...over });
+test("environments differ by Node, commit or source changes, but not by load or presets", () => {
+  const earlier = {
+    ...readResult(FINISHED).environment,
+    node: "v1",
+    gitCommit: "a",
+    gitChanges: {},
+  };
+  const compare = (overrides: object) => compareEnvironments(earlier, { ...earlier, ...overrides });
   expect(compare({ node: "v2", gitCommit: "b" })).toEqual(["Node v1, not v2", "commit a, not b"]);
   expect(compare({ gitChanges: { "engines/lsm/lsm.ts": "1" } })).toHaveLength(1);
   expect(compare({ loadAverage: 99, gitChanges: { "bench/presets/a.yaml": "1" } })).toEqual([]);
 });
 
-test("a journal of an earlier release resumes, and the result says what is unknown", async () => {
+test("a journal of an earlier release resumes, with a warning about its rows", async () => {
   const out = makeLegacy(copyFinished());
   const { startedAt } = readResult(out);
   dropLastRun(out);
@@ -129,45 +144,48 @@ test("a journal of an earlier release resumes, and the result says what is unkno
   expect(readResult(out)).toEqual(result);
 });
 
-function withoutResult(out: string): string {
+function removeResult(out: string): string {
   fs.rmSync(path.join(out, "result.json"));
   return out;
 }
 
 test.each([
   ["the folder of the original", () => FINISHED],
-  ["a copy of it", copyFinished],
-  ["a copy of its journal", () => withoutResult(copyFinished())],
-  ["its journal of an earlier release", () => withoutResult(makeLegacy(copyFinished()))],
-])("a repeat does not take its rows from %s", async (_, prepare) => {
+  ["a copy of that folder", copyFinished],
+  ["a copy of the original's journal", () => removeResult(copyFinished())],
+  ["the original's journal in an earlier format", () => removeResult(makeLegacy(copyFinished()))],
+])("a rerun does not reuse the rows in %s", async (_, prepare) => {
   const out = prepare();
   const before = [read(out, "runs.jsonl"), read(FINISHED, "result.json")];
   const { exit, err } = await fakeCli("run", FINISHED, "--out", out);
-  expect(err).toContain("a repeat measures every run anew: choose a new folder");
+  expect(err).toContain("a repeat must measure every run again; use a new directory");
   expect([exit, read(out, "runs.jsonl"), read(FINISHED, "result.json")]).toEqual([64, ...before]);
 });
 
-test("an interrupted repeat resumes its own rows", async () => {
+test("an interrupted rerun resumes from its own rows", async () => {
   const out = path.join(dir, "repeat");
   await fakeCli("run", FINISHED, "--out", out);
   dropLastRun(out);
   const { err } = await fakeCli("run", FINISHED, "--out", out);
-  expect(err).toContain("1 of them is done already");
-  expect(readResult(out)).toMatchObject({ repeats: addressOf(readResult(FINISHED)) });
+  expect(err).toContain("1 of them is already complete");
+  // `repeats` is the address of the original result that this one reproduces.
+  expect(readResult(out)).toMatchObject({ repeats: getResultAddress(readResult(FINISHED)) });
   expect(readResult(out).sessions).toHaveLength(2);
 });
 
-test("a repeat in virtual time has the same rows, and is not taken for a copy", async () => {
+test("a rerun in virtual time has identical rows, but is not mistaken for a copy", async () => {
   const [file, first, again] = ["sim.yaml", "sim", "sim-again"].map((name) => path.join(dir, name));
   fs.writeFileSync(file!, `target: sim\n${WORKLOAD}`);
   await cli("run", file!, "--out", first!);
   await cli("run", first!, "--out", again!);
   expect(JSON.stringify(readResult(again!).rows)).toBe(JSON.stringify(readResult(first!).rows));
+  // Equal fingerprints identify rows that were copied from another result. Rows in virtual time get
+  // one only if no recorded session measured them.
   expect(fingerprintRows(readResult(again!))).toEqual([]);
   expect(fingerprintRows(readResult(makeLegacy(again!)))).toHaveLength(1);
 });
 
-test("the rows of other commands are dated too", async () => {
+test("the rows of `engines` also record when and where they were measured", async () => {
   const sizes = ["--records", "20", "--benchmarks", "fillseq", "--dir", dir, "--json"];
   const { rows } = parseResult((await cli("engines", "--engines", "memory", ...sizes)).out);
   expect(rows[0]).toMatchObject({ measuredAt: expect.any(String), measuredOn: expect.any(String) });

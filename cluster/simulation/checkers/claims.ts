@@ -1,0 +1,26 @@
+// Claims are assertions specific to one scenario, in addition to the cluster's general guarantees.
+// This module turns them into a verdict.
+
+import type { Verdict } from "../../checking/history.ts";
+
+export interface Claim {
+  readonly holds: boolean;
+  /** Reported when the claim does not hold. */
+  readonly message: string;
+}
+
+/** @param operations the number of operations on which the claims are based */
+export function checkScenarioClaims(
+  checker: string,
+  operations: number,
+  claims: readonly Claim[],
+): Verdict {
+  const broken = claims.filter(({ holds }) => !holds);
+  const violations = broken.map(({ message }) => ({ message, key: "", events: [] }));
+  return { checker, operations, violations, undecided: [] };
+}
+
+/** Returns `count / total`, or 0 if `total` is 0. */
+export function divideOrZero(count: number, total: number): number {
+  return total === 0 ? 0 : count / total;
+}

@@ -1,0 +1,87 @@
+import { expect, test } from "vitest";
+import { formatChoice, formatChoices } from "../../../../bench/methods/choose/format-choice.ts";
+import type { Choice, ChoiceRow } from "../../../../reports/model/choice.ts";
+
+/**
+ * Creates a choice (the answer of the `choose` command) from four trials (`starts`), which
+ * recommends the engine of the first row.
+ */
+function createChoice(rows: ChoiceRow[]): Choice {
+  const answer = { engines: [rows[0]!.engine], text: "Recommended." };
+  return { answer, rows, pairs: [], equal: [], undecided: [], starts: 4 };
+}
+
+/** Formats the rows, and splits each line of the table into cells. */
+function formatTableCells(rows: ChoiceRow[]): string[][] {
+  const [, table] = formatChoice(createChoice(rows)).split("\n\n");
+  return table!.split("\n").map((line) => line.trim().split(/ {2,}/));
+}
+
+test("the column titles match the report, and memory and disk come first", () => {
+  const metrics = { opsPerSec: 90, readP99Ns: 4000, peakMemoryBytes: 2048, diskBytes: 1024 };
+  expect(formatTableCells([{ engine: "lsm", ...metrics, writeAmplification: 2 }])).toEqual([
+    ["Write"],
+    ["Peak", "Size on", "Reads,", "amplification"],
+    ["Engine", "Operations/s", "memory", "disk", "p99", "(device)"],
+    ["lsm", "90.0", "2.00 KiB", "1.00 KiB", "4.00 µs", "2.00x"],
+  ]);
+});
+
+test("shows 0 for no device reads, and omits columns that add no information", () => {
+  // `opsPerSec` includes the time of pending compactions, and `opsPerSecBusy` does not.
+  const idle = { engine: "idle", opsPerSec: 90, opsPerSecBusy: 90, operations: 100 };
+  const noReads = { ...idle, deviceBytesRead: 0 };
+  const someReads = { ...idle, engine: "some", deviceBytesRead: 100_000 };
+  expect(formatTableCells([noReads, someReads]).slice(-2)).toEqual([
+    ["idle", "90.0", "0 B"],
+    ["some", "90.0", "1000 B"],
+  ]);
+  expect(formatTableCells([noReads, { ...someReads, deviceBytesRead: 10 }]).at(-1)).toEqual([
+    "some",
+    "90.0",
+  ]);
+  const late = { ...noReads, engine: "late", opsPerSecBusy: 120 };
+  expect(formatTableCells([late, noReads]).slice(-2)).toEqual([
+    ["late", "90.0", "120"],
+    ["idle", "90.0", "90.0"],
+  ]);
+});
+
+test("a dash is explained only if the table contains one", () => {
+  const full = { engine: "full", opsPerSec: 90, diskBytes: 1024 };
+  expect(formatChoice(createChoice([full]))).not.toContain("–");
+  const text = formatChoice(createChoice([full, { engine: "half", opsPerSec: 80 }]));
+  expect(text).toMatch(/^half +80\.0 +–$/m);
+  expect(text).toContain("– marks a value that is not available.");
+});
+
+test("the note that the memory engine persists data appears only if it is recommended", () => {
+  const [memory, lsm] = ["memory", "lsm"].map((engine) => ({ engine, opsPerSec: 90 }));
+  const won = createChoice([memory!, lsm!]);
+  const lost = createChoice([lsm!, memory!]);
+  const note = /^The memory engine also persists its data to disk; all keys stay in RAM\.$/m;
+  expect(formatChoice(won)).toMatch(note);
+  expect(formatChoice(lost)).not.toMatch(note);
+  expect(formatChoices({ a: lost, b: won })).toMatch(note);
+  expect(formatChoices({ a: lost, b: lost })).not.toMatch(note);
+});
+
+test("several memory sizes get their own table", () => {
+  const createPoint = (engine: string, memoryBytes: number, opsPerSec: number) => {
+    return { engine, memoryBytes, dataPerMemory: 1, opsPerSec };
+  };
+  const curve = [
+    createPoint("lsm", 2048, 90),
+    createPoint("lmdb", 2048, 80),
+    createPoint("lsm", 1024, 40),
+  ];
+  const alone = createChoice([{ engine: "lsm", opsPerSec: 90 }]);
+  const lines = formatChoice({ ...alone, curve }).split("\n");
+  const table = lines.slice(lines.findIndex((line) => line.startsWith("Memory")));
+  expect(table.slice(0, 3).map((line) => line.trim().split(/ {2,}/))).toEqual([
+    ["Memory", "2.00 KiB", "1.00 KiB"],
+    ["lsm", "90.0", "40.0"],
+    ["lmdb", "80.0", "–"],
+  ]);
+  expect(formatChoice(alone)).not.toContain("Memory");
+});
