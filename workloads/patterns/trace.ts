@@ -348,7 +348,7 @@ function parseKind(name: string, line: number): OperationKind {
   const kind = KINDS.get(name.toLowerCase());
   if (kind !== undefined) return kind;
   if (IN_PLACE_UPDATES.has(name.toLowerCase())) {
-    const reason = `cannot replay ${name}, because the size of the resulting value is unknown`;
+    const reason = `cannot replay ${name}, because the size of the resulting value is missing`;
     throw createMalformedError(
       line,
       `${reason}; replace it with a set of that size, or remove such rows`,

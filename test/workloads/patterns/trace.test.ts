@@ -242,7 +242,7 @@ describe("an invalid trace is rejected, with the line number if there is one", (
     ["get,a,b,2", `line 3: expected a size in bytes from 0 to ${2 ** 30}, got "b"`],
     ["gte,a,1", 'line 3: unknown operation "gte"; did you mean "get"?'],
     ["constructor,a,1", "unknown operation"],
-    ["incr,a,1", "line 3: cannot replay incr, because the size of the resulting value is unknown"],
+    ["incr,a,1", "line 3: cannot replay incr, because the size of the resulting value is missing"],
     ["set,a,", `line 3: expected a size in bytes from 0 to ${2 ** 30}, got ""`],
     ["set,a,-1", `line 3: expected a size in bytes from 0 to ${2 ** 30}, got "-1"`],
     ["scan,a,0", 'line 3: expected a record count of at least 1, got "0"'],
