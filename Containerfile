@@ -1,4 +1,4 @@
-# ringbench with Redis, etcd and PostgreSQL. docs/container.md says how to build and run it.
+# ringbench with Redis, etcd and PostgreSQL. docs/guides/container.md says how to build and run it.
 
 # Debian 13, or an image that is built on it.
 ARG BASE=debian:trixie-slim

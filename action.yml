@@ -1,5 +1,5 @@
 # A GitHub action that benchmarks a change and its base commit on the same machine, and fails the
-# job if the change is slower. See docs/gate.md.
+# job if the change is slower. See docs/guides/gate.md.
 name: ringbench gate
 description: Fails when a change makes a key-value store slower, with a low rate of wrong verdicts.
 inputs:

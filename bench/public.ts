@@ -1,4 +1,4 @@
-// `ringbench/bench`: runs benchmarks from a program. See docs/library.md.
+// `ringbench/bench`: runs benchmarks from a program. See docs/extend/library.md.
 
 export type { Result, Row } from "../reports/model/result.ts";
 export {

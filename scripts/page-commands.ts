@@ -17,7 +17,7 @@ export function findPageCommands(page: string): PageCommand[] {
     .split("\n")
     .flatMap((line) => {
       heading = /^#+ (.*)/.exec(line)?.[1] ?? heading;
-      const text = /^ {4}npm run -s ringbench -- ([^#]*)/.exec(line)?.[1] ?? "";
+      const text = /^ {4}ringbench ([^#]*)/.exec(line)?.[1] ?? "";
       const args = [...text.matchAll(/"([^"]*)"|\S+/g)].map(([all, quoted]) => quoted ?? all);
       return BENCHMARK_COMMANDS.includes(args[0] ?? "") ? [{ heading, args }] : [];
     });
@@ -27,7 +27,7 @@ export function findPageCommands(page: string): PageCommand[] {
 export interface Programs {
   /**
    * The folder of the "rivals": third-party benchmark programs with db_bench's interface
-   * (docs/rivals.md). Undefined if they are not built.
+   * (docs/guides/rivals.md). Undefined if they are not built.
    */
   readonly rivals: string | undefined;
   readonly hasDbBench: boolean;

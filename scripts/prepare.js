@@ -54,14 +54,14 @@ function findNode() {
     fail(`ENGINE_UNAVAILABLE: the Node that npm installed cannot start: ${explain(attempt)}`);
   }
   process.stderr.write(
-    `ringbench: the Node that npm installed cannot start, so the system's Node ${process.versions.node} is used (docs/platforms.md)\n`,
+    `ringbench: the Node that npm installed cannot start, so the system's Node ${process.versions.node} is used (docs/reference/platforms.md)\n`,
   );
   return process.execPath;
 }
 
 /** Returns the cause of a failed start, and the fix. */
 function explain({ error, stderr, status, signal }) {
-  const useOwnNode = `install Node ${NODE_VERSION_MIN} or later for this system and run \`npm ci --omit=dev\`, or use the container (docs/platforms.md)`;
+  const useOwnNode = `install Node ${NODE_VERSION_MIN} or later for this system and run \`npm ci --omit=dev\`, or use the container (docs/reference/platforms.md)`;
   // ENOENT for an existing program means that its loader is missing (execve(2)). With Alpine's
   // gcompat, musl's loader fails instead (https://github.com/FilenCloudDienste/filen-cli/issues/281).
   if (error?.code === "ENOENT" || /^Error (relocating|loading shared library) /m.test(stderr)) {

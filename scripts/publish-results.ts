@@ -1,8 +1,8 @@
-// Runs the commands listed in docs/results.md to measure its tables, and publishes each result to
+// Runs the commands listed in docs/results/engines.md to measure its tables, and publishes each result to
 // results/site/: `npm run -s results:publish -- [--by NAME] [--list] [FILTER...]`.
 //
 // Filters select the tables whose heading contains one of them; measuring all tables takes several
-// hours. RINGBENCH_RIVALS is the folder of the third-party benchmark programs (docs/rivals.md).
+// hours. RINGBENCH_RIVALS is the folder of the third-party benchmark programs (docs/guides/rivals.md).
 // Tables that other scripts measure have no result to publish.
 
 import { spawnSync } from "node:child_process";
@@ -14,7 +14,7 @@ import { formatCommand } from "../reports/text/format.ts";
 import { adaptToMachine, findPageCommands } from "./page-commands.ts";
 
 const MAIN = fileURLToPath(new URL("../bench/cli/main.ts", import.meta.url));
-const PAGE = new URL("../docs/results.md", import.meta.url);
+const PAGE = new URL("../docs/results/engines.md", import.meta.url);
 const SITE = "results/site";
 const OWN_ENGINES = ["hashlog", "lsm", "memory"];
 

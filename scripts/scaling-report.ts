@@ -1,4 +1,4 @@
-// Prints the tables of docs/scaling.md, and the table on cluster size in docs/membership.md. They
+// Prints the tables of docs/cluster/scaling.md, and the table on cluster size in docs/cluster/membership.md. They
 // show how the overhead of a cluster grows with the number of nodes and data centres. Everything
 // runs in virtual time, so the same commit prints the same tables.
 //

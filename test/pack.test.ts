@@ -120,9 +120,9 @@ async function checkCommonJsProject(projectDir: string): Promise<void> {
   expect(JSON.parse(conformance.stdout)).toMatchObject({ failed: 0 });
 }
 
-/** Compiles and runs the program and the test of docs/library.md. */
+/** Compiles and runs the program and the test of docs/extend/library.md. */
 async function runLibraryExamples(projectDir: string): Promise<void> {
-  const blocks = [...readText("docs/library.md").matchAll(/```ts\n([\s\S]*?)```/g)];
+  const blocks = [...readText("docs/extend/library.md").matchAll(/```ts\n([\s\S]*?)```/g)];
   const [program, check] = blocks.map(([, code]) => {
     return code!.replace('"workloadb"', '{ name: "workloadb", records: 100, operations: 500 }');
   });
@@ -218,7 +218,7 @@ whenInstalled("installed by npm $npm from $source (RINGBENCH_INSTALL)", ({ npm, 
       env: createTestEnvironment(),
     });
     const [page = ""] = /\S+gate\.md/.exec(stdout) ?? [];
-    expect(page).toBe("node_modules/ringbench/docs/gate.md");
+    expect(page).toBe("node_modules/ringbench/docs/guides/gate.md");
     expect(existsSync(join(projectDir, page))).toBe(true);
   });
 
@@ -236,7 +236,8 @@ whenInstalled("installed by npm $npm from $source (RINGBENCH_INSTALL)", ({ npm, 
     await checkCommonJsProject(projectDir);
   });
 
-  test("the examples in docs/library.md compile and run", () => runLibraryExamples(projectDir));
+  test("the examples in docs/extend/library.md compile and run", () =>
+    runLibraryExamples(projectDir));
 
   const oldNode = findOlderNode(process.env);
   test.skipIf(oldNode === undefined)(

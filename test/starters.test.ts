@@ -116,7 +116,7 @@ describe.skipIf(!isInstallEnabled)(
       const dir = path.join(tempDir, "mine");
       await shell(dir, `${LOCK}; git init -q; ${COMMIT}`);
       const { clone, out } = await runWorkflow(dir);
-      // R6 is the durability rule of the conformance suite (docs/own-engine.md).
+      // R6 is the durability rule of the conformance suite (docs/extend/own-engine.md).
       expect(out).toMatch(/^pass +R6 /m);
       const [report] = fs.globSync("results/*/report.html", { cwd: clone });
       expect(fs.readFileSync(path.join(clone, report!), "utf8")).toContain("mine");
@@ -139,7 +139,7 @@ describe.skipIf(!isInstallEnabled)(
         fs.cpSync(path.join(tempDir, "packed"), dir, { recursive: true });
         const env = await installNpm(npm, path.join(dir, "npm"), createUserEnvironment());
         const commands = readCommands(
-          readText("docs/starting-a-project.md"),
+          readText("docs/extend/starting-a-project.md"),
           "# Starting a project",
         );
         expect(await shell(dir, commands.join("\n"), env)).toMatch(/^pass +R6 /m);

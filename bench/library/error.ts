@@ -11,7 +11,7 @@ interface Details {
 
 export class BenchError extends Error {
   /**
-   * The code that the command line prints (docs/errors.md), such as `ENGINE_NO_SPACE`. It is
+   * The code that the command line prints (docs/reference/errors.md), such as `ENGINE_NO_SPACE`. It is
    * `USAGE` for an invalid spec or option, `RUN_FAILED` if rows have failed, and otherwise
    * `FAILED`.
    */

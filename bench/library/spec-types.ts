@@ -4,13 +4,13 @@
 /** A single value, or a list of values, each of which gets its own runs. */
 type OneOrMore<T> = T | readonly T[];
 
-/** An experiment, with the same settings as an experiment file (docs/experiments.md). */
+/** An experiment, with the same settings as an experiment file (docs/reference/experiments.md). */
 export interface ExperimentSpec extends PartsSettings {
   /** The title of the report. */
   readonly title?: string | undefined;
   /** Limits that the regression gate checks: `p99 < 5 ms`, `opsPerSec within 3 %`. */
   readonly gate?: readonly string[] | undefined;
-  /** Claims to evaluate against the results of the experiment (docs/claims.md). */
+  /** Claims to evaluate against the results of the experiment (docs/guides/claims.md). */
   readonly claims?: OneOrMore<string | ClaimsSettings> | undefined;
   /** Determines the order of the runs, and all random choices in them. Default: 1. */
   readonly seed?: number | string | undefined;
@@ -214,7 +214,7 @@ interface StoreSettings {
   /** Name of the entry in results, claims and charts. */
   readonly as?: string | undefined;
   /**
-   * Address of a running database, such as redis://HOST:PORT (docs/stores.md). Passwords are not
+   * Address of a running database, such as redis://HOST:PORT (docs/guides/stores.md). Passwords are not
    * stored.
    */
   readonly address?: string | undefined;
@@ -261,7 +261,7 @@ interface ClusterSettings {
   /** One-way latency between data centres, in virtual time: 40ms. Default: 0ms. */
   readonly wan?: OneOrMore<string> | undefined;
   /**
-   * Message latency model: lan, lnkd-ssd, lnkd-disk, ymmr, wan (docs/pbs.md), or a file. Default:
+   * Message latency model: lan, lnkd-ssd, lnkd-disk, ymmr, wan (docs/concepts/pbs.md), or a file. Default:
    * lan.
    */
   readonly latency?: OneOrMore<string> | undefined;
@@ -291,7 +291,7 @@ interface ConsistencySettings {
   /** Name of the entry in results, claims and charts. */
   readonly as?: string | undefined;
   /**
-   * Consistency level of reads and writes, instead of r and w (docs/quorums.md). Default: QUORUM.
+   * Consistency level of reads and writes, instead of r and w (docs/guides/quorums.md). Default: QUORUM.
    */
   readonly level?:
     | OneOrMore<
@@ -359,7 +359,7 @@ interface WorkloadSettings {
   readonly as?: string | undefined;
   /**
    * The operation mix and key distribution: workloada to workloadf, or another workload from
-   * docs/workloads.md.
+   * docs/reference/workloads.md.
    */
   readonly name: OneOrMore<string>;
   /** Records to load before measuring (not timed). Default: 10,000. */
@@ -388,7 +388,7 @@ interface WorkloadSettings {
    */
   readonly compressionRatio?: OneOrMore<number | string> | undefined;
   /**
-   * CSV file that the trace workload replays: operation,key,size (docs/workloads.md). The entire
+   * CSV file that the trace workload replays: operation,key,size (docs/reference/workloads.md). The entire
    * file is replayed unless `operations` or `time` sets a limit.
    */
   readonly trace?: OneOrMore<string> | undefined;
@@ -486,7 +486,7 @@ interface FaultsSettings {
 interface PlacementSettings {
   /**
    * How keys are placed on nodes: fixed-partitions and random-tokens as in a cluster
-   * (docs/ring.md), or plain-random, with all tokens drawn at random.
+   * (docs/cluster/ring.md), or plain-random, with all tokens drawn at random.
    */
   readonly strategy: OneOrMore<"plain-random" | "random-tokens" | "fixed-partitions">;
   /** Number of nodes in the ring. Each key has 3 replicas. Default: 30. */
@@ -502,7 +502,7 @@ interface PlacementSettings {
 
 interface DetectionSettings {
   /**
-   * Failure detection protocol: ringbench, which the nodes use (docs/membership.md), or swim, with
+   * Failure detection protocol: ringbench, which the nodes use (docs/cluster/membership.md), or swim, with
    * one indirect probe and fixed timeouts as in the SWIM paper.
    */
   readonly protocol: OneOrMore<"ringbench" | "swim">;
@@ -520,7 +520,7 @@ interface DetectionSettings {
 }
 
 interface StalenessSettings {
-  /** Message latency model: lan, lnkd-ssd, lnkd-disk, ymmr or wan (docs/pbs.md). */
+  /** Message latency model: lan, lnkd-ssd, lnkd-disk, ymmr or wan (docs/concepts/pbs.md). */
   readonly latency: OneOrMore<"lan" | "lnkd-ssd" | "lnkd-disk" | "ymmr" | "wan">;
   /** Number of replicas per key. Default: 3. */
   readonly n?: OneOrMore<number | string> | undefined;
@@ -548,7 +548,7 @@ interface PartsSettings {
   readonly store?: OneOrMore<string | StoreSettings> | undefined;
   /**
    * hashlog, lsm, memory, leveldb, rocksdb, lmdb, sqlite, or your own. May include engine settings
-   * (docs/settings.md), which apply to every node: {name: lsm, memtableBytes: [4MiB, 8MiB]}.
+   * (docs/reference/settings.md), which apply to every node: {name: lsm, memtableBytes: [4MiB, 8MiB]}.
    * Default: lsm.
    */
   readonly engine?: OneOrMore<string | EngineSettings> | undefined;
@@ -584,6 +584,6 @@ interface PartsSettings {
   readonly placement?: OneOrMore<string | PlacementSettings> | undefined;
   /** How quickly failures are detected, and how often they are reported falsely. */
   readonly detection?: OneOrMore<string | DetectionSettings> | undefined;
-  /** The fraction of stale reads predicted by the PBS model (docs/pbs.md). */
+  /** The fraction of stale reads predicted by the PBS model (docs/concepts/pbs.md). */
   readonly staleness?: OneOrMore<string | StalenessSettings> | undefined;
 }

@@ -186,7 +186,12 @@ async function findUnknownSettings(
     const known = Object.keys((await loadEngine(name)).defaults?.(settings.cache[0]!) ?? own);
     const unknown = given.filter((key) => !known.includes(key));
     return unknown.map((key) => {
-      const message = describeUnknownName(`${name} setting`, key, known, "docs/settings.md");
+      const message = describeUnknownName(
+        `${name} setting`,
+        key,
+        known,
+        "docs/reference/settings.md",
+      );
       return { path: ["engine", i], key, message };
     });
   });

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Builds the third-party stores of docs/rivals.md: `npm run -s rivals:build -- /tmp/rivals`.
+# Builds the third-party stores of docs/guides/rivals.md: `npm run -s rivals:build -- /tmp/rivals`.
 set -eu
 
 [ $# = 1 ] || { echo "usage: npm run -s rivals:build -- OUTPUT_DIR" >&2; exit 64; }

@@ -13,7 +13,7 @@ export const placement = settings({
     {
       text:
         "How keys are placed on nodes: fixed-partitions and random-tokens as in a cluster " +
-        "(docs/ring.md), or plain-random, with all tokens drawn at random.",
+        "(docs/cluster/ring.md), or plain-random, with all tokens drawn at random.",
     },
   ),
   nodes: setting(oneOrMore(count({ min: 3, max: 1000 })).prefault(30), {
@@ -30,7 +30,7 @@ export const placement = settings({
 export const detection = settings({
   protocol: setting(oneOrMore(choice("protocol", ["ringbench", "swim"])), {
     text:
-      "Failure detection protocol: ringbench, which the nodes use (docs/membership.md), or " +
+      "Failure detection protocol: ringbench, which the nodes use (docs/cluster/membership.md), or " +
       "swim, with one indirect probe and fixed timeouts as in the SWIM paper.",
   }),
   members: setting(oneOrMore(count({ min: 3, max: 100 })).prefault(16), {
@@ -51,7 +51,7 @@ const replicas = oneOrMore(count({ min: 1, max: REPLICAS_MAX }));
 
 export const staleness = settings({
   latency: setting(oneOrMore(choice("model", LATENCY_MODEL_NAMES)), {
-    text: "Message latency model: lan, lnkd-ssd, lnkd-disk, ymmr or wan (docs/pbs.md).",
+    text: "Message latency model: lan, lnkd-ssd, lnkd-disk, ymmr or wan (docs/concepts/pbs.md).",
   }),
   n: setting(replicas.prefault(3), { text: "Number of replicas per key." }),
   r: setting(replicas.prefault(1), { text: "Number of replicas that must respond to a read." }),

@@ -40,7 +40,7 @@ export const fileSchema = settings({
     .describe("Limits that the regression gate checks: `p99 < 5 ms`, `opsPerSec within 3 %`."),
   claims: claims
     .exactOptional()
-    .describe("Claims to evaluate against the results of the experiment (docs/claims.md)."),
+    .describe("Claims to evaluate against the results of the experiment (docs/guides/claims.md)."),
   seed,
   ...sharedPart,
   parts: z

@@ -1,5 +1,5 @@
 // The table of all benchmark settings. It is the single source for experiment files, the flags and
-// help of the measuring commands, the JSON Schema and the tables in docs/experiments.md.
+// help of the measuring commands, the JSON Schema and the tables in docs/reference/experiments.md.
 //
 // Nearly every setting also accepts a list, whose values are combined with those of all other
 // settings.
@@ -78,7 +78,7 @@ const cluster = settings({
     text: "One-way latency between data centres, in virtual time: 40ms.",
   }),
   latency: setting(oneOrMore(z.string()).exactOptional(), {
-    text: "Message latency model: lan, lnkd-ssd, lnkd-disk, ymmr, wan (docs/pbs.md), or a file.",
+    text: "Message latency model: lan, lnkd-ssd, lnkd-disk, ymmr, wan (docs/concepts/pbs.md), or a file.",
     default: "lan",
     targets: ["sim"],
   }),
@@ -119,7 +119,7 @@ const consistency = settings({
   as,
   level: setting(oneOrMore(level).exactOptional(), {
     flag: "--level <level>",
-    text: "Consistency level of reads and writes, instead of r and w (docs/quorums.md).",
+    text: "Consistency level of reads and writes, instead of r and w (docs/guides/quorums.md).",
     default: "QUORUM",
   }),
   r: setting(oneOrMore(levelOrCount).exactOptional(), {
@@ -167,7 +167,7 @@ const workload = settings({
   name: setting(oneOrMore(z.string()), {
     text:
       "The operation mix and key distribution: workloada to workloadf, or another workload " +
-      "from docs/workloads.md.",
+      "from docs/reference/workloads.md.",
   }),
   records: setting(oneOrMore(count({ min: 1 })).prefault(10_000), {
     flag: "--records <n>",
@@ -211,7 +211,7 @@ const workload = settings({
   trace: setting(oneOrMore(z.string()).exactOptional(), {
     flag: "--trace <file>",
     text:
-      "CSV file that the trace workload replays: operation,key,size (docs/workloads.md). The " +
+      "CSV file that the trace workload replays: operation,key,size (docs/reference/workloads.md). The " +
       "entire file is replayed unless `operations` or `time` sets a limit.",
     targets: ["engine", "process", "processes", "store"],
   }),
@@ -331,7 +331,7 @@ const store = settings({
     flag: "--store <address>",
     text:
       "Address of a running database, such as redis://HOST:PORT " +
-      "(docs/stores.md). Passwords are not stored.",
+      "(docs/guides/stores.md). Passwords are not stored.",
   }),
   start: setting(choice("store", LOCAL_STORES).exactOptional(), {
     text: "Database to start on this machine for each run: redis, etcd, postgres, cassandra.",
@@ -396,7 +396,7 @@ const part = {
     {
       text:
         "hashlog, lsm, memory, leveldb, rocksdb, lmdb, sqlite, or your own. May include " +
-        "engine settings (docs/settings.md), which apply to every node: {name: lsm, " +
+        "engine settings (docs/reference/settings.md), which apply to every node: {name: lsm, " +
         "memtableBytes: [4MiB, 8MiB]}.",
       targets: ["engine", ...CLUSTER_TARGETS],
     },
@@ -486,7 +486,7 @@ const part = {
       withShorthand(staleness, "latency", "expected a model, or {latency: lnkd-disk, r: 1}"),
     ).exactOptional(),
     {
-      text: "The fraction of stale reads predicted by the PBS model (docs/pbs.md).",
+      text: "The fraction of stale reads predicted by the PBS model (docs/concepts/pbs.md).",
       targets: ["computed"],
     },
   ),

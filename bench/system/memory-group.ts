@@ -225,17 +225,17 @@ export function explainNoLimit(): string {
 
 const NO_CONTROL_GROUPS =
   "--memory requires Linux control groups, which this system does not have; omit --memory " +
-  "(`memory` in an experiment), or run on Linux (see docs/platforms.md)";
+  "(`memory` in an experiment), or run on Linux (see docs/reference/platforms.md)";
 
 const NO_DELEGATION =
   "a memory limit requires a control group, which this process is not permitted to create; " +
   "omit `memory`, or run the experiment with `ringbench run`, which can obtain one; see " +
-  "docs/benchmarking.md for what a program needs";
+  "docs/guides/benchmarking.md for what a program needs";
 
 const NO_PERMISSION =
   "a memory limit requires a control group, which this process is not permitted to create; " +
   "run as root, or in a systemd user session where `systemd-run --user --scope true` works; " +
-  "in a container, the control groups must be writable (see docs/container.md)";
+  "in a container, the control groups must be writable (see docs/guides/container.md)";
 
 function getProcsFile(dir: string): string {
   return path.join(dir, "cgroup.procs");

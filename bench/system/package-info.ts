@@ -52,7 +52,7 @@ export function getRingbenchVersion(): string {
  * is under the current directory.
  */
 export function resolveDocPaths(text: string): string {
-  return text.replaceAll(/\bdocs\/[\w-]+\.md\b/g, (page) => {
+  return text.replaceAll(/\bdocs\/[\w/-]+\.md\b/g, (page) => {
     const file = path.join(getPackageInfo().dir, page);
     const fromHere = path.relative(process.cwd(), file);
     return fromHere.startsWith("..") ? file : fromHere;

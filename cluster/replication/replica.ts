@@ -54,7 +54,7 @@ export interface LocalKeyspace {
   /**
    * The longest time for which a client may keep retrying a write, in ms. A write with a longer
    * timeout is rejected, because a late retry could resurrect the key after it was deleted and its
-   * tombstone removed (docs/deletes.md).
+   * tombstone removed (docs/cluster/deletes.md).
    */
   readonly retryWindowMs: number;
   /** Called before this node drops its copy of a key that it does not own (repair/witness.ts). */

@@ -1,5 +1,5 @@
 // An engine written in C. This module calls the shared library compiled from c-engine.c. R1 and R3
-// are rules of the engine contract (docs/own-engine.md, engines/engine.ts).
+// are rules of the engine contract (docs/extend/own-engine.md, engines/engine.ts).
 import { constants } from "node:os";
 import { join } from "node:path";
 import { getSystemErrorName } from "node:util";

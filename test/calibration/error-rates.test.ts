@@ -1,6 +1,6 @@
 // Measures how often each output (report, results site, claims and `choose`) ranks stores wrongly,
 // using generated results in which the true speeds are known. Trial i uses seed i.
-// docs/statistics.md must show exactly these rates.
+// docs/concepts/statistics.md must show exactly these rates.
 
 import fs from "node:fs";
 import { expect, test } from "vitest";
@@ -19,9 +19,9 @@ import {
 import { generateResult, nameStore, type Store } from "./stores.ts";
 
 const TRIALS = 2000;
-const PAGE = fs.readFileSync(new URL("../../docs/statistics.md", import.meta.url), "utf8");
+const PAGE = fs.readFileSync(new URL("../../docs/concepts/statistics.md", import.meta.url), "utf8");
 
-/** The outputs, in the order of the table columns in docs/statistics.md. */
+/** The outputs, in the order of the table columns in docs/concepts/statistics.md. */
 const OUTPUTS: readonly ((result: Result) => Answer)[] = [
   queryReport,
   querySite,

@@ -1,4 +1,4 @@
-// Checks docs/settings.md against the cluster code: each table lists exactly the settings that the
+// Checks docs/reference/settings.md against the cluster code: each table lists exactly the settings that the
 // code accepts, with their defaults and ranges.
 
 import fs from "node:fs";
@@ -22,7 +22,7 @@ import { LEVELS } from "../../cluster/replication/consistency.ts";
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 const read = (...names: string[]): string => fs.readFileSync(path.join(ROOT, ...names), "utf8");
-const page = read("docs/settings.md");
+const page = read("docs/reference/settings.md");
 
 /** Returns the table rows of a section as cells, without backticks. */
 function readTableRows(title: string): string[][] {

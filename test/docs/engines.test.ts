@@ -1,11 +1,11 @@
-// Checks the capability table in docs/engines.md against the engines.
+// Checks the capability table in docs/reference/engines.md against the engines.
 
 import fs from "node:fs";
 import { expect, test } from "vitest";
 import type { Capabilities } from "../../engines/engine.ts";
 import { engineNames, loadEngine } from "../../engines/registry.ts";
 
-const page = fs.readFileSync("docs/engines.md", "utf8");
+const page = fs.readFileSync("docs/reference/engines.md", "utf8");
 const [, section] = /^## What each engine can do$([\s\S]*?)^## /m.exec(page)!;
 const [header, , ...rows] = section!
   .split("\n")

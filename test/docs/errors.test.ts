@@ -1,4 +1,4 @@
-// Checks docs/errors.md against the sources: its table lists exactly the error codes in the code,
+// Checks docs/reference/errors.md against the sources: its table lists exactly the error codes in the code,
 // each with the exit code that the CLI uses for it.
 
 import fs from "node:fs";
@@ -70,7 +70,7 @@ function createError(code: string): Error {
   return new HistogramError(code as HistogramErrorCode, "x");
 }
 
-const page = fs.readFileSync(path.join(ROOT, "docs", "errors.md"), "utf8");
+const page = fs.readFileSync(path.join(ROOT, "docs", "reference", "errors.md"), "utf8");
 const rows = readTableRows(page, "Codes");
 const listed = rows.map(([code]) => findCodes(code!)[0] ?? `no code in ${code}`);
 
@@ -93,8 +93,8 @@ test("the table of exit codes lists every exit code", () => {
   expect(exits).toEqual(Object.values(Exit).sort((a, b) => a - b));
 });
 
-test("the files that docs/errors.md links to exist", () => {
+test("the files that docs/reference/errors.md links to exist", () => {
   for (const [, target] of page.matchAll(/\]\(([^)#]+)\)/g)) {
-    expect(fs.existsSync(path.join(ROOT, "docs", target!)), target).toBe(true);
+    expect(fs.existsSync(path.join(ROOT, "docs", "reference", target!)), target).toBe(true);
   }
 });

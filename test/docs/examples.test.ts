@@ -10,7 +10,9 @@ import { clusterUp, stopAllClusters } from "../support/cluster.ts";
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 const read = (name: string) => fs.readFileSync(path.join(ROOT, name), "utf8");
-const pages = ["README.md", "docs/own-engine.md", "docs/level.md"].map(read).join("\n");
+const pages = ["README.md", "docs/extend/own-engine.md", "docs/extend/level.md"]
+  .map(read)
+  .join("\n");
 
 test("the output folders of the examples are in .gitignore", () => {
   const commands = pages
@@ -37,9 +39,9 @@ test("the first ycsb examples need no workload file, and all use one engine", as
   }
 });
 
-test("the program in docs/level.md can read the statistics of each built-in engine", async () => {
+test("the program in docs/extend/level.md can read the statistics of each built-in engine", async () => {
   // The first program on the page, which runs below with each built-in engine.
-  const [, code] = /```ts\n([\s\S]*?)```/.exec(read("docs/level.md")) ?? [];
+  const [, code] = /```ts\n([\s\S]*?)```/.exec(read("docs/extend/level.md")) ?? [];
   const level = JSON.stringify(new URL("../../engines/level/level.ts", import.meta.url).href);
   for (const engine of ["hashlog", "lsm", "memory"]) {
     const dir = fs.mkdtempSync(path.join(process.env.TMPDIR ?? "/tmp", "ringbench-docs-"));
@@ -87,8 +89,8 @@ const listPrograms = (page: string) => {
   return [...read(page).matchAll(/```ts\n([\s\S]*?)```/g)].map(([, code]) => code!);
 };
 
-test("the programs in docs/programs.md query a cluster and embed one", async () => {
-  const [client, nodes] = listPrograms("docs/programs.md");
+test("the programs in docs/extend/programs.md query a cluster and embed one", async () => {
+  const [client, nodes] = listPrograms("docs/extend/programs.md");
   const dir = fs.mkdtempSync(path.join(process.env.TMPDIR ?? "/tmp", "ringbench-docs-"));
   try {
     const { address, exit, err } = await clusterUp(dir, "--nodes", "1");
@@ -101,17 +103,17 @@ test("the programs in docs/programs.md query a cluster and embed one", async () 
   }
 });
 
-test("the program in docs/engines.md writes in one thread and reads in another", () => {
-  const [code] = listPrograms("docs/engines.md");
+test("the program in docs/reference/engines.md writes in one thread and reads in another", () => {
+  const [code] = listPrograms("docs/reference/engines.md");
   expect(runProgram(code!)).toBe("hello\n");
 });
 
-test("the program in docs/own-engine.md runs the conformance suite", () => {
-  const [code] = listPrograms("docs/own-engine.md");
+test("the program in docs/extend/own-engine.md runs the conformance suite", () => {
+  const [code] = listPrograms("docs/extend/own-engine.md");
   expect(runProgram(code!)).toMatch(/^errors: .*\n[\s\S]*\n0 \[\]\n$/);
 });
 
-test("the program in docs/ring.md plans a ring and finds the replicas of a key", () => {
-  const [code] = listPrograms("docs/ring.md");
+test("the program in docs/cluster/ring.md plans a ring and finds the replicas of a key", () => {
+  const [code] = listPrograms("docs/cluster/ring.md");
   expect(runProgram(code!)).toMatch(/^2 16 0\n\[ 'n\d', 'n\d' \] \[\]\n$/);
 });

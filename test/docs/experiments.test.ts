@@ -1,4 +1,4 @@
-// Checks that the settings table in docs/experiments.md matches the code. To regenerate it, run
+// Checks that the settings table in docs/reference/experiments.md matches the code. To regenerate it, run
 // `npx vitest run test/docs/experiments.test.ts -u`.
 
 import fs from "node:fs";
@@ -7,7 +7,7 @@ import { expect, test } from "vitest";
 import { SETTINGS } from "../../bench/spec/table.ts";
 import { STORE_TARGETS, type TargetKind } from "../../bench/spec/targets.ts";
 
-const PAGE = fileURLToPath(new URL("../../docs/experiments.md", import.meta.url));
+const PAGE = fileURLToPath(new URL("../../docs/reference/experiments.md", import.meta.url));
 const HEADER = "| setting | target | default | meaning |\n|---|---|---|---|\n";
 
 function formatRow({
@@ -31,7 +31,7 @@ function formatTargets(targets: readonly TargetKind[] = STORE_TARGETS): string {
   return unsupported.length < targets.length ? `not ${unsupported.join(", ")}` : targets.join(", ");
 }
 
-test("docs/experiments.md lists every setting as it is declared", async () => {
+test("docs/reference/experiments.md lists every setting as it is declared", async () => {
   const page = fs.readFileSync(PAGE, "utf8");
   const [before, after] = page.split(HEADER);
   const rows = SETTINGS.filter(({ isGroup }) => !isGroup).map(formatRow);

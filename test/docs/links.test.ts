@@ -50,7 +50,7 @@ function listAnchors(page: string): Set<string> {
 test("no page in the package has a broken link", () => {
   const pages = [...packed].filter((file) => file.endsWith(".md"));
   expect(pages).toContain("README.md");
-  expect(pages).toContain("docs/errors.md");
+  expect(pages).toContain("docs/reference/errors.md");
   const dead = pages.flatMap((page) =>
     [...read(page).matchAll(/\]\(([^)\s]+)\)/g)]
       .map(([, link]) => link!)
@@ -82,9 +82,9 @@ test("help refers to docs by a path that is valid from the working directory", a
   try {
     process.chdir(path.join(ROOT, "test"));
     const { out } = await cli("gate", "--help");
-    expect(out).toContain(`in CI: ${path.join(ROOT, "docs", "gate.md")}.`);
+    expect(out).toContain(`in CI: ${path.join(ROOT, "docs", "guides", "gate.md")}.`);
     process.chdir(ROOT);
-    expect((await cli("gate", "--help")).out).toContain("in CI: docs/gate.md.");
+    expect((await cli("gate", "--help")).out).toContain("in CI: docs/guides/gate.md.");
   } finally {
     process.chdir(originalCwd);
   }

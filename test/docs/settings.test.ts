@@ -1,4 +1,4 @@
-// Checks docs/settings.md against the engines: each engine has exactly the settings in the table.
+// Checks docs/reference/settings.md against the engines: each engine has exactly the settings in the table.
 // `npm run -s settings:record` regenerates the tables from the declarations.
 
 import fs from "node:fs";
@@ -19,7 +19,7 @@ import { cli } from "../bench/cli/run-cli.ts";
 import { inTempDir } from "../engines/support/stores.ts";
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
-const PAGE = path.join(ROOT, "docs", "settings.md");
+const PAGE = path.join(ROOT, "docs", "reference", "settings.md");
 const CACHE_BYTES = 2 ** 25;
 const modules = await Promise.all(engineNames().map(loadEngine));
 
@@ -114,6 +114,6 @@ test.each(engineNames())("the docs have the defaults of %s", async (engine) => {
 
 test("the help of `engines` says where the settings are documented", async () => {
   const { out } = await cli("engines", "--help", "--all");
-  expect(out).toContain("docs/settings.md");
+  expect(out).toContain("docs/reference/settings.md");
   expect(out).toContain("`ringbench settings`");
 });

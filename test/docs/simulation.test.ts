@@ -1,11 +1,14 @@
-// Checks that the outputs quoted in docs/simulation.md match what their commands print.
+// Checks that the outputs quoted in docs/internals/simulation.md match what their commands print.
 
 import fs from "node:fs";
 import { expect, test } from "vitest";
 import { cli } from "../bench/cli/run-cli.ts";
 
-const PAGE = fs.readFileSync(new URL("../../docs/simulation.md", import.meta.url), "utf8");
-const EXAMPLES = [...PAGE.matchAll(/^ {4}\$ npm run -s ringbench -- (.+)\n((?: {4}.+\n)+)/gm)].map(
+const PAGE = fs.readFileSync(
+  new URL("../../docs/internals/simulation.md", import.meta.url),
+  "utf8",
+);
+const EXAMPLES = [...PAGE.matchAll(/^ {4}\$ ringbench (.+)\n((?: {4}.+\n)+)/gm)].map(
   ([, command, output]) => ({ command: command!, output: output! }),
 );
 

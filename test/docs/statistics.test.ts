@@ -2,8 +2,11 @@ import fs from "node:fs";
 import { expect, test } from "vitest";
 import { METRICS } from "../../reports/analysis/metrics.ts";
 
-test("docs/statistics.md lists every measured metric with all its aliases", () => {
-  const page = fs.readFileSync(new URL("../../docs/statistics.md", import.meta.url), "utf8");
+test("docs/concepts/statistics.md lists every measured metric with all its aliases", () => {
+  const page = fs.readFileSync(
+    new URL("../../docs/concepts/statistics.md", import.meta.url),
+    "utf8",
+  );
   const rows = page.split("## Metrics")[1]!.split("\n");
   const listed = rows
     .filter((row) => row.startsWith("| `"))

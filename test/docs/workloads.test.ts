@@ -1,11 +1,11 @@
-// Checks that docs/workloads.md lists every workload, and every property with its default.
+// Checks that docs/reference/workloads.md lists every workload, and every property with its default.
 
 import fs from "node:fs";
 import { describe, expect, test } from "vitest";
 import { PATTERNS } from "../../workloads/catalogue.ts";
 import { createTestWorkload } from "../workloads/patterns/patterns.ts";
 
-const page = fs.readFileSync("docs/workloads.md", "utf8");
+const page = fs.readFileSync("docs/reference/workloads.md", "utf8");
 
 describe.each(PATTERNS.map(({ name }) => name))("%s", (name) => {
   test("is documented with its properties", () => {

@@ -4,12 +4,12 @@ import { adaptToMachine, findPageCommands } from "../../scripts/page-commands.ts
 
 /** A docs page. A rival is an external program that benchmarks another store, as db_bench does. */
 const PAGE = `## One
-    npm run -s ringbench -- engines --rival "/a/rival --engine=redb" \\
+    ringbench engines --rival "/a/rival --engine=redb" \\
         --db-bench --db-bench-cache same --json   # a remark
-    npm run -s ringbench -- sim --seeds 3
+    ringbench sim --seeds 3
 ### Two
-Text with npm run -s ringbench -- engines in it.
-    npm run -s ringbench -- ycsb load --dir data
+Text with ringbench engines in it.
+    ringbench ycsb load --dir data
 `;
 
 test("benchmark commands are found with their headings, and adapted to the machine", () => {
@@ -27,8 +27,8 @@ test("benchmark commands are found with their headings, and adapted to the machi
   expect(adaptToMachine(second!.args, bare).args).toEqual(["ycsb", "load", "--dir", "d"]);
 });
 
-test("every publishable command in docs/results.md is found", () => {
-  const page = fs.readFileSync("docs/results.md", "utf8");
-  const lines = page.match(/^ {4}npm run -s ringbench -- (?:engines|choose|quorum|ycsb) /gm)!;
+test("every publishable command in docs/results/engines.md is found", () => {
+  const page = fs.readFileSync("docs/results/engines.md", "utf8");
+  const lines = page.match(/^ {4}ringbench (?:engines|choose|quorum|ycsb) /gm)!;
   expect(findPageCommands(page)).toHaveLength(lines.length);
 });

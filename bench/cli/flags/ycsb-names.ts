@@ -39,7 +39,7 @@ export function explainBinding(given: string): string {
   const flags = BINDINGS.find(({ name }) => name.test(given))?.flags ?? engineFlags;
   if (flags !== undefined) return `ringbench uses flags instead of YCSB's bindings: use ${flags}`;
   const problem = `ringbench has no equivalent of the YCSB binding ${quoteInput(given)}`;
-  return `${problem}: use ${ANY_STORE}, or write an adapter (docs/own-store.md)`;
+  return `${problem}: use ${ANY_STORE}, or write an adapter (docs/extend/own-store.md)`;
 }
 
 /** Properties of the Cassandra and JDBC bindings that do not begin with the binding's name. */

@@ -133,7 +133,7 @@ export function evaluateClaimsAgainstRows(text: string, rows: readonly Row[]): E
   };
   if (!given.success)
     throw createError(
-      "missing `claims`; add a list of claims as described in docs/claims.md",
+      "missing `claims`; add a list of claims as described in docs/guides/claims.md",
       "claims",
     );
   const cells = groupIntoCells(rows);

@@ -177,7 +177,7 @@ const PROBE_TIMEOUT_MS = 100;
 
 /**
  * Returns fast membership settings for runs of about a minute. With the LAN settings, it would take
- * seven seconds to detect a failure (docs/membership.md).
+ * seven seconds to detect a failure (docs/cluster/membership.md).
  * @param roundTripMs the longest round-trip time between two nodes
  */
 export function createFastSwimProfile(roundTripMs: number): Partial<SwimSettings> {

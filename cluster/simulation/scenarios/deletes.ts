@@ -78,7 +78,7 @@ function draw(random: RandomStream, virtualMs: number): ClusterPlan {
     chaosMs: virtualMs,
     deadMax: 1,
     everyMs: 2000 + shapeRandom.nextBelow(2000),
-    // With last-write-wins, clocks must differ by less than `graceMs` (docs/deletes.md).
+    // With last-write-wins, clocks must differ by less than `graceMs` (docs/cluster/deletes.md).
     kinds: baseShape.keyspace.conflicts === "lww" ? KINDS : [...KINDS, "clock-jump"],
   });
   const options = { ids, untilMs: virtualMs, graceMs: GRACE_MS };

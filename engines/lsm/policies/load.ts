@@ -54,7 +54,7 @@ function checkPolicy(candidate: unknown, module: string): CompactionPolicy {
   const isValidRuns = Number.isInteger(runs) && runs! >= 1 && runs! <= RUNS_MAX;
   if (!isValidRuns)
     throw createError(
-      `\`runs\` must be an integer from 1 to ${RUNS_MAX} (rule P4 in docs/own-policy.md)`,
+      `\`runs\` must be an integer from 1 to ${RUNS_MAX} (rule P4 in docs/extend/own-policy.md)`,
     );
   return candidate as CompactionPolicy;
 }

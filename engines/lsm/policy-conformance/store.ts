@@ -124,7 +124,7 @@ class RuleChecker {
     const failure = engine.stats().recovery?.backgroundFailure;
     if (failure === undefined) return undefined;
     const policyFailure = String(failure);
-    // The message names the violated rule (docs/own-policy.md), unless `plan` itself failed.
+    // The message names the violated rule (docs/extend/own-policy.md), unless `plan` itself failed.
     const rule = / violates rule (P[1-4]): /.exec(policyFailure)?.[1] as PolicyRule | undefined;
     this.fail(rule ?? "plan", policyFailure);
     return policyFailure;

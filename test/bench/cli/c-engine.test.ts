@@ -1,4 +1,4 @@
-// Tests the example C engine of docs/own-engine.md. Until its library is built, it must print the
+// Tests the example C engine of docs/extend/own-engine.md. Until its library is built, it must print the
 // build command; afterwards it must work like any other engine.
 
 import { execSync, spawnSync } from "node:child_process";

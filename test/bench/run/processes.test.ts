@@ -53,7 +53,7 @@ test.each(["engine", "process", "processes"] as const)(
     const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-policy-"));
     const compaction = path.join(dir, "late.mjs");
     // An async `plan` returns no valid selection of tables, which violates rule P1 in
-    // docs/own-policy.md.
+    // docs/extend/own-policy.md.
     const plan = "async plan() {}";
     fs.writeFileSync(compaction, `export const policy = { name: "late", runs: 4, ${plan} };`);
     const { runs } = await planYamlLines(

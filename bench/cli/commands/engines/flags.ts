@@ -48,8 +48,8 @@ Without --suite or --db-bench, only ${dbBenchSuite.defaults.join(", ")} run.
 then measured twice: during their compactions (as readafterwrites), and afterwards.
 The null engine stores nothing; it measures the overhead of the harness.
 With --nodes, every engine also runs as an in-process cluster, except in the db_bench suite.
-Sources and properties of the workloads: docs/workloads.md.
-Settings of the engines, and their defaults: \`ringbench settings\`, or docs/settings.md.
+Sources and properties of the workloads: docs/reference/workloads.md.
+Settings of the engines, and their defaults: \`ringbench settings\`, or docs/reference/settings.md.
 Most settings accept a list, such as --value 400,1KiB; all combinations are measured.
 To resume an interrupted comparison, repeat the command with the same --out.`;
 

@@ -29,7 +29,7 @@ Examples:
   $ ringbench gate baseline base.json > baseline.json
 
 Verdicts: regressed (exit 1), improved and unchanged (0), insufficient (2: more runs are needed).
-Method, error rates, and use in CI: docs/gate.md.`;
+Method, error rates, and use in CI: docs/guides/gate.md.`;
 
 const SINGLE_PROCESS_NOTE =
   "runs within one process are not independent; gate ab uses a " +

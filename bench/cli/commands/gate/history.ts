@@ -38,7 +38,7 @@ Examples:
   $ ringbench gate history --series values.json --p 0.01 --min-magnitude 0.1 --json
 
 Exit code 1 if the latest change is a recent regression, 2 if there are too few results.
-Method, error rates, and use in CI: docs/gate-history.md.`;
+Method, error rates, and use in CI: docs/guides/gate-history.md.`;
 
 interface HistoryFlags extends ChangeFlags {
   readonly db?: string;

@@ -27,7 +27,7 @@ counted, and shown next to the model's prediction for the same latencies.
 With --dc, clients run in every data centre, and consistency levels replace R and W; pairs of
 levels that cannot be the best are skipped.
 Lists of values, such as --clients 16,64, produce one recommendation for each combination.
-How to choose: docs/quorums.md. The model: docs/pbs.md.
+How to choose: docs/guides/quorums.md. The model: docs/concepts/pbs.md.
 
 Latencies:
   lan        machines in a rack

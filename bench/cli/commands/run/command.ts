@@ -52,7 +52,7 @@ Presets: ${listPresetNames().join(", ")}.
 Published results (\`run published\` reruns them all): ${PUBLISHED_NAMES}.
 For clusters it prints the fraction of stale reads, and recommends a setting.
 To resume an interrupted run, repeat the command with the same --out.
-Format of the file: docs/experiments.md.`;
+Format of the file: docs/reference/experiments.md.`;
 
 const FIELDS = new SpecFields("run", [], { repeat: { defaultDescription: "as set in the file" } });
 

@@ -1,5 +1,5 @@
 // Measures, on simulated histories, how often a change point is a false alarm and how soon a real
-// change is found. The last test measures the table in docs/gate-history.md.
+// change is found. The last test measures the table in docs/guides/gate-history.md.
 
 import fs from "node:fs";
 import { expect, test } from "vitest";
@@ -159,7 +159,7 @@ function measureTableRow(name: string, noise: Noise, settings: ChangePointSettin
   return `| ${[name, ...rates, alarms, ...found].join(" | ")} |`;
 }
 
-const PAGE = new URL("../../../../docs/gate-history.md", import.meta.url);
+const PAGE = new URL("../../../../docs/guides/gate-history.md", import.meta.url);
 test.runIf(isNightly)("the documented error rates match the measured ones (nightly)", () => {
   const table = ROWS.map((row) => measureTableRow(...row)).join("\n");
   const page = fs.readFileSync(PAGE, "utf8").split("\n");
