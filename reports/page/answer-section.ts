@@ -51,6 +51,7 @@ import {
 import { ABSENT, formatNanoseconds, formatRate } from "../text/format.ts";
 import { renderChart } from "./chart-markup.ts";
 import type { Bar, BarChart, ChartProblem } from "./chart-spec.ts";
+import { renderHeadline } from "./headline.ts";
 import { html, type Markup, renderSubjectName } from "./markup.ts";
 import { renderProblemNote } from "./problem-note.ts";
 
@@ -126,19 +127,12 @@ export function renderAnswerSection(
     ? renderKeyMetrics(onlyWorkload, subjects, bars)
     : renderWorkloadTable(workloads, subjects);
   const lines = reasons.map((line) => html`<li>${line}</li>`);
-  const answer = preventFlagBreaks(text);
-  const markup = html`<div class="verdict" id="verdict"><p class="answer">${answer}</p>
+  const markup = html`<div class="verdict" id="verdict">${renderHeadline(text)}
 ${notes.map((note) => html`<p>${note}</p>`)}
 ${clusters?.table ?? html`${table}${renderLegend(workloads)}`}
 ${lines.length === 0 ? undefined : html`<ul class="reasons">${lines}</ul>`}
 ${onlyWorkload && renderOtherMetrics(onlyWorkload, subjects)}</div>`;
   return { markup, charts: bars === undefined ? [] : [bars] };
-}
-
-/** Keeps each flag on one line, because a browser may break a line after a hyphen. */
-function preventFlagBreaks(text: string): (Markup | string)[] {
-  const parts = text.split(/(--[\w-]+)/);
-  return parts.map((part, i) => (i % 2 === 1 ? html`<span class="flag">${part}</span>` : part));
 }
 
 function buildAnswer(

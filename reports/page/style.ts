@@ -66,8 +66,18 @@ section, .verdict, .warnings {
   background: var(--card); border: 1px solid var(--line); border-radius: 10px;
   padding: 18px 20px; margin-top: 18px;
 }
-.verdict { border-left: 4px solid var(--accent); }
-.verdict > p:first-child { font-size: 17px; margin: 0; max-width: 100ch; }
+.verdict > .answer:first-child {
+  font-size: 22px; font-weight: 600; line-height: 1.3; margin: 0; max-width: none;
+  letter-spacing: -0.01em; overflow-wrap: anywhere;
+}
+.tiles {
+  grid-template-columns: repeat(auto-fit, minmax(140px, 1fr)); gap: 12px; margin: 16px 0;
+}
+.tiles div { background: var(--page); border-radius: 8px; padding: 10px 14px; min-width: 0; }
+.tiles dt { font-size: 12.5px; font-weight: 500; color: var(--muted); }
+.tiles dd { margin: 0; color: var(--text); overflow-wrap: anywhere; }
+.tiles b { display: block; font-size: 24px; font-weight: 600; line-height: 1.3; }
+.tiles small { display: block; font-size: 12.5px; line-height: 1.35; }
 .verdict .legend-text { font-size: 13px; max-width: none; margin-top: 8px; }
 .answer { font-size: 17px; font-weight: 500; }
 .flag { white-space: nowrap; }
@@ -109,7 +119,12 @@ dd { margin: 0; color: var(--muted); max-width: 100ch; }
   header { flex-direction: column; gap: 8px; }
   h1 { font-size: 21px; }
   section, .verdict, .warnings { padding: 14px; }
-  dl { grid-template-columns: 1fr; gap: 2px; }
+  .verdict > .answer:first-child { font-size: 17px; }
+  .tiles { grid-template-columns: 1fr 1fr; gap: 6px; margin: 10px 0; }
+  .tiles div { padding: 6px 10px; }
+  .tiles b { font-size: 17px; }
+  .tiles dt, .tiles small { font-size: 11.5px; }
+  dl:not(.tiles) { grid-template-columns: 1fr; gap: 2px; }
   dd { margin-bottom: 8px; }
 }
 `;
