@@ -239,7 +239,7 @@ function listDataCentreColumns(lines: readonly QuorumLine[]): MetricColumn[] {
   }));
 }
 
-interface QuorumSection {
+export interface QuorumSection {
   /**
    * The text that names the fastest setting without stale reads; undefined if there is no such
    * setting or the settings are not comparable.

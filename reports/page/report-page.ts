@@ -38,6 +38,7 @@ import { renderMemorySections } from "./memory-section.ts";
 import { renderMethodSection } from "./method-section.ts";
 import { renderModelTable } from "./model-section.ts";
 import { renderHtmlPage, renderPageHeader } from "./page.ts";
+import { renderQuorumAnswer } from "./quorum-answer.ts";
 import { renderQuorumSection } from "./quorum-section.ts";
 import { renderSameWorkloadSection } from "./same-workload-section.ts";
 import { renderSetSection } from "./set-section.ts";
@@ -104,7 +105,8 @@ function buildReportParts(all: readonly Result[], options: ReportOptions) {
   );
   // Defined if different kinds of store (engines, clusters, databases) ran the same workload.
   const mixed = hasRecommendation ? undefined : summarizeMixedStores(sets);
-  const isQuorumTableOnTop = isOnlyClusters && mixed === undefined;
+  const hasChoices = results.some(({ choices }) => choices !== undefined);
+  const isQuorumTableOnTop = isOnlyClusters && mixed === undefined && !hasChoices;
   const engines = renderTargetSection("engines", "Engines", engineVerdicts, context);
   const sweeps = renderSweepSection(isMeasured ? subjects : listReportSubjects(all, labels));
   const memory = renderMemorySections(subjects, results[0]!.choices);
@@ -119,13 +121,12 @@ function buildReportParts(all: readonly Result[], options: ReportOptions) {
     ],
   );
   const title = options.title ?? getReportTitle(results);
-  const quorumAnswer = quorums && buildClusterAnswer(quorums, clusterVerdicts);
   const answer =
     mixed !== undefined
       ? { markup: renderSameWorkloadSection(mixed, results[0]!.environment.cores), charts: [] }
-      : isOnlyClusters
-        ? renderAnswerSection(results, clusterVerdicts, subjects, quorumAnswer)
-        : renderAnswerSection(results, engineVerdicts, subjects);
+      : isQuorumTableOnTop && quorums !== undefined
+        ? { markup: renderQuorumAnswer(results, clusterVerdicts, quorums), charts: [] }
+        : renderAnswerSection(results, isOnlyClusters ? clusterVerdicts : engineVerdicts, subjects);
   const computed = renderComputedSection(all);
   const answerMarkup = isMeasured || computed === undefined ? answer.markup : undefined;
   const body = html`<main>
@@ -163,15 +164,6 @@ function getClustersTitle(verdicts: readonly SetVerdict[]): string {
 
 function areSimulated(verdicts: readonly SetVerdict[]): boolean {
   return verdicts.every(({ set }) => isVirtual(set.groups));
-}
-
-/** For simulated clusters, the report's conclusion is the fastest setting without stale reads. */
-function buildClusterAnswer(
-  { answer, table }: NonNullable<ReturnType<typeof renderQuorumSection>>,
-  verdicts: readonly SetVerdict[],
-): Parameters<typeof renderAnswerSection>[3] {
-  if (answer !== undefined && areSimulated(verdicts)) return { text: answer, table };
-  return { text: undefined, table: html`${renderAnswerLine(answer)}${table}` };
 }
 
 function renderAnswerLine(text: string | undefined): Markup | undefined {
