@@ -22,7 +22,7 @@ import {
   measuresHarness,
   type Subject,
 } from "../analysis/groups.ts";
-import { countMeasuredOperations, getRowRate } from "../analysis/latencies.ts";
+import { getRowRate } from "../analysis/latencies.ts";
 import {
   METRICS,
   type Metric,
@@ -49,6 +49,7 @@ import {
   summariseChoices,
 } from "../text/choice-sentences.ts";
 import { ABSENT, formatNanoseconds, formatRate } from "../text/format.ts";
+import { describeOperationMix } from "../text/workload-names.ts";
 import { renderChart } from "./chart-markup.ts";
 import type { Bar, BarChart, ChartProblem } from "./chart-spec.ts";
 import { renderHeadline } from "./headline.ts";
@@ -318,42 +319,6 @@ function renderRateCell(
   const { problem } = found;
   const note = problem && html`<small class="failed">Unusable: ${problem.reason}</small>`;
   return html`<td>${renderMark(found)}${text}${note ?? bar}</td>`;
-}
-
-/** The display name of each kind of operation. */
-const OPERATION_LABELS: readonly (readonly [operation: string, text: string])[] = [
-  ["READ", "reads"],
-  ["UPDATE", "updates"],
-  ["INSERT", "inserts"],
-  ["SCAN", "scans"],
-  ["DELETE", "deletes"],
-  ["READ-MODIFY-WRITE", "read-modify-writes"],
-];
-
-/** Describes the measured mix, such as `95 % reads, 5 % updates`. Other operations are ignored. */
-export function describeOperationMix({ groups }: ComparisonSet): string {
-  const rows = groups.flatMap((group) => group.rows);
-  const counts = new Map<string, number>();
-  for (const row of rows) {
-    const countOperations = (name: string) => {
-      return row.perOperation.find(({ operation }) => operation === name)?.count ?? 0;
-    };
-    const sum = OPERATION_LABELS.reduce((total, [name]) => total + countOperations(name), 0);
-    // YCSB counts a read-modify-write also as its read and its update.
-    const doubleCounted =
-      sum > countMeasuredOperations(row) * 1.001 + 1 ? countOperations("READ-MODIFY-WRITE") : 0;
-    for (const [name] of OPERATION_LABELS) {
-      const netCount =
-        countOperations(name) - (name === "READ" || name === "UPDATE" ? doubleCounted : 0);
-      counts.set(name, (counts.get(name) ?? 0) + Math.max(0, netCount));
-    }
-  }
-  const all = [...counts.values()].reduce((total, count) => total + count, 0);
-  const shares = OPERATION_LABELS.map(([name, text]) => {
-    return [Math.round((100 * counts.get(name)!) / all), text] as const;
-  });
-  const used = shares.filter(([share]) => share > 0).sort((a, b) => b[0] - a[0]);
-  return used.map(([share, text]) => `${share} % ${text}`).join(", ");
 }
 
 // One workload

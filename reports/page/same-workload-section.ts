@@ -15,7 +15,7 @@ import type { MixedStoreSummary } from "../analysis/same-work.ts";
 import { type SetVerdict, summarizeRankingMetric } from "../analysis/verdict.ts";
 import type { Row } from "../model/result.ts";
 import { ABSENT, formatCount, formatNanoseconds, formatRate } from "../text/format.ts";
-import { describeOperationMix } from "./answer-section.ts";
+import { describeOperationMix } from "../text/workload-names.ts";
 import { html, type Markup, renderSubjectName } from "./markup.ts";
 import { renderProblemNote } from "./problem-note.ts";
 

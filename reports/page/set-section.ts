@@ -36,7 +36,7 @@ import {
   formatNanoseconds,
   formatRate,
 } from "../text/format.ts";
-import { describeOperationMix } from "./answer-section.ts";
+import { describeOperationMix } from "../text/workload-names.ts";
 import { renderChart } from "./chart-markup.ts";
 import type { ChartSpec } from "./chart-spec.ts";
 import { createPercentileChart, createRankingBarChart } from "./charts.ts";

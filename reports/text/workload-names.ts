@@ -1,0 +1,76 @@
+// Names a workload by what it does, because names such as `workloadb` mean nothing to most readers.
+
+import type { ComparisonSet } from "../analysis/groups.ts";
+import { countMeasuredOperations } from "../analysis/latencies.ts";
+
+export interface WorkloadName {
+  /** What the workload does: `95 % reads, 5 % updates`. */
+  readonly description: string;
+  /** The name under which it is known, with the conditions that set it apart: `YCSB B`. */
+  readonly label: string;
+}
+
+/** The benchmarks of db_bench that differ in more than their mix of operations. */
+const DB_BENCH = new Map([
+  ["fillsync", "Synced writes"],
+  ["fillbatch", "Writes in batches"],
+  ["fillseq", "Writes in key order"],
+  ["fillrandom", "Random writes"],
+  ["overwrite", "Random overwrites"],
+  ["readafterwrites", "Random reads right after writes"],
+  ["readrandom", "Random reads"],
+  ["readmissing", "Reads of absent keys"],
+  ["readseq", "Scan in key order"],
+  ["readreverse", "Scan in reverse order"],
+  ["seekrandom", "Random seeks"],
+  ["readwhilewriting", "Random reads during writes"],
+  ["compact", "Full compaction"],
+  ["deleterandom", "Random deletes"],
+]);
+
+/** The description is empty if the set has neither a known benchmark nor known operations. */
+export function nameWorkload(set: ComparisonSet): WorkloadName {
+  const description = DB_BENCH.get(set.benchmark) ?? describeOperationMix(set);
+  return { description, label: labelWorkload(set.title) };
+}
+
+/** Turns `workloadb` at the start of a title into `YCSB B`. Other titles are unchanged. */
+export function labelWorkload(title: string): string {
+  return title.replace(/^workload([a-f])(?= |$)/, (_, letter) => `YCSB ${letter.toUpperCase()}`);
+}
+
+/** The display name of each kind of operation. */
+const OPERATION_LABELS: readonly (readonly [operation: string, text: string])[] = [
+  ["READ", "reads"],
+  ["UPDATE", "updates"],
+  ["INSERT", "inserts"],
+  ["SCAN", "scans"],
+  ["DELETE", "deletes"],
+  ["READ-MODIFY-WRITE", "read-modify-writes"],
+];
+
+/** Describes the measured mix, such as `95 % reads, 5 % updates`. Other operations are ignored. */
+export function describeOperationMix({ groups }: ComparisonSet): string {
+  const rows = groups.flatMap((group) => group.rows);
+  const counts = new Map<string, number>();
+  for (const row of rows) {
+    const countOperations = (name: string) => {
+      return row.perOperation.find(({ operation }) => operation === name)?.count ?? 0;
+    };
+    const sum = OPERATION_LABELS.reduce((total, [name]) => total + countOperations(name), 0);
+    // YCSB counts a read-modify-write also as its read and its update.
+    const doubleCounted =
+      sum > countMeasuredOperations(row) * 1.001 + 1 ? countOperations("READ-MODIFY-WRITE") : 0;
+    for (const [name] of OPERATION_LABELS) {
+      const netCount =
+        countOperations(name) - (name === "READ" || name === "UPDATE" ? doubleCounted : 0);
+      counts.set(name, (counts.get(name) ?? 0) + Math.max(0, netCount));
+    }
+  }
+  const all = [...counts.values()].reduce((total, count) => total + count, 0);
+  const shares = OPERATION_LABELS.map(([name, text]) => {
+    return [Math.round((100 * counts.get(name)!) / all), text] as const;
+  });
+  const used = shares.filter(([share]) => share > 0).sort((a, b) => b[0] - a[0]);
+  return used.map(([share, text]) => `${share} % ${text}`).join(", ");
+}
