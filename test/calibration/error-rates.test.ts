@@ -1,6 +1,6 @@
 // Measures how often each output (report, results site, claims and `choose`) ranks stores wrongly,
 // using generated results in which the true speeds are known. Trial i uses seed i.
-// docs/concepts/statistics.md must show exactly these rates.
+// docs/results/verdicts.md must show exactly these rates.
 
 import fs from "node:fs";
 import { expect, test } from "vitest";
@@ -19,9 +19,9 @@ import {
 import { generateResult, nameStore, type Store } from "./stores.ts";
 
 const TRIALS = 2000;
-const PAGE = fs.readFileSync(new URL("../../docs/concepts/statistics.md", import.meta.url), "utf8");
+const PAGE = fs.readFileSync(new URL("../../docs/results/verdicts.md", import.meta.url), "utf8");
 
-/** The outputs, in the order of the table columns in docs/concepts/statistics.md. */
+/** The outputs, in the order of the table in docs/results/verdicts.md. */
 const OUTPUTS: readonly ((result: Result) => Answer)[] = [
   queryReport,
   querySite,
@@ -46,7 +46,10 @@ function measure(
 }
 
 function expectOnPage(title: string, runs: number, percentages: readonly number[]): void {
-  const cells = [title, runs, ...percentages.map((percent) => `${percent.toFixed(1)} %`)];
+  // Reports and sites share a column.
+  const [report, site, ...others] = percentages as [number, ...number[]];
+  expect(site).toBe(report);
+  const cells = [title, runs, ...[report, ...others].map((percent) => percent.toFixed(1))];
   expect(PAGE.split("\n")).toContain(`| ${cells.join(" | ")} |`);
 }
 

@@ -1,5 +1,5 @@
 // Measures, on simulated histories, how often a change point is a false alarm and how soon a real
-// change is found. The last test measures the table in docs/guides/gate-history.md.
+// change is found. The last test measures the table in docs/results/verdicts.md.
 
 import fs from "node:fs";
 import { expect, test } from "vitest";
@@ -149,19 +149,20 @@ const ROWS: readonly (readonly [string, Noise, ChangePointSettings])[] = [
 function measureTableRow(name: string, noise: Noise, settings: ChangePointSettings): string {
   const values = createValueSource(noise, 2);
   const rates = [20, 50, 100].map((length) => {
-    return `${(100 * measureFalsePositiveRate(values, length, 1000, settings)).toFixed(1)} %`;
+    return (100 * measureFalsePositiveRate(values, length, 1000, settings)).toFixed(1);
   });
-  const alarms = `${(100 * measureAlarmRate(values, 100, settings)).toFixed(0)} %`;
+  const alarms = (100 * measureAlarmRate(values, 100, settings)).toFixed(0);
   const found = [1.05, 1.1, 1.2].map((step) => {
     const sorted = measureDelays(values, step, 100, settings);
-    return [sorted[50]!, sorted[90]!].map((d) => (d > VALUES_AFTER_MAX ? "–" : d)).join(" / ");
+    return [sorted[50]!, sorted[90]!].map((d) => (d > VALUES_AFTER_MAX ? "–" : d)).join("/");
   });
-  return `| ${[name, ...rates, alarms, ...found].join(" | ")} |`;
+  return `| ${[name, rates.join(", "), alarms, ...found].join(" | ")} |`;
 }
 
-const PAGE = new URL("../../../../docs/guides/gate-history.md", import.meta.url);
+const PAGE = new URL("../../../../docs/results/verdicts.md", import.meta.url);
 test.runIf(isNightly)("the documented error rates match the measured ones (nightly)", () => {
   const table = ROWS.map((row) => measureTableRow(...row)).join("\n");
-  const page = fs.readFileSync(PAGE, "utf8").split("\n");
+  const sections = fs.readFileSync(PAGE, "utf8").split("\n## ");
+  const page = sections.find((section) => section.startsWith("The history"))!.split("\n");
   expect(page.filter((line) => /^\| \d+ %/.test(line)).join("\n")).toBe(table);
 });

@@ -1,7 +1,7 @@
 // Measures how often `gate ab`, the A/B performance gate, reaches a wrong verdict on simulated
 // pairs of versions (base and head). A trial is one such comparison: a round of runs with interim
 // checks, and a second round to confirm any change. The nightly run uses as many pairs as the table
-// in docs/guides/gate.md, and prints its values: `RINGBENCH_NIGHTLY=1 npx vitest run
+// in docs/results/verdicts.md, and prints its values: `RINGBENCH_NIGHTLY=1 npx vitest run
 // test/bench/methods/gate/trial.test.ts`.
 
 import { describe, expect, test } from "vitest";
