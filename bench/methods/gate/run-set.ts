@@ -199,8 +199,8 @@ export function toRunSet(result: Result): RunSet {
 }
 
 /**
- * Merges sets that were measured one after the other. Each process contributes one value, the
- * summary of its repeats, since these are not independent.
+ * Merges sets that were measured one after the other. Each set contributes one value, the summary
+ * of its repeats, since these share the state that the machine was in.
  */
 export function mergeRuns(sets: readonly RunSet[]): RunSet {
   const subjects = new Set(sets[0]!.metrics.map(({ of }) => of));

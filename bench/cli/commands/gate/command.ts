@@ -31,9 +31,9 @@ Examples:
 Verdicts: regressed (exit 1), improved and unchanged (0), insufficient (2: more runs are needed).
 Method, error rates, and use in CI: docs/guides/gate.md.`;
 
-const SINGLE_PROCESS_NOTE =
-  "runs within one process are not independent; gate ab uses a " +
-  "process per run, and is more reliable";
+const NOT_INTERLEAVED_NOTE =
+  "base and head were not measured in alternation, so a difference may come from the machine; " +
+  "gate ab alternates them, and is more reliable";
 
 export function createGateCommand(context: CliContext, done: (exit: Exit) => void): Command {
   const gate = new Command("gate").helpCommand(false).addHelpText("after", EXAMPLE);
@@ -62,7 +62,7 @@ function createCompareCommand(context: CliContext, done: (exit: Exit) => void): 
       const before = readRunSet(base);
       const after = head === undefined ? before : readRunSet(head);
       const evaluation = evaluateRunSets(before, after, options);
-      const notes = [...evaluation.notes, SINGLE_PROCESS_NOTE];
+      const notes = [...evaluation.notes, ...(head === undefined ? [] : [NOT_INTERLEAVED_NOTE])];
       done(reportGateEvaluation(context, { ...evaluation, notes }, flags));
     },
   );

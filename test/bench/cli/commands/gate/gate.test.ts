@@ -78,6 +78,16 @@ describe("gate compare", () => {
     expect((await cli("gate", "compare", file("base.json"))).exit).toBe(64);
   });
 
+  test("warns that two results were not interleaved, but not if it checks only one", async () => {
+    const readNotes = async (...args: string[]) => {
+      return JSON.parse((await cli("gate", "compare", ...args, "--json")).out).notes;
+    };
+    expect(await readNotes(file("base.json"), file("same.json"))).toEqual([
+      expect.stringMatching(/^base and head were not measured in alternation, .* gate ab /),
+    ]);
+    expect(await readNotes(file("base.json"), "--metrics", "p99 < 9 s")).toEqual([]);
+  });
+
   test.each([
     [["--metrics", "p50 < 1 us", "--metrics=opsPerSec > 1000"]],
     [["--metrics", "p50 < 5 s", "--metrics", "p50 < 1 us", "--metrics", "p50 < 6 s"]],
