@@ -1,5 +1,10 @@
 #!/bin/sh
 # Builds the third-party stores of docs/guides/rivals.md: `npm run -s rivals:build -- /tmp/rivals`.
+#
+# The library in ROCKSDB_LIB_DIR must have the version that rust/Cargo.lock names after the `+` of
+# librocksdb-sys. The jar of org.rocksdb:rocksdbjni, classifier linux64, has one under another name.
+#
+# To test a build: RINGBENCH_RIVALS=/tmp/rivals npx vitest run test/bench/db-bench/rival.test.ts
 set -eu
 
 [ $# = 1 ] || { echo "usage: npm run -s rivals:build -- OUTPUT_DIR" >&2; exit 64; }
