@@ -1,6 +1,6 @@
 // Decides whether A is better than B. Every verdict of ringbench comes from here, except those of
-// the gate, which uses rank tests. docs/concepts/statistics.md explains the method to users. An "entry" is
-// one of the compared stores or configurations.
+// the gate, which uses rank tests. docs/concepts/statistics.md explains the method to users.
+// An "entry" is one of the compared stores or configurations.
 //
 //  1. Each run is one sample: operations within a run are not independent.
 //  2. Values are compared by their logarithms, since stores differ by factors.

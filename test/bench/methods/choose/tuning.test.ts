@@ -130,7 +130,7 @@ function createSpeedModel(factors: Readonly<Record<string, number>>): Scenario["
   };
 }
 
-/** The noise between trials on a quiet machine and on a noisy one (docs/guides/choosing-settings.md). */
+/** The noise between trials on a quiet machine and on a noisy one (docs/results/verdicts.md). */
 const [QUIET, NOISY] = [0.08, 0.2];
 
 async function simulateTunings(count: number, deviation: number, gain: number, seconds = 120) {
