@@ -1,6 +1,7 @@
 // Measures a ringbench cluster and then a Cassandra cluster on this machine. Each has three nodes
 // and the same records, and is warmed up for five minutes. Both run at durability `memory`, which
-// is what Cassandra guarantees in its default configuration.
+// is what Cassandra guarantees in its default configuration. The results are in
+// docs/results/cluster.md.
 //
 // `npm run -s cassandra:report` takes 13 minutes on an otherwise idle machine.
 

@@ -2,7 +2,7 @@
 // call per request, on two engines, with large values, at half the maximum throughput, at a
 // constant rate while the stores flush and compact, and under tenfold overload. For comparison, it
 // also measures a minimal cluster (bare-cluster.ts), and durable writes in etcd if etcd is
-// installed.
+// installed. The results are in docs/results/cluster.md.
 //
 // `npm run -s cluster:report` takes 17 minutes on an otherwise idle machine. To select parts: `npm
 // run -s cluster:report -- engines share even values neighbours overload durable`. `share` is the

@@ -1,5 +1,5 @@
-// Compares the two placement strategies of the ring: `npm run -s ring:report` prints the tables of
-// docs/cluster/ring.md in full. The tables are deterministic, except for the timings.
+// Compares the two placement strategies of the ring: `npm run -s ring:report`. The table on balance
+// in docs/results/cluster.md is an excerpt. The tables are deterministic, except for the timings.
 
 import { fixedPartitions } from "../cluster/ring/fixed-partitions.ts";
 import { idealShare, movedShare, plan, type RingPlan } from "../cluster/ring/plan.ts";

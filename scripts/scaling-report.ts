@@ -1,6 +1,6 @@
-// Prints the tables of docs/cluster/scaling.md, and the table on cluster size in docs/cluster/membership.md. They
-// show how the overhead of a cluster grows with the number of nodes and data centres. Everything
-// runs in virtual time, so the same commit prints the same tables.
+// Prints how the overhead of a cluster grows with the number of nodes and data centres. The table
+// on failure detection in docs/results/cluster.md is an excerpt. Everything runs in virtual time,
+// so the same commit prints the same tables.
 //
 // `npm run -s scaling:report` takes a few minutes, mostly for the cluster of 1,000 members.
 

@@ -1,4 +1,4 @@
-// Checks the worked examples of docs/cluster/anti-entropy.md against the code that they describe.
+// Checks the worked examples of docs/internals/repair.md against the code that they describe.
 
 import fs from "node:fs";
 import path from "node:path";
@@ -16,7 +16,7 @@ import { MemoryDisk } from "../../../engines/storage/memory-disk.ts";
 import { bytes } from "./small-network.ts";
 
 const ROOT = fileURLToPath(new URL("../../..", import.meta.url));
-const DOCS = fs.readFileSync(path.join(ROOT, "docs", "cluster", "anti-entropy.md"), "utf8");
+const DOCS = fs.readFileSync(path.join(ROOT, "docs", "internals", "repair.md"), "utf8");
 
 /** Parses the hex bytes of a code block. On each line, text after two spaces is a comment. */
 function readHexBlock(name: string): Uint8Array {
@@ -25,7 +25,7 @@ function readHexBlock(name: string): Uint8Array {
   return Buffer.from(lines.join("").replaceAll(" ", ""), "hex");
 }
 
-describe("the examples of docs/cluster/anti-entropy.md", () => {
+describe("the examples of docs/internals/repair.md", () => {
   test("the index entry matches the encoding", async () => {
     const fileSystem = new MemoryDisk().mount();
     const options = completeOptions({ dir: "/index", fileSystem, durability: "memory" });
