@@ -7,6 +7,9 @@ export interface PageCommand {
   readonly args: readonly string[];
 }
 
+/** The pages whose commands `results:publish` runs, relative to the root of the repository. */
+export const RESULT_PAGES = ["docs/results/engines.md", "docs/results/cluster.md"];
+
 const BENCHMARK_COMMANDS = ["engines", "choose", "quorum", "ycsb"];
 
 /** Commands are indented lines, which continue after a backslash and may end in a comment. */

@@ -1,9 +1,9 @@
-// Runs the commands listed in docs/results/engines.md to measure its tables, and publishes each result to
+// Runs the commands listed in docs/results/ to measure their tables, and publishes each result to
 // results/site/: `npm run -s results:publish -- [--by NAME] [--list] [FILTER...]`.
 //
 // Filters select the tables whose heading contains one of them; measuring all tables takes several
-// hours. RINGBENCH_RIVALS is the folder of the third-party benchmark programs (docs/guides/rivals.md).
-// Tables that other scripts measure have no result to publish.
+// hours. RINGBENCH_RIVALS is the folder of the third-party benchmark programs
+// (docs/guides/rivals.md). Tables that other scripts measure have no result to publish.
 
 import { spawnSync } from "node:child_process";
 import fs from "node:fs";
@@ -11,10 +11,10 @@ import path from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { formatCommand } from "../reports/text/format.ts";
-import { adaptToMachine, findPageCommands } from "./page-commands.ts";
+import { adaptToMachine, findPageCommands, RESULT_PAGES } from "./page-commands.ts";
 
 const MAIN = fileURLToPath(new URL("../bench/cli/main.ts", import.meta.url));
-const PAGE = new URL("../docs/results/engines.md", import.meta.url);
+const ROOT = fileURLToPath(new URL("..", import.meta.url));
 const SITE = "results/site";
 const OWN_ENGINES = ["hashlog", "lsm", "memory"];
 
@@ -38,7 +38,8 @@ const { values, positionals } = parseArgs({
   options: { by: { type: "string", default: "ringbench" }, list: { type: "boolean" } },
   allowPositionals: true,
 });
-const commands = findPageCommands(fs.readFileSync(PAGE, "utf8")).filter(({ heading }) => {
+const pages = RESULT_PAGES.map((page) => fs.readFileSync(path.join(ROOT, page), "utf8"));
+const commands = pages.flatMap(findPageCommands).filter(({ heading }) => {
   return positionals.length === 0 || positionals.some((filter) => heading.includes(filter));
 });
 if (commands.length === 0) {

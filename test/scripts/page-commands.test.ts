@@ -1,6 +1,6 @@
 import fs from "node:fs";
 import { expect, test } from "vitest";
-import { adaptToMachine, findPageCommands } from "../../scripts/page-commands.ts";
+import { adaptToMachine, findPageCommands, RESULT_PAGES } from "../../scripts/page-commands.ts";
 
 /** A docs page. A rival is an external program that benchmarks another store, as db_bench does. */
 const PAGE = `## One
@@ -27,8 +27,8 @@ test("benchmark commands are found with their headings, and adapted to the machi
   expect(adaptToMachine(second!.args, bare).args).toEqual(["ycsb", "load", "--dir", "d"]);
 });
 
-test("every publishable command in docs/results/engines.md is found", () => {
-  const page = fs.readFileSync("docs/results/engines.md", "utf8");
+test.each(RESULT_PAGES)("every publishable command in %s is found", (file) => {
+  const page = fs.readFileSync(file, "utf8");
   const lines = page.match(/^ {4}ringbench (?:engines|choose|quorum|ycsb) /gm)!;
   expect(findPageCommands(page)).toHaveLength(lines.length);
 });
