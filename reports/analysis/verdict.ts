@@ -164,6 +164,14 @@ function confirmLeads(led: readonly SetVerdict[], comparisons: number): readonly
   return confirmed.length === led.length ? led : confirmLeads(confirmed, comparisons);
 }
 
+/** Returns the sets whose leader may be due to chance, given the number of comparisons. */
+export function findDoubtfulLeads(verdicts: readonly SetVerdict[]): SetVerdict[] {
+  const ranked = verdicts.filter(({ places }) => places.length > 0);
+  const apparent = ranked.filter(({ places }) => places[0]!.length === 1);
+  const confirmed = confirmLeads(apparent, ranked.length);
+  return apparent.filter((verdict) => !confirmed.includes(verdict));
+}
+
 /**
  * Lists the sets that each store led, most frequent leader first, then the sets without a leader.
  */
@@ -171,9 +179,8 @@ function describeLeaders(ranked: readonly SetVerdict[]): string {
   const listTitles = (verdicts: readonly SetVerdict[]) =>
     verdicts.map(({ set }) => set.title).join(", ");
   const tied = ranked.filter(({ places }) => places[0]!.length > 1);
-  const apparent = ranked.filter((verdict) => !tied.includes(verdict));
-  const led = confirmLeads(apparent, ranked.length);
-  const doubtful = apparent.filter((verdict) => !led.includes(verdict));
+  const doubtful = findDoubtfulLeads(ranked);
+  const led = ranked.filter((verdict) => !tied.includes(verdict) && !doubtful.includes(verdict));
   const leaders = [...Map.groupBy(led, ({ places }) => places[0]![0]!.group.subject.name)];
   leaders.sort((a, b) => b[1].length - a[1].length);
   const count = ranked.length;

@@ -3,6 +3,9 @@
 
 import { z } from "zod";
 
+/** The allowed probability of ordering any pair wrongly, in total over all interim analyses. */
+export const CHOICE_ERROR_RATE = 0.01;
+
 export const pairSchema = z.object({
   faster: z.string(),
   slower: z.string(),

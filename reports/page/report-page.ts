@@ -126,7 +126,7 @@ function buildReportParts(all: readonly Result[], options: ReportOptions) {
       ? { markup: renderSameWorkloadSection(mixed, results[0]!.environment.cores), charts: [] }
       : isQuorumTableOnTop && quorums !== undefined
         ? { markup: renderQuorumAnswer(results, clusterVerdicts, quorums), charts: [] }
-        : renderAnswerSection(results, isOnlyClusters ? clusterVerdicts : engineVerdicts, subjects);
+        : renderAnswerSection(results, isOnlyClusters ? clusterVerdicts : engineVerdicts);
   const computed = renderComputedSection(all);
   const answerMarkup = isMeasured || computed === undefined ? answer.markup : undefined;
   const body = html`<main>

@@ -36,7 +36,7 @@ import {
   formatNanoseconds,
   formatRate,
 } from "../text/format.ts";
-import { describeOperationMix } from "../text/workload-names.ts";
+import { nameWorkload } from "../text/workload-names.ts";
 import { renderChart } from "./chart-markup.ts";
 import type { ChartSpec } from "./chart-spec.ts";
 import { createPercentileChart, createRankingBarChart } from "./charts.ts";
@@ -131,12 +131,14 @@ ${reasons && html`<ul class="reasons">${reasons}</ul>`}
 ${renderOperationsTable(set)}
 ${renderNotes(set)}
 <div class="charts">${chartMarkup || undefined}${renderEventTables(set, detail.listedMax)}</div>`;
-  return { markup: renderPanel(set.id, set.title, summarizeSection(set), body), charts };
+  return { markup: renderSetPanel(set, body), charts };
 }
 
-function summarizeSection(set: ComparisonSet): string {
+function renderSetPanel(set: ComparisonSet, body: Markup): Markup {
+  const { description, label } = nameWorkload(set);
   const contents = "per-operation results, latencies, charts over time";
-  return [describeOperationMix(set), contents].filter((part) => part !== "").join(": ");
+  if (description === "") return renderPanel(set.id, label, contents, body);
+  return renderPanel(set.id, description, `${label}: ${contents}`, body);
 }
 
 function countRuns(set: ComparisonSet): number {

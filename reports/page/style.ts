@@ -2,24 +2,28 @@
 // an explanation:
 //
 //  - `#judged`: the section on consistency checks.
-//  - `.decides`: the table of ranking and required metrics, next to its chart.
 //  - `.figures`: a table of metric values, such as the data of a chart.
 //  - `.works`: the table of different kinds of store that ran the same workload.
 //  - `.share`: a bar that shows a value relative to the highest. `.mark`: a badge.
 //  - `td.t` is a text cell, and `th.n` is the header of a numeric column.
 
+import { LEADERBOARD_STYLE } from "./overview/style.ts";
 import { EVENT_COLOURS, PALETTE, UNKNOWN_EVENT } from "./palette.ts";
 
-/** Returns the CSS. The classes `c0`, `c1`, ... give each compared store its palette colour. */
+/**
+ * Returns the CSS. The classes `c0`, `c1`, ... fill an element with a store's palette colour, and
+ * `s0`, `s1`, ... draw in it.
+ */
 export function buildStyleSheet(): string {
-  const slots = PALETTE.map(
-    (colour, i) => `.c${i}{background:light-dark(${colour.light},${colour.dark})}`,
-  );
+  const slots = PALETTE.map(({ light, dark }, i) => {
+    const colour = `light-dark(${light},${dark})`;
+    return `.c${i}{background:${colour}}.s${i}{color:${colour}}`;
+  });
   const kinds = Object.entries({ ...EVENT_COLOURS, unknown: UNKNOWN_EVENT }).map(
     ([kind, { light, dark }]) => `.k-${kind}{color:light-dark(${light},${dark})}`,
   );
   const colours = [...slots, ...kinds].join("\n");
-  return `${BASE}\n${TABLES}\n${CHARTS}\n${colours}\n${PRINT}`;
+  return `${BASE}\n${TABLES}\n${LEADERBOARD_STYLE}\n${CHARTS}\n${colours}\n${PRINT}`;
 }
 
 const BASE = `
@@ -41,13 +45,14 @@ body {
   margin: 0; background: var(--page); color: var(--text);
   font: 15px/1.5 system-ui, -apple-system, "Segoe UI", Roboto, "Noto Sans", sans-serif;
 }
-main { max-width: 1360px; margin: 0 auto; padding: 28px 24px 64px; }
-h1 { font-size: 27px; line-height: 1.2; margin: 0; letter-spacing: -0.01em; text-wrap: balance; }
+main { max-width: 1360px; margin: 0 auto; padding: 18px 24px 64px; }
+h1 { font-size: 18px; font-weight: 600; line-height: 1.25; margin: 0; letter-spacing: -0.01em; text-wrap: balance; }
 h2 { font-size: 20px; margin: 0; letter-spacing: -0.005em; }
 h3 { font-size: 14px; margin: 0; font-weight: 600; }
 p { margin: 0.4em 0; max-width: 90ch; }
 a { color: var(--accent); }
 header { display: flex; gap: 16px; align-items: flex-start; justify-content: space-between; }
+.meta { margin: 2px 0 0; max-width: none; }
 .meta, .conditions { color: var(--muted); font-size: 13.5px; }
 .themes {
   display: flex; border: 1px solid var(--line); border-radius: 7px; margin: 0; padding: 2px;
@@ -66,6 +71,7 @@ section, .verdict, .warnings {
   background: var(--card); border: 1px solid var(--line); border-radius: 10px;
   padding: 18px 20px; margin-top: 18px;
 }
+header + .verdict { margin-top: 12px; }
 .verdict > .answer:first-child {
   font-size: 22px; font-weight: 600; line-height: 1.3; margin: 0; max-width: none;
   letter-spacing: -0.01em; overflow-wrap: anywhere;
@@ -79,6 +85,7 @@ section, .verdict, .warnings {
 .tiles b { display: block; font-size: 24px; font-weight: 600; line-height: 1.3; }
 .tiles small { display: block; font-size: 12.5px; line-height: 1.35; }
 .verdict .legend-text { font-size: 13px; max-width: none; margin-top: 8px; }
+.detail { font-size: 13.5px; max-width: none; overflow-wrap: anywhere; }
 .answer { font-size: 17px; font-weight: 500; }
 .flag { white-space: nowrap; }
 .reasons { margin: 8px 0 0; padding-left: 20px; font-size: 13.5px; }
@@ -116,8 +123,10 @@ dt { font-weight: 600; }
 dd { margin: 0; color: var(--muted); max-width: 100ch; }
 @media (max-width: 700px) {
   main { padding: 16px 12px 40px; }
-  header { flex-direction: column; gap: 8px; }
-  h1 { font-size: 21px; }
+  .themes { position: absolute; right: 12px; bottom: 6px; }
+  main { position: relative; padding-bottom: 56px; }
+  h1 { font-size: 14px; }
+  .meta { font-size: 12px; }
   section, .verdict, .warnings { padding: 14px; }
   .verdict > .answer:first-child { font-size: 17px; }
   .tiles { grid-template-columns: 1fr 1fr; gap: 6px; margin: 10px 0; }
@@ -186,8 +195,6 @@ table.quorums tbody th, table.overview tbody th {
   position: sticky; left: 0; background: var(--card);
 }
 table.engines td.t { white-space: normal; min-width: 150px; }
-.decides { display: grid; gap: 4px 28px; align-items: start; margin-top: 10px; }
-@media (min-width: 961px) { .decides { grid-template-columns: minmax(0, auto) minmax(50%, 1fr); } }
 table.overview td { min-width: 92px; }
 table.overview .share { display: block; height: 4px; border-radius: 2px; margin: 4px 0 1px auto; }
 table.overview th.n { white-space: normal; min-width: 92px; }

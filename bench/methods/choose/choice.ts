@@ -7,7 +7,7 @@ import { DISK_BYTES, mergeP99, SETTLED_OPS_PER_SEC } from "../../../reports/anal
 import type { Samples } from "../../../reports/analysis/noise.ts";
 import { geometricMean } from "../../../reports/analysis/ranking.ts";
 import { findProblem } from "../../../reports/analysis/validity.ts";
-import type { Choice, ChoiceRow } from "../../../reports/model/choice.ts";
+import { CHOICE_ERROR_RATE, type Choice, type ChoiceRow } from "../../../reports/model/choice.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { sum } from "../../agents/merge-generators.ts";
 import { mergeCosts } from "../../measure/costs.ts";
@@ -18,9 +18,6 @@ import type { Requirement } from "./requirements.ts";
 import { checkTrialSteadiness } from "./steady.ts";
 import { getSettledRate } from "./trial-metrics.ts";
 import type { EngineRecord, TrialSample } from "./trials.ts";
-
-/** The allowed probability of ordering any pair wrongly, in total over all interim analyses. */
-export const CHOICE_ERROR_RATE = 0.01;
 
 interface ChoiceOptions {
   /** The workload that the choice is for. */

@@ -1,0 +1,330 @@
+// A leaderboard has the stores of one workload, best first, and the lead of the first one. It only
+// presents a verdict, which comes from the recommendation that `choose` or `start` stored in the
+// result (a "choice"), or else from the comparison of the runs.
+
+import { DEFAULT_ERROR_RATE, estimateInterval, type Interval } from "../../analysis/compare.ts";
+import { describeRunsNeeded } from "../../analysis/comparison-text.ts";
+import { computeCostMetrics } from "../../analysis/costs.ts";
+import {
+  type ComparisonSet,
+  computeSpread,
+  type Group,
+  measuresHarness,
+  type Subject,
+} from "../../analysis/groups.ts";
+import { getRowRate } from "../../analysis/latencies.ts";
+import {
+  DISK_BYTES,
+  findMetric,
+  type Metric,
+  mergeP99,
+  OPS_PER_SEC,
+  P99,
+  readSamples,
+  SETTLED_OPS_PER_SEC,
+} from "../../analysis/metrics.ts";
+import { poolNoise } from "../../analysis/noise.ts";
+import { findGroupProblem } from "../../analysis/problems.ts";
+import { geometricMean } from "../../analysis/ranking.ts";
+import { listContenders, type SetVerdict } from "../../analysis/verdict.ts";
+import { CHOICE_ERROR_RATE, type Choice, type ChoiceRow } from "../../model/choice.ts";
+import type { Row } from "../../model/result.ts";
+import {
+  describeTrialsNeeded,
+  findInconclusivePairs,
+  findRivalEngines,
+  formatEngineLabel,
+  hasSameDurability,
+  mayMeetRequirements,
+  meetsAllRequirements,
+} from "../../text/choice-sentences.ts";
+import { formatCountWithNoun } from "../../text/format.ts";
+import { labelWorkload, nameWorkload, type WorkloadName } from "../../text/workload-names.ts";
+import type { ChartProblem } from "../chart-spec.ts";
+
+export type Mark = "best" | "led" | "as fast" | "undecided" | "ruled out";
+
+export interface Estimate {
+  readonly value: number;
+  /** The confidence interval; absent for a single run. */
+  readonly interval?: Interval | undefined;
+}
+
+/** One store in one workload. */
+export interface Entry {
+  readonly label: string;
+  /** Absent if the store has no rows. */
+  readonly subject: Subject | undefined;
+  readonly group: Group | undefined;
+  readonly mark?: Mark | undefined;
+  /** Whether this is the null engine, which measures the overhead of the harness. */
+  readonly isHarness: boolean;
+  readonly rate: Estimate | undefined;
+  readonly p50: Estimate | undefined;
+  readonly p99: Estimate | undefined;
+  readonly metrics: ChoiceRow;
+  /** Why the store is not ranked. */
+  readonly problem?: ChartProblem | undefined;
+}
+
+export interface Lead {
+  /** `tie`: the leader is equivalent to its peers. `inconclusive`: its peers may be as good. */
+  readonly outcome: "win" | "tie" | "inconclusive";
+  readonly leader: Entry;
+  readonly peers: readonly Entry[];
+  /** How many times better the leader is than the next store at the same durability. */
+  readonly margin: Margin | undefined;
+  /** The evidence: `4 trials of each`. */
+  readonly runs: string;
+  /** The probability of a wrong verdict; unknown for recommendations of earlier releases. */
+  readonly errorRate: number | undefined;
+  /** What would decide an inconclusive outcome. */
+  readonly needed: string;
+}
+
+interface Margin {
+  readonly over: string;
+  readonly ratio: number;
+  readonly interval: Interval;
+}
+
+export interface Leaderboard {
+  readonly name: WorkloadName;
+  /** Absent if every store failed. */
+  readonly set: ComparisonSet | undefined;
+  readonly rankedBy: "rate" | "p99";
+  readonly includesCompactions: boolean;
+  /** Best first; then the stores that are not ranked; then the harness. */
+  readonly entries: readonly Entry[];
+  /** Absent if fewer than two stores were compared, or none meets the requirements. */
+  readonly lead: Lead | undefined;
+}
+
+const P50 = findMetric("p50")!;
+
+// From the comparison of the runs
+
+/** @param isDoubtful whether the lead may be due to chance, given the number of comparisons */
+export function buildVerdictLeaderboard(verdict: SetVerdict, isDoubtful: boolean): Leaderboard {
+  const { set, metric } = verdict;
+  const rankedBy = set.open ? "p99" : "rate";
+  const measured = set.groups.map((group): Entry => {
+    const isHarness = measuresHarness(group.subject);
+    // The harness has no compactions to wait for.
+    const rate = estimate(set, group, set.open || isHarness ? OPS_PER_SEC : metric);
+    return {
+      label: group.subject.name,
+      subject: group.subject,
+      group,
+      isHarness,
+      rate,
+      p50: estimate(set, group, P50),
+      p99: estimate(set, group, P99),
+      metrics: { ...summarizeRows(group), opsPerSec: rate?.value },
+      problem: isHarness ? undefined : findGroupProblem(group, metric),
+    };
+  });
+  const sorted = sortEntries(measured, rankedBy);
+  const lead = findVerdictLead(verdict, sorted, isDoubtful);
+  const markEntry = (entry: Entry): Mark | undefined => {
+    if (lead === undefined) return undefined;
+    if (entry === lead.leader) return LEADER_MARKS[lead.outcome];
+    if (!lead.peers.includes(entry)) return undefined;
+    const comparison = verdict.compare(lead.leader.group!, entry.group!)!;
+    return comparison.verdict === "equivalent" ? "as fast" : "undecided";
+  };
+  return {
+    name: nameWorkload(set),
+    set,
+    rankedBy,
+    includesCompactions: metric === SETTLED_OPS_PER_SEC,
+    entries: sorted.map((entry) => ({ ...entry, mark: markEntry(entry) })),
+    lead,
+  };
+}
+
+const LEADER_MARKS = { win: "best", tie: "as fast", inconclusive: "led" } as const;
+
+function findVerdictLead(
+  verdict: SetVerdict,
+  sorted: readonly Entry[],
+  isDoubtful: boolean,
+): Lead | undefined {
+  const contenders = listContenders(verdict);
+  const leader = sorted.find(({ group }) => contenders.includes(group!));
+  if (leader === undefined) return undefined;
+  const others = sorted.flatMap((entry) => {
+    const comparison = entry === leader ? undefined : verdict.compare(leader.group!, entry.group!);
+    return comparison === undefined ? [] : [{ entry, comparison }];
+  });
+  const next = others[0]!;
+  const unbeaten = isDoubtful
+    ? [next]
+    : others.filter(({ comparison }) => comparison.verdict !== "better");
+  const open = unbeaten.filter(({ comparison }) => comparison.verdict !== "equivalent");
+  // For a latency, lower is better, so the margin is the inverse ratio.
+  const { ratio, interval, runs } = verdict.set.open
+    ? verdict.compare(next.entry.group!, leader.group!)!
+    : next.comparison;
+  return {
+    outcome: open.length > 0 ? "inconclusive" : unbeaten.length > 0 ? "tie" : "win",
+    leader,
+    peers: unbeaten.map(({ entry }) => entry),
+    margin: { over: next.entry.label, ratio, interval },
+    runs: `${formatCountWithNoun(runs, "run")} of each`,
+    errorRate: DEFAULT_ERROR_RATE,
+    needed: describeRunsNeeded(open.map(({ comparison }) => comparison)),
+  };
+}
+
+/** Returns the medians of a group's rows for the columns of `listChoiceColumns`. */
+function summarizeRows({ subject, rows }: Group): ChoiceRow {
+  const median = (read: (row: Row) => number | undefined) => computeSpread(rows.map(read))?.median;
+  return {
+    engine: subject.name,
+    opsPerSecBusy: median(getRowRate),
+    readP99Ns: median((row) => mergeP99([row], "reads")),
+    writeP99Ns: median((row) => mergeP99([row], "writes")),
+    peakMemoryBytes: median((row) => computeCostMetrics(row).peakAnonymousBytes),
+    cpuNsPerOperation: median((row) => computeCostMetrics(row).cpuNsPerOperation),
+    writeAmplification: median((row) => computeCostMetrics(row).deviceWriteAmplification),
+    diskBytes: median(DISK_BYTES.read),
+  };
+}
+
+// From a stored recommendation
+
+/**
+ * @param sets the sets of this workload; there are several if it ran at several sizes or limits
+ * @param hasVerdict false if separate confirmation runs, not these rows, determined the answer
+ */
+export function buildChoiceLeaderboard(
+  title: string,
+  choice: Choice,
+  sets: readonly ComparisonSet[],
+  hasVerdict: boolean,
+): Leaderboard {
+  const set = sets.length === 1 ? sets[0] : sets.find((each) => isBasisOfChoice(each, choice));
+  const rows = choice.harness === undefined ? choice.rows : [...choice.rows, choice.harness];
+  const measured = rows.map((row): Entry => {
+    const group = set && findGroup(set, row.engine);
+    const read = (metric: Metric) => set && group && estimate(set, group, metric);
+    const suffix = formatEngineLabel(row.engine, rows).slice(row.engine.length);
+    const interval = group && read(chooseRateMetric(group))?.interval;
+    return {
+      label: `${group?.subject.name ?? row.engine}${suffix}`,
+      subject: group?.subject,
+      group,
+      mark: hasVerdict && row !== choice.harness ? markChoiceRow(choice, row) : undefined,
+      isHarness: row === choice.harness,
+      rate: row.opsPerSec === undefined ? undefined : { value: row.opsPerSec, interval },
+      p50: read(P50),
+      p99: read(P99),
+      metrics: row,
+    };
+  });
+  const entries = sortEntries(measured, "rate");
+  return {
+    name: set === undefined ? { description: "", label: labelWorkload(title) } : nameWorkload(set),
+    set,
+    rankedBy: "rate",
+    includesCompactions: entries.some(({ group }) => group?.rows.some(({ settled }) => settled)),
+    entries,
+    lead: hasVerdict ? findChoiceLead(choice, entries) : undefined,
+  };
+}
+
+/** A choice names a store by its engine and settings, which may be longer than its display name. */
+function findGroup({ groups }: ComparisonSet, engine: string): Group | undefined {
+  const named = groups.find(({ subject }) => subject.name === engine);
+  return named ?? groups.find(({ subject }) => subject.engine === engine);
+}
+
+/** The compactions of a server cannot be awaited, so a choice uses its plain throughput. */
+function chooseRateMetric({ rows }: Group): Metric {
+  return rows.every(({ settled }) => settled) ? SETTLED_OPS_PER_SEC : OPS_PER_SEC;
+}
+
+/** A choice does not record the set that it summarises, but its throughputs identify it. */
+function isBasisOfChoice(set: ComparisonSet, { rows }: Choice): boolean {
+  return rows.some(({ engine, opsPerSec = 0 }) => {
+    const group = findGroup(set, engine);
+    if (group === undefined) return false;
+    const mean = geometricMean([...readSamples(group.rows, chooseRateMetric(group)).values()]);
+    return Math.abs(mean / opsPerSec - 1) < 1e-6;
+  });
+}
+
+function markChoiceRow(choice: Choice, row: ChoiceRow): Mark | undefined {
+  const { engine, misses, failure } = row;
+  const [best = "", ...equivalent] = choice.answer.engines;
+  if (failure !== undefined) return undefined;
+  if (misses !== undefined) return "ruled out";
+  if (mayMeetRequirements(row)) return "undecided";
+  if (engine === best) return LEADER_MARKS[findChoiceOutcome(choice)];
+  if (equivalent.includes(engine)) return "as fast";
+  return findRivalEngines(choice, best).includes(engine) ? "undecided" : undefined;
+}
+
+function findChoiceOutcome(choice: Choice): Lead["outcome"] {
+  const [best, ...equivalent] = choice.answer.engines;
+  if (findRivalEngines(choice, best).length > 0) return "inconclusive";
+  return equivalent.length > 0 ? "tie" : "win";
+}
+
+function findChoiceLead(choice: Choice, entries: readonly Entry[]): Lead | undefined {
+  const [best, ...equivalent] = choice.answer.engines;
+  const leader = entries.find(({ metrics }) => metrics.engine === best);
+  const measured = choice.rows.filter(({ failure }) => failure === undefined);
+  if (leader === undefined || measured.length < 2) return undefined;
+  const rivals = findRivalEngines(choice, best);
+  const peers = [...equivalent, ...rivals];
+  const margins = entries.flatMap((entry) => findChoiceMargin(choice, best!, entry) ?? []);
+  return {
+    outcome: findChoiceOutcome(choice),
+    leader,
+    peers: entries.filter(({ metrics }) => peers.includes(metrics.engine)),
+    margin: margins[0],
+    runs: `${formatCountWithNoun(choice.starts, "trial")} of each`,
+    errorRate: choice.method === undefined ? undefined : CHOICE_ERROR_RATE,
+    needed: describeTrialsNeeded(findInconclusivePairs(choice, best)),
+  };
+}
+
+/** Returns undefined unless the entry meets the requirements at the leader's durability. */
+function findChoiceMargin(choice: Choice, best: string, entry: Entry): Margin | undefined {
+  const inconclusive = (choice.inconclusive ?? []).map(({ ahead, behind, ratio, ciPercent }) => {
+    return { faster: ahead, slower: behind, ratio, ciPercent };
+  });
+  const pair = [...choice.pairs, ...inconclusive].find(({ faster, slower }) => {
+    return faster === best && slower === entry.metrics.engine;
+  });
+  if (pair === undefined || !meetsAllRequirements(entry.metrics)) return undefined;
+  if (!hasSameDurability(pair, choice.rows)) return undefined;
+  const [low, high] = pair.ciPercent;
+  return { over: entry.label, ratio: pair.ratio, interval: [1 + low / 100, 1 + high / 100] };
+}
+
+// Shared
+
+/** Returns the median of a metric over the runs, with the interval that limits are checked by. */
+function estimate(set: ComparisonSet, group: Group, metric: Metric): Estimate | undefined {
+  const samples = readSamples(group.rows, metric);
+  const value = computeSpread([...samples.values()])?.median;
+  if (value === undefined) return undefined;
+  if (samples.size < 2 || findGroupProblem(group, metric) !== undefined) return { value };
+  const usable = set.groups.filter((each) => findGroupProblem(each, metric) === undefined);
+  const noise = poolNoise(usable.map(({ rows }) => readSamples(rows, metric)));
+  return { value, interval: estimateInterval(samples, { noise }) };
+}
+
+function sortEntries(entries: readonly Entry[], rankedBy: Leaderboard["rankedBy"]): Entry[] {
+  const getTier = (entry: Entry) => {
+    if (entry.isHarness) return 3;
+    if (entry[rankedBy] === undefined) return 2;
+    return entry.problem === undefined ? 0 : 1;
+  };
+  const sign = rankedBy === "rate" ? -1 : 1;
+  const getKey = (entry: Entry) => sign * (entry[rankedBy]?.value ?? 0);
+  return entries.toSorted((a, b) => getTier(a) - getTier(b) || getKey(a) - getKey(b));
+}

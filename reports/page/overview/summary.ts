@@ -1,0 +1,203 @@
+// States the outcome of the leaderboards for a reader who knows no statistics: one sentence, and
+// tiles that say which store is ahead, by how much, at what latency, and how sure that is.
+
+import { EQUIVALENT, formatInterval } from "../../analysis/comparison-text.ts";
+import { P99 } from "../../analysis/metrics.ts";
+import { findGroupProblem } from "../../analysis/problems.ts";
+import { joinWithConjunction } from "../../text/choice-sentences.ts";
+import {
+  ABSENT,
+  formatCountWithNoun,
+  formatDigits,
+  formatNames,
+  formatNanoseconds,
+  formatRate,
+} from "../../text/format.ts";
+import type { Tile } from "../headline.ts";
+import type { Entry, Lead, Leaderboard } from "./leaderboard.ts";
+
+export interface Summary {
+  /** Absent if nothing was ranked; the verdict's own text then explains why. */
+  readonly sentence?: string;
+  readonly tiles: readonly Tile[];
+}
+
+export function summarizeLeaderboards(boards: readonly Leaderboard[]): Summary {
+  const [first] = boards;
+  if (boards.length === 1 && first!.lead !== undefined) return summarizeLead(first!, first!.lead);
+  if (boards.some(({ lead }) => lead !== undefined)) return summarizeLeads(boards);
+  return { tiles: boards.length === 1 ? describeOnlyStore(first!) : [] };
+}
+
+// One workload
+
+function summarizeLead(board: Leaderboard, lead: Lead): Summary {
+  const { outcome, leader } = lead;
+  const leaderTile = {
+    label: outcome === "inconclusive" ? "Ahead in these runs" : "Winner",
+    value: outcome === "tie" ? formatNames(listLabels([leader, ...lead.peers])) : leader.label,
+    note: `${formatRate(leader.rate?.value)} operations/s`,
+  };
+  const tiles = [leaderTile, describeMargin(board, lead), describeLatency(leader)];
+  return { sentence: stateLead(board, lead), tiles: [...tiles, describeConfidence(lead)] };
+}
+
+function stateLead({ rankedBy, entries }: Leaderboard, lead: Lead): string {
+  const { outcome, leader, peers, margin } = lead;
+  const stores = entries.filter(({ isHarness }) => !isHarness);
+  const isUnranked = (entry: Entry) => entry[rankedBy] === undefined || entry.problem !== undefined;
+  // A store that is faster, or was not measured, may have been left out.
+  const scope = stores.some(({ mark, metrics }) => mark === "ruled out" || metrics.wishes)
+    ? " of those shown to meet the requirements"
+    : stores.some(isUnranked)
+      ? " of those that could be ranked"
+      : "";
+  if (outcome === "inconclusive") {
+    const rivals = formatNames(listLabels(peers));
+    return `No clear winner: ${leader.label} led in these runs, but ${rivals} may be as fast.`;
+  }
+  if (outcome === "tie") {
+    const names = formatNames(listLabels([leader, ...peers]));
+    const best = rankedBy === "rate" ? "are the fastest" : "have the lowest p99 latency";
+    return `${names} ${best}${scope}, and are ${EQUIVALENT}.`;
+  }
+  const factor = margin && formatDigits(margin.ratio);
+  if (rankedBy === "p99") {
+    const detail = margin ? `: ${margin.over} takes ${factor} times as long` : "";
+    return `${leader.label} has the lowest p99 latency${scope}${detail}.`;
+  }
+  const detail = margin ? `: ${factor} times as fast as ${margin.over}` : "";
+  return `${leader.label} is the fastest${scope}${detail}.`;
+}
+
+function describeMargin({ rankedBy, entries }: Leaderboard, lead: Lead): Tile {
+  const label = rankedBy === "rate" ? "Lead in throughput" : "Lead in p99 latency";
+  const { outcome, leader, margin } = lead;
+  if (outcome === "tie") return { label, value: "None", note: EQUIVALENT };
+  if (margin === undefined) {
+    const differs = entries.some(({ metrics }) => metrics.durability !== leader.metrics.durability);
+    const note = differs ? "no other at its durability to compare" : "no other to compare";
+    return { label, value: ABSENT, note };
+  }
+  const note = `over ${margin.over}; interval ${formatInterval(margin)}`;
+  return { label, value: `${formatDigits(margin.ratio)}×`, note };
+}
+
+function describeLatency(entry: Entry): Tile {
+  const label = "Its p99 latency";
+  const p99 = readUsableP99(entry);
+  if (p99 === undefined) return { label, value: ABSENT, note: "not measured, or unusable" };
+  const note = `median (p50) ${formatNanoseconds(entry.p50?.value)}`;
+  return { label, value: formatNanoseconds(p99), note };
+}
+
+function describeConfidence({ outcome, runs, errorRate, needed }: Lead): Tile {
+  const label = "How sure";
+  if (outcome === "inconclusive") return { label, value: "Not yet", note: `${runs}; ${needed}` };
+  const level = errorRate === undefined ? "" : `${100 - 100 * errorRate} % confidence, `;
+  return { label, value: "Conclusive", note: `${level}${runs}` };
+}
+
+/** A store that was measured alone has no lead, so the tiles show what it reached. */
+function describeOnlyStore({ entries }: Leaderboard): Tile[] {
+  const [only, ...others] = entries.filter(({ isHarness }) => !isHarness);
+  if (only?.rate === undefined || only.problem !== undefined || others.length > 0) return [];
+  const runs = only.group && formatCountWithNoun(only.group.rows.length, "run");
+  return [
+    { label: "Operations/s", value: formatRate(only.rate.value), note: runs },
+    { ...describeLatency(only), label: "p99 latency" },
+  ];
+}
+
+// Several workloads
+
+function summarizeLeads(boards: readonly Leaderboard[]): Summary {
+  const leads = boards.flatMap(({ lead }) => lead ?? []);
+  const benchmarks = new Set(boards.map(({ set, name }) => set?.benchmark ?? name.label));
+  const noun = benchmarks.size === boards.length ? "workload" : "comparison";
+  const total = formatCountWithNoun(boards.length, noun);
+  const withOutcome = (wanted: Lead["outcome"]) => leads.filter((each) => each.outcome === wanted);
+  const [wins, ties, open] = [withOutcome("win"), withOutcome("tie"), withOutcome("inconclusive")];
+  const rest = [
+    countOutcomes(ties.length, "is a tie", "are ties"),
+    wins.length === 0 ? "" : countOutcomes(open.length, "needs more runs", "need more runs"),
+    countOutcomes(boards.length - leads.length, "is not ranked", "are not ranked"),
+  ].filter((part) => part !== "");
+  const ending = rest.length === 0 ? "." : `; ${joinWithConjunction(rest)}.`;
+  let sentence: string;
+  if (wins.length > 0) sentence = `${tally(wins, "wins", boards.length, total)}${ending}`;
+  else if (open.length > 0) {
+    const led = tally(open, "led in", boards.length, total);
+    sentence = `No clear winner: ${led}, but more runs are needed to be sure${ending}`;
+  } else sentence = `No store wins alone in ${total}${ending}`;
+  const decided = wins.length + ties.length;
+  const confidence = {
+    label: "How sure",
+    value: decided === 0 ? "Not yet" : `${decided} of ${boards.length}`,
+    note: `${decided === 0 ? `0 of ${total} ` : `${noun}s `}conclusive; ${leads[0]!.runs}`,
+  };
+  const front =
+    wins.length > 0 ? describeFrontRunner(wins, total) : describeFrontRunner(open, total);
+  return { sentence, tiles: [...front, confidence] };
+}
+
+/** Groups leads by store, with the most frequent leader first. */
+function groupByLeader(leads: readonly Lead[]): [string, Lead[]][] {
+  const groups = [...Map.groupBy(leads, ({ leader }) => leader.label)];
+  return groups.sort(([, a], [, b]) => b.length - a.length);
+}
+
+/** Returns `lsm wins 4 of 6 workloads, and lmdb 2`. */
+function tally(leads: readonly Lead[], action: string, count: number, total: string): string {
+  const [[first, own], ...others] = groupByLeader(leads) as [[string, Lead[]]];
+  if (own.length === count) {
+    return `${first} ${action} ${count === 2 ? total.replace("2", "both") : `all ${total}`}`;
+  }
+  const preposition = action === "wins" ? "" : "in ";
+  const rest = others.map(([name, { length }]: [string, Lead[]]) => {
+    return `${name} ${preposition}${length}`;
+  });
+  return formatNames([`${first} ${action} ${own.length} of ${total}`, ...rest]);
+}
+
+/** Describes the store with the most of these leads; nothing if several have as many. */
+function describeFrontRunner(leads: readonly Lead[], total: string): Tile[] {
+  const [first, second] = groupByLeader(leads);
+  if (first === undefined || first[1].length === second?.[1].length) return [];
+  const [name, own] = first;
+  const isWin = own[0]!.outcome === "win";
+  const where = isWin ? "where it wins" : "where it led";
+  const ratios = own.flatMap(({ margin }) => margin?.ratio ?? []);
+  const latencies = own.flatMap(({ leader }) => readUsableP99(leader) ?? []);
+  return [
+    {
+      label: isWin ? "Most wins" : "Most often ahead",
+      value: name,
+      note: `in ${own.length} of ${total}`,
+    },
+    {
+      label: "Its lead",
+      value: formatRange(ratios, (ratio) => `${formatDigits(ratio)}×`),
+      note: ratios.length === 0 ? "no other at its durability" : `over the next store, ${where}`,
+    },
+    { label: "Its p99 latency", value: formatRange(latencies, formatNanoseconds), note: where },
+  ];
+}
+
+function countOutcomes(count: number, singular: string, plural: string): string {
+  return count === 0 ? "" : `${count} ${count === 1 ? singular : plural}`;
+}
+
+function formatRange(values: readonly number[], format: (value: number) => string): string {
+  if (values.length === 0) return ABSENT;
+  const [low, high] = [format(Math.min(...values)), format(Math.max(...values))];
+  return low === high ? low : `${low} to ${high}`;
+}
+
+function listLabels(entries: readonly Entry[]): string[] {
+  return entries.map(({ label }) => label);
+}
+
+function readUsableP99({ group, p99 }: Entry): number | undefined {
+  return group && findGroupProblem(group, P99) === undefined ? p99?.value : undefined;
+}

@@ -1,0 +1,227 @@
+// Renders leaderboards as tables with bars: a wide one for a single workload, and a card for each
+// of several. Marks are text, so nothing depends on colour, which only identifies the store.
+
+import {
+  type ChoiceColumn,
+  hasRequirementOnColumn,
+  listChoiceColumns,
+} from "../../analysis/choice-metrics.ts";
+import { formatInterval } from "../../analysis/comparison-text.ts";
+import { METRICS } from "../../analysis/metrics.ts";
+import { SPEED_METRICS } from "../../analysis/problems.ts";
+import { ABSENT, formatDigits, formatNanoseconds, formatRate } from "../../text/format.ts";
+import { html, type Markup, renderPanel, renderSubjectName } from "../markup.ts";
+import { renderProblemNote } from "../problem-note.ts";
+import type { Entry, Estimate, Leaderboard, Mark } from "./leaderboard.ts";
+import { renderSparkline } from "./sparkline.ts";
+
+/** Each mark with its explanation in the legend. */
+const MARKS: Readonly<Record<Mark, string>> = {
+  best: "conclusively the best",
+  led: "ahead in these runs, but its lead is inconclusive",
+  "as fast": "equivalent to the best (within 5 %)",
+  undecided: "more runs are needed to decide whether it is the best",
+  "ruled out": "does not meet a requirement",
+};
+
+/** More cards than this would bury the rest of the report, so the others are collapsed. */
+const CARDS_MAX = 6;
+
+const COLUMNS = {
+  rate: { title: "Operations/s", format: formatRate },
+  p50: { title: "p50", format: formatNanoseconds },
+  p99: { title: "p99", format: formatNanoseconds },
+} as const;
+
+type Column = keyof typeof COLUMNS;
+
+export function renderLeaderboards(boards: readonly Leaderboard[]): Markup | undefined {
+  if (boards.length === 0) return undefined;
+  if (boards.length === 1) return html`<div id="overview">${renderBoard(boards[0]!, false)}</div>`;
+  const renderCards = (some: readonly Leaderboard[]) => {
+    return html`<div class="cards">${some.map((board) => renderBoard(board, true))}</div>`;
+  };
+  const rest = boards.slice(CARDS_MAX);
+  const more = rest.length > 0 && renderPanel("more", `${rest.length} more`, "", renderCards(rest));
+  return html`<div id="overview">${renderCards(boards.slice(0, CARDS_MAX))}${more || undefined}</div>`;
+}
+
+function renderBoard(board: Leaderboard, isCard: boolean): Markup {
+  const { entries, rankedBy } = board;
+  const hasLatency = entries.some(({ p99 }) => p99 !== undefined);
+  const columns: Column[] = hasLatency ? ["rate", "p50", "p99"] : ["rate"];
+  const hasBar = (column: Column) => column === rankedBy || (!isCard && column !== "p50");
+  const required = isCard ? [] : listOtherColumns(entries, true);
+  const sparklines = entries.map(({ group, subject }) => {
+    return group && renderSparkline(group.rows, rankedBy, subject!.slot);
+  });
+  const hasSparklines = sparklines.some((each) => each !== undefined);
+  const head = columns.map((column) => {
+    const better = column === "rate" ? "higher is better" : "lower is better";
+    const hint = !isCard && hasBar(column) ? html` <small>${better}</small>` : undefined;
+    const kind = hasBar(column) ? "with-bar" : "n";
+    return html`<th class="${kind} ${column}">${COLUMNS[column].title}${hint}</th>`;
+  });
+  const rows = entries.map((entry, i) => {
+    const cells = columns.map((column) => {
+      return hasBar(column)
+        ? renderBarCell(entries, entry, column, isCard)
+        : html`<td>${COLUMNS[column].format(entry[column]?.value)}</td>`;
+    });
+    const time = hasSparklines ? html`<td class="time">${sparklines[i]}</td>` : undefined;
+    const note = entry.group && renderProblemNote(entry.group, SPEED_METRICS);
+    return html`<tr><th scope="row">${renderName(entry)} ${renderMark(entry, isCard)}${note}</th>
+${cells}${renderMetricCells(entry, required)}${time}</tr>`;
+  });
+  const timeHead = hasSparklines ? html`<th class="time">Over time</th>` : undefined;
+  return html`<div class="board ${isCard ? "card" : "wide"}">${renderTitle(board, isCard)}
+<div class="scroll" tabindex="0"><table class="leaderboard">
+<thead><tr><th>Store</th>${head}${renderMetricHeads(required)}${timeHead}</tr></thead>
+<tbody>${rows}</tbody></table></div></div>`;
+}
+
+function renderTitle(board: Leaderboard, isCard: boolean): Markup {
+  const { set, name } = board;
+  const title = name.description || name.label;
+  const linked = set === undefined ? title : html`<a href="#${set.id}">${title}</a>`;
+  const label = name.description === "" ? undefined : html` <small>${name.label}</small>`;
+  const outcome = isCard ? html`<p>${describeOutcome(board)}</p>` : undefined;
+  return html`<h2>${linked}${label}</h2>${outcome}`;
+}
+
+function describeOutcome({ lead }: Leaderboard): string {
+  if (lead === undefined) return "No winner is named.";
+  const { outcome, leader, margin } = lead;
+  if (outcome === "tie") return "The best are equivalent.";
+  const factor = margin && ` by ${formatDigits(margin.ratio)}× (${formatInterval(margin)})`;
+  return outcome === "win"
+    ? `${leader.label} wins${factor ?? ""}.`
+    : `Inconclusive: ${leader.label} led${factor ?? ""}.`;
+}
+
+/** The scale extends this far beyond the longest bar for intervals; longer ones are clipped. */
+const HEADROOM = 1.3;
+
+function renderBarCell(
+  entries: readonly Entry[],
+  entry: Entry,
+  column: Column,
+  isCard: boolean,
+): Markup {
+  if (entry.metrics.failure !== undefined && column === "rate") {
+    return html`<td class="t">failed</td>`;
+  }
+  const own = entry[column];
+  if (own === undefined) return html`<td class="t">${ABSENT}</td>`;
+  const { format } = COLUMNS[column];
+  const range = own.interval?.map(format).join(" to ");
+  // The bars compare stores, so the harness and unusable values neither get one nor set the scale.
+  const compared = entries.filter(({ isHarness, problem }) => !isHarness && problem === undefined);
+  const estimates = compared.flatMap((each) => each[column] ?? []);
+  const bar = compared.includes(entry) ? renderBar(own, estimates, entry.subject?.slot) : undefined;
+  const rangeText = isCard || range === undefined ? undefined : html`<small>${range}</small>`;
+  const tooltip = range && html` title="95 % interval: ${range}"`;
+  return html`<td class="with-bar ${column}"${tooltip}><div><span class="value">${format(own.value)}
+${rangeText}</span>${bar}</div></td>`;
+}
+
+function renderBar(own: Estimate, all: readonly Estimate[], slot: number | undefined): Markup {
+  const longest = Math.max(...all.map(({ value }) => value));
+  const highest = Math.max(...all.map(({ value, interval }) => interval?.[1] ?? value));
+  const full = Math.min(Math.max(longest, highest), HEADROOM * longest) || 1;
+  const toPercent = (value: number) => Math.round(Math.min(1000, (1000 * value) / full)) / 10;
+  const [low = 0, high = 0] = own.interval ?? [];
+  const position = `left:${toPercent(low)}%;right:${(100 - toPercent(high)).toFixed(1)}%`;
+  const whisker =
+    own.interval && html`<i class="${high > full ? "clipped" : ""}" style="${position}"></i>`;
+  const fill = html`<b class="c${slot}" style="width:${toPercent(own.value)}%"></b>`;
+  return html`<span class="bar">${fill}${whisker}</span>`;
+}
+
+function renderName({ label, subject }: Entry): Markup {
+  return subject === undefined
+    ? html`<span class="subject">${label}</span>`
+    : renderSubjectName({ ...subject, name: label });
+}
+
+/** In a card most stores may be undecided, and the word would crowd out the numbers. */
+function formatMark(mark: Mark, isCard: boolean): string {
+  return isCard && mark === "undecided" ? "?" : mark;
+}
+
+function renderMark({ mark }: Entry, isCard: boolean): Markup | undefined {
+  if (mark === undefined) return undefined;
+  return html`<span class="mark${mark === "best" ? " best" : ""}">${formatMark(mark, isCard)}</span>`;
+}
+
+// The metrics other than throughput and latency
+
+/** Returns the columns that have a requirement, or those that have none. */
+function listOtherColumns(entries: readonly Entry[], isRequired: boolean): ChoiceColumn[] {
+  const rows = entries.map(({ metrics }) => metrics);
+  return listChoiceColumns(rows)
+    .slice(1)
+    .filter((column) => hasRequirementOnColumn(column, rows) === isRequired);
+}
+
+function renderMetricHeads(columns: readonly ChoiceColumn[]): Markup[] {
+  return columns.map(({ title: [first, ...more] }) => {
+    return html`<th class="n">${first}${more.map((line) => html` <br>${line}`)}</th>`;
+  });
+}
+
+function renderMetricCells({ metrics }: Entry, columns: readonly ChoiceColumn[]): Markup[] {
+  return columns.map(({ read, format }) => {
+    const value = read(metrics);
+    return html`<td>${value === undefined ? ABSENT : format(value)}</td>`;
+  });
+}
+
+/** Renders the metrics that the leaderboard does not show, such as memory and size on disk. */
+export function renderOtherMetrics({ entries }: Leaderboard): Markup | undefined {
+  const columns = listOtherColumns(entries, false);
+  if (columns.length === 0) return undefined;
+  const rows = entries.map((entry) => {
+    const note = entry.group && renderProblemNote(entry.group, METRICS);
+    return html`<tr><th scope="row">${renderName(entry)}${note}</th>
+${renderMetricCells(entry, columns)}</tr>`;
+  });
+  return html`<div class="scroll" tabindex="0"><table class="overview figures">
+<thead><tr><th>Store</th>${renderMetricHeads(columns)}</tr></thead><tbody>${rows}</tbody></table></div>`;
+}
+
+/** Explains the marks in use, the bars, and the conditions common to all workloads. */
+export function renderLegend(boards: readonly Leaderboard[]): Markup | undefined {
+  const [first] = boards;
+  if (first === undefined) return undefined;
+  const entries = boards.flatMap((board) => board.entries);
+  const used = (Object.keys(MARKS) as Mark[]).filter((name) => {
+    return entries.some(({ mark }) => mark === name);
+  });
+  const marks = used.map((name) => {
+    return html`<b>${formatMark(name, boards.length > 1)}</b>: ${MARKS[name]}. `;
+  });
+  const conditions = first.set?.conditions;
+  const hasSameConditions = boards.every(({ set }) => set?.conditions === conditions);
+  const sentences = [
+    entries.some(({ rate }) => rate?.interval) &&
+      "Whiskers are 95 % intervals. They may overlap even if a lead is conclusive, because " +
+        "stores are compared run by run.",
+    entries.some(({ p99 }) => p99) &&
+      "p50 and p99 are the latencies that 50 % and 99 % of operations stayed within.",
+    boards.some(({ rankedBy }) => rankedBy === "p99") &&
+      "At a fixed load, stores are ranked by p99, timed from each operation's intended start.",
+    describeCompactions(boards),
+    entries.some(({ isHarness }) => isHarness) &&
+      "The null engine stores nothing, so it shows the overhead of the harness.",
+    conditions && hasSameConditions && `Measured with ${conditions.replaceAll(" · ", ", ")}.`,
+  ];
+  return html`<p class="legend-text">${marks}${sentences.filter(Boolean).join(" ")}</p>`;
+}
+
+function describeCompactions(boards: readonly Leaderboard[]): string | undefined {
+  const labels = boards.filter((board) => board.includesCompactions).map(({ name }) => name.label);
+  if (labels.length === 0) return undefined;
+  const where = labels.length === boards.length ? "" : ` in ${labels.join(", ")}`;
+  return `Throughput includes the time for compactions${where}.`;
+}
