@@ -67,9 +67,10 @@ export function renderAnswerSection(
   const charts = only === undefined ? [] : createRankingChart(only);
   const lines = reasons.map((line) => html`<li>${line}</li>`);
   const body = html`${renderLeaderboards(boards)}${renderLegend(boards)}
+${only && renderOtherMetrics(only)}
 ${paragraph(hasHeadline ? below : text)}${notes.map(paragraph)}
 ${lines.length === 0 ? undefined : html`<ul class="reasons">${lines}</ul>`}
-${only && renderOtherMetrics(only)}${charts.map(renderFigurePanel)}`;
+${charts.map(renderFigurePanel)}`;
   const markup = hasHeadline
     ? html`<div class="verdict" id="verdict">${renderHeadline(sentence ?? opening, tiles)}
 ${paragraph(above.trim())}${body}</div>`

@@ -69,7 +69,7 @@ export function createChartTheme(theme: "light" | "dark"): ChartTheme {
 }
 
 /** Renders the title, the subtitle and the theme selector. */
-export function renderPageHeader(title: string, meta: string | undefined): Markup {
+export function renderPageHeader(title: string, meta: Markup | string | undefined): Markup {
   const themes = ["system", "light", "dark"].map((name, i) => {
     const checked = i === 0 ? html` checked` : undefined;
     return html`<label><input type="radio" name="theme" value="${name}"${checked}>${name}</label>`;

@@ -21,7 +21,7 @@ import { computeSetVerdict, isVirtual, type SetVerdict } from "../analysis/verdi
 import { listResumeTimes } from "../model/published.ts";
 import type { Result } from "../model/result.ts";
 import { type ConsistencySummary, summariseConsistency } from "../text/consistency-summary.ts";
-import { formatDuration, formatInstant } from "../text/format.ts";
+import { formatCountWithNoun, formatDuration, formatInstant } from "../text/format.ts";
 import { shortenStoreNames } from "../text/store-names.ts";
 import { listReportWarnings } from "../text/warnings.ts";
 import { renderAgreement } from "./agreement-section.ts";
@@ -129,13 +129,14 @@ function buildReportParts(all: readonly Result[], options: ReportOptions) {
         : renderAnswerSection(results, isOnlyClusters ? clusterVerdicts : engineVerdicts);
   const computed = renderComputedSection(all);
   const answerMarkup = isMeasured || computed === undefined ? answer.markup : undefined;
+  const warnings = listReportWarnings(results, labels);
   const body = html`<main>
-${renderHeader(title, results)}
+${renderHeader(title, results, warnings.length)}
 ${hasRecommendation ? [answerMarkup, sweeps.markup] : [sweeps.markup, answerMarkup]}
 ${results.flatMap((result) => renderAgreement(result) ?? [])}${renderClaimsSection(results)}
 ${computed}
 ${renderConsistencyChecks(results)}
-${renderWarnings(listReportWarnings(results, labels))}
+${renderWarnings(warnings)}
 ${memory.markup}
 ${engines.markup}
 ${clusters.markup}
@@ -220,7 +221,8 @@ function getReportTitle(results: readonly Result[]): string {
   return results.length === 1 ? results[0]!.title : `Comparison of ${results.length} results`;
 }
 
-function renderHeader(title: string, results: readonly Result[]): Markup {
+/** The caveats are below the first screen, so the header links to them. */
+function renderHeader(title: string, results: readonly Result[], caveats: number): Markup {
   const first = results[0]!;
   const elapsedMs = Date.parse(first.finishedAt) - Date.parse(first.startedAt);
   const { cpuModel, cores, node, platform } = first.environment;
@@ -231,7 +233,9 @@ function renderHeader(title: string, results: readonly Result[]): Markup {
   const when = `${formatInstant(first.startedAt)}, ${end}`;
   const machine = `${cpuModel}, ${cores} cores, ${platform}, Node ${node.replace(/^v/, "")}`;
   const meta = results.length === 1 ? [when, machine].join(" · ") : undefined;
-  return renderPageHeader(title, meta);
+  if (caveats === 0) return renderPageHeader(title, meta);
+  const link = html`<a class="caveats" href="#warnings">${formatCountWithNoun(caveats, "caveat")}</a>`;
+  return renderPageHeader(title, html`${meta} ${link}`);
 }
 
 /**

@@ -85,6 +85,7 @@ header + .verdict { margin-top: 12px; }
 .tiles b { display: block; font-size: 24px; font-weight: 600; line-height: 1.3; }
 .tiles small { display: block; font-size: 12.5px; line-height: 1.35; }
 .verdict .legend-text { font-size: 13px; max-width: none; margin-top: 8px; }
+.scroll + .detail { margin-top: 14px; }
 .detail { font-size: 13.5px; max-width: none; overflow-wrap: anywhere; }
 .answer { font-size: 17px; font-weight: 500; }
 .flag { white-space: nowrap; }
@@ -100,6 +101,10 @@ header + .verdict { margin-top: 12px; }
 .panel > summary span { color: var(--muted); font-size: 13.5px; margin-left: 6px; }
 .panel[open] { padding-bottom: 22px; }
 h2 + .panel, .chart + .panel, .figures + .panel { margin-top: 14px; }
+.caveats {
+  background: var(--warn); border: 1px solid var(--warn-line); border-radius: 5px;
+  color: var(--text); padding: 0 6px; white-space: nowrap;
+}
 .warnings { background: var(--warn); border-color: var(--warn-line); }
 .warnings h2 { font-size: 15px; }
 .warnings ul, .notes { margin: 6px 0 0; padding-left: 20px; }

@@ -1,5 +1,6 @@
 // The style sheet of leaderboards. A `.board` is `.wide` for a single workload, or one `.card` of
-// several. A `.bar` holds the filled bar (`b`) and the whisker of its interval (`i`).
+// several; it is `.crowded` if it also has columns for requirements. A `.bar` holds the filled bar
+// (`b`) and the whisker of its interval (`i`).
 
 export const LEADERBOARD_STYLE = `
 .board { min-width: 0; }
@@ -43,14 +44,14 @@ export const LEADERBOARD_STYLE = `
 .card .value { min-width: 3.9em; }
 .card .bar { height: 10px; }
 .card .time { min-width: 48px; }
-.card th.time { white-space: normal; line-height: 1; }
+.card th.time { font-size: 10px; }
 .card .swatch { display: none; }
 .card .mark { padding: 0 3px; font-size: 10.5px; line-height: 1.25; }
 .wide table { font-size: 14px; }
 .wide thead th { font-size: 12.5px; }
 .wide th small { display: inline; padding: 0; }
 .wide th small.failed { display: block; }
-.wide .with-bar { padding-left: 20px; }
+.wide .with-bar { padding-left: 28px; }
 .wide .with-bar.rate { width: 36%; }
 .wide .with-bar.p99 { width: 25%; }
 .wide .value { width: 9.6em; text-align: left; font-weight: 600; line-height: 1.25; }
@@ -69,7 +70,10 @@ export const LEADERBOARD_STYLE = `
   .wide .with-bar.rate { width: 100%; }
   .wide .value { width: auto; min-width: 3.9em; font-weight: 400; }
   .wide .bar { height: 10px; }
-  .wide .mark { display: table; font-size: 10px; line-height: 1.25; }
+  .wide .mark { font-size: 10px; line-height: 1.25; }
+  .wide .p99 .value { display: block; text-align: right; }
+  .wide th.p99 { text-align: right; }
+  .crowded .p50 { display: none; }
   .leaderboard tbody th, .leaderboard .subject { white-space: normal; }
   .leaderboard tbody th { min-width: 7.5em; overflow-wrap: anywhere; }
 }

@@ -93,7 +93,8 @@ function describeLatency(entry: Entry): Tile {
 
 function describeConfidence({ outcome, runs, errorRate, needed }: Lead): Tile {
   const label = "How sure";
-  if (outcome === "inconclusive") return { label, value: "Not yet", note: `${runs}; ${needed}` };
+  if (outcome === "inconclusive")
+    return { label, value: "Not yet", note: `after ${runs}; ${needed}` };
   const level = errorRate === undefined ? "" : `${100 - 100 * errorRate} % confidence, `;
   return { label, value: "Conclusive", note: `${level}${runs}` };
 }
@@ -128,7 +129,7 @@ function summarizeLeads(boards: readonly Leaderboard[]): Summary {
   if (wins.length > 0) sentence = `${tally(wins, "wins", boards.length, total)}${ending}`;
   else if (open.length > 0) {
     const led = tally(open, "led in", boards.length, total);
-    sentence = `No clear winner: ${led}, but more runs are needed to be sure${ending}`;
+    sentence = `No clear winner: ${led}, but not conclusively${ending}`;
   } else sentence = `No store wins alone in ${total}${ending}`;
   const decided = wins.length + ties.length;
   const confidence = {

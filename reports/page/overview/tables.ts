@@ -9,6 +9,7 @@ import {
 import { formatInterval } from "../../analysis/comparison-text.ts";
 import { METRICS } from "../../analysis/metrics.ts";
 import { SPEED_METRICS } from "../../analysis/problems.ts";
+import { joinWithConjunction } from "../../text/choice-sentences.ts";
 import { ABSENT, formatDigits, formatNanoseconds, formatRate } from "../../text/format.ts";
 import { html, type Markup, renderPanel, renderSubjectName } from "../markup.ts";
 import { renderProblemNote } from "../problem-note.ts";
@@ -58,7 +59,7 @@ function renderBoard(board: Leaderboard, isCard: boolean): Markup {
   const hasSparklines = sparklines.some((each) => each !== undefined);
   const head = columns.map((column) => {
     const better = column === "rate" ? "higher is better" : "lower is better";
-    const hint = !isCard && hasBar(column) ? html` <small>${better}</small>` : undefined;
+    const hint = !isCard && hasBar(column) ? html` <small>(${better})</small>` : undefined;
     const kind = hasBar(column) ? "with-bar" : "n";
     return html`<th class="${kind} ${column}">${COLUMNS[column].title}${hint}</th>`;
   });
@@ -66,7 +67,7 @@ function renderBoard(board: Leaderboard, isCard: boolean): Markup {
     const cells = columns.map((column) => {
       return hasBar(column)
         ? renderBarCell(entries, entry, column, isCard)
-        : html`<td>${COLUMNS[column].format(entry[column]?.value)}</td>`;
+        : html`<td class="${column}">${COLUMNS[column].format(entry[column]?.value)}</td>`;
     });
     const time = hasSparklines ? html`<td class="time">${sparklines[i]}</td>` : undefined;
     const note = entry.group && renderProblemNote(entry.group, SPEED_METRICS);
@@ -74,7 +75,8 @@ function renderBoard(board: Leaderboard, isCard: boolean): Markup {
 ${cells}${renderMetricCells(entry, required)}${time}</tr>`;
   });
   const timeHead = hasSparklines ? html`<th class="time">Over time</th>` : undefined;
-  return html`<div class="board ${isCard ? "card" : "wide"}">${renderTitle(board, isCard)}
+  const layout = isCard ? "card" : required.length === 0 ? "wide" : "wide crowded";
+  return html`<div class="board ${layout}">${renderTitle(board, isCard)}
 <div class="scroll" tabindex="0"><table class="leaderboard">
 <thead><tr><th>Store</th>${head}${renderMetricHeads(required)}${timeHead}</tr></thead>
 <tbody>${rows}</tbody></table></div></div>`;
@@ -109,10 +111,10 @@ function renderBarCell(
   isCard: boolean,
 ): Markup {
   if (entry.metrics.failure !== undefined && column === "rate") {
-    return html`<td class="t">failed</td>`;
+    return html`<td class="t with-bar">failed</td>`;
   }
   const own = entry[column];
-  if (own === undefined) return html`<td class="t">${ABSENT}</td>`;
+  if (own === undefined) return html`<td class="t with-bar">${ABSENT}</td>`;
   const { format } = COLUMNS[column];
   const range = own.interval?.map(format).join(" to ");
   // The bars compare stores, so the harness and unusable values neither get one nor set the scale.
@@ -205,12 +207,15 @@ export function renderLegend(boards: readonly Leaderboard[]): Markup | undefined
   const hasSameConditions = boards.every(({ set }) => set?.conditions === conditions);
   const sentences = [
     entries.some(({ rate }) => rate?.interval) &&
-      "Whiskers are 95 % intervals. They may overlap even if a lead is conclusive, because " +
-        "stores are compared run by run.",
+      "Whiskers are 95 % intervals of each store alone; verdicts compare the stores run by run.",
+    entries.some(({ metrics }) => metrics.durability) &&
+      "A level in brackets is a stronger durability than the others ran at, so no factor is given.",
     entries.some(({ p99 }) => p99) &&
       "p50 and p99 are the latencies that 50 % and 99 % of operations stayed within.",
     boards.some(({ rankedBy }) => rankedBy === "p99") &&
       "At a fixed load, stores are ranked by p99, timed from each operation's intended start.",
+    entries.some(({ group }) => group?.rows.some(({ intervals }) => intervals.length > 1)) &&
+      "“Over time” shows all runs in order, from zero to the store's own peak.",
     describeCompactions(boards),
     entries.some(({ isHarness }) => isHarness) &&
       "The null engine stores nothing, so it shows the overhead of the harness.",
@@ -220,8 +225,8 @@ export function renderLegend(boards: readonly Leaderboard[]): Markup | undefined
 }
 
 function describeCompactions(boards: readonly Leaderboard[]): string | undefined {
-  const labels = boards.filter((board) => board.includesCompactions).map(({ name }) => name.label);
-  if (labels.length === 0) return undefined;
-  const where = labels.length === boards.length ? "" : ` in ${labels.join(", ")}`;
-  return `Throughput includes the time for compactions${where}.`;
+  const others = boards.filter((board) => !board.includesCompactions).map(({ name }) => name.label);
+  if (others.length === boards.length) return undefined;
+  const exceptions = others.length === 0 ? "" : `, except in ${joinWithConjunction(others)}`;
+  return `Throughput includes the time for compactions${exceptions}.`;
 }
