@@ -6,6 +6,7 @@ import type { Result } from "../../reports/model/result.ts";
 import { escapeControlCharacters, toSingleLine } from "../../reports/text/plain-text.ts";
 import { systemTimer, type Timer } from "../measure/timer.ts";
 import type { ExecuteTrial } from "../run/execute-trial.ts";
+import { findInvocation } from "./invocation.ts";
 
 /** The part of a stream that progress output uses. */
 export interface ProgressStream {
@@ -35,13 +36,10 @@ export interface CliContext {
   warn(line: string): void;
 }
 
-/** `npx` finds both local and global installations. */
-const PROGRAM = import.meta.filename.endsWith(".ts") ? "npm run -s ringbench --" : "npx ringbench";
-
 export function createProcessContext(argv: readonly string[]): CliContext {
   const noColour = (process.env.NO_COLOR ?? "") !== "";
   return {
-    program: PROGRAM,
+    program: findInvocation(),
     clock: systemClock,
     timer: systemTimer,
     argv,

@@ -13,9 +13,17 @@ import { RepeatedFlags } from "./flags/repeated-flags.ts";
 import { explainBinding, explainYcsbCommand, explainYcsbFlag } from "./flags/ycsb-names.ts";
 import { addSchemaFlag, printSchema, SchemaRequest } from "./schema-flag.ts";
 
-const EXIT_CODES = `
-Exit codes: 0 success; 1 a check failed; 2 inconclusive; 64 usage error; 70 runtime failure;
-130 interrupted, with partial results.`;
+const HELP_FOOTER = `
+Exit codes:
+  0 success        1 a check failed     2 inconclusive
+  64 usage error   70 runtime failure   130 interrupted, with partial results
+
+Examples:
+  $ ringbench start
+  $ ringbench choose --reads 80% --value 400 --data 2GB
+  $ ringbench quorum --help
+
+New here? Begin with the ten-minute tutorial: docs/start.md`;
 
 /** A command read from a file (`saved-command.ts`), to be run after the current command returns. */
 export interface NextCommand {
@@ -34,6 +42,10 @@ export interface NextCommand {
 type CommandFactory = (context: CliContext, done: (next: Exit | NextCommand) => void) => Command;
 
 interface CommandEntry {
+  /** The heading under which `--help` lists the command. */
+  readonly group?: string;
+  /** Replaces `about` in that list, if `about` does not fit on a line of 80 columns. */
+  readonly summary?: string;
   readonly about: string;
   readonly load: () => Promise<CommandFactory>;
 }
@@ -86,9 +98,11 @@ export async function main(
     next = given;
   };
   const chosen = argv.find((arg) => arg !== "--");
-  for (const [name, { about, load }] of Object.entries(commands)) {
+  for (const [name, { group = "Commands", summary = "", about, load }] of Object.entries(
+    commands,
+  )) {
     const child = name === chosen ? (await load())(context, done) : new Command(name);
-    program.addCommand(child.description(about));
+    program.addCommand(child.description(about).summary(summary).helpGroup(`${group}:`));
   }
   const { args: userArgs, isFullHelp } = readHelpRequest(argv);
   for (const command of walkCommands(program)) {
@@ -141,14 +155,13 @@ export async function main(
 function createRootCommand(): Command {
   const program = new Command("ringbench");
   program
-    .description(
-      "Compares key-value stores: storage engines, replicated clusters, other databases.",
-    )
+    .usage("<command> [options]")
+    .description("Benchmarks key-value stores: storage engines, clusters and other databases.")
     .version(getRingbenchVersion(), "-V, --version", "print the version")
     .helpCommand(false)
-    // Arguments are omitted, so that most descriptions fit on one line.
+    // Arguments are omitted, so that descriptions fit on one line.
     .configureHelp({ subcommandTerm: (child) => child.name() })
-    .addHelpText("after", EXIT_CODES);
+    .addHelpText("after", HELP_FOOTER);
   return program;
 }
 
@@ -178,11 +191,16 @@ function redirectParserOutput(
   command
     .exitOverride()
     .configureOutput({
-      writeOut: (text) => context.out(resolveDocPaths(shorten(text))),
+      writeOut: (text) => context.out(adaptHelp(shorten(text), context)),
       writeErr: () => {},
       outputError: () => {},
     })
     .showSuggestionAfterError(false);
+}
+
+/** Makes the pages and the commands that help names work from the user's shell. */
+function adaptHelp(text: string, { program }: CliContext): string {
+  return resolveDocPaths(text).replaceAll(/(?<=\$ |`|All flags: )ringbench(?= )/g, () => program);
 }
 
 /**

@@ -2,6 +2,7 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { COMMANDS } from "../../../bench/cli/commands.ts";
 import { resultSchema } from "../../../reports/model/result.ts";
 import { readCommandSurface } from "../../promises/surface.ts";
 import { cli, fakeCli, inProcessCli } from "./run-cli.ts";
@@ -34,6 +35,17 @@ describe("help", () => {
     for (const commandName of ["engines", "ycsb", "report", "hlog", "generate"])
       expect(out).toContain(commandName);
     expect(out).toContain("130");
+  });
+
+  test("lists every command on one line under its job, with `start` first, in 80 columns", async () => {
+    const { out } = await cli("--help");
+    expect(out.split("\n").filter((line) => line.length > 80)).toEqual([]);
+    const groups = out.split("\n\n").slice(3, -3);
+    expect(groups[0]).toMatch(/^Compare engines and databases:\n {2}start /);
+    const lines = groups.flatMap((group) => group.split("\n").slice(1));
+    expect(lines.map((line) => line.split(" ")[2])).toEqual(Object.keys(COMMANDS));
+    expect(out).not.toContain("Commands:");
+    expect(out).toMatch(/docs\/start\.md\n$/);
   });
 
   test("fits on a screen, and --all before or after --help shows every flag", async () => {
