@@ -10,8 +10,9 @@ const SHARING_COMMANDS_MIN = 3;
 
 const INTRODUCTION = `# Command reference
 
-This page lists every command and flag. \`ringbench COMMAND --help\` prints the common flags of a command, and
-\`ringbench COMMAND --help --all\` prints all of them. [Errors](errors.md) explains the exit codes.
+This page lists every command and flag. \`ringbench COMMAND --help\` prints the common flags of
+a command, and \`ringbench COMMAND --help --all\` prints all of them.
+[Errors](errors.md) explains the exit codes.
 
 <!-- Do not edit this page: \`npm run -s cli:record\` generates it from the help. -->`;
 

@@ -8,9 +8,11 @@ import { loadCommands } from "./cli-reference.ts";
 
 const root = await loadCommands();
 
-/** `ringbench` where a shell would run it, and its arguments up to an operator or a comment. */
-const INVOCATION =
-  /(?:^\s*|[$&|;] |\$\(|run: |\w=\S+ )(?:npx |npm run -s |\S*bin\/)?ringbench (?:-- )?((?:"[^"]*"|'[^']*'|<\w+>|[^|&;>#)])*)/g;
+/** `ringbench` where a shell would run it. */
+const PROGRAM = /(?:^\s*|[$&|;] |\$\(|run: |\w=\S+ )(?:npx |npm run -s |\S*bin\/)?ringbench /;
+/** The arguments, up to an operator or a comment. */
+const ARGS = /(?:-- )?((?:"[^"]*"|'[^']*'|<\w+>|[^|&;>#)])*)/;
+const INVOCATION = new RegExp(PROGRAM.source + ARGS.source, "g");
 const PLACEHOLDER = /^(?:[A-Z]+$|[<[]|\.\.\.)/;
 
 /** Returns the lines of indented and fenced code, and the inline code. */

@@ -37,7 +37,7 @@ describe("help", () => {
     expect(out).toContain("130");
   });
 
-  test("lists every command on one line under its job, with `start` first, in 80 columns", async () => {
+  test("lists the commands by job, with `start` first, in one line of 80 columns each", async () => {
     const { out } = await cli("--help");
     expect(out.split("\n").filter((line) => line.length > 80)).toEqual([]);
     const groups = out.split("\n\n").slice(3, -3);
