@@ -6,6 +6,7 @@ import type { Capabilities } from "../../engines/engine.ts";
 import { engineNames, loadEngine } from "../../engines/registry.ts";
 
 const page = fs.readFileSync("docs/reference/engines.md", "utf8");
+const durabilityPage = fs.readFileSync("docs/concepts/durability.md", "utf8");
 const [, section] = /^## What each engine can do$([\s\S]*?)^## /m.exec(page)!;
 const [header, , ...rows] = section!
   .split("\n")
@@ -42,7 +43,7 @@ test.each(engineNames().filter((name) => name !== "null"))("the docs match %s", 
     atomicBatch: true,
     maxValueBytes: 64 * 1024 * 1024,
   });
-  // The page lists the engines that may lose synced writes in a power failure on macOS.
-  const macos = page.split("\n").find((line) => line.startsWith("- On macOS"))!;
+  // The page on durability lists the engines that may lose synced writes in a power failure on macOS.
+  const macos = durabilityPage.split("\n").find((line) => line.startsWith("On macOS"))!;
   expect(macos.includes(`\`${name}\``)).toBe(supports.weakSyncOn?.includes("darwin") ?? false);
 });
