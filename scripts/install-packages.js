@@ -104,7 +104,8 @@ function install(problem) {
   const modules = path.join(ROOT, "node_modules");
   if (fs.lstatSync(modules, { throwIfNoEntry: false })?.isSymbolicLink()) {
     throw new Error(
-      `${problem}, but node_modules is a link, and \`npm ci\` would empty its target; remove the link, or update the target`,
+      `${problem}, but node_modules is a link, and \`npm ci\` would empty its target; ` +
+        "remove the link, or update the target",
     );
   }
   print(`${problem}; running \`npm ci\`, which can take a minute`);
@@ -125,7 +126,8 @@ function install(problem) {
   }
   if (status !== 0) {
     throw new Error(
-      `\`npm ci\` ended with ${signal ?? `exit code ${status}`}; fix the cause that it printed above (often the network or a proxy), and repeat the command`,
+      `\`npm ci\` ended with ${signal ?? `exit code ${status}`}; ` +
+        "fix the cause printed above (often the network or a proxy), and repeat the command",
     );
   }
   const remaining = findProblem();

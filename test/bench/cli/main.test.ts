@@ -37,7 +37,7 @@ describe("help", () => {
     expect(out).toContain("130");
   });
 
-  test("lists the commands by job, with `start` first, in one line of 80 columns each", async () => {
+  test("lists the commands by job, `start` first, each on one line of 80 columns", async () => {
     const { out } = await cli("--help");
     expect(out.split("\n").filter((line) => line.length > 80)).toEqual([]);
     const groups = out.split("\n\n").slice(3, -3);
