@@ -1,7 +1,7 @@
 // Tests the package as a new user gets it: installed into an empty folder, and run there by the
 // Node that runs this test.
 //
-// With RINGBENCH_INSTALL=1, CI follows the README's commands to install from the tarball and from a
+// With RINGBENCH_INSTALL=1, CI follows the manual's commands to install from the tarball and from a
 // Git URL, then runs the default benchmark and imports every export. Nightly runs do that with
 // every version of npm. They also inspect the tarball, installed without optional dependencies to
 // prove that the native engines may be absent.
@@ -159,13 +159,16 @@ const INSTALLS = NPM_VERSIONS.flatMap((npm) => SOURCES.map((source) => ({ npm, s
   // npm 12, which refuses Git dependencies and install scripts unless the project allows them.
   ({ npm, source }) => isNightly || npm === (source === "a tarball" ? 10 : 12),
 );
-const README_COMMANDS = readCommands(readText("README.md"), "## In another project");
+const INSTALL_COMMANDS = readCommands(
+  readText("docs/extend/installing.md"),
+  "# Installing ringbench in a project",
+);
 /** With a Git URL, npm first installs the dev dependencies of a clone, and builds it. */
 const INSTALL_TIMEOUT_MS = 1_800_000;
-const README_ADDRESS = "git+file:///path/to/a/clone";
+const EXAMPLE_ADDRESS = "git+file:///path/to/a/clone";
 
-/** Creates a project in `projectDir`, and runs all but the last of the README's commands there. */
-async function installFromReadme(source: string, projectDir: string, env: NodeJS.ProcessEnv) {
+/** Creates a project in `projectDir`, and runs all but the last of the manual's commands there. */
+async function installAsDocumented(source: string, projectDir: string, env: NodeJS.ProcessEnv) {
   mkdirSync(projectDir);
   let address = `"git+file://${ROOT}"`;
   if (source === "a tarball") {
@@ -173,7 +176,7 @@ async function installFromReadme(source: string, projectDir: string, env: NodeJS
     address = `./ringbench-${PACKAGE.version}.tgz`;
   }
   writeFileSync(join(projectDir, "package.json"), '{ "private": true, "type": "module" }\n');
-  const script = README_COMMANDS.slice(0, -1).join("\n").replace(README_ADDRESS, address);
+  const script = INSTALL_COMMANDS.slice(0, -1).join("\n").replace(EXAMPLE_ADDRESS, address);
   await execute("sh", ["-ec", script], { cwd: projectDir, env });
   // Without the package, npx would fetch an unrelated one of that name from the registry.
   expect(existsSync(join(projectDir, "node_modules", ".bin", "ringbench"))).toBe(true);
@@ -191,7 +194,7 @@ whenInstalled("installed by npm $npm from $source (RINGBENCH_INSTALL)", ({ npm, 
     dir = mkdtempSync(join(tmpdir(), "ringbench-install-"));
     projectDir = join(dir, "project");
     env = await installNpm(npm, join(dir, "npm"), createUserEnvironment());
-    await installFromReadme(source, projectDir, env);
+    await installAsDocumented(source, projectDir, env);
   }, INSTALL_TIMEOUT_MS);
   afterAll(() => rmSync(dir, { recursive: true, force: true }));
 
@@ -202,7 +205,7 @@ whenInstalled("installed by npm $npm from $source (RINGBENCH_INSTALL)", ({ npm, 
 
   test("the default benchmark runs and writes its report", async () => {
     const size = "--seconds 12 --quorum-operations 200 --out report";
-    const { stdout } = await shell(`${README_COMMANDS.at(-1)} ${size}`);
+    const { stdout } = await shell(`${INSTALL_COMMANDS.at(-1)} ${size}`);
     expect(stdout).toContain("workloada");
     const result = readFileSync(join(projectDir, "report", "result.json"), "utf8");
     const { rows } = JSON.parse(result) as { rows: { engine: string }[] };
