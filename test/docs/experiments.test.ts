@@ -16,7 +16,9 @@ function formatRow({
   default: value = "",
   targets,
 }: (typeof SETTINGS)[number]): string {
-  const linked = text.replace(/\bdocs\/([\w-]+)\.md/g, "[$1]($1.md)");
+  const linked = text
+    .replace(/\bdocs\/(\w+\/([\w-]+)\.md)/g, "[$2](../$1)")
+    .replaceAll("../reference/", "");
   return `| \`${path}\` | ${formatTargets(targets)} | ${value} | ${linked} |\n`;
 }
 
