@@ -1,5 +1,5 @@
-// Checks docs/reference/settings.md against the cluster code: each table lists exactly the settings that the
-// code accepts, with their defaults and ranges.
+// Checks docs/reference/settings.md against the cluster code: each table lists exactly the settings
+// that the code accepts, with their defaults and ranges.
 
 import fs from "node:fs";
 import path from "node:path";

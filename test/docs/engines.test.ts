@@ -43,7 +43,7 @@ test.each(engineNames().filter((name) => name !== "null"))("the docs match %s", 
     atomicBatch: true,
     maxValueBytes: 64 * 1024 * 1024,
   });
-  // The page on durability lists the engines that may lose synced writes in a power failure on macOS.
+  // durability.md lists the engines that may lose synced writes in a power failure on macOS.
   const macos = durabilityPage.split("\n").find((line) => line.startsWith("On macOS"))!;
   expect(macos.includes(`\`${name}\``)).toBe(supports.weakSyncOn?.includes("darwin") ?? false);
 });

@@ -1,5 +1,5 @@
-// Checks docs/reference/errors.md against the sources: its table lists exactly the error codes in the code,
-// each with the exit code that the CLI uses for it.
+// Checks docs/reference/errors.md against the sources: its table lists exactly the error codes in
+// the code, each with the exit code that the CLI uses for it.
 
 import fs from "node:fs";
 import path from "node:path";

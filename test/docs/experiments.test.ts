@@ -1,5 +1,5 @@
-// Checks that the settings table in docs/reference/experiments.md matches the code. To regenerate it, run
-// `npx vitest run test/docs/experiments.test.ts -u`.
+// Checks that the settings table in docs/reference/experiments.md matches the code. To regenerate
+// it, run `npx vitest run test/docs/experiments.test.ts -u`.
 
 import fs from "node:fs";
 import { fileURLToPath } from "node:url";

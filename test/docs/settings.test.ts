@@ -1,5 +1,5 @@
-// Checks docs/reference/settings.md against the engines: each engine has exactly the settings in the table.
-// `npm run -s settings:record` regenerates the tables from the declarations.
+// Checks docs/reference/settings.md against the engines: each engine has exactly the settings in
+// the table. `npm run -s settings:record` regenerates the tables from the declarations.
 
 import fs from "node:fs";
 import path from "node:path";

@@ -1,4 +1,5 @@
-// Checks that docs/reference/workloads.md lists every workload, and every property with its default.
+// Checks that docs/reference/workloads.md lists every workload, and every property with its
+// default.
 
 import fs from "node:fs";
 import { describe, expect, test } from "vitest";
