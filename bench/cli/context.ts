@@ -1,9 +1,11 @@
 // The process environment of a command, with sanitised output: printed text cannot contain terminal
 // control sequences, or workflow commands, which GitHub Actions reads from a job's log.
 
+import { styleText } from "node:util";
 import { type Clock, systemClock } from "../../engines/storage/machine.ts";
 import type { Result } from "../../reports/model/result.ts";
 import { escapeControlCharacters, toSingleLine } from "../../reports/text/plain-text.ts";
+import type { TextStyle } from "../../reports/text/table.ts";
 import { systemTimer, type Timer } from "../measure/timer.ts";
 import type { ExecuteTrial } from "../run/execute-trial.ts";
 import { findInvocation } from "./invocation.ts";
@@ -27,11 +29,15 @@ export interface CliContext {
   readonly argv: readonly string[];
   /** The result that this command reruns, if any. */
   readonly earlier?: Result;
+  /** Set if another command follows in this process, so that this one suggests none. */
+  readonly hasSuccessor?: true;
   /** Whether standard error supports colours: it is a terminal, and NO_COLOR is not set. */
   readonly colour: boolean;
   readonly stderr: ProgressStream;
-  /** Prints to standard output. */
-  out(text: string): void;
+  /** Describes standard output if it is a terminal. `colour` is false if NO_COLOR is set. */
+  readonly stdout?: { readonly columns: number; readonly colour: boolean };
+  /** Prints to standard output. A style is applied after the text has been escaped. */
+  out(text: string, style?: TextStyle): void;
   /** Prints one line to standard error. */
   warn(line: string): void;
 }
@@ -45,8 +51,9 @@ export function createProcessContext(argv: readonly string[]): CliContext {
     argv,
     colour: process.stderr.isTTY === true && !noColour,
     stderr: process.stderr,
-    out: (text) => {
-      process.stdout.write(text);
+    ...(process.stdout.isTTY && { stdout: { columns: process.stdout.columns, colour: !noColour } }),
+    out: (text, style) => {
+      process.stdout.write(style === undefined ? text : styleText(style, text));
     },
     warn: (line) => {
       process.stderr.write(`ringbench: ${line}\n`);
@@ -63,8 +70,8 @@ export function createProcessContext(argv: readonly string[]): CliContext {
 export function withSanitizedOutput(context: CliContext, isData: boolean): CliContext {
   return {
     ...context,
-    out: (text) =>
-      context.out(isData ? text : escapeWorkflowCommands(escapeControlCharacters(text))),
+    out: (text, style) =>
+      context.out(isData ? text : escapeWorkflowCommands(escapeControlCharacters(text)), style),
     warn: (line) => context.warn(sanitizeTerminalLine(line)),
   };
 }

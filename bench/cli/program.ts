@@ -133,7 +133,7 @@ export async function main(
       throw new UsageError("a saved command cannot refer to a file with another saved command");
     const { before, earlier, commandName } = next;
     // The preparatory command runs silently, since the user did not request its results.
-    const silent = { ...given, out: () => {} };
+    const silent = { ...given, out: () => {}, hasSuccessor: true } as const;
     const beforeExit =
       before && (await main(before.commandName.split(" "), silent, commands, before));
     if (beforeExit) return beforeExit;

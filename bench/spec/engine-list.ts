@@ -28,6 +28,7 @@ export interface SkippedEngine {
  */
 export function parseEngines(flag: string, text: string): string[] {
   const engines = parseList(flag, text);
+  for (const engine of engines) refuseSettings(flag, engine);
   const paths = engines.map(resolveEnginePath);
   paths.forEach((enginePath, i) => {
     const first = paths.indexOf(enginePath);
@@ -38,6 +39,17 @@ export function parseEngines(flag: string, text: string): string[] {
     throw new UsageError(`${flag} lists ${engines[first]} twice${spellings}; ${advice}`);
   });
   return engines;
+}
+
+/** Only `choose` accepts an engine together with its settings, such as `lsm compress=false`. */
+function refuseSettings(flag: string, text: string): void {
+  const [engine = "", ...assignments] = text.split(/\s+(?=[A-Za-z]\w*=)/);
+  if (assignments.length === 0 || !engineNames().includes(engine)) return;
+  const settings = assignments.map((assignment) => `--setting ${engine}.${assignment}`).join(" ");
+  throw new UsageError(
+    `${flag} "${text}": this command takes only the names of engines; to change a setting, ` +
+      `use \`ringbench engines --engines ${engine} ${settings}\``,
+  );
 }
 
 /** Throws UsageError if the specifier is a module path that does not point to a file. */

@@ -149,6 +149,20 @@ export function formatOverallVerdict(verdicts: readonly SetVerdict[]): string {
 }
 
 /**
+ * Returns the number of runs of each store that would probably decide first place: 0 if it is
+ * decided or there is nothing to rank, and at most RUNS_NEEDED_MAX.
+ */
+export function countRunsToDecide(verdict: SetVerdict): number {
+  const { set, metric, places } = verdict;
+  if (places.length > 0) {
+    const undecided = findInconclusive(compareWithFirst(verdict));
+    return Math.max(0, ...undecided.map(({ runsNeeded = RUNS_NEEDED_MAX }) => runsNeeded));
+  }
+  const usable = set.groups.filter((group) => findExclusionReason(group, metric) === undefined);
+  return usable.length > 1 && describeFaultSurvival(set) === undefined ? RANKING_RUNS_MIN : 0;
+}
+
+/**
  * Controls the false discovery rate: among ten comparisons of equal stores, one false lead is
  * likely. So k leads in m comparisons count only if they hold at k / m of the error rate (Benjamini
  * and Hochberg, 1995).
@@ -223,13 +237,8 @@ function describeRunsNeededForSets(
   undecided: readonly SetVerdict[],
   findUndecidedPairs: (verdict: SetVerdict) => readonly Comparison[],
 ): string {
-  const countRunsNeeded = (verdict: SetVerdict) => {
-    return Math.max(
-      ...findUndecidedPairs(verdict).map(({ runsNeeded = RUNS_NEEDED_MAX }) => runsNeeded),
-    );
-  };
-  const sorted = undecided.toSorted((a, b) => countRunsNeeded(a) - countRunsNeeded(b));
-  const [fewest, most] = [countRunsNeeded(sorted[0]!), countRunsNeeded(sorted.at(-1)!)];
+  const sorted = undecided.toSorted((a, b) => countRunsToDecide(a) - countRunsToDecide(b));
+  const [fewest, most] = [countRunsToDecide(sorted[0]!), countRunsToDecide(sorted.at(-1)!)];
   const easiestText = describeRunsNeeded(findUndecidedPairs(sorted[0]!));
   if (fewest === most) return easiestText;
   const runsForAll = most < RUNS_NEEDED_MAX ? `about ${most}` : `${most} or more`;

@@ -162,7 +162,8 @@ function warnOfShortRuns(result: Result): string[] {
     (row) => isShort(row) && !row.partial && row.failure === undefined && !isExempt(row, result),
   );
   if (rows.length === 0) return [];
-  const count = `${rows.length} of ${result.rows.length} runs`;
+  const total = result.rows.length;
+  const count = total === 1 ? "The run" : `${rows.length} of ${total} runs`;
   return [`${count} took less than a quarter of a second, which is too short for stable results.`];
 }
 

@@ -1,6 +1,6 @@
 // Names a workload by what it does, because names such as `workloadb` mean nothing to most readers.
 
-import type { ComparisonSet } from "../analysis/groups.ts";
+import type { ComparisonSet, Group } from "../analysis/groups.ts";
 import { countMeasuredOperations } from "../analysis/latencies.ts";
 
 export interface WorkloadName {
@@ -50,7 +50,11 @@ const OPERATION_LABELS: readonly (readonly [operation: string, text: string])[] 
 ];
 
 /** Describes the measured mix, such as `95 % reads, 5 % updates`. Other operations are ignored. */
-export function describeOperationMix({ groups }: ComparisonSet): string {
+export function describeOperationMix({
+  groups,
+}: {
+  readonly groups: readonly Pick<Group, "rows">[];
+}): string {
   const rows = groups.flatMap((group) => group.rows);
   const counts = new Map<string, number>();
   for (const row of rows) {

@@ -3,6 +3,7 @@
 
 import type { Command } from "commander";
 import { formatCommand } from "../../../reports/text/format.ts";
+import type { TextLine } from "../../../reports/text/table.ts";
 import type { Method, Session } from "../../run/benchmark.ts";
 import type { BenchContext } from "../../run/context.ts";
 import type { BenchEvent } from "../../run/events.ts";
@@ -14,7 +15,14 @@ import { redactCommand, toRedactedJson } from "../../system/without-passwords.ts
 import type { CliContext } from "../context.ts";
 import { saveCommand } from "../flags/save-command.ts";
 import { Interrupt } from "./interrupt.ts";
+import type { FinishedCommand, NextStep } from "./next-step.ts";
+import { printLines } from "./print-lines.ts";
 import { type DisplayOptions, ProgressDisplay } from "./progress-display.ts";
+
+/** A context that prints above the progress bar. */
+interface MeasuringTerminal extends CliContext {
+  printLines(lines: readonly TextLine[]): void;
+}
 
 export interface MeasuringCommand<Details> extends DisplayOptions {
   /** The folder for the report; undefined for none. */
@@ -26,7 +34,7 @@ export interface MeasuringCommand<Details> extends DisplayOptions {
    */
   prepare(
     session: Session,
-    terminal: CliContext,
+    terminal: MeasuringTerminal,
     save: () => Promise<void>,
   ): ReturnType<Method<Details>>;
   /** Receives each event after the display has processed it. */
@@ -36,10 +44,13 @@ export interface MeasuringCommand<Details> extends DisplayOptions {
    * failed.
    */
   print(outcome: Outcome<Details>): Exit | Promise<Exit>;
+  /** Chooses the command to suggest after a benchmark that was neither interrupted nor failed. */
+  suggest(finished: FinishedCommand, details: Details): NextStep | Promise<NextStep> | undefined;
   /** Whether the verdict determines the exit code even if rows have failed. Default: false. */
   readonly allowsFailedRows?: boolean;
   /**
-   * Whether to print the report's path to standard output (never with `--json`). Default: false.
+   * Whether to print the report's path and the next command to standard output (never with
+   * `--json`). Default: false.
    */
   readonly printsReportPath?: boolean;
   /** The arguments that resume an interrupted benchmark. Default: those of this command. */
@@ -67,9 +78,10 @@ export async function runMeasuringCommand<Details>(
 ): Promise<Exit> {
   const { dryRun, json } = command.opts<{ readonly dryRun?: true; readonly json?: true }>();
   const display = new ProgressDisplay(context, measuring);
-  const terminal: CliContext = {
+  const terminal: MeasuringTerminal = {
     ...context,
     out: (text) => display.print(() => context.out(text)),
+    printLines: (lines) => display.print(() => printLines(context, lines)),
     warn: (line) => display.print(() => context.warn(line)),
   };
   const interrupt = new Interrupt(terminal);
@@ -106,9 +118,12 @@ export async function runMeasuringCommand<Details>(
       });
       return interrupt.signal.aborted ? Exit.interrupted : Exit.ok;
     }
+    const startNs = context.clock.now();
     const outcome = await runBenchmark(method, benchContext);
     display.clear();
-    return await conclude(context, measuring, outcome, json === true);
+    const elapsedMs = (context.clock.now() - startNs) / 1e6;
+    const out = outcome.reportFile === undefined ? undefined : measuring.out;
+    return await conclude(context, measuring, outcome, { command, out, elapsedMs });
   } catch (error) {
     if (error instanceof RestartedError) return error.exit;
     throw error;
@@ -122,20 +137,27 @@ async function conclude<Details>(
   context: CliContext,
   measuring: MeasuringCommand<Details>,
   outcome: Outcome<Details>,
-  isJson: boolean,
+  finished: Omit<FinishedCommand, "result">,
 ): Promise<Exit> {
   const verdict = await measuring.print(outcome);
-  const { reportFile, canResume } = outcome;
-  if (reportFile !== undefined) {
-    if (measuring.printsReportPath && !isJson) context.out(`report: ${reportFile}\n`);
-    else context.warn(`report: ${reportFile}`);
-  }
+  const { result, details, reportFile, canResume } = outcome;
+  const isOnStdout = measuring.printsReportPath && finished.command.opts().json !== true;
+  const print = isOnStdout ? (line: string) => context.out(`${line}\n`) : context.warn;
+  if (reportFile !== undefined) print(`report: ${reportFile}`);
   const exit = reportFailure(context, outcome, measuring.allowsFailedRows === true) ?? verdict;
+  const isComplete = exit !== Exit.failed && exit !== Exit.interrupted && result.rows.length > 0;
   if (canResume) {
-    const args = redactCommand(measuring.resumeArgs ?? context.argv);
-    context.warn(`to resume, run: ${context.program} ${formatCommand(args)}`);
+    const args = measuring.resumeArgs ?? context.argv;
+    context.warn(`to resume, run: ${formatCommandLine(context, args)}`);
+  } else if (isComplete && !context.hasSuccessor) {
+    const next = await measuring.suggest({ ...finished, result }, details);
+    if (next) print(`next, to ${next.purpose}: ${formatCommandLine(context, next.args)}`);
   }
   return exit;
+}
+
+function formatCommandLine({ program }: CliContext, args: readonly string[]): string {
+  return `${program} ${formatCommand(redactCommand(args))}`;
 }
 
 /**

@@ -1,41 +1,35 @@
 // Prints the result of a benchmark command, and returns its exit code.
 
 import { createComputedTables, omitComputedRows } from "../../../reports/analysis/computed.ts";
-import { describeCoreScaling, isTooShort } from "../../../reports/analysis/cores.ts";
+import { describeCoreScaling } from "../../../reports/analysis/cores.ts";
 import {
   buildComparisonSets,
   type ComparisonSet,
-  computeSpread,
-  type Group,
   labelResults,
   listReportSubjects,
 } from "../../../reports/analysis/groups.ts";
-import { getRowRate, isAllFailed } from "../../../reports/analysis/latencies.ts";
-import { type Metric, SETTLED_OPS_PER_SEC } from "../../../reports/analysis/metrics.ts";
-import { describeProblems, findGroupProblem } from "../../../reports/analysis/problems.ts";
+import { describeProblems } from "../../../reports/analysis/problems.ts";
 import { summarizeMixedStores } from "../../../reports/analysis/same-work.ts";
-import {
-  chooseRankingMetric,
-  computeSetVerdict,
-  formatOverallVerdict,
-} from "../../../reports/analysis/verdict.ts";
-import type { Result, Row } from "../../../reports/model/result.ts";
+import { computeSetVerdict, formatOverallVerdict } from "../../../reports/analysis/verdict.ts";
+import type { Result } from "../../../reports/model/result.ts";
 import { summariseConsistency } from "../../../reports/text/consistency-summary.ts";
-import {
-  alignCells,
-  formatCount,
-  formatNanoseconds,
-  formatPercent,
-  formatRate,
-} from "../../../reports/text/format.ts";
 import { toSingleLine } from "../../../reports/text/plain-text.ts";
 import { formatOmittedTokens, shortenStoreNames } from "../../../reports/text/store-names.ts";
+import {
+  formatLegend,
+  formatTable,
+  type Mark,
+  type TextLine,
+  withStyle,
+} from "../../../reports/text/table.ts";
 import { listReportWarnings } from "../../../reports/text/warnings.ts";
 import type { Outcome } from "../../run/lifecycle.ts";
 import { Exit } from "../../system/usage.ts";
 import type { CliContext } from "../context.ts";
 import { computeClaimsExitCode, formatClaimsTable } from "./claims-text.ts";
 import { formatRowHistograms } from "./histogram-text.ts";
+import { getOutputWidth, printLines } from "./print-lines.ts";
+import { buildSetTable, markGroups, sortGroups } from "./set-table.ts";
 import { formatStatsLine } from "./stats-line.ts";
 
 interface PrintOptions {
@@ -56,7 +50,7 @@ export function printResult(
 ): Exit {
   if (json) context.out(`${JSON.stringify(result)}\n`);
   else if (result.rows.length > 0) {
-    context.out(`${formatResult(result)}\n`);
+    printLines(context, formatResult(result, getOutputWidth(context)));
     for (const line of advice) context.out(`${line}\n`);
     if (histogram === true) context.out(formatRowHistograms(result));
   }
@@ -68,24 +62,33 @@ export function printResult(
 
 // Tables for the terminal: one per benchmark, followed by the verdict.
 
-const RATE_HEAD = ["engine", "runs", "ops/s", "range"];
-const LATENCY_HEAD = ["p50", "p99", "p99.9", "max", "errors"];
-
-function formatResult(fullResult: Result): string {
+function formatResult(fullResult: Result, width: number): TextLine[] {
   // "Computed" rows hold the metrics of an algorithm, such as key placement, and involve no store.
   const computed = createComputedTables(fullResult).flatMap(({ title, head, rows, legend }) => {
-    return [title, ...alignCells([head, ...rows]), "", ...legend, ""];
+    return [title, ...formatTable({ head, rows }), "", ...legend, ""];
   });
   const result = omitComputedRows(fullResult);
-  if (result.rows.length === 0)
-    return joinWithPlainSpaces([...computed, ...formatClaimsTable(fullResult)]);
+  if (result.rows.length === 0) return [...computed, ...formatClaimsTable(fullResult)];
   const labels = labelResults([result]);
   // A subject is one of the things being compared: an engine, a cluster or a database.
   const subjects = shortenStoreNames(listReportSubjects([result], labels));
   const sets = buildComparisonSets([result], subjects);
-  const tables = sets.map((set) => {
-    return `${toSingleLine(`${set.title} (${set.conditions})`)}\n${formatSetTable(set)}\n`;
-  });
+  const verdicts = sets.map(computeSetVerdict);
+  // A result that mixes different kinds of store has its own summary instead of the usual verdict.
+  // It ranks across the tables, so a mark within one table would mislead.
+  const mixed = summarizeMixedStores(sets);
+  const marks = markGroups(mixed === undefined ? verdicts : []);
+  const tables = sets.map((set) => buildSetTable(set, marks));
+  const sections = sets.flatMap((set, i) => [
+    [
+      { text: toSingleLine(set.title), style: "bold" } as const,
+      { text: toSingleLine(` (${set.conditions})`) },
+    ],
+    ...formatTable(tables[i]!, width),
+    ...formatRemarks(set),
+    "",
+  ]);
+  const legend = formatLegend(tables, describeMarks(sets));
   const commonSettings = formatOmittedTokens(subjects);
   const clusters = commonSettings === "" ? [] : [`Settings of all clusters: ${commonSettings}`, ""];
   const hasOpenLoop = result.rows.some((row) => row.loop.kind === "open");
@@ -102,104 +105,42 @@ function formatResult(fullResult: Result): string {
     (text) => `Note: ${toSingleLine(text)}`,
   );
   const gap = checkLines.length + warnings.length > 0 ? [""] : [];
-  // A result that mixes different kinds of store has its own summary instead of the usual verdict.
-  const mixed = summarizeMixedStores(sets);
-  const verdict = toSingleLine(mixed?.text ?? formatOverallVerdict(sets.map(computeSetVerdict)));
+  const verdict = toSingleLine(mixed?.text ?? formatOverallVerdict(verdicts));
   const cores = describeCoreScaling(sets).map(toSingleLine);
-  const parts = [
+  return [
     ...computed,
-    ...tables,
+    ...sections,
+    ...legend.flatMap((line) => [line, ""]),
     ...clusters,
     ...latencyNote,
     ...checkLines,
     ...warnings,
     ...gap,
     ...formatClaimsTable(result),
-    verdict,
+    withStyle("bold", verdict),
     ...cores,
     "",
   ];
-  return joinWithPlainSpaces(parts);
 }
 
-/** Replaces narrow no-break spaces: tables do not wrap, and users search for plain spaces. */
-function joinWithPlainSpaces(lines: readonly string[]): string {
-  return lines.join("\n").replaceAll("\u202f", " ");
+/** An open loop is ranked by its latency, and a closed loop by its throughput. */
+function describeMarks(sets: readonly ComparisonSet[]): Record<Mark, string> {
+  const extremes = new Set(sets.map(({ open }) => (open ? "lowest" : "highest")));
+  return {
+    best: "best, or equivalent to it",
+    ahead: `${[...extremes].join(" or ")} in these runs (not a verdict)`,
+    rival: "may be as fast",
+  };
 }
 
-function formatSetTable(set: ComparisonSet): string {
-  // Only clusters report stale reads.
-  const hasStaleReads = set.groups.some(({ rows }) => formatStaleReads(rows) !== "");
-  const staleHead = hasStaleReads ? ["stale reads"] : [];
-  const hasLostWrites = set.groups.some(({ rows }) => countLostWrites(rows) > 0);
-  const lostHead = hasLostWrites ? ["lost writes"] : [];
-  // The settled rate includes the time needed to finish the compactions that the run caused.
-  const hasSettledRate = set.groups.some(({ rows }) => rows.some((row) => row.settled));
-  const settledHead = hasSettledRate ? ["with compaction"] : [];
-  const metric = chooseRankingMetric(set);
-  const cells = set.groups.map((group) => {
-    const settled = computeSpread(group.rows.map(SETTLED_OPS_PER_SEC.read))?.median;
-    const rates = [
-      ...formatRateCells(group, metric),
-      ...(hasSettledRate ? [formatRate(settled)] : []),
+/** Formats the statistics and problems of each store, which are too long for a column. */
+function formatRemarks(set: ComparisonSet): TextLine[] {
+  return sortGroups(set).flatMap((group) => {
+    const [stats, problems] = [formatStatsLine(group), describeProblems(group)];
+    const label = (text: string) => toSingleLine(`  ${group.subject.name}: ${text}`);
+    return [
+      ...(stats === "" ? [] : [withStyle("dim", label(stats))]),
+      ...(problems === "" ? [] : [withStyle("yellow", label(`unusable: ${problems}`))]),
     ];
-    const stale = hasStaleReads ? [formatStaleReads(group.rows)] : [];
-    const lost = hasLostWrites ? [formatCount(countLostWrites(group.rows))] : [];
-    return [...rates, ...formatLatencyCells(group), ...stale, ...lost];
   });
-  const titles = [...RATE_HEAD, ...settledHead, ...LATENCY_HEAD, ...staleHead, ...lostHead];
-  const [head, ...rows] = alignCells([titles, ...cells]);
-  const withStats = rows.flatMap((text, i) => {
-    const problems = describeProblems(set.groups[i]!);
-    const below = [
-      formatStatsLine(set.groups[i]!),
-      problems && `unusable: ${toSingleLine(problems)}`,
-    ];
-    return [text, ...below.filter((line) => line !== "").map((line) => `  ${line}`)];
-  });
-  return [head, ...withStats].join("\n");
-}
-
-/** Counts the acknowledged writes that the store lost (`gone`), over all repeats. */
-function countLostWrites(rows: readonly Row[]): number {
-  return rows.reduce((sum, { staleness }) => sum + (staleness?.gone ?? 0), 0);
-}
-
-/** Formats the fraction of stale reads over all repeats; "" if no reads were checked. */
-function formatStaleReads(rows: readonly Row[]): string {
-  const reads = rows.reduce((sum, { staleness }) => sum + (staleness?.reads ?? 0), 0);
-  const stale = rows.reduce((sum, { staleness }) => sum + (staleness?.staleReads ?? 0), 0);
-  return reads === 0 ? "" : formatPercent(stale / reads);
-}
-
-/**
- * Returns the row's primary latency (response time in an open loop, otherwise service time);
- * undefined if none was recorded or all operations failed.
- */
-function getLatency(row: Row): Row["latencyNs"] {
-  return isAllFailed(row) ? undefined : row.latencyNs;
-}
-
-/** Values are medians over the runs, as in the report. */
-function formatRateCells(group: Group, ranking: Metric): string[] {
-  const rates = computeSpread(group.rows.map(getRowRate));
-  const marks = [
-    findGroupProblem(group, ranking)?.kind ?? [],
-    isTooShort(group) ? "too short" : [],
-  ];
-  return [
-    group.subject.name,
-    [group.rows.length, ...marks.flat().map((mark) => `(${mark})`)].join(" "),
-    formatRate(rates?.median),
-    rates !== undefined && rates.count > 1
-      ? `${formatRate(rates.min)} to ${formatRate(rates.max)}`
-      : "",
-  ];
-}
-
-function formatLatencyCells({ rows }: Group): string[] {
-  const latencies = (["p50", "p99", "p999", "max"] as const).map((name) => {
-    return formatNanoseconds(computeSpread(rows.map((row) => getLatency(row)?.[name]))?.median);
-  });
-  return [...latencies, formatCount(rows.reduce((sum, row) => sum + row.errors, 0))];
 }

@@ -43,6 +43,11 @@ const CLEAR_DOWN = "\r\x1b[J";
 export interface DisplayOptions {
   /** Whether phases are hidden. Default: false. */
   readonly isQuiet?: boolean;
+  /**
+   * Whether to omit the lines for the start and the result of each phase, unless it failed. Plain
+   * output then has one line every ten seconds. Default: false.
+   */
+  readonly isBrief?: boolean;
   /** Whether to show the metrics that `onState` receives. Default: false. */
   readonly isWatching?: boolean;
   /** Whether the work may end before its completed fraction reaches 1. Default: false. */
@@ -196,10 +201,22 @@ export class ProgressDisplay {
     const count = isMeasured && this.#startedRuns <= runs ? `[${this.#startedRuns}/${runs}] ` : "";
     const label = sanitizeTerminalLine(`${count}${name}`);
     this.#labels.set(phase, label);
-    this.#printedNs = this.#terminal.clock.now();
-    this.#shown = { phase, sinceNs: this.#printedNs };
+    const nowNs = this.#terminal.clock.now();
+    this.#shown = { phase, sinceNs: nowNs };
+    if (!this.#hasBar && this.#options.isBrief) {
+      this.#printBriefly(label);
+      return;
+    }
+    this.#printedNs = nowNs;
     if (this.#hasBar) this.#draw([this.#fit({ label, details: "..." })]);
     else this.printLine(`${label} ...`);
+  }
+
+  #printBriefly(label: string): void {
+    const nowNs = this.#terminal.clock.now();
+    if (nowNs - this.#printedNs < PLAIN_INTERVAL_NS) return;
+    this.#printedNs = nowNs;
+    this.printLine(`${label}${this.#formatRemaining()}`);
   }
 
   #update(phase: number, progress: Progress): void {
@@ -214,7 +231,8 @@ export class ProgressDisplay {
     if (this.#hasBar) {
       // With metrics below it, the bar is redrawn once a second together with them.
       if (this.#drawn.length <= 1) this.#draw([this.#formatBar(label, progress)]);
-    } else if (!this.#options.isWatching && nowNs - this.#printedNs >= PLAIN_INTERVAL_NS) {
+    } else if (this.#options.isBrief) this.#printBriefly(label);
+    else if (!this.#options.isWatching && nowNs - this.#printedNs >= PLAIN_INTERVAL_NS) {
       this.#printedNs = nowNs;
       const state = `${formatDone(progress)}, ${formatSpeed(progress)}`;
       this.printLine(`${label}: ${state}${this.#formatRemaining()}`);
@@ -227,6 +245,7 @@ export class ProgressDisplay {
     this.#labels.delete(phase);
     if (phase === this.#shown.phase) this.clear();
     if (row === undefined) return;
+    if (this.#options.isBrief && !row.invalid && row.errors === 0) return;
     this.print(() => this.#terminal.stderr.write(`${label}: ${this.#summarize(row)}\n`));
     if (!this.#hasBar) this.#printCorrection();
   }

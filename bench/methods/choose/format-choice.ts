@@ -1,46 +1,107 @@
 // Formats a `Choice`, the outcome of `ringbench choose`, as text: the recommendation, a row per
 // engine, and the reason why each other engine was not recommended.
 
-import { listChoiceColumns } from "../../../reports/analysis/choice-metrics.ts";
-import type { Choice } from "../../../reports/model/choice.ts";
+import { type ChoiceColumn, listChoiceColumns } from "../../../reports/analysis/choice-metrics.ts";
+import type { Choice, ChoiceRow } from "../../../reports/model/choice.ts";
 import { buildGrowthTable } from "../../../reports/text/choice-growth.ts";
 import {
+  describeTrialsNeeded,
+  findInconclusivePairs,
+  findRivalEngines,
   formatEngineLabel,
   listChoiceReasons,
   listRecommendationNotes,
 } from "../../../reports/text/choice-sentences.ts";
-import { ABSENT, alignCells, formatBytes, formatRate } from "../../../reports/text/format.ts";
+import {
+  ABSENT,
+  formatBytes,
+  formatNanoseconds,
+  formatRate,
+} from "../../../reports/text/format.ts";
+import {
+  formatLegend,
+  formatTable,
+  type Mark,
+  type Table,
+  type TextLine,
+  type ValueCell,
+  withStyle,
+} from "../../../reports/text/table.ts";
 
-export function formatChoice(choice: Choice): string {
+/** @param width the number of characters that a table may take */
+export function formatChoice(choice: Choice, width?: number): TextLine[] {
   const { answer, rows, harness, starts: trials } = choice;
   const all = harness === undefined ? rows : [...rows, { ...harness, engine: "(null)" }];
-  const metrics = listChoiceColumns(all);
-  const cells = all.map((row) => [
-    formatEngineLabel(row.engine, all),
-    ...metrics.map(({ read, format }) => {
-      const value = read(row);
-      return value === undefined ? ABSENT : format(value);
-    }),
-  ]);
-  const table = alignCells([
-    ...layOutHeader([["Engine"], ...metrics.map(({ title }) => title)]),
-    ...cells,
-  ]);
+  // The first column is the throughput. All columns together would be too wide for a terminal.
+  const [rate, ...others] = listChoiceColumns(all);
+  const costs = others.filter(({ metric }) => metric?.kind === "cost");
+  const speeds =
+    rate === undefined ? [] : [rate, ...others.filter((each) => !costs.includes(each))];
+  const buildTable = (columns: readonly ChoiceColumn[]): Table => ({
+    head: ["Engine", ...columns.map(({ title }) => title)],
+    rows: all.map((row) => [
+      formatEngineLabel(row.engine, all),
+      ...columns.map((column) => {
+        if (column === rate) return buildRateCell(choice, row);
+        const value = column.read(row);
+        return value === undefined ? ABSENT : column.format(value);
+      }),
+    ]),
+  });
+  const speedTable = buildTable(speeds);
+  const hasGaps = [...speeds, ...costs].some(({ read }) =>
+    all.some((row) => read(row) === undefined),
+  );
   const notes = [
     `Each engine ran ${trials} trials.`,
     ...(harness === undefined ? [] : ["(null) is the overhead of the harness alone."]),
-    ...(cells.flat().includes(ABSENT) ? [`${ABSENT} marks a value that is not available.`] : []),
+    ...(hasGaps ? [`${ABSENT} marks a value that is not available.`] : []),
   ];
-  const top = [answer.text, ...listRecommendationNotes([choice]), ""];
-  const below = [...listChoiceReasons(choice), notes.join(" "), ...formatMemoryCurve(choice)];
-  const growth = buildGrowthTable(choice);
-  const growthLines = growth === undefined ? [] : ["", ...alignCells(growth.cells), growth.note];
-  const parts = [...top, ...table, "", ...below, ...growthLines, ""];
-  return parts.join("\n").replaceAll("\u202f", " ");
+  return [
+    withStyle("bold", answer.text),
+    ...listRecommendationNotes([choice]),
+    "",
+    ...formatTable(speedTable, width),
+    ...formatLegend([speedTable], describeMarks([choice])),
+    "",
+    ...(costs.length === 0 ? [] : [...formatTable(buildTable(costs)), ""]),
+    ...listChoiceReasons(choice),
+    notes.join(" "),
+    ...formatMemoryCurve(choice),
+    ...formatGrowth(choice),
+  ];
+}
+
+/** The row of the harness is not among the rows of the choice, and gets neither mark nor bar. */
+function buildRateCell(choice: Choice, row: ChoiceRow): ValueCell {
+  const text = formatRate(row.opsPerSec);
+  if (!choice.rows.includes(row)) return { text };
+  return { text, bar: row.opsPerSec, mark: chooseMark(choice, row.engine) };
+}
+
+/** As in the answer, an engine is recommended only if no other engine may be as fast. */
+function chooseMark(choice: Choice, engine: string): Mark | undefined {
+  const { engines } = choice.answer;
+  if (engines.length === 0 || choice.rows.length === 1) return undefined;
+  const rivals = findRivalEngines(choice, engines[0]);
+  if (rivals.length === 0) return engines.includes(engine) ? "best" : undefined;
+  if (engine === engines[0]) return "ahead";
+  return [...engines, ...rivals].includes(engine) ? "rival" : undefined;
+}
+
+function describeMarks(choices: readonly Choice[]): Record<Mark, string> {
+  // `wishes` are the user's requirements, which a faster engine may have failed.
+  const hasLimits = choices.some(({ rows }) => rows.some(({ wishes }) => wishes !== undefined));
+  const scope = hasLimits ? " within the limits" : "";
+  return {
+    best: `best${scope}, or equivalent to it`,
+    ahead: `highest${scope} in these runs (not a verdict)`,
+    rival: "may be as fast",
+  };
 }
 
 /** Formats throughput by engine and memory limit. The answer applies to the first limit. */
-function formatMemoryCurve({ curve = [], rows }: Choice): string[] {
+function formatMemoryCurve({ curve = [], rows }: Choice): TextLine[] {
   if (curve.length === 0) return [];
   const engines = Map.groupBy(curve, ({ engine }) => engine);
   const sizes = [...new Set(curve.map(({ memoryBytes }) => memoryBytes))];
@@ -54,50 +115,67 @@ function formatMemoryCurve({ curve = [], rows }: Choice): string[] {
   const note =
     "Operations/s excluding compactions. The recommendation applies to the first memory " +
     "limit; the other columns are rough estimates from two trials each.";
-  return ["", ...alignCells([["Memory", ...sizes.map(formatBytes)], ...lines]), note];
+  return ["", ...formatTable({ head: ["Memory", ...sizes.map(formatBytes)], rows: lines }), note];
 }
 
-/** Lays out multi-line column titles as header rows, aligned to the bottom. */
-function layOutHeader(titles: readonly (readonly string[])[]): string[][] {
-  const height = Math.max(...titles.map(({ length }) => length));
-  return Array.from({ length: height }, (_, row) => {
-    return titles.map((lines) => lines[row - height + lines.length] ?? "");
-  });
+function formatGrowth(choice: Choice): TextLine[] {
+  const growth = buildGrowthTable(choice);
+  if (growth === undefined) return [];
+  const [head = [], ...rows] = growth.cells;
+  return ["", ...formatTable({ head, rows }), growth.note];
 }
 
-// Several workloads: a single table, followed by the answer for each workload.
+// Several workloads: a small table for each, followed by the notes that they share.
 
-const BEST_MARKER = " *";
-
-/** @param choices the choices by workload name; all of them must cover the same engines */
-export function formatChoices(choices: Readonly<Record<string, Choice>>): string {
-  const named = Object.entries(choices);
-  const all = named.flatMap(([, { rows }]) => rows);
-  const engines = [...new Set(all.map(({ engine }) => engine))];
-  const table = alignCells([
-    ["operations/s", ...named.map(([workload]) => workload)],
-    ...engines.map((engine) => {
-      return [
-        formatEngineLabel(engine, all),
-        ...named.map(([, choice]) => formatRateCell(choice, engine)),
-      ];
+/** @param choices the choices by the title of their workload */
+export function formatChoices(
+  choices: Readonly<Record<string, Choice>>,
+  width?: number,
+): TextLine[] {
+  const all = Object.values(choices);
+  const tables = all.map(buildWorkloadTable);
+  const sections = Object.entries(choices).flatMap(([title, choice], i) => [
+    withStyle("bold", title),
+    ...formatTable(tables[i]!, width),
+    summarizeAnswer(choice),
+    ...choice.rows.flatMap(({ engine, failure }) => {
+      return failure === undefined ? [] : [`${engine} is excluded from ${title}: ${failure}`];
     }),
+    "",
   ]);
-  const answers = named.map(([workload, { answer }]) => `${workload}: ${answer.text}`);
-  const failures = named.flatMap(([workload, { rows }]) =>
-    rows.flatMap(({ engine, failure }) =>
-      failure === undefined ? [] : [`${engine} is excluded from ${workload}: ${failure}`],
-    ),
-  );
-  const note = `${BEST_MARKER.trim()} fastest in these runs, or equivalent to the fastest`;
-  const below = [...listRecommendationNotes(Object.values(choices)), ...failures];
-  return [...table, note, "", ...answers, ...below, ""].join("\n").replaceAll("\u202f", " ");
+  const rows = all.flatMap((choice) => choice.rows);
+  const durabilityNotes = rows.flatMap(({ engine, durability }) => {
+    if (durability === undefined) return [];
+    const reason = "because a weaker level could lose flushed data";
+    return [`${engine} runs at durability ${durability}, ${reason}.`];
+  });
+  return [
+    ...sections,
+    ...formatLegend(tables, describeMarks(all)),
+    ...listRecommendationNotes(all),
+    ...new Set(durabilityNotes),
+  ];
 }
 
-function formatRateCell({ rows, answer }: Choice, engine: string): string {
-  const row = rows.find((each) => each.engine === engine);
-  const rate = formatRate(row?.opsPerSec);
-  return answer.engines.includes(engine)
-    ? `${rate}${BEST_MARKER}`
-    : `${rate}${" ".repeat(BEST_MARKER.length)}`;
+function buildWorkloadTable(choice: Choice): Table {
+  const { rows } = choice;
+  const latencies = [
+    { title: "read p99", values: rows.map(({ readP99Ns }) => readP99Ns) },
+    { title: "write p99", values: rows.map(({ writeP99Ns }) => writeP99Ns) },
+  ].filter(({ values }) => values.some((value) => value !== undefined));
+  return {
+    head: ["engine", "ops/s", ...latencies.map(({ title }) => title)],
+    rows: rows.map((row, i) => [
+      formatEngineLabel(row.engine, rows),
+      buildRateCell(choice, row),
+      ...latencies.map(({ values }) => formatNanoseconds(values[i])),
+    ]),
+  };
+}
+
+/** An inconclusive answer is shortened, because the marks show the leader and its rivals. */
+function summarizeAnswer(choice: Choice): string {
+  const [leader] = choice.answer.engines;
+  if (leader === undefined || chooseMark(choice, leader) !== "ahead") return choice.answer.text;
+  return `Inconclusive: ${describeTrialsNeeded(findInconclusivePairs(choice, leader))}.`;
 }

@@ -13,12 +13,12 @@ import {
 } from "../../../reports/text/choice-sentences.ts";
 import {
   ABSENT,
-  alignCells,
   formatBytes,
   formatDigits,
   formatNanoseconds,
   formatRate,
 } from "../../../reports/text/format.ts";
+import { formatTable, type TextLine, withStyle } from "../../../reports/text/table.ts";
 import {
   type Candidate,
   DETECTABLE_GAIN,
@@ -164,32 +164,40 @@ export function formatProfileLines({ tried }: Tuning): string[] {
   });
 }
 
-export function formatTuning(tuning: Tuning, usageLines: readonly string[]): string {
+export function formatTuning(
+  tuning: Tuning,
+  usageLines: readonly string[],
+  width?: number,
+): TextLine[] {
   const { tried, proof } = tuning;
-  const lines = [
-    ...[formatTuningAnswer(tuning), ...usageLines, ""],
-    ...(proof === undefined ? [] : [...formatStageTable("Confirmation", proof, tuning), ""]),
-    ...[...formatStageTable("Profiles", tried, tuning), ""],
+  return [
+    ...[withStyle("bold", formatTuningAnswer(tuning)), ...usageLines, ""],
+    ...(proof === undefined ? [] : [...formatStageTable("Confirmation", proof, tuning, width), ""]),
+    ...[...formatStageTable("Profiles", tried, tuning, width), ""],
     ...formatProfileLines(tuning),
     `Throughput includes compactions. * marks a significant gain of at least ${MARGIN_TEXT}.`,
   ];
-  return `${lines.join("\n")}\n`.replaceAll("\u202f", " ");
 }
 
 function formatStageTable(
   title: string,
   { candidates, choice }: StageResult,
   tuning: Tuning,
-): string[] {
-  const rows = candidates.map((candidate) => [
+  width: number | undefined,
+): TextLine[] {
+  const sorted = candidates.toSorted((a, b) => (b.opsPerSec ?? 0) - (a.opsPerSec ?? 0));
+  const rows = sorted.map((candidate) => [
     candidate.profiles.join(" + ") || getBaselineName(tuning),
-    formatRate(candidate.opsPerSec),
+    {
+      text: formatRate(candidate.opsPerSec),
+      bar: candidate.failure === undefined ? candidate.opsPerSec : undefined,
+    },
     candidate.profiles.length === 0
       ? ""
-      : `${formatGain(candidate)} ${hasWon(candidate) ? "*" : " "}`,
+      : { text: formatGain(candidate), mark: hasWon(candidate) ? ("best" as const) : undefined },
     ...[candidate.peakMemoryBytes, candidate.diskBytes].map(formatBytes),
     ...[candidate.readP99Ns, candidate.writeP99Ns].map(formatNanoseconds),
   ]);
-  const metricTitles = ["Operations/s", "Speed-up  ", "Memory", "Disk", "Read p99", "Write p99"];
-  return alignCells([[`${title}, ${choice.starts} trials`, ...metricTitles], ...rows]);
+  const metricTitles = ["Ops/s", "Speed-up", "Memory", "Disk", "Read p99", "Write p99"];
+  return formatTable({ head: [`${title}, ${choice.starts} trials`, ...metricTitles], rows }, width);
 }

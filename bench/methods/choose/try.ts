@@ -29,7 +29,7 @@ const PROFILES_MAX = 8;
 /** Returns the requested profiles that change a setting. Throws UsageError if there are none. */
 export async function findProfiles(
   { engines: [base], run: { cacheBytes } }: PreparedQuestion,
-  spec: ChooseSpec,
+  spec: Pick<ChooseSpec, "profiles">,
 ): Promise<EngineProfile[]> {
   const { engine, name, settings } = base!;
   const module = await loadMeasuredEngine(engine);

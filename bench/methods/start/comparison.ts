@@ -43,7 +43,9 @@ export interface ComparisonOutcome extends Pick<ResultInputs, "rows" | "config">
 interface CompareOptions extends Pick<SideBySideOptions, "dir" | "session" | "scheduler"> {
   /** The approximate duration of the comparison. */
   readonly seconds: number;
-  readonly onChoices?: ((choices: Choices, comparison: string) => void) | undefined;
+  readonly onChoices?:
+    | ((choices: Choices, comparison: string, rows: readonly Row[]) => void)
+    | undefined;
 }
 
 /**
@@ -74,11 +76,11 @@ export async function compareEngines(
   { seconds, onChoices, ...options }: CompareOptions,
 ): Promise<ComparisonOutcome> {
   const { records, choices } = await measureEngines({ ...settings, ...options }, seconds);
-  if (Object.keys(choices).length > 0) onChoices?.(choices, name);
   const rows = listResultRows(
     records,
     settings.workloads.map((workload) => workload.name).toSorted(),
   );
+  if (Object.keys(choices).length > 0) onChoices?.(choices, name, rows);
   // A report distinguishes answers by the names of their workloads.
   const qualify = (subject: string) => (name === "" ? subject : `${subject}, ${name}`);
   return {

@@ -7,6 +7,7 @@
 //  3. Every combination of R and W is measured on a simulated cluster, in virtual time.
 
 import path from "node:path";
+import type { Row } from "../../../reports/model/result.ts";
 import { formatRoughly } from "../../../reports/text/format.ts";
 import { formatFactors } from "../../plan/format-plan.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
@@ -48,7 +49,7 @@ export interface StartOptions {
    * Receives the recommended engine for each workload when a comparison ends. There is one
    * comparison per combination of the listed settings; its name is empty if it is the only one.
    */
-  readonly onChoices?: (choices: Choices, comparison: string) => void;
+  readonly onChoices?: (choices: Choices, comparison: string, rows: readonly Row[]) => void;
 }
 
 export interface StartDetails {

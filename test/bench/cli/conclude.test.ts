@@ -52,7 +52,9 @@ test("the table shows throughput with and without compaction, and marks unusable
   // `settled` holds the throughput that includes the wait for compactions to finish.
   const overrides = { settled: { ms: 1, opsPerSec: 40 }, stats };
   const text = formatRows([makeRow({ opsPerSec: 900, over: overrides })]);
-  expect(text).toMatch(/ops\/s +range +with compaction +p50.*\nhashlog +1 +900 +40\.0 /);
-  expect(text).toContain("\n  unusable: compactions were behind (affects writeAmplification)\n");
+  expect(text).toMatch(/ with\nengine +runs +ops\/s +compaction +p50.*\nhashlog +1 +900 +40\.0 /);
+  expect(text).toContain(
+    "\n  hashlog: unusable: compactions were behind (affects writeAmplification)\n",
+  );
   expect(formatRows([makeRow()])).not.toMatch(/with compaction|unusable/);
 });

@@ -21,6 +21,8 @@ import { SavedCommand } from "../../flags/saved-command.ts";
 import { readSpec } from "../../flags/spec-flags.ts";
 import { reportClaims } from "../../terminal/claims-text.ts";
 import { runMeasuringCommand } from "../../terminal/measuring.ts";
+import { getOutputWidth, printLines } from "../../terminal/print-lines.ts";
+import { suggestAfterChoose } from "./next-step.ts";
 import { saveSettings } from "./settings.ts";
 import { formatAnswer, formatAnswerTable } from "./text.ts";
 
@@ -55,10 +57,13 @@ export function runChooseCommand(context: CliContext, command: Command): Promise
         // Settings that are too large for this machine can still be saved to run on another.
         onValid: save,
         saveSettings: (answered) => saveSettings(answered, command, out ?? "results"),
-        onAnswer: json ? undefined : (answered) => terminal.out(formatAnswer(answered)),
+        onAnswer: json
+          ? undefined
+          : (answered) => terminal.printLines(formatAnswer(answered, getOutputWidth(context))),
       };
       return prepareChoose(spec, options, session);
     },
+    suggest: (finished, { answers }) => suggestAfterChoose(finished, answers),
     print: (outcome) => printOutcome(context, outcome, json === true),
   });
 }
@@ -68,7 +73,8 @@ function printOutcome(context: CliContext, outcome: Outcome<ChooseDetails>, isJs
   const { document, answers, isAllAnswered } = details;
   if (document === undefined) return Exit.inconclusive;
   for (const warning of result.environment.warnings) context.warn(warning);
-  context.out(isJson ? `${JSON.stringify(document)}\n` : formatAnswerTable(answers));
+  if (isJson) context.out(`${JSON.stringify(document)}\n`);
+  else printLines(context, formatAnswerTable(answers));
   if (isInterrupted) return Exit.interrupted;
   const claimsExit = reportClaims(context, result, isJson);
   if (claimsExit !== Exit.ok) return claimsExit;

@@ -1,6 +1,5 @@
 // Saves the settings found by `choose --try` as a file that `choose` can run.
 
-import fs from "node:fs";
 import path from "node:path";
 import type { Command } from "commander";
 import type { AnsweredQuestion } from "../../../methods/choose/answers.ts";
@@ -8,6 +7,7 @@ import { formatTuningAnswer, getChosenCandidate } from "../../../methods/choose/
 import type { Tuning } from "../../../methods/choose/tuning.ts";
 import { makeFolders } from "../../../system/data-dir.ts";
 import { collectFlagsToSave } from "../../flags/given-flags.ts";
+import { findUnusedPath } from "../../terminal/next-step.ts";
 
 function isAtLeastAsGood({ verdict }: Tuning): boolean {
   return verdict === "better" || verdict === "as-good";
@@ -35,8 +35,7 @@ export async function saveSettings(
   ];
   const flags = { ...baseFlags, ...Object.fromEntries(factorFlags), engines };
   const stem = path.join(dir, `settings-${path.parse(asked.engines[0]!.engine).name}`);
-  let file = `${stem}.yaml`;
-  for (let number = 2; fs.existsSync(file); number++) file = `${stem}-${number}.yaml`;
+  const file = findUnusedPath(stem, ".yaml");
   makeFolders(dir);
   const { writeCommand } = await import("../../flags/saved-command.ts");
   writeCommand(file, "choose", flags, formatTuningAnswer(tuning).replaceAll("\u202f", " "));

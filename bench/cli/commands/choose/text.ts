@@ -11,7 +11,8 @@ import {
   joinWithConjunction,
   mayMeetRequirements,
 } from "../../../../reports/text/choice-sentences.ts";
-import { alignCells, formatCommand, quoteShellArg } from "../../../../reports/text/format.ts";
+import { formatCommand, quoteShellArg } from "../../../../reports/text/format.ts";
+import { formatTable, type TextLine } from "../../../../reports/text/table.ts";
 import {
   type AnsweredQuestion,
   formatQuestionName,
@@ -20,23 +21,25 @@ import {
 import { formatChoice } from "../../../methods/choose/format-choice.ts";
 import { formatTuning, formatTuningCells } from "../../../methods/choose/format-tuning.ts";
 
-export function formatAnswer(answered: AnsweredQuestion): string {
+export function formatAnswer(answered: AnsweredQuestion, width?: number): TextLine[] {
   const name = formatQuestionName(answered.asked);
   const { choice, tuning } = answered;
-  const text =
-    tuning === undefined ? formatChoice(choice) : formatTuning(tuning, explainUse(answered));
-  return `${name === "" ? "" : `${name}:\n`}${text}${name && "\n"}`;
+  const lines =
+    tuning === undefined
+      ? formatChoice(choice, width)
+      : formatTuning(tuning, explainUse(answered), width);
+  return name === "" ? lines : [`${name}:`, ...lines, ""];
 }
 
-/** Formats the final summary table. Returns "" if there is only one recommendation. */
-export function formatAnswerTable(answers: readonly AnsweredQuestion[]): string {
+/** Formats the final summary table. It is empty if there is only one recommendation. */
+export function formatAnswerTable(answers: readonly AnsweredQuestion[]): TextLine[] {
   const names = Object.keys(answers[0]!.asked.factors);
-  if (names.length === 0) return "";
+  if (names.length === 0) return [];
   const lines = answers.map(({ asked, choice, tuning }) => {
     const cells = tuning === undefined ? describeConfidence(choice) : formatTuningCells(tuning);
     return [...Object.values(asked.factors), ...cells];
   });
-  return `${alignCells([[...names, "answer", "confidence"], ...lines]).join("\n")}\n`;
+  return formatTable({ head: [...names, "answer", "confidence"], rows: lines });
 }
 
 /** Returns the table cells for the best engines, and for whether another engine may be as fast. */

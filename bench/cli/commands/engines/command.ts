@@ -9,6 +9,7 @@ import type { CliContext } from "../../context.ts";
 import { readSpec } from "../../flags/spec-flags.ts";
 import { IntervalLines } from "../../terminal/interval-lines.ts";
 import { runMeasuringCommand } from "../../terminal/measuring.ts";
+import { suggestAfterComparison } from "../../terminal/next-step.ts";
 import { printResult } from "../../terminal/print-result.ts";
 import { checkFaultFlags, defineEnginesFlags, type EnginesFlags } from "./flags.ts";
 
@@ -38,6 +39,7 @@ async function compare(context: CliContext, command: Command, spec: Spec): Promi
     isWatching: flags.watch === true,
     prepare: (session) => prepareEngines(spec, { dir, keep }, session),
     onEvent: (event, display) => intervalLines?.onEvent(event, display),
+    suggest: suggestAfterComparison,
     print: (outcome) => {
       return printResult(context, outcome, {
         json: flags.json === true,

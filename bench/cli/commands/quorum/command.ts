@@ -12,6 +12,13 @@ import { printSchema } from "../../schema-flag.ts";
 import { reportClaims } from "../../terminal/claims-text.ts";
 import { runMeasuringCommand } from "../../terminal/measuring.ts";
 import {
+  type FinishedCommand,
+  type NextStep,
+  suggestReportStep,
+  suggestVariant,
+} from "../../terminal/next-step.ts";
+import { getOutputWidth, printLines } from "../../terminal/print-lines.ts";
+import {
   checkPredictionFlags,
   defineQuorumFlags,
   type QuorumFlags,
@@ -43,14 +50,27 @@ function measure(
   return runMeasuringCommand(context, command, {
     out,
     prepare: (session, terminal) => {
-      const onAnswer = (findings: Findings) => terminal.out(formatAnswer(findings));
+      const onAnswer = (findings: Findings) =>
+        terminal.printLines(formatAnswer(findings, getOutputWidth(context)));
       return prepareQuorum(spec, { outputFlags, onAnswer: json ? undefined : onAnswer }, session);
     },
     print: ({ result, details: { document, answers } }) => {
-      context.out(json ? `${JSON.stringify(document)}\n` : formatOverview(answers));
+      if (json) context.out(`${JSON.stringify(document)}\n`);
+      else printLines(context, formatOverview(answers));
       const exit = reportClaims(context, result, json);
       return exit === Exit.ok ? (Math.max(...answers.map(chooseExitCode)) as Exit) : exit;
     },
+    suggest: (finished, { answers }) => suggestAfterQuorum(finished, answers),
+  });
+}
+
+function suggestAfterQuorum(
+  finished: FinishedCommand,
+  answers: readonly Findings[],
+): NextStep | Promise<NextStep> {
+  if (answers.some(({ question }) => hasRequirements(question))) return suggestReportStep(finished);
+  return suggestVariant(finished, "find the fastest setting without stale reads", {
+    staleness: ["0"],
   });
 }
 

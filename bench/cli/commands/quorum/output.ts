@@ -1,7 +1,7 @@
 // Formats the output of `quorum`: one recommendation for each "question", which is a combination of
 // the listed flag values. A question's `survey` holds its measurements of the quorum settings.
 
-import { alignCells } from "../../../../reports/text/format.ts";
+import { formatTable, type TextLine } from "../../../../reports/text/table.ts";
 import {
   isDurable,
   type QuorumAdvice,
@@ -13,36 +13,41 @@ import {
   formatQuestionLabel,
   hasRequirements,
 } from "../../../methods/quorum/findings.ts";
-import { formatPartialSweep, formatSweep, QUORUM_HINT } from "./table.ts";
+import { formatPartialSweep, formatSweep } from "./table.ts";
 
-export function formatAnswer({ question, survey, warnings, advice, answer }: Findings): string {
+const QUORUM_HINT = "For a recommendation, add limits: --p99 MS --staleness P --survive nodes=1";
+
+export function formatAnswer(
+  { question, survey, warnings, advice, answer }: Findings,
+  width: number,
+): TextLine[] {
   const name = formatQuestionLabel(question);
-  const text =
+  const lines =
     advice === undefined
-      ? formatPartialSweep(survey.summarize(true), survey.settings)
-      : formatSweep(advice, warnings, answer);
-  return name === "" ? text : `${name}:\n${text}\n`;
+      ? formatPartialSweep(survey.summarize(true), survey.settings, width)
+      : formatSweep(advice, warnings, width, answer);
+  return name === "" ? lines : [`${name}:`, ...lines, ""];
 }
 
 /**
  * Formats the closing text: a table of all recommendations, or a hint on how to get a
  * recommendation.
  */
-export function formatOverview(answers: readonly Findings[]): string {
+export function formatOverview(answers: readonly Findings[]): TextLine[] {
   const [{ question, advice }] = answers as readonly [Findings];
   const names = Object.keys(question.factors);
   if (!hasRequirements(question)) {
-    if (advice === undefined) return "";
-    return `${names.length === 0 ? "\n" : ""}${QUORUM_HINT}\n`;
+    if (advice === undefined) return [];
+    return names.length === 0 ? ["", QUORUM_HINT] : [QUORUM_HINT];
   }
-  if (names.length === 0) return "";
+  if (names.length === 0) return [];
   const lines = answers.map(({ question: { factors, requirements }, advice }) => {
     return [
       ...names.map((name) => String(factors[name] ?? "")),
       formatAdvice(advice, requirements),
     ];
   });
-  return `${alignCells([[...names, "answer"], ...lines]).join("\n")}\n`;
+  return formatTable({ head: [...names, "answer"], rows: lines });
 }
 
 function formatAdvice(advice: QuorumAdvice | undefined, requirements: QuorumRequirements): string {

@@ -4,43 +4,54 @@
 import type { QuorumRow } from "../../../../reports/model/quorum.ts";
 import type { Result } from "../../../../reports/model/result.ts";
 import {
-  alignCells,
   formatDuration,
   formatNanoseconds,
   formatPercent,
   formatRate,
 } from "../../../../reports/text/format.ts";
+import {
+  formatLegend,
+  formatTable,
+  type Table,
+  type TableCell,
+  type TextLine,
+  toPlainText,
+  withStyle,
+} from "../../../../reports/text/table.ts";
 import type { QuorumAdvice } from "../../../methods/quorum/advice.ts";
 
 interface Column {
-  readonly name: string;
-  readonly text: (row: QuorumRow) => string;
+  readonly name: string | readonly string[];
+  readonly text: (row: QuorumRow) => TableCell;
 }
 
 const COST_COLUMNS: readonly Column[] = [
-  { name: "ops/s", text: ({ opsPerSec }) => formatRate(opsPerSec) },
-  { name: "read p50", text: ({ readLatencyNs }) => formatNanoseconds(readLatencyNs.p50) },
-  { name: "p99", text: ({ readLatencyNs }) => formatNanoseconds(readLatencyNs.p99) },
-  { name: "write p50", text: ({ writeLatencyNs }) => formatNanoseconds(writeLatencyNs.p50) },
-  { name: "p99", text: ({ writeLatencyNs }) => formatNanoseconds(writeLatencyNs.p99) },
-  { name: "stale reads", text: ({ staleReadFraction }) => formatPercent(staleReadFraction) },
+  { name: "ops/s", text: ({ opsPerSec }) => ({ text: formatRate(opsPerSec), bar: opsPerSec }) },
+  { name: ["read", "p50"], text: ({ readLatencyNs }) => formatNanoseconds(readLatencyNs.p50) },
+  { name: ["read", "p99"], text: ({ readLatencyNs }) => formatNanoseconds(readLatencyNs.p99) },
+  { name: ["write", "p50"], text: ({ writeLatencyNs }) => formatNanoseconds(writeLatencyNs.p50) },
+  { name: ["write", "p99"], text: ({ writeLatencyNs }) => formatNanoseconds(writeLatencyNs.p99) },
 ];
+const STALE_READS: Column = {
+  name: ["stale", "reads"],
+  text: ({ staleReadFraction }) => formatPercent(staleReadFraction),
+};
 const PREDICTED: Column = {
   name: "predicted",
   text: ({ predictedStaleFraction: fraction }) =>
     fraction === null ? "–" : formatPercent(fraction),
 };
 const FAILURE_COLUMNS: readonly Column[] = [
-  { name: "lost updates", text: ({ lostUpdates }) => `${lostUpdates}` },
+  { name: ["lost", "updates"], text: ({ lostUpdates }) => `${lostUpdates}` },
   { name: "available", text: ({ availability }) => formatPercent(availability) },
 ];
 
 const STALENESS_P50: Column = {
-  name: "staleness p50",
+  name: ["stale", "for, p50"],
   text: ({ staleForMs }) => (staleForMs === undefined ? "–" : formatDuration(staleForMs.p50)),
 };
 const STALENESS_MAX: Column = {
-  name: "max",
+  name: ["stale", "for, max"],
   text: ({ staleForMs }) => (staleForMs === undefined ? "–" : formatDuration(staleForMs.max)),
 };
 const FRESHNESS_GUARANTEE: Column = {
@@ -52,7 +63,7 @@ const FRESHNESS_GUARANTEE: Column = {
 };
 /** `withLoss` comes from a separate run in which some nodes were partitioned from the rest. */
 const STALE_IN_OUTAGE: Column = {
-  name: "stale in an outage",
+  name: ["stale in", "an outage"],
   text: ({ withLoss }) => {
     if (withLoss === undefined) return "–";
     const { staleReadFraction, staleForMs } = withLoss;
@@ -61,76 +72,103 @@ const STALE_IN_OUTAGE: Column = {
   },
 };
 
-/**
- * Returns the table's columns. Rows with consistency levels instead of R and W also get a column
- * for each data centre.
- */
-function selectColumns(rows: readonly QuorumRow[]): readonly Column[] {
+function selectSettingColumns([first]: readonly QuorumRow[]): readonly Column[] {
+  if (first?.readLevel === undefined) {
+    return [
+      { name: "R", text: ({ r }) => `${r}` },
+      { name: "W", text: ({ w }) => `${w}` },
+    ];
+  }
+  return [
+    { name: "reads", text: ({ readLevel }) => readLevel! },
+    { name: "writes", text: ({ writeLevel }) => writeLevel! },
+  ];
+}
+
+/** Rows with consistency levels instead of R and W also get a column for each data centre. */
+function selectConsistencyColumns(rows: readonly QuorumRow[]): readonly Column[] {
   const observed = [
     ...(rows.some(({ staleForMs }) => staleForMs !== undefined)
       ? [STALENESS_P50, STALENESS_MAX]
       : []),
     ...(rows.some(({ withLoss }) => withLoss !== undefined) ? [STALE_IN_OUTAGE] : []),
   ];
+  const failures = hasFailures(rows) ? FAILURE_COLUMNS : [];
   const [first] = rows;
-  if (first?.readLevel === undefined) {
-    const counts = [
-      { name: "R", text: ({ r }: QuorumRow) => `${r}` },
-      { name: "W", text: ({ w }: QuorumRow) => `${w}` },
-    ];
-    return [...counts, ...COST_COLUMNS, PREDICTED, ...observed, ...FAILURE_COLUMNS];
-  }
-  const levels = [
-    { name: "reads", text: ({ readLevel }: QuorumRow) => readLevel! },
-    { name: "writes", text: ({ writeLevel }: QuorumRow) => writeLevel! },
-  ];
+  if (first?.readLevel === undefined) return [STALE_READS, PREDICTED, ...observed, ...failures];
   const centres = Object.keys(first.centres ?? {}).map((dc) => ({
     name: `in ${dc}`,
     text: (row: QuorumRow) => formatPercent(row.centres![dc]!.staleReadFraction),
   }));
   const predicted = rows.some((row) => row.predictedStaleFraction !== null) ? [PREDICTED] : [];
-  return [
-    ...levels,
-    ...COST_COLUMNS,
-    ...predicted,
-    ...centres,
-    ...observed,
-    FRESHNESS_GUARANTEE,
-    ...FAILURE_COLUMNS,
-  ];
+  return [STALE_READS, ...predicted, ...centres, ...observed, ...failures];
 }
 
-export const QUORUM_HINT =
-  "For a recommendation, add limits: --p99 MS --staleness P --survive nodes=1";
+function hasFailures(rows: readonly QuorumRow[]): boolean {
+  return rows.some(({ lostUpdates, availability }) => lostUpdates > 0 || availability < 1);
+}
 
 /**
  * @param warnings printed before the table, unless there is an answer, which already contains them.
+ * @param width the number of characters that a table may take
  * @param answer the recommendation, printed before the table with its details (`about`) and the
  *        rejected alternatives (`others`); absent if the user set no requirements.
  */
 export function formatSweep(
-  { checked }: QuorumAdvice,
+  { checked, best }: QuorumAdvice,
   warnings: readonly string[],
+  width: number,
   answer?: Result["answer"],
-): string {
-  const table = formatTable(checked.map(({ row }) => row));
-  if (answer === undefined) {
-    return `${[...warnings, ...(warnings.length > 0 ? [""] : []), ...table].join("\n")}\n`;
-  }
+): TextLine[] {
+  const rows = checked.map(({ row }) => row);
+  if (answer === undefined)
+    return [...warnings, ...(warnings.length > 0 ? [""] : []), ...formatSettings(rows, width)];
   const more = [...answer.about, ...answer.others].map((line) => `  ${line}`);
-  return `${[answer.text, ...more, "", ...table].join("\n")}\n`;
+  return [withStyle("bold", answer.text), ...more, "", ...formatSettings(rows, width, best)];
 }
 
 /** Formats an interrupted sweep. `rows` are the settings whose measurement completed. */
-export function formatPartialSweep(rows: readonly QuorumRow[], settings: number): string {
-  const table = rows.length === 0 ? [] : [...formatTable(rows), ""];
+export function formatPartialSweep(
+  rows: readonly QuorumRow[],
+  settings: number,
+  width: number,
+): TextLine[] {
+  const table = rows.length === 0 ? [] : [...formatSettings(rows, width), ""];
   const consequence = "too few for a recommendation";
-  const note = `only ${rows.length} of ${settings} settings were measured: ${consequence}`;
-  return `${[...table, note].join("\n")}\n`;
+  return [...table, `only ${rows.length} of ${settings} settings were measured: ${consequence}`];
 }
 
-function formatTable(rows: readonly QuorumRow[]): string[] {
-  const columns = selectColumns(rows);
-  const head = columns.map(({ name }) => name);
-  return alignCells([head, ...rows.map((row) => columns.map(({ text }) => text(row)))]);
+/**
+ * Formats one table if it fits, and otherwise one for speed and one for consistency. The rows keep
+ * the order of the settings, and only the recommended one is marked: the fastest setting is usually
+ * the least consistent one, so it is not the best.
+ */
+function formatSettings(
+  rows: readonly QuorumRow[],
+  width: number,
+  recommended?: QuorumRow,
+): TextLine[] {
+  const [reads, writes] = selectSettingColumns(rows) as [Column, Column];
+  const buildTable = (columns: readonly Column[]): Table => ({
+    head: [reads, writes, ...columns].map(({ name }) => name),
+    rows: rows.map((row) => [
+      reads.text(row),
+      { text: writes.text(row) as string, mark: row === recommended ? "best" : undefined },
+      ...columns.map(({ text }) => text(row)),
+    ]),
+  });
+  const hasLevels = rows[0]?.readLevel !== undefined;
+  const speed = hasLevels ? [...COST_COLUMNS, FRESHNESS_GUARANTEE] : COST_COLUMNS;
+  const consistency = selectConsistencyColumns(rows);
+  const single = buildTable([...speed, ...consistency]);
+  const scope = rows.some(({ withLoss }) => withLoss) ? " in the runs without an outage" : "";
+  const lines = formatTable(single, width);
+  const fits = lines.every((line) => toPlainText([line]).trimEnd().length <= width);
+  return [
+    ...(fits
+      ? lines
+      : [...formatTable(buildTable(speed), width), "", ...formatTable(buildTable(consistency))]),
+    ...formatLegend([single], { best: "recommended" }),
+    ...(hasFailures(rows) ? [] : [`No operation failed and no update was lost${scope}.`]),
+  ];
 }

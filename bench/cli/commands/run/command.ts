@@ -34,6 +34,7 @@ import { SavedCommand } from "../../flags/saved-command.ts";
 import { addFields, KEEP, SAVE } from "../../flags/spec-flags.ts";
 import type { NextCommand } from "../../program.ts";
 import { runMeasuringCommand } from "../../terminal/measuring.ts";
+import { suggestAfterComparison, suggestReportStep } from "../../terminal/next-step.ts";
 import { printResult } from "../../terminal/print-result.ts";
 import { RunHistories } from "./histories.ts";
 import { connectLoadSource, type LoadFlags } from "./load-source.ts";
@@ -213,6 +214,8 @@ async function run(
       };
       return prepareExperiment(experiment, options, session);
     },
+    // The command line of `run published` names no single experiment that could be repeated.
+    suggest: command.args[0] === file ? suggestAfterComparison : (each) => suggestReportStep(each),
     print: (outcome) => {
       const { result, details } = outcome;
       const advice = listRunAdvice(result, (row) => details.runs[result.rows.indexOf(row)]);

@@ -22,7 +22,9 @@ export async function runEach(
   const documents: string[] = [];
   for (const name of names) {
     const out = (text: string) => documents.push(`${JSON.stringify(name)}:${text.trim()}`);
-    exits.add(await run(name, isJson ? { ...context, out } : context));
+    // Only the last experiment suggests a next command.
+    const own: CliContext = name === names.at(-1) ? context : { ...context, hasSuccessor: true };
+    exits.add(await run(name, isJson ? { ...own, out } : own));
     if (exits.has(Exit.interrupted)) break;
   }
   if (isJson) context.out(`{${documents.join(",")}}\n`);

@@ -3,6 +3,9 @@
 import path from "node:path";
 import { Command, Option } from "commander";
 import { wallClockMs } from "../../../../engines/storage/machine.ts";
+import type { Row } from "../../../../reports/model/result.ts";
+import { type TextLine, withStyle } from "../../../../reports/text/table.ts";
+import { describeOperationMix, labelWorkload } from "../../../../reports/text/workload-names.ts";
 import { formatTimestampName } from "../../../measure/result.ts";
 import { formatChoices } from "../../../methods/choose/format-choice.ts";
 import { recommendQuorum, summarizeQuorumRuns } from "../../../methods/quorum/advice.ts";
@@ -20,7 +23,9 @@ import type { CliContext } from "../../context.ts";
 import { addFields, DRY_RUN, readSpec, SAVE } from "../../flags/spec-flags.ts";
 import { reportClaims } from "../../terminal/claims-text.ts";
 import { runMeasuringCommand } from "../../terminal/measuring.ts";
-import { formatSweep, QUORUM_HINT } from "../quorum/table.ts";
+import { findNextFolder, type NextStep } from "../../terminal/next-step.ts";
+import { getOutputWidth, printLines } from "../../terminal/print-lines.ts";
+import { formatSweep } from "../quorum/table.ts";
 
 const EXAMPLE = `
 Examples:
@@ -28,6 +33,10 @@ Examples:
   $ ringbench start --clients 1,16
 
 Lists of values, such as --clients 1,16, produce one comparison for each combination.`;
+
+const EXAMPLE_TRAFFIC = ["--reads", "80%", "--value", "400", "--data", "100MB", "--clients", "16"];
+
+const QUORUM_HINT = "The `quorum` command recommends a setting for your limits.";
 
 const KEEP_UNSUPPORTED =
   "--keep is not supported by start, whose workloads insert records, so a kept store would " +
@@ -50,36 +59,67 @@ function start(context: CliContext, command: Command): Promise<Exit> {
   const flags = command.opts<{ readonly keep?: string; readonly out?: string }>();
   if (flags.keep !== undefined) throw new UsageError(KEEP_UNSUPPORTED);
   const out = flags.out ?? path.join("results", formatTimestampName(wallClockMs()));
+  const width = getOutputWidth(context);
   return runMeasuringCommand<StartDetails>(context, command, {
     out,
     printsReportPath: true,
+    isBrief: true,
     prepare: (session, terminal) => {
       // Prints the engine ranking of each workload as soon as the comparison has finished.
-      const onChoices: StartOptions["onChoices"] = (choices, name) => {
-        terminal.out(`${name && `${name}:\n`}${formatChoices(choices)}\n`);
+      const onChoices: StartOptions["onChoices"] = (choices, name, rows) => {
+        const titled = Object.entries(choices).map(([workload, choice]) => [
+          formatTitle(workload, rows),
+          choice,
+        ]);
+        const heading = name === "" ? [] : [`${name}:`];
+        terminal.printLines([
+          ...heading,
+          "",
+          ...formatChoices(Object.fromEntries(titled), width),
+          "",
+        ]);
       };
       return prepareStart(readSpec(command, START_FIELDS.all), { out, onChoices }, session);
     },
     print: ({ result, details }) => {
-      context.out(formatQuorums(details.sweep));
+      printLines(context, formatQuorums(details.sweep, width));
       const exit = reportClaims(context, result, false);
       for (const warning of result.environment.warnings) context.warn(warning);
       return exit;
     },
+    suggest: () => suggestChoose(command),
   });
 }
 
-function formatQuorums({ runs, rows }: StartDetails["sweep"]): string {
+/** Returns a title such as `95 % reads, 5 % updates (YCSB B)`. */
+function formatTitle(workload: string, all: readonly Row[]): string {
+  const rows = all.filter(({ benchmark }) => benchmark === workload);
+  const mix = describeOperationMix({ groups: [{ rows }] });
+  return mix === "" ? labelWorkload(workload) : `${mix} (${labelWorkload(workload)})`;
+}
+
+function suggestChoose(command: Command): NextStep {
+  const { engines } = command.opts<{ readonly engines?: string }>();
+  const sameEngines = engines === undefined ? [] : ["--engines", engines];
+  const out = findNextFolder(undefined, "choose");
+  return {
+    purpose: "choose an engine for your own traffic",
+    args: ["choose", ...EXAMPLE_TRAFFIC, ...sameEngines, "--out", out],
+  };
+}
+
+function formatQuorums({ runs, rows }: StartDetails["sweep"], width: number): TextLine[] {
   const measured = runs.flatMap((run) => {
     const row = rows[run.index];
     return row === undefined ? [] : [{ run, row }];
   });
-  if (measured.length === 0) return "";
+  if (measured.length === 0) return [];
   const { description } = loadLatencyModel(runs[0]!.cluster!.latency);
-  const text = formatSweep(
+  const table = formatSweep(
     recommendQuorum(summarizeQuorumRuns(rows, runs), {}),
     listWarnings(measured),
+    width,
   );
   const title = `Every R and W in virtual time, with the latencies of ${description}:`;
-  return `${title}\n${text}\n${ONE_RUN_NOTE}\n${QUORUM_HINT}\n\n`;
+  return [withStyle("bold", title), ...table, ONE_RUN_NOTE, QUORUM_HINT, ""];
 }

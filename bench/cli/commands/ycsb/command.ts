@@ -27,6 +27,7 @@ import { restartWithMemoryLimit } from "../../memory-limits.ts";
 import { reportClaims } from "../../terminal/claims-text.ts";
 import { runMeasuringCommand } from "../../terminal/measuring.ts";
 import { checkYcsbFiles, formatYcsbStatusLine, writeYcsbOutput } from "./files.ts";
+import { suggestAfterYcsb } from "./next-step.ts";
 
 export function createYcsbCommand(context: CliContext, done: (exit: Exit) => void): Command {
   const command = new Command("ycsb").helpCommand(false).addHelpText("after", EXAMPLE);
@@ -93,7 +94,7 @@ function createPhaseCommand(
   return addFields(command, rest)
     .addHelpText("after", EXAMPLE)
     .action(async (flags: YcsbFlags) => {
-      const { db, dir, store } = flags;
+      const { db, dir } = flags;
       if (db !== undefined) throw new UsageError(`-db is not supported; ${explainBinding(db)}`);
       const plan = planYcsb(phase, readSpec(command, all), explainBindingProperty);
       checkYcsbFiles(plan.runs[0].resolved.client);
@@ -101,13 +102,6 @@ function createPhaseCommand(
         ? undefined
         : await restartWithMemoryLimit(plan.memoryBytes, dir);
       done(exit ?? (await measure(context, plan, flags, command)));
-      if (phase !== "load" || store === undefined) return;
-      context.warn(
-        plan.startsServer
-          ? `${store} has been stopped, and its records discarded: ycsb run --store ${store} ` +
-              "loads its own records"
-          : `the records are kept for ycsb run; ${formatClearAdvice(context, store)}`,
-      );
     });
 }
 
@@ -148,9 +142,19 @@ function measure(
         context.warn(toFailure(error).line);
       }
       for (const line of details.findings) context.warn(line);
+      if (command.name() === "load" && flags.store !== undefined)
+        context.warn(describeLoadedRecords(context, plan, flags.store));
       return reportClaims(context, result, isJson);
     },
+    suggest: (finished) => suggestAfterYcsb(finished, plan),
   });
+}
+
+function describeLoadedRecords(context: CliContext, plan: YcsbPlan, store: string): string {
+  return plan.startsServer
+    ? `${store} has been stopped, and its records discarded: ycsb run --store ${store} ` +
+        "loads its own records"
+    : `the records are kept for ycsb run; ${formatClearAdvice(context, store)}`;
 }
 
 function createStatusPrinter(

@@ -28,7 +28,7 @@ test("start reports YCSB workloads A to F in order, then each quorum pair R and 
     const outcome = await cli("start", ...args);
     expect(outcome.exit).toBe(0);
     expect(outcome.out).toContain(`report: ${path.join(out, "report.html")}\n`);
-    expect(outcome.out).toMatch(/R {2}W .* stale reads {2}predicted/);
+    expect(outcome.out).toMatch(/ stale .*\nR {2}W .* reads {2}predicted/);
     const text = fs.readFileSync(path.join(out, "result.json"), "utf8");
     const result = resultSchema.parse(JSON.parse(text));
     // Compares with a golden file. `isTimed` omits the operation counts, which vary in a timed run.
@@ -55,9 +55,11 @@ test("start reports YCSB workloads A to F in order, then each quorum pair R and 
       const wrote = perOperation.some(({ operation }) => /UPDATE|INSERT/.test(operation));
       expect(settled !== undefined).toBe(wrote);
     }
-    const tables = [...outcome.out.matchAll(/^workload(.): memory reached /gm)].map(
-      ([, letter]) => letter,
-    );
+    const tables = [
+      ...outcome.out.matchAll(
+        /^\d+ % .* \(YCSB (.)\)\nengine +ops\/s +read p99.*\nmemory .*\nmemory reached /gm,
+      ),
+    ].map(([, letter]) => letter!.toLowerCase());
     expect(tables).toEqual(letters);
     // The null engine only measures the harness overhead, so it is never recommended.
     expect(await cli("publish", "--check", out)).toMatchObject({ exit: 0 });

@@ -242,3 +242,12 @@ describe("a status line", () => {
     expect(screen()).toEqual(["second 10, up to 55 s left", "a step, up to 50 s left"]);
   });
 });
+
+test("brief plain output has one line every ten seconds, however many phases begin", () => {
+  const { begin, wait, screen } = setUp({ isTTY: false, isBrief: true });
+  for (const label of ["a", "b", "c", "d", "e"]) {
+    begin(label);
+    wait(6);
+  }
+  expect(screen().filter((line) => line !== "")).toEqual(["c", "e"]);
+});

@@ -11,6 +11,7 @@ import { METHOD_VERSION } from "../../../../reports/analysis/compare.ts";
 import { choiceSchema } from "../../../../reports/model/choice.ts";
 import type { Row } from "../../../../reports/model/result.ts";
 import { findRivalEngines, summariseChoices } from "../../../../reports/text/choice-sentences.ts";
+import { toPlainText } from "../../../../reports/text/table.ts";
 import { makeRow } from "../../../reports/fixture.ts";
 
 // Tests `buildChoice`, which turns the trials of several engines into a "choice": the ranking and
@@ -117,7 +118,7 @@ test("an engine at another durability is labelled with it, and gets no ratio", (
   const safe = createRecord("safe", [50, 51, 50, 51], { durability: "group" });
   const choice = buildChoice([SLOW, safe, createRecord("last", [10, 10, 10, 10])], CHOICE_OPTIONS);
   expect(choice.answer.text).toContain("slow was 10.0 times as fast as last (");
-  const text = formatChoice(choice);
+  const text = toPlainText(formatChoice(choice));
   expect(text).toMatch(/^safe \(group\) +50\.5 /m);
   expect(text).toMatch(/^safe \(group\): slower than slow; runs at durability group/m);
   const ahead = buildChoice(
@@ -128,7 +129,7 @@ test("an engine at another durability is labelled with it, and gets no ratio", (
     engines: ["safe"],
     text: "Recommended: safe (group) (200 operations/s).",
   });
-  expect(formatChoice(ahead)).toMatch(/^slow: slower than safe \(group\)$/m);
+  expect(toPlainText(formatChoice(ahead))).toMatch(/^slow: slower than safe \(group\)$/m);
 });
 
 test("a significant lead wins, even if its interval extends below the 5 % margin", () => {
@@ -152,7 +153,7 @@ test("an inconclusive pair has its ratio, and the trials and seconds needed to d
   const needed = "about 8 trials of each would decide (--seconds 60).";
   expect(choice.answer.text).toContain(`but slow may be as fast: ${needed}`);
   expect(summariseChoices(new Map(Object.entries({ a: choice, b: choice })))).toContain(needed);
-  expect(formatChoice(choice)).toMatch(
+  expect(toPlainText(formatChoice(choice))).toMatch(
     /^slow: inconclusive against near, which was 1\.11 times as fast \(0\.9\d to 1\.3\d\)$/m,
   );
   expect(buildChoice([SLOW, near], CHOICE_OPTIONS).answer.text).toMatch(/would decide\.$/);
@@ -171,7 +172,7 @@ test("an engine's pending compaction is shown next to its metrics", () => {
     CHOICE_OPTIONS,
   );
   expect(choice.rows.map((row) => row.compactionLeftBytes)).toEqual([undefined, 2 ** 30]);
-  expect(formatChoice(choice)).toMatch(/^behind: .*1\.00 GiB of compaction pending$/m);
+  expect(toPlainText(formatChoice(choice))).toMatch(/^behind: .*1\.00 GiB of compaction pending$/m);
 });
 
 test("an engine that fails, loses records or persists nothing is not recommended", () => {
@@ -235,7 +236,9 @@ test("an engine that may or may not meet a limit is neither recommended nor reje
     ["undecided", undefined],
     ["broken", ["operations > 150"]],
   ]);
-  expect(formatChoice(open)).toMatch(/^shaky: may or may not meet operations > 150: measured \d/m);
+  expect(toPlainText(formatChoice(open))).toMatch(
+    /^shaky: may or may not meet operations > 150: measured \d/m,
+  );
 
   const sure = buildChoice([createRecord("sure", [160, 161, 160, 161]), shaky], {
     ...CHOICE_OPTIONS,

@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
 import { formatChoice, formatChoices } from "../../../../bench/methods/choose/format-choice.ts";
 import type { Choice, ChoiceRow } from "../../../../reports/model/choice.ts";
+import { toPlainText } from "../../../../reports/text/table.ts";
 
 /**
  * Creates a choice (the answer of the `choose` command) from four trials (`starts`), which
@@ -11,20 +12,46 @@ function createChoice(rows: ChoiceRow[]): Choice {
   return { answer, rows, pairs: [], equal: [], undecided: [], starts: 4 };
 }
 
-/** Formats the rows, and splits each line of the table into cells. */
-function formatTableCells(rows: ChoiceRow[]): string[][] {
-  const [, table] = formatChoice(createChoice(rows)).split("\n\n");
-  return table!.split("\n").map((line) => line.trim().split(/ {2,}/));
+/** Formats the rows, and splits each line of the two tables into cells, without marks and bars. */
+function formatTableCells(rows: ChoiceRow[]): Record<"speed" | "costs", string[][]> {
+  const choice = { ...createChoice(rows), answer: { engines: [], text: "None." } };
+  const [, ...parts] = toPlainText(formatChoice(choice, 0)).split("\n\n");
+  const [speed = [], costs = []] = parts.slice(0, -1).map((table) => {
+    return table.split("\n").map((line) => line.trim().split(/ {2,}/));
+  });
+  return { speed, costs };
 }
 
-test("the column titles match the report, and memory and disk come first", () => {
+test("the column titles match the report, and memory and disk are the first costs", () => {
   const metrics = { opsPerSec: 90, readP99Ns: 4000, peakMemoryBytes: 2048, diskBytes: 1024 };
-  expect(formatTableCells([{ engine: "lsm", ...metrics, writeAmplification: 2 }])).toEqual([
-    ["Write"],
-    ["Peak", "Size on", "Reads,", "amplification"],
-    ["Engine", "Operations/s", "memory", "disk", "p99", "(device)"],
-    ["lsm", "90.0", "2.00 KiB", "1.00 KiB", "4.00 µs", "2.00x"],
-  ]);
+  expect(formatTableCells([{ engine: "lsm", ...metrics, writeAmplification: 2 }])).toEqual({
+    speed: [["Reads,"], ["Engine", "Operations/s", "p99"], ["lsm", "90.0", "4.00 µs"]],
+    costs: [
+      ["Write"],
+      ["Peak", "Size on", "amplification"],
+      ["Engine", "memory", "disk", "(device)"],
+      ["lsm", "2.00 KiB", "1.00 KiB", "2.00x"],
+    ],
+  });
+});
+
+test("only a conclusive leader is marked as best, and the harness gets no mark or bar", () => {
+  const rows = [
+    { engine: "a", opsPerSec: 90 },
+    { engine: "b", opsPerSec: 45 },
+  ];
+  const decided = { ...createChoice(rows), harness: { engine: "null", opsPerSec: 900 } };
+  expect(toPlainText(formatChoice(decided))).toMatch(
+    /^a +90\.0 \* {2}█{24}\nb +45\.0 {4}█{12}\n\(null\) +900\n\* best, or equivalent to it$/m,
+  );
+  const open: Choice = { ...decided, undecided: [["a", "b"]] };
+  for (const lines of [formatChoice(open), formatChoices({ reads: open })]) {
+    const text = toPlainText(lines);
+    expect(text).toMatch(/^a +90\.0 \+ .*\nb +45\.0 \? /m);
+    expect(text).toContain("+ highest in these runs (not a verdict)   ? may be as fast\n");
+    expect(text).not.toContain("*");
+  }
+  expect(toPlainText(formatChoices({ reads: open }))).toMatch(/^Inconclusive: more trials/m);
 });
 
 test("shows 0 for no device reads, and omits columns that add no information", () => {
@@ -32,16 +59,13 @@ test("shows 0 for no device reads, and omits columns that add no information", (
   const idle = { engine: "idle", opsPerSec: 90, opsPerSecBusy: 90, operations: 100 };
   const noReads = { ...idle, deviceBytesRead: 0 };
   const someReads = { ...idle, engine: "some", deviceBytesRead: 100_000 };
-  expect(formatTableCells([noReads, someReads]).slice(-2)).toEqual([
-    ["idle", "90.0", "0 B"],
-    ["some", "90.0", "1000 B"],
+  expect(formatTableCells([noReads, someReads]).costs.slice(-2)).toEqual([
+    ["idle", "0 B"],
+    ["some", "1000 B"],
   ]);
-  expect(formatTableCells([noReads, { ...someReads, deviceBytesRead: 10 }]).at(-1)).toEqual([
-    "some",
-    "90.0",
-  ]);
+  expect(formatTableCells([noReads, { ...someReads, deviceBytesRead: 10 }]).costs).toEqual([]);
   const late = { ...noReads, engine: "late", opsPerSecBusy: 120 };
-  expect(formatTableCells([late, noReads]).slice(-2)).toEqual([
+  expect(formatTableCells([late, noReads]).speed.slice(-2)).toEqual([
     ["late", "90.0", "120"],
     ["idle", "90.0", "90.0"],
   ]);
@@ -49,9 +73,9 @@ test("shows 0 for no device reads, and omits columns that add no information", (
 
 test("a dash is explained only if the table contains one", () => {
   const full = { engine: "full", opsPerSec: 90, diskBytes: 1024 };
-  expect(formatChoice(createChoice([full]))).not.toContain("–");
-  const text = formatChoice(createChoice([full, { engine: "half", opsPerSec: 80 }]));
-  expect(text).toMatch(/^half +80\.0 +–$/m);
+  expect(toPlainText(formatChoice(createChoice([full])))).not.toContain("–");
+  const text = toPlainText(formatChoice(createChoice([full, { engine: "half", opsPerSec: 80 }])));
+  expect(text).toMatch(/^half +80\.0 .*^half +–$/ms);
   expect(text).toContain("– marks a value that is not available.");
 });
 
@@ -60,10 +84,10 @@ test("the note that the memory engine persists data appears only if it is recomm
   const won = createChoice([memory!, lsm!]);
   const lost = createChoice([lsm!, memory!]);
   const note = /^The memory engine also persists its data to disk; all keys stay in RAM\.$/m;
-  expect(formatChoice(won)).toMatch(note);
-  expect(formatChoice(lost)).not.toMatch(note);
-  expect(formatChoices({ a: lost, b: won })).toMatch(note);
-  expect(formatChoices({ a: lost, b: lost })).not.toMatch(note);
+  expect(toPlainText(formatChoice(won))).toMatch(note);
+  expect(toPlainText(formatChoice(lost))).not.toMatch(note);
+  expect(toPlainText(formatChoices({ a: lost, b: won }))).toMatch(note);
+  expect(toPlainText(formatChoices({ a: lost, b: lost }))).not.toMatch(note);
 });
 
 test("several memory sizes get their own table", () => {
@@ -76,12 +100,12 @@ test("several memory sizes get their own table", () => {
     createPoint("lsm", 1024, 40),
   ];
   const alone = createChoice([{ engine: "lsm", opsPerSec: 90 }]);
-  const lines = formatChoice({ ...alone, curve }).split("\n");
+  const lines = toPlainText(formatChoice({ ...alone, curve })).split("\n");
   const table = lines.slice(lines.findIndex((line) => line.startsWith("Memory")));
   expect(table.slice(0, 3).map((line) => line.trim().split(/ {2,}/))).toEqual([
     ["Memory", "2.00 KiB", "1.00 KiB"],
     ["lsm", "90.0", "40.0"],
     ["lmdb", "80.0", "–"],
   ]);
-  expect(formatChoice(alone)).not.toContain("Memory");
+  expect(toPlainText(formatChoice(alone))).not.toContain("Memory");
 });

@@ -15,6 +15,7 @@ import { measureDiskUsage } from "../../../../bench/run/data-files.ts";
 import { stopAfter } from "../../../../bench/run/scheduler.ts";
 import { DISK_BYTES } from "../../../../reports/analysis/metrics.ts";
 import { choiceSchema } from "../../../../reports/model/choice.ts";
+import { toPlainText } from "../../../../reports/text/table.ts";
 import { hasGnuDd, hasProc } from "../../../skips/skips.ts";
 import { createHost } from "../../../support/side-by-side.ts";
 
@@ -160,7 +161,7 @@ test("an engine that cannot run reports why, and the other engines continue", ()
 test("the choice matches its schema, and its text names each engine", async () => {
   const choice = buildChoice(run.records, { workload: "mix" });
   expect(choiceSchema.strict().parse(choice)).toEqual(choice);
-  const text = formatChoice(choice);
+  const text = toPlainText(formatChoice(choice));
   for (const name of ["hashlog", "memory", "broken"]) expect(text).toContain(name);
   const rows = listResultRows(run.records, ["mix"]);
   expect(rows.map(({ engine, run }) => `${engine} ${run}`)).toEqual([

@@ -19,6 +19,7 @@ import {
 } from "../../../../bench/methods/choose/tuning.ts";
 import type { EngineOptions } from "../../../../engines/engine.ts";
 import type { Row } from "../../../../reports/model/result.ts";
+import { toPlainText } from "../../../../reports/text/table.ts";
 import { Random } from "../../../../workloads/random.ts";
 import { makeRow } from "../../../reports/fixture.ts";
 import { createHost } from "../../../support/side-by-side.ts";
@@ -296,7 +297,7 @@ test.each<[string, Behaviour]>([
     behave: ({ a, b }) => (a ? behaviour : { factor: b ? 1.5 : 1 }),
   });
   expect(getChosenCandidate(tuning).settings).toEqual({ b: true });
-  expect(formatTuning(tuning, [])).toContain(`a (e a=true): ruled out: ${reason}`);
+  expect(toPlainText(formatTuning(tuning, []))).toContain(`a (e a=true): ruled out: ${reason}`);
 });
 
 test("a profile is excluded if its files keep growing, not if they are just larger", async () => {
@@ -308,7 +309,9 @@ test("a profile is excluded if its files keep growing, not if they are just larg
   };
   const { tuning } = await simulateTuning({ profiles: EIGHT_PROFILES, behave });
   expect(getChosenCandidate(tuning).settings).toEqual({ b: true });
-  expect(formatTuning(tuning, [])).toContain("ruled out: it defers work: its files grew");
+  expect(toPlainText(formatTuning(tuning, []))).toContain(
+    "ruled out: it defers work: its files grew",
+  );
 });
 
 test("profiles are ranked by throughput including compactions", async () => {

@@ -7,6 +7,7 @@ import {
 import { OPS_PER_SEC } from "../../../../../reports/analysis/metrics.ts";
 import { findProblem } from "../../../../../reports/analysis/validity.ts";
 import type { Choice } from "../../../../../reports/model/choice.ts";
+import { toPlainText } from "../../../../../reports/text/table.ts";
 import { makeRow } from "../../../../reports/fixture.ts";
 import { parseChooseArgs } from "./parse-choose-args.ts";
 
@@ -76,8 +77,8 @@ test("each answer is headed by its settings, and the summary table shows confide
     createAnsweredQuestion("3", { rows: [{ engine: "lsm" }] }),
     createAnsweredQuestion("4", { answer: none }),
   ];
-  expect(formatAnswer(answers[0]!)).toMatch(/^value 1:\nRecommended: lsm\.\n/);
-  const lines = formatAnswerTable(answers).trimEnd().split("\n");
+  expect(toPlainText(formatAnswer(answers[0]!))).toMatch(/^value 1:\nRecommended: lsm\.\n/);
+  const lines = toPlainText(formatAnswerTable(answers)).trimEnd().split("\n");
   expect(lines.map((line) => line.trim().split(/ {2,}/))).toEqual([
     ["value", "answer", "confidence"],
     ["1", "lsm", "conclusive"],

@@ -12,6 +12,7 @@ import { formatPartialSweep } from "../../../../../bench/cli/commands/quorum/tab
 import type { QuorumRow } from "../../../../../reports/model/quorum.ts";
 import { quorumSchema } from "../../../../../reports/model/quorum.ts";
 import { parseResult } from "../../../../../reports/model/result.ts";
+import { toPlainText } from "../../../../../reports/text/table.ts";
 import { expectAsRecorded } from "../../../../promises/plans.ts";
 import { cli } from "../../run-cli.ts";
 
@@ -49,9 +50,11 @@ describe("a sweep over quorums", () => {
     // Writes are slow in this latency model, so waiting for two reads is cheaper than for two
     // writes.
     expect(document.advice).toEqual({ r: 2, w: 1 });
-    const interrupted = formatPartialSweep(document.rows.slice(0, 1), 4).split("\n");
-    expect(interrupted).toHaveLength(5);
-    expect(interrupted[3]).toBe("only 1 of 4 settings were measured: too few for a recommendation");
+    const interrupted = toPlainText(formatPartialSweep(document.rows.slice(0, 1), 4, 100)).split(
+      "\n",
+    );
+    expect(interrupted).toHaveLength(7);
+    expect(interrupted[5]).toBe("only 1 of 4 settings were measured: too few for a recommendation");
     const [name] = fs.readdirSync(out).filter((file) => file.endsWith(".json"));
     const result = parseResult(fs.readFileSync(path.join(out, name!), "utf8"));
     expect(result.kind).toBe("quorum");

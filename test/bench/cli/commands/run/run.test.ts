@@ -264,7 +264,7 @@ test("cluster results are printed with their stale reads and a recommendation", 
   const { exit, out } = await cli("run", file, "--out", path.join(dir, "far"));
   expect(exit).toBe(0);
   const findLine = (level: string) => out.split("\n").find((line) => line.startsWith(`${level} `))!;
-  expect(out).toMatch(/^engine .* errors {2}stale reads$/m);
+  expect(out).toMatch(/^cluster +runs .* max {2}stale reads$/m);
   for (const level of ["ONE", "LOCAL_QUORUM"]) expect(findLine(level)).toMatch(/ [1-9][\d.]* %$/);
   for (const level of ["QUORUM", "ALL"]) expect(findLine(level)).toMatch(/ 0 %$/);
   expect(out).toMatch(

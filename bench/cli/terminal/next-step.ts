@@ -1,0 +1,128 @@
+// Chooses the one command that a measuring command suggests when it ends. A suggestion must work as
+// printed, so it is built from the parsed flags, and writes only to a folder that does not exist.
+
+import fs from "node:fs";
+import path from "node:path";
+import type { Command } from "commander";
+import { RUNS_NEEDED_MAX } from "../../../reports/analysis/compare.ts";
+import { omitComputedRows } from "../../../reports/analysis/computed.ts";
+import {
+  buildComparisonSets,
+  labelResults,
+  listReportSubjects,
+} from "../../../reports/analysis/groups.ts";
+import { summarizeMixedStores } from "../../../reports/analysis/same-work.ts";
+import { findSweeps } from "../../../reports/analysis/sweeps.ts";
+import { computeSetVerdict, countRunsToDecide } from "../../../reports/analysis/verdict.ts";
+import type { Result } from "../../../reports/model/result.ts";
+import { listGivenFlags } from "../flags/given-flags.ts";
+import { getFullCommandName } from "../program.ts";
+
+export interface NextStep {
+  /** Completes the phrase "next, to ...". */
+  readonly purpose: string;
+  /** The command line, without the program. */
+  readonly args: readonly string[];
+}
+
+/** A command that has ended without a failure. */
+export interface FinishedCommand {
+  readonly command: Command;
+  readonly result: Result;
+  /** The folder of its report; undefined if it wrote none. */
+  readonly out: string | undefined;
+  readonly elapsedMs: number;
+}
+
+/** New values by flag name. An empty list removes the flag, and a switch takes `["true"]`. */
+export type FlagChanges = Readonly<Record<string, readonly string[]>>;
+
+/** A measurement that would take longer than this is not suggested. */
+export const PRACTICAL_SECONDS_MAX = 3600;
+
+/**
+ * Suggests the same command with some flags changed, and with a new folder for its report.
+ *
+ * @param target the command to run instead; it gets only the flags that it accepts
+ */
+export function suggestVariant(
+  { command, out }: FinishedCommand,
+  purpose: string,
+  changes: FlagChanges,
+  target = command,
+): NextStep {
+  const name = getFullCommandName(target).split(" ");
+  const flags = new Map([
+    ...listGivenFlags(command),
+    ...Object.entries({ ...changes, save: [], out: [findNextFolder(out, name.join("-"))] }),
+  ]);
+  const args = [...flags].flatMap(([flagName, values]) => {
+    const option = target.options.find((each) => each.name() === flagName);
+    if (option === undefined) return [];
+    const flag = option.long ?? option.short!;
+    return values.flatMap((value) => (option.isBoolean() ? [flag] : [flag, value]));
+  });
+  return {
+    purpose: out === undefined ? `${purpose} and get a report` : purpose,
+    args: [...name, ...command.args, ...args],
+  };
+}
+
+/** Suggests the charts of the report, or the command that writes a report if there is none. */
+export async function suggestReportStep(
+  finished: FinishedCommand,
+  changes: FlagChanges = {},
+): Promise<NextStep> {
+  const { out, result } = finished;
+  if (out === undefined) return suggestVariant(finished, "measure again", changes);
+  const { reportCharts } = await import("../../../reports/page/report-page.ts");
+  // `charts` rejects a result whose only charts are the interactive comparisons.
+  if (reportCharts([result]).every(({ kind }) => kind === "compare"))
+    return { purpose: "see the other experiments", args: ["run", "--list"] };
+  const args = ["charts", out, "--out", findNextFolder(out, "charts", "-charts")];
+  return { purpose: "export the charts", args };
+}
+
+/** Suggests more repeats if they would decide a comparison in a practical time. */
+export function suggestAfterComparison(finished: FinishedCommand): NextStep | Promise<NextStep> {
+  const result = omitComputedRows(finished.result);
+  const subjects = listReportSubjects([result], labelResults([result]));
+  // The result of a sweep is its curve. Lines that cross are inconclusive at some point anyway.
+  const isSweep = findSweeps(subjects).some(({ lines }) => lines.some(isCurve));
+  if (isSweep) return suggestReportStep(finished);
+  const sets = buildComparisonSets([result], subjects);
+  const verdicts = summarizeMixedStores(sets)?.workloads ?? sets.map(computeSetVerdict);
+  const repeats = Math.max(1, ...result.rows.map(({ run }) => run));
+  const repeatSeconds = finished.elapsedMs / 1000 / repeats;
+  const practical = verdicts.map(countRunsToDecide).filter((runs) => {
+    return (
+      runs > repeats && runs < RUNS_NEEDED_MAX && runs * repeatSeconds <= PRACTICAL_SECONDS_MAX
+    );
+  });
+  if (practical.length === 0) return suggestReportStep(finished);
+  const repeat = [String(Math.max(...practical))];
+  return suggestVariant(finished, "compare with more runs", { repeat });
+}
+
+/** Two points are a comparison rather than a curve. */
+function isCurve({ points }: { readonly points: readonly unknown[] }): boolean {
+  return points.length > 2;
+}
+
+/**
+ * Returns an unused folder beside `out`. It is `results/NAME` instead if there is no `out`, or if
+ * `out` has no name of its own, such as `.`.
+ */
+export function findNextFolder(out: string | undefined, name: string, suffix = ""): string {
+  const own = path.normalize(out ?? ".").replace(/\/$/, "");
+  const hasName = !["", ".", ".."].includes(path.basename(own));
+  return findUnusedPath(hasName ? `${own}${suffix}` : path.join("results", name));
+}
+
+/** Appends the first number from 2 on that makes the path unused, unless it is unused already. */
+export function findUnusedPath(stem: string, extension = ""): string {
+  let candidate = `${stem}${extension}`;
+  for (let number = 2; fs.existsSync(candidate); number++)
+    candidate = `${stem}-${number}${extension}`;
+  return candidate;
+}

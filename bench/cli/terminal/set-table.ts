@@ -1,0 +1,174 @@
+// Builds the table of one comparison set for `engines` and `run`: a row for each store, best first.
+// Values are medians over the runs, as in the report.
+
+import { isTooShort } from "../../../reports/analysis/cores.ts";
+import { type ComparisonSet, computeSpread, type Group } from "../../../reports/analysis/groups.ts";
+import { getRowRate, isAllFailed } from "../../../reports/analysis/latencies.ts";
+import {
+  type Metric,
+  OPS_PER_SEC,
+  P99,
+  SETTLED_OPS_PER_SEC,
+} from "../../../reports/analysis/metrics.ts";
+import { findGroupProblem } from "../../../reports/analysis/problems.ts";
+import {
+  chooseRankingMetric,
+  findDoubtfulLeads,
+  findExclusionReason,
+  listContenders,
+  type SetVerdict,
+} from "../../../reports/analysis/verdict.ts";
+import type { Row } from "../../../reports/model/result.ts";
+import {
+  formatCount,
+  formatNanoseconds,
+  formatPercent,
+  formatRate,
+} from "../../../reports/text/format.ts";
+import { describeFaultSurvival } from "../../../reports/text/survival.ts";
+import type { Mark, Table } from "../../../reports/text/table.ts";
+
+interface Column {
+  readonly title: string | readonly string[];
+  readonly format: (group: Group) => string;
+  /** The column gets the marks and bars if this metric ranks the set. */
+  readonly metric?: Metric;
+  /** Whether a group justifies the column. By default, the column is always shown. */
+  readonly isNeeded?: (group: Group) => boolean;
+}
+
+const COLUMNS: readonly Column[] = [
+  {
+    title: "ops/s",
+    metric: OPS_PER_SEC,
+    format: (group) => formatRate(findMedian(group, getRowRate)),
+  },
+  { title: "range", format: formatRange, isNeeded: (group) => formatRange(group) !== "" },
+  {
+    // This rate includes the time needed to finish the compactions that the run caused.
+    title: ["with", "compaction"],
+    metric: SETTLED_OPS_PER_SEC,
+    format: (group) => formatRate(findMedian(group, SETTLED_OPS_PER_SEC.read)),
+    isNeeded: ({ rows }) => rows.some((row) => row.settled),
+  },
+  { title: "p50", format: (group) => formatLatency(group, "p50") },
+  { title: "p99", metric: P99, format: (group) => formatLatency(group, "p99") },
+  { title: "p99.9", format: (group) => formatLatency(group, "p999") },
+  { title: "max", format: (group) => formatLatency(group, "max") },
+  defineCountColumn("errors", (row) => row.errors),
+  {
+    title: "stale reads",
+    format: formatStaleReads,
+    isNeeded: (group) => formatStaleReads(group) !== "",
+  },
+  // `gone` counts the acknowledged writes that the store lost.
+  defineCountColumn("lost writes", (row) => row.staleness?.gone ?? 0),
+];
+
+/** Defines a column for a total over all repeats, which is omitted if all totals are 0. */
+function defineCountColumn(title: string, read: (row: Row) => number): Column {
+  return {
+    title,
+    format: (group) => formatCount(sumRows(group, read)),
+    isNeeded: (group) => sumRows(group, read) > 0,
+  };
+}
+
+/** @param marks from `markGroups` */
+export function buildSetTable(set: ComparisonSet, marks: ReadonlyMap<Group, Mark>): Table {
+  const metric = chooseRankingMetric(set);
+  const values = readRankedValues(set);
+  const columns = COLUMNS.filter(({ isNeeded }) => !isNeeded || set.groups.some(isNeeded));
+  const rows = sortGroups(set).map((group) => [
+    group.subject.name,
+    formatRuns(group, metric),
+    ...columns.map((column) => {
+      const text = column.format(group);
+      if (column.metric !== metric) return text;
+      return { text, mark: marks.get(group), bar: values.get(group) };
+    }),
+  ]);
+  return { head: [nameStoreKind(set), "runs", ...columns.map(({ title }) => title)], rows };
+}
+
+/** Returns the groups that may be ranked, best first, and then the others. */
+export function sortGroups(set: ComparisonSet): Group[] {
+  return [...new Set([...readRankedValues(set).keys(), ...set.groups])];
+}
+
+/** Translates the verdicts of all sets of a result into marks, which claim no more than they do. */
+export function markGroups(verdicts: readonly SetVerdict[]): Map<Group, Mark> {
+  const doubtful = findDoubtfulLeads(verdicts);
+  return new Map(verdicts.flatMap((verdict) => markSet(verdict, doubtful.includes(verdict))));
+}
+
+function markSet(verdict: SetVerdict, isLeadDoubtful: boolean): (readonly [Group, Mark])[] {
+  const values = [...readRankedValues(verdict.set)];
+  // The verdict of a run with faults is not about speed.
+  if (values.length < 2 || describeFaultSurvival(verdict.set) !== undefined) return [];
+  const [first, ...tied] = (verdict.places[0] ?? []).map(({ group }) => group);
+  const compareWithFirst = (group: Group) => verdict.compare(first!, group)!.verdict;
+  const equivalent = tied.filter((group) => compareWithFirst(group) === "equivalent");
+  const isDecided = tied.every((group) =>
+    ["better", "equivalent"].includes(compareWithFirst(group)),
+  );
+  if (first !== undefined && isDecided && !isLeadDoubtful)
+    return [first, ...equivalent].map((group) => [group, "best"]);
+  const ahead = values.filter(([, value]) => value === values[0]![1]);
+  return [
+    ...listContenders(verdict).map((group) => [group, "rival"] as const),
+    ...ahead.map(([group]) => [group, "ahead"] as const),
+  ];
+}
+
+/** Returns the value of the ranking metric for each group that may be ranked, best first. */
+function readRankedValues(set: ComparisonSet): Map<Group, number> {
+  const metric = chooseRankingMetric(set);
+  const sign = metric.better === "lower" ? 1 : -1;
+  const values = set.groups
+    .filter((group) => findExclusionReason(group, metric) === undefined)
+    .map((group) => [group, findMedian(group, metric.read)!] as const);
+  return new Map(values.sort((a, b) => sign * (a[1] - b[1])));
+}
+
+function nameStoreKind({ groups }: ComparisonSet): string {
+  const clusters = groups.map(({ rows }) => rows[0]!.cluster);
+  if (clusters.every((cluster) => cluster === undefined)) return "engine";
+  // Only external databases have `reads`, the name of their read consistency level.
+  return clusters.every((cluster) => cluster && cluster.reads === undefined) ? "cluster" : "store";
+}
+
+function findMedian({ rows }: Group, read: (row: Row) => number | undefined): number | undefined {
+  return computeSpread(rows.map(read))?.median;
+}
+
+function sumRows({ rows }: Group, read: (row: Row) => number): number {
+  return rows.reduce((sum, row) => sum + read(row), 0);
+}
+
+function formatRuns(group: Group, ranking: Metric): string {
+  const remarks = [
+    findGroupProblem(group, ranking)?.kind ?? [],
+    isTooShort(group) ? "too short" : [],
+  ];
+  return [group.rows.length, ...remarks.flat().map((remark) => `(${remark})`)].join(" ");
+}
+
+function formatRange({ rows }: Group): string {
+  const rates = computeSpread(rows.map(getRowRate));
+  if (rates === undefined || rates.count === 1) return "";
+  return `${formatRate(rates.min)} to ${formatRate(rates.max)}`;
+}
+
+/** Formats the response time of an open loop, or else the service time. */
+function formatLatency(group: Group, name: "p50" | "p99" | "p999" | "max"): string {
+  const read = (row: Row) => (isAllFailed(row) ? undefined : row.latencyNs?.[name]);
+  return formatNanoseconds(findMedian(group, read));
+}
+
+/** Formats the fraction of stale reads over all repeats; "" if no reads were checked. */
+function formatStaleReads(group: Group): string {
+  const reads = sumRows(group, ({ staleness }) => staleness?.reads ?? 0);
+  const stale = sumRows(group, ({ staleness }) => staleness?.staleReads ?? 0);
+  return reads === 0 ? "" : formatPercent(stale / reads);
+}

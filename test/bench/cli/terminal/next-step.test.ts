@@ -1,0 +1,106 @@
+// Runs the command that each measuring command suggests, as a shell would split it.
+
+import { execFileSync } from "node:child_process";
+import fs from "node:fs";
+import { afterEach, beforeEach, expect, test } from "vitest";
+import { createFakeExecutor, type FakeOptions } from "../../../support/fake-executor.ts";
+import { newDir } from "../new-dir.ts";
+import { type CliOutcome, cli, cliWith, fakeCli } from "../run-cli.ts";
+
+const ENGINES = "engines --engines lsm,hashlog --benchmarks fillseq --records 100".split(" ");
+const CHOOSE = "choose --engines lsm,hashlog --data 100kB --seconds 1".split(" ");
+const LSM_AHEAD: FakeOptions = { opsPerSec: ({ engine }) => (engine === "lsm" ? 200 : 100) };
+
+// Suggested folders are relative to the working directory.
+const startDir = process.cwd();
+beforeEach(() => process.chdir(newDir()));
+afterEach(() => process.chdir(startDir));
+
+function runWith(options: FakeOptions, ...args: string[]): Promise<CliOutcome> {
+  return cliWith({ executeTrial: createFakeExecutor(options).executeTrial }, ...args);
+}
+
+/** Returns the arguments of the only suggestion, which must be the last line of its stream. */
+function readNext({ out, err }: CliOutcome): string[] {
+  expect(`${out}${err}`.match(/next, to /g), `${out}${err}`).toHaveLength(1);
+  const pattern = /next, to [^:]+: ringbench (.*)\n$/;
+  const [, line] = (pattern.exec(out) ?? pattern.exec(err))!;
+  const printed = execFileSync("sh", ["-c", `printf '%s\\n' ${line}`], { encoding: "utf8" });
+  return printed.trimEnd().split("\n");
+}
+
+test("too few runs lead to more runs in a new folder, and a verdict to its charts", async () => {
+  const first = await runWith(LSM_AHEAD, ...ENGINES, "--out", "it's here/", "--save", "a.yaml");
+  const more = readNext(first);
+  expect(more).toEqual([...ENGINES, "--out", "it's here-2", "--repeat", "3"]);
+  const charts = readNext(await runWith(LSM_AHEAD, ...more));
+  expect(charts).toEqual(["charts", "it's here-2", "--out", "it's here-2-charts"]);
+  expect(await cli(...charts)).toMatchObject({ exit: 0 });
+  expect(readNext(await fakeCli("run", "a.yaml", "--out", "b"))).toEqual(more.with(-3, "b-2"));
+});
+
+test("an inconclusive result leads to the number of runs that its verdict names", async () => {
+  const noisy: FakeOptions = {
+    opsPerSec: ({ engine, repeat }) => (engine === "lsm" ? [100, 120, 140][repeat % 3]! : 100),
+  };
+  const outcome = await runWith(noisy, ...ENGINES, "--repeat", "3", "--out", "a");
+  const [, needed] = /about (\d+) runs of each would decide/.exec(outcome.out)!;
+  expect(readNext(outcome).join(" ")).toContain(`--repeat ${needed} `);
+});
+
+test("without --out, the next command writes a report; --json stays pure", async () => {
+  fs.mkdirSync("results/engines", { recursive: true });
+  const outcome = await runWith(LSM_AHEAD, ...ENGINES, "--repeat", "3", "--json");
+  expect(JSON.parse(outcome.out).rows).toHaveLength(6);
+  expect(outcome.err).toContain("and get a report: ");
+  expect(await fakeCli(...readNext(outcome))).toMatchObject({ exit: 0 });
+  expect(fs.existsSync("results/engines-2/report.html")).toBe(true);
+});
+
+test("a failed run gets no suggestion", async () => {
+  const onRun = () => Promise.reject(new Error("broken"));
+  const { exit, out, err } = await runWith({ onRun }, ...ENGINES, "--out", "a");
+  expect(exit).toBe(70);
+  expect(out + err).not.toContain("next, to");
+});
+
+test("a sweep leads to its charts", async () => {
+  const workload = "workload: { name: workloadc, records: 10, operations: 10, value: [1, 2, 4] }";
+  fs.writeFileSync("sweep.yaml", `engine: [lsm, hashlog]\n${workload}\n`);
+  const next = readNext(await fakeCli("run", "sweep.yaml", "--out", "a"));
+  expect(next).toEqual(["charts", "a", "--out", "a-charts"]);
+  expect(await cli(...next)).toMatchObject({ exit: 0 });
+});
+
+test("start leads to choose", async () => {
+  const args = "start --engines lsm --seconds 1 --quorum-operations 0".split(" ");
+  const next = readNext(await runWith({ opsPerSec: () => 100 }, ...args));
+  expect(next[0]).toBe("choose");
+  expect(await fakeCli(...next, "--dry-run")).toMatchObject({ exit: 0 });
+});
+
+test("choose leads to tuning the winner with its settings, and that to the charts", async () => {
+  const settings = ["--setting", "lsm.compress=false", "--growth", "off"];
+  const next = readNext(await runWith(LSM_AHEAD, ...CHOOSE, ...settings));
+  expect(next).toEqual(expect.arrayContaining(["lsm compress=false", "--try", "100kB"]));
+  const charts = readNext(await runWith(LSM_AHEAD, ...next));
+  expect(charts[0]).toBe("charts");
+  expect(await cli(...charts)).toMatchObject({ exit: 0 });
+});
+
+test("quorum without limits leads to a recommendation", async () => {
+  const next = readNext(await cli(..."quorum --n 1 --operations 100 --records 100".split(" ")));
+  const { exit, out } = await cli(...next);
+  expect(exit).toBe(0);
+  expect(out).toMatch(/^1 {2}1 \* .*\n\* recommended$/m);
+});
+
+test("ycsb load leads to a run that ends, and that keeps the export of the load", async () => {
+  const load = "ycsb load --engine hashlog --dir data -p recordcount=10 -p exportfile=out.txt";
+  const core = ["-p", "workload=site.ycsb.workloads.CoreWorkload"];
+  const next = readNext(await cli(...load.split(" "), ...core, "-threads", "2", "-s"));
+  const exported = fs.readFileSync("out.txt", "utf8");
+  expect(await cli(...next)).toMatchObject({ exit: 0, out: "" });
+  expect(fs.readFileSync("out.txt", "utf8")).toBe(exported);
+  expect(fs.readFileSync("out-2.txt", "utf8")).toContain("[READ], Operations");
+});

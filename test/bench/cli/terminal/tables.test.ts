@@ -1,0 +1,92 @@
+// Tests the marks, bars and colours of the tables that the measuring commands print.
+
+import { expect, test } from "vitest";
+import { type CliContext, withSanitizedOutput } from "../../../../bench/cli/context.ts";
+import { printLines } from "../../../../bench/cli/terminal/print-lines.ts";
+import { printResult } from "../../../../bench/cli/terminal/print-result.ts";
+import type { Row } from "../../../../reports/model/result.ts";
+import { formatTable, type Table, toPlainText } from "../../../../reports/text/table.ts";
+import { makeResult, makeRow } from "../../../reports/fixture.ts";
+
+const TABLE: Table = {
+  head: ["name", "ops/s", ["read", "p99"]],
+  rows: [
+    ["a", { text: "80", bar: 80, mark: "best" }, "1"],
+    ["b", { text: "25", bar: 25 }, "2"],
+    ["c", { text: "0.1", bar: 0.1 }, "3"],
+    ["d", { text: "999" }, "4"],
+  ],
+};
+
+test("bars start at zero on a common edge, and take the width that is left", () => {
+  expect(toPlainText(formatTable(TABLE, 29)).split("\n")).toEqual([
+    "                         read",
+    "name  ops/s               p99",
+    "a        80 *  ████████     1",
+    "b        25    ██▌          2",
+    "c       0.1    ▏            3",
+    "d       999                 4",
+    "",
+  ]);
+});
+
+test("a narrow terminal gets the table without bars", () => {
+  expect(toPlainText(formatTable(TABLE, 26)).split("\n")[2]).toBe("a        80 *     1");
+});
+
+test.each([true, false])("with colour %s, control characters in text are escaped", (colour) => {
+  let output = "";
+  const out = (text: string, style?: string) => {
+    output += style === undefined ? text : `<${style}>${text}</>`;
+  };
+  const context = { out, stdout: { columns: 80, colour } } as CliContext;
+  printLines(withSanitizedOutput(context, false), [[{ text: "a\x1b[2J", style: "green" }]]);
+  expect(output).toBe(colour ? "<green>a\\u001b[2J</>\n" : "a\\u001b[2J\n");
+});
+
+function createRuns(engine: string, rates: readonly number[], over: Partial<Row> = {}): Row[] {
+  return rates.map((opsPerSec, i) => makeRow({ opsPerSec, run: i + 1, over: { engine, ...over } }));
+}
+
+/** Returns the name, the mark and the presence of a bar for each row, in the printed order. */
+function listMarks(...rows: readonly Row[][]): string[] {
+  let text = "";
+  const context = { out: (chunk: string) => void (text += chunk) } as CliContext;
+  const result = makeResult(rows.flat());
+  const outcome = { result, details: {}, isInterrupted: false, failures: [], canResume: false };
+  printResult(context, outcome, { json: false, isAllAbsent: false });
+  return [...text.matchAll(/^(\w+) {2,}\d.*/gm)].map(([line, name]) => {
+    const [, mark = ""] = / ([*+?])( |$)/.exec(line) ?? [];
+    return `${name}${mark}${/[▏▎▍▌▋▊▉█]/.test(line) ? " bar" : ""}`;
+  });
+}
+
+const SLOW = createRuns("slow", [100, 101, 99]);
+const FAST = createRuns("fast", [200, 201, 199]);
+
+test("a conclusive leader comes first, and is marked as best together with its equivalents", () => {
+  expect(listMarks(SLOW, FAST)).toEqual(["fast* bar", "slow bar"]);
+  const twin = createRuns("twin", [199, 200, 198]);
+  expect(listMarks(SLOW, twin, FAST)).toEqual(["fast* bar", "twin* bar", "slow bar"]);
+});
+
+test("an inconclusive or unranked leader is not marked as best", () => {
+  expect(listMarks(SLOW, createRuns("noisy", [60, 150, 300]))).toEqual(["noisy+ bar", "slow? bar"]);
+  expect(listMarks(SLOW.slice(0, 1), FAST.slice(0, 1))).toEqual(["fast+ bar", "slow bar"]);
+});
+
+test("a lead that may be due to chance among many comparisons is not marked as best", () => {
+  const narrow = createRuns("narrow", [125, 135, 145]);
+  expect(listMarks(SLOW, narrow)[0]).toBe("narrow* bar");
+  const ties = Array.from({ length: 30 }, (_, i) => {
+    const over = { benchmark: `tie${i}` };
+    return ["slow", "narrow"].flatMap((engine) => createRuns(engine, [100, 101, 99], over));
+  });
+  expect(listMarks(SLOW, narrow, ...ties)[0]).toBe("narrow+ bar");
+});
+
+test("the null engine and unusable values come last, without a mark or a bar", () => {
+  const failing = createRuns("failing", [900, 901, 899], { errors: 5000 });
+  const marks = listMarks(createRuns("null", [800, 801, 799]), failing, SLOW, FAST);
+  expect(marks).toEqual(["fast* bar", "slow bar", "null", "failing"]);
+});
