@@ -1,7 +1,7 @@
 // Reads the text files of the checkout, except those that .gitignore excludes.
 
 import { readdirSync, readFileSync } from "node:fs";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import { fileURLToPath } from "node:url";
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
@@ -10,10 +10,10 @@ const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 const BINARY = /\.(?:png|jpg|gif|ico|woff2?|gz|zst|bin|hlog)$/;
 
 /**
- * Returns a predicate for ignored names. Supports only `folder/` and `*.suffix` patterns, which are
- * the only kinds in this repository's .gitignore.
+ * Returns a predicate for ignored paths. Supports only `folder/`, `*.suffix` and `!/path/`
+ * patterns, which are the only kinds in this repository's .gitignore.
  */
-export function parseGitignore(gitignore: string): (name: string, isFolder: boolean) => boolean {
+export function parseGitignore(gitignore: string): (path: string, isFolder: boolean) => boolean {
   const lines = gitignore.split("\n").filter((line) => line !== "" && !line.startsWith("#"));
   const folders = new Set(lines.filter((l) => l.endsWith("/")).map((l) => l.slice(0, -1)));
   const suffixes = lines.filter((l) => l.startsWith("*")).map((l) => l.slice(1));
@@ -23,8 +23,13 @@ export function parseGitignore(gitignore: string): (name: string, isFolder: bool
       `unsupported .gitignore pattern "${unsupported}"; add support for it to checkout.ts`,
     );
   // In a worktree `.git` is a file.
-  return (name, isFolder) =>
-    name === ".git" || (isFolder ? folders.has(name) : suffixes.some((s) => name.endsWith(s)));
+  return (path, isFolder) => {
+    if (lines.includes(`!/${path}/`)) return false;
+    const name = basename(path);
+    return (
+      name === ".git" || (isFolder ? folders.has(name) : suffixes.some((s) => name.endsWith(s)))
+    );
+  };
 }
 
 export function readText(path: string): string {
@@ -37,8 +42,8 @@ export function readCheckout(): Map<string, string> {
   const paths: string[] = [];
   const visitFolder = (folder: string): void => {
     for (const entry of readdirSync(join(ROOT, folder), { withFileTypes: true })) {
-      if (isIgnored(entry.name, entry.isDirectory())) continue;
       const path = `${folder}${entry.name}`;
+      if (isIgnored(path, entry.isDirectory())) continue;
       if (entry.isDirectory()) visitFolder(`${path}/`);
       else if (entry.isFile() && !BINARY.test(path)) paths.push(path);
     }

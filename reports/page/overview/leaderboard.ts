@@ -34,7 +34,6 @@ import {
   findInconclusivePairs,
   findRivalEngines,
   formatEngineLabel,
-  hasSameDurability,
   mayMeetRequirements,
   meetsAllRequirements,
 } from "../../text/choice-sentences.ts";
@@ -279,19 +278,24 @@ function findChoiceLead(choice: Choice, entries: readonly Entry[]): Lead | undef
   if (leader === undefined || measured.length < 2) return undefined;
   const rivals = findRivalEngines(choice, best);
   const peers = [...equivalent, ...rivals];
-  const margins = entries.flatMap((entry) => findChoiceMargin(choice, best!, entry) ?? []);
+  // A ratio between different durability levels would be meaningless.
+  const next = entries.find(({ metrics, isHarness }) => {
+    const isComparable = !isHarness && metrics.durability === leader.metrics.durability;
+    const isBehind = !choice.answer.engines.includes(metrics.engine);
+    return isComparable && isBehind && meetsAllRequirements(metrics);
+  });
   return {
     outcome: findChoiceOutcome(choice),
     leader,
     peers: entries.filter(({ metrics }) => peers.includes(metrics.engine)),
-    margin: margins[0],
+    margin: next && findChoiceMargin(choice, best!, next),
     runs: `${formatCountWithNoun(choice.starts, "trial")} of each`,
     errorRate: choice.method === undefined ? undefined : CHOICE_ERROR_RATE,
     needed: describeTrialsNeeded(findInconclusivePairs(choice, best)),
   };
 }
 
-/** Returns undefined unless the entry meets the requirements at the leader's durability. */
+/** Returns undefined for an inconclusive pair of an earlier release, which stored no ratio. */
 function findChoiceMargin(choice: Choice, best: string, entry: Entry): Margin | undefined {
   const inconclusive = (choice.inconclusive ?? []).map(({ ahead, behind, ratio, ciPercent }) => {
     return { faster: ahead, slower: behind, ratio, ciPercent };
@@ -299,8 +303,7 @@ function findChoiceMargin(choice: Choice, best: string, entry: Entry): Margin | 
   const pair = [...choice.pairs, ...inconclusive].find(({ faster, slower }) => {
     return faster === best && slower === entry.metrics.engine;
   });
-  if (pair === undefined || !meetsAllRequirements(entry.metrics)) return undefined;
-  if (!hasSameDurability(pair, choice.rows)) return undefined;
+  if (pair === undefined) return undefined;
   const [low, high] = pair.ciPercent;
   return { over: entry.label, ratio: pair.ratio, interval: [1 + low / 100, 1 + high / 100] };
 }

@@ -22,6 +22,8 @@ export interface Summary {
   readonly tiles: readonly Tile[];
 }
 
+const NO_RATIO = "no ratio to a comparable store";
+
 export function summarizeLeaderboards(boards: readonly Leaderboard[]): Summary {
   const [first] = boards;
   if (boards.length === 1 && first!.lead !== undefined) return summarizeLead(first!, first!.lead);
@@ -70,13 +72,12 @@ function stateLead({ rankedBy, entries }: Leaderboard, lead: Lead): string {
   return `${leader.label} is the fastest${scope}${detail}.`;
 }
 
-function describeMargin({ rankedBy, entries }: Leaderboard, lead: Lead): Tile {
+function describeMargin({ rankedBy }: Leaderboard, lead: Lead): Tile {
   const label = rankedBy === "rate" ? "Lead in throughput" : "Lead in p99 latency";
   const { outcome, leader, margin } = lead;
   if (outcome === "tie") return { label, value: "None", note: EQUIVALENT };
   if (margin === undefined) {
-    const differs = entries.some(({ metrics }) => metrics.durability !== leader.metrics.durability);
-    const note = differs ? "no other at its durability to compare" : "no other to compare";
+    const note = leader.metrics.durability ? "it ran at another durability" : NO_RATIO;
     return { label, value: ABSENT, note };
   }
   const note = `over ${margin.over}; interval ${formatInterval(margin)}`;
@@ -179,7 +180,7 @@ function describeFrontRunner(leads: readonly Lead[], total: string): Tile[] {
     {
       label: "Its lead",
       value: formatRange(ratios, (ratio) => `${formatDigits(ratio)}×`),
-      note: ratios.length === 0 ? "no other at its durability" : `over the next store, ${where}`,
+      note: ratios.length === 0 ? NO_RATIO : `over the next comparable store, ${where}`,
     },
     { label: "Its p99 latency", value: formatRange(latencies, formatNanoseconds), note: where },
   ];

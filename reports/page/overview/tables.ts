@@ -95,9 +95,10 @@ function describeOutcome({ lead }: Leaderboard): string {
   if (lead === undefined) return "No winner is named.";
   const { outcome, leader, margin } = lead;
   if (outcome === "tie") return "The best are equivalent.";
-  const factor = margin && ` by ${formatDigits(margin.ratio)}× (${formatInterval(margin)})`;
+  const factor =
+    margin && ` ${formatDigits(margin.ratio)}× over ${margin.over} (${formatInterval(margin)})`;
   return outcome === "win"
-    ? `${leader.label} wins${factor ?? ""}.`
+    ? `${leader.label} wins${factor ? `:${factor}` : ""}.`
     : `Inconclusive: ${leader.label} led${factor ?? ""}.`;
 }
 

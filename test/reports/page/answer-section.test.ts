@@ -55,13 +55,25 @@ function readTop(result: Result) {
       .replace(/<[^>]*>/g, " ")
       .replace(/\s+/g, " ")
       .trim();
-  const table = /<table[\s\S]*?<\/table>/.exec(page)![0];
-  expect(top.includes(table), "the first table is in the answer").toBe(true);
-  const rows = table.split("<tr>").slice(1);
-  return { text: stripTags(top), rows: rows.map((row) => row.split(/<\/t[dh]>/).map(stripTags)) };
+  const tables = [...top.matchAll(/<table class="leaderboard"[\s\S]*?<\/table>/g)].map(
+    ([table]) => {
+      const rows = table.split("<tr>").slice(1);
+      return rows.map((row) => row.split(/<\/t[dh]>/).map(stripTags));
+    },
+  );
+  const tiles = [...top.matchAll(/<dt>[\s\S]*?<\/dd>/g)].map(([tile]) => stripTags(tile));
+  const headline = stripTags(/<p class="answer">.*?<\/p>/.exec(top)![0]);
+  return { top, text: stripTags(top), headline, tiles, tables, rows: tables[0]! };
 }
 
-test("with several workloads, each engine has a row of throughputs and labels", () => {
+/** Returns the rows of engines with one run for each of their rates. */
+function makeRuns(rates: Readonly<Record<string, readonly number[]>>, benchmark = "workloadb") {
+  return Object.entries(rates).flatMap(([engine, values]) => {
+    return values.map((opsPerSec, i) => makeRow({ engine, benchmark, opsPerSec, run: i + 1 }));
+  });
+}
+
+test("with several workloads, each has a table of throughputs and labels, fastest first", () => {
   const scans = makeChoice({
     answer: { engines: ["lsm"], text: "Recommended: lsm." },
     undecided: [],
@@ -71,20 +83,24 @@ test("with several workloads, each engine has a row of throughputs and labels", 
       { engine: "memory", opsPerSec: 20, misses: ["memory < 1 GB"] },
     ],
   });
-  const { text, rows } = readTop(
+  const { text, headline, tables } = readTop(
     makeResultWithChoices({ workloada: makeChoice(), workloade: scans }),
   );
-  expect(text).toMatch(
-    /^The leader varied with the workload: hashlog or memory for workloada; lsm for workloade\. /,
+  expect(headline).toBe("lsm wins 1 of 2 workloads; 1 needs more runs.");
+  expect(text).toContain(
+    "The leader varied with the workload: hashlog or memory for YCSB A; lsm for YCSB E. " +
+      "Other engines may be as fast in YCSB A: more trials are needed.",
   );
-  expect(text).toContain("Other engines may be as fast in workloada: more trials are needed.");
-  expect(rows.map((cells) => cells.slice(0, 3))).toEqual([
-    ["Engine", "workloada 100 % reads", "workloade 100 % reads"],
-    ["hashlog", "led 90.0 k", "–"],
-    ["memory", "as fast 89.0 k", "ruled out 20.0"],
-    ["lsm", "undecided 80.0 k", "best 900"],
-    ["lmdb", "45.0 k", "failed"],
-    ["null", "4.00 M", "4.00 M"],
+  expect(text).toMatch(/100 % reads YCSB A Inconclusive: hashlog led\. .* YCSB E lsm wins\./);
+  expect(tables.map((rows) => rows.slice(1).map((cells) => cells.slice(0, 2).join(": ")))).toEqual([
+    [
+      "hashlog led: 90.0 k",
+      "memory as fast: 89.0 k",
+      "lsm ?: 80.0 k",
+      "lmdb: 45.0 k",
+      "null: 4.00 M",
+    ],
+    ["lsm best: 900", "memory ruled out: 20.0", "lmdb: failed", "null: 4.00 M"],
   ]);
 });
 
@@ -93,11 +109,12 @@ test("recommends an engine unbeaten in all workloads, unless a result is inconcl
   const inconclusive = readTop(
     makeResultWithChoices({ workloada: makeChoice(), workloadb: makeChoice() }),
   );
+  expect(inconclusive.headline).toMatch(/^No clear winner: hashlog led in both workloads/);
   expect(inconclusive.text).toMatch(
-    /^hashlog led in each of the 2 workloads, but other engines may be as fast: more trials/,
+    /hashlog led in each of the 2 workloads, but other engines may be as fast: more trials/,
   );
   const { text } = readTop(makeResultWithChoices({ workloada: conclusive, workloadb: conclusive }));
-  expect(text).toMatch(/^Recommended: hashlog\. No engine was faster in any of the 2 workloads\. /);
+  expect(text).toMatch(/ Recommended: hashlog\. No engine was faster in any of the 2 workloads\. /);
 });
 
 test("shows the durability of an engine that ran at a different level", () => {
@@ -116,19 +133,19 @@ test("shows the durability of an engine that ran at a different level", () => {
 
 test("with one workload, shows the relevant metrics first and why each engine lost", () => {
   const { text, rows } = readTop(makeResultWithChoices({ mix: makeChoice() }));
-  expect(text).toMatch(
-    /^Recommended: hashlog or memory\. The memory engine also persists its data to disk; /,
+  expect(text).toContain(
+    "Recommended: hashlog or memory. The memory engine also persists its data",
   );
-  expect(rows[0]).toEqual(["Engine", "Operations/s", ""]);
-  expect(rows[1]).toEqual(["hashlog led", "90.0 k", ""]);
-  expect(text).toContain("Engine Reads, p99 Time to reopen hashlog led 4.00 µs 12.0 ms");
+  expect(rows[0]!.slice(0, 4)).toEqual([
+    ...["Store", "Operations/s (higher is better)", "p50", "p99 (lower is better)"],
+  ]);
+  expect(rows[1]!.slice(0, 4)).toEqual(["hashlog led", "90.0 k", "4.03 µs", "5.60 µs"]);
+  expect(text).toContain("Store Reads, p99 Time to reopen hashlog 4.00 µs 12.0 ms");
   const requirements = [{ wish: "read p99 < 1 ms", verdict: "kept" as const }];
   const withRequirements = makeChoice({
     rows: makeChoice().rows.map((row) => ({ ...row, wishes: requirements })),
   });
-  expect(readTop(makeResultWithChoices({ mix: withRequirements })).rows[0]).toEqual([
-    ...["Engine", "Operations/s", "Reads, p99", ""],
-  ]);
+  expect(readTop(makeResultWithChoices({ mix: withRequirements })).rows[0]![4]).toBe("Reads, p99");
   expect(text).toContain("lsm: inconclusive against hashlog");
   expect(text).toContain("lmdb: hashlog was 2.00 times as fast (1.80 to 2.20)");
 });
@@ -145,11 +162,59 @@ test("lists the failures if every engine failed", () => {
 
 test("without choices, shows the verdict computed from the runs in the same table", () => {
   const several = readTop(makeComparison(2, ["workloada", "workloadb"], 3));
-  expect(several.text).toMatch(/^hashlog led in both ranked comparisons/);
-  expect(several.rows[1]!.slice(0, 3)).toEqual(["hashlog", "best 1.23 M", "best 1.23 M"]);
+  expect(several.headline).toBe("hashlog wins both workloads.");
+  expect(several.text).toContain("hashlog led in both ranked comparisons");
+  for (const rows of several.tables)
+    expect(rows[1]!.slice(0, 2)).toEqual(["hashlog best", "1.23 M"]);
   const one = readTop(makeComparison(2, ["workloada"], 3));
-  expect(one.text).toMatch(/^hashlog was fastest: 1\.23 M ops\/s/);
-  expect(one.rows[1]!.slice(0, 2)).toEqual(["hashlog best", "1.23 M"]);
+  expect(one.text).toContain("hashlog was fastest: 1.23 M ops/s");
+  expect(one.rows[1]![0]).toBe("hashlog best");
+  expect(one.rows[1]![1]).toMatch(/^1\.23 M [\d.]+ M to [\d.]+ M$/);
+});
+
+test("the tiles say which store wins, by how much, at what p99, and how sure that is", () => {
+  const runs = makeRuns({ slow: [1000, 1010, 990], fast: [2000, 2030, 1970] });
+  const { headline, tiles, rows, top } = readTop(makeResult(runs));
+  expect(headline).toBe("fast is the fastest: 2.00 times as fast as slow.");
+  expect(tiles[0]).toBe("Winner fast 2.00 k operations/s");
+  expect(tiles[1]).toMatch(/^Lead in throughput 2\.00× over slow; interval 1\.9\d to 2\.0\d$/);
+  expect(tiles[2]).toContain(`Its p99 latency ${rows[1]![3]!.split(" ").slice(0, 2).join(" ")} `);
+  expect(tiles[3]).toBe("How sure Conclusive 95 % confidence, 3 runs of each");
+  expect(rows.slice(1).map(([name]) => name)).toEqual(["fast best", "slow"]);
+  const bars = [...top.matchAll(/with-bar rate"[^>]*><div>[\s\S]*?width:([\d.]+)%/g)];
+  expect(Number(bars[0]![1]) / Number(bars[1]![1]), "bars start at zero").toBeCloseTo(2, 1);
+});
+
+test("an inconclusive lead is never presented as a win, and equivalent stores are a tie", () => {
+  const noisy = readTop(makeResult(makeRuns({ a: [900, 2000, 1300], b: [1500, 800, 1200] })));
+  expect(noisy.headline).toBe("No clear winner: a led in these runs, but b may be as fast.");
+  expect(noisy.tiles[3]).toMatch(/^How sure Not yet after 3 runs of each; .* decide$/);
+  expect(noisy.top).not.toMatch(/Winner|Conclusive|mark best/);
+  const tied = readTop(makeResult(makeRuns({ a: [1001, 1002, 1000], b: [1000, 1000, 1001] })));
+  expect(tied.headline).toBe("a and b are the fastest, and are equivalent (within 5 %).");
+  expect(tied.rows.slice(1).map(([name]) => name)).toEqual(["a as fast", "b as fast"]);
+});
+
+test("a lead that may be chance among many comparisons is not a win", () => {
+  const marginal = makeRuns({ a: [1100, 1150, 1200], b: [1000, 1000, 1000] }, "w0");
+  expect(readTop(makeResult(marginal)).headline).toMatch(/^a is the fastest/);
+  const others = ["w1", "w2", "w3", "w4", "w5"].flatMap((name) => {
+    return makeRuns({ a: [900, 2000, 1300], b: [1500, 800, 1200] }, name);
+  });
+  const { headline, top } = readTop(makeResult([...marginal, ...others]));
+  expect(headline).toMatch(/^No clear winner/);
+  expect(top).not.toContain("mark best");
+});
+
+test("gives no factor between engines at different durability levels", () => {
+  const rows = [
+    { engine: "hashlog", opsPerSec: 90 },
+    { engine: "lmdb", opsPerSec: 45, durability: "group" },
+  ];
+  const answer = { engines: ["hashlog"], text: "Recommended: hashlog." };
+  const { headline, top } = readTop(makeResultWithChoices({ mix: makeChoice({ rows, answer }) }));
+  expect(headline).toBe("hashlog is the fastest.");
+  expect(top).not.toContain("2.00");
 });
 
 test("engines and simulated clusters never share a table or a chart", () => {

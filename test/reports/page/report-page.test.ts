@@ -110,12 +110,13 @@ describe("the report", () => {
 
   test("shows the findings first, then how to reproduce them", () => {
     const order = [
-      "hashlog led in both ranked comparisons: workloada, workloadb.",
-      '<table class="overview"',
-      "<h3>workloada</h3>",
+      "hashlog wins both workloads.",
+      '<table class="leaderboard"',
+      "hashlog led in both ranked comparisons: YCSB A, YCSB B.",
+      "<h3>50 % reads, 50 % updates</h3> <span>YCSB A:",
       "field updates read, merge and write",
       "<h3>Latency by percentile</h3>",
-      "<h3>workloadb</h3>",
+      "<span>YCSB B:",
       "<h3>Engine statistics</h3>",
       "<h2>How it was measured</h2>",
       "ringbench engines --engines hashlog,lmdb --suite ycsb",
@@ -131,15 +132,15 @@ describe("the report", () => {
   test("lists only benchmarks that share a store in the overview table", () => {
     const { rows } = makeComparison(2, ["workloada", "workloadb"], 3);
     const alone = makeRow({ engine: "sqlite", benchmark: "write-read" });
-    const findFirstTable = (text: string) => /<table[\s\S]*?<\/table>/.exec(text)![0];
-    const table = findFirstTable(reportHtml([makeResult([...rows, alone])]));
-    expectContains(table, "workloada");
-    expectContains(table, "workloadb");
+    const findOverview = (text: string) => /id="overview"[\s\S]*?"legend-text"/.exec(text)![0];
+    const table = findOverview(reportHtml([makeResult([...rows, alone])]));
+    expectContains(table, "YCSB A");
+    expectContains(table, "YCSB B");
     expectNotContains(table, "write-read");
     expectNotContains(table, "sqlite");
 
     const other = makeRow({ engine: "lmdb", benchmark: "workloada" });
-    const one = findFirstTable(reportHtml([makeResult([alone, other])]));
+    const one = findOverview(reportHtml([makeResult([alone, other])]));
     expectContains(one, "sqlite");
     expectNotContains(one, "lmdb");
   });
