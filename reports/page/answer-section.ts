@@ -70,7 +70,7 @@ export function renderAnswerSection(
 ${only && renderOtherMetrics(only)}
 ${paragraph(hasHeadline ? below : text)}${notes.map(paragraph)}
 ${lines.length === 0 ? undefined : html`<ul class="reasons">${lines}</ul>`}
-${charts.map(renderFigurePanel)}`;
+${charts.map(renderChartPanel)}`;
   const markup = hasHeadline
     ? html`<div class="verdict" id="verdict">${renderHeadline(sentence ?? opening, tiles)}
 ${paragraph(above.trim())}${body}</div>`
@@ -133,7 +133,7 @@ function selectComparableSets(verdicts: readonly SetVerdict[]): readonly SetVerd
 }
 
 /** The bars of a leaderboard are HTML, so this chart exists to be saved, here or by `charts`. */
-function renderFigurePanel(chart: BarChart): Markup {
+function renderChartPanel(chart: BarChart): Markup {
   const isRepeated = chart.bars.some(({ runs }) => runs > 1);
   const caption = isRepeated ? "Whiskers show the lowest and the highest run." : "One run each.";
   return renderPanel("answer-chart", "As a chart", "to save as SVG", renderChart(chart, caption));

@@ -13,7 +13,7 @@ export const LEADERBOARD_STYLE = `
 .board .mark { margin: 0; }
 .cards {
   display: grid; gap: 16px 26px; margin-top: 12px;
-  grid-template-columns: repeat(auto-fit, minmax(min(384px, 100%), 1fr));
+  grid-template-columns: repeat(auto-fit, minmax(min(372px, 100%), 1fr));
 }
 .leaderboard { width: 100%; }
 .leaderboard td, .leaderboard tbody th { vertical-align: middle; }

@@ -86,6 +86,8 @@ describe.skipIf(!executable)("accessibility of the report (needs Chromium)", () 
     const { keyboard } = pages.page;
     const readFocused = (read: string) => pages.page.evaluate(`document.activeElement.${read}`);
     await keyboard.press("Tab");
+    expect(await readFocused("hash"), "the link to the caveats comes first").toBe("#warnings");
+    await keyboard.press("Tab");
     expect(await readFocused("name")).toBe("theme");
     await keyboard.press("ArrowRight");
     expect(await readFocused("value")).toBe("light");
