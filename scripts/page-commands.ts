@@ -1,5 +1,7 @@
 // Finds the commands in a documentation page that run a benchmark and write a result.
 
+import fs from "node:fs";
+
 export interface PageCommand {
   /** The nearest heading above the command. */
   readonly heading: string;
@@ -8,7 +10,9 @@ export interface PageCommand {
 }
 
 /** The pages whose commands `results:publish` runs, relative to the root of the repository. */
-export const RESULT_PAGES = ["docs/results/engines.md", "docs/results/cluster.md"];
+export const RESULT_PAGES = fs
+  .globSync("docs/results/*.md", { cwd: new URL("..", import.meta.url) })
+  .sort();
 
 const BENCHMARK_COMMANDS = ["engines", "choose", "quorum", "ycsb"];
 
@@ -22,6 +26,8 @@ export function findPageCommands(page: string): PageCommand[] {
       heading = /^#+ (.*)/.exec(line)?.[1] ?? heading;
       const text = /^ {4}ringbench ([^#]*)/.exec(line)?.[1] ?? "";
       const args = [...text.matchAll(/"([^"]*)"|\S+/g)].map(([all, quoted]) => quoted ?? all);
+      // The fault suite writes faults.json, which cannot be published.
+      if (text.includes("--suite faults")) return [];
       return BENCHMARK_COMMANDS.includes(args[0] ?? "") ? [{ heading, args }] : [];
     });
 }

@@ -7,6 +7,7 @@ const PAGE = `## One
     ringbench engines --rival "/a/rival --engine=redb" \\
         --db-bench --db-bench-cache same --json   # a remark
     ringbench sim --seeds 3
+    ringbench engines --suite faults
 ### Two
 Text with ringbench engines in it.
     ringbench ycsb load --dir data
@@ -29,6 +30,11 @@ test("benchmark commands are found with their headings, and adapted to the machi
 
 test.each(RESULT_PAGES)("every publishable command in %s is found", (file) => {
   const page = fs.readFileSync(file, "utf8");
-  const lines = page.match(/^ {4}ringbench (?:engines|choose|quorum|ycsb) /gm)!;
-  expect(findPageCommands(page)).toHaveLength(lines.length);
+  const lines = page.match(/^ {4}ringbench (?:engines|choose|quorum|ycsb) (?!--suite faults)/gm);
+  expect(findPageCommands(page)).toHaveLength(lines?.length ?? 0);
+});
+
+test.each(["docs/results/engines.md", "docs/results/cluster.md"])("%s is published", (file) => {
+  expect(RESULT_PAGES).toContain(file);
+  expect(findPageCommands(fs.readFileSync(file, "utf8"))).not.toEqual([]);
 });
