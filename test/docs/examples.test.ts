@@ -39,7 +39,7 @@ test("the first ycsb examples need no workload file, and all use one engine", as
   }
 });
 
-test("the program in docs/extend/level.md can read the statistics of each built-in engine", async () => {
+test("the program in docs/extend/level.md reads the statistics of each own engine", async () => {
   // The first program on the page, which runs below with each built-in engine.
   const [, code] = /```ts\n([\s\S]*?)```/.exec(read("docs/extend/level.md")) ?? [];
   const level = JSON.stringify(new URL("../../engines/level/level.ts", import.meta.url).href);

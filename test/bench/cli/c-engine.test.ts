@@ -1,5 +1,5 @@
-// Tests the example C engine of docs/extend/own-engine.md. Until its library is built, it must print the
-// build command; afterwards it must work like any other engine.
+// Tests the example C engine of docs/extend/own-engine.md. Until its library is built, it must
+// print the build command; afterwards it must work like any other engine.
 
 import { execSync, spawnSync } from "node:child_process";
 import fs from "node:fs";

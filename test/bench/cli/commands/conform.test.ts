@@ -254,7 +254,7 @@ describe("a compaction policy", () => {
     );
   };
 
-  test("violates only rule P2 (docs/extend/own-policy.md) if it skips a table in age order", async () => {
+  test("violates only rule P2 if it skips a table in age order", async () => {
     const tablesWithGap = "tables: runs.filter((_, i) => i !== 2).map(({ id }) => id)";
     const merge = `{ ${tablesWithGap}, toLevel: 0 }`;
     const plan = `({ levels: [runs] }) => runs.length > 4 ? ${merge} : undefined`;
