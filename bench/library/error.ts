@@ -11,8 +11,8 @@ interface Details {
 
 export class BenchError extends Error {
   /**
-   * The code that the command line prints (docs/reference/errors.md), such as `ENGINE_NO_SPACE`. It is
-   * `USAGE` for an invalid spec or option, `RUN_FAILED` if rows have failed, and otherwise
+   * The code that the command line prints (docs/reference/errors.md), such as `ENGINE_NO_SPACE`. It
+   * is `USAGE` for an invalid spec or option, `RUN_FAILED` if rows have failed, and otherwise
    * `FAILED`.
    */
   readonly code: string;

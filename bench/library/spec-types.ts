@@ -4,7 +4,7 @@
 /** A single value, or a list of values, each of which gets its own runs. */
 type OneOrMore<T> = T | readonly T[];
 
-/** An experiment, with the same settings as an experiment file (docs/reference/experiments.md). */
+/** An experiment, with the settings of an experiment file (docs/reference/experiments.md). */
 export interface ExperimentSpec extends PartsSettings {
   /** The title of the report. */
   readonly title?: string | undefined;
@@ -214,8 +214,8 @@ interface StoreSettings {
   /** Name of the entry in results, claims and charts. */
   readonly as?: string | undefined;
   /**
-   * Address of a running database, such as redis://HOST:PORT (docs/guides/stores.md). Passwords are not
-   * stored.
+   * Address of a running database, such as redis://HOST:PORT (docs/guides/stores.md). Passwords
+   * are not stored.
    */
   readonly address?: string | undefined;
   /** Database to start on this machine for each run: redis, etcd, postgres, cassandra. */
@@ -261,8 +261,8 @@ interface ClusterSettings {
   /** One-way latency between data centres, in virtual time: 40ms. Default: 0ms. */
   readonly wan?: OneOrMore<string> | undefined;
   /**
-   * Message latency model: lan, lnkd-ssd, lnkd-disk, ymmr, wan (docs/concepts/pbs.md), or a file. Default:
-   * lan.
+   * Message latency model: lan, lnkd-ssd, lnkd-disk, ymmr, wan (docs/concepts/pbs.md), or a file.
+   * Default: lan.
    */
   readonly latency?: OneOrMore<string> | undefined;
 }
@@ -291,7 +291,8 @@ interface ConsistencySettings {
   /** Name of the entry in results, claims and charts. */
   readonly as?: string | undefined;
   /**
-   * Consistency level of reads and writes, instead of r and w (docs/guides/quorums.md). Default: QUORUM.
+   * Consistency level of reads and writes, instead of r and w (docs/guides/quorums.md). Default:
+   * QUORUM.
    */
   readonly level?:
     | OneOrMore<
@@ -388,8 +389,8 @@ interface WorkloadSettings {
    */
   readonly compressionRatio?: OneOrMore<number | string> | undefined;
   /**
-   * CSV file that the trace workload replays: operation,key,size (docs/reference/workloads.md). The entire
-   * file is replayed unless `operations` or `time` sets a limit.
+   * CSV file that the trace workload replays: operation,key,size (docs/reference/workloads.md).
+   * The entire file is replayed unless `operations` or `time` sets a limit.
    */
   readonly trace?: OneOrMore<string> | undefined;
   /** Workload properties, using YCSB's names. Specify all proportions; they must sum to 1. */
@@ -502,8 +503,8 @@ interface PlacementSettings {
 
 interface DetectionSettings {
   /**
-   * Failure detection protocol: ringbench, which the nodes use (docs/cluster/membership.md), or swim, with
-   * one indirect probe and fixed timeouts as in the SWIM paper.
+   * Failure detection protocol: ringbench, which the nodes use (docs/cluster/membership.md), or
+   * swim, with one indirect probe and fixed timeouts as in the SWIM paper.
    */
   readonly protocol: OneOrMore<"ringbench" | "swim">;
   /** Number of members, simulated in virtual time. Default: 16. */
@@ -548,8 +549,8 @@ interface PartsSettings {
   readonly store?: OneOrMore<string | StoreSettings> | undefined;
   /**
    * hashlog, lsm, memory, leveldb, rocksdb, lmdb, sqlite, or your own. May include engine settings
-   * (docs/reference/settings.md), which apply to every node: {name: lsm, memtableBytes: [4MiB, 8MiB]}.
-   * Default: lsm.
+   * (docs/reference/settings.md), which apply to every node: {name: lsm, memtableBytes: [4MiB,
+   * 8MiB]}. Default: lsm.
    */
   readonly engine?: OneOrMore<string | EngineSettings> | undefined;
   /** Durability of an acknowledged write on each replica: memory, os, group, sync. Default: os. */

@@ -78,7 +78,9 @@ const cluster = settings({
     text: "One-way latency between data centres, in virtual time: 40ms.",
   }),
   latency: setting(oneOrMore(z.string()).exactOptional(), {
-    text: "Message latency model: lan, lnkd-ssd, lnkd-disk, ymmr, wan (docs/concepts/pbs.md), or a file.",
+    text:
+      "Message latency model: lan, lnkd-ssd, lnkd-disk, ymmr, wan " +
+      "(docs/concepts/pbs.md), or a file.",
     default: "lan",
     targets: ["sim"],
   }),
@@ -211,8 +213,8 @@ const workload = settings({
   trace: setting(oneOrMore(z.string()).exactOptional(), {
     flag: "--trace <file>",
     text:
-      "CSV file that the trace workload replays: operation,key,size (docs/reference/workloads.md). The " +
-      "entire file is replayed unless `operations` or `time` sets a limit.",
+      "CSV file that the trace workload replays: operation,key,size " +
+      "(docs/reference/workloads.md). The entire file is replayed unless `operations` or `time` sets a limit.",
     targets: ["engine", "process", "processes", "store"],
   }),
   properties: setting(properties.prefault({}), {

@@ -234,7 +234,8 @@ function renderHeader(title: string, results: readonly Result[], caveats: number
   const machine = `${cpuModel}, ${cores} cores, ${platform}, Node ${node.replace(/^v/, "")}`;
   const meta = results.length === 1 ? [when, machine].join(" · ") : undefined;
   if (caveats === 0) return renderPageHeader(title, meta);
-  const link = html`<a class="caveats" href="#warnings">${formatCountWithNoun(caveats, "caveat")}</a>`;
+  const count = formatCountWithNoun(caveats, "caveat");
+  const link = html`<a class="caveats" href="#warnings">${count}</a>`;
   return renderPageHeader(title, html`${meta} ${link}`);
 }
 

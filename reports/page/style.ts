@@ -46,7 +46,7 @@ body {
   font: 15px/1.5 system-ui, -apple-system, "Segoe UI", Roboto, "Noto Sans", sans-serif;
 }
 main { max-width: 1360px; margin: 0 auto; padding: 18px 24px 64px; }
-h1 { font-size: 18px; font-weight: 600; line-height: 1.25; margin: 0; letter-spacing: -0.01em; text-wrap: balance; }
+h1 { font-size: 18px; font-weight: 600; line-height: 1.25; margin: 0; text-wrap: balance; }
 h2 { font-size: 20px; margin: 0; letter-spacing: -0.005em; }
 h3 { font-size: 14px; margin: 0; font-weight: 600; }
 p { margin: 0.4em 0; max-width: 90ch; }

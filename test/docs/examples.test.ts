@@ -10,7 +10,7 @@ import { clusterUp, stopAllClusters } from "../support/cluster.ts";
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 const read = (name: string) => fs.readFileSync(path.join(ROOT, name), "utf8");
-const pages = ["README.md", "docs/extend/own-engine.md", "docs/extend/level.md"]
+const pages = ["README.md", "docs/start.md", "docs/extend/own-engine.md", "docs/extend/level.md"]
   .map(read)
   .join("\n");
 
@@ -20,7 +20,7 @@ test("the output folders of the examples are in .gitignore", () => {
     .filter((line) => /^(?: {4}|\|)/.test(line))
     .join("\n");
   const folders = [...commands.matchAll(/--(?:dir|out) ([^\s`]+)/g)].map(([, dir]) => dir!);
-  expect(folders).toContain("data");
+  expect(folders).toContain("results/first");
   const rules = read(".gitignore").split("\n");
   for (const each of folders) expect(rules).toContain(`${each.split("/")[0]}/`);
 });

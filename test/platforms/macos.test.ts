@@ -62,7 +62,7 @@ describe("a Linux-only flag is rejected in one line, before any data is loaded",
 
 test("the README's first example is accepted, and --memory is not suggested", () => {
   const readme = fs.readFileSync("README.md", "utf8");
-  const [, example] = /`npm run -s ringbench -- (choose [^`]+)`/.exec(readme)!;
+  const [, example] = /`ringbench (choose [^`]+)`/.exec(readme)!;
   // The disk space check is the last one before the load, so failing it avoids a measurement.
   const { err } = run(`${example} --engines lsm --data 900000GB --value 1MB`);
   expect(err).toContain("would fit");

@@ -1,5 +1,6 @@
 // Derives the durability of a Cassandra or ScyllaDB node from the commit log settings that it
-// reports. docs/reference/stores/cassandra.md quotes the vendor documentation on which this is based.
+// reports. docs/reference/stores/cassandra.md quotes the vendor documentation on which this is
+// based.
 
 import { LWT_LEVEL } from "./cassandra-levels.ts";
 import { type ServerLog, UNKNOWN_LOG } from "./server-log.ts";

@@ -1,6 +1,6 @@
 // Identifies the product behind a Redis-compatible server, and derives its durability from its
-// append-only file (AOF) settings. docs/reference/stores/redis.md quotes the vendor documentation on which
-// this is based.
+// append-only file (AOF) settings. docs/reference/stores/redis.md quotes the vendor documentation
+// on which this is based.
 
 import { type ServerLog, UNKNOWN_LOG } from "./server-log.ts";
 

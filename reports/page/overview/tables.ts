@@ -43,8 +43,9 @@ export function renderLeaderboards(boards: readonly Leaderboard[]): Markup | und
     return html`<div class="cards">${some.map((board) => renderBoard(board, true))}</div>`;
   };
   const rest = boards.slice(CARDS_MAX);
-  const more = rest.length > 0 && renderPanel("more", `${rest.length} more`, "", renderCards(rest));
-  return html`<div id="overview">${renderCards(boards.slice(0, CARDS_MAX))}${more || undefined}</div>`;
+  const more = renderPanel("more", `${rest.length} more`, "", renderCards(rest));
+  return html`<div id="overview">${renderCards(boards.slice(0, CARDS_MAX))}
+${rest.length === 0 ? undefined : more}</div>`;
 }
 
 function renderBoard(board: Leaderboard, isCard: boolean): Markup {
@@ -154,7 +155,8 @@ function formatMark(mark: Mark, isCard: boolean): string {
 
 function renderMark({ mark }: Entry, isCard: boolean): Markup | undefined {
   if (mark === undefined) return undefined;
-  return html`<span class="mark${mark === "best" ? " best" : ""}">${formatMark(mark, isCard)}</span>`;
+  const classes = mark === "best" ? "mark best" : "mark";
+  return html`<span class="${classes}">${formatMark(mark, isCard)}</span>`;
 }
 
 // The metrics other than throughput and latency
@@ -190,7 +192,8 @@ export function renderOtherMetrics({ entries }: Leaderboard): Markup | undefined
 ${renderMetricCells(entry, columns)}</tr>`;
   });
   return html`<div class="scroll" tabindex="0"><table class="overview figures">
-<thead><tr><th>Store</th>${renderMetricHeads(columns)}</tr></thead><tbody>${rows}</tbody></table></div>`;
+<thead><tr><th>Store</th>${renderMetricHeads(columns)}</tr></thead>
+<tbody>${rows}</tbody></table></div>`;
 }
 
 /** Explains the marks in use, the bars, and the conditions common to all workloads. */

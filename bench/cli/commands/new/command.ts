@@ -27,7 +27,7 @@ Examples:
   $ ringbench new engine mine --type commonjs
   $ ringbench new gate . --engine dist/mine.js
 
-Existing files are never changed. Generated files and next steps: docs/extend/starting-a-project.md.`;
+Existing files are never changed. Files and next steps: docs/extend/starting-a-project.md.`;
 
 const FROM_HELP = "tarball or URL of the ringbench version to pin (default: the running version)";
 

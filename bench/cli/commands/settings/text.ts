@@ -1,4 +1,5 @@
-// Formats the settings and profiles of an engine, for `ringbench settings` and docs/reference/settings.md.
+// Formats the settings and profiles of an engine, for `ringbench settings` and
+// docs/reference/settings.md.
 
 import type { EngineProfile, SettingSpec } from "../../../../engines/engine.ts";
 import { getSettingDefault } from "../../../../engines/options.ts";
