@@ -7,16 +7,19 @@ import { explainPartialRow } from "./groups.ts";
 import { findMissingTime, isAllFailed, NOT_FOUND } from "./latencies.ts";
 import { DISK_BYTES, type Metric } from "./metrics.ts";
 
+export const PROBLEM_KINDS = [
+  "failed",
+  "invalid",
+  "partial",
+  "time limit",
+  "errors",
+  "errors under faults",
+  "not comparable",
+  "compactions behind",
+] as const;
+
 export interface RowProblem {
-  readonly kind:
-    | "failed"
-    | "invalid"
-    | "partial"
-    | "time limit"
-    | "errors"
-    | "errors under faults"
-    | "not comparable"
-    | "compactions behind";
+  readonly kind: (typeof PROBLEM_KINDS)[number];
   /** A phrase without a subject or a full stop: `interrupted`, `12 operations failed`. */
   readonly reason: string;
 }

@@ -19,7 +19,12 @@ const allPathsSchema = pagePathsSchema.extend({
 });
 
 export const reportPathsSchema = z.union([allPathsSchema, pagePathsSchema]);
-export const chartPathsSchema = z.object({ files: pathsSchema });
+export const chartPathsSchema = z.object({
+  /** Named by the chart's place in the report: `sweep-1.pdf`. */
+  files: pathsSchema,
+  /** The same files in the same order, named by what they show. */
+  namedFiles: pathsSchema,
+});
 
 /** Each path begins with the output directory. */
 export type ReportPaths = z.infer<typeof allPathsSchema>;

@@ -48,7 +48,7 @@ function formatSizeProperties(spec: ChartSpec): string {
 }
 
 /** Returns the maximum height of a chart's event lanes in pixels, or 0 if it has no events. */
-export function computeLanesHeight(spec: LineChart): number {
+function computeLanesHeight(spec: LineChart): number {
   const counts = Object.values(spec.lanes?.views ?? {}).map((shown) => shown.length);
   const maxLanes = Math.max(0, ...counts);
   return maxLanes === 0 ? 0 : 6 + 18 * maxLanes;

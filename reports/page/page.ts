@@ -91,6 +91,7 @@ const CLIENT_MODULES = [
   new URL("../analysis/comparison-text.ts", import.meta.url),
   new URL("./client/page.ts", import.meta.url),
   new URL("./client/label-lines.ts", import.meta.url),
+  new URL("./client/axes.ts", import.meta.url),
   new URL("./client/lanes.ts", import.meta.url),
   new URL("./client/lines.ts", import.meta.url),
   new URL("./client/bars.ts", import.meta.url),

@@ -10,7 +10,14 @@ import {
   type Metric,
   SETTLED_OPS_PER_SEC,
 } from "../../../reports/analysis/metrics.ts";
+import {
+  createPaperChart,
+  listInitialOptions,
+  listSeriesNames,
+} from "../../../reports/files/chart-labels.ts";
+import { nameCharts } from "../../../reports/files/chart-names.ts";
 import { formatChartPointsCsv } from "../../../reports/files/chart-points.ts";
+import type { DrawnChart } from "../../../reports/files/draw-charts.ts";
 import { parseResult, type Result } from "../../../reports/model/result.ts";
 import type { ChartPaths } from "../../../reports/model/written-files.ts";
 import type { ChartSpec } from "../../../reports/page/chart-spec.ts";
@@ -26,27 +33,51 @@ const EXAMPLE = `
 Examples:
   $ ringbench charts results/values --out paper/
   $ ringbench charts results/values --out paper/ --figure "Write amplification" --width 178mm
+  $ ringbench charts results/values --out paper/ --only percentile --label "lsm=Our engine"
 
 Each chart is written as SVG, PDF and CSV (line, setting, median, lowest, highest, problem).
+Each file has a name that says what it shows, and a copy with a short name such as sweep-1.pdf.
 In a two-column paper, a column is about 85 mm wide and the full page 178 mm.`;
 
 interface ChartsFlags {
   readonly out: string;
   readonly width: string;
+  readonly height?: string;
   /** Name or title of the metric to chart. */
   readonly figure?: string;
+  readonly only?: string;
+  readonly xLabel?: string;
+  readonly yLabel?: string;
+  readonly label?: string[];
+  readonly font?: string;
   readonly json?: true;
+}
+
+interface NamedChart {
+  readonly spec: ChartSpec;
+  /** The file name, without an extension. */
+  readonly name: string;
 }
 
 export function createChartsCommand(context: CliContext): Command {
   return new Command("charts")
     .argument("<result>", "a result folder, or its JSON file")
     .requiredOption("--out <dir>", "output folder")
-    .option("--width <mm>", "width of each chart", "85mm")
     .option(
       "--figure <name>",
       'chart only this metric, by name or title: p99, "Write amplification"',
     )
+    .option("--only <text>", "write only the charts whose file name contains this text")
+    .option("--width <mm>", "width of each chart", "85mm")
+    .option("--height <mm>", "height of each chart (default: as its content needs)")
+    .option("--x-label <text>", "title of the horizontal axis")
+    .option("--y-label <text>", "title of the vertical axis")
+    .option(
+      "--label <name=text>",
+      "label of a line or bar; may be repeated",
+      (value: string, previous: string[] = []) => [...previous, value],
+    )
+    .option("--font <family>", "an installed font (default: Helvetica, Arial or Liberation Sans)")
     .option("--json", "print the file paths as one JSON document")
     .addHelpText("after", EXAMPLE)
     .action((resultPath: string, flags: ChartsFlags) => writeCharts(context, resultPath, flags));
@@ -57,35 +88,118 @@ async function writeCharts(
   resultPath: string,
   flags: ChartsFlags,
 ): Promise<void> {
-  const widthMm = parseNumber("--width", flags.width.replace(/\s*mm$/, ""), { min: 40, max: 1000 });
+  const widthMm = parseMillimetres("--width", flags.width, 40);
+  const heightMm =
+    flags.height === undefined ? undefined : parseMillimetres("--height", flags.height, 20);
   checkFolder("--out", flags.out);
-  const file = resolveResultFile(resultPath);
+  const charts = listCharts(resolveResultFile(resultPath), flags);
+  const series = parseSeriesLabels(flags.label ?? [], charts);
+  const labels = { xTitle: flags.xLabel, yTitle: flags.yLabel, series };
+  const drawing = await import("../../../reports/files/draw-charts.ts");
+  const { font } = flags;
+  if (font !== undefined && !(await drawing.isFontInstalled(font))) {
+    const hint = "install it, or name an installed family (`fc-list : family` lists them)";
+    throw new UsageError(`--font ${quoteInput(font)} is not installed: ${hint}`);
+  }
+  const labelled = charts.map(({ spec }) => createPaperChart(spec, labels));
+  const drawn = await drawing.drawCharts(labelled, { widthMm, heightMm, font });
+  const paths = saveCharts(flags.out, charts, drawn);
+  const lines = flags.json ? [JSON.stringify(paths)] : [...paths.files, ...paths.namedFiles];
+  context.out(`${lines.join("\n")}\n`);
+  for (const warning of listWarnings(charts, drawn, drawing.PLOT_SHARE_MIN)) context.warn(warning);
+}
+
+function parseMillimetres(flag: string, text: string, min: number): number {
+  return parseNumber(flag, text.replace(/\s*mm$/, ""), { min, max: 1000 });
+}
+
+/** Returns the charts that the flags select. Throws UsageError if there are none. */
+function listCharts(file: string, { figure, only = "" }: ChartsFlags): NamedChart[] {
   const result = parseResult(readInput(file), file);
-  const all = reportCharts([result]);
   // Comparison charts are interactive (the reader picks the two sides), so they are not exported.
-  const drawable = all.filter(({ kind }) => kind !== "compare");
+  const drawable = reportCharts([result]).filter(({ kind }) => kind !== "compare");
   if (drawable.length === 0) {
     throw new UsageError(`${file} has no charts: it contains no measurements`);
   }
-  const specs =
-    flags.figure === undefined ? drawable : selectCharts(flags.figure, drawable, result);
-  const { drawCharts } = await import("../../../reports/files/draw-charts.ts");
-  const options = specs.map((spec) => {
-    return "choices" in spec ? spec.choices.map(({ initial }) => initial) : [];
+  const specs = figure === undefined ? drawable : selectCharts(figure, drawable, result);
+  const names = nameCharts(specs, result);
+  const charts = specs.map((spec, index) => ({ spec, name: names[index]! }));
+  const selected = charts.filter(({ spec, name }) => {
+    return [name, spec.id].some((fileName) => fileName.includes(only.toLowerCase()));
   });
-  const drawn = await drawCharts(specs, options, widthMm);
-  fs.mkdirSync(flags.out, { recursive: true });
-  const paths = drawn.flatMap(({ svg, pdf }, i) => {
-    const contents = { svg, pdf, csv: formatChartPointsCsv(specs[i]!, options[i]!) };
-    return Object.entries(contents).flatMap(([extension, content]) => {
-      if (content === undefined) return [];
-      const target = path.join(flags.out, `${specs[i]!.id}.${extension}`);
-      saveDerivedFile(target, content);
-      return [target];
-    });
+  if (selected.length > 0) return selected;
+  const hint = `use a part of ${names.join(", ")}`;
+  throw new UsageError(`--only ${quoteInput(only)} matches no chart: ${hint}`);
+}
+
+/** A name may contain `=` itself, so each argument is matched against the known names. */
+function parseSeriesLabels(args: readonly string[], charts: readonly NamedChart[]) {
+  const names = [...new Set(charts.flatMap(({ spec }) => listSeriesNames(spec)))];
+  const longestFirst = names.toSorted((a, b) => b.length - a.length);
+  const labels = args.map((arg) => {
+    const name = longestFirst.find((candidate) => arg.startsWith(`${candidate}=`));
+    if (name !== undefined) return [name, arg.slice(name.length + 1)] as const;
+    const hint = `write NAME=TEXT, where NAME is one of ${JSON.stringify(names).slice(1, -1)}`;
+    throw new UsageError(`--label ${quoteInput(arg)} names no line or bar: ${hint}`);
   });
-  const document: ChartPaths = { files: paths };
-  context.out(flags.json ? `${JSON.stringify(document)}\n` : `${paths.join("\n")}\n`);
+  return new Map(labels);
+}
+
+/** Writes each file twice, because papers and scripts refer to the names of earlier releases. */
+function saveCharts(
+  dir: string,
+  charts: readonly NamedChart[],
+  drawn: readonly DrawnChart[],
+): ChartPaths {
+  const paths = { files: [] as string[], namedFiles: [] as string[] };
+  fs.mkdirSync(dir, { recursive: true });
+  for (const [index, { spec, name }] of charts.entries()) {
+    const { svg, pdf } = drawn[index]!;
+    const csv = formatChartPointsCsv(spec, listInitialOptions(spec));
+    for (const [extension, content] of Object.entries({ svg, pdf, csv })) {
+      if (content === undefined) continue;
+      const file = path.join(dir, `${spec.id}.${extension}`);
+      const namedFile = path.join(dir, `${name}.${extension}`);
+      saveDerivedFile(file, content);
+      saveDerivedFile(namedFile, content);
+      paths.files.push(file);
+      paths.namedFiles.push(namedFile);
+    }
+  }
+  return paths;
+}
+
+function listWarnings(
+  charts: readonly NamedChart[],
+  drawn: readonly DrawnChart[],
+  plotShareMin: number,
+): string[] {
+  const warnings: string[] = [];
+  const warn = (isAffected: (chart: DrawnChart) => boolean, problem: string, hint: string) => {
+    const [first, ...others] = charts.filter((_, index) => isAffected(drawn[index]!));
+    const more = others.length === 0 ? "" : ` and ${others.length} more`;
+    if (first !== undefined) warnings.push(`warning: ${problem} in ${first.name}${more}: ${hint}`);
+  };
+  const missing = [...new Set(drawn.flatMap((chart) => chart.missingCharacters))].map((text) => {
+    return `${text} (U+${text.codePointAt(0)!.toString(16).toUpperCase().padStart(4, "0")})`;
+  });
+  const labelFlags = "--label, --x-label or --y-label";
+  warn(
+    ({ missingCharacters }) => missingCharacters.length > 0,
+    `the font lacks ${missing.join(", ")}`,
+    `install a font that has them and name it with --font, or replace them with ${labelFlags}`,
+  );
+  warn(
+    ({ isShortened }) => isShortened,
+    "text was shortened",
+    `set shorter text with ${labelFlags}, or raise --width or --height`,
+  );
+  warn(
+    ({ plotShare }) => plotShare < plotShareMin,
+    `the plot has less than ${100 * plotShareMin} % of the area`,
+    `raise --width or --height, or set shorter text with ${labelFlags}`,
+  );
+  return warnings;
 }
 
 /**

@@ -3,8 +3,9 @@
 
 import type { ChartData, ChartOptions, Scale } from "chart.js";
 import type { BarChart, ChartTheme, HeatChart, HeatMap } from "../chart-spec.ts";
+import { buildAxis, getChartFont, measureTextPx } from "./axes.ts";
 import { formatBarLabel, wrapLabel } from "./label-lines.ts";
-import { buildAxis, formatChartValue, formatTick, getSlotColour } from "./lines.ts";
+import { formatChartValue, formatTick, getSlotColour } from "./lines.ts";
 import type { LiveChart } from "./page.ts";
 
 export function buildBarData(liveChart: LiveChart, theme: ChartTheme): ChartData<"bar"> {
@@ -31,6 +32,8 @@ export function buildBarOptions(liveChart: LiveChart, theme: ChartTheme): ChartO
   const format = (value: number) => formatChartValue(value, y);
   const ticks = {
     color: theme.muted,
+    maxRotation: 0,
+    autoSkipPadding: 12,
     callback: (value: number | string) => formatTick(Number(value), y),
   };
   const highest = Math.max(...bars.map((bar) => Math.max(bar.high, bar.predicted ?? 0)));
@@ -46,14 +49,19 @@ export function buildBarOptions(liveChart: LiveChart, theme: ChartTheme): ChartO
     const charsMax = Math.max(12, Math.floor((0.45 * this.chart.width) / charPx));
     return wrapLabel(formatBarLabel(bars[Number(index)]!), charsMax);
   }
+  // Leaves space for the value at the end of the longest bar.
+  const afterDataLimits = (scale: Scale) => {
+    const valuePx =
+      14 + Math.max(...bars.map(({ value }) => measureTextPx(scale.ctx, format(value))));
+    scale.max = (highest || 1) / Math.max(0.3, 1 - valuePx / scale.maxWidth);
+  };
   return {
     indexAxis: "y",
     animation: false,
     maintainAspectRatio: false,
     layout: { padding: { right: 8 } },
     scales: {
-      // Leave space for the value at the end of the longest bar.
-      x: buildAxis(theme, title, { min: 0, suggestedMax: highest * 1.12, ticks }),
+      x: buildAxis(theme, title, { min: 0, afterDataLimits, ticks }),
       y: buildAxis(theme, "", {
         grid: { display: false },
         ticks: { color: theme.text, autoSkip: false, callback: wrapTickLabel },
@@ -73,7 +81,7 @@ export function drawBarMarks(liveChart: LiveChart, theme: ChartTheme): void {
   const elements = liveChart.chart.getDatasetMeta(0).data;
   const toPixel = (value: number) => scales.x!.getPixelForValue(value);
   ctx.save();
-  ctx.font = "12px system-ui, sans-serif";
+  ctx.font = getChartFont();
   ctx.textBaseline = "middle";
   ctx.strokeStyle = theme.text;
   ctx.lineWidth = 1.5;

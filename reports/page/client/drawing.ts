@@ -3,6 +3,7 @@
 
 import type { ChartConfiguration, Plugin } from "chart.js";
 import type { ChartSpec, ChartTheme } from "../chart-spec.ts";
+import { getChartFont } from "./axes.ts";
 import {
   buildBarData,
   buildBarOptions,
@@ -85,7 +86,7 @@ function shadeWarmup(live: LiveChart, theme: ChartTheme): void {
   chart.ctx.fillStyle = theme.shade;
   chart.ctx.fillRect(left, top, to - left, bottom - top);
   chart.ctx.fillStyle = theme.muted;
-  chart.ctx.font = "11px system-ui, sans-serif";
+  chart.ctx.font = getChartFont();
   chart.ctx.textBaseline = "top";
   if (to - left > 60) chart.ctx.fillText("warm-up", left + 6, top + 5);
   chart.ctx.restore();

@@ -13,7 +13,8 @@ import type {
   TooltipItem,
 } from "chart.js";
 import type { ChartSeries, ChartTheme, ChartUnit, LineChart } from "../chart-spec.ts";
-import { wrapLabel } from "./label-lines.ts";
+import { buildAxis, measureTextPx, placeTicks } from "./axes.ts";
+import { formatSeriesLabel, shortenText } from "./label-lines.ts";
 import {
   buildLaneDataset,
   buildLaneScales,
@@ -96,6 +97,13 @@ export function getShownUnit({ spec, chosen }: LiveChart): ChartUnit {
   return units?.[chosen[0]!] ?? y;
 }
 
+export const DASH_PATTERNS = {
+  solid: [],
+  dashed: [7, 4],
+  dotted: [2, 3],
+  "dash-dotted": [9, 3, 2, 3],
+};
+
 function buildLineDataset(line: ChartSeries, theme: ChartTheme): ChartDataset<"line", Point[]> {
   const data: Point[] = [];
   for (let i = 0; i < line.points.length; i += 2) {
@@ -103,19 +111,13 @@ function buildLineDataset(line: ChartSeries, theme: ChartTheme): ChartDataset<"l
     data.push({ x: line.points[i]!, y });
   }
   const colour = getSlotColour(theme, line.slot);
-  const dashes = {
-    solid: [],
-    dashed: [7, 4],
-    dotted: [2, 3],
-    "dash-dotted": [9, 3, 2, 3],
-  };
   return {
     label: formatSeriesLabel(line),
     data,
     borderColor: colour,
     backgroundColor: colour,
     borderWidth: 2,
-    borderDash: dashes[line.dash],
+    borderDash: DASH_PATTERNS[line.dash],
     pointRadius: 0,
     pointHitRadius: 8,
     tension: 0,
@@ -138,15 +140,6 @@ export function buildLineData(live: LiveChart, theme: ChartTheme): ChartData<"li
       ...lines,
       ...getShownLanes(live).map((lane, index) => buildLaneDataset(theme, lane, index)),
     ],
-  };
-}
-
-export function buildAxis(theme: ChartTheme, title: string | string[], overrides: Axis): Axis {
-  return {
-    grid: { color: theme.grid, tickColor: theme.grid },
-    border: { color: theme.grid },
-    title: { display: title !== "", text: title, color: theme.muted },
-    ...overrides,
   };
 }
 
@@ -187,9 +180,7 @@ function buildXAxis(live: LiveChart, theme: ChartTheme): Axis {
       autoSkip: false,
       callback: (x) => formatPercentileTick(Number(x)),
     },
-    afterBuildTicks: (scale: Scale) => {
-      scale.ticks = tickPositions.map((value) => ({ value }));
-    },
+    afterBuildTicks: (scale: Scale) => placeTicks(scale, tickPositions, formatPercentileTick),
   });
 }
 
@@ -198,6 +189,7 @@ function buildSweepAxis({ x, xScale }: LineChart, theme: ChartTheme): Axis {
   const { isLog, ticks, texts } = xScale!;
   const [first, last] = [ticks[0]!, ticks.at(-1)!];
   const margin = isLog ? (last / first) ** 0.04 : (last - first) * 0.04;
+  const format = (value: number | string) => texts[ticks.indexOf(Number(value))] ?? "";
   return buildAxis(theme, x!, {
     type: isLog ? "logarithmic" : "linear",
     min: isLog ? first / margin : first - margin,
@@ -205,31 +197,26 @@ function buildSweepAxis({ x, xScale }: LineChart, theme: ChartTheme): Axis {
     ticks: {
       color: theme.muted,
       maxRotation: 0,
-      autoSkipPadding: 10,
-      callback: (value) => texts[ticks.indexOf(Number(value))] ?? "",
+      autoSkip: false,
+      callback: format,
     },
-    afterBuildTicks: (scale: Scale) => {
-      scale.ticks = ticks.map((value) => ({ value }));
-    },
+    afterBuildTicks: (scale: Scale) => placeTicks(scale, ticks, format),
   });
 }
 
-/** The number of characters of a y axis title that fit the height of the shortest chart. */
-const TITLE_CHARS = 22;
+function getYTitle(live: LiveChart): string {
+  const spec = live.spec as LineChart;
+  if (spec.units !== undefined) return spec.choices[0]!.options[live.chosen[0]!]!;
+  if (spec.y === "rate") return "operations per second";
+  if (spec.y === "nanoseconds") return "latency";
+  if (spec.y === "percent") return "% of operations";
+  // The other units do not say what was measured, and an exported chart has no heading.
+  return spec.title.replace(" over time", "");
+}
 
 function buildYAxis(live: LiveChart, theme: ChartTheme): Axis {
   const spec = live.spec as LineChart;
   const unit = getShownUnit(live);
-  const titles = {
-    rate: "operations per second",
-    nanoseconds: "latency",
-    bytes: "bytes",
-    percent: "% of operations",
-    times: "",
-    count: "",
-  };
-  const option = spec.units && spec.choices[0]!.options[live.chosen[0]!];
-  const title = option === undefined ? titles[unit] : wrapLabel(option, TITLE_CHARS);
   // A log axis has a tick at every power of ten and, if it spans at most three decades, also at 2
   // and 5 times each power. If fewer than two of those are visible, it keeps as many of the default
   // ticks as fit.
@@ -266,7 +253,7 @@ function buildYAxis(live: LiveChart, theme: ChartTheme): Axis {
       : { min: 0, suggestedMax: high, ...(isBoundedPercent ? { max: 104 } : { grace: "4%" }) };
   // Use a power of two as the step for bytes; Chart.js would choose a round decimal number.
   const stepSize = 2 ** Math.ceil(Math.log2(Math.max(1, high / 6)));
-  return buildAxis(theme, title, {
+  return buildAxis(theme, getYTitle(live), {
     type: live.yLog ? "logarithmic" : "linear",
     ...range,
     ticks: {
@@ -286,9 +273,13 @@ function buildYAxis(live: LiveChart, theme: ChartTheme): Axis {
  * them.
  */
 function buildLegendLabels(chart: LiveChart["chart"]): LegendItem[] {
+  // The line sample and the padding of an item take 60 pixels.
+  const fits = (text: string) => measureTextPx(chart.ctx, text) <= chart.width - 60;
   return Chart.defaults.plugins.legend.labels.generateLabels(chart).flatMap((item) => {
     const dataset = chart.data.datasets[item.datasetIndex!] as ChartDataset<"line">;
-    return getDatasetLane(dataset) ? [] : [{ ...item, lineDash: dataset.borderDash as number[] }];
+    if (getDatasetLane(dataset)) return [];
+    const text = shortenText(item.text, fits);
+    return [{ ...item, text, lineDash: dataset.borderDash as number[] }];
   });
 }
 
@@ -351,12 +342,6 @@ function getMarker(slot: number): { style: PointStyle; rotation: number; isHollo
   const styles: PointStyle[] = ["circle", "triangle", "rect", "triangle", "rectRot"];
   const rotation = slot % 5 === 3 ? 180 : 0;
   return { style: styles[slot % 5]!, rotation, isHollow: slot % 10 >= 5 };
-}
-
-/** Returns a legend label that explains any crosses, since an exported image has no caption. */
-function formatSeriesLabel({ label, problems = {} }: ChartSeries): string {
-  const kinds = [...new Set(Object.values(problems).map(({ kind }) => kind))];
-  return kinds.length === 0 ? label : `${label} (×: ${kinds.join(", ")})`;
 }
 
 /** Whether the chart has lines of several stores, which need markers. */
@@ -434,20 +419,29 @@ export function drawLegendMarkers(live: LiveChart, theme: ChartTheme): void {
   const { chart } = live;
   const { legend, ctx } = chart;
   const lines = getShownSeries(live);
-  if (legend === undefined || !hasMarkers(lines)) return;
+  if (!legend?.options.display || !hasMarkers(lines)) return;
   // `legendHitBoxes` is undocumented, but Chart.js has no public API for the item positions.
   const boxes = (legend as unknown as { legendHitBoxes: DOMRect[] }).legendHitBoxes;
   legend.legendItems!.forEach(({ datasetIndex }, index) => {
     const { slot } = lines[datasetIndex!]!;
     const box = boxes[index];
     if (box === undefined || slot < 0 || !chart.isDatasetVisible(datasetIndex!)) return;
-    const { style, rotation, isHollow } = getMarker(slot);
-    ctx.save();
-    ctx.strokeStyle = getSlotColour(theme, slot);
-    ctx.fillStyle = isHollow ? theme.background : getSlotColour(theme, slot);
-    ctx.lineWidth = 1.5;
-    const point = { pointStyle: style, rotation, radius: 3.5, borderWidth: 1.5 };
-    Chart.helpers.drawPoint(ctx, point, box.left + 15, box.top + box.height / 2);
-    ctx.restore();
+    drawMarker(ctx, theme, slot, { x: box.left + 15, y: box.top + box.height / 2 });
   });
+}
+
+export function drawMarker(
+  ctx: CanvasRenderingContext2D,
+  theme: ChartTheme,
+  slot: number,
+  { x, y }: { x: number; y: number },
+): void {
+  const { style, rotation, isHollow } = getMarker(slot);
+  ctx.save();
+  ctx.strokeStyle = getSlotColour(theme, slot);
+  ctx.fillStyle = isHollow ? theme.background : getSlotColour(theme, slot);
+  ctx.lineWidth = 1.5;
+  const point = { pointStyle: style, rotation, radius: 3.5, borderWidth: 1.5 };
+  Chart.helpers.drawPoint(ctx, point, x, y);
+  ctx.restore();
 }

@@ -48,7 +48,8 @@ test("--figure selects another metric, and suggests a name for a misspelt one", 
   const args = ["charts", file, "--out", path.join(dir, "paper"), "--figure"];
   expect(await cli(...args, "Peak memory", "--json")).toMatchObject({ exit: 0 });
   const names = ["csv", "pdf", "svg"].map((extension) => `sweep-1-peak-memory.${extension}`);
-  expect(fs.readdirSync(path.join(dir, "paper")).toSorted()).toEqual(names);
+  const named = names.map((name) => name.replace(/.*\./, "peak-memory-by-value-size-workloada."));
+  expect(fs.readdirSync(path.join(dir, "paper")).toSorted()).toEqual([...named, ...names]);
   const points = fs.readFileSync(path.join(dir, "paper", names[0]!), "utf8");
   expect(points).toContain("hashlog,64,209715000,");
   const { exit, err } = await cli(...args, "Peak memry");
