@@ -24,7 +24,7 @@ const MARGIN_PX = 2;
 const SAMPLE_PX = 26;
 const COLUMN_GAP_PX = 10;
 const BAR_PX = 13;
-const LANE_PX = 26;
+const LANE_PX = 30;
 /** The approximate height of the x axis with its title. */
 const X_AXIS_PX = 34;
 /** Labels stand beside their bars if they take at most this share of the width. */
@@ -211,7 +211,7 @@ function drawLabelsInPlot(live: LiveChart, theme: ChartTheme, barLabels: string[
   });
   getShownLanes(live).forEach(({ label }, index) => {
     const text = shortenText(label, (line) => measureTextPx(ctx, line) <= chartArea.width - 6);
-    drawTextLines(ctx, theme, [text], left, scales.lanes!.getPixelForValue(index) - 10);
+    drawTextLines(ctx, theme, [text], left, scales.lanes!.getPixelForValue(index) - 9.5);
   });
 }
 
