@@ -5,6 +5,8 @@ import path from "node:path";
 import { LOGGED_VALUE_BYTES_MAX } from "../../../engines/storage/record.ts";
 import { formatBytes } from "../../../reports/text/format.ts";
 import { DEFAULT_COMPRESSION_RATIO } from "../../../workloads/buffers.ts";
+import { YCSB_THETA } from "../../../workloads/generators/zipfian.ts";
+import { quoteInput } from "../../../workloads/nearest.ts";
 import { TRACE } from "../../../workloads/patterns/trace.ts";
 import { OperationKind } from "../../../workloads/workload.ts";
 import { buildTraffic, type Traffic } from "../../plan/traffic.ts";
@@ -238,8 +240,16 @@ function parsePercentage(flag: string, text: string): number {
   return percent;
 }
 
+/** Accepts an exponent, or a name of YCSB's `requestdistribution`. */
 function parseSkew(text: string): number | "latest" {
-  return text === "latest" ? text : parseNumber("--skew", text, { min: 0, max: 10 });
+  if (!/^[a-z]/i.test(text)) return parseNumber("--skew", text, { min: 0, max: 10 });
+  if (text === "zipfian") return YCSB_THETA;
+  if (text === "uniform") return 0;
+  if (text === "latest") return text;
+  throw new UsageError(
+    `unknown --skew ${quoteInput(text)}; expected zipfian, uniform, latest, or an exponent ` +
+      "such as 0.8",
+  );
 }
 
 /**

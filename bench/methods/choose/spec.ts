@@ -28,7 +28,7 @@ const OWN_FIELDS: readonly Field[] = [
   { flag: "--scan-length <n>", text: "records per scan (default: 50)" },
   { flag: "--key <bytes>", text: "size of a key (default: 16)" },
   { flag: "--value <bytes>", text: "size of a value", default: "400" },
-  { flag: "--skew <n>", text: "zipfian exponent (0: uniform), or latest (default: 0.99)" },
+  { flag: "--skew <n>", text: "uniform, latest, or a Zipf exponent (default: zipfian, which is 0.99)" },
   { flag: "--like <workload>", text: "start from a YCSB mix: workloada to workloadf" },
   { flag: "--trace <file>", text: "replay your own operations from CSV: operation,key,size" },
   { flag: "--data <bytes>", text: "total size of keys and values (default: 256MB)" },

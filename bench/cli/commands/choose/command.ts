@@ -1,10 +1,10 @@
 // `ringbench choose`: recommends an engine for the user's workload, with supporting measurements.
 // This file contains only what `--help` needs; the rest is in action.ts.
 
-import { Command } from "commander";
+import { Command, Option } from "commander";
 import { CHOOSE_FIELDS } from "../../../methods/choose/spec.ts";
 import { WITH_CODE } from "../../../spec/fields.ts";
-import type { Exit } from "../../../system/usage.ts";
+import { type Exit, UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
 import { addFields, DRY_RUN, KEEP, SAVE } from "../../flags/spec-flags.ts";
 import type { NextCommand } from "../../program.ts";
@@ -22,6 +22,11 @@ Lists of values, such as 400,4KiB, produce one recommendation for each combinati
 Unassigned operations are reads, or updates if --reads is given. The default mix is 50% of each.
 --need takes operations, read p99, write p99, cpu, memory, disk, open or any metric, and < or >.`;
 
+/** Users of caches look for `--ttl`; the flag exists only to give them this answer. */
+const NO_EXPIRY =
+  "--ttl is not supported, because no engine expires keys; model expiry as deletes of the oldest " +
+  "records, such as --inserts 10% --deletes 10%";
+
 export function createChooseCommand(
   context: CliContext,
   done: (next: Exit | NextCommand) => void,
@@ -38,8 +43,10 @@ export function createChooseCommand(
     .option("--out <dir>", "write the report to this folder")
     .option("--json", "print the result as one JSON document");
   return addFields(command, all.slice(withCodeIndex + 1))
+    .addOption(new Option("--ttl [time]", "not supported: no engine expires keys").hideHelp())
     .addHelpText("after", EXAMPLE)
     .action(async (file: string | undefined) => {
+      if (command.opts().ttl !== undefined) throw new UsageError(NO_EXPIRY);
       const { runChooseCommand, readSavedChooseCommand } = await import("./action.ts");
       done(
         file === undefined

@@ -32,6 +32,15 @@ test("a dry run of choose starts no server, runs no trial and writes no files", 
   expect([start.mock.calls, fake.trials, fs.readdirSync(dir)]).toEqual([[], [], []]);
 });
 
+test("--skew takes YCSB's names of distributions, which override that of --like", async () => {
+  const args = ["--engines", "lsm", "--like", "workloadd", "--skew", "zipfian,uniform,latest,0.5"];
+  const { out } = await cliWith(createFakeExecutor(), "choose", ...args, "--dry-run", "--json");
+  const runs: PlannedRun[] = JSON.parse(out).runs;
+  expect(
+    runs.map(({ workload: { properties } }) => properties.requestdistribution ?? properties.skew),
+  ).toEqual(["0.99", "0", "latest", "0.5"]);
+});
+
 test("a dry run rejects a malformed address", async () => {
   const args = ["--engines", "lsm", "--store", "nonsense", "--dir", newDir(), "--dry-run"];
   const { exit, err } = await cliWith(createFakeExecutor(), "choose", ...SMALL, ...args);
