@@ -36,7 +36,7 @@ export interface ChooseSpec {
   readonly key?: OneOrMore<string | number> | undefined;
   /** --value <bytes>: size of a value (default: 400) */
   readonly value?: OneOrMore<string | number> | undefined;
-  /** --skew <n>: zipfian exponent (0: uniform), or latest (default: 0.99) */
+  /** --skew <n>: uniform, latest, or a Zipf exponent (default: zipfian, which is 0.99) */
   readonly skew?: OneOrMore<string | number> | undefined;
   /** --like <workload>: start from a YCSB mix: workloada to workloadf */
   readonly like?: OneOrMore<string | number> | undefined;
@@ -65,8 +65,10 @@ export interface ChooseSpec {
   readonly store?: OneOrMore<string | number> | undefined;
   /** --setting <engine.name=value>: a setting of one engine; repeatable */
   readonly setting?: OneOrMore<string | number> | undefined;
-  /** --seconds <n>: approximate time to run after loading (default: 120) */
+  /** --seconds <n>: approximate time for the trials of each answer (default: 120) */
   readonly seconds?: OneOrMore<string | number> | undefined;
+  /** --deadline <time>: limit the total time, such as 5min, and give the best answer so far */
+  readonly deadline?: OneOrMore<string | number> | undefined;
   /** --with-code: embed the code of your own engines and compaction policies in the result */
   readonly withCode?: boolean | undefined;
   /**

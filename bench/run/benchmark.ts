@@ -63,6 +63,8 @@ export interface PlanDescription {
    * from the progress alone.
    */
   readonly estimatedMs: number;
+  /** Receives each estimate of the remaining time, and returns the one to report instead. */
+  readonly reviewEstimate?: (remainingMs: number) => number;
   /** The number of measured runs; absent if it depends on their results. */
   readonly runs?: number | undefined;
   /** A few lines that are shown before measuring, and in a dry run. */

@@ -138,10 +138,10 @@ async function measure<Details>(
   const journal = resume?.journal;
   const scheduler = createScheduler(benchmark, session, { environment, journal, onState });
 
-  const { summary, runs, estimatedMs } = await benchmark.describe(scheduler);
+  const { summary, runs, estimatedMs, reviewEstimate } = await benchmark.describe(scheduler);
   for (const message of summary) emit({ type: "info", message });
   emit({ type: "plan", ...(runs !== undefined && { runCount: runs }) });
-  scheduler.begin(estimatedMs);
+  scheduler.begin(estimatedMs, reviewEstimate);
   const measurement = await benchmark.measure(scheduler);
 
   const result = await assembleResult(benchmark, measurement, session, {

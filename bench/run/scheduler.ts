@@ -130,9 +130,12 @@ export class Scheduler {
   }
 
   /** Starts the estimate of the remaining time, which covers all later schedules. */
-  begin(totalMs: number): void {
+  begin(totalMs: number, review = (remainingMs: number) => remainingMs): void {
     const { clock, emit } = this.#options;
-    this.#meter.begin(new RemainingTime(clock, emit), totalMs);
+    const remaining = new RemainingTime(clock, (event) => {
+      emit({ ...event, remainingMs: review(event.remainingMs) });
+    });
+    this.#meter.begin(remaining, totalMs);
   }
 
   /** Rejects only if one of the schedule's callbacks fails. Only one schedule may run at a time. */

@@ -92,6 +92,8 @@ export const choiceRowSchema = z.object({
   wishes: z.array(evaluatedRequirementSchema).optional(),
   /** Why the engine did not complete the measurement. */
   failure: z.string().optional(),
+  /** The deadline stopped the engine's load. It has a `failure`, but may be the best engine. */
+  notMeasured: z.literal(true).optional(),
 });
 
 /** The throughput of an engine under one memory limit. */
@@ -140,6 +142,13 @@ const sizesSchema = z.object({
 /** The sizes that the user requested (`asked`), and the smaller ones that were measured. */
 export const scaleSchema = z.object({ asked: sizesSchema, measured: sizesSchema });
 
+/** What `--deadline` has cut from the measurement of an answer. */
+export const deadlineNoteSchema = z.object({
+  text: z.string(),
+  /** The deadline that would probably give a complete answer; absent if this one is complete. */
+  secondsNeeded: z.number().positive().optional(),
+});
+
 /** A "choice" is the engine recommendation for one workload. */
 export const choiceSchema = z.object({
   answer: z.object({
@@ -176,6 +185,8 @@ export const choiceSchema = z.object({
    * Present if the requested data size was scaled down. All metrics describe the smaller store.
    */
   scale: scaleSchema.optional(),
+  /** Present if a deadline cut the measurement short. */
+  deadline: deadlineNoteSchema.optional(),
 });
 
 export type OrderedPair = z.infer<typeof pairSchema>;
@@ -186,4 +197,5 @@ export type EvaluatedRequirement = z.infer<typeof evaluatedRequirementSchema>;
 export type CurvePoint = z.infer<typeof pointSchema>;
 export type Growth = z.infer<typeof growthSchema>;
 export type Scale = z.infer<typeof scaleSchema>;
+export type DeadlineNote = z.infer<typeof deadlineNoteSchema>;
 export type Choice = z.infer<typeof choiceSchema>;

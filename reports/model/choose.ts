@@ -4,6 +4,7 @@ import { z } from "zod";
 import {
   choiceRowSchema,
   choiceSchema,
+  deadlineNoteSchema,
   pairSchema,
   scaleSchema,
   trialsNeededSchema,
@@ -35,8 +36,8 @@ const costSchema = z.object({ settings: z.number().optional(), defaults: z.numbe
 
 const tuningSchema = z.object({
   /**
-   * `as-good`: keep the defaults; `outcome` gives the reason. `not-proved`: the command was
-   * interrupted before it could confirm a gain. `failed`: the defaults could not be measured.
+   * `as-good`: keep the defaults; `outcome` gives the reason. `not-proved`: an interrupt or the
+   * deadline came before a gain was confirmed. `failed`: the defaults could not be measured.
    * `not-compared`: no profile could be measured.
    */
   verdict: z.enum(["better", "as-good", "not-proved", "failed", "not-compared"]),
@@ -75,6 +76,8 @@ const tuningSchema = z.object({
   proof: z.array(candidateSchema).readonly().optional(),
   /** Present if the requested store size was scaled down. */
   scale: scaleSchema.optional(),
+  /** Present if a deadline cut the measurement short. */
+  deadline: deadlineNoteSchema.optional(),
   /** The noise of the first stage; absent if fewer than two candidates were measured. */
   noise: z
     .object({

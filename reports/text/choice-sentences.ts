@@ -32,10 +32,8 @@ export function summariseChoices(choices: ReadonlyMap<string, Choice>): string {
     inconclusiveChoices.length === all.length
       ? ""
       : ` in ${joinWithConjunction(inconclusiveChoices.map(([name]) => name))}`;
-  const needed = inconclusiveChoices.flatMap(([, choice]) =>
-    findInconclusivePairs(choice, choice.answer.engines[0]),
-  );
-  const caveatTail = `engines may be as fast${where}: ${describeTrialsNeeded(needed)}.`;
+  const reason = explainRivals(inconclusiveChoices.map(([, choice]) => choice));
+  const caveatTail = `engines may be as fast${where}: ${reason}.`;
   const rows = all.flatMap(([, choice]) => choice.rows);
   if (first !== undefined) {
     const name = formatEngineLabel(first, rows);
@@ -68,6 +66,7 @@ export function listRecommendationNotes(choices: readonly Choice[]): string[] {
   // If the choices cover several compression ratios, their names already include the ratio.
   const [ratio, ...others] = new Set(choices.map(({ compressionRatio }) => compressionRatio));
   return [
+    ...new Set(choices.flatMap(({ deadline }) => deadline?.text ?? [])),
     // The name of the `memory` engine wrongly suggests that it persists nothing.
     ...(isMemory
       ? ["The memory engine also persists its data to disk; all keys stay in RAM."]
@@ -129,7 +128,28 @@ export function mayMeetRequirements(row: ChoiceRow): boolean {
   return row.failure === undefined && row.misses === undefined && !meetsAllRequirements(row);
 }
 
-/** Returns the other eligible engines that may be as fast as `best`. */
+/** Returns the engines that a deadline kept from being measured. */
+export function listNotMeasured(rows: readonly ChoiceRow[]): string[] {
+  return rows.filter(({ notMeasured }) => notMeasured).map(({ engine }) => engine);
+}
+
+/** Says that these engines were not measured: `lmdb and sqlite were not measured`. */
+export function describeNotMeasured(engines: readonly string[]): string {
+  return `${joinWithConjunction(engines)} ${engines.length === 1 ? "was" : "were"} not measured`;
+}
+
+/** Explains why other engines may be as fast as the leaders of these choices. */
+export function explainRivals(
+  choices: readonly Pick<Choice, "answer" | "rows" | "inconclusive">[],
+): string {
+  const pairs = choices.flatMap((each) => findInconclusivePairs(each, each.answer.engines[0]));
+  const missing = [...new Set(choices.flatMap(({ rows }) => listNotMeasured(rows)))];
+  if (missing.length === 0) return describeTrialsNeeded(pairs);
+  const others = pairs.length === 0 ? "" : `; for the others, ${describeTrialsNeeded(pairs)}`;
+  return `${describeNotMeasured(missing)}${others}`;
+}
+
+/** Returns the other engines that may be as fast as `best`: eligible ones, and unmeasured ones. */
 export function findRivalEngines(
   { rows, pairs, undecided, method }: Pick<Choice, "rows" | "pairs" | "undecided" | "method">,
   best = "",
@@ -138,13 +158,14 @@ export function findRivalEngines(
     .filter(meetsAllRequirements)
     .map(({ engine }) => engine)
     .filter((engine) => engine !== best);
-  return others.filter((engine) => {
+  const measured = others.filter((engine) => {
     const pair = pairs.find(({ faster, slower }) => faster === best && slower === engine);
     // A result without `method` was ranked by version 1 of the ranking method, which also treats a
     // lead as inconclusive if its confidence interval reaches below the equivalence margin.
     if (pair !== undefined) return method === undefined && pair.ciPercent[0] < 100 * DEFAULT_MARGIN;
     return undecided.some((names) => names.includes(engine) && names.includes(best));
   });
+  return [...measured, ...listNotMeasured(rows)];
 }
 
 /**
@@ -228,7 +249,9 @@ export function listChoiceReasons(choice: Choice): string[] {
       engine !== best &&
       undecided.some((names) => names.includes(engine) && names.includes(best ?? ""));
     const reasons = [
-      ...(failure === undefined ? [] : [`excluded: ${failure}`]),
+      ...(failure === undefined
+        ? []
+        : [`${row.notMeasured ? "not measured" : "excluded"}: ${failure}`]),
       ...misses.map((text) => `does not meet ${text}`),
       ...wishes.filter(({ verdict }) => verdict === "undecided").map(describeUndecidedRequirement),
       ...(pair === undefined ? [] : [describeLead(pair, rows)]),

@@ -3,13 +3,15 @@
 
 import type { Choice, ChoiceRow, EvaluatedRequirement } from "../../../reports/model/choice.ts";
 import {
+  describeNotMeasured,
   describeTrialsNeeded,
-  findInconclusivePairs,
+  explainRivals,
   findRivalEngines,
   formatEngineLabel,
   formatSpeedupRange,
   hasSameDurability,
   joinWithConjunction,
+  listNotMeasured,
   mayMeetRequirements,
   meetsAllRequirements,
 } from "../../../reports/text/choice-sentences.ts";
@@ -27,6 +29,15 @@ export function buildAnswer(
   const undecidedRows = rows.filter(mayMeetRequirements);
   const [best, ...others] = eligible.map(({ engine }) => engine);
   const limits = requirements.map(({ text }) => text);
+  const missing = listNotMeasured(rows);
+  const measured = rows.filter(({ failure }) => failure === undefined);
+  if (missing.length > 0 && (best === undefined || measured.length === 1)) {
+    const rest =
+      best === undefined
+        ? `and no other engine was shown to ${limits.length > 0 ? "meet the limits" : "work"}`
+        : `so ${best} could not be compared with any engine`;
+    return { engines: [], text: `Inconclusive: ${describeNotMeasured(missing)}, ${rest}.` };
+  }
   if (best === undefined) {
     return { engines: [], text: describeNoRecommendation(rows, undecidedRows, limits) };
   }
@@ -53,7 +64,7 @@ export function buildAnswer(
       ? `Recommended: ${joinWithConjunction(labels, "or")} (${rate}).`
       : `${joinWithConjunction(labels)} ${led} with ${rate}, but ` +
         `${joinWithConjunction(contenders)} may be as fast: ` +
-        `${describeTrialsNeeded(findInconclusivePairs({ rows, ...ordering }, best))}.`,
+        `${explainRivals([{ answer: { engines, text: "" }, rows, ...ordering }])}.`,
     ...(equal.length === 0 ? [] : [`${joinWithConjunction(labels)} are equally fast.`]),
     ...describeLead(eligible, ordering),
     ...(limits.length === 0

@@ -25,6 +25,8 @@ import {
 } from "./format-tuning.ts";
 import type { InstalledEngines } from "./installed.ts";
 import { describeConfig, formatTitle, type Question } from "./questions.ts";
+import type { Cuts } from "./timetable.ts";
+import type { Fit } from "./timing.ts";
 import { listResultRows } from "./trials.ts";
 import { findOutcome, formatSettingArgs, type Tuning } from "./tuning.ts";
 
@@ -34,6 +36,8 @@ export interface PreparedQuestion extends Question, Pick<InstalledEngines, "skip
   readonly profiles?: readonly EngineProfile[];
   /** Servers that are not among the engines, because a dry run does not connect to them. */
   readonly unreached?: readonly string[];
+  /** Present if the plan was shortened to meet the deadline. */
+  readonly fit?: Fit;
 }
 
 export interface AnsweredQuestion {
@@ -46,6 +50,8 @@ export interface AnsweredQuestion {
   readonly isAllFailed?: boolean;
   /** The outcome of `--try`. If present, `choice` and `rows` describe the profiles. */
   readonly tuning?: Tuning;
+  /** What the deadline has cut, which `choice.deadline` then describes. */
+  readonly cuts?: Cuts;
   /** The file in which the recommended settings were saved. */
   readonly file?: string | undefined;
 }
@@ -118,7 +124,7 @@ function listWorkloads({ asked, choice, rows, tuning }: AnsweredQuestion) {
 }
 
 function describeTunings(answers: readonly AnsweredQuestion[]): ResultInputs["answer"] {
-  const [{ asked, tuning }] = answers as readonly [AnsweredQuestion];
+  const [{ asked, choice, tuning }] = answers as readonly [AnsweredQuestion];
   const others = formatProfileLines(tuning!);
   const better = answers.filter((each) => each.tuning!.verdict === "better");
   // The report workloads whose measurements confirm a gain.
@@ -130,14 +136,14 @@ function describeTunings(answers: readonly AnsweredQuestion[]): ResultInputs["an
   if (answers.length === 1) {
     return {
       text: formatTuningAnswer(tuning!),
-      about: [...(asked.scale ? [describeScaleDown(asked.scale)] : []), ...compression],
+      about: [...listCaveats({ asked, choice }), ...compression],
       others,
       proved,
     };
   }
   const about = answers.map((each) => {
-    const scaled = each.asked.scale === undefined ? "" : ` ${describeScaleDown(each.asked.scale)}`;
-    return `${formatQuestionName(each.asked)}: ${formatTuningAnswer(each.tuning!)}${scaled}`;
+    const sentences = [formatTuningAnswer(each.tuning!), ...listCaveats(each)];
+    return `${formatQuestionName(each.asked)}: ${sentences.join(" ")}`;
   });
   return {
     text: `Tuning results of ${asked.engines[0]!.engine} for each configuration:`,
@@ -145,6 +151,17 @@ function describeTunings(answers: readonly AnsweredQuestion[]): ResultInputs["an
     others,
     proved,
   };
+}
+
+/** Says in which ways `--try` measured less than the user asked for. */
+export function listCaveats({
+  asked,
+  choice,
+}: Pick<AnsweredQuestion, "asked" | "choice">): string[] {
+  return [
+    ...(choice.deadline === undefined ? [] : [choice.deadline.text]),
+    ...(asked.scale === undefined ? [] : [describeScaleDown(asked.scale)]),
+  ];
 }
 
 /** Returns the settings that `--try` recommends, as command-line arguments. */
@@ -182,6 +199,7 @@ function createTuningDocument(answered: AnsweredQuestion): TuningDocument {
     tried: tried.candidates,
     proof: proof?.candidates,
     scale: asked.scale,
+    deadline: answered.choice.deadline,
     noise: tried.noise,
     compressionRatio: asked.compressionRatio,
     // The number of trials per candidate in each stage.

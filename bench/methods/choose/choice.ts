@@ -124,7 +124,9 @@ export function buildChoiceRow(record: EngineRecord, workload: string): ChoiceRo
   const { address } = engine.server?.store ?? {};
   const name = { engine: engine.name };
   const failure = findExclusionReason(record, workload);
-  if (failure !== undefined) return { ...name, failure };
+  if (failure !== undefined) {
+    return { ...name, failure, ...(record.notMeasured && { notMeasured: true }) };
+  }
   const rows = getWorkloadRows(starts, workload);
   const operations = sum(rows.map((row) => row.operations));
   const costs: Partial<NonNullable<Row["costs"]>> = mergeCosts(

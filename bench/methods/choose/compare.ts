@@ -4,29 +4,17 @@
 
 import type { Choice, ChoiceRow, CurvePoint } from "../../../reports/model/choice.ts";
 import { describeScaleDown } from "../../../reports/text/choice-growth.ts";
+import { describeNotMeasured, listNotMeasured } from "../../../reports/text/choice-sentences.ts";
 import { checkMemoryLimit } from "../../run/memory-limits.ts";
 import { DataDir } from "../../system/data-dir.ts";
 import { formatMegabytes } from "../../system/quantity.ts";
 import { UsageError } from "../../system/usage.ts";
 import type { AnsweredQuestion, PreparedQuestion } from "./answers.ts";
 import { buildChoice, isConclusive } from "./choice.ts";
+import { ROUNDS_MIN } from "./estimate.ts";
+import { CURVE_CUT, GROWTH_CUT, listOmissions } from "./format-timing.ts";
+import { listTrialRows, measureGrowth } from "./growth.ts";
 import {
-  estimateComparisonMs,
-  estimateLoadMs,
-  estimateTrialMs,
-  formatRoughPlan,
-  ROUNDS_MIN,
-  type TrialShape,
-} from "./estimate.ts";
-import {
-  GROWTH_DATA_BYTES_MIN,
-  GROWTH_ROUNDS,
-  listTrialRows,
-  measureGrowth,
-  SMALLER_STORE_FRACTION,
-} from "./growth.ts";
-import {
-  CURVE_ROUNDS,
   chooseShape,
   estimateLongestRoundSeconds,
   measureCurve,
@@ -35,8 +23,10 @@ import {
 } from "./measure.ts";
 import type { QuestionSettings } from "./questions.ts";
 import type { ChooseSpec } from "./spec.ts";
+import type { Cuts } from "./timetable.ts";
+import { ANSWER_ROUNDS_MIN, estimateStages, hasCurve, hasGrowth } from "./timing.ts";
 import {
-  type ComparedEngine,
+  isLocal,
   listRemaining,
   listResultRows,
   SideBySide,
@@ -44,76 +34,6 @@ import {
 } from "./trials.ts";
 
 type Options = Omit<SideBySideOptions, "dir">;
-
-export function isLocal({ server }: ComparedEngine): boolean {
-  return server === undefined;
-}
-
-/** `unreached` lists the servers that a dry run does not connect to. */
-function countEngines({ engines, unreached = [] }: PreparedQuestion): number {
-  return engines.length + unreached.length;
-}
-
-/**
- * Counts the engines and servers that still have to be loaded with records. A store kept from an
- * earlier command has `changes` once it is loaded.
- */
-function countLoads(question: PreparedQuestion): number {
-  const loaded = question.engines.filter(({ kept }) => kept?.changes !== undefined);
-  return countEngines(question) - loaded.length;
-}
-
-/** Chooses how long each trial warms up and measures. */
-export function chooseComparisonShape(question: PreparedQuestion): TrialShape {
-  const { traffic, seconds } = question;
-  return chooseShape(traffic.isWriting, seconds / ROUNDS_MIN / countEngines(question));
-}
-
-function hasGrowth({ hasGrowth, dataBytes, scale }: PreparedQuestion): boolean {
-  return hasGrowth ?? (scale !== undefined || dataBytes >= GROWTH_DATA_BYTES_MIN);
-}
-
-function estimateGrowthMs(question: PreparedQuestion): number {
-  if (!hasGrowth(question)) return 0;
-  const trialsMs = (1 + GROWTH_ROUNDS) * estimateTrialMs(chooseComparisonShape(question));
-  return (
-    question.engines.filter(isLocal).length *
-    (SMALLER_STORE_FRACTION * estimateLoadMs(question.workload) + trialsMs)
-  );
-}
-
-/** Estimates everything that `answerByComparing` does. */
-export function estimateAnswerMs(question: PreparedQuestion): number {
-  const { workload, seconds, bounds, engines } = question;
-  const trialMs = estimateTrialMs(chooseComparisonShape(question));
-  const comparisonMs = estimateComparisonMs({
-    engines: countEngines(question),
-    loads: countLoads(question),
-    loadMs: estimateLoadMs(workload),
-    trialMs,
-    seconds,
-  });
-  const curveTrials = bounds.slice(1).length * CURVE_ROUNDS * engines.filter(isLocal).length;
-  // Measuring the harness overhead takes one extra trial.
-  return comparisonMs + (1 + curveTrials) * trialMs + estimateGrowthMs(question);
-}
-
-export function formatComparisonPlan(questions: readonly PreparedQuestion[]): string {
-  const first = questions[0]!;
-  const loadingMs = questions.reduce((sum, question) => {
-    const loadsMs = countLoads(question) * estimateLoadMs(question.workload);
-    return sum + loadsMs + estimateGrowthMs(question);
-  }, 0);
-  return formatRoughPlan({
-    seconds: first.seconds,
-    // One trial is the warm-up.
-    trialsMs: (1 + ROUNDS_MIN) * estimateTrialMs(chooseComparisonShape(first)),
-    answers: questions.length,
-    engines: countEngines(first),
-    isLoaded: loadingMs === 0,
-    loadingMs,
-  });
-}
 
 async function withDataDir<T>(
   { dataParent }: QuestionSettings,
@@ -127,7 +47,7 @@ async function withDataDir<T>(
   }
 }
 
-/** Resolves to undefined if the run was interrupted before an answer was possible. */
+/** Resolves to undefined if an interrupt or the deadline came before an answer was possible. */
 export async function answerByComparing(
   question: PreparedQuestion,
   options: Options,
@@ -144,17 +64,31 @@ export async function answerByComparing(
     choice = { ...choice, answer: { ...choice.answer, text }, scale };
   }
   if (!hasGrowth(question) || options.session.signal.aborted) return { ...answered, choice };
+  const deadline = options.deadline?.startPart();
   const growth = await withDataDir(question, (dir) => {
-    return measureGrowth({ ...options, dir }, { dataBytes, rows: choice.rows, trialRows });
+    return measureGrowth(
+      { ...options, dir, deadline },
+      { dataBytes, rows: choice.rows, trialRows },
+    );
   });
+  if (deadline?.hasCut) {
+    const { clauses, isIncomplete } = answered.cuts;
+    return { ...answered, choice, cuts: { clauses: [...clauses, GROWTH_CUT], isIncomplete } };
+  }
   return { ...answered, choice: { ...choice, ...(growth && { growth }) } };
+}
+
+interface MeasuredAnswer extends AnsweredQuestion {
+  readonly cuts: Cuts;
+  readonly trialRows: readonly ChoiceRow[];
 }
 
 async function measureAnswer(
   question: PreparedQuestion,
   options: SideBySideOptions,
-): Promise<(AnsweredQuestion & { readonly trialRows: readonly ChoiceRow[] }) | undefined> {
-  const { bounds, dataBytes, seconds, requirements } = question;
+): Promise<MeasuredAnswer | undefined> {
+  const { seconds, requirements } = question;
+  const { harnessMs, curveMs, growthMs } = estimateStages(question);
   const workload = question.workload.name;
   const { session } = options;
   const run = new SideBySide(options);
@@ -162,18 +96,20 @@ async function measureAnswer(
   try {
     const measured = await measureUntilDecided(run, {
       seconds,
+      reservedMs: harnessMs + curveMs + growthMs,
       isDecided: (all, errorFraction) =>
         isConclusive(buildChoice(all, { workload, requirements, errorFraction })),
     });
     const remaining = listRemaining(records);
     const hasTooFewTrials =
-      remaining.length === 0 || remaining.some(({ starts }) => starts.length < 2);
+      remaining.length === 0 || remaining.some(({ starts }) => starts.length < ANSWER_ROUNDS_MIN);
     if (session.signal.aborted && hasTooFewTrials) {
       session.warn(
         "interrupted before every engine had completed two trials; no recommendation is possible",
       );
       return undefined;
     }
+    if (hasTooFewTrials && run.deadline?.hasCut) return undefined;
     const harness = await measureHarness(options);
     const longest = chooseShape(question.traffic.isWriting, Number.POSITIVE_INFINITY);
     const longestRoundSeconds = estimateLongestRoundSeconds(measured, options, longest);
@@ -185,23 +121,52 @@ async function measureAnswer(
       errorFraction,
       roundSeconds: longestRoundSeconds,
     });
-    const curveOptions = { workload, dataBytes, bounds: bounds.slice(1) };
-    const curve = await measureCurve(run, curveOptions).catch((error: Error) => {
-      // The answer is still valid without the curve.
-      session.warn(`cannot measure the memory curve: ${error.message}`);
-      return [];
-    });
+    const { curve, isCut } = await measureOtherLimits(run, question, options);
+    const cuts = listCuts(choice, measured.isShortened && !session.signal.aborted);
+    const clauses = [...cuts.clauses, ...(isCut ? [CURVE_CUT] : []), ...listOmissions(question)];
     const points = curve.length === 0 ? {} : { curve: [...listPoints(choice, question), ...curve] };
     return {
       asked: question,
       choice: { ...choice, ...points },
       rows: listResultRows(records, [workload]),
-      isAllFailed: listRemaining(records).length === 0,
+      isAllFailed: records.every(
+        ({ failure, notMeasured }) => failure !== undefined && !notMeasured,
+      ),
+      cuts: { ...cuts, clauses },
       trialRows: listTrialRows(records, workload),
     };
   } finally {
     run.close();
   }
+}
+
+/** Lists what the deadline has cut from the comparison itself. */
+function listCuts({ rows, starts: trials }: Choice, isShortened: boolean): Cuts {
+  const missing = listNotMeasured(rows);
+  const clauses = [
+    ...(missing.length === 0 ? [] : [describeNotMeasured(missing)]),
+    ...(isShortened ? [`the trials ended after ${trials} rounds`] : []),
+  ];
+  return { clauses, isIncomplete: missing.length > 0 || trials < ROUNDS_MIN };
+}
+
+/** `isCut` is whether the deadline came before every memory limit was measured. */
+async function measureOtherLimits(
+  run: SideBySide,
+  question: PreparedQuestion,
+  { session, deadline }: Options,
+): Promise<{ readonly curve: CurvePoint[]; readonly isCut: boolean }> {
+  if (!hasCurve(question)) return { curve: [], isCut: false };
+  const { workload, dataBytes, bounds } = question;
+  const part = deadline?.startPart();
+  const options = { workload: workload.name, dataBytes, bounds: bounds.slice(1), deadline: part };
+  const curve = await measureCurve(run, options).catch((error: Error) => {
+    // The answer is still valid without the curve.
+    session.warn(`cannot measure the memory curve: ${error.message}`);
+    return [];
+  });
+  // A missing point would look like an engine that exceeded the limit.
+  return part?.hasCut ? { curve: [], isCut: true } : { curve, isCut: false };
 }
 
 /** Rejects with UsageError for the first memory limit that is too low for any engine to open. */

@@ -74,35 +74,6 @@ export function toEstimatedRuns(
   });
 }
 
-interface RoughPlan {
-  /** The time budget that the user specified. */
-  readonly seconds: number;
-  /** Estimated duration of the minimum number of trials of one engine. */
-  readonly trialsMs: number;
-  readonly engines: number;
-  /** Number of answers to measure, each of which takes the same time. Default: 1. */
-  readonly answers?: number;
-  /** Whether all engines already have loaded stores from earlier commands. Default: false. */
-  readonly isLoaded?: boolean;
-  /** Estimated total load time for all answers, if known. */
-  readonly loadingMs?: number;
-}
-
-/** Formats the expected duration, with an explanation if it exceeds the user's time budget. */
-export function formatRoughPlan(plan: RoughPlan): string {
-  const { trialsMs, engines, answers = 1, isLoaded } = plan;
-  const seconds = plan.seconds * answers;
-  const neededMs = trialsMs * engines * answers;
-  const load = plan.loadingMs === undefined ? "time" : `about ${formatTime(plan.loadingMs)}`;
-  const loading = isLoaded ? "" : `, plus ${load} to load the data`;
-  if (neededMs <= 1000 * seconds) return `about ${formatTime(1000 * seconds)}${loading}`;
-  const prefix = answers === 1 ? "" : `${answers} configurations x `;
-  const all = `${prefix}${engines === 1 ? "1 engine" : `${engines} engines`}`;
-  const advice = engines === 1 ? "" : "; select fewer --engines to save time";
-  const minimum = `${all} x ${ROUNDS_MIN} trials take about ${formatTime(neededMs)}`;
-  return `${minimum}${loading}${advice}`;
-}
-
 /** Formats a duration with plain spaces, so that it can be searched for in logs. */
 export function formatTime(ms: number): string {
   return formatRoughly(ms).replaceAll("\u202f", " ");

@@ -67,8 +67,9 @@ export function formatTuningAnswer(tuning: Tuning): string {
   const challenger = findChallenger(tuning);
   const lead = describeLead(challenger, baseline);
   if (verdict === "not-proved") {
+    const cause = tuning.isProofCut ? "the deadline came first" : "the run was interrupted";
     return (
-      `Not confirmed, because the run was interrupted. So far, ${lead}; the best of several ` +
+      `Not confirmed, because ${cause}. So far, ${lead}; the best of several ` +
       "candidates often loses when measured again."
     );
   }
@@ -159,7 +160,7 @@ export function formatProfileLines({ tried }: Tuning): string[] {
   return tried.candidates.slice(1).map((candidate) => {
     const explanation = isUsable(candidate)
       ? candidate.why
-      : `ruled out: ${explainExclusion(candidate)}`;
+      : `${candidate.notMeasured ? "not measured" : "ruled out"}: ${explainExclusion(candidate)}`;
     return `${candidate.profiles[0]} (${candidate.engine}): ${explanation}`;
   });
 }

@@ -4,6 +4,7 @@ import type { CurvePoint } from "../../../reports/model/choice.ts";
 import { sum } from "../../agents/merge-generators.ts";
 import { mergeCosts } from "../../measure/costs.ts";
 import { type StoppingRule, stopAfter } from "../../run/scheduler.ts";
+import type { Deadline } from "./deadline.ts";
 import { countRounds, estimateTrialMs, ROUNDS_MIN, type TrialShape } from "./estimate.ts";
 import { type EngineRecord, listRemaining, SideBySide, type SideBySideOptions } from "./trials.ts";
 
@@ -28,7 +29,7 @@ export function chooseShape(isWriting: boolean, seconds: number): TrialShape {
 
 /**
  * Measures the harness overhead with one trial of the no-op engine. Resolves to undefined after an
- * interrupt.
+ * interrupt, or if the deadline leaves no time.
  */
 export async function measureHarness(
   options: SideBySideOptions,
@@ -50,7 +51,8 @@ export async function measureHarness(
  */
 const INTERIM_ERROR_FRACTION = 0.2;
 
-export type Rounds = Pick<SideBySide, "records" | "load" | "runRounds" | "estimateRoundMs">;
+export type Rounds = Pick<SideBySide, "records" | "load" | "runRounds" | "estimateRoundMs"> &
+  Partial<Pick<SideBySide, "deadline">>;
 
 export interface MeasureOptions {
   /** Whether the engines are distinguishable, so that the measurement may end early. */
@@ -59,6 +61,8 @@ export interface MeasureOptions {
   readonly seconds: number;
   /** Default: `ROUNDS_MIN`. */
   readonly roundsMin?: number;
+  /** The part of the deadline that rounds beyond the minimum leave for later work. Default: 0. */
+  readonly reservedMs?: number;
 }
 
 interface Measured {
@@ -67,33 +71,44 @@ interface Measured {
   readonly errorFraction: number;
   /** The mean duration of a round. */
   readonly roundSeconds: number;
+  /** Whether the deadline ended the rounds before they were decided or had used `seconds`. */
+  readonly isShortened: boolean;
 }
 
 /** Loads the records, and runs rounds until the time is up or the engines are distinguishable. */
 export async function measureUntilDecided(
   run: Rounds,
-  { isDecided, seconds, roundsMin }: MeasureOptions,
+  { isDecided, seconds, roundsMin, reservedMs = 0 }: MeasureOptions,
 ): Promise<Measured> {
-  const { records } = run;
+  const { records, deadline } = run;
+  await run.load();
+  const secondsLeft = ((deadline?.remainingMs ?? Number.POSITIVE_INFINITY) - reservedMs) / 1000;
+  const planRounds = (roundMs: number) => {
+    return Math.min(countRounds(seconds, roundMs, roundsMin), countRounds(secondsLeft, roundMs));
+  };
+  let isComplete = false;
   let errorFraction = 1 - INTERIM_ERROR_FRACTION;
   let roundSeconds = 0;
   let hasRunInterimAnalysis = false;
   const rule: StoppingRule = ({ rounds, roundMs }) => {
-    if (listRemaining(records).length === 0) return 0;
-    if (rounds === 0) return countRounds(seconds, run.estimateRoundMs(), roundsMin);
+    isComplete = listRemaining(records).length === 0;
+    if (isComplete) return 0;
+    if (rounds === 0) return planRounds(run.estimateRoundMs());
     roundSeconds = roundMs / 1000;
-    const plannedRounds = countRounds(seconds, roundMs, roundsMin);
+    isComplete = rounds >= countRounds(seconds, roundMs, roundsMin);
+    const plannedRounds = planRounds(roundMs);
     if (rounds >= plannedRounds) return 0;
     if (hasRunInterimAnalysis || rounds < ROUNDS_MIN || rounds < plannedRounds / 2)
       return plannedRounds - rounds;
     hasRunInterimAnalysis = true;
     if (!isDecided(records, INTERIM_ERROR_FRACTION)) return plannedRounds - rounds;
     errorFraction = INTERIM_ERROR_FRACTION;
+    isComplete = true;
     return 0;
   };
-  await run.load();
   await run.runRounds(rule);
-  return { records, errorFraction, roundSeconds };
+  const isShortened = deadline !== undefined && !isComplete;
+  return { records, errorFraction, roundSeconds, isShortened };
 }
 
 /**
@@ -120,18 +135,19 @@ interface CurveOptions {
   readonly workload: string;
   readonly dataBytes: number;
   readonly bounds: readonly { readonly memoryBytes: number; readonly cacheBytes: number }[];
+  readonly deadline?: Deadline | undefined;
 }
 
 /** Measures the throughput under each limit. Engines over a limit get no data point there. */
 export async function measureCurve(
   run: SideBySide,
-  { workload, dataBytes, bounds }: CurveOptions,
+  { workload, dataBytes, bounds, deadline }: CurveOptions,
 ): Promise<CurvePoint[]> {
   const points: CurvePoint[] = [];
   // The limits are in descending order, because an engine that exceeds one is dropped.
   for (const bound of bounds) {
     const { memoryBytes } = bound;
-    for (const [engine, samples] of await run.runWithMemoryLimit(bound, CURVE_ROUNDS)) {
+    for (const [engine, samples] of await run.runWithMemoryLimit(bound, CURVE_ROUNDS, deadline)) {
       const rows = samples.map((sample) => sample.rows.get(workload)!);
       const { deviceBytesRead } = mergeCosts(rows.flatMap(({ costs }) => costs ?? []));
       const operations = sum(rows.map((row) => row.operations));

@@ -21,14 +21,8 @@ import {
   formatQuestionName,
   type PreparedQuestion,
 } from "./answers.ts";
-import {
-  answerByComparing,
-  checkMemoryBounds,
-  chooseComparisonShape,
-  estimateAnswerMs,
-  formatComparisonPlan,
-  isLocal,
-} from "./compare.ts";
+import { answerByComparing, checkMemoryBounds } from "./compare.ts";
+import type { Deadline } from "./deadline.ts";
 import { findInstalled, type InstalledEngines } from "./installed.ts";
 import { assignKeptStores } from "./kept-engines.ts";
 import { checkDisk, scaleToFitDisk } from "./limits.ts";
@@ -41,14 +35,10 @@ import {
 } from "./questions.ts";
 import { clearServers, connectServers, listServerNames } from "./servers.ts";
 import { CHOOSE_FIELDS, type ChooseSpec } from "./spec.ts";
-import { planFirstRound, type TrialSettings } from "./trials.ts";
-import {
-  answerByTuning,
-  chooseTuningShape,
-  estimateTuningMs,
-  findProfiles,
-  formatTuningPlan,
-} from "./try.ts";
+import { Timetable } from "./timetable.ts";
+import { chooseQuestionShape, computeLowerBoundMs } from "./timing.ts";
+import { isLocal, planFirstRound, type TrialSettings } from "./trials.ts";
+import { answerByTuning, findProfiles } from "./try.ts";
 
 export interface ChooseOptions {
   /** The parent of the temporary folders for data. Default: `results`. */
@@ -79,6 +69,7 @@ interface SharedState {
   readonly options: ChooseOptions;
   readonly session: Session;
   readonly stores: KeptStores | undefined;
+  readonly timetable: Timetable;
 }
 
 export async function prepareChoose(
@@ -87,6 +78,7 @@ export async function prepareChoose(
   session: Session,
 ): Promise<Benchmark<ChooseDetails>> {
   const spec = CHOOSE_FIELDS.withDefaults<ChooseSpec>(given);
+  const timetable = new Timetable(session, spec.deadline);
   const dataParent = resolveDataFolder(session, options);
   const questions = listQuestions(given, dataParent);
   const { notes, bounds, run } = questions[0]!;
@@ -96,7 +88,7 @@ export async function prepareChoose(
   if (run.cold) checkColdCacheSupport(dataParent);
   await session.allowMemoryLimits(bounds);
   const stores = session.isDryRun ? undefined : openKeptStores(session, options.keep);
-  const shared = { spec, options, session, stores };
+  const shared = { spec, options, session, stores, timetable };
   const { prepared, skipped } = await prepareQuestions(questions, shared);
   warnIfTooFewCores(
     session,
@@ -120,9 +112,9 @@ export async function prepareChoose(
       runs: rounds.flat(),
       leftOut: skipped.map(({ engine, reason }) => `${engine}: ${reason}`),
     },
-    describe: async () => describePlan(prepared),
+    describe: async () => describePlan(prepared, timetable),
     async measure(scheduler) {
-      const { answers, failure } = await answerAll(prepared, shared, scheduler);
+      const { answers, ...problems } = await answerAll(prepared, shared, scheduler);
       const isAllAnswered = answers.length === questions.length;
       const document = answers.length === 0 ? undefined : createDocument(answers);
       const first = questions[0]!;
@@ -134,8 +126,8 @@ export async function prepareChoose(
         ...metadata,
         kind: "engines",
         seed: run.seed,
-        partial: session.signal.aborted || failure !== undefined || answers.length === 0,
-        failure,
+        partial: session.signal.aborted || problems.failure !== undefined || answers.length === 0,
+        ...problems,
         details: { document, answers, isAllAnswered },
       };
     },
@@ -165,7 +157,7 @@ async function prepareQuestions(questions: readonly Question[], shared: SharedSt
   // The estimate depends on which engines are already loaded, so the first question acquires its
   // stores now. Later questions may reuse the same stores, and acquire them only when measured.
   if (prepared[0] !== undefined) prepared[0] = await acquireStores(prepared[0], shared);
-  return { prepared, skipped: [...allSkipped.values()] };
+  return { prepared: shared.timetable.fit(prepared), skipped: [...allSkipped.values()] };
 }
 
 /** Adds the profiles for `--try`, and scales down or rejects data that does not fit on the disk. */
@@ -208,20 +200,18 @@ function deriveScale(questions: readonly PreparedQuestion[]) {
 }
 
 function toTrialSettings(question: PreparedQuestion): TrialSettings {
-  const { run, engines, workload, bounds, profiles } = question;
-  const shape = profiles ? chooseTuningShape(question) : chooseComparisonShape(question);
+  const { run, engines, workload, bounds } = question;
+  const shape = chooseQuestionShape(question);
   return { ...run, engines, workloads: [workload], shape, memoryBytes: bounds[0]?.memoryBytes };
 }
 
-function describePlan(questions: readonly PreparedQuestion[]): PlanDescription {
+function describePlan(
+  questions: readonly PreparedQuestion[],
+  timetable: Timetable,
+): PlanDescription {
   if (questions.length === 0)
     return { estimatedMs: 0, summary: ["no engines are available to measure"], details: [] };
-  const isTuning = questions[0]!.profiles !== undefined;
-  const estimatedMs = questions.reduce((sum, question) => {
-    return sum + (isTuning ? estimateTuningMs(question) : estimateAnswerMs(question));
-  }, 0);
-  const summary = [isTuning ? formatTuningPlan(questions) : formatComparisonPlan(questions)];
-  return { estimatedMs, summary, details: questions.flatMap(describeQuestion) };
+  return { ...timetable.describe(questions), details: questions.flatMap(describeQuestion) };
 }
 
 function describeQuestion(question: PreparedQuestion): string[] {
@@ -241,43 +231,62 @@ async function answerAll(
   shared: SharedState,
   scheduler: Scheduler,
 ): Promise<
-  { readonly answers: readonly AnsweredQuestion[] } & Pick<Measurement<unknown>, "failure">
+  { readonly answers: readonly AnsweredQuestion[] } & Pick<
+    Measurement<unknown>,
+    "failure" | "warnings"
+  >
 > {
-  const { session, options } = shared;
+  const { session, options, timetable } = shared;
   const answers: AnsweredQuestion[] = [];
+  const unanswered: string[] = [];
   try {
     for (const [i, question] of questions.entries()) {
       if (questions.length > 1) session.warn(`measuring ${formatQuestionName(question)}`);
       const ready = i === 0 ? question : await acquireStores(question, shared);
-      const answered = await answerOne(ready, shared, scheduler);
+      const deadline = timetable.startQuestion(questions.slice(i));
+      const answered = await answerOne(ready, shared, scheduler, deadline);
       if (answered !== undefined) {
         answers.push({ ...answered, file: await options.saveSettings?.(answered) });
         options.onAnswer?.(answers.at(-1)!);
       }
       if (session.signal.aborted) break;
+      if (answered === undefined) unanswered.push(formatQuestionName(question));
     }
   } catch (failure) {
     if (answers.length === 0 || failure instanceof UsageError) throw failure;
     return { answers, failure };
   }
-  return { answers };
+  if (unanswered.length === 0) return { answers };
+  const warning = timetable.describeUnanswered(unanswered);
+  // The warnings of a result are shown with its answers, so without any this one would be lost.
+  if (answers.length === 0) session.warn(warning);
+  return { answers, warnings: [warning] };
 }
 
-/** Resolves to undefined if the run was interrupted before an answer was possible. */
+/** Resolves to undefined if an interrupt or the deadline came before an answer was possible. */
 async function answerOne(
   question: PreparedQuestion,
   shared: SharedState,
   scheduler: Scheduler,
+  deadline: Deadline | undefined,
 ): Promise<AnsweredQuestion | undefined> {
-  const { spec, session, stores } = shared;
+  const { spec, session, stores, timetable } = shared;
   const { program = "npx ringbench" } = shared.options;
   const { engines, scale } = question;
-  const options = { ...toTrialSettings(question), session, scheduler };
+  const { onLoad } = timetable;
+  const options = { ...toTrialSettings(question), session, scheduler, deadline, onLoad };
   try {
+    if (deadline !== undefined && deadline.remainingMs < computeLowerBoundMs(question)) {
+      return undefined;
+    }
     if (scale !== undefined) session.warn(describeScaleDown(scale).replaceAll("\u202f", " "));
     await checkMemoryBounds(question, spec, options);
-    if (spec.try) return await answerByTuning(question, options, stores);
-    return await answerByComparing(question, options);
+    const answered = spec.try
+      ? await answerByTuning(question, options, stores)
+      : await answerByComparing(question, options);
+    const note = timetable.describeCuts(answered?.cuts);
+    if (answered === undefined || note === undefined) return answered;
+    return { ...answered, choice: { ...answered.choice, deadline: note } };
   } finally {
     for (const { kept } of engines) if (kept !== undefined) stores?.release(kept);
     await clearServers({ warn: session.warn, program }, engines);

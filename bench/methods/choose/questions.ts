@@ -32,6 +32,7 @@ const UNEXPANDED_FIELDS: ReadonlySet<string> = new Set([
   "need",
   "trace",
   "seconds",
+  "deadline",
   "seed",
   "profiles",
   "scaleTo",

@@ -28,7 +28,10 @@ const OWN_FIELDS: readonly Field[] = [
   { flag: "--scan-length <n>", text: "records per scan (default: 50)" },
   { flag: "--key <bytes>", text: "size of a key (default: 16)" },
   { flag: "--value <bytes>", text: "size of a value", default: "400" },
-  { flag: "--skew <n>", text: "uniform, latest, or a Zipf exponent (default: zipfian, which is 0.99)" },
+  {
+    flag: "--skew <n>",
+    text: "uniform, latest, or a Zipf exponent (default: zipfian, which is 0.99)",
+  },
   { flag: "--like <workload>", text: "start from a YCSB mix: workloada to workloadf" },
   { flag: "--trace <file>", text: "replay your own operations from CSV: operation,key,size" },
   { flag: "--data <bytes>", text: "total size of keys and values (default: 256MB)" },
@@ -61,7 +64,11 @@ const OWN_FIELDS: readonly Field[] = [
     text: "a setting of one engine; repeatable",
     isRepeatable: true,
   },
-  { flag: "--seconds <n>", text: "approximate time to run after loading", default: "120" },
+  { flag: "--seconds <n>", text: "approximate time for the trials of each answer", default: "120" },
+  {
+    flag: "--deadline <time>",
+    text: "limit the total time, such as 5min, and give the best answer so far",
+  },
   WITH_CODE,
 ];
 
@@ -101,6 +108,7 @@ export interface ChooseSpec {
   readonly cache?: string;
   readonly cacheBytes?: string;
   readonly seconds: string;
+  readonly deadline?: string;
   readonly memory?: string;
   readonly withCode?: true;
 }

@@ -11,6 +11,9 @@
 //     that would otherwise dominate a short workload.
 //  4. Two processes with the same engine and data differ in speed for their entire lifetime, so a
 //     trial yields one value regardless of how many time slices it has.
+//  5. Under a deadline, each engine gets an equal share of the loading time that remains, and is
+//     dropped as not measured if it needs more. A round begins only if it is expected to end in
+//     time, and counts for no engine if it does not.
 
 import path from "node:path";
 import type { Capabilities, Durability, EngineOptions } from "../../../engines/engine.ts";
@@ -52,7 +55,15 @@ import {
 import { createMemoryGroup } from "../../run/worker/trial-process.ts";
 import { loadMeasuredEngine } from "../../stores/measured-engine.ts";
 import type { MemoryGroup } from "../../system/memory-group.ts";
-import { estimateTrialMs, type TrialShape, toEstimatedRuns } from "./estimate.ts";
+import { type Deadline, startLoading } from "./deadline.ts";
+import {
+  estimateLoadMs,
+  estimateTrialMs,
+  formatTime,
+  ROUNDS_MIN,
+  type TrialShape,
+  toEstimatedRuns,
+} from "./estimate.ts";
 
 export interface ComparedEngine {
   /** A display name that is unique among the compared engines. */
@@ -95,6 +106,18 @@ export interface SideBySideOptions extends TrialSettings {
   readonly scheduler: Scheduler;
   /** A prefix for progress labels, as in `smaller store: trial 2: lsm`. Default: none. */
   readonly stage?: string;
+  /** Limits the loads and all rounds. Default: no limit. */
+  readonly deadline?: Deadline | undefined;
+  /** Called as a long load progresses, and when a load has ended. */
+  readonly onLoad?: (delay: LoadDelay) => void;
+}
+
+export interface LoadDelay {
+  readonly engine: ComparedEngine;
+  /** How much longer than its estimate the load takes; negative if it is faster. */
+  readonly excessMs: number;
+  /** The number of engines that load after this one. */
+  readonly laterLoads: number;
 }
 
 /** The results of one trial of one engine. */
@@ -111,6 +134,8 @@ export interface EngineRecord {
   supports?: Capabilities;
   /** The reason why the engine was dropped from the comparison. */
   failure?: string;
+  /** Whether it was dropped only because the deadline stopped its load. */
+  notMeasured?: true;
   /** The cgroup that limits the engine's memory, if there is a limit. */
   group?: MemoryGroup | undefined;
   /** The records that runs have inserted and deleted; absent until the store has been loaded. */
@@ -135,8 +160,14 @@ interface Labels {
   readonly running: string;
 }
 
+/** Work that was stopped without any sign of its progress is assumed to be half done. */
+const UNKNOWN_FRACTION = 1 / 2;
+/** The speed of a load is extrapolated only after this time, since its start is not typical. */
+const LOAD_SAMPLE_MS = 5000;
+
 export class SideBySide {
   readonly records: readonly EngineRecord[];
+  readonly deadline: Deadline | undefined;
   readonly #options: SideBySideOptions;
   readonly #execute: TrialExecutor;
   #rounds = 0;
@@ -144,6 +175,7 @@ export class SideBySide {
 
   constructor(options: SideBySideOptions) {
     this.#options = options;
+    this.deadline = options.deadline;
     const { session, dir, seed, memoryBytes, cacheBytes } = options;
     this.#memory = { memoryBytes, cacheBytes };
     this.records = options.engines.map((engine) => ({
@@ -169,12 +201,20 @@ export class SideBySide {
       const loading = kept?.changes === undefined ? `loading ${position}` : running;
       trials.push(await this.#createTrial(record, { loading, running }));
     }
-    await this.#options.scheduler.run({ planRound: () => trials });
+    const { deadline } = this;
+    const loading = deadline && startLoading(deadline, ROUNDS_MIN * this.estimateRoundMs());
+    const supervised = trials.map((trial, i): EngineTrial => {
+      const laterLoads = trials.length - 1 - i;
+      return { ...trial, execute: (observer) => this.#load(trial, observer, loading, laterLoads) };
+    });
+    await this.#options.scheduler.run({ planRound: () => supervised });
   }
 
   /** Runs rounds and adds their samples to the records until the stopping rule is satisfied. */
   runRounds(rule: StoppingRule): Promise<void> {
-    return this.#runRounds(this.records, rule, (record, sample) => record.starts.push(sample));
+    return this.#runRounds(this.records, rule, this.deadline, (record, sample) => {
+      record.starts.push(sample);
+    });
   }
 
   /**
@@ -184,12 +224,13 @@ export class SideBySide {
   async runWithMemoryLimit(
     memory: { readonly memoryBytes: number; readonly cacheBytes: number },
     rounds: number,
+    deadline?: Deadline,
   ): Promise<ReadonlyMap<string, readonly TrialSample[]>> {
     for (const { group } of this.records) group?.limit(memory.memoryBytes);
     this.#memory = memory;
-    const limited = this.records.filter(({ engine }) => engine.server === undefined);
+    const limited = this.records.filter(({ engine }) => isLocal(engine));
     const samples = new Map<string, TrialSample[]>();
-    await this.#runRounds(limited, stopAfter(rounds), ({ engine: { name } }, sample) => {
+    await this.#runRounds(limited, stopAfter(rounds), deadline, ({ engine: { name } }, sample) => {
       samples.set(name, [...(samples.get(name) ?? []), sample]);
     });
     return new Map([...samples].filter(([, { length }]) => length === rounds));
@@ -207,27 +248,83 @@ export class SideBySide {
   async #runRounds(
     records: readonly EngineRecord[],
     rule: StoppingRule,
+    deadline: Deadline | undefined,
     onSample: (record: EngineRecord, sample: TrialSample) => void,
   ): Promise<void> {
     const { scheduler, session } = this.#options;
+    using expiry = deadline?.watch();
+    const startMs = deadline?.elapsedMs ?? 0;
+    let completed = 0;
+    const limitedRule: StoppingRule = (done) => {
+      // The rule must not analyse a round that was stopped.
+      const wanted = expiry?.signal.aborted && done.rounds > completed ? 1 : rule(done);
+      if (deadline === undefined || wanted <= 0) return wanted;
+      const possible = expiry!.signal.aborted ? 0 : deadline.remainingMs / (done.roundMs || 1);
+      if (possible >= 1) return Math.min(wanted, Math.floor(possible));
+      const roundMs = (deadline.elapsedMs - startMs) / (completed || UNKNOWN_FRACTION);
+      deadline.recordCut(startMs + ROUNDS_MIN * roundMs);
+      return 0;
+    };
     await scheduler.run({
-      rule,
+      rule: limitedRule,
       planRound: () => {
         this.#rounds++;
         const trials = listRemaining(records).map(async (record) => {
           record.changes ??= { inserted: 0, deleted: 0 };
           const label = `trial ${this.#rounds}: ${record.engine.name}`;
           const trial = await this.#createTrial(record, { loading: label, running: label });
-          return Object.assign(trial, { demand: SAME_ROUND_DEMAND });
+          const execute = stopOn(expiry?.signal, trial.execute);
+          return Object.assign(trial, { execute, demand: SAME_ROUND_DEMAND });
         });
         return Promise.all(trials);
       },
       onRound: (results) => {
         // Samples are compared in pairs, so an interrupted round counts for no engine.
-        if (session.signal.aborted) return;
+        if (session.signal.aborted || expiry?.signal.aborted) return;
+        completed++;
         for (const { trial } of results) if (trial.sample) onSample(trial.record, trial.sample);
       },
     });
+  }
+
+  /**
+   * Executes a load with its warm-up trial, and reports how slow it is. It gets an equal share of
+   * `loading` among itself and the later loads.
+   */
+  async *#load(
+    { record, execute }: EngineTrial,
+    observer: RunObserver,
+    loading: Deadline | undefined,
+    laterLoads: number,
+  ): AsyncGenerator<Row, void, undefined> {
+    const { session, shape, workloads, onLoad } = this.#options;
+    const [loadMs, trialMs] = [
+      estimateLoadMs(workloads[0]!),
+      estimateTrialMs(shape, workloads.length),
+    ];
+    const share = loading?.startPart(loading.remainingMs / (1 + laterLoads));
+    using expiry = share?.watch();
+    const startNs = session.clock.now();
+    const getElapsedMs = () => (session.clock.now() - startNs) / 1e6;
+    const report = (ms: number) => {
+      onLoad?.({ engine: record.engine, excessMs: ms - loadMs - trialMs, laterLoads });
+    };
+    let fraction = 0;
+    const update: RunProgress["update"] = (state) => {
+      observer.progress.update(state);
+      // Only the load has a total; the warm-up trial ends at a time limit.
+      if (state.total === 0 || state.finished === 0) return;
+      fraction = state.finished / state.total;
+      if (state.elapsedNs > 1e6 * LOAD_SAMPLE_MS)
+        report(state.elapsedNs / 1e6 / fraction + trialMs);
+    };
+    const progress = { ...observer.progress, update };
+    yield* stopOn(expiry?.signal, execute)({ ...observer, progress });
+    if (!expiry?.signal.aborted || record.failure !== undefined) return report(getElapsedMs());
+    const limit = `its share of the deadline, about ${formatTime(share!.totalMs)}`;
+    record.failure = `it did not load and warm up within ${limit}`;
+    record.notMeasured = true;
+    share!.recordCut(getElapsedMs() / (fraction || UNKNOWN_FRACTION) + trialMs);
   }
 
   async #createTrial(record: EngineRecord, labels: Labels): Promise<EngineTrial> {
@@ -286,6 +383,19 @@ export class SideBySide {
     const folder = sanitized.length > 200 ? `${this.records.indexOf(record)}` : sanitized;
     return kept?.dir ?? path.join(this.#options.dir, folder);
   }
+}
+
+/** Makes a trial end at `expiry` as it does at an interrupt. */
+function stopOn(expiry: AbortSignal | undefined, execute: Trial["execute"]): Trial["execute"] {
+  if (expiry === undefined) return execute;
+  return async function* (observer) {
+    if (expiry.aborted) return;
+    yield* execute({ ...observer, signal: AbortSignal.any([observer.signal, expiry]) });
+  };
+}
+
+export function isLocal({ server }: ComparedEngine): boolean {
+  return server === undefined;
 }
 
 /** Returns the engines that have not failed. */

@@ -5,24 +5,18 @@
 
 import { getDeclaredProfiles } from "../../../engines/declarations.ts";
 import type { EngineProfile } from "../../../engines/engine.ts";
+import { describeNotMeasured } from "../../../reports/text/choice-sentences.ts";
 import type { KeptStores } from "../../run/kept-stores.ts";
 import { fitSettingsToCache, loadMeasuredEngine } from "../../stores/measured-engine.ts";
 import { DataDir } from "../../system/data-dir.ts";
 import { parseChoice, parseList, UsageError } from "../../system/usage.ts";
 import type { AnsweredQuestion, PreparedQuestion } from "./answers.ts";
-import {
-  estimateComparisonMs,
-  estimateLoadMs,
-  estimateTrialMs,
-  formatTime,
-  ROUNDS_MIN,
-  type TrialShape,
-} from "./estimate.ts";
 import { assignKeptStores } from "./kept-engines.ts";
-import { chooseShape } from "./measure.ts";
 import type { ChooseSpec } from "./spec.ts";
+import type { Cuts } from "./timetable.ts";
+import { estimateStages } from "./timing.ts";
 import { listResultRows, SideBySide, type SideBySideOptions } from "./trials.ts";
-import { PROOF_ROUNDS_MAX, PROOF_ROUNDS_MIN, SCREENING_TIME_FRACTION, tune } from "./tuning.ts";
+import { listNotMeasuredProfiles, type Tuning, tune } from "./tuning.ts";
 
 const PROFILES_MAX = 8;
 
@@ -63,66 +57,7 @@ export async function findProfiles(
   );
 }
 
-/** A shorter trial would mostly measure JIT and cache warm-up, in which profiles hardly differ. */
-const TRIAL_SECONDS_MIN = 1;
-
-export function chooseTuningShape({
-  traffic,
-  seconds,
-  profiles = [],
-}: PreparedQuestion): TrialShape {
-  const trials = ROUNDS_MIN * (1 + profiles.length);
-  return chooseShape(
-    traffic.isWriting,
-    Math.max(TRIAL_SECONDS_MIN, (SCREENING_TIME_FRACTION * seconds) / trials),
-  );
-}
-
-/** Approximate duration of the syncs and compactions at the end of a trial that writes. */
-const SETTLING_MS = 1500;
-
-/** Estimates the duration of both stages. `settlingMs` is added to each trial. */
-export function estimateTuningMs(
-  question: PreparedQuestion,
-  proofRounds = PROOF_ROUNDS_MIN,
-  settlingMs = 0,
-): number {
-  const { seconds, workload, profiles = [] } = question;
-  const loadMs = estimateLoadMs(workload);
-  const trialMs = estimateTrialMs(chooseTuningShape(question)) + settlingMs;
-  const estimateStageMs = (engines: number, fraction: number, roundsMin: number) => {
-    return estimateComparisonMs({
-      engines,
-      loadMs,
-      trialMs,
-      seconds: fraction * seconds,
-      roundsMin,
-    });
-  };
-  const profilesMs = estimateStageMs(1 + profiles.length, SCREENING_TIME_FRACTION, ROUNDS_MIN);
-  return profilesMs + estimateStageMs(2, 1 - SCREENING_TIME_FRACTION, proofRounds);
-}
-
-/**
- * Formats the expected duration as a range, because the length of the confirmation stage depends on
- * the noise, which is not known yet.
- */
-export function formatTuningPlan(questions: readonly PreparedQuestion[]): string {
-  const [shortest, longest] = [ROUNDS_MIN, PROOF_ROUNDS_MAX].map((proofRounds) => {
-    const totalMs = questions.reduce((sum, question) => {
-      const settlingMs = question.traffic.isWriting ? SETTLING_MS : 0;
-      return sum + estimateTuningMs(question, proofRounds, settlingMs);
-    }, 0);
-    return formatTime(totalMs);
-  });
-  const { length } = questions[0]!.profiles!;
-  const prefix = questions.length === 1 ? "" : `${questions.length} configurations x `;
-  const profileCount = length === 1 ? "1 tuning profile" : `${length} tuning profiles`;
-  const subject = `${prefix}${profileCount} and a confirmation run`;
-  return `${subject}: about ${shortest} including loading, up to ${longest} on a noisy machine`;
-}
-
-/** Resolves to undefined if the run was interrupted before an answer was possible. */
+/** Resolves to undefined if an interrupt or the deadline came before an answer was possible. */
 export async function answerByTuning(
   question: PreparedQuestion,
   options: Omit<SideBySideOptions, "dir">,
@@ -130,6 +65,9 @@ export async function answerByTuning(
 ): Promise<AnsweredQuestion | undefined> {
   const { engines, profiles = [], workload, requirements, seconds, dataParent } = question;
   const { session } = options;
+  const { loadMs, trialsMs, proofMs } = estimateStages(question);
+  // The screening must leave time for the proof, without which nothing can be recommended.
+  const fractions = { profiles: (loadMs + trialsMs) / (loadMs + trialsMs + proofMs), proof: 1 };
   const tuning = await tune({
     base: engines[0]!,
     profiles,
@@ -144,7 +82,9 @@ export async function answerByTuning(
         engines: candidates,
       });
       const dataDir = new DataDir(dataParent);
-      const run = new SideBySide({ ...options, engines: withStores, dir: dataDir.path, stage });
+      const deadline = options.deadline?.startPart(fractions[stage] * options.deadline.remainingMs);
+      const dir = dataDir.path;
+      const run = new SideBySide({ ...options, engines: withStores, dir, stage, deadline });
       try {
         return await use(run);
       } finally {
@@ -155,11 +95,25 @@ export async function answerByTuning(
     },
   });
   if (tuning === undefined) {
-    session.warn(
-      "interrupted before every profile had completed two trials; no recommendation is possible",
-    );
+    if (session.signal.aborted) {
+      session.warn(
+        "interrupted before every profile had completed two trials; no recommendation is possible",
+      );
+    }
     return undefined;
   }
   const rows = listResultRows(tuning.tried.records, [workload.name]);
-  return { asked: question, choice: tuning.tried.choice, rows, tuning };
+  return { asked: question, choice: tuning.tried.choice, rows, tuning, cuts: listCuts(tuning) };
+}
+
+function listCuts(tuning: Tuning): Cuts {
+  const { tried, proof, isProofCut = false } = tuning;
+  const missing = listNotMeasuredProfiles(tuning);
+  const clauses = [
+    ...(missing.length === 0 ? [] : [describeNotMeasured(missing)]),
+    ...(tried.isShortened ? [`the profiles got only ${tried.choice.starts} trials`] : []),
+    ...(proof?.isShortened ? [`the confirmation got only ${proof.choice.starts} trials`] : []),
+    ...(isProofCut ? ["the confirmation did not finish"] : []),
+  ];
+  return { clauses, isIncomplete: missing.length > 0 || isProofCut };
 }

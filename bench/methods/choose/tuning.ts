@@ -89,6 +89,8 @@ export interface StageResult {
   readonly candidates: readonly Candidate[];
   /** Absent if fewer than two stores have results. */
   readonly noise?: Noise;
+  /** Whether a deadline ended the stage before its planned number of trials. */
+  readonly isShortened?: boolean;
 }
 
 export interface Noise {
@@ -102,7 +104,7 @@ export interface Tuning {
   /**
    * - `better`: the challenger is recommended.
    * - `as-good`: the defaults are kept; `findOutcome` gives the reason.
-   * - `not-proved`: the run was interrupted.
+   * - `not-proved`: an interrupt or the deadline came before the end of the proof.
    * - `failed`: the defaults could not be measured.
    * - `not-compared`: no profile could be measured.
    */
@@ -111,13 +113,15 @@ export interface Tuning {
   readonly tried: StageResult;
   /** The defaults and one challenger; absent if no profile advanced, or after an interrupt. */
   readonly proof?: StageResult;
+  /** Whether the deadline, rather than an interrupt, is the reason for `not-proved`. */
+  readonly isProofCut?: true;
 }
 
 type Entry = Pick<Candidate, "profiles" | "settings" | "why">;
 
 /**
- * Resolves to undefined if interrupted before every store had completed two trials. (An engine's
- * record lists its trials in `starts`.)
+ * Resolves to undefined if an interrupt or the deadline came before every store had completed two
+ * trials. (An engine's record lists its trials in `starts`.)
  */
 export async function tune(task: TuningTask): Promise<Tuning | undefined> {
   const { base, profiles, seconds, signal } = task;
@@ -143,7 +147,8 @@ export async function tune(task: TuningTask): Promise<Tuning | undefined> {
   if (winners.length > 1 && proof !== undefined && !isUsable(proof.candidates[1]!)) {
     proof = await prove(winners.slice(0, 1));
   }
-  if (proof === undefined || signal.aborted) return { verdict: "not-proved", tried };
+  if (signal.aborted) return { verdict: "not-proved", tried };
+  if (proof === undefined) return { verdict: "not-proved", tried, isProofCut: true };
   return { verdict: decideVerdict(proof), tried, proof };
 }
 
@@ -167,8 +172,14 @@ type Outcome = Exclude<Tuning["verdict"], "as-good"> | "no-gain" | "inconclusive
 export function findOutcome(tuning: Tuning): Outcome {
   if (tuning.verdict !== "as-good") return tuning.verdict;
   const gains = listLatestGains(tuning);
+  if (listNotMeasuredProfiles(tuning).length > 0) return "inconclusive";
   if (gains.length === 0) return "no-candidate";
   return gains.some(mayExceedMargin) ? "inconclusive" : "no-gain";
+}
+
+/** Returns the profiles whose load the deadline stopped. Any of them may be the best. */
+export function listNotMeasuredProfiles({ tried }: Tuning): string[] {
+  return tried.candidates.flatMap(({ notMeasured, profiles }) => (notMeasured ? profiles : []));
 }
 
 /**
@@ -256,18 +267,26 @@ async function measureStage(
   const engines = entries.map(({ settings }) => {
     return { name: [engine, ...formatSettingArgs(settings)].join(" "), engine, settings };
   });
-  const { records, errorFraction, roundSeconds } = await task.withStores(stage, engines, (run) => {
+  const measured = await task.withStores(stage, engines, (run) => {
     return measureUntilDecided(run, {
       ...plan,
       isDecided: (all, errorFraction) =>
         evaluateStage(task, entries, all, errorFraction).candidates.every(isDecided),
     });
   });
+  const { records, errorFraction, roundSeconds, isShortened } = measured;
+  // Nothing can be said without the defaults, and a proof also needs its challenger.
+  const required = stage === "proof" ? records : records.slice(0, 1);
+  if (required.some(({ notMeasured }) => notMeasured)) return undefined;
+  const trialsMin = stage === "proof" && isShortened ? PROOF_ROUNDS_MIN : 2;
   const remaining = records.filter(({ failure }) => failure === undefined);
-  if (remaining.some(({ starts }) => starts.length < 2)) return undefined;
+  if (remaining.some(({ starts }) => starts.length < trialsMin)) return undefined;
   const samples = collectRateSamples(records, task.workload);
   const timeFraction = stage === "profiles" ? SCREENING_TIME_FRACTION : 1 - SCREENING_TIME_FRACTION;
-  const result = evaluateStage(task, entries, records, errorFraction, roundSeconds / timeFraction);
+  const result = {
+    ...evaluateStage(task, entries, records, errorFraction, roundSeconds / timeFraction),
+    isShortened: isShortened && !task.signal.aborted,
+  };
   if (samples.size < 2) return result;
   const deviation = Math.sqrt(poolNoise(samples.values()).pairedDifference.variance / 2);
   return { ...result, noise: buildNoiseEstimate(deviation, roundSeconds, samples.size) };

@@ -29,7 +29,7 @@ export function cliAs(program: string, ...argv: string[]): Promise<CliOutcome> {
 }
 
 /** The parts of the context that a test may replace; see test/support/fake-executor.ts. */
-type ContextOverrides = Partial<Pick<CliContext, "executeTrial" | "clock">>;
+type ContextOverrides = Partial<Pick<CliContext, "executeTrial" | "clock" | "timer">>;
 
 export function cliWith(overrides: ContextOverrides, ...argv: string[]): Promise<CliOutcome> {
   return runCliWithListener(() => {}, argv, "ringbench", overrides);
@@ -54,7 +54,7 @@ export async function runCliWithListener(
   onOutput: (output: CliOutput) => void,
   argv: readonly string[],
   program = "ringbench",
-  { executeTrial, clock = systemClock }: ContextOverrides = {},
+  { executeTrial, clock = systemClock, timer = systemTimer }: ContextOverrides = {},
 ): Promise<CliOutcome> {
   const output = { out: "", err: "" };
   const print = (stream: keyof CliOutput) => (text: string) => {
@@ -65,7 +65,7 @@ export async function runCliWithListener(
   const context: CliContext = {
     program,
     clock,
-    timer: systemTimer,
+    timer,
     executeTrial,
     argv,
     colour: false,

@@ -12,7 +12,7 @@ import {
   prepareChoose,
 } from "../../../methods/choose/method.ts";
 import { CHOOSE_FIELDS } from "../../../methods/choose/spec.ts";
-import type { Tuning } from "../../../methods/choose/tuning.ts";
+import { listNotMeasuredProfiles, type Tuning } from "../../../methods/choose/tuning.ts";
 import type { Outcome } from "../../../run/lifecycle.ts";
 import { readInput } from "../../../system/input-file.ts";
 import { Exit, UsageError } from "../../../system/usage.ts";
@@ -90,14 +90,19 @@ function computeExitCode(answered: AnsweredQuestion): Exit {
   if (answered.tuning !== undefined) return computeTuningExitCode(answered.tuning);
   const { answer, rows } = answered.choice;
   if (answer.engines.length > 0) return Exit.ok;
+  if (rows.some(({ notMeasured }) => notMeasured)) return Exit.inconclusive;
   const hasUnmetRequirements =
     rows.some(({ misses }) => misses !== undefined) && !rows.some(mayMeetRequirements);
   return hasUnmetRequirements ? Exit.bad : Exit.inconclusive;
 }
 
 function computeTuningExitCode(tuning: Tuning): Exit {
-  if (tuning.verdict === "not-compared") return Exit.inconclusive;
+  if (tuning.verdict === "not-compared" || tuning.verdict === "not-proved")
+    return Exit.inconclusive;
   const chosen = getChosenCandidate(tuning);
-  if (chosen.misses !== undefined) return Exit.bad;
+  if (chosen.misses !== undefined) {
+    // A profile that was not measured may meet the requirements.
+    return listNotMeasuredProfiles(tuning).length > 0 ? Exit.inconclusive : Exit.bad;
+  }
   return mayMeetRequirements(chosen) ? Exit.inconclusive : Exit.ok;
 }

@@ -3,7 +3,6 @@
 // the engines, and its `tuning` the outcome of `--try`.
 
 import type { Choice } from "../../../../reports/model/choice.ts";
-import { describeScaleDown } from "../../../../reports/text/choice-growth.ts";
 import {
   describeCompression,
   findRivalEngines,
@@ -16,6 +15,7 @@ import { formatTable, type TextLine } from "../../../../reports/text/table.ts";
 import {
   type AnsweredQuestion,
   formatQuestionName,
+  listCaveats,
   listSettingArgs,
 } from "../../../methods/choose/answers.ts";
 import { formatChoice } from "../../../methods/choose/format-choice.ts";
@@ -46,8 +46,10 @@ export function formatAnswerTable(answers: readonly AnsweredQuestion[]): TextLin
 function describeConfidence(choice: Choice): [engines: string, confidence: string] {
   const { answer, rows } = choice;
   const [best] = answer.engines;
-  if (best === undefined)
-    return ["none", rows.some(mayMeetRequirements) ? "undecided" : "conclusive"];
+  if (best === undefined) {
+    const isOpen = rows.some((row) => row.notMeasured || mayMeetRequirements(row));
+    return ["none", isOpen ? "undecided" : "conclusive"];
+  }
   const labels = (names: readonly string[]) => names.map((name) => formatEngineLabel(name, rows));
   const engines = joinWithConjunction(labels(answer.engines), "or");
   const contenders = findRivalEngines(choice, best);
@@ -61,7 +63,7 @@ function explainUse(answered: AnsweredQuestion): string[] {
   const { asked, tuning, file } = answered;
   const isBetter = tuning?.verdict === "better";
   return [
-    ...(asked.scale === undefined ? [] : [describeScaleDown(asked.scale)]),
+    ...listCaveats(answered),
     ...(isBetter ? [`As flags: ${formatCommand(listSettingArgs(answered))}`] : []),
     ...(file === undefined ? [] : [`As a file: ringbench choose ${quoteShellArg(file)}`]),
     describeCompression(asked.compressionRatio),

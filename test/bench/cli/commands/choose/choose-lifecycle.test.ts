@@ -21,7 +21,9 @@ test("a dry run of choose starts no server, runs no trial and writes no files", 
   const args = ["choose", ...SMALL, "--engines", "lsm", "--store", "redis", "--value", "100,200"];
   const text = await cliWith(fake, ...args, ...dirArgs, "--dry-run");
   expect(text, text.err).toMatchObject({ exit: 0 });
-  expect(text.out).toMatch(/^2 configurations x 2 engines x 4 trials take about /);
+  expect(text.out).toMatch(
+    /^about .* in total for 2 configurations x 2 engines: .*\n.*at least 4; /,
+  );
   expect(text.out).toMatch(/^value 200: 100 % reads.*\n {2}engines: lsm, redis$/m);
   const json = await cliWith(fake, ...args, ...dirArgs, "--dry-run", "--json");
   const runs: PlannedRun[] = JSON.parse(json.out).runs;

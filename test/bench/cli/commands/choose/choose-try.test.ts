@@ -48,7 +48,7 @@ test("--try finds a better profile, and outputs flags, a report and a runnable f
   // The stores of the confirmation run (named "proof" in the output) are not kept.
   expect(run).toMatchObject({ exit: 0, err: expect.stringContaining("contains 2 stores") });
   expect(run.err).toMatch(
-    /2 tuning profiles and a confirmation run: about .*proof: loading 2 of 2/s,
+    /about .* for 2 tuning profiles and a confirmation run: .*proof: loading 2 of 2/s,
   );
   const answer = JSON.parse(run.out);
   expect(answer).toMatchObject({

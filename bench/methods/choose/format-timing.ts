@@ -1,0 +1,108 @@
+// Tells the user how long `choose` will take, and afterwards what a deadline has cut.
+
+import type { DeadlineNote } from "../../../reports/model/choice.ts";
+import { joinWithConjunction } from "../../../reports/text/choice-sentences.ts";
+import { sum } from "../../agents/merge-generators.ts";
+import type { PreparedQuestion } from "./answers.ts";
+import { formatDeadlineFlag } from "./deadline.ts";
+import { formatTime, ROUNDS_MIN } from "./estimate.ts";
+import {
+  countStores,
+  estimateStages,
+  estimateTotalMs,
+  hasCurve,
+  hasGrowth,
+  type Stages,
+} from "./timing.ts";
+import { PROOF_ROUNDS_MAX } from "./tuning.ts";
+
+const STAGE_NAMES: readonly (readonly [keyof Stages, string])[] = [
+  ["loadMs", "to load and warm up"],
+  ["trialsMs", "of trials"],
+  ["curveMs", "for the other memory limits"],
+  ["growthMs", "for a smaller store"],
+  ["proofMs", "to confirm"],
+];
+
+/** Formats the total time and its parts. It is never above `limitMs`, the deadline. */
+export function formatDuration(questions: readonly PreparedQuestion[], limitMs: number): string {
+  const [totalMs, subject] = [estimateTotalMs(questions), describeSubject(questions)];
+  if (totalMs > limitMs) return `at most ${formatTime(limitMs)} in total for ${subject}`;
+  const stages = questions.map((question) => estimateStages(question));
+  const parts = STAGE_NAMES.flatMap(([stage, name]) => {
+    const ms = sum(stages.map((each) => each[stage]));
+    return ms === 0 ? [] : [`${formatTime(ms)} ${name}`];
+  });
+  // The length of a confirmation run depends on the noise, which is not known yet.
+  const longest = formatTime(Math.min(limitMs, estimateTotalMs(questions, PROOF_ROUNDS_MAX)));
+  const total = formatTime(totalMs);
+  const noisy = longest === total ? "" : `; up to ${longest} on a noisy machine`;
+  return `about ${total} in total for ${subject}: ${parts.join(", ")}${noisy}`;
+}
+
+function describeSubject(questions: readonly PreparedQuestion[]): string {
+  const first = questions[0]!;
+  const prefix = questions.length === 1 ? "" : `${questions.length} configurations x `;
+  const count = first.profiles?.length ?? countStores(first);
+  const noun = `${first.profiles ? "tuning profile" : "engine"}${count === 1 ? "" : "s"}`;
+  return `${prefix}${count} ${noun}${first.profiles ? " and a confirmation run" : ""}`;
+}
+
+/** A total that exceeds `--seconds` by less than this factor needs no explanation. */
+const NOTICEABLE_FACTOR = 1.1;
+
+/** Explains why the total is longer than `--seconds`, if it is. */
+export function explainDuration(questions: readonly PreparedQuestion[]): string[] {
+  const first = questions[0]!;
+  const { seconds, profiles } = first;
+  if (estimateTotalMs(questions) <= NOTICEABLE_FACTOR * 1000 * seconds) return [];
+  const scope = questions.length === 1 ? "" : " of one configuration";
+  const isTooShort = estimateStages(first).trialsMs > 1000 * seconds;
+  const noun = profiles ? "profile" : "engine";
+  const minimum = isTooShort ? `, and each ${noun} needs at least ${ROUNDS_MIN}` : "";
+  const canSelect = isTooShort && (profiles?.length ?? countStores(first)) > 1;
+  const advice = `${canSelect ? `select fewer --${noun}s, or ` : ""}limit the total with --deadline`;
+  return [`--seconds ${seconds} covers only the trials${scope}${minimum}; ${advice}`];
+}
+
+export const CURVE_CUT = "the other memory limits are left out";
+export const GROWTH_CUT = "the smaller store is left out";
+
+/** Lists the stages that were removed from a question in advance. */
+export function listOmissions(question: PreparedQuestion): string[] {
+  const { fit: _, ...complete } = question;
+  return [
+    ...(hasCurve(complete) && !hasCurve(question) ? [CURVE_CUT] : []),
+    ...(hasGrowth(complete) && !hasGrowth(question) ? [GROWTH_CUT] : []),
+  ];
+}
+
+/** Says how the plan was fitted into a deadline of `seconds`, if it had to be. */
+export function explainFit(questions: readonly PreparedQuestion[], seconds: number): string[] {
+  const isShorter = questions.some((question) => {
+    const { fit: _, ...complete } = question;
+    return estimateStages(question).trialsMs < estimateStages(complete).trialsMs;
+  });
+  const cuts = [
+    ...(isShorter ? ["the trials get less than --seconds"] : []),
+    ...new Set(questions.flatMap(listOmissions)),
+  ];
+  if (cuts.length === 0) return [];
+  return [`to meet ${formatDeadlineFlag(seconds)}, ${joinWithConjunction(cuts)}`];
+}
+
+/**
+ * Builds the note below an answer.
+ *
+ * @param secondsNeeded the deadline that would do, if the answer itself is incomplete
+ */
+export function buildDeadlineNote(
+  seconds: number,
+  cuts: readonly string[],
+  secondsNeeded: number | undefined,
+): DeadlineNote {
+  const text = `Cut short by ${formatDeadlineFlag(seconds)}: ${cuts.join("; ")}.`;
+  if (secondsNeeded === undefined) return { text };
+  const advice = `For a complete answer, try ${formatDeadlineFlag(secondsNeeded)}.`;
+  return { text: `${text} ${advice}`, secondsNeeded };
+}

@@ -1,0 +1,173 @@
+// Tests `choose --deadline` with loads and trials that take virtual time. A choice's `starts` is
+// its number of trials per engine.
+
+import fs from "node:fs";
+import path from "node:path";
+import { expect, test } from "vitest";
+import type { PlannedRun } from "../../../../../bench/plan/planned-run.ts";
+import { findRivalEngines } from "../../../../../reports/text/choice-sentences.ts";
+import { createTimedExecutor, type TimedOptions } from "../../../../support/timed-executor.ts";
+import { newDir } from "../../new-dir.ts";
+import { cli, cliWith } from "../../run-cli.ts";
+
+const SPEEDS: Readonly<Record<string, number>> = { hashlog: 200, lsm: 100, memory: 400 };
+
+/** Runs `choose`, and checks that it ended in time to write its report. */
+async function choose(args: string, deadline: string | undefined, options: TimedOptions = {}) {
+  const timed = createTimedExecutor({
+    opsPerSec: ({ engine }) => SPEEDS[engine] ?? 100,
+    ...options,
+  });
+  const out = path.join(newDir(), "out");
+  const flags = [...args.split(" "), ...(deadline ? ["--deadline", deadline] : [])];
+  const folders = ["--dir", newDir(), "--out", out];
+  const run = await cliWith(timed, "choose", "--data", "10kB", ...flags, ...folders);
+  const seconds = timed.clock.now() / 1e9;
+  if (deadline !== undefined) {
+    const limit = Number.parseFloat(deadline) * (deadline.endsWith("min") ? 60 : 1);
+    expect(seconds).toBeLessThanOrEqual(Math.max(0, limit - 3));
+  }
+  const json = flags.includes("--json") && run.out !== "" ? JSON.parse(run.out) : undefined;
+  const [, suggested] = /try --deadline (\w+)/.exec(run.out + run.err) ?? [];
+  return { ...run, json, seconds, suggested, folder: out, trials: timed.trials };
+}
+
+function loadSlowly(slow: string, ms = Number.POSITIVE_INFINITY): TimedOptions {
+  return { loadMs: ({ engine }) => (engine === slow ? ms : 1000) };
+}
+
+test("a deadline that is long enough changes neither the trials nor the answer", async () => {
+  const args = "--engines lsm,hashlog --seconds 40 --growth on --json";
+  const [free, limited] = [await choose(args, undefined), await choose(args, "60min")];
+  expect(limited.trials.map(({ runs }) => runs)).toEqual(free.trials.map(({ runs }) => runs));
+  expect(limited.json.answer).toEqual(free.json.answer);
+  expect([limited.json.deadline, limited.seconds]).toEqual([undefined, free.seconds]);
+});
+
+test("a deadline overrides --seconds, and the verdict keeps its text and exit code", async () => {
+  const run = await choose("--engines lsm,hashlog --seconds 3600 --growth on", "60s");
+  expect(run.exit).toBe(0);
+  expect(run.err).toContain(
+    "to meet --deadline 1min, the trials get less than --seconds and the smaller store is left out",
+  );
+  expect(run.out).toContain("Recommended: hashlog");
+  expect(run.out).toContain("Cut short by --deadline 1min: the smaller store is left out.");
+  expect(run.err).not.toMatch(/interrupted|smaller store: /);
+  const saved = JSON.parse(fs.readFileSync(path.join(run.folder, "result.json"), "utf8"));
+  expect(saved).toMatchObject({ partial: false, experiment: { choose: { deadline: "60s" } } });
+});
+
+test("a round that the deadline stops counts for no engine", async () => {
+  // In the fourth round `hashlog` completes its trial, and `lsm` hangs.
+  const overheadMs = ({ engine, repeat }: PlannedRun) => {
+    return engine === "lsm" && repeat === 4 ? Number.POSITIVE_INFINITY : 1000;
+  };
+  const run = await choose("--engines hashlog,lsm --json", "2min", { overheadMs });
+  expect(run).toMatchObject({ exit: 0, json: { starts: 3, answer: { engines: ["hashlog"] } } });
+  expect(run.json.deadline.text).toContain("the trials ended after 3 rounds");
+  expect(await cli("publish", "--check", run.folder)).toMatchObject({ exit: 0 });
+});
+
+test.each(["memory,lsm,hashlog", "lsm,hashlog,memory"])(
+  "an engine that never loads leaves time for the others, and is not beaten: %s",
+  async (engines) => {
+    const run = await choose(`--engines ${engines} --json`, "3min", loadSlowly("memory"));
+    const { answer, rows, pairs, starts } = run.json;
+    expect(run.exit).toBe(0);
+    expect(starts).toBeGreaterThanOrEqual(4);
+    expect(answer.text).toMatch(/^hashlog led .* memory may be as fast: memory was not measured/);
+    expect(rows.at(-1)).toMatchObject({ engine: "memory", notMeasured: true });
+    expect(pairs).toMatchObject([{ faster: "hashlog", slower: "lsm" }]);
+    // Reports and sites mark a winner only if it has no rivals.
+    expect(findRivalEngines(run.json, "hashlog")).toEqual(["memory"]);
+    expect(await cli("publish", "--check", run.folder)).toMatchObject({ exit: 0 });
+  },
+);
+
+test.each([
+  ["--engines lsm,memory", "so lsm could not be compared"],
+  ["--engines lsm,hashlog,memory --need ops>300", "no other engine was shown to meet the limits"],
+])("%s is inconclusive if memory was not measured", async (args, reason) => {
+  const { exit, out } = await choose(args, "3min", loadSlowly("memory"));
+  expect([exit, out]).toEqual([2, expect.stringContaining(reason)]);
+  expect(out).toContain("memory: not measured: it did not load and warm up within its share");
+});
+
+test.each<[string, string, TimedOptions]>([
+  ["too short for the trials", "10s", {}],
+  ["used up by loading", "60s", { loadMs: () => 100_000 }],
+  ["used up by the first round", "60s", { overheadMs: ({ repeat }) => (repeat ? 20_000 : 0) }],
+])("a deadline %s gives exit code 2, and names one that does", async (_, deadline, options) => {
+  const args = "--engines lsm,hashlog --json";
+  const run = await choose(args, deadline, options);
+  expect(run).toMatchObject({ exit: 2, out: "", err: expect.stringContaining("no answer: ") });
+  // A deadline that no machine can meet is refused at once.
+  expect(run.seconds === 0).toBe(deadline === "10s");
+  const { json } = await choose(args, run.suggested, options);
+  expect(json.answer.text).toContain("Recommended: hashlog");
+});
+
+test("the deadline that an incomplete answer names measures every engine", async () => {
+  const [args, options] = ["--engines memory,lsm,hashlog --json", loadSlowly("memory", 200_000)];
+  const { suggested } = await choose(args, "2min", options);
+  expect((await choose(args, suggested, options)).json.answer.text).toContain(
+    "Recommended: memory",
+  );
+});
+
+test("a smaller store that does not finish is left out of the answer", async () => {
+  const loadMs = ({ workload }: PlannedRun) => (workload.records < 10 ? 1e9 : 1000);
+  const args = "--engines lsm,hashlog --seconds 10 --growth on --json";
+  const { exit, json } = await choose(args, "5min", { loadMs });
+  expect([exit, json.growth, json.deadline]).toEqual([
+    0,
+    undefined,
+    { text: "Cut short by --deadline 5min: the smaller store is left out." },
+  ]);
+});
+
+test("configurations share the deadline, and those without an answer are named", async () => {
+  const args = "--engines lsm,hashlog --value 100,200,300 --json";
+  const all = await choose(args, "3min", { opsPerSec: ({ repeat }) => 100 + repeat });
+  expect([all.exit, all.json.answers.length]).toEqual([0, 3]);
+  const some = await choose(args, "50s");
+  expect([some.exit, some.json.answers.length]).toEqual([2, 1]);
+  expect(some.err).toContain("no answer for value 200; value 300: --deadline 50s is too short");
+});
+
+const TRY = "--engines lsm --try --profiles tiered,fuse --json";
+const isTiered = ({ engineSettings }: PlannedRun) => engineSettings?.compaction === "tiered";
+const TIERED_WINS: TimedOptions = { opsPerSec: (run) => (isTiered(run) ? 200 : 100) };
+
+test("--try leaves time to confirm its winner", async () => {
+  const { exit, json } = await choose(`${TRY} --seconds 3600`, "3min", TIERED_WINS);
+  expect([exit, json.verdict, json.settings]).toEqual([0, "better", { compaction: "tiered" }]);
+});
+
+test.each(["load", "trials"])(
+  "--try recommends nothing if the deadline cuts the confirmation's %s",
+  async (part) => {
+    let loads = 0;
+    const isProof = () => loads > 3;
+    const run = await choose(TRY, "5min", {
+      ...TIERED_WINS,
+      overheadMs: (each) => {
+        if (each.repeat === 0) loads++;
+        const isStuck = isProof() && isTiered(each) && each.repeat === (part === "load" ? 0 : 4);
+        return isStuck ? Number.POSITIVE_INFINITY : 1000;
+      },
+    });
+    expect(run).toMatchObject({
+      exit: 2,
+      json: { verdict: "not-proved", settings: {}, flags: [] },
+    });
+    expect(run.json.text).toContain("Not confirmed, because the deadline came first");
+    expect(run.json.file).toBeUndefined();
+  },
+);
+
+test("--try does not rule out a gain while a profile is not measured", async () => {
+  const { json } = await choose(TRY, "5min", { loadMs: (run) => (isTiered(run) ? 1e9 : 1000) });
+  expect(json.outcome).toBe("inconclusive");
+  expect(json.deadline.text).toContain("tiered was not measured");
+});

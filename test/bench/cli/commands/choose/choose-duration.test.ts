@@ -1,0 +1,62 @@
+// Tests what `choose` says about its duration. Loads and trials take virtual time.
+
+import { expect, test } from "vitest";
+import { createTimedExecutor } from "../../../../support/timed-executor.ts";
+import { newDir } from "../../new-dir.ts";
+import { cliWith, fakeCli } from "../../run-cli.ts";
+
+async function describePlan(args: string): Promise<string[]> {
+  const { out } = await fakeCli("choose", ...args.split(" "), "--dir", newDir(), "--dry-run");
+  return out.split("\n").slice(0, 2);
+}
+
+test("the total covers every stage, and the reason for exceeding --seconds is given", async () => {
+  const args = "--engines lsm,hashlog,memory --seconds 30 --memory 1GB,500MB";
+  expect(await describePlan(`${args} --compression-ratio 0.5,1`)).toEqual([
+    "about 6 min in total for 2 configurations x 3 engines: 60 s to load and warm up, 2 min of " +
+      "trials, 65 s for the other memory limits, 2 min for a smaller store",
+    "--seconds 30 covers only the trials of one configuration, and each engine needs at least 4; " +
+      "select fewer --engines, or limit the total with --deadline",
+  ]);
+});
+
+test("the load time is estimated separately from the requested time", async () => {
+  expect(await describePlan("--engines lsm --seconds 60 --data 1GB --growth off")).toEqual([
+    "about 90 s in total for 1 engine: 25 s to load and warm up, 60 s of trials",
+    "--seconds 60 covers only the trials; limit the total with --deadline",
+  ]);
+});
+
+test("a total close to --seconds needs no explanation", async () => {
+  const lines = await describePlan("--engines lsm --seconds 300 --data 1MB");
+  expect(lines[0]).toMatch(/^about 5 min in total/);
+  expect(lines[1]).not.toContain("--seconds");
+});
+
+test("the total of --try includes the confirmation, whose length depends on the noise", async () => {
+  const [total] = await describePlan("--engines lsm --try --data 1MB");
+  expect(total).toBe(
+    "about 5 min in total for 8 tuning profiles and a confirmation run: 45 s to load and warm " +
+      "up, 3 min of trials, 85 s to confirm; up to 7 min on a noisy machine",
+  );
+});
+
+test.each([
+  { loadMs: 100, corrections: [] },
+  {
+    loadMs: 300_000,
+    corrections: [
+      "lsm loads more slowly than assumed: about 6 min in total, or 11 min if the others load " +
+        "as slowly",
+      "hashlog loads more slowly than assumed: about 11 min in total",
+    ],
+  },
+])(
+  "the total is corrected only if loading is far slower: $loadMs ms",
+  async ({ loadMs, corrections }) => {
+    const timed = createTimedExecutor({ loadMs: () => loadMs });
+    const args = ["--engines", "lsm,hashlog", "--data", "100kB", "--seconds", "30"];
+    const { err } = await cliWith(timed, "choose", ...args, "--dir", newDir());
+    expect(err.split("\n").filter((line) => line.includes("assumed"))).toEqual(corrections);
+  },
+);
