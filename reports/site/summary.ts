@@ -36,11 +36,11 @@ import { hashJsonValue } from "../model/digest.ts";
 import type { Published } from "../model/published.ts";
 import type { Environment, Result, Row } from "../model/result.ts";
 import {
-  describeTrialsNeeded,
-  findInconclusivePairs,
+  explainRivals,
   findRivalEngines,
   formatEngineLabel,
   formatSpeedupRange,
+  listNotMeasured,
 } from "../text/choice-sentences.ts";
 import { formatBytes, formatDigits } from "../text/format.ts";
 
@@ -280,13 +280,14 @@ function describeChoiceLead(
     return { leaders: [], sure: "not ranked", text: answer.text };
   }
   const undecidedEngines = findRivalEngines(choice, best);
-  const leaders = [...answer.engines, ...undecidedEngines].map((name) => {
+  const measured = undecidedEngines.filter((name) => !listNotMeasured(rows).includes(name));
+  const leaders = [...answer.engines, ...measured].map((name) => {
     const group = set.groups.find(({ subject }) => subject.engine === name);
     return markExternal(formatEngineLabel(name, rows), group);
   });
   const { text } = answer;
   if (undecidedEngines.length > 0) {
-    const confidence = `inconclusive: ${describeTrialsNeeded(findInconclusivePairs(choice, best))}`;
+    const confidence = `inconclusive: ${explainRivals([choice])}`;
     return { leaders, sure: confidence, text };
   }
   if (leaders.length > 1) return { leaders, sure: EQUIVALENT, text };
