@@ -25,8 +25,6 @@ import {
 } from "./format-tuning.ts";
 import type { InstalledEngines } from "./installed.ts";
 import { describeConfig, formatTitle, type Question } from "./questions.ts";
-import type { Cuts } from "./timetable.ts";
-import type { Fit } from "./timing.ts";
 import { listResultRows } from "./trials.ts";
 import { findOutcome, formatSettingArgs, type Tuning } from "./tuning.ts";
 
@@ -38,6 +36,21 @@ export interface PreparedQuestion extends Question, Pick<InstalledEngines, "skip
   readonly unreached?: readonly string[];
   /** Present if the plan was shortened to meet the deadline. */
   readonly fit?: Fit;
+}
+
+/** How a question was shortened to meet a deadline. The smaller store is always left out. */
+interface Fit {
+  /** The time that is expected to remain for the trials. It determines their length. */
+  readonly seconds: number;
+  readonly hasCurve: boolean;
+}
+
+/** What a deadline has cut from one answer. */
+export interface Cuts {
+  /** One clause for each cut. */
+  readonly clauses: readonly string[];
+  /** Whether the answer itself lacks something, such as an engine, rather than only detail. */
+  readonly isIncomplete: boolean;
 }
 
 export interface AnsweredQuestion {

@@ -9,7 +9,7 @@ import { checkMemoryLimit } from "../../run/memory-limits.ts";
 import { DataDir } from "../../system/data-dir.ts";
 import { formatMegabytes } from "../../system/quantity.ts";
 import { UsageError } from "../../system/usage.ts";
-import type { AnsweredQuestion, PreparedQuestion } from "./answers.ts";
+import type { AnsweredQuestion, Cuts, PreparedQuestion } from "./answers.ts";
 import { buildChoice, isConclusive } from "./choice.ts";
 import { ROUNDS_MIN } from "./estimate.ts";
 import { CURVE_CUT, GROWTH_CUT, listOmissions } from "./format-timing.ts";
@@ -23,7 +23,6 @@ import {
 } from "./measure.ts";
 import type { QuestionSettings } from "./questions.ts";
 import type { ChooseSpec } from "./spec.ts";
-import type { Cuts } from "./timetable.ts";
 import { ANSWER_ROUNDS_MIN, estimateStages, hasCurve, hasGrowth } from "./timing.ts";
 import {
   isLocal,

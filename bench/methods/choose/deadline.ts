@@ -90,7 +90,7 @@ export class Deadline {
   }
 }
 
-/** The least and the greatest fraction of a comparison's time that loading must leave for trials. */
+/** The bounds of the fraction of a comparison's time that loading must leave for trials. */
 const TRIALS_FRACTION = { min: 1 / 5, max: 1 / 2 };
 
 /** Starts the part of a comparison in which all stores must load and warm up. */

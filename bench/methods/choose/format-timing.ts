@@ -61,7 +61,8 @@ export function explainDuration(questions: readonly PreparedQuestion[]): string[
   const noun = profiles ? "profile" : "engine";
   const minimum = isTooShort ? `, and each ${noun} needs at least ${ROUNDS_MIN}` : "";
   const canSelect = isTooShort && (profiles?.length ?? countStores(first)) > 1;
-  const advice = `${canSelect ? `select fewer --${noun}s, or ` : ""}limit the total with --deadline`;
+  const selection = canSelect ? `select fewer --${noun}s, or ` : "";
+  const advice = `${selection}limit the total with --deadline`;
   return [`--seconds ${seconds} covers only the trials${scope}${minimum}; ${advice}`];
 }
 

@@ -4,21 +4,13 @@
 import type { DeadlineNote } from "../../../reports/model/choice.ts";
 import { sum } from "../../agents/merge-generators.ts";
 import type { PlanDescription, Session } from "../../run/benchmark.ts";
-import type { PreparedQuestion } from "./answers.ts";
+import type { Cuts, PreparedQuestion } from "./answers.ts";
 import { Deadline, formatDeadlineFlag, parseDeadlineSeconds } from "./deadline.ts";
 import { estimateLoadMs, formatTime } from "./estimate.ts";
 import { buildDeadlineNote, explainDuration, explainFit, formatDuration } from "./format-timing.ts";
 import { estimateShortestMs, estimateTotalMs, fitQuestions } from "./timing.ts";
 import { isLocal, type LoadDelay } from "./trials.ts";
 import { PROOF_ROUNDS_MAX } from "./tuning.ts";
-
-/** What a deadline has cut from one answer. */
-export interface Cuts {
-  /** One clause for each cut. */
-  readonly clauses: readonly string[];
-  /** Whether the answer itself lacks something, such as an engine, rather than only detail. */
-  readonly isIncomplete: boolean;
-}
 
 /** The announced total is corrected once the expected one exceeds it by both of these. */
 const CORRECTION = { factor: 1.5, ms: 30_000 };
@@ -73,7 +65,8 @@ export class Timetable {
     const total = formatTime(totalMs);
     const worst = formatTime(Math.min(limitMs, totalMs + laterLoads * Math.max(0, excessMs)));
     const others = worst === total ? "" : `, or ${worst} if the others load as slowly`;
-    const message = `${engine.name} loads more slowly than assumed: about ${total} in total${others}`;
+    const cause = `${engine.name} loads more slowly than assumed`;
+    const message = `${cause}: about ${total} in total${others}`;
     this.#session.emit({ type: "info", message });
   };
 

@@ -111,13 +111,6 @@ export function estimateTotalMs(
   return sum(questions.flatMap((each) => Object.values(estimateStages(each, proofRounds))));
 }
 
-/** How a question was shortened to meet a deadline. The smaller store is always left out. */
-export interface Fit {
-  /** The time that is expected to remain for the trials. It determines their length. */
-  readonly seconds: number;
-  readonly hasCurve: boolean;
-}
-
 function shortenFully(question: PreparedQuestion, hasCurve = false): PreparedQuestion {
   return { ...question, fit: { seconds: 0, hasCurve } };
 }

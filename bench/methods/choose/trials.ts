@@ -160,7 +160,7 @@ interface Labels {
   readonly running: string;
 }
 
-/** Work that was stopped without any sign of its progress is assumed to be half done. */
+/** Work that was stopped is assumed to have been at most half done. */
 const UNKNOWN_FRACTION = 1 / 2;
 /** The speed of a load is extrapolated only after this time, since its start is not typical. */
 const LOAD_SAMPLE_MS = 5000;
@@ -309,14 +309,14 @@ export class SideBySide {
     const report = (ms: number) => {
       onLoad?.({ engine: record.engine, excessMs: ms - loadMs - trialMs, laterLoads });
     };
-    let fraction = 0;
+    let expectedMs: number | undefined;
     const update: RunProgress["update"] = (state) => {
       observer.progress.update(state);
       // Only the load has a total; the warm-up trial ends at a time limit.
       if (state.total === 0 || state.finished === 0) return;
-      fraction = state.finished / state.total;
-      if (state.elapsedNs > 1e6 * LOAD_SAMPLE_MS)
-        report(state.elapsedNs / 1e6 / fraction + trialMs);
+      const loadingMs = state.elapsedNs / 1e6;
+      expectedMs = getElapsedMs() + loadingMs * (state.total / state.finished - 1) + trialMs;
+      if (loadingMs > LOAD_SAMPLE_MS) report(expectedMs);
     };
     const progress = { ...observer.progress, update };
     yield* stopOn(expiry?.signal, execute)({ ...observer, progress });
@@ -324,7 +324,7 @@ export class SideBySide {
     const limit = `its share of the deadline, about ${formatTime(share!.totalMs)}`;
     record.failure = `it did not load and warm up within ${limit}`;
     record.notMeasured = true;
-    share!.recordCut(getElapsedMs() / (fraction || UNKNOWN_FRACTION) + trialMs);
+    share!.recordCut(Math.max(expectedMs ?? 0, getElapsedMs() / UNKNOWN_FRACTION));
   }
 
   async #createTrial(record: EngineRecord, labels: Labels): Promise<EngineTrial> {

@@ -33,7 +33,7 @@ test("a total close to --seconds needs no explanation", async () => {
   expect(lines[1]).not.toContain("--seconds");
 });
 
-test("the total of --try includes the confirmation, whose length depends on the noise", async () => {
+test("the total of --try includes a confirmation that depends on the noise", async () => {
   const [total] = await describePlan("--engines lsm --try --data 1MB");
   expect(total).toBe(
     "about 5 min in total for 8 tuning profiles and a confirmation run: 45 s to load and warm " +
