@@ -30,8 +30,7 @@ import { listContenders, type SetVerdict } from "../../analysis/verdict.ts";
 import { CHOICE_ERROR_RATE, type Choice, type ChoiceRow } from "../../model/choice.ts";
 import type { Row } from "../../model/result.ts";
 import {
-  describeTrialsNeeded,
-  findInconclusivePairs,
+  explainRivals,
   findRivalEngines,
   formatEngineLabel,
   mayMeetRequirements,
@@ -291,7 +290,7 @@ function findChoiceLead(choice: Choice, entries: readonly Entry[]): Lead | undef
     margin: next && findChoiceMargin(choice, best!, next),
     runs: `${formatCountWithNoun(choice.starts, "trial")} of each`,
     errorRate: choice.method === undefined ? undefined : CHOICE_ERROR_RATE,
-    needed: describeTrialsNeeded(findInconclusivePairs(choice, best)),
+    needed: explainRivals([choice]),
   };
 }
 
