@@ -117,7 +117,11 @@ export function parseDeadlineSeconds(text: string): number {
   );
 }
 
-/** Formats the flag as a user would type it: `--deadline 5min`. */
+/** Formats a deadline as a user would type it: `5min`. */
+export function formatDeadline(seconds: number): string {
+  return seconds % 60 === 0 ? `${seconds / 60}min` : `${seconds}s`;
+}
+
 export function formatDeadlineFlag(seconds: number): string {
-  return `--deadline ${seconds % 60 === 0 ? `${seconds / 60}min` : `${seconds}s`}`;
+  return `--deadline ${formatDeadline(seconds)}`;
 }

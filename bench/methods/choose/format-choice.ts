@@ -75,7 +75,7 @@ export function formatChoice(choice: Choice, width?: number): TextLine[] {
 /** The row of the harness is not among the rows of the choice, and gets neither mark nor bar. */
 function buildRateCell(choice: Choice, row: ChoiceRow): ValueCell {
   const text = formatRate(row.opsPerSec);
-  if (!choice.rows.includes(row)) return { text };
+  if (!choice.rows.includes(row) || row.notMeasured) return { text };
   return { text, bar: row.opsPerSec, mark: chooseMark(choice, row.engine) };
 }
 

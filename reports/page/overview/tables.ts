@@ -113,7 +113,7 @@ function renderBarCell(
   isCard: boolean,
 ): Markup {
   if (entry.metrics.failure !== undefined && column === "rate") {
-    return html`<td class="t with-bar">failed</td>`;
+    return html`<td class="t with-bar">${entry.metrics.notMeasured ? "not measured" : "failed"}</td>`;
   }
   const own = entry[column];
   if (own === undefined) return html`<td class="t with-bar">${ABSENT}</td>`;

@@ -1,9 +1,10 @@
 // Chooses the command that `choose` suggests when it ends: a longer measurement if that would
-// decide, and otherwise the tuning of the leading engine.
+// complete the answer or decide it, and otherwise the tuning of the leading engine.
 
 import { RUNS_NEEDED_MAX } from "../../../../reports/analysis/compare.ts";
 import { findInconclusivePairs } from "../../../../reports/text/choice-sentences.ts";
 import type { AnsweredQuestion } from "../../../methods/choose/answers.ts";
+import { formatDeadline } from "../../../methods/choose/deadline.ts";
 import { findProfiles } from "../../../methods/choose/try.ts";
 import { formatSettingArgs } from "../../../methods/choose/tuning.ts";
 import { UsageError } from "../../../system/usage.ts";
@@ -20,6 +21,12 @@ export async function suggestAfterChoose(
   answers: readonly AnsweredQuestion[],
 ): Promise<NextStep> {
   const [first] = answers;
+  const deadline = Math.max(0, ...answers.map(({ choice }) => choice.deadline?.secondsNeeded ?? 0));
+  if (deadline > 0) {
+    return suggestVariant(finished, "complete the answer", {
+      deadline: [formatDeadline(deadline)],
+    });
+  }
   if (first === undefined || first.tuning !== undefined) return suggestReportStep(finished);
   const seconds = Math.max(...answers.map(findSecondsToDecide));
   if (seconds > first.asked.seconds && seconds * answers.length <= PRACTICAL_SECONDS_MAX) {

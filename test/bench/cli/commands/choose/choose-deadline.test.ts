@@ -88,7 +88,8 @@ test.each([
   ["--engines lsm,memory", "so lsm could not be compared"],
   ["--engines lsm,hashlog,memory --need ops>300", "no other engine was shown to meet the limits"],
 ])("%s is inconclusive if memory was not measured", async (args, reason) => {
-  const { exit, out } = await choose(args, "3min", loadSlowly("memory"));
+  const { exit, out, err, suggested } = await choose(args, "3min", loadSlowly("memory"));
+  expect(out + err).toMatch(new RegExp(`ringbench choose .*--deadline ${suggested}`));
   expect([exit, out]).toEqual([2, expect.stringContaining(reason)]);
   expect(out).toContain("memory: not measured: it did not load and warm up within its share");
 });
