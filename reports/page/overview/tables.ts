@@ -113,7 +113,8 @@ function renderBarCell(
   isCard: boolean,
 ): Markup {
   if (entry.metrics.failure !== undefined && column === "rate") {
-    return html`<td class="t with-bar">${entry.metrics.notMeasured ? "not measured" : "failed"}</td>`;
+    const text = entry.metrics.notMeasured ? "not measured" : "failed";
+    return html`<td class="t with-bar">${text}</td>`;
   }
   const own = entry[column];
   if (own === undefined) return html`<td class="t with-bar">${ABSENT}</td>`;
