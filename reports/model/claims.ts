@@ -45,3 +45,10 @@ export type EvaluatedClaim = z.infer<typeof claimSchema>;
 
 /** Represents an infinite ratio, because JSON cannot encode Infinity. */
 export const UNBOUNDED = 1e300;
+
+/** Begins the `source` of the claims that a repeat derives from its original result. */
+export const RESULT_SOURCE_PREFIX = "the result of ";
+
+export function isDerivedClaim({ source }: EvaluatedClaim): boolean {
+  return source?.startsWith(RESULT_SOURCE_PREFIX) === true;
+}

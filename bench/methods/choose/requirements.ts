@@ -24,10 +24,10 @@ import {
 } from "../../../reports/analysis/metrics.ts";
 import { areAllPositive, computeSampleVariance } from "../../../reports/analysis/noise.ts";
 import { geometricMean } from "../../../reports/analysis/ranking.ts";
+import { parseStatement } from "../../../reports/analysis/statement.ts";
 import { findProblem } from "../../../reports/analysis/validity.ts";
 import type { EvaluatedRequirement } from "../../../reports/model/choice.ts";
 import type { Row } from "../../../reports/model/result.ts";
-import { parseStatement } from "../claims/statement.ts";
 import { parseMetricValue } from "../claims/values.ts";
 import { toTrialsNeeded } from "./ordering.ts";
 import { getSettledRate } from "./trial-metrics.ts";

@@ -4,12 +4,13 @@
 //   selector = NAME "=" VALUE | ENGINE | BENCHMARK
 //   bound    = NUMBER [ UNIT ] | [ NUMBER "x" ] { selector } [ metric ] | "predicted"
 //
-// statement.ts defines `test`. The metric comes last because `memory` is both an engine and a
-// metric. The right-hand side inherits every setting that it does not name from the left. A cell is
-// a set of runs with identical settings (cells.ts).
+// reports/analysis/statement.ts defines `test`. The metric comes last because `memory` is both an
+// engine and a metric. The right-hand side inherits every setting that it does not name from the
+// left. A cell is a set of runs with identical settings (cells.ts).
 
 import { findComputation } from "../../../reports/analysis/computed.ts";
 import { findMetric, METRICS, type Metric } from "../../../reports/analysis/metrics.ts";
+import { parseStatement, type Statement } from "../../../reports/analysis/statement.ts";
 import { joinClauses } from "../../../workloads/errors.ts";
 import { describeUnknownName, quoteInput } from "../../../workloads/nearest.ts";
 import {
@@ -19,7 +20,6 @@ import {
   resolveSettingName,
   type Selector,
 } from "./cells.ts";
-import { parseStatement, type Statement } from "./statement.ts";
 import { parseMetricValue } from "./values.ts";
 
 /** The value that a metric is compared with. */

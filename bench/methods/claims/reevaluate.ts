@@ -3,7 +3,11 @@
 
 import { METHOD_VERSION } from "../../../reports/analysis/compare.ts";
 import type { Agreement } from "../../../reports/model/agreement.ts";
-import type { EvaluatedClaim } from "../../../reports/model/claims.ts";
+import {
+  type EvaluatedClaim,
+  isDerivedClaim,
+  RESULT_SOURCE_PREFIX,
+} from "../../../reports/model/claims.ts";
 import type { Result, Row } from "../../../reports/model/result.ts";
 import { type Cell, groupIntoCells } from "./cells.ts";
 import { ClaimError, parseClaim } from "./claim.ts";
@@ -23,8 +27,6 @@ export function evaluateReproduction(
   const agreement = findAgreement(original, rerunRows, omitted);
   return { claims: [...values, ...createAgreementClaims(agreement, source)], agreement };
 }
-
-const RESULT_SOURCE_PREFIX = "the result of ";
 
 /**
  * Re-evaluates a result's claims with the current statistical method, for display. A claim gets a
@@ -72,10 +74,7 @@ export function evaluateStoredClaims<T>(
 ): (Evaluated<T> | undefined)[] {
   const cells = groupIntoCells(rows);
   const evaluated = new Map<EvaluatedClaim, Evaluated<T>>();
-  const batches = Map.groupBy(
-    stored,
-    ({ source }) => source?.startsWith(RESULT_SOURCE_PREFIX) === true,
-  );
+  const batches = Map.groupBy(stored, isDerivedClaim);
   for (const batch of batches.values()) {
     const valid = batch.filter(({ claim }) => findClaimError(claim, cells) === undefined);
     const isNarrower = batch.some((each) => !valid.includes(each) && each.measured !== undefined);

@@ -18,6 +18,7 @@ import {
   type MetricUnit,
   OPS_PER_SEC,
 } from "../../../reports/analysis/metrics.ts";
+import { parseStatement } from "../../../reports/analysis/statement.ts";
 import { findRowProblems, type RowProblem } from "../../../reports/analysis/validity.ts";
 import {
   BASELINE_KIND,
@@ -33,7 +34,6 @@ import type { Environment, Result, Row } from "../../../reports/model/result.ts"
 import { ABSENT } from "../../../reports/text/format.ts";
 import { quoteInput } from "../../../workloads/nearest.ts";
 import { COUNT_UNITS, explainSeparators } from "../../system/quantity.ts";
-import { parseStatement } from "../claims/statement.ts";
 import { parseMetricValue } from "../claims/values.ts";
 
 export interface RunSet {

@@ -3,8 +3,8 @@
 
 import { expect, test } from "vitest";
 import { parseRequirements } from "../../../../bench/methods/choose/requirements.ts";
-import { parseStatement } from "../../../../bench/methods/claims/statement.ts";
 import { parseMetricRequest } from "../../../../bench/methods/gate/run-set.ts";
+import { parseStatement } from "../../../../reports/analysis/statement.ts";
 
 const NS_PER_MS = 1e6;
 
