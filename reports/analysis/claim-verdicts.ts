@@ -1,7 +1,14 @@
-// Combines the verdicts on the claims of a result. In a rerun, a claim's `before` is its verdict in
-// the original result.
+// Reads the stored claims of a result, and combines their verdicts. In a rerun, a claim's `before`
+// is its verdict in the original result.
 
 import type { ClaimVerdict, EvaluatedClaim } from "../model/claims.ts";
+import { findMetric, type Metric } from "./metrics.ts";
+import { parseStatement } from "./statement.ts";
+
+/** Returns the metric on the left side of a claim, which is the last word before its test. */
+export function findClaimMetric(claim: string): Metric | undefined {
+  return findMetric(parseStatement(claim)?.subject.split(/\s+/).at(-1) ?? "");
+}
 
 /** Whether a claim failed in both the original result and the rerun, which counts as agreement. */
 export function failsAgain({ verdict, before }: EvaluatedClaim): boolean {

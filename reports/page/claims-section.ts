@@ -1,8 +1,45 @@
 // Renders the claims that an experiment file makes about its results, each with its verdict.
 
+import type { ClaimVerdict, EvaluatedClaim } from "../model/claims.ts";
 import type { Result } from "../model/result.ts";
-import { buildClaimRows, CLAIM_HEAD } from "../text/claim-text.ts";
+import { buildClaimRows, CLAIM_HEAD, describeCase, summariseClaims } from "../text/claim-text.ts";
+import { renderHeadline, type Tile } from "./headline.ts";
 import { html, type Markup } from "./markup.ts";
+
+const TILES_MAX = 4;
+
+/** In the order of the tiles, so that a claim that holds never displaces one that does not. */
+const VERDICT_LABELS = new Map<ClaimVerdict, string>([
+  ["fails", "Fails"],
+  ["undecided", "Undecided"],
+  ["holds", "Holds"],
+]);
+
+/** States whether the claims hold, with a tile for each of the first few. */
+export function renderClaimsHeadline(claims: readonly EvaluatedClaim[]): Markup {
+  const sorted = [...VERDICT_LABELS.keys()].flatMap((wanted) => {
+    return claims.filter(({ verdict }) => verdict === wanted);
+  });
+  const sentence =
+    sorted[0]!.verdict === "holds"
+      ? (["The claim holds.", "Both claims hold."][claims.length - 1] ??
+        `All ${claims.length} claims hold.`)
+      : summariseClaims(claims);
+  return renderHeadline(sentence, sorted.slice(0, TILES_MAX).map(createClaimTile));
+}
+
+function createClaimTile(claim: EvaluatedClaim): Tile {
+  const { verdict, unit, cases, published, warning, holds } = claim;
+  const measured = describeCase(claim, unit).replaceAll(" %", "\u202f%");
+  const scope = cases === undefined ? "Measured" : `Worst of ${cases.length} settings`;
+  const notes = [
+    claim.measured === undefined ? measured : `${scope}: ${measured}`,
+    ...(published === undefined ? [] : [`published: ${published}`]),
+    ...(holds === undefined ? [] : ["depends on the machine"]),
+    ...(warning === undefined ? [] : ["see its warning below"]),
+  ];
+  return { label: claim.claim, value: VERDICT_LABELS.get(verdict)!, note: notes.join("; ") };
+}
 
 export function renderClaimsSection(results: readonly Result[]): Markup | undefined {
   const claims = results.flatMap((result) => result.claims ?? []);

@@ -14,13 +14,7 @@ import { CHART_BACKGROUND, EVENT_COLOURS, PALETTE } from "./palette.ts";
 import { buildStyleSheet } from "./style.ts";
 
 export function renderHtmlPage(title: string, body: Markup, charts: readonly ChartSpec[]): string {
-  const themes = { light: createChartTheme("light"), dark: createChartTheme("dark") };
-  const data: PageData = { themes, charts };
-  scripts ??= {
-    libraries: [readChartLibrary(), readSvgLibrary()],
-    client: bundleClientScript(CLIENT_MODULES),
-  };
-  const { libraries, client } = scripts;
+  const { libraries, client } = loadScripts();
   const sources = [...libraries, client].map((script) => `'sha256-${sha256(script)}'`).join(" ");
   const policy = [
     "default-src 'none'",
@@ -41,12 +35,33 @@ export function renderHtmlPage(title: string, body: Markup, charts: readonly Cha
 </head>
 <body>
 ${body}
-<script type="application/json" id="ringbench-data">${toScriptJson(data)}</script>
+${renderChartData(charts)}
 ${libraries.map((library) => html`<script>${raw(library)}</script>`)}
 <script>${raw(client)}</script>
 </body>
 </html>
 `.text;
+}
+
+/** Renders the element from which the page's script reads the charts. It is data, and never runs. */
+export function renderChartData(charts: readonly ChartSpec[]): Markup {
+  const themes = { light: createChartTheme("light"), dark: createChartTheme("dark") };
+  const data: PageData = { themes, charts };
+  return html`<script type="application/json" id="ringbench-data">${toScriptJson(data)}</script>`;
+}
+
+/** Returns the scripts that draw the charts as one file, which the pages of a site share. */
+export function buildChartScript(): string {
+  const { libraries, client } = loadScripts();
+  return [...libraries, client].join(";\n");
+}
+
+function loadScripts() {
+  scripts ??= {
+    libraries: [readChartLibrary(), readSvgLibrary()],
+    client: bundleClientScript(CLIENT_MODULES),
+  };
+  return scripts;
 }
 
 function sha256(text: string): string {

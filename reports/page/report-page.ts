@@ -17,6 +17,7 @@ import {
 import type { Metric } from "../analysis/metrics.ts";
 import { buildQuorumLines } from "../analysis/quorums.ts";
 import { summarizeMixedStores } from "../analysis/same-work.ts";
+import { findSweeps } from "../analysis/sweeps.ts";
 import { computeSetVerdict, isVirtual, type SetVerdict } from "../analysis/verdict.ts";
 import { listResumeTimes } from "../model/published.ts";
 import type { Result } from "../model/result.ts";
@@ -42,6 +43,7 @@ import { renderQuorumAnswer } from "./quorum-answer.ts";
 import { renderQuorumSection } from "./quorum-section.ts";
 import { renderSameWorkloadSection } from "./same-workload-section.ts";
 import { renderSetSection } from "./set-section.ts";
+import { hasOwnClaims, renderStudySection } from "./study-section.ts";
 import { renderSweepSection } from "./sweep-section.ts";
 import { chooseDetailLevel, type Detail, describeOmittedDetail } from "./thinning.ts";
 
@@ -59,8 +61,8 @@ export interface ReportOptions {
  * @throws ReportError REPORT_HISTOGRAM when a histogram in a result cannot be decoded.
  */
 export function reportHtml(results: readonly Result[], options: ReportOptions = {}): string {
-  const { title, body, charts } = buildReportParts(results, options);
-  return renderHtmlPage(title, body, charts);
+  const { title, body, charts, studyCharts } = buildReportParts(results, options);
+  return renderHtmlPage(title, body, [...studyCharts, ...charts]);
 }
 
 /** Returns the charts of the report in page order. @throws ReportError as `reportHtml` does */
@@ -106,9 +108,15 @@ function buildReportParts(all: readonly Result[], options: ReportOptions) {
   // Defined if different kinds of store (engines, clusters, databases) ran the same workload.
   const mixed = hasRecommendation ? undefined : summarizeMixedStores(sets);
   const hasChoices = results.some(({ choices }) => choices !== undefined);
-  const isQuorumTableOnTop = isOnlyClusters && mixed === undefined && !hasChoices;
+  const answerVerdicts = isOnlyClusters ? clusterVerdicts : engineVerdicts;
+  const swept = isMeasured ? subjects : listReportSubjects(all, labels);
+  const sweeps = renderSweepSection(swept);
+  const study =
+    mixed === undefined && (hasOwnClaims(results) || !isOnlyClusters || quorums === undefined)
+      ? renderStudySection(results, answerVerdicts, findSweeps(swept), sweeps.markup)
+      : undefined;
+  const isQuorumTableOnTop = isOnlyClusters && (mixed ?? study) === undefined && !hasChoices;
   const engines = renderTargetSection("engines", "Engines", engineVerdicts, context);
-  const sweeps = renderSweepSection(isMeasured ? subjects : listReportSubjects(all, labels));
   const memory = renderMemorySections(subjects, results[0]!.choices);
   const clusters = renderTargetSection(
     "clusters",
@@ -126,14 +134,16 @@ function buildReportParts(all: readonly Result[], options: ReportOptions) {
       ? { markup: renderSameWorkloadSection(mixed, results[0]!.environment.cores), charts: [] }
       : isQuorumTableOnTop && quorums !== undefined
         ? { markup: renderQuorumAnswer(results, clusterVerdicts, quorums), charts: [] }
-        : renderAnswerSection(results, isOnlyClusters ? clusterVerdicts : engineVerdicts);
+        : renderAnswerSection(results, answerVerdicts, study === undefined);
   const computed = renderComputedSection(all);
   const answerMarkup = isMeasured || computed === undefined ? answer.markup : undefined;
   const warnings = listReportWarnings(results, labels);
+  const agreements = results.map(renderAgreement);
+  const claims = renderClaimsSection(results);
+  const opening = hasRecommendation ? [answerMarkup, sweeps.markup] : [sweeps.markup, answerMarkup];
   const body = html`<main>
 ${renderHeader(title, results, warnings.length)}
-${hasRecommendation ? [answerMarkup, sweeps.markup] : [sweeps.markup, answerMarkup]}
-${results.flatMap((result) => renderAgreement(result) ?? [])}${renderClaimsSection(results)}
+${study ? [study.markup, claims, agreements, answerMarkup] : [opening, agreements, claims]}
 ${computed}
 ${renderConsistencyChecks(results)}
 ${renderWarnings(warnings)}
@@ -146,7 +156,7 @@ ${renderMethodSection(results, labels)}
   const charts = [answer, sweeps, quorums, memory, engines, clusters].flatMap(
     (part) => part?.charts ?? [],
   );
-  return { title, body, charts };
+  return { title, body, charts, studyCharts: study?.charts ?? [] };
 }
 
 /**

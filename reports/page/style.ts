@@ -226,7 +226,20 @@ const CHARTS = `
   margin-top: 20px;
 }
 #sweeps .controls select { max-width: none; }
-#sweeps .chart:only-child { grid-column: 1 / -1; }
+#sweeps .chart:only-child, .study .chart:only-child { grid-column: 1 / -1; }
+.study .tiles dt { overflow-wrap: anywhere; }
+.study > .charts { margin-top: 12px; }
+.study > .charts:has(> :nth-child(3):last-child .bars) {
+  grid-template-columns: repeat(auto-fit, minmax(min(340px, 100%), 1fr));
+}
+.study > .charts .chart-head { flex-wrap: nowrap; }
+.study > .panel { margin-top: 12px; padding-bottom: 0; }
+.study #sweeps { border: 0; padding: 0; }
+#claims td.t { white-space: normal; min-width: 11em; }
+@media (max-width: 700px) {
+  .study .tiles div:last-child:nth-child(odd) { grid-column: 1 / -1; }
+  .study > .charts .sweep { height: calc(270px + var(--legend) * var(--row)); }
+}
 @media (max-width: 960px) { .charts { grid-template-columns: minmax(0, 1fr); } }
 .chart { margin: 0; min-width: 0; display: flex; flex-direction: column; }
 .chart + #quorums { margin-top: 16px; }

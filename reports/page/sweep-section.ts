@@ -17,6 +17,7 @@ import {
   type Sweep,
   type SweepLine,
 } from "../analysis/sweeps.ts";
+import type { Row } from "../model/result.ts";
 import { renderChart, renderChartControls } from "./chart-markup.ts";
 import { getChartLabel, summarizeForChart } from "./chart-metrics.ts";
 import type { ChartProblem, ChartSeries, ChartUnit, LineChart } from "./chart-spec.ts";
@@ -34,9 +35,7 @@ export function renderSweepSection(
   selectable: readonly Metric[] = METRICS,
 ): SweepSection {
   const sweeps = findSweeps(subjects);
-  const rows = sweeps.flatMap(({ lines }) => {
-    return lines.flatMap(({ points }) => points.flatMap((point) => point.rows));
-  });
+  const rows = listSweepRows(sweeps);
   // Rows that were calculated from a model rather than measured have only the metrics in `figures`,
   // although their error count reads as 0.
   const isComputed = rows.some(({ figures }) => figures !== undefined);
@@ -49,31 +48,49 @@ export function renderSweepSection(
   const isSettled = rows.every(({ settled }) => settled !== undefined);
   const preferredMetric = isOpen ? P99 : isSettled ? SETTLED_OPS_PER_SEC : OPS_PER_SEC;
   const highest = metrics.map((metric) => summarizeForChart(rows, metric)?.max ?? 0);
-  const drawn = sweeps.map(({ title, setting, lines }, index) => {
-    const chart = createSweepChart({
-      id: `sweep-${index + 1}`,
-      title,
-      setting,
-      metrics: metrics.map(getChartLabel),
-      // Fall back to the first metric, throughput, if the preferred one is missing (no latencies).
-      initial: Math.max(0, metrics.indexOf(preferredMetric)),
-      lines: lines.map(({ points, ...line }) => ({
-        ...line,
-        points: points.map((point) => ({
-          x: point.x,
-          metrics: metrics.map((metric) => summarizeForChart(point.rows, metric)),
-          problems: metrics.map((metric) => findGroupProblem(point, metric)),
-        })),
-      })),
-    });
-    return { ...chart, highest };
+  // Fall back to the first metric, throughput, if the preferred one is missing (no latencies).
+  const initial = Math.max(0, metrics.indexOf(preferredMetric));
+  const drawn = sweeps.map((sweep, index) => {
+    return { ...createMetricSweepChart(sweep, `sweep-${index + 1}`, metrics, initial), highest };
+  });
+  const figures = drawn.map((chart, i) => {
+    return renderChart(chart, formatSweepCaption(sweeps[i]!), false);
   });
   const settings = [...new Set(sweeps.map(({ setting }) => getSweepSettingLabel(setting)))];
   const markup = html`<section id="sweeps"><div class="chart-head">
 <h2>By ${settings.join(" and by ")}</h2>${renderChartControls(drawn)}</div>
-<div class="charts">${drawn.map((chart, i) => renderChart(chart, formatCaption(sweeps[i]!), false))}
+<div class="charts">${figures}
 </div></section>`;
   return { markup, charts: drawn };
+}
+
+export function listSweepRows(sweeps: readonly Sweep[]): Row[] {
+  const points = sweeps.flatMap(({ lines }) => lines.flatMap((line) => line.points));
+  return points.flatMap(({ rows }) => rows);
+}
+
+/** @param initial the index of the metric that is shown first */
+export function createMetricSweepChart(
+  { title, setting, lines }: Sweep,
+  id: string,
+  metrics: readonly Metric[],
+  initial: number,
+): LineChart {
+  return createSweepChart({
+    id,
+    title,
+    setting,
+    metrics: metrics.map(getChartLabel),
+    initial,
+    lines: lines.map(({ points, ...line }) => ({
+      ...line,
+      points: points.map((point) => ({
+        x: point.x,
+        metrics: metrics.map((metric) => summarizeForChart(point.rows, metric)),
+        problems: metrics.map((metric) => findGroupProblem(point, metric)),
+      })),
+    })),
+  });
 }
 
 interface SweepData {
@@ -169,7 +186,8 @@ function isGeometric(values: readonly number[]): boolean {
   return unevenness(ratios) < unevenness(others.map((value, i) => value - values[i]!));
 }
 
-function formatCaption({ setting, lines }: Sweep): string {
+/** @param metrics the metrics that the chart can show */
+export function formatSweepCaption({ setting, lines }: Sweep, metrics = METRICS): string {
   const points = lines.flatMap((line) => line.points.map((point) => ({ ...point, line })));
   const isRepeated = points.some(({ rows }) => rows.length > 1);
   const method = isRepeated ? "Median over the runs, with the min–max range." : "One run each.";
@@ -182,7 +200,9 @@ function formatCaption({ setting, lines }: Sweep): string {
       : [`${line.label} at ${formatSweepValue(setting, x)} (${failure})`];
   });
   const missing = gaps.length === 0 ? "" : ` No data point for: ${gaps.join("; ")}.`;
-  const isMarked = points.some((point) => point.rows.length > 0 && describeProblems(point) !== "");
+  const isMarked = points.some(
+    (point) => point.rows.length > 0 && describeProblems(point, metrics) !== "",
+  );
   const crosses = isMarked ? " A cross marks an unusable value; the table gives the reason." : "";
   return `${method}${knees}${crosses}${missing}`;
 }

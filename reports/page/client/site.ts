@@ -1,5 +1,5 @@
-// The only script of a results site. It adds filters to the site's tables, and stores the selection
-// in the URL fragment. Without JavaScript, the tables show all rows.
+// The script of every page of a site. It adds filters to the tables, and stores the selection in
+// the URL fragment. Without JavaScript, the tables show all rows.
 
 /** Returns a cell's filter values: its bold names if it has any, otherwise its first text node. */
 function getFilterValues(cell: HTMLTableCellElement): string[] {

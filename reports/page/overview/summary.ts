@@ -190,7 +190,7 @@ function countOutcomes(count: number, singular: string, plural: string): string 
   return count === 0 ? "" : `${count} ${count === 1 ? singular : plural}`;
 }
 
-function formatRange(values: readonly number[], format: (value: number) => string): string {
+export function formatRange(values: readonly number[], format: (value: number) => string): string {
   if (values.length === 0) return ABSENT;
   const [low, high] = [format(Math.min(...values)), format(Math.max(...values))];
   return low === high ? low : `${low} to ${high}`;
@@ -200,6 +200,6 @@ function listLabels(entries: readonly Entry[]): string[] {
   return entries.map(({ label }) => label);
 }
 
-function readUsableP99({ group, p99 }: Entry): number | undefined {
+export function readUsableP99({ group, p99 }: Entry): number | undefined {
   return group && findGroupProblem(group, P99) === undefined ? p99?.value : undefined;
 }
