@@ -32,6 +32,7 @@ import {
   settingsSchema,
 } from "../../reports/model/publish.ts";
 import { type Published, parsePublished } from "../../reports/model/published.ts";
+import { buildChartScript } from "../../reports/page/page.ts";
 import {
   groupByQuestion,
   type ListedResult,
@@ -40,6 +41,7 @@ import {
 import {
   buildSiteScript,
   buildSiteStyle,
+  CHART_SCRIPT_PATH,
   getQuestionPagePath,
   getResultPagePath,
   getSiteDataPath,
@@ -59,6 +61,8 @@ import { findResultContradictions } from "./validate-result.ts";
 const SETTINGS = "site.json";
 const BUILD_CACHE = ".built.json";
 const LOCK_DIR = ".lock";
+/** Increment this when pages or summaries change, so that no site keeps those of the old layout. */
+const LAYOUT_VERSION = 2;
 const NOTICE = ".notice.json";
 const NEW_SITE: SiteSettings = { title: "Results of key-value stores", licence: "CC-BY-4.0" };
 const GENERATED_NAMES = [
@@ -68,7 +72,7 @@ const GENERATED_NAMES = [
 ];
 
 interface BuildCache {
-  /** A digest of the ringbench version, the method version and the site's settings. */
+  /** A digest of the versions of ringbench, the method and the layout, and of the settings. */
   readonly by: string;
   readonly results: Record<string, { readonly stamp: string; readonly summary: Summary }>;
   /** A digest of each page's inputs, by page path. */
@@ -206,7 +210,12 @@ export class Site {
    * @param isFullRebuild ignores the build cache, and reads every result again
    */
   build(isFullRebuild: boolean, onProgress: (done: number, all: number) => void): number {
-    const by = hashJsonValue([getRingbenchVersion(), METHOD_VERSION, this.settings]);
+    const by = hashJsonValue([
+      getRingbenchVersion(),
+      METHOD_VERSION,
+      LAYOUT_VERSION,
+      this.settings,
+    ]);
     const found = isFullRebuild ? undefined : this.#readBuilt();
     const before = found?.by === by ? found : undefined;
     const built: BuildCache = { by, results: {}, pages: {} };
@@ -252,7 +261,11 @@ export class Site {
         },
       );
     }
-    const shared = { "site.css": buildSiteStyle(), "site.js": buildSiteScript() };
+    const shared = {
+      "site.css": buildSiteStyle(),
+      "site.js": buildSiteScript(),
+      [CHART_SCRIPT_PATH]: buildChartScript(),
+    };
     const lists = { ...renderListPages(this.settings, all, questions), ...shared };
     for (const [name, text] of Object.entries(lists)) this.#write(name, text);
     this.#removeStalePages(built);

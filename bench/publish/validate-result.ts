@@ -20,6 +20,7 @@ import type { Publisher } from "../../reports/model/published.ts";
 import type { Latency, Result, Row } from "../../reports/model/result.ts";
 import { formatDigits } from "../../reports/text/format.ts";
 import { sum } from "../agents/merge-generators.ts";
+import { computeSha256 } from "../system/package-info.ts";
 import { checkAgreement } from "./validate-agreement.ts";
 import { findChoiceContradictions } from "./validate-choice.ts";
 import { findClaimContradictions } from "./validate-claims.ts";
@@ -55,7 +56,15 @@ export function findResultContradictions(result: Result): string[] {
     ),
     ...findClaimContradictions(result),
     ...checkAgreement(result),
+    ...checkCode(result),
   ];
+}
+
+/** The page of a result presents its code as the code that ran. */
+function checkCode({ modules = [] }: Result): string[] {
+  return modules
+    .filter(({ code, sha256 }) => code !== undefined && computeSha256(code) !== sha256)
+    .map(({ path }) => `the code of ${path} does not match its SHA-256`);
 }
 
 function describeRow({ engine, benchmark, run }: Row): string {

@@ -1,5 +1,6 @@
 // Serialises a result in the compact form that a results site stores (model/published.ts).
 
+import { findClaimMetric } from "../analysis/claim-verdicts.ts";
 import { NOT_FOUND } from "../analysis/latencies.ts";
 import { SPACE_AMPLIFICATION } from "../analysis/metrics.ts";
 import type { Choice } from "../model/choice.ts";
@@ -12,7 +13,9 @@ export const PUBLISHED_TARGET_BYTES = 50_000;
 /** Returns the file's contents. If they would be too large, fewer metrics are kept for each row. */
 export function formatPublishedResult(result: Result, publisher: Publisher): string {
   const detailed = serializeResult(trimResult(result, true), publisher);
-  const isSmall = Buffer.byteLength(detailed) < PUBLISHED_TARGET_BYTES;
+  // Including the code must not cost a result any of its metrics.
+  const code = result.modules?.map((module) => module.code ?? "").join("") ?? "";
+  const isSmall = Buffer.byteLength(detailed) - Buffer.byteLength(code) < PUBLISHED_TARGET_BYTES;
   return isSmall ? detailed : serializeResult(trimResult(result, false), publisher);
 }
 
@@ -30,11 +33,12 @@ function serializeResult({ schemaVersion, rows, ...others }: Result, published: 
 
 function trimResult(result: Result, hasDetails: boolean): Result {
   const { gitChanges: _, ...environment } = result.environment;
-  const { rows, choices, modules, claims = [] } = result;
+  const { rows, choices, claims = [] } = result;
   const claimedStats = claims.flatMap(({ claim }) => [...claim.matchAll(/\bstats\.(\w+)/g)]);
   const stats = [
     ...STATS,
     ...(hasDetails ? MORE_STATS : []),
+    ...claims.flatMap(({ claim }) => STATS_BY_METRIC.get(findClaimMetric(claim)?.name) ?? []),
     ...claimedStats.map(([, name]) => name!),
   ];
   const trimmed = Object.entries(choices ?? {}).map(([name, choice]) => [name, trimChoice(choice)]);
@@ -43,13 +47,18 @@ function trimResult(result: Result, hasDetails: boolean): Result {
     environment,
     rows: rows.map((row) => trimRow(row, stats, hasDetails)),
     ...(choices && { choices: Object.fromEntries(trimmed) }),
-    ...(modules && { modules: modules.map(({ code: _, ...module }) => module) }),
   };
 }
 
 /** The engine statistics used to evaluate a reproduction. MORE_STATS are kept if space permits. */
 const STATS = ["durability", "writeAmplification", "diskBytes"];
-const MORE_STATS = ["readAmplification", "bytesWritten", "filterNegatives", "filterFalsePositives"];
+/** What a metric is computed from. It is kept at any size if a claim names the metric. */
+const STATS_BY_METRIC = new Map<string | undefined, readonly string[]>([
+  ["readAmplification", ["readAmplification"]],
+  ["tableWriteAmplification", ["bytesWritten"]],
+  ["falseReads", ["filterNegatives", "filterFalsePositives"]],
+]);
+const MORE_STATS = [...STATS_BY_METRIC.values()].flat();
 
 function trimRow(row: Row, names: readonly string[], hasDetails: boolean): Row {
   const { samples = [], events, eventsDropped, samplingMs, generators, ...others } = row;

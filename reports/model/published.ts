@@ -1,8 +1,7 @@
 // The form in which a results site stores a result: small enough for Git, with publisher details
 // and a checksum.
 //
-//  1. Rows are stored without their intervals, histograms and samples, and modules without their
-//     code.
+//  1. Rows are stored without their intervals, histograms and samples.
 //  2. Rows are stored column by column, so each field name is written once, as is a value that is
 //     the same in all rows.
 //  3. The checksum covers everything else. It detects a change, but does not identify its author.

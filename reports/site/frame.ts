@@ -1,4 +1,4 @@
-// The parts that all pages of a site share: the page layout, one style sheet and one script. Each
+// The parts that all pages of a site share: the page layout, one style sheet and the scripts. Each
 // result has a page, named by its address (a permanent ID), and so does each "question" (a workload
 // on a kind of machine). A "repeat" is a result that reproduces another.
 //
@@ -7,14 +7,18 @@
 
 import type { Outcome } from "../model/agreement.ts";
 import type { SiteSettings } from "../model/publish.ts";
+import type { ChartSpec } from "../page/chart-spec.ts";
 import { bundleClientScript } from "../page/client-script.ts";
 import { html, type Markup } from "../page/markup.ts";
+import { renderChartData } from "../page/page.ts";
 import { buildStyleSheet } from "../page/style.ts";
 import { countAgreeingPublishers, type ListedResult } from "./catalogue.ts";
 
 export const getSiteDataPath = (address: string) => `data/${address}.json`;
 export const getResultPagePath = (address: string) => `r/${address}.html`;
 export const getQuestionPagePath = (question: string) => `q/${question}.html`;
+/** It is in the folder of the results' pages, which the `.gitignore` of older sites lists too. */
+export const CHART_SCRIPT_PATH = "r/charts.js";
 
 /**
  * The Content Security Policy, which blocks inline scripts. `file:` is listed because browsers
@@ -30,9 +34,13 @@ interface Page {
   /** The relative path to the site root: "" or "../". */
   readonly rootPath: string;
   readonly body: Markup;
+  readonly charts?: readonly ChartSpec[];
 }
 
-export function renderSitePage(site: SiteSettings, { title, rootPath, body }: Page): string {
+export function renderSitePage(site: SiteSettings, page: Page): string {
+  const { title, rootPath, body, charts = [] } = page;
+  const chartScripts = html`${renderChartData(charts)}
+<script src="${rootPath}${CHART_SCRIPT_PATH}" defer></script>`;
   const homeLink = html`<a href="${rootPath}index.html">${site.title}</a>`;
   return html`<!doctype html>
 <html lang="en">
@@ -51,7 +59,7 @@ export function renderSitePage(site: SiteSettings, { title, rootPath, body }: Pa
 <h1>${title}</h1>
 ${body}
 <p class="meta foot">Measured with ringbench. The data is licensed under ${site.licence}.</p>
-</main></body>
+</main>${charts.length === 0 ? "" : chartScripts}</body>
 </html>
 `.text;
 }
@@ -106,6 +114,7 @@ nav a:first-child { font-weight: 600; margin-right: auto; }
 section > h2 { font-size: 17px; }
 table { font-size: 13.5px; width: 100%; }
 .mark { margin: 0; white-space: normal; }
+#code pre { background: var(--page); border-radius: 8px; padding: 10px 14px; }
 .foot { margin-top: 24px; }
 .old, .old b { color: var(--muted); font-weight: 400; }
 .list td { text-align: left; white-space: normal; overflow-wrap: break-word; padding: 8px; }

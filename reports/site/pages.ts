@@ -6,8 +6,9 @@ import type { SiteSettings } from "../model/publish.ts";
 import type { Result } from "../model/result.ts";
 import { renderAgreement } from "../page/agreement-section.ts";
 import { renderClaimsSection } from "../page/claims-section.ts";
-import { html, type Markup } from "../page/markup.ts";
+import { html, type Markup, renderPanel } from "../page/markup.ts";
 import { formatCommand, formatInstant, formatNanoseconds, formatRate } from "../text/format.ts";
+import { labelWorkload } from "../text/workload-names.ts";
 import {
   createOutdatedPredicate,
   isCurrentEntry,
@@ -25,6 +26,7 @@ import {
   renderTrustBadges,
 } from "./frame.ts";
 import { type FindChanges, renderVersionChart } from "./lines.ts";
+import { buildSiteStudy, renderCodeSection } from "./study.ts";
 import type { QuestionRanking, RankedStore } from "./summary.ts";
 
 const ROOT_PATH = "../";
@@ -32,6 +34,7 @@ const ROOT_PATH = "../";
 export function renderResultPage(site: SiteSettings, listed: ListedResult, result: Result): string {
   const { title, startedAt, by = "anonymous", machine, standings } = listed;
   const { answer, environment } = result;
+  const study = buildSiteStudy(result);
   const sections = standings.map((ranking) => {
     const { question, traffic, text } = ranking;
     const pagePath = getQuestionPagePath(question);
@@ -42,14 +45,32 @@ ${renderRankingTable(ranking, listed)}</section>\n`;
   const answerParagraphs =
     answer && [answer.text, ...answer.about].map((line) => html`<p>${line}</p>`);
   const caveats = environment.warnings.map((line) => html`<li>${line}</li>`);
+  const claims = renderClaimsSection([result]);
   const badges = renderTrustBadges(listed);
   const verdict = answerParagraphs && html`<div class="verdict">${answerParagraphs}</div>`;
   const body = html`<p class="meta">${formatInstant(startedAt)} by ${by}${badges}<br>
-${machine}</p>${renderNotice(listed)}${verdict}
+${machine}</p>${renderNotice(listed)}${study?.markup ?? verdict}
 ${caveats.length === 0 ? "" : html`<div class="warnings"><h2>Caveats</h2><ul>${caveats}</ul></div>`}
-${listed.copies === undefined ? renderAgreement(result) : ""}${sections}
-${renderClaimsSection([result])}${renderRepeatSection(listed, result)}`;
-  return renderSitePage(site, { title, rootPath: ROOT_PATH, body });
+${listed.copies === undefined ? renderAgreement(result) : ""}
+${study === undefined ? [sections, claims] : [claims, renderStudyRankings(study, listed)]}
+${renderCodeSection(result)}${renderRepeatSection(listed, result)}`;
+  return renderSitePage(site, { title, rootPath: ROOT_PATH, body, charts: study?.charts ?? [] });
+}
+
+/** The rankings are folded, because a study may be about another metric than speed. */
+function renderStudyRankings(
+  { rankings, fullNames }: NonNullable<ReturnType<typeof buildSiteStudy>>,
+  listed: ListedResult,
+): Markup | undefined {
+  if (rankings.length === 0) return undefined;
+  const panels = rankings.map(({ title, ranking }, i) => {
+    const pagePath = getQuestionPagePath(ranking.question);
+    const body = html`<p class="conditions">${formatConditions(ranking)}</p><p>${ranking.text}</p>
+${renderRankingTable(ranking, listed)}
+<p><a href="${ROOT_PATH}${pagePath}">All results of this workload</a></p>`;
+    return renderPanel(`ranking-${i + 1}`, labelWorkload(title), ranking.metric, body);
+  });
+  return html`<section id="rankings"><h2>Rankings by speed</h2>${panels}${fullNames}</section>`;
 }
 
 function formatConditions({ durability, conditions }: QuestionRanking): string {

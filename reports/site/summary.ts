@@ -158,7 +158,7 @@ const NON_WORKLOAD_SETTINGS = new Set([
   "compression",
 ]);
 
-function buildRanking(result: Result, set: ComparisonSet): QuestionRanking {
+export function buildRanking(result: Result, set: ComparisonSet): QuestionRanking {
   const { config, environment, choices = {} } = result;
   const row = set.groups[0]!.rows[0]!;
   const workloadSettings = Object.entries(config).filter(
@@ -231,7 +231,7 @@ function buildRankedStore(
 ): RankedStore[] {
   const values = summarizeRankingMetric(set, group);
   if (values === undefined) return [];
-  const store = markExternal(group.subject.engine.split(/[ #]/)[0]!, group);
+  const store = markExternal(group.subject.engine.split(/[ #]/)[0]!, group.rows);
   const p99Ns = computeSpread(group.rows.map(({ latencyNs }) => latencyNs?.p99))?.median;
   const version = formatVersion(group, environment);
   const committedAt = version === group.engineVersion ? undefined : environment.gitCommittedAt;
@@ -242,15 +242,18 @@ function buildRankedStore(
 function formatStoreName(group: Group): string {
   const { name } = group.subject;
   const { durability } = group.rows.at(-1)!.stats;
-  return markExternal(typeof durability === "string" ? `${name} (${durability})` : name, group);
+  return markExternal(
+    typeof durability === "string" ? `${name} (${durability})` : name,
+    group.rows,
+  );
 }
 
 /**
  * A user module can have any name, such as `rocksdb`, so it is marked to distinguish it from the
  * built-in engine of that name.
  */
-function markExternal(name: string, group: Group | undefined): string {
-  return group?.rows.some(({ external }) => external) ? `${name} (not built in)` : name;
+export function markExternal(name: string, rows: readonly Row[] = []): string {
+  return rows.some(({ external }) => external) ? `${name} (not built in)` : name;
 }
 
 /**
@@ -283,7 +286,7 @@ function describeChoiceLead(
   const measured = undecidedEngines.filter((name) => !listNotMeasured(rows).includes(name));
   const leaders = [...answer.engines, ...measured].map((name) => {
     const group = set.groups.find(({ subject }) => subject.engine === name);
-    return markExternal(formatEngineLabel(name, rows), group);
+    return markExternal(formatEngineLabel(name, rows), group?.rows);
   });
   const { text } = answer;
   if (undecidedEngines.length > 0) {

@@ -249,6 +249,11 @@ function acceptResults(
     };
     for (const gap of findResultGaps(result, publisher))
       warn(`${file} is accepted, but is missing ${gap}`);
+    const code = result.modules?.filter((module) => module.code !== undefined) ?? [];
+    if (code.length > 0) {
+      const paths = code.map((module) => module.path).join(", ");
+      warn(`${file} was measured with --with-code, so the site shows the code of ${paths}`);
+    }
     const text = contribution.publisher
       ? contribution.text
       : formatPublishedResult(result, publisher);

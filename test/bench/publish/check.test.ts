@@ -2,6 +2,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { afterEach, expect, test, vi } from "vitest";
 import { checkContribution } from "../../../bench/publish/check.ts";
+import { computeSha256 } from "../../../bench/system/package-info.ts";
 import type { Choice, OrderedPair } from "../../../reports/model/choice.ts";
 import { parsePublished } from "../../../reports/model/published.ts";
 import type { Result, Row } from "../../../reports/model/result.ts";
@@ -151,14 +152,14 @@ test("detects a change to any number in a published result file", async () => {
   expect(await site.run()).toMatchObject({ exit: 1, err: expect.stringContaining(file) });
 });
 
-test("lists what a valid result is missing; its code is neither stored nor rerun", async () => {
+test("lists what a valid result is missing; its code is never rerun", async () => {
   const site = new TestSite(newDir());
-  const modules = [{ path: "./mine.ts", sha256: "00", code: "the code itself" }];
+  const modules = [{ path: "./mine.ts", sha256: computeSha256("the code"), code: "the code" }];
   const address = await site.add({
     day: 1,
     over: { modules, rows: VALID_RESULT.rows.slice(0, 2) },
   });
-  expect(site.read(`data/${address}.json`)).not.toMatch(/the code itself|Histogram|intervals/);
+  expect(site.read(`data/${address}.json`)).not.toMatch(/Histogram|intervals/);
   const { exit, out } = await site.run("--check", "--json");
   expect([exit, JSON.parse(out).results]).toMatchObject([
     0,
