@@ -83,12 +83,13 @@ function createLines(sweep: Sweep, metric: Metric, all: readonly Sweep[]): LineC
   const labels = shortenLineLabels(sweep.lines.map(({ label }) => label));
   const lines = sweep.lines.map((line, i) => ({ ...line, label: labels[i]! }));
   const scope = all.length > 1 ? `${labelWorkload(sweep.title)}: ` : "";
-  const direction = describeDirection(metric);
+  const yLog = metric.kind === "latency" && min > 0 && max / min >= LOG_SPAN_MIN;
+  const notes = [describeDirection(metric), yLog ? "log scale" : ""].filter(Boolean).join("; ");
   return {
     ...createMetricSweepChart({ ...sweep, lines }, "", [metric], 0),
-    title: `${scope}${getTitle(metric)}${direction && ` (${direction})`}`,
+    title: `${scope}${getTitle(metric)}${notes && ` (${notes})`}`,
     highest: [max],
-    yLog: metric.kind === "latency" && min > 0 && max / min >= LOG_SPAN_MIN,
+    yLog,
   };
 }
 

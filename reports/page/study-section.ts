@@ -48,11 +48,11 @@ export function renderStudySection(
   const headline =
     claims.length > 0 ? renderClaimsHeadline(claims) : renderSweepHeadline(verdicts, sweeps);
   const { charts, captions } = createStudyCharts(sweeps, sets, claims);
-  const figures = charts.map((chart, i) => renderChart(chart, captions[i]!, false));
+  const rendered = charts.map((chart, i) => renderChart(chart, captions[i]!, false));
   const panel =
     allMetrics && renderPanel("all-metrics", "Other metrics", "in the same charts", allMetrics);
   const markup = html`<div class="verdict study" id="verdict">${headline}
-${figures.length === 0 ? undefined : html`<div class="charts">${figures}</div>`}
+${rendered.length === 0 ? undefined : html`<div class="charts">${rendered}</div>`}
 ${renderWorkloadNote(verdicts)}${panel}</div>`;
   return { markup, charts };
 }

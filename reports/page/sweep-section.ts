@@ -53,13 +53,13 @@ export function renderSweepSection(
   const drawn = sweeps.map((sweep, index) => {
     return { ...createMetricSweepChart(sweep, `sweep-${index + 1}`, metrics, initial), highest };
   });
-  const figures = drawn.map((chart, i) => {
+  const rendered = drawn.map((chart, i) => {
     return renderChart(chart, formatSweepCaption(sweeps[i]!), false);
   });
   const settings = [...new Set(sweeps.map(({ setting }) => getSweepSettingLabel(setting)))];
   const markup = html`<section id="sweeps"><div class="chart-head">
 <h2>By ${settings.join(" and by ")}</h2>${renderChartControls(drawn)}</div>
-<div class="charts">${figures}
+<div class="charts">${rendered}
 </div></section>`;
   return { markup, charts: drawn };
 }
