@@ -43,7 +43,7 @@ ${libraries.map((library) => html`<script>${raw(library)}</script>`)}
 `.text;
 }
 
-/** Renders the element from which the page's script reads the charts. It is data, and never runs. */
+/** Renders the element from which the page's script reads the charts. It never runs. */
 export function renderChartData(charts: readonly ChartSpec[]): Markup {
   const themes = { light: createChartTheme("light"), dark: createChartTheme("dark") };
   const data: PageData = { themes, charts };

@@ -43,7 +43,7 @@ import { renderQuorumAnswer } from "./quorum-answer.ts";
 import { renderQuorumSection } from "./quorum-section.ts";
 import { renderSameWorkloadSection } from "./same-workload-section.ts";
 import { renderSetSection } from "./set-section.ts";
-import { hasOwnClaims, renderStudySection } from "./study-section.ts";
+import { hasOwnClaims, hasStoredAnswer, renderStudySection } from "./study-section.ts";
 import { renderSweepSection } from "./sweep-section.ts";
 import { chooseDetailLevel, type Detail, describeOmittedDetail } from "./thinning.ts";
 
@@ -102,9 +102,7 @@ function buildReportParts(all: readonly Result[], options: ReportOptions) {
   const shown = results.length === 1 ? results[0]!.answer?.about : undefined;
   const quorums = renderQuorumSection(buildQuorumLines(results, sets, subjects), shown);
   const isOnlyClusters = engineVerdicts.length === 0;
-  const hasRecommendation = results.some(
-    ({ choices, answer }) => (choices ?? answer) !== undefined,
-  );
+  const hasRecommendation = results.some(hasStoredAnswer);
   // Defined if different kinds of store (engines, clusters, databases) ran the same workload.
   const mixed = hasRecommendation ? undefined : summarizeMixedStores(sets);
   const hasChoices = results.some(({ choices }) => choices !== undefined);
@@ -153,9 +151,8 @@ ${clusters.markup}
 ${renderThinningNote(describeOmittedDetail(detail))}
 ${renderMethodSection(results, labels)}
 </main>`;
-  const charts = [answer, sweeps, quorums, memory, engines, clusters].flatMap(
-    (part) => part?.charts ?? [],
-  );
+  const parts = [answer, sweeps, quorums, memory, engines, clusters];
+  const charts = parts.flatMap((part) => part?.charts ?? []);
   return { title, body, charts, studyCharts: study?.charts ?? [] };
 }
 

@@ -20,6 +20,11 @@ interface StudySection {
   readonly charts: readonly ChartSpec[];
 }
 
+/** Whether `choose`, `start` or `quorum` stored a recommendation in the result. */
+export function hasStoredAnswer({ choices, answer }: Result): boolean {
+  return (choices ?? answer) !== undefined;
+}
+
 /** Whether an experiment made claims. Every repeat also has claims about its original. */
 export function hasOwnClaims(results: readonly Result[]): boolean {
   return results.some(({ claims = [] }) => !claims.every(isDerivedClaim));
@@ -37,7 +42,7 @@ export function renderStudySection(
   sweeps: readonly Sweep[],
   allMetrics?: Markup,
 ): StudySection | undefined {
-  if (results.some(({ choices, answer }) => (choices ?? answer) !== undefined)) return undefined;
+  if (results.some(hasStoredAnswer)) return undefined;
   const sets = verdicts.map(({ set }) => set);
   const claims = hasOwnClaims(results) ? results.flatMap((result) => result.claims ?? []) : [];
   const isSweep =

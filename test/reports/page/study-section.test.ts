@@ -54,7 +54,7 @@ test("a sweep begins with its winner, and charts throughput beside latency", () 
 test("a sweep says at which values the winner changes", () => {
   const rows = makeSweep({ lsm: [4000, 1000, 500], hashlog: [1000, 1000, 1000] }, 0.002);
   expect(readFirstScreen(rows).text).toMatch(
-    /size 64 B lsm wins by 4\.0\d×; p99 .* 256 B hashlog and lsm tie .* 1\.00 KiB hashlog wins by 2/,
+    /64 B lsm wins by 4\.0\d×; p99 .* 256 B hashlog and lsm tie .* 1\.00 KiB hashlog wins by 2/,
   );
 });
 
