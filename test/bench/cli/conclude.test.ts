@@ -56,5 +56,5 @@ test("the table shows throughput with and without compaction, and marks unusable
   expect(text).toContain(
     "\n  hashlog: unusable: compactions were behind (affects writeAmplification)\n",
   );
-  expect(formatRows([makeRow()])).not.toMatch(/with compaction|unusable/);
+  expect(formatRows([makeRow()])).not.toMatch(/ compaction +p50|unusable/);
 });

@@ -100,7 +100,7 @@ describe("over a slow WAN link", () => {
     expect(out).toMatch(
       /^To make the runs last 10 round trips between distant .* 6 clients that pause 40\.0\sms/,
     );
-    expect(out).toMatch(/staleness p50 +max .*\n.* (3[5-9]\d|40\d)\sms /);
+    expect(out).toMatch(/for, p50 +for, max\n.* (3[5-9]\d|40\d)\sms$/m);
   });
 
   test("an experiment that is too short for the link's latency prints a warning", async () => {

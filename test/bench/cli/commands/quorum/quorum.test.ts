@@ -215,7 +215,9 @@ describe("a sweep over quorums", () => {
     expect(out).toMatch(
       /Near ties.*: ONE, LOCAL_ONE and LOCAL_QUORUM.*\n.*run-to-run variation is unknown/,
     );
-    expect(out).toMatch(/^reads +writes .* stale reads +in a +in b .* lost updates +available$/m);
+    expect(out).toMatch(/^ +stale .*\nreads +writes +reads +in a +in b /m);
+    expect(out).toMatch(/^ONE +ONE \* .*^\* recommended$/ms);
+    expect(out).toContain("No operation failed and no update was lost.");
     expect(out).toContain("  rejected ALL: requests can fail while a data centre is down");
   });
 
