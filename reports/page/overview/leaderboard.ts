@@ -66,8 +66,11 @@ export interface Entry {
 }
 
 export interface Lead {
-  /** `tie`: the leader is equivalent to its peers. `inconclusive`: its peers may be as good. */
-  readonly outcome: "win" | "tie" | "inconclusive";
+  /**
+   * `tie`: the leader is equivalent to its peers. `inconclusive`: its peers may be as good. `mixed`
+   * is also inconclusive, and the leader has the best median but is behind a peer run by run.
+   */
+  readonly outcome: "win" | "tie" | "inconclusive" | "mixed";
   readonly leader: Entry;
   readonly peers: readonly Entry[];
   /** How many times better the leader is than the next store at the same durability. */
@@ -141,7 +144,12 @@ export function buildVerdictLeaderboard(verdict: SetVerdict, isDoubtful: boolean
   };
 }
 
-const LEADER_MARKS = { win: "best", tie: "as fast", inconclusive: "led" } as const;
+const LEADER_MARKS = {
+  win: "best",
+  tie: "as fast",
+  inconclusive: "led",
+  mixed: "undecided",
+} as const;
 
 function findVerdictLead(
   verdict: SetVerdict,
@@ -164,8 +172,12 @@ function findVerdictLead(
   const { ratio, interval, runs } = verdict.set.open
     ? verdict.compare(next.entry.group!, leader.group!)!
     : next.comparison;
+  const isBehind = open.some(({ comparison: { ratio } }) =>
+    verdict.set.open ? ratio > 1 : ratio < 1,
+  );
+  const decided = unbeaten.length > 0 ? "tie" : "win";
   return {
-    outcome: open.length > 0 ? "inconclusive" : unbeaten.length > 0 ? "tie" : "win",
+    outcome: isBehind ? "mixed" : open.length > 0 ? "inconclusive" : decided,
     leader,
     peers: unbeaten.map(({ entry }) => entry),
     margin: { over: next.entry.label, ratio, interval },

@@ -33,10 +33,17 @@ export function summarizeLeaderboards(boards: readonly Leaderboard[]): Summary {
 
 // One workload
 
+const LEADER_TITLES = {
+  win: "Winner",
+  tie: "Tied",
+  inconclusive: "Ahead in these runs",
+  mixed: "Best median",
+} as const;
+
 function summarizeLead(board: Leaderboard, lead: Lead): Summary {
   const { outcome, leader } = lead;
   const leaderTile = {
-    label: outcome === "inconclusive" ? "Ahead in these runs" : "Winner",
+    label: LEADER_TITLES[outcome],
     value: outcome === "tie" ? formatNames(listLabels([leader, ...lead.peers])) : leader.label,
     note: `${formatRate(leader.rate?.value)} operations/s`,
   };
@@ -54,6 +61,9 @@ function stateLead({ rankedBy, entries }: Leaderboard, lead: Lead): string {
     : stores.some(isUnranked)
       ? " of those that could be ranked"
       : "";
+  if (outcome === "mixed") {
+    return `No clear winner: any of ${formatNames(listLabels([leader, ...peers]))} may be the best.`;
+  }
   if (outcome === "inconclusive") {
     const rivals = formatNames(listLabels(peers));
     return `No clear winner: ${leader.label} led in these runs, but ${rivals} may be as fast.`;
@@ -76,6 +86,7 @@ function describeMargin({ rankedBy }: Leaderboard, lead: Lead): Tile {
   const label = rankedBy === "rate" ? "Lead in throughput" : "Lead in p99 latency";
   const { outcome, leader, margin } = lead;
   if (outcome === "tie") return { label, value: "None", note: EQUIVALENT };
+  if (outcome === "mixed") return { label, value: "None", note: "the order varied between runs" };
   if (margin === undefined) {
     const note = leader.metrics.durability ? "it ran at another durability" : NO_RATIO;
     return { label, value: ABSENT, note };
