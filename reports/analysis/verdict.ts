@@ -201,7 +201,7 @@ function describeLeaders(ranked: readonly SetVerdict[]): string {
   const all = count === 2 ? "both" : `all ${count}`;
   const scope = count === 1 ? "the only ranked comparison" : `${all} ranked comparisons`;
   if (leaders.length === 1 && tied.length === 0) {
-    return `${leaders[0]![0]} led in ${scope}: ${listTitles(led)}.`;
+    return `${leaders[0]![0]} won ${scope}: ${listTitles(led)}.`;
   }
   const findUndecidedPairs = (verdict: SetVerdict) => findInconclusive(compareWithFirst(verdict));
   const undecided = tied.filter((verdict) => findUndecidedPairs(verdict).length > 0);
@@ -213,7 +213,7 @@ function describeLeaders(ranked: readonly SetVerdict[]): string {
   if (equivalent.length === count)
     return `No store was clearly the fastest: the best are ${EQUIVALENT} in ${scope}.`;
   const parts = leaders.map(([name, sets], i) => {
-    return `${name} ${i === 0 ? "led " : ""}in ${sets.length} (${listTitles(sets)})`;
+    return `${name} ${i === 0 ? "won " : ""}in ${sets.length} (${listTitles(sets)})`;
   });
   if (equivalent.length > 0) {
     parts.push(`the best are ${EQUIVALENT} in ${equivalent.length} (${listTitles(equivalent)})`);

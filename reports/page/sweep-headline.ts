@@ -66,6 +66,7 @@ function createOutcomeTiles(boards: readonly Leaderboard[], { setting, lines }: 
 }
 
 function nameOutcome({ outcome, leader, peers }: Lead): string {
+  if (outcome === "mixed") return "No leader";
   if (outcome !== "tie") return `${leader.label} ${outcome === "win" ? "wins" : "led"}`;
   return `${formatNames([leader, ...peers].map(({ label }) => label).sort())} tie`;
 }
@@ -74,6 +75,7 @@ function nameOutcome({ outcome, leader, peers }: Lead): string {
 function describeLeads(leads: readonly Lead[]): string {
   const { outcome } = leads[0]!;
   if (outcome === "tie") return EQUIVALENT;
+  if (outcome === "mixed") return "the order varied between runs";
   const ratios = leads.flatMap(({ margin }) => margin?.ratio ?? []);
   const latencies = leads.flatMap(({ leader }) => readUsableP99(leader) ?? []);
   const margin = `by ${formatRange(ratios, (ratio) => `${formatDigits(ratio)}×`)}`;

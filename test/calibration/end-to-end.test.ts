@@ -38,7 +38,7 @@ test("no output prefers one of two identical entries, and the result is publisha
   });
   expect(verdicts).toEqual(["undecided"]);
   expect(out).toContain("inconclusive");
-  expect(out).not.toMatch(/\b[Rr]ecommended: |\b(one|two) (led|was fastest)/);
+  expect(out).not.toMatch(/\b[Rr]ecommended: |\b(one|two) (led|won|was fastest)/);
   expect(await cli("publish", dir, "--check")).toMatchObject({ exit: 0 });
 });
 

@@ -71,6 +71,8 @@ export interface Lead {
    * is also inconclusive, and the leader has the best median but is behind a peer run by run.
    */
   readonly outcome: "win" | "tie" | "inconclusive" | "mixed";
+  /** Whether the lead is inconclusive only because so many comparisons were made. */
+  readonly isDoubtful?: boolean;
   readonly leader: Entry;
   readonly peers: readonly Entry[];
   /** How many times better the leader is than the next store at the same durability. */
@@ -178,6 +180,7 @@ function findVerdictLead(
   const decided = unbeaten.length > 0 ? "tie" : "win";
   return {
     outcome: isBehind ? "mixed" : open.length > 0 ? "inconclusive" : decided,
+    isDoubtful,
     leader,
     peers: unbeaten.map(({ entry }) => entry),
     margin: { over: next.entry.label, ratio, interval },

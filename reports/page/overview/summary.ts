@@ -105,7 +105,7 @@ function describeLatency(entry: Entry): Tile {
 
 function describeConfidence({ outcome, runs, errorRate, needed }: Lead): Tile {
   const label = "How sure";
-  if (outcome === "inconclusive")
+  if (outcome === "inconclusive" || outcome === "mixed")
     return { label, value: "Not yet", note: `after ${runs}; ${needed}` };
   const level = errorRate === undefined ? "" : `${100 - 100 * errorRate} % confidence, `;
   return { label, value: "Conclusive", note: `${level}${runs}` };
@@ -131,9 +131,11 @@ function summarizeLeads(boards: readonly Leaderboard[]): Summary {
   const total = formatCountWithNoun(boards.length, noun);
   const withOutcome = (wanted: Lead["outcome"]) => leads.filter((each) => each.outcome === wanted);
   const [wins, ties, open] = [withOutcome("win"), withOutcome("tie"), withOutcome("inconclusive")];
+  // Without a win, the sentence itself is about the inconclusive leads.
+  const undecided = withOutcome("mixed").length + (wins.length === 0 ? 0 : open.length);
   const rest = [
     countOutcomes(ties.length, "is a tie", "are ties"),
-    wins.length === 0 ? "" : countOutcomes(open.length, "needs more runs", "need more runs"),
+    countOutcomes(undecided, "needs more runs", "need more runs"),
     countOutcomes(boards.length - leads.length, "is not ranked", "are not ranked"),
   ].filter((part) => part !== "");
   const ending = rest.length === 0 ? "." : `; ${joinWithConjunction(rest)}.`;
@@ -142,7 +144,7 @@ function summarizeLeads(boards: readonly Leaderboard[]): Summary {
   else if (open.length > 0) {
     const led = tally(open, "led in", boards.length, total);
     sentence = `No clear winner: ${led}, but not conclusively${ending}`;
-  } else sentence = `No store wins alone in ${total}${ending}`;
+  } else sentence = `No clear winner in ${total}${ending}`;
   const decided = wins.length + ties.length;
   const confidence = {
     label: "How sure",
@@ -191,7 +193,7 @@ function describeFrontRunner(leads: readonly Lead[], total: string): Tile[] {
     {
       label: "Its lead",
       value: formatRange(ratios, (ratio) => `${formatDigits(ratio)}×`),
-      note: ratios.length === 0 ? NO_RATIO : `over the next comparable store, ${where}`,
+      note: ratios.length === 0 ? NO_RATIO : `over its next rival, ${where}`,
     },
     { label: "Its p99 latency", value: formatRange(latencies, formatNanoseconds), note: where },
   ];

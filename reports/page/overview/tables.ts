@@ -96,11 +96,12 @@ function describeOutcome({ lead }: Leaderboard): string {
   if (lead === undefined) return "No winner is named.";
   const { outcome, leader, margin } = lead;
   if (outcome === "tie") return "The best are equivalent.";
+  if (outcome === "mixed") return "Inconclusive: the order varied between runs.";
   const factor =
     margin && ` ${formatDigits(margin.ratio)}× over ${margin.over} (${formatInterval(margin)})`;
   return outcome === "win"
     ? `${leader.label} wins${factor ? `:${factor}` : ""}.`
-    : `Inconclusive: ${leader.label} led${factor ?? ""}.`;
+    : `${lead.isDoubtful ? "May be chance" : "Inconclusive"}: ${leader.label} led${factor ?? ""}.`;
 }
 
 /** The scale extends this far beyond the longest bar for intervals; longer ones are clipped. */

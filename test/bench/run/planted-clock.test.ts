@@ -32,7 +32,7 @@ test("with a slow clock, `engines` fails, and gate and publish reject its rows",
     const finished = runWithSlowClock(dir, `engines --engines memory,hashlog ${SIZES} --out out`);
     expect(finished.status).toBe(70);
     expect(finished.stdout).toMatch(REASON);
-    expect(finished.stdout + finished.stderr).not.toMatch(/ops\/s| led |fastest/);
+    expect(finished.stdout + finished.stderr).not.toMatch(/ops\/s| led | won |fastest/);
     const { rows } = readResult(path.join(dir, "out"));
     expect(rows.map(({ invalid }) => invalid)).toEqual(new Array(12).fill(true));
     const gate = await cli("gate", "compare", path.join(dir, "out"), "--metrics", "opsPerSec>1");

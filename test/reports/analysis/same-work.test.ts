@@ -109,7 +109,7 @@ test("each of several workloads gets its own note", () => {
     ...rows,
     ...rows.map((row) => ({ ...row, benchmark: "workloadb" })),
   ])!;
-  expect(text).toBe("lsm led in both ranked comparisons: workloada, workloadb.");
+  expect(text).toBe("lsm won both ranked comparisons: workloada, workloadb.");
   expect(notes.map((note) => note.split(" was ")[0])).toEqual([
     `workloada: ${NAME}`,
     `workloadb: ${NAME}`,

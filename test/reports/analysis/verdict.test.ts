@@ -313,13 +313,13 @@ describe("the verdict over several comparison sets", () => {
     ...createRuns("z", [50, 51, 52], { benchmark }),
   ];
 
-  test("names a store that led in all of them", () => {
+  test("names a store that won all of them", () => {
     const rows = [
       ...createRunsLedBy("hashlog", "a"),
       ...createRunsLedBy("hashlog", "b"),
       ...createRunsLedBy("hashlog", "c"),
     ];
-    expect(formatVerdict(rows)).toBe("hashlog led in all 3 ranked comparisons: a, b, c.");
+    expect(formatVerdict(rows)).toBe("hashlog won all 3 ranked comparisons: a, b, c.");
   });
 
   test("counts each store's wins, and the tied and unranked sets", () => {
@@ -334,7 +334,7 @@ describe("the verdict over several comparison sets", () => {
       ...createRuns("y", [12, 10, 12], { benchmark: "f" }),
     ];
     expect(formatVerdict(rows)).toBe(
-      "Of 5 ranked comparisons, hashlog led in 2 (a, b); lmdb in 1 (c); the best are " +
+      "Of 5 ranked comparisons, hashlog won in 2 (a, b); lmdb in 1 (c); the best are " +
         "equivalent (within 5 %) in 1 (d); the result is inconclusive in 1 (f); 100 or more " +
         "runs of each, or longer ones, would be needed to decide. 1 more could not be ranked.",
     );
@@ -350,7 +350,7 @@ describe("the verdict over several comparison sets", () => {
         ...createTiedRuns("b"),
         ...createTiedRuns("c"),
       ]),
-    ).toContain("hashlog led in 1 (a)");
+    ).toContain("hashlog won in 1 (a)");
     expect(formatVerdict([...createTiedRuns("b"), ...createTiedRuns("c")])).toBe(
       "No store was clearly the fastest: the best are equivalent (within 5 %) in both " +
         "ranked comparisons.",

@@ -163,7 +163,7 @@ test("lists the failures if every engine failed", () => {
 test("without choices, shows the verdict computed from the runs in the same table", () => {
   const several = readTop(makeComparison(2, ["workloada", "workloadb"], 3));
   expect(several.headline).toBe("hashlog wins both workloads.");
-  expect(several.text).toContain("hashlog led in both ranked comparisons");
+  expect(several.text).toContain("hashlog won both ranked comparisons");
   for (const rows of several.tables)
     expect(rows[1]!.slice(0, 2)).toEqual(["hashlog best", "1.23 M"]);
   const one = readTop(makeComparison(2, ["workloada"], 3));
@@ -193,6 +193,14 @@ test("an inconclusive lead is never presented as a win, and equivalent stores ar
   const tied = readTop(makeResult(makeRuns({ a: [1001, 1002, 1000], b: [1000, 1000, 1001] })));
   expect(tied.headline).toBe("a and b are the fastest, and are equivalent (within 5 %).");
   expect(tied.rows.slice(1).map(([name]) => name)).toEqual(["a as fast", "b as fast"]);
+});
+
+test("a store with the best median that is behind run by run is not called the leader", () => {
+  const { headline, rows } = readTop(
+    makeResult(makeRuns({ a: [400, 1000, 1010], b: [980, 990, 995] })),
+  );
+  expect(headline).toBe("No clear winner: any of a and b may be the best.");
+  expect(rows.slice(1).map(([name]) => name)).toEqual(["a undecided", "b undecided"]);
 });
 
 test("a lead that may be chance among many comparisons is not a win", () => {

@@ -112,7 +112,7 @@ describe("the report", () => {
     const order = [
       "hashlog wins both workloads.",
       '<table class="leaderboard"',
-      "hashlog led in both ranked comparisons: YCSB A, YCSB B.",
+      "hashlog won both ranked comparisons: YCSB A, YCSB B.",
       "<h3>50 % reads, 50 % updates</h3> <span>YCSB A:",
       "field updates read, merge and write",
       "<h3>Latency by percentile</h3>",
