@@ -37,6 +37,7 @@ export interface ResultInputs {
   readonly choices?: Result["choices"];
   /** The recommended quorum or settings. */
   readonly answer?: Result["answer"];
+  readonly quorumAdvice?: Result["quorumAdvice"];
   /** The experiment's expectations, evaluated against the rows. */
   readonly claims?: Result["claims"];
   /** The address of the published result that this result reproduces. */
@@ -73,6 +74,7 @@ export function makeResult(inputs: ResultInputs): Result {
     rows: inputs.rows.map((row) => addEnvironmentHash(row, inputs.environment)),
     ...(inputs.choices === undefined ? {} : { choices: inputs.choices }),
     ...(inputs.answer === undefined ? {} : { answer: inputs.answer }),
+    ...(inputs.quorumAdvice === undefined ? {} : { quorumAdvice: inputs.quorumAdvice }),
     ...(inputs.claims === undefined ? {} : { claims: inputs.claims }),
     ...(inputs.repeats === undefined ? {} : { repeats: inputs.repeats }),
     ...(inputs.agreement === undefined ? {} : { agreement: inputs.agreement }),

@@ -76,7 +76,7 @@ export interface PlanDescription {
 type MeasuredFields = "kind" | "title" | "seed" | "config" | "skipped" | "rows" | "partial";
 
 export interface Measurement<Details>
-  extends Pick<ResultInputs, MeasuredFields | "choices" | "answer" | "claims"> {
+  extends Pick<ResultInputs, MeasuredFields | "choices" | "answer" | "quorumAdvice" | "claims"> {
   /** Warnings in addition to those about the machine. */
   readonly warnings?: readonly string[];
   /** The error that ended the benchmark early. Not set for an interrupt. */

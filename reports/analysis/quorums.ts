@@ -113,18 +113,35 @@ export function computePredictionRmse(lines: readonly QuorumLine[]): number | un
   return Math.sqrt(squares.reduce((sum, square) => sum + square, 0) / squares.length);
 }
 
+/** Returns the name of a setting as the answer of `quorum` writes it: `R=1 W=2` for `r1 w2`. */
+export function formatLineName(line: QuorumLine, all: readonly QuorumLine[]): string {
+  const { subject } = line;
+  const { r, w } = subject.rows.values().next().value?.cluster ?? {};
+  const counts = new Map([
+    [`r${r}`, `R=${r}`],
+    [`w${w}`, `W=${w}`],
+  ]);
+  const tokens = subject.name.split(" ").map((token) => counts.get(token) ?? token);
+  const name = tokens.join(" ").replace(/(?<=\breads \S+) (?=writes )/, ", ");
+  return name + formatConditionsSuffix(line, all);
+}
+
+/** The same setting may have been measured under several conditions. */
+function formatConditionsSuffix({ subject, set }: QuorumLine, all: readonly QuorumLine[]): string {
+  const same = all.filter((line) => line.set !== undefined && line.subject.name === subject.name);
+  return set !== undefined && same.length > 1 ? `, ${set.title}` : "";
+}
+
 /** Creates a bar chart of the measured and predicted stale reads of each setting. */
 export function createStalenessChart(lines: readonly QuorumLine[]): BarChart | undefined {
-  // The same setting may have been measured under several conditions.
-  const measured = lines.filter(({ set }) => set !== undefined);
-  const byName = Map.groupBy(measured, ({ subject }) => subject.name);
-  const bars = lines.flatMap(({ subject, set, stale, predicted }) => {
+  const bars = lines.flatMap((line) => {
+    const { subject, stale, predicted } = line;
     if (stale === undefined) return [];
-    const label =
-      byName.get(subject.name)!.length > 1 ? `${subject.name}, ${set!.title}` : subject.name;
+    const label = subject.name + formatConditionsSuffix(line, lines);
     const { median: value, min: low, max: high, count: runs } = stale;
     const expected = predicted === undefined ? {} : { predicted };
-    return [{ label, slot: subject.slot, value, low, high, runs, ...expected }];
+    // The labels identify the bars, so all have the neutral colour.
+    return [{ label, slot: -1, value, low, high, runs, ...expected }];
   });
   if (bars.length === 0) return undefined;
   return {

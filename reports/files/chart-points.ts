@@ -15,6 +15,12 @@ export function formatChartPointsCsv(
   chosen: readonly number[],
 ): string | undefined {
   if (spec.kind === "heat" || spec.kind === "compare") return undefined;
+  if (spec.kind === "tradeoff") {
+    const lines = spec.points.map(({ label, stalePercent, isGuaranteed, p99Ns, status }): Cells => {
+      return [label, stalePercent, String(isGuaranteed), p99Ns, status];
+    });
+    return formatCsv([["setting", "stalePercent", "promisesFresh", "p99Ns", "status"], ...lines]);
+  }
   if (spec.kind === "bars") {
     const lines = spec.bars.map(({ label, value, low, high, predicted, problem }): Cells => {
       return [label, value, low, high, predicted, problem?.reason];

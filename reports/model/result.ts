@@ -20,6 +20,7 @@ import {
   ReportError,
   toShortLine,
 } from "./document.ts";
+import { quorumAdviceSchema } from "./quorum-advice.ts";
 
 /** The settings that were varied, by name, with their values. */
 export const factorsSchema = z.record(z.string(), z.union([z.string(), z.number()]));
@@ -458,6 +459,8 @@ export const resultSchema = z.object({
   claims: z.array(claimSchema).optional(),
   /** The recommended quorum or settings; absent if no recommendation was requested. */
   answer: answerSchema.optional(),
+  /** The data behind the `answer` of `quorum`, for each combination of the listed values. */
+  quorumAdvice: z.array(quorumAdviceSchema).optional(),
   /** The site address (see published.ts) of the original result, if this is a reproduction. */
   repeats: z.string().optional(),
   /** How this reproduction compares with the original; absent in older reproductions. */

@@ -1,6 +1,6 @@
 // Renders a chart in the page: its canvas, its controls, and a placeholder for its data table.
 
-import type { BarChart, ChartSpec, LineChart } from "./chart-spec.ts";
+import type { ChartSpec, LineChart } from "./chart-spec.ts";
 import { formatBarLabel, wrapLabel } from "./client/label-lines.ts";
 import { html, type Markup } from "./markup.ts";
 
@@ -9,7 +9,7 @@ import { html, type Markup } from "./markup.ts";
  * @param hasControls false if the chart is driven by shared controls elsewhere on the page.
  */
 export function renderChart(spec: ChartSpec, caption: string, hasControls = true): Markup {
-  const choices = hasControls && spec.kind !== "bars" ? renderChartControls([spec]) : undefined;
+  const choices = hasControls && "choices" in spec ? renderChartControls([spec]) : undefined;
   return html`<figure class="chart">
 <div class="chart-head"><h3>${spec.title}</h3>${choices}
 <button type="button" data-save="${spec.id}" title="Save as SVG"
@@ -22,9 +22,12 @@ ${renderTablePlaceholder(spec)}
 </figure>`;
 }
 
-/** A heat map has no table, since it has too many cells; the interval logs contain its data. */
+/**
+ * A heat map has no table, since it has too many cells; the interval logs contain its data. A
+ * trade-off chart stands beside the table of its data.
+ */
 function renderTablePlaceholder(spec: ChartSpec): Markup | undefined {
-  if (spec.kind === "heat") return undefined;
+  if (spec.kind === "heat" || spec.kind === "tradeoff") return undefined;
   const placeholder = html`<div class="scroll" tabindex="0" id="${spec.id}-table"></div>`;
   if (spec.kind === "compare") return placeholder;
   return html`<details class="figures"><summary>Data as a table</summary>${placeholder}</details>`;
@@ -42,7 +45,7 @@ function formatSizeProperties(spec: ChartSpec): string {
     const height = (bar: number) => `${74 + bar * spec.bars.length}px`;
     return `--wide:${height(wide)};--narrow:${height(narrow)}`;
   }
-  if (spec.kind === "heat" || spec.kind === "compare") return "";
+  if (!("views" in spec)) return "";
   const lines = Math.max(...Object.values(spec.views).map((shown) => shown.length));
   return `--lanes:${computeLanesHeight(spec)}px;--legend:${Math.max(0, lines - 4)}`;
 }
@@ -55,7 +58,9 @@ function computeLanesHeight(spec: LineChart): number {
 }
 
 /** Renders one set of controls for the given charts, which must all offer the same choices. */
-export function renderChartControls(specs: readonly Exclude<ChartSpec, BarChart>[]): Markup {
+export function renderChartControls(
+  specs: readonly Extract<ChartSpec, { choices: unknown }>[],
+): Markup {
   const [spec] = specs as [(typeof specs)[number]];
   const ids = specs.map(({ id }) => id).join(" ");
   const selects = spec.choices.map((choice, index) => {

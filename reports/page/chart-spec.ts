@@ -205,4 +205,28 @@ export interface CompareChart {
   readonly conditions: readonly string[];
 }
 
-export type ChartSpec = LineChart | BarChart | HeatChart | CompareChart;
+/** A quorum setting in the chart of latency against stale reads. */
+export interface TradeoffPoint {
+  readonly label: string;
+  /** The missed requirements that the position does not show; may be empty. */
+  readonly note: string;
+  /** `measured` if there are no requirements. */
+  readonly status: "recommended" | "qualifies" | "undecided" | "rejected" | "measured";
+  readonly p99Ns: number;
+  readonly stalePercent: number;
+  /** Whether no read can be stale. */
+  readonly isGuaranteed: boolean;
+}
+
+export interface TradeoffChart {
+  readonly kind: "tradeoff";
+  readonly id: string;
+  readonly title: string;
+  /** Title of the latency axis. */
+  readonly axis: string;
+  readonly points: readonly TradeoffPoint[];
+  readonly p99LimitNs?: number;
+  readonly staleLimitPercent?: number;
+}
+
+export type ChartSpec = LineChart | BarChart | TradeoffChart | HeatChart | CompareChart;

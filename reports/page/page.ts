@@ -110,6 +110,8 @@ const CLIENT_MODULES = [
   new URL("./client/lanes.ts", import.meta.url),
   new URL("./client/lines.ts", import.meta.url),
   new URL("./client/bars.ts", import.meta.url),
+  new URL("./client/place-labels.ts", import.meta.url),
+  new URL("./client/tradeoff.ts", import.meta.url),
   new URL("./client/drawing.ts", import.meta.url),
   new URL("./client/save.ts", import.meta.url),
   new URL("./client/compare-table.ts", import.meta.url),

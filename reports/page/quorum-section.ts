@@ -4,11 +4,13 @@
 // run during a partition, and `gone` counts lost acknowledged writes.
 
 import { findQuorumOverlap } from "../analysis/acknowledgements.ts";
-import { describeRunsNeeded, EQUIVALENT } from "../analysis/comparison-text.ts";
 import { computeSpread, formatRowFault, formatRowTarget, type Spread } from "../analysis/groups.ts";
 import { getRowRate } from "../analysis/latencies.ts";
-import { OPS_PER_SEC } from "../analysis/metrics.ts";
 import { SPEED_METRICS } from "../analysis/problems.ts";
+import {
+  computePartitionedStalePercent,
+  type QuorumCandidate,
+} from "../analysis/quorum-candidates.ts";
 import {
   computePredictionRmse,
   createStalenessChart,
@@ -17,9 +19,7 @@ import {
   QUORUM_WRITE_OPERATIONS,
   type QuorumLine,
 } from "../analysis/quorums.ts";
-import { RANKING_RUNS_MIN, rankGroups } from "../analysis/verdict.ts";
 import type { Latency, Row, Staleness } from "../model/result.ts";
-import { joinWithConjunction } from "../text/choice-sentences.ts";
 import {
   ABSENT,
   formatCount,
@@ -28,11 +28,10 @@ import {
   formatNanoseconds,
   formatRate,
 } from "../text/format.ts";
-import { isFarFromPrediction, listQuorumWarnings } from "../text/quorum-warnings.ts";
 import { isExternalDatabase } from "../text/store-names.ts";
 import { renderChart } from "./chart-markup.ts";
 import type { ChartSpec } from "./chart-spec.ts";
-import { html, type Markup, renderSubjectName } from "./markup.ts";
+import { html, type Markup } from "./markup.ts";
 import { renderProblemNote } from "./problem-note.ts";
 
 interface ParameterColumn {
@@ -171,9 +170,7 @@ const STALENESS_P50: MetricColumn = {
 };
 const PARTITIONED_STALE_READS: MetricColumn = {
   name: "Stale reads in a partition",
-  read: fromStaleness(({ withLoss }) => {
-    return withLoss?.reads ? (100 * withLoss.staleReads) / withLoss.reads : undefined;
-  }),
+  read: computePartitionedStalePercent,
   format: formatPercentage,
 };
 const PARTITIONED_STALENESS_P50: MetricColumn = {
@@ -239,28 +236,12 @@ function listDataCentreColumns(lines: readonly QuorumLine[]): MetricColumn[] {
   }));
 }
 
-export interface QuorumSection {
-  /**
-   * The text that names the fastest setting without stale reads; undefined if there is no such
-   * setting or the settings are not comparable.
-   */
-  readonly answer: string | undefined;
-  /** The main table, with one row per setting. */
-  readonly table: Markup;
-  /** The staleness details shown below the main table. */
-  readonly details: Markup;
-  readonly charts: readonly ChartSpec[];
-}
-
-/**
- * Returns undefined if no cluster had its reads checked for staleness.
- * @param shown warnings that already appear on the page and must not be repeated
- */
+/** Returns undefined if no cluster had its reads checked for staleness. */
 export function renderQuorumSection(
-  lines: readonly QuorumLine[],
-  shown: readonly string[] = [],
-): QuorumSection | undefined {
-  if (lines.length === 0) return undefined;
+  candidates: readonly QuorumCandidate[],
+): { readonly markup: Markup; readonly charts: readonly ChartSpec[] } | undefined {
+  if (candidates.length === 0) return undefined;
+  const lines = candidates.map(({ line }) => line);
   const chart = createStalenessChart(lines);
   const chartMarkup = chart && renderChart(chart, formatChartCaption(lines));
   const constantColumns = PARAMETER_COLUMNS.filter((column) => !isVarying(column, lines));
@@ -278,97 +259,26 @@ export function renderQuorumSection(
         each.text !== undefined,
     )
     .map(({ describeShared, text }) => describeShared?.(text) ?? text);
-  const runs = lines.flatMap(({ subject: { name }, rows }) => rows.map((row) => ({ name, row })));
-  const warnings = listQuorumWarnings(runs).filter((warning) => !shown.includes(warning));
-  const paragraphs = warnings.map((warning) => html`<p>${warning}</p>`);
-  const table = html`${paragraphs}${chartMarkup}<div id="quorums">
+  const markup = html`<div id="quorums">
 <p class="conditions">The same ${where}: ${shared.join(" · ")}</p>
 <p class="legend-text">Each cell shows the median over the runs, with the min–max range below it.
 For stale reads, the range spans the 95 % confidence intervals. A read is stale if it missed a write
 that was acknowledged before the read began.</p>
-${renderCostTable(lines)}</div>`;
-  const more = html`${renderStalenessTable(lines)}`;
-  return {
-    answer: describeBestSetting(lines),
-    table,
-    details: more,
-    charts: chart === undefined ? [] : [chart],
-  };
+${renderCostTable(candidates)}</div>${renderStalenessTable(candidates)}${chartMarkup}`;
+  return { markup, charts: chart === undefined ? [] : [chart] };
 }
 
-/** Counts the acknowledged writes that the store lost, over all runs of a setting. */
-function countLostWrites({ rows }: QuorumLine): number {
-  return rows.reduce((sum, { staleness }) => sum + (staleness?.gone ?? 0), 0);
-}
-
-function isContradictedByModel({ rows }: QuorumLine): boolean {
-  return rows.some(({ staleness }) => staleness !== undefined && isFarFromPrediction(staleness));
-}
-
-/**
- * Names the fastest setting without stale reads or lost writes, and the fastest setting overall if
- * that is a different one.
- */
-function describeBestSetting(lines: readonly QuorumLine[]): string | undefined {
-  const checked = lines.filter(({ stale }) => stale !== undefined);
-  if (new Set(checked.map(({ set }) => set)).size !== 1) return undefined;
-  const rate = ({ rows }: QuorumLine) => computeSpread(rows.map(getRowRate))?.median ?? 0;
-  const { groups } = checked[0]!.set!;
-  const ranking = rankGroups(groups, OPS_PER_SEC);
-  const sorted = ranking.places.flat().flatMap((group) => {
-    return checked.filter(({ rows }) => rows === group.rows).map((line) => ({ ...line, group }));
-  });
-  const [fastestClean, ...otherClean] = sorted.filter((line) => {
-    return line.stale!.median === 0 && countLostWrites(line) === 0 && !isContradictedByModel(line);
-  });
-  if (fastestClean === undefined) return undefined;
-  const fastest = sorted[0]!;
-  const isRanked = sorted.every(({ rows }) => rows.length >= RANKING_RUNS_MIN);
-  const describeLine = (line: QuorumLine) =>
-    `${line.subject.name}, ${formatRate(rate(line))} ops/s`;
-  const stale = fastest.stale!.median;
-  const lostWrites = countLostWrites(fastest);
-  const drawbacks = [
-    ...(stale > 0
-      ? [`${formatPercentage(stale)} of its reads were stale${describeStaleness(fastest)}`]
-      : []),
-    ...(stale === 0 && isContradictedByModel(fastest)
-      ? ["the model predicts stale reads for it"]
-      : []),
-    ...(lostWrites > 0 ? [`${formatCount(lostWrites)} acknowledged writes were lost`] : []),
-  ].join(", and ");
-  const isAhead = ranking.compare(fastest.group, fastestClean.group).verdict === "better";
-  const isFaster = isRanked ? isAhead : fastestClean !== fastest;
-  const more = isFaster ? ` Fastest overall: ${describeLine(fastest)}, but ${drawbacks}.` : "";
-  const lost = checked.some((line) => countLostWrites(line) > 0) ? " or lost writes" : "";
-  const first = `Fastest setting without stale reads${lost}: ${describeLine(fastestClean)}.${more}`;
-  if (!isRanked && sorted.length > 1) {
-    return (
-      `${first} This order may be due to chance: a ranking ` +
-      `requires ${RANKING_RUNS_MIN} runs each.`
-    );
-  }
-  const pairs = otherClean.map(({ subject, group }) => {
-    return { name: subject.name, ...ranking.compare(fastestClean.group, group) };
-  });
-  const ties = (["equivalent", "inconclusive"] as const).flatMap((verdict) => {
-    const tied = pairs.filter((pair) => pair.verdict === verdict);
-    const names = joinWithConjunction(tied.map(({ name }) => name));
-    if (tied.length === 0) return [];
-    if (verdict === "equivalent") return [`${EQUIVALENT} to ${names}`];
-    return [`inconclusive against ${names}; ${describeRunsNeeded(tied)}`];
-  });
-  if (ties.length === 0) return first;
-  return (
-    `No clear winner without stale reads${lost}: ${describeLine(fastestClean)}, is ` +
-    `${ties.join(", and ")}.${more}`
-  );
-}
-
-/** Describes how far out of date the stale reads were, as a clause to append to a sentence. */
-function describeStaleness({ rows }: QuorumLine): string {
-  const median = computeSpread(rows.map(({ staleness }) => staleness?.behindMs?.p50))?.median;
-  return median === undefined ? "" : `, half of them by more than ${formatDuration(median)}`;
+/** Renders the row of a setting, which is marked with the outcome of its requirements. */
+export function renderSettingRow(
+  { name, checked }: QuorumCandidate,
+  notes: Markup | undefined,
+  cells: Markup,
+): Markup {
+  const isBest = checked?.status === "recommended";
+  const text = checked?.isClosest ? `${checked.status}, closest` : checked?.status;
+  const mark = text && html` <span class="mark${isBest ? " best" : ""}">${text}</span>`;
+  return html`<tr${isBest ? html` class="recommended"` : undefined}>
+<th scope="row"><span class="subject">${name}</span>${mark}${notes}</th>${cells}</tr>`;
 }
 
 function formatChartCaption(lines: readonly QuorumLine[]): string {
@@ -396,7 +306,8 @@ function listDistinctValues({ text }: ParameterColumn, lines: readonly QuorumLin
   );
 }
 
-function renderCostTable(lines: readonly QuorumLine[]): Markup {
+function renderCostTable(candidates: readonly QuorumCandidate[]): Markup {
+  const lines = candidates.map(({ line }) => line);
   const settings = PARAMETER_COLUMNS.filter((column) => isVarying(column, lines));
   const isPredicted = lines.some(({ predicted }) => predicted !== undefined);
   const stalenessColumns = [
@@ -413,24 +324,24 @@ function renderCostTable(lines: readonly QuorumLine[]): Markup {
     ...[...metricNames, ...after].map((name) => html`<th class="n">${name}</th>`),
     ...settings.map(({ name }) => html`<th>${name}</th>`),
   ];
-  const rows = lines.map((line) => {
+  const rows = candidates.map((candidate) => {
+    const { line } = candidate;
     const first = getFirstRow(line);
     const cells = settings.map(({ text }) => html`<td class="t">${text(first)}</td>`);
-    const notes = [
-      renderFailures(line),
-      renderProblemNote({ rows: line.rows, failed: [] }, SPEED_METRICS),
-    ];
-    const name = html`<th scope="row">${renderSubjectName(line.subject)}${notes}</th>`;
+    const problems = renderProblemNote({ rows: line.rows, failed: [] }, SPEED_METRICS);
+    const notes = html`${renderFailures(line)}${problems}`;
     if (line.rows.length === 0) {
-      return html`<tr>${name}<td class="t" colspan="${metricNames.length + after.length}">
-failed: no results</td>${cells}</tr>`;
+      const failure = html`<td class="t" colspan="${metricNames.length + after.length}">
+failed: no results</td>`;
+      return renderSettingRow(candidate, notes, html`${failure}${cells}`);
     }
     const { stale, predicted } = line;
     const predictedText = predicted === undefined ? ABSENT : formatPercentage(predicted);
     const expected = html`<td>${predictedText}</td>`;
-    return html`<tr>${name}${costs.map((column) => renderMetricCell(line, column))}
+    const values = html`${costs.map((column) => renderMetricCell(line, column))}
 ${renderSpreadCell(stale, formatPercentage)}${isPredicted ? expected : undefined}
-${renderMetricCell(line, LOST_UPDATES)}${renderMetricCell(line, AVAILABILITY)}${cells}</tr>`;
+${renderMetricCell(line, LOST_UPDATES)}${renderMetricCell(line, AVAILABILITY)}${cells}`;
+    return renderSettingRow(candidate, notes, values);
   });
   return html`<div class="scroll" tabindex="0">
 <table class="quorums"><thead><tr><th>Setting</th>${head}</tr>
@@ -444,14 +355,14 @@ function renderFailures({ rows, failed }: QuorumLine): Markup | undefined {
   return html`<small class="failed">${count}: ${reasons}</small>`;
 }
 
-function renderStalenessTable(lines: readonly QuorumLine[]): Markup {
-  const checked = lines.filter(({ stale }) => stale !== undefined);
-  const columns = [...STALENESS_COLUMNS, ...listDataCentreColumns(checked)];
+function renderStalenessTable(candidates: readonly QuorumCandidate[]): Markup {
+  const checked = candidates.filter(({ stale }) => stale !== undefined);
+  const columns = [...STALENESS_COLUMNS, ...listDataCentreColumns(checked.map(({ line }) => line))];
   const head = columns.map(({ name }) => html`<th class="n">${name}</th>`);
-  const rows = checked.map(
-    (line) => html`<tr><th scope="row">${renderSubjectName(line.subject)}</th>
-${columns.map((column) => renderMetricCell(line, column))}</tr>`,
-  );
+  const rows = checked.map((candidate) => {
+    const cells = columns.map((column) => renderMetricCell(candidate.line, column));
+    return renderSettingRow(candidate, undefined, html`${cells}`);
+  });
   return html`<details class="figures"><summary>Staleness details</summary>
 <div class="scroll" tabindex="0">
 <table class="quorums"><thead><tr><th>Setting</th>${head}</tr></thead>

@@ -15,6 +15,7 @@ import {
   listReportSubjects,
 } from "../analysis/groups.ts";
 import type { Metric } from "../analysis/metrics.ts";
+import { listQuorumCandidates } from "../analysis/quorum-candidates.ts";
 import { buildQuorumLines } from "../analysis/quorums.ts";
 import { summarizeMixedStores } from "../analysis/same-work.ts";
 import { findSweeps } from "../analysis/sweeps.ts";
@@ -39,7 +40,7 @@ import { renderMemorySections } from "./memory-section.ts";
 import { renderMethodSection } from "./method-section.ts";
 import { renderModelTable } from "./model-section.ts";
 import { renderHtmlPage, renderPageHeader } from "./page.ts";
-import { renderQuorumAnswer } from "./quorum-answer.ts";
+import { renderQuorumAnswer, renderQuorumSummary } from "./quorum-answer.ts";
 import { renderQuorumSection } from "./quorum-section.ts";
 import { renderSameWorkloadSection } from "./same-workload-section.ts";
 import { renderSetSection } from "./set-section.ts";
@@ -98,9 +99,8 @@ function buildReportParts(all: readonly Result[], options: ReportOptions) {
   const clusterVerdicts = verdicts.filter(({ set }) => isClusterSet(set));
   const engineVerdicts = verdicts.filter((verdict) => !clusterVerdicts.includes(verdict));
   const context = { results, labels, detail };
-  // The warnings in the stored recommendation are shown with it, so they must not be repeated.
-  const shown = results.length === 1 ? results[0]!.answer?.about : undefined;
-  const quorums = renderQuorumSection(buildQuorumLines(results, sets, subjects), shown);
+  const candidates = listQuorumCandidates(buildQuorumLines(results, sets, subjects), results);
+  const quorums = renderQuorumSection(candidates);
   const isOnlyClusters = engineVerdicts.length === 0;
   const hasRecommendation = results.some(hasStoredAnswer);
   // Defined if different kinds of store (engines, clusters, databases) ran the same workload.
@@ -114,6 +114,7 @@ function buildReportParts(all: readonly Result[], options: ReportOptions) {
       ? renderStudySection(results, answerVerdicts, findSweeps(swept), sweeps.markup)
       : undefined;
   const isQuorumTableOnTop = isOnlyClusters && (mixed ?? study) === undefined && !hasChoices;
+  const summary = quorums && !isQuorumTableOnTop ? renderQuorumSummary(candidates) : undefined;
   const engines = renderTargetSection("engines", "Engines", engineVerdicts, context);
   const memory = renderMemorySections(subjects, results[0]!.choices);
   const clusters = renderTargetSection(
@@ -121,17 +122,14 @@ function buildReportParts(all: readonly Result[], options: ReportOptions) {
     getClustersTitle(clusterVerdicts),
     clusterVerdicts,
     context,
-    [
-      ...(isQuorumTableOnTop ? [] : [renderAnswerLine(quorums?.answer), quorums?.table]),
-      quorums?.details,
-    ],
+    [summary?.markup, quorums?.markup],
   );
   const title = options.title ?? getReportTitle(results);
   const answer =
     mixed !== undefined
       ? { markup: renderSameWorkloadSection(mixed, results[0]!.environment.cores), charts: [] }
       : isQuorumTableOnTop && quorums !== undefined
-        ? { markup: renderQuorumAnswer(results, clusterVerdicts, quorums), charts: [] }
+        ? renderQuorumAnswer(candidates, results, clusterVerdicts)
         : renderAnswerSection(results, answerVerdicts, study === undefined);
   const computed = renderComputedSection(all);
   const answerMarkup = isMeasured || computed === undefined ? answer.markup : undefined;
@@ -151,7 +149,7 @@ ${clusters.markup}
 ${renderThinningNote(describeOmittedDetail(detail))}
 ${renderMethodSection(results, labels)}
 </main>`;
-  const parts = [answer, sweeps, quorums, memory, engines, clusters];
+  const parts = [answer, sweeps, summary, quorums, memory, engines, clusters];
   const charts = parts.flatMap((part) => part?.charts ?? []);
   return { title, body, charts, studyCharts: study?.charts ?? [] };
 }
@@ -172,10 +170,6 @@ function getClustersTitle(verdicts: readonly SetVerdict[]): string {
 
 function areSimulated(verdicts: readonly SetVerdict[]): boolean {
   return verdicts.every(({ set }) => isVirtual(set.groups));
-}
-
-function renderAnswerLine(text: string | undefined): Markup | undefined {
-  return text === undefined ? undefined : html`<p class="answer">${text}</p>`;
 }
 
 interface ReportContext {

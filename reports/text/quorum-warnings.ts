@@ -98,8 +98,8 @@ function warnOfShortRuns(runs: readonly NamedRow[]): string | undefined {
 }
 
 /** A paced run is a second run whose clients pause between operations, so that it lasts longer. */
-function describePacedRuns(runs: readonly NamedRow[]): string | undefined {
-  const paced = runs.filter(({ row }) => row.staleness!.pacedRun !== undefined);
+export function describePacedRuns(runs: readonly NamedRow[]): string | undefined {
+  const paced = runs.filter(({ row }) => row.staleness?.pacedRun !== undefined);
   if (paced.length === 0) return undefined;
   const pauses = paced.map(({ row }) => formatDuration(row.staleness!.pacedRun!.thinkMs));
   const clients = paced.map(({ row }) => formatCount(row.staleness!.pacedRun!.clients));

@@ -77,7 +77,7 @@ export function composeAnswer(
   };
 }
 
-function describeRequirements(requirements: QuorumRequirements): string[] {
+export function describeRequirements(requirements: QuorumRequirements): string[] {
   const { staleness, surviveNodes = 0, surviveCentres = 0 } = requirements;
   const limits = [
     ["p99", requirements.p99Ns],

@@ -8,12 +8,13 @@ import { mergeConfigs } from "../../run/config.ts";
 import { toClusterFactors } from "../../stores/measured-cluster.ts";
 import { type Findings, formatQuestionLabel } from "./findings.ts";
 import type { QuorumValues } from "./spec.ts";
+import { toStoredAdvice } from "./stored-advice.ts";
 
 /** @param values the values of the complete spec, before its lists are expanded */
 export function summarizeAnswers(
   values: QuorumValues,
   answers: readonly Findings[],
-): Pick<ResultInputs, "title" | "config" | "rows" | "answer"> {
+): Pick<ResultInputs, "title" | "config" | "rows" | "answer" | "quorumAdvice"> {
   const configs = answers.map(({ question: { values, run } }) => {
     const { workload, clients, seed } = run;
     const { records, operations } = workload;
@@ -31,7 +32,20 @@ export function summarizeAnswers(
     config: mergeConfigs(configs),
     rows: answers.flatMap(labelRows),
     answer: answers.length === 1 ? answers[0]!.answer : combineAnswers(answers),
+    quorumAdvice: listStoredAdvice(answers),
   };
+}
+
+/** Returns undefined unless every question has an answer. */
+function listStoredAdvice(answers: readonly Findings[]): ResultInputs["quorumAdvice"] {
+  if (answers.some(({ answer }) => answer === undefined)) return undefined;
+  let firstRow = 0;
+  return answers.map(({ question, survey, advice }) => {
+    const runs = survey.listRuns();
+    const rowIndexes = runs.map((_, index) => firstRow + index);
+    firstRow += runs.length;
+    return toStoredAdvice(advice!, question.requirements, rowIndexes);
+  });
 }
 
 /** If there are several questions, labels each row with the factors of its question. */

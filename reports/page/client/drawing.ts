@@ -22,6 +22,7 @@ import {
   getShownSeries,
 } from "./lines.ts";
 import { Chart, type LiveChart } from "./page.ts";
+import { buildTradeoffContent, drawTradeoff } from "./tradeoff.ts";
 
 Chart.defaults.font.family = "system-ui, sans-serif";
 Chart.defaults.font.size = 12;
@@ -51,6 +52,7 @@ export function buildChartConfig(live: LiveChart, getTheme: () => ChartTheme): C
     beforeDatasetsDraw: () => {
       shadeWarmup(live, getTheme());
       if (kind === "heat") drawHeat(live, getTheme());
+      drawTradeoff(live, getTheme());
       drawRanges(live, getTheme());
       drawLanes(live, getTheme());
     },
@@ -65,6 +67,7 @@ export function buildChartConfig(live: LiveChart, getTheme: () => ChartTheme): C
 /** Returns the type, data and options of a chart for the current state of its controls. */
 export function buildChartContent(live: LiveChart, theme: ChartTheme): ChartConfiguration {
   const { kind } = live.spec;
+  if (live.spec.kind === "tradeoff") return buildTradeoffContent(live.spec, theme);
   if (kind === "bars") {
     return { type: "bar", data: buildBarData(live, theme), options: buildBarOptions(live, theme) };
   }

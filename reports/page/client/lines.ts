@@ -86,7 +86,7 @@ export function getShownSeries(live: LiveChart): ChartSeries[] {
       return { ...series[chosen]!, dash: index === 0 ? "solid" : "dashed" };
     });
   }
-  if (live.spec.kind === "bars" || live.spec.kind === "heat") return [];
+  if (!("series" in live.spec)) return [];
   const { series, views } = live.spec;
   return (views[live.chosen.join(",")] ?? []).map((index) => series[index]!);
 }

@@ -15,7 +15,7 @@ export function fillTable(live: LiveChart): void {
   const container = document.getElementById(`${live.spec.id}-table`);
   if (container === null || container.parentElement!.matches("details:not([open])")) return;
   const { spec } = live;
-  if (spec.kind === "heat") return;
+  if (spec.kind === "heat" || spec.kind === "tradeoff") return;
   if (spec.kind === "compare") {
     container.replaceChildren(createTable(buildComparisonRows(live)));
     return;

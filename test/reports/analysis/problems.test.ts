@@ -58,7 +58,7 @@ test("each chart of a report marks a store whose work is not comparable", () => 
   const names = charts.flatMap((chart) => {
     if (chart.kind === "heat") return chart.choices.flatMap(({ options }) => options);
     if (chart.kind === "bars") return chart.bars.map((bar) => `${bar.label} ${bar.problem?.kind}`);
-    return chart.kind === "compare" ? [] : chart.series.map(({ label }) => label);
+    return "views" in chart ? chart.series.map(({ label }) => label) : [];
   });
   const blindEngineNames = names.filter((name) => name.startsWith("blind"));
   expect(blindEngineNames.length).toBeGreaterThan(5);

@@ -21,7 +21,7 @@ function buildLines(rows: readonly Row[]) {
 
 /** Returns the cell texts of one table row, without the ranges below the values. */
 function readCells(section: string, name: string): string[] {
-  const line = section.slice(section.indexOf(`</span>${name}</span>`));
+  const line = section.slice(section.indexOf(`<span class="subject">${name}</span>`));
   const cells = line.slice(0, line.indexOf("</tr>")).matchAll(/<td[^>]*>\s*([^<]*)/g);
   return [...cells].map((match) => match[1]!.replaceAll("\u202f", " ").trim());
 }
@@ -80,12 +80,12 @@ describe("the quorum panel of the HTML report", () => {
   const over = { failure: FAILURE };
   result.rows.push(makeQuorumRow({ r: 2, w: 2, run: 4, over }));
   const page = reportHtml([result]);
-  const section = page.slice(page.indexOf('id="quorum-staleness"'), page.indexOf('id="set-1"'));
+  const section = page.slice(page.indexOf('id="quorums"'), page.indexOf('id="set-1"'));
 
   test("shows costs, then staleness, then the settings that differ", () => {
-    const cells = readCells(section, "r1 w1");
+    const cells = readCells(section, "R=1 W=1");
     expect(cells.slice(-7)).toEqual(["9.36 %", "9.00 %", "0", "100 %", "1", "1", "no"]);
-    expect(readCells(section, "r2 w2").slice(-3)).toEqual(["2", "2", "yes"]);
+    expect(readCells(section, "R=2 W=2").slice(-3)).toEqual(["2", "2", "yes"]);
     expect(section).toContain("9.00 %–9.72 %");
     const read = result.rows[0]!.perOperation[0]!.service!.p99;
     expect(cells[2]).toBe(`${(read / 1e6).toFixed(1)} ms`);
@@ -125,9 +125,9 @@ describe("the quorum panel of the HTML report", () => {
     ];
     const text = reportHtml([makeResult(rows)]).replaceAll("\u202f", " ");
     expect(text).toMatch(
-      /Fastest setting without stale reads or lost writes: r2 w2, [\d.]+ k ops\/s\./,
+      /Fastest setting without stale reads or lost writes: R=2 W=2, [\d.]+ k ops\/s\./,
     );
-    expect(text).toMatch(/Fastest overall: r1 w1, .*, but 258 acknowledged writes were lost/);
+    expect(text).toMatch(/Fastest overall: R=1 W=1, .*, but 258 acknowledged writes were lost/);
   });
 
   test("names no fastest setting if the settings are equally fast", () => {
@@ -136,7 +136,7 @@ describe("the quorum panel of the HTML report", () => {
     });
     const text = reportHtml([makeResult(rows)]);
     expect(text).toMatch(
-      /No clear winner without stale reads: r3, .* is equivalent \(within 5 %\) to r2/,
+      /No clear winner without stale reads: R=3, .* is equivalent \(within 5 %\) to R=2/,
     );
     expect(reportHtml([makeResult(rows.slice(0, 2))])).toContain("This order may be due to chance");
   });

@@ -22,7 +22,8 @@ test("a report warns if a measurement is far above or below its prediction", () 
 
 test("a report does not recommend a setting for which stale reads are predicted", () => {
   const [answer] = /Fastest setting without stale reads[^<]*/.exec(renderReport(0, 0.3))!;
-  expect(answer).toMatch(/^[^,]*r2 w2, .* r1 w1, .* but the model predicts stale reads for it\. /);
+  expect(answer).toMatch(/^[^,]*R=2 W=2, .* R=1 W=1, .* but the model predicts /);
+  expect(answer).toContain("but the model predicts stale reads for it. ");
 });
 
 // As in Riak, `pr` and `pw` are the numbers of primary replicas that must respond.

@@ -147,7 +147,11 @@ describe("a sweep over quorums", () => {
     // for more replicas than QUORUM, so they are not measured.
     expect(rows.length).toBeLessThan(6);
     const page = fs.readFileSync(path.join(out, "report.html"), "utf8");
-    expect(page).toContain(`id="verdict"><p class="answer">${answer.text}</p>`);
+    expect(page).toContain('id="verdict"><p class="answer">Recommended: QUORUM. No other ');
+    expect(page).toContain(`<li>${answer.text}</li>`);
+    expect(page).toMatch(
+      /<tr class="recommended">\s*<th scope="row"><span class="subject">QUORUM</,
+    );
     expect(page).toContain(
       "Required: no stale reads; requests succeed after the loss of any data centre.",
     );

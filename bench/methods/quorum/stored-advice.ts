@@ -1,0 +1,72 @@
+// Converts the recommendation for one question into the data that a result stores for its report.
+
+import type { CheckedSetting, StoredQuorumAdvice } from "../../../reports/model/quorum-advice.ts";
+import {
+  type CheckedQuorum,
+  getP99LimitNs,
+  isDurable,
+  isUndecided,
+  type QuorumAdvice,
+  type QuorumRequirements,
+  type Shortfall,
+} from "./advice.ts";
+import { describeRequirements, describeShortfall } from "./answer.ts";
+
+/** @param rowIndexes for each checked setting, the index of its run in the rows of the result */
+export function toStoredAdvice(
+  advice: QuorumAdvice,
+  required: QuorumRequirements,
+  rowIndexes: readonly number[],
+): StoredQuorumAdvice {
+  const readP99Ns = getP99LimitNs("reads", required);
+  const writeP99Ns = getP99LimitNs("writes", required);
+  const settings = advice.checked.map((checked, index): CheckedSetting => {
+    const { row, shortfalls } = checked;
+    return {
+      row: rowIndexes[index]!,
+      status: findStatus(checked, advice, required),
+      ...(row === advice.nearest?.row && { isClosest: true }),
+      misses: shortfalls.map((shortfall) => {
+        return { kind: classifyShortfall(shortfall), text: describeShortfall(shortfall, required) };
+      }),
+      readLatencyNs: { p50: row.readLatencyNs.p50, p99: row.readLatencyNs.p99 },
+      writeLatencyNs: { p50: row.writeLatencyNs.p50, p99: row.writeLatencyNs.p99 },
+      promisesFresh: row.promisesFresh === true,
+      isDurable: isDurable(row, required),
+    };
+  });
+  return {
+    requirements: describeRequirements(required),
+    limits: {
+      ...(Number.isFinite(readP99Ns) && { readP99Ns }),
+      ...(Number.isFinite(writeP99Ns) && { writeP99Ns }),
+      ...(required.staleness !== undefined && { staleFraction: required.staleness }),
+    },
+    settings,
+  };
+}
+
+function findStatus(
+  checked: CheckedQuorum,
+  { best, nearTies }: QuorumAdvice,
+  required: QuorumRequirements,
+): CheckedSetting["status"] {
+  if (checked.row === best) return "recommended";
+  if (nearTies.includes(checked.row)) return "near-tie";
+  if (checked.shortfalls.length === 0) return "qualifies";
+  return isUndecided(checked, required) ? "undecided" : "rejected";
+}
+
+function classifyShortfall(shortfall: Shortfall): CheckedSetting["misses"][number]["kind"] {
+  switch (shortfall.kind) {
+    case "p99":
+      return shortfall.of === "reads" ? "read-p99" : "write-p99";
+    case "staleness":
+      return "staleness";
+    case "durable":
+      return "durability";
+    case "survive":
+    case "surviveCentres":
+      return "survival";
+  }
+}

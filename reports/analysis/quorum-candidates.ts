@@ -1,0 +1,95 @@
+// Reduces each quorum setting to the few values that decide between the settings: throughput, p99,
+// stale reads, and how it fared against the requirements, if the result has stored that.
+
+import type { CheckedSetting } from "../model/quorum-advice.ts";
+import type { Result, Row } from "../model/result.ts";
+import { isFarFromPrediction } from "../text/quorum-warnings.ts";
+import { findQuorumOverlap } from "./acknowledgements.ts";
+import { computeSpread } from "./groups.ts";
+import { getRowRate } from "./latencies.ts";
+import {
+  findDominantLatency,
+  formatLineName,
+  QUORUM_READ_OPERATIONS,
+  QUORUM_WRITE_OPERATIONS,
+  type QuorumLine,
+} from "./quorums.ts";
+
+export interface QuorumCandidate {
+  readonly line: QuorumLine;
+  readonly name: string;
+  /** Undefined without requirements, and in the results of earlier releases. */
+  readonly checked: CheckedSetting | undefined;
+  readonly opsPerSec: number | undefined;
+  readonly readP99Ns: number | undefined;
+  readonly writeP99Ns: number | undefined;
+  /** Undefined if no read was checked. */
+  readonly stale: WorstStaleness | undefined;
+}
+
+/** The highest percentage of stale reads that is known for a setting, and where it comes from. */
+export interface WorstStaleness {
+  readonly percent: number;
+  /** `guaranteed`: no read was stale, and none can be. */
+  readonly source: "guaranteed" | "observed" | "partition" | "predicted";
+}
+
+export function listQuorumCandidates(
+  lines: readonly QuorumLine[],
+  results: readonly Result[],
+): QuorumCandidate[] {
+  // The settings of different results were not checked against the same requirements.
+  const { rows: all = [], quorumAdvice = [] } = results.length === 1 ? results[0]! : {};
+  const settings = quorumAdvice.flatMap((advice) => advice.settings);
+  const checkedByRow = new Map(settings.map((setting) => [all[setting.row], setting]));
+  return lines.map((line) => {
+    const checked = line.rows.length === 1 ? checkedByRow.get(line.rows[0]) : undefined;
+    const findP99 = (operations: readonly string[]) => {
+      return computeMedian(line, (row) => findDominantLatency(row, operations)?.p99);
+    };
+    // The stored p99 is 0 if the workload has no such operation.
+    return {
+      line,
+      name: formatLineName(line, lines),
+      checked,
+      opsPerSec: computeMedian(line, getRowRate),
+      readP99Ns: checked?.readLatencyNs.p99 || findP99(QUORUM_READ_OPERATIONS),
+      writeP99Ns: checked?.writeLatencyNs.p99 || findP99(QUORUM_WRITE_OPERATIONS),
+      stale: findWorstStaleness(line, checked),
+    };
+  });
+}
+
+/** Returns the percentage of stale reads during a partition; undefined if there was none. */
+export function computePartitionedStalePercent({ staleness }: Row): number | undefined {
+  const { withLoss } = staleness ?? {};
+  return withLoss?.reads ? (100 * withLoss.staleReads) / withLoss.reads : undefined;
+}
+
+export function isContradictedByModel({ rows }: QuorumLine): boolean {
+  return rows.some(({ staleness }) => staleness !== undefined && isFarFromPrediction(staleness));
+}
+
+function findWorstStaleness(
+  line: QuorumLine,
+  checked: CheckedSetting | undefined,
+): WorstStaleness | undefined {
+  if (line.stale === undefined) return undefined;
+  const known: WorstStaleness[] = [
+    { percent: line.stale.median, source: "observed" },
+    { percent: computeMedian(line, computePartitionedStalePercent) ?? 0, source: "partition" },
+    { percent: isContradictedByModel(line) ? (line.predicted ?? 0) : 0, source: "predicted" },
+  ];
+  const worst = known.reduce((a, b) => (b.percent > a.percent ? b : a));
+  // The median is 0 even if a minority of the runs had stale reads.
+  const isNeverStale = worst.percent === 0 && line.rows.every((row) => !row.staleness?.staleReads);
+  const isPromised = checked?.promisesFresh ?? findQuorumOverlap(line.rows[0]!) === "yes";
+  return isNeverStale && isPromised ? { percent: 0, source: "guaranteed" } : worst;
+}
+
+function computeMedian(
+  { rows }: QuorumLine,
+  read: (row: Row) => number | undefined,
+): number | undefined {
+  return computeSpread(rows.map(read))?.median;
+}

@@ -1,0 +1,46 @@
+// The recommendation of `quorum` as data, which a report shows without evaluating it again.
+
+import { z } from "zod";
+
+const latencySchema = z.object({ p50: z.number(), p99: z.number() });
+
+const checkedSettingSchema = z.object({
+  /** The index of the setting's run in the result's `rows`. */
+  row: z.int().nonnegative(),
+  /**
+   * A `near-tie` meets all requirements with nearly the lowest latency. A setting is `undecided` if
+   * a longer run may show that it meets them.
+   */
+  status: z.enum(["recommended", "near-tie", "qualifies", "undecided", "rejected"]),
+  /** Present on the setting that comes closest, if none is recommended. */
+  isClosest: z.literal(true).optional(),
+  /** The requirements that the setting is not certain to meet. */
+  misses: z.array(
+    z.object({
+      kind: z.enum(["read-p99", "write-p99", "staleness", "survival", "durability"]),
+      text: z.string(),
+    }),
+  ),
+  /** The latencies that were checked: those of all reads, and of all other operations. */
+  readLatencyNs: latencySchema,
+  writeLatencyNs: latencySchema,
+  /** Whether every read is guaranteed to see all writes acknowledged before it. */
+  promisesFresh: z.boolean(),
+  /** Whether acknowledged writes survive the losses that requests must survive. */
+  isDurable: z.boolean(),
+});
+
+export const quorumAdviceSchema = z.object({
+  /** Each requirement in words. */
+  requirements: z.array(z.string()),
+  /** The requirements that are upper limits. `staleFraction` is from 0 to 1. */
+  limits: z.object({
+    readP99Ns: z.number().optional(),
+    writeP99Ns: z.number().optional(),
+    staleFraction: z.number().optional(),
+  }),
+  settings: z.array(checkedSettingSchema),
+});
+
+export type StoredQuorumAdvice = z.infer<typeof quorumAdviceSchema>;
+export type CheckedSetting = z.infer<typeof checkedSettingSchema>;

@@ -1,0 +1,142 @@
+// The sentence and the tiles with which a comparison of quorum settings begins. They restate the
+// recommendation that the result has stored or, without requirements, the ranking of the settings.
+
+import { DEFAULT_MARGIN } from "../analysis/compare.ts";
+import type { QuorumCandidate } from "../analysis/quorum-candidates.ts";
+import type { FreshLeader } from "../analysis/quorum-leader.ts";
+import type { CheckedSetting } from "../model/quorum-advice.ts";
+import {
+  formatCount,
+  formatCountWithNoun,
+  formatDigits,
+  formatNanoseconds,
+  formatRate,
+} from "../text/format.ts";
+import type { Tile } from "./headline.ts";
+
+export interface QuorumHeadline {
+  readonly sentence: string;
+  readonly tiles: readonly Tile[];
+}
+
+/** Returns undefined if the result has no stored recommendation for its settings. */
+export function summarizeAdvice(all: readonly QuorumCandidate[]): QuorumHeadline | undefined {
+  const select = (...statuses: CheckedSetting["status"][]) => {
+    return all.filter(({ checked }) => checked !== undefined && statuses.includes(checked.status));
+  };
+  const [best] = select("recommended");
+  if (best === undefined) {
+    const closest = all.find(({ checked }) => checked?.isClosest);
+    return closest && { sentence: describeClosest(closest), tiles: listTiles(closest, undefined) };
+  }
+  const [next] = select("near-tie", "qualifies").sort((a, b) => sumMedians(a) - sumMedians(b));
+  const ties = select("near-tie").length;
+  let why = "No other measured setting meets all requirements.";
+  if (ties > 0) {
+    why =
+      `Of the ${ties + 1} fastest settings that meet all requirements (within ` +
+      `${100 * DEFAULT_MARGIN} %), it is the smallest quorum.`;
+  } else if (next !== undefined) {
+    const percent = Math.round(100 * (1 - sumMedians(best) / sumMedians(next)));
+    why = `It meets all requirements, with ${percent} % lower median latency than the runner-up.`;
+  }
+  const risk = best.checked!.isDurable ? "" : " It can lose acknowledged writes.";
+  const rival = next === undefined ? findFastestRejected(select("rejected"), best) : undefined;
+  const note = next ? `runner-up ${formatThroughput(next)}` : rival;
+  return { sentence: `Recommended: ${best.name}. ${why}${risk}`, tiles: listTiles(best, note) };
+}
+
+export function summarizeLeader(
+  { line, runnerUp, lead, criterion }: FreshLeader,
+  all: readonly QuorumCandidate[],
+): QuorumHeadline {
+  const [leader, next] = [line, runnerUp].map((each) => all.find((one) => one.line === each));
+  const { name } = leader!;
+  const sentences = {
+    only: `${name} is the only measured setting ${criterion}.`,
+    clear: `${name} has the highest throughput of the settings ${criterion}.`,
+    unranked: `${name} led among the settings ${criterion}, but this may be due to chance.`,
+    tied: `No clear winner among the settings ${criterion}. The values below are of ${name}.`,
+  };
+  const note = next && `runner-up ${formatThroughput(next)}`;
+  return { sentence: sentences[lead], tiles: listTiles(leader!, note) };
+}
+
+function describeClosest({ name, checked }: QuorumCandidate): string {
+  const misses = checked!.misses.map(({ text }) => text).join("; ");
+  return checked!.status === "undecided"
+    ? `Undecided: ${name} may meet all requirements, but ${misses}.`
+    : `No setting meets all requirements. The closest is ${name}, but ${misses}.`;
+}
+
+/** Returns the latency by which settings are recommended: the median of a read and of a write. */
+export function sumMedians({ checked }: QuorumCandidate): number {
+  return checked === undefined ? 0 : checked.readLatencyNs.p50 + checked.writeLatencyNs.p50;
+}
+
+/** Shows what the requirements cost. */
+function findFastestRejected(
+  rejected: readonly QuorumCandidate[],
+  best: QuorumCandidate,
+): string | undefined {
+  const highest = Math.max(...rejected.map(({ opsPerSec = 0 }) => opsPerSec));
+  if (highest <= (best.opsPerSec ?? 0)) return undefined;
+  return `rejected settings reach ${formatRate(highest)} ops/s`;
+}
+
+function formatThroughput({ name, opsPerSec }: QuorumCandidate): string {
+  return `${name}: ${formatRate(opsPerSec)} ops/s`;
+}
+
+function listTiles(candidate: QuorumCandidate, throughputNote: string | undefined): Tile[] {
+  const { line, opsPerSec } = candidate;
+  const [first] = line.rows;
+  const isVirtual = first!.target === "sim";
+  const runs = formatCountWithNoun(line.rows.length, "run");
+  const spread = line.rows.length === 1 ? "; variation unknown" : "";
+  return [
+    { label: "Throughput", value: `${formatRate(opsPerSec)} ops/s`, note: throughputNote },
+    createLatencyTile(candidate),
+    createStalenessTile(candidate),
+    {
+      label: "How sure",
+      value: isVirtual ? "Simulated" : "Measured",
+      note: `${runs} in ${isVirtual ? "virtual" : "real"} time${spread}`,
+    },
+  ];
+}
+
+/** The slower operation gets the large number. */
+function createLatencyTile({ readP99Ns, writeP99Ns }: QuorumCandidate): Tile {
+  const reads = { name: "reads", p99: formatNanoseconds(readP99Ns) };
+  const writes = { name: "writes", p99: formatNanoseconds(writeP99Ns) };
+  const [slower, faster] = (writeP99Ns ?? 0) > (readP99Ns ?? 0) ? [writes, reads] : [reads, writes];
+  return {
+    label: `p99 of ${slower.name}`,
+    value: slower.p99,
+    note: `${faster.name}: ${faster.p99}`,
+  };
+}
+
+function createStalenessTile({ line, stale }: QuorumCandidate): Tile {
+  const sum = (field: "reads" | "staleReads") => {
+    return line.rows.reduce((total, { staleness }) => total + (staleness?.[field] ?? 0), 0);
+  };
+  const label = "Stale reads";
+  if (stale === undefined) return { label, value: "Not checked" };
+  const counts = `${formatCount(sum("staleReads"))} of ${formatCount(sum("reads"))} reads`;
+  const percent = `${formatDigits(stale.percent)} %`;
+  switch (stale.source) {
+    case "guaranteed":
+      return { label, value: "None", note: `guaranteed; observed ${counts}` };
+    case "partition":
+      return { label, value: percent, note: `in a partition; otherwise ${counts}` };
+    case "predicted":
+      return { label, value: percent, note: `predicted; observed ${counts}` };
+    case "observed": {
+      const value = sum("staleReads") === 0 ? "None observed" : percent;
+      const bound = `up to ${formatDigits(line.stale!.max)} % at 95 % confidence`;
+      return { label, value, note: `not guaranteed: ${counts}, ${bound}` };
+    }
+  }
+}
