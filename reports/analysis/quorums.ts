@@ -122,7 +122,7 @@ export function formatLineName(line: QuorumLine, all: readonly QuorumLine[]): st
     [`w${w}`, `W=${w}`],
   ]);
   const tokens = subject.name.split(" ").map((token) => counts.get(token) ?? token);
-  const name = tokens.join(" ").replace(/(?<=\breads \S+) (?=writes )/, ", ");
+  const name = tokens.join(" ").replace(/\breads (\S+) writes (\S+)/, "$1 reads + $2 writes");
   return name + formatConditionsSuffix(line, all);
 }
 

@@ -115,7 +115,9 @@ function renderLines(className: string, lines: readonly string[]): Markup | unde
 }
 
 function renderOverviewTable(candidates: readonly QuorumCandidate[]): Markup {
-  const rank = ({ checked }: QuorumCandidate) => STATUS_ORDER.indexOf(checked?.status);
+  const rank = ({ checked }: QuorumCandidate) => {
+    return checked?.isClosest ? 0 : STATUS_ORDER.indexOf(checked?.status);
+  };
   const isStale = ({ checked, stale }: QuorumCandidate) => {
     return Number(checked === undefined && stale?.percent !== 0);
   };

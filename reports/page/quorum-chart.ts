@@ -16,6 +16,8 @@ export const MISS_LABELS: Readonly<Record<MissKind, string>> = {
   durability: "can lose writes",
 };
 
+const HIGHER_P99 = "Higher p99";
+
 /** The latency on the y axis. `covers` has the requirements that a point's height shows. */
 interface LatencyAxis {
   readonly title: string;
@@ -38,7 +40,7 @@ export function createTradeoffChart(
       .filter(({ kind }) => kind !== "staleness" && !axis.covers.includes(kind))
       .map(({ kind }) => MISS_LABELS[kind]);
     const status = checked?.status === "near-tie" ? "qualifies" : (checked?.status ?? "measured");
-    const label = name.replace(/\breads (\S+), writes (\S+)/, "$1 / $2");
+    const label = name.replace(/(\S+) reads \+ (\S+) writes/, "$1 / $2");
     const note = [...new Set(hidden)].join(", ");
     const isGuaranteed = stale.source === "guaranteed";
     return [{ label, note, status, p99Ns, stalePercent: stale.percent, isGuaranteed }];
@@ -56,13 +58,14 @@ export function createTradeoffChart(
 }
 
 export function formatTradeoffCaption(
-  { points, p99LimitNs, staleLimitPercent }: TradeoffChart,
+  { axis, points, p99LimitNs, staleLimitPercent }: TradeoffChart,
   candidates: readonly QuorumCandidate[],
 ): string {
   const hasSource = (source: string) => candidates.some(({ stale }) => stale?.source === source);
   const hasLimits = (p99LimitNs ?? staleLimitPercent) !== undefined;
   return [
     "Lower and further left is better.",
+    axis === HIGHER_P99 && "The latency is that of reads or of writes, whichever is higher.",
     hasLimits && "The shaded area is within the required limits.",
     points.some(({ label }) => label.includes(" / ")) && "A / B: reads at level A, writes at B.",
     hasSource("partition") && "Stale reads are those during a partition, where that is worse.",
@@ -83,11 +86,11 @@ function chooseLatencyAxis(
 ): LatencyAxis {
   if (readP99Ns === undefined && writeP99Ns === undefined) {
     const read = (each: QuorumCandidate) => (each.readP99Ns ?? 0) + (each.writeP99Ns ?? 0);
-    return { title: "Read p99 + write p99", limitNs: undefined, covers: [], read };
+    return { title: "Read + write p99", limitNs: undefined, covers: [], read };
   }
   if (readP99Ns === writeP99Ns) {
     return {
-      title: "Worse p99: read or write",
+      title: HIGHER_P99,
       limitNs: readP99Ns,
       covers: ["read-p99", "write-p99"],
       read: (candidate) => Math.max(candidate.readP99Ns ?? 0, candidate.writeP99Ns ?? 0),

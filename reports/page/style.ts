@@ -243,7 +243,7 @@ const CHARTS = `
 @media (max-width: 960px) { .charts { grid-template-columns: minmax(0, 1fr); } }
 .chart { margin: 0; min-width: 0; display: flex; flex-direction: column; }
 .quorum-overview, .quorum-details { display: grid; gap: 4px 28px; align-items: start; }
-.quorum-details { margin-top: 12px; overflow-wrap: anywhere; }
+.quorum-details { margin-top: 12px; overflow-wrap: anywhere; break-inside: avoid; }
 .quorum-details .reasons { margin-top: 0; }
 @media screen and (min-width: 961px), print {
   .quorum-overview:has(.chart) { grid-template-columns: minmax(0, 4fr) minmax(0, 3fr); }
@@ -258,14 +258,15 @@ table.quorums tr.recommended > * {
   background: color-mix(in srgb, var(--accent) 11%, var(--card)); font-weight: 600;
 }
 .required { margin: -4px 0 10px; max-width: none; font-size: 13.5px; }
-.answer + .required { margin-top: 8px; }
+.answer + .quorum-overview, .reasons + .required { margin-top: 10px; }
 .quorum-warnings {
   background: var(--warn); border: 1px solid var(--warn-line); border-radius: 8px;
   margin: 10px 0; padding: 6px 12px 6px 28px; font-size: 13.5px;
 }
 #quorums, #quorums ~ .chart { margin-top: 16px; }
 @media (max-width: 700px) {
-  #quorum-overview th, #quorum-overview td { padding: 5px 3px; }
+  #quorum-overview th, #quorum-overview td { padding: 5px 3px; font-size: 11px; }
+  #quorum-overview .subject { font-size: 10.5px; overflow-wrap: anywhere; }
   #quorum-overview td small { white-space: normal; font-size: 10px; }
   .required { font-size: 12px; }
   .canvas.tradeoff { height: 290px; }

@@ -32,7 +32,8 @@ export interface PlacedLabel extends LabelBox {
 
 const LABEL_GAPS_PX = [4, 16, 32, 56];
 const LABEL_STEP_PX = 3;
-const CROSSING_COST_PX = 45;
+const CROSSING_COST_PX = 80;
+const MARKER_COST_PX = 25;
 /** Text is read from the left, so a label on the right of its point is easier to match. */
 const LEFT_SIDE_COST_PX = 6;
 
@@ -95,7 +96,7 @@ function computeLabelCost(
     );
   });
   const hits = markers.filter((box) => doesLineCrossBox(label.leader, box));
-  const crossingCost = CROSSING_COST_PX * (crossings.length + hits.length);
+  const crossingCost = CROSSING_COST_PX * crossings.length + MARKER_COST_PX * hits.length;
   const sideCost = to.x < from.x ? LEFT_SIDE_COST_PX : 0;
   return Math.hypot(to.x - from.x, to.y - from.y) + sideCost + crossingCost;
 }

@@ -23,7 +23,7 @@ const POINT_MARKS = {
 
 const POINT_STATUSES = Object.keys(POINT_MARKS) as TradeoffPoint["status"][];
 /** In a narrower chart, labels omit why a setting was rejected. */
-const NOTES_WIDTH_MIN_PX = 520;
+const NOTES_WIDTH_MIN_PX = 460;
 
 interface StalenessAxis {
   readonly min: number;
@@ -41,13 +41,14 @@ function layOutStalenessAxis({ points, staleLimitPercent }: TradeoffChart): Stal
   // The columns get a fixed share of the width, so that their labels have room.
   const column = 0.45 * (2 - lowest);
   const hasObserved = points.some((point) => point.stalePercent === 0 && !point.isGuaranteed);
-  const start = column * (hasObserved ? 2 : 1.2);
+  const observed = column * 1.5;
+  const start = column * (hasObserved ? 2.4 : 1.2);
   const locate: StalenessAxis["locate"] = ({ stalePercent, isGuaranteed }) => {
     if (stalePercent > 0) return start + Math.log10(stalePercent) - lowest;
-    return isGuaranteed ? 0 : column * 1.1;
+    return isGuaranteed ? 0 : observed;
   };
   const ticks = new Map([[0, ["none,", "guaranteed"]]]);
-  if (hasObserved) ticks.set(column * 1.1, ["none", "observed"]);
+  if (hasObserved) ticks.set(observed, ["none", "observed"]);
   const step = Math.ceil((2 - lowest) / (hasObserved ? 2 : 3));
   for (let power = 2; power >= lowest; power -= step) {
     ticks.set(start + power - lowest, [`${Number(`1e${power}`)} %`]);
@@ -76,7 +77,7 @@ function buildLatencyAxis({ points, p99LimitNs, axis }: TradeoffChart, theme: Ch
   return buildAxis(theme, `${axis} (log scale)`, {
     type: "logarithmic",
     min: lowest / margin,
-    max: highest * margin,
+    max: highest * margin ** 1.6,
     ticks: { color: theme.muted, callback, autoSkip: false },
     afterBuildTicks: (scale: Scale) => {
       scale.ticks = scale.ticks.filter(({ value }) => digits.test(value.toExponential()));
@@ -110,6 +111,7 @@ export function buildTradeoffContent(spec: TradeoffChart, theme: ChartTheme): Ch
       color: theme.muted,
       autoSkip: false,
       maxRotation: 0,
+      font: ({ chart }: { chart: { width: number } }) => ({ size: chooseLabelSizePx(chart) }),
       callback: (value: number | string) => ticks.get(Number(value)),
     },
     afterBuildTicks: (scale: Scale) => {
@@ -148,9 +150,12 @@ export function drawTradeoff({ spec, chart }: LiveChart, theme: ChartTheme): voi
   chart.ctx.restore();
 }
 
+function chooseLabelSizePx({ width }: { readonly width: number }): number {
+  return width < NOTES_WIDTH_MIN_PX ? 10 : 12;
+}
+
 function formatLabelFont(weight: "normal" | "bold", chart: LiveChart["chart"]): string {
-  const sizePx = chart.width < NOTES_WIDTH_MIN_PX ? 10 : 12;
-  return `${weight} ${sizePx}px ${Chart.defaults.font.family}`;
+  return `${weight} ${chooseLabelSizePx(chart)}px ${Chart.defaults.font.family}`;
 }
 
 /** Returns the boxes that the labels of points must keep clear of. */

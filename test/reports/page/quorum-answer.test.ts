@@ -97,8 +97,8 @@ describe("with requirements", () => {
     [{ readP99Ns: 25 * MS }, "Read p99", 10],
     [{ writeP99Ns: 99 * MS }, "Write p99", 60],
     [{ readP99Ns: 99 * MS, writeP99Ns: 25 * MS }, "Write p99", 60],
-    [{ p99Ns: 25 * MS }, "Worse p99: read or write", 60],
-    [{ staleness: 0 }, "Read p99 + write p99", 70],
+    [{ p99Ns: 25 * MS }, "Higher p99", 60],
+    [{ staleness: 0 }, "Read + write p99", 70],
   ])("for %j the latency axis is %s", (required, axis, ms) => {
     const { chart } = readAnswer(advise(required));
     expect(chart.axis).toBe(axis);
