@@ -86,7 +86,10 @@ export function buildPaperConfig(
   };
   Object.assign(options, { responsive: false, devicePixelRatio: 1, events: [] });
   options.layout = { padding };
-  options.plugins = { ...options.plugins, legend: { display: false } };
+  // The legend of a trade-off chart is one short row of point shapes, which Chart.js draws well.
+  if (chart.spec.kind !== "tradeoff") {
+    options.plugins = { ...options.plugins, legend: { display: false } };
+  }
   const plugin: Plugin = {
     id: "paper",
     afterDatasetsUpdate: () => {

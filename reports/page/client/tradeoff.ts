@@ -8,7 +8,8 @@
 
 import type { ChartConfiguration, ChartDataset, Point, Scale, TooltipItem } from "chart.js";
 import type { ChartTheme, TradeoffChart, TradeoffPoint } from "../chart-spec.ts";
-import { buildAxis, formatChartValue, formatTick } from "./lines.ts";
+import { buildAxis } from "./axes.ts";
+import { formatChartValue, formatTick } from "./lines.ts";
 import { type Axis, Chart, type LiveChart } from "./page.ts";
 import { type LabelBox, placeLabels } from "./place-labels.ts";
 
@@ -74,7 +75,7 @@ function buildLatencyAxis({ points, p99LimitNs, axis }: TradeoffChart, theme: Ch
   // The margins leave room for the labels of settings with the same latency.
   const margin = (highest / lowest) ** 0.18;
   const digits = highest < 100 * lowest ? /^[13]e/ : /^1e/;
-  return buildAxis(theme, `${axis} (log scale)`, {
+  return buildAxis(theme, axis, {
     type: "logarithmic",
     min: lowest / margin,
     max: highest * margin ** 1.6,
@@ -151,7 +152,7 @@ export function drawTradeoff({ spec, chart }: LiveChart, theme: ChartTheme): voi
 }
 
 function chooseLabelSizePx({ width }: { readonly width: number }): number {
-  return width < NOTES_WIDTH_MIN_PX ? 10 : 12;
+  return width < NOTES_WIDTH_MIN_PX ? 10 : Chart.defaults.font.size!;
 }
 
 function formatLabelFont(weight: "normal" | "bold", chart: LiveChart["chart"]): string {
