@@ -83,13 +83,12 @@ function createLines(sweep: Sweep, metric: Metric, all: readonly Sweep[]): LineC
   const labels = shortenLineLabels(sweep.lines.map(({ label }) => label));
   const lines = sweep.lines.map((line, i) => ({ ...line, label: labels[i]! }));
   const scope = all.length > 1 ? `${labelWorkload(sweep.title)}: ` : "";
-  const yLog = metric.kind === "latency" && min > 0 && max / min >= LOG_SPAN_MIN;
-  const notes = [describeDirection(metric), yLog ? "log scale" : ""].filter(Boolean).join("; ");
+  const direction = describeDirection(metric);
   return {
     ...createMetricSweepChart({ ...sweep, lines }, "", [metric], 0),
-    title: `${scope}${getTitle(metric)}${notes && ` (${notes})`}`,
+    title: `${scope}${getTitle(metric)}${direction && ` (${direction})`}`,
     highest: [max],
-    yLog,
+    yLog: metric.kind === "latency" && min > 0 && max / min >= LOG_SPAN_MIN,
   };
 }
 

@@ -66,7 +66,9 @@ ${renderWorkloadNote(verdicts)}${panel}</div>`;
 function renderWorkloadNote(verdicts: readonly SetVerdict[]): Markup | undefined {
   const sets = verdicts.map(({ set }) => set);
   if (new Set(sets.map(({ benchmark }) => benchmark)).size !== 1) return undefined;
-  const lists = sets.map((set) => [nameWorkload(set).description, ...set.conditions.split(" · ")]);
+  // The measured mix varies a little between sets, so it is taken over all of them.
+  const { description } = nameWorkload({ ...sets[0]!, groups: sets.flatMap((set) => set.groups) });
+  const lists = sets.map(({ conditions }) => [description, ...conditions.split(" · ")]);
   const shared = lists[0]!.filter((text) => text && lists.every((list) => list.includes(text)));
   return html`<p class="legend-text">Measured with ${shared.join(", ")}.</p>`;
 }

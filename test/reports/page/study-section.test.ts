@@ -46,7 +46,7 @@ test("a sweep begins with its winner, and charts throughput beside latency", () 
   expect(text).toMatch(/lsm wins all 3 .* 2\.00× to 4\.00× .* p99/);
   expect(charts.map(({ title }) => title)).toEqual([
     "Throughput (higher is better)",
-    "Latency, p99 (lower is better; log scale)",
+    "Latency, p99 (lower is better)",
   ]);
   expect(firstChart).toBe("study-1");
 });
