@@ -4,7 +4,7 @@
 /** A single value, or a list of values, each of which gets its own runs. */
 type OneOrMore<T> = T | readonly T[];
 
-/** An experiment, with the settings of an experiment file (docs/reference/experiments.md). */
+/** The settings of an experiment file (docs/reference/experiments.md). */
 export interface ExperimentSpec extends PartsSettings {
   /** The title of the report. */
   readonly title?: string | undefined;

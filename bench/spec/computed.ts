@@ -31,7 +31,8 @@ export const detection = settings({
   protocol: setting(oneOrMore(choice("protocol", ["ringbench", "swim"])), {
     text:
       "Failure detection protocol: ringbench, which the nodes use " +
-      "(docs/cluster/membership.md), or swim, with one indirect probe and fixed timeouts as in the SWIM paper.",
+      "(docs/cluster/membership.md), or swim, with one indirect probe and fixed timeouts " +
+      "as in the SWIM paper.",
   }),
   members: setting(oneOrMore(count({ min: 3, max: 100 })).prefault(16), {
     text: "Number of members, simulated in virtual time.",

@@ -214,7 +214,8 @@ const workload = settings({
     flag: "--trace <file>",
     text:
       "CSV file that the trace workload replays: operation,key,size " +
-      "(docs/reference/workloads.md). The entire file is replayed unless `operations` or `time` sets a limit.",
+      "(docs/reference/workloads.md). The entire file is replayed unless " +
+      "`operations` or `time` sets a limit.",
     targets: ["engine", "process", "processes", "store"],
   }),
   properties: setting(properties.prefault({}), {

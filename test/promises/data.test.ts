@@ -63,7 +63,7 @@ const CHECKS: Record<string, readonly [what: string, check: (file: string) => Pr
       expect(top).toMatch(
         /^id="verdict"><p class="answer">Results from 2 runs of each store, not ranked/,
       );
-      expect(top).toMatch(/<table[\s\S]*fillseq[\s\S]*hashlog[\s\S]*<\/table>/);
+      expect(top).toMatch(/fillseq[\s\S]*<table[\s\S]*hashlog[\s\S]*<\/table>/);
       const gate = await cli("gate", "compare", dir, dir, "--json");
       expect(JSON.parse(gate.out)).toMatchObject({ verdict: "insufficient" });
     },

@@ -62,7 +62,8 @@ function stateLead({ rankedBy, entries }: Leaderboard, lead: Lead): string {
       ? " of those that could be ranked"
       : "";
   if (outcome === "mixed") {
-    return `No clear winner: any of ${formatNames(listLabels([leader, ...peers]))} may be the best.`;
+    const names = formatNames(listLabels([leader, ...peers]));
+    return `No clear winner: any of ${names} may be the best.`;
   }
   if (outcome === "inconclusive") {
     const rivals = formatNames(listLabels(peers));

@@ -41,7 +41,7 @@ export function generateTypes(
   );
   return [
     HEADER,
-    "/** An experiment, with the settings of an experiment file (docs/reference/experiments.md). */",
+    "/** The settings of an experiment file (docs/reference/experiments.md). */",
     `export interface ExperimentSpec extends PartsSettings {\n${body}}\n`,
     ...Object.entries(commands).map(([command, fields]) => formatCommand(command, fields)),
     ...[...interfaces].map(([name, members]) => `interface ${name} {\n${members}}\n`),
