@@ -206,7 +206,7 @@ whenInstalled("installed by npm $npm from $source (RINGBENCH_INSTALL)", ({ npm, 
   test("the default benchmark runs and writes its report", async () => {
     const size = "--seconds 12 --quorum-operations 200 --out report";
     const { stdout } = await shell(`${INSTALL_COMMANDS.at(-1)} ${size}`);
-    expect(stdout).toContain("workloada");
+    expect(stdout).toContain("(YCSB A)");
     const result = readFileSync(join(projectDir, "report", "result.json"), "utf8");
     const { rows } = JSON.parse(result) as { rows: { engine: string }[] };
     // The rows name seven engines, plus clusters with several read and write quorums.
