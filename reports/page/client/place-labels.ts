@@ -33,6 +33,7 @@ export interface PlacedLabel extends LabelBox {
 const LABEL_GAPS_PX = [4, 16, 32, 56];
 const LABEL_STEP_PX = 3;
 const CROSSING_COST_PX = 80;
+const SAME_SPOT_PX = 8;
 const MARKER_COST_PX = 25;
 /** Text is read from the left, so a label on the right of its point is easier to match. */
 const LEFT_SIDE_COST_PX = 6;
@@ -89,8 +90,11 @@ function computeLabelCost(
 ): number {
   const [from, to] = label.leader;
   const crossings = placed.filter((other) => {
+    // Lines from points whose markers overlap cross below those markers, where nobody sees it.
+    const [start] = other.leader;
+    const isSameSpot = Math.hypot(start.x - from.x, start.y - from.y) < SAME_SPOT_PX;
     return (
-      doLinesCross(label.leader, other.leader) ||
+      (!isSameSpot && doLinesCross(label.leader, other.leader)) ||
       doesLineCrossBox(label.leader, other) ||
       doesLineCrossBox(other.leader, label)
     );
