@@ -50,7 +50,9 @@ export function renderQuorumAnswer(
         ? summarizeRanking(candidates)
         : undefined;
   const fallback = { sentence: formatOverallVerdict(verdicts), tiles: [] };
-  const { markup, charts } = renderAnswerBody(candidates, headline ?? fallback, only);
+  // Screen readers need a level between the title of the page and that of the chart.
+  const heading = html`<h2 class="visually-hidden">Quorum settings</h2>`;
+  const { markup, charts } = renderAnswerBody(candidates, headline ?? fallback, only, heading);
   return { markup: html`<div class="verdict" id="verdict">${markup}</div>`, charts };
 }
 
@@ -72,6 +74,7 @@ function renderAnswerBody(
   candidates: readonly QuorumCandidate[],
   headline: QuorumHeadline | undefined,
   result: Result | undefined,
+  heading?: Markup,
 ): QuorumAnswer {
   const { answer, quorumAdvice = [] } = result ?? {};
   const advice = quorumAdvice[0];
@@ -93,7 +96,7 @@ function renderAnswerBody(
 ${isList ? renderLines("reasons", stored!) : undefined}
 ${required && html`<p class="required">${required}</p>`}
 ${renderLines("quorum-warnings", warnings)}
-<div class="quorum-overview">
+<div class="quorum-overview">${heading}
 ${chart && renderChart(chart, formatTradeoffCaption(chart, candidates))}
 ${renderOverviewTable(candidates)}</div>
 ${renderDetails(details as string[], answer?.others ?? [])}`;

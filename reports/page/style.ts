@@ -58,7 +58,7 @@ header { display: flex; gap: 16px; align-items: flex-start; justify-content: spa
   display: flex; border: 1px solid var(--line); border-radius: 7px; margin: 0; padding: 2px;
   background: var(--card);
 }
-.themes legend {
+.themes legend, .visually-hidden {
   position: absolute; clip-path: inset(50%); width: 1px; height: 1px; overflow: hidden;
 }
 .themes label {

@@ -52,6 +52,14 @@ describe.skipIf(!executable)("accessibility of the report (needs Chromium)", () 
     expect(await findViolations({ runOnly: COLOUR_RULES })).toEqual([]);
   });
 
+  test("the first screen of a quorum report has no violations", async () => {
+    await pages.open([makeQuorumResult(1)], "light");
+    const axe = fileURLToPath(import.meta.resolve("axe-core/axe.min.js"));
+    await pages.page.evaluate(readFileSync(axe, "utf8"));
+    const run = `axe.run("header, #verdict").then(({ violations }) => violations.map((v) => v.id))`;
+    expect(await pages.page.evaluate(run)).toEqual([]);
+  });
+
   test("only scrollable tables overflow, at phone and at desktop width", async () => {
     await pages.load([fullResult]);
     const listOverflowing = `[...document.querySelectorAll("main *")]
