@@ -1,7 +1,8 @@
 // Draws the picture in the README: the first screen of a real report. Needs Chromium.
 //
-//   npm start -- --out results/start
-//   npm run -s docs:picture -- results/start
+// Run the README's `choose` command, update its output there, and then:
+//
+//   npm run -s docs:picture -- results/choose
 
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -16,7 +17,7 @@ const MARGIN_PX = 8;
 
 const [resultDir] = process.argv.slice(2);
 const executable = findChromium();
-if (resultDir === undefined) throw new Error("name a result folder, such as results/start");
+if (resultDir === undefined) throw new Error("name a result folder, such as results/choose");
 if (executable === undefined) throw new Error("install Chromium, or set CHROMIUM_PATH");
 
 const result = resultSchema.parse(JSON.parse(readFileSync(join(resultDir, "result.json"), "utf8")));

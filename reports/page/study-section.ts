@@ -57,6 +57,7 @@ export function renderStudySection(
   const panel =
     allMetrics && renderPanel("all-metrics", "Other metrics", "in the same charts", allMetrics);
   const markup = html`<div class="verdict study" id="verdict">${headline}
+<h2 class="visually-hidden">Charts of the study</h2>
 ${rendered.length === 0 ? undefined : html`<div class="charts">${rendered}</div>`}
 ${renderWorkloadNote(verdicts)}${panel}</div>`;
   return { markup, charts };

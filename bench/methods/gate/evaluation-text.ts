@@ -23,7 +23,7 @@ const VERDICT_ICONS = {
 } as const;
 
 export function formatGateText(evaluation: GateEvaluation): string {
-  const table = alignCells([COLUMNS, ...evaluation.metrics.map(formatCells)]);
+  const table = alignCells(buildTable(evaluation));
   const lines = [...table, "", ...listRemarks(evaluation), formatHeadline(evaluation), ""].map(
     toSingleLine,
   );
@@ -35,25 +35,35 @@ export function formatGateText(evaluation: GateEvaluation): string {
 export function formatGateMarkdown(evaluation: GateEvaluation): string {
   const formatRow = (texts: readonly string[]) =>
     `| ${texts.map(escapeMarkdownLine).join(" | ")} |`;
-  const rule = COLUMNS.map((_, column) => (column === 0 ? "---" : "--:"));
+  const [titles = [], ...rows] = buildTable(evaluation);
+  const rule = titles.map((_, column) => (column === 0 ? "---" : "--:"));
   return [
     `### ${VERDICT_ICONS[evaluation.verdict]} ${escapeMarkdownLine(formatHeadline(evaluation))}`,
     "",
-    formatRow(COLUMNS),
+    formatRow(titles),
     formatRow(rule),
-    ...evaluation.metrics.map((metric) => formatRow(formatCells(metric))),
+    ...rows.map(formatRow),
     "",
     ...listRemarks(evaluation).map((line) => `- ${escapeMarkdownBlock(line)}`),
     "",
   ].join("\n");
 }
 
+function buildTable({ metrics, hasNoBase }: GateEvaluation): (readonly string[])[] {
+  if (!hasNoBase) return [COLUMNS, ...metrics.map(formatCells)];
+  const rows = metrics.map(({ name, head, medians, verdict }) => {
+    return [name, formatGateValue(head.unit, medians[1]), `${head.values.length}`, verdict];
+  });
+  return [["metric", "median", "runs", "verdict"], ...rows];
+}
+
 /** Formats the summary line, such as `regressed: hashlog readrandom p99 +23.1 %`. */
-function formatHeadline({ verdict, metrics }: GateEvaluation): string {
+function formatHeadline({ verdict, metrics, hasNoBase }: GateEvaluation): string {
   const matching = metrics.filter((metric) => metric.verdict === verdict);
   const inconclusive = metrics.filter((metric) => metric.verdict === "insufficient").length;
   const rest =
     inconclusive === 0 || verdict === "insufficient" ? "" : `; ${inconclusive} inconclusive`;
+  if (verdict === "unchanged" && hasNoBase) return `unchanged: no limit is violated${rest}`;
   if (verdict === "unchanged") {
     const bounds = matching.flatMap(
       (metric) => metric.interval?.map((end) => computeRegression(metric, end)) ?? [],
@@ -81,18 +91,21 @@ function describeOutcome(metric: MetricVerdict): string {
  * Lists the reasons and advice for the metrics that have any, followed by the differences and
  * notes.
  */
-function listRemarks({ metrics, differences, notes, rules }: GateEvaluation): string[] {
+function listRemarks(evaluation: GateEvaluation): string[] {
+  const { metrics, differences, notes, rules, hasNoBase } = evaluation;
   const reasons = Object.groupBy(metrics, formatReason);
   delete reasons[""];
   const confidence = `${Number((100 * (1 - rules.alpha)).toFixed(3))} % confidence interval`;
   const threshold = `changes below ${Number((100 * rules.minChange).toFixed(3))} % are ignored`;
+  const method =
+    "The change is the median over all pairs of runs, " + `with its ${confidence}; ${threshold}.`;
   return [
     ...Object.entries(reasons).map(
       ([reason, matching]) => `${matching!.map(({ name }) => name).join(", ")}: ${reason}`,
     ),
     ...differences.map((line) => `allowed difference: ${line}`),
     ...notes,
-    `The change is the median over all pairs of runs, with its ${confidence}; ${threshold}.`,
+    ...(hasNoBase ? [] : [method]),
   ];
 }
 

@@ -62,8 +62,9 @@ function createCompareCommand(context: CliContext, done: (exit: Exit) => void): 
       const before = readRunSet(base);
       const after = head === undefined ? before : readRunSet(head);
       const evaluation = evaluateRunSets(before, after, options);
-      const notes = [...evaluation.notes, ...(head === undefined ? [] : [NOT_INTERLEAVED_NOTE])];
-      done(reportGateEvaluation(context, { ...evaluation, notes }, flags));
+      const hasNoBase = head === undefined;
+      const notes = [...evaluation.notes, ...(hasNoBase ? [] : [NOT_INTERLEAVED_NOTE])];
+      done(reportGateEvaluation(context, { ...evaluation, notes, hasNoBase }, flags));
     },
   );
 }

@@ -75,6 +75,9 @@ describe("gate compare", () => {
     expect(within.exit, within.err).toBe(0);
     const beyond = await cli("gate", "compare", file("base.json"), "--metrics", "p50 < 1 µs");
     expect([beyond.exit, beyond.out]).toEqual([1, expect.stringContaining("limit 1.00")]);
+    expect(beyond.out, "there is no change without a base").toMatch(
+      /^metric +median +runs +verdict\n/,
+    );
     expect((await cli("gate", "compare", file("base.json"))).exit).toBe(64);
   });
 
