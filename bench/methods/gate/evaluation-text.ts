@@ -13,6 +13,11 @@ import {
 import { computeRegression, type GateEvaluation, type MetricVerdict } from "./evaluation.ts";
 import { formatGateValue } from "./run-set.ts";
 
+export interface ReportedEvaluation extends GateEvaluation {
+  /** Whether only limits were checked. Head then also serves as base, which tables omit. */
+  readonly hasNoBase?: boolean;
+}
+
 const COLUMNS = ["metric", "base", "head", "change", "interval", "p", "runs", "verdict"] as const;
 const VERDICT_ICONS = {
   regressed: "❌",
@@ -22,7 +27,7 @@ const VERDICT_ICONS = {
   insufficient: "❔",
 } as const;
 
-export function formatGateText(evaluation: GateEvaluation): string {
+export function formatGateText(evaluation: ReportedEvaluation): string {
   const table = alignCells(buildTable(evaluation));
   const lines = [...table, "", ...listRemarks(evaluation), formatHeadline(evaluation), ""].map(
     toSingleLine,
@@ -32,7 +37,7 @@ export function formatGateText(evaluation: GateEvaluation): string {
   return lines.join("\n").replaceAll("\u202f", " ");
 }
 
-export function formatGateMarkdown(evaluation: GateEvaluation): string {
+export function formatGateMarkdown(evaluation: ReportedEvaluation): string {
   const formatRow = (texts: readonly string[]) =>
     `| ${texts.map(escapeMarkdownLine).join(" | ")} |`;
   const [titles = [], ...rows] = buildTable(evaluation);
@@ -49,7 +54,7 @@ export function formatGateMarkdown(evaluation: GateEvaluation): string {
   ].join("\n");
 }
 
-function buildTable({ metrics, hasNoBase }: GateEvaluation): (readonly string[])[] {
+function buildTable({ metrics, hasNoBase }: ReportedEvaluation): (readonly string[])[] {
   if (!hasNoBase) return [COLUMNS, ...metrics.map(formatCells)];
   const rows = metrics.map(({ name, head, medians, verdict }) => {
     return [name, formatGateValue(head.unit, medians[1]), `${head.values.length}`, verdict];
@@ -58,7 +63,7 @@ function buildTable({ metrics, hasNoBase }: GateEvaluation): (readonly string[])
 }
 
 /** Formats the summary line, such as `regressed: hashlog readrandom p99 +23.1 %`. */
-function formatHeadline({ verdict, metrics, hasNoBase }: GateEvaluation): string {
+function formatHeadline({ verdict, metrics, hasNoBase }: ReportedEvaluation): string {
   const matching = metrics.filter((metric) => metric.verdict === verdict);
   const inconclusive = metrics.filter((metric) => metric.verdict === "insufficient").length;
   const rest =
@@ -91,14 +96,13 @@ function describeOutcome(metric: MetricVerdict): string {
  * Lists the reasons and advice for the metrics that have any, followed by the differences and
  * notes.
  */
-function listRemarks(evaluation: GateEvaluation): string[] {
+function listRemarks(evaluation: ReportedEvaluation): string[] {
   const { metrics, differences, notes, rules, hasNoBase } = evaluation;
   const reasons = Object.groupBy(metrics, formatReason);
   delete reasons[""];
   const confidence = `${Number((100 * (1 - rules.alpha)).toFixed(3))} % confidence interval`;
   const threshold = `changes below ${Number((100 * rules.minChange).toFixed(3))} % are ignored`;
-  const method =
-    "The change is the median over all pairs of runs, " + `with its ${confidence}; ${threshold}.`;
+  const method = `The change is the median over all pairs of runs, with its ${confidence}; ${threshold}.`;
   return [
     ...Object.entries(reasons).map(
       ([reason, matching]) => `${matching!.map(({ name }) => name).join(", ")}: ${reason}`,

@@ -51,8 +51,6 @@ export interface GateRules {
 export const DEFAULT_RULES: GateRules = { alpha: 0.01, minChange: 0.05 };
 
 export interface GateEvaluation {
-  /** Whether only limits were checked. Head then also serves as base, which tables omit. */
-  readonly hasNoBase?: boolean;
   readonly verdict: GateVerdict;
   readonly metrics: readonly MetricVerdict[];
   /** Differences between the sets other than the code, one per line. */

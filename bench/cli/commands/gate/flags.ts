@@ -8,16 +8,13 @@ import { saveFile } from "../../../../engines/storage/save-file.ts";
 import { parseResult } from "../../../../reports/index.ts";
 import { ReportError } from "../../../../reports/model/document.ts";
 import type { GateAbDocument, GateDocument, GateVerdict } from "../../../../reports/model/gate.ts";
-import {
-  DEFAULT_RULES,
-  type GateEvaluation,
-  type GateEvaluationOptions,
-} from "../../../methods/gate/evaluation.ts";
+import { DEFAULT_RULES, type GateEvaluationOptions } from "../../../methods/gate/evaluation.ts";
 import {
   formatGateAnnotations,
   formatGateJunit,
   formatGateMarkdown,
   formatGateText,
+  type ReportedEvaluation,
   toGateDocument,
 } from "../../../methods/gate/evaluation-text.ts";
 import { GateError } from "../../../methods/gate/gate-error.ts";
@@ -184,7 +181,7 @@ export function checkOutputs({ summary, junit, failOn }: OutputFlags): void {
  */
 export function reportGateEvaluation(
   context: CliContext,
-  evaluation: GateEvaluation,
+  evaluation: ReportedEvaluation,
   flags: OutputFlags,
   more?: Omit<GateAbDocument, keyof GateDocument>,
 ): Exit {
