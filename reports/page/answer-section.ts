@@ -12,7 +12,9 @@ import {
 } from "../analysis/verdict.ts";
 import type { Choice } from "../model/choice.ts";
 import type { Result } from "../model/result.ts";
+import { describeScaleDown } from "../text/choice-growth.ts";
 import {
+  joinWithConjunction,
   listChoiceReasons,
   listRecommendationNotes,
   summariseChoices,
@@ -34,8 +36,8 @@ import { renderLeaderboards, renderLegend, renderOtherMetrics } from "./overview
 interface Answer {
   /** The complete verdict. */
   readonly text: string;
-  /** What a reader of the headline must also know; it is part of `text`. */
-  readonly caveats: string;
+  /** What a reader of the headline must also know. It is not repeated in `text` or `notes`. */
+  readonly caveats: readonly string[];
   readonly notes: readonly string[];
   readonly reasons: readonly string[];
   readonly boards: readonly Leaderboard[];
@@ -62,19 +64,20 @@ export function renderAnswerSection(
     line && html`<p class="detail">${preventFlagBreaks(line)}</p>`;
   // Without a lead, the verdict's first sentence is the headline, and the rest explains it.
   const [opening = "", ...explanation] = text.split(/(?<=\.) /);
-  const [above, below] =
-    sentence === undefined ? [explanation.join(" "), ""] : [caveats, text.replace(caveats, "")];
+  const omitCaveats = (line: string) =>
+    caveats.reduce((rest, each) => rest.replace(each, ""), line).trim();
+  const [above, below] = sentence === undefined ? [explanation.join(" "), ""] : ["", text];
   const charts = only === undefined ? [] : createRankingChart(only);
   const lines = reasons.map((line) => html`<li>${line}</li>`);
   const body = html`${renderLeaderboards(boards)}${renderLegend(boards)}
 ${only && renderOtherMetrics(only)}
-${paragraph(hasHeadline ? below : text)}${notes.map(paragraph)}
+${[hasHeadline ? below : text, ...notes].map(omitCaveats).map(paragraph)}
 ${lines.length === 0 ? undefined : html`<ul class="reasons">${lines}</ul>`}
 ${charts.map(renderChartPanel)}`;
   const markup = hasHeadline
     ? html`<div class="verdict" id="verdict">${renderHeadline(sentence ?? opening, tiles)}
-${paragraph(above.trim())}${body}</div>`
-    : html`<section id="ranking">${body}</section>`;
+${paragraph(omitCaveats(above))}${paragraph(caveats.join(" "))}${body}</div>`
+    : html`<section id="ranking">${paragraph(caveats.join(" "))}${body}</section>`;
   return { markup, charts };
 }
 
@@ -88,30 +91,56 @@ function buildAnswer(results: readonly Result[], verdicts: readonly SetVerdict[]
   });
   if (answer !== undefined) {
     const { text, about, others } = answer;
-    return { text, caveats: "", notes: about, reasons: others, boards: chosen };
+    return { text, caveats: [], notes: about, reasons: others, boards: chosen };
   }
   const all = Object.values(choices);
-  if (all.length === 0) return buildVerdictAnswer(verdicts);
+  if (all.length === 0) return buildVerdictAnswer(results, verdicts);
   const labelled = Object.entries(choices).map(([title, choice]) => {
     return [labelWorkload(title), choice] as const;
   });
   return {
     text: summariseChoices(new Map(labelled)),
-    caveats: "",
+    caveats: listChoiceCaveats(all),
     notes: listRecommendationNotes(all),
     reasons: all.length === 1 ? listChoiceReasons(all[0]!) : [],
     boards: chosen,
   };
 }
 
-function buildVerdictAnswer(verdicts: readonly SetVerdict[]): Answer {
+/** Lists what limits a recommendation: requirements, a smaller store, and a deadline. */
+function listChoiceCaveats(choices: readonly Choice[]): string[] {
+  const rows = choices.flatMap((choice) => choice.rows);
+  const required = new Set(rows.flatMap(({ wishes = [] }) => wishes.map(({ wish }) => wish)));
+  const missing = new Set(rows.filter((row) => row.notMeasured).map(({ engine }) => engine));
+  const caveats = [
+    required.size > 0 && `Required: ${joinWithConjunction([...required])}.`,
+    missing.size > 0 && `Not measured: ${joinWithConjunction([...missing])}.`,
+    ...choices.flatMap(({ scale, deadline }) => [
+      scale && describeScaleDown(scale),
+      deadline?.text,
+    ]),
+  ];
+  return [...new Set(caveats.filter((each) => typeof each === "string"))];
+}
+
+/** A store whose runs all failed is in no comparison, so the leaderboards cannot show it. */
+function describeFailedStores(results: readonly Result[]): string {
+  const failed = results.flatMap(({ rows }) => {
+    const byEngine = [...Map.groupBy(rows, ({ engine }) => engine)];
+    return byEngine.filter(([, own]) => own.every(({ failure }) => failure)).map(([name]) => name);
+  });
+  const names = joinWithConjunction([...new Set(failed)]);
+  return failed.length === 0 ? "" : `Not compared, because every run failed: ${names}.`;
+}
+
+function buildVerdictAnswer(results: readonly Result[], verdicts: readonly SetVerdict[]): Answer {
   const doubtful = findDoubtfulLeads(verdicts);
   const labelled = verdicts.map((verdict) => {
     return { ...verdict, set: { ...verdict.set, title: labelWorkload(verdict.set.title) } };
   });
   return {
     text: formatOverallVerdict(labelled),
-    caveats: formatRankingCaveats(verdicts),
+    caveats: [formatRankingCaveats(verdicts).trim(), describeFailedStores(results)].filter(Boolean),
     notes: [],
     reasons: [],
     boards: selectComparableSets(verdicts).map((verdict) => {
@@ -120,14 +149,19 @@ function buildVerdictAnswer(verdicts: readonly SetVerdict[]): Answer {
   };
 }
 
-/** Returns the sets that share a store with another set, or the first set if none do. */
+/**
+ * Returns the sets that are ranked or share a store with another set, or the first set if there are
+ * none. The headline counts these, so it must not miss a ranked one.
+ */
 function selectComparableSets(verdicts: readonly SetVerdict[]): readonly SetVerdict[] {
   const stores = ({ set }: SetVerdict) => set.groups.map(({ subject }) => subject);
-  const shared = verdicts.filter((verdict) =>
-    verdicts.some(
-      (other) =>
-        other !== verdict && stores(other).some((subject) => stores(verdict).includes(subject)),
-    ),
+  const shared = verdicts.filter(
+    (verdict) =>
+      verdict.places.length > 0 ||
+      verdicts.some(
+        (other) =>
+          other !== verdict && stores(other).some((subject) => stores(verdict).includes(subject)),
+      ),
   );
   return shared.length > 0 ? shared : verdicts.slice(0, 1);
 }

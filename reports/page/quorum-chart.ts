@@ -16,6 +16,7 @@ export const MISS_LABELS: Readonly<Record<MissKind, string>> = {
   durability: "can lose writes",
 };
 
+const SUM_P99 = "Read + write p99";
 const HIGHER_P99 = "Higher p99";
 
 /** The latency on the y axis. `covers` has the requirements that a point's height shows. */
@@ -66,7 +67,9 @@ export function formatTradeoffCaption(
   return [
     "Lower and further left is better.",
     axis === HIGHER_P99 && "The latency is that of reads or of writes, whichever is higher.",
-    hasLimits && "The shaded area is within the required limits.",
+    axis === SUM_P99 && "The latency is the sum of the p99 of reads and that of writes.",
+    hasLimits && "The shaded area is within the limits on latency and staleness.",
+    hasLimits && "A setting there can still fail another requirement, which the table names.",
     points.some(({ label }) => label.includes(" / ")) && "A / B: reads at level A, writes at B.",
     hasSource("partition") && "Stale reads are those during a partition, where that is worse.",
     hasSource("predicted") && "A prediction far above the measurement is shown in its place.",
@@ -86,7 +89,7 @@ function chooseLatencyAxis(
 ): LatencyAxis {
   if (readP99Ns === undefined && writeP99Ns === undefined) {
     const read = (each: QuorumCandidate) => (each.readP99Ns ?? 0) + (each.writeP99Ns ?? 0);
-    return { title: "Read + write p99", limitNs: undefined, covers: [], read };
+    return { title: SUM_P99, limitNs: undefined, covers: [], read };
   }
   if (readP99Ns === writeP99Ns) {
     return {

@@ -9,6 +9,7 @@ import {
   formatCount,
   formatCountWithNoun,
   formatDigits,
+  formatNames,
   formatNanoseconds,
   formatRate,
 } from "../text/format.ts";
@@ -31,15 +32,20 @@ export function summarizeAdvice(all: readonly QuorumCandidate[]): QuorumHeadline
   }
   const [next] = select("near-tie", "qualifies").sort((a, b) => sumMedians(a) - sumMedians(b));
   const ties = select("near-tie").length;
-  let why = "No other measured setting meets all requirements.";
+  const undecided = select("undecided").map(({ name }) => name);
+  let why =
+    undecided.length === 0
+      ? "No other measured setting meets all requirements."
+      : "It meets all requirements.";
   if (ties > 0) {
     why =
-      `Of the ${ties + 1} fastest settings that meet all requirements (within ` +
-      `${100 * DEFAULT_MARGIN} %), it is the smallest quorum.`;
+      `It is one of ${ties + 1} settings that meet all requirements with the lowest median ` +
+      `latency (within ${100 * DEFAULT_MARGIN} %).`;
   } else if (next !== undefined) {
     const percent = Math.round(100 * (1 - sumMedians(best) / sumMedians(next)));
     why = `It meets all requirements, with ${percent} % lower median latency than the runner-up.`;
   }
+  if (undecided.length > 0) why += ` ${formatNames(undecided)} may meet them too.`;
   const risk = best.checked!.isDurable ? "" : " It can lose acknowledged writes.";
   const rival = next === undefined ? findFastestRejected(select("rejected"), best) : undefined;
   const note = next ? `runner-up ${formatThroughput(next)}` : rival;

@@ -274,3 +274,9 @@ export function listChoiceReasons(choice: Choice): string[] {
       : [`${formatEngineLabel(engine, rows)}: ${reasons.join("; ")}`];
   });
 }
+
+/** Returns the engines that were faster than the recommended one, and may meet the requirements. */
+export function findFasterUndecided({ rows, answer }: Pick<Choice, "rows" | "answer">): string[] {
+  const place = rows.findIndex(({ engine }) => engine === answer.engines[0]);
+  return rows.filter((row, i) => i < place && mayMeetRequirements(row)).map(({ engine }) => engine);
+}

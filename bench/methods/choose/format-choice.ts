@@ -6,6 +6,7 @@ import type { Choice, ChoiceRow } from "../../../reports/model/choice.ts";
 import { buildGrowthTable } from "../../../reports/text/choice-growth.ts";
 import {
   describeTrialsNeeded,
+  findFasterUndecided,
   findInconclusivePairs,
   findRivalEngines,
   formatEngineLabel,
@@ -83,7 +84,7 @@ function buildRateCell(choice: Choice, row: ChoiceRow): ValueCell {
 function chooseMark(choice: Choice, engine: string): Mark | undefined {
   const { engines } = choice.answer;
   if (engines.length === 0 || choice.rows.length === 1) return undefined;
-  const rivals = findRivalEngines(choice, engines[0]);
+  const rivals = [...findRivalEngines(choice, engines[0]), ...findFasterUndecided(choice)];
   if (rivals.length === 0) return engines.includes(engine) ? "best" : undefined;
   if (engine === engines[0]) return "ahead";
   return [...engines, ...rivals].includes(engine) ? "rival" : undefined;

@@ -110,6 +110,6 @@ export class Timetable {
     const lines = explainFit(questions, this.#seconds);
     if (this.#shortestMs <= this.#deadline.remainingMs) return lines;
     const flag = formatDeadlineFlag(this.#suggestSeconds());
-    return [...lines, `this may be too short for a complete answer, which needs about ${flag}`];
+    return [...lines, `this may be too short for a complete answer, which needs at least ${flag}`];
   }
 }

@@ -26,11 +26,12 @@ import {
 import { poolNoise } from "../../analysis/noise.ts";
 import { findGroupProblem } from "../../analysis/problems.ts";
 import { geometricMean } from "../../analysis/ranking.ts";
-import { listContenders, type SetVerdict } from "../../analysis/verdict.ts";
+import type { SetVerdict } from "../../analysis/verdict.ts";
 import { CHOICE_ERROR_RATE, type Choice, type ChoiceRow } from "../../model/choice.ts";
 import type { Row } from "../../model/result.ts";
 import {
   explainRivals,
+  findFasterUndecided,
   findRivalEngines,
   formatEngineLabel,
   mayMeetRequirements,
@@ -68,14 +69,16 @@ export interface Entry {
 export interface Lead {
   /**
    * `tie`: the leader is equivalent to its peers. `inconclusive`: its peers may be as good. `mixed`
-   * is also inconclusive, and the leader has the best median but is behind a peer run by run.
+   * is also inconclusive, and the leader is ahead run by run, but a peer has a better median.
    */
   readonly outcome: "win" | "tie" | "inconclusive" | "mixed";
   /** Whether the lead is inconclusive only because so many comparisons were made. */
   readonly isDoubtful?: boolean;
   readonly leader: Entry;
   readonly peers: readonly Entry[];
-  /** How many times better the leader is than the next store at the same durability. */
+  /** Stores that were faster than the leader, and may or may not meet the requirements. */
+  readonly fasterUndecided?: readonly string[];
+  /** How many times better the leader is than the next store, if that has the same durability. */
   readonly margin: Margin | undefined;
   /** The evidence: `4 trials of each`. */
   readonly runs: string;
@@ -158,8 +161,7 @@ function findVerdictLead(
   sorted: readonly Entry[],
   isDoubtful: boolean,
 ): Lead | undefined {
-  const contenders = listContenders(verdict);
-  const leader = sorted.find(({ group }) => contenders.includes(group!));
+  const leader = sorted.find(({ group }) => group === verdict.places[0]?.[0]?.group);
   if (leader === undefined) return undefined;
   const others = sorted.flatMap((entry) => {
     const comparison = entry === leader ? undefined : verdict.compare(leader.group!, entry.group!);
@@ -174,9 +176,7 @@ function findVerdictLead(
   const { ratio, interval, runs } = verdict.set.open
     ? verdict.compare(next.entry.group!, leader.group!)!
     : next.comparison;
-  const isBehind = open.some(({ comparison: { ratio } }) =>
-    verdict.set.open ? ratio > 1 : ratio < 1,
-  );
+  const isBehind = open.some(({ entry }) => sorted.indexOf(entry) < sorted.indexOf(leader));
   const decided = unbeaten.length > 0 ? "tie" : "win";
   return {
     outcome: isBehind ? "mixed" : open.length > 0 ? "inconclusive" : decided,
@@ -281,7 +281,8 @@ function markChoiceRow(choice: Choice, row: ChoiceRow): Mark | undefined {
 
 function findChoiceOutcome(choice: Choice): Lead["outcome"] {
   const [best, ...equivalent] = choice.answer.engines;
-  if (findRivalEngines(choice, best).length > 0) return "inconclusive";
+  const rivals = [...findRivalEngines(choice, best), ...findFasterUndecided(choice)];
+  if (rivals.length > 0) return "inconclusive";
   return equivalent.length > 0 ? "tie" : "win";
 }
 
@@ -292,17 +293,19 @@ function findChoiceLead(choice: Choice, entries: readonly Entry[]): Lead | undef
   if (leader === undefined || measured.length < 2) return undefined;
   const rivals = findRivalEngines(choice, best);
   const peers = [...equivalent, ...rivals];
-  // A ratio between different durability levels would be meaningless.
   const next = entries.find(({ metrics, isHarness }) => {
-    const isComparable = !isHarness && metrics.durability === leader.metrics.durability;
     const isBehind = !choice.answer.engines.includes(metrics.engine);
-    return isComparable && isBehind && meetsAllRequirements(metrics);
+    return !isHarness && isBehind && meetsAllRequirements(metrics);
   });
+  // A ratio between different durability levels would be meaningless, and one to a slower store
+  // would overstate the lead.
+  const isComparable = next !== undefined && next.metrics.durability === leader.metrics.durability;
   return {
     outcome: findChoiceOutcome(choice),
     leader,
     peers: entries.filter(({ metrics }) => peers.includes(metrics.engine)),
-    margin: next && findChoiceMargin(choice, best!, next),
+    fasterUndecided: findFasterUndecided(choice),
+    margin: isComparable ? findChoiceMargin(choice, best!, next) : undefined,
     runs: `${formatCountWithNoun(choice.starts, "trial")} of each`,
     errorRate: choice.method === undefined ? undefined : CHOICE_ERROR_RATE,
     needed: explainRivals([choice]),

@@ -20,6 +20,8 @@ export const LEADERBOARD_STYLE = `
 .leaderboard tbody th { white-space: nowrap; }
 .leaderboard th:first-child { padding-left: 0; }
 .leaderboard td.with-bar > div { display: flex; align-items: center; gap: 8px; }
+.harness, tr:has(.harness) .value { color: var(--muted); font-weight: 400; }
+.harness::after { content: " (no store)"; }
 .leaderboard .value { flex: none; }
 .bar { position: relative; flex: 1; height: 12px; min-width: 28px; }
 .bar b { position: absolute; inset: 0 auto 0 0; min-width: 1px; border-radius: 0 3px 3px 0; }

@@ -22,7 +22,7 @@ export interface Summary {
   readonly tiles: readonly Tile[];
 }
 
-const NO_RATIO = "no ratio to a comparable store";
+const NO_RATIO = "the next store is not comparable";
 
 export function summarizeLeaderboards(boards: readonly Leaderboard[]): Summary {
   const [first] = boards;
@@ -37,37 +37,55 @@ const LEADER_TITLES = {
   win: "Winner",
   tie: "Tied",
   inconclusive: "Ahead in these runs",
-  mixed: "Best median",
+  mixed: "Contenders",
 } as const;
 
 function summarizeLead(board: Leaderboard, lead: Lead): Summary {
   const { outcome, leader } = lead;
+  const isShared = outcome === "tie" || outcome === "mixed";
   const leaderTile = {
-    label: LEADER_TITLES[outcome],
-    value: outcome === "tie" ? formatNames(listLabels([leader, ...lead.peers])) : leader.label,
-    note: `${formatRate(leader.rate?.value)} operations/s`,
+    label: lead.fasterUndecided?.length ? "Best that qualifies so far" : LEADER_TITLES[outcome],
+    value: isShared ? formatNames(listLabels([leader, ...lead.peers])) : leader.label,
+    note: `${isShared ? `${leader.label}: ` : ""}${formatRate(leader.rate?.value)} operations/s`,
   };
-  const tiles = [leaderTile, describeMargin(board, lead), describeLatency(leader)];
+  const latency = {
+    ...describeLatency(leader),
+    ...(isShared && { label: `p99 of ${leader.label}` }),
+  };
+  const tiles = [leaderTile, describeMargin(board, lead), latency];
   return { sentence: stateLead(board, lead), tiles: [...tiles, describeConfidence(lead)] };
 }
 
-function stateLead({ rankedBy, entries }: Leaderboard, lead: Lead): string {
-  const { outcome, leader, peers, margin } = lead;
-  const stores = entries.filter(({ isHarness }) => !isHarness);
-  const isUnranked = (entry: Entry) => entry[rankedBy] === undefined || entry.problem !== undefined;
-  // A store that is faster, or was not measured, may have been left out.
-  const scope = stores.some(({ mark, metrics }) => mark === "ruled out" || metrics.wishes)
-    ? " of those shown to meet the requirements"
-    : stores.some(isUnranked)
-      ? " of those that could be ranked"
-      : "";
+/** Qualifies a winner if a store that may be faster was left out of the ranking. */
+function describeScope(boards: readonly Leaderboard[]): string {
+  const stores = boards.flatMap(({ entries }) => entries.filter(({ isHarness }) => !isHarness));
+  if (stores.some(({ mark, metrics }) => mark === "ruled out" || metrics.wishes)) {
+    return " among the stores shown to meet the requirements";
+  }
+  const hasUnranked = stores.some(
+    ({ rate, problem }) => rate === undefined || problem !== undefined,
+  );
+  return hasUnranked ? " among the stores that could be ranked" : "";
+}
+
+function stateLead(board: Leaderboard, lead: Lead): string {
+  const { rankedBy } = board;
+  const { outcome, leader, peers, margin, fasterUndecided = [] } = lead;
+  const scope = describeScope([board]);
+  if (fasterUndecided.length > 0) {
+    return (
+      `No clear winner: ${leader.label} meets the requirements, but ` +
+      `${formatNames(fasterUndecided)} had higher throughput and may meet them too.`
+    );
+  }
   if (outcome === "mixed") {
     const names = formatNames(listLabels([leader, ...peers]));
     return `No clear winner: any of ${names} may be the best.`;
   }
   if (outcome === "inconclusive") {
     const rivals = formatNames(listLabels(peers));
-    return `No clear winner: ${leader.label} led in these runs, but ${rivals} may be as fast.`;
+    const where = scope || " in these runs";
+    return `No clear winner: ${leader.label} led${where}, but ${rivals} may be as fast.`;
   }
   if (outcome === "tie") {
     const names = formatNames(listLabels([leader, ...peers]));
@@ -100,7 +118,12 @@ function describeLatency(entry: Entry): Tile {
   const label = "Its p99 latency";
   const p99 = readUsableP99(entry);
   if (p99 === undefined) return { label, value: ABSENT, note: "not measured, or unusable" };
-  const note = `median (p50) ${formatNanoseconds(entry.p50?.value)}`;
+  // The p99 of all operations hides that of a rare kind.
+  const { readP99Ns, writeP99Ns } = entry.metrics;
+  const note =
+    readP99Ns === undefined || writeP99Ns === undefined
+      ? `median (p50) ${formatNanoseconds(entry.p50?.value)}`
+      : `reads ${formatNanoseconds(readP99Ns)}, writes ${formatNanoseconds(writeP99Ns)}`;
   return { label, value: formatNanoseconds(p99), note };
 }
 
@@ -140,11 +163,12 @@ function summarizeLeads(boards: readonly Leaderboard[]): Summary {
     countOutcomes(boards.length - leads.length, "is not ranked", "are not ranked"),
   ].filter((part) => part !== "");
   const ending = rest.length === 0 ? "." : `; ${joinWithConjunction(rest)}.`;
+  const scope = describeScope(boards);
   let sentence: string;
-  if (wins.length > 0) sentence = `${tally(wins, "wins", boards.length, total)}${ending}`;
+  if (wins.length > 0) sentence = `${tally(wins, "wins", boards.length, total)}${scope}${ending}`;
   else if (open.length > 0) {
     const led = tally(open, "led in", boards.length, total);
-    sentence = `No clear winner: ${led}, but not conclusively${ending}`;
+    sentence = `No clear winner: ${led}${scope}, but not conclusively${ending}`;
   } else sentence = `No clear winner in ${total}${ending}`;
   const decided = wins.length + ties.length;
   const confidence = {

@@ -7,7 +7,6 @@ import {
   listChoiceColumns,
 } from "../../analysis/choice-metrics.ts";
 import { formatInterval } from "../../analysis/comparison-text.ts";
-import { METRICS } from "../../analysis/metrics.ts";
 import { SPEED_METRICS } from "../../analysis/problems.ts";
 import { joinWithConjunction } from "../../text/choice-sentences.ts";
 import { ABSENT, formatDigits, formatNanoseconds, formatRate } from "../../text/format.ts";
@@ -101,7 +100,7 @@ function describeOutcome({ lead }: Leaderboard): string {
     margin && ` ${formatDigits(margin.ratio)}× over ${margin.over} (${formatInterval(margin)})`;
   return outcome === "win"
     ? `${leader.label} wins${factor ? `:${factor}` : ""}.`
-    : `${lead.isDoubtful ? "May be chance" : "Inconclusive"}: ${leader.label} led${factor ?? ""}.`;
+    : `${lead.isDoubtful ? "May be chance among so many comparisons" : "Inconclusive"}: ${leader.label} led${factor ?? ""}.`;
 }
 
 /** The scale extends this far beyond the longest bar for intervals; longer ones are clipped. */
@@ -144,7 +143,8 @@ function renderBar(own: Estimate, all: readonly Estimate[], slot: number | undef
   return html`<span class="bar">${fill}${whisker}</span>`;
 }
 
-function renderName({ label, subject }: Entry): Markup {
+function renderName({ label, subject, isHarness }: Entry): Markup {
+  if (isHarness) return html`<span class="subject harness">${label}</span>`;
   return subject === undefined
     ? html`<span class="subject">${label}</span>`
     : renderSubjectName({ ...subject, name: label });
@@ -188,8 +188,9 @@ function renderMetricCells({ metrics }: Entry, columns: readonly ChoiceColumn[])
 export function renderOtherMetrics({ entries }: Leaderboard): Markup | undefined {
   const columns = listOtherColumns(entries, false);
   if (columns.length === 0) return undefined;
+  const shown = columns.flatMap(({ metric }) => metric ?? []);
   const rows = entries.map((entry) => {
-    const note = entry.group && renderProblemNote(entry.group, METRICS);
+    const note = entry.group && renderProblemNote(entry.group, shown);
     return html`<tr><th scope="row">${renderName(entry)}${note}</th>
 ${renderMetricCells(entry, columns)}</tr>`;
   });
@@ -213,7 +214,8 @@ export function renderLegend(boards: readonly Leaderboard[]): Markup | undefined
   const hasSameConditions = boards.every(({ set }) => set?.conditions === conditions);
   const sentences = [
     entries.some(({ rate }) => rate?.interval) &&
-      "Whiskers are 95 % intervals of each store alone; verdicts compare the stores run by run.",
+      "Whiskers are 95 % intervals of each store alone. Verdicts and factors compare the stores " +
+        "run by run, so a factor may differ from the ratio of the values shown.",
     entries.some(({ metrics }) => metrics.durability) &&
       "A level in brackets is a stronger durability than the others ran at, so no factor is given.",
     entries.some(({ p99 }) => p99) &&

@@ -86,7 +86,10 @@ test("with several workloads, each has a table of throughputs and labels, fastes
   const { text, headline, tables } = readTop(
     makeResultWithChoices({ workloada: makeChoice(), workloade: scans }),
   );
-  expect(headline).toBe("lsm wins 1 of 2 workloads; 1 needs more runs.");
+  expect(headline).toBe(
+    "lsm wins 1 of 2 workloads among the stores shown to meet the requirements; " +
+      "1 needs more runs.",
+  );
   expect(text).toContain(
     "The leader varied with the workload: hashlog or memory for YCSB A; lsm for YCSB E. " +
       "Other engines may be as fast in YCSB A: more trials are needed.",
@@ -199,7 +202,7 @@ test("a store with the best median that is behind run by run is not called the l
   const { headline, rows } = readTop(
     makeResult(makeRuns({ a: [400, 1000, 1010], b: [980, 990, 995] })),
   );
-  expect(headline).toBe("No clear winner: any of a and b may be the best.");
+  expect(headline).toBe("No clear winner: any of b and a may be the best.");
   expect(rows.slice(1).map(([name]) => name)).toEqual(["a undecided", "b undecided"]);
 });
 
@@ -218,11 +221,18 @@ test("gives no factor between engines at different durability levels", () => {
   const rows = [
     { engine: "hashlog", opsPerSec: 90 },
     { engine: "lmdb", opsPerSec: 45, durability: "group" },
+    { engine: "lsm", opsPerSec: 9 },
+  ];
+  const pairs: Choice["pairs"] = [
+    ...makeChoice().pairs,
+    { faster: "hashlog", slower: "lsm", ratio: 10, ciPercent: [800, 1000] },
   ];
   const answer = { engines: ["hashlog"], text: "Recommended: hashlog." };
-  const { headline, top } = readTop(makeResultWithChoices({ mix: makeChoice({ rows, answer }) }));
+  const { headline, tiles } = readTop(
+    makeResultWithChoices({ mix: makeChoice({ rows, answer, pairs, undecided: [] }) }),
+  );
   expect(headline).toBe("hashlog is the fastest.");
-  expect(top).not.toContain("2.00");
+  expect(tiles[1], "the lead over a slower store would overstate it").not.toMatch(/\d/);
 });
 
 test("engines and simulated clusters never share a table or a chart", () => {
@@ -260,4 +270,34 @@ test("without choices, the table has the throughput that includes pending compac
   const { text, rows: table } = readTop(makeResult(rows));
   expect(table[1]!.slice(0, 2)).toEqual(["lsm", "6.00 k"]);
   expect(text).toMatch(/Without compactions .*lsm .*6\.54 k/);
+});
+
+test("the headline counts every ranked comparison, even if they share no store", () => {
+  const first = makeRuns({ a: [2000, 2030, 1970], b: [1000, 1010, 990] }, "workloada");
+  const second = makeRuns({ c: [2000, 2030, 1970], d: [1000, 1010, 990] }, "workloadc");
+  expect(readTop(makeResult([...first, ...second])).headline).toBe(
+    "a wins 1 of 2 workloads and c 1.",
+  );
+});
+
+test("a faster engine whose requirement is undecided prevents a winner", () => {
+  const requirement = "memory < 500 MB";
+  const rows: Choice["rows"] = [
+    { engine: "memory", opsPerSec: 500, wishes: [{ wish: requirement, verdict: "undecided" }] },
+    { engine: "lsm", opsPerSec: 100, wishes: [{ wish: requirement, verdict: "kept" }] },
+  ];
+  const answer = { engines: ["lsm"], text: "Recommended: lsm." };
+  const { headline, top, text } = readTop(
+    makeResultWithChoices({ mix: makeChoice({ rows, answer }) }),
+  );
+  expect(headline).toMatch(/^No clear winner: lsm meets the requirements, but memory had higher/);
+  expect(top).not.toMatch(/Winner|Conclusive|mark best/);
+  expect(text).toMatch(/Required: memory &\S+; 500 MB\. .*Operations\/s/);
+});
+
+test("names a store whose runs all failed above the tables", () => {
+  const runs = makeRuns({ a: [2000, 2030, 1970], b: [1000, 1010, 990] });
+  const failed = makeRow({ engine: "c", benchmark: "workloadb", over: { failure: "crashed" } });
+  const { text } = readTop(makeResult([...runs, failed]));
+  expect(text).toMatch(/Not compared, because every run failed: c\. .*Operations\/s/);
 });

@@ -76,7 +76,7 @@ describe("with requirements", () => {
 
   test("a near tie claims no lead, and the risk of lost writes is in the headline", () => {
     expect(readAnswer(advise({ staleness: 0 }, 1)).headline).toMatch(
-      /Of the 3 fastest settings that meet all requirements \(within 5 %\), it is the smallest/,
+      /It is one of 3 settings that meet all requirements with the lowest median latency/,
     );
     expect(readAnswer(advise({ surviveNodes: 1 })).headline).toMatch(
       /^Recommended: R=1 W=1\. .* It can lose acknowledged writes\.$/,
