@@ -355,7 +355,7 @@ function normalizeYcsbArgs(argv: readonly string[]): string[] {
 const COMMON_FLAGS: Readonly<Record<string, readonly string[]>> = {
   choose: [
     ...["--reads", "--updates", "--inserts", "--scans", "--value", "--data", "--memory"],
-    ...["--clients", "--durability", "--like", "--trace", "--need", "--engines", "--seconds"],
+    ...["--clients", "--durability", "--like", "--trace", "--need", "--engines", "--deadline"],
     ...["--try", "--dry-run", "--save", "--out", "--json"],
   ],
   engines: [

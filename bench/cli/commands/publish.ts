@@ -248,7 +248,7 @@ function acceptResults(
       licence: site.settings.licence,
     };
     for (const gap of findResultGaps(result, publisher))
-      warn(`${file} is accepted, but is missing ${gap}`);
+      warn(`${file} is accepted, but would be more convincing with ${gap}`);
     const code = result.modules?.filter((module) => module.code !== undefined) ?? [];
     if (code.length > 0) {
       const paths = code.map((module) => module.path).join(", ");

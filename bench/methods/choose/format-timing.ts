@@ -20,7 +20,7 @@ const STAGE_NAMES: readonly (readonly [keyof Stages, string])[] = [
   ["loadMs", "to load and warm up"],
   ["trialsMs", "of trials"],
   ["curveMs", "for the other memory limits"],
-  ["growthMs", "for a smaller store"],
+  ["growthMs", "for a smaller store, which shows how costs grow"],
   ["proofMs", "to confirm"],
 ];
 
@@ -59,7 +59,7 @@ export function explainDuration(questions: readonly PreparedQuestion[]): string[
   const scope = questions.length === 1 ? "" : " of one configuration";
   const isTooShort = estimateStages(first).trialsMs > 1000 * seconds;
   const noun = profiles ? "profile" : "engine";
-  const minimum = isTooShort ? `, and each ${noun} needs at least ${ROUNDS_MIN}` : "";
+  const minimum = isTooShort ? `, and each ${noun} needs ${ROUNDS_MIN} trials` : "";
   const canSelect = isTooShort && (profiles?.length ?? countStores(first)) > 1;
   const selection = canSelect ? `select fewer --${noun}s, or ` : "";
   const advice = `${selection}limit the total with --deadline`;

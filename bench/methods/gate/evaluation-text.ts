@@ -102,7 +102,8 @@ function listRemarks(evaluation: ReportedEvaluation): string[] {
   delete reasons[""];
   const confidence = `${Number((100 * (1 - rules.alpha)).toFixed(3))} % confidence interval`;
   const threshold = `changes below ${Number((100 * rules.minChange).toFixed(3))} % are ignored`;
-  const method = `The change is the median over all pairs of runs, with its ${confidence}; ${threshold}.`;
+  const change = "The change is the median over all pairs of runs";
+  const method = `${change}, with its ${confidence}; ${threshold}.`;
   return [
     ...Object.entries(reasons).map(
       ([reason, matching]) => `${matching!.map(({ name }) => name).join(", ")}: ${reason}`,

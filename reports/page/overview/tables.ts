@@ -98,9 +98,10 @@ function describeOutcome({ lead }: Leaderboard): string {
   if (outcome === "mixed") return "Inconclusive: the order varied between runs.";
   const factor =
     margin && ` ${formatDigits(margin.ratio)}× over ${margin.over} (${formatInterval(margin)})`;
+  const doubt = lead.isDoubtful ? "May be chance among so many comparisons" : "Inconclusive";
   return outcome === "win"
     ? `${leader.label} wins${factor ? `:${factor}` : ""}.`
-    : `${lead.isDoubtful ? "May be chance among so many comparisons" : "Inconclusive"}: ${leader.label} led${factor ?? ""}.`;
+    : `${doubt}: ${leader.label} led${factor ?? ""}.`;
 }
 
 /** The scale extends this far beyond the longest bar for intervals; longer ones are clipped. */

@@ -14,8 +14,9 @@ test("the total covers every stage, and the reason for exceeding --seconds is gi
   const args = "--engines lsm,hashlog,memory --seconds 30 --memory 1GB,500MB";
   expect(await describePlan(`${args} --compression-ratio 0.5,1`)).toEqual([
     "about 6 min in total for 2 configurations x 3 engines: 60 s to load and warm up, 2 min of " +
-      "trials, 65 s for the other memory limits, 2 min for a smaller store",
-    "--seconds 30 covers only the trials of one configuration, and each engine needs at least 4; " +
+      "trials, 65 s for the other memory limits, 2 min for a smaller store, " +
+      "which shows how costs grow",
+    "--seconds 30 covers only the trials of one configuration, and each engine needs 4 trials; " +
       "select fewer --engines, or limit the total with --deadline",
   ]);
 });
