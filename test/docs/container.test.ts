@@ -32,6 +32,9 @@ test("Node and the drivers have versions in the lock file", () => {
 
 test(".dockerignore covers everything in .gitignore", () => {
   const ignored = readText(".gitignore").trim().split("\n");
-  const patterns = ignored.map((line) => `**/${line.replace(/\/$/, "")}`);
+  const patterns = ignored.map((line) => {
+    const pattern = line.replace(/\/$/, "");
+    return pattern.startsWith("!/") ? pattern.replace("/", "") : `**/${pattern}`;
+  });
   expect(readText(".dockerignore").split("\n")).toEqual(expect.arrayContaining(patterns));
 });
