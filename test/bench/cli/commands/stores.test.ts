@@ -54,7 +54,8 @@ describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
       const load = ["ycsb", "load", "--store", address, "--preset", "workloada"];
       const loaded = await cli(...load, "-p", "recordcount=10", "--writes", "WAIT 1");
       expect(loaded).toMatchObject({ exit: 0 });
-      const [, clear] = /`ringbench (stores clear .*)` removes them\n$/.exec(loaded.err)!;
+      const ending = /`ringbench (stores clear .*)` removes them\n.*next, to run the .*\n$/;
+      const [, clear] = ending.exec(loaded.err)!;
       const removed = { exit: 0, out: `${address}: removed ringbench:ycsb\n`, err: "" };
       expect(await cli(...clear!.split(" "))).toEqual(removed);
       const notFound = { exit: 0, out: `${address}: ringbench:ycsb does not exist\n` };
