@@ -67,7 +67,7 @@ export interface ChooseSpec {
   readonly setting?: OneOrMore<string | number> | undefined;
   /** --seconds <n>: approximate time for the trials of each answer (default: 120) */
   readonly seconds?: OneOrMore<string | number> | undefined;
-  /** --deadline <time>: limit the total time, such as 5min, and give the best answer so far */
+  /** --deadline <time>: total time, such as 5min; gives the best answer so far */
   readonly deadline?: OneOrMore<string | number> | undefined;
   /** --with-code: embed the code of your own engines and compaction policies in the result */
   readonly withCode?: boolean | undefined;

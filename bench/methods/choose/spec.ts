@@ -67,7 +67,7 @@ const OWN_FIELDS: readonly Field[] = [
   { flag: "--seconds <n>", text: "approximate time for the trials of each answer", default: "120" },
   {
     flag: "--deadline <time>",
-    text: "limit the total time, such as 5min, and give the best answer so far",
+    text: "total time, such as 5min; gives the best answer so far",
   },
   WITH_CODE,
 ];
