@@ -16,6 +16,7 @@ import { describeScaleDown } from "../text/choice-growth.ts";
 import {
   joinWithConjunction,
   listChoiceReasons,
+  listNotMeasured,
   listRecommendationNotes,
   summariseChoices,
 } from "../text/choice-sentences.ts";
@@ -111,7 +112,7 @@ function buildAnswer(results: readonly Result[], verdicts: readonly SetVerdict[]
 function listChoiceCaveats(choices: readonly Choice[]): string[] {
   const rows = choices.flatMap((choice) => choice.rows);
   const required = new Set(rows.flatMap(({ wishes = [] }) => wishes.map(({ wish }) => wish)));
-  const missing = new Set(rows.filter((row) => row.notMeasured).map(({ engine }) => engine));
+  const missing = new Set(listNotMeasured(rows));
   const caveats = [
     required.size > 0 && `Required: ${joinWithConjunction([...required])}.`,
     missing.size > 0 && `Not measured: ${joinWithConjunction([...missing])}.`,

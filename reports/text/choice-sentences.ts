@@ -276,7 +276,10 @@ export function listChoiceReasons(choice: Choice): string[] {
 }
 
 /** Returns the engines that were faster than the recommended one, and may meet the requirements. */
-export function findFasterUndecided({ rows, answer }: Pick<Choice, "rows" | "answer">): string[] {
-  const place = rows.findIndex(({ engine }) => engine === answer.engines[0]);
+export function findFasterUndecided(
+  rows: readonly ChoiceRow[],
+  best: string | undefined,
+): string[] {
+  const place = rows.findIndex(({ engine }) => engine === best);
   return rows.filter((row, i) => i < place && mayMeetRequirements(row)).map(({ engine }) => engine);
 }

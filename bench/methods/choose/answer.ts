@@ -6,6 +6,7 @@ import {
   describeNotMeasured,
   describeTrialsNeeded,
   explainRivals,
+  findFasterUndecided,
   findRivalEngines,
   formatEngineLabel,
   formatSpeedupRange,
@@ -73,7 +74,7 @@ export function buildAnswer(
           `${joinWithConjunction(labels)} ${equal.length === 0 ? "meets" : "meet"} ` +
             `${joinWithConjunction(limits)}.`,
         ]),
-    ...describeFasterUndecided(rows, undecidedRows, best),
+    ...describeFasterUndecided(rows, best),
   ];
   return { engines, text: sentences.join(" ") };
 }
@@ -111,16 +112,9 @@ function isUndecided({ verdict }: EvaluatedRequirement): boolean {
 }
 
 /** Names the engines that were faster than the recommended one and may also meet the limits. */
-function describeFasterUndecided(
-  rows: readonly ChoiceRow[],
-  undecidedRows: readonly ChoiceRow[],
-  best: string,
-): string[] {
-  const ahead = rows.slice(
-    0,
-    rows.findIndex(({ engine }) => engine === best),
-  );
-  const faster = ahead.filter((row) => undecidedRows.includes(row));
+function describeFasterUndecided(rows: ChoiceRow[], best: string): string[] {
+  const engines = findFasterUndecided(rows, best);
+  const faster = rows.filter(({ engine }) => engines.includes(engine));
   if (faster.length === 0) return [];
   const names = joinWithConjunction(faster.map(({ engine }) => formatEngineLabel(engine, rows)));
   const undecided = faster.flatMap(({ wishes: requirements = [] }) =>

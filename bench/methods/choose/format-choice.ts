@@ -84,7 +84,10 @@ function buildRateCell(choice: Choice, row: ChoiceRow): ValueCell {
 function chooseMark(choice: Choice, engine: string): Mark | undefined {
   const { engines } = choice.answer;
   if (engines.length === 0 || choice.rows.length === 1) return undefined;
-  const rivals = [...findRivalEngines(choice, engines[0]), ...findFasterUndecided(choice)];
+  const rivals = [
+    ...findRivalEngines(choice, engines[0]),
+    ...findFasterUndecided(choice.rows, engines[0]),
+  ];
   if (rivals.length === 0) return engines.includes(engine) ? "best" : undefined;
   if (engine === engines[0]) return "ahead";
   return [...engines, ...rivals].includes(engine) ? "rival" : undefined;

@@ -281,7 +281,7 @@ function markChoiceRow(choice: Choice, row: ChoiceRow): Mark | undefined {
 
 function findChoiceOutcome(choice: Choice): Lead["outcome"] {
   const [best, ...equivalent] = choice.answer.engines;
-  const rivals = [...findRivalEngines(choice, best), ...findFasterUndecided(choice)];
+  const rivals = [...findRivalEngines(choice, best), ...findFasterUndecided(choice.rows, best)];
   if (rivals.length > 0) return "inconclusive";
   return equivalent.length > 0 ? "tie" : "win";
 }
@@ -304,7 +304,7 @@ function findChoiceLead(choice: Choice, entries: readonly Entry[]): Lead | undef
     outcome: findChoiceOutcome(choice),
     leader,
     peers: entries.filter(({ metrics }) => peers.includes(metrics.engine)),
-    fasterUndecided: findFasterUndecided(choice),
+    fasterUndecided: findFasterUndecided(choice.rows, best),
     margin: isComparable ? findChoiceMargin(choice, best!, next) : undefined,
     runs: `${formatCountWithNoun(choice.starts, "trial")} of each`,
     errorRate: choice.method === undefined ? undefined : CHOICE_ERROR_RATE,
