@@ -20,7 +20,8 @@ import { LogWindow } from "../storage/log-file.ts";
 import { computeLocationSeed } from "../storage/record.ts";
 import { VarintReader } from "../storage/varint.ts";
 import { RunningHash32 } from "../storage/xxhash.ts";
-import { EntryRun, RESTART_INTERVAL, readBlockUint32 } from "./block.ts";
+import { RESTART_INTERVAL, readBlockUint32 } from "./block.ts";
+import { EntryRun } from "./entry-run.ts";
 
 const CHUNK_BYTES = 64 * 1024;
 const RESYNC_BYTES_MAX = 64 * 1024;

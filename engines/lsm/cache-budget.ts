@@ -13,10 +13,11 @@
 //  I2. Images, shared blocks, and the caches of all threads take at most `cacheBytes` in total.
 
 import assert from "node:assert";
+import type { BlockCache } from "./block-cache.ts";
 import type { LsmSettings } from "./settings.ts";
 import { SharedBlocks } from "./shared-blocks.ts";
 import { releaseShared } from "./shared-memory.ts";
-import type { BlockCache, Table } from "./table.ts";
+import type { Table } from "./table.ts";
 import { estimateTableImageBytes } from "./table-image.ts";
 
 /** The approximate memory that a table's index takes per block. */

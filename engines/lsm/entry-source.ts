@@ -10,10 +10,11 @@
 import assert from "node:assert";
 import { compareKeys, compareRanges } from "../storage/keys.ts";
 import type { OrderedIndex, OrderedPosition } from "../storage/ordered-index.ts";
-import { BlockSeeker, EntryKind, EntryRun } from "./block.ts";
+import { BlockSeeker, EntryKind } from "./block.ts";
+import { EntryRun } from "./entry-run.ts";
 import type { Memtable } from "./memtable.ts";
-import type { Table, TableIndex } from "./table.ts";
-import { BlockReader } from "./table-file.ts";
+import type { Table } from "./table.ts";
+import type { TableIndex } from "./table-index.ts";
 
 /** The key where a scan begins. */
 export interface Bound {
@@ -26,7 +27,10 @@ export interface Bound {
  * ascending, even in a reverse scan.
  */
 interface Feeder {
-  /** Fills the run with the next range, which is never empty; returns false at the end. */
+  /**
+   * Fills the run with the next range, which is never empty; returns false at the end. All calls
+   * must pass the same run, which also holds the feeder's buffers.
+   */
   fill(run: EntryRun): boolean;
   /** The memtable or table that the last range came from. */
   readonly origin: Pick<Memtable | Table, "deletesSkipped">;
@@ -326,9 +330,8 @@ export class TableFeeder implements Feeder {
   readonly #options: FeederOptions;
   #tableIndex: number;
   #index: TableIndex | undefined;
-  #reader: BlockReader | undefined;
   #blockIndex = 0;
-  /** The reader holds the blocks from `#aheadFrom` (inclusive) to `#aheadTo` (exclusive). */
+  /** The run holds the stored blocks from `#aheadFrom` (inclusive) to `#aheadTo` (exclusive). */
   #aheadFrom = 0;
   #aheadTo = 0;
   #aheadBytes = 0;
@@ -359,11 +362,13 @@ export class TableFeeder implements Feeder {
     const { reverse, start, ignoresCache = false, onRead } = this.#options;
     const isFirst = this.#isFirst;
     this.#isFirst = false;
-    const block =
+    const borrowed =
       isFirst && !ignoresCache
         ? table.readFirstScanBlock(this.#blockIndex, onRead)
-        : this.#readBlock(table, this.#blockIndex);
+        : this.#readBlock(table, this.#blockIndex, run);
     this.#hasFullKeys = table.image !== undefined && !ignoresCache;
+    // Only the blocks of an image stay valid while other sources read (I4 in table.ts).
+    const block = this.#hasFullKeys ? borrowed : run.copyBlock(borrowed);
     if (isFirst && !reverse && start !== undefined) {
       const from = SEEKER.findRestartBefore(block, start.key);
       this.#remainderOffset = this.#unpack(run, block, from, FIRST_ENTRIES);
@@ -387,9 +392,6 @@ export class TableFeeder implements Feeder {
         const table = this.#tables[this.#tableIndex];
         if (table === undefined) return false;
         this.#index = table.loadIndexAndFilter().index;
-        const { file, metadata } = table;
-        if (this.#reader === undefined) this.#reader = new BlockReader(file, metadata.id);
-        else this.#reader.moveTo(file, metadata.id);
         this.#aheadTo = this.#aheadFrom;
         this.#blockIndex = this.#findFirstBlock(table, this.#index);
       }
@@ -426,19 +428,18 @@ export class TableFeeder implements Feeder {
     return index.findBlock(start.key);
   }
 
-  #readBlock(table: Table, number: number): Uint8Array {
+  #readBlock(table: Table, number: number, run: EntryRun): Uint8Array {
     const cached = table.peekCachedBlock(number);
     if (cached !== undefined && this.#options.ignoresCache !== true) return cached;
     if (this.#options.ignoresCache !== true) table.countRead();
     const { offsets } = this.#index!;
-    const reader = this.#reader!;
-    if (number < this.#aheadFrom || number >= this.#aheadTo) this.#readAhead(number);
+    if (number < this.#aheadFrom || number >= this.#aheadTo) this.#readAhead(table, number, run);
     const offset = offsets[number]!;
     const at = offset - offsets[this.#aheadFrom]!;
-    return reader.decodeAhead(at, offset, offsets[number + 1]! - offset);
+    return table.reader.decode(run.storedBlocks, at, offset, offsets[number + 1]! - offset);
   }
 
-  #readAhead(number: number): void {
+  #readAhead(table: Table, number: number, run: EntryRun): void {
     const { offsets, blockCount } = this.#index!;
     const { reverse, aheadBytesMax, onRead } = this.#options;
     let from = number;
@@ -450,7 +451,7 @@ export class TableFeeder implements Feeder {
     }
     this.#aheadBytes = Math.min(aheadBytesMax, Math.max(AHEAD_BYTES_MIN, this.#aheadBytes * 2));
     const length = offsets[to]! - offsets[from]!;
-    this.#reader!.readAhead(offsets[from]!, length);
+    table.reader.readStored(run.reserveStoredBlocks(length), offsets[from]!, length);
     this.#aheadFrom = from;
     this.#aheadTo = to;
     onRead(length);

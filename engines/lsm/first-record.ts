@@ -15,8 +15,9 @@
 import assert from "node:assert";
 import type { Cursor, ScanChunk, ScanOptions } from "../engine.ts";
 import { EngineError } from "../errors.ts";
+import { copyBytes } from "../storage/copy-bytes.ts";
 import { compareKeys, compareRanges } from "../storage/keys.ts";
-import { copyBytes, ReadPool } from "../storage/record.ts";
+import { ReadPool } from "../storage/record.ts";
 import { VarintReader } from "../storage/varint.ts";
 import { BlockSeeker, readBlockUint32 } from "./block.ts";
 import type { Memtable } from "./memtable.ts";
@@ -27,6 +28,7 @@ import { findTableIndex } from "./version.ts";
 
 const EMPTY = new Uint8Array(0);
 const NO_ID = 0;
+const KEY_BUFFER_BYTES = 256;
 
 export class FirstRecordFinder {
   readonly #tree: Tree;
@@ -47,6 +49,11 @@ export class FirstRecordFinder {
   #values: Uint8Array = EMPTY;
   #valueStart = 0;
   #valueLength = 0;
+  /** Whether `#values` is a block, which reading another block overwrites (I4 in table.ts). */
+  #isValueBorrowed = false;
+  /** The buffer for the next key from a block. The other one may hold the smallest key so far. */
+  #keyBuffer: Uint8Array = new Uint8Array(KEY_BUFFER_BYTES);
+  #otherKeyBuffer: Uint8Array = new Uint8Array(KEY_BUFFER_BYTES);
 
   constructor(tree: Tree, counters: ScanCounters, assertOpen: () => void) {
     this.#tree = tree;
@@ -73,6 +80,7 @@ export class FirstRecordFinder {
       this.#keys = EMPTY;
       this.#values = EMPTY;
       this.#bound = EMPTY;
+      this.#isValueBorrowed = false;
     }
   }
 
@@ -124,6 +132,11 @@ export class FirstRecordFinder {
       const order = compareRanges(smallest, 0, length, this.#keys, this.#keyStart, this.#keyLength);
       if (order >= 0) return true;
     }
+    if (this.#isValueBorrowed) {
+      this.#values = this.#pool.copy(this.#values, this.#valueStart, this.#valueLength);
+      this.#valueStart = 0;
+      this.#isValueBorrowed = false;
+    }
     const { index } = table.loadIndexAndFilter();
     for (let i = isBefore ? 0 : index.findBlock(this.#bound); i < index.blockCount; i++) {
       if (this.#searchBlock(table.readFirstScanBlock(i, this.#onRead))) return true;
@@ -164,6 +177,7 @@ export class FirstRecordFinder {
         this.#values = bytes;
         this.#valueStart = suffixAt + unshared;
         this.#valueLength = valueLength;
+        this.#isValueBorrowed = true;
       }
       return true;
     }
@@ -180,11 +194,16 @@ export class FirstRecordFinder {
     suffixAt: number,
     suffixLength: number,
   ): boolean {
-    if (shared === 0) return this.#keepIfSmallest(bytes, suffixAt, suffixLength);
-    const key = new Uint8Array(shared + suffixLength);
-    for (let i = 0; i < shared; i++) key[i] = this.#bound[i]!;
+    const length = shared + suffixLength;
+    if (this.#keyBuffer.length < length) this.#keyBuffer = new Uint8Array(length);
+    const key = this.#keyBuffer;
+    const bound = this.#bound;
+    for (let i = 0; i < shared; i++) key[i] = bound[i]!;
     for (let i = 0; i < suffixLength; i++) key[shared + i] = bytes[suffixAt + i]!;
-    return this.#keepIfSmallest(key, 0, key.length);
+    if (!this.#keepIfSmallest(key, 0, length)) return false;
+    this.#keyBuffer = this.#otherKeyBuffer;
+    this.#otherKeyBuffer = key;
+    return true;
   }
 
   /**

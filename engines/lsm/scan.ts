@@ -17,8 +17,9 @@ import assert from "node:assert";
 import type { Cursor, ScanChunk, ScanOptions } from "../engine.ts";
 import { toScanBounds } from "../scan.ts";
 import { compareRanges } from "../storage/keys.ts";
-import { EntryKind, type RunPool } from "./block.ts";
+import { EntryKind } from "./block.ts";
 import { DELETES_SKIPPED_MAX } from "./compaction-plan.ts";
+import type { RunPool } from "./entry-run.ts";
 import {
   type Bound,
   EntrySource,

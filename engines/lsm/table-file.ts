@@ -19,6 +19,7 @@ import type { File } from "../storage/filesystem.ts";
 import { compressBlock, uncompressBlock } from "../storage/lz4.ts";
 import { checksumBytes, computeLocationSeed } from "../storage/record.ts";
 import { VARINT_BYTES_MAX, VarintReader, writeVarint } from "../storage/varint.ts";
+import { hashRange32 } from "../storage/xxhash.ts";
 import { readBlockUint32 } from "./block.ts";
 import type { FilterMetadata } from "./filter.ts";
 import type { ValueUse } from "./value-file.ts";
@@ -81,50 +82,31 @@ function getScratchBuffer(length: number): Uint8Array {
 
 /** Reads, verifies and decompresses the blocks of a table file. */
 export class BlockReader {
-  #file: File;
-  #fileId: number;
-  #ahead: Uint8Array = new Uint8Array(0);
-  /** The output buffer of `decodeAhead`; allocating one per block would cost more than decoding. */
-  #block: Uint8Array = new Uint8Array(0);
+  readonly #file: File;
+  readonly #fileId: number;
 
   constructor(file: File, fileId: number) {
     this.#file = file;
     this.#fileId = fileId;
   }
 
-  /** Switches to another file and keeps the buffers. */
-  moveTo(file: File, fileId: number): void {
-    this.#file = file;
-    this.#fileId = fileId;
-  }
-
   /** Returns a copy of the block whose stored form is at `offset`. Throws ENGINE_CORRUPTION. */
   read(offset: number, storedLength: number): Uint8Array {
-    const buffer = getScratchBuffer(storedLength);
-    this.#fill(buffer, offset, storedLength);
-    return this.#decode(buffer, 0, offset, storedLength);
-  }
-
-  /** Reads `length` bytes of stored blocks at once, for `decodeAhead`. */
-  readAhead(offset: number, length: number): void {
-    if (this.#ahead.length < length) {
-      // Round up to a power of two, because the next read is often a few bytes longer.
-      this.#ahead = new Uint8Array(2 ** Math.ceil(Math.log2(length)));
-    }
-    this.#fill(this.#ahead, offset, length);
+    return this.borrow(offset, storedLength).slice();
   }
 
   /**
-   * Decodes the block that is at index `at` of the `readAhead` buffer and at `offset` in the file.
-   * The next call overwrites the result.
+   * Like `read`, without the copy. The result is valid until this thread reads or encodes another
+   * block.
    */
-  decodeAhead(at: number, offset: number, storedLength: number): Uint8Array {
-    const block = this.#decode(this.#ahead, at, offset, storedLength, this.#block);
-    if (block.length > this.#block.length) this.#block = new Uint8Array(2 * block.length);
-    return block;
+  borrow(offset: number, storedLength: number): Uint8Array {
+    const buffer = getScratchBuffer(storedLength);
+    this.readStored(buffer, offset, storedLength);
+    return this.decode(buffer, 0, offset, storedLength);
   }
 
-  #fill(buffer: Uint8Array, offset: number, length: number): void {
+  /** Reads `length` bytes of stored blocks at once, for `decode`. */
+  readStored(buffer: Uint8Array, offset: number, length: number): void {
     let count: number;
     try {
       count = this.#file.readSync(buffer, 0, length, offset);
@@ -134,33 +116,24 @@ export class BlockReader {
     if (count < length) throw corruption(this.#file.path, offset + count, "truncated block");
   }
 
-  /** Returns the block in `target` if it fits, otherwise in a new array. */
-  #decode(
-    buffer: Uint8Array,
-    at: number,
-    offset: number,
-    storedLength: number,
-    target?: Uint8Array,
-  ): Uint8Array {
+  /**
+   * Decodes the block that is at index `at` of the buffer and at `offset` in the file. The result
+   * is valid as long as that of `borrow`.
+   */
+  decode(buffer: Uint8Array, at: number, offset: number, storedLength: number): Uint8Array {
     const end = at + storedLength - TRAILER_BYTES;
-    const checked = buffer.subarray(at, end + 1);
-    const checksum = checksumBytes(checked, computeLocationSeed(this.#fileId, offset));
-    if (storedLength <= TRAILER_BYTES || checksum !== readBlockUint32(buffer, end + 1)) {
-      throw corruption(this.#file.path, offset, "block checksum mismatch");
-    }
+    const seed = computeLocationSeed(this.#fileId, offset);
+    const isIntact =
+      storedLength > TRAILER_BYTES &&
+      hashRange32(buffer, at, end + 1, seed) === readBlockUint32(buffer, end + 1);
+    if (!isIntact) throw corruption(this.#file.path, offset, "block checksum mismatch");
     const type = buffer[end]!;
-    if (type === TYPE_PLAIN) return copyInto(buffer.subarray(at, end), target);
+    if (type === TYPE_PLAIN) return buffer.subarray(at, end);
     if (type !== TYPE_LZ4) throw corruption(this.#file.path, offset, `unknown block type ${type}`);
-    const block = uncompressBlock(buffer.subarray(at, end), target);
+    const block = uncompressBlock(buffer, at, end);
     if (block === undefined) throw corruption(this.#file.path, offset, "invalid LZ4 data in block");
     return block;
   }
-}
-
-function copyInto(bytes: Uint8Array, target: Uint8Array | undefined): Uint8Array {
-  if (target === undefined || target.length < bytes.length) return bytes.slice();
-  target.set(bytes);
-  return target.subarray(0, bytes.length);
 }
 
 const FOOTER_BYTES = 20;

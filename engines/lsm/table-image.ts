@@ -11,7 +11,8 @@
 
 import { compareRanges } from "../storage/keys.ts";
 import { hashKey } from "../storage/record.ts";
-import { BlockBuilder, type BlockSeeker, EntryKind, type EntryRun, LookupResult } from "./block.ts";
+import { BlockBuilder, type BlockSeeker, EntryKind, LookupResult } from "./block.ts";
+import type { EntryRun } from "./entry-run.ts";
 import type { TableMetadata } from "./table-file.ts";
 
 /** The load factor of the hash index. */

@@ -2,7 +2,7 @@
 // (table-image.ts).
 
 import type { FileSystem } from "../storage/filesystem.ts";
-import { EntryRun } from "./block.ts";
+import { EntryRun } from "./entry-run.ts";
 import { TableFeeder } from "./entry-source.ts";
 import type { JobSteps, UnpackJob } from "./job.ts";
 import { Table } from "./table.ts";

@@ -5,10 +5,10 @@
 // may write up to 16 bytes past the end of its output. For long blocks, or if WebAssembly is
 // unavailable (`tryWasm`), the native module compresses and plain-lz4.ts decompresses.
 //
-// Invariant: no data in the WebAssembly memory outlives a call, except the result of
-// `compressBlock`.
+// Invariant: no data in the WebAssembly memory outlives a call, except its result.
 
 import { compressSync } from "lz4-napi";
+import { copyBytes } from "./copy-bytes.ts";
 import { decodeLz4 } from "./plain-lz4.ts";
 import {
   ABOVE,
@@ -245,7 +245,8 @@ const wasm = tryWasm(() => {
   ];
   return instantiate(functions, PAGES) as Lz4;
 });
-let bytes = new Uint8Array(wasm?.memory.buffer ?? new ArrayBuffer(0));
+let memory = wasm?.memory.buffer ?? new ArrayBuffer(0);
+let bytes = new Uint8Array(memory);
 
 /** The maximum number of bytes that the codec writes past the end of its output. */
 const OVERRUN_BYTES = 16;
@@ -276,29 +277,32 @@ export function compressBlock(block: Uint8Array): Uint8Array {
 }
 
 /**
- * Decompresses `packed`, which starts with the uncompressed length (u32, little-endian). The result
- * is at the start of `target` if that is long enough, and otherwise in a new array. Returns
- * undefined if the input is invalid.
+ * Decompresses `packed[start..end)`, which begins with the uncompressed length (u32, little-endian).
+ * Returns undefined if the input is invalid. The result is valid until the next call to a function
+ * of this module.
  */
-export function uncompressBlock(packed: Uint8Array, target?: Uint8Array): Uint8Array | undefined {
-  const length = packed[0]! + packed[1]! * 256 + packed[2]! * 65_536 + packed[3]! * 16_777_216;
+export function uncompressBlock(
+  packed: Uint8Array,
+  start = 0,
+  end = packed.length,
+): Uint8Array | undefined {
+  const packedBytes = end - start;
+  const low = packed[start]! | (packed[start + 1]! << 8) | (packed[start + 2]! << 16);
+  const length = low + packed[start + 3]! * 16_777_216;
   // One input byte never expands to more than 255 output bytes.
-  if (!(length <= 255 * packed.length)) return undefined;
-  if (wasm === undefined || length + packed.length > DECODE_BYTES_MAX) {
-    const fits = target !== undefined && target.length >= length;
-    const block = fits ? target.subarray(0, length) : new Uint8Array(length);
-    return decodeLz4(packed, 4, block) ? block : undefined;
+  if (packedBytes < 4 || length > 255 * packedBytes) return undefined;
+  if (wasm === undefined || length + packedBytes > DECODE_BYTES_MAX) {
+    const block = new Uint8Array(length);
+    return decodeLz4(packed.subarray(start, end), 4, block) ? block : undefined;
   }
-  const to = packed.length + OVERRUN_BYTES;
+  const to = packedBytes + OVERRUN_BYTES;
   const missingBytes = to + length + OVERRUN_BYTES - bytes.length;
   if (missingBytes > 0) {
     wasm.memory.grow(Math.ceil(missingBytes / PAGE_BYTES));
-    bytes = new Uint8Array(wasm.memory.buffer);
+    memory = wasm.memory.buffer;
+    bytes = new Uint8Array(memory);
   }
-  bytes.set(packed);
-  if (wasm.decode(4, packed.length, to, to + length) !== to + length) return undefined;
-  if (target === undefined || target.length < length) return bytes.slice(to, to + length);
-  const block = target.subarray(0, length);
-  block.set(bytes.subarray(to, to + length));
-  return block;
+  copyBytes(packed, start, packedBytes, bytes, 0);
+  if (wasm.decode(4, packedBytes, to, to + length) !== to + length) return undefined;
+  return new Uint8Array(memory, to, length);
 }

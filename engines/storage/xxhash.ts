@@ -10,6 +10,7 @@
 
 import { createRequire } from "node:module";
 import path from "node:path";
+import { copyBytes } from "./copy-bytes.ts";
 import { nodeFileSystem } from "./machine.ts";
 import { plainXxhash, type XxhashBinary } from "./plain-xxhash.ts";
 import { tryWasm } from "./wasm.ts";
@@ -33,12 +34,14 @@ function load(): XxhashBinary {
 const { mem, xxh32, xxh64, init32, update32, digest32 } = tryWasm(load) ?? plainXxhash;
 let memory = new Uint8Array(mem.buffer);
 
+function reserve(sizeBytes: number): void {
+  if (sizeBytes <= memory.length) return;
+  mem.grow(Math.ceil((sizeBytes - memory.length) / PAGE_BYTES));
+  memory = new Uint8Array(mem.buffer);
+}
+
 function write(bytes: Uint8Array, at: number): void {
-  const missingBytes = at + bytes.length - memory.length;
-  if (missingBytes > 0) {
-    mem.grow(Math.ceil(missingBytes / PAGE_BYTES));
-    memory = new Uint8Array(mem.buffer);
-  }
+  reserve(at + bytes.length);
   memory.set(bytes, at);
 }
 
@@ -46,6 +49,13 @@ function write(bytes: Uint8Array, at: number): void {
 export function hash32(bytes: Uint8Array, seed: number): number {
   write(bytes, 0);
   return xxh32(0, bytes.length, seed) >>> 0;
+}
+
+/** Like `hash32`, for `bytes[start..end)`; creating a view of the range would take longer. */
+export function hashRange32(bytes: Uint8Array, start: number, end: number, seed: number): number {
+  reserve(end - start);
+  copyBytes(bytes, start, end - start, memory, 0);
+  return xxh32(0, end - start, seed) >>> 0;
 }
 
 /** Returns the XXH64 hash as a signed integer. */

@@ -6,8 +6,9 @@
 // newest version of a key is therefore the largest number.
 
 import { MemoryDisk } from "../../storage/memory-disk.ts";
+import { BlockCache } from "../block-cache.ts";
 import type { CompactionPlan, PlanPart } from "../compaction-plan.ts";
-import { BlockCache, createTableCounters, Table } from "../table.ts";
+import { createTableCounters, Table } from "../table.ts";
 import { type LeveledTable, TreeVersion } from "../version.ts";
 
 /** The simulated sizes of keys and records. They do not affect how entries are merged. */

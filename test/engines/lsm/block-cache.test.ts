@@ -3,12 +3,8 @@
 // real tables.
 
 import { describe, expect, it } from "vitest";
-import {
-  BlockCache,
-  CachedItem,
-  type CacheOwner,
-  TableSeeker,
-} from "../../../engines/lsm/table.ts";
+import { BlockCache, CachedItem, type CacheOwner } from "../../../engines/lsm/block-cache.ts";
+import { TableSeeker } from "../../../engines/lsm/table.ts";
 import { hashKey } from "../../../engines/storage/record.ts";
 import { MemoryFileSystem } from "../support/memory-filesystem.ts";
 import { bytes, createXorshift } from "../support/stores.ts";

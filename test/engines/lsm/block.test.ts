@@ -3,13 +3,8 @@
 // with a linear search.
 
 import { describe, expect, it } from "vitest";
-import {
-  BlockBuilder,
-  BlockSeeker,
-  EntryKind,
-  EntryRun,
-  LookupResult,
-} from "../../../engines/lsm/block.ts";
+import { BlockBuilder, BlockSeeker, EntryKind, LookupResult } from "../../../engines/lsm/block.ts";
+import { EntryRun } from "../../../engines/lsm/entry-run.ts";
 import { bytes, createXorshift } from "../support/stores.ts";
 import {
   type Entry,

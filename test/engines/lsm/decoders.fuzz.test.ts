@@ -3,9 +3,10 @@
 
 import assert from "node:assert";
 import { expect, test } from "vitest";
-import { EntryKind, EntryRun, LookupResult } from "../../../engines/lsm/block.ts";
+import { EntryKind, LookupResult } from "../../../engines/lsm/block.ts";
 import { isEntryBlock } from "../../../engines/lsm/block-search.ts";
 import { buildBloomFilter } from "../../../engines/lsm/bloom.ts";
+import { EntryRun } from "../../../engines/lsm/entry-run.ts";
 import { EntrySource, TableFeeder } from "../../../engines/lsm/entry-source.ts";
 import { TableSeeker } from "../../../engines/lsm/table.ts";
 import { BlockReader, getTablePath, readTableMetadata } from "../../../engines/lsm/table-file.ts";

@@ -1,8 +1,10 @@
 // Test helpers for lsm entries, tables and merges, and a brute-force model of the expected results.
 
-import { EntryKind, EntryRun } from "../../../engines/lsm/block.ts";
+import { EntryKind } from "../../../engines/lsm/block.ts";
+import { BlockCache } from "../../../engines/lsm/block-cache.ts";
+import { EntryRun } from "../../../engines/lsm/entry-run.ts";
 import { EntrySource, MergedSources, TableFeeder } from "../../../engines/lsm/entry-source.ts";
-import { BlockCache, createTableCounters, Table } from "../../../engines/lsm/table.ts";
+import { createTableCounters, Table } from "../../../engines/lsm/table.ts";
 import { getTablePath, type TableMetadata } from "../../../engines/lsm/table-file.ts";
 import { type TableOptions, TableWriter } from "../../../engines/lsm/table-writer.ts";
 import { ValueOutput } from "../../../engines/lsm/value-file.ts";

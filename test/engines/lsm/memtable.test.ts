@@ -2,7 +2,7 @@
 // were rolled back. Random writes, rollbacks and snapshots are compared with a list of all writes.
 
 import { describe, expect, it } from "vitest";
-import { EntryRun } from "../../../engines/lsm/block.ts";
+import { EntryRun } from "../../../engines/lsm/entry-run.ts";
 import { EntrySource, MemtableFeeder } from "../../../engines/lsm/entry-source.ts";
 import { LogImage, Memtable } from "../../../engines/lsm/memtable.ts";
 import type { File } from "../../../engines/storage/filesystem.ts";

@@ -3,7 +3,8 @@
 
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { BlockBuilder, type EntryRun } from "../../../engines/lsm/block.ts";
+import { BlockBuilder } from "../../../engines/lsm/block.ts";
+import type { EntryRun } from "../../../engines/lsm/entry-run.ts";
 import { EntrySource } from "../../../engines/lsm/entry-source.ts";
 import { SingleVersionMerger } from "../../../engines/lsm/single-sources.ts";
 

@@ -2,10 +2,12 @@
 // Method: random entries checked against a linear search, and one test for each edge case.
 
 import { describe, expect, it } from "vitest";
-import { EntryRun, LookupResult } from "../../../engines/lsm/block.ts";
+import { LookupResult } from "../../../engines/lsm/block.ts";
+import { BlockCache } from "../../../engines/lsm/block-cache.ts";
 import { runJob } from "../../../engines/lsm/compaction.ts";
+import { EntryRun } from "../../../engines/lsm/entry-run.ts";
 import { type Bound, EntrySource, TableFeeder } from "../../../engines/lsm/entry-source.ts";
-import { BlockCache, type Table, TableSeeker } from "../../../engines/lsm/table.ts";
+import { type Table, TableSeeker } from "../../../engines/lsm/table.ts";
 import {
   BlockReader,
   encodeFooter,

@@ -19,19 +19,18 @@ function createRepetitiveBytes(random: Random, length: number, distance: number)
 
 test("decodes native blocks of any length and match distance", () => {
   const random = new Random(5);
-  const target = new Uint8Array(10_000);
   for (const length of [0, 1, 12, 13, 300, 4096, 9999, 70_000, 1_100_000]) {
     for (const distance of [1, 7, 8, 15, 16, 17, 300, 65_535]) {
       const block = createRepetitiveBytes(random, length, distance);
       const packed = compressSync(Buffer.from(block));
-      const found = [uncompressBlock(packed)!, uncompressBlock(packed, target)!];
+      const padded = Buffer.concat([Buffer.of(1, 2, 3), packed, Buffer.of(4)]);
+      const found = [uncompressBlock(packed)!.slice()];
+      found.push(uncompressBlock(padded, 3, 3 + packed.length)!);
       found.push(new Uint8Array(length));
       expect(decodeLz4(packed, 4, found[2]!)).toBe(true);
       for (const decoded of found) {
         expect(Buffer.compare(decoded, block), `${length} bytes, distance ${distance}`).toBe(0);
       }
-      const fits = length <= target.length;
-      expect(found[1]!.buffer === target.buffer, `${length} bytes in the target`).toBe(fits);
     }
   }
 });
