@@ -14,8 +14,9 @@
 import { getCompileCacheDir } from "node:module";
 import { Worker } from "node:worker_threads";
 import { EngineError } from "../errors.ts";
+import { trimCHeap } from "../storage/c-library.ts";
 import type { File, FileSystem } from "../storage/filesystem.ts";
-import { nodeFileSystem, yieldToEventLoop } from "../storage/machine.ts";
+import { nodeFileSystem, startBackgroundTimer, yieldToEventLoop } from "../storage/machine.ts";
 import { readFreeAddressSpaceBytes } from "../storage/process-limits.ts";
 import { isAddressSpaceScarce } from "../storage/wasm.ts";
 import {
@@ -50,6 +51,12 @@ export interface Background {
    * pauses, and `spread` throttles them with pauses.
    */
   setPace(pace: Pace): void;
+  /** Stops the threads that have no job, to free their memory. A later job starts them again. */
+  stopIdleThreads(): Promise<void>;
+  /** Called when a worker thread was stopped because it had no job for `IDLE_MS`. */
+  onIdle: () => void;
+  /** The heaps and buffers of the threads, as of their last jobs. */
+  readonly memoryBytes: number;
   /** Stops the running jobs as soon as possible. */
   close(): Promise<void>;
 }
@@ -61,6 +68,8 @@ export interface Background {
 export class InlineBackground implements Background {
   readonly #fileSystem: FileSystem;
   #isClosed = false;
+  onIdle = (): void => {};
+  readonly memoryBytes = 0;
 
   constructor(fileSystem: FileSystem) {
     this.#fileSystem = fileSystem;
@@ -86,6 +95,8 @@ export class InlineBackground implements Background {
   prepare(): void {}
 
   setPace(): void {}
+
+  async stopIdleThreads(): Promise<void> {}
 
   async close(): Promise<void> {
     this.#isClosed = true;
@@ -127,6 +138,12 @@ function hasSpaceForThread(): boolean {
   return readFreeAddressSpaceBytes() - pendingReservationBytes >= THREAD_ADDRESS_BYTES;
 }
 
+/**
+ * A thread without a job for this long is stopped. Restarting one and compiling its code again takes
+ * a few percent of this time.
+ */
+const IDLE_MS = 10_000;
+
 interface PendingJob {
   readonly job: Job;
   readonly resolve: (result: JobResult) => void;
@@ -143,9 +160,22 @@ export class WorkerBackground implements Background {
   readonly #pace = new Int32Array(new SharedArrayBuffer(4));
   readonly #inline = new InlineBackground(nodeFileSystem);
   readonly #threads: readonly [JobThread, JobThread] = [
-    new JobThread(this.#pace, (job, onProgress) => this.#runInline(job, onProgress)),
-    new JobThread(this.#pace, (job, onProgress) => this.#threads[0].run(job, onProgress)),
+    new JobThread(
+      this.#pace,
+      (job, onProgress) => this.#runInline(job, onProgress),
+      () => this.onIdle(),
+    ),
+    new JobThread(
+      this.#pace,
+      (job, onProgress) => this.#threads[0].run(job, onProgress),
+      () => {},
+    ),
   ];
+  onIdle = (): void => {};
+
+  get memoryBytes(): number {
+    return this.#threads[0].memoryBytes + this.#threads[1].memoryBytes;
+  }
 
   run(job: Job, onProgress: (bytes: number) => void): Promise<JobResult> {
     const [first, second] = this.#threads;
@@ -160,6 +190,10 @@ export class WorkerBackground implements Background {
 
   setPace(pace: Pace): void {
     if (Atomics.exchange(this.#pace, 0, pace) !== pace) Atomics.notify(this.#pace, 0);
+  }
+
+  async stopIdleThreads(): Promise<void> {
+    await Promise.all(this.#threads.map((thread) => thread.stopIfIdle()));
   }
 
   async close(): Promise<void> {
@@ -182,6 +216,7 @@ export class WorkerBackground implements Background {
 class JobThread {
   readonly #pace: Int32Array;
   readonly #fallback: Background["run"];
+  readonly #onIdle: () => void;
   #worker: Worker | undefined;
   #hasLoaded = false;
   /** Whether the thread cannot start, so that `fallback` runs the jobs (I5). */
@@ -191,8 +226,13 @@ class JobThread {
   #loaded: Promise<void> = Promise.resolve();
   readonly #pending = new Map<number, PendingJob>();
   #lastNumber = 0;
+  #cancelIdleTimer = (): void => {};
+  /** Resolves when all threads that were stopped have exited. */
+  #stopped: Promise<unknown> = Promise.resolve();
+  memoryBytes = 0;
 
-  constructor(pace: Int32Array, fallback: Background["run"]) {
+  constructor(pace: Int32Array, fallback: Background["run"], onIdle: () => void) {
+    this.#onIdle = onIdle;
     this.#fallback = fallback;
     this.#pace = pace;
   }
@@ -214,25 +254,44 @@ class JobThread {
   }
 
   prepare(): void {
+    this.#cancelIdleTimer();
     if (this.#worker !== undefined) return;
     this.#isUnavailable ||= !hasSpaceForThread();
     if (!this.#isUnavailable) this.#worker = this.#start();
   }
 
+  async stopIfIdle(): Promise<void> {
+    if (this.#hasLoaded && this.#pending.size === 0 && !this.#isClosed) {
+      this.#cancelIdleTimer();
+      this.#stopped = Promise.all([this.#stopped, terminate(this.#worker!).then(trimCHeap)]);
+      this.#forgetWorker();
+    }
+    await this.#stopped;
+  }
+
   async close(): Promise<void> {
     this.#isClosed = true;
-    if (this.#worker === undefined) return;
-    this.#worker.ref();
-    await this.#loaded;
-    if (this.#worker === undefined) return;
-    let hasExited = false;
-    const exited = this.#worker.terminate().finally(() => {
-      hasExited = true;
+    this.#cancelIdleTimer();
+    if (this.#worker !== undefined) {
+      this.#worker.ref();
+      await this.#loaded;
+    }
+    await Promise.all([this.#stopped, this.#worker && terminate(this.#worker)]);
+  }
+
+  #forgetWorker(): void {
+    this.#worker = undefined;
+    this.#hasLoaded = false;
+    this.memoryBytes = 0;
+  }
+
+  #startIdleTimer(): void {
+    this.#cancelIdleTimer();
+    if (this.#isClosed) return;
+    this.#cancelIdleTimer = startBackgroundTimer(IDLE_MS, () => {
+      void this.stopIfIdle();
+      this.#onIdle();
     });
-    // I3: while the thread terminates, Node may find nothing else that keeps the process alive, and
-    // exit.
-    while (!hasExited) await yieldToEventLoop();
-    await exited;
   }
 
   #start(): Worker {
@@ -273,9 +332,14 @@ class JobThread {
       return;
     }
     this.#pending.delete(report.number);
-    if (this.#pending.size === 0) this.#worker?.unref();
-    if (report.kind === "done") pending.resolve(report.result);
-    else pending.reject(fromPlainError(report.failure));
+    if (this.#pending.size === 0) {
+      this.#worker?.unref();
+      this.#startIdleTimer();
+    }
+    if (report.kind === "done") {
+      this.memoryBytes = report.memoryBytes;
+      pending.resolve(report.result);
+    } else pending.reject(fromPlainError(report.failure));
   }
 
   /**
@@ -285,16 +349,26 @@ class JobThread {
   #handleExit(worker: Worker, message: string, cause: unknown): void {
     // A failed thread emits "exit" after "error", possibly when its replacement is already running.
     if (this.#worker !== worker) return;
-    this.#worker = undefined;
     const error = new EngineError("ENGINE_IO", message, cause === undefined ? {} : { cause });
     this.#isUnavailable = isAddressSpaceScarce && !this.#hasLoaded;
-    this.#hasLoaded = false;
+    this.#forgetWorker();
     for (const { job, onProgress, resolve, reject } of this.#pending.values()) {
       if (this.#isUnavailable) this.#fallback(job, onProgress).then(resolve, reject);
       else reject(error);
     }
     this.#pending.clear();
   }
+}
+
+async function terminate(worker: Worker): Promise<void> {
+  let hasExited = false;
+  const exited = worker.terminate().finally(() => {
+    hasExited = true;
+  });
+  // I3: while the thread terminates, Node may find nothing else that keeps the process alive, and
+  // exit.
+  while (!hasExited) await yieldToEventLoop();
+  await exited;
 }
 
 /**

@@ -8,9 +8,14 @@
 //  - Otherwise, with several threads, blocks are kept in a shared cache, and each thread caches its
 //    own indexes and filters.
 //
+// With one thread, the block cache also borrows the part of the memtables' budget that they do not
+// use, and pays for what their indexes take beyond it. Images never borrow: they would all be
+// dropped when the memtables fill.
+//
 // Invariants:
 //  I1. An image counts once, however many threads read it.
-//  I2. Images, shared blocks, and the caches of all threads take at most `cacheBytes` in total.
+//  I2. Images, shared blocks, and the caches of all threads take at most `cacheBytes` in total,
+//      plus what they borrow.
 
 import assert from "node:assert";
 import type { BlockCache } from "./block-cache.ts";
@@ -27,21 +32,33 @@ const INDEX_BYTES_PER_BLOCK = 48;
  * This hysteresis avoids rebuilding them repeatedly.
  */
 const READMIT_FRACTION = 7 / 8;
+/** The most that the block cache gives up for memtables, so that indexes and filters still fit. */
+const CEDED_FRACTION_MAX = 1 / 4;
 
 export class CacheBudget {
   /** The cache of the thread that owns the store. */
   readonly #cache: BlockCache;
   readonly #cacheBytes: number;
   readonly #blockBytes: number;
+  readonly #memtablesBudgetBytes: number;
+  /** The unused budget of the memtables; negative if they exceed it. */
+  #borrowedBytes = 0;
   #threads = 1;
   /** The size of the shared block cache; 0 if there is none. */
   #sharedBytes = 0;
   #areImagesDropped = false;
 
-  constructor(cache: BlockCache, { blockCacheBytes, blockBytes }: LsmSettings) {
+  constructor(cache: BlockCache, { blockCacheBytes, blockBytes, cacheBytes }: LsmSettings) {
     this.#cache = cache;
     this.#cacheBytes = blockCacheBytes;
     this.#blockBytes = blockBytes;
+    this.#memtablesBudgetBytes = cacheBytes - blockCacheBytes;
+  }
+
+  /** Resizes the block cache to what remains of the budget when the memtables take `sizeBytes`. */
+  chargeMemtables(tables: readonly Table[], sizeBytes: number): void {
+    this.#borrowedBytes = this.#memtablesBudgetBytes - sizeBytes;
+    if (this.#threads === 1) this.#resizeOwnCache(tables);
   }
 
   /** Whether the images of all tables fit in the cache. */
@@ -71,13 +88,21 @@ export class CacheBudget {
     } else {
       this.#replaceShared(undefined);
       this.#sharedBytes = 0;
-      this.#cache.resize(Math.floor((this.#cacheBytes - sumImageBytes(tables)) / threads));
+      this.#resizeOwnCache(tables);
     }
     const usedBytes = sumImageBytes(tables) + this.#sharedBytes;
+    const borrowedBytes = threads === 1 ? Math.max(0, this.#borrowedBytes) : 0;
     assert(
-      usedBytes + threads * this.#cache.capacityBytes <= this.#cacheBytes,
+      usedBytes + threads * this.#cache.capacityBytes <= this.#cacheBytes + borrowedBytes,
       "I2: the caches exceed cacheBytes",
     );
+  }
+
+  #resizeOwnCache(tables: readonly Table[]): void {
+    const freeBytes = this.#cacheBytes - sumImageBytes(tables);
+    const borrowedBytes = Math.max(this.#borrowedBytes, -CEDED_FRACTION_MAX * freeBytes);
+    const threads = this.#threads;
+    this.#cache.resize(Math.floor(threads === 1 ? freeBytes + borrowedBytes : freeBytes / threads));
   }
 
   #shareBlocks(tables: readonly Table[]): void {

@@ -99,7 +99,13 @@ export interface JobRequest {
 export type JobReport =
   | { readonly kind: "loaded" }
   | { readonly kind: "progress"; readonly number: number; readonly bytes: number }
-  | { readonly kind: "done"; readonly number: number; readonly result: JobResult }
+  | {
+      readonly kind: "done";
+      readonly number: number;
+      readonly result: JobResult;
+      /** The size of the thread's heap and buffers. */
+      readonly memoryBytes: number;
+    }
   | { readonly kind: "failed"; readonly number: number; readonly failure: PlainError };
 
 /** An EngineError as data, since class instances cannot be sent to another thread. */

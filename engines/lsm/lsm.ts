@@ -53,7 +53,7 @@ import { OwnedEngine, writeEach } from "../threads/owner.ts";
 import { PACKAGE_VERSION } from "../version.ts";
 import { BackPressure } from "./back-pressure.ts";
 import { type Background, InlineBackground, WorkerBackground } from "./background.ts";
-import { computeSpareUsage, DELETES_SKIPPED_MAX, sumValueGarbageBytes } from "./compaction-plan.ts";
+import { computeSpareUsage, DELETES_SKIPPED_MAX } from "./compaction-plan.ts";
 import { Compactor } from "./compactor.ts";
 import { FirstRecordFinder } from "./first-record.ts";
 import { Pace } from "./job.ts";
@@ -61,7 +61,7 @@ import { LsmSnapshot, SnapshotList } from "./memtable.ts";
 import { listLsmProfiles } from "./profiles.ts";
 import { attachToTree } from "./reader.ts";
 import { LSM_IDENTITY } from "./recovery.ts";
-import { type ScanCounters, scanTree } from "./scan.ts";
+import { scanTree } from "./scan.ts";
 import {
   completeLsmSettings,
   createLsmSettingSpecs,
@@ -70,6 +70,7 @@ import {
   loadLsmModules,
   readLsmSettings,
 } from "./settings.ts";
+import { collectLsmStats, type LsmCounters } from "./stats.ts";
 import { SyncAhead, shouldSyncAhead } from "./sync-ahead.ts";
 import { formatTableName } from "./table-file.ts";
 import { Tree } from "./tree.ts";
@@ -112,11 +113,6 @@ export const lsmModule: EngineModule = {
 const EMPTY = new Uint8Array(0);
 /** The maximum number of memtables that wait for their flush. */
 const SEALED_MAX = 1;
-
-/** Counters since the store was opened, for `stats`. */
-interface LsmCounters extends ScanCounters {
-  userBytesWritten: number;
-}
 
 class Lsm implements Engine {
   readonly name = "lsm";
@@ -177,6 +173,7 @@ class Lsm implements Engine {
       nextEventId,
     });
     this.#tree.cache.onHotTable = () => this.#compactor.unpackNext();
+    background.onIdle = () => this.#tree.releaseSpareMemory();
     this.#compactor.schedule();
   }
 
@@ -281,9 +278,14 @@ class Lsm implements Engine {
     this.#background.setPace(Pace.full);
     await this.#compactor.flushAll();
     this.#assertOpen();
+    // The next memtable takes memory only as it fills, unless it reuses that of an earlier one.
+    this.#tree.releaseSpareMemory();
     if (!this.#tree.active.isEmpty) this.#rotateMemtable(0);
     await this.#compactor.flushAll();
     await this.#compactor.compactAll();
+    // No job is due until an entire memtable has been written.
+    await this.#background.stopIdleThreads();
+    this.#tree.releaseSpareMemory();
   }
 
   async verify(): Promise<VerifyReport> {
@@ -324,7 +326,8 @@ class Lsm implements Engine {
   }
 
   stats(): EngineStats {
-    return collectLsmStats(this.#tree, this.#compactor, this.#pressure, this.#counters);
+    const background = this.#background;
+    return collectLsmStats(this.#tree, this.#compactor, this.#pressure, background, this.#counters);
   }
 
   close(): Promise<void> {
@@ -363,7 +366,7 @@ class Lsm implements Engine {
   }
 
   #tryMakeSpace(length: number): boolean {
-    if (this.#tree.hasCapacity(length)) {
+    if (this.#tree.tryReserve(length)) {
       const { endOffset } = this.#tree.writer;
       if (endOffset >= this.#syncAhead.dueOffset) this.#syncAhead.start(endOffset);
       if (!this.#isPrepared && this.#tree.isNearlyFull) {
@@ -473,7 +476,7 @@ class Lsm implements Engine {
     const { writer } = this.#tree;
     const length = writes.recordBytes();
     // A batch that does not fit would seal the memtable early, or get a larger one.
-    const canShareCommit = writer.sharesCommits && length > 0 && this.#tree.hasCapacity(length);
+    const canShareCommit = writer.sharesCommits && length > 0 && this.#tree.tryReserve(length);
     if (!canShareCommit || !this.#tryAdmit(length)) return writeEach(this, writes);
     this.#appendAll(writes);
     return writer.commit();
@@ -529,55 +532,4 @@ class Lsm implements Engine {
   #createClosedError(): EngineError {
     return new EngineError("ENGINE_CLOSED", `engine lsm on ${this.#options.dir} is closed`);
   }
-}
-
-function collectLsmStats(
-  tree: Tree,
-  compactor: Compactor,
-  pressure: BackPressure,
-  counters: LsmCounters,
-): EngineStats {
-  const { writer, cache, version } = tree;
-  const { userBytesWritten, userBytesRead, scanBytesRead } = counters;
-  const bytesWritten = { log: writer.bytesWritten, ...compactor.bytesWritten };
-  const written = bytesWritten.log + bytesWritten.table + bytesWritten.compaction;
-  const get = tree.counters.getBytesRead;
-  const memtables = [tree.active, ...tree.sealed];
-  const failure = compactor.failure?.message;
-  return {
-    userBytesWritten,
-    userBytesRead,
-    bytesWritten,
-    bytesRead: { get, scan: scanBytesRead, compaction: compactor.bytesRead },
-    ...(userBytesWritten > 0 ? { writeAmplification: written / userBytesWritten } : {}),
-    ...(userBytesRead > 0 ? { readAmplification: (get + scanBytesRead) / userBytesRead } : {}),
-    cacheHits: cache.hits,
-    cacheMisses: cache.misses,
-    filterChecks: tree.counters.filterChecks,
-    filterNegatives: tree.counters.filterNegatives,
-    filterFalsePositives: tree.counters.filterFalsePositives,
-    stalls: pressure.stalls,
-    stallNs: pressure.stallNs,
-    compactionDebtBytes: compactor.debtBytes,
-    files: version.tables().length + version.valueFiles.size + memtables.length,
-    // Obsolete versions in tables are not counted, as they are unknown until a compaction finds
-    // them.
-    ...(version.valueFiles.size > 0 ? { deadBytes: sumValueGarbageBytes(version) } : {}),
-    diskBytes: tree.diskBytes,
-    levels: version.levels.map((tables, level) => ({
-      files: tables.length,
-      bytes: version.sumLevelBytes(level),
-    })),
-    memoryBytes: {
-      memtables: memtables.reduce((sum, memtable) => sum + memtable.memoryBytes, 0),
-      cache: tree.cachedBytes,
-    },
-    syncs: writer.syncCount,
-    writes: writer.writeCount,
-    mappedWrites: writer.mappedWriteCount,
-    recovery: {
-      ...tree.recovery,
-      ...(failure === undefined ? {} : { backgroundFailure: failure }),
-    },
-  };
 }

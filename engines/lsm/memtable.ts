@@ -34,8 +34,13 @@ import {
 } from "../storage/record.ts";
 
 const SLOTS_MIN = 16 * 1024;
+const RESIDENT_STEPS = 4;
 /** Marks the slot of a rolled-back key: probes continue past it. No record has this offset. */
 const VACANT = 1;
+
+function createSlots(): Uint32Array {
+  return new Uint32Array(2 * SLOTS_MIN);
+}
 
 interface MemtableLog {
   readonly id: number;
@@ -54,8 +59,8 @@ export class Memtable {
    * inherits this count.
    */
   deletesSkipped = 0;
-  #slots: Uint32Array = new Uint32Array(2 * SLOTS_MIN);
-  #mask = 2 * SLOTS_MIN - 1;
+  #slots: Uint32Array;
+  #mask: number;
   #slotCount = 0;
   /** Maps the offset of a record to that of the record that it superseded (I2). */
   #older = new IdTable();
@@ -73,9 +78,12 @@ export class Memtable {
   /** Called when the slot array is replaced. Set only if other threads read the slots. */
   #onSlots: (() => void) | undefined;
 
-  constructor(log: MemtableLog, image: LogImage) {
+  /** @param slots the zeroed `slots` of an earlier memtable, for reuse */
+  constructor(log: MemtableLog, image: LogImage, slots: Uint32Array = createSlots()) {
     this.log = log;
     this.image = image;
+    this.#slots = slots;
+    this.#mask = slots.length - 1;
   }
 
   /** The number of used slots, which is about the number of different keys. */
@@ -90,7 +98,7 @@ export class Memtable {
 
   get memoryBytes(): number {
     const order = this.#order?.memoryBytes ?? 0;
-    return this.image.capacityBytes + this.#slots.byteLength + order;
+    return this.image.residentBytes + this.#slots.byteLength + order;
   }
 
   /** Hash and offset of the newest record of each key, for `findSharedRecord`. */
@@ -194,6 +202,7 @@ export class Memtable {
 
   seal(endOffset: number): void {
     this.sealedBytes = endOffset;
+    this.image.reserve(endOffset);
   }
 
   /**
@@ -234,6 +243,7 @@ export class Memtable {
   /** Builds the memtable of a log that recovery has read into its image. */
   static fromRecoveredLog(log: MemtableLog, image: LogImage, endOffset: number): Memtable {
     const table = new Memtable(log, image);
+    image.reserve(endOffset);
     for (const offset of image.listRecordOffsets(LOG_HEADER_BYTES, endOffset)) {
       const key = image.keyView(offset);
       table.add(hashKey(key, 0, key.length), offset, false);
@@ -330,6 +340,8 @@ export function findSharedRecord(
  */
 export class LogImage implements KeySource {
   readonly buffer: RecordBuffer;
+  /** The bytes that have been or may be written. The pages after them take no memory yet. */
+  residentBytes = 0;
   /** Written by `prefetch` only so that the compiler cannot optimise away its reads. */
   prefetchSink = 0;
 
@@ -348,6 +360,13 @@ export class LogImage implements KeySource {
 
   get capacityBytes(): number {
     return this.buffer.bytes.length;
+  }
+
+  /** Raises `residentBytes` to at least `endOffset`, in a few large steps. */
+  reserve(endOffset: number): void {
+    const stepBytes = Math.ceil(this.capacityBytes / RESIDENT_STEPS);
+    const wantedBytes = Math.min(this.capacityBytes, Math.ceil(endOffset / stepBytes) * stepBytes);
+    this.residentBytes = Math.max(this.residentBytes, wantedBytes);
   }
 
   /**

@@ -22,7 +22,9 @@ const MIB = 1024 * KIB;
 export interface LsmSettings extends PlanSettings, TableOptions {
   /** The size at which a memtable and its log are sealed. There are at most two memtables. */
   readonly memtableBytes: number;
-  /** The part of `cacheBytes` that remains after the memtables. */
+  /** The budget for memtables and caches together. */
+  readonly cacheBytes: number;
+  /** The part of `cacheBytes` that remains after two full memtables. */
   readonly blockCacheBytes: number;
   /** The size at which a compaction starts a new output table. */
   readonly tableBytes: number;
@@ -273,6 +275,7 @@ export function readLsmSettings(options: EngineOptions): LsmSettings {
   return {
     ...given,
     policy,
+    cacheBytes: options.cacheBytes,
     blockCacheBytes: Math.max(0, options.cacheBytes - 2 * given.memtableBytes),
   };
 }

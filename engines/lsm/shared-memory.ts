@@ -15,7 +15,11 @@ let droppedBytes = 0;
 /** Records that this thread has dropped its last reference to `sizeBytes` of shared memory. */
 export function releaseShared(sizeBytes: number): void {
   droppedBytes += sizeBytes;
-  if (droppedBytes < GC_TRIGGER_BYTES) return;
+  if (droppedBytes >= GC_TRIGGER_BYTES) requestGarbageCollection();
+}
+
+/** Makes V8 start an incremental collection of this thread's entire heap. */
+export function requestGarbageCollection(): void {
   droppedBytes = 0;
   void new ArrayBuffer(GC_TRIGGER_BYTES + 1024 * 1024);
 }

@@ -23,8 +23,6 @@ import { formatValueFileName, getValueFilePath } from "./value-file.ts";
 import { ValueFiles } from "./value-reader.ts";
 import type { TreeVersion } from "./version.ts";
 
-const SPARE_IMAGES_MAX = 1;
-
 // Creates the files of a tree, lists them in the manifest, and removes them.
 
 export class TreeFiles {
@@ -42,9 +40,10 @@ export class TreeFiles {
   #freed = Promise.resolve();
   #isClosed = false;
   /**
-   * Log images kept for reuse, because the runtime frees shared memory late and zeroes new memory.
+   * The buffers of a flushed memtable, kept for reuse because the runtime frees long-lived buffers
+   * late and zeroes new memory.
    */
-  readonly #spareImages: LogImage[] = [];
+  #spare: Pick<Memtable, "image" | "slots"> | undefined;
 
   constructor(
     options: EngineOptions,
@@ -160,14 +159,25 @@ export class TreeFiles {
     const { fileSystem, dir, durability } = this.#options;
     const id = this.nextId();
     const file = createLogFile(fileSystem, path.join(dir, formatLogName(id)), id, durability);
-    const at = this.#spareImages.findIndex((image) => image.capacityBytes === sizeBytes);
-    const image = at < 0 ? LogImage.allocate(sizeBytes) : this.#spareImages.splice(at, 1)[0]!;
-    return new Memtable({ id, file }, image);
+    const spare = this.#spare;
+    this.#spare = undefined;
+    return spare?.image.capacityBytes === sizeBytes
+      ? new Memtable({ id, file }, spare.image, spare.slots.fill(0))
+      : new Memtable({ id, file }, LogImage.allocate(sizeBytes));
   }
 
-  /** Keeps the log image of a flushed memtable for reuse by the next memtable. */
-  recycle({ image }: Memtable): void {
-    if (this.#spareImages.length < SPARE_IMAGES_MAX) this.#spareImages.push(image);
+  /** Keeps the buffers of a flushed memtable, which nothing may read any more, for the next one. */
+  recycle({ image, slots }: Memtable): void {
+    this.#spare = { image, slots };
+  }
+
+  get spareBytes(): number {
+    const spare = this.#spare;
+    return spare === undefined ? 0 : spare.image.residentBytes + spare.slots.byteLength;
+  }
+
+  dropSpare(): void {
+    this.#spare = undefined;
   }
 
   /** Opens new descriptors for the logs, which a flush may remove. The caller must close them. */

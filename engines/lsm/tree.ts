@@ -27,6 +27,7 @@ import type { LogImage, Memtable } from "./memtable.ts";
 import type { TreeUpdate } from "./reader.ts";
 import { type RecoveredStore, recoverStore } from "./recovery.ts";
 import type { LsmSettings } from "./settings.ts";
+import { releaseShared, requestGarbageCollection } from "./shared-memory.ts";
 import { createTableCounters, type Table, TableSeeker } from "./table.ts";
 import type { TableMetadata } from "./table-file.ts";
 import { sumImageBufferBytes, type TableImageBuffers } from "./table-image.ts";
@@ -89,6 +90,7 @@ export class Tree {
         .applyEdit(new Set(), placed)
         .hold();
       this.#active = this.#openActiveMemtable(found);
+      this.#chargeMemtables();
     } catch (error) {
       for (const { memtable } of found.memtables) memtable.log.file.closeSync();
       for (const { file } of found.tables) file.closeSync();
@@ -157,6 +159,25 @@ export class Tree {
     return usedBytes + sumImageBytes(this.#version.tables()) + (shared?.sizeBytes ?? 0);
   }
 
+  /** The memory of all memtables, including the buffers kept for the next one. */
+  get memtableBytes(): number {
+    const sealedBytes = this.#sealed.reduce((sum, { memoryBytes }) => sum + memoryBytes, 0);
+    return this.#active.memoryBytes + sealedBytes + this.files.spareBytes;
+  }
+
+  /** Frees the buffers kept for the next memtable, and lends their memory to the cache. */
+  releaseSpareMemory(): void {
+    const { spareBytes } = this.files;
+    if (spareBytes === 0) return;
+    this.files.dropSpare();
+    this.#chargeMemtables();
+    requestGarbageCollection();
+  }
+
+  #chargeMemtables(): void {
+    this.#budget.chargeMemtables(this.#version.tables(), this.memtableBytes);
+  }
+
   /** Returns a copy of the newest value up to `sequence`, or undefined if there is none. */
   get(key: Uint8Array, hash: number, sequence: number): Uint8Array | undefined {
     const offset = this.#active.findAtSequence(hash, key, sequence);
@@ -186,10 +207,16 @@ export class Tree {
 
   /**
    * Returns whether the memtable has space for `length` bytes of records, plus the marker record
-   * that the log writer appends after a sync.
+   * that the log writer appends after a sync. If so, takes their memory back from the cache.
    */
-  hasCapacity(length: number): boolean {
-    return this.writer.endOffset + length + 64 <= this.#active.image.capacityBytes;
+  tryReserve(length: number): boolean {
+    const { image } = this.#active;
+    const endOffset = this.writer.endOffset + length + 64;
+    if (endOffset <= image.residentBytes) return true;
+    if (endOffset > image.capacityBytes) return false;
+    image.reserve(endOffset);
+    this.#chargeMemtables();
+    return true;
   }
 
   /** Whether a flush is close enough that the worker thread should start loading its modules. */
@@ -220,6 +247,8 @@ export class Tree {
     if (this.#sendUpdate !== undefined) next.share(this.#notifyReaders);
     this.#notifyReaders();
     this.#switchLog(next);
+    next.image.reserve(length);
+    this.#chargeMemtables();
   }
 
   /** Adds the table of a flushed memtable to level 0. If it throws, the tree is unchanged. */
@@ -235,6 +264,8 @@ export class Tree {
     this.files.removeLog(memtable);
     // Reuse the memory only if no cursor or other thread can still read it.
     if (this.openScans === 0 && this.#sendUpdate === undefined) this.files.recycle(memtable);
+    else releaseShared(memtable.image.residentBytes);
+    this.#chargeMemtables();
   }
 
   /** Whether the images of all tables (table-image.ts) fit in the cache budget. */

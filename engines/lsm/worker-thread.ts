@@ -5,13 +5,14 @@
 // sleeps at those points.
 
 import assert from "node:assert";
+import { getHeapStatistics } from "node:v8";
 import { parentPort, workerData } from "node:worker_threads";
 import { ioError } from "../errors.ts";
 import type { File } from "../storage/filesystem.ts";
 import { nodeFileSystem, systemClock, yieldToEventLoop } from "../storage/machine.ts";
 import { runJob } from "./compaction.ts";
 import { type JobReport, type JobRequest, type JobSteps, Pace, toPlainError } from "./job.ts";
-import { releaseShared } from "./shared-memory.ts";
+import { releaseShared, requestGarbageCollection } from "./shared-memory.ts";
 import { sumImageBufferBytes } from "./table-image.ts";
 
 const port = parentPort;
@@ -27,6 +28,8 @@ const YIELD_BYTES = 256 * 1024;
 const SLEEP_TO_WORK_RATIO = 4;
 const SLEEP_MS_MAX = 200;
 
+const GARBAGE_BYTES_MAX = 4 * 1024 * 1024;
+
 /** Limits concurrent syncs, which each keep a file open. By default libuv runs only 4 anyway. */
 const SYNCS_MAX = 4;
 
@@ -34,6 +37,8 @@ const SYNCS_MAX = 4;
 const pace = workerData as Int32Array<SharedArrayBuffer>;
 const waiting: JobRequest[] = [];
 let isWorking = false;
+/** The lowest size of this thread's buffers since the last requested collection. */
+let liveBufferBytes = getHeapStatistics().external_memory;
 
 function sendReport(report: JobReport): void {
   port!.postMessage(report);
@@ -72,6 +77,23 @@ function throttle(workedNs: number): void {
   );
 }
 
+function measureMemory(): number {
+  const { total_physical_size, external_memory } = getHeapStatistics();
+  return total_physical_size + external_memory;
+}
+
+/**
+ * Requests a collection if finished jobs have left many buffers behind. V8 would wait for 64 MiB of
+ * them (shared-memory.ts), and the C allocator would not return that memory to the system.
+ */
+function limitGarbage(): void {
+  const bufferBytes = getHeapStatistics().external_memory;
+  liveBufferBytes = Math.min(liveBufferBytes, bufferBytes);
+  if (bufferBytes - liveBufferBytes < GARBAGE_BYTES_MAX) return;
+  liveBufferBytes = bufferBytes;
+  requestGarbageCollection();
+}
+
 function takeFlush(): JobRequest | undefined {
   const at = waiting.findIndex(({ job }) => job.kind === "flush");
   return at < 0 ? undefined : waiting.splice(at, 1)[0];
@@ -90,12 +112,13 @@ async function processJob({ number, job }: JobRequest): Promise<number> {
     let startNs = systemClock.now();
     for (let step = steps.next(); ; step = steps.next()) {
       if (step.done === true) {
-        const { image } = step.value;
+        const result = step.value;
+        const memoryBytes = measureMemory();
         void syncs.end().then((failure) => {
-          if (failure === undefined) sendReport({ kind: "done", number, result: step.value });
+          if (failure === undefined) sendReport({ kind: "done", number, result, memoryBytes });
           else sendReport({ kind: "failed", number, failure: toPlainError(failure) });
         });
-        return image === undefined ? 0 : sumImageBufferBytes(image);
+        return result.image === undefined ? 0 : sumImageBufferBytes(result.image);
       }
       if (typeof step.value !== "number") {
         await syncs.begin(step.value);
@@ -124,6 +147,7 @@ port.on("message", async (request: JobRequest) => {
   isWorking = true;
   for (let next = takeFlush() ?? waiting.shift(); next !== undefined; ) {
     releaseShared(await processJob(next));
+    limitGarbage();
     next = takeFlush() ?? waiting.shift();
   }
   isWorking = false;

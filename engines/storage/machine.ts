@@ -62,6 +62,12 @@ export function yieldToEventLoop(): Promise<void> {
   });
 }
 
+/** Starts a timer that does not keep the process alive. Returns a function that cancels it. */
+export function startBackgroundTimer(delayMs: number, onElapsed: () => void): () => void {
+  const timer = setTimeout(onElapsed, delayMs).unref();
+  return () => clearTimeout(timer);
+}
+
 class NodeFile implements File {
   readonly path: string;
   wasWriteMapped = false;

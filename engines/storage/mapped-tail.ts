@@ -16,6 +16,7 @@
 
 import assert from "node:assert";
 import fs from "node:fs";
+import { loadCLibrary } from "./c-library.ts";
 
 /** The calling conventions of these functions are those of 64-bit Linux. */
 const SYMBOLS = {
@@ -55,28 +56,14 @@ function isPlatformSupported(): boolean {
   return process.platform === "linux" && ["x64", "arm64"].includes(process.arch);
 }
 
-function loadNative() {
-  // Suppress Node's warning about the experimental API: there is a fallback without it.
-  const { emitWarning } = process;
-  process.emitWarning = () => {};
-  try {
-    const ffi = process.getBuiltinModule("node:ffi");
-    return { ...ffi.dlopen(null, SYMBOLS).functions, toArrayBuffer: ffi.toArrayBuffer };
-  } catch {
-    return undefined;
-  } finally {
-    process.emitWarning = emitWarning;
-  }
-}
-
-let native: ReturnType<typeof loadNative> | null = null;
+let native: ReturnType<typeof loadCLibrary<typeof SYMBOLS>> | null = null;
 
 /**
  * Returns the reason why logs at this path cannot be mapped, or undefined if no reason is known.
  */
 export function findMappingObstacle(path: string): "platform" | "ffi" | "file system" | undefined {
   if (!isPlatformSupported()) return "platform";
-  if (native === null) native = loadNative();
+  if (native === null) native = loadCLibrary(SYMBOLS);
   if (native === undefined) return "ffi";
   return MAPPABLE_FILE_SYSTEMS.has(fs.statfsSync(path).type) ? undefined : "file system";
 }

@@ -134,7 +134,7 @@ export const BANS: readonly Ban[] = [
       { path: "bench/system/reaper-main.ts", reason: "waits for killed processes to end" },
       {
         path: "engines/storage/machine.ts",
-        reason: "yields to the event loop during long synchronous reads and jobs",
+        reason: "yields to the event loop during long synchronous work, and stops idle threads",
       },
       CONFORMANCE_PROCESS,
       GUARD,
@@ -441,8 +441,8 @@ export const BANS: readonly Ban[] = [
         reason: "loads the optional native file lock, or its SQLite fallback",
       },
       {
-        path: "engines/storage/mapped-tail.ts",
-        reason: "falls back to ordinary writes if node:ffi is unavailable",
+        path: "engines/storage/c-library.ts",
+        reason: "its callers do without the C library if node:ffi is unavailable",
       },
     ],
   },

@@ -29,6 +29,9 @@ class Owner implements CacheOwner {
   }
 }
 
+const OVERHEAD_BYTES = new CachedItem(0, new Owner(), 0, 0).chargeBytes;
+const ITEM_CHARGE_BYTES = 1000 + OVERHEAD_BYTES;
+
 function add(cache: BlockCache, owner: Owner, slot: number, sizeBytes: number): void {
   const item = new CachedItem(slot, owner, slot, sizeBytes);
   cache.add(item);
@@ -64,7 +67,7 @@ describe("the block cache", () => {
   });
 
   it("keeps frequently used items while other items are evicted", () => {
-    const cache = new BlockCache(20 * 1128);
+    const cache = new BlockCache(20 * ITEM_CHARGE_BYTES);
     const owner = new Owner();
     for (let slot = 0; slot < 5; slot++) add(cache, owner, slot, 1000);
     for (let slot = 5; slot < 500; slot++) {
@@ -77,7 +80,7 @@ describe("the block cache", () => {
   });
 
   it("still evicts an item when all items were recently used", () => {
-    const cache = new BlockCache(3 * 1128);
+    const cache = new BlockCache(3 * ITEM_CHARGE_BYTES);
     const owner = new Owner();
     for (let slot = 0; slot < 3; slot++) add(cache, owner, slot, 1000);
     for (const item of owner.items.values()) item.wasUsed = true;
@@ -116,7 +119,7 @@ describe("tables that share a block cache", () => {
       const { filterLength } = tables[0]!.metadata;
       const mapBytes = filterLength + tables[0]!.loadIndexAndFilter().index.memoryBytes;
       const oneTableBytes = mapBytes + 8 * 300;
-      expect(peakBytes).toBeLessThanOrEqual(Math.max(capacityBytes, oneTableBytes + 128));
+      expect(peakBytes).toBeLessThanOrEqual(Math.max(capacityBytes, oneTableBytes + OVERHEAD_BYTES));
       if (capacityBytes === 1_000_000) {
         expect(peakBytes).toBeGreaterThan(3 * mapBytes);
         expect(cache.misses, "each block is read once").toBe(

@@ -176,6 +176,7 @@ describe("a memtable", () => {
     }
     subject.commit();
     expectStateAt(subject, LATEST, keys, "all");
+    subject.image.reserve(subject.image.capacityBytes);
     const { memoryBytes } = subject.memtable;
     expect(memoryBytes).toBeGreaterThan(subject.image.capacityBytes);
   });

@@ -24,7 +24,7 @@ test("decodes native blocks of any length and match distance", () => {
       const block = createRepetitiveBytes(random, length, distance);
       const packed = compressSync(Buffer.from(block));
       const padded = Buffer.concat([Buffer.of(1, 2, 3), packed, Buffer.of(4)]);
-      const found = [uncompressBlock(packed)!.slice()];
+      const found: Uint8Array[] = [uncompressBlock(packed)!.slice()];
       found.push(uncompressBlock(padded, 3, 3 + packed.length)!);
       found.push(new Uint8Array(length));
       expect(decodeLz4(packed, 4, found[2]!)).toBe(true);

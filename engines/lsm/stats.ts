@@ -1,0 +1,69 @@
+// Collects the statistics of a store from its parts.
+
+import type { EngineStats } from "../engine.ts";
+import type { BackPressure } from "./back-pressure.ts";
+import type { Background } from "./background.ts";
+import { sumValueGarbageBytes } from "./compaction-plan.ts";
+import type { Compactor } from "./compactor.ts";
+import type { ScanCounters } from "./scan.ts";
+import type { Tree } from "./tree.ts";
+
+/** Counters since the store was opened, for `stats`. */
+export interface LsmCounters extends ScanCounters {
+  userBytesWritten: number;
+}
+
+export function collectLsmStats(
+  tree: Tree,
+  compactor: Compactor,
+  pressure: BackPressure,
+  background: Background,
+  counters: LsmCounters,
+): EngineStats {
+  const { writer, cache, version } = tree;
+  const { userBytesWritten, userBytesRead, scanBytesRead } = counters;
+  const bytesWritten = { log: writer.bytesWritten, ...compactor.bytesWritten };
+  const written = bytesWritten.log + bytesWritten.table + bytesWritten.compaction;
+  const get = tree.counters.getBytesRead;
+  const memtables = [tree.active, ...tree.sealed];
+  const failure = compactor.failure?.message;
+  return {
+    userBytesWritten,
+    userBytesRead,
+    bytesWritten,
+    bytesRead: { get, scan: scanBytesRead, compaction: compactor.bytesRead },
+    ...(userBytesWritten > 0 ? { writeAmplification: written / userBytesWritten } : {}),
+    ...(userBytesRead > 0 ? { readAmplification: (get + scanBytesRead) / userBytesRead } : {}),
+    cacheHits: cache.hits,
+    cacheMisses: cache.misses,
+    filterChecks: tree.counters.filterChecks,
+    filterNegatives: tree.counters.filterNegatives,
+    filterFalsePositives: tree.counters.filterFalsePositives,
+    stalls: pressure.stalls,
+    stallNs: pressure.stallNs,
+    compactionDebtBytes: compactor.debtBytes,
+    files: version.tables().length + version.valueFiles.size + memtables.length,
+    // Obsolete versions in tables are not counted, as they are unknown until a compaction finds
+    // them.
+    ...(version.valueFiles.size > 0 ? { deadBytes: sumValueGarbageBytes(version) } : {}),
+    diskBytes: tree.diskBytes,
+    levels: version.levels.map((tables, level) => ({
+      files: tables.length,
+      bytes: version.sumLevelBytes(level),
+    })),
+    memoryBytes: {
+      memtables: tree.memtableBytes,
+      cache: tree.cachedBytes,
+      // These two are outside the budget of `cacheBytes`.
+      scanBuffers: tree.runs.memoryBytes,
+      threads: background.memoryBytes,
+    },
+    syncs: writer.syncCount,
+    writes: writer.writeCount,
+    mappedWrites: writer.mappedWriteCount,
+    recovery: {
+      ...tree.recovery,
+      ...(failure === undefined ? {} : { backgroundFailure: failure }),
+    },
+  };
+}
