@@ -47,6 +47,8 @@ export interface PlannedBenchmark {
 export interface PlannedProcess {
   readonly flags: readonly string[];
   readonly benchmarks: readonly PlannedBenchmark[];
+  /** Whether the process opens the store that the previous process left. */
+  readonly usesExisting: boolean;
 }
 
 type PlanSettings = Pick<
@@ -103,6 +105,7 @@ export function planDbBench(
   }
   return drafts.map(({ specificFlags, usesExisting, benchmarks }, i) => ({
     benchmarks,
+    usesExisting,
     flags: [
       `--benchmarks=${benchmarks.flatMap(listNativeBenchmarks).join(",")}`,
       `--use_existing_db=${usesExisting ? 1 : 0}`,

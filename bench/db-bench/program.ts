@@ -4,6 +4,7 @@
 import { spawn, spawnSync } from "node:child_process";
 import { EngineError } from "../../engines/errors.ts";
 import { createChildEnvironment } from "../system/child-environment.ts";
+import type { MemoryGroup } from "../system/memory-group.ts";
 import { killOnExit } from "../system/reaper.ts";
 
 export interface BenchmarkProgram {
@@ -65,8 +66,12 @@ export function findRival(command: string): BenchmarkProgram | string {
   return `printed "${firstLine}" for --version; ${advice}`;
 }
 
+const MEMORY_ADVICE = " (--memory), or reduce --cache or the program's write buffers";
+
 interface ProgramOptions {
   readonly flags: readonly string[];
+  /** The cgroup that limits the memory of the program and its children. Default: no limit. */
+  readonly group?: MemoryGroup | undefined;
   /** Kills the process when aborted; `runProgram` then resolves. */
   readonly signal: AbortSignal;
   /** Called with the process id as soon as the process has started. */
@@ -77,16 +82,16 @@ interface ProgramOptions {
 }
 
 /**
- * Resolves when the program has exited. Rejects with ENGINE_IO or ENGINE_NO_SPACE if it failed,
- * unless it was aborted.
+ * Resolves when the program has exited. Rejects with ENGINE_IO or ENGINE_NO_SPACE if it failed or
+ * exceeded its memory limit, unless it was aborted.
  */
 export async function runProgram(
   program: BenchmarkProgram,
   options: ProgramOptions,
 ): Promise<void> {
-  const { signal } = options;
+  const { signal, group } = options;
   if (signal.aborted) return;
-  const [first, ...argv] = program.argv;
+  const [first, ...argv] = group?.wrapCommand(program.argv) ?? program.argv;
   const child = spawn(first!, [...argv, ...options.flags], {
     stdio: ["ignore", "pipe", "pipe"],
     env: createChildEnvironment(),
@@ -111,7 +116,11 @@ export async function runProgram(
         );
       });
     });
-    if (failure === undefined || signal.aborted) return;
+    if (signal.aborted) return;
+    // The exit code does not tell: a script may outlive the child that the kernel killed.
+    const overLimit = group?.describeOomKill(program.name);
+    if (overLimit !== undefined) throw new EngineError("ENGINE_IO", `${overLimit}${MEMORY_ADVICE}`);
+    if (failure === undefined) return;
     const code = /no space left/i.test(lastErrorLine) ? "ENGINE_NO_SPACE" : "ENGINE_IO";
     throw new EngineError(code, `${program.name} exited with ${failure}: ${lastErrorLine}`);
   } finally {

@@ -4,11 +4,13 @@
 // with --rival.
 //
 // For each planned process (plan.ts):
-// 1. Start it on the run's directory, and show its progress.
-// 2. Convert each benchmark to a result row as soon as it is reported, adding the resource usage
+// 1. Sync the files of the previous process. As with our engines, they stay in the page cache.
+// 2. Start it on the run's directory, and show its progress. Under a memory limit, all processes
+//    of a trial share one cgroup, so every cached page of the store counts towards the limit.
+// 3. Convert each benchmark to a result row as soon as it is reported, adding the resource usage
 //    that monitor.ts observed.
-// 3. On an interrupt, kill the process; the current benchmark gets no row.
-// 4. A process that exits without reporting every benchmark has failed, whatever its exit code.
+// 4. On an interrupt, kill the process; the current benchmark gets no row.
+// 5. A process that exits without reporting every benchmark has failed, whatever its exit code.
 
 import path from "node:path";
 import { EngineError } from "../../engines/errors.ts";
@@ -16,7 +18,9 @@ import { nodeFileSystem } from "../../engines/storage/machine.ts";
 import type { Row } from "../../reports/model/result.ts";
 import { stampMeasuredAt } from "../measure/result.ts";
 import type { RunSettings } from "../plan/combinations.ts";
+import { syncFiles } from "../run/data-files.ts";
 import type { ExternalStore, StoreRun, SuiteSettings } from "../run/suite.ts";
+import { MemoryGroup } from "../system/memory-group.ts";
 import { ProgramMonitor } from "./monitor.ts";
 import { DbBenchOutput, DbBenchProgress, type NativeReport } from "./output.ts";
 import { type PlannedBenchmark, type PlannedProcess, planDbBench } from "./plan.ts";
@@ -59,15 +63,20 @@ export class DbBenchStore implements ExternalStore {
     const dir = run.dataDir.emptyDir(folder);
     const { cacheBytes = settings.cacheBytes } = this.#options;
     const store = { ...this.#options, cacheBytes };
+    const { memoryBytes } = settings;
+    const group = memoryBytes === undefined ? undefined : new MemoryGroup(memoryBytes);
     try {
       for (const planned of planDbBench(settings, dir, cacheBytes)) {
         if (run.signal.aborted) return;
-        const invocation = new Invocation({ store, settings, run, planned, dir });
+        // Engines do not start a benchmark with the dirty pages of the previous one either.
+        if (planned.usesExisting) syncFiles(dir);
+        const invocation = new Invocation({ store, settings, run, planned, dir, group });
         yield* invocation.rows();
         for (const warning of invocation.warnings) this.#warnings.add(warning);
       }
     } finally {
       run.dataDir.emptyDir(folder);
+      group?.close();
     }
   }
 }
@@ -78,6 +87,7 @@ interface InvocationOptions {
   readonly run: StoreRun;
   readonly planned: PlannedProcess;
   readonly dir: string;
+  readonly group: MemoryGroup | undefined;
 }
 
 /** One invocation of the program, from start to exit. */
@@ -111,9 +121,10 @@ class Invocation {
 
   async *rows(): AsyncGenerator<Row, void, undefined> {
     let ended = false;
-    const { planned, run, store } = this.#options;
+    const { planned, run, store, group } = this.#options;
     const process = runProgram(store.program, {
       flags: planned.flags,
+      group,
       signal: run.signal,
       onStart: (pid) => this.#monitor.start(pid),
       onOutput: (line) => this.#output.parseLine(line),
@@ -190,7 +201,7 @@ class Invocation {
 
   #buildRow(report: NativeReport): Row {
     const { benchmark, threads } = this.#current!;
-    const { workload, durability } = this.#options.settings;
+    const { workload, durability, memoryBytes } = this.#options.settings;
     const { records, valueBytes, conditions } = workload;
     const { name, program, cacheBytes } = this.#options.store;
     const row = buildNativeRow(report, {
@@ -208,7 +219,12 @@ class Invocation {
       notes: this.#buildNotes(threads),
     });
     // A row is compared only with rows that have the same conditions.
-    return { ...row, ...stampMeasuredAt(), ...(conditions && { conditions }) };
+    return {
+      ...row,
+      ...stampMeasuredAt(),
+      ...(conditions && { conditions }),
+      ...(memoryBytes !== undefined && { memoryBytes }),
+    };
   }
 
   #buildNotes(threads: number): string[] {

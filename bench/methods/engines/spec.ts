@@ -192,7 +192,10 @@ function checkUnused(spec: EnginesSpec, suite: Suite, benchmarks: readonly strin
     );
   };
   refuse("cold", " and --nodes clusters", externalStoreFlags);
-  refuse("memory", " that run standalone", { ...externalStoreFlags, nodes: spec.nodes });
+  refuse("memory", " that run standalone, db_bench and rivals", {
+    store: spec.store,
+    nodes: spec.nodes,
+  });
   for (const flag of ["nodes", "store"] as const) {
     if (spec[flag] === undefined || suite !== dbBenchSuite) continue;
     throw new UsageError(`--${flag} requires suite ycsb or patterns; add --suite ycsb`);

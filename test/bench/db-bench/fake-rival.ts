@@ -17,6 +17,10 @@ console.log("mock: version 1.2-beta");
 console.log("Keys: 16 bytes each");
 console.log("Commit: each put by itself");
 console.log("------------------------------------------------");
+if (mode === "cgroup" || mode === "hangs") {
+  const groups = require("node:fs").readFileSync("/proc/self/cgroup", "utf8");
+  require("node:fs").appendFileSync(__dirname + "/groups.txt", groups);
+}
 const ballast = Buffer.alloc(mode === "large" ? 300e6 : 0, 1);
 if (mode === "silent") process.exit(0);
 for (const name of flag("benchmarks").split(",")) {
@@ -40,7 +44,7 @@ for (const name of flag("benchmarks").split(",")) {
   const found = name.startsWith("read") ? " (" + hits + " of " + count + " found)" : "";
   const rate = " : 2.000 micros/op 500000 ops/sec " + (count * 2e-6).toFixed(3) + " seconds ";
   console.log(name + rate + count + " operations;   10.0 MB/s" + found);
-  if (mode === "large") {
+  if (mode === "large" || mode === "hangs") {
     // Stay alive and keep the memory allocated until the test has seen this row.
     console.log("DB path: [" + flag("db") + "]");
     setInterval(() => ballast.length, 1000);

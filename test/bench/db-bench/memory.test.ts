@@ -1,0 +1,97 @@
+// Tests that an external benchmark program gets the memory limit of the engines.
+
+import fs from "node:fs";
+import os from "node:os";
+import path from "node:path";
+import { afterEach, beforeEach, describe, expect, test } from "vitest";
+import { type BenchmarkProgram, findRival } from "../../../bench/db-bench/program.ts";
+import { DbBenchStore } from "../../../bench/db-bench/store.ts";
+import { SILENT_PROGRESS } from "../../../bench/measure/progress.ts";
+import type { SuiteSettings } from "../../../bench/run/suite.ts";
+import { DataDir } from "../../../bench/system/data-dir.ts";
+import { canLimitMemory } from "../../../bench/system/memory-group.ts";
+import { listRowConditions } from "../../../reports/analysis/groups.ts";
+import { type Row, resultSchema } from "../../../reports/model/result.ts";
+import { cli } from "../cli/run-cli.ts";
+import { writeFakeRival } from "./fake-rival.ts";
+
+let dir = "";
+
+beforeEach(() => {
+  dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-rival-memory-"));
+});
+
+afterEach(() => {
+  fs.rmSync(dir, { recursive: true, force: true });
+});
+
+const SETTINGS = {
+  benchmarks: ["readrandom"],
+  workload: { records: 1000, operations: 1000, valueBytes: 100 },
+  offer: { kind: "closed" },
+  clients: 1,
+  seed: 1,
+} as unknown as SuiteSettings;
+
+/** Runs a trial of the fake rival. In the mode `hangs`, it is interrupted after its first row. */
+async function runTrial(mode: string, settings: Partial<SuiteSettings>): Promise<Row[]> {
+  const program = findRival(`"${writeFakeRival(dir)}" ${mode}`) as BenchmarkProgram;
+  const interrupt = new AbortController();
+  const dataDir = new DataDir(dir);
+  const run = { run: 1, dataDir, signal: interrupt.signal, progress: SILENT_PROGRESS };
+  const store = new DbBenchStore({ name: "mock", program });
+  const rows: Row[] = [];
+  try {
+    for await (const row of store.execute({ ...SETTINGS, ...settings }, run)) {
+      rows.push(row);
+      if (mode === "hangs") interrupt.abort();
+    }
+  } finally {
+    dataDir.close();
+  }
+  return rows;
+}
+
+/** Returns the cgroup of each process of the fake rival that ran in one of ours. */
+function listJoinedGroups(): string[] {
+  const text = fs.readFileSync(path.join(dir, "groups.txt"), "utf8");
+  return text.match(new RegExp(`/.*ringbench-${process.pid}-\\d+$`, "gm")) ?? [];
+}
+
+function isLeftBehind(group: string): boolean {
+  const roots = ["", "memory", "unified"];
+  return roots.some((root) => fs.existsSync(path.join("/sys/fs/cgroup", root, group)));
+}
+
+describe.runIf(canLimitMemory())("a rival under a memory limit (needs control groups)", () => {
+  test("fills and reads in one cgroup, and its rows record the limit", async () => {
+    const rows = await runTrial("cgroup", { memoryBytes: 2 ** 30 });
+    expect(rows).toMatchObject([{ benchmark: "readrandom", memoryBytes: 2 ** 30 }]);
+    const groups = listJoinedGroups();
+    expect(groups).toEqual([expect.any(String), groups[0]]);
+    expect(isLeftBehind(groups[0]!)).toBe(false);
+  });
+
+  test("fails with the cause and the fix if it exceeds the limit", async () => {
+    await expect(runTrial("large", { memoryBytes: 100 * 2 ** 20 })).rejects.toMatchObject({
+      code: "ENGINE_IO",
+      message: expect.stringContaining("mock exceeded its memory limit of 100 MiB; raise the"),
+    });
+  });
+
+  test("leaves no cgroup behind after an interrupt", async () => {
+    await runTrial("hangs", { benchmarks: ["fillseq"], memoryBytes: 2 ** 30 });
+    expect(listJoinedGroups().map(isLeftBehind)).toEqual([false]);
+  });
+
+  test("is compared with an engine under the same limit", async () => {
+    const { exit, out, err } = await cli(
+      ...["engines", "--engines", "memory", "--records", "1000", "--benchmarks", "fillseq"],
+      ...["--memory", "1GiB", "--rival", `"${writeFakeRival(dir)}" plain`, "--dir", dir, "--json"],
+    );
+    expect(exit, err).toBe(0);
+    const { rows } = resultSchema.parse(JSON.parse(out));
+    const [ours, theirs] = rows.map((row) => listRowConditions(row));
+    expect(theirs).toEqual(ours);
+  });
+});
