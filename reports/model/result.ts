@@ -300,7 +300,12 @@ const rowSchema = z.object({
   steady: z.boolean().optional(),
   unsteady: z.array(z.string()).optional(),
   /** The latency of successful operations; absent with `--latency off`, or if there were none. */
-  latencyNs: latencySchema.optional(),
+  latencyNs: latencySchema
+    .extend({
+      /** p99.99; only in `engines`, for open loops of 10,000 operations or more. */
+      p9999: z.number().optional(),
+    })
+    .optional(),
   /** The histogram behind `latencyNs`; present if some operations failed. */
   latencyHistogram: z.string().optional(),
   /** Operations that failed or read a wrong value. A missing record does not count as an error. */

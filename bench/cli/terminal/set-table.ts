@@ -54,6 +54,11 @@ const COLUMNS: readonly Column[] = [
   { title: "p50", format: (group) => formatLatency(group, "p50") },
   { title: "p99", metric: P99, format: (group) => formatLatency(group, "p99") },
   { title: "p99.9", format: (group) => formatLatency(group, "p999") },
+  {
+    title: "p99.99",
+    format: (group) => formatLatency(group, "p9999"),
+    isNeeded: ({ rows }) => rows.some((row) => row.latencyNs?.p9999 !== undefined),
+  },
   { title: "max", format: (group) => formatLatency(group, "max") },
   defineCountColumn("errors", (row) => row.errors),
   {
@@ -161,7 +166,7 @@ function formatRange({ rows }: Group): string {
 }
 
 /** Formats the response time of an open loop, or else the service time. */
-function formatLatency(group: Group, name: "p50" | "p99" | "p999" | "max"): string {
+function formatLatency(group: Group, name: "p50" | "p99" | "p999" | "p9999" | "max"): string {
   const read = (row: Row) => (isAllFailed(row) ? undefined : row.latencyNs?.[name]);
   return formatNanoseconds(findMedian(group, read));
 }

@@ -1,6 +1,7 @@
 // The method of `engines`: compares several stores under the same workload and durability.
 
 import fs from "node:fs";
+import { decodeRowHistogram } from "../../../reports/analysis/latencies.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { findDbBenchmark } from "../../../workloads/db-bench/benchmarks.ts";
 import type { BenchmarkProgram } from "../../db-bench/program.ts";
@@ -87,7 +88,7 @@ export async function prepareEngines(
         seed: common.seed,
         config: describeConfig({ suite, asked, part }, stores),
         skipped: allSkipped,
-        rows: request.spec.histogram ? rows.map(addBuckets) : rows,
+        rows: (request.spec.histogram ? rows.map(addBuckets) : rows).map(addP9999),
         warnings: [...stores.flatMap(({ warnings }) => warnings ?? []), ...listWarnings(rows)],
         details: {
           isAllAbsent: allSkipped.length > 0 && allSkipped.every(({ isAbsent }) => isAbsent),
@@ -234,6 +235,17 @@ function listWarnings(rows: readonly Row[]): string[] {
   return rows.flatMap(({ engine, notes }) =>
     notes.filter((note) => note.startsWith(`${engine} warns: `)),
   );
+}
+
+/** With fewer operations, the 99.99th percentile is the maximum. */
+const P9999_OPERATIONS_MIN = 10_000;
+
+/** Adds p99.99 in open loop only, because a closed loop hides the stalls that it would show. */
+function addP9999(row: Row): Row {
+  if (row.loop.kind !== "open" || row.latencyNs === undefined) return row;
+  const histogram = decodeRowHistogram(row, "response");
+  if (histogram === undefined || histogram.totalCount < P9999_OPERATIONS_MIN) return row;
+  return { ...row, latencyNs: { ...row.latencyNs, p9999: histogram.valueAtPercentile(99.99) } };
 }
 
 function addBuckets(row: Row): Row {
