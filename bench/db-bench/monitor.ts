@@ -15,6 +15,11 @@ import { systemTimer, type Timer } from "../measure/timer.ts";
 
 /** The kernel counts CPU time in ticks of 10 ms, so more frequent samples would add little. */
 const SAMPLE_EVERY_NS = 2e7;
+/**
+ * A sample may take the core from a paced program, and so delay its operations. It is therefore
+ * sampled no more often than an engine is.
+ */
+const PACED_SAMPLE_EVERY_NS = 1e8;
 /** A line may be read this much later than it was written. */
 const LINE_DELAY_NS = 5e8;
 /** A program may do untimed work for up to this fraction of a benchmark's reported time. */
@@ -23,10 +28,10 @@ const UNTIMED_FRACTION = 0.1;
 const BUFFERED_NOTE =
   "CPU time and memory are unavailable: the program must flush its output after each line";
 /**
- * For shorter benchmarks, the tick size and the gaps between samples exceed a tenth of the CPU
- * time.
+ * For benchmarks with fewer samples, the tick size and the gaps between samples exceed a tenth of
+ * the CPU time.
  */
-const COARSE_NS = 2e8;
+const COARSE_SAMPLES = 10;
 const COARSE_NOTE =
   "the CPU time is a rough estimate: the benchmark is too short for the sampling interval";
 
@@ -49,6 +54,7 @@ const REAL_SYSTEM: MonitorSystem = {
 export class ProgramMonitor {
   readonly #system: MonitorSystem;
   #pid = 0;
+  #sampleEveryNs = SAMPLE_EVERY_NS;
   #cancel = () => {};
   /** The first sample is only the baseline for the CPU time of the current benchmark. */
   #samples: Sample[] = [];
@@ -63,7 +69,9 @@ export class ProgramMonitor {
     this.#system = system;
   }
 
-  start(pid: number): void {
+  /** @param isPaced whether the program runs at a fixed rate */
+  start(pid: number, isPaced = false): void {
+    if (isPaced) this.#sampleEveryNs = PACED_SAMPLE_EVERY_NS;
     this.#pid = pid;
     const atNs = this.#system.clock.now();
     this.#samples = [{ atNs, cpuNs: 0, anonymousBytes: 0, sharedBytes: 0 }];
@@ -95,7 +103,7 @@ export class ProgramMonitor {
   finishBenchmark(reportedNs: number, hasSetup: boolean): (row: Row) => Row {
     const startNs = this.#endNs - reportedNs;
     const passedNs = hasSetup ? 0 : this.#endNs - (this.#beginNs ?? this.#endNs);
-    const costs = sumCosts(this.#samples, startNs, this.#waitEndNs);
+    const costs = sumCosts(this.#samples, startNs, this.#waitEndNs, this.#sampleEveryNs);
     this.#isBuffered ||= startNs + LINE_DELAY_NS < this.#previousEndNs;
     this.#previousEndNs = this.#endNs;
     this.#beginNs = undefined;
@@ -105,13 +113,14 @@ export class ProgramMonitor {
       if (this.#isBuffered) return { ...row, notes: [...row.notes, BUFFERED_NOTE] };
       const isTooShort = passedNs > (1 + UNTIMED_FRACTION) * reportedNs + LINE_DELAY_NS;
       const reason = isTooShort ? describeClockMismatch(reportedNs, passedNs) : undefined;
-      const notes = costs && reportedNs < COARSE_NS ? [...row.notes, COARSE_NOTE] : row.notes;
+      const isCoarse = reportedNs < COARSE_SAMPLES * this.#sampleEveryNs;
+      const notes = costs && isCoarse ? [...row.notes, COARSE_NOTE] : row.notes;
       return { ...row, notes, ...(costs && { costs }), ...markInvalid(reason) };
     };
   }
 
   #scheduleSample(): void {
-    this.#cancel = this.#system.timer.after(SAMPLE_EVERY_NS, () => {
+    this.#cancel = this.#system.timer.after(this.#sampleEveryNs, () => {
       this.#sample();
       this.#scheduleSample();
     });
@@ -129,11 +138,16 @@ export class ProgramMonitor {
 /**
  * Returns the costs of a time range, or undefined if there is no sample in or shortly before it.
  */
-function sumCosts(samples: readonly Sample[], fromNs: number, toNs: number): Row["costs"] {
+function sumCosts(
+  samples: readonly Sample[],
+  fromNs: number,
+  toNs: number,
+  sampleEveryNs: number,
+): Row["costs"] {
   const earlier = samples.filter(({ atNs }) => atNs <= toNs);
   const last = earlier.at(-1);
   // The last benchmark has no final sample if the program exited before its output line was read.
-  const isSeen = last !== undefined && last.atNs >= fromNs - 2 * SAMPLE_EVERY_NS;
+  const isSeen = last !== undefined && last.atNs >= fromNs - 2 * sampleEveryNs;
   if (!isSeen || last.anonymousBytes === 0) return undefined;
   const costs = {
     cpuNs: Math.max(0, Math.round(last.cpuNs - interpolateCpuNs(earlier, fromNs))),

@@ -3,6 +3,7 @@
 
 import type { Interval, Latency } from "../../reports/model/result.ts";
 import type { Progress } from "../measure/progress.ts";
+import { type NativePacing, readPacing } from "./pacing.ts";
 
 export interface NativeReport {
   readonly name: string;
@@ -20,6 +21,8 @@ export interface NativeReport {
   settlingSeconds?: number;
   readonly histograms: NativeHistogram[];
   readonly stats: NativeStats;
+  /** Empty unless the program paced the benchmark. */
+  readonly pacing: NativePacing;
 }
 
 export interface NativeHistogram {
@@ -116,7 +119,7 @@ export class DbBenchOutput {
       this.#listener.onTimed?.("benchmark");
     } else if (skipped !== null) this.#listener.onSkipped?.(skipped[1]!);
     else if (this.#report === undefined) this.#readHeader(text);
-    else if (!readHistogram(this.#report, text)) {
+    else if (!readPacing(this.#report.pacing, text) && !readHistogram(this.#report, text)) {
       readStats(this.#report.stats, text);
       if (text.startsWith("Interval stall:")) this.end();
     }
@@ -159,6 +162,7 @@ function parseReport([, name, rate, time, count, rest]: RegExpExecArray): Native
     found: parseFound(message),
     histograms: [],
     stats: {},
+    pacing: {},
   };
 }
 

@@ -23,6 +23,7 @@ import {
 } from "../../workloads/db-bench/mixgraph.ts";
 import { OperationKind } from "../../workloads/workload.ts";
 import type { SuiteSettings } from "../run/suite.ts";
+import { RATE_FLAG } from "./pacing.ts";
 
 /** Size of keys in bytes, as in our suite. */
 export const NATIVE_KEY_BYTES = 16;
@@ -54,7 +55,10 @@ export interface PlannedProcess {
 type PlanSettings = Pick<
   SuiteSettings,
   "benchmarks" | "workload" | "durability" | "clients" | "latency" | "seed" | "writerOpsPerSec"
->;
+> & {
+  /** The fixed rate of the measured operations. Default: full speed. */
+  readonly ratePerSec?: number | undefined;
+};
 
 /**
  * @param dir the data folder of all processes.
@@ -204,6 +208,8 @@ function buildBenchmarkFlags(
   // `compact` ignores these flags, but passing them lets it share a process with adjacent
   // benchmarks, as it does with our engines.
   flags.push(`--reads=${perThread}`, `--writes=${perThread}`, `--deletes=${perThread}`);
+  // Benchmarks that are never paced ignore this flag. The untimed fill does not get it.
+  if (settings.ratePerSec !== undefined) flags.push(`${RATE_FLAG}=${settings.ratePerSec}`);
   if (!synced && settings.durability === "memory") flags.push("--disable_wal=1");
   if (settings.durability === "sync" || settings.durability === "group") flags.push("--sync=1");
   if (benchmark.hasConcurrentWriter && settings.writerOpsPerSec !== undefined) {

@@ -6,6 +6,7 @@ import { EngineError } from "../../engines/errors.ts";
 import { createChildEnvironment } from "../system/child-environment.ts";
 import type { MemoryGroup } from "../system/memory-group.ts";
 import { killOnExit } from "../system/reaper.ts";
+import { RATE_FLAG } from "./pacing.ts";
 
 export interface BenchmarkProgram {
   /** The name that the program reports for itself. */
@@ -15,6 +16,8 @@ export interface BenchmarkProgram {
   readonly argv: readonly string[];
   /** Notes to add to each of the program's result rows. */
   readonly notes: readonly string[];
+  /** Whether its `--version` says that it can run at a fixed rate (pacing.ts). */
+  readonly canPace: boolean;
 }
 
 const DB_BENCH = "db_bench";
@@ -25,7 +28,7 @@ export function findDbBench(): BenchmarkProgram | undefined {
   if (error !== undefined) return undefined;
   const version = /version (\S+)/.exec(`${stdout}\n${stderr}`)?.[1] ?? "of unknown version";
   const notes = ["the reported cache size does not include db_bench's 64 MB memtables"];
-  return { name: DB_BENCH, version: `RocksDB ${version}`, argv: [DB_BENCH], notes };
+  return { name: DB_BENCH, version: `RocksDB ${version}`, argv: [DB_BENCH], notes, canPace: false };
 }
 
 /** Returns db_bench's default block cache size, parsed from its help; undefined if not listed. */
@@ -59,7 +62,8 @@ export function findRival(command: string): BenchmarkProgram | string {
   if (status === 127 || status === 126) return `cannot be started (${firstLine}); check its path`;
   const match = /^(\w[\w .()+-]*?) version (\S.*)$/m.exec(stdout);
   if (status === 0 && match !== null) {
-    return { name: match[1]!, version: match[2]!.trim(), argv, notes: [] };
+    const canPace = /^Supports:(.*)$/m.exec(stdout)?.[1]?.split(" ").includes(RATE_FLAG) ?? false;
+    return { name: match[1]!, version: match[2]!.trim(), argv, notes: [], canPace };
   }
   const advice =
     'a program passed with --rival must print "NAME version VERSION", as db_bench does';

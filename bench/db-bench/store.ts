@@ -11,6 +11,7 @@
 //    that monitor.ts observed.
 // 4. On an interrupt, kill the process; the current benchmark gets no row.
 // 5. A process that exits without reporting every benchmark has failed, whatever its exit code.
+//    So has one that does not confirm a fixed rate (pacing.ts); it is killed.
 
 import path from "node:path";
 import { EngineError } from "../../engines/errors.ts";
@@ -23,6 +24,7 @@ import type { ExternalStore, StoreRun, SuiteSettings } from "../run/suite.ts";
 import { MemoryGroup } from "../system/memory-group.ts";
 import { ProgramMonitor } from "./monitor.ts";
 import { DbBenchOutput, DbBenchProgress, type NativeReport } from "./output.ts";
+import { isPaced, toPacedRow } from "./pacing.ts";
 import { type PlannedBenchmark, type PlannedProcess, planDbBench } from "./plan.ts";
 import { type BenchmarkProgram, runProgram } from "./program.ts";
 import { buildNativeRow } from "./row.ts";
@@ -52,10 +54,15 @@ export class DbBenchStore implements ExternalStore {
     return [...this.#warnings];
   }
 
-  findUnsupportedReason({ offer, waitForCompactions }: RunSettings): string | undefined {
-    if (offer.kind === "open") return "it does not support open-loop load";
+  findUnsupportedReason({ offer, clients, waitForCompactions }: RunSettings): string | undefined {
     if (waitForCompactions) return "it cannot make its writes wait for compactions";
-    return offer.thinkMs === undefined ? undefined : "it does not support think time";
+    if (offer.kind === "closed") {
+      return offer.thinkMs === undefined ? undefined : "it does not support think time";
+    }
+    const isFixed = offer.arrivals === "constant" && offer.change === undefined && clients === 1;
+    return isFixed
+      ? undefined
+      : "it supports only a fixed --rate, with constant arrivals and one client";
   }
 
   async *execute(settings: SuiteSettings, run: StoreRun): AsyncGenerator<Row, void, undefined> {
@@ -63,10 +70,11 @@ export class DbBenchStore implements ExternalStore {
     const dir = run.dataDir.emptyDir(folder);
     const { cacheBytes = settings.cacheBytes } = this.#options;
     const store = { ...this.#options, cacheBytes };
-    const { memoryBytes } = settings;
+    const { memoryBytes, offer } = settings;
+    const ratePerSec = offer.kind === "open" ? offer.ratePerSec : undefined;
     const group = memoryBytes === undefined ? undefined : new MemoryGroup(memoryBytes);
     try {
-      for (const planned of planDbBench(settings, dir, cacheBytes)) {
+      for (const planned of planDbBench({ ...settings, ratePerSec }, dir, cacheBytes)) {
         if (run.signal.aborted) return;
         // Engines do not start a benchmark with the dirty pages of the previous one either.
         if (planned.usesExisting) syncFiles(dir);
@@ -104,6 +112,8 @@ class Invocation {
   #position = 0;
   #progressParser: DbBenchProgress;
   #wake: () => void = () => {};
+  /** Kills the program if one of its reports is refused, with the error as the reason. */
+  readonly #refusal = new AbortController();
 
   constructor(options: InvocationOptions) {
     this.#options = options;
@@ -121,12 +131,12 @@ class Invocation {
 
   async *rows(): AsyncGenerator<Row, void, undefined> {
     let ended = false;
-    const { planned, run, store, group } = this.#options;
+    const { planned, run, store, group, settings } = this.#options;
     const process = runProgram(store.program, {
       flags: planned.flags,
       group,
-      signal: run.signal,
-      onStart: (pid) => this.#monitor.start(pid),
+      signal: AbortSignal.any([run.signal, this.#refusal.signal]),
+      onStart: (pid) => this.#monitor.start(pid, settings.offer.kind === "open"),
       onOutput: (line) => this.#output.parseLine(line),
       onErrorOutput: (line) => {
         const progress = this.#progressParser.parseLine(line);
@@ -147,6 +157,7 @@ class Invocation {
       else await new Promise<void>((resolve) => (this.#wake = resolve));
     }
     await process;
+    if (!run.signal.aborted) this.#refusal.signal.throwIfAborted();
     const missing = this.#current;
     if (missing === undefined || run.signal.aborted) return;
     const { nativeName: name } = missing;
@@ -175,8 +186,16 @@ class Invocation {
   }
 
   #handleReport(report: NativeReport): void {
+    if (this.#refusal.signal.aborted) return;
     const benchmark = this.#current?.benchmark;
-    const row = benchmark === undefined ? undefined : this.#buildRow(report);
+    let row: Row | undefined;
+    try {
+      row = benchmark && this.#applyPacing(this.#buildRow(report), report);
+    } catch (error) {
+      // This runs in a listener of the program's output, where nothing would catch the error.
+      this.#refusal.abort(error);
+      return;
+    }
     // Before these benchmarks the program opens or empties its store, which is not part of the
     // reported time.
     const hasSetup = this.#position === 0 || benchmark?.store === "empty";
@@ -204,20 +223,25 @@ class Invocation {
     const { workload, durability, memoryBytes } = this.#options.settings;
     const { records, valueBytes, conditions } = workload;
     const { name, program, cacheBytes } = this.#options.store;
-    const row = buildNativeRow(report, {
-      engine: name,
-      version: program.version,
-      benchmark: benchmark!,
-      run: this.#options.run.run,
-      durability: benchmark!.synced ? "sync" : durability,
-      records,
-      valueBytes,
-      cacheBytes,
-      threads,
-      disk: measureDirectory(this.#options.dir),
-      intervals: this.#progressParser.finishIntervals(report.operations, report.seconds),
-      notes: this.#buildNotes(threads),
-    });
+    // The pacer's histograms replace db_bench's coarse ones.
+    const histograms = report.pacing.response === undefined ? report.histograms : [];
+    const row = buildNativeRow(
+      { ...report, histograms },
+      {
+        engine: name,
+        version: program.version,
+        benchmark: benchmark!,
+        run: this.#options.run.run,
+        durability: benchmark!.synced ? "sync" : durability,
+        records,
+        valueBytes,
+        cacheBytes,
+        threads,
+        disk: measureDirectory(this.#options.dir),
+        intervals: this.#progressParser.finishIntervals(report.operations, report.seconds),
+        notes: this.#buildNotes(threads),
+      },
+    );
     // A row is compared only with rows that have the same conditions.
     return {
       ...row,
@@ -225,6 +249,12 @@ class Invocation {
       ...(conditions && { conditions }),
       ...(memoryBytes !== undefined && { memoryBytes }),
     };
+  }
+
+  #applyPacing(row: Row, { pacing }: NativeReport): Row {
+    const { offer, latency = true } = this.#options.settings;
+    if (offer.kind === "closed" || !isPaced(this.#current!.benchmark)) return row;
+    return toPacedRow(row, pacing, offer.ratePerSec, latency);
   }
 
   #buildNotes(threads: number): string[] {

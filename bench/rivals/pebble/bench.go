@@ -145,10 +145,11 @@ func (b *benchRun) run(benchmark string) error {
 
 func (b *benchRun) put(benchmark string, count int64, keyNumber func(index int64) int64) error {
 	key := newKey(b.keySize)
-	st := startStats(b.settings)
+	st := startPacedStats(b.settings)
 	for index := range count {
 		setKey(key, keyNumber(index))
 		value := b.values.next()
+		st.waitUntilDue()
 		if err := b.db.Set(key, value, pebble.Sync); err != nil {
 			return err
 		}
@@ -186,9 +187,10 @@ func (b *benchRun) putBatches(benchmark string) error {
 
 func (b *benchRun) remove(benchmark string) error {
 	key := newKey(b.keySize)
-	st := startStats(b.settings)
+	st := startPacedStats(b.settings)
 	for range b.deletes {
 		setKey(key, b.random.below(b.num))
+		st.waitUntilDue()
 		if err := b.db.Delete(key, pebble.Sync); err != nil {
 			return err
 		}
@@ -203,13 +205,14 @@ func (b *benchRun) remove(benchmark string) error {
 func (b *benchRun) get(benchmark string, extra int) error {
 	key := newKey(b.keySize + extra)
 	hits := 0
-	st := startStats(b.settings)
+	st := startPacedStats(b.settings)
 	records, err := b.db.NewIter(&pebble.IterOptions{UseL6Filters: true})
 	if err != nil {
 		return err
 	}
 	for range b.reads {
 		setKey(key, b.random.below(b.num))
+		st.waitUntilDue()
 		// The prefix is the entire key.
 		if records.SeekPrefixGE(key) {
 			st.bytes += b.copyValue(records.Key(), records.Value())
@@ -243,9 +246,10 @@ func (b *benchRun) scan(benchmark string) error {
 func (b *benchRun) seek(benchmark string) error {
 	key := newKey(b.keySize)
 	hits := 0
-	st := startStats(b.settings)
+	st := startPacedStats(b.settings)
 	for range b.reads {
 		setKey(key, b.random.below(b.num))
+		st.waitUntilDue()
 		records, err := b.db.NewIter(nil)
 		if err != nil {
 			return err

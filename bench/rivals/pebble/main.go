@@ -6,6 +6,7 @@ package main
 import (
 	"flag"
 	"fmt"
+	"math"
 	"os"
 	"runtime/debug"
 	"strings"
@@ -35,6 +36,8 @@ type settings struct {
 	seekNexts        int64
 	histogram        bool
 	tickSeconds      int
+	// Fixed rate of puts, gets, seeks and deletes; 0 for none. db_bench does not have this flag.
+	opsPerSec float64
 }
 
 func main() {
@@ -66,6 +69,7 @@ func run() error {
 	flag.Int64Var(&s.seekNexts, "seek_nexts", 0, "records that a seek returns")
 	flag.BoolVar(&s.histogram, "histogram", false, "")
 	flag.IntVar(&s.tickSeconds, "stats_interval_seconds", 0, "")
+	flag.Float64Var(&s.opsPerSec, "ops_per_sec", 0, "0 runs at full speed")
 	threads := flag.Int("threads", 1, "must be 1")
 	disableWal := flag.Bool("disable_wal", false, "must be 0")
 	flag.Int("stats_dump_period_sec", 0, "has no effect")
@@ -73,10 +77,14 @@ func run() error {
 	flag.Parse()
 	if *version {
 		fmt.Printf("%s version %s\n", name, pebbleVersion())
+		fmt.Println("Supports: --ops_per_sec")
 		return nil
 	}
 	if *threads != 1 || *disableWal {
 		return fmt.Errorf("%s supports only --threads=1 and --disable_wal=0", name)
+	}
+	if s.opsPerSec < 0 || math.IsNaN(s.opsPerSec) || math.IsInf(s.opsPerSec, 0) {
+		return fmt.Errorf("--ops_per_sec must be a finite number of at least 0, got %g", s.opsPerSec)
 	}
 	s.num = max(s.num, 1)
 	s.keySize = max(s.keySize, 8)

@@ -17,6 +17,7 @@ type stats struct {
 	// Bytes of keys and values that were written, or returned.
 	bytes     int64
 	histogram *histogram
+	pacer     *pacer
 
 	tickEvery      time.Duration
 	tickAt         time.Time
@@ -33,8 +34,27 @@ func startStats(s *settings) *stats {
 	return st
 }
 
+// startPacedStats begins a benchmark that --ops_per_sec applies to.
+func startPacedStats(s *settings) *stats {
+	st := startStats(s)
+	if s.opsPerSec > 0 {
+		st.histogram, st.pacer = nil, startPacer(s.opsPerSec)
+	}
+	return st
+}
+
+// waitUntilDue must directly precede each call to the store. Without a rate it returns at once.
+func (st *stats) waitUntilDue() {
+	if st.pacer != nil {
+		st.pacer.waitUntilDue()
+	}
+}
+
 // finishOps records a completed call to the store, which counts as the given number of operations.
 func (st *stats) finishOps(operations int64) {
+	if st.pacer != nil {
+		st.pacer.finishOp()
+	}
 	before := st.operations
 	st.operations += operations
 	if st.histogram != nil {
@@ -67,12 +87,18 @@ func (st *stats) tick() {
 // the hit count suffix, or "" for benchmarks without lookups.
 func (st *stats) print(name, operation, found string) {
 	seconds := time.Since(st.start).Seconds()
+	if st.pacer != nil {
+		seconds = max(st.pacer.done, 1).Seconds()
+	}
 	count := float64(st.operations)
 	fmt.Printf("%-12s : %11.3f micros/op %.0f ops/sec %.3f seconds %d operations; %6.1f MB/s%s\n",
 		name, 1e6*seconds/max(count, 1), count/seconds, seconds, st.operations,
 		float64(st.bytes)/seconds/(1<<20), found)
 	if st.histogram != nil {
 		st.histogram.print(operation)
+	}
+	if st.pacer != nil {
+		st.pacer.print()
 	}
 }
 

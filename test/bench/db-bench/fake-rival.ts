@@ -11,6 +11,7 @@ const flag = (name) => flags.find((each) => each.startsWith("--" + name + "="))?
 if (mode === "nameless") process.exit(0);
 if (flags.includes("--version")) {
   console.log("mock version 1.2-beta");
+  if (mode === "paces" || mode === "ignores-rate") console.log("Supports: --ops_per_sec");
   process.exit(0);
 }
 console.log("mock: version 1.2-beta");
@@ -44,6 +45,14 @@ for (const name of flag("benchmarks").split(",")) {
   const found = name.startsWith("read") ? " (" + hits + " of " + count + " found)" : "";
   const rate = " : 2.000 micros/op 500000 ops/sec " + (count * 2e-6).toFixed(3) + " seconds ";
   console.log(name + rate + count + " operations;   10.0 MB/s" + found);
+  if (mode === "paces" && flag("ops_per_sec") !== undefined && name !== "readseq") {
+    console.log("Paced: " + flag("ops_per_sec") + " ops/sec, timed from the intended start");
+    console.log("Nanoseconds of response: 1000:" + (count - 30) + " 1500:25 2000:4 900000:1");
+    console.log("Nanoseconds of service: 900:" + count);
+    console.log("Nanoseconds of lateness: 40:" + count);
+  }
+  // Only a kill ends this mode once it has been given a rate.
+  if (mode === "ignores-rate" && flag("ops_per_sec") !== undefined) setInterval(() => {}, 1000);
   if (mode === "large" || mode === "hangs") {
     // Stay alive and keep the memory allocated until the test has seen this row.
     console.log("DB path: [" + flag("db") + "]");

@@ -52,6 +52,15 @@ test("the costs exclude earlier benchmarks and the work between benchmarks", asy
   expect(read.costs).toMatchObject({ peakAnonymousBytes: 100 * MB, peakSharedBytes: 5 * MB });
 });
 
+test("a paced program is sampled only ten times per second", async () => {
+  const time = new VirtualTime();
+  let samples = 0;
+  const readUsage = () => void samples++;
+  new ProgramMonitor({ clock: time, timer: time, readUsage }).start(1, true);
+  await time.runUntil(time.promiseAt(time.currentNs + 1.05e9, undefined));
+  expect(samples).toBe(10);
+});
+
 test("the costs include a wait for compactions that the program has timed", async () => {
   const { monitor, work } = startProgram();
   await work(1, 1, 100 * MB);

@@ -77,6 +77,7 @@ test("a rival's row has its CPU time and peak memory on systems with /proc", asy
   const settings = {
     benchmarks: ["fillseq"],
     workload: { records: 50_000_000, operations: 1 },
+    offer: { kind: "closed" },
     seed: 1,
   };
   const run = {
@@ -158,14 +159,10 @@ describe("a broken rival is reported in one line, with advice", () => {
     expect(skipped.map(({ engine }) => engine)).toEqual(["mock"]);
   });
 
-  test("--rival requires --suite db_bench, and is skipped under open-loop load", async () => {
+  test("--rival requires --suite db_bench", async () => {
     const wrong = await cli(...buildArgs([`"${program}" plain`], "--suite", "ycsb"));
     expect(wrong.exit).toBe(64);
     expect(wrong.err).toContain("--rival requires --suite db_bench");
-    const open = await compare([`"${program}" plain`], ...READS, "--rate", "100000");
-    expect(open.skipped).toEqual([
-      { engine: "mock", reason: "it does not support open-loop load" },
-    ]);
   });
 });
 
@@ -197,6 +194,28 @@ describe.skipIf(builtRivals.length === 0)(
             0.05 * expected + 1e5,
           );
         }
+      }
+    });
+
+    test("each rival confirms a fixed rate for the benchmarks that the engines pace", async () => {
+      const flags = ["--operations", "1000", "--rate", "50000.5"];
+      const benchmarks = "fillbatch,overwrite,readmissing,readseq,seekrandom,deleterandom";
+      const { rows } = await compare(builtRivals, "--benchmarks", benchmarks, ...flags);
+      const loops = [...Map.groupBy(rows, ({ engine }) => engine).values()].map((own) => {
+        return own.map(({ loop }) => loop.kind).join();
+      });
+      expect(loops).toEqual(
+        ["memory", ...builtRivals].map(() => "closed,open,open,closed,open,open"),
+      );
+    });
+
+    test("a rival's response times include the wait for all earlier operations", async () => {
+      // At this rate, every operation is due almost at the start.
+      const flags = ["--benchmarks", "fillseq", "--rate", "1000000000"];
+      const { rows } = await compare(builtRivals, ...flags);
+      for (const { engine, perOperation } of rows) {
+        const { service, response, count } = perOperation[0]!;
+        expect(response!.max, engine).toBeGreaterThan(0.99 * (service!.mean - 1) * count);
       }
     });
 

@@ -137,6 +137,15 @@ impl Bench<'_> {
         Stats::begin(self.flags.histogram, self.flags.stats_interval_seconds)
     }
 
+    /// Begins a benchmark that `--ops_per_sec` applies to.
+    fn begin_paced(&self) -> Stats {
+        let Flags { ops_per_sec, stats_interval_seconds, .. } = *self.flags;
+        if ops_per_sec == 0.0 {
+            return self.begin();
+        }
+        Stats::begin_paced(ops_per_sec, stats_interval_seconds)
+    }
+
     fn put(
         &mut self,
         name: &str,
@@ -148,7 +157,7 @@ impl Bench<'_> {
     ) -> Result<()> {
         let mut key = new_key(self.flags.key_size);
         let step = scattering_step(keys);
-        let mut stats = self.begin();
+        let mut stats = self.begin_paced();
         for i in 0..count {
             let number = match order {
                 Order::Ascending => i % keys,
@@ -157,6 +166,7 @@ impl Bench<'_> {
             };
             set_key(&mut key, number);
             let value = self.values.next();
+            stats.wait_until_due();
             store.put(&key, value, sync)?;
             stats.bytes += (key.len() + value.len()) as u64;
             stats.finish_ops(1);
@@ -185,9 +195,10 @@ impl Bench<'_> {
 
     fn delete(&mut self, name: &str, store: &mut dyn Store) -> Result<()> {
         let mut key = new_key(self.flags.key_size);
-        let mut stats = self.begin();
+        let mut stats = self.begin_paced();
         for _ in 0..self.flags.deletes.unwrap_or(self.flags.num) {
             set_key(&mut key, self.random.below(self.flags.num));
+            stats.wait_until_due();
             store.delete(&key, self.flags.sync)?;
             stats.finish_ops(1);
         }
@@ -199,9 +210,10 @@ impl Bench<'_> {
     fn get(&mut self, name: &str, store: &mut dyn Store, extra: usize) -> Result<()> {
         let mut key = new_key(self.flags.key_size + extra);
         let mut hits = 0;
-        let mut stats = self.begin();
+        let mut stats = self.begin_paced();
         for _ in 0..self.reads() {
             set_key(&mut key, self.random.below(self.flags.num));
+            stats.wait_until_due();
             let (copy, bytes) = (&mut self.copy, &mut stats.bytes);
             hits += u64::from(store.get(&key, &mut |key, value| {
                 *bytes += copy_value(copy, key, value);
@@ -235,9 +247,10 @@ impl Bench<'_> {
     fn seek(&mut self, name: &str, store: &mut dyn Store) -> Result<()> {
         let mut key = new_key(self.flags.key_size);
         let mut hits = 0;
-        let mut stats = self.begin();
+        let mut stats = self.begin_paced();
         for _ in 0..self.reads() {
             set_key(&mut key, self.random.below(self.flags.num));
+            stats.wait_until_due();
             let (copy, bytes) = (&mut self.copy, &mut stats.bytes);
             let mut is_hit = false;
             // Without `--seek_nexts`, db_bench reads only the key that the seek found.

@@ -35,6 +35,8 @@ pub struct Flags {
     /// Whether each operation is timed.
     pub histogram: bool,
     pub stats_interval_seconds: u64,
+    /// Fixed rate of puts, gets, seeks and deletes; 0 for none. db_bench does not have this flag.
+    pub ops_per_sec: f64,
 }
 
 impl Flags {
@@ -73,6 +75,7 @@ impl Flags {
             seek_nexts: 0,
             histogram: false,
             stats_interval_seconds: 0,
+            ops_per_sec: 0.0,
         }
     }
 
@@ -103,6 +106,7 @@ impl Flags {
             "seek_nexts" => self.seek_nexts = number(name, value)?,
             "histogram" => self.histogram = parse_bool(name, value)?,
             "stats_interval_seconds" => self.stats_interval_seconds = number(name, value)?,
+            "ops_per_sec" => self.ops_per_sec = parse_rate(name, value)?,
             // Accepted and ignored: it only controls how often RocksDB logs its statistics.
             "stats_dump_period_sec" => {}
             "threads" => drop(one_of(name, value, &["1"])?),
@@ -117,6 +121,12 @@ impl Flags {
 fn number<T: std::str::FromStr>(name: &str, value: &str) -> Result<T, String> {
     let error = |_| format!("invalid number for --{name}: {value}");
     value.parse().map_err(error)
+}
+
+fn parse_rate(name: &str, value: &str) -> Result<f64, String> {
+    let rate: f64 = number(name, value)?;
+    let error = || format!("--{name} must be a finite number of at least 0, got {value}");
+    (rate.is_finite() && rate >= 0.0).then_some(rate).ok_or_else(error)
 }
 
 fn parse_bool(name: &str, value: &str) -> Result<bool, String> {

@@ -3,6 +3,7 @@
 
 mod bench;
 mod flags;
+mod pacer;
 mod records;
 mod stats;
 mod store;
@@ -29,6 +30,7 @@ fn run() -> Result<()> {
     let kind = find_kind(&flags.engine)?;
     if !version_flags.is_empty() {
         println!("{} version {}", kind.name, kind.version);
+        println!("Supports: --ops_per_sec");
         return Ok(());
     }
     if flags.enable_blob_files && !kind.name.starts_with("rocksdb") {

@@ -1,5 +1,6 @@
 //! Times the operations of a benchmark, and prints the results in db_bench's format.
 
+use crate::pacer::Pacer;
 use std::io::Write;
 use std::time::{Duration, Instant};
 
@@ -11,6 +12,7 @@ pub struct Stats {
     pub bytes: u64,
     histogram: Option<Histogram>,
     ticks: Option<Ticks>,
+    pacer: Option<Pacer>,
 }
 
 /// Number of operations between checks whether a progress line is due.
@@ -34,6 +36,19 @@ impl Stats {
             bytes: 0,
             histogram: is_timed.then(Histogram::default),
             ticks: (tick_seconds > 0).then_some(Ticks { every, since: now, operations: 0 }),
+            pacer: None,
+        }
+    }
+
+    /// Begins a benchmark at `rate` operations per second, whose operations the pacer times.
+    pub fn begin_paced(rate: f64, tick_seconds: u64) -> Self {
+        Self { pacer: Some(Pacer::begin(rate)), ..Self::begin(false, tick_seconds) }
+    }
+
+    /// Call immediately before each call to the store. Returns at once unless there is a rate.
+    pub fn wait_until_due(&mut self) {
+        if let Some(pacer) = &mut self.pacer {
+            pacer.wait_until_due();
         }
     }
 
@@ -44,6 +59,9 @@ impl Stats {
 
     /// Records a completed call to the store, which counts as the given number of operations.
     pub fn finish_ops(&mut self, operations: u64) {
+        if let Some(pacer) = &mut self.pacer {
+            pacer.finish_op();
+        }
         let before = self.operations;
         self.operations += operations;
         if let Some(histogram) = &mut self.histogram {
@@ -67,16 +85,18 @@ impl Stats {
         let (done, all) = (self.operations - ticks.operations, self.operations);
         let (part, total) = (part.as_secs_f64(), total.as_secs_f64());
         let rates = format!("({:.1},{:.1})", done as f64 / part, all as f64 / total);
-        eprintln!(
-            "... thread 0: ({done},{all}) ops and {rates} ops/second in ({part:.6},{total:.6}) seconds"
-        );
+        let times = format!("({part:.6},{total:.6}) seconds");
+        let line = format!("... thread 0: ({done},{all}) ops and {rates} ops/second in {times}\n");
+        // `eprintln!` makes a system call for each piece, which would delay paced operations.
+        let _ = std::io::stderr().write_all(line.as_bytes());
         ticks.since = now;
         ticks.operations = all;
     }
 
     /// Prints the result line and the histogram, which is labelled with `operation`.
     pub fn print(&self, name: &str, operation: &str, found: Option<u64>) {
-        let seconds = self.start.elapsed().as_secs_f64();
+        let elapsed = self.pacer.as_ref().map_or_else(|| self.start.elapsed(), Pacer::elapsed);
+        let seconds = elapsed.as_secs_f64();
         let operations = self.operations;
         let rate = operations as f64 / seconds;
         let micros = 1e6 * seconds / operations.max(1) as f64;
@@ -88,6 +108,9 @@ impl Stats {
         );
         if let Some(histogram) = &self.histogram {
             histogram.print(operation);
+        }
+        if let Some(pacer) = &self.pacer {
+            pacer.print();
         }
         // Flush, so that the parent process sees the result immediately.
         let _ = std::io::stdout().flush();
