@@ -19,12 +19,10 @@ import type { EntryRun } from "./entry-run.ts";
 const INDIVIDUAL_COPIES_MAX = 3;
 /** Larger blocks are never copied in full, because a scan may need only a small part of them. */
 const COPIED_BLOCK_BYTES_MAX = 16 * 1024;
-/**
- * The growth factor of the buffer. Growing is expensive for a scan of a few dozen records, so one
- * step must suffice.
- */
-const GROWTH = 4;
-const GROWN_BYTES_MIN = 32 * 1024;
+/** The space for the parts of a copied block that lie outside the scan, at both of its ends. */
+const SOURCE_SLACK_BYTES = 6 * 1024;
+/** The size of the first grown buffer, if the scan gave no estimate. */
+const GROWN_BYTES_DEFAULT = 32 * 1024;
 const OFFSETS_GROWTH = 16;
 const WORDS_PER_RECORD = 4;
 /** The initial capacity in records: V8 allocates a typed array this small on its own heap. */
@@ -48,6 +46,15 @@ export class ScanRecords implements ScanChunk {
   #currentLength = -1;
   /** Incremented by `clear`, which invalidates the block copies made for earlier chunks. */
   #generation = 1;
+  #grownBytesMin = GROWN_BYTES_DEFAULT;
+
+  /**
+   * Sizes the buffer for records of `sizeBytes` in total. V8 collects the entire heap for every 64
+   * MiB of buffers that it allocates, so a short scan should allocate one, of about the right size.
+   */
+  expect(sizeBytes: number, sourceCount: number): void {
+    this.#grownBytesMin = Math.ceil(1.125 * sizeBytes) + sourceCount * SOURCE_SLACK_BYTES;
+  }
 
   /** Saves the last key of a chunk, so that the next chunk can resume after it. */
   finish(): void {
@@ -234,7 +241,7 @@ export class ScanRecords implements ScanChunk {
   }
 
   #growBytes(needed: number): void {
-    const size = Math.max(needed, this.#bytes.length * GROWTH, GROWN_BYTES_MIN);
+    const size = Math.max(needed, 2 * this.#bytes.length, this.#grownBytesMin);
     // Records only expose bytes that have been written, so the buffer need not be zeroed.
     const larger = new Uint8Array(Buffer.allocUnsafeSlow(size).buffer);
     larger.set(this.#bytes.subarray(0, this.#usedBytes));

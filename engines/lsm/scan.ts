@@ -233,7 +233,12 @@ class LsmCursor implements Cursor {
     const chunk = this.#chunk;
     const countMax = Math.min(this.#remaining, CHUNK_RECORDS);
     const isUnboundedWithValues = this.#stop === undefined && !this.#keysOnly;
+    const first = merged.top;
     if (chunk.lastKey !== undefined) merged.recomputeHeads();
+    else if (first?.kind === EntryKind.value && isUnboundedWithValues) {
+      const recordBytes = first.keyLength + first.valueLength;
+      chunk.expect(Math.min(countMax * recordBytes, CHUNK_BYTES), merged.count);
+    }
     while (chunk.count < countMax && chunk.byteLength < CHUNK_BYTES) {
       const { top } = merged;
       if (top === undefined || this.#isPastEnd(top)) {
