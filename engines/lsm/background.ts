@@ -12,11 +12,17 @@
 //      inline.
 
 import { getCompileCacheDir } from "node:module";
+import { availableParallelism } from "node:os";
 import { Worker } from "node:worker_threads";
 import { EngineError } from "../errors.ts";
 import { trimCHeap } from "../storage/c-library.ts";
 import type { File, FileSystem } from "../storage/filesystem.ts";
-import { nodeFileSystem, startBackgroundTimer, yieldToEventLoop } from "../storage/machine.ts";
+import {
+  EventLoopLoad,
+  nodeFileSystem,
+  startBackgroundTimer,
+  yieldToEventLoop,
+} from "../storage/machine.ts";
 import { readFreeAddressSpaceBytes } from "../storage/process-limits.ts";
 import { isAddressSpaceScarce } from "../storage/wasm.ts";
 import {
@@ -144,6 +150,9 @@ function hasSpaceForThread(): boolean {
  */
 const IDLE_MS = 10_000;
 
+/** Above this load, the store's thread needs a core of its own. Stalled writes lower its load. */
+const BUSY_LOAD = 0.95;
+
 interface PendingJob {
   readonly job: Job;
   readonly resolve: (result: JobResult) => void;
@@ -154,10 +163,13 @@ interface PendingJob {
 // Runs jobs on up to two worker threads. The first thread runs all flushes, and is started before
 // the first flush is due; a compaction on that thread pauses between its steps to let a flush run.
 // The second thread is started on demand, and runs compactions, or parts of one, when the first
-// thread is busier. While jobs are throttled (`Pace.spread`), only the first thread is used.
+// thread is busier. While jobs are throttled (`Pace.spread`), only the first thread is used. The same holds
+// on two cores while the store's own thread is busy, since a third thread would preempt it.
 
 export class WorkerBackground implements Background {
   readonly #pace = new Int32Array(new SharedArrayBuffer(4));
+  readonly #hasThreeCores = availableParallelism() > 2;
+  readonly #load = new EventLoopLoad();
   readonly #inline = new InlineBackground(nodeFileSystem);
   readonly #threads: readonly [JobThread, JobThread] = [
     new JobThread(
@@ -179,7 +191,8 @@ export class WorkerBackground implements Background {
 
   run(job: Job, onProgress: (bytes: number) => void): Promise<JobResult> {
     const [first, second] = this.#threads;
-    const mayUseSecond = job.kind === "compaction" && this.#pace[0] === Pace.full;
+    const hasFreeCore = this.#hasThreeCores || this.#load.measure() < BUSY_LOAD;
+    const mayUseSecond = job.kind === "compaction" && this.#pace[0] === Pace.full && hasFreeCore;
     const thread = mayUseSecond && first.jobCount > second.jobCount ? second : first;
     return thread.run(job, onProgress);
   }

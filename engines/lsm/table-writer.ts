@@ -29,6 +29,11 @@ import {
 import { getValueFilePath, ValueOutput } from "./value-file.ts";
 
 const WRITE_BYTES = 256 * 1024;
+/**
+ * A table goes to the device in pieces of this size, as with RocksDB's `bytes_per_sync`. If all of
+ * it were written by its final sync, the writer's syncs of the manifest would queue up behind it.
+ */
+const WRITEBACK_BYTES = 512 * 1024;
 const EMPTY = new Uint8Array(0);
 
 export interface TableOptions {
@@ -153,6 +158,7 @@ export class TableWriter {
   readonly #buffer: Uint8Array;
   #buffered = 0;
   #offset = 0;
+  #writebackOffset = 0;
   #hashes = new Uint32Array(4096);
   #hashCount = 0;
   #separator: Uint8Array = EMPTY;
@@ -360,5 +366,10 @@ export class TableWriter {
     if (this.#buffered === 0) return;
     this.#file.writeSync(this.#buffer, 0, this.#buffered, this.#offset - this.#buffered);
     this.#buffered = 0;
+    // Only whole pieces: the next write would change the last page again.
+    const end = this.#offset - (this.#offset % WRITEBACK_BYTES);
+    if (end === this.#writebackOffset) return;
+    this.#file.startWriteback?.(this.#writebackOffset, end - this.#writebackOffset);
+    this.#writebackOffset = end;
   }
 }

@@ -18,7 +18,7 @@ import { sumImageBufferBytes } from "./table-image.ts";
 const port = parentPort;
 assert(port !== null, "this module must be run as a worker thread");
 
-/** The key and value bytes processed between yields to the event loop and progress reports. */
+/** The key and value bytes processed between yields to the event loop. */
 const YIELD_BYTES = 256 * 1024;
 
 /**
@@ -109,6 +109,7 @@ async function processJob({ number, job }: JobRequest): Promise<number> {
     const steps: JobSteps = runJob(job, nodeFileSystem);
     const syncs = new FileSyncer();
     let bytes = 0;
+    let unreportedBytes = 0;
     let startNs = systemClock.now();
     for (let step = steps.next(); ; step = steps.next()) {
       if (step.done === true) {
@@ -125,8 +126,14 @@ async function processJob({ number, job }: JobRequest): Promise<number> {
         continue;
       }
       bytes += step.value;
+      unreportedBytes += step.value;
+      // Paced writers proceed with each report (back-pressure.ts), and no writer waits while jobs
+      // are throttled.
+      if (bytes >= YIELD_BYTES || (job.kind === "compaction" && pace[0] === Pace.full)) {
+        if (unreportedBytes > 0) sendReport({ kind: "progress", number, bytes: unreportedBytes });
+        unreportedBytes = 0;
+      }
       if (bytes < YIELD_BYTES) continue;
-      sendReport({ kind: "progress", number, bytes });
       bytes = 0;
       throttle(systemClock.now() - startNs);
       startNs = systemClock.now();

@@ -18,15 +18,36 @@ export function loadCLibrary<const Symbols extends FunctionDefinitions>(symbols:
   }
 }
 
-const TRIM_SYMBOLS = { malloc_trim: { return: "int32", arguments: ["uint64"] } } as const;
-let trimmer: ReturnType<typeof loadCLibrary<typeof TRIM_SYMBOLS>> | null = null;
+/** The calling conventions are those of 64-bit Linux. */
+const SYMBOLS = {
+  malloc_trim: { return: "int32", arguments: ["uint64"] },
+  sync_file_range: { return: "int32", arguments: ["int32", "int64", "int64", "uint32"] },
+} as const;
+const SYNC_FILE_RANGE_WRITE = 2;
+
+let glibc: ReturnType<typeof loadCLibrary<typeof SYMBOLS>> | null = null;
+
+export function isLinux64(): boolean {
+  return process.platform === "linux" && ["x64", "arm64"].includes(process.arch);
+}
+
+function getGlibc() {
+  if (glibc === null) glibc = isLinux64() ? loadCLibrary(SYMBOLS) : undefined;
+  return glibc;
+}
 
 /**
- * Returns the C allocator's free pages to the system, if it is that of 64-bit glibc. It otherwise
- * keeps what an exited thread has freed in that thread's arena (malloc_trim(3), NOTES).
+ * Starts writing a range of the file to the device, and does not wait for it. The call neither
+ * makes anything durable nor reports write errors, which the next sync does (sync_file_range(2)).
+ */
+export function startWriteback(fd: number, position: number, length: number): void {
+  getGlibc()?.sync_file_range(fd, BigInt(position), BigInt(length), SYNC_FILE_RANGE_WRITE);
+}
+
+/**
+ * Returns the C allocator's free pages to the system. Otherwise glibc keeps
+ * what an exited thread has freed in that thread's arena (malloc_trim(3), NOTES).
  */
 export function trimCHeap(): void {
-  if (process.platform !== "linux" || !["x64", "arm64"].includes(process.arch)) return;
-  if (trimmer === null) trimmer = loadCLibrary(TRIM_SYMBOLS);
-  trimmer?.malloc_trim(0n);
+  getGlibc()?.malloc_trim(0n);
 }

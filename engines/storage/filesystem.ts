@@ -25,6 +25,8 @@ export interface File {
   expectAppends?(areExpected: boolean, areSynced?: boolean): void;
   /** Whether the last `writeSync` copied into a memory mapping instead of calling write(2). */
   readonly wasWriteMapped?: boolean;
+  /** Hints that the range will be synced soon, so that the device can start to write it now. */
+  startWriteback?(position: number, length: number): void;
   /** Makes data and size durable before it returns (fdatasync). */
   syncSync(): void;
   /** Like `syncSync`, but runs on another thread. */

@@ -7,6 +7,7 @@ import path from "node:path";
 import { performance } from "node:perf_hooks";
 import type { DatabaseSync as Database } from "node:sqlite";
 import { EngineError, ignoreIoErrors, ioError } from "../errors.ts";
+import { startWriteback } from "./c-library.ts";
 import {
   type File,
   type FileSystem,
@@ -68,6 +69,25 @@ export function startBackgroundTimer(delayMs: number, onElapsed: () => void): ()
   return () => clearTimeout(timer);
 }
 
+/** Shorter periods say little about the load, because a thread works in bursts. */
+const LOAD_PERIOD_MS_MIN = 50;
+
+/** Measures the fraction of the time in which this thread was not waiting for events. */
+export class EventLoopLoad {
+  #before = performance.eventLoopUtilization();
+  #load = 0;
+
+  /** Returns the load since the previous measurement, or that measurement if it is recent. */
+  measure(): number {
+    const now = performance.eventLoopUtilization();
+    const { idle, active, utilization } = performance.eventLoopUtilization(now, this.#before);
+    if (idle + active < LOAD_PERIOD_MS_MIN) return this.#load;
+    this.#before = now;
+    this.#load = utilization;
+    return utilization;
+  }
+}
+
 class NodeFile implements File {
   readonly path: string;
   wasWriteMapped = false;
@@ -125,6 +145,10 @@ class NodeFile implements File {
     if (!areExpected) this.#tail = undefined;
     else if (areSynced) this.#tail = new ZeroedTail(this.#fd, end);
     else this.#tail = new MappedTail(this.#fd, this.path, end);
+  }
+
+  startWriteback(position: number, length: number): void {
+    startWriteback(this.#fd, position, length);
   }
 
   syncSync(): void {

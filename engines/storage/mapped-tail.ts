@@ -16,7 +16,7 @@
 
 import assert from "node:assert";
 import fs from "node:fs";
-import { loadCLibrary } from "./c-library.ts";
+import { isLinux64, loadCLibrary } from "./c-library.ts";
 
 /** The calling conventions of these functions are those of 64-bit Linux. */
 const SYMBOLS = {
@@ -52,17 +52,13 @@ const MAPPABLE_FILE_SYSTEMS = new Set([0xef53, 0x0102_1994]);
 
 const NO_WORDS = new Int32Array(0);
 
-function isPlatformSupported(): boolean {
-  return process.platform === "linux" && ["x64", "arm64"].includes(process.arch);
-}
-
 let native: ReturnType<typeof loadCLibrary<typeof SYMBOLS>> | null = null;
 
 /**
  * Returns the reason why logs at this path cannot be mapped, or undefined if no reason is known.
  */
 export function findMappingObstacle(path: string): "platform" | "ffi" | "file system" | undefined {
-  if (!isPlatformSupported()) return "platform";
+  if (!isLinux64()) return "platform";
   if (native === null) native = loadCLibrary(SYMBOLS);
   if (native === undefined) return "ffi";
   return MAPPABLE_FILE_SYSTEMS.has(fs.statfsSync(path).type) ? undefined : "file system";
