@@ -145,8 +145,8 @@ function hasSpaceForThread(): boolean {
 }
 
 /**
- * A thread without a job for this long is stopped. Restarting one and compiling its code again takes
- * a few percent of this time.
+ * A thread without a job for this long is stopped. Restarting one and compiling its code again
+ * takes a few percent of this time.
  */
 const IDLE_MS = 10_000;
 
@@ -163,8 +163,8 @@ interface PendingJob {
 // Runs jobs on up to two worker threads. The first thread runs all flushes, and is started before
 // the first flush is due; a compaction on that thread pauses between its steps to let a flush run.
 // The second thread is started on demand, and runs compactions, or parts of one, when the first
-// thread is busier. While jobs are throttled (`Pace.spread`), only the first thread is used. The same holds
-// on two cores while the store's own thread is busy, since a third thread would preempt it.
+// thread is busier. While jobs are throttled (`Pace.spread`), only the first thread is used.
+// The same holds on two cores while the store's own thread is busy, which a third would preempt.
 
 export class WorkerBackground implements Background {
   readonly #pace = new Int32Array(new SharedArrayBuffer(4));
@@ -257,6 +257,7 @@ class JobThread {
   run(job: Job, onProgress: (bytes: number) => void): Promise<JobResult> {
     if (this.#isClosed) return Promise.reject(createClosedError());
     this.prepare();
+    this.#cancelIdleTimer();
     if (this.#isUnavailable) return this.#fallback(job, onProgress);
     this.#worker!.ref();
     const request: JobRequest = { number: ++this.#lastNumber, job };
@@ -267,7 +268,7 @@ class JobThread {
   }
 
   prepare(): void {
-    this.#cancelIdleTimer();
+    if (this.#pending.size === 0) this.#startIdleTimer();
     if (this.#worker !== undefined) return;
     this.#isUnavailable ||= !hasSpaceForThread();
     if (!this.#isUnavailable) this.#worker = this.#start();

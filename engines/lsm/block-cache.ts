@@ -14,7 +14,6 @@
 
 import assert from "node:assert";
 import type { SharedBlocks } from "./shared-blocks.ts";
-import type { Table } from "./table.ts";
 
 /** The memory that a cached item takes besides its content: its objects in V8 and in C++. */
 const OVERHEAD_BYTES = 384;
@@ -22,7 +21,7 @@ const OVERHEAD_BYTES = 384;
  * A full cache admits one in this many missed blocks. A block that is read often is still admitted
  * soon, and is less likely to be evicted for one that is read once.
  */
-export const MISSES_PER_ADMISSION = 16;
+const MISSES_PER_ADMISSION = 16;
 
 /** The owner of cached items: a table. */
 export interface CacheOwner {
@@ -61,7 +60,7 @@ export class BlockCache {
   /** If other threads also read the store, blocks are kept in this shared cache instead. */
   shared: SharedBlocks | undefined;
   /** Called when a table has been read enough to be worth an in-memory image. */
-  onHotTable: (table: Table) => void = () => {};
+  onHotTable: (tableId: number) => void = () => {};
 
   constructor(capacityBytes: number) {
     this.#capacityBytes = capacityBytes;

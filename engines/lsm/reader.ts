@@ -63,8 +63,8 @@ class LsmReader extends FollowingReader<TreeUpdate> {
     this.#dir = handle.options.dir;
     // Request that the owner decompress a hot table for all threads. The request fails if the owner
     // has closed the store, which is harmless.
-    this.#cache.onHotTable = ({ metadata }) => {
-      owner.send({ kind: "hot", part: metadata.id }).catch(() => {});
+    this.#cache.onHotTable = (tableId) => {
+      owner.send({ kind: "hot", part: tableId }).catch(() => {});
     };
     this.#values = new ValueFiles(
       (id) => openCached(nodeFileSystem, getValueFilePath(this.#dir, id), "read"),

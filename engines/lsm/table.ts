@@ -199,7 +199,7 @@ export class Table implements CacheOwner {
   requestImage(): void {
     if (Number.isNaN(this.#blocksRead)) return;
     this.#blocksRead = Number.POSITIVE_INFINITY;
-    this.#cache.onHotTable(this);
+    this.#cache.onHotTable(this.metadata.id);
   }
 
   /** Marks the table as not eligible for an image, so that no further image is requested. */
@@ -298,7 +298,7 @@ export class Table implements CacheOwner {
   countRead(): void {
     const wasHot = this.isHot;
     this.#blocksRead++;
-    if (this.isHot && !wasHot) this.#cache.onHotTable(this);
+    if (this.isHot && !wasHot) this.#cache.onHotTable(this.metadata.id);
   }
 }
 

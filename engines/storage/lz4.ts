@@ -277,7 +277,7 @@ export function compressBlock(block: Uint8Array): Uint8Array {
 }
 
 /**
- * Decompresses `packed[start..end)`, which begins with the uncompressed length (u32, little-endian).
+ * Decompresses `packed[start..end)`, which starts with the decoded length (u32, little-endian).
  * Returns undefined if the input is invalid. The result is valid until the next call to a function
  * of this module.
  */

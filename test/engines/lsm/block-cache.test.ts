@@ -90,6 +90,55 @@ describe("the block cache", () => {
   });
 });
 
+describe("a full block cache", () => {
+  const BLOCKS = 50;
+  const MISSES_PER_ADMISSION = 16;
+  const createBlock = (slot: number) => new Uint8Array(1030 + (slot % 50)).fill(slot);
+
+  /** Returns a function that reads a block through the cache, and returns whether it was a hit. */
+  function createReader(buffers = new Set<ArrayBufferLike>()): (slot: number) => boolean {
+    const cache = new BlockCache(BLOCKS * (1088 + OVERHEAD_BYTES));
+    const items = new Map<number, CachedItem<Uint8Array>>();
+    const owner = { evict: (slot: number) => void items.delete(slot) };
+    return (slot) => {
+      const cached = items.get(slot);
+      if (cached !== undefined) {
+        cached.wasUsed = true;
+        if (Buffer.compare(cached.content, createBlock(slot)) !== 0) expect.fail(`block ${slot}`);
+        return true;
+      }
+      const item = cache.offerBlock(createBlock(slot), owner, slot);
+      if (item !== undefined) items.set(slot, item);
+      if (item !== undefined) buffers.add(item.content.buffer);
+      return false;
+    };
+  }
+
+  it("allocates no more buffers for blocks of similar lengths", () => {
+    const buffers = new Set<ArrayBufferLike>();
+    const read = createReader(buffers);
+    const random = createXorshift(3);
+    for (let step = 0; step < 20_000; step++) read(random(250));
+    expect(buffers.size).toBe(BLOCKS);
+  });
+
+  it("keeps most of its blocks while many others are read once", () => {
+    const read = createReader();
+    const slots = Array.from({ length: BLOCKS }, (_, slot) => slot);
+    slots.forEach(read);
+    for (let slot = BLOCKS; slot < BLOCKS + 10 * MISSES_PER_ADMISSION; slot++) read(slot);
+    expect(slots.toReversed().filter(read)).toHaveLength(BLOCKS - 10);
+  });
+
+  it("admits a new working set, even one that is read in a loop", () => {
+    const read = createReader();
+    for (let slot = 0; slot < BLOCKS; slot++) read(slot);
+    const slots = Array.from({ length: 2 * MISSES_PER_ADMISSION }, (_, i) => 100 + i);
+    for (let round = 0; round < 200; round++) slots.forEach(read);
+    expect(slots.every(read)).toBe(true);
+  });
+});
+
 describe("tables that share a block cache", () => {
   it("charge it for blocks, indexes and filters, and read correctly despite evictions", () => {
     const fileSystem = new MemoryFileSystem();
@@ -119,7 +168,9 @@ describe("tables that share a block cache", () => {
       const { filterLength } = tables[0]!.metadata;
       const mapBytes = filterLength + tables[0]!.loadIndexAndFilter().index.memoryBytes;
       const oneTableBytes = mapBytes + 8 * 300;
-      expect(peakBytes).toBeLessThanOrEqual(Math.max(capacityBytes, oneTableBytes + OVERHEAD_BYTES));
+      expect(peakBytes).toBeLessThanOrEqual(
+        Math.max(capacityBytes, oneTableBytes + OVERHEAD_BYTES),
+      );
       if (capacityBytes === 1_000_000) {
         expect(peakBytes).toBeGreaterThan(3 * mapBytes);
         expect(cache.misses, "each block is read once").toBe(
