@@ -20,7 +20,7 @@ export interface BenchmarkProgram {
   readonly canPace: boolean;
 }
 
-const DB_BENCH = "db_bench";
+export const DB_BENCH = "db_bench";
 
 /** Returns the db_bench on the PATH, or undefined if it is missing or cannot be run. */
 export function findDbBench(): BenchmarkProgram | undefined {

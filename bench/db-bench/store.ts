@@ -24,9 +24,9 @@ import type { ExternalStore, StoreRun, SuiteSettings } from "../run/suite.ts";
 import { MemoryGroup } from "../system/memory-group.ts";
 import { ProgramMonitor } from "./monitor.ts";
 import { DbBenchOutput, DbBenchProgress, type NativeReport } from "./output.ts";
-import { isPaced, toPacedRow } from "./pacing.ts";
+import { isPaced, PACING_ADVICE, toPacedRow } from "./pacing.ts";
 import { type PlannedBenchmark, type PlannedProcess, planDbBench } from "./plan.ts";
-import { type BenchmarkProgram, runProgram } from "./program.ts";
+import { type BenchmarkProgram, DB_BENCH, runProgram } from "./program.ts";
 import { buildNativeRow } from "./row.ts";
 
 interface DbBenchStoreOptions {
@@ -58,6 +58,11 @@ export class DbBenchStore implements ExternalStore {
     if (waitForCompactions) return "it cannot make its writes wait for compactions";
     if (offer.kind === "closed") {
       return offer.thinkMs === undefined ? undefined : "it does not support think time";
+    }
+    const { canPace, name } = this.#options.program;
+    if (!canPace) {
+      const reason = "it does not support open-loop load";
+      return name === DB_BENCH ? reason : `${reason}; ${PACING_ADVICE}`;
     }
     const isFixed = offer.arrivals === "constant" && offer.change === undefined && clients === 1;
     return isFixed

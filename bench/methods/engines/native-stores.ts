@@ -3,7 +3,6 @@
 
 import { findDbBenchmark } from "../../../workloads/db-bench/benchmarks.ts";
 import { OperationKind } from "../../../workloads/workload.ts";
-import { PACING_ADVICE, RATE_FLAG } from "../../db-bench/pacing.ts";
 import {
   type BenchmarkProgram,
   findDbBench,
@@ -21,7 +20,6 @@ export interface NativeSpec {
   readonly dbBench?: true;
   readonly dbBenchCache?: string;
   readonly rival: readonly string[];
-  readonly rate?: string;
 }
 
 interface NativeStores {
@@ -42,7 +40,7 @@ export function isDbBenchRequested(spec: NativeSpec): boolean {
 
 /**
  * Finds the programs for `--db-bench` and `--rival`. Throws UsageError for incompatible flags, and
- * for a program that does not respond or cannot run at the requested rate.
+ * for a rival program that does not respond.
  *
  * @param engines the engines in the same comparison, whose names a rival must not reuse
  */
@@ -60,21 +58,11 @@ export function findNativeStores(
   const dbBench = isDbBenchRequested(spec)
     ? findDbBenchStores(spec)
     : { stores: [], skipped: [], programs: [] };
-  if (spec.rate !== undefined && dbBench.programs.length > 0) {
-    throw new UsageError(
-      "db_bench cannot time operations from their intended start, as --rate requires; remove " +
-        "--db-bench and --db-bench-cache, and use the rival rocksdb-native (docs/guides/rivals.md)",
-    );
-  }
   const taken = [NAME, ...[...engines, ...dbBench.stores].map(({ name }) => name)];
   const rivals = spec.rival.map((command) => {
     const program = findRival(command);
     if (typeof program === "string") throw new UsageError(`--rival "${command}" ${program}`);
-    if (spec.rate === undefined || program.canPace) return program;
-    const problem = `its --version does not print "Supports: ${RATE_FLAG}"`;
-    throw new UsageError(
-      `--rival "${command}" cannot run at a fixed rate: ${problem}; ${PACING_ADVICE}`,
-    );
+    return program;
   });
   return {
     stores: [...dbBench.stores, ...nameRivals(rivals, taken)],

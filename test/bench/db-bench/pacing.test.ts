@@ -48,10 +48,10 @@ describe("a rival at a fixed rate", () => {
     expect(out).toMatch(/^mock .* 1\.50.µs +2\.00.µs +900.µs$/m);
   });
 
-  test("is refused before any benchmark unless its version lists the flag", async () => {
-    const { exit, out, err } = await compare("plain");
-    expect({ exit, out }).toEqual({ exit: 64, out: "" });
-    expect(err).toMatch(/cannot run at a fixed rate: .*; rebuild an included rival/);
+  test("is skipped unless its version lists the flag", async () => {
+    const { exit, err } = await compare("plain", "--benchmarks", "fillseq");
+    expect(exit).toBe(0);
+    expect(err).toMatch(/skipping engine mock: .* open-loop load; rebuild an included rival/);
   });
 
   test("is killed and gets no row if it ignores the rate", async () => {

@@ -171,15 +171,17 @@ describe("a fake db_bench", () => {
     expect(fs.readdirSync(dir)).toEqual([]);
   });
 
-  test("rejects invalid flags, and a fixed rate", async () => {
+  test("rejects invalid flags, and is skipped under open-loop load", async () => {
     const wrong = await cli(...buildArgs("--db-bench", "--suite", "ycsb"));
     expect(wrong).toMatchObject({ exit: 64 });
     expect(wrong.err).toContain("--db-bench requires --suite db_bench");
     expect((await cli(...buildArgs("--db-bench-cache", "big"))).exit).toBe(64);
     const open = ["--db-bench", "--benchmarks", "fillseq", "--rate", "100000"];
-    const { exit, err } = await cli(...buildArgs(...open));
-    expect({ exit, calls: fake.calls() }).toEqual({ exit: 64, calls: [] });
-    expect(err).toContain("db_bench cannot time operations from their intended start");
+    const { result, exit } = await compare(...open);
+    expect(exit).toBe(0);
+    expect(result.skipped).toEqual([
+      { engine: "db_bench", reason: "it does not support open-loop load" },
+    ]);
   });
 });
 
