@@ -6,7 +6,7 @@
 //    compaction.
 //  - Paced: level 0 has at least SLOW_TABLES tables and more than the policy leaves there, or about
 //    a third of the spare space (the disk space allowed for unmerged data) is used. Each step of
-//    the compaction then admits writes up to a fraction of the bytes that it has merged.
+//    a compaction or a flush then admits writes up to a fraction of the bytes it has processed.
 //
 // Pacing needs no clock and no estimated rate: writers proceed in small steps, as the compaction
 // does. So many writes wait briefly, instead of a few waiting for a long time. The fraction falls
@@ -84,7 +84,7 @@ export class BackPressure {
     this.#updateFree();
   }
 
-  /** Admits more writes, in proportion to the bytes that the compaction has processed. */
+  /** Admits more writes, in proportion to the bytes that a job has processed. */
   credit(bytes: number): void {
     if (this.#mode === "paced")
       this.#creditBytes = Math.min(bytes, this.#creditBytes + bytes * this.#pace);

@@ -58,7 +58,7 @@ export interface CompactorDeps {
   readonly background: Background;
   /**
    * Called with 0 when a flush or a compaction was installed, and with the number of bytes
-   * processed after each compaction step.
+   * processed after each of their steps.
    */
   readonly onProgress: (bytes: number) => void;
   readonly onFailure: (error: EngineError) => void;
@@ -306,7 +306,8 @@ export class Compactor {
     const event = this.#beginEvent("flush", `${memtable.keyCount} keys`);
     let result: JobResult | undefined;
     try {
-      result = await background.run(job, () => {});
+      // A flush interrupts the compaction on its thread, so paced writers must follow its steps.
+      result = await background.run(job, this.#deps.onProgress);
       tree.installFlush(memtable, result.tables[0]!);
       this.bytesWritten.table += result.bytesWritten;
       this.#mergesSinceFlush = 0;

@@ -129,7 +129,7 @@ async function processJob({ number, job }: JobRequest): Promise<number> {
       unreportedBytes += step.value;
       // Paced writers proceed with each report (back-pressure.ts), and no writer waits while jobs
       // are throttled.
-      if (bytes >= YIELD_BYTES || (job.kind === "compaction" && pace[0] === Pace.full)) {
+      if (bytes >= YIELD_BYTES || (job.kind !== "unpack" && pace[0] === Pace.full)) {
         if (unreportedBytes > 0) sendReport({ kind: "progress", number, bytes: unreportedBytes });
         unreportedBytes = 0;
       }
