@@ -74,6 +74,11 @@ export class BackPressure {
     return this.#waiting.length > 0;
   }
 
+  /** Whether the backlog is large enough to pace writes while a compaction runs. */
+  get isBehind(): boolean {
+    return this.#pace < 1;
+  }
+
   /** Recomputes the mode and the pace from the current backlog of background work. */
   update({ level0Tables, spareUsage, isCompacting }: PressureGauges): void {
     const { from, to } = PACED_SPARE_USAGE;

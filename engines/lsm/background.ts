@@ -59,7 +59,9 @@ export interface Background {
   setPace(pace: Pace): void;
   /** Stops the threads that have no job, to free their memory. A later job starts them again. */
   stopIdleThreads(): Promise<void>;
-  /** Called when a worker thread was stopped because it had no job for `IDLE_MS`. */
+  /** Whether compactions lag so much that they may take a core from the store's own thread. */
+  isBehind: boolean;
+  /** Called when worker threads have had no job for `IDLE_MS`, and no flush is nearly due. */
   onIdle: () => void;
   /** The heaps and buffers of the threads, as of their last jobs. */
   readonly memoryBytes: number;
@@ -75,6 +77,7 @@ export class InlineBackground implements Background {
   readonly #fileSystem: FileSystem;
   #isClosed = false;
   onIdle = (): void => {};
+  isBehind = false;
   readonly memoryBytes = 0;
 
   constructor(fileSystem: FileSystem) {
@@ -145,7 +148,7 @@ function hasSpaceForThread(): boolean {
 }
 
 /**
- * A thread without a job for this long is stopped. Restarting one and compiling its code again
+ * Threads without a job for this long are stopped. Restarting one and compiling its code again
  * takes a few percent of this time.
  */
 const IDLE_MS = 10_000;
@@ -164,7 +167,8 @@ interface PendingJob {
 // the first flush is due; a compaction on that thread pauses between its steps to let a flush run.
 // The second thread is started on demand, and runs compactions, or parts of one, when the first
 // thread is busier. While jobs are throttled (`Pace.spread`), only the first thread is used.
-// The same holds on two cores while the store's own thread is busy, which a third would preempt.
+// The same holds on two cores while the store's own thread is busy, which a third would preempt,
+// unless compactions are behind.
 
 export class WorkerBackground implements Background {
   readonly #pace = new Int32Array(new SharedArrayBuffer(4));
@@ -172,17 +176,13 @@ export class WorkerBackground implements Background {
   readonly #load = new EventLoopLoad();
   readonly #inline = new InlineBackground(nodeFileSystem);
   readonly #threads: readonly [JobThread, JobThread] = [
-    new JobThread(
-      this.#pace,
-      (job, onProgress) => this.#runInline(job, onProgress),
-      () => this.onIdle(),
-    ),
-    new JobThread(
-      this.#pace,
-      (job, onProgress) => this.#threads[0].run(job, onProgress),
-      () => {},
-    ),
+    new JobThread(this.#pace, (job, onProgress) => this.#runInline(job, onProgress)),
+    new JobThread(this.#pace, (job, onProgress) => this.#threads[0].run(job, onProgress)),
   ];
+  #jobCount = 0;
+  #isClosed = false;
+  #cancelIdleTimer = (): void => {};
+  isBehind = false;
   onIdle = (): void => {};
 
   get memoryBytes(): number {
@@ -191,13 +191,23 @@ export class WorkerBackground implements Background {
 
   run(job: Job, onProgress: (bytes: number) => void): Promise<JobResult> {
     const [first, second] = this.#threads;
-    const hasFreeCore = this.#hasThreeCores || this.#load.measure() < BUSY_LOAD;
-    const mayUseSecond = job.kind === "compaction" && this.#pace[0] === Pace.full && hasFreeCore;
+    const isCoreFree = this.#hasThreeCores || this.#load.measure() < BUSY_LOAD;
+    const mayUseSecond =
+      job.kind === "compaction" && this.#pace[0] === Pace.full && (isCoreFree || this.isBehind);
     const thread = mayUseSecond && first.jobCount > second.jobCount ? second : first;
-    return thread.run(job, onProgress);
+    this.#cancelIdleTimer();
+    this.#jobCount++;
+    return thread.run(job, onProgress).finally(() => {
+      if (--this.#jobCount > 0 || this.#isClosed) return;
+      this.#cancelIdleTimer = startBackgroundTimer(IDLE_MS, () => {
+        void this.stopIdleThreads();
+        this.onIdle();
+      });
+    });
   }
 
   prepare(): void {
+    this.#cancelIdleTimer();
     this.#threads[0].prepare();
   }
 
@@ -206,10 +216,14 @@ export class WorkerBackground implements Background {
   }
 
   async stopIdleThreads(): Promise<void> {
+    // I5: there may be no address space to start a thread again.
+    if (isAddressSpaceScarce) return;
     await Promise.all(this.#threads.map((thread) => thread.stopIfIdle()));
   }
 
   async close(): Promise<void> {
+    this.#isClosed = true;
+    this.#cancelIdleTimer();
     await Promise.all([this.#inline, ...this.#threads].map((runner) => runner.close()));
   }
 
@@ -229,7 +243,6 @@ export class WorkerBackground implements Background {
 class JobThread {
   readonly #pace: Int32Array;
   readonly #fallback: Background["run"];
-  readonly #onIdle: () => void;
   #worker: Worker | undefined;
   #hasLoaded = false;
   /** Whether the thread cannot start, so that `fallback` runs the jobs (I5). */
@@ -239,13 +252,11 @@ class JobThread {
   #loaded: Promise<void> = Promise.resolve();
   readonly #pending = new Map<number, PendingJob>();
   #lastNumber = 0;
-  #cancelIdleTimer = (): void => {};
   /** Resolves when all threads that were stopped have exited. */
   #stopped: Promise<unknown> = Promise.resolve();
   memoryBytes = 0;
 
-  constructor(pace: Int32Array, fallback: Background["run"], onIdle: () => void) {
-    this.#onIdle = onIdle;
+  constructor(pace: Int32Array, fallback: Background["run"]) {
     this.#fallback = fallback;
     this.#pace = pace;
   }
@@ -257,7 +268,6 @@ class JobThread {
   run(job: Job, onProgress: (bytes: number) => void): Promise<JobResult> {
     if (this.#isClosed) return Promise.reject(createClosedError());
     this.prepare();
-    this.#cancelIdleTimer();
     if (this.#isUnavailable) return this.#fallback(job, onProgress);
     this.#worker!.ref();
     const request: JobRequest = { number: ++this.#lastNumber, job };
@@ -268,7 +278,6 @@ class JobThread {
   }
 
   prepare(): void {
-    if (this.#pending.size === 0) this.#startIdleTimer();
     if (this.#worker !== undefined) return;
     this.#isUnavailable ||= !hasSpaceForThread();
     if (!this.#isUnavailable) this.#worker = this.#start();
@@ -276,7 +285,6 @@ class JobThread {
 
   async stopIfIdle(): Promise<void> {
     if (this.#hasLoaded && this.#pending.size === 0 && !this.#isClosed) {
-      this.#cancelIdleTimer();
       this.#stopped = Promise.all([this.#stopped, terminate(this.#worker!).then(trimCHeap)]);
       this.#forgetWorker();
     }
@@ -285,7 +293,6 @@ class JobThread {
 
   async close(): Promise<void> {
     this.#isClosed = true;
-    this.#cancelIdleTimer();
     if (this.#worker !== undefined) {
       this.#worker.ref();
       await this.#loaded;
@@ -297,15 +304,6 @@ class JobThread {
     this.#worker = undefined;
     this.#hasLoaded = false;
     this.memoryBytes = 0;
-  }
-
-  #startIdleTimer(): void {
-    this.#cancelIdleTimer();
-    if (this.#isClosed) return;
-    this.#cancelIdleTimer = startBackgroundTimer(IDLE_MS, () => {
-      void this.stopIfIdle();
-      this.#onIdle();
-    });
   }
 
   #start(): Worker {
@@ -346,10 +344,7 @@ class JobThread {
       return;
     }
     this.#pending.delete(report.number);
-    if (this.#pending.size === 0) {
-      this.#worker?.unref();
-      this.#startIdleTimer();
-    }
+    if (this.#pending.size === 0) this.#worker?.unref();
     if (report.kind === "done") {
       this.memoryBytes = report.memoryBytes;
       pending.resolve(report.result);

@@ -54,7 +54,7 @@ export class BlockCache {
   readonly #free: number[] = [];
   #clockHand = 0;
   #usedBytes = 0;
-  #missesWhileFull = 0;
+  #randomState = 1;
   hits = 0;
   misses = 0;
   /** If other threads also read the store, blocks are kept in this shared cache instead. */
@@ -99,10 +99,8 @@ export class BlockCache {
     const { length } = block;
     const bufferBytes = roundUpToSizeClass(length);
     const usedBytesMax = this.#capacityBytes - bufferBytes - OVERHEAD_BYTES;
-    if (this.#usedBytes > usedBytesMax) {
-      if (usedBytesMax < 0 || ++this.#missesWhileFull < MISSES_PER_ADMISSION) return undefined;
-      this.#missesWhileFull = 0;
-    }
+    const isFull = this.#usedBytes > usedBytesMax;
+    if (isFull && (usedBytesMax < 0 || !this.#sampleMiss())) return undefined;
     let buffer: ArrayBufferLike | undefined;
     while (this.#usedBytes > usedBytesMax) {
       const { content, chargeBytes } = this.#evictOne();
@@ -127,6 +125,15 @@ export class BlockCache {
     item.ringIndex = -1;
     this.#usedBytes -= item.chargeBytes;
     assert(this.#usedBytes >= 0, "I1: the used bytes of the cache must not be negative");
+  }
+
+  /**
+   * Samples with a linear congruential generator (constants from Numerical Recipes). A fixed
+   * interval could skip a block forever if the reads have the same period.
+   */
+  #sampleMiss(): boolean {
+    this.#randomState = (Math.imul(this.#randomState, 1_664_525) + 1_013_904_223) | 0;
+    return this.#randomState >>> 0 < 2 ** 32 / MISSES_PER_ADMISSION;
   }
 
   #evictOne(): CachedItem<unknown> {

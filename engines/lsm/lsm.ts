@@ -283,7 +283,7 @@ class Lsm implements Engine {
     if (!this.#tree.active.isEmpty) this.#rotateMemtable(0);
     await this.#compactor.flushAll();
     await this.#compactor.compactAll();
-    // No job is due until an entire memtable has been written.
+    // The next flush is an entire memtable away.
     await this.#background.stopIdleThreads();
     this.#tree.releaseSpareMemory();
   }
@@ -465,6 +465,7 @@ class Lsm implements Engine {
       spareUsage: computeSpareUsage(this.#tree.version, this.#settings),
       isCompacting: this.#compactor.isCompacting,
     });
+    this.#background.isBehind = this.#pressure.isBehind;
   }
 
   /**

@@ -21,5 +21,10 @@ export function releaseShared(sizeBytes: number): void {
 /** Makes V8 start an incremental collection of this thread's entire heap. */
 export function requestGarbageCollection(): void {
   droppedBytes = 0;
-  void new ArrayBuffer(GC_TRIGGER_BYTES + 1024 * 1024);
+  try {
+    void new ArrayBuffer(GC_TRIGGER_BYTES + 1024 * 1024);
+  } catch (error) {
+    // Under `ulimit -v` the allocation can fail. The request is only a hint.
+    if (!(error instanceof RangeError)) throw error;
+  }
 }

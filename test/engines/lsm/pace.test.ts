@@ -3,6 +3,7 @@
 
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import type { Engine } from "../../../engines/engine.ts";
+import { BackPressure } from "../../../engines/lsm/back-pressure.ts";
 import { WorkerBackground } from "../../../engines/lsm/background.ts";
 import { Pace } from "../../../engines/lsm/job.ts";
 import { nodeFileSystem, yieldToEventLoop } from "../../../engines/storage/machine.ts";
@@ -74,5 +75,19 @@ describe("the pace of lsm background work", () => {
       expect(pace()).toBe(Pace.full);
       await done;
     });
+  });
+});
+
+it("a flush gives paced writers credit for each of its steps", async () => {
+  const credit = vi.spyOn(BackPressure.prototype, "credit");
+  onTestFinished(() => credit.mockRestore());
+  await inTempDir(async (dir) => {
+    const settings = { memtableBytes: 2 ** 20 };
+    const options = { dir, background: "worker", cacheBytes: 2 ** 22, settings } as const;
+    const engine = await openTinyLsm(nodeFileSystem, options);
+    for (let i = 0; i < 1100; i++) await engine.put(bytes(`key ${i}`), VALUE);
+    while (engine.stats().bytesWritten!.table === 0) await yieldToEventLoop();
+    expect(credit.mock.calls.length, "about one step per 64 KiB").toBeGreaterThanOrEqual(14);
+    await engine.close();
   });
 });
