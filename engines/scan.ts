@@ -6,7 +6,7 @@
 
 import assert from "node:assert";
 import type { ScanChunk, ScanOptions } from "./engine.ts";
-import { copyBytes } from "./storage/copy-bytes.ts";
+import { copyBytes } from "./storage/record.ts";
 
 /**
  * The lower and upper bound of a scan. If both `gt` and `gte` (or `lt` and `lte`) are given, the

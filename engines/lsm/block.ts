@@ -16,8 +16,8 @@
 // parse error is a bug.
 
 import assert from "node:assert";
-import { copyBytes } from "../storage/copy-bytes.ts";
 import { compareRanges } from "../storage/keys.ts";
+import { copyBytes } from "../storage/record.ts";
 import { readLongVarint, VARINT_BYTES_MAX, varintBytes, writeVarint } from "../storage/varint.ts";
 
 export const RESTART_INTERVAL = 16;

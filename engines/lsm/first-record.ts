@@ -15,9 +15,8 @@
 import assert from "node:assert";
 import type { Cursor, ScanChunk, ScanOptions } from "../engine.ts";
 import { EngineError } from "../errors.ts";
-import { copyBytes } from "../storage/copy-bytes.ts";
 import { compareKeys, compareRanges } from "../storage/keys.ts";
-import { ReadPool } from "../storage/record.ts";
+import { copyBytes, ReadPool } from "../storage/record.ts";
 import { VarintReader } from "../storage/varint.ts";
 import { BlockSeeker, readBlockUint32 } from "./block.ts";
 import type { Memtable } from "./memtable.ts";

@@ -12,7 +12,7 @@
 
 import assert from "node:assert";
 import type { ScanChunk } from "../engine.ts";
-import { copyBytes } from "../storage/copy-bytes.ts";
+import { copyBytes } from "../storage/record.ts";
 import type { EntryRun } from "./entry-run.ts";
 
 /** This many values of a block are copied individually first, which is cheaper for short scans. */

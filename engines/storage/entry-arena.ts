@@ -21,9 +21,8 @@
 //      not enough (ABA): they can change and return to their old values between two loads.
 
 import assert from "node:assert";
-import { copyBytes } from "./copy-bytes.ts";
 import { compareRanges, type KeySource } from "./keys.ts";
-import { toShared } from "./record.ts";
+import { copyBytes, toShared } from "./record.ts";
 import { isUnchanged } from "./seqlock.ts";
 
 /** Announces a page to the reader threads, once the arena is in shared memory. */

@@ -8,8 +8,8 @@
 // Invariant: no data in the WebAssembly memory outlives a call, except its result.
 
 import { compressSync } from "lz4-napi";
-import { copyBytes } from "./copy-bytes.ts";
 import { decodeLz4 } from "./plain-lz4.ts";
+import { copyBytes } from "./record.ts";
 import {
   ABOVE,
   ADD,

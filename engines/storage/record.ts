@@ -20,7 +20,6 @@ import { endianness } from "node:os";
 import { checkBytes } from "../check-bytes.ts";
 import { type Capabilities, KEY_BYTES_MAX } from "../engine.ts";
 import { EngineError } from "../errors.ts";
-import { copyBytes } from "./copy-bytes.ts";
 import type { File } from "./filesystem.ts";
 import { hash32, RunningHash32 } from "./xxhash.ts";
 
@@ -533,4 +532,30 @@ function mix(hash: number, word: number): number {
   hash ^= word;
   hash = (hash << 13) | (hash >>> 19);
   return (Math.imul(hash, 5) + 0xe6546b64) | 0;
+}
+
+// Byte ranges are copied between arrays without creating a view for each range.
+
+/** For shorter ranges, a loop is faster than a call into the runtime. */
+const CALL_BYTES_MIN = 40;
+
+/** `Buffer.prototype.copy` accepts any Uint8Array (`copyImpl` in Node's lib/buffer.js). */
+const bufferCopy: (
+  this: Uint8Array,
+  to: Uint8Array,
+  at: number,
+  start: number,
+  end: number,
+) => number = Buffer.prototype.copy;
+
+/** Copies `length` bytes from `from[start]` to `to[at]`. */
+export function copyBytes(
+  from: Uint8Array,
+  start: number,
+  length: number,
+  to: Uint8Array,
+  at: number,
+): void {
+  if (length >= CALL_BYTES_MIN) bufferCopy.call(from, to, at, start, start + length);
+  else for (let i = 0; i < length; i++) to[at + i] = from[start + i]!;
 }

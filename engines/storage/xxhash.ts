@@ -10,7 +10,6 @@
 
 import { createRequire } from "node:module";
 import path from "node:path";
-import { copyBytes } from "./copy-bytes.ts";
 import { nodeFileSystem } from "./machine.ts";
 import { plainXxhash, type XxhashBinary } from "./plain-xxhash.ts";
 import { tryWasm } from "./wasm.ts";
@@ -54,7 +53,7 @@ export function hash32(bytes: Uint8Array, seed: number): number {
 /** Like `hash32`, for `bytes[start..end)`; creating a view of the range would take longer. */
 export function hashRange32(bytes: Uint8Array, start: number, end: number, seed: number): number {
   reserve(end - start);
-  copyBytes(bytes, start, end - start, memory, 0);
+  Buffer.prototype.copy.call(bytes, memory, 0, start, end);
   return xxh32(0, end - start, seed) >>> 0;
 }
 
