@@ -23,7 +23,7 @@ const HISTOGRAM = /^Nanoseconds of (response|service|lateness):(.*)$/;
 /** With at most 15 digits, a number is a safe integer. */
 const CELL = /^(\d{1,15}):(\d{1,15})$/;
 
-/** What a program has printed about the pacing of one benchmark; times are in nanoseconds. */
+/** The pacing that a program has reported for one benchmark. Times are in nanoseconds. */
 export interface NativePacing {
   ratePerSec?: number;
   response?: Histogram;
@@ -31,7 +31,7 @@ export interface NativePacing {
   lateness?: Histogram;
 }
 
-/** As with our engines, scans, batches, compactions and the untimed fill run at full speed. */
+/** Scans, batches, compactions and the untimed fill run at full speed, as in our engines. */
 export function isPaced(benchmark: DbBenchmark | undefined): boolean {
   return benchmark?.shape === "operations";
 }
