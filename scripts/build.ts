@@ -2,7 +2,8 @@
 //
 //  1. Empty the output folder.
 //  2. Let tsc emit .js and .d.ts, which also rewrites `.ts` in import paths.
-//  3. Copy other files (style sheets, property files) to the same relative path in dist/.
+//  3. Copy other files (style sheets, property files) to the same relative path in dist/, and
+//     record the hash of the source.
 //  4. Rewrite `new URL("./x.ts", import.meta.url)`, which tsc leaves alone, to `.js`.
 //  5. Check that every such URL names a file in dist/, that no other source path is left, and that
 //     the CLI entry point is executable.
@@ -21,6 +22,7 @@ import {
 } from "node:fs";
 import { dirname, extname, join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
+import { hashSource, SOURCE_HASH_FILE } from "../bench/system/source-hash.ts";
 import { findModuleUrls, findSourcePaths, rewriteModuleUrls } from "./module-urls.ts";
 
 const ROOT = fileURLToPath(new URL("..", import.meta.url));
@@ -97,6 +99,7 @@ function main(): void {
   compile(out);
   trimManifest(join(out, "package.json"));
   copyAssets(out);
+  writeFileSync(join(out, SOURCE_HASH_FILE), `${hashSource(ROOT)}\n`);
   for (const file of listFilesRecursively(out)) if (file.endsWith(".js")) rewriteAndCheckUrls(file);
 
   const command = join(out, CLI_ENTRY_POINT);

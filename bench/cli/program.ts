@@ -370,7 +370,7 @@ const COMMON_FLAGS: Readonly<Record<string, readonly string[]>> = {
   ],
   run: [
     ...["--out", "--repeat", "--store", "--dry-run", "--keep", "--live", "--agents"],
-    ...["--allow-commands", "--save", "--list", "--json"],
+    ...["--allow-commands", "--shard", "--merge", "--dir", "--save", "--list", "--json"],
   ],
   sim: [
     ...["--seed", "--seeds", "--scenario", "--minutes", "--plant", "--histories", "--out"],

@@ -101,6 +101,11 @@ const IN_MEMORY: ReadonlySet<string> = new Set(["tmpfs", "ramfs"]);
  * nothing.
  */
 const OVERLAYS: ReadonlySet<string> = new Set(["overlay", "fuse.fuse-overlayfs"]);
+/** The types of network and cluster file systems, as /proc/self/mounts names them. */
+const NETWORK: ReadonlySet<string> = new Set([
+  ...["nfs", "nfs4", "cifs", "smb3", "9p", "afs", "ceph", "lustre", "gpfs", "beegfs", "panfs"],
+  ...["wekafs", "fuse.sshfs", "fuse.glusterfs", "fuse.ceph-fuse", "fuse.juicefs", "fuse.s3fs"],
+]);
 const CLOCK_STEP_MAX_NS = 1000;
 
 /** Returns one warning for each reason to distrust the results. */
@@ -163,12 +168,31 @@ function checkFileSystem({ fileSystem }: MachineInfo): DoctorCheck {
       "mount a volume in the container (-v ringbench:/data), and select it with --dir",
     );
   }
+  if (NETWORK.has(fileSystem)) return createNetworkCheck(fileSystem);
   if (!IN_MEMORY.has(fileSystem)) return createGoodCheck("file system", fileSystem);
   return createPoorCheck(
     "file system",
     `the data is on ${fileSystem}, which is in memory: durability levels have no effect there`,
     "use --dir to select a directory on a disk; list the file systems with: df -hT",
   );
+}
+
+function createNetworkCheck(fileSystem: string): DoctorCheck {
+  return createPoorCheck(
+    "file system",
+    `the data is on ${fileSystem}, a network file system: the runs measure the network and its ` +
+      "other users",
+    NETWORK_FIX,
+  );
+}
+
+const NETWORK_FIX = "use --dir to select a directory on a local disk";
+
+/** Returns a warning if the directory is on a network file system. */
+export function findNetworkWarning(dataDir: string): string | undefined {
+  const fileSystem = findFileSystemType(dataDir) ?? "";
+  if (!NETWORK.has(fileSystem)) return undefined;
+  return `${createNetworkCheck(fileSystem).found}; ${NETWORK_FIX}`;
 }
 
 function checkClock({ clockStepNs }: MachineInfo): DoctorCheck {

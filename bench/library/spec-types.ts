@@ -12,6 +12,8 @@ export interface ExperimentSpec extends PartsSettings {
   readonly gate?: readonly string[] | undefined;
   /** Claims to evaluate against the results of the experiment (docs/guides/claims.md). */
   readonly claims?: OneOrMore<string | ClaimsSettings> | undefined;
+  /** Settings whose values are never compared, so that more shards can share the work. */
+  readonly split?: OneOrMore<string> | undefined;
   /** Determines the order of the runs, and all random choices in them. Default: 1. */
   readonly seed?: number | string | undefined;
   /** Several experiments in one report. Each part inherits the top-level settings. */

@@ -25,6 +25,7 @@ export interface ResultInputs {
   readonly finishedAtMs?: number;
   /** The invocations that contributed rows, if the run was interrupted and resumed. */
   readonly sessions?: Result["sessions"];
+  readonly merge?: Result["merge"];
   /** The command-line arguments. */
   readonly argv: readonly string[];
   readonly seed: number;
@@ -58,6 +59,7 @@ export function makeResult(inputs: ResultInputs): Result {
     startedAt: new Date(inputs.startedAtMs).toISOString(),
     finishedAt: new Date(inputs.finishedAtMs ?? wallClockMs()).toISOString(),
     ...(inputs.sessions && { sessions: inputs.sessions }),
+    ...(inputs.merge && { merge: inputs.merge }),
     partial: inputs.partial,
     command: ["ringbench", ...inputs.argv.map(redactPasswords)],
     seed: inputs.seed,

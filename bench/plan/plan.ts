@@ -40,6 +40,8 @@ import type { PlannedRun } from "./planned-run.ts";
 export interface ExperimentRun extends PlannedRun {
   /** Settings in which the run differs from others; equal for its repeats. */
   readonly factors: Factors;
+  /** The factors that the experiment is split by (blocks.ts). Absent in virtual time. */
+  readonly split?: Factors;
   /**
    * Parameters of the search for the highest rate, which starts at the rate of the load model
    * (`offer`).

@@ -14,7 +14,7 @@ type RunOfPart = PlannedRun & { readonly factors: Readonly<Record<string, unknow
  * `parts` are its sub-experiments, and `gate` lists the metrics that the regression gate checks.
  */
 export function buildRecordedExperiment(
-  { title, seed, gate, claims, parts }: Experiment,
+  { title, seed, gate, claims, split, parts }: Experiment,
   runs: readonly RunOfPart[],
 ): RawSettings {
   const named = parts.map(({ name, written }) => {
@@ -27,6 +27,7 @@ export function buildRecordedExperiment(
     seed,
     ...(gate && { gate }),
     ...(claims && { claims: claims.map(({ given }) => given) }),
+    ...(split && { split: split.map(({ name }) => name) }),
     ...(isUndivided ? named[0]![1] : { parts: Object.fromEntries(named) }),
   };
 }

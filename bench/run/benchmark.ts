@@ -73,12 +73,20 @@ export interface PlanDescription {
   readonly details: readonly string[];
 }
 
+/** When and where the rows of a result were measured. */
+export type Provenance = Pick<
+  ResultInputs,
+  "startedAtMs" | "finishedAtMs" | "environment" | "sessions" | "merge"
+>;
+
 type MeasuredFields = "kind" | "title" | "seed" | "config" | "skipped" | "rows" | "partial";
 
 export interface Measurement<Details>
   extends Pick<ResultInputs, MeasuredFields | "choices" | "answer" | "quorumAdvice" | "claims"> {
   /** Warnings in addition to those about the machine. */
   readonly warnings?: readonly string[];
+  /** Present if the rows were measured elsewhere, and only read by this benchmark. */
+  readonly provenance?: Provenance | undefined;
   /** The error that ended the benchmark early. Not set for an interrupt. */
   readonly failure?: unknown;
   /** Method-specific findings that are not part of the result. */

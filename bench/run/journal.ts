@@ -10,6 +10,9 @@
 // that plan. Runs that are in both plans are not repeated. The other runs stay in the file, in case
 // the change is reverted.
 //
+// The plan of a shard also has `shard`, and lists the runs of all shards. It cannot change. Its
+// sessions may be on different machines; attempts.ts decides which rows count.
+//
 // Commands such as `engines` use a temporary journal, which is deleted once their result is
 // complete. Its first line has the `spec` instead of the runs, and only the same spec can resume
 // it:
@@ -31,21 +34,29 @@ import {
 } from "../../engines/storage/filesystem.ts";
 import { RESULT_SCHEMA_VERSION } from "../../reports/model/document.ts";
 import type { Environment, Row } from "../../reports/model/result.ts";
+import { listBlocks, type Shard } from "../plan/blocks.ts";
 import type { ExperimentRun } from "../plan/plan.ts";
 import { type CodeFile, listCodeHashes } from "../plan/user-code.ts";
 import { getRingbenchVersion } from "../system/package-info.ts";
 import { toRedactedJson } from "../system/without-passwords.ts";
+import { isCompleteRow, type JournalEntry, listReusableEntries } from "./attempts.ts";
 
-const JOURNAL_NAME = "runs.jsonl";
+export const JOURNAL_NAME = "runs.jsonl";
 const NEWLINE = 10;
 
 /** The index of a run in an experiment's plan or, in a journal with a spec, the name of a trial. */
 export type TrialKey = number | string;
 
 /** Identifies the benchmark that a journal belongs to. */
-export type JournalPlan =
+export type JournalPlan = (
   | { readonly runs: readonly ExperimentRun[]; readonly spec?: undefined }
-  | { readonly runs?: undefined; readonly spec: object };
+  | { readonly runs?: undefined; readonly spec: object }
+) & {
+  /** Present if only one shard of the runs is measured. `build` is the hash of the source. */
+  readonly shard?: Shard & { readonly build: string };
+  /** For a shard: the hash of this machine's name. */
+  readonly machine?: string;
+};
 
 /** One invocation of a command. */
 export interface JournalSession {
@@ -54,6 +65,8 @@ export interface JournalSession {
   readonly environment: Environment;
   /** The ID of the earlier result that this session reproduces. */
   readonly repeats?: string | undefined;
+  /** For a shard: the hash of the machine's name. */
+  readonly machine?: string | undefined;
 }
 
 interface Origin {
@@ -67,6 +80,8 @@ export class Journal {
   readonly #lock: FolderLock;
   readonly #rows = new Map<TrialKey, readonly Row[]>();
   readonly #origins = new Map<Row, Origin | undefined>();
+  /** The runs that a shard has recorded, in order. Undefined unless this is a shard's journal. */
+  #shard: { readonly runs: readonly ExperimentRun[]; readonly entries: JournalEntry[] } | undefined;
   #sizeBytes = 0;
   /**
    * A changed plan is not written until its first row is, so that a rejected resume leaves the file
@@ -94,7 +109,7 @@ export class Journal {
   static open(
     fileSystem: FileSystem,
     dir: string,
-    { runs = [], spec }: JournalPlan,
+    { runs = [], spec, shard }: JournalPlan,
     code: readonly CodeFile[] = [],
   ): Journal | undefined {
     const name = path.join(dir, JOURNAL_NAME);
@@ -105,16 +120,17 @@ export class Journal {
       const text = isNew ? new Uint8Array() : fileSystem.readFileSync(name);
       const origin = { ringbench: getRingbenchVersion(), schemaVersion: RESULT_SCHEMA_VERSION };
       const files = code.length > 0 && { code };
-      const plan = toRedactedJson({ experiment: 1, ...origin, ...files, runs, spec });
+      const plan = toRedactedJson({ experiment: 1, ...origin, ...files, runs, spec, shard });
       const lines = splitLines(text);
       // A command that was killed before its first row must not block the directory. A command that
       // left a partial result does block it, so that no other command overwrites that result.
       const isBlank = lines.length === 1 && !fileSystem.existsSync(path.join(dir, "result.json"));
       if (isBlank && "spec" in JSON.parse(lines[0]!.text)) lines.pop();
       if (lines[0] !== undefined && !isFromSameVersion(lines[0], origin)) return undefined;
-      const isSame = spec === undefined ? hasCommonRun(lines, runs) : lines[0]?.text === plan;
+      const isSame = spec || shard ? lines[0]?.text === plan : hasCommonRun(lines, runs);
       if (lines.length > 0 && !isSame) return undefined;
       journal = new Journal(fileSystem.openSync(name, "write"), lock);
+      if (shard !== undefined) journal.#shard = { runs, entries: [] };
       const latest = journal.#read(lines, { runs, code });
       if (latest === undefined) journal.#write(plan);
       else if (latest !== plan) journal.#unwrittenPlan = plan;
@@ -131,7 +147,7 @@ export class Journal {
   /** Returns the rows of a trial if it completed and need not run again. */
   find(key: TrialKey): readonly Row[] | undefined {
     const rows = this.#rows.get(key);
-    return rows?.every(isComplete) ? rows : undefined;
+    return rows?.every(isCompleteRow) ? rows : undefined;
   }
 
   /** Returns the rows of all completed trials. */
@@ -152,12 +168,19 @@ export class Journal {
   }
 
   /**
-   * Attributes the rows that are added from now on to this session.
+   * Attributes the rows that are added from now on to this session. A shard restores its rows only
+   * now, because the machine of the session determines which of them it can use.
    *
    * @param nowMs returns milliseconds since the epoch
    */
   beginSession(session: JournalSession, nowMs: () => number): void {
     this.#current = { session, nowMs };
+    if (this.#shard === undefined) return;
+    const { runs, entries } = this.#shard;
+    for (const entry of listReusableEntries(listBlocks(runs), entries, session)) {
+      this.#rows.set(entry.index, [entry.row]);
+      this.#origins.set(entry.row, entry);
+    }
   }
 
   /** Throws ENGINE_IO or ENGINE_NO_SPACE when the rows cannot be written. */
@@ -210,18 +233,20 @@ export class Journal {
         if ("key" in line) {
           this.#rows.set(line.key, line.rows);
           for (const row of line.rows) this.#origins.set(row, { session: session!, at: line.at });
-        } else rows.set(keys.get(line.index)!, { ...line, session });
+        } else if (this.#shard)
+          this.#shard.entries.push({ ...line, at: line.at!, session: session! });
+        else rows.set(keys.get(line.index)!, { ...line, session });
       }
       this.#sizeBytes = endBytes;
     }
     this.#file.truncateSync(this.#sizeBytes);
     const current = computeRunKeys(runs, code);
-    for (const { index, factors } of runs) {
+    for (const { index, factors, split } of runs) {
       const line = rows.get(current.get(index)!);
       if (line === undefined) continue;
-      const { factors: _, ...measured } = line.row;
+      const { factors: _, split: __, ...measured } = line.row;
       const isVaried = Object.keys(factors).length > 0;
-      const row = isVaried ? { ...measured, factors } : measured;
+      const row = { ...measured, ...(isVaried && { factors }), ...(split && { split }) };
       this.#rows.set(index, [row]);
       this.#origins.set(
         row,
@@ -238,11 +263,6 @@ export class Journal {
     this.#file.syncSync();
     this.#sizeBytes += bytes.length;
   }
-}
-
-/** Returns whether a run completed and need not be repeated. */
-function isComplete({ failure, partial }: Row): boolean {
-  return failure === undefined && !partial;
 }
 
 interface RowLine {
@@ -268,6 +288,7 @@ interface PlannedRuns {
 interface PlanLine extends PlannedRuns {
   readonly ringbench: string;
   readonly schemaVersion: number;
+  readonly shard?: Shard;
 }
 
 function isFromSameVersion(
@@ -280,6 +301,7 @@ function isFromSameVersion(
 
 function hasCommonRun(lines: readonly Line[], runs: readonly ExperimentRun[]): boolean {
   const plans = lines.map(({ text }) => JSON.parse(text) as Partial<PlanLine>);
+  if (plans[0]?.shard !== undefined) return false;
   const known = new Set(plans.flatMap((plan) => [...computeRunKeys(plan.runs ?? []).values()]));
   return [...computeRunKeys(runs).values()].some((key) => known.has(key));
 }
@@ -297,7 +319,7 @@ function computeRunKeys(
   const inOrder = runs.toSorted((a, b) => a.index - b.index);
   const experimentSeed = inOrder[0]?.seed;
   const seen = new Map<string, number>();
-  const keys = inOrder.map(({ index, seed: _, factors: __, ...settings }) => {
+  const keys = inOrder.map(({ index, seed: _, factors: __, split: ___, ...settings }) => {
     const text = toRedactedJson([experimentSeed, settings, listCodeHashes(settings, code)]);
     // Number duplicates, because two parts of an experiment file may plan the same run.
     const number = (seen.get(text) ?? 0) + 1;

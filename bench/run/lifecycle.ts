@@ -16,7 +16,14 @@ import { captureEnvironment } from "../doctor/environment.ts";
 import { makeResult, type ResultInputs } from "../measure/result.ts";
 import { collectEngineDefaults } from "../plan/engine-defaults.ts";
 import { collectModules } from "../plan/user-modules.ts";
-import type { Benchmark, Measurement, Method, PlanDescription, Session } from "./benchmark.ts";
+import type {
+  Benchmark,
+  Measurement,
+  Method,
+  PlanDescription,
+  Provenance,
+  Session,
+} from "./benchmark.ts";
 import { computeCapacityBytes } from "./capacity.ts";
 import type { BenchContext } from "./context.ts";
 import { createRunExecutor } from "./executor.ts";
@@ -131,6 +138,7 @@ async function measure<Details>(
     startedAt: new Date(startedAtMs).toISOString(),
     environment,
     repeats,
+    machine: benchmark.journal?.machine,
   };
   const resume = Resume.open(benchmark, session, origin);
   // The modules are read now, since the user may edit them while the benchmark runs.
@@ -148,7 +156,8 @@ async function measure<Details>(
     argv: context.argv,
     repeats,
     ...(modules.length > 0 && { modules }),
-    ...(resume?.computeProvenance(scheduler.rows) ?? { startedAtMs, environment }),
+    ...(measurement.provenance ??
+      resume?.computeProvenance(scheduler.rows) ?? { startedAtMs, environment }),
   });
   const { details, failure } = measurement;
   const failures = failure === undefined ? [] : [failure];
@@ -158,7 +167,9 @@ async function measure<Details>(
   // Do not save a result without rows: it would only block the directory for the next attempt.
   const isEmpty =
     result.rows.length === 0 && (result.partial || isInterrupted || failures.length > 0);
-  if (out === undefined || isEmpty) return outcome;
+  // A report of one shard would invite verdicts from a fraction of the runs.
+  const isShard = benchmark.journal?.shard !== undefined;
+  if (out === undefined || isEmpty || isShard) return outcome;
   try {
     const { saveReport } = await import("./save-report.ts");
     const reportFile = await saveReport(out, result);
@@ -169,16 +180,11 @@ async function measure<Details>(
   }
 }
 
-type Provenance = Pick<
-  ResultInputs,
-  "argv" | "repeats" | "modules" | "startedAtMs" | "finishedAtMs" | "environment" | "sessions"
->;
-
 async function assembleResult(
   { spec, engines }: Benchmark<unknown>,
   measurement: Measurement<unknown>,
   session: Session,
-  provenance: Provenance,
+  provenance: Provenance & Pick<ResultInputs, "argv" | "repeats" | "modules">,
 ): Promise<Result> {
   const { environment } = provenance;
   const warnings = new Set([...environment.warnings, ...(measurement.warnings ?? [])]);

@@ -71,7 +71,7 @@ export class Resume {
     defer(() => resume.#close());
     // Another command may have written its own result to the journal's directory.
     if (!isOwnResult(readSavedResult(out), plan, spec)) checkReportFolder(out);
-    checkResume(open, plan, earlier);
+    if (plan.shard === undefined) checkResume(open, plan, earlier);
     journal.beginSession(session, wallClockMs);
     return resume;
   }

@@ -4,7 +4,7 @@
 // Invariants:
 //  I1. All rows of a result were measured on one machine with one version of the code. The only
 //      exception is rows from earlier releases, whose origin is unknown; the result warns about
-//      them.
+//      them. Shards apply this rule to each block instead (attempts.ts).
 //  I2. A repeat (a reproduction of an earlier result) contains only rows that were measured for it.
 //  I3. The dates and the environment of a result are derived from its rows, so they do not change
 //      when a resumed benchmark measures nothing.
@@ -17,9 +17,9 @@ import { compareEnvironments, fingerprintRows } from "../../reports/analysis/pro
 import { ReportError } from "../../reports/model/document.ts";
 import { parseAnyResult } from "../../reports/model/published.ts";
 import type { Result, Row } from "../../reports/model/result.ts";
-import type { ResultInputs } from "../measure/result.ts";
 import { readInput } from "../system/input-file.ts";
 import { UsageError } from "../system/usage.ts";
+import type { Provenance } from "./benchmark.ts";
 import type { Journal, JournalPlan, JournalSession } from "./journal.ts";
 
 export interface OpenJournal {
@@ -80,7 +80,27 @@ export function checkResume(resume: OpenJournal, { runs }: JournalPlan, original
   }
 }
 
-type Provenance = Pick<ResultInputs, "startedAtMs" | "finishedAtMs" | "environment" | "sessions">;
+type Origin = NonNullable<ReturnType<Journal["findOrigin"]>>;
+
+function groupBySession(origins: readonly Origin[]): [JournalSession, Origin[]][] {
+  return [...Map.groupBy(origins, ({ session }) => session)].sort(([a], [b]) => {
+    return Date.parse(a.startedAt) - Date.parse(b.startedAt);
+  });
+}
+
+/** Returns the sessions in which rows were measured, oldest first. */
+export function listSessions(origins: readonly Origin[]): NonNullable<Result["sessions"]> {
+  return groupBySession(origins).map(([{ startedAt, environment, machine }, own]) => ({
+    startedAt,
+    finishedAt: own
+      .map(({ at }) => at)
+      .sort()
+      .at(-1)!,
+    rowCount: own.length,
+    loadAverage: environment.loadAverage,
+    ...(machine !== undefined && { machine }),
+  }));
+}
 
 /** Returns when and where the rows were measured (I3). Call before the result is saved. */
 export function computeRowProvenance(
@@ -94,26 +114,12 @@ export function computeRowProvenance(
   const unsaved = { session: current, at: new Date(nowMs).toISOString() };
   const known = rows.filter((row) => !journal.isOfEarlierRelease(row));
   const origins = known.map((row) => journal.findOrigin(row) ?? unsaved);
-  const bySession = [...Map.groupBy(origins, ({ session }) => session)].sort(([a], [b]) => {
-    return Date.parse(a.startedAt) - Date.parse(b.startedAt);
-  });
-  const sessions = bySession.map(([{ startedAt, environment }, sessionOrigins]) => {
-    const finishedAt = sessionOrigins
-      .map(({ at }) => at)
-      .toSorted()
-      .at(-1)!;
-    return {
-      startedAt,
-      finishedAt,
-      rowCount: sessionOrigins.length,
-      loadAverage: environment.loadAverage,
-    };
-  });
+  const sessions = listSessions(origins);
   const unknownCount = rows.length - origins.length;
   // For rows from an earlier release, the saved result is the only record of their origin.
   const saved = unknownCount > 0 ? readSavedResult(out) : undefined;
   const periods = [saved ?? [], sessions].flat();
-  const environments = bySession.map(([{ environment }]) => environment);
+  const environments = groupBySession(origins).map(([{ environment }]) => environment);
   if (environments.length === 0) environments.push((saved ?? current).environment);
   const warnings = new Set(environments.flatMap((each) => each.warnings));
   if (unknownCount > 0 && (saved === undefined || sessions.length > 0)) {

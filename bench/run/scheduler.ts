@@ -14,7 +14,7 @@ import type { Environment, Row } from "../../reports/model/result.ts";
 import type { RunSettings } from "../plan/combinations.ts";
 import { isVirtual } from "../spec/targets.ts";
 import type { BenchContext } from "./context.ts";
-import { type EstimatedRun, probeEngineRates } from "./estimate.ts";
+import { type EstimatedRun, estimatePlanMs, probeEngineRates } from "./estimate.ts";
 import type { ExecuteRun, RunObserver } from "./execute-run.ts";
 import type { Journal, TrialKey } from "./journal.ts";
 import { emitPhases } from "./phase-events.ts";
@@ -127,6 +127,11 @@ export class Scheduler {
     const onBegin = () => emit({ type: "warning", message });
     this.#meter.getRate = await probeEngineRates(runs, { signal, execute: probe, onBegin });
     return this.#meter.estimateMs(runs);
+  }
+
+  /** Estimates the duration of runs that execute one at a time, by the probes of `estimateMs`. */
+  estimateAloneMs(runs: readonly EstimatedRun[]): number {
+    return estimatePlanMs(runs, 1, this.#meter.getRate);
   }
 
   /** Starts the estimate of the remaining time, which covers all later schedules. */

@@ -20,6 +20,8 @@ export interface Experiment {
   readonly gate: readonly string[] | undefined;
   /** Claims to evaluate against the results; undefined if the experiment only measures. */
   readonly claims: readonly LocatedClaim[] | undefined;
+  /** The settings whose values are never compared; undefined if all are. */
+  readonly split: readonly { readonly name: string; readonly position: Position }[] | undefined;
   /** The sub-experiments, at least one. Each inherits the top-level settings of the file. */
   readonly parts: readonly ExperimentPart[];
 }
@@ -63,6 +65,7 @@ export function parseExperiment(text: string, store?: string): Experiment {
     seed: _seed,
     gate: _gate,
     claims: _claims,
+    split: _split,
     parts: named,
     ...common
   } = source.data as RawSettings;
@@ -85,7 +88,10 @@ export function parseExperiment(text: string, store?: string): Experiment {
   const claims = file.data.claims?.map((given, i) => {
     return { given, position: source.findPosition(["claims", i]) };
   });
-  return { title, seed, gate, claims, parts };
+  const split = file.data.split?.map((name, i) => {
+    return { name, position: source.findPosition(["split", i]) };
+  });
+  return { title, seed, gate, claims, split, parts };
 }
 
 /**

@@ -41,6 +41,9 @@ export const fileSchema = settings({
   claims: claims
     .exactOptional()
     .describe("Claims to evaluate against the results of the experiment (docs/guides/claims.md)."),
+  split: oneOrMore(z.string())
+    .exactOptional()
+    .describe("Settings whose values are never compared, so that more shards can share the work."),
   seed,
   ...sharedPart,
   parts: z

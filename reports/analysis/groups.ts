@@ -454,8 +454,20 @@ export function listRowConditions(row: Row, cacheBytes = getKnownCacheBytes(row)
     row.cold ? "cold store" : "",
     row.waitForCompactions ? "writes wait for compactions" : "",
     row.memoryBytes === undefined ? "" : `memory ${formatBytes(row.memoryBytes)}`,
-    formatSettings(row.conditions),
+    formatSettings({ ...row.conditions, ...omitListedFactors(row.split) }),
   ];
+}
+
+/** The factors that the name of a benchmark or one of its other conditions already shows. */
+const LISTED_FACTORS: readonly string[] = [
+  ...["workload", "durability", "clients", "cores", "records", "valueBytes", "cacheBytes"],
+  ...["memoryBytes", "rate", "target"],
+];
+
+function omitListedFactors(factors: Row["split"] = {}): NonNullable<Row["split"]> {
+  return Object.fromEntries(
+    Object.entries(factors).filter(([name]) => !LISTED_FACTORS.includes(name)),
+  );
 }
 
 /** Explains why a partial row does not cover its entire run. */
@@ -500,6 +512,7 @@ function getKeyWithoutLoad(row: Row): string {
       ...(row.waitForCompactions ? ["waits"] : []),
       ...(row.memoryBytes === undefined ? [] : [row.memoryBytes]),
       ...(row.conditions === undefined ? [] : [formatSettings(row.conditions)]),
+      ...(row.split === undefined ? [] : [row.split]),
     ],
   ]);
 }

@@ -23,16 +23,19 @@ export interface Noise {
 /**
  * Pools the noise of all entries. Skips entries with a single value, and entries that contain a
  * zero, which has no logarithm.
+ *
+ * @param groups the entries, grouped so that the runs of one repeat in a group shared a machine
  */
-export function poolNoise(entries: Iterable<Samples>): Noise {
-  const logs = [...entries].flatMap((samples) => {
+export function poolNoise(...groups: Iterable<Samples>[]): Noise {
+  const entries = groups.flatMap((all, group) => [...all].map((samples) => ({ group, samples })));
+  const logs = entries.flatMap(({ group, samples }) => {
     const sorted = [...samples].sort(([a], [b]) => a - b);
     if (sorted.length < 2 || !areAllPositive([...samples.values()])) return [];
-    const repeats = sorted.map(([repeat]) => repeat).join();
+    const repeats = `${group}: ${sorted.map(([repeat]) => repeat)}`;
     return [{ repeats, values: sorted.map(([, value]) => Math.log(value)) }];
   });
-  // The effect that the runs of one repeat share can only be estimated from entries that have the
-  // same set of repeats.
+  // The effect that the runs of one repeat share can only be estimated from entries of one group
+  // that have the same set of repeats.
   const blocks = [...Map.groupBy(logs, ({ repeats }) => repeats).values()];
   const residual = poolVariances(
     blocks.map((block) => computeResidualVariance(block.map(({ values }) => values))),

@@ -181,7 +181,9 @@ function buildLines(rows: readonly SweptRow[], x: string, rest: readonly string[
     const points = [...Map.groupBy(lineRows, (sweptRow) => sweptRow.settings[x] as number)]
       .toSorted(([a], [b]) => a - b)
       .map(([value, repeats]) => buildPoint(value, repeats, x));
-    const knee = x === "rate" || x === "clients" ? findKnee(points) : undefined;
+    // Finding the knee compares the points, which a split puts on different machines.
+    const hasKnee = (x === "rate" || x === "clients") && row.split?.[x] === undefined;
+    const knee = hasKnee ? findKnee(points) : undefined;
     // A row with `figures` was computed from a model, and so has no engine to name.
     const label = [...(row.figures ? [] : [getEngineName(row)]), ...settingLabels].join(" ");
     return { label, slot: subject.slot, points, ...(knee !== undefined && { knee }) };

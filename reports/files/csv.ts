@@ -181,13 +181,14 @@ export function formatRowsCsv(all: readonly Result[], labels: readonly string[])
     for (const row of result.rows) {
       const setting = getSetting(row);
       for (const line of buildRowLines(row, labels[index]!, result))
-        lines.push({ ...line, ...setting });
+        lines.push({ ...line, ...setting, machine: row.machine });
     }
   });
   // The factor columns differ from one experiment to another.
   const rows = results.flatMap((result) => result.rows);
   const factors = new Set(rows.flatMap((row) => Object.keys(toFactorCells(row))));
-  const columns = [...ROW_COLUMNS, ...factors, ...SETTING_COLUMNS];
+  const machine = rows.some((row) => row.machine !== undefined) ? ["machine"] : [];
+  const columns = [...ROW_COLUMNS, ...factors, ...machine, ...SETTING_COLUMNS];
   return toCsvWithComputed(lines, columns, buildComputedLines(all, labels));
 }
 

@@ -98,7 +98,7 @@ export function rowsToColumns(rows: readonly Row[]): Columns {
   );
 }
 
-const SETTING_PATH = /^(?:factors|conditions|engineSettings|cluster|loop\/(?!latenessNs))/;
+const SETTING_PATH = /^(?:factors|split|conditions|engineSettings|cluster|loop\/(?!latenessNs))/;
 
 function columnsToRows(columns: Columns, count: number, source: string): Fields[] {
   const rows: Fields[] = Array.from({ length: count }, () => ({}));

@@ -206,6 +206,8 @@ const rowSchema = z.object({
   measuredAt: z.string().optional(),
   /** A hash of the machine and the code in `environment`; present together with `measuredAt`. */
   measuredOn: z.string().optional(),
+  /** In a merged result: the machine that measured the row, as a key of `merge.machines`. */
+  machine: z.string().optional(),
   durability: z.enum(["memory", "os", "group", "sync"]),
   /** How this store's durability differs from the usual meaning of the level. */
   durabilityNote: z.string().optional(),
@@ -253,6 +255,11 @@ const rowSchema = z.object({
    * The settings that an experiment varies, by name. All repeats of a run have the same factors.
    */
   factors: factorsSchema.optional(),
+  /**
+   * The factors that the experiment names in `split`. Rows that differ in them are never compared.
+   * Absent in virtual time.
+   */
+  split: factorsSchema.optional(),
   /**
    * Values that were computed rather than measured, by name. All other metrics of such a row are 0.
    */
@@ -419,6 +426,18 @@ const sessionSchema = z.object({
   finishedAt: z.string(),
   rowCount: z.int().positive(),
   loadAverage: z.number(),
+  /** For a shard: its machine, as in the rows. */
+  machine: z.string().optional(),
+});
+
+/** The origin of a result that was merged from shards. */
+const mergeSchema = z.object({
+  /** The number of planned blocks. A block is one repeat of all settings that are compared. */
+  blockCount: z.int().nonnegative(),
+  /** The number of blocks that have no rows, because no shard finished them. */
+  missingBlockCount: z.int().nonnegative(),
+  /** The machines by a hash of their name. */
+  machines: z.record(z.string(), environmentSchema),
 });
 
 export const resultSchema = z.object({
@@ -430,6 +449,7 @@ export const resultSchema = z.object({
   finishedAt: z.string(),
   /** An experiment's sessions, oldest first. Rows measured by earlier releases have no session. */
   sessions: z.array(sessionSchema).optional(),
+  merge: mergeSchema.optional(),
   /** Whether any run was interrupted. */
   partial: z.boolean(),
   /** The command that reproduces the result. */

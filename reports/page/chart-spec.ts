@@ -172,6 +172,8 @@ export interface ComparedEntry {
   readonly set: number;
   /** Index of the result that it belongs to. */
   readonly result: number;
+  /** The values of the factors that the experiment is split by. */
+  readonly split?: Readonly<Record<string, string | number>>;
   /** Set if this entry is a single run of another entry. */
   readonly isRun?: true;
   /** The values of each metric, in the order of the chart's `metrics`. */

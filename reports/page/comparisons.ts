@@ -169,6 +169,7 @@ export function createCompareChart(
         entries.push({
           set: setIndex,
           result: group.subject.resultIndex,
+          ...(group.rows[0]!.split && { split: group.rows[0]!.split }),
           ...(index > 0 && { isRun: true }),
           metrics: metrics.map((metric) => readValues(entryGroup, metric)),
         });

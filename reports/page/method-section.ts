@@ -185,7 +185,11 @@ function listEnvironmentSettings(result: Result): Settings {
       : `${environment.gitCommit}${environment.gitDirty ? ", with uncommitted changes" : ""}`;
   const entries: [string, string | undefined][] = [
     ["Started", formatInstant(result.startedAt)],
-    ["Resumed", listResumeTimes(result).map(formatInstant).join(", ") || undefined],
+    [
+      "Resumed",
+      (!result.merge && listResumeTimes(result).map(formatInstant).join(", ")) || undefined,
+    ],
+    ["Machines", result.merge && Object.keys(result.merge.machines).join(", ")],
     ["Finished", formatInstant(result.finishedAt)],
     ["CPU", environment.cpuModel],
     ["Cores", formatCount(environment.cores)],

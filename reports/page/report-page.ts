@@ -229,7 +229,7 @@ function renderHeader(title: string, results: readonly Result[], caveats: number
   const { cpuModel, cores, node, platform } = first.environment;
   const end =
     listResumeTimes(first).length > 0
-      ? `resumed, finished ${formatInstant(first.finishedAt)}`
+      ? `${first.merge ? "in shards" : "resumed"}, finished ${formatInstant(first.finishedAt)}`
       : formatDuration(elapsedMs);
   const when = `${formatInstant(first.startedAt)}, ${end}`;
   const machine = `${cpuModel}, ${cores} cores, ${platform}, Node ${node.replace(/^v/, "")}`;

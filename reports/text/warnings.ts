@@ -6,6 +6,7 @@ import { OPS_PER_SEC } from "../analysis/metrics.ts";
 import { findRowProblems } from "../analysis/validity.ts";
 import type { Result, Row } from "../model/result.ts";
 import { formatCount, formatNanoseconds } from "./format.ts";
+import { listMergeWarnings } from "./merge-warnings.ts";
 import { toSingleLine } from "./plain-text.ts";
 import { createRunNamer } from "./run-names.ts";
 
@@ -39,6 +40,7 @@ export function listReportWarnings(
     add(warnOfUnsteadyRuns(result, names[i]!).map((text) => getPrefix(i) + text));
     add(warnOfTooFewFlushes(result).map((text) => getPrefix(i) + text));
     add(warnOfDurability(result).map((text) => getPrefix(i) + text));
+    add(listMergeWarnings(result).map((text) => getPrefix(i) + text));
     add(listTraceNotes(result).map((text) => getPrefix(i) + text));
   });
   add(warnOfDifferences(results));
@@ -69,6 +71,11 @@ function warnOfPartialRuns(result: Result, rowName: RowName): string[] {
     const rest = `The values cover ${generators.length} of ${cores} load generators.`;
     return [`Partial result: ${rowName(row)}: ${explainPartialRow(row)}. ${rest}`];
   });
+  const { missingBlockCount = 0, blockCount } = result.merge ?? {};
+  if (missingBlockCount > 0) {
+    const missing = `${missingBlockCount} of ${blockCount} blocks`;
+    return [`Partial result: no shard finished ${missing}, so no verdict is final.`, ...losses];
+  }
   if (rows.length === 0 && (losses.length > 0 || !result.partial)) return losses;
   const interrupted = rows.length === 0 ? "" : ` Interrupted: ${rows.map(rowName).join(", ")}.`;
   return [`Partial result: the benchmark was stopped early.${interrupted}`, ...losses];

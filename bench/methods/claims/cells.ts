@@ -12,6 +12,8 @@ export interface Cell {
   readonly settings: ReadonlyMap<string, Value>;
   /** The rows of the cell's repeats; empty before anything has run. */
   readonly rows: readonly Row[];
+  /** The settings that the experiment is split by, as in a row. */
+  readonly split?: Row["split"];
 }
 
 /** Maps setting names in experiment files to the names of the same settings in results. */
@@ -32,22 +34,25 @@ interface Planned {
   readonly workload: { readonly name: string };
   /** The settings that vary within the experiment. */
   readonly factors: Readonly<Record<string, Value>>;
+  readonly split?: Row["split"];
 }
 
 /** @param planned planned runs that may not have a row yet; empty by default */
 export function groupIntoCells(rows: readonly Row[], planned: readonly Planned[] = []): Cell[] {
-  const cells = new Map<string, { settings: Map<string, Value>; rows: Row[] }>();
-  const getOrCreateCell = (given: Readonly<Record<string, Value>>) => {
+  const cells = new Map<string, Cell & { readonly rows: Row[] }>();
+  const getOrCreateCell = (given: Readonly<Record<string, Value>>, split: Row["split"]) => {
     const settings = new Map(Object.entries(given));
     const key = JSON.stringify([...settings]);
-    const cell = cells.get(key) ?? { settings, rows: [] };
+    const cell = cells.get(key) ?? { settings, rows: [], ...(split && { split }) };
     cells.set(key, cell);
     return cell;
   };
-  for (const { engine, as = engine, workload, factors } of planned) {
-    getOrCreateCell({ engine: as, workload: workload.name, ...factors });
+  for (const { engine, as = engine, workload, factors, split } of planned) {
+    getOrCreateCell({ engine: as, workload: workload.name, ...factors }, split);
   }
-  for (const row of rows) getOrCreateCell(getRowSettings(row, planned.length > 0)).rows.push(row);
+  for (const row of rows) {
+    getOrCreateCell(getRowSettings(row, planned.length > 0), row.split).rows.push(row);
+  }
   return [...cells.values()];
 }
 

@@ -3,6 +3,7 @@
 // region is a range of values (checks.ts), and a cell is a set of runs with identical settings
 // (cells.ts).
 
+import { ACROSS_SPLIT, getBlockKey, isAcrossSplit } from "../../../reports/analysis/blocks.ts";
 import { compare, estimateInterval, type Interval } from "../../../reports/analysis/compare.ts";
 import { describeRunsNeeded } from "../../../reports/analysis/comparison-text.ts";
 import { quantileOfNormal } from "../../../reports/analysis/distributions.ts";
@@ -51,6 +52,7 @@ export class ClaimChecker {
     const { cell, metric, other, region, allowed = region } = check;
     if (Number.isNaN(region.low) || Number.isNaN(region.high))
       return createUndecided(NOT_PREDICTED);
+    if (other && isAcrossSplit(cell, other.cell)) return createUndecided(ACROSS_SPLIT);
     const obstacle =
       findObstacle(cell, metric) ?? (other && findObstacle(other.cell, other.metric));
     if (obstacle !== undefined) return createUndecided(obstacle);
@@ -177,7 +179,8 @@ export class ClaimChecker {
   #poolNoise(metric: Metric, compared: readonly Cell[]): Noise {
     const pool = (cells: readonly Cell[]) => {
       const usable = cells.filter((cell) => findObstacle(cell, metric) === undefined);
-      return poolNoise(usable.map(({ rows }) => readSamples(rows, metric)));
+      const groups = [...Map.groupBy(usable, ({ rows }) => getBlockKey(rows[0]!)).values()];
+      return poolNoise(...groups.map((all) => all.map(({ rows }) => readSamples(rows, metric))));
     };
     // The variance of a computed metric (one that a model calculates, instead of a benchmark
     // measuring it) depends on its settings and can be zero, so pool only the compared cells.

@@ -15,6 +15,7 @@ import {
   findUndecidable,
 } from "../claims/evaluate-claims.ts";
 import { evaluateValidClaims, findClaimError, updateClaims } from "../claims/reevaluate.ts";
+import { findClaimAcrossSplit } from "./split.ts";
 
 /** An engine that the experiment file names but that is not installed on this machine. */
 interface MissingEngine {
@@ -55,7 +56,9 @@ export function checkClaims(
   );
   const problems = checkable.flatMap(({ given, position }) => {
     const message =
-      findClaimError(given.claim, cells) ?? checkClusterOnlyMetrics(given.claim, runs);
+      findClaimError(given.claim, cells) ??
+      checkClusterOnlyMetrics(given.claim, runs) ??
+      findClaimAcrossSplit(given.claim, cells);
     return message === undefined ? [] : [{ position, message }];
   });
   if (problems.length > 0) throw new ExperimentError(problems);
@@ -138,7 +141,7 @@ export function evaluateClaimsAgainstRows(text: string, rows: readonly Row[]): E
     );
   const cells = groupIntoCells(rows);
   for (const [i, { claim }] of given.data.entries()) {
-    const message = findClaimError(claim, cells);
+    const message = findClaimError(claim, cells) ?? findClaimAcrossSplit(claim, cells);
     if (message !== undefined) throw createError(message, "claims", i);
   }
   return evaluateClaims(given.data, cells);

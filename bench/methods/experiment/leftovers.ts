@@ -12,9 +12,16 @@ import { findLeftoverDataDirs } from "../../system/data-dir.ts";
  * Cleans up after killed experiments in this folder and its siblings: deletes their data, and kills
  * nodes that were paused and therefore outlived their run. A locked folder belongs to an active run
  * and is skipped, even if that run's process is not visible to this one.
+ *
+ * @param isShard whether to leave the siblings alone. They belong to shards on other machines, and
+ *        not every shared file system makes their locks visible here.
  */
-export async function removeDeadRuns(context: HostContext, out: string): Promise<void> {
-  for (const data of findLeftoverDataDirs(path.dirname(path.resolve(out)))) {
+export async function removeDeadRuns(
+  context: HostContext,
+  out: string,
+  isShard: boolean,
+): Promise<void> {
+  for (const data of findLeftoverDataDirs(path.resolve(out, isShard ? "." : ".."))) {
     const runDir = path.dirname(data);
     if (!Journal.isIn(nodeFileSystem, runDir)) continue;
     const name = path.relative("", data);

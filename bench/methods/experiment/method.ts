@@ -4,10 +4,12 @@
 import fs from "node:fs";
 import { nodeFileSystem } from "../../../engines/storage/machine.ts";
 import { formatCommand } from "../../../reports/text/format.ts";
+import { findNetworkWarning } from "../../doctor/environment.ts";
+import type { Shard } from "../../plan/blocks.ts";
 import { formatPlanDetails, formatPlanSummary, listFaultCommands } from "../../plan/format-plan.ts";
 import { type ExperimentPlan, type ExperimentRun, planRuns } from "../../plan/plan.ts";
 import { buildRecordedExperiment } from "../../plan/recorded-experiment.ts";
-import type { Benchmark, Session } from "../../run/benchmark.ts";
+import type { Benchmark, Measurement, Session } from "../../run/benchmark.ts";
 import { checkColdCacheSupport } from "../../run/cold.ts";
 import type { ExecuteRun } from "../../run/execute-run.ts";
 import type { LoadSource } from "../../run/execute-trial.ts";
@@ -20,13 +22,17 @@ import { warnIfTooFewCores } from "../../spec/engine-list.ts";
 import type { Experiment } from "../../spec/experiment-file.ts";
 import { loadEngineCapabilities, withFileContext } from "../../spec/experiment-input.ts";
 import { loadLatencyModel } from "../../spec/latency-model.ts";
+import { isVirtual } from "../../spec/targets.ts";
 import { hasEffect } from "../../spec/unused-settings.ts";
 import { checkDataFolder } from "../../system/folders.ts";
 import { UsageError } from "../../system/usage.ts";
 import { redactCommand } from "../../system/without-passwords.ts";
 import { checkClaims, evaluateExperimentClaims, listClaimWarnings, nameEngines } from "./claims.ts";
 import { removeDeadRuns } from "./leftovers.ts";
-import { measureExperiment } from "./trials.ts";
+import { type MergedShards, mergeShards } from "./merge.ts";
+import { describeBlocks, describeShard, findSharedStore, planShard } from "./shard.ts";
+import { applySplit } from "./split.ts";
+import { type ExperimentOutcome, measureExperiment } from "./trials.ts";
 
 export interface ExperimentOptions {
   /**
@@ -40,6 +46,8 @@ export interface ExperimentOptions {
   readonly dir?: string | undefined;
   /** The folder in which loaded stores are kept for reuse by later benchmarks. */
   readonly keep?: string | undefined;
+  /** The part of the experiment to measure. Default: all of it. */
+  readonly shard?: Shard | undefined;
   /** Whether faults may run external commands. */
   readonly allowCommands?: boolean | undefined;
   /** Whether to embed the source of the user's modules in the result. */
@@ -62,6 +70,8 @@ export interface ExperimentDetails {
   readonly runs: readonly ExperimentRun[];
   /** Whether every engine is optional and not installed. */
   readonly isAllAbsent: boolean;
+  /** Present if the rows come from the journals of shards. */
+  readonly merged?: MergedShards;
 }
 
 export async function prepareExperiment(
@@ -69,56 +79,108 @@ export async function prepareExperiment(
   options: ExperimentOptions,
   session: Session,
 ): Promise<Benchmark<ExperimentDetails>> {
-  const { out, earlier, isDryRun } = session;
-  const { keep, dir } = options;
-  if (out !== undefined && !isDryRun) await removeDeadRuns(session, out);
+  const { out, isDryRun } = session;
+  const { keep, dir, shard } = options;
+  if (out !== undefined && !isDryRun) await removeDeadRuns(session, out, shard !== undefined);
   const usesOutputFolder = dir === undefined && out !== undefined;
   const dataParent = checkDataFolder(session, usesOutputFolder ? "--out" : "--dir", dir ?? out);
-  const {
-    plan,
-    named: namedRuns,
-    absent,
-    repeats: repeatsAdvice,
-  } = await planExperiment(experiment, options, session, dataParent);
-  const { seed, title = options.title } = experiment;
-  const { execute, source } = await openExecutor(plan, { ...options, dataParent, seed }, session);
+  const planned = await planExperiment(experiment, options, session, dataParent);
+  const { plan, repeatsAdvice, title } = planned;
+  const { runs, journal } = shard
+    ? planShard(plan.runs, shard, out)
+    : { runs: plan.runs, journal: { runs: plan.runs } };
+  const ownPlan = { ...plan, runs };
+  await checkMachine(runs, session, keep ?? dataParent);
+  const { seed } = experiment;
+  const { execute, source } = await openExecutor(
+    ownPlan,
+    { ...options, dataParent, seed },
+    session,
+  );
   return {
+    ...describeBenchmark(experiment, plan, options),
     dataParent: keep ?? dataParent,
-    spec: buildRecordedExperiment(experiment, plan.runs),
-    engines: plan.runs,
-    withCode: options.withCode,
-    plan,
-    journal: { runs: plan.runs },
+    plan: ownPlan,
+    journal,
     async describe(scheduler) {
-      const remaining = plan.runs.filter(({ index }) => !scheduler.isDone(index));
+      const remaining = runs.filter(({ index }) => !scheduler.isDone(index));
       const estimatedMs = await scheduler.estimateMs(remaining);
       const cores = remaining.map((run) => run.cores ?? 1);
       // Agents use their own cores, so the local core count does not limit them.
       if (!isDryRun && source.agents === undefined) warnIfTooFewCores(session, cores);
       const claims = repeatsAdvice === undefined ? [] : [`claims: ${repeatsAdvice}`];
+      const blocks = findSharedStore(runs) ? [] : describeBlocks(plan.runs, scheduler);
       return {
         estimatedMs,
         // A rate search takes an unknown number of attempts.
         runs: remaining.some(({ search }) => search !== undefined) ? undefined : remaining.length,
-        summary: formatPlanSummary(plan, remaining, estimatedMs),
-        details: [...formatPlanDetails(plan, experiment.title), ...claims],
+        summary: shard
+          ? describeShard(plan.runs, shard, remaining, estimatedMs)
+          : formatPlanSummary(plan, remaining, estimatedMs),
+        details: [...formatPlanDetails(ownPlan, experiment.title), ...blocks, ...claims],
       };
     },
     async measure(scheduler) {
-      const remaining = plan.runs.filter(({ index }) => !scheduler.isDone(index));
+      const remaining = runs.filter(({ index }) => !scheduler.isDone(index));
       const observed = (await options.observe?.(execute, remaining.length, title)) ?? execute;
-      const { runs, ...outcome } = await measureExperiment(plan, scheduler, observed);
-      return {
-        ...outcome,
-        kind: "experiment",
-        title,
-        seed,
-        config: describeConfig(experiment, plan),
-        skipped: absent,
-        claims: evaluateExperimentClaims(experiment, namedRuns, outcome.rows, { absent, earlier }),
-        details: { runs, isAllAbsent: absent.length > 0 && plan.runs.length === 0 },
-      };
+      const outcome = await measureExperiment(ownPlan, scheduler, observed);
+      // Claims are about the whole experiment, so only the merge evaluates them.
+      const evaluated = shard ? { ...experiment, claims: undefined } : experiment;
+      return createMeasurement(evaluated, planned, outcome, session);
     },
+  };
+}
+
+/** @param inputs the folders of the experiment's shards, or their journals */
+export async function prepareMerge(
+  experiment: Experiment,
+  inputs: readonly string[],
+  options: ExperimentOptions,
+  session: Session,
+): Promise<Benchmark<ExperimentDetails>> {
+  // Planning opens each engine once to validate its settings.
+  const dataParent = checkDataFolder(session, "--out", session.out);
+  const planned = await planExperiment(experiment, options, session, dataParent);
+  const { plan } = planned;
+  const merged = mergeShards(plan.runs, inputs, session);
+  const { rows, runs, provenance, missingBlockCount } = merged;
+  const partial = missingBlockCount > 0 || rows.some((row) => row.partial);
+  return {
+    ...describeBenchmark(experiment, plan, options),
+    dataParent,
+    plan,
+    describe: async () => ({ estimatedMs: 0, runs: 0, summary: [], details: [] }),
+    async measure() {
+      const measurement = createMeasurement(experiment, planned, { rows, runs, partial }, session);
+      return { ...measurement, provenance, details: { ...measurement.details, merged } };
+    },
+  };
+}
+
+function describeBenchmark(
+  experiment: Experiment,
+  plan: ExperimentPlan,
+  options: ExperimentOptions,
+) {
+  const spec = buildRecordedExperiment(experiment, plan.runs);
+  return { spec, engines: plan.runs, withCode: options.withCode };
+}
+
+function createMeasurement(
+  experiment: Experiment,
+  { plan, namedRuns, absent, title }: Awaited<ReturnType<typeof planExperiment>>,
+  { runs, ...outcome }: ExperimentOutcome,
+  { earlier }: Session,
+): Measurement<ExperimentDetails> {
+  return {
+    ...outcome,
+    kind: "experiment",
+    title,
+    seed: experiment.seed,
+    config: describeConfig(experiment, plan),
+    skipped: absent,
+    claims: evaluateExperimentClaims(experiment, namedRuns, outcome.rows, { absent, earlier }),
+    details: { runs, isAllAbsent: absent.length > 0 && plan.runs.length === 0 },
   };
 }
 
@@ -129,7 +191,7 @@ export async function prepareExperiment(
  */
 async function planExperiment(
   experiment: Experiment,
-  { file, keep }: ExperimentOptions,
+  { file, keep, title }: ExperimentOptions,
   { warn }: Session,
   dataParent: string,
 ) {
@@ -139,26 +201,40 @@ async function planExperiment(
     dataParent,
   );
   for (const { engine, reason } of absent) warn(`skipping engine ${engine}: ${reason}`);
-  const plan = await withFileContext(file, () => planRuns(experiment, capabilities, dataParent));
+  const plan = await withFileContext(file, async () => {
+    const { runs, leftOut } = await planRuns(experiment, capabilities, dataParent);
+    return { runs: applySplit(experiment, runs), leftOut };
+  });
   const namedRuns = nameEngines(plan.runs, names);
   const repeatsAdvice = await withFileContext(file, () =>
     checkClaims(experiment, namedRuns, absent),
   );
   for (const warning of listClaimWarnings(experiment, namedRuns)) warn(warning);
   for (const { cluster } of plan.runs) checkLatency(file, cluster?.latency);
-  for (const { store } of plan.runs) {
-    if (store === undefined) continue;
-    const { checkStore } = await import("../../targets/store-target.ts");
-    await checkStore(store);
-  }
-  if (plan.runs.some(({ cold }) => cold)) checkColdCacheSupport(keep ?? dataParent);
   if (keep !== undefined && !plan.runs.some(({ target }) => target === "engine")) {
     const experimentName = file ?? "the experiment";
     throw new UsageError(
       `--keep applies only to target engine, which ${experimentName} does not use; remove --keep`,
     );
   }
-  return { plan, named: namedRuns, absent, repeats: repeatsAdvice };
+  return { plan, namedRuns, absent, repeatsAdvice, title: experiment.title ?? title };
+}
+
+/** Throws UsageError if this machine cannot execute the runs. */
+async function checkMachine(
+  runs: readonly ExperimentRun[],
+  { warn }: Session,
+  dataParent: string,
+): Promise<void> {
+  for (const { store } of runs) {
+    if (store === undefined) continue;
+    const { checkStore } = await import("../../targets/store-target.ts");
+    await checkStore(store);
+  }
+  if (runs.some(({ cold }) => cold)) checkColdCacheSupport(dataParent);
+  const hasLocalData = runs.some((run) => !isVirtual(run) && !findSharedStore([run]));
+  const warning = hasLocalData ? findNetworkWarning(dataParent) : undefined;
+  if (warning !== undefined) warn(warning);
 }
 
 /** Acquires the resources for the runs, except in a dry run. */

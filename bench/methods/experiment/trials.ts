@@ -10,7 +10,7 @@ import type { ExecuteRun, RunObserver } from "../../run/execute-run.ts";
 import { estimateDemand, type Scheduler, type Trial } from "../../run/scheduler.ts";
 import { createEmptyRow } from "../../targets/empty-row.ts";
 
-interface ExperimentOutcome {
+export interface ExperimentOutcome {
   /** The rows in their planned order (before shuffling), in which repeats are adjacent. */
   readonly rows: readonly Row[];
   /** The planned run of each row. */
@@ -44,11 +44,12 @@ export async function measureExperiment(
 function createTrial(run: ExperimentRun, execute: ExecuteRun): Trial & { run: ExperimentRun } {
   // A search for the highest sustainable rate, like a cluster, needs the machine to itself.
   const runsExclusively = run.target !== "engine" || run.search !== undefined;
+  const block = JSON.stringify([run.repeat, run.split]);
   return {
     run,
     runs: [run],
     key: run.index,
-    demand: runsExclusively ? undefined : estimateDemand(run, `repeat ${run.repeat}`),
+    demand: runsExclusively ? undefined : estimateDemand(run, block),
     async *execute(observer) {
       const progress = withFactors(observer.progress, run);
       const row = await executeRun(run, execute, { ...observer, progress });
@@ -62,7 +63,7 @@ function createTrial(run: ExperimentRun, execute: ExecuteRun): Trial & { run: Ex
  * measured anything.
  */
 async function executeRun(
-  { factors, search, ...run }: ExperimentRun,
+  { factors, split, search, ...run }: ExperimentRun,
   execute: ExecuteRun,
   observer: RunObserver,
 ): Promise<Row | undefined> {
@@ -71,6 +72,7 @@ async function executeRun(
     const described = {
       ...row,
       ...(Object.keys(factors).length > 0 && { factors }),
+      ...(split && { split }),
       ...(Object.keys(properties).length > 0 && { properties }),
     };
     return applyAliases(described, run.as);

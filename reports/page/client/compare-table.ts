@@ -1,6 +1,7 @@
 // Builds the "Compare any two" table. There are too many pairs to precompute, so the page embeds
 // the comparison modules from reports/analysis/ and compares the selected pair on demand.
 
+import { ACROSS_SPLIT, isAcrossSplit } from "../../analysis/blocks.ts";
 import { type Comparison, compare } from "../../analysis/compare.ts";
 import { describeVerdict, formatInterval } from "../../analysis/comparison-text.ts";
 import type { Samples } from "../../analysis/noise.ts";
@@ -51,6 +52,7 @@ function compareEntries(
 ): string[] {
   const problem = b.metrics[metric]![1] ?? a.metrics[metric]![1];
   if (problem !== undefined) return [ABSENT, problem];
+  if (isAcrossSplit(a, b)) return [ABSENT, ACROSS_SPLIT];
   const readRuns = (entry: ComparedEntry) => toSamples(entry.metrics[metric]!);
   const unrankedReason = a.set === b.set ? spec.unranked[a.set]! : "";
   if (Math.min(readRuns(a).size, readRuns(b).size) < spec.runsMin) {

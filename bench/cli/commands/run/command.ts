@@ -13,12 +13,19 @@ import {
   refuseAddresses,
   refuseCode,
 } from "../../../methods/experiment/earlier-result.ts";
-import { type ExperimentOptions, prepareExperiment } from "../../../methods/experiment/method.ts";
+import {
+  type ExperimentDetails,
+  type ExperimentOptions,
+  prepareExperiment,
+  prepareMerge,
+} from "../../../methods/experiment/method.ts";
 import { restoreCode } from "../../../methods/experiment/restore-code.ts";
 import { listRunAdvice } from "../../../methods/quorum/run-advice.ts";
+import { parseShard } from "../../../plan/blocks.ts";
 import { applyEngineDefaults, findChangedDefaults } from "../../../plan/engine-defaults.ts";
 import type { Session } from "../../../run/benchmark.ts";
 import type { ExecuteRun } from "../../../run/execute-run.ts";
+import type { Outcome } from "../../../run/lifecycle.ts";
 import { checkRepeatFolder } from "../../../run/row-origins.ts";
 import { experimentJsonSchema } from "../../../spec/experiment-file.ts";
 import {
@@ -28,7 +35,7 @@ import {
   readExperiment,
 } from "../../../spec/experiment-input.ts";
 import { SpecFields, WITH_CODE } from "../../../spec/fields.ts";
-import { type Exit, UsageError } from "../../../system/usage.ts";
+import { Exit, UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
 import { SavedCommand } from "../../flags/saved-command.ts";
 import { addFields, KEEP, SAVE } from "../../flags/spec-flags.ts";
@@ -40,6 +47,7 @@ import { RunHistories } from "./histories.ts";
 import { connectLoadSource, type LoadFlags } from "./load-source.ts";
 import { createRerunCommand, isCommandResult } from "./rerun-command.ts";
 import { runEach } from "./run-each.ts";
+import { checkShardFlags, printMissingShards, printShard, type ShardFlags } from "./shards.ts";
 
 const PUBLISHED_NAMES = listPresetNames(PUBLISHED_PRESETS_DIR).join(", ");
 const EXAMPLE = `
@@ -47,24 +55,25 @@ Examples:
   $ ringbench run quorum --dry-run
   $ ringbench run quorum --repeat 3 --out results/quorum
   $ ringbench run mine.yaml --out results/mine
+  $ ringbench run mine.yaml --shard 2/5 --out shards/2 --dir /scratch
+  $ ringbench run mine.yaml --merge shards/* --out results/mine
   $ ringbench run --schema > experiment.schema.json
 
 Presets: ${listPresetNames().join(", ")}.
 Published results (\`run published\` reruns them all): ${PUBLISHED_NAMES}.
 For clusters it prints the fraction of stale reads, and recommends a setting.
 To resume an interrupted run, repeat the command with the same --out.
-Format of the file: docs/reference/experiments.md.`;
+Format of the file: docs/reference/experiments.md.
+Shards under Slurm, Kubernetes, SSH or in CI: docs/guides/many-machines.md.`;
 
 const FIELDS = new SpecFields("run", [], { repeat: { defaultDescription: "as set in the file" } });
 
-interface RunFlags extends LoadFlags {
-  readonly out?: string;
+interface RunFlags extends LoadFlags, ShardFlags {
   readonly repeat?: string;
-  readonly dryRun?: true;
+  readonly dir?: string;
   readonly keep?: string;
   readonly live?: true;
   readonly histories?: true;
-  readonly json?: true;
   readonly schema?: true;
   readonly list?: true;
   readonly allowCommands?: true;
@@ -88,7 +97,10 @@ export function createRunCommand(
       "measure this database instead of the target in the file: redis://HOST:PORT",
     )
     .option("--dry-run", "print the plan, and an estimate of its duration after a short trial")
+    .option("--dir <dir>", "folder for the data of stores, on a local disk (default: --out)")
     .option(...KEEP)
+    .option("--shard <k/n>", "measure only part k of n, such as 2/5, and write only the journal")
+    .option("--merge <shard...>", "write the result from these shards' folders, without measuring")
     .option("--live", "serve a live progress page on this machine")
     .option(
       "--agents <host:port,...>",
@@ -113,25 +125,36 @@ export function createRunCommand(
         context.out(formatPresetList());
         return;
       }
-      if (file === undefined) {
-        const presets = listPresetNames().join(", ");
-        throw new UsageError(`run requires a file, or one of the presets: ${presets}`);
-      }
-      if (file === PUBLISHED_PRESETS_DIR && !fs.existsSync(file)) {
-        done(await runPublished(context, flags, command));
-        return;
-      }
-      const out = chooseOutFolder(flags);
-      const earlier = prepareRerun(context, file, { ...flags, out });
-      if (earlier !== undefined && isCommandResult(earlier)) {
-        const text = JSON.stringify(earlier.experiment);
-        const defaults = await findChangedDefaults(earlier.engineDefaults);
-        done(createRerunCommand(file, earlier, { text, by: command, out, defaults }));
-        return;
-      }
-      const saved = earlier === undefined ? SavedCommand.read(file, command) : undefined;
-      done(saved ?? (await run(context, file, { ...flags, out }, command, earlier)));
+      done(await dispatch(context, file, flags, command));
     });
+}
+
+/** Runs an experiment, or returns the command that a saved command or its result stands for. */
+async function dispatch(
+  context: CliContext,
+  file: string | undefined,
+  flags: RunFlags,
+  command: Command,
+): Promise<Exit | NextCommand> {
+  if (file === undefined) {
+    const presets = listPresetNames().join(", ");
+    const order = flags.merge === undefined ? "" : "; name it before --merge";
+    throw new UsageError(`run requires a file, or one of the presets: ${presets}${order}`);
+  }
+  if (file === PUBLISHED_PRESETS_DIR && !fs.existsSync(file)) {
+    checkShardFlags(flags, "all published presets");
+    return runPublished(context, flags, command);
+  }
+  const out = chooseOutFolder(flags);
+  const earlier = prepareRerun(context, file, { ...flags, out });
+  if (earlier !== undefined && isCommandResult(earlier)) {
+    const text = JSON.stringify(earlier.experiment);
+    const defaults = await findChangedDefaults(earlier.engineDefaults);
+    return createRerunCommand(file, earlier, { text, by: command, out, defaults });
+  }
+  const saved = earlier === undefined ? SavedCommand.read(file, command) : undefined;
+  checkShardFlags(flags, saved && "a saved command");
+  return saved ?? run(context, file, { ...flags, out }, command, earlier);
 }
 
 function chooseOutFolder({ out }: RunFlags): string {
@@ -145,6 +168,7 @@ function chooseOutFolder({ out }: RunFlags): string {
 function prepareRerun(context: CliContext, file: string, flags: RunFlags) {
   const earlier = readEarlierResult(file);
   if (earlier === undefined) return undefined;
+  checkShardFlags(flags, "a result");
   const out = chooseOutFolder(flags);
   if (flags.dryRun !== true && !isCommandResult(earlier)) checkRepeatFolder(out, earlier);
   return restoreCode(earlier, { isAllowed: flags.allowCode === true, out, show: context.out });
@@ -178,6 +202,7 @@ async function run(
   earlier?: EarlierResult,
 ): Promise<Exit> {
   const out = chooseOutFolder(flags);
+  const shard = flags.shard === undefined ? undefined : parseShard(flags.shard);
   // The schema requires a workload, so a placeholder is passed; only `repeat` is read here.
   const { repeat } = FIELDS.readSettings(flags, { workload: { name: "of the file" } });
   const experiment = await readExperiment(file, {
@@ -199,7 +224,9 @@ async function run(
       const options: ExperimentOptions = {
         file,
         title: path.basename(file, path.extname(file)),
+        dir: flags.dir,
         keep: flags.keep,
+        shard,
         allowCommands: flags.allowCommands,
         withCode: flags.withCode,
         connect: (plan) => connectLoadSource(flags, plan),
@@ -212,24 +239,46 @@ async function run(
             : recording;
         },
       };
-      return prepareExperiment(experiment, options, session);
+      return flags.merge === undefined
+        ? prepareExperiment(experiment, options, session)
+        : prepareMerge(experiment, flags.merge, options, session);
     },
-    // The command line of `run published` names no single experiment that could be repeated.
-    suggest: command.args[0] === file ? suggestAfterComparison : (each) => suggestReportStep(each),
+    suggest: (finished, { merged }) => {
+      if (shard !== undefined || merged?.missingBlockCount) return undefined;
+      // The command line of `run published` or of a merge does not measure one experiment again.
+      const isRepeatable = command.args[0] === file && merged === undefined;
+      return isRepeatable ? suggestAfterComparison(finished) : suggestReportStep(finished);
+    },
     print: (outcome) => {
-      const { result, details } = outcome;
-      const advice = listRunAdvice(result, (row) => details.runs[result.rows.indexOf(row)]);
-      // True if every engine in the experiment is optional and not installed.
-      const { isAllAbsent } = details;
-      const exit = printResult(context, outcome, {
-        json: flags.json === true,
-        advice,
-        isAllAbsent,
-      });
+      const exit = shard
+        ? printShard(context, outcome, flags)
+        : print(context, outcome, file, flags);
       for (const line of histories?.describe(context) ?? []) context.warn(line);
       return exit;
     },
   });
+}
+
+function print(
+  context: CliContext,
+  outcome: Outcome<ExperimentDetails>,
+  file: string,
+  flags: RunFlags,
+): Exit {
+  const { result, details } = outcome;
+  const { runs, isAllAbsent, merged } = details;
+  const advice = listRunAdvice(result, (row) => runs[result.rows.indexOf(row)]);
+  const exit = printResult(context, outcome, { json: flags.json === true, advice, isAllAbsent });
+  if (merged === undefined || merged.missingBlockCount === 0) return exit;
+  const hasCommands = JSON.stringify(result.experiment).includes('"kind":"command"');
+  const allowed = hasCommands ? ["--allow-commands"] : [];
+  printMissingShards(context, merged, [...listPlanArgs(file, flags), ...allowed]);
+  return Exit.inconclusive;
+}
+
+/** Returns the arguments that determine the plan, which all shards and their merge share. */
+function listPlanArgs(file: string, { repeat }: RunFlags): string[] {
+  return ["run", file, ...(repeat === undefined ? [] : ["--repeat", repeat])];
 }
 
 /** Serves the live page until the benchmark ends, and returns an executor that updates it. */
@@ -245,10 +294,12 @@ async function showLive(
 }
 
 function listResumeArgs(file: string, flags: RunFlags, out: string): string[] {
-  const { repeat, store, agents, tls, keep } = flags;
-  const given = Object.entries({ repeat, store, agents, tls, keep }).flatMap(([name, value]) => {
-    return value === undefined ? [] : [`--${name}`, value];
-  });
+  const { repeat, store, agents, tls, dir, keep, shard } = flags;
+  const given = Object.entries({ repeat, store, agents, tls, dir, keep, shard }).flatMap(
+    ([name, value]) => {
+      return value === undefined ? [] : [`--${name}`, value];
+    },
+  );
   const switches = [
     flags.allowCommands && "--allow-commands",
     flags.allowCode && "--allow-code",

@@ -1,0 +1,86 @@
+// The flags `--shard` and `--merge` of `run`: what they exclude, and what they print.
+
+import path from "node:path";
+import { formatCommand, formatCountWithNoun } from "../../../../reports/text/format.ts";
+import type { MergedShards } from "../../../methods/experiment/merge.ts";
+import { formatShard } from "../../../plan/blocks.ts";
+import { JOURNAL_NAME } from "../../../run/journal.ts";
+import type { Outcome } from "../../../run/lifecycle.ts";
+import { Exit, UsageError } from "../../../system/usage.ts";
+import type { CliContext } from "../../context.ts";
+
+export interface ShardFlags {
+  readonly shard?: string;
+  readonly merge?: readonly string[];
+  readonly out?: string;
+  readonly dryRun?: true;
+  readonly json?: true;
+}
+
+/** The flags that apply only while measuring. */
+const MEASURING_FLAGS = {
+  shard: "--shard",
+  dir: "--dir",
+  keep: "--keep",
+  store: "--store",
+  agents: "--agents",
+  live: "--live",
+  histories: "--histories",
+  dryRun: "--dry-run",
+  save: "--save",
+};
+
+/**
+ * Throws UsageError if the flags conflict.
+ *
+ * @param kind what the command was given, if it is not an experiment file or a single preset
+ */
+export function checkShardFlags(flags: ShardFlags, kind?: string): void {
+  const { shard, merge, out, dryRun } = flags;
+  if (shard === undefined && merge === undefined) return;
+  if (kind !== undefined) {
+    const flag = merge === undefined ? "--shard" : "--merge";
+    throw new UsageError(`${flag} requires an experiment file or one preset, not ${kind}`);
+  }
+  const [, conflict] = Object.entries(MEASURING_FLAGS).find(([name]) => name in flags) ?? [];
+  if (merge !== undefined && conflict !== undefined) {
+    throw new UsageError(`--merge only reads journals, so ${conflict} does not apply; remove it`);
+  }
+  if (shard !== undefined && out === undefined && !dryRun) {
+    throw new UsageError("--shard requires a folder for its journal, such as --out shards/2");
+  }
+}
+
+/** A shard has too few runs for a verdict, so it prints only where its journal is. */
+export function printShard(
+  context: CliContext,
+  { result }: Outcome<unknown>,
+  { shard, out, json }: ShardFlags,
+): Exit {
+  if (json) context.out(`${JSON.stringify(result)}\n`);
+  else {
+    const runs = formatCountWithNoun(result.rows.length, "run");
+    const state = result.partial ? "is unfinished" : "has ended";
+    const file = path.join(out!, JOURNAL_NAME);
+    context.out(`shard ${shard} ${state}: ${runs} in ${file}; --merge gives the verdicts\n`);
+  }
+  return Exit.ok;
+}
+
+/**
+ * Prints the commands that would complete a merge.
+ *
+ * @param args the arguments that the merge shares with its shards
+ */
+export function printMissingShards(
+  { warn, program }: CliContext,
+  { blockCount, missingBlockCount, missingShards }: MergedShards,
+  args: readonly string[],
+): void {
+  const verb = missingBlockCount === 1 ? "is" : "are";
+  const missing = `${missingBlockCount} of ${formatCountWithNoun(blockCount, "block")} ${verb}`;
+  warn(`${missing} missing or unfinished, so the verdicts are not final; run, then merge again:`);
+  for (const { out, ...shard } of missingShards) {
+    warn(`  ${program} ${formatCommand([...args, "--shard", formatShard(shard), "--out", out])}`);
+  }
+}

@@ -1,0 +1,195 @@
+// Combines the journals of an experiment's shards into the rows of one result. It never measures.
+//
+//  1. Each journal must come from the same plan, build and user code as this command.
+//  2. Each block contributes the rows of one attempt (bench/run/attempts.ts), or none: the rows of
+//     an unfinished block would have no partners to be compared with.
+//  3. Each row is labelled with its machine, and the result describes every machine.
+
+import fs from "node:fs";
+import path from "node:path";
+import { nodeFileSystem } from "../../../engines/storage/machine.ts";
+import { getMachineKey } from "../../../reports/analysis/groups.ts";
+import type { Environment, Row } from "../../../reports/model/result.ts";
+import { type Block, listBlocks, type Shard, selectBlocks } from "../../plan/blocks.ts";
+import type { ExperimentRun } from "../../plan/plan.ts";
+import { chooseAttempt, type JournalEntry, listAttempts } from "../../run/attempts.ts";
+import type { Provenance, Session } from "../../run/benchmark.ts";
+import { JOURNAL_NAME, Journal } from "../../run/journal.ts";
+import { listSessions, readSavedResult } from "../../run/row-origins.ts";
+import { readShardJournal, type ShardJournal } from "../../run/shard-journal.ts";
+import { checkFolder, checkReportFolder } from "../../system/folders.ts";
+import { UsageError } from "../../system/usage.ts";
+import { describeShardedPlan } from "./shard.ts";
+
+/** A shard that has to run, or to run again, before the result is complete. */
+export interface MissingShard extends Shard {
+  /** Its output folder, or a new one beside those of the other shards. */
+  readonly out: string;
+}
+
+export interface MergedShards {
+  /** In planned order, as on one machine. */
+  readonly rows: readonly Row[];
+  /** The planned run of each row. */
+  readonly runs: readonly ExperimentRun[];
+  /** Absent if no block is complete. */
+  readonly provenance?: Provenance;
+  readonly blockCount: number;
+  readonly missingBlockCount: number;
+  readonly missingShards: readonly MissingShard[];
+}
+
+/**
+ * Throws UsageError if a journal does not belong to the plan, or if the result would replace
+ * anything but an earlier merge of the same measurements.
+ *
+ * @param inputs the folders of shards, or their journals
+ */
+export function mergeShards(
+  runs: readonly ExperimentRun[],
+  inputs: readonly string[],
+  { warn, out }: Session,
+): MergedShards {
+  const journals = readJournals(runs, inputs, warn);
+  const blocks = listBlocks(runs);
+  const attempts = journals.map(({ entries }) => listAttempts(blocks, entries));
+  const missing = new Set<Block>();
+  const entries = blocks.flatMap((block) => {
+    const all = attempts.flatMap((byBlock) => byBlock.get(block)!);
+    const attempt = chooseAttempt(block, all);
+    if (attempt === undefined) missing.add(block);
+    return attempt ?? [];
+  });
+  entries.sort((a, b) => a.index - b.index);
+  const rows = entries.map(({ row, session }) => ({ ...row, machine: session.machine! }));
+  checkVersions(rows);
+  checkMergeFolder(out, rows);
+  const runByIndex = new Map(runs.map((run) => [run.index, run]));
+  const counts = { blockCount: blocks.length, missingBlockCount: missing.size };
+  return {
+    rows,
+    runs: entries.map(({ index }) => runByIndex.get(index)!),
+    ...(entries.length > 0 && { provenance: describeOrigins(entries, counts) }),
+    ...counts,
+    missingShards: listMissingShards(journals, blocks, missing),
+  };
+}
+
+function readJournals(
+  runs: readonly ExperimentRun[],
+  inputs: readonly string[],
+  warn: Session["warn"],
+): ShardJournal[] {
+  const plan = describeShardedPlan(runs);
+  const journals = inputs.flatMap((input) => {
+    const isFolder = fs.statSync(input, { throwIfNoEntry: false })?.isDirectory();
+    const file = isFolder ? path.join(input, JOURNAL_NAME) : input;
+    // A shard that never started has no journal. Its blocks are reported as missing.
+    const journal = fs.existsSync(file) ? readShardJournal(file, plan) : undefined;
+    if (journal === undefined) warn(`--merge: found no journal in ${input}`);
+    return journal ?? [];
+  });
+  if (journals.length > 0) return journals;
+  throw new UsageError(
+    `--merge found no journal; name the --out folders of the shards, or their ${JOURNAL_NAME}`,
+  );
+}
+
+/** Native engines and databases are installed on each machine, and may differ within one build. */
+function checkVersions(rows: readonly Row[]): void {
+  const measured = rows.filter(({ failure }) => failure === undefined);
+  const bySetting = Map.groupBy(measured, ({ engine, target, factors }) => {
+    return JSON.stringify([engine, target, factors]);
+  });
+  for (const repeats of bySetting.values()) {
+    const first = repeats[0]!;
+    const other = repeats.find(({ engineVersion }) => engineVersion !== first.engineVersion);
+    if (other === undefined) continue;
+    throw new UsageError(
+      `the shards measured different versions of ${first.engine}: ${first.engineVersion} in ` +
+        `repeat ${first.run}, ${other.engineVersion} in repeat ${other.run}; install one version ` +
+        "on all machines, and measure the other shards again in new folders",
+    );
+  }
+}
+
+/** A merge may replace its own earlier result, so that it can be repeated as shards arrive. */
+function checkMergeFolder(out: string | undefined, rows: readonly Row[]): void {
+  if (out === undefined) return;
+  if (Journal.isIn(nodeFileSystem, out)) {
+    throw new UsageError(`--out ${out} contains measured runs; merge into another folder`);
+  }
+  const saved = readSavedResult(out);
+  const getKey = ({ machine, measuredAt, run, elapsedNs }: Row) => {
+    return JSON.stringify([machine, measuredAt, run, elapsedNs]);
+  };
+  const keys = new Set(rows.map(getKey));
+  const isEarlierMerge =
+    saved?.merge !== undefined &&
+    saved.rows.length <= rows.length &&
+    saved.rows.some((row) => keys.has(getKey(row)));
+  if (isEarlierMerge) checkFolder("--out", out);
+  else checkReportFolder(out);
+}
+
+function describeOrigins(
+  entries: readonly JournalEntry[],
+  counts: Pick<MergedShards, "blockCount" | "missingBlockCount">,
+): Provenance {
+  const sessions = listSessions(entries);
+  // Rows in virtual time do not depend on their machine, so they describe it only as a last resort.
+  const real = entries.filter(({ row }) => row.measuredAt !== undefined);
+  const described = (real.length > 0 ? real : entries).map(({ session }) => session);
+  const endsMs = sessions.map(({ finishedAt }) => Date.parse(finishedAt));
+  const machines = entries.map(({ session }) => [session.machine!, session.environment] as const);
+  return {
+    startedAtMs: Date.parse(sessions[0]!.startedAt),
+    finishedAtMs: Math.max(...endsMs),
+    sessions,
+    environment: combineEnvironments([...new Set(described)].map((each) => each.environment)),
+    merge: { ...counts, machines: Object.fromEntries(machines) },
+  };
+}
+
+/**
+ * Sites and gates compare results whose machines have equal keys, so a result from several kinds of
+ * machine must not pass for a result from one of them.
+ */
+function combineEnvironments(all: readonly Environment[]): Environment {
+  const kindCount = new Set(all.map(getMachineKey)).size;
+  const cpuModels = [...new Set(all.map(({ cpuModel }) => cpuModel))].sort().join(", ");
+  return {
+    ...all[0]!,
+    ...(kindCount > 1 && { cpuModel: `${kindCount} kinds of machine (${cpuModels})` }),
+    warnings: [...new Set(all.flatMap(({ warnings }) => warnings))],
+  };
+}
+
+function listMissingShards(
+  journals: readonly ShardJournal[],
+  blocks: readonly Block[],
+  missing: ReadonlySet<Block>,
+): MissingShard[] {
+  // Blocks do not depend on the number of shards, so journals with different numbers can be merged.
+  const count = Math.max(...journals.map(({ shard }) => shard.count));
+  const peers = journals.filter(({ shard }) => shard.count === count);
+  const shards = Array.from({ length: Math.min(count, blocks.length) }, (_, i) => {
+    return { number: i + 1, count };
+  });
+  return shards
+    .filter((shard) => selectBlocks(blocks, shard).some((block) => missing.has(block)))
+    .map((shard) => ({ ...shard, out: suggestFolder(shard, peers) }));
+}
+
+function suggestFolder({ number }: Shard, peers: readonly ShardJournal[]): string {
+  const getFolder = ({ file }: ShardJournal) => {
+    return path.basename(file) === JOURNAL_NAME ? path.dirname(file) : file.replace(/\.\w+$/, "");
+  };
+  const own = peers.find(({ shard }) => shard.number === number);
+  if (own !== undefined) return getFolder(own);
+  const [peer] = peers as [ShardJournal];
+  const folder = getFolder(peer);
+  const suffix = String(peer.shard.number);
+  const prefix = folder.endsWith(suffix) ? folder.slice(0, -suffix.length) : `${folder}-`;
+  return `${prefix}${number}`;
+}
