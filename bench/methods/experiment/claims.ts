@@ -32,7 +32,9 @@ export function nameEngines(
   names: ReadonlyMap<string, string>,
 ): ExperimentRun[] {
   return runs.map((run) => {
-    // Cluster rows already use the engine name from the experiment file.
+    // A running cluster has engines of its own, so its rows do not name that of the plan.
+    if (run.target === "remote") return { ...run, as: run.as ?? "cluster" };
+    // Other cluster rows already use the engine name from the experiment file.
     if (run.target !== "engine") return run;
     // In a row, the engine name ends at the first space, where its settings begin.
     const name = names.get(run.engine)?.split(" ")[0] ?? run.engine;
