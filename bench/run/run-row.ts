@@ -2,6 +2,7 @@ import type { EngineStats } from "../../engines/engine.ts";
 import { engineNames } from "../../engines/registry.ts";
 import { formatRowFault } from "../../reports/analysis/groups.ts";
 import type { Row, Staleness } from "../../reports/model/result.ts";
+import { UNCHECKED_NOTE } from "../../reports/text/warnings.ts";
 import { TraceWorkload } from "../../workloads/patterns/trace.ts";
 import type { Workload } from "../../workloads/workload.ts";
 import { computeAvailability, makeRow, type Settling, stampMeasuredAt } from "../measure/result.ts";
@@ -65,6 +66,7 @@ export function buildRunRow(
   if (workload.dbBench !== undefined) notes.push(...listFoundKeyNotes(context.workload, outcome));
   if (context.workload instanceof TraceWorkload) notes.push(...context.workload.notes);
   if (unread > 0) notes.push(`${unread} keys could not be read after the run`);
+  if (isCheckOmitted(context)) notes.push(UNCHECKED_NOTE);
   if (target !== "sim" && faults.some(({ kind }) => kind === "partition")) {
     const reason =
       "all traffic between nodes goes through a ringbench proxy, so that it can be cut off";
@@ -138,4 +140,15 @@ function getDataBytes({ loadedBytes, activity }: RowContext["storeState"]): Pick
  */
 function isExternal({ target, engine }: PlannedRun): boolean {
   return target !== "store" && target !== "remote" && !engineNames().includes(engine);
+}
+
+/**
+ * Whether a store that is normally checked for lost writes was not, because other processes sent
+ * its load. No generator can check its own writes: a write that another one replaced looks like a
+ * lost write, and telling them apart takes the order of all requests on one clock.
+ */
+function isCheckOmitted({ run, target }: RowContext): boolean {
+  // The `ycsb` command, whose workloads have `core`, does not check a running store in any case.
+  const isCheckWanted = run.isJudged !== false && run.workload.core === undefined;
+  return isCheckWanted && run.target !== "engine" && target.measure !== undefined;
 }

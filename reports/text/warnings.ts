@@ -12,6 +12,10 @@ import { createRunNamer } from "./run-names.ts";
 
 type RowName = ReturnType<typeof createRunNamer>;
 
+/** The note of a row whose checks were omitted because other processes sent its requests. */
+export const UNCHECKED_NOTE =
+  "lost writes and stale reads were not checked: the load came from agents or load.cores";
+
 /**
  * Returns all warnings of the report, most severe first. Each is one or two sentences of plain
  * text.
@@ -34,6 +38,7 @@ export function listReportWarnings(
     add(warnOfInvalidRuns(result, names[i]!).map((text) => getPrefix(i) + text));
     add(warnOfIncomparableRuns(result, names[i]!).map((text) => getPrefix(i) + text));
     add(warnOfLateFaults(result, names[i]!).map((text) => getPrefix(i) + text));
+    add(warnOfUncheckedRuns(result).map((text) => getPrefix(i) + text));
     add(warnOfBottlenecks(result, names[i]!).map((text) => getPrefix(i) + text));
     add(warnOfErrors(result, names[i]!).map((text) => getPrefix(i) + text));
     add(warnOfShortRuns(result).map((text) => getPrefix(i) + text));
@@ -120,6 +125,14 @@ function warnOfIncomparableRuns(result: Result, rowName: RowName): string[] {
     if (problem === undefined) return [];
     return [`Not comparable: ${rowName(row)}: ${problem.reason.replace(`${problem.kind}: `, "")}.`];
   });
+}
+
+/** A table omits lost writes if there are none, so an unchecked run would look like a clean one. */
+function warnOfUncheckedRuns({ rows }: Result): string[] {
+  const count = rows.filter(({ notes }) => notes.includes(UNCHECKED_NOTE)).length;
+  if (count === 0) return [];
+  const runs = `${formatCount(count)} of ${formatCount(rows.length)} runs`;
+  return [`In ${runs}, ${UNCHECKED_NOTE}. To check them, run without --agents and load.cores.`];
 }
 
 /** Warns of saturated load generators, with their number in each run, as in "2 of 2". */

@@ -67,15 +67,23 @@ const COLUMNS: readonly Column[] = [
     isNeeded: (group) => formatStaleReads(group) !== "",
   },
   // `gone` counts the acknowledged writes that the store lost.
-  defineCountColumn("lost writes", (row) => row.staleness?.gone ?? 0),
+  defineCountColumn("lost writes", (row) => row.staleness?.gone),
 ];
 
-/** Defines a column for a total over all repeats, which is omitted if all totals are 0. */
-function defineCountColumn(title: string, read: (row: Row) => number): Column {
+/**
+ * Defines a column for a total over all repeats, which is omitted if all totals are 0.
+ *
+ * @param read returns undefined for a run that did not count, which must not pass for 0
+ */
+function defineCountColumn(title: string, read: (row: Row) => number | undefined): Column {
+  const sum = (group: Group) => sumRows(group, (row) => read(row) ?? 0);
+  const isKnown = (group: Group) => {
+    return sum(group) > 0 || group.rows.every((row) => read(row) !== undefined);
+  };
   return {
     title,
-    format: (group) => formatCount(sumRows(group, read)),
-    isNeeded: (group) => sumRows(group, read) > 0,
+    format: (group) => (isKnown(group) ? formatCount(sum(group)) : "not checked"),
+    isNeeded: (group) => sum(group) > 0,
   };
 }
 

@@ -89,6 +89,28 @@ test("agents and extra cores can read records left by a run that counted stale r
   }
 });
 
+test("a run with agents or cores says in each output that no writes were checked", async () => {
+  const { address } = await startAgent();
+  const workload = "{name: workloada, records: 50, operations: 500, value: 100}";
+  const settings = ["target: remote", `addresses: ["${node}"]`, `workload: ${workload}`];
+  const run = async (name: string, load: string, ...args: string[]) => {
+    const [file, folder] = [path.join(dir, `${name}.yaml`), path.join(dir, name)];
+    fs.writeFileSync(file, [...settings, `load: ${load}`, "claims: [lostWrites = 0]"].join("\n"));
+    const { exit, out } = await cli("run", file, "--out", folder, ...args);
+    const files = ["result.json", "rows.csv", "medians.csv", "report.html"];
+    const texts = [out, ...files.map((each) => fs.readFileSync(path.join(folder, each), "utf8"))];
+    const gateArgs = [path.join(folder, "result.json"), "--metrics", "lostWrites = 0"];
+    const gate = await cli("gate", "compare", gateArgs[0]!, ...gateArgs);
+    const saysSo = texts.map((text) => /lost writes and stale reads were not checked/.test(text));
+    return { exit, gate: gate.exit, saysSo };
+  };
+  const checked = { exit: Exit.ok, gate: Exit.ok, saysSo: Array(5).fill(false) };
+  const unchecked = { exit: Exit.inconclusive, gate: Exit.usage, saysSo: Array(5).fill(true) };
+  expect(await run("checked", "{clients: 4}")).toEqual(checked);
+  expect(await run("by-agent", "{clients: 4}", "--agents", address)).toEqual(unchecked);
+  expect(await run("by-cores", "{clients: 4, cores: 2}")).toEqual(unchecked);
+});
+
 /** `offer` is the load model (here a closed loop). */
 const RUN_OPTIONS = {
   clients: 4,

@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { type CliContext, withSanitizedOutput } from "../../../../bench/cli/context.ts";
 import { printLines } from "../../../../bench/cli/terminal/print-lines.ts";
 import { printResult } from "../../../../bench/cli/terminal/print-result.ts";
-import type { Row } from "../../../../reports/model/result.ts";
+import type { Row, Staleness } from "../../../../reports/model/result.ts";
 import { formatTable, type Table, toPlainText } from "../../../../reports/text/table.ts";
 import { makeResult, makeRow } from "../../../reports/fixture.ts";
 
@@ -48,14 +48,18 @@ function createRuns(engine: string, rates: readonly number[], over: Partial<Row>
   return rates.map((opsPerSec, i) => makeRow({ opsPerSec, run: i + 1, over: { engine, ...over } }));
 }
 
-/** Returns the name, the mark and the presence of a bar for each row, in the printed order. */
-function listMarks(...rows: readonly Row[][]): string[] {
+function print(rows: readonly Row[][]): string {
   let text = "";
   const context = { out: (chunk: string) => void (text += chunk) } as CliContext;
   const result = makeResult(rows.flat());
   const outcome = { result, details: {}, isInterrupted: false, failures: [], canResume: false };
   printResult(context, outcome, { json: false, isAllAbsent: false });
-  return [...text.matchAll(/^(\w+) {2,}\d.*/gm)].map(([line, name]) => {
+  return text;
+}
+
+/** Returns the name, the mark and the presence of a bar for each row, in the printed order. */
+function listMarks(...rows: readonly Row[][]): string[] {
+  return [...print(rows).matchAll(/^(\w+) {2,}\d.*/gm)].map(([line, name]) => {
     const [, mark = ""] = / ([*+?])( |$)/.exec(line) ?? [];
     return `${name}${mark}${/[▏▎▍▌▋▊▉█]/.test(line) ? " bar" : ""}`;
   });
@@ -89,4 +93,13 @@ test("the null engine and unusable values come last, without a mark or a bar", (
   const failing = createRuns("failing", [900, 901, 899], { errors: 5000 });
   const marks = listMarks(createRuns("null", [800, 801, 799]), failing, SLOW, FAST);
   expect(marks).toEqual(["fast* bar", "slow bar", "null", "failing"]);
+});
+
+test("a store whose writes were not checked does not show 0 lost writes", () => {
+  const counts = { reads: 9, staleReads: 0, writes: 9, lostUpdates: 0 };
+  const lose = (gone: number) => ({ staleness: { ...counts, gone } as Staleness });
+  const text = print([createRuns("lossy", [1], lose(7)), createRuns("safe", [1], lose(0)), SLOW]);
+  expect(text).toMatch(/^lossy .* 7$/m);
+  expect(text).toMatch(/^safe .* 0$/m);
+  expect(text).toMatch(/^slow .* not checked$/m);
 });
