@@ -92,6 +92,25 @@ export function findDiskFolder(env: Environment): string | undefined {
   }
 }
 
+/** The arguments of `unshare` that isolate a lab (test/examples/lab.ts). */
+export const LAB_NAMESPACES = ["--net", "--mount", "--pid", "--kill-child", "--mount-proc"];
+export const SLURM_PROGRAMS = ["slurmctld", "slurmd", "sbatch", "munged"];
+export const SSH_PROGRAMS = ["sshd", "ssh", "parallel", "rsync"];
+
+/** Returns whether these programs are installed, and this process may start a lab for them. */
+export function canRunLab(env: Environment, programs: readonly string[]): boolean {
+  const isInstalled = [...programs, "nsenter", "ip"].every((name) => hasProgram(env, [name]));
+  if (!isInstalled || process.getuid?.() !== 0) return false;
+  return spawnSync("unshare", [...LAB_NAMESPACES, "ip", "link", "set", "lo", "up"]).status === 0;
+}
+
+function listLabReasons(env: Environment): SkipReason[] {
+  return [
+    { prerequisite: "Slurm", pattern: /needs Slurm/, present: canRunLab(env, SLURM_PROGRAMS) },
+    { prerequisite: "sshd", pattern: /needs sshd/, present: canRunLab(env, SSH_PROGRAMS) },
+  ];
+}
+
 export function listSkipReasons(env: Environment): SkipReason[] {
   return [
     {
@@ -139,6 +158,7 @@ export function listSkipReasons(env: Environment): SkipReason[] {
       pattern: /needs PostgreSQL/,
       present: findPostgresFolder() !== undefined,
     },
+    ...listLabReasons(env),
     { prerequisite: "root", pattern: /needs root\b/, present: process.getuid?.() === 0 },
     { prerequisite: "/proc", pattern: /needs \/proc/, present: hasProc() },
     { prerequisite: "GNU dd", pattern: /needs GNU dd/, present: hasGnuDd() },
