@@ -4,7 +4,7 @@
 title: A hash log against an LSM tree
 repeat: 6
 engine: [hashlog, lsm]
-workload: {name: workloada, records: 1k, operations: 5k}
+workload: { name: workloada, records: 1k, operations: 5k }
 claims:
   - errors = 0
   - writeAmplification < 2

@@ -2,18 +2,15 @@
 // killed. A test can therefore requeue it at a known point, without a race.
 
 import fs from "node:fs";
-import { isMainThread } from "node:worker_threads";
 import { Journal } from "../../bench/run/journal.ts";
 
 const ROWS_BEFORE_HANG = 3;
 
-if (isMainThread) {
-  const { add } = Journal.prototype;
-  let rows = 0;
-  Journal.prototype.add = function (...args) {
-    add.apply(this, args);
-    if (++rows < ROWS_BEFORE_HANG) return;
-    fs.writeFileSync("hanging", "");
-    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0);
-  };
-}
+const { add } = Journal.prototype;
+let rows = 0;
+Journal.prototype.add = function (...args) {
+  add.apply(this, args);
+  if (++rows < ROWS_BEFORE_HANG) return;
+  fs.writeFileSync("hanging", "");
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0);
+};

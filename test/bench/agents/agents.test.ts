@@ -101,11 +101,11 @@ test("a run with agents or cores says in each output that no writes were checked
     const texts = [out, ...files.map((each) => fs.readFileSync(path.join(folder, each), "utf8"))];
     const gateArgs = [path.join(folder, "result.json"), "--metrics", "lostWrites = 0"];
     const gate = await cli("gate", "compare", gateArgs[0]!, ...gateArgs);
-    const saysSo = texts.map((text) => /lost writes and stale reads were not checked/.test(text));
-    return { exit, gate: gate.exit, saysSo };
+    const hasNote = texts.map((text) => /lost writes and stale reads were not checked/.test(text));
+    return { exit, gate: gate.exit, hasNote };
   };
-  const checked = { exit: Exit.ok, gate: Exit.ok, saysSo: Array(5).fill(false) };
-  const unchecked = { exit: Exit.inconclusive, gate: Exit.usage, saysSo: Array(5).fill(true) };
+  const checked = { exit: Exit.ok, gate: Exit.ok, hasNote: Array(5).fill(false) };
+  const unchecked = { exit: Exit.inconclusive, gate: Exit.usage, hasNote: Array(5).fill(true) };
   expect(await run("checked", "{clients: 4}")).toEqual(checked);
   expect(await run("by-agent", "{clients: 4}", "--agents", address)).toEqual(unchecked);
   expect(await run("by-cores", "{clients: 4, cores: 2}")).toEqual(unchecked);
