@@ -3,6 +3,8 @@
 //
 // Environment variables override the file. A variable's name is `RINGBENCH_NODE_` followed by the
 // setting in upper snake case, such as RINGBENCH_NODE_LISTEN or RINGBENCH_NODE_CACHE_BYTES.
+// RINGBENCH_NODE_SEEDS is a comma-separated list, and each field of `tls` has its own variable,
+// such as RINGBENCH_NODE_TLS_KEY.
 
 import { isPair, LineCounter, type Node, parseDocument, visit } from "yaml";
 import { z } from "zod";
@@ -138,6 +140,12 @@ export const nodeConfigSchema = z
       .describe(
         "The address that serves a status page, and /metrics for Prometheus. Default: none.",
       ),
+    readiness: listenAddress
+      .exactOptional()
+      .describe(
+        "The address that answers GET /ready, without TLS and with nothing else: 200 if the " +
+          "node serves and is in the ring, and otherwise 503. Default: none.",
+      ),
     tls: z
       .strictObject({
         ca: z
@@ -150,7 +158,10 @@ export const nodeConfigSchema = z
         key: z.string(),
       })
       .exactOptional()
-      .describe("Required unless the node listens only on loopback addresses."),
+      .describe(
+        "Required unless the node listens only on loopback addresses. Each field is the path " +
+          "of a PEM file, or the PEM text itself.",
+      ),
     tokens: z
       .string()
       .exactOptional()
@@ -250,8 +261,13 @@ export function parseNodeConfig(
   if (typeof document !== "object" || document === null || Array.isArray(document)) {
     throw createError("expected a mapping of settings, such as `id: n1`");
   }
-  const fromEnvironment = readOverrides(environment);
-  const result = nodeConfigSchema.safeParse({ ...document, ...fromEnvironment });
+  const fromEnvironment = readOverrides(environment, createError);
+  const settings = { ...document, ...fromEnvironment };
+  // Nodes may share a file that names the authority, and get their own certificates from variables.
+  if (fromEnvironment.tls !== undefined && "tls" in document && typeof document.tls === "object") {
+    settings.tls = { ...document.tls, ...fromEnvironment.tls };
+  }
+  const result = nodeConfigSchema.safeParse(settings);
   if (result.success) return result.data;
   const problems = result.error.issues.map(({ path, message }) => {
     const [setting = ""] = path;
@@ -326,21 +342,47 @@ function parseScalar(text: string): string | number | boolean {
   return /^\d+(\.(?!000$)\d+)?$/.test(text) ? Number(text) : text;
 }
 
-/** Returns the settings in environment variables. Numbers, `true` and `false` are converted. */
+/**
+ * Whether Kubernetes set this variable to describe a Service. It does so in every pod, for each
+ * Service of the namespace, so those named `ringbench-node` or `ringbench-node-*` share our prefix
+ * (https://kubernetes.io/docs/concepts/services-networking/service/#environment-variables, and
+ * pkg/kubelet/envvars/envvars.go in its sources).
+ */
+function isServiceLink(variable: string, text: string): boolean {
+  return (
+    /_SERVICE_(HOST|PORT(_\w+)?)$/.test(variable) ||
+    /_PORT_\d+_(TCP|UDP|SCTP)(_PROTO|_PORT|_ADDR)?$/.test(variable) ||
+    // Only the value distinguishes this one from a mistake such as RINGBENCH_NODE_PORT=7101.
+    (variable.endsWith("_PORT") && /^(tcp|udp|sctp):\/\//.test(text))
+  );
+}
+
+/**
+ * Returns the settings in environment variables. Numbers, `true` and `false` are converted.
+ * Throws the error that `createError` returns for a variable that names no setting.
+ */
 function readOverrides(
   environment: Readonly<Record<string, string | undefined>>,
-): Record<string, unknown> {
-  const given = Object.entries(environment).filter(
-    ([key, text]) => key.startsWith(ENV_PREFIX) && text !== undefined,
-  );
-  return Object.fromEntries(
-    given.map(([key, text]) => {
-      const segments = key.slice(ENV_PREFIX.length).toLowerCase().split("_");
-      const setting = segments.map((segment, i) =>
-        i === 0 ? segment : segment[0]!.toUpperCase() + segment.slice(1),
-      );
-      const name = setting.join("");
-      return [name, acceptsString(name, text!) ? text : parseScalar(text!)];
-    }),
-  );
+  createError: (problem: string) => ClusterError,
+): Record<string, unknown> & { tls?: object } {
+  const overrides: ReturnType<typeof readOverrides> = {};
+  for (const [variable, text] of Object.entries(environment)) {
+    if (!variable.startsWith(ENV_PREFIX) || text === undefined) continue;
+    if (isServiceLink(variable, text)) continue;
+    const words = variable.slice(ENV_PREFIX.length).toLowerCase();
+    const setting = words.replace(/_([a-z])/g, (_, letter: string) => letter.toUpperCase());
+    const [, tlsField] = /^tls_(ca|cert|key)$/.exec(words) ?? [];
+    if (tlsField !== undefined) overrides.tls = { ...overrides.tls, [tlsField]: text };
+    else if (setting === "seeds") overrides.seeds = text.split(/[\s,]+/).filter(Boolean);
+    else if (setting === "tls") {
+      const advice = `set ${variable}_CA, ${variable}_CERT and ${variable}_KEY`;
+      throw createError(`the environment variable ${variable} cannot hold three files: ${advice}`);
+    } else if (Object.hasOwn(nodeConfigSchema.shape, setting)) {
+      overrides[setting] = acceptsString(setting, text) ? text : parseScalar(text);
+    } else {
+      const advice = "correct or unset it; `ringbench node --schema` lists the settings";
+      throw createError(`the environment variable ${variable} names no setting: ${advice}`);
+    }
+  }
+  return overrides;
 }

@@ -2,7 +2,8 @@
 //
 // Invariants:
 //  I1. Without TLS a node listens only on loopback addresses, also for its status page: on a
-//      network, an attacker could read and modify the traffic, or impersonate a node.
+//      network, an attacker could read and modify the traffic, or impersonate a node. The
+//      readiness port is exempt, because it reveals no data and accepts no commands.
 
 import { ChannelCredentials } from "@grpc/grpc-js";
 import type { FileSystem } from "../../engines/storage/filesystem.ts";
@@ -38,15 +39,20 @@ export function loadSecurity(config: NodeConfig, files: FileSystem): Security {
     return { access, client: ChannelCredentials.createInsecure() };
   }
   const identity = {
-    ca: readTextFile(files, "tls.ca", tls.ca),
-    cert: readTextFile(files, "tls.cert", tls.cert),
-    key: readTextFile(files, "tls.key", tls.key),
+    ca: readPem(files, "tls.ca", tls.ca),
+    cert: readPem(files, "tls.cert", tls.cert),
+    key: readPem(files, "tls.key", tls.key),
   };
   return { access, identity, client: createClientCredentials(identity) };
 }
 
 export function isLoopback(address: string): boolean {
   return LOOPBACK.test(address);
+}
+
+/** Secret stores often put the text itself in a variable. As a path, it would end up in the log. */
+function readPem(files: FileSystem, setting: string, pathOrText: string): string {
+  return pathOrText.includes("-----BEGIN ") ? pathOrText : readTextFile(files, setting, pathOrText);
 }
 
 function readTextFile(files: FileSystem, setting: string, file: string): string {

@@ -85,6 +85,40 @@ describe("the settings of a node", () => {
     );
   });
 
+  test("take seeds and single certificate files from the environment", () => {
+    const config = parseNodeConfig(`${VALID_CONFIG}tls: { ca: ca.pem, cert: old.pem }`, {
+      RINGBENCH_NODE_SEEDS: "a:1, b:2",
+      RINGBENCH_NODE_TLS_CERT: "n1.pem",
+      RINGBENCH_NODE_TLS_KEY: "n1-key.pem",
+    });
+    expect(config.seeds).toEqual(["a:1", "b:2"]);
+    expect(config.tls).toEqual({ ca: "ca.pem", cert: "n1.pem", key: "n1-key.pem" });
+  });
+
+  test.each(["RINGBENCH_NODE", "RINGBENCH_NODE_0"])("ignore the Kubernetes Service %s", (name) => {
+    const environment = {
+      [`${name}_SERVICE_HOST`]: "10.0.0.11",
+      [`${name}_SERVICE_PORT`]: "7101",
+      [`${name}_SERVICE_PORT_GRPC_TLS`]: "7101",
+      [`${name}_PORT`]: "tcp://10.0.0.11:7101",
+      [`${name}_PORT_7101_TCP`]: "tcp://10.0.0.11:7101",
+      [`${name}_PORT_7101_TCP_PROTO`]: "tcp",
+      [`${name}_PORT_7101_TCP_PORT`]: "7101",
+      [`${name}_PORT_7101_UDP_ADDR`]: "10.0.0.11",
+    };
+    expect(parseNodeConfig(VALID_CONFIG, environment)).toEqual(parseNodeConfig(VALID_CONFIG));
+  });
+
+  test.each(["PORT", "LISTN", "SERVICE", "TLS_CRT", "TLS", "A__B"])(
+    "reject the mistaken variable RINGBENCH_NODE_%s by name",
+    (suffix) => {
+      const variable = `RINGBENCH_NODE_${suffix}`;
+      expect(getParseError(VALID_CONFIG, { [variable]: "7101" })).toContain(
+        `variable ${variable} `,
+      );
+    },
+  );
+
   test("determine an advertised address that other nodes can reach", () => {
     const everywhere = VALID_CONFIG.replace("listen: 127.0.0.1:7101", "listen: 0.0.0.0:7101");
     expect(getAdvertisedAddress(parseNodeConfig(everywhere), 7101)).toBe("127.0.0.1:7101");
