@@ -4,11 +4,13 @@ import fs from "node:fs";
 import path from "node:path";
 import { Command } from "commander";
 import {
+  type Credential,
   createAuthority,
   getCertificateExpiryMs,
   signCredential,
 } from "../../../cluster/server/certificates.ts";
 import { NODE_ROLE, ROLES } from "../../../cluster/transport/grpc/access.ts";
+import { NODE_NAME } from "../../../cluster/wire/bytes.ts";
 import { wallClockMs } from "../../../engines/storage/machine.ts";
 import { saveFile } from "../../../engines/storage/save-file.ts";
 import { parseCount } from "../../spec/numbers.ts";
@@ -20,6 +22,7 @@ const EXAMPLE = `
 Examples:
   $ ringbench certs node n1 --hosts 10.0.0.1,n1.example --dir certs
   $ ringbench certs client alice --role write --dir certs
+  $ ringbench certs cluster --nodes n1,n2,n3 --clients alice,bob:admin --dir all --ca-key ca-key.pem
 
 The first command also creates certs/ca.pem, the CA that signs all certificates. Copy it to
 all nodes and clients, and keep ca-key.pem secret. In a node's settings:
@@ -28,6 +31,7 @@ all nodes and clients, and keep ca-key.pem secret. In a node's settings:
 This CA cannot revoke certificates, so use your own in production. Node certificates need OU=node,
 the node name as CN and the DNS name node.ringbench; client certificates OU=read, write or admin.`;
 
+const DEFAULT_ROLE = "write";
 const DAYS_MAX = 3650;
 const DAY_MS = 86_400_000;
 /** File mode of a private key: only its owner may read it. */
@@ -39,6 +43,21 @@ interface CertsFlags {
   readonly authorityDays: string;
   readonly hosts?: string;
   readonly role?: string;
+  readonly nodes?: string;
+  readonly clients?: string;
+  readonly caKey?: string;
+}
+
+interface Subject {
+  readonly name: string;
+  readonly role: string;
+  readonly hosts?: readonly string[];
+}
+
+/** The paths of a certificate and of its private key. */
+interface CredentialFiles {
+  readonly cert: string;
+  readonly key: string;
 }
 
 export function createCertsCommand(context: CliContext): Command {
@@ -48,19 +67,27 @@ export function createCertsCommand(context: CliContext): Command {
     .argument("<id>", "name of the node")
     .requiredOption("--hosts <name,...>", "host names and IP addresses of the node")
     .action((id: string, flags: CertsFlags) => {
-      return issueCertificate(context, id, NODE_ROLE, parseList("--hosts", flags.hosts!), flags);
+      const hosts = parseList("--hosts", flags.hosts!);
+      return issueCertificates(context, [{ name: id, role: NODE_ROLE, hosts }], flags);
     });
   const client = new Command("client")
     .description("create a client certificate")
     .argument("<name>", "name of the client")
-    .option("--role <role>", ROLES.join(", "), "write")
+    .option("--role <role>", ROLES.join(", "), DEFAULT_ROLE)
     .action((name: string, flags: CertsFlags) => {
-      return issueCertificate(context, name, parseChoice("role", flags.role!, ROLES), [], flags);
+      const role = parseChoice("role", flags.role!, ROLES);
+      return issueCertificates(context, [{ name, role }], flags);
     });
-  for (const command of [node, client]) {
+  const cluster = new Command("cluster")
+    .description("create the certificates of several nodes and clients, without host names")
+    .requiredOption("--nodes <id,...>", "names of the nodes and agents")
+    .option("--clients <name:role,...>", `names of the clients (default role: ${DEFAULT_ROLE})`)
+    .action((flags: CertsFlags) => issueCertificates(context, listSubjects(flags), flags));
+  for (const command of [node, client, cluster]) {
     certs.addCommand(
       command
         .option("--dir <dir>", "folder for the certificates and the CA", "certs")
+        .option("--ca-key <file>", "the private key of the CA (default: ca-key.pem in --dir)")
         .option("--days <n>", "days of validity, limited by that of the CA", "365")
         .option(
           "--authority-days <n>",
@@ -72,11 +99,22 @@ export function createCertsCommand(context: CliContext): Command {
   return certs;
 }
 
-async function issueCertificate(
+/** Returns the certificates that `certs cluster` is asked for. @throws UsageError */
+function listSubjects({ nodes, clients }: CertsFlags): Subject[] {
+  const subjects = parseList("--nodes", nodes!).map((name) => ({ name, role: NODE_ROLE }));
+  for (const client of clients === undefined ? [] : parseList("--clients", clients)) {
+    const [, name = client, role = DEFAULT_ROLE] = /^(.*?):(.*)$/.exec(client) ?? [];
+    subjects.push({ name, role: parseChoice("role", role, ROLES) });
+  }
+  const invalid = subjects.find(({ name }) => !NODE_NAME.test(name));
+  if (invalid === undefined) return subjects;
+  const advice = 'use 1 to 64 letters, digits or "._-"';
+  throw new UsageError(`invalid name ${JSON.stringify(invalid.name)}: ${advice}`);
+}
+
+async function issueCertificates(
   context: CliContext,
-  name: string,
-  role: string,
-  hosts: readonly string[],
+  subjects: readonly Subject[],
   flags: CertsFlags,
 ): Promise<void> {
   const { dir } = flags;
@@ -86,32 +124,69 @@ async function issueCertificate(
     max: DAYS_MAX,
   });
   const nowMs = wallClockMs();
-  const file = (fileName: string): string => path.join(dir, fileName);
-  const [cert, key] = [file(`${name}.pem`), file(`${name}-key.pem`)];
-  if (fs.existsSync(cert)) throw new UsageError(`${cert} already exists: remove it first`);
+  const defaultFiles = getFiles(dir, "ca");
+  const authorityFiles = { ...defaultFiles, key: flags.caKey ?? defaultFiles.key };
+  const files = subjects.map(({ name }) => getFiles(dir, name));
+  checkFiles(files, authorityFiles, flags.caKey !== undefined);
   fs.mkdirSync(dir, { recursive: true });
-  if (!fs.existsSync(file("ca.pem"))) {
-    const authority = await createAuthority("ringbench", nowMs, authorityDays);
-    saveFile(file("ca-key.pem"), authority.key, PRIVATE_KEY_MODE);
-    saveFile(file("ca.pem"), authority.cert);
+  if (!fs.existsSync(authorityFiles.cert)) {
+    fs.mkdirSync(path.dirname(authorityFiles.key), { recursive: true });
+    saveCredential(authorityFiles, await createAuthority("ringbench", nowMs, authorityDays));
+  } else if (!fs.existsSync(authorityFiles.key)) {
+    const problem = `${authorityFiles.key}, the key of ${authorityFiles.cert}, does not exist`;
+    throw new UsageError(`${problem}: pass its file with --ca-key`);
   }
-  const authority = { cert: readInput(file("ca.pem")), key: readInput(file("ca-key.pem")) };
+  const authority = { cert: readInput(authorityFiles.cert), key: readInput(authorityFiles.key) };
   const authorityExpiryMs = getCertificateExpiryMs(authority.cert);
   const renewalAdvice = "create a new CA in another --dir, and reissue all certificates";
   if (authorityExpiryMs <= nowMs) {
     throw new UsageError(
-      `${file("ca.pem")} expired on ${formatDate(authorityExpiryMs)}: ${renewalAdvice}`,
+      `${authorityFiles.cert} expired on ${formatDate(authorityExpiryMs)}: ${renewalAdvice}`,
     );
   }
-  const credential = await signCredential(authority, { name, role, hosts }, nowMs, days);
-  saveFile(key, credential.key, PRIVATE_KEY_MODE);
-  saveFile(cert, credential.cert);
-  context.out(`${cert}\n${key}\n`);
-  if (authorityExpiryMs > nowMs + (days - 1) * DAY_MS) return;
-  const problem =
-    `${cert} expires on ${formatDate(authorityExpiryMs)}, ` +
-    `sooner than the requested ${days} days`;
-  context.warn(`${problem}, because its CA expires then; for a longer validity, ${renewalAdvice}`);
+  for (const [i, subject] of subjects.entries()) {
+    const { cert, key } = files[i]!;
+    const credential = await signCredential(authority, { hosts: [], ...subject }, nowMs, days);
+    saveCredential({ cert, key }, credential);
+    context.out(`${cert}\n${key}\n`);
+    if (authorityExpiryMs > nowMs + (days - 1) * DAY_MS) continue;
+    const problem =
+      `${cert} expires on ${formatDate(authorityExpiryMs)}, ` +
+      `sooner than the requested ${days} days, because its CA expires then`;
+    context.warn(`${problem}; for a longer validity, ${renewalAdvice}`);
+  }
+}
+
+function getFiles(dir: string, name: string): CredentialFiles {
+  return { cert: path.join(dir, `${name}.pem`), key: path.join(dir, `${name}-key.pem`) };
+}
+
+/** Runs before anything is written, so that a refused command can be repeated. @throws UsageError */
+function checkFiles(
+  files: readonly CredentialFiles[],
+  authority: CredentialFiles,
+  isKeyElsewhere: boolean,
+): void {
+  const existing = files.find(({ cert }) => fs.existsSync(cert));
+  if (existing !== undefined) {
+    throw new UsageError(`${existing.cert} already exists: remove it first`);
+  }
+  const all = [authority, ...files].flatMap(({ cert, key }) => [cert, key]);
+  const resolved = all.map((file) => path.resolve(file));
+  const twice = all.find((_, i) => resolved.indexOf(resolved[i]!) < i);
+  if (twice !== undefined) {
+    throw new UsageError(`${twice} would be written twice: use distinct names, other than "ca"`);
+  }
+  // A key outside the folder may belong to the CA of another folder, and must not be overwritten.
+  if (isKeyElsewhere && fs.existsSync(authority.key) && !fs.existsSync(authority.cert)) {
+    const advice = "pass the --dir of its CA, or another --ca-key for a new CA";
+    throw new UsageError(`${authority.key} exists, but ${authority.cert} does not: ${advice}`);
+  }
+}
+
+function saveCredential(files: CredentialFiles, { cert, key }: Credential): void {
+  saveFile(files.key, key, PRIVATE_KEY_MODE);
+  saveFile(files.cert, cert);
 }
 
 function formatDate(ms: number): string {

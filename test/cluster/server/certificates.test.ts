@@ -77,3 +77,28 @@ describe("a certificate", () => {
     expect(getKeyId(issued)).not.toBe(authorityKeyId);
   });
 });
+
+describe("`certs cluster`", () => {
+  test("gives each name its role, and keeps the CA's key out of the folder", async () => {
+    const key = path.join(dir, "private", "key.pem");
+    const names = ["--nodes", "n1,n2", "--clients", "alice,bob:admin"];
+    expect(await runCerts("cluster", ...names, "--ca-key", key)).toMatchObject({ exit: 0 });
+    const subjects = ["n1", "n2", "alice", "bob"].map(
+      (name) => readCertificate(`${name}.pem`).subject,
+    );
+    expect(subjects.join("; ")).toBe(
+      "CN=n1, OU=node; CN=n2, OU=node; CN=alice, OU=write; CN=bob, OU=admin",
+    );
+    expect([key, path.join(dir, "ca-key.pem")].map(fs.existsSync)).toEqual([true, false]);
+    expect((await runCerts("client", "carol")).err).toContain("pass its file with --ca-key");
+    const elsewhere = ["--dir", path.join(dir, "other"), "--ca-key", key];
+    expect((await cli("certs", "client", "carol", ...elsewhere)).err).toContain(
+      `${key} exists, but`,
+    );
+  });
+
+  test.each(["n1,n1", "n1,ca", "n1,n1-key", "n1,../n2"])("writes nothing for %s", async (nodes) => {
+    expect(await runCerts("cluster", "--nodes", nodes)).toMatchObject({ exit: 64 });
+    expect(fs.readdirSync(dir)).toEqual([]);
+  });
+});
