@@ -6,16 +6,15 @@ import https from "node:https";
 import { fileURLToPath } from "node:url";
 import { Counter, collectDefaultMetrics, Gauge, Registry } from "@prometheus-io/client";
 import type { FileSystem } from "../../engines/storage/filesystem.ts";
-import { ClusterError } from "../errors.ts";
 import type { ClusterNode } from "../node.ts";
 import type { Ring } from "../ring/ring.ts";
 import type { Identity } from "../transport/grpc/access.ts";
 import type { StatusResponse } from "../transport/grpc/admin-service.ts";
+import { listenHttp } from "./readiness.ts";
 import { isLoopback } from "./security.ts";
 
 /** Slow requests are aborted after this time. */
 const REQUEST_TIMEOUT_MS = 5000;
-const CONNECTIONS_MAX = 64;
 
 interface HttpDeps {
   readonly files: FileSystem;
@@ -58,16 +57,7 @@ export async function serveHttp(
     identity === undefined || isLoopback(address)
       ? createServer(limits, listener)
       : https.createServer({ ...limits, ...identity, requestCert: true }, listener);
-  server.maxConnections = CONNECTIONS_MAX;
-  const colonIndex = address.lastIndexOf(":");
-  const host = address.slice(0, colonIndex).replace(/^\[|\]$/g, "");
-  await new Promise<void>((resolve, reject) => {
-    server.once("error", () => {
-      const advice = "check whether another process uses the port, or set another address";
-      reject(new ClusterError("CLUSTER_SETTINGS", `http: cannot listen on ${address}; ${advice}`));
-    });
-    server.listen(Number(address.slice(colonIndex + 1)), host, resolve);
-  });
+  await listenHttp(server, "http", address);
   return server;
 }
 

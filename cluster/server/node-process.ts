@@ -4,6 +4,7 @@
 //  1. The process opens its port, so that other nodes can reach it while it starts.
 //  2. It contacts the other founding nodes, or a seed of an existing cluster.
 //  3. The node opens its stores and begins to serve (node.ts); then it reports itself healthy.
+//     It is ready (readiness.ts) only while it is also in the ring.
 // To stop, the process reports itself unhealthy, drains, closes its stores, and closes the port
 // last.
 
@@ -31,6 +32,7 @@ import { UnaryNetwork } from "../transport/grpc/unary-network.ts";
 import type { Turns } from "../transport/local.ts";
 import { NODE_NAME } from "../wire/bytes.ts";
 import { getAdvertisedAddress, isWildcardAddress, type NodeConfig } from "./node-config.ts";
+import { getRingReadiness, type Readiness, serveReadiness } from "./readiness.ts";
 import { loadSecurity, type Security } from "./security.ts";
 
 const SEED_RETRY_MS = 500;
@@ -70,6 +72,7 @@ export class NodeProcess {
   readonly #keyspaces: readonly Keyspace[];
   #node: ClusterNode | undefined;
   #http: Server | undefined;
+  #readinessServer: Server | undefined;
 
   private constructor(
     parts: NodeProcessOptions,
@@ -151,6 +154,9 @@ export class NodeProcess {
   async #startNode(): Promise<void> {
     const { config, runtime } = this.#parts;
     const { cluster, id } = config;
+    if (config.readiness !== undefined) {
+      this.#readinessServer = await serveReadiness(config.readiness, () => this.#getReadiness());
+    }
     this.#server.servePeers(this.#network, this.#unary);
     const service = new KeyValueService({
       requestsMax: config.requestsMax,
@@ -192,6 +198,15 @@ export class NodeProcess {
       this.#http = await serveHttp(config.http, { ...sources, ring }, this.#security.identity);
     }
     this.#server.isServing = true;
+    if (this.#getReadiness() === "outside") {
+      const advice = `add it with \`ringbench cluster join ${id} --dc ${config.dc}\``;
+      this.#parts.warn(`${id} is not in the ring, so it holds no data and is not ready: ${advice}`);
+    }
+  }
+
+  #getReadiness(): Readiness {
+    if (!this.#server.isServing) return "closed";
+    return getRingReadiness(this.node.ownership, this.#parts.config.id);
   }
 
   readonly #openEngine: NodeParts["openEngine"] = async (name, durability, dir) => {
@@ -238,6 +253,8 @@ export class NodeProcess {
       this.#unary?.close();
       this.#network.close();
       this.#server.close();
+      this.#readinessServer?.close();
+      this.#readinessServer?.closeAllConnections();
     }
   }
 }

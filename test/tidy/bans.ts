@@ -273,6 +273,7 @@ export const BANS: readonly Ban[] = [
       { path: "bench/live/live-page.ts", reason: "serves the live page of an experiment" },
       { path: "test/bench/live/", reason: "fetches the live page" },
       { path: "cluster/server/http.ts", reason: "serves the metrics and status page of a node" },
+      { path: "cluster/server/readiness.ts", reason: "answers the readiness probes of a node" },
       { path: "test/bench/faults/", reason: "connects through the faulty links" },
       {
         path: "test/bench/cli/commands/cluster/cluster-up.test.ts",

@@ -91,9 +91,9 @@ export class Port {
     else {
       const tlsOptions = { requestCert: true, rejectUnauthorized: true, ALPNProtocols: ["h2"] };
       const server = tls.createServer({ ...identity, ...tlsOptions }, onConnection);
-      server.on("tlsClientError", (error, socket) =>
-        onRefused(formatPeerName(socket), error.message),
-      );
+      server.on("tlsClientError", (error, socket) => {
+        if (!isTcpProbe(socket)) onRefused(formatPeerName(socket), error.message);
+      });
       this.#server = server;
     }
     // With TLS, this event fires before the handshake and carries the underlying TCP socket.
@@ -177,6 +177,15 @@ export class Port {
       this.#clients.delete(peer);
     });
   }
+}
+
+/**
+ * Whether the peer sent nothing, like the TCP probes of orchestrators and load balancers. The error
+ * code cannot tell: a client that distrusts our certificate also causes ECONNRESET. A TLS socket
+ * counts only decrypted bytes, so this reads the count of the TCP socket underneath.
+ */
+function isTcpProbe(socket: tls.TLSSocket): boolean {
+  return (socket as { readonly _parent?: net.Socket })._parent?.bytesRead === 0;
 }
 
 function formatPeerName({

@@ -46,8 +46,9 @@ export class AdminClient {
     this.#client = new Client(address, credentials, CHANNEL_OPTIONS);
   }
 
-  status(): Promise<StatusResponse> {
-    return this.#call("Status", {});
+  /** @param timeoutMs the time limit of the call; the default is 30 s */
+  status(timeoutMs?: number): Promise<StatusResponse> {
+    return this.#call("Status", {}, timeoutMs);
   }
 
   ring(): Promise<{ readonly ring: string }> {
@@ -73,10 +74,10 @@ export class AdminClient {
   /**
    * Rejects with the node's ClusterError, or with CLUSTER_UNAVAILABLE if the node does not respond.
    */
-  #call<Response>(name: string, request: object): Promise<Response> {
+  #call<Response>(name: string, request: object, timeoutMs = TIMEOUT_MS): Promise<Response> {
     const method = SERVICE[name] as MethodDefinition<object, Response>;
     const { path, requestSerialize, responseDeserialize } = method;
-    const deadline = this.#wallMs() + TIMEOUT_MS;
+    const deadline = this.#wallMs() + timeoutMs;
     return new Promise((resolve, reject) => {
       this.#client.makeUnaryRequest(
         path,

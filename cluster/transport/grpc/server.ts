@@ -126,6 +126,10 @@ export class GrpcServer {
     this.#server.addService(definition, handlers);
   }
 
+  get isServing(): boolean {
+    return this.#isServing;
+  }
+
   set isServing(isServing: boolean) {
     this.#isServing = isServing;
     for (const service of ["", KEY_VALUE]) {

@@ -19,6 +19,7 @@ export async function startSingleNode(
   dir: string,
   overrides: Readonly<Record<string, unknown>>,
   signal?: AbortSignal,
+  warn: (text: string) => void = () => {},
 ): Promise<NodeProcess> {
   const config = parseNodeConfig(
     JSON.stringify({
@@ -35,10 +36,10 @@ export async function startSingleNode(
     config,
     engine: await loadEngine("memory"),
     turns: systemTimer,
-    runtime: createRuntimeWithoutNetwork("n1", SYSTEM_TIME),
+    runtime: createRuntimeWithoutNetwork(config.id, SYSTEM_TIME),
     ringRandom: new Random(1),
     onEvent: () => {},
-    warn: () => {},
+    warn,
     onDrain: () => {},
     ...(signal && { signal }),
     onFailure: (error) => {

@@ -10,6 +10,7 @@ import type {
 import { wallClockMs } from "../../../../engines/storage/machine.ts";
 import type { ClusterStatus, RingChange } from "../../../../reports/model/cluster.ts";
 import { formatBytes, formatCount } from "../../../../reports/text/format.ts";
+import { parseDuration } from "../../../spec/numbers.ts";
 import {
   findRespondingNodes,
   readNodeList,
@@ -27,6 +28,7 @@ import {
 import { readClientCredentials } from "../../flags/cluster-connection.ts";
 import { createClusterAddCommand } from "./add.ts";
 import { createClusterUpCommand, createSleepFunction } from "./up.ts";
+import { waitUntilServing } from "./wait.ts";
 
 const EXAMPLE = `
 Examples:
@@ -34,10 +36,18 @@ Examples:
   $ ringbench put greeting hello --cluster 127.0.0.1:7101
   $ ringbench get greeting --cluster 127.0.0.1:7103
   $ ringbench cluster status --cluster 127.0.0.1:7101
+  $ ringbench cluster status --wait 1min --cluster 127.0.0.1:7101
   $ ringbench cluster start n2 --dir data
   $ ringbench cluster add --dir data
   $ ringbench cluster down --dir data
   $ ringbench cluster up --nodes 5 --dc eu:3,us:2 --engine lsm --dir wide`;
+
+const WAIT_DEFAULT = "2min";
+
+interface StatusFlags extends AddressFlags {
+  readonly wait?: string | true;
+  readonly json?: true;
+}
 
 interface ChangeFlags extends AddressFlags {
   readonly dc?: string;
@@ -101,9 +111,16 @@ function createDownCommand(context: CliContext): Command {
 function createStatusCommand(context: CliContext): Command {
   const command = new Command("status")
     .description("show which nodes are up, and the state of the ring")
+    .option(
+      "--wait [time]",
+      `first wait until all nodes serve, for at most this time (default: ${WAIT_DEFAULT})`,
+    )
     .option("--json", "print the result as one JSON document");
-  return addClusterAddress(command).action(async (flags: AddressFlags & { json?: true }) => {
-    const status: ClusterStatus = await callAdmin(flags, (admin) => admin.status());
+  return addClusterAddress(command).action(async (flags: StatusFlags) => {
+    const limit = flags.wait === true ? WAIT_DEFAULT : flags.wait;
+    const status: ClusterStatus = await (limit === undefined
+      ? callAdmin(flags, (admin) => admin.status())
+      : waitUntilServing(context, flags, parseDuration("--wait", limit, { min: 0 })));
     context.out(flags.json ? `${JSON.stringify(status)}\n` : formatStatus(status));
   });
 }
