@@ -25,12 +25,13 @@ RUN npm pkg delete devDependencies peerDependenciesMeta \
 
 FROM ${BASE}
 # Node needs libatomic1, the `charts` command needs a font, network partitions need iproute2, and
-# the fault suite needs strace. The PostgreSQL package creates a database cluster and a private key;
-# both are unused, so they are removed.
+# the fault suite needs strace. Under Kubernetes, faults of the kind `command` run kubectl. The
+# PostgreSQL package creates a database cluster and a private key; both are unused, so they are
+# removed.
 RUN apt-get update \
   && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends \
     etcd-server postgresql redis-server \
-    fonts-liberation iproute2 libatomic1 strace tini \
+    fonts-liberation iproute2 kubectl libatomic1 strace tini \
   && rm -rf /var/lib/apt/lists/* /var/cache/apt/archives/*.deb \
     /var/lib/postgresql/* /etc/ssl/private/*
 COPY --from=build /out/node /usr/local/bin/node

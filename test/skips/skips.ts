@@ -149,6 +149,11 @@ export function listSkipReasons(env: Environment): SkipReason[] {
       present: !!env.RINGBENCH_CASSANDRA,
     },
     {
+      prerequisite: "Kubernetes",
+      pattern: /RINGBENCH_TEST_KUBECONFIG/,
+      present: !!env.RINGBENCH_TEST_KUBECONFIG,
+    },
+    {
       prerequisite: "a Cassandra installation",
       pattern: /CASSANDRA_HOME/,
       present: !!env.CASSANDRA_HOME,
