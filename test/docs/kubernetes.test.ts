@@ -82,6 +82,17 @@ describe.skipIf(!KUBECONFIG)("on the cluster of RINGBENCH_TEST_KUBECONFIG", () =
     expect(await getCreationMs("node-1")).toBeGreaterThan(await getCreationMs("runner"));
     await sh("kubectl wait pods --all --for condition=Ready --timeout 5m");
     expect(await sh("kubectl exec node-1 -- printenv RINGBENCH_NODE_PORT")).toMatch(/^tcp:/);
+
+    // A fourth replica runs, but is ready only after it has joined the ring.
+    await sh("ringbench certs cluster --nodes node-3 --ca-key ca-key.pem");
+    const newSecret = "kubectl create secret generic ringbench-certs --from-file certs";
+    await sh(`${newSecret} --dry-run=client -o yaml | kubectl replace -f -`);
+    await sh("kubectl scale statefulset/node --replicas 4");
+    await expect.poll(() => sh("kubectl logs node-3")).toContain("ringbench cluster join node-3");
+    const listEvents = () => sh("kubectl get events --field-selector involvedObject.name=node-3");
+    await expect.poll(listEvents).toContain("statuscode: 503");
+    await sh("kubectl exec runner -- sh -c 'ringbench cluster join node-3 --tls $TLS'");
+    await sh("kubectl wait pod/node-3 --for condition=Ready --timeout 5m");
   });
 
   test("an Indexed Job that loses a pod merges to the verdicts of one machine", async () => {

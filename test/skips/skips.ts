@@ -149,11 +149,6 @@ export function listSkipReasons(env: Environment): SkipReason[] {
       present: !!env.RINGBENCH_CASSANDRA,
     },
     {
-      prerequisite: "Kubernetes",
-      pattern: /RINGBENCH_TEST_KUBECONFIG/,
-      present: !!env.RINGBENCH_TEST_KUBECONFIG,
-    },
-    {
       prerequisite: "a Cassandra installation",
       pattern: /CASSANDRA_HOME/,
       present: !!env.CASSANDRA_HOME,
@@ -181,6 +176,7 @@ export function listSkipReasons(env: Environment): SkipReason[] {
       pattern: /RINGBENCH_INSTALL/,
       present: env.RINGBENCH_INSTALL === "1",
     },
+    { prerequisite: "Kubernetes", pattern: /KUBECONFIG/, present: !!env.RINGBENCH_TEST_KUBECONFIG },
     { prerequisite: "nightly", pattern: /nightly/i, present: env.RINGBENCH_NIGHTLY === "1" },
   ];
 }

@@ -161,7 +161,7 @@ function getFiles(dir: string, name: string): CredentialFiles {
   return { cert: path.join(dir, `${name}.pem`), key: path.join(dir, `${name}-key.pem`) };
 }
 
-/** Runs before anything is written, so that a refused command can be repeated. @throws UsageError */
+/** Runs before anything is written, so a refused command can be repeated. @throws UsageError */
 function checkFiles(
   files: readonly CredentialFiles[],
   authority: CredentialFiles,

@@ -1,5 +1,5 @@
 # Three nodes with TLS, two agents that send the load, and a runner that deletes the pod of a node
-# while it measures. Replace `localhost/ringbench:latest` with your build of the Containerfile. Then:
+# while it measures. Replace `localhost/ringbench:latest` with your build of the Containerfile:
 #
 #   ringbench certs cluster --nodes node-0,node-1,node-2,agent-0,agent-1 \
 #     --clients load,runner:admin --ca-key ca-key.pem
@@ -15,7 +15,7 @@
 # namespace of its own.
 apiVersion: v1
 kind: ConfigMap
-metadata: {name: ringbench}
+metadata: { name: ringbench }
 data:
   node.yaml: |
     listen: 0.0.0.0:7101
@@ -42,24 +42,24 @@ data:
 # (https://kubernetes.io/docs/concepts/services-networking/dns-pod-service/).
 apiVersion: v1
 kind: Service
-metadata: {name: node}
+metadata: { name: node }
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
-  selector: {app: ringbench-node}
+  selector: { app: ringbench-node }
 ---
 # A fourth replica needs a certificate for node-3 in the secret. It is ready only after
 # `kubectl exec runner -- sh -c 'ringbench cluster join node-3 --tls $TLS'`.
 apiVersion: apps/v1
 kind: StatefulSet
-metadata: {name: node}
+metadata: { name: node }
 spec:
   serviceName: node
   replicas: 3
   podManagementPolicy: Parallel
-  selector: {matchLabels: {app: ringbench-node}}
+  selector: { matchLabels: { app: ringbench-node } }
   template:
-    metadata: {labels: {app: ringbench-node}}
+    metadata: { labels: { app: ringbench-node } }
     spec:
       automountServiceAccountToken: false
       # Nodes on one machine would compete for its cores and its disk.
@@ -67,48 +67,48 @@ spec:
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname
           whenUnsatisfiable: ScheduleAnyway
-          labelSelector: {matchLabels: {app: ringbench-node}}
+          labelSelector: { matchLabels: { app: ringbench-node } }
       containers:
         - name: node
           image: localhost/ringbench:latest
           imagePullPolicy: IfNotPresent
-          args: [node, --json, --config, /config/node.yaml]
+          args: [node, --config, /config/node.yaml]
           env:
-            - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
-            - {name: RINGBENCH_NODE_ID, value: $(POD)}
-            - {name: RINGBENCH_NODE_ADVERTISE, value: "$(POD).node:7101"}
-            - {name: RINGBENCH_NODE_TLS_CERT, value: /certs/$(POD).pem}
-            - {name: RINGBENCH_NODE_TLS_KEY, value: /certs/$(POD)-key.pem}
-          readinessProbe: {httpGet: {path: /ready, port: 7102}, periodSeconds: 2}
+            - { name: POD, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
+            - { name: RINGBENCH_NODE_ID, value: $(POD) }
+            - { name: RINGBENCH_NODE_ADVERTISE, value: "$(POD).node:7101" }
+            - { name: RINGBENCH_NODE_TLS_CERT, value: /certs/$(POD).pem }
+            - { name: RINGBENCH_NODE_TLS_KEY, value: /certs/$(POD)-key.pem }
+          readinessProbe: { httpGet: { path: /ready, port: 7102 }, periodSeconds: 2 }
           volumeMounts:
-            - {name: data, mountPath: /data}
-            - {name: certs, mountPath: /certs}
-            - {name: config, mountPath: /config}
+            - { name: data, mountPath: /data }
+            - { name: certs, mountPath: /certs }
+            - { name: config, mountPath: /config }
       volumes:
-        - {name: certs, secret: {secretName: ringbench-certs}}
-        - {name: config, configMap: {name: ringbench}}
+        - { name: certs, secret: { secretName: ringbench-certs } }
+        - { name: config, configMap: { name: ringbench } }
   volumeClaimTemplates:
-    - metadata: {name: data}
-      spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}
+    - metadata: { name: data }
+      spec: { accessModes: [ReadWriteOnce], resources: { requests: { storage: 1Gi } } }
 ---
 apiVersion: v1
 kind: Service
-metadata: {name: agent}
+metadata: { name: agent }
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
-  selector: {app: ringbench-agent}
+  selector: { app: ringbench-agent }
 ---
 apiVersion: apps/v1
 kind: StatefulSet
-metadata: {name: agent}
+metadata: { name: agent }
 spec:
   serviceName: agent
   replicas: 2
   podManagementPolicy: Parallel
-  selector: {matchLabels: {app: ringbench-agent}}
+  selector: { matchLabels: { app: ringbench-agent } }
   template:
-    metadata: {labels: {app: ringbench-agent}}
+    metadata: { labels: { app: ringbench-agent } }
     spec:
       automountServiceAccountToken: false
       containers:
@@ -120,34 +120,37 @@ spec:
             - --listen=0.0.0.0:7400
             - --tls=/certs/ca.pem,/certs/$(POD).pem,/certs/$(POD)-key.pem
             - --cluster-tls=/certs/ca.pem,/certs/load.pem,/certs/load-key.pem
-          env: [{name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}]
-          readinessProbe: {tcpSocket: {port: 7400}, periodSeconds: 2}
-          volumeMounts: [{name: certs, mountPath: /certs}]
-      volumes: [{name: certs, secret: {secretName: ringbench-certs}}]
+          env: [{ name: POD, valueFrom: { fieldRef: { fieldPath: metadata.name } } }]
+          readinessProbe: { tcpSocket: { port: 7400 }, periodSeconds: 2 }
+          volumeMounts: [{ name: certs, mountPath: /certs }]
+      volumes: [{ name: certs, secret: { secretName: ringbench-certs } }]
 ---
 apiVersion: v1
 kind: ServiceAccount
-metadata: {name: runner}
+metadata: { name: runner }
 ---
 # The runner may delete the one pod that the fault names, and wait for the agents.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
-metadata: {name: runner}
+metadata: { name: runner }
 rules:
-  - {apiGroups: [""], resources: [pods], resourceNames: [node-1], verbs: [get, delete]}
-  - {apiGroups: [apps], resources: [statefulsets], resourceNames: [agent], verbs: [get, list, watch]}
+  - { apiGroups: [""], resources: [pods], resourceNames: [node-1], verbs: [get, delete] }
+  - apiGroups: [apps]
+    resources: [statefulsets]
+    resourceNames: [agent]
+    verbs: [get, list, watch]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
-metadata: {name: runner}
-roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: runner}
-subjects: [{kind: ServiceAccount, name: runner}]
+metadata: { name: runner }
+roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: runner }
+subjects: [{ kind: ServiceAccount, name: runner }]
 ---
 # `kubectl cp` needs a running container, so the runner stays, and becomes ready when it has
 # finished, whether or not it succeeded.
 apiVersion: v1
 kind: Pod
-metadata: {name: runner}
+metadata: { name: runner }
 spec:
   serviceAccountName: runner
   restartPolicy: Never
@@ -166,14 +169,14 @@ spec:
           mkdir -p results && echo $code > results/exit-code
           exec sleep infinity
       env:
-        - {name: RINGBENCH_CLUSTER, value: "node-0.node:7101,node-1.node:7101,node-2.node:7101"}
-        - {name: TLS, value: "/certs/ca.pem,/certs/runner.pem,/certs/runner-key.pem"}
-      readinessProbe: {exec: {command: [test, -s, /data/results/exit-code]}, periodSeconds: 2}
+        - { name: RINGBENCH_CLUSTER, value: "node-0.node:7101,node-1.node:7101,node-2.node:7101" }
+        - { name: TLS, value: "/certs/ca.pem,/certs/runner.pem,/certs/runner-key.pem" }
+      readinessProbe: { exec: { command: [test, -s, /data/results/exit-code] }, periodSeconds: 2 }
       volumeMounts:
-        - {name: data, mountPath: /data}
-        - {name: certs, mountPath: /certs}
-        - {name: config, mountPath: /config}
+        - { name: data, mountPath: /data }
+        - { name: certs, mountPath: /certs }
+        - { name: config, mountPath: /config }
   volumes:
-    - {name: data, emptyDir: {}}
-    - {name: certs, secret: {secretName: ringbench-certs}}
-    - {name: config, configMap: {name: ringbench}}
+    - { name: data, emptyDir: {} }
+    - { name: certs, secret: { secretName: ringbench-certs } }
+    - { name: config, configMap: { name: ringbench } }

@@ -4,22 +4,23 @@
 #   kubectl create configmap sweep --from-file sweep.yaml
 #   kubectl apply -f shards.yaml
 #   kubectl wait job/sweep --for condition=Complete --timeout 24h
-#   kubectl exec merge -- sh -c 'ringbench run /config/sweep.yaml --merge /shared/shards/* --out all'
+#   kubectl exec merge -- sh -c \
+#     'ringbench run /config/sweep.yaml --merge /shared/shards/* --out all'
 #   kubectl cp merge:all all
 #
 # If the job fails, the wait does not end early. The merge can run at any time, and says what is
 # missing. Delete the claim `shards` before you run another experiment.
 apiVersion: v1
 kind: PersistentVolumeClaim
-metadata: {name: shards}
+metadata: { name: shards }
 spec:
   # Pods on several machines write here, so name a storageClassName that supports this mode.
   accessModes: [ReadWriteMany]
-  resources: {requests: {storage: 1Gi}}
+  resources: { requests: { storage: 1Gi } }
 ---
 apiVersion: batch/v1
 kind: Job
-metadata: {name: sweep}
+metadata: { name: sweep }
 spec:
   completionMode: Indexed
   # Keep this equal to the number of shards in `--shard` below.
@@ -27,14 +28,14 @@ spec:
   parallelism: 3
   backoffLimitPerIndex: 3
   # By default a deleted pod is replaced while it still runs, and two pods would write one journal
-  # (https://kubernetes.io/blog/2025/09/05/kubernetes-v1-34-pod-replacement-policy-for-jobs-goes-ga).
+  # (kubernetes.io/blog/2025/09/05/kubernetes-v1-34-pod-replacement-policy-for-jobs-goes-ga).
   podReplacementPolicy: Failed
   podFailurePolicy:
     rules:
       # A mistake in the experiment or its flags would only recur.
-      - {action: FailJob, onExitCodes: {operator: In, values: [64]}}
+      - { action: FailJob, onExitCodes: { operator: In, values: [64] } }
   template:
-    metadata: {labels: {app: ringbench-sweep}}
+    metadata: { labels: { app: ringbench-sweep } }
     spec:
       restartPolicy: Never
       automountServiceAccountToken: false
@@ -45,7 +46,7 @@ spec:
             - weight: 100
               podAffinityTerm:
                 topologyKey: kubernetes.io/hostname
-                labelSelector: {matchLabels: {app: ringbench-sweep}}
+                labelSelector: { matchLabels: { app: ringbench-sweep } }
       containers:
         - name: shard
           image: localhost/ringbench:latest
@@ -55,23 +56,24 @@ spec:
           args:
             - |
               k=$((JOB_COMPLETION_INDEX + 1))
-              exec ringbench run /config/sweep.yaml --shard $k/3 --out /shared/shards/$k --dir /scratch
+              exec ringbench run /config/sweep.yaml --shard $k/3 \
+                --out /shared/shards/$k --dir /scratch
           env:
             # The host name is that of the pod, and does not identify the machine.
-            - {name: RINGBENCH_MACHINE, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
+            - { name: RINGBENCH_MACHINE, valueFrom: { fieldRef: { fieldPath: spec.nodeName } } }
           volumeMounts:
-            - {name: config, mountPath: /config}
-            - {name: shared, mountPath: /shared}
-            - {name: scratch, mountPath: /scratch}
+            - { name: config, mountPath: /config }
+            - { name: shared, mountPath: /shared }
+            - { name: scratch, mountPath: /scratch }
       volumes:
-        - {name: config, configMap: {name: sweep}}
-        - {name: shared, persistentVolumeClaim: {claimName: shards}}
-        - {name: scratch, emptyDir: {}}
+        - { name: config, configMap: { name: sweep } }
+        - { name: shared, persistentVolumeClaim: { claimName: shards } }
+        - { name: scratch, emptyDir: {} }
 ---
 # An idle pod in which to merge: the merge needs the same build as the shards, and their volume.
 apiVersion: v1
 kind: Pod
-metadata: {name: merge}
+metadata: { name: merge }
 spec:
   automountServiceAccountToken: false
   containers:
@@ -80,8 +82,8 @@ spec:
       imagePullPolicy: IfNotPresent
       command: [tini, --, sleep, infinity]
       volumeMounts:
-        - {name: config, mountPath: /config}
-        - {name: shared, mountPath: /shared}
+        - { name: config, mountPath: /config }
+        - { name: shared, mountPath: /shared }
   volumes:
-    - {name: config, configMap: {name: sweep}}
-    - {name: shared, persistentVolumeClaim: {claimName: shards}}
+    - { name: config, configMap: { name: sweep } }
+    - { name: shared, persistentVolumeClaim: { claimName: shards } }

@@ -16,7 +16,7 @@ import { readClientCredentials } from "../../flags/cluster-connection.ts";
 import { createSleepFunction } from "./up.ts";
 
 const POLL_INTERVAL_MS = 500;
-/** A status takes a second if a member is silent. A frozen node must not hold up a round for long. */
+/** A status takes a second if a member is silent. A frozen node must not hold up a round. */
 const CALL_TIMEOUT_MS = 5000;
 
 interface Reply {
