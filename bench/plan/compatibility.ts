@@ -232,11 +232,9 @@ function checkCluster(
     const reason = "WAN delay requires several data centres, such as nodes: {eu: 3, us: 3}";
     return { reason, at: "wan" };
   }
-  if (wanMs > 0 && target !== "sim") {
-    return {
-      reason: `WAN delay is not supported on target ${target}; use target sim, or remove wan`,
-      at: "wan",
-    };
+  if (wanMs > 0 && target !== "sim" && target !== "processes") {
+    const fix = "use target sim or processes, or remove wan";
+    return { reason: `WAN delay is not supported on target ${target}; ${fix}`, at: "wan" };
   }
   if (target === "process" && (centres > 1 || sloppy)) {
     const reason = "target process supports neither several data centres nor sloppy quorums";

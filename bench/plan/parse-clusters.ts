@@ -54,7 +54,7 @@ export function parseClusters(spec: ClusterSpec, durability: Durability): Measur
 export function parseRemoteCluster(
   spec: ClusterSpec,
   { replicas, conflicts, durability }: Keyspace,
-  nodes: number,
+  { nodes, wanMs }: { readonly nodes: number; readonly wanMs: number },
 ): MeasuredCluster {
   rejectFlags(
     spec,
@@ -69,7 +69,7 @@ export function parseRemoteCluster(
     nodes: { [DEFAULT_CENTRE]: nodes },
     replicas: { [DEFAULT_CENTRE]: sumCentreCounts(replicas) },
   };
-  const cluster = { ...requested!, ...topology, conflicts };
+  const cluster = { ...requested!, ...topology, conflicts, wanMs };
   checkRequestSettings(spec, cluster, durability);
   return cluster;
 }

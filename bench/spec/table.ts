@@ -75,7 +75,7 @@ const cluster = settings({
       "every data centre that has replicas.",
   }),
   wan: setting(oneOrMore(duration({ min: 0, max: 60_000 })).prefault("0ms"), {
-    text: "One-way latency between data centres, in virtual time: 40ms.",
+    text: "One-way latency between data centres, on targets sim and processes: 40ms.",
   }),
   latency: setting(oneOrMore(z.string()).exactOptional(), {
     text:

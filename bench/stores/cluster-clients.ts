@@ -36,7 +36,8 @@ export async function connectClients(
   const first = await connect(createRuntime("client"), { addresses, onPeer, ...credentials });
   const keyspace = first.keyspaces[0]!;
   const centres = listClientCentres(keyspace.replicas);
-  if (centres.length === 1) return { connections: [first], keyspace, peers };
+  // A delay between data centres applies only to clients that are in one.
+  if (centres.length === 1 && first.wanMs === 0) return { connections: [first], keyspace, peers };
   // The first connection only determines the data centres, and belongs to none of them.
   first.close();
   const connections: Connection[] = [];

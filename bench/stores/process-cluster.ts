@@ -54,6 +54,8 @@ export interface ProcessClusterLayout {
   readonly isPortFixed?: boolean;
   /** Delay of every byte to and from a node in milliseconds, which simulates distance. */
   readonly delayMs: number;
+  /** One-way delay between data centres in milliseconds. Default: none. */
+  readonly wanMs?: number;
 }
 
 /** A node in the output of `cluster up --json`. */
@@ -211,6 +213,7 @@ interface NodeSettings {
   readonly dc?: string;
   readonly dir?: string;
   readonly cluster?: string;
+  readonly wanMs?: number;
 }
 
 /** Returns undefined if the file is missing or corrupt. */

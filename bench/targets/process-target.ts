@@ -52,7 +52,7 @@ const FIRST_PORT = 7301;
 
 export async function createProcessesTarget(options: RunTargetOptions): Promise<RunTarget> {
   const { run, clock, timer, dataDir, watch } = options;
-  const { nodes } = run.cluster!;
+  const { nodes, wanMs } = run.cluster!;
   const hasPartitions = run.faults.some(({ kind }) => kind === "partition");
   const config = {
     cluster: "experiment",
@@ -61,6 +61,7 @@ export async function createProcessesTarget(options: RunTargetOptions): Promise<
     nodes,
     port: FIRST_PORT,
     delayMs: 0,
+    wanMs,
     // The data is discarded after the run, so it need not survive a power loss.
     scratch: true,
     cacheBytes: Math.floor(run.cacheBytes / sumCentreCounts(nodes)),
@@ -119,7 +120,7 @@ export async function createProcessesTarget(options: RunTargetOptions): Promise<
 export async function createRemoteTarget(options: RunTargetOptions): Promise<RunTarget> {
   const addresses = options.run.addresses!;
   const connected = await connectClients(options, addresses, options.credentials);
-  const [{ nodes }] = connected.connections as [Connection];
+  const [{ nodes, wanMs }] = connected.connections as [Connection];
   const { conflicts, durability, replicas, quorum } = connected.keyspace;
   const planned = options.run.cluster!;
   const cluster = {
@@ -128,6 +129,7 @@ export async function createRemoteTarget(options: RunTargetOptions): Promise<Run
     replicas,
     conflicts,
     sloppy: quorum === "sloppy",
+    wanMs,
   };
   const run = { ...options.run, engine: "cluster" };
   const load = await startClusterLoad(options, addresses, cluster, connected);
@@ -166,13 +168,21 @@ async function createConnectedTarget(
   const client = new ClusterStoreClient(connections[0]!.client, keyspace, cluster);
   const options = completeOptions({ dir: dataDir.path, onEvent: watch.createEventListener() });
   const store = await module.open(options);
+  const { fill, open } = keepStoreOpen(store);
+  const { wanMs } = cluster;
   return {
     clock,
     timer,
     checked: oracle && createCheckedCluster(() => client, oracle, cluster),
     ...(measure && { measure }),
     module: { ...module, ...describeClusterForRows(run, cluster) },
-    ...keepStoreOpen(store),
+    fill: async (load) => {
+      await fill(load);
+      // The loaded records must reach distant replicas before the measurement reads them there.
+      if (wanMs > 0) await new Promise<void>((resolve) => void timer.after(2e6 * wanMs, resolve));
+    },
+    open,
+    oneWayMs: wanMs,
     close: async () => {
       await store.close();
       await end();

@@ -1,7 +1,7 @@
 // The run target for a simulated cluster, which runs in virtual time with modelled message
 // latencies.
 
-import { type ClientOptions, resolveClientLimits } from "../../cluster/client/options.ts";
+import { scaleTimeouts } from "../../cluster/client/options.ts";
 import { ClusterClient } from "../../cluster/client.ts";
 import type { Keyspace } from "../../cluster/keyspace.ts";
 import { ClusterNode } from "../../cluster/node.ts";
@@ -109,16 +109,6 @@ export async function createVirtualTarget(
     clientTripMs: MessageLegs.clientTripMs,
     oneWayMs,
   };
-}
-
-/**
- * Extends the client's timeouts for a slow link, where every request that crosses it would
- * otherwise fail. An attempt may take three round trips.
- */
-function scaleTimeouts(options: ClientOptions, oneWayMs: number): ClientOptions {
-  const { timeoutMs, attemptTimeoutMs } = resolveClientLimits(options);
-  const factor = Math.max(1, (6 * oneWayMs) / attemptTimeoutMs);
-  return { ...options, timeoutMs: factor * timeoutMs, attemptTimeoutMs: factor * attemptTimeoutMs };
 }
 
 /** Network name of the client in a data centre. */

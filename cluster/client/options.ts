@@ -94,6 +94,8 @@ export type ClientLimits = Required<
 /** The client's options for sending requests. */
 export type ClientSendOptions = ClientLimits & Pick<ClientOptions, "turns">;
 
+const TIMEOUT_MS = 5000;
+const ATTEMPT_TIMEOUT_MS = 1000;
 /** Limited by the size of the bit mask in which requests.ts tracks a request's attempts. */
 const ATTEMPTS_MAX = 16;
 /** The maximum timeout of a request, in ms. */
@@ -101,7 +103,8 @@ export const TIMEOUT_MS_MAX = 86_400_000;
 
 /** Checks the limits and fills in the defaults. @throws ClusterError CLUSTER_SETTINGS */
 export function resolveClientLimits(options: ClientOptions): ClientLimits {
-  const { timeoutMs = 5000, attemptTimeoutMs = 1000, attemptsMax = 4, backoffMs = 20 } = options;
+  const { timeoutMs = TIMEOUT_MS, attemptTimeoutMs = ATTEMPT_TIMEOUT_MS } = options;
+  const { attemptsMax = 4, backoffMs = 20 } = options;
   checkTimeout("timeoutMs", timeoutMs);
   checkTimeout("attemptTimeoutMs", attemptTimeoutMs);
   checkTimeout("backoffMs", backoffMs);
@@ -111,6 +114,17 @@ export function resolveClientLimits(options: ClientOptions): ClientLimits {
     );
   }
   return { timeoutMs, attemptTimeoutMs, attemptsMax, backoffMs };
+}
+
+/**
+ * Extends the default timeouts for a slow link, where every request that crosses it would otherwise
+ * fail. An attempt may take three round trips. Timeouts that are set in `options` are kept.
+ */
+export function scaleTimeouts(options: ClientOptions, oneWayMs: number): ClientOptions {
+  const factor = Math.max(1, (6 * oneWayMs) / ATTEMPT_TIMEOUT_MS);
+  const { timeoutMs = factor * TIMEOUT_MS, attemptTimeoutMs = factor * ATTEMPT_TIMEOUT_MS } =
+    options;
+  return { ...options, timeoutMs, attemptTimeoutMs };
 }
 
 /** @throws ClusterError CLUSTER_SETTINGS */

@@ -114,6 +114,17 @@ const DATAGRAM_BYTES_MIN = 512;
 export type Profile = keyof typeof PROFILES | Partial<SwimSettings>;
 
 /**
+ * Returns the profile "lan", with slower probes if a round trip over a link of `oneWayMs` would take
+ * more than half of their timeout. Otherwise distant nodes would suspect each other.
+ */
+export function fitProfileToDistance(oneWayMs: number): Profile {
+  const { probeIntervalMs, probeTimeoutMs } = LAN;
+  const factor = (4 * oneWayMs) / probeTimeoutMs;
+  if (factor <= 1) return "lan";
+  return { probeIntervalMs: factor * probeIntervalMs, probeTimeoutMs: factor * probeTimeoutMs };
+}
+
+/**
  * Completes a profile; missing settings are those of "lan".
  * @throws ClusterError CLUSTER_SETTINGS for a number out of range
  */

@@ -10,6 +10,7 @@ import { isPair, LineCounter, type Node, parseDocument, visit } from "yaml";
 import { z } from "zod";
 import { DURABILITIES } from "../../engines/engine.ts";
 import { ClusterError } from "../errors.ts";
+import { WAN_MS_MAX } from "../transport/wan.ts";
 import { NODE_NAME } from "../wire/bytes.ts";
 
 const ENV_PREFIX = "RINGBENCH_NODE_";
@@ -190,6 +191,15 @@ export const nodeConfigSchema = z
       .describe(
         "How requests are sent to replicas. unary makes one gRPC call per request, as a slow " +
           "baseline for benchmarks.",
+      ),
+    wanMs: z
+      .number()
+      .min(0)
+      .max(WAN_MS_MAX)
+      .default(0)
+      .describe(
+        "An artificial one-way delay between data centres in milliseconds, the same on all " +
+          "nodes. Intended for benchmarks on one machine.",
       ),
     upkeepBytesPerSecond: count
       .default(8 * 1024 * 1024)

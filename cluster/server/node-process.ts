@@ -15,6 +15,7 @@ import type { Engine, EngineModule } from "../../engines/engine.ts";
 import { completeOptions } from "../../engines/options.ts";
 import { ClusterError } from "../errors.ts";
 import { computeMaxReplicas, createKeyspace, type Keyspace } from "../keyspace.ts";
+import { fitProfileToDistance } from "../membership/settings.ts";
 import { ClusterNode } from "../node.ts";
 import type { NodeEvent, NodeParts } from "../node-parts.ts";
 import type { Provider } from "../ownership/autoscale-settings.ts";
@@ -30,6 +31,7 @@ import { GrpcNetwork } from "../transport/grpc/network.ts";
 import { GrpcServer } from "../transport/grpc/server.ts";
 import { UnaryNetwork } from "../transport/grpc/unary-network.ts";
 import type { Turns } from "../transport/local.ts";
+import { findNodeCentre, WanNetwork } from "../transport/wan.ts";
 import { NODE_NAME } from "../wire/bytes.ts";
 import { getAdvertisedAddress, isWildcardAddress, type NodeConfig } from "./node-config.ts";
 import { getRingReadiness, type Readiness, serveReadiness } from "./readiness.ts";
@@ -67,6 +69,7 @@ export class NodeProcess {
   readonly #server: GrpcServer;
   readonly #network: GrpcNetwork;
   readonly #unary: UnaryNetwork | undefined;
+  readonly #wan: WanNetwork | undefined;
   /** The most recently opened engine of each keyspace. */
   readonly #engines = new Map<string, Engine>();
   readonly #keyspaces: readonly Keyspace[];
@@ -87,6 +90,7 @@ export class NodeProcess {
     const { client: credentials, access } = security;
     const { secrets } = access;
     const { config, runtime, turns, warn } = parts;
+    const { wanMs, dc } = config;
     this.#keyspaces = config.keyspaces.map(createKeyspace);
     const sinceMs = Math.floor(runtime.clock.wallMs());
     const self = { cluster: config.cluster, node: config.id, address, sinceMs };
@@ -99,7 +103,7 @@ export class NodeProcess {
       // The handshake response, which gives a client the ring and the keyspaces.
       welcome: (isReadOnly) => {
         const { ownership } = this.node;
-        return encodeWelcome({ ownership, keyspaces: this.#keyspaces, isReadOnly });
+        return encodeWelcome({ ownership, keyspaces: this.#keyspaces, isReadOnly, wanMs });
       },
     });
     const streams = this.#network;
@@ -107,7 +111,15 @@ export class NodeProcess {
     const isUnary = config.replicaCalls === "unary";
     const unaryOptions = { self, streams, getAddress, credentials, secrets };
     this.#unary = isUnary ? new UnaryNetwork(unaryOptions) : undefined;
+    const network = this.#unary ?? streams;
+    const wanOptions = { network, wanMs, dc, isClient: false, findCentre: this.#findCentre };
+    this.#wan = wanMs > 0 ? new WanNetwork({ ...runtime, ...wanOptions }) : undefined;
   }
+
+  /** A joining node has no place until the ring change that adds it begins. */
+  readonly #findCentre = (peer: NodeId): string | undefined => {
+    return this.node.epoch === 0 ? undefined : findNodeCentre(this.node.ownership, peer);
+  };
 
   /**
    * Starts a node. On failure, closes everything that it opened.
@@ -166,7 +178,7 @@ export class NodeProcess {
     this.#server.serve("KeyValue", service.handlers());
     const seeds = await connectToSeeds(this.#parts, this.#network);
     const node = new ClusterNode(
-      { ...runtime, network: this.#unary ?? this.#network },
+      { ...runtime, network: this.#wan ?? this.#unary ?? this.#network },
       { ...buildNodeOptions(this.#parts, this.#keyspaces, seeds), openEngine: this.#openEngine },
     );
     this.#node = node;
@@ -250,6 +262,7 @@ export class NodeProcess {
     try {
       await this.#node?.stop();
     } finally {
+      this.#wan?.close();
       this.#unary?.close();
       this.#network.close();
       this.#server.close();
@@ -286,7 +299,7 @@ function buildNodeOptions(
     upkeepBytesPerSecond,
     onEvent,
     ...(isFounder ? { ring: createInitialRing(founders, keyspaces, ringRandom) } : {}),
-    membership: { profile: "lan", detector: failureDetector },
+    membership: { profile: fitProfileToDistance(config.wanMs), detector: failureDetector },
     hints: { windowMs: hintWindowSeconds * 1000 },
     antiEntropy: { intervalMs: antiEntropySeconds * 1000 },
     // Supervises a background task: if the task rejects, the node fails.

@@ -57,9 +57,7 @@ function warnOfZeroDistance({ cluster, target }: Row): string | undefined {
   if (target !== "sim" && target !== "processes") return undefined;
   if (cluster!.centres === undefined || cluster!.wanMs !== undefined) return undefined;
   const fix =
-    target === "sim"
-      ? "Set the one-way latency with --wan, such as --wan 40ms (cluster.wan in an experiment)."
-      : "Only the simulator can delay messages: use --target sim with --wan.";
+    "Set the one-way latency with --wan, such as --wan 40ms (cluster.wan in an experiment).";
   return `The data centres are 0 ms apart, so latency and staleness are underestimated. ${fix}`;
 }
 

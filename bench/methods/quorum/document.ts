@@ -26,6 +26,8 @@ export function createDocument(answers: readonly Findings[]): QuorumDocument {
   const all = answers.map(({ question, partial, survey, leftOut, warnings, advice, answer }) => {
     const { values, run, cluster, requirements, factors } = question;
     const { target, workload, dc } = values;
+    // A running cluster has its own delay, which only the rows know.
+    const wanMs = survey.listRuns()[0]?.row.cluster?.wanMs ?? cluster.wanMs;
     const document: QuorumSweep = {
       schemaVersion: 1,
       target,
@@ -42,9 +44,7 @@ export function createDocument(answers: readonly Findings[]): QuorumDocument {
         summarizeDurability(advice, requirements)),
       ...(warnings.length > 0 && { warnings: [...warnings] }),
       ...(answer === undefined ? {} : { answer }),
-      ...(dc === undefined
-        ? {}
-        : { centres: cluster.nodes, wanMs: cluster.wanMs, leftOut: [...leftOut] }),
+      ...(dc === undefined ? {} : { centres: cluster.nodes, wanMs, leftOut: [...leftOut] }),
     };
     return { ...document, factors };
   });

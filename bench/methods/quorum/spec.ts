@@ -21,7 +21,7 @@ export const QUORUM_FIELDS = new SpecFields(
     { flag: "--write-level <level,...>", text: "measure only these write levels" },
     {
       flag: "--wan <time>",
-      text: "one-way latency between data centres in virtual time (default: 0)",
+      text: "one-way latency between data centres, on sim and processes (default: 0)",
     },
     {
       flag: "--target <target>",
@@ -114,8 +114,11 @@ export function completeSpec(spec: Spec): QuorumValues {
       "--target process supports only one data centre; use --target sim or processes with --dc",
     );
   }
-  if (target !== "sim" && wan !== undefined) {
-    throw new UsageError(`--wan is not supported on target ${target}; use --target sim`);
+  if (target !== "sim" && target !== "processes" && wan !== undefined) {
+    throw new UsageError(
+      `--wan is not supported on target ${target}; use --target sim or processes, or start the ` +
+        "cluster with `cluster up --wan`",
+    );
   }
   if (target !== "sim" && spec.latency !== undefined) {
     throw new UsageError(

@@ -266,7 +266,7 @@ function describeFurtherRuns({ run, cluster, levels, requirements }: Question): 
   const hasLimit = requirements.staleness !== undefined;
   const hasLoss = requiresLossTolerance(requirements);
   const hasDistance =
-    run.target === "sim" && cluster.wanMs + loadLatencyModel(cluster.latency).remoteMs > 0;
+    cluster.wanMs > 0 || (run.target === "sim" && loadLatencyModel(cluster.latency).remoteMs > 0);
   return [
     levels !== undefined &&
       hasLimit &&

@@ -161,7 +161,7 @@ export class YcsbStores {
     const peers = new PeerEvents();
     const { connection, addresses } = await this.#options.connect(peers.onPeer);
     const [keyspace] = connection.keyspaces;
-    const cluster = parseRemoteCluster(spec, keyspace!, connection.nodes);
+    const cluster = parseRemoteCluster(spec, keyspace!, connection);
     const module = createRemoteClusterModule([connection], keyspace!, cluster, peers);
     return { module, place: { addresses, cluster } };
   }

@@ -2,12 +2,13 @@
 // the other nodes from it. The runtime's `turns` schedules callbacks on the event loop.
 
 import { type ChannelCredentials, credentials as grpcCredentials } from "@grpc/grpc-js";
-import type { ClientOptions, ClientRuntime } from "../../client/options.ts";
+import { type ClientOptions, type ClientRuntime, scaleTimeouts } from "../../client/options.ts";
 import { ClusterClient } from "../../client.ts";
 import { ClusterError } from "../../errors.ts";
 import { createKeyspace, type Keyspace } from "../../keyspace.ts";
 import { decodeOwnership, encodeOwnership, type Ownership } from "../../ownership/ownership.ts";
 import type { Turns } from "../local.ts";
+import { findNodeCentre, WanNetwork } from "../wan.ts";
 import { createDialler, createTokenSecrets } from "./dial.ts";
 import { GrpcNetwork, type GrpcNetworkParts, splitAddress } from "./network.ts";
 
@@ -29,6 +30,8 @@ export interface Connection {
   readonly keyspaces: readonly Keyspace[];
   /** The number of nodes on the ring when the client connected. */
   readonly nodes: number;
+  /** The artificial one-way delay between the cluster's data centres, in ms; 0 if it has none. */
+  readonly wanMs: number;
   close(): void;
 }
 
@@ -65,24 +68,38 @@ export async function connect(
       self.cluster = cluster;
       return network.connect(address);
     });
-    const { ownership, keyspaces, isReadOnly }: Welcome = decodeWelcome(await welcomed.promise);
+    const welcome = decodeWelcome(await welcomed.promise);
+    const { ownership, keyspaces, isReadOnly, wanMs } = welcome;
     const { cluster, ring } = ownership;
     // From now on accept only this cluster, because another may later run at the same addresses.
     self.cluster = cluster;
+    const wan = createClientWan({ ...runtime, network }, welcome, rest.dc);
     const client = new ClusterClient(
-      { ...runtime, network },
-      { ...rest, cluster, ring, keyspaces, isReadOnly },
+      { ...runtime, network: wan ?? network },
+      scaleTimeouts({ ...rest, cluster, ring, keyspaces, isReadOnly }, wanMs),
     );
     client.useOwnership(ownership);
     const close = (): void => {
       client.close();
+      wan?.close();
       network.close();
     };
-    return { client, keyspaces, nodes: ring.nodes.length, close };
+    return { client, keyspaces, nodes: ring.nodes.length, wanMs, close };
   } catch (error) {
     network.close();
     throw error;
   }
+}
+
+/** Returns undefined if nothing is delayed: a client without a data centre is near every node. */
+function createClientWan(
+  runtime: ClientRuntime,
+  { ownership, wanMs }: Welcome,
+  dc: string | undefined,
+): WanNetwork | undefined {
+  if (wanMs === 0 || dc === undefined) return undefined;
+  const findCentre = (node: string) => findNodeCentre(ownership, node);
+  return new WanNetwork({ ...runtime, wanMs, dc, isClient: true, findCentre });
 }
 
 async function connectToAny(
@@ -111,6 +128,8 @@ interface Welcome {
   readonly keyspaces: readonly Keyspace[];
   /** Whether the client may only read. */
   readonly isReadOnly: boolean;
+  /** The node's setting of this name. Nodes of earlier releases do not send it. */
+  readonly wanMs: number;
 }
 
 export function encodeWelcome({ ownership, ...rest }: Welcome): string {
@@ -120,10 +139,12 @@ export function encodeWelcome({ ownership, ...rest }: Welcome): string {
 /** @throws ClusterError CLUSTER_MESSAGE for text from another program or version */
 function decodeWelcome(text: string): Welcome {
   try {
-    const { ownership, keyspaces, isReadOnly } = JSON.parse(text);
+    const { ownership, keyspaces, isReadOnly, wanMs = 0 } = JSON.parse(text);
+    if (!Number.isFinite(wanMs) || wanMs < 0) throw new Error(`invalid wanMs ${wanMs}`);
     return {
       ownership: decodeOwnership(ownership),
       isReadOnly,
+      wanMs,
       keyspaces: keyspaces.map(createKeyspace),
     };
   } catch (error) {

@@ -4,6 +4,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { Command } from "commander";
 import type { ConflictMode } from "../../../../cluster/keyspace.ts";
+import { WAN_MS_MAX } from "../../../../cluster/transport/wan.ts";
 import { DURABILITIES } from "../../../../engines/engine.ts";
 import { loadEngine } from "../../../../engines/registry.ts";
 import type { FolderLock } from "../../../../engines/storage/filesystem.ts";
@@ -12,7 +13,13 @@ import type { ClusterUpDocument, StartedNode } from "../../../../reports/model/c
 import { quoteShellArg } from "../../../../reports/text/format.ts";
 import { Random } from "../../../../workloads/random.ts";
 import { lockPorts } from "../../../faults/free-ports.ts";
-import { parseBytes, parseCount, parseDataCentres, parseTimeIn } from "../../../spec/numbers.ts";
+import {
+  parseBytes,
+  parseCount,
+  parseDataCentres,
+  parseDuration,
+  parseTimeIn,
+} from "../../../spec/numbers.ts";
 import { isEmpty } from "../../../stores/cluster-folder.ts";
 import { waitForClusterReady } from "../../../stores/cluster-ready.ts";
 import { checkNodeEngine } from "../../../stores/in-process-cluster.ts";
@@ -28,6 +35,8 @@ import {
   parsePort,
   processExists,
   readNodeList,
+  readSettings,
+  SETTINGS_NAME,
   serveProvider,
   setStopped,
   startNodeProcess,
@@ -42,6 +51,7 @@ const EXAMPLE = `
 Examples:
   $ ringbench cluster up --nodes 3 --engine lsm --dir data
   $ ringbench cluster up --nodes 5 --dc eu:3,us:2 --engine lsm --dir wide
+  $ ringbench cluster up --dc eu:1,us:1,ap:1 --wan 40ms --dir far
   $ ringbench cluster up --nodes 3 --autoscale 3..6 --engine memory --dir elastic
 
 A cluster in an existing folder keeps its nodes and settings (DIR/ID/node.yaml);
@@ -56,6 +66,7 @@ const WATCH_INTERVAL_MS = 200;
 interface UpFlags {
   readonly nodes: string;
   readonly dc?: string;
+  readonly wan?: string;
   readonly engine: string;
   readonly dir: string;
   readonly n?: string;
@@ -75,6 +86,7 @@ export function createClusterUpCommand(context: CliContext, done: (exit: Exit) =
     .description("start all nodes on this machine, and stop them on Ctrl-C")
     .option("--nodes <n>", "number of nodes", "3")
     .option("--dc <name:n,...>", "number of nodes per data centre (default: all in dc1)")
+    .option("--wan <time>", "one-way latency between data centres, such as 40ms (default: 0)")
     .option("--engine <name>", "storage engine of the nodes", "lsm")
     .requiredOption("--dir <dir>", "folder of the cluster; existing data is kept")
     .option(
@@ -136,10 +148,32 @@ function parseClusterLayout(flags: UpFlags): ProcessClusterLayout {
     nodes,
     replicaCalls: parseChoice("value of --replica-calls", flags.replicaCalls, CALLS),
     ...parseAutoscale(flags),
+    ...parseWan(flags, nodes),
     delayMs: parseTimeIn("ms", "--delay-ms", flags.delayMs, { min: 0, max: 10_000 }),
     port: parseCount("--port", flags.port ?? String(DEFAULT_PORT), { min: 1, max: 65_535 }),
     isPortFixed: flags.port !== undefined,
   };
+}
+
+function parseWan({ wan }: UpFlags, nodes: ProcessClusterLayout["nodes"]) {
+  if (wan === undefined) return {};
+  const wanMs = parseDuration("--wan", wan, { min: 0, max: WAN_MS_MAX });
+  if (Object.keys(nodes).length > 1) return { wanMs };
+  throw new UsageError(
+    "--wan sets the latency between data centres and requires several: add --dc eu:1,us:1,ap:1",
+  );
+}
+
+/** A delay that is silently ignored would spoil every measurement of the cluster. */
+function warnOfIgnoredWan(context: CliContext, dir: string, { wanMs }: ProcessClusterLayout): void {
+  if (wanMs === undefined) return;
+  const file = path.join(dir, readNodeList(dir)[0]!.id, SETTINGS_NAME);
+  const { wanMs: keptMs = 0 } = readSettings(file) ?? {};
+  if (keptMs === wanMs) return;
+  context.warn(
+    `--wan is ignored, because the cluster in ${dir} keeps its delay of ${keptMs} ms: ` +
+      `set wanMs in the ${SETTINGS_NAME} of every node, or choose another folder`,
+  );
 }
 
 async function runCluster(context: CliContext, flags: UpFlags): Promise<Exit> {
@@ -188,6 +222,7 @@ async function serve(
     }
   } else if (layout.isPortFixed && ports[0] !== layout.port) await movePorts(dir, layout.port);
   else await checkPorts(dir);
+  warnOfIgnoredWan(context, dir, layout);
   setStopped(dir, false);
   const warn = (): void => context.warn("stopping all nodes");
   const interrupt = new Interrupt({ warn, clock: context.clock });
