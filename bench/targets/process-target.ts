@@ -6,6 +6,7 @@ import { AdminClient } from "../../cluster/transport/grpc/admin-client.ts";
 import type { Connection } from "../../cluster/transport/grpc/connect.ts";
 import { completeOptions } from "../../engines/options.ts";
 import { wallClockMs } from "../../engines/storage/machine.ts";
+import { formatUnreachableNote } from "../../reports/text/unreachable-nodes.ts";
 import { lockPorts } from "../faults/free-ports.ts";
 import { checkCompactions } from "../measure/background-failure.ts";
 import { DEFAULT_CENTRE } from "../measure/centres.ts";
@@ -120,7 +121,9 @@ export async function createProcessesTarget(options: RunTargetOptions): Promise<
 export async function createRemoteTarget(options: RunTargetOptions): Promise<RunTarget> {
   const addresses = options.run.addresses!;
   const connected = await connectClients(options, addresses, options.credentials);
-  const [{ nodes, wanMs }] = connected.connections as [Connection];
+  const [connection] = connected.connections as [Connection];
+  const { nodes, wanMs } = connection;
+  const notes = await checkNodesReachable(connection, options.warn);
   const { conflicts, durability, replicas, quorum } = connected.keyspace;
   const planned = options.run.cluster!;
   const cluster = {
@@ -133,10 +136,24 @@ export async function createRemoteTarget(options: RunTargetOptions): Promise<Run
   };
   const run = { ...options.run, engine: "cluster" };
   const load = await startClusterLoad(options, addresses, cluster, connected);
-  return {
-    ...(await createConnectedTarget({ ...options, run }, connected, cluster, load)),
-    durability,
-  };
+  const target = await createConnectedTarget({ ...options, run }, connected, cluster, load);
+  const module = { ...target.module, notes: [...(target.module.notes ?? []), ...notes] };
+  return { ...target, module, durability };
+}
+
+/**
+ * Warns of each node that cannot be reached, and returns the notes for the row. The run goes ahead,
+ * because the user may want to measure a cluster during an outage.
+ */
+async function checkNodesReachable(
+  connection: Connection,
+  warn: RunTargetOptions["warn"],
+): Promise<string[]> {
+  const unreachable = await connection.findUnreachableNodes();
+  for (const { id, reason } of unreachable)
+    warn(`warning: node ${id} is down or unreachable, so it gets no client requests: ${reason}`);
+  const ids = unreachable.map(({ id }) => id);
+  return ids.length === 0 ? [] : [formatUnreachableNote(ids, connection.nodes)];
 }
 
 /** Starts the load generators. Closes the connections if the generators fail to start. */

@@ -4,6 +4,7 @@
 import { findQuorumOverlap } from "../analysis/acknowledgements.ts";
 import type { Row, Staleness } from "../model/result.ts";
 import { formatCount, formatDigits, formatDuration } from "./format.ts";
+import { warnOfUnreachableNodes } from "./unreachable-nodes.ts";
 
 /**
  * The fewest round trips between distant replicas that a run must span. A shorter run mostly
@@ -44,6 +45,7 @@ export function listQuorumWarnings(runs: readonly NamedRow[]): string[] {
     ({ row }) => row.cluster !== undefined && row.staleness !== undefined,
   );
   const warnings = [
+    ...warnOfUnreachableNodes(runs.map(({ row }) => row)),
     ...checked.flatMap(({ row }) => [warnOfZeroDistance(row), warnOfMissingClients(row)]),
     ...checked.map(warnOfPrediction),
     warnOfShortRuns(checked),

@@ -9,6 +9,7 @@ import { formatCount, formatNanoseconds } from "./format.ts";
 import { listMergeWarnings } from "./merge-warnings.ts";
 import { toSingleLine } from "./plain-text.ts";
 import { createRunNamer } from "./run-names.ts";
+import { warnOfUnreachableNodes } from "./unreachable-nodes.ts";
 
 type RowName = ReturnType<typeof createRunNamer>;
 
@@ -35,6 +36,7 @@ export function listReportWarnings(
     add(warnOfFailedRuns(result, names[i]!).map((text) => getPrefix(i) + text));
   });
   results.forEach((result, i) => {
+    add(warnOfUnreachableNodes(result.rows).map((text) => getPrefix(i) + text));
     add(warnOfInvalidRuns(result, names[i]!).map((text) => getPrefix(i) + text));
     add(warnOfIncomparableRuns(result, names[i]!).map((text) => getPrefix(i) + text));
     add(warnOfLateFaults(result, names[i]!).map((text) => getPrefix(i) + text));

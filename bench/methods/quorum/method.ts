@@ -14,6 +14,7 @@ import { SIMULATED_ENGINES } from "../../plan/compatibility.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
 import type { Benchmark, Session } from "../../run/benchmark.ts";
 import { checkColdCacheSupport } from "../../run/cold.ts";
+import type { LoadSource } from "../../run/execute-trial.ts";
 import { checkResumableFolder } from "../../run/resume.ts";
 import type { Scheduler } from "../../run/scheduler.ts";
 import type { Spec } from "../../spec/fields.ts";
@@ -26,7 +27,7 @@ import { parseQuestions } from "./questions.ts";
 import { summarizeAnswers } from "./result.ts";
 import { completeSpec, QUORUM_FIELDS, type QuorumValues } from "./spec.ts";
 import { QuorumSurvey, surveyQuestion } from "./survey.ts";
-import { measureSweep } from "./sweep.ts";
+import { measureSweep, type SweepOptions } from "./sweep.ts";
 
 export interface QuorumOptions {
   /** The parent of the temporary folders for data. Default: `results`. */
@@ -36,6 +37,8 @@ export interface QuorumOptions {
    * `config`.
    */
   readonly outputFlags?: Readonly<Record<string, unknown>>;
+  /** The credentials of `--tls`, for a running cluster. */
+  readonly source?: LoadSource | undefined;
   /** Receives the answer to each question before the next one is measured. */
   readonly onAnswer?: ((findings: Findings) => void) | undefined;
 }
@@ -49,13 +52,18 @@ export interface QuorumDetails {
 
 export async function prepareQuorum(
   spec: Spec,
-  { dir, outputFlags, onAnswer }: QuorumOptions,
+  { dir, outputFlags, source, onAnswer }: QuorumOptions,
   session: Session,
 ): Promise<Benchmark<QuorumDetails>> {
   const values = completeSpec(spec);
   const questions = parseQuestions(values);
   const representativeRuns = questions.map(({ run }) => run);
   const { seed, target, cold } = representativeRuns[0]!;
+  if (source !== undefined && target !== "remote") {
+    throw new UsageError(
+      `--tls is for a running cluster, but the target is ${target}; add --target HOST:PORT`,
+    );
+  }
   await session.allowMemoryLimits(representativeRuns);
   await checkEngine(values);
   if (!session.isDryRun) checkResumableFolder(session.out);
@@ -63,6 +71,7 @@ export async function prepareQuorum(
   // A simulation has no data on disk.
   const dataParent = isVirtual ? process.cwd() : checkDataFolder(session, "--dir", dir);
   if (cold) checkColdCacheSupport(dataParent);
+  const sweepOptions = { dataParent, source };
   const planned = await Promise.all(questions.map(planQuestion));
   const recorded = QUORUM_FIELDS.record(spec, {
     targets: [target],
@@ -87,7 +96,7 @@ export async function prepareQuorum(
       for (const plannedQuestion of planned) {
         if (planned.length > 1)
           session.warn(`measuring ${formatQuestionLabel(plannedQuestion.question)}`);
-        const findings = await answerQuestion(plannedQuestion, scheduler, session, dataParent);
+        const findings = await answerQuestion(plannedQuestion, scheduler, session, sweepOptions);
         answers.push(findings);
         onAnswer?.(findings);
         failure = findings.survey.failure;
@@ -112,10 +121,10 @@ async function answerQuestion(
   { question, leftOut }: PlannedQuestion,
   scheduler: Scheduler,
   session: Session,
-  dataParent: string,
+  sweepOptions: SweepOptions,
 ): Promise<Findings> {
   for (const reason of leftOut) session.warn(`skipped: ${reason}`);
-  const options = { dataParent, scope: formatQuestionLabel(question) };
+  const options = { ...sweepOptions, scope: formatQuestionLabel(question) };
   const sweep = (runs: readonly PlannedRun[]) => measureSweep(runs, scheduler, session, options);
   const survey = new QuorumSurvey({ ...question, sweep, signal: session.signal });
   await surveyQuestion(survey, question);

@@ -6,6 +6,7 @@ import { InvalidRowError } from "../../measure/result.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
 import type { Session } from "../../run/benchmark.ts";
 import type { ExecuteRun } from "../../run/execute-run.ts";
+import type { LoadSource } from "../../run/execute-trial.ts";
 import { createRunExecutor } from "../../run/executor.ts";
 import type { Scheduler, Trial } from "../../run/scheduler.ts";
 import { checkDataFolder } from "../../system/folders.ts";
@@ -17,13 +18,15 @@ export interface SweepOutcome {
   readonly failure?: unknown;
 }
 
-interface SweepOptions {
+export interface SweepOptions {
   /**
    * The parent of the temporary data folders, already validated by the caller. Default: `results`.
    */
   readonly dataParent?: string;
   /** Distinguishes equal runs of several sweeps in one journal. */
   readonly scope?: string;
+  /** The credentials for a running cluster. */
+  readonly source?: LoadSource | undefined;
 }
 
 /** The first failure ends the sweep, since no quorum can be recommended from incomplete results. */
@@ -38,7 +41,7 @@ export async function measureSweep(
   const dataParent =
     options.dataParent ??
     (first.target === "sim" ? "" : checkDataFolder(session, "--dir", undefined));
-  const execute = createRunExecutor(session, { dataParent });
+  const execute = createRunExecutor(session, { dataParent, source: options.source });
   const trials = runs.map((run) => createTrial(run, execute, options.scope));
   const { results, failure } = await scheduler.run({ planRound: () => trials, stopsAtError: true });
   const rows: (Row | undefined)[] = runs.map(() => undefined);

@@ -28,10 +28,15 @@ export interface ConnectOptions
 export interface Connection {
   readonly client: ClusterClient;
   readonly keyspaces: readonly Keyspace[];
-  /** The number of nodes on the ring when the client connected. */
-  readonly nodes: number;
   /** The artificial one-way delay between the cluster's data centres, in ms; 0 if it has none. */
   readonly wanMs: number;
+  /** The number of nodes on the ring when the client connected. */
+  readonly nodes: number;
+  /**
+   * Connects to each node of that ring, and resolves to those that do not accept the connection. A node
+   * that does not respond takes 3 s.
+   */
+  findUnreachableNodes(): Promise<readonly { readonly id: string; readonly reason: string }[]>;
   close(): void;
 }
 
@@ -84,7 +89,14 @@ export async function connect(
       wan?.close();
       network.close();
     };
-    return { client, keyspaces, nodes: ring.nodes.length, wanMs, close };
+    const findUnreachableNodes = async () => {
+      const attempts = await Promise.allSettled(ring.nodes.map(({ id }) => network.reach(id)));
+      return attempts.flatMap((attempt, i) => {
+        if (attempt.status === "fulfilled") return [];
+        return [{ id: ring.nodes[i]!.id, reason: (attempt.reason as ClusterError).message }];
+      });
+    };
+    return { client, keyspaces, nodes: ring.nodes.length, wanMs, findUnreachableNodes, close };
   } catch (error) {
     network.close();
     throw error;

@@ -17,6 +17,7 @@
 //  I2. After `close` nothing is sent, delivered or retried.
 
 import type { ServerDuplexStream } from "@grpc/grpc-js";
+import { ClusterError } from "../../errors.ts";
 import type { NodeId, NodeNetwork, RandomStream } from "../../runtime.ts";
 import { NODE_NAME } from "../../wire/bytes.ts";
 import type { Turns } from "../local.ts";
@@ -119,6 +120,19 @@ export class GrpcNetwork implements NodeNetwork {
   async connect(address: string): Promise<NodeId> {
     const { other } = await this.#handshake.open(address, undefined);
     return other.node;
+  }
+
+  /**
+   * Resolves once there is a stream to the node. Unlike `send`, it ignores the backoff. Rejects like
+   * `Handshake.open`.
+   */
+  async reach(node: NodeId): Promise<void> {
+    if (this.#peers.get(node)?.link !== undefined) return;
+    const address = this.#addressBook.get(node);
+    if (address === undefined) {
+      throw new ClusterError("CLUSTER_UNAVAILABLE", "its address is unknown: check that it runs");
+    }
+    await this.#handshake.open(address, node);
   }
 
   /** Accepts a stream from another process. With `isReadOnly`, a request to change data ends it. */

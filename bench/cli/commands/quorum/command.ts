@@ -4,6 +4,7 @@ import type { Command } from "commander";
 import { isUndecided } from "../../../methods/quorum/advice.ts";
 import { type Findings, hasRequirements } from "../../../methods/quorum/findings.ts";
 import { prepareQuorum } from "../../../methods/quorum/method.ts";
+import type { LoadSource } from "../../../run/execute-trial.ts";
 import type { Spec } from "../../../spec/fields.ts";
 import { Exit } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
@@ -43,16 +44,18 @@ function measure(
   context: CliContext,
   command: Command,
   spec: Spec,
-  { out, json }: QuorumFlags,
+  { out, json, tls }: QuorumFlags,
 ): Promise<Exit> {
   const { save, samples } = command.opts();
   const outputFlags = { out, json, save, samples };
   return runMeasuringCommand(context, command, {
     out,
-    prepare: (session, terminal) => {
+    prepare: async (session, terminal) => {
+      const source = tls === undefined ? undefined : await readTlsSource(tls);
       const onAnswer = (findings: Findings) =>
         terminal.printLines(formatAnswer(findings, getOutputWidth(context)));
-      return prepareQuorum(spec, { outputFlags, onAnswer: json ? undefined : onAnswer }, session);
+      const options = { outputFlags, source, onAnswer: json ? undefined : onAnswer };
+      return prepareQuorum(spec, options, session);
     },
     print: ({ result, details: { document, answers } }) => {
       if (json) context.out(`${JSON.stringify(document)}\n`);
@@ -62,6 +65,12 @@ function measure(
     },
     suggest: (finished, { answers }) => suggestAfterQuorum(finished, answers),
   });
+}
+
+/** Imports gRPC only now, because virtual time does not need it. Rejects with UsageError. */
+async function readTlsSource(tls: string): Promise<LoadSource> {
+  const { readClientCredentials } = await import("../../flags/cluster-connection.ts");
+  return { credentials: readClientCredentials({ tls }), tls };
 }
 
 function suggestAfterQuorum(

@@ -18,6 +18,8 @@ Examples:
   $ ringbench quorum --dc eu:3,us:3,ap:3 --wan 40ms --staleness 0 --survive dc=1
   $ ringbench quorum --dc eu:3,us:3,ap:3 --wan 40ms --survive dc=1 --survive nodes=2 --durable
   $ ringbench quorum --dc eu:3,us:3 --wan 40ms --read-level LOCAL_QUORUM --write-level EACH_QUORUM
+  $ ringbench quorum --dc eu:1,us:1,ap:1 --wan 40ms --staleness 0 --target processes
+  $ ringbench quorum --target 10.0.0.1:7101 --tls ca.pem,alice.pem,alice-key.pem
   $ ringbench quorum --clients 16,64 --value 100,10KiB --p99 50
   $ ringbench quorum --predict --latency lnkd-ssd
   $ ringbench quorum --predict --latency measured.csv --seed 7
@@ -42,6 +44,7 @@ The legs WA and RS are round trips, which are halved.`;
 
 /** The flags that are not fields of the spec. */
 export interface QuorumFlags {
+  readonly tls?: string;
   readonly out?: string;
   readonly predict?: true;
   readonly samples?: string;
@@ -55,6 +58,7 @@ export function defineQuorumFlags(): Command {
   const withCodeIndex = all.indexOf(WITH_CODE);
   const command = addFields(new Command("quorum"), all.slice(0, withCodeIndex)).option(...SAVE);
   addFields(command, [WITH_CODE])
+    .option("--tls <ca,cert,key>", "PEM files for a running cluster, from `certs client`")
     .option("--out <dir>", "write the report to this folder")
     .option(...DRY_RUN)
     .option("--predict", "use only the model, without a cluster")
