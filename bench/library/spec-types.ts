@@ -133,7 +133,7 @@ export interface QuorumSpec {
   readonly readLevel?: OneOrMore<string | number> | undefined;
   /** --write-level <level,...>: measure only these write levels */
   readonly writeLevel?: OneOrMore<string | number> | undefined;
-  /** --wan <time>: one-way latency between data centres in virtual time (default: 0) */
+  /** --wan <time>: one-way latency between data centres, on sim and processes (default: 0) */
   readonly wan?: OneOrMore<string | number> | undefined;
   /**
    * --target <target>: sim (virtual time), process, processes, or HOST:PORT,... of a running
@@ -262,7 +262,7 @@ interface ClusterSettings {
   readonly nodes?:
     | OneOrMore<number | string | Readonly<Record<string, number | string>>>
     | undefined;
-  /** One-way latency between data centres, in virtual time: 40ms. Default: 0ms. */
+  /** One-way latency between data centres, on targets sim and processes: 40ms. Default: 0ms. */
   readonly wan?: OneOrMore<string> | undefined;
   /**
    * Message latency model: lan, lnkd-ssd, lnkd-disk, ymmr, wan (docs/concepts/pbs.md), or a file.

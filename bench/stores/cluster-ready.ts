@@ -1,10 +1,12 @@
 // Waits until the node processes of a newly started cluster are ready to serve all their replicas.
 
+import path from "node:path";
 import type { ClusterError } from "../../cluster/errors.ts";
 import { AdminClient } from "../../cluster/transport/grpc/admin-client.ts";
 import type { StatusResponse } from "../../cluster/transport/grpc/admin-service.ts";
 import { wallClockMs } from "../../engines/storage/machine.ts";
 import type { Timer } from "../measure/timer.ts";
+import { readNodeList, readSettings, SETTINGS_NAME } from "./process-cluster.ts";
 
 const READY_POLL_INTERVAL_MS = 50;
 /**
@@ -12,6 +14,11 @@ const READY_POLL_INTERVAL_MS = 50;
  * meanwhile.
  */
 const READY_POLLS_MAX = 200;
+/**
+ * The further wait for distant nodes, in round trips. New nodes compare a few partitions per round
+ * trip: three nodes need about 32 round trips, and nine about 170.
+ */
+const READY_ROUND_TRIPS_MAX = 500;
 
 /**
  * `lacking` lists the keyspaces that a node is still rebuilding, and `unreached` the peers that it
@@ -30,6 +37,7 @@ const UNDISCLOSED_STATUS: NodeReadiness = { lacking: [], unreached: [] };
  * another node could cause errors.
  *
  * @param hasEnded whether a node has exited, and so need not be waited for.
+ * @param wanMs the one-way delay between data centres, which extends the wait.
  * @returns one message per missing connection; empty if all nodes can reach each other.
  */
 export async function waitForClusterReady(
@@ -37,10 +45,12 @@ export async function waitForClusterReady(
   nodes: readonly { readonly id: string; readonly address: string }[],
   hasEnded: (id: string) => boolean,
   signal?: AbortSignal,
+  wanMs = 0,
 ): Promise<string[]> {
   const admins = nodes.map(({ address }) => new AdminClient(address, wallClockMs));
   let problems: string[] = [];
-  for (let left = READY_POLLS_MAX; left > 0 && signal?.aborted !== true; left--) {
+  const polls = READY_POLLS_MAX + (READY_ROUND_TRIPS_MAX * 2 * wanMs) / READY_POLL_INTERVAL_MS;
+  for (let left = polls; left > 0 && signal?.aborted !== true; left--) {
     const states = await Promise.all(admins.map(fetchReadiness));
     problems = nodes.flatMap(({ id }, i) => {
       const state = states[i];
@@ -61,4 +71,9 @@ function fetchReadiness(admin: AdminClient): Promise<NodeReadiness | undefined> 
   return admin.status().catch(({ code }: ClusterError) => {
     return code === "CLUSTER_REFUSED" ? UNDISCLOSED_STATUS : undefined;
   });
+}
+
+/** Returns the delay between the data centres of the cluster in a folder, in ms. */
+export function readWanMs(dir: string): number {
+  return readSettings(path.join(dir, readNodeList(dir)[0]!.id, SETTINGS_NAME))?.wanMs ?? 0;
 }

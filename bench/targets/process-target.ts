@@ -16,7 +16,7 @@ import type { RunFault } from "../plan/planned-run.ts";
 import { StalenessOracle } from "../staleness/oracle.ts";
 import { ClusterStoreClient } from "../stores/cluster-client.ts";
 import { type ClientConnections, connectClients } from "../stores/cluster-clients.ts";
-import { waitForClusterReady } from "../stores/cluster-ready.ts";
+import { readWanMs, waitForClusterReady } from "../stores/cluster-ready.ts";
 import {
   createMeasuredKeyspace,
   keepsSiblings,
@@ -410,7 +410,8 @@ class TemporaryCluster {
     );
     await Promise.all(down.map(({ id }) => this.startNode(id)));
     const hasExited = (id: string): boolean => findNodePid(this.#dir, id) === undefined;
-    await waitForClusterReady(this.#timer, readNodeList(this.#dir), hasExited);
+    const wanMs = readWanMs(this.#dir);
+    await waitForClusterReady(this.#timer, readNodeList(this.#dir), hasExited, undefined, wanMs);
   }
 
   /** Rejects with ENGINE_UNAVAILABLE if a compaction failed on any node. */

@@ -7,6 +7,7 @@ import {
   computeRemainingSuspicionMs,
   computeRetransmitLimit,
   computeSuspicionTimeoutMs,
+  fitProfileToDistance,
   resolveMembershipSettings,
 } from "../../../cluster/membership/settings.ts";
 
@@ -139,5 +140,13 @@ describe("settings", () => {
     expect(() => resolveMembershipSettings(profile)).toThrow(
       expect.objectContaining({ code: "CLUSTER_SETTINGS" }),
     );
+  });
+});
+
+test("probes slow down only for a link whose round trip nears their timeout", () => {
+  expect(fitProfileToDistance(125)).toBe("lan");
+  expect(resolveMembershipSettings(fitProfileToDistance(700))).toMatchObject({
+    probeTimeoutMs: 2800,
+    probeIntervalMs: 5600,
   });
 });

@@ -21,7 +21,7 @@ import {
   parseTimeIn,
 } from "../../../spec/numbers.ts";
 import { isEmpty } from "../../../stores/cluster-folder.ts";
-import { waitForClusterReady } from "../../../stores/cluster-ready.ts";
+import { readWanMs, waitForClusterReady } from "../../../stores/cluster-ready.ts";
 import { checkNodeEngine } from "../../../stores/in-process-cluster.ts";
 import {
   checkPorts,
@@ -35,7 +35,6 @@ import {
   parsePort,
   processExists,
   readNodeList,
-  readSettings,
   SETTINGS_NAME,
   serveProvider,
   setStopped,
@@ -167,8 +166,7 @@ function parseWan({ wan }: UpFlags, nodes: ProcessClusterLayout["nodes"]) {
 /** A delay that is silently ignored would spoil every measurement of the cluster. */
 function warnOfIgnoredWan(context: CliContext, dir: string, { wanMs }: ProcessClusterLayout): void {
   if (wanMs === undefined) return;
-  const file = path.join(dir, readNodeList(dir)[0]!.id, SETTINGS_NAME);
-  const { wanMs: keptMs = 0 } = readSettings(file) ?? {};
+  const keptMs = readWanMs(dir);
   if (keptMs === wanMs) return;
   context.warn(
     `--wan is ignored, because the cluster in ${dir} keeps its delay of ${keptMs} ms: ` +
@@ -330,7 +328,13 @@ async function waitUntilConnected(
   const { dir } = flags;
   const hasExited = (id: string): boolean => findNodePid(dir, id) === undefined;
   for (;;) {
-    const disconnected = await waitForClusterReady(context.timer, started, hasExited, signal);
+    const disconnected = await waitForClusterReady(
+      context.timer,
+      started,
+      hasExited,
+      signal,
+      readWanMs(dir),
+    );
     if (signal.aborted || isStopped(dir)) return;
     if (disconnected.length === 0) break;
     context.warn(`${disconnected.join(", ")}: see ${dir}/ID/log`);
