@@ -114,8 +114,8 @@ const DATAGRAM_BYTES_MIN = 512;
 export type Profile = keyof typeof PROFILES | Partial<SwimSettings>;
 
 /**
- * Returns the profile "lan", with slower probes if a round trip over a link of `oneWayMs` would take
- * more than half of their timeout. Otherwise distant nodes would suspect each other.
+ * Returns the profile "lan", with slower probes if a round trip over a link of `oneWayMs` would
+ * take more than half of their timeout. Otherwise distant nodes would suspect each other.
  */
 export function fitProfileToDistance(oneWayMs: number): Profile {
   const { probeIntervalMs, probeTimeoutMs } = LAN;

@@ -33,8 +33,8 @@ export interface Connection {
   /** The number of nodes on the ring when the client connected. */
   readonly nodes: number;
   /**
-   * Connects to each node of that ring, and resolves to those that do not accept the connection. A node
-   * that does not respond takes 3 s.
+   * Connects to each node of that ring, and resolves to those that it cannot reach. A
+   * node that does not respond takes 3 s.
    */
   findUnreachableNodes(): Promise<readonly { readonly id: string; readonly reason: string }[]>;
   close(): void;

@@ -123,8 +123,8 @@ export class GrpcNetwork implements NodeNetwork {
   }
 
   /**
-   * Resolves once there is a stream to the node. Unlike `send`, it ignores the backoff. Rejects like
-   * `Handshake.open`.
+   * Resolves once there is a stream to the node. Unlike `send`, it ignores the backoff. Rejects
+   * like `Handshake.open`.
    */
   async reach(node: NodeId): Promise<void> {
     if (this.#peers.get(node)?.link !== undefined) return;

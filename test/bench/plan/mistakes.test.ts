@@ -228,7 +228,8 @@ test.each<[string[], string]>([
   ],
   [
     [WORKLOAD_A, "target: process", "cluster: {nodes: {eu: 1, us: 1}, wan: 5ms}"],
-    "3:39: WAN delay is not supported on target process; use target sim or processes, or remove wan",
+    "3:39: WAN delay is not supported on target process; " +
+      "use target sim or processes, or remove wan",
   ],
   [[WORKLOAD_A, "consistency: {r: 1, w: 1, pw: [0, 4]}"], "2:35: PW 4 exceeds N 3"],
   // Engine settings.
