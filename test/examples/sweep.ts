@@ -45,7 +45,7 @@ export function expectCompleteSweep(result: Result): string[] {
   return [1, 2, 3, 4, 5, 6].map((repeat) => {
     const rows = result.rows.filter(({ run }) => run === repeat);
     expect(rows.map(({ engine }) => engine).toSorted()).toEqual(["hashlog", "lsm"]);
-    const [first, second] = rows.map((row) => (row as { machine?: string }).machine);
+    const [first, second] = rows.map(({ machine }) => machine);
     expect(first).toEqual(expect.any(String));
     expect(second, `the machines of repeat ${repeat}`).toBe(first);
     return first!;
