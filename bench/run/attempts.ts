@@ -9,17 +9,7 @@
 import { compareEnvironments } from "../../reports/analysis/provenance.ts";
 import type { Row } from "../../reports/model/result.ts";
 import type { Block } from "../plan/blocks.ts";
-import type { JournalSession } from "./journal.ts";
-
-/** A run as a journal records it. */
-export interface JournalEntry {
-  /** The index of the planned run. */
-  readonly index: number;
-  readonly row: Row;
-  readonly session: JournalSession;
-  /** When the run ended: ISO 8601, UTC. */
-  readonly at: string;
-}
+import type { JournalEntry, JournalSession } from "./journal-entry.ts";
 
 /** The latest entry of each run that an attempt has reached; never empty. */
 export type Attempt = readonly JournalEntry[];

@@ -33,13 +33,14 @@ import {
   LOCK_NAME,
 } from "../../engines/storage/filesystem.ts";
 import { RESULT_SCHEMA_VERSION } from "../../reports/model/document.ts";
-import type { Environment, Row } from "../../reports/model/result.ts";
+import type { Row } from "../../reports/model/result.ts";
 import { listBlocks, type Shard } from "../plan/blocks.ts";
 import type { ExperimentRun } from "../plan/plan.ts";
 import { type CodeFile, listCodeHashes } from "../plan/user-code.ts";
 import { getRingbenchVersion } from "../system/package-info.ts";
 import { toRedactedJson } from "../system/without-passwords.ts";
-import { isCompleteRow, type JournalEntry, listReusableEntries } from "./attempts.ts";
+import { isCompleteRow, listReusableEntries } from "./attempts.ts";
+import type { JournalEntry, JournalSession, Origin } from "./journal-entry.ts";
 
 export const JOURNAL_NAME = "runs.jsonl";
 const NEWLINE = 10;
@@ -57,23 +58,6 @@ export type JournalPlan = (
   /** For a shard: the hash of this machine's name. */
   readonly machine?: string;
 };
-
-/** One invocation of a command. */
-export interface JournalSession {
-  /** ISO 8601, UTC. */
-  readonly startedAt: string;
-  readonly environment: Environment;
-  /** The ID of the earlier result that this session reproduces. */
-  readonly repeats?: string | undefined;
-  /** For a shard: the hash of the machine's name. */
-  readonly machine?: string | undefined;
-}
-
-interface Origin {
-  readonly session: JournalSession;
-  /** When the run ended: ISO 8601, UTC. */
-  readonly at: string;
-}
 
 export class Journal {
   readonly #file: File;

@@ -27,7 +27,7 @@ import type {
 import { computeCapacityBytes } from "./capacity.ts";
 import type { BenchContext } from "./context.ts";
 import { createRunExecutor } from "./executor.ts";
-import type { JournalSession } from "./journal.ts";
+import type { JournalSession } from "./journal-entry.ts";
 import { Resume } from "./resume.ts";
 import { Scheduler, type SchedulerOptions } from "./scheduler.ts";
 

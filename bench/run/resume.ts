@@ -11,7 +11,8 @@ import { removeFolders } from "../system/resources.ts";
 import { UsageError } from "../system/usage.ts";
 import { toRedactedJson } from "../system/without-passwords.ts";
 import type { Benchmark, Session } from "./benchmark.ts";
-import { Journal, type JournalPlan, type JournalSession } from "./journal.ts";
+import { Journal, type JournalPlan } from "./journal.ts";
+import type { JournalSession } from "./journal-entry.ts";
 import {
   checkResume,
   computeRowProvenance,

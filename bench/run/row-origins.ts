@@ -20,7 +20,8 @@ import type { Result, Row } from "../../reports/model/result.ts";
 import { readInput } from "../system/input-file.ts";
 import { UsageError } from "../system/usage.ts";
 import type { Provenance } from "./benchmark.ts";
-import type { Journal, JournalPlan, JournalSession } from "./journal.ts";
+import type { Journal, JournalPlan } from "./journal.ts";
+import type { JournalSession, Origin } from "./journal-entry.ts";
 
 export interface OpenJournal {
   readonly out: string;
@@ -79,8 +80,6 @@ export function checkResume(resume: OpenJournal, { runs }: JournalPlan, original
     throw new UsageError(`${problem}, which cannot be compared with new runs; ${fix}`);
   }
 }
-
-type Origin = NonNullable<ReturnType<Journal["findOrigin"]>>;
 
 function groupBySession(origins: readonly Origin[]): [JournalSession, Origin[]][] {
   return [...Map.groupBy(origins, ({ session }) => session)].sort(([a], [b]) => {

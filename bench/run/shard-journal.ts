@@ -11,8 +11,7 @@ import type { CodeFile } from "../plan/user-code.ts";
 import { readInput } from "../system/input-file.ts";
 import { UsageError } from "../system/usage.ts";
 import { toRedactedJson } from "../system/without-passwords.ts";
-import type { JournalEntry } from "./attempts.ts";
-import type { JournalSession } from "./journal.ts";
+import type { JournalEntry, JournalSession } from "./journal-entry.ts";
 
 const planLineSchema = z.object({
   runs: z.array(z.looseObject({ index: z.int() })),

@@ -77,9 +77,8 @@ export function printMissingShards(
   { blockCount, missingBlockCount, missingShards }: MergedShards,
   args: readonly string[],
 ): void {
-  const verb = missingBlockCount === 1 ? "is" : "are";
-  const missing = `${missingBlockCount} of ${formatCountWithNoun(blockCount, "block")} ${verb}`;
-  warn(`${missing} missing or unfinished, so the verdicts are not final; run, then merge again:`);
+  const missing = `${missingBlockCount} of ${formatCountWithNoun(blockCount, "block")}`;
+  warn(`no shard finished ${missing}; run these commands, and then merge again:`);
   for (const { out, ...shard } of missingShards) {
     warn(`  ${program} ${formatCommand([...args, "--shard", formatShard(shard), "--out", out])}`);
   }
