@@ -101,6 +101,10 @@ export function createCertsCommand(context: CliContext): Command {
 
 /** Returns the certificates that `certs cluster` is asked for. @throws UsageError */
 function listSubjects({ nodes, clients }: CertsFlags): Subject[] {
+  // Other commands take a count with this flag.
+  if (/^\d+$/.test(nodes!)) {
+    throw new UsageError(`--nodes ${nodes}: expected the names of the nodes, such as n1,n2,n3`);
+  }
   const subjects = parseList("--nodes", nodes!).map((name) => ({ name, role: NODE_ROLE }));
   for (const client of clients === undefined ? [] : parseList("--clients", clients)) {
     const [, name = client, role = DEFAULT_ROLE] = /^(.*?):(.*)$/.exec(client) ?? [];

@@ -20,7 +20,13 @@ export function readClientCredentials({ tls }: AddressFlags) {
   const tokenOption = token === undefined ? {} : { token };
   if (tls === undefined)
     return { credentials: ChannelCredentials.createInsecure(), ...tokenOption };
-  return { credentials: createClientCredentials(readTlsIdentity(tls)), ...tokenOption };
+  const identity = readTlsIdentity(tls);
+  try {
+    return { credentials: createClientCredentials(identity), ...tokenOption };
+  } catch (error) {
+    const advice = "name the authority, the certificate and its key, in this order";
+    throw new UsageError(`cannot use --tls ${tls} (${(error as Error).message}); ${advice}`);
+  }
 }
 
 /** Reads the files of `--tls`. @throws UsageError */

@@ -14,7 +14,9 @@ import { toSingleLine } from "../../../reports/text/plain-text.ts";
 import { Exit } from "../../system/usage.ts";
 import type { CliContext } from "../context.ts";
 
-export function computeClaimsExitCode({ claims = [] }: Result): Exit {
+export function computeClaimsExitCode({ claims = [], merge }: Result): Exit {
+  // The missing blocks could overturn any verdict.
+  if (merge?.missingBlockCount) return Exit.inconclusive;
   const verdicts = listCountedVerdicts(claims);
   if (verdicts.includes("fails")) return Exit.bad;
   return verdicts.includes("undecided") ? Exit.inconclusive : Exit.ok;

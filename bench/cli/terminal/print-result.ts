@@ -60,6 +60,8 @@ export function printResult(
   return Exit.inconclusive;
 }
 
+const PROVISIONAL = "Blocks are missing, so all of these verdicts are provisional.";
+
 // Tables for the terminal: one per benchmark, followed by the verdict.
 
 function formatResult(fullResult: Result, width: number): TextLine[] {
@@ -119,6 +121,7 @@ function formatResult(fullResult: Result, width: number): TextLine[] {
     ...formatClaimsTable(result),
     withStyle("bold", verdict),
     ...cores,
+    ...(result.merge?.missingBlockCount ? [withStyle("yellow", PROVISIONAL)] : []),
     "",
   ];
 }

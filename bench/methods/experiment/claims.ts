@@ -150,8 +150,8 @@ export function evaluateClaimsAgainstRows(text: string, rows: readonly Row[]): E
 }
 
 /**
- * If the claim names an engine that is not installed, returns the reason. Otherwise returns
- * undefined.
+ * If the claim names an engine that is not installed, or that no run opens, returns the reason.
+ * Otherwise returns undefined.
  */
 function findMissingEngineReason(
   claim: string,
@@ -162,5 +162,8 @@ function findMissingEngineReason(
   const named = parts
     .flatMap(({ settings }) => settings.engine)
     .filter(({ name, as }) => tokens.includes(name) || (as !== undefined && tokens.includes(as)));
+  const isRemote = parts.every(({ targets }) => targets.every((target) => target === "remote"));
+  if (isRemote && named.some(({ as }) => as === undefined))
+    return "a running cluster has its own engines; remove the engine from the claim";
   return absent.find(({ engine }) => named.some(({ name }) => name === engine))?.reason;
 }

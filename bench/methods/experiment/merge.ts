@@ -82,18 +82,21 @@ function readJournals(
   warn: Session["warn"],
 ): ShardJournal[] {
   const plan = describeShardedPlan(runs);
+  const empty: string[] = [];
   const journals = inputs.flatMap((input) => {
     const isFolder = fs.statSync(input, { throwIfNoEntry: false })?.isDirectory();
     const file = isFolder ? path.join(input, JOURNAL_NAME) : input;
     // A shard that never started has no journal. Its blocks are reported as missing.
     const journal = fs.existsSync(file) ? readShardJournal(file, plan) : undefined;
-    if (journal === undefined) warn(`--merge: found no journal in ${input}`);
+    if (journal === undefined) empty.push(input);
     return journal ?? [];
   });
-  if (journals.length > 0) return journals;
-  throw new UsageError(
-    `--merge found no journal; name the --out folders of the shards, or their ${JOURNAL_NAME}`,
-  );
+  const problem = `--merge found no ${JOURNAL_NAME} in ${empty.join(", ")}`;
+  if (journals.length === 0) {
+    throw new UsageError(`${problem}; name the --out folder of each shard, as in shards/*`);
+  }
+  if (empty.length > 0) warn(problem);
+  return journals;
 }
 
 /** Native engines and databases are installed on each machine, and may differ within one build. */

@@ -111,6 +111,16 @@ test("a run with agents or cores says in each output that no writes were checked
   expect(await run("by-cores", "{clients: 4, cores: 2}")).toEqual(unchecked);
 });
 
+test("a claim that names an engine of a running cluster is undecided, not refused", async () => {
+  const file = path.join(dir, "named.yaml");
+  const workload = "workload: {name: workloadc, records: 20, operations: 50}";
+  const settings = ["target: remote", `addresses: ["${node}"]`, workload];
+  fs.writeFileSync(file, [...settings, "claims: [lsm errors = 0]"].join("\n"));
+  const { exit, out } = await cli("run", file, "--out", path.join(dir, "named"));
+  expect(out).toContain("a running cluster has its own engines");
+  expect(exit).toBe(Exit.inconclusive);
+});
+
 /** `offer` is the load model (here a closed loop). */
 const RUN_OPTIONS = {
   clients: 4,

@@ -49,7 +49,7 @@ import { Interrupt } from "../../terminal/interrupt.ts";
 const EXAMPLE = `
 Examples:
   $ ringbench cluster up --nodes 3 --engine lsm --dir data
-  $ ringbench cluster up --nodes 5 --dc eu:3,us:2 --engine lsm --dir wide
+  $ ringbench cluster up --dc eu:3,us:2 --engine lsm --dir wide
   $ ringbench cluster up --dc eu:1,us:1,ap:1 --wan 40ms --dir far
   $ ringbench cluster up --nodes 3 --autoscale 3..6 --engine memory --dir elastic
 
@@ -63,7 +63,7 @@ const DEFAULT_PORT = 7101;
 const WATCH_INTERVAL_MS = 200;
 
 interface UpFlags {
-  readonly nodes: string;
+  readonly nodes?: string;
   readonly dc?: string;
   readonly wan?: string;
   readonly engine: string;
@@ -83,7 +83,7 @@ interface UpFlags {
 export function createClusterUpCommand(context: CliContext, done: (exit: Exit) => void): Command {
   return new Command("up")
     .description("start all nodes on this machine, and stop them on Ctrl-C")
-    .option("--nodes <n>", "number of nodes", "3")
+    .option("--nodes <n>", "number of nodes (default: 3, or the total of --dc)")
     .option("--dc <name:n,...>", "number of nodes per data centre (default: all in dc1)")
     .option("--wan <time>", "one-way latency between data centres, such as 40ms (default: 0)")
     .option("--engine <name>", "storage engine of the nodes", "lsm")
@@ -154,10 +154,11 @@ function parseClusterLayout(flags: UpFlags): ProcessClusterLayout {
   };
 }
 
-function parseWan({ wan }: UpFlags, nodes: ProcessClusterLayout["nodes"]) {
+function parseWan({ wan, dir }: UpFlags, nodes: ProcessClusterLayout["nodes"]) {
   if (wan === undefined) return {};
   const wanMs = parseDuration("--wan", wan, { min: 0, max: WAN_MS_MAX });
-  if (Object.keys(nodes).length > 1) return { wanMs };
+  // An existing cluster keeps its data centres, and `warnOfIgnoredWan` applies instead.
+  if (Object.keys(nodes).length > 1 || isCluster(dir)) return { wanMs };
   throw new UsageError(
     "--wan sets the latency between data centres and requires several: add --dc eu:1,us:1,ap:1",
   );
@@ -367,10 +368,15 @@ function printStartedNodes(
 }
 
 function parseNodesPerCentre({ nodes, dc }: UpFlags): Record<string, number> {
-  const total = parseCount("--nodes", nodes, { min: 1, max: NODES_MAX });
-  if (dc === undefined) return { dc1: total };
+  const range = { min: 1, max: NODES_MAX };
+  if (dc === undefined) return { dc1: parseCount("--nodes", nodes ?? "3", range) };
   const centres = parseDataCentres(dc);
   const sum = Object.values(centres).reduce((a, b) => a + b, 0);
+  const total = parseCount(
+    nodes === undefined ? "the total of --dc" : "--nodes",
+    nodes ?? `${sum}`,
+    range,
+  );
   if (sum === total) return centres;
   throw new UsageError(
     `--dc lists ${sum} nodes in total, but --nodes is ${total}: the numbers must match`,

@@ -51,7 +51,10 @@ export async function waitUntilServing(
       throw new ClusterError("CLUSTER_TIMEOUT", message);
     }
     const names = [...problems.keys()].join(", ");
-    if (names !== lastReported) context.warn(`waiting for ${names}`);
+    // A node with TLS looks like a silent one to a client without it.
+    const hint =
+      first === undefined && flags.tls === undefined ? " (if it uses TLS, add --tls)" : "";
+    if (names !== lastReported) context.warn(`waiting for ${names}${hint}`);
     lastReported = names;
   }
 }

@@ -35,7 +35,7 @@ import {
   readExperiment,
 } from "../../../spec/experiment-input.ts";
 import { SpecFields, WITH_CODE } from "../../../spec/fields.ts";
-import { Exit, UsageError } from "../../../system/usage.ts";
+import { type Exit, UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
 import { SavedCommand } from "../../flags/saved-command.ts";
 import { addFields, KEEP, SAVE } from "../../flags/spec-flags.ts";
@@ -273,7 +273,7 @@ function print(
   const hasCommands = JSON.stringify(result.experiment).includes('"kind":"command"');
   const allowed = hasCommands ? ["--allow-commands"] : [];
   printMissingShards(context, merged, [...listPlanArgs(file, flags), ...allowed]);
-  return Exit.inconclusive;
+  return exit;
 }
 
 /** Returns the arguments that determine the plan, which all shards and their merge share. */

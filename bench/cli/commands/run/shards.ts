@@ -61,8 +61,9 @@ export function printShard(
   else {
     const runs = formatCountWithNoun(result.rows.length, "run");
     const state = result.partial ? "is unfinished" : "has ended";
+    const next = result.partial ? "" : "; --merge gives the verdicts";
     const file = path.join(out!, JOURNAL_NAME);
-    context.out(`shard ${shard} ${state}: ${runs} in ${file}; --merge gives the verdicts\n`);
+    context.out(`shard ${shard} ${state}: ${runs} in ${file}${next}\n`);
   }
   return Exit.ok;
 }
@@ -78,7 +79,7 @@ export function printMissingShards(
   args: readonly string[],
 ): void {
   const missing = `${missingBlockCount} of ${formatCountWithNoun(blockCount, "block")}`;
-  warn(`no shard finished ${missing}; run these commands, and then merge again:`);
+  warn(`no shard finished ${missing}; run these commands (with your --dir), and merge again:`);
   for (const { out, ...shard } of missingShards) {
     warn(`  ${program} ${formatCommand([...args, "--shard", formatShard(shard), "--out", out])}`);
   }

@@ -109,6 +109,16 @@ describe("port selection", () => {
   });
 });
 
+test("--dc alone sets the number of nodes, and each node keeps the delay of --wan", async () => {
+  const { nodes } = await clusterUp(dirA, "--dc", "eu:1,us:1", "--wan", "5ms");
+  expect(nodes.map(({ dc }) => dc)).toEqual(["eu", "us"]);
+  for (const { id } of nodes) {
+    expect(fs.readFileSync(path.join(dirA, id, "node.yaml"), "utf8")).toMatch(/^wanMs: 5$/m);
+  }
+  await clusterDown(dirA);
+  expect((await clusterUp(dirA, "--wan", "9ms")).err).toContain("keeps its delay of 5 ms");
+});
+
 test("cluster up rejects the folder of a store, and leaves it unchanged", async () => {
   fs.mkdirSync(dirA);
   fs.writeFileSync(path.join(dirA, "ENGINE"), "");

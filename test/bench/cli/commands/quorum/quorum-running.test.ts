@@ -57,6 +57,9 @@ test("--tls connects to a cluster that requires it, and is refused for other tar
   );
   expect(measured.exit, measured.err).toBe(0);
   expect(measured.err).not.toContain("unreachable");
+  const [authority, own, ownKey] = listFiles("alice");
+  const swapped = ["--cluster", node.address, "--tls", [own, authority, ownKey].join()];
+  expect((await cli("cluster", "status", ...swapped)).err).toContain("its key, in this order");
   const refused = await cli("quorum", ...args);
   expect([refused.exit, refused.err]).toEqual([64, expect.stringContaining("--tls is for a")]);
 });

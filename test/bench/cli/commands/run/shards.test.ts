@@ -109,6 +109,9 @@ test("a merge without a shard exits with 2, and prints the missing commands", as
   const partial = await sweep.merge("s1", "s2", "s3");
   expect(partial.exit).toBe(2);
   expect(partial.out).toContain("no shard finished 3 of 6 blocks");
+  expect(partial.out).toContain("verdicts are provisional");
+  const report = await cliWith({}, "report", sweep.at("all"), "--claims", sweep.file);
+  expect(report.exit).toBe(2);
   expect(partial.err.match(/--shard .*/g)).toEqual([
     `--shard 2/3 --out ${sweep.at("s2")}`,
     `--shard 3/3 --out ${sweep.at("s3")}`,
