@@ -436,6 +436,8 @@ const mergeSchema = z.object({
   blockCount: z.int().nonnegative(),
   /** The number of blocks that have no rows, because no shard finished them. */
   missingBlockCount: z.int().nonnegative(),
+  /** The runs that failed in an attempt that does not count, because their block ran again. */
+  discardedFailures: z.array(z.string()),
   /** The machines by a hash of their name. */
   machines: z.record(z.string(), environmentSchema),
 });

@@ -100,6 +100,7 @@ export function renderPageHeader(title: string, meta: Markup | string | undefine
 const CLIENT_MODULES = [
   new URL("../text/format.ts", import.meta.url),
   new URL("../analysis/distributions.ts", import.meta.url),
+  new URL("../analysis/blocks.ts", import.meta.url),
   new URL("../analysis/noise.ts", import.meta.url),
   new URL("../analysis/compare.ts", import.meta.url),
   new URL("../analysis/ranking.ts", import.meta.url),

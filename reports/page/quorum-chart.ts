@@ -1,6 +1,7 @@
 // Builds the chart of latency against stale reads, which has a labelled point for each quorum
 // setting and shows the required limits. client/tradeoff.ts draws it.
 
+import { isAcrossSplit } from "../analysis/blocks.ts";
 import type { QuorumCandidate } from "../analysis/quorum-candidates.ts";
 import type { CheckedSetting, StoredQuorumAdvice } from "../model/quorum-advice.ts";
 import type { TradeoffChart, TradeoffPoint } from "./chart-spec.ts";
@@ -27,11 +28,13 @@ interface LatencyAxis {
   readonly read: (candidate: QuorumCandidate) => number | undefined;
 }
 
-/** Returns undefined if fewer than two settings have values. */
+/** Returns undefined if fewer than two settings have values, or if a split separates them. */
 export function createTradeoffChart(
   candidates: readonly QuorumCandidate[],
   limits: Limits,
 ): TradeoffChart | undefined {
+  const rows = candidates.flatMap(({ line }) => line.rows[0] ?? []);
+  if (rows.some((a) => rows.some((b) => isAcrossSplit(a, b)))) return undefined;
   const axis = chooseLatencyAxis(candidates, limits);
   const points = candidates.flatMap((candidate): TradeoffPoint[] => {
     const { name, checked, stale } = candidate;

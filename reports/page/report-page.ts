@@ -219,7 +219,10 @@ ${renderCompareSection(compare)}${modelTable}${statistics}${renderCostTable(sets
 }
 
 function getReportTitle(results: readonly Result[]): string {
-  return results.length === 1 ? results[0]!.title : `Comparison of ${results.length} results`;
+  const title =
+    results.length === 1 ? results[0]!.title : `Comparison of ${results.length} results`;
+  const isProvisional = results.some(({ merge }) => merge?.missingBlockCount);
+  return isProvisional ? `${title} (provisional: shards are missing)` : title;
 }
 
 /** The caveats are below the first screen, so the header links to them. */

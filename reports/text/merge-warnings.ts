@@ -5,7 +5,19 @@ import type { Result } from "../model/result.ts";
 import { formatCountWithNoun } from "./format.ts";
 
 export function listMergeWarnings(result: Result): string[] {
-  return [...warnOfSharedMachines(result), ...describeMachines(result)];
+  return [
+    ...warnOfDiscardedFailures(result),
+    ...warnOfSharedMachines(result),
+    ...describeMachines(result),
+  ];
+}
+
+/** Schedulers retry on their own, which would otherwise hide a store that crashes now and then. */
+function warnOfDiscardedFailures({ merge }: Result): string[] {
+  const [first, ...others] = merge?.discardedFailures ?? [];
+  if (first === undefined) return [];
+  const count = formatCountWithNoun(others.length + 1, "failed run");
+  return [`The verdicts omit ${count} of blocks that were measured again. The first: ${first}`];
 }
 
 /** Returns the machines of the real-time rows. The other rows do not depend on their machine. */

@@ -20,6 +20,7 @@ import { listSessions, readSavedResult } from "../../run/row-origins.ts";
 import { readShardJournal, type ShardJournal } from "../../run/shard-journal.ts";
 import { checkFolder, checkReportFolder } from "../../system/folders.ts";
 import { UsageError } from "../../system/usage.ts";
+import { toRedactedJson } from "../../system/without-passwords.ts";
 import { describeShardedPlan } from "./shard.ts";
 
 /** A shard that has to run, or to run again, before the result is complete. */
@@ -47,7 +48,7 @@ export interface MergedShards {
  * @param inputs the folders of shards, or their journals
  */
 export function mergeShards(
-  runs: readonly ExperimentRun[],
+  { runs, spec }: { readonly runs: readonly ExperimentRun[]; readonly spec: object },
   inputs: readonly string[],
   { warn, out }: Session,
 ): MergedShards {
@@ -64,13 +65,16 @@ export function mergeShards(
   entries.sort((a, b) => a.index - b.index);
   const rows = entries.map(({ row, session }) => ({ ...row, machine: session.machine! }));
   checkVersions(rows);
-  checkMergeFolder(out, rows);
+  checkMergeFolder(out, rows, spec);
   const runByIndex = new Map(runs.map((run) => [run.index, run]));
+  const discardedFailures = listDiscardedFailures(journals, entries);
   const counts = { blockCount: blocks.length, missingBlockCount: missing.size };
   return {
     rows,
     runs: entries.map(({ index }) => runByIndex.get(index)!),
-    ...(entries.length > 0 && { provenance: describeOrigins(entries, counts) }),
+    ...(entries.length > 0 && {
+      provenance: describeOrigins(entries, { ...counts, discardedFailures }),
+    }),
     ...counts,
     missingShards: listMissingShards(journals, blocks, missing),
   };
@@ -118,7 +122,7 @@ function checkVersions(rows: readonly Row[]): void {
 }
 
 /** A merge may replace its own earlier result, so that it can be repeated as shards arrive. */
-function checkMergeFolder(out: string | undefined, rows: readonly Row[]): void {
+function checkMergeFolder(out: string | undefined, rows: readonly Row[], spec: object): void {
   if (out === undefined) return;
   if (Journal.isIn(nodeFileSystem, out)) {
     throw new UsageError(`--out ${out} contains measured runs; merge into another folder`);
@@ -128,17 +132,37 @@ function checkMergeFolder(out: string | undefined, rows: readonly Row[]): void {
     return JSON.stringify([machine, measuredAt, run, elapsedNs]);
   };
   const keys = new Set(rows.map(getKey));
+  // Rows in virtual time are equal in any experiment that has their settings.
+  const getPlanKey = (experiment: object = {}) => {
+    return toRedactedJson({ ...experiment, title: undefined, claims: undefined, gate: undefined });
+  };
   const isEarlierMerge =
     saved?.merge !== undefined &&
+    getPlanKey(saved.experiment) === getPlanKey(spec) &&
     saved.rows.length <= rows.length &&
     saved.rows.some((row) => keys.has(getKey(row)));
   if (isEarlierMerge) checkFolder("--out", out);
   else checkReportFolder(out);
 }
 
+function listDiscardedFailures(
+  journals: readonly ShardJournal[],
+  counted: readonly JournalEntry[],
+): string[] {
+  // A journal may be named twice, so entries are compared by value.
+  const getKey = ({ index, at }: JournalEntry) => `${at} ${index}`;
+  const failed = journals.flatMap(({ entries }) => entries.filter(({ row }) => row.failure));
+  const byKey = new Map(failed.map((entry) => [getKey(entry), entry.row]));
+  for (const entry of counted) byKey.delete(getKey(entry));
+  return [...byKey.keys()].sort().map((key) => {
+    const { engine, benchmark, run, failure } = byKey.get(key)!;
+    return `${engine} ${benchmark}, run ${run}: ${failure}`;
+  });
+}
+
 function describeOrigins(
   entries: readonly JournalEntry[],
-  counts: Pick<MergedShards, "blockCount" | "missingBlockCount">,
+  summary: Omit<NonNullable<Provenance["merge"]>, "machines">,
 ): Provenance {
   const sessions = listSessions(entries);
   // Rows in virtual time do not depend on their machine, so they describe it only as a last resort.
@@ -151,7 +175,7 @@ function describeOrigins(
     finishedAtMs: Math.max(...endsMs),
     sessions,
     environment: combineEnvironments([...new Set(described)].map((each) => each.environment)),
-    merge: { ...counts, machines: Object.fromEntries(machines) },
+    merge: { ...summary, machines: Object.fromEntries(machines) },
   };
 }
 
@@ -176,16 +200,16 @@ function listMissingShards(
 ): MissingShard[] {
   // Blocks do not depend on the number of shards, so journals with different numbers can be merged.
   const count = Math.max(...journals.map(({ shard }) => shard.count));
-  const peers = journals.filter(({ shard }) => shard.count === count);
   const shards = Array.from({ length: Math.min(count, blocks.length) }, (_, i) => {
     return { number: i + 1, count };
   });
   return shards
     .filter((shard) => selectBlocks(blocks, shard).some((block) => missing.has(block)))
-    .map((shard) => ({ ...shard, out: suggestFolder(shard, peers) }));
+    .map((shard) => ({ ...shard, out: suggestFolder(shard, journals) }));
 }
 
-function suggestFolder({ number }: Shard, peers: readonly ShardJournal[]): string {
+function suggestFolder({ number, count }: Shard, journals: readonly ShardJournal[]): string {
+  const peers = journals.filter(({ shard }) => shard.count === count);
   const getFolder = ({ file }: ShardJournal) => {
     return path.basename(file) === JOURNAL_NAME ? path.dirname(file) : file.replace(/\.\w+$/, "");
   };
@@ -195,5 +219,6 @@ function suggestFolder({ number }: Shard, peers: readonly ShardJournal[]): strin
   const folder = getFolder(peer);
   const suffix = String(peer.shard.number);
   const prefix = folder.endsWith(suffix) ? folder.slice(0, -suffix.length) : `${folder}-`;
-  return `${prefix}${number}`;
+  const sibling = `${prefix}${number}`;
+  return journals.map(getFolder).includes(sibling) ? `${sibling}-of-${count}` : sibling;
 }

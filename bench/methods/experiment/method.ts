@@ -142,11 +142,12 @@ export async function prepareMerge(
   const dataParent = checkDataFolder(session, "--out", session.out);
   const planned = await planExperiment(experiment, options, session, dataParent);
   const { plan } = planned;
-  const merged = mergeShards(plan.runs, inputs, session);
+  const described = describeBenchmark(experiment, plan, options);
+  const merged = mergeShards({ runs: plan.runs, spec: described.spec }, inputs, session);
   const { rows, runs, provenance, missingBlockCount } = merged;
   const partial = missingBlockCount > 0 || rows.some((row) => row.partial);
   return {
-    ...describeBenchmark(experiment, plan, options),
+    ...described,
     dataParent,
     plan,
     describe: async () => ({ estimatedMs: 0, runs: 0, summary: [], details: [] }),

@@ -32,9 +32,11 @@ import { ReportError } from "../../../reports/model/document.ts";
 import { listResumeTimes } from "../../../reports/model/published.ts";
 import type { Environment, Result, Row } from "../../../reports/model/result.ts";
 import { ABSENT } from "../../../reports/text/format.ts";
+import { UNCHECKED_NOTE } from "../../../reports/text/warnings.ts";
 import { quoteInput } from "../../../workloads/nearest.ts";
 import { COUNT_UNITS, explainSeparators } from "../../system/quantity.ts";
 import { parseMetricValue } from "../claims/values.ts";
+import { GateError } from "./gate-error.ts";
 
 export interface RunSet {
   readonly title: string;
@@ -169,7 +171,12 @@ export function summarizeRuns(runs: Pick<MetricRuns, "metricName" | "values">): 
 
 /** Extracts all metrics of a result by store and benchmark, the most important first. */
 export function toRunSet(result: Result): RunSet {
-  const { environment, title } = result;
+  const { environment, title, merge } = result;
+  if (merge?.missingBlockCount) {
+    const missing = `${merge.missingBlockCount} of ${merge.blockCount} blocks`;
+    const advice = "run the missing shards, and merge again";
+    throw new GateError("GATE_INCOMPARABLE", `the result "${title}" lacks ${missing}; ${advice}`);
+  }
   // The resume time is used so that a history does not treat a resumed result as a duplicate of the
   // interrupted one.
   const startedAt = listResumeTimes(result).at(-1) ?? result.startedAt;
@@ -214,6 +221,8 @@ export function mergeRuns(sets: readonly RunSet[]): RunSet {
   return { ...sets[0]!, leftOut: sets.flatMap(({ leftOut }) => leftOut), metrics };
 }
 
+const CHECKED_METRICS: readonly string[] = ["lostWrites", "staleReads"];
+
 function readGroup(subject: string, metrics: readonly Metric[], group: Group): MetricRuns[] {
   const { rows } = group;
   // Saved baselines and histories include the cache size for every row, even where reports omit it.
@@ -229,6 +238,13 @@ function readGroup(subject: string, metrics: readonly Metric[], group: Group): M
     // A benchmark that failed stays in the set, without values, so that it cannot pass unnoticed.
     const isRequired =
       metric === OPS_PER_SEC || (isSpeedMetric(metric.name) && rows.some(isAllFailed));
+    // So does a check that was omitted.
+    const isUnchecked =
+      CHECKED_METRICS.includes(metric.name) && rows[0]!.notes.includes(UNCHECKED_NOTE);
+    if (isUnchecked) {
+      const labels = createMetricLabels(subject, metric);
+      return { ...shared, ...labels, values: [], problem: UNCHECKED_NOTE };
+    }
     if (!isRequired && rows.every((row) => metric.read(row) === undefined)) return [];
     const usable = rows.filter((row) => findExclusion(row, metric) === undefined);
     const values = usable.flatMap((row) => metric.read(row) ?? []).filter(Number.isFinite);

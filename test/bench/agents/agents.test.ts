@@ -105,7 +105,11 @@ test("a run with agents or cores says in each output that no writes were checked
     return { exit, gate: gate.exit, hasNote };
   };
   const checked = { exit: Exit.ok, gate: Exit.ok, hasNote: Array(5).fill(false) };
-  const unchecked = { exit: Exit.inconclusive, gate: Exit.usage, hasNote: Array(5).fill(true) };
+  const unchecked = {
+    exit: Exit.inconclusive,
+    gate: Exit.inconclusive,
+    hasNote: Array(5).fill(true),
+  };
   expect(await run("checked", "{clients: 4}")).toEqual(checked);
   expect(await run("by-agent", "{clients: 4}", "--agents", address)).toEqual(unchecked);
   expect(await run("by-cores", "{clients: 4, cores: 2}")).toEqual(unchecked);

@@ -85,6 +85,13 @@ describe("the chart that compares any two stores or single runs", () => {
       expect(await pages.page.evaluate(dashes)).toEqual([[], [7, 4]]);
     });
 
+    test("the table gives no verdict across the split of an experiment", async () => {
+      const makeSide = (engine: string, rates: number[]) =>
+        makeRuns(engine, rates, { split: { engine } });
+      await pages.open([makeResult([...makeSide("a", [10, 11, 12]), ...makeSide("b", [5, 6, 7])])]);
+      expect(await readTableRow(1)).toMatch(/– \| not compared: the experiment is split/);
+    });
+
     test("shows the ranking's interval, which is corrected for multiple comparisons", async () => {
       const rates = { a: [100, 110, 104], b: [88, 92, 93], c: [50, 52, 49], d: [20, 22, 21] };
       const result = makeResult(

@@ -111,7 +111,7 @@ describe("port selection", () => {
 
 test("--dc alone sets the number of nodes, and each node keeps the delay of --wan", async () => {
   const { nodes } = await clusterUp(dirA, "--dc", "eu:1,us:1", "--wan", "5ms");
-  expect(nodes.map(({ dc }) => dc)).toEqual(["eu", "us"]);
+  expect(nodes).toMatchObject([{ dc: "eu" }, { dc: "us" }]);
   for (const { id } of nodes) {
     expect(fs.readFileSync(path.join(dirA, id, "node.yaml"), "utf8")).toMatch(/^wanMs: 5$/m);
   }

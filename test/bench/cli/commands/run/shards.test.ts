@@ -112,6 +112,10 @@ test("a merge without a shard exits with 2, and prints the missing commands", as
   expect(partial.out).toContain("verdicts are provisional");
   const report = await cliWith({}, "report", sweep.at("all"), "--claims", sweep.file);
   expect(report.exit).toBe(2);
+  const gate = await cliWith({}, "gate", "compare", sweep.at("all"), "--metrics", "errors = 0");
+  expect(gate.err).toContain("lacks 3 of 6 blocks");
+  expect(gate.exit).not.toBe(0);
+  expect(fs.readFileSync(sweep.at("all", "report.html"), "utf8")).toContain("(provisional:");
   expect(partial.err.match(/--shard .*/g)).toEqual([
     `--shard 2/3 --out ${sweep.at("s2")}`,
     `--shard 3/3 --out ${sweep.at("s3")}`,
@@ -164,9 +168,12 @@ test("a failed run fails the merge, until its shard has measured it again", asyn
   const failed = await sweep.merge("s1");
   expect(failed.exit).toBe(70);
   expect(failed.err).toContain("planted failure");
+  expect(failed.out).not.toContain("The verdicts omit");
   expect(listPlaces(sweep.read())).toEqual([[]]);
   expect((await sweep.shard("1/1", "a")).runs).toHaveLength(1);
-  expect((await sweep.merge("s1")).exit).toBe(0);
+  const retried = await sweep.merge("s1");
+  expect(retried.exit).toBe(0);
+  expect(retried.out).toMatch(/The verdicts omit 1 failed run[^]*planted\s+failure/);
 });
 
 test("a shard without work exits with 0, and leaves a journal to collect", async () => {
@@ -225,6 +232,26 @@ test("shards, merges and whole runs do not write to each other's folders", async
   expect((await sweep.run(["--out", sweep.at("s1")])).exit).toBe(64);
   expect((await sweep.merge("s1")).exit).toBe(64);
   expect(readFiles()).toEqual(before);
+});
+
+test("a merge does not replace that of another experiment with some equal rows", async () => {
+  const sweep = createSweep(`target: sim\n${TWO_ENGINES}`);
+  await sweep.shard("1/1", "a");
+  await sweep.merge("s1");
+  fs.writeFileSync(sweep.file, `target: sim\n${TWO_ENGINES.replace("hashlog", "memory")}`);
+  await sweep.shard("1/1", "a", { out: "other" });
+  // The fake dates its rows, unlike a simulation.
+  const date = `"measuredAt":"${sweep.read().rows[0]!.measuredAt}"`;
+  sweep.editJournal("other", (text) => text.replaceAll(/"measuredAt":"[^"]*"/g, date));
+  expect((await sweep.merge("other")).err).toContain("already contains a result");
+});
+
+test("a missing command does not use the folder of a shard with another count", async () => {
+  const sweep = createSweep(`repeat: 3\n${TWO_ENGINES}`);
+  await sweep.shard("1/3", "a");
+  await sweep.shard("2/2", "b");
+  sweep.editJournal("s2", cutLastRun);
+  expect((await sweep.merge("s1", "s2")).err).toContain(`2/3 --out ${sweep.at("s2-of-3")}`);
 });
 
 test("a split makes more blocks, and nothing is ranked or claimed across it", async () => {
