@@ -173,7 +173,7 @@ test("a failed run fails the merge, until its shard has measured it again", asyn
   expect((await sweep.shard("1/1", "a")).runs).toHaveLength(1);
   const retried = await sweep.merge("s1");
   expect(retried.exit).toBe(0);
-  expect(retried.out).toMatch(/The verdicts omit 1 failed run[^]*planted\s+failure/);
+  expect(retried.out).toMatch(/The verdicts omit 1 failed run.*planted\s+failure/s);
 });
 
 test("a shard without work exits with 0, and leaves a journal to collect", async () => {
