@@ -186,10 +186,13 @@ function describeOrigins(
 function combineEnvironments(all: readonly Environment[]): Environment {
   const kindCount = new Set(all.map(getMachineKey)).size;
   const cpuModels = [...new Set(all.map(({ cpuModel }) => cpuModel))].sort().join(", ");
+  // Of warnings that differ only in a number, such as the load, that of the busiest machine stays.
+  const byLoad = all.toSorted((a, b) => a.loadAverage - b.loadAverage);
+  const texts = byLoad.flatMap(({ warnings }) => warnings);
   return {
     ...all[0]!,
     ...(kindCount > 1 && { cpuModel: `${kindCount} kinds of machine (${cpuModels})` }),
-    warnings: [...new Set(all.flatMap(({ warnings }) => warnings))],
+    warnings: [...new Map(texts.map((text) => [text.replace(/[\d.]+/g, ""), text])).values()],
   };
 }
 

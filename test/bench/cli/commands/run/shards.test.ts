@@ -298,12 +298,15 @@ test("runs in virtual time go to any shard, and are ranked together", async () =
 
 test("a result from unequal machines, or from shards that shared one, says so", async () => {
   const sweep = createSweep(`repeat: 3\n${TWO_ENGINES}`);
+  vi.spyOn(os, "loadavg").mockReturnValue([2000, 0, 0]);
   await sweep.shard("1/3", "a");
+  vi.spyOn(os, "loadavg").mockReturnValue([1000, 0, 0]);
   await sweep.shard("2/3", "a");
   vi.spyOn(os, "totalmem").mockReturnValue(os.totalmem() + 2 ** 36);
   await sweep.shard("3/3", "b");
   const { out } = await sweep.merge("s1", "s2", "s3");
   expect(out).toContain("The machines differ: memory");
+  expect(out.match(/average \d+/g)).toEqual(["average 2000"]);
   expect(out).not.toContain("at the same time");
   expect(sweep.read().environment.cpuModel).toContain("2 kinds of machine");
   sweep.editJournal("s2", (text) => text.replace(/"startedAt":"\d{4}/, '"startedAt":"2001'));
