@@ -1,4 +1,4 @@
-// What a journal records about each run, apart from its row: when and where it was measured.
+// A journal records when and where each run was measured. These types describe that record.
 
 import type { Environment, Row } from "../../reports/model/result.ts";
 

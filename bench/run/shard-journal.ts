@@ -30,7 +30,7 @@ const entryLineSchema = z.object({
   row: resultSchema.shape.rows.element,
 });
 
-/** What all shards of one experiment have in common. */
+/** Shards can be merged only if these fields are equal in all of them. */
 export interface ShardedPlan {
   /** The runs of all shards. */
   readonly runs: readonly ExperimentRun[];

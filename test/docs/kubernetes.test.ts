@@ -20,7 +20,7 @@ let namespace = "";
 async function sh(command: string): Promise<string> {
   const env = {
     ...process.env,
-    // Of several files, the first that sets a value wins, and changes go to that file.
+    // kubectl takes a value from the first file that sets it, and writes changes to that file.
     KUBECONFIG: [path.join(dir, "kubeconfig"), path.resolve(KUBECONFIG!)].join(path.delimiter),
     PATH: [path.resolve("bin"), process.env.PATH].join(path.delimiter),
   };

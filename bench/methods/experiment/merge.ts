@@ -186,7 +186,7 @@ function describeOrigins(
 function combineEnvironments(all: readonly Environment[]): Environment {
   const kindCount = new Set(all.map(getMachineKey)).size;
   const cpuModels = [...new Set(all.map(({ cpuModel }) => cpuModel))].sort().join(", ");
-  // Of warnings that differ only in a number, such as the load, that of the busiest machine stays.
+  // Each machine warns of its own load, so only the warning of the busiest one is kept.
   const byLoad = all.toSorted((a, b) => a.loadAverage - b.loadAverage);
   const texts = byLoad.flatMap(({ warnings }) => warnings);
   return {

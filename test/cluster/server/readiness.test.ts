@@ -1,4 +1,4 @@
-// What probes and `cluster status --wait` learn about nodes.
+// Tests what probes and `cluster status --wait` learn about nodes.
 
 import { once } from "node:events";
 import fs from "node:fs";
