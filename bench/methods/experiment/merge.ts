@@ -11,6 +11,7 @@ import { nodeFileSystem } from "../../../engines/storage/machine.ts";
 import { getMachineKey } from "../../../reports/analysis/groups.ts";
 import type { Environment, Row } from "../../../reports/model/result.ts";
 import { type Block, listBlocks, type Shard, selectBlocks } from "../../plan/blocks.ts";
+import { listFaultCommands } from "../../plan/format-plan.ts";
 import type { ExperimentRun } from "../../plan/plan.ts";
 import { chooseAttempt, listAttempts } from "../../run/attempts.ts";
 import type { Provenance, Session } from "../../run/benchmark.ts";
@@ -39,6 +40,8 @@ export interface MergedShards {
   readonly blockCount: number;
   readonly missingBlockCount: number;
   readonly missingShards: readonly MissingShard[];
+  /** Whether faults run external commands, which a shard must be allowed to do. */
+  readonly hasCommands: boolean;
 }
 
 /**
@@ -77,6 +80,7 @@ export function mergeShards(
     }),
     ...counts,
     missingShards: listMissingShards(journals, blocks, missing),
+    hasCommands: listFaultCommands(runs).length > 0,
   };
 }
 

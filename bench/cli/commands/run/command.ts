@@ -270,8 +270,7 @@ function print(
   const advice = listRunAdvice(result, (row) => runs[result.rows.indexOf(row)]);
   const exit = printResult(context, outcome, { json: flags.json === true, advice, isAllAbsent });
   if (merged === undefined || merged.missingBlockCount === 0) return exit;
-  const hasCommands = JSON.stringify(result.experiment).includes('"kind":"command"');
-  const allowed = hasCommands ? ["--allow-commands"] : [];
+  const allowed = merged.hasCommands ? ["--allow-commands"] : [];
   printMissingShards(context, merged, [...listPlanArgs(file, flags), ...allowed]);
   return exit;
 }

@@ -254,6 +254,13 @@ test("a missing command does not use the folder of a shard with another count", 
   expect((await sweep.merge("s1", "s2")).err).toContain(`2/3 --out ${sweep.at("s2-of-3")}`);
 });
 
+test("a missing command allows the commands of faults, which the merge does not run", async () => {
+  const fault = "faults: [{kind: command, run: [absent-program], at: 1s}]";
+  const sweep = createSweep(`target: processes\n${TWO_ENGINES}\n${fault}`);
+  await sweep.shard("2/2", "b");
+  expect((await sweep.merge("s2")).err).toContain("--allow-commands --shard 1/2");
+});
+
 test("a split makes more blocks, and nothing is ranked or claimed across it", async () => {
   const sweep = createSweep(`repeat: 3\n${TWO_ENGINES}\nsplit: [engine]`);
   expect((await sweep.run(["--dry-run"])).out).toMatch(/6 blocks; the longest takes about \d/);
