@@ -60,6 +60,7 @@ const LAZY_MODULE_EXITS: Readonly<
   REPORT_HISTOGRAM: Exit.failed,
   // A result failed its consistency checks; `bad` is the exit code of a negative verdict.
   REPORT_UNSOUND: Exit.bad,
+  REPORT_EXTERNAL: Exit.failed,
   REPORT_PACKAGE: Exit.failed,
   PBS_LATENCY_FILE: Exit.usage,
   // Code under simulation used a real timer, file or socket.

@@ -15,7 +15,16 @@ import { computeCostMetrics } from "./costs.ts";
 import { getRowClock, getRowRate, getSettledRate, isAllFailed, mergeEncoded } from "./latencies.ts";
 import type { Samples } from "./noise.ts";
 
-export type MetricUnit = "ops/s" | "ns" | "bytes" | "times" | "count" | ComputedUnit;
+/** A `count` is a whole number, and a `number` may have a fraction. */
+export type MetricUnit =
+  | "ops/s"
+  | "ns"
+  | "bytes"
+  | "bytes/s"
+  | "times"
+  | "count"
+  | "number"
+  | ComputedUnit;
 
 /** A number of events among a number of operations. */
 export interface EventCount {
@@ -348,7 +357,9 @@ const FORMATS: Readonly<Record<MetricUnit, (value: number) => string>> = {
   bytes: formatBytes,
   share: (value) => `${formatDigits(100 * value)} %`,
   times: (value) => `${formatDigits(value)}x`,
+  "bytes/s": (value) => `${formatBytes(value)}/s`,
   count: formatCount,
+  number: (value) => (Number.isInteger(value) ? formatCount : formatDigits)(value),
   periods: (value) => `${formatDigits(value)} periods`,
 };
 

@@ -10,6 +10,7 @@
  * - `REPORT_SCHEMA`: a field is missing or invalid; `field` names it.
  * - `REPORT_HISTOGRAM`: a histogram in the result cannot be decoded; `field` names it.
  * - `REPORT_UNSOUND`: a result contradicts itself, or was changed after it was published.
+ * - `REPORT_EXTERNAL`: the output of another benchmark tool is damaged, or reports a failure.
  * - `REPORT_PACKAGE`: the package that exports charts to files is not installed.
  */
 export type ReportErrorCode =
@@ -18,6 +19,7 @@ export type ReportErrorCode =
   | "REPORT_SCHEMA"
   | "REPORT_HISTOGRAM"
   | "REPORT_UNSOUND"
+  | "REPORT_EXTERNAL"
   | "REPORT_PACKAGE";
 
 export class ReportError extends Error {

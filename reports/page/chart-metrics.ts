@@ -13,7 +13,9 @@ const CHART_UNITS: Readonly<Record<MetricUnit, ChartUnit>> = {
   share: "percent",
   // A ratio, such as write amplification.
   times: "times",
+  "bytes/s": "bytes",
   count: "count",
+  number: "count",
   // Protocol periods of the membership protocol.
   periods: "count",
 };

@@ -16,7 +16,9 @@ const UNITS: Readonly<Record<MetricUnit, Units>> = {
   bytes: BYTE_UNITS,
   share: { "": 1 },
   times: { "": 1, x: 1 },
+  "bytes/s": BYTE_UNITS,
   count: COUNT_UNITS,
+  number: COUNT_UNITS,
   periods: { "": 1, periods: 1 },
 };
 

@@ -323,7 +323,9 @@ const CHART_UNITS: Readonly<Record<MetricUnit, MetricTrend["y"]>> = {
   bytes: "bytes",
   times: "times",
   share: "percent",
+  "bytes/s": "bytes",
   count: "count",
+  number: "count",
   periods: "count",
 };
 

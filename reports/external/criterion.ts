@@ -1,0 +1,7 @@
+import type { Reader } from "./reader.ts";
+
+export const CRITERION: Reader = {
+  title: "Criterion",
+  recognizes: () => false,
+  read: () => ({ runs: [] }),
+};

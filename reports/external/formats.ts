@@ -1,0 +1,62 @@
+// Reads the output of other benchmark tools, whose format is named or recognised by its content.
+
+import { stripVTControlCharacters } from "node:util";
+import { ReportError } from "../model/document.ts";
+import { BENCHER } from "./bencher.ts";
+import { CRITERION } from "./criterion.ts";
+import { DB_BENCH } from "./db-bench.ts";
+import { GO } from "./go.ts";
+import type { ExternalResults, Reader } from "./reader.ts";
+import { TINYBENCH } from "./tinybench.ts";
+import { VITEST } from "./vitest.ts";
+import { YCSB } from "./ycsb.ts";
+
+const READERS = {
+  go: GO,
+  criterion: CRITERION,
+  tinybench: TINYBENCH,
+  vitest: VITEST,
+  ycsb: YCSB,
+  db_bench: DB_BENCH,
+  bencher: BENCHER,
+} as const satisfies Record<string, Reader>;
+
+export type Format = keyof typeof READERS;
+export const FORMATS = Object.keys(READERS) as Format[];
+
+export interface ExternalOutput extends ExternalResults {
+  readonly format: Format;
+  /** The tool's name in messages and reports. */
+  readonly tool: string;
+}
+
+/**
+ * Returns undefined if no format is given and none is recognised. Otherwise there is at least one
+ * run.
+ *
+ * @param source names the text in error messages
+ * @throws ReportError REPORT_EXTERNAL if the output is damaged, ambiguous, or has no benchmark
+ */
+export function readExternalOutput(
+  given: string,
+  source: string,
+  format?: Format,
+): ExternalOutput | undefined {
+  const text = stripVTControlCharacters(given).replace(/\r\n?/g, "\n");
+  const formats = format ? [format] : FORMATS.filter((name) => READERS[name].recognizes(text));
+  const [found] = formats;
+  if (found === undefined) return undefined;
+  if (formats.length > 1) {
+    const problem = `${source} mixes the formats ${formats.join(" and ")}`;
+    throw new ReportError("REPORT_EXTERNAL", `${problem}; choose one with --format`);
+  }
+  const { title, read } = READERS[found];
+  const results = read(text, source);
+  if (results.runs.length === 0) {
+    throw new ReportError(
+      "REPORT_EXTERNAL",
+      `${source} has no benchmark in the format of ${title}`,
+    );
+  }
+  return { ...results, format: found, tool: title };
+}

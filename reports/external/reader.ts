@@ -1,0 +1,54 @@
+// What the readers of other tools' output have in common.
+
+import { ReportError, toShortLine } from "../model/document.ts";
+
+/** One result of one benchmark. A process may print several for the same benchmark. */
+export interface ExternalRun {
+  /** Identifies the benchmark in the output, so it includes the package or file if there is one. */
+  readonly name: string;
+  /** The name that the tool's own filter matches, if it differs from `name`. */
+  readonly filterName?: string;
+  /** Counts from 0. It rises where a file continues with the output of another process. */
+  readonly process: number;
+  /**
+   * Finite values by metric, in the metric's unit. The keys are names that `findAnyMetric` knows.
+   */
+  readonly values: Readonly<Record<string, number>>;
+  /** Settings that the tool printed, and that must be equal in a comparison: `1000 operations`. */
+  readonly conditions?: readonly string[];
+  /** The fraction of reads that found their record, if the tool reports it. */
+  readonly foundReads?: number;
+  /** Why the values cannot be trusted, such as `12 operations failed`. */
+  readonly problem?: string;
+}
+
+export interface ExternalResults {
+  /** In the order of the output. */
+  readonly runs: readonly ExternalRun[];
+  /** What the tool printed about the machine, such as `cpu`. */
+  readonly machine?: Readonly<Record<string, string>>;
+}
+
+export interface Reader {
+  /** The tool's name in messages and reports. */
+  readonly title: string;
+  /** Whether the text has this format. It should be true for damaged output too. */
+  recognizes(text: string): boolean;
+  /**
+   * @param text has no colour codes, and its lines end in line feeds
+   * @param source names the text in error messages
+   * @throws ReportError REPORT_EXTERNAL if the output is damaged, or reports a failure
+   */
+  read(text: string, source: string): ExternalResults;
+}
+
+/** @param index the index of the line, which counts from 0 */
+export function createLineError(
+  source: string,
+  index: number,
+  line: string,
+  problem: string,
+): ReportError {
+  const message = `${source}, line ${index + 1}: ${problem}: ${toShortLine(line.trim())}`;
+  return new ReportError("REPORT_EXTERNAL", message);
+}
