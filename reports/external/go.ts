@@ -1,3 +1,255 @@
-import type { Reader } from "./reader.ts";
+// Reads the benchmark lines of Go: `BenchmarkGet-8  1000  52.1 ns/op  64 B/op`.
+//
+// The format is that of proposal 14313, as package golang.org/x/perf/benchfmt reads it. What else
+// `go test` prints, and in which order, follows processBench in Go's src/testing/benchmark.go.
 
-export const GO: Reader = { title: "Go", recognizes: () => false, read: () => ({ runs: [] }) };
+import {
+  ALLOCATED_BYTES,
+  ALLOCATIONS,
+  BYTES_PER_SEC,
+  nameCustomMetric,
+  TIME,
+} from "../analysis/external-metrics.ts";
+import { createLineError, type ExternalResults, type ExternalRun, type Reader } from "./reader.ts";
+
+type Direction = "lower" | "higher";
+type Measurement = readonly [value: number, unit: string];
+
+/** The metric of each standard unit, and the factor that converts to the metric's unit. */
+const UNITS = new Map<string, readonly [string, number]>([
+  ["ns/op", [TIME.name, 1]],
+  ["us/op", [TIME.name, 1e3]],
+  ["µs/op", [TIME.name, 1e3]],
+  ["ms/op", [TIME.name, 1e6]],
+  ["s/op", [TIME.name, 1e9]],
+  ["sec/op", [TIME.name, 1e9]],
+  ["B/s", [BYTES_PER_SEC.name, 1]],
+  ["MB/s", [BYTES_PER_SEC.name, 1e6]],
+  ["B/op", [ALLOCATED_BYTES.name, 1]],
+  ["allocs/op", [ALLOCATIONS.name, 1]],
+]);
+
+/** As in `go test`, no lower-case letter follows the prefix, so `Benchmarking` is not a name. */
+const NAME = /Benchmark(?!\p{Ll})\S*/u;
+const NUMBER = /^[+-]?(?:(?:\d+(?:\.\d*)?|\.\d+)(?:e[+-]?\d+)?|NaN|Inf)$/i;
+/** The iteration count and the time, with the tab that `go test` puts between them. */
+const TIMING = /(?<!\d)\d+\t *\S+ ns\/op/;
+const FAILURE = /--- FAIL: |^FAIL(?:\t|$)|^panic: |^fatal error: /;
+const TRAILER = /^PASS$|^ok\s+\S+\s+(?:[\d.]+s|\(cached\))/;
+const CONFIGURATION = /^(goos|goarch|pkg|cpu):(?:\s|$)/;
+const JSON_EVENT = /^\{(?:"Time":"[^"\n]*",)?"Action":"/m;
+const SIGNATURE =
+  /^goarch: |^(?:FAIL|ok {2})\t|^Benchmark(?!\p{Ll})\S*(?: *\t|[ \t]+\d+[ \t]+\d)/mu;
+
+export const GO: Reader = {
+  title: "Go",
+  recognizes: (text) => SIGNATURE.test(text) || JSON_EVENT.test(text),
+  read: (text, source) => new GoOutput(text, source).read(),
+};
+
+class GoOutput {
+  readonly #lines: readonly string[];
+  readonly #source: string;
+  readonly #runs: ExternalRun[] = [];
+  readonly #directions = new Map<string, Direction>();
+  readonly #configuration = new Map<string, string>();
+  readonly #machine: Record<string, string> = {};
+  #index = 0;
+  #process = 0;
+  /** The packages that have a result in this process. */
+  readonly #packages = new Set<string>();
+  /** For each name in this process, the number of trailers that preceded its result. */
+  readonly #trailersBefore = new Map<string, number>();
+  #trailers = 0;
+  /** Whether a header of `go test` still lacks its PASS or ok. */
+  #isRunning = false;
+  /** A benchmark whose own output separates its name from its numbers. */
+  #pending: { readonly name: string; readonly index: number } | undefined;
+
+  constructor(text: string, source: string) {
+    this.#lines = text.split("\n");
+    this.#source = source;
+  }
+
+  read(): ExternalResults {
+    // A direction also applies to the results that precede it.
+    for (const [index, line] of this.#lines.entries()) {
+      this.#index = index;
+      if (JSON_EVENT.test(line)) this.#refuse("this is JSON; run go test without -json");
+      if (FAILURE.test(line)) this.#refuse("go test failed");
+      if (/^Unit\s/.test(line)) this.#readUnit(line);
+    }
+    if (/^(?:Bench|goos)/.test(this.#lines.at(-1) ?? "")) {
+      this.#refuse("the line is cut off, or lacks its line feed");
+    }
+    for (const [index, line] of this.#lines.entries()) {
+      this.#index = index;
+      this.#readLine(line);
+    }
+    this.#requireNoPending();
+    if (this.#isRunning) {
+      const last = this.#lines.findLastIndex((line) => line.trim() !== "");
+      this.#refuse("the output of go test ends here, without PASS or ok", last);
+    }
+    const hasMachine = Object.keys(this.#machine).length > 0;
+    return { runs: this.#runs, ...(hasMachine && { machine: this.#machine }) };
+  }
+
+  #readUnit(line: string): void {
+    const [, unit = "", ...pairs] = splitFields(line);
+    for (const direction of ["lower", "higher"] as const) {
+      if (!pairs.includes(`better=${direction}`)) continue;
+      if ((this.#directions.get(unit) ?? direction) !== direction) {
+        this.#refuse("the unit already has the opposite direction");
+      }
+      this.#directions.set(unit, direction);
+    }
+  }
+
+  #readLine(line: string): void {
+    const key = CONFIGURATION.exec(line)?.[1];
+    if (key !== undefined) {
+      this.#readConfiguration(key, line.slice(key.length + 1).trim());
+    } else if (TRAILER.test(line)) {
+      this.#requireNoPending();
+      this.#isRunning = false;
+      this.#trailers++;
+    } else if (this.#pending !== undefined || !/^ {4}(?! *\d+\t)/.test(line)) {
+      // The text of b.Log is indented, and may quote a result.
+      this.#readBenchmark(line);
+    }
+  }
+
+  #readConfiguration(key: string, value: string): void {
+    if (key === "goarch") {
+      if (this.#isRunning) this.#refuse("the output of go test before this has no PASS or ok");
+      this.#isRunning = true;
+      this.#configuration.delete("pkg");
+    } else if (this.#isRunning) {
+      // The header has a fixed order, so any other line such as `cpu: 45%` is a log line.
+      const previous = CONFIGURATION.exec(this.#lines[this.#index - 1] ?? "")?.[1];
+      const isHeader = previous === "goarch" || (previous === "pkg" && key === "cpu");
+      if (!isHeader) return;
+    }
+    if (key === "pkg" && this.#packages.has(value)) this.#startProcess();
+    this.#configuration.set(key, value);
+  }
+
+  #readBenchmark(line: string): void {
+    const [first = "", ...fields] = splitFields(line);
+    const startsWithName = line.startsWith(first) && NAME.exec(first)?.index === 0;
+    const measurements = startsWithName ? parseResult(fields) : undefined;
+    if (measurements !== undefined) {
+      this.#requireNoPending();
+      this.#addRun(first, fields[0], measurements);
+      return;
+    }
+    // `go test` prints the name and a tab, runs the benchmark, and then prints the numbers. What
+    // the benchmark prints can therefore precede the name or follow it, even on the same line.
+    const beforeTab = line.slice(0, Math.max(0, line.indexOf("\t")));
+    const name = NAME.exec(splitFields(beforeTab).at(-1) ?? "")?.[0];
+    if (name !== undefined) {
+      this.#requireNoPending();
+      this.#pending = { name, index: this.#index };
+    }
+    const timingStart = line.search(TIMING);
+    if (timingStart >= 0) {
+      if (this.#pending === undefined) this.#refuse("the result has no name");
+      const numbers = splitFields(line.slice(timingStart));
+      const found = parseResult(numbers) ?? this.#refuse("the result is damaged");
+      this.#addRun(this.#pending.name, numbers[0], found);
+      this.#pending = undefined;
+    } else if (name === undefined && startsWithName && resemblesResult(fields)) {
+      this.#refuse("the result is damaged");
+    }
+  }
+
+  #addRun(printed: string, iterations: string | undefined, found: readonly Measurement[]): void {
+    // A benchmark that calls b.Skip after its first iteration prints `0 NaN ns/op`.
+    if (iterations === "0") return;
+    const values = this.#convert(found);
+    const pkg = this.#configuration.get("pkg");
+    const name = pkg ? `${pkg} ${printed}` : printed;
+    if ((this.#trailersBefore.get(name) ?? this.#trailers) < this.#trailers) this.#startProcess();
+    this.#trailersBefore.set(name, this.#trailers);
+    if (pkg) this.#packages.add(pkg);
+    for (const [key, value] of this.#configuration) {
+      if (key === "pkg" || value === "") continue;
+      this.#machine[key] ??= value;
+      if (this.#machine[key] !== value) this.#refuse(`earlier results have another ${key}`);
+    }
+    this.#runs.push({ name, filterName: printed, process: this.#process, values });
+  }
+
+  #convert(measurements: readonly Measurement[]): Record<string, number> {
+    const values: Record<string, number> = {};
+    for (const [printed, unit] of measurements) {
+      const [metric, factor] = UNITS.get(unit) ?? [
+        nameCustomMetric(unit, this.#directions.get(unit) ?? inferDirection(unit)),
+        1,
+      ];
+      const value = printed * factor;
+      if (metric in values) this.#refuse(`the result has two values of ${metric}`);
+      if (UNITS.has(unit) && !(Number.isFinite(value) && value >= 0)) {
+        this.#refuse(`the value of ${unit} is negative or not finite`);
+      }
+      // A custom ratio such as 0/0 has no value, but the other measurements are valid.
+      if (Number.isFinite(value)) values[metric] = value;
+    }
+    if (Object.keys(values).length === 0) this.#refuse("the result has no finite value");
+    return values;
+  }
+
+  #startProcess(): void {
+    this.#process++;
+    this.#packages.clear();
+    this.#trailersBefore.clear();
+  }
+
+  #requireNoPending(): void {
+    if (this.#pending === undefined) return;
+    this.#refuse("the benchmark has no complete result", this.#pending.index);
+  }
+
+  #refuse(problem: string, index = this.#index): never {
+    throw createLineError(this.#source, index, this.#lines[index] ?? "", problem);
+  }
+}
+
+function splitFields(text: string): string[] {
+  return text.match(/\S+/g) ?? [];
+}
+
+/** Returns undefined unless the fields are an iteration count and pairs of a value and a unit. */
+function parseResult([iterations = "", ...pairs]: readonly string[]): Measurement[] | undefined {
+  if (!/^\d+$/.test(iterations) || pairs.length === 0) return undefined;
+  const measurements: Measurement[] = [];
+  for (let index = 0; index < pairs.length; index += 2) {
+    const [value = "", unit] = pairs.slice(index, index + 2);
+    if (!NUMBER.test(value) || unit === undefined || NUMBER.test(unit)) return undefined;
+    // The start of a standard unit is the remainder of a line that was cut off.
+    if (/^(?:ns|MB|B|allocs)\/o?$/.test(unit)) return undefined;
+    measurements.push([Number(value), unit]);
+  }
+  return measurements;
+}
+
+/** Tells the fields of a damaged result from a log line such as `BenchmarkGet 100 keys loaded`. */
+function resemblesResult(fields: readonly string[]): boolean {
+  const [iterations = "", value = "0"] = fields;
+  return /^\d/.test(iterations) && (NUMBER.test(value) || fields.some((unit) => UNITS.has(unit)));
+}
+
+/** A rate is better if higher, and a time if lower. Any other unit has no evident direction. */
+function inferDirection(unit: string): Direction | undefined {
+  const [numerator = "", ...denominators] = unit.split(/\/|[-_]per[-_]/);
+  const words = numerator.split(/[-_]/);
+  // A unit such as `ops-sec` may be a rate, unlike `user-sec/op`.
+  const mayBeRate = words.length > 1 && denominators.length === 0;
+  const isTime = words.some(
+    (word) => /^[nuµm]s$/.test(word) || (/^(?:s|sec|seconds)$/.test(word) && !mayBeRate),
+  );
+  const isPerSecond = /^(?:s|sec)$/.test(denominators.at(-1) ?? "");
+  if (isTime === isPerSecond) return undefined;
+  return isTime ? "lower" : "higher";
+}
