@@ -9,7 +9,7 @@
 import path from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
-import { DEFAULT_RULES } from "../bench/methods/gate/evaluation.ts";
+import { DEFAULT_RULES } from "../bench/methods/gate/comparison.ts";
 import { formatGateText } from "../bench/methods/gate/evaluation-text.ts";
 import { parseMetricRequest } from "../bench/methods/gate/run-set.ts";
 import { createConcurrentMeasurer, runTrial } from "../bench/methods/gate/trial.ts";

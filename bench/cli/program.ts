@@ -147,7 +147,8 @@ export async function main(
     }
     const failure = toFailure(explainParseError(error, program, argv));
     context.warn(from?.locate(failure.line) ?? failure.line);
-    return failure.exit;
+    // `git bisect run` would take any of the usual exit codes for a bad commit.
+    return argv[0] === "gate" && argv.includes("--bisect") ? Exit.abortBisect : failure.exit;
   }
 }
 
@@ -363,7 +364,10 @@ const COMMON_FLAGS: Readonly<Record<string, readonly string[]>> = {
     ...["--clients", "--rate", "--repeat", "--trace", "--cache", "--nodes", "--store"],
     ...["--dry-run", "--save", "--out", "--json"],
   ],
-  "gate ab": ["--base", "--head", "--runs", "--build", "--metrics", "--summary", "--json"],
+  "gate ab": [
+    ...["--base", "--head", "--runs", "--build", "--command", "--result-file", "--metrics"],
+    ...["--bisect", "--summary", "--json"],
+  ],
   quorum: [
     ...["--n", "--dc", "--wan", "--target", "--latency", "--workload", "--p99", "--staleness"],
     ...["--survive", "--durable", "--predict", "--dry-run", "--save", "--out", "--json"],

@@ -12,6 +12,10 @@ export const Exit = {
   inconclusive: 2,
   usage: 64,
   failed: 70,
+  /** With `--bisect`: this commit cannot be tested. */
+  skipCommit: 125,
+  /** With `--bisect`: an error that would recur at every commit. */
+  abortBisect: 128,
   interrupted: 130,
 } as const;
 export type Exit = (typeof Exit)[keyof typeof Exit];

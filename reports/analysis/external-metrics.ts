@@ -54,6 +54,11 @@ export function isCustomMetric(name: string): boolean {
   return CUSTOM_NAME.test(name);
 }
 
+/** Whether the metric is one that another tool counts, and that may therefore have no noise. */
+export function isExternalCost(name: string): boolean {
+  return name === ALLOCATIONS.name || name === ALLOCATED_BYTES.name || isCustomMetric(name);
+}
+
 /** Finds a metric of ringbench, or else one of another tool. */
 export function findAnyMetric(name: string): Metric | undefined {
   const known =

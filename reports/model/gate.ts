@@ -26,11 +26,16 @@ export const gateSchema = z.object({
       adjustedP: z.number(),
       runs: z.object({ base: z.number(), head: z.number() }),
       verdict: verdictSchema,
+      /** Set for a count without noise. It is compared by value, so its p is 1. */
+      byValue: z.literal(true).optional(),
       reason: z.string().optional(),
       /** For `insufficient`: approximate number of runs per side that would suffice. */
       runsNeeded: z.number().optional(),
     }),
   ),
+  /** For the output of another tool: the benchmarks that only head has, and that only base has. */
+  added: z.array(z.string()).readonly().optional(),
+  removed: z.array(z.string()).readonly().optional(),
   /** Differences in machine or settings between base and head, which the user has allowed. */
   differences: z.array(z.string()).readonly(),
   notes: z.array(z.string()).readonly(),

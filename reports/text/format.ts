@@ -160,3 +160,9 @@ export function formatPercent(fraction: number): string {
 export function formatCountWithNoun(count: number, noun: string): string {
   return `${formatCount(count)} ${noun}${count === 1 ? "" : "s"}`;
 }
+
+/** Lists names up to a maximum, and counts the rest: `a, b, and 12 more`. */
+export function formatFirstNames(names: readonly string[], max = 20): string {
+  const rest = names.length > max ? [`and ${formatCount(names.length - max)} more`] : [];
+  return [...names.slice(0, max), ...rest].join(", ");
+}

@@ -4,13 +4,19 @@
 
 import { formatJunitReport } from "../../../reports/files/junit.ts";
 import type { GateDocument } from "../../../reports/model/gate.ts";
-import { alignCells, formatCount } from "../../../reports/text/format.ts";
+import {
+  alignCells,
+  formatCount,
+  formatCountWithNoun,
+  formatFirstNames,
+} from "../../../reports/text/format.ts";
 import {
   escapeMarkdownBlock,
   escapeMarkdownLine,
   toSingleLine,
 } from "../../../reports/text/plain-text.ts";
-import { computeRegression, type GateEvaluation, type MetricVerdict } from "./evaluation.ts";
+import { computeRegression, type MetricVerdict } from "./comparison.ts";
+import type { GateEvaluation } from "./evaluation.ts";
 import { formatGateValue } from "./run-set.ts";
 
 export interface ReportedEvaluation extends GateEvaluation {
@@ -27,8 +33,41 @@ const VERDICT_ICONS = {
   insufficient: "❔",
 } as const;
 
+/** In a longer table, unchanged metrics would bury the changes, so they are counted or folded. */
+const ROWS_MAX = 30;
+/** The headline names at most this many metrics. */
+const HEADLINE_NAMES_MAX = 5;
+const VERDICT_ORDER = ["regressed", "insufficient", "improved", "new", "unchanged"] as const;
+
+/**
+ * Orders the metrics by their verdict. Those of another tool, which may be hundreds, are then
+ * ordered by the size of their change.
+ */
+export function sortByImportance({ metrics, unpaired }: GateEvaluation): MetricVerdict[] {
+  const getSize = ({ ratio, verdict }: MetricVerdict) => {
+    if (ratio !== undefined) return Math.abs(Math.log(ratio));
+    // A change from or to 0 has no ratio.
+    return verdict === "regressed" || verdict === "improved" ? Number.MAX_VALUE : 0;
+  };
+  return metrics.toSorted((a, b) => {
+    const order = VERDICT_ORDER.indexOf(a.verdict) - VERDICT_ORDER.indexOf(b.verdict);
+    return order || (unpaired ? getSize(b) - getSize(a) : 0);
+  });
+}
+
+function splitRows(evaluation: GateEvaluation): Record<"shown" | "folded", MetricVerdict[]> {
+  const all = sortByImportance(evaluation);
+  const isFolded = ({ verdict }: MetricVerdict) =>
+    evaluation.unpaired !== undefined && all.length > ROWS_MAX && verdict === "unchanged";
+  return { shown: all.filter((metric) => !isFolded(metric)), folded: all.filter(isFolded) };
+}
+
 export function formatGateText(evaluation: ReportedEvaluation): string {
-  const table = alignCells(buildTable(evaluation));
+  const { shown, folded } = splitRows(evaluation);
+  const table = [
+    ...(shown.length === 0 ? [] : alignCells(buildTable(shown, evaluation))),
+    ...(folded.length === 0 ? [] : [`${describeFolded(folded)}; --json and --summary list them`]),
+  ];
   const lines = [...table, "", ...listRemarks(evaluation), formatHeadline(evaluation), ""].map(
     toSingleLine,
   );
@@ -37,24 +76,34 @@ export function formatGateText(evaluation: ReportedEvaluation): string {
   return lines.join("\n").replaceAll("\u202f", " ");
 }
 
+function describeFolded({ length }: readonly MetricVerdict[]): string {
+  return formatCountWithNoun(length, "unchanged metric");
+}
+
 export function formatGateMarkdown(evaluation: ReportedEvaluation): string {
   const formatRow = (texts: readonly string[]) =>
     `| ${texts.map(escapeMarkdownLine).join(" | ")} |`;
-  const [titles = [], ...rows] = buildTable(evaluation);
-  const rule = titles.map((_, column) => (column === 0 ? "---" : "--:"));
+  const formatTable = (metrics: readonly MetricVerdict[]) => {
+    const [titles = [], ...rows] = buildTable(metrics, evaluation);
+    const rule = titles.map((_, column) => (column === 0 ? "---" : "--:"));
+    return rows.length === 0 ? [] : [...[titles, rule, ...rows].map(formatRow), ""];
+  };
+  const { shown, folded } = splitRows(evaluation);
+  const summary = `<details><summary>${describeFolded(folded)}</summary>`;
   return [
     `### ${VERDICT_ICONS[evaluation.verdict]} ${escapeMarkdownLine(formatHeadline(evaluation))}`,
     "",
-    formatRow(titles),
-    formatRow(rule),
-    ...rows.map(formatRow),
-    "",
+    ...formatTable(shown),
     ...listRemarks(evaluation).map((line) => `- ${escapeMarkdownBlock(line)}`),
     "",
+    ...(folded.length === 0 ? [] : [summary, "", ...formatTable(folded), "</details>", ""]),
   ].join("\n");
 }
 
-function buildTable({ metrics, hasNoBase }: ReportedEvaluation): (readonly string[])[] {
+function buildTable(
+  metrics: readonly MetricVerdict[],
+  { hasNoBase }: ReportedEvaluation,
+): (readonly string[])[] {
   if (!hasNoBase) return [COLUMNS, ...metrics.map(formatCells)];
   const rows = metrics.map(({ name, head, medians, verdict }) => {
     return [name, formatGateValue(head.unit, medians[1]), `${head.values.length}`, verdict];
@@ -63,11 +112,17 @@ function buildTable({ metrics, hasNoBase }: ReportedEvaluation): (readonly strin
 }
 
 /** Formats the summary line, such as `regressed: hashlog readrandom p99 +23.1 %`. */
-function formatHeadline({ verdict, metrics, hasNoBase }: ReportedEvaluation): string {
+function formatHeadline(evaluation: ReportedEvaluation): string {
+  const { verdict, hasNoBase, unpaired } = evaluation;
+  const metrics = sortByImportance(evaluation);
   const matching = metrics.filter((metric) => metric.verdict === verdict);
   const inconclusive = metrics.filter((metric) => metric.verdict === "insufficient").length;
-  const rest =
-    inconclusive === 0 || verdict === "insufficient" ? "" : `; ${inconclusive} inconclusive`;
+  const rest = [
+    inconclusive === 0 || verdict === "insufficient" ? "" : `; ${inconclusive} inconclusive`,
+    ...Object.entries(unpaired ?? {}).map(([change, { length }]) =>
+      length === 0 ? "" : `; ${formatCountWithNoun(length, "benchmark")} ${change}`,
+    ),
+  ].join("");
   if (verdict === "unchanged" && hasNoBase) return `unchanged: no limit is violated${rest}`;
   if (verdict === "unchanged") {
     const bounds = matching.flatMap(
@@ -79,7 +134,7 @@ function formatHeadline({ verdict, metrics, hasNoBase }: ReportedEvaluation): st
     return `unchanged: ${count}${bound}${rest}`;
   }
   const names = matching.map((metric) => [metric.name, describeOutcome(metric)].join(" ").trim());
-  return `${verdict}: ${names.join(", ")}${rest}`;
+  return `${verdict}: ${formatFirstNames(names, unpaired ? HEADLINE_NAMES_MAX : names.length)}${rest}`;
 }
 
 function describeOutcome(metric: MetricVerdict): string {
@@ -106,7 +161,10 @@ function listRemarks(evaluation: ReportedEvaluation): string[] {
   const method = `${change}, with its ${confidence}; ${threshold}.`;
   return [
     ...Object.entries(reasons).map(
-      ([reason, matching]) => `${matching!.map(({ name }) => name).join(", ")}: ${reason}`,
+      ([reason, matching]) => `${formatFirstNames(matching!.map(({ name }) => name))}: ${reason}`,
+    ),
+    ...Object.entries(evaluation.unpaired ?? {}).flatMap(([change, names]) =>
+      names.length === 0 ? [] : `${change} in head, so not compared: ${names.join(", ")}`,
     ),
     ...differences.map((line) => `allowed difference: ${line}`),
     ...notes,
@@ -122,16 +180,16 @@ function formatReason({ reason, runsNeeded }: MetricVerdict): string {
 }
 
 function formatCells(metric: MetricVerdict): string[] {
-  const { base, head, medians, interval, adjustedP, isNew } = metric;
+  const { base, head, medians, interval, adjustedP, isNew, isByValue } = metric;
   const p = adjustedP < 0.0001 ? "<0.0001" : adjustedP.toFixed(4);
-  const ends = interval?.map((end) => formatRatioAsPercent(end));
+  const ends = (isByValue ? undefined : interval)?.map((end) => formatRatioAsPercent(end));
   return [
     metric.name,
     formatGateValue(base.unit, medians[0]),
     formatGateValue(head.unit, medians[1]),
     formatChange(metric),
     ends === undefined ? "" : ends.join(" to "),
-    isNew ? "" : p,
+    isNew ? "" : isByValue ? "exact" : p,
     `${base.values.length}+${head.values.length}`,
     metric.verdict,
   ];
@@ -168,9 +226,11 @@ export function toGateDocument({ rules, metrics, ...evaluation }: GateEvaluation
       adjustedP: metric.adjustedP,
       runs: { base: base.values.length, head: head.values.length },
       verdict: metric.verdict,
+      ...(metric.isByValue && { byValue: true }),
       ...(metric.reason === undefined ? {} : { reason: metric.reason }),
       ...(metric.runsNeeded === undefined ? {} : { runsNeeded: metric.runsNeeded }),
     })),
+    ...evaluation.unpaired,
     differences: evaluation.differences,
     notes: evaluation.notes,
     rules: { alpha: rules.alpha, minChangePercent: 100 * rules.minChange },
@@ -194,14 +254,14 @@ export function formatGateJunit({ metrics }: GateEvaluation): string {
 }
 
 /** Annotations for metrics that need attention; GitHub reads these lines from the log of a job. */
-export function formatGateAnnotations({ metrics }: GateEvaluation): string[] {
+export function formatGateAnnotations(evaluation: GateEvaluation): string[] {
   const levels = {
     regressed: "error",
     insufficient: "warning",
     improved: "notice",
     new: "notice",
   } as const;
-  return metrics.flatMap((metric) => {
+  return sortByImportance(evaluation).flatMap((metric) => {
     if (metric.verdict === "unchanged") return [];
     const title = escapeProperty(`${metric.verdict}: ${metric.name}`);
     return `::${levels[metric.verdict]} title=${title}::${escapeData(describeMetric(metric))}`;
@@ -215,6 +275,7 @@ function describeMetric({
   ratio,
   adjustedP,
   isNew,
+  isByValue,
   reason,
   verdict,
 }: MetricVerdict): string {
@@ -225,7 +286,8 @@ function describeMetric({
   ];
   const why = reason === undefined ? "" : `: ${reason}`;
   if (isNew) return `${verdict}: ${after}${why}`;
-  return `${verdict}: from ${before} to ${after}${change}, p = ${adjustedP.toPrecision(2)}${why}`;
+  const test = isByValue ? "in every run" : `p = ${adjustedP.toPrecision(2)}`;
+  return `${verdict}: from ${before} to ${after}${change}, ${test}${why}`;
 }
 
 function escapeData(text: string): string {

@@ -6,49 +6,31 @@
 // added for benchmarks that write. A set's `leftOut` describes its unusable runs.
 
 import { isDeepStrictEqual } from "node:util";
-import { computeSpread } from "../../../reports/analysis/groups.ts";
 import { OPS_PER_SEC, SETTLED_OPS_PER_SEC } from "../../../reports/analysis/metrics.ts";
 import type { FailedOperations } from "../../../reports/model/baseline.ts";
 import type { GateVerdict } from "../../../reports/model/gate.ts";
+import { formatFirstNames } from "../../../reports/text/format.ts";
+import { compareMetrics, type GateRules, type MetricVerdict } from "./comparison.ts";
+import { describeSource, isExternalSet } from "./external-run-set.ts";
 import { GateError } from "./gate-error.ts";
-import {
-  adjustHolm,
-  computeLowestP,
-  computeLowestPairedP,
-  computePairedShift,
-  computeUnpairedShift,
-  mannWhitney,
-  type Shift,
-  signedRank,
-} from "./rank-tests.ts";
 import {
   describeWorkDifference,
   explainInvalidMetric,
   FOUND_READS,
-  formatGateValue,
   getMetric,
-  isWorse,
-  type Limit,
   type MetricRequest,
   type MetricRuns,
   parseMetricRequest,
   type RunSet,
   summarizeRuns,
 } from "./run-set.ts";
-import { findPair, type MetricPair, selectGateMetrics } from "./selection.ts";
-
-export interface GateRules {
-  /** Probability of a false alarm over all metrics together. */
-  readonly alpha: number;
-  /** The smallest change that matters: 0.05 means 5 % more time for the same work. */
-  readonly minChange: number;
-  /**
-   * Whether the runs are paired, each base run having been measured at the same time as a head run.
-   */
-  readonly isPaired?: true;
-}
-
-export const DEFAULT_RULES: GateRules = { alpha: 0.01, minChange: 0.05 };
+import {
+  findPair,
+  listUnpairedBenchmarks,
+  type MetricPair,
+  selectGateMetrics,
+  type UnpairedBenchmarks,
+} from "./selection.ts";
 
 export interface GateEvaluation {
   readonly verdict: GateVerdict;
@@ -60,6 +42,10 @@ export interface GateEvaluation {
   readonly rules: GateRules;
   /** Whether head has more unusable runs than base, in which case it cannot pass. */
   readonly hasLostRuns?: true;
+  /** Present if the sets are the output of another tool. */
+  readonly unpaired?: UnpairedBenchmarks;
+  /** All runs of head, including those of metrics that are not gated. */
+  readonly head: RunSet;
 }
 
 export interface GateEvaluationOptions {
@@ -91,6 +77,11 @@ export function evaluateRunSets(
   options: GateEvaluationOptions,
 ): GateEvaluation {
   const { only, wanted = getRequestedMetrics(head) } = options;
+  if (isExternalSet(base) !== isExternalSet(head)) {
+    const problem = `base is ${describeSource(base)}, and head is ${describeSource(head)}`;
+    const advice = "their durability and method may differ, so measure both with one tool";
+    throw new GateError("GATE_INCOMPARABLE", `${problem}; ${advice}`);
+  }
   const { pairs: chosen, notes: omissions } = selectGateMetrics(
     base,
     head,
@@ -129,6 +120,8 @@ export function evaluateRunSets(
     notes,
     rules,
     ...(hasLostRuns && { hasLostRuns }),
+    ...(isExternalSet(head) && { unpaired: listUnpairedBenchmarks(base, head) }),
+    head,
   };
 }
 
@@ -200,6 +193,20 @@ function getRequestedMetrics({ gate }: RunSet): readonly MetricRequest[] | undef
 }
 
 /**
+ * Returns the worst verdict of all metrics. `insufficient` ranks as worse than any passing verdict.
+ */
+export function combineVerdicts(
+  metrics: readonly MetricVerdict[],
+  hasLostRuns: boolean,
+): GateVerdict {
+  const verdicts = selectDecisiveMetrics(metrics).map(({ verdict }) => verdict);
+  // A version that fails in more runs must not look faster because only its good runs count.
+  if (hasLostRuns) verdicts.push("insufficient");
+  const order = ["regressed", "insufficient", "improved", "unchanged", "new"] as const;
+  return order.find((verdict) => verdicts.includes(verdict)) ?? "unchanged";
+}
+
+/**
  * Returns the metrics that determine the overall verdict. Default metrics that are too noisy to
  * evaluate, as p99 often is, are excluded so that they do not block a verdict on the first metric
  * of the same store and benchmark.
@@ -222,7 +229,8 @@ function selectDecisiveMetrics(metrics: readonly MetricVerdict[]): readonly Metr
 function describeNoOverlap(base: RunSet, head: RunSet): string {
   const empty = [base, head].find(({ metrics }) => metrics.length === 0);
   if (empty !== undefined) return `"${empty.title}" has no usable runs; measure it again`;
-  const listNames = ({ metrics }: RunSet) => [...new Set(metrics.map(({ of }) => of))].join(", ");
+  const listNames = ({ metrics }: RunSet) =>
+    formatFirstNames([...new Set(metrics.map(({ of }) => of))]);
   return (
     "the two versions have no measurements in common: base has " +
     `${listNames(base)}; head has ${listNames(head)}`
@@ -292,309 +300,4 @@ function listChangedFailureCounting(base: MetricRuns, head: MetricRuns): string[
     `${base.of}: ${FAILURE_COUNTING_TEXTS[before]} in base, ` +
       `${FAILURE_COUNTING_TEXTS[after]} in head`,
   ];
-}
-
-/** A change is likely if it is significant at this level. See condition 5 at `compareMetrics`. */
-const LIKELY_ALPHA = 0.05;
-/**
- * For a metric to be unchanged, a change by this factor in either direction must be ruled out. See
- * condition 6 at `compareMetrics`.
- */
-const EXCLUDED_CHANGE_FACTOR = 2;
-
-export interface MetricVerdict extends MetricPair {
-  /** Medians over the runs; undefined without runs. */
-  readonly medians: readonly [base: number | undefined, head: number | undefined];
-  /** Head / base; undefined when a side has no runs or a value of 0. */
-  readonly ratio: number | undefined;
-  readonly interval: readonly [low: number, high: number] | undefined;
-  /** The uncorrected two-sided p-value of this metric; 1 if it could not be tested. */
-  readonly p: number;
-  /** The p value corrected for the number of metrics. */
-  readonly adjustedP: number;
-  readonly verdict: GateVerdict;
-  /** An explanation, if the numbers alone do not explain the verdict. */
-  readonly reason?: string;
-  /** For `insufficient`: approximate number of runs per side that would suffice. */
-  readonly runsNeeded?: number;
-  /** The strictest limit that head violates, and the violating value. */
-  readonly violation?: { readonly limit: number; readonly value: number };
-  /** For `insufficient`: whether the runs vary too much (condition 6 at `compareMetrics`). */
-  readonly isTooNoisy?: true;
-}
-
-/**
- * Compares two sets of runs.
- *
- * The sample is the run, since operations within one run are not independent. A metric has
- * regressed or improved only if all of these hold; any one of them alone would cause false alarms:
- *  1. The rank-sum test finds a difference, corrected for the number of metrics; for pairs of runs,
- *     the signed-rank test.
- *  2. The confidence interval of the change excludes "no change".
- *  3. The change is large enough to matter.
- * A metric has also regressed when its median exceeds a given limit. Metrics that exist only in
- * head are new, and are compared only with their limit.
- *
- * Otherwise it is unchanged, unless the data is insufficient for that:
- *  4. There are so few runs that no difference could have been found, however large.
- *  5. A large change for the worse is likely, but not certain.
- *  6. The runs vary so much that twice or half the time is not ruled out.
- *
- * The metrics that the gate adds for benchmarks that write are corrected as a separate family, so
- * that they do not raise the number of runs that the others need. The tests are two-sided and only
- * one side is an alarm, so each of the two families of tests has a false alarm rate of about half
- * of `alpha`.
- *
- * @param pairs the metrics, which must be selected without looking at their values
- */
-export function compareMetrics(pairs: readonly MetricPair[], rules: GateRules): MetricVerdict[] {
-  const test = rules.isPaired ? PAIRED : UNPAIRED;
-  /** A paired test needs a partner for every run. */
-  const isComparable = ({ base, head, gap }: MetricPair) =>
-    gap === undefined &&
-    isTestable(base) &&
-    isTestable(head) &&
-    !(rules.isPaired && base.values.length !== head.values.length);
-  const computeP = (pair: MetricPair) => {
-    if (hasZeros(pair)) return UNPAIRED.p(pair.base.values, pair.head.values);
-    return isComparable(pair) ? test.p(pair.base.values, pair.head.values) : 1;
-  };
-  const pValues = new Map(pairs.filter(isCompared).map((pair) => [pair, computeP(pair)]));
-  return pairs.map((pair) => {
-    const { base, head } = pair;
-    const family = findFamily(pair, pairs);
-    const adjusted = adjustHolm(family.map((member) => pValues.get(member)!));
-    const statistics: MetricStatistics = {
-      ...pair,
-      medians: [computeSpread(base.values)?.median, computeSpread(head.values)?.median],
-      ...(isComparable(pair) ? test.shift(base.values, head.values, rules.alpha) : NO_SHIFT),
-      p: pValues.get(pair) ?? 1,
-      adjustedP: adjusted[family.indexOf(pair)] ?? 1,
-    };
-    const outcome =
-      checkLimits(statistics) ??
-      compareWithZeros(statistics, rules) ??
-      explainUntestable(statistics);
-    return { ...statistics, ...(outcome ?? decideVerdict(statistics, rules, family.length)) };
-  });
-}
-
-function isCompared({ isLimitOnly, isNew }: MetricPair): boolean {
-  return !(isLimitOnly || isNew);
-}
-
-/** Returns the family of tests that a metric belongs to for the multiple-comparison correction. */
-export function findFamily(pair: MetricPair, pairs: readonly MetricPair[]): MetricPair[] {
-  return pairs.filter((other) => isCompared(other) && other.isAdded === pair.isAdded);
-}
-
-/** A test that compares two samples. */
-interface RankTest {
-  /** Returns the two-sided p-value. */
-  p(base: readonly number[], head: readonly number[]): number;
-  shift(base: readonly number[], head: readonly number[], error: number): Shift;
-  /** The lowest p possible for samples of these sizes. */
-  lowestP(base: number, head: number): number;
-}
-
-const UNPAIRED: RankTest = {
-  p: (base, head) => mannWhitney(head, base).twoSided,
-  shift: computeUnpairedShift,
-  lowestP: computeLowestP,
-};
-
-const PAIRED: RankTest = {
-  p: (base, head) => signedRank(computeRatios(base, head)),
-  shift: (base, head, error) => computePairedShift(computeRatios(base, head), error),
-  lowestP: computeLowestPairedP,
-};
-
-function computeRatios(base: readonly number[], head: readonly number[]): number[] {
-  return head.map((value, pair) => value / base[pair]!);
-}
-
-const NO_SHIFT = { ratio: undefined, interval: undefined };
-
-/**
- * Returns the worst verdict of all metrics. `insufficient` ranks as worse than any passing verdict.
- */
-export function combineVerdicts(
-  metrics: readonly MetricVerdict[],
-  hasLostRuns: boolean,
-): GateVerdict {
-  const verdicts = selectDecisiveMetrics(metrics).map(({ verdict }) => verdict);
-  // A version that fails in more runs must not look faster because only its good runs count.
-  if (hasLostRuns) verdicts.push("insufficient");
-  const order = ["regressed", "insufficient", "improved", "unchanged", "new"] as const;
-  return order.find((verdict) => verdicts.includes(verdict)) ?? "unchanged";
-}
-
-/**
- * Returns the minimum number of runs per side with which the test can reach the significance level
- * `error`.
- */
-export function computeMinRuns(error: number, test: Pick<RankTest, "lowestP"> = UNPAIRED): number {
-  let runs = 1;
-  while (test.lowestP(runs, runs) > error) runs++;
-  return runs;
-}
-
-/** Returns the relative regression: 0.25 means 25 % worse, and a negative value means better. */
-export function computeRegression({ base }: Pick<MetricPair, "base">, ratio: number): number {
-  const { better } = getMetric(base);
-  if (better === undefined) return Math.max(ratio, 1 / ratio) - 1;
-  return (better === "lower" ? ratio : 1 / ratio) - 1;
-}
-
-type MetricStatistics = Omit<MetricVerdict, "verdict">;
-type MetricOutcome = Pick<
-  MetricVerdict,
-  "verdict" | "reason" | "runsNeeded" | "isTooNoisy" | "violation"
->;
-
-/** Checks head against the metric's limits. Returns undefined if they do not decide the verdict. */
-function checkLimits({
-  head,
-  limits = [],
-  isLimitOnly,
-  gap,
-}: MetricStatistics): MetricOutcome | undefined {
-  const value = summarizeRuns(head);
-  if (limits.length === 0 || value === undefined) return undefined;
-  const statistic = getMetric(head).count === undefined ? "the median" : "the worst run";
-  const describe = (limit: Limit) => `the limit of ${formatGateValue(head.unit, limit.value)}`;
-  const violated = limits.find((limit) => {
-    return limit.side === "below" ? value > limit.value : value < limit.value;
-  });
-  if (violated !== undefined) {
-    const violation = { limit: violated.value, value };
-    return {
-      verdict: "regressed",
-      reason: `${statistic} violates ${describe(violated)}`,
-      violation,
-    };
-  }
-  if (!isLimitOnly) return undefined;
-  if (gap !== undefined) return { verdict: "insufficient", reason: gap };
-  return { verdict: "unchanged", reason: `${statistic} is within ${describe(limits[0]!)}` };
-}
-
-/** Whether there are runs and all values are positive. A ratio is undefined for a value of 0. */
-function isTestable({ values }: MetricRuns): boolean {
-  return values.length > 0 && values.every((value) => value > 0);
-}
-
-/** Whether the metric has valid zeros, such as 0 errors. A rate or latency of 0 is not valid. */
-function hasZeros({ base, head, gap }: MetricPair): boolean {
-  if (gap !== undefined || base.values.length === 0 || head.values.length === 0) return false;
-  const { kind } = getMetric(base);
-  return kind !== "rate" && kind !== "latency" && !(isTestable(base) && isTestable(head));
-}
-
-/**
- * Compares a metric that has zero values, using only the rank test and the means, because no ratio
- * or interval exists. Returns undefined if there are no zeros.
- */
-function compareWithZeros(
-  statistics: MetricStatistics,
-  rules: GateRules,
-): MetricOutcome | undefined {
-  if (!hasZeros(statistics)) return undefined;
-  const { base, head, adjustedP } = statistics;
-  const metric = getMetric(base);
-  const [before, after] = [computeMean(base), computeMean(head)];
-  const smaller = Math.min(Math.abs(before), Math.abs(after));
-  const isLarge = Math.abs(after - before) > smaller * getMinChange(statistics, rules);
-  const { less, greater } = mannWhitney(head.values, base.values);
-  if (isLarge && adjustedP <= rules.alpha && after > before === greater < less) {
-    return { verdict: isWorse(metric, before, after) ? "regressed" : "improved" };
-  }
-  const isZero = ({ values }: MetricRuns) => values.every((value) => value === 0);
-  if (isZero(head) && (isZero(base) || metric.better === "lower")) {
-    return { verdict: "unchanged", reason: "the value is 0 in every run of the head version" };
-  }
-  const reason =
-    "the value is 0 in some runs, so a change cannot be ruled out; " +
-    "add runs, or set a limit for this metric";
-  return { verdict: "insufficient", reason };
-}
-
-function computeMean({ values }: MetricRuns): number {
-  return values.reduce((sum, value) => sum + value, 0) / values.length;
-}
-
-function getMinChange({ minChange, usesGeneralMinChange }: MetricPair, rules: GateRules): number {
-  const own = minChange ?? rules.minChange;
-  return usesGeneralMinChange ? Math.min(own, rules.minChange) : own;
-}
-
-function explainUntestable({
-  base,
-  head,
-  ratio,
-  isNew,
-  gap,
-}: MetricStatistics): MetricOutcome | undefined {
-  if (ratio !== undefined) return undefined;
-  const verdict = "insufficient";
-  if (gap !== undefined) return { verdict, reason: gap };
-  const isMeasured = isTestable(head) || hasZeros({ name: head.name, base: head, head });
-  if (isNew && isMeasured) {
-    return { verdict: "new", reason: "new in the head version, so it has no base to compare with" };
-  }
-  if (isNew) return { verdict, reason: "new in the head version, but has no usable run" };
-  if (base.values.length === 0) return { verdict, reason: "the base version has no usable run" };
-  if (head.values.length === 0) return { verdict, reason: "the head version has no usable run" };
-  if (!isTestable(base) || !isTestable(head)) {
-    return { verdict, reason: "the value is 0 in some runs, which is not a valid time or rate" };
-  }
-  return { verdict, reason: "some pairs have only one usable run" };
-}
-
-/** @param metrics number of compared metrics */
-function decideVerdict(
-  statistics: MetricStatistics,
-  rules: GateRules,
-  metrics: number,
-): MetricOutcome {
-  const { base, head, ratio = 1, interval, adjustedP } = statistics;
-  const minChange = getMinChange(statistics, rules);
-  const { alpha } = rules;
-  const test = rules.isPaired ? PAIRED : UNPAIRED;
-  const runs = Math.min(base.values.length, head.values.length);
-  const lowest = test.lowestP(base.values.length, head.values.length);
-  if (interval === undefined || lowest > alpha / metrics) {
-    const reason = `no difference, however large, can be detected with only ${formatRuns(runs)}`;
-    return { verdict: "insufficient", reason, runsNeeded: computeMinRuns(alpha / metrics, test) };
-  }
-  const isLarge = Math.max(ratio, 1 / ratio) >= 1 + minChange;
-  const isWorse = computeRegression(statistics, ratio) > 0;
-  const excludesNoChange = interval[0] > 1 || interval[1] < 1;
-  if (isLarge && adjustedP <= alpha && excludesNoChange) {
-    return { verdict: isWorse ? "regressed" : "improved" };
-  }
-  if (isLarge && isWorse && adjustedP <= LIKELY_ALPHA) {
-    const reason =
-      `appears ${formatFraction(computeRegression(statistics, ratio))} worse, ` +
-      "but this may be due to chance";
-    // The width of an interval is inversely proportional to the square root of the number of runs.
-    const width = Math.log(interval[1] / interval[0]) / 2;
-    const runsNeeded = Math.max(runs + 1, Math.ceil(runs * (width / Math.log(ratio)) ** 2));
-    return { verdict: "insufficient", reason, runsNeeded };
-  }
-  const largest = Math.max(1 / interval[0], interval[1]);
-  if (largest < Math.max(EXCLUDED_CHANGE_FACTOR, 1 + minChange)) return { verdict: "unchanged" };
-  return {
-    verdict: "insufficient",
-    reason: "the runs vary too much to detect even a twofold change; use longer runs",
-    isTooNoisy: true,
-  };
-}
-
-function formatRuns(runs: number): string {
-  return runs === 1 ? "1 run" : `${runs} runs`;
-}
-
-function formatFraction(fraction: number): string {
-  return `${(100 * fraction).toFixed(fraction < 0.1 ? 1 : 0)} %`;
 }

@@ -19,11 +19,14 @@ export type GateErrorCode =
 /** The message includes advice on how to fix the error. */
 export class GateError extends Error {
   readonly code: GateErrorCode;
+  /** The version that could not be built or measured: `base` or `head`. */
+  readonly side: string | undefined;
 
-  constructor(code: GateErrorCode, message: string) {
+  constructor(code: GateErrorCode, message: string, side?: string) {
     super(message);
     this.name = "GateError";
     this.code = code;
+    this.side = side;
   }
 }
 

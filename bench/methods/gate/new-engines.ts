@@ -14,8 +14,8 @@ import fs from "node:fs";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
 import { engineNames } from "../../../engines/registry.ts";
+import { runChild } from "./child.ts";
 import { GateError, UNKNOWN_ENGINE } from "./gate-error.ts";
-import { runChild } from "./versions.ts";
 
 const SOURCE = /\.[cm]?[jt]sx?$/;
 

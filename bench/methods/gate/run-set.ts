@@ -2,6 +2,7 @@
 //
 // A run set is read from a result or from a baseline file, which stores only this data.
 
+import { findAnyMetric, isExternalCost, TIME } from "../../../reports/analysis/external-metrics.ts";
 import {
   buildComparisonSets,
   computeSpread,
@@ -127,7 +128,7 @@ export function describeWorkDifference(before?: number, after?: number): string 
  * added.
  */
 export function findStoredMetric(name: string): Metric | undefined {
-  return name === FOUND_READS.name ? FOUND_READS : findMetric(name);
+  return name === FOUND_READS.name ? FOUND_READS : findAnyMetric(name);
 }
 
 /** Returns the definition of a metric of a set. */
@@ -136,9 +137,14 @@ export function getMetric({ metricName }: Pick<MetricRuns, "metricName">): Metri
 }
 
 /** Lists the speed metrics by importance, then the rest of `METRICS`, then `extraNames`. */
-function listMetrics(isOpenLoop: boolean, extraNames: readonly string[]): Metric[] {
+export function listMetrics(isOpenLoop: boolean, extraNames: readonly string[]): Metric[] {
   const speed = SPEED_BY_LOOP[isOpenLoop ? "open" : "closed"];
-  const names = new Set([...speed, ...METRICS.map(({ name }) => name), ...extraNames.toSorted()]);
+  const names = new Set([
+    TIME.name,
+    ...speed,
+    ...METRICS.map(({ name }) => name),
+    ...extraNames.toSorted(),
+  ]);
   return [...names].flatMap((name) => findStoredMetric(name) ?? []);
 }
 
@@ -258,7 +264,7 @@ function readGroup(subject: string, metrics: readonly Metric[], group: Group): M
   });
 }
 
-function createMetricLabels(subject: string, { name, unit }: Metric) {
+export function createMetricLabels(subject: string, { name, unit }: Metric) {
   return { name: `${subject} ${name}`, of: subject, metricName: name, unit };
 }
 
@@ -421,7 +427,7 @@ export function parseBaseline(value: unknown, file: string): RunSet {
 
 /** Counts and fractions are not rounded, because a limit such as 99.9999 % needs every digit. */
 function roundValues({ unit, values }: MetricRuns): readonly number[] {
-  if (unit === "count" || unit === "share") return values;
+  if (unit === "count" || unit === "number" || unit === "share") return values;
   return values.map((value) => Number(value.toPrecision(DIGITS)));
 }
 
@@ -452,7 +458,7 @@ export function findMetricToken(
   tokens: readonly string[],
 ): { readonly index: number; readonly metric: Metric } | undefined {
   const named = tokens.flatMap((token, index) => {
-    const metric = findMetric(token);
+    const metric = findAnyMetric(token);
     return metric === undefined ? [] : { index, metric };
   });
   return named.findLast(({ index }) => isSpeedMetric(tokens[index]!)) ?? named.at(-1);
@@ -485,7 +491,8 @@ function parseOrExplain(given: string): MetricRequest | string {
   };
   if (NUMBER_TAIL.test(text)) return reject("commas separate metrics, so write 10,000 as 10000");
   const [, zero, last = ""] = EQUALS_ZERO.exec(text) ?? [];
-  const isZero = findMetric(last)?.count !== undefined;
+  const isZero =
+    findMetric(last)?.count !== undefined || isExternalCost(findAnyMetric(last)?.name ?? "");
   if (!isZero && /\s=|=\s/.test(text.replace(/[<>]=/g, "<"))) {
     return reject("= is allowed only in errors = 0, lostWrites = 0 and staleReads = 0");
   }

@@ -3,7 +3,10 @@
 // readrandom`; `MetricRuns.of` holds it.
 
 import { isDeepStrictEqual } from "node:util";
+import { TIME } from "../../../reports/analysis/external-metrics.ts";
 import { OPS_PER_SEC, SETTLED_OPS_PER_SEC } from "../../../reports/analysis/metrics.ts";
+import { formatFirstNames } from "../../../reports/text/format.ts";
+import { isExternalSet, listExternalDefaults } from "./external-run-set.ts";
 import { GateError } from "./gate-error.ts";
 import {
   FOUND_READS,
@@ -57,6 +60,12 @@ interface MetricSelection {
   readonly notes: readonly string[];
 }
 
+/** The benchmarks of another tool that only one version has. */
+export interface UnpairedBenchmarks {
+  readonly added: readonly string[];
+  readonly removed: readonly string[];
+}
+
 /**
  * Selects the metrics to gate. The selection must not depend on how the two sides differ, or it
  * would find changes in pure noise.
@@ -73,6 +82,7 @@ export function selectGateMetrics(
   wanted?: readonly MetricRequest[],
   allowNew = false,
 ): MetricSelection {
+  if (isExternalSet(head)) return selectExternalMetrics(base, head, wanted);
   const [baseSubjects, headSubjects] = [listSubjects(base), listSubjects(head)];
   const sharedSubjects = baseSubjects.filter((subject) => headSubjects.includes(subject));
   const newSubjects = allowNew
@@ -104,16 +114,79 @@ export function selectGateMetrics(
   };
 }
 
-function listSubjects({ metrics }: RunSet): string[] {
-  return [...new Set(metrics.map(({ of: subject }) => subject))];
+export function listUnpairedBenchmarks(base: RunSet, head: RunSet): UnpairedBenchmarks {
+  const [before, after] = [indexMetrics(base), indexMetrics(head)];
+  return {
+    added: [...after.keys()].filter((subject) => !before.has(subject)),
+    removed: [...before.keys()].filter((subject) => !after.has(subject)),
+  };
 }
 
-function findRuns(
-  { metrics }: RunSet,
-  subject: string,
-  metricName: string,
-): MetricRuns | undefined {
-  return metrics.find((runs) => runs.of === subject && runs.metricName === metricName);
+/**
+ * Selects among the metrics of another tool. Every benchmark that both versions have is gated by
+ * default, however many there are. An added one is gated only by a limit.
+ */
+function selectExternalMetrics(
+  base: RunSet,
+  head: RunSet,
+  wanted: readonly MetricRequest[] | undefined,
+): MetricSelection {
+  const subjects = listSubjects(head);
+  const shared = subjects.filter((subject) => indexMetrics(base).has(subject));
+  if (shared.length === 0) return { pairs: [], notes: [] };
+  const describe = (label: string, names: readonly string[]) =>
+    names.length === 0 ? [] : [`${label}: ${formatFirstNames(names)}`];
+  if (wanted !== undefined) {
+    const { pairs, notes } = selectRequested(base, head, subjects, wanted);
+    const gated = new Set(pairs.map((pair) => pair.head.of));
+    const ungated = shared.filter((subject) => !gated.has(subject));
+    return { pairs, notes: [...notes, ...describe("not selected by --metrics", ungated)] };
+  }
+  const all = shared.flatMap((subject) => pairMetrics(base, head, subject));
+  const defaults = [...Map.groupBy(all, (pair) => pair.head.of).values()].flatMap((group) => {
+    const names = listExternalDefaults(group.map((pair) => pair.head.metricName));
+    return group.filter((pair) => names.includes(pair.head.metricName));
+  });
+  const undirected = all.filter((pair) => pair.head.metricName.startsWith("custom."));
+  const pairs = Object.groupBy(defaults, ({ head: { of, metricName } }) => {
+    // A benchmark without its time or rate in one version stays, so that it cannot pass unnoticed.
+    const isOptional = metricName !== TIME.name && metricName !== OPS_PER_SEC.name;
+    return isOptional && findPair(base, head, of, metricName) === undefined ? "oneSided" : "gated";
+  });
+  const listNames = (list: readonly MetricPair[] = []) => list.map(({ name }) => name);
+  if (pairs.gated === undefined) {
+    const problem = "no metric of both versions has a known direction, so name one with --metrics";
+    throw new GateError("GATE_METRIC", `${problem}: ${formatFirstNames(listNames(all))}`);
+  }
+  return {
+    pairs: pairs.gated,
+    notes: [
+      ...describe("not gated, because only one version reports them", listNames(pairs.oneSided)),
+      ...describe(
+        "not gated without --metrics, because their better direction is unknown",
+        listNames(undirected),
+      ),
+    ],
+  };
+}
+
+const metricsBySubject = new WeakMap<RunSet, ReadonlyMap<string, readonly MetricRuns[]>>();
+
+/** Groups a set's metrics by subject, once, because a set may have thousands. */
+function indexMetrics(set: RunSet): ReadonlyMap<string, readonly MetricRuns[]> {
+  const index = metricsBySubject.get(set) ?? Map.groupBy(set.metrics, ({ of }) => of);
+  metricsBySubject.set(set, index);
+  return index;
+}
+
+function listSubjects(set: RunSet): string[] {
+  return [...indexMetrics(set).keys()];
+}
+
+function findRuns(set: RunSet, subject: string, metricName: string): MetricRuns | undefined {
+  return indexMetrics(set)
+    .get(subject)
+    ?.find((runs) => runs.metricName === metricName);
 }
 
 /** Returns undefined unless both sides have the metric. */
@@ -135,8 +208,8 @@ export function findPair(
  * entry with no runs.
  */
 function pairMetrics(base: RunSet, head: RunSet, subject: string): MetricPair[] {
-  const isNew = !base.metrics.some((runs) => runs.of === subject);
-  const all = [...base.metrics, ...head.metrics].filter((runs) => runs.of === subject);
+  const isNew = !indexMetrics(base).has(subject);
+  const all = [base, head].flatMap((set) => indexMetrics(set).get(subject) ?? []);
   return [...Map.groupBy(all, ({ name }) => name).values()].map(([runs]) => {
     const { name, metricName } = runs!;
     const getRuns = (set: RunSet) => findRuns(set, subject, metricName) ?? { ...runs!, values: [] };
@@ -278,7 +351,7 @@ function describeUnknown({ text }: MetricRequest, set: RunSet): string {
   const [reason = "the result has no runs"] = set.leftOut;
   if (set.metrics.length === 0) return `no usable run for "${text}": ${reason}`;
   const metrics = formatMetricNames(set.metrics.map(({ metricName }) => metricName));
-  return `no metric matches "${text}"; available: ${metrics} for ${listSubjects(set).join(", ")}`;
+  return `no metric matches "${text}"; available: ${metrics} for ${formatFirstNames(listSubjects(set))}`;
 }
 
 /** Lists, for a message, the stored metrics that users can name. */
@@ -314,8 +387,10 @@ export function resolveMetricRequest(wanted: MetricRequest, subjects: readonly s
   const isSelected = (metricName: string) => {
     if (metric !== undefined) return metricName === metric.name;
     const side = metricName === OPS_PER_SEC.name ? "above" : "below";
-    return isSpeedMetric(metricName) && (limit?.side ?? side) === side;
+    const isSpeed = isSpeedMetric(metricName) || metricName === TIME.name;
+    return isSpeed && (limit?.side ?? side) === side;
   };
+  const matchers = names.map((name) => createNameMatcher(name, subjects));
   const interpretation =
     metric === undefined
       ? `a store or a benchmark; for the metric, write ${named?.metric.name}`
@@ -323,8 +398,19 @@ export function resolveMetricRequest(wanted: MetricRequest, subjects: readonly s
   return {
     ...wanted,
     matches: ({ of: subject, metricName }) => {
-      return isSelected(metricName) && names.every((name) => subject.split(" ").includes(name));
+      return (
+        isSelected(metricName) && matchers.every((matches) => subject.split(" ").some(matches))
+      );
     },
     note: isAmbiguous ? `in "${text}", ${token} was read as ${interpretation}` : undefined,
   };
+}
+
+/**
+ * Matches a word of a subject. If no subject has the name as a word, it also selects the cases of a
+ * benchmark, so that `BenchmarkGet` matches `BenchmarkGet-8` and `BenchmarkGet/small-8`.
+ */
+function createNameMatcher(name: string, subjects: readonly string[]): (word: string) => boolean {
+  if (subjects.some((subject) => subject.split(" ").includes(name))) return (word) => word === name;
+  return (word) => word.startsWith(name) && /^(?:\/|-\d+$)/.test(word.slice(name.length));
 }

@@ -20,6 +20,7 @@ import {
   type ChangePointSettings,
   estimateChangeRange,
 } from "../../measure/change-points.ts";
+import { isExternalConfiguration, listExternalDefaults } from "./external-run-set.ts";
 import { GateError } from "./gate-error.ts";
 import type { StoredMetric } from "./run-history.ts";
 import {
@@ -115,7 +116,7 @@ export function findTrends(metrics: readonly StoredMetric[], options: TrendOptio
   const trends = [...bySetup.values()].flatMap((all) => {
     const series = Map.groupBy(all, ({ metricName }) => metricName);
     const analyze = (metricName: string) => analyzeMetric(series, metricName, newest, options);
-    if (selectors === undefined) return listDefaults(series).map(analyze);
+    if (selectors === undefined) return listDefaults(series, all[0]!).map(analyze);
     return [...series.keys()].flatMap((metricName) => {
       const requests = selectors.filter(({ matches }) =>
         matches({ of: all[0]!.subject, metricName }),
@@ -140,7 +141,10 @@ export function getOverallTrendVerdict(trends: readonly Trend[]): TrendVerdict {
 }
 
 /** Lists the default metrics of a series. Results store their most important metric first. */
-function listDefaults(series: Series): string[] {
+function listDefaults(series: Series, { configuration }: StoredMetric): string[] {
+  if (isExternalConfiguration(JSON.parse(configuration))) {
+    return listExternalDefaults([...series.keys()]);
+  }
   const first = [...series.keys()].filter(isSpeedMetric).slice(0, 1);
   const rates = new Set(series.get(OPS_PER_SEC.name)?.map(({ runs }) => runs.join()));
   // Without writes, the settled rate (which includes compactions) equals the plain rate.

@@ -21,16 +21,26 @@
 //
 // A false alarm requires an error in both rounds, so each round may use the square root of the
 // allowed error.
+//
+// A suite of another tool may have hundreds of benchmarks, which can be run separately. There each
+// metric is decided on its own (`decidesEach`), and a round goes on, with only the benchmarks that
+// are still undecided, until there are none. A metric may be found unchanged after any pair,
+// because that cannot raise a false alarm. Decided metrics still count in the correction for the
+// number of metrics.
 
 import { spawnSync } from "node:child_process";
 import fs from "node:fs";
 import {
-  combineVerdicts,
   computeRegression,
+  type GateRules,
+  getMinChange,
+  type MetricVerdict,
+} from "./comparison.ts";
+import {
+  combineVerdicts,
   evaluateRunSets,
   type GateEvaluation,
   type GateEvaluationOptions,
-  type MetricVerdict,
 } from "./evaluation.ts";
 import { GateError } from "./gate-error.ts";
 import { getMetric, mergeRuns, type RunSet } from "./run-set.ts";
@@ -48,19 +58,28 @@ const INTERIM_ANALYSES = [
 ];
 /** A round ends early once slowdowns of this multiple of `minChange` are ruled out. */
 const EARLY_STOP_FACTOR = 2;
+/** The fewest pairs that give an interval at the confidence of the first analysis, by default. */
+export const DECISIVE_RUNS_MIN = 5;
 
 export type Side = "base" | "head";
 
-/** Measures one run of each side; undefined when interrupted. */
+/**
+ * Measures one run of each side; undefined when interrupted.
+ *
+ * @param undecided the benchmarks that need more runs, if the others may be omitted
+ */
 export type MeasurePair = (
   sides: readonly [Side, Side],
   round: InterimAnalysis["round"],
+  undecided?: ReadonlySet<string>,
 ) => Promise<Readonly<Record<Side, RunSet>> | undefined>;
 
 interface TrialOptions extends GateEvaluationOptions {
   /** Maximum number of runs per side and round, at least 6. */
   readonly maxRuns: number;
   readonly measure: MeasurePair;
+  /** Whether each metric is decided on its own, so that decided benchmarks need not run again. */
+  readonly decidesEach?: true;
   readonly onAnalysis?: (analysis: InterimAnalysis) => void;
 }
 
@@ -74,11 +93,11 @@ export interface InterimAnalysis {
 
 /** Returns a function that measures the two sides one after the other. */
 export function createSequentialMeasurer(
-  measure: (side: Side) => Promise<RunSet | undefined>,
+  measure: (side: Side, undecided?: ReadonlySet<string>) => Promise<RunSet | undefined>,
 ): MeasurePair {
-  return async ([first, second]) => {
-    const firstRuns = await measure(first);
-    const secondRuns = firstRuns && (await measure(second));
+  return async ([first, second], _, undecided) => {
+    const firstRuns = await measure(first, undecided);
+    const secondRuns = firstRuns && (await measure(second, undecided));
     if (firstRuns === undefined || secondRuns === undefined) return undefined;
     return first === "base"
       ? { base: firstRuns, head: secondRuns }
@@ -144,13 +163,18 @@ function findLastCore(): number | undefined {
 
 /** Returns the combined evaluation of both rounds, or undefined if interrupted. */
 export async function runTrial(options: TrialOptions): Promise<GateEvaluation | undefined> {
-  const first = await runRound(options, 1, undefined);
+  const runs: Runs = { base: [], head: [] };
+  const first = await runRound(options, runs, undefined);
   const differing = first?.metrics.filter(needsConfirmation) ?? [];
   if (first === undefined || differing.length === 0) return first;
-  const second = await runRound(options, 2, new Set(differing.map(({ name }) => name)));
+  // The second round may omit benchmarks, which must not appear to be missing.
+  const listMetrics = (side: Side) => (options.decidesEach ? [removeRuns(runs[side][0]!)] : []);
+  const newRuns = { base: listMetrics("base"), head: listMetrics("head") };
+  const second = await runRound(options, newRuns, differing);
   if (second === undefined) return undefined;
+  const retests = new Map(second.metrics.map((metric) => [metric.name, metric]));
   const metrics = first.metrics.map((metric) => {
-    const retest = second.metrics.find(({ name }) => name === metric.name);
+    const retest = retests.get(metric.name);
     return retest === undefined ? metric : mergeRounds(metric, retest);
   });
   const confirmationNotes = metrics.some(needsConfirmation)
@@ -158,20 +182,34 @@ export async function runTrial(options: TrialOptions): Promise<GateEvaluation | 
     : [];
   const notes = [...new Set([...first.notes, ...second.notes, ...confirmationNotes])];
   const hasLostRuns = first.hasLostRuns ?? second.hasLostRuns ?? false;
-  return { ...second, metrics, notes, verdict: combineVerdicts(metrics, hasLostRuns) };
+  const verdict = combineVerdicts(metrics, hasLostRuns);
+  return { ...second, metrics, notes, verdict, head: first.head };
 }
 
-/** @param only the names of the metrics to evaluate; undefined for all that the options request */
+type Runs = Readonly<Record<Side, RunSet[]>>;
+
+function removeRuns(set: RunSet): RunSet {
+  return { ...set, leftOut: [], metrics: set.metrics.map((runs) => ({ ...runs, values: [] })) };
+}
+
+/**
+ * @param runs receives the runs of the round
+ * @param toConfirm the metrics of the second round; undefined in the first
+ */
 async function runRound(
   options: TrialOptions,
-  round: InterimAnalysis["round"],
-  only: ReadonlySet<string> | undefined,
+  runs: Runs,
+  toConfirm: readonly MetricVerdict[] | undefined,
 ): Promise<GateEvaluation | undefined> {
-  const { maxRuns, measure, onAnalysis, ...evaluationOptions } = options;
+  const { maxRuns, measure, onAnalysis, decidesEach, ...evaluationOptions } = options;
+  const round = toConfirm === undefined ? 1 : 2;
+  const only = toConfirm && new Set(toConfirm.map(({ name }) => name));
   const roundAlpha = Math.sqrt(options.rules.alpha);
-  const runs: Record<Side, RunSet[]> = { base: [], head: [] };
+  const decided = new Map<string, MetricVerdict>();
+  let undecided = decidesEach && toConfirm && listBenchmarks(toConfirm);
   for (let count = 1; ; count++) {
-    const pair = await measure(count % 2 === 1 ? ["base", "head"] : ["head", "base"], round);
+    const order = count % 2 === 1 ? (["base", "head"] as const) : (["head", "base"] as const);
+    const pair = await measure(order, round, undecided);
     if (pair === undefined) return undefined;
     runs.base.push(pair.base);
     runs.head.push(pair.head);
@@ -179,20 +217,85 @@ async function runRound(
     const analysis = INTERIM_ANALYSES.find(
       (candidate) => Math.ceil(candidate.runs * maxRuns) === count,
     );
-    if (count > 1 && analysis === undefined) continue;
+    const canDecide = decidesEach ? count >= DECISIVE_RUNS_MIN : analysis !== undefined;
+    if (count > 1 && !canDecide) continue;
     const sides = [mergeRuns(runs.base), mergeRuns(runs.head)] as const;
-    const rules = { ...options.rules, alpha: roundAlpha * (analysis?.error ?? 1) };
-    const evaluation = evaluateRunSets(...sides, {
+    const alpha = roundAlpha * (analysis ?? INTERIM_ANALYSES[0]!).error;
+    const rules = { ...options.rules, alpha };
+    const latest = evaluateRunSets(...sides, {
       ...evaluationOptions,
       rules,
       ...(only && { only }),
     });
-    if (analysis === undefined) continue;
-    onAnalysis?.({ round, runs: count, evaluation });
+    if (!canDecide) continue;
+    const evaluation = decidesEach
+      ? keepDecisions(latest, decided, analysis !== undefined)
+      : latest;
+    if (analysis !== undefined) onAnalysis?.({ round, runs: count, evaluation });
     if (count >= maxRuns) return evaluation;
-    if (canStopEarly(evaluation))
+    if (decidesEach) {
+      undecided = listBenchmarks(evaluation.metrics.filter(({ name }) => !decided.has(name)));
+      if (undecided.size === 0) return evaluation;
+    } else if (canStopEarly(evaluation))
       return { ...evaluation, metrics: evaluation.metrics.map(markStoppedEarly) };
   }
+}
+
+function listBenchmarks(metrics: readonly MetricVerdict[]): Set<string> {
+  return new Set(metrics.map(({ head }) => head.of));
+}
+
+/**
+ * Adds the metrics that are now decided to `decided`, and returns the evaluation with all earlier
+ * decisions in place. Testing a decided metric again would spend the allowed error twice.
+ */
+function keepDecisions(
+  evaluation: GateEvaluation,
+  decided: Map<string, MetricVerdict>,
+  isAnalysis: boolean,
+): GateEvaluation {
+  const metrics = evaluation.metrics.map((metric) => {
+    const decision = decided.get(metric.name) ?? decide(metric, evaluation.rules, isAnalysis);
+    if (decision !== undefined) decided.set(metric.name, decision);
+    return decision ?? metric;
+  });
+  const verdict = combineVerdicts(metrics, evaluation.hasLostRuns ?? false);
+  return { ...evaluation, metrics, verdict };
+}
+
+/** Returns undefined if the metric needs more runs. */
+function decide(
+  metric: MetricVerdict,
+  rules: GateRules,
+  isAnalysis: boolean,
+): MetricVerdict | undefined {
+  const { verdict, ratio, runsNeeded } = metric;
+  if (metric.isByValue) return metric;
+  if (verdict === "regressed" || verdict === "improved") return isAnalysis ? metric : undefined;
+  if (metric.isLimitOnly || metric.isNew) return metric;
+  // Among many metrics, a few runs cannot prove a change, but their interval can rule one out.
+  if (verdict === "insufficient" && runsNeeded === undefined) return undefined;
+  const isSmall =
+    ratio === undefined || Math.max(ratio, 1 / ratio) < 1 + getMinChange(metric, rules);
+  if (!isSmall || !rulesOutSlowdown(metric, rules)) return undefined;
+  const { reason: _, runsNeeded: __, ...rest } = metric;
+  return verdict === "unchanged" ? metric : { ...rest, verdict: "unchanged" };
+}
+
+/** Whether the interval rules out a slowdown of `EARLY_STOP_FACTOR` times the minimum change. */
+function rulesOutSlowdown(metric: MetricVerdict, rules: GateRules): boolean {
+  // An unchanged metric without an interval is 0 in every run of head.
+  if (metric.interval === undefined) return metric.verdict === "unchanged";
+  const worst = Math.max(...metric.interval.map((end) => computeRegression(metric, end)));
+  return worst < EARLY_STOP_FACTOR * getMinChange(metric, rules);
+}
+
+/** Lists the metrics that count as unchanged, although a slowdown that matters remains possible. */
+export function listUnresolved({ metrics, rules }: GateEvaluation): MetricVerdict[] {
+  return metrics.filter((metric) => {
+    const isTested = !(metric.isLimitOnly || metric.isByValue);
+    return metric.verdict === "unchanged" && isTested && !rulesOutSlowdown(metric, rules);
+  });
 }
 
 function needsConfirmation({ verdict, violation, head }: MetricVerdict): boolean {
@@ -207,9 +310,7 @@ function canStopEarly({ metrics, rules }: GateEvaluation): boolean {
     if (metric.verdict === "improved" || metric.isLimitOnly || metric.isNew) return true;
     // More runs may still reveal a change, however narrow the interval of a few pairs is.
     if (metric.verdict === "insufficient") return false;
-    // An unchanged metric without an interval is 0 in every run of head.
-    const worst = metric.interval?.map((end) => computeRegression(metric, end)) ?? [0];
-    return Math.max(...worst) < EARLY_STOP_FACTOR * rules.minChange;
+    return rulesOutSlowdown(metric, rules);
   });
 }
 

@@ -1,13 +1,13 @@
 // Checks out and builds the versions that a gate compares, and runs them in separate processes.
 
-import { execFileSync, spawn, spawnSync } from "node:child_process";
+import { execFileSync, spawnSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
 import { parseResult } from "../../../reports/index.ts";
 import { atExit } from "../../system/at-exit.ts";
 import { createChildEnvironment } from "../../system/child-environment.ts";
 import { DataDir, findLeftoverDataDirs } from "../../system/data-dir.ts";
-import { killOnExit } from "../../system/reaper.ts";
+import { createChildError, formatLastLines, runChild } from "./child.ts";
 import { GateError } from "./gate-error.ts";
 import { type RunSet, toRunSet } from "./run-set.ts";
 
@@ -22,16 +22,13 @@ interface CheckoutOptions {
   readonly onStep: (text: string) => void;
 }
 
-/** Number of lines per stream that are shown when a build fails. */
-const FAILURE_LINES_SHOWN = 20;
-
 /** A version to measure: an existing folder, or a commit in a temporary worktree. */
 export class Checkout {
   /** The base for relative paths: the version's counterpart of this process's working directory. */
   readonly dir: string;
-  readonly #options: CheckoutOptions;
   /** The worktree; undefined for an existing folder. */
-  readonly #worktree: string | undefined;
+  readonly worktree: string | undefined;
+  readonly #options: CheckoutOptions;
   readonly #cancelExitCleanup: () => void = () => {};
 
   /** @throws GateError GATE_VERSION when the version does not exist */
@@ -44,11 +41,11 @@ export class Checkout {
     }
     const commit = resolveCommit(given, side);
     if (given !== commit) onStep(`${side}: ${given} is ${commit.slice(0, 10)}`);
-    this.#worktree = path.join(parent, side);
-    this.dir = path.join(this.#worktree, git("rev-parse", "--show-prefix"));
-    const worktree = this.#worktree;
+    this.worktree = path.join(parent, side);
+    this.dir = path.join(this.worktree, git("rev-parse", "--show-prefix"));
+    const worktree = this.worktree;
     this.#cancelExitCleanup = atExit(() => removeWorktree(worktree));
-    git("worktree", "add", "--detach", "--quiet", this.#worktree, commit);
+    git("worktree", "add", "--detach", "--quiet", this.worktree, commit);
     // The current subfolder may not exist in that commit.
     fs.mkdirSync(this.dir, { recursive: true });
   }
@@ -56,19 +53,23 @@ export class Checkout {
   /**
    * @param command a shell command to run in `dir`; if undefined, a commit's npm packages are
    *        installed
+   * @param env additional environment variables
    * @throws GateError GATE_RUN if the build fails
    */
-  async build(command: string | undefined, signal: AbortSignal): Promise<void> {
-    const context = { ...this.#options, dir: this.dir, signal };
+  async build(
+    command: string | undefined,
+    signal: AbortSignal,
+    env: BuildContext["env"] = {},
+  ): Promise<void> {
+    const context = { ...this.#options, dir: this.dir, env, signal };
     if (command !== undefined) await runBuildCommand("sh", ["-c", command], context);
-    else if (this.#worktree !== undefined)
-      await installPackages({ ...context, dir: this.#worktree });
+    else if (this.worktree !== undefined) await installPackages({ ...context, dir: this.worktree });
   }
 
   close(): void {
-    if (this.#worktree === undefined) return;
+    if (this.worktree === undefined) return;
     this.#cancelExitCleanup();
-    removeWorktree(this.#worktree);
+    removeWorktree(this.worktree);
   }
 }
 
@@ -146,6 +147,7 @@ export function getCloneAdvice(): string | undefined {
 
 interface BuildContext extends Pick<CheckoutOptions, "side" | "onStep"> {
   readonly dir: string;
+  readonly env: Readonly<Record<string, string>>;
   readonly signal: AbortSignal;
 }
 
@@ -158,7 +160,9 @@ async function installPackages(context: BuildContext): Promise<void> {
   );
   if (versionLock === undefined) return;
   const installed = path.join(repoRoot, "node_modules");
-  if (versionLock === currentLock && fs.existsSync(installed)) {
+  // The installed packages of a workspace are links to the source of the current checkout.
+  const hasLinks = versionLock.includes('"link": true');
+  if (versionLock === currentLock && !hasLinks && fs.existsSync(installed)) {
     fs.symlinkSync(installed, path.join(dir, "node_modules"), "dir");
   } else await runBuildCommand("npm", ["ci", "--no-audit", "--no-fund"], context);
 }
@@ -179,15 +183,11 @@ async function runBuildCommand(
   const { dir, side, signal, onStep } = context;
   const command = program === "sh" ? args.at(-1)! : [program, ...args].join(" ");
   onStep(`${side}: ${command}`);
-  const result = await runChild(program, args, { cwd: dir, signal });
+  const env = { ...process.env, ...context.env };
+  const result = await runChild(program, args, { cwd: dir, env, signal });
   if (result.code === 0 || signal.aborted) return;
-  // Compilers write errors to one stream, and the tools that call them write to the other.
-  const tails = [result.out, result.err].map((text) =>
-    text.trim().split("\n").slice(-FAILURE_LINES_SHOWN),
-  );
-  for (const line of tails.flat()) onStep(line);
   const problem = `cannot build ${side}: ${command} exited with code ${result.code}`;
-  throw new GateError("GATE_RUN", `${problem}: ${formatLastLines(result)}`);
+  throw createChildError(problem, result, side, onStep);
 }
 
 const MAIN = `main${path.extname(import.meta.filename)}`;
@@ -202,6 +202,8 @@ export interface MeasuredRunOptions {
   /** Additional environment variables. */
   readonly env: Readonly<Record<string, string>>;
   readonly signal: AbortSignal;
+  /** The name of the version in errors: `base` or `head`. */
+  readonly side?: string;
   /** Core to run on; the default is any. */
   readonly core?: number;
 }
@@ -239,7 +241,11 @@ async function measure(
   if (signal.aborted) return undefined;
   if (result.code === 0) return toRunSet(parseResult(result.out, "the result of a run"));
   const problem = `ringbench ${args.join(" ")} exited with code ${result.code} in ${dir}`;
-  throw new GateError("GATE_RUN", `${problem}: ${formatLastLines({ ...result, out: "" })}`);
+  throw new GateError(
+    "GATE_RUN",
+    `${problem}: ${formatLastLines({ ...result, out: "" })}`,
+    options.side,
+  );
 }
 
 /** Finds the ringbench entry point of a version: in its own source tree, or in its node_modules. */
@@ -247,60 +253,4 @@ export function findRingbenchEntry(dir: string): string | undefined {
   const source = path.join(dir, "bench/cli/main.ts");
   const installed = path.join(dir, "node_modules/ringbench/dist/bench/cli/main.js");
   return [source, installed].find((file) => fs.existsSync(file));
-}
-
-interface ChildOptions {
-  readonly cwd: string;
-  readonly env?: NodeJS.ProcessEnv;
-  /** Stops the process and all its children when aborted. */
-  readonly signal: AbortSignal;
-}
-
-interface ChildResult {
-  /** The exit code, or -1 if the process could not be started or was killed by a signal. */
-  readonly code: number;
-  readonly out: string;
-  readonly err: string;
-}
-
-/** Runs a program and collects its output, until it ends or the signal aborts it. */
-export async function runChild(
-  program: string,
-  args: readonly string[],
-  { cwd, env, signal }: ChildOptions,
-): Promise<ChildResult> {
-  // A process group allows stopping the children too, which a killed shell would leave running.
-  const child = spawn(program, args, { cwd, env: env ?? process.env, detached: true });
-  const stop = () => {
-    try {
-      if (child.pid !== undefined) process.kill(-child.pid, "SIGTERM");
-    } catch {
-      // The process has just ended.
-    }
-  };
-  if (signal.aborted) stop();
-  signal.addEventListener("abort", stop);
-  killOnExit(child, "group");
-  let [out, err] = ["", ""];
-  child.stdin.end();
-  child.stdout.setEncoding("utf8").on("data", (text: string) => {
-    out += text;
-  });
-  child.stderr.setEncoding("utf8").on("data", (text: string) => {
-    err += text;
-  });
-  try {
-    return await new Promise((resolve) => {
-      child.on("error", (error) => resolve({ code: -1, out, err: error.message }));
-      child.on("close", (code) => resolve({ code: code ?? -1, out, err }));
-    });
-  } finally {
-    signal.removeEventListener("abort", stop);
-  }
-}
-
-/** The last lines of both outputs, since compilers write errors to either. */
-function formatLastLines({ out, err }: ChildResult): string {
-  const lines = `${out}\n${err}`.split("\n").filter((line) => line.trim() !== "");
-  return lines.slice(-3).join("; ");
 }

@@ -3,7 +3,15 @@
 
 import path from "node:path";
 import { Command } from "commander";
+import { formatCountWithNoun, formatFirstNames } from "../../../../reports/text/format.ts";
 import { findBaseVersion } from "../../../methods/gate/base-version.ts";
+import { sortByImportance } from "../../../methods/gate/evaluation-text.ts";
+import {
+  createExternalMeasurer,
+  type ExternalCommand,
+  findCheckoutParent,
+  isolateCargo,
+} from "../../../methods/gate/external-command.ts";
 import { getBaseArgs } from "../../../methods/gate/new-engines.ts";
 import {
   createConcurrentMeasurer,
@@ -18,7 +26,9 @@ import {
   findRingbenchEntry,
   measureRun,
   removeDeadWorktrees,
+  tryGit,
 } from "../../../methods/gate/versions.ts";
+import { toFailure } from "../../../run/failure.ts";
 import { parseCount } from "../../../spec/numbers.ts";
 import { DataDir } from "../../../system/data-dir.ts";
 import { Exit, UsageError } from "../../../system/usage.ts";
@@ -27,6 +37,14 @@ import { saveCommand } from "../../flags/save-command.ts";
 import { collect } from "../../flags/spec-flags.ts";
 import { Interrupt } from "../../terminal/interrupt.ts";
 import { ProgressDisplay } from "../../terminal/progress-display.ts";
+import {
+  addExternalFlags,
+  describeUnresolved,
+  type ExternalFlags,
+  parseExternalCommand,
+  withEstimate,
+} from "./ab-external.ts";
+import { checkBisectBase, isErrorOfCommit, judgeCommit } from "./bisect.ts";
 import {
   addGateOutputFlags,
   addGateRuleFlags,
@@ -43,20 +61,23 @@ import {
 const EXAMPLE = `
 Examples:
   $ ringbench gate ab
-  $ ringbench gate ab --base main --build "npm ci && npm run build"
+  $ ringbench gate ab --base main --command "go test -run xxx -bench . ./..."
   $ ringbench gate ab --base v1.2.0 --head . -- engines --engines ./mine.ts --suite ycsb
+  $ ringbench gate ab --base main --build "npm ci && npm run build"
+  $ ringbench gate ab --build "cargo bench --no-run" --command "cargo bench"
+  $ git bisect run ringbench gate ab --bisect --base v1.2.0 --command "cargo bench"
   $ ringbench gate ab --base main --metrics "p99 < 5 ms, opsPerSec" -- run experiment.yaml
   $ ringbench gate ab --base . --head-env NODE_OPTIONS=--max-semi-space-size=64
 
-The command after -- runs in both versions, each time in a new process. Default:
+The command after --, or --command, runs in both versions, each time in a new process. Default:
 ${DEFAULT_GATE_ARGS.join(" ")}.
 Paths in it are relative to each version. A folder is measured in place, a commit in a worktree.`;
 
-interface AbFlags extends RulesFlags, OutputFlags {
+interface AbFlags extends RulesFlags, OutputFlags, ExternalFlags {
   readonly base?: string;
   readonly head: string;
   readonly runs: string;
-  readonly together?: true;
+  readonly bisect?: true;
   readonly build?: string;
   readonly baseEnv: string[];
   readonly headEnv: string[];
@@ -90,19 +111,33 @@ export function createGateAbCommand(context: CliContext, done: (exit: Exit) => v
       collect,
       [],
     )
+    .option("--bisect", "exit as `git bisect run` expects: 0 good, 1 bad, 125 cannot be decided")
     .option("--save <file>", "save the command as an experiment file");
-  return addGateOutputFlags(addGateRuleFlags(command))
+  return addGateOutputFlags(addGateRuleFlags(addExternalFlags(command)))
     .addHelpText("after", EXAMPLE)
     .action(async (given: string[], flags: AbFlags, command: Command) => {
-      const args = await resolveMeasuredArgs(context, given);
+      const benchmark = parseExternalCommand(flags, given) ?? {
+        args: await resolveMeasuredArgs(context, given),
+      };
+      if (flags.bisect) checkBisectBase(flags.base);
       await saveCommand(context, command);
-      done(await compareVersions(context, args, flags));
+      try {
+        done(await compareVersions(context, benchmark, flags));
+      } catch (error) {
+        if (!flags.bisect || !isErrorOfCommit(error)) throw error;
+        context.warn(toFailure(error).line);
+        context.warn("bisect: this commit is skipped");
+        done(Exit.skipCommit);
+      }
     });
 }
 
+/** What is measured: a command of ringbench, or that of another tool. */
+type Benchmark = { readonly args: readonly string[] } | ExternalCommand;
+
 async function compareVersions(
   context: CliContext,
-  args: readonly string[],
+  benchmark: Benchmark,
   flags: AbFlags,
 ): Promise<Exit> {
   checkOutputs(flags);
@@ -121,53 +156,111 @@ async function compareVersions(
   context.warn(note);
   const display = new ProgressDisplay(context, { mayEndEarly: true });
   const interrupt = new Interrupt({ clock: context.clock, warn: display.warn });
-  const { signal } = interrupt;
-  const parent = path.resolve("results");
-  removeDeadWorktrees(parent);
-  const tempDir = new DataDir(parent);
-  const checkouts: Checkout[] = [];
-  const checkout = (side: Side, version: string): Checkout => {
-    const created = new Checkout({
-      given: version,
-      side,
-      parent: tempDir.path,
-      onStep: context.warn,
-    });
-    checkouts.push(created);
-    return created;
+  const versions = { base: baseVersion.version, head: flags.head };
+  using resources = new DisposableStack();
+  resources.defer(() => interrupt.close());
+  resources.defer(() => display.clear());
+  const { clock } = context;
+  const setup = {
+    ...flags,
+    versions,
+    env,
+    maxRuns,
+    resources,
+    clock,
+    warn: display.warn,
+    signal: interrupt.signal,
   };
-  try {
-    // Head is built before base is checked out inside head's folder, since head's compiler could
-    // otherwise pick up base's files.
-    const head = checkout("head", flags.head);
-    await head.build(flags.build, signal);
-    const base = checkout("base", baseVersion.version);
-    const buildBase = () => base.build(flags.build, signal);
-    const dirs = { base: base.dir, head: head.dir, signal, buildBase };
-    const baseArgs = await getBaseArgs(args, dirs);
-    if (baseArgs !== args)
-      context.warn("an engine does not exist in the base version: treating that engine as new");
-    const measure = createPairMeasurer({ base, head }, { args, baseArgs, env, signal, ...flags });
-    const evaluation = await runTrial({
-      ...evaluationSettings,
-      maxRuns,
-      ...(baseArgs !== args && { allowNew: true }),
-      measure: withProgress(measure, display, maxRuns),
-      onAnalysis: (interim) => display.warn(formatInterimResult(interim)),
-    });
-    display.clear();
-    if (evaluation !== undefined) {
-      const withNote = { ...evaluation, notes: [note, ...evaluation.notes] };
-      return reportGateEvaluation(context, withNote, flags, { base: baseVersion });
-    }
+  const { notes, ...trial } = await ("args" in benchmark
+    ? prepareRingbench(benchmark.args, setup)
+    : prepareExternal(benchmark, setup));
+  const found = await runTrial({
+    ...evaluationSettings,
+    ...trial,
+    maxRuns,
+    measure: withProgress(trial.measure, display, maxRuns),
+    onAnalysis: (interim) => display.warn(formatInterimResult(interim)),
+  });
+  display.clear();
+  if (found === undefined) {
     context.warn("interrupted: no verdict");
     return Exit.interrupted;
-  } finally {
-    display.clear();
-    for (const opened of checkouts) opened.close();
-    tempDir.close();
-    interrupt.close();
   }
+  const unresolved = "args" in benchmark ? [] : describeUnresolved(found);
+  const evaluation = { ...found, notes: [note, ...notes, ...found.notes, ...unresolved] };
+  const exit = reportGateEvaluation(context, evaluation, flags, { base: baseVersion });
+  if (!flags.bisect) return exit;
+  const judgement = judgeCommit(evaluation, flags.metrics !== undefined);
+  context.warn(`bisect: this commit is ${judgement.reason}`);
+  return judgement.exit;
+}
+
+interface Setup extends Pick<AbFlags, "build" | "together">, Pick<CliContext, "clock" | "warn"> {
+  /** The folder or commit of each side. */
+  readonly versions: Readonly<Record<Side, string>>;
+  readonly env: MeasureOptions["env"];
+  readonly maxRuns: number;
+  /** Owns the checkouts. */
+  readonly resources: DisposableStack;
+  readonly signal: AbortSignal;
+}
+
+interface PreparedTrial {
+  readonly measure: MeasurePair;
+  readonly allowNew?: true;
+  readonly decidesEach?: true;
+  readonly notes: readonly string[];
+}
+
+/** Returns a function that checks out a side in a temporary folder under `parent`. */
+function createCheckouts(parent: string, { versions, resources, warn }: Setup) {
+  const tempDir = resources.adopt(new DataDir(parent), (dir) => dir.close());
+  return (side: Side): Checkout => {
+    const options = { given: versions[side], side, parent: tempDir.path, onStep: warn };
+    return resources.adopt(new Checkout(options), (checkout) => checkout.close());
+  };
+}
+
+async function prepareRingbench(args: readonly string[], setup: Setup): Promise<PreparedTrial> {
+  const { build, signal } = setup;
+  const parent = path.resolve("results");
+  removeDeadWorktrees(parent);
+  const checkOut = createCheckouts(parent, setup);
+  // Head is built before base is checked out inside head's folder, since head's compiler could
+  // otherwise pick up base's files.
+  const head = checkOut("head");
+  await head.build(build, signal);
+  const base = checkOut("base");
+  const buildBase = () => base.build(build, signal);
+  const baseArgs = await getBaseArgs(args, { base: base.dir, head: head.dir, signal, buildBase });
+  if (baseArgs !== args)
+    setup.warn("an engine does not exist in the base version: treating that engine as new");
+  const measure = createPairMeasurer({ base, head }, { ...setup, args, baseArgs });
+  return { measure, notes: [], ...(baseArgs !== args && { allowNew: true }) };
+}
+
+async function prepareExternal(command: ExternalCommand, setup: Setup): Promise<PreparedTrial> {
+  const parent = findCheckoutParent(tryGit("rev-parse", "--show-toplevel") ?? process.cwd());
+  const checkOut = createCheckouts(parent.dir, setup);
+  const prepare = async (side: Side) => {
+    const checkout = checkOut(side);
+    const { dir, worktree } = checkout;
+    // The user's own checkout keeps its configuration, and with it its cached builds.
+    const cargoEnv = worktree || side === "base" ? isolateCargo(worktree ?? dir, dir) : {};
+    // The variables apply to the build too, or a tool would rebuild at its first run.
+    const env = { ...cargoEnv, ...setup.env[side] };
+    await checkout.build(setup.build, setup.signal, env);
+    return { dir, env, worktree };
+  };
+  const versions = { head: await prepare("head"), base: await prepare("base") };
+  const measure = createExternalMeasurer({ ...setup, ...command, versions });
+  const isUnequal = !parent.isSameDevice && !versions.base.worktree !== !versions.head.worktree;
+  const notes = isUnequal
+    ? [
+        `one version ran on another file system, in ${parent.dir}, which may affect its files' speed`,
+      ]
+    : [];
+  return { measure: withEstimate(measure, setup.maxRuns, setup), decidesEach: true, notes };
 }
 
 function parseTrialFlags(flags: AbFlags) {
@@ -201,7 +294,7 @@ function createPairMeasurer(
   const createRunOptions = (side: Side) => {
     const { dir } = versions[side];
     const program = hasOwnProgram ? findRingbenchEntry(dir) : undefined;
-    return { dir, program, args, env: env[side], signal };
+    return { dir, program, args, env: env[side], signal, side };
   };
   // If base has none of the engines, a second copy of head runs in its place, so that head is
   // measured under the same machine load as in later comparisons.
@@ -238,11 +331,15 @@ function withProgress(
   maxRuns: number,
 ): MeasurePair {
   const pairsByRound = { 1: 0, 2: 0 };
-  return async (order, round) => {
+  return async (order, round, undecided) => {
     const prefix = round === 1 ? "" : "second round, ";
-    const describe = (pairs: number) => `${prefix}${pairs} of at most ${maxRuns} runs per version`;
+    const suffix = undecided
+      ? `, ${formatCountWithNoun(undecided.size, "benchmark")} undecided`
+      : "";
+    const describe = (pairs: number) =>
+      `${prefix}${pairs} of at most ${maxRuns} runs per version${suffix}`;
     if (pairsByRound[round] === 0) display.showStatus(describe(0), 0);
-    const pair = await measure(order, round);
+    const pair = await measure(order, round, undecided);
     const pairs = ++pairsByRound[round];
     display.showStep(describe(pairs), pairs / maxRuns);
     return pair;
@@ -250,7 +347,7 @@ function withProgress(
 }
 
 function formatInterimResult({ runs, evaluation }: InterimAnalysis): string {
-  const compared = evaluation.metrics.filter(({ isNew }) => !isNew);
+  const compared = sortByImportance(evaluation).filter(({ isNew }) => !isNew);
   const changes = compared.map(({ name, ratio, verdict }) => {
     if (ratio === undefined) return `${name} ${verdict}`;
     const percent = (100 * (ratio - 1)).toFixed(1);
@@ -258,6 +355,6 @@ function formatInterimResult({ runs, evaluation }: InterimAnalysis): string {
   });
   return (
     `after ${runs} runs per version: ` +
-    `${changes.length === 0 ? "all metrics are new" : changes.join(", ")}`
+    `${changes.length === 0 ? "all metrics are new" : formatFirstNames(changes, evaluation.unpaired ? 3 : undefined)}`
   );
 }

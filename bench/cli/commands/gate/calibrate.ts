@@ -11,7 +11,7 @@ import {
   computeMinRuns,
   findFamily,
   type GateRules,
-} from "../../../methods/gate/evaluation.ts";
+} from "../../../methods/gate/comparison.ts";
 import {
   formatGateValue,
   getMetric,

@@ -2,17 +2,21 @@
 
 import { Command } from "commander";
 import { evaluateRunSets } from "../../../methods/gate/evaluation.ts";
+import { describeSource, isExternalSet } from "../../../methods/gate/external-run-set.ts";
 import { formatBaseline, mergeRuns } from "../../../methods/gate/run-set.ts";
 import { type Exit, UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
 import { createGateAbCommand } from "./ab.ts";
 import { createGateCalibrateCommand } from "./calibrate.ts";
 import {
+  addFormatFlag,
   addGateOutputFlags,
   addGateRuleFlags,
   checkOutputs,
+  type FormatFlags,
   type OutputFlags,
   parseEvaluationOptions,
+  parseFormat,
   type RulesFlags,
   readRunSet,
   reportGateEvaluation,
@@ -26,6 +30,7 @@ Examples:
   $ ringbench gate compare base.json head.json --metrics "p99 < 5 ms, opsPerSec within 3 %"
   $ ringbench gate compare base.json head.json --metrics "memory within 20 %, errors = 0"
   $ ringbench gate ab --base main --head . -- engines --engines lsm --benchmarks readrandom
+  $ ringbench gate ab --base main --command "go test -run xxx -bench . ./..."
   $ ringbench gate baseline base.json > baseline.json
 
 Verdicts: regressed (exit 1), improved and unchanged (0), insufficient (2: more runs are needed).
@@ -34,6 +39,10 @@ Method, error rates, and use in CI: docs/guides/gate.md.`;
 const NOT_INTERLEAVED_NOTE =
   "base and head were not measured in alternation, so a difference may come from the machine; " +
   "gate ab alternates them, and is more reliable";
+
+const ONE_PROCESS_NOTE =
+  "one process is one run, however many results it prints; run the tool about ten times, and " +
+  "append each output to the file";
 
 export function createGateCommand(context: CliContext, done: (exit: Exit) => void): Command {
   const gate = new Command("gate").helpCommand(false).addHelpText("after", EXAMPLE);
@@ -47,11 +56,11 @@ export function createGateCommand(context: CliContext, done: (exit: Exit) => voi
 
 function createCompareCommand(context: CliContext, done: (exit: Exit) => void): Command {
   const command = new Command("compare")
-    .description("compare two sets of runs: results of engines or run, or baselines")
-    .argument("<base>", "old version: a result.json, its folder, or a baseline")
+    .description("compare two sets of runs: results, baselines, or the output of another tool")
+    .argument("<base>", "old version: a result.json, its folder, a baseline, or saved output")
     .argument("[head]", "new version; if omitted, only the limits in --metrics are checked");
-  return addGateOutputFlags(addGateRuleFlags(command)).action(
-    (base: string, head: string | undefined, flags: RulesFlags & OutputFlags) => {
+  return addGateOutputFlags(addGateRuleFlags(addFormatFlag(command))).action(
+    (base: string, head: string | undefined, flags: RulesFlags & OutputFlags & FormatFlags) => {
       checkOutputs(flags);
       const options = parseEvaluationOptions(flags);
       if (head === undefined && !options.wanted?.every(({ limit }) => limit !== undefined)) {
@@ -59,22 +68,35 @@ function createCompareCommand(context: CliContext, done: (exit: Exit) => void): 
           'compare requires <head>, unless every metric has a limit, as in --metrics "p99 < 5 ms"',
         );
       }
-      const before = readRunSet(base);
-      const after = head === undefined ? before : readRunSet(head);
+      const before = readRunSet(base, parseFormat(flags));
+      const after = head === undefined ? before : readRunSet(head, parseFormat(flags));
       const evaluation = evaluateRunSets(before, after, options);
       const hasNoBase = head === undefined;
-      const notes = [...evaluation.notes, ...(hasNoBase ? [] : [NOT_INTERLEAVED_NOTE])];
+      const needsProcesses =
+        isExternalSet(after) && evaluation.metrics.some(({ runsNeeded }) => runsNeeded);
+      const notes = [
+        ...evaluation.notes,
+        ...(needsProcesses ? [ONE_PROCESS_NOTE] : []),
+        ...(hasNoBase ? [] : [NOT_INTERLEAVED_NOTE]),
+      ];
       done(reportGateEvaluation(context, { ...evaluation, notes, hasNoBase }, flags));
     },
   );
 }
 
 function createBaselineCommand(context: CliContext): Command {
-  return new Command("baseline")
+  return addFormatFlag(new Command("baseline"))
     .description("condense results into a baseline that is small enough to commit, and print it")
-    .argument("<result...>", "a result.json or its folder; with several, each counts as one run")
-    .action((given: string[]) => {
-      const sets = given.map(readRunSet);
+    .argument(
+      "<result...>",
+      "a result.json, its folder, or another tool's output; with several, each counts as one run",
+    )
+    .action((given: string[], flags: FormatFlags) => {
+      const sets = given.map((file) => readRunSet(file, parseFormat(flags)));
+      if (new Set(sets.map(describeSource)).size > 1) {
+        const sources = [...new Set(sets.map(describeSource))].join(" and ");
+        throw new UsageError(`cannot join ${sources}; create a baseline for each`);
+      }
       context.out(formatBaseline(sets.length === 1 ? sets[0]! : mergeRuns(sets)));
     });
 }

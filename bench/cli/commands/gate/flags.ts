@@ -1,14 +1,17 @@
 // Code shared by the `ringbench gate` commands: common flags, reading run sets, and printing
 // verdicts.
 
+import { createHash } from "node:crypto";
 import fs from "node:fs";
 import path from "node:path";
 import type { Command } from "commander";
 import { saveFile } from "../../../../engines/storage/save-file.ts";
+import { FORMATS, type Format, readExternalOutput } from "../../../../reports/external/formats.ts";
 import { parseResult } from "../../../../reports/index.ts";
 import { ReportError } from "../../../../reports/model/document.ts";
 import type { GateAbDocument, GateDocument, GateVerdict } from "../../../../reports/model/gate.ts";
-import { DEFAULT_RULES, type GateEvaluationOptions } from "../../../methods/gate/evaluation.ts";
+import { DEFAULT_RULES } from "../../../methods/gate/comparison.ts";
+import type { GateEvaluationOptions } from "../../../methods/gate/evaluation.ts";
 import {
   formatGateAnnotations,
   formatGateJunit,
@@ -17,6 +20,8 @@ import {
   type ReportedEvaluation,
   toGateDocument,
 } from "../../../methods/gate/evaluation-text.ts";
+import { formatBencherJson, formatBenchmarkActionJson } from "../../../methods/gate/exports.ts";
+import { toExternalRunSet } from "../../../methods/gate/external-run-set.ts";
 import { GateError } from "../../../methods/gate/gate-error.ts";
 import {
   explainInvalidMetric,
@@ -70,7 +75,8 @@ export function addGateRuleFlags(command: Command): Command {
       "--metrics <metric,...>",
       'metrics to gate: "p99 < 5 ms, memory within 20 %, errors = 0" (default: those in the ' +
         "experiment, or else throughput, p99 and p50, at most five in total, plus " +
-        "settledOpsPerSec, the throughput including compactions, for writes)",
+        "settledOpsPerSec, the throughput including compactions, for writes; for another tool, " +
+        "the speed and allocations of every benchmark)",
     )
     .option("--alpha <p>", "probability of a false alarm", String(DEFAULT_RULES.alpha))
     .option(
@@ -96,13 +102,26 @@ export function parseEvaluationOptions(flags: RulesFlags): GateEvaluationOptions
   };
 }
 
+export interface FormatFlags {
+  readonly format?: string;
+}
+
+export function addFormatFlag(command: Command): Command {
+  const description = `format of another tool's output: ${FORMATS.join(", ")} (default: recognised)`;
+  return command.option("--format <name>", description);
+}
+
+export function parseFormat({ format }: FormatFlags): Format | undefined {
+  return format === undefined ? undefined : parseChoice("format", format, FORMATS);
+}
+
 /**
- * Reads a set of runs from a result file, a result folder, or a baseline.
+ * Reads a set of runs from a result file, a result folder, a baseline, or another tool's output.
  *
  * @throws UsageError when the file is not a result
  * @throws GateError for a result with corrupt values or unexpected units
  */
-export function readRunSet(given: string): RunSet {
+export function readRunSet(given: string, format?: Format): RunSet {
   if (!fs.existsSync(given))
     throw new UsageError(`${given} does not exist: ${CREATE_RESULT_ADVICE}`);
   const file = resolveResultFile(given);
@@ -113,13 +132,34 @@ export function readRunSet(given: string): RunSet {
   const clean = text.replace(/([:[,]\s*)(?:NaN|-?Infinity)(?=\s*[,\]}])/g, "$1null");
   try {
     const value = tryParseJson(clean);
-    return isBaseline(value) ? parseBaseline(value, file) : toRunSet(parseResult(clean, file));
+    if (isBaseline(value)) return parseBaseline(value, file);
+    const isResult =
+      (value as { schemaVersion?: unknown } | undefined)?.schemaVersion !== undefined;
+    const output = isResult ? undefined : readExternalOutput(text, given, format);
+    if (output === undefined) return toRunSet(parseResult(clean, file));
+    return toExternalRunSet(output, {
+      title: path.basename(file),
+      startedAt: dateFile(file, text),
+    });
   } catch (error) {
-    if (!(error instanceof ReportError)) throw error;
+    if (!(error instanceof ReportError) || error.code === "REPORT_EXTERNAL") throw error;
     const isDamaged = error.code === "REPORT_SCHEMA" && isResultField(error.field);
     if (isDamaged) throw new GateError("GATE_INCOMPARABLE", `${error.message}; measure it again`);
-    throw new UsageError(`${error.message}: ${CREATE_RESULT_ADVICE}`);
+    const others = `or pass the output of ${FORMATS.join(", ")}`;
+    throw new UsageError(`${error.message}: ${CREATE_RESULT_ADVICE}, ${others}`);
   }
+}
+
+/**
+ * Other tools print no time, so the file's is used. A history identifies a result by its time, and
+ * files that were copied together have the same, so the digits after the milliseconds are a hash.
+ */
+function dateFile(file: string, text: string): string {
+  const hash = createHash("sha256").update(text).digest().readUInt32BE() % 1e6;
+  return fs
+    .statSync(file)
+    .mtime.toISOString()
+    .replace("Z", `${String(hash).padStart(6, "0")}Z`);
 }
 
 /** Returns undefined for invalid JSON; `parseResult` then reports the error. */
@@ -152,6 +192,8 @@ export interface OutputFlags {
   readonly json?: true;
   readonly summary?: string;
   readonly junit?: string;
+  readonly bencherJson?: string;
+  readonly actionJson?: string;
   readonly failOn: string;
 }
 
@@ -159,6 +201,8 @@ export function addGateOutputFlags(command: Command): Command {
   return command
     .option("--summary <file>", "append a Markdown summary (default: GITHUB_STEP_SUMMARY, if set)")
     .option("--junit <file>", "write the verdicts as a JUnit test report")
+    .option("--bencher-json <file>", "write the values of head for Bencher")
+    .option("--action-json <file>", "write the values of head for github-action-benchmark")
     .option(
       "--fail-on <verdict>",
       "insufficient, or regressed (which passes when there is too little data)",
@@ -168,10 +212,13 @@ export function addGateOutputFlags(command: Command): Command {
 }
 
 /** Checks the output files before a long measurement. */
-export function checkOutputs({ summary, junit, failOn }: OutputFlags): void {
+export function checkOutputs(flags: OutputFlags): void {
+  const { summary, junit, bencherJson, actionJson, failOn } = flags;
   parseChoice("verdict for --fail-on", failOn, FAIL_ON_VERDICTS);
   checkOutputFile("--summary", summary);
   checkOutputFile("--junit", junit);
+  checkOutputFile("--bencher-json", bencherJson);
+  checkOutputFile("--action-json", actionJson);
 }
 
 /**
@@ -191,6 +238,9 @@ export function reportGateEvaluation(
   const summary = flags.summary ?? (process.env.GITHUB_STEP_SUMMARY || undefined);
   if (summary !== undefined) fs.appendFileSync(summary, formatGateMarkdown(evaluation));
   if (flags.junit !== undefined) saveFile(flags.junit, formatGateJunit(evaluation));
+  const { head } = evaluation;
+  if (flags.bencherJson !== undefined) saveFile(flags.bencherJson, formatBencherJson(head));
+  if (flags.actionJson !== undefined) saveFile(flags.actionJson, formatBenchmarkActionJson(head));
   if (process.env.GITHUB_ACTIONS === "true") {
     for (const line of formatGateAnnotations(evaluation)) context.stderr.write(`${line}\n`);
   }
@@ -224,7 +274,7 @@ export async function resolveMeasuredArgs(
   if (!MEASURABLE_COMMANDS.includes(name)) {
     throw new UsageError(
       `"${name}" is not a command that can be measured: use -- ` +
-        `${MEASURABLE_COMMANDS.join(" ..., or -- ")} ...`,
+        `${MEASURABLE_COMMANDS.join(" ..., or -- ")} ...; pass any other benchmark with --command`,
     );
   }
   const command =

@@ -28,7 +28,7 @@ import { checkFolder } from "../../../system/folders.ts";
 import { readInput } from "../../../system/input-file.ts";
 import { Exit, parseList, UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
-import { parseMetrics, readRunSet } from "./flags.ts";
+import { addFormatFlag, type FormatFlags, parseFormat, parseMetrics, readRunSet } from "./flags.ts";
 
 const EXAMPLE = `
 Examples:
@@ -40,7 +40,7 @@ Examples:
 Exit code 1 if the latest change is a recent regression, 2 if there are too few results.
 Method, error rates, and use in CI: docs/guides/gate-history.md.`;
 
-interface HistoryFlags extends ChangeFlags {
+interface HistoryFlags extends ChangeFlags, FormatFlags {
   readonly db?: string;
   readonly add?: readonly string[];
   readonly series?: string;
@@ -55,7 +55,10 @@ export function createGateHistoryCommand(context: CliContext, done: (exit: Exit)
   const command = new Command("history")
     .description("find the commits at which performance changed")
     .option("--db <file>", "the history, an SQLite file; created by --add")
-    .option("--add <result...>", "add results: each a result.json, or its folder")
+    .option(
+      "--add <result...>",
+      "add results: each a result.json, its folder, or another tool's output",
+    )
     .option("--commit <id>", "commit of the added results (default: the one recorded in each)")
     .option(
       "--metrics <metric,...>",
@@ -71,7 +74,7 @@ export function createGateHistoryCommand(context: CliContext, done: (exit: Exit)
       "--series <file>",
       "analyse a JSON array of numbers, oldest first, instead of a history",
     );
-  return addChangeFlags(command)
+  return addChangeFlags(addFormatFlag(command))
     .option("--json", "print the result as one JSON document")
     .addHelpText("after", EXAMPLE)
     .action((flags: HistoryFlags) => {
@@ -80,7 +83,11 @@ export function createGateHistoryCommand(context: CliContext, done: (exit: Exit)
         throw new UsageError("history requires exactly one of --db FILE and --series FILE");
       }
       if (series !== undefined) {
-        rejectUnusedFlags(flags, ["add", "commit", "metrics", "recent", "out"], "with --series");
+        rejectUnusedFlags(
+          flags,
+          ["add", "commit", "format", "metrics", "recent", "out"],
+          "with --series",
+        );
         reportSeries(context, series, flags);
       } else if (add !== undefined) {
         rejectUnusedFlags(
@@ -90,7 +97,7 @@ export function createGateHistoryCommand(context: CliContext, done: (exit: Exit)
         );
         addResults(context, db!, add, flags);
       } else {
-        rejectUnusedFlags(flags, ["commit"], "without --add");
+        rejectUnusedFlags(flags, ["commit", "format"], "without --add");
         done(reportHistory(context, db!, flags));
       }
     });
@@ -110,10 +117,11 @@ function addResults(
   context: CliContext,
   db: string,
   results: readonly string[],
-  { commit, json }: HistoryFlags,
+  flags: HistoryFlags,
 ): void {
+  const { commit, json } = flags;
   const sets = results.map((given) => {
-    const set = readRunSet(given);
+    const set = readRunSet(given, parseFormat(flags));
     checkRuns(given, set);
     return commit === undefined ? set : { ...set, commit };
   });

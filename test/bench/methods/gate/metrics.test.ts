@@ -9,11 +9,8 @@ import path from "node:path";
 import { DatabaseSync } from "node:sqlite";
 import { afterAll, describe, expect, test } from "vitest";
 import { CHANGE_POINT_DEFAULTS } from "../../../../bench/measure/change-points.ts";
-import {
-  DEFAULT_RULES,
-  evaluateRunSets,
-  type GateEvaluation,
-} from "../../../../bench/methods/gate/evaluation.ts";
+import { DEFAULT_RULES } from "../../../../bench/methods/gate/comparison.ts";
+import { evaluateRunSets, type GateEvaluation } from "../../../../bench/methods/gate/evaluation.ts";
 import {
   formatGateJunit,
   formatGateMarkdown,

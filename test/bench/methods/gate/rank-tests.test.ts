@@ -2,7 +2,8 @@
 // brute-force enumeration.
 
 import { describe, expect, test } from "vitest";
-import { DEFAULT_RULES, evaluateRunSets } from "../../../../bench/methods/gate/evaluation.ts";
+import { DEFAULT_RULES } from "../../../../bench/methods/gate/comparison.ts";
+import { evaluateRunSets } from "../../../../bench/methods/gate/evaluation.ts";
 import {
   adjustHolm,
   computeLowestP,

@@ -5,7 +5,8 @@
 
 import fs from "node:fs";
 import { expect, test } from "vitest";
-import { DEFAULT_RULES, evaluateRunSets } from "../../../../bench/methods/gate/evaluation.ts";
+import { DEFAULT_RULES } from "../../../../bench/methods/gate/comparison.ts";
+import { evaluateRunSets } from "../../../../bench/methods/gate/evaluation.ts";
 import { parseBaseline, parseMetricRequest } from "../../../../bench/methods/gate/run-set.ts";
 
 function evaluateRecording(name: string) {

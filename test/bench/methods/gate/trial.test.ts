@@ -5,7 +5,7 @@
 // test/bench/methods/gate/trial.test.ts`.
 
 import { describe, expect, test } from "vitest";
-import { DEFAULT_RULES } from "../../../../bench/methods/gate/evaluation.ts";
+import { DEFAULT_RULES } from "../../../../bench/methods/gate/comparison.ts";
 import {
   createSequentialMeasurer,
   type InterimAnalysis,

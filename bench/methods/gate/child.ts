@@ -1,0 +1,112 @@
+// Runs the builds and benchmarks of a gate as child processes.
+
+import { spawn } from "node:child_process";
+import { stripVTControlCharacters } from "node:util";
+import { toShortLine } from "../../../reports/model/document.ts";
+import { systemTimer } from "../../measure/timer.ts";
+import { killOnExit } from "../../system/reaper.ts";
+import { GateError } from "./gate-error.ts";
+
+interface ChildOptions {
+  readonly cwd: string;
+  readonly env?: NodeJS.ProcessEnv;
+  /** Stops the process and all its children when aborted. */
+  readonly signal: AbortSignal;
+  /**
+   * Kills the process and all its children after this time. With a limit, children that outlive the
+   * process are killed too, because they would disturb the next run.
+   */
+  readonly timeoutMs?: number;
+}
+
+export interface ChildResult {
+  /** The exit code, or -1 if the process could not be started or was killed by a signal. */
+  readonly code: number;
+  readonly out: string;
+  readonly err: string;
+  /** The limit that the process exceeded. */
+  readonly stoppedFor?: "time" | "output";
+}
+
+/** A string holds at most 512 MiB. */
+const OUTPUT_CHARS_MAX = 400e6;
+/** Of standard error, only the end is ever shown. */
+const ERROR_CHARS_KEPT = 1e6;
+
+/** Runs a program and collects its output, until it ends or the signal aborts it. */
+export async function runChild(
+  program: string,
+  args: readonly string[],
+  { cwd, env, signal, timeoutMs }: ChildOptions,
+): Promise<ChildResult> {
+  // A process group allows stopping the children too, which a killed shell would leave running.
+  const child = spawn(program, args, { cwd, env: env ?? process.env, detached: true });
+  const kill = (name: NodeJS.Signals) => {
+    try {
+      if (child.pid !== undefined) process.kill(-child.pid, name);
+    } catch {
+      // The process has just ended.
+    }
+  };
+  const stop = () => kill("SIGTERM");
+  let exceeded: Pick<ChildResult, "stoppedFor"> = {};
+  const stopFor = (stoppedFor: "time" | "output") => {
+    exceeded = { stoppedFor };
+    kill("SIGKILL");
+    // A daemon that has left the group may still hold the pipes.
+    for (const stream of [child.stdout, child.stderr]) stream.destroy();
+  };
+  if (signal.aborted) stop();
+  signal.addEventListener("abort", stop);
+  killOnExit(child, "group");
+  const cancelTimeout = timeoutMs && systemTimer.after(timeoutMs * 1e6, () => stopFor("time"));
+  if (cancelTimeout) child.on("exit", () => kill(signal.aborted ? "SIGTERM" : "SIGKILL"));
+  let [out, err] = ["", ""];
+  child.stdin.end();
+  child.stdout.setEncoding("utf8").on("data", (text: string) => {
+    out += text;
+    if (out.length > OUTPUT_CHARS_MAX) stopFor("output");
+  });
+  child.stderr.setEncoding("utf8").on("data", (text: string) => {
+    err = (err.length > 2 * ERROR_CHARS_KEPT ? err.slice(-ERROR_CHARS_KEPT) : err) + text;
+  });
+  try {
+    return await new Promise((resolve) => {
+      child.on("error", (error) => resolve({ code: -1, out, err: error.message }));
+      child.on("close", (code) => resolve({ code: code ?? -1, out, err, ...exceeded }));
+    });
+  } finally {
+    if (cancelTimeout) cancelTimeout();
+    signal.removeEventListener("abort", stop);
+  }
+}
+
+/** Number of lines per stream that are shown when a command fails. */
+const FAILURE_LINES_SHOWN = 20;
+
+/** Shows the end of both outputs, since tools write errors to either, and returns the error. */
+export function createChildError(
+  problem: string,
+  result: ChildResult,
+  side: string,
+  show: (line: string) => void,
+): GateError {
+  for (const text of [result.out, result.err]) {
+    for (const line of listLastLines(text, FAILURE_LINES_SHOWN)) show(line);
+  }
+  return new GateError("GATE_RUN", `${problem}: ${formatLastLines(result)}`, side);
+}
+
+export function formatLastLines({ out, err }: ChildResult): string {
+  const lines = [out, err].flatMap((text) => listLastLines(text, 3)).slice(-3);
+  return lines.length === 0 ? "it printed nothing" : lines.join("; ");
+}
+
+function listLastLines(text: string, count: number): string[] {
+  const lines = stripVTControlCharacters(text.slice(-ERROR_CHARS_KEPT)).split(/[\r\n]+/);
+  const last = lines.filter((line) => line.trim() !== "").slice(-count);
+  return last.map((line) => (line.length > LINE_CHARS_MAX ? toShortLine(line) : line));
+}
+
+/** A JSON document may be one line of megabytes. */
+const LINE_CHARS_MAX = 2000;

@@ -1,0 +1,83 @@
+// Converts the output of another benchmark tool to the data that a gate compares.
+
+import { isExternalCost, TIME } from "../../../reports/analysis/external-metrics.ts";
+import { computeSpread } from "../../../reports/analysis/groups.ts";
+import { OPS_PER_SEC, P99 } from "../../../reports/analysis/metrics.ts";
+import type { ExternalOutput } from "../../../reports/external/formats.ts";
+import type { ExternalRun } from "../../../reports/external/reader.ts";
+import {
+  createMetricLabels,
+  FOUND_READS,
+  getMetric,
+  listMetrics,
+  type MetricRuns,
+  type RunSet,
+} from "./run-set.ts";
+
+/** This setting marks a set as external, also in baselines and histories. */
+const FORMAT_SETTING = "output format";
+
+export function isExternalConfiguration(configuration: RunSet["configuration"]): boolean {
+  return configuration[FORMAT_SETTING] !== undefined;
+}
+
+export function isExternalSet({ configuration }: RunSet): boolean {
+  return isExternalConfiguration(configuration);
+}
+
+export function describeSource({ configuration }: RunSet): string {
+  const format = configuration[FORMAT_SETTING];
+  return format === undefined ? "a result of ringbench" : `output in the format ${format}`;
+}
+
+/**
+ * Each process gives one value per metric, the median of what it printed. Its repeats share a heap,
+ * a code layout and a moment, so they vary less than processes do, and would cause false alarms.
+ */
+export function toExternalRunSet(
+  { runs, format, machine = {} }: ExternalOutput,
+  metadata: Pick<RunSet, "title" | "startedAt">,
+): RunSet {
+  const benchmarks = [...Map.groupBy(runs, ({ name }) => name)];
+  const metrics = benchmarks.flatMap(([name, all]) => readBenchmark(name, all));
+  const leftOut = runs.flatMap(({ name, process, problem }) =>
+    problem === undefined ? [] : `${name}, run ${process + 1}: ${problem}`,
+  );
+  return { ...metadata, machine, configuration: { [FORMAT_SETTING]: format }, leftOut, metrics };
+}
+
+function readBenchmark(name: string, runs: readonly ExternalRun[]): MetricRuns[] {
+  const conditions = [...new Set(runs.flatMap((run) => run.conditions ?? []))];
+  const names = runs.flatMap((run) => Object.keys(readValues(run)));
+  const processes = [...Map.groupBy(runs, ({ process }) => process).values()];
+  const usable = processes.filter((all) => all.every(({ problem }) => problem === undefined));
+  return listMetrics(false, names)
+    .filter((metric) => names.includes(metric.name))
+    .map((metric) => {
+      const values = (metric.kind === "outcome" ? processes : usable).flatMap((repeats) => {
+        const printed = repeats.flatMap((run) => readValues(run)[metric.name] ?? []);
+        return computeSpread(printed)?.[metric.count === undefined ? "median" : "max"] ?? [];
+      });
+      return { ...createMetricLabels(name, metric), conditions, values };
+    });
+}
+
+function readValues({ values, foundReads }: ExternalRun): Readonly<Record<string, number>> {
+  return foundReads === undefined ? values : { ...values, [FOUND_READS.name]: foundReads };
+}
+
+/**
+ * Selects the default metrics among those of one benchmark: its speed, and its counts whose better
+ * direction is known. Other metrics of speed repeat the first, and each one makes a change in the
+ * others harder to detect.
+ */
+export function listExternalDefaults(names: readonly string[]): string[] {
+  const findFirst = (...wanted: string[]) => wanted.find((name) => names.includes(name)) ?? [];
+  const speed = names.includes(TIME.name)
+    ? [TIME.name]
+    : [findFirst(OPS_PER_SEC.name, "mean", "p50", "bytesPerSec"), findFirst(P99.name)].flat();
+  const counts = names.filter((metricName) => {
+    return isExternalCost(metricName) && getMetric({ metricName }).better !== undefined;
+  });
+  return [...speed, ...counts];
+}

@@ -1,0 +1,121 @@
+// Simulates `gate ab` on a suite of another tool with 200 benchmarks. The nightly run uses as many
+// gates as the table in docs/results/verdicts.md, and prints its values: `RINGBENCH_NIGHTLY=1 npx
+// vitest run test/bench/methods/gate/suite-trial.test.ts`.
+
+import { describe, expect, test } from "vitest";
+import { DEFAULT_RULES } from "../../../../bench/methods/gate/comparison.ts";
+import { toExternalRunSet } from "../../../../bench/methods/gate/external-run-set.ts";
+import {
+  createSequentialMeasurer,
+  listUnresolved,
+  runTrial,
+} from "../../../../bench/methods/gate/trial.ts";
+import { Random } from "../../../../workloads/random.ts";
+import { drawBoxMullerNormal } from "./noise.ts";
+
+const isNightly = process.env.RINGBENCH_NIGHTLY === "1";
+
+interface Suite {
+  readonly count: number;
+  /** The standard deviation of a benchmark between processes. */
+  readonly variation: number;
+  /** The factor by which head is slower, by the benchmark's number. */
+  readonly slowdowns: Readonly<Record<number, number>>;
+  /** The fraction of runs that take up to twice as long. */
+  readonly outliers?: number;
+}
+
+/** Half of the variance is a drift of the machine, which all benchmarks of a process share. */
+async function simulate({ count, variation, slowdowns, outliers = 0.03 }: Suite, seed: number) {
+  const random = new Random(seed);
+  const draw = () => variation * Math.SQRT1_2 * drawBoxMullerNormal(() => random.nextDouble());
+  const names = Array.from({ length: count }, (_, index) => `Benchmark${index}`);
+  let drift = draw();
+  let benchmarkRuns = 0;
+  const measure = createSequentialMeasurer(async (side, undecided) => {
+    drift = 0.95 * drift + Math.sqrt(1 - 0.95 ** 2) * draw();
+    const runs = names.flatMap((name, index) => {
+      if (undecided?.has(name) === false) return [];
+      const outlier = random.nextDouble() < outliers ? 1 + random.nextDouble() : 1;
+      const slowdown = side === "head" ? (slowdowns[index] ?? 1) : 1;
+      const time = 100 * slowdown * outlier * Math.exp(drift + draw());
+      return { name, process: 0, values: { time, allocations: 2 } };
+    });
+    benchmarkRuns += runs.length;
+    return toExternalRunSet({ runs, format: "go", tool: "Go" }, { title: side, startedAt: "" });
+  });
+  const options = { rules: DEFAULT_RULES, wanted: undefined, allowDifferent: false, maxRuns: 20 };
+  const evaluation = (await runTrial({ ...options, measure, decidesEach: true }))!;
+  const regressed = evaluation.metrics.filter(({ verdict }) => verdict === "regressed");
+  const runsPerBenchmark = benchmarkRuns / count;
+  return { evaluation, regressed: regressed.map(({ name }) => name), runsPerBenchmark };
+}
+
+describe("200 benchmarks with 5 % noise", { timeout: 3_600_000 }, () => {
+  async function countGates(gates: number, slowdown: number) {
+    const counts = { gates, found: 0, falseAlarms: 0, inconclusive: 0, runsPerBenchmark: 0 };
+    for (let seed = 0; seed < gates; seed++) {
+      const suite = { count: 200, variation: 0.05, slowdowns: { 7: slowdown } };
+      const { evaluation, regressed, runsPerBenchmark } = await simulate(suite, seed);
+      const isPlanted = (name: string) => slowdown > 1 && name === "Benchmark7 time";
+      counts.found += Number(regressed.some(isPlanted));
+      counts.falseAlarms += Number(!regressed.every(isPlanted));
+      counts.inconclusive += Number(evaluation.verdict === "insufficient");
+      counts.runsPerBenchmark += runsPerBenchmark / gates;
+    }
+    if (isNightly) console.log(slowdown, JSON.stringify(counts));
+    return counts;
+  }
+
+  test("equal versions raise an alarm in at most 1 % of gates", async () => {
+    const { gates, falseAlarms, inconclusive, runsPerBenchmark } = await countGates(
+      isNightly ? 1000 : 10,
+      1,
+    );
+    expect(falseAlarms).toBeLessThanOrEqual(0.01 * gates);
+    expect(inconclusive).toBeLessThanOrEqual(0.01 * gates);
+    // Without the filter every benchmark would run 40 times.
+    expect(runsPerBenchmark).toBeLessThan(20);
+  });
+
+  test.each(isNightly ? [1.1, 1.2] : [1.2])("finds one that is slower by %f", async (slowdown) => {
+    const { gates, found, falseAlarms } = await countGates(isNightly ? 500 : 10, slowdown);
+    expect(falseAlarms).toBeLessThanOrEqual(0.01 * gates);
+    if (slowdown >= 1.2) expect(found).toBeGreaterThanOrEqual(0.95 * gates);
+  });
+});
+
+describe("deciding each metric", () => {
+  const quiet = { variation: 0.005, outliers: 0 };
+
+  test("a quiet suite ends after five pairs", async () => {
+    const { evaluation, runsPerBenchmark } = await simulate(
+      { ...quiet, count: 200, slowdowns: {} },
+      1,
+    );
+    expect([evaluation.verdict, runsPerBenchmark]).toEqual(["unchanged", 10]);
+    expect(evaluation.metrics).toHaveLength(400);
+  });
+
+  test("a slowdown just above the minimum is not dropped before it can be proven", async () => {
+    const { regressed } = await simulate({ ...quiet, count: 200, slowdowns: { 3: 1.07 } }, 1);
+    expect(regressed).toEqual(["Benchmark3 time"]);
+  });
+
+  test("one regression does not end the search for others", async () => {
+    const suite = { count: 10, variation: 0.05, slowdowns: { 1: 3, 2: 1.12, 3: 0.5 } };
+    const { regressed, evaluation } = await simulate(suite, 2);
+    expect(regressed).toEqual(["Benchmark1 time", "Benchmark2 time"]);
+    expect(evaluation.metrics.find(({ verdict }) => verdict === "improved")?.name).toBe(
+      "Benchmark3 time",
+    );
+    expect(evaluation.unpaired).toEqual({ added: [], removed: [] });
+  });
+
+  test("metrics whose interval stays wide are listed", async () => {
+    const { evaluation } = await simulate({ count: 3, variation: 0.4, slowdowns: {} }, 3);
+    const names = listUnresolved(evaluation).map(({ name }) => name);
+    expect(names.length).toBeGreaterThan(0);
+    expect(names.filter((name) => !name.endsWith(" time"))).toEqual([]);
+  });
+});
