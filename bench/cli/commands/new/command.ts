@@ -8,6 +8,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { Command } from "commander";
 import { saveDerivedFile } from "../../../../engines/storage/save-file.ts";
+import { FORMATS } from "../../../../reports/external/formats.ts";
 import { quoteShellArg } from "../../../../reports/text/format.ts";
 import { makeFolders } from "../../../system/data-dir.ts";
 import { checkFolder } from "../../../system/folders.ts";
@@ -25,6 +26,8 @@ const EXAMPLE = `
 Examples:
   $ ringbench new engine mine
   $ ringbench new engine mine --type commonjs
+  $ ringbench new gate .
+  $ ringbench new gate . --command "make bench" --result-file bench.json
   $ ringbench new gate . --engine dist/mine.js
 
 Existing files are never changed. Files and next steps: docs/extend/starting-a-project.md.`;
@@ -34,6 +37,10 @@ const FROM_HELP = "tarball or URL of the ringbench version to pin (default: the 
 interface NewFlags {
   readonly type?: string;
   readonly from?: string;
+}
+
+interface NewGateFlags extends NewFlags, Omit<GateStarterFlags, "type" | "format"> {
+  readonly format?: string;
 }
 
 export function createNewCommand(context: CliContext): Command {
@@ -48,17 +55,29 @@ export function createNewCommand(context: CliContext): Command {
   const gate = new Command("gate")
     .description("add a performance gate to an existing repository")
     .argument("<dir>", "root folder of the repository")
-    .option("--engine <file>", "engine module, relative to <dir> (default: generate an adapter)")
+    .option(
+      "--command <command>",
+      "shell command that runs your benchmark (default: detected for Go, Criterion, Vitest and " +
+        "tinybench)",
+    )
+    .option("--format <format>", `format of its results: ${FORMATS.join(", ")} (default: detected)`)
+    .option("--result-file <file>", "file that it writes its results to (default: standard output)")
+    .option(
+      "--engine <file>",
+      "engine module, relative to <dir> (default: generate an adapter if no benchmark is found)",
+    )
     .option(
       "--build <command>",
-      "command that builds a version (default: derived from package.json)",
+      "command that builds a version (default: derived from the project)",
     )
     .option(
       "--type <type>",
-      "module type of the adapter: module or commonjs (default: the repository's)",
+      "generate an adapter of this type: module or commonjs (default: the repository's)",
     )
-    .action((dir: string, flags: NewFlags & Omit<GateStarterFlags, "type">) => {
-      const gateFlags = { ...flags, type: parseModuleType(flags) };
+    .action((dir: string, flags: NewGateFlags) => {
+      const format =
+        flags.format === undefined ? undefined : parseChoice("--format", flags.format, FORMATS);
+      const gateFlags = { ...flags, format, type: parseModuleType(flags) };
       createProject(context, dir, flags, (tarball) => createGateStarter(dir, gateFlags, tarball));
     });
   const newCommand = new Command("new").helpCommand(false).addHelpText("after", EXAMPLE);

@@ -3,9 +3,11 @@
 
 import fs from "node:fs";
 import path from "node:path";
+import type { Format } from "../../../../reports/external/formats.ts";
 import { quoteShellArg } from "../../../../reports/text/format.ts";
-import { readInput } from "../../../system/input-file.ts";
 import { UsageError } from "../../../system/usage.ts";
+import { findBenchmarks } from "./benchmarks.ts";
+import { GATE_DIR, type Repository, readRepository, type Toolchain } from "./repository.ts";
 import {
   createPackageFiles,
   type ModuleType,
@@ -16,90 +18,198 @@ import {
 } from "./starter.ts";
 import type { Tarball } from "./tarball.ts";
 
-const PACKAGE_DIR = "perf-gate";
-const ADAPTER = `${PACKAGE_DIR}/gated-engine.js`;
-const WORKFLOW = `.github/workflows/${PACKAGE_DIR}.yml`;
+const ADAPTER = `${GATE_DIR}/gated-engine.js`;
+const WORKFLOW = `.github/workflows/${GATE_DIR}.yml`;
 const NON_NPM_LOCK_FILES = ["pnpm-lock.yaml", "yarn.lock", "bun.lock", "bun.lockb"];
+const TOOLCHAIN_FILES = { go: "go.mod", rust: "Cargo.toml", node: "package.json" } as const;
+
+/** The pattern `./...` leaves out folders that have a go.mod (`go help packages`). */
+const GO_MODULE_FILE: StarterFile = {
+  path: `${GATE_DIR}/go.mod`,
+  about: "keeps this folder out of your Go module, and out of ./...",
+  content: `// This file keeps node_modules out of the enclosing module.\nmodule ${GATE_DIR}\n`,
+};
 
 export interface GateStarterFlags {
   readonly engine?: string;
   readonly build?: string;
+  readonly command?: string;
+  readonly format?: Format | undefined;
+  readonly resultFile?: string;
   readonly type: ModuleType | undefined;
 }
 
-interface RepositoryManifest {
-  readonly type?: string;
-  readonly scripts?: { readonly build?: string };
-  readonly dependencies?: object;
-  readonly devDependencies?: object;
+/** The parts in which the gate of a store differs from that of a project's own benchmark. */
+interface GatePlan {
+  /** The text of gate.sh. */
+  readonly script: string;
+  readonly files: readonly StarterFile[];
+  /** The toolchains that the workflow sets up. */
+  readonly toolchains: readonly Toolchain[];
+  /** The page of docs/guides that the README refers to. */
+  readonly guide: string;
+  readonly notes: readonly string[];
 }
 
 /** @throws UsageError when a gate cannot be set up in the repository with these flags */
 export function createGateStarter(dir: string, flags: GateStarterFlags, tarball: Tarball): Starter {
-  if (!fs.existsSync(path.join(dir, ".git"))) {
-    throw new UsageError(
-      `${dir} is not the root of a git repository, which a gate requires to compare commits: ` +
-        "pass the root folder, or run `git init` first",
-    );
-  }
-  const manifest = readManifest(dir);
-  const type = flags.type ?? (manifest.type === "module" ? "module" : "commonjs");
-  const build = flags.build ?? inferBuildCommand(dir, manifest);
-  const hasBuildStep = flags.build !== undefined || manifest.scripts?.build !== undefined;
-  const hasCustomEngine = flags.engine !== undefined;
-  const engine = hasCustomEngine ? resolveEnginePath(dir, flags.engine, hasBuildStep) : ADAPTER;
+  checkGateFlags(flags);
+  const repository = readRepository(dir);
+  const type = flags.type ?? (repository.manifest.type === "module" ? "module" : "commonjs");
+  const plan = planGate(repository, flags, type);
   const scripts = { gate: "sh gate.sh", ringbench: "cd .. && ringbench" };
-  const templateValues = {
-    build: quoteShellArg(build || "true"),
-    engine: quoteShellArg(`./${engine}`),
-  };
+  const setup = formatSetupSteps(repository, plan.toolchains);
   const files = [
-    ...(hasCustomEngine ? [] : [createAdapterFile(type)]),
+    ...plan.files,
     {
-      path: `${PACKAGE_DIR}/gate.sh`,
+      path: `${GATE_DIR}/gate.sh`,
       about: "defines how a version is built, and what is measured",
-      content: renderStarterTemplate("gate.sh", templateValues),
+      content: plan.script,
     },
     ...createPackageFiles(
-      { home: PACKAGE_DIR, name: PACKAGE_DIR, type, scripts, tools: [], ignored: [] },
+      { home: GATE_DIR, name: GATE_DIR, type, scripts, tools: [], ignored: [] },
       tarball,
     ),
+    ...(repository.files.includes("go.mod") ? [GO_MODULE_FILE] : []),
     {
       path: WORKFLOW,
       about: "runs the gate for each pull request on GitHub",
-      content: renderStarterTemplate("gate-workflow.yml"),
+      content: renderStarterTemplate("gate-workflow.yml", { setup }),
     },
   ];
-  const placeholderNotes = hasCustomEngine
-    ? []
-    : [`The gate measures a placeholder Map until you connect your store in ${ADAPTER}.`];
   return {
-    home: PACKAGE_DIR,
-    files: withReadme(files, PACKAGE_DIR, (list) =>
-      renderStarterTemplate("gate-readme.txt", { files: [list, ...placeholderNotes].join("\n\n") }),
+    home: GATE_DIR,
+    files: withReadme(files, GATE_DIR, (list) =>
+      renderStarterTemplate("gate-readme.txt", {
+        files: [list, ...plan.notes].join("\n\n"),
+        guide: plan.guide,
+      }),
     ),
     // `git add` is needed because the gate uses git to detect that the adapter is new.
     steps: ["npm install", `git add . ../${WORKFLOW}`, "npm run gate"],
     notes: [
-      ...placeholderNotes,
+      ...plan.notes,
       "Commit these files with the package-lock.json that `npm install` writes.",
     ],
   };
 }
 
-function readManifest(dir: string): RepositoryManifest {
-  const file = path.join(dir, "package.json");
-  if (!fs.existsSync(file)) return {};
-  const text = readInput(file);
-  try {
-    return JSON.parse(text) ?? {};
-  } catch (error) {
-    throw new UsageError(`${file} is not valid JSON (${(error as Error).message}): fix it first`);
+function checkGateFlags({ command, engine, type, format, resultFile }: GateStarterFlags): void {
+  if (command === undefined) {
+    if (format === undefined && resultFile === undefined) return;
+    const flag = format === undefined ? "--result-file" : "--format";
+    throw new UsageError(`${flag} describes the results of --command: add that flag`);
+  }
+  if (command.trim() === "") {
+    throw new UsageError("--command is empty: pass the shell command that runs your benchmark");
+  }
+  if (engine !== undefined || type !== undefined) {
+    const flag = engine === undefined ? "--type" : "--engine";
+    throw new UsageError(
+      `--command gates a benchmark of your own, and ${flag} a store: use only one of them`,
+    );
   }
 }
 
+function planGate(repository: Repository, flags: GateStarterFlags, type: ModuleType): GatePlan {
+  const { command } = flags;
+  if (command !== undefined) {
+    const toolchains = (["go", "rust", "node"] as const).filter((name) => {
+      return repository.files.includes(TOOLCHAIN_FILES[name]);
+    });
+    return planBenchmarkGate(repository, { ...flags, command, toolchains, notes: [] });
+  }
+  if (flags.engine !== undefined || flags.type !== undefined) {
+    return planStoreGate(repository, flags, type);
+  }
+  const [found, ...others] = findBenchmarks(repository);
+  if (found === undefined) {
+    const plan = planStoreGate(repository, flags, type);
+    const note =
+      "Found no benchmark of Go, Criterion, Vitest or tinybench. To gate a benchmark of your " +
+      'own instead, remove these files and run `new gate` again with --command "COMMAND".';
+    return { ...plan, notes: [note, ...plan.notes] };
+  }
+  const notes = [
+    `Found ${found.description}. The gate runs:\n  ${found.command}`,
+    ...found.notes,
+    ...others.map(({ description, command }) => {
+      return `Also found ${description}, which the gate does not run. The command is:\n  ${command}`;
+    }),
+  ];
+  const build = flags.build ?? found.build;
+  return planBenchmarkGate(repository, { ...found, build, toolchains: [found.toolchain], notes });
+}
+
+interface BenchmarkGateOptions extends Pick<GatePlan, "toolchains" | "notes"> {
+  readonly command: string;
+  readonly build?: string | undefined;
+  readonly format?: Format | undefined;
+  readonly resultFile?: string;
+}
+
+function planBenchmarkGate(repository: Repository, options: BenchmarkGateOptions): GatePlan {
+  const { command, format, resultFile, toolchains, notes } = options;
+  const flags = [
+    ...(format === undefined ? [] : ["--format", format]),
+    ...(resultFile === undefined ? [] : ["--result-file", resultFile]),
+    ...["--fail-on", "regressed"],
+  ];
+  const script = renderStarterTemplate("gate-benchmark.sh", {
+    build: quoteEditable((options.build ?? inferBuildCommand(repository)) || "true"),
+    command: quoteEditable(command),
+    flags: flags.map(quoteShellArg).join(" "),
+  });
+  return { script, files: [], toolchains, guide: "gate-any-benchmark.md", notes };
+}
+
+/** Quotes a command for the shell. Double quotes keep one that has single quotes readable. */
+function quoteEditable(command: string): string {
+  if (!command.includes("'")) return quoteShellArg(command);
+  return `"${command.replaceAll(/["$`\\]/g, "\\$&")}"`;
+}
+
+function planStoreGate(
+  repository: Repository,
+  flags: GateStarterFlags,
+  type: ModuleType,
+): GatePlan {
+  const { dir, manifest } = repository;
+  const build = flags.build ?? inferBuildCommand(repository);
+  const hasBuildStep = flags.build !== undefined || manifest.scripts?.build !== undefined;
+  const hasCustomEngine = flags.engine !== undefined;
+  const engine = hasCustomEngine ? resolveEnginePath(dir, flags.engine, hasBuildStep) : ADAPTER;
+  return {
+    script: renderStarterTemplate("gate.sh", {
+      build: quoteShellArg(build || "true"),
+      engine: quoteShellArg(`./${engine}`),
+    }),
+    files: hasCustomEngine ? [] : [createAdapterFile(type)],
+    toolchains: [],
+    guide: "gate.md",
+    notes: hasCustomEngine
+      ? []
+      : [`The gate measures a placeholder Map until you connect your store in ${ADAPTER}.`],
+  };
+}
+
+/** Returns the lines that replace the comment `# {{setup}}` among the steps of the workflow. */
+function formatSetupSteps({ files }: Repository, toolchains: readonly Toolchain[]): string {
+  if (toolchains.length === 0) return "If your build needs more than npm, set it up here.";
+  const nodeFile = [".nvmrc", ".node-version"].find((name) => files.includes(name));
+  const nodeVersion = nodeFile ? `node-version-file: ${nodeFile}` : "node-version: lts/*";
+  const steps = {
+    go: ["- uses: actions/setup-go@v6", "  with:", "    go-version-file: go.mod"],
+    // GitHub's runners have rustup and stable Rust. This installs what rust-toolchain.toml pins.
+    rust: ["- run: rustup show active-toolchain || rustup toolchain install"],
+    node: ["- uses: actions/setup-node@v6", "  with:", `    ${nodeVersion}`],
+  };
+  const lines = toolchains.flatMap((name) => steps[name]);
+  return ["If your build needs more than this, set it up here.", ...lines].join("\n      ");
+}
+
 /** Returns the command that makes a fresh checkout ready to run, or "" if none is needed. */
-function inferBuildCommand(dir: string, manifest: RepositoryManifest): string {
+function inferBuildCommand({ dir, manifest }: Repository): string {
   const has = (name: string) => fs.existsSync(path.join(dir, name));
   const steps: string[] = [];
   const otherLockFile = NON_NPM_LOCK_FILES.find(has);

@@ -176,6 +176,190 @@ describe("new gate", () => {
   });
 });
 
+describe("new gate for a project's own benchmark", () => {
+  type Files = Record<string, string>;
+
+  /** Generates the gate, and runs its script with a stub that prints its PATH and arguments. */
+  async function generate(files: Files, ...flags: string[]) {
+    const dir = createRepository(files);
+    const { exit, out, err } = await cli("new", "gate", dir, "--from", tarball, ...flags);
+    expect([exit, err]).toEqual([0, ""]);
+    const bin = path.join(dir, "perf-gate/node_modules/.bin");
+    writeFiles(bin, {
+      node: '#!/bin/sh\nexec "$@"',
+      ringbench: `#!/bin/sh\nprintf '%s\\0' "$PATH" "$@"`,
+    });
+    for (const name of ["node", "ringbench"]) fs.chmodSync(path.join(bin, name), 0o755);
+    const env = { PATH: `${bin}:${dir}/node_modules/.bin:/my tools:/usr/bin:/bin` };
+    const options = { cwd: path.join(dir, "perf-gate"), env, encoding: "utf8" } as const;
+    const printed = execFileSync("sh", ["gate.sh", "--runs", "6"], options);
+    const [searchPath, ...args] = printed.split("\0").slice(0, -1);
+    const flag = (name: string) => (args.includes(name) ? args[args.indexOf(name) + 1] : undefined);
+    const { steps } = parse(read(dir, ".github/workflows/perf-gate.yml")).jobs.gate;
+    return { dir, out, searchPath, args, flag, setup: steps.slice(1, -2) };
+  }
+
+  const GO_BENCHMARK = "package a\n\nfunc BenchmarkGet(b *testing.B) {}\n";
+  const GO = { "go.mod": "module a\n", "kv/a_test.go": GO_BENCHMARK };
+
+  test("gates Go benchmarks with the project's tools, and stays out of the module", async () => {
+    const { dir, out, args, searchPath, setup } = await generate(GO);
+    expect(out).toContain("Found Go benchmarks in kv/a_test.go.");
+    expect(args).toEqual([
+      ...["gate", "ab", "--build", "go test -run '^$' ./..."],
+      ...["--command", "go test -run '^$' -bench . -benchmem -benchtime 200ms ./..."],
+      ...["--format", "go", "--fail-on", "regressed", "--runs", "6"],
+    ]);
+    expect(searchPath).toBe("/my tools:/usr/bin:/bin");
+    expect(setup).toEqual([{ uses: "actions/setup-go@v6", with: { "go-version-file": "go.mod" } }]);
+    expect(read(dir, "perf-gate/go.mod")).toMatch(/^module perf-gate$/m);
+    const outside = listFiles(dir).filter((file) => !/^(perf-gate|\.git)/.test(file));
+    expect(outside).toEqual(Object.keys(GO));
+  });
+
+  const CRITERION = "criterion::criterion_main!(all);";
+  const crate = (name: string, rest = "") => `[package]\nname = "${name}"\n${rest}`;
+  const target = (name: string, rest = "") =>
+    `[[bench]] # a comment\r\nname = '${name}'\r\nharness = false\r\n${rest}`;
+
+  test("names the Criterion targets of a package, and no other target", async () => {
+    const targets = [target("a"), target("b", 'path = "perf/x.rs"\n'), target("divan")];
+    const { flag, out, setup } = await generate({
+      "Cargo.toml": crate("kv", `${targets.join("")}[[bench]]\nname = "libtest"\n`),
+      "benches/a/main.rs": CRITERION,
+      "perf/x.rs": CRITERION,
+      "benches/divan.rs": "divan::main();",
+      "benches/libtest.rs": CRITERION,
+    });
+    expect(out).toContain("Found the Criterion targets a, b.");
+    expect(flag("--build")).toBe("cargo bench --bench a --bench b --no-run");
+    expect(flag("--command")).toBe(
+      "cargo bench --bench a --bench b -- --warm-up-time 0.1 --measurement-time 0.2 " +
+        "--sample-size 10 --nresamples 2000 --noplot",
+    );
+    expect(setup).toEqual([{ run: expect.stringContaining("rustup toolchain install") }]);
+  });
+
+  const member = (folder: string, name: string, rest = "") => ({
+    [`${folder}/Cargo.toml`]: crate(name, target(name, rest)),
+    [`${folder}/benches/${name}.rs`]: CRITERION,
+  });
+
+  test("selects the members of a workspace, with the features that they require", async () => {
+    const { flag, out } = await generate({
+      "Cargo.toml":
+        '[workspace]\nmembers = [\n  "./crates/*", # "fuzz"\n]\nexclude = ["crates/old"]\n' +
+        '[workspace.dependencies]\nc = { path = "lib/" }\n',
+      ...member("crates/a", "a", 'required-features = ["fast"]\n'),
+      ...member("crates/old", "old"),
+      ...member("fuzz", "fuzz"),
+      ...member("lib", "c"),
+    });
+    expect(flag("--build")).toBe(
+      "cargo bench -p a --features a/fast --bench a -p c --bench c --no-run",
+    );
+    expect(out).not.toContain("`exclude`");
+  });
+
+  test("warns if a workspace would take the gate's folder for a member", async () => {
+    const files = { "Cargo.toml": '[workspace]\nmembers = ["*"]\n', ...member("a", "a") };
+    expect((await generate(files)).out).toContain("add that folder to `exclude`");
+  });
+
+  test.each([
+    ['[dev-dependencies]\ncriterion = { version = "0.3" }\n', ""],
+    ["", '[[package]]\nname = "criterion"\nversion = "0.3.6"\n'],
+  ])("gives Criterion 0.3 whole seconds: %j %j", async (declared, lock) => {
+    const { flag } = await generate({
+      "Cargo.toml": crate("kv", target("a") + declared),
+      "Cargo.lock": lock,
+      "benches/a.rs": CRITERION,
+    });
+    expect(flag("--command")).toContain("--warm-up-time 1 --measurement-time 1 ");
+  });
+
+  const OLD_SUITE = 'import { bench, describe } from "vitest";';
+  const NEW_SUITE = 'test("get", async ({ bench }) => {});';
+  test.each([
+    ["^4.1.0", OLD_SUITE, "--outputJson"],
+    ["catalog:", OLD_SUITE, "--outputJson"],
+    ["~5.0.0", NEW_SUITE, "--reporter=json --outputFile"],
+    ["latest", NEW_SUITE, "--reporter=json --outputFile"],
+  ])("Vitest %s with %s writes its results with %s", async (vitest, source, output) => {
+    const { flag, setup } = await generate({
+      "package.json": JSON.stringify({ devDependencies: { vitest } }),
+      "package-lock.json": "",
+      ".nvmrc": "22",
+      "src/a.bench.ts": source,
+    });
+    expect(flag("--build")).toBe("npm ci");
+    expect(flag("--command")).toBe(
+      `npx vitest bench --run --no-file-parallelism ${output}=${flag("--result-file")}`,
+    );
+    expect(setup).toEqual([
+      { uses: "actions/setup-node@v6", with: { "node-version-file": ".nvmrc" } },
+    ]);
+  });
+
+  const TINYBENCH = 'import { Bench } from "tinybench";\nawait bench.run();\n';
+  test.each([
+    [{ scripts: { test: "vitest", perf: "tsx ./a.bench.ts" } }, "npm run --silent perf"],
+    [{ devDependencies: { tsx: "4", vitest: "4" } }, "npx tsx ./a.bench.ts"],
+    [{}, "node ./a.bench.ts"],
+  ])("with the package.json %j, a tinybench script runs as %s", async (manifest, command) => {
+    const { flag, out } = await generate({
+      "package.json": JSON.stringify(manifest),
+      "a.bench.ts": `${TINYBENCH}console.log(JSON.stringify(tasks));`,
+      "a-table.js": TINYBENCH,
+    });
+    expect([flag("--command"), flag("--format")]).toEqual([command, "tinybench"]);
+    expect(out).toContain("leaves out the tinybench code in a-table.js");
+    expect(out).not.toContain("does not seem to print");
+  });
+
+  test("says what a tinybench script must print", async () => {
+    const { out } = await generate({ "package.json": "{}", "a.js": TINYBENCH });
+    expect(out).toMatch(/a\.js does not seem to print .*\n {2}console\.log\(JSON\.stringify/);
+    expect(out).toContain("RINGBENCH_FILTER");
+  });
+
+  test("names the benchmarks of a second tool, and lets --build override", async () => {
+    const files = { ...GO, "package.json": "{}", "a.js": TINYBENCH };
+    const { flag, out } = await generate(files, "--build", "make");
+    expect([flag("--build"), flag("--format")]).toEqual(["make", "go"]);
+    expect(out).toContain("Also found the tinybench script a.js");
+  });
+
+  test.each(["make  bench $X {{flags}}", "a '$&' \"`b`\" \\\n$(c) \\$"])(
+    "--command %j reaches the gate unchanged",
+    async (command) => {
+      const flags = ["--command", command, "--format", "ycsb", "--result-file", "my out"];
+      const { args, setup } = await generate(GO, ...flags);
+      expect(args.slice(2, -4)).toEqual(["--build", "true", ...flags]);
+      expect(setup).toMatchObject([{ uses: "actions/setup-go@v6" }]);
+    },
+  );
+
+  test.each<Files>([
+    { "a_test.go": GO_BENCHMARK },
+    { "go.mod": "", "a_test.go": "func Benchmarking() {}\n// func BenchmarkGet() {}" },
+    { "go.mod": "", "vendor/a/a_test.go": GO_BENCHMARK, "_old/a_test.go": GO_BENCHMARK },
+    { "go.mod": "", "a/go.mod": "", "a/a_test.go": GO_BENCHMARK },
+    { "go.mod": "", "a/.git": "", "a/a_test.go": GO_BENCHMARK },
+    { "package.json": "{}", "node_modules/a/a.js": TINYBENCH, "a.bench.ts": OLD_SUITE },
+  ])("writes the gate of a store, and mentions --command, for %j", async (files) => {
+    const { flag, out } = await generate(files);
+    expect([flag("--command"), flag("--metrics")]).toEqual([undefined, "opsPerSec,p99"]);
+    expect(out).toMatch(/Found no benchmark .* --command/);
+  });
+
+  test.each(["--engine=mine.js", "--type=module"])("%s gates a store all the same", async (arg) => {
+    const { flag, out } = await generate({ ...GO, "mine.js": "" }, arg);
+    expect([flag("--command"), flag("--metrics")]).toEqual([undefined, "opsPerSec,p99"]);
+    expect(out).not.toContain("Found");
+  });
+});
+
 describe("`new` fails without writing anything", () => {
   async function expectRejection(dir: string, args: readonly string[], message: string) {
     const before = listFiles(dir);
@@ -201,6 +385,11 @@ describe("`new` fails without writing anything", () => {
     ["gate --engine mine.js", git, "mine.js does not exist; use a path relative"],
     ["gate --engine ../mine.js", git, "is outside"],
     ["gate --engine a.js,b.js", git, "contains a comma"],
+    ["gate --command a --engine mine.js", git, "and --engine a store: use only one"],
+    ["gate --command a --type module", git, "and --type a store: use only one"],
+    ["gate --command=", git, "--command is empty"],
+    ["gate --command a --format jmh", git, "one of go, criterion"],
+    ["gate --result-file a", git, "--result-file describes the results of --command"],
   ])("for %s in a folder with %j", async (args, files, message) => {
     await expectRejection(writeFiles(newDir(), files), args.split(" "), message);
   });

@@ -10,7 +10,7 @@ jobs:
         with:
           # Fetch the full history, because the gate needs the base commit.
           fetch-depth: 0
-      # If your build needs more than npm, set it up here.
+      # {{setup}}
       - run: npm ci
         working-directory: perf-gate
       - run: npm run gate

@@ -1,0 +1,128 @@
+// Finds the benchmarks of a repository, and the commands that build and run them. It only reads
+// files, so that `new gate` works without the project's toolchain and runs none of its code.
+//
+// The measuring times add up to about 0.3 s per benchmark. Two rounds of 20 processes per version
+// then take eight minutes for 20 benchmarks.
+
+import path from "node:path";
+import { quoteShellArg } from "../../../../reports/text/format.ts";
+import { findCriterionBenchmarks } from "./criterion.ts";
+import type { FoundBenchmarks, Repository } from "./repository.ts";
+
+/** Returns the benchmarks of each tool that the repository uses, with the preferred tool first. */
+export function findBenchmarks(repository: Repository): FoundBenchmarks[] {
+  return [findGo, findCriterionBenchmarks, findVitest, findTinybench].flatMap(
+    (find) => find(repository) ?? [],
+  );
+}
+
+function describeFiles(files: readonly string[]): string {
+  return files.length === 1 ? files[0]! : `${files.length} files, such as ${files[0]}`;
+}
+
+/** The flags are described by `go help testflag`, and the pattern `./...` by `go help packages`. */
+function findGo({ files, read }: Repository): FoundBenchmarks | undefined {
+  if (!files.includes("go.mod")) return undefined;
+  const nestedModules = files.filter((file) => file.endsWith("/go.mod")).map(path.posix.dirname);
+  const found = files.filter((file) => {
+    if (!file.endsWith("_test.go") || /(?:^|\/)_/.test(file)) return false;
+    if (nestedModules.some((folder) => file.startsWith(`${folder}/`))) return false;
+    return /^func Benchmark(?!\p{Ll})/mu.test(read(file));
+  });
+  if (found.length === 0) return undefined;
+  return {
+    description: `Go benchmarks in ${describeFiles(found)}`,
+    toolchain: "go",
+    build: "go test -run '^$' ./...",
+    command: "go test -run '^$' -bench . -benchmem -benchtime 200ms ./...",
+    format: "go",
+    notes: [],
+  };
+}
+
+/** Every version has this folder after its build, and git ignores it. */
+const VITEST_RESULT_FILE = "node_modules/.ringbench-vitest.json";
+
+function findVitest(repository: Repository): FoundBenchmarks | undefined {
+  const { files, manifest, read } = repository;
+  const range = manifest.devDependencies?.vitest ?? manifest.dependencies?.vitest;
+  if (range === undefined) return undefined;
+  // The names are the default of `benchmark.include` (https://vitest.dev/config/benchmark). The
+  // content is checked too, because the scripts of other tools have such names as well.
+  const found = files.filter((file) => {
+    if (!/\.bench(?:mark)?\.[cm]?[jt]sx?$/.test(file)) return false;
+    return /["']vitest["']|\(\{ ?bench\b/.test(read(file));
+  });
+  if (found.length === 0) return undefined;
+  // Vitest 5 no longer exports `bench`, and rejects --outputJson. The import tells the version
+  // also where the range does not, as in "catalog:".
+  const [, major] = /^[\^~=]?(\d+)/.exec(String(range)) ?? [];
+  const importsBench = (file: string) => /\bimport ?\{[^}]{0,200}\bbench\b/.test(read(file));
+  const isOld = major === undefined ? found.some(importsBench) : Number(major) < 5;
+  const output = isOld ? "--outputJson" : "--reporter=json --outputFile";
+  return {
+    description: `Vitest benchmarks in ${describeFiles(found)}`,
+    toolchain: "node",
+    command: `npx vitest bench --run --no-file-parallelism ${output}=${VITEST_RESULT_FILE}`,
+    format: "vitest",
+    resultFile: VITEST_RESULT_FILE,
+    notes: [
+      "Vitest has no flag for the measuring time. For a faster gate, give your benchmarks the " +
+        "options { time: 200, warmupTime: 50 }.",
+    ],
+  };
+}
+
+const PRINT_TASKS =
+  "console.log(JSON.stringify(bench.tasks.map(({ name, result }) => ({ name, ...result }))))";
+
+const IMPORT_OF_TINYBENCH = /\b(?:from |require\(|import\()["']tinybench["']/;
+
+function findTinybench(repository: Repository): FoundBenchmarks | undefined {
+  const { files, read } = repository;
+  if (!files.includes("package.json")) return undefined;
+  const found = files.filter((file) => {
+    if (!/\.[cm]?[jt]s$/.test(file)) return false;
+    const source = read(file);
+    return IMPORT_OF_TINYBENCH.test(source) && /\.run(?:Sync)?\(/.test(source);
+  });
+  const printing = found.find((file) => /JSON\.stringify\(/.test(read(file)));
+  const script = printing ?? found[0];
+  if (script === undefined) return undefined;
+  const notes = [];
+  if (printing === undefined) {
+    notes.push(
+      `${script} does not seem to print its results as JSON. Add this line after the run, and ` +
+        `merge it before the gate, because the base commit must print them too:\n  ${PRINT_TASKS}`,
+    );
+  }
+  if (!read(script).includes("RINGBENCH_FILTER")) {
+    notes.push(
+      `The gate is faster if ${script} adds only the tasks whose names match ` +
+        'new RegExp(process.env.RINGBENCH_FILTER ?? "").',
+    );
+  }
+  if (found.length > 1) {
+    const others = describeFiles(found.filter((file) => file !== script));
+    notes.push(`The gate runs one script. It leaves out the tinybench code in ${others}.`);
+  }
+  return {
+    description: `the tinybench script ${script}`,
+    toolchain: "node",
+    command: getScriptCommand(script, repository),
+    format: "tinybench",
+    notes,
+  };
+}
+
+/** Prefers the project's own way to start the file, which knows its loader and flags. */
+function getScriptCommand(file: string, { manifest }: Repository): string {
+  const name = Object.entries(manifest.scripts ?? {}).find(([, command]) => {
+    return String(command)
+      .split(/[\s"';]/)
+      .some((word) => path.posix.normalize(word) === file);
+  })?.[0];
+  if (name !== undefined) return `npm run --silent ${quoteShellArg(name)}`;
+  const hasTsx = (manifest.devDependencies?.tsx ?? manifest.dependencies?.tsx) !== undefined;
+  return `${hasTsx && file.endsWith("ts") ? "npx tsx" : "node"} ${quoteShellArg(`./${file}`)}`;
+}

@@ -1,0 +1,18 @@
+# Compares this checkout with its merge base with the default branch, and fails if it is
+# slower. Start it with `npm run gate`; further flags go to `ringbench gate ab`.
+set -e
+cd "$(dirname "$0")/.."
+
+# The build command, run in the root folder of each version. `true` does nothing.
+build={{build}}
+# The benchmark, run there up to 40 times per version. If it is one plain call of `go test`,
+# `cargo bench` or `vitest bench`, the gate appends a filter to repeat only undecided benchmarks.
+benchmark={{command}}
+
+# npm puts the programs of this package on the PATH, among them its Node. They are taken off again,
+# so that each version is built and measured with the project's own tools.
+PATH=$(printf '%s\n' "$PATH" | tr : '\n' | grep -v '/node_modules/\.bin$' | paste -s -d : -)
+bin=perf-gate/node_modules/.bin
+
+exec "$bin/node" "$bin/ringbench" gate ab --build "$build" --command "$benchmark" \
+  {{flags}} "$@"
