@@ -12,6 +12,15 @@ inputs:
   command:
     description: The benchmark to run, as arguments to `ringbench`. Paths are relative to the checkout.
     default: engines --engines lsm --benchmarks fillrandom,readrandom --records 100000
+  benchmark:
+    description: A shell command that runs a benchmark of your own, such as "go test -run '^$' -bench . ./...". Use it in place of `command`.
+    default: ""
+  format:
+    description: The format of the results of `benchmark`, such as "go" or "criterion". Detected automatically if empty.
+    default: ""
+  result-file:
+    description: The file to which `benchmark` writes its results, relative to the checkout. If empty, its standard output is read.
+    default: ""
   metrics:
     description: The metrics to check, such as "p99 < 5 ms, opsPerSec within 3 %". If empty, the default metrics are checked.
     default: ""
@@ -19,11 +28,17 @@ inputs:
     description: The maximum number of runs per version and round.
     default: "20"
   together:
-    description: If true, both versions run concurrently on one core, which compensates for noisy runners. If false, they alternate.
+    description: If true, both versions run concurrently on one core, which compensates for noisy runners. If false, and always with `benchmark`, they alternate.
     default: "true"
   fail-on:
     description: The verdict that fails the job. Use "regressed", or "insufficient" to also fail when the runs are inconclusive.
     default: regressed
+  bencher-json:
+    description: A file to which the results are written in the JSON format of Bencher.
+    default: ""
+  action-json:
+    description: A file to which the results are written in the JSON format of github-action-benchmark.
+    default: ""
 outputs:
   verdict:
     description: One of "regressed", "improved", "unchanged", "insufficient", or "new" if there is nothing to compare with.
@@ -52,12 +67,23 @@ runs:
         DEFAULT_BRANCH: ${{ github.event.repository.default_branch }}
         BUILD: ${{ inputs.build }}
         COMMAND: ${{ inputs.command }}
+        # An action cannot tell whether an input was given, so it compares `command` with its default.
+        DEFAULT_COMMAND: engines --engines lsm --benchmarks fillrandom,readrandom --records 100000
+        BENCHMARK: ${{ inputs.benchmark }}
+        FORMAT: ${{ inputs.format }}
+        RESULT_FILE: ${{ inputs.result-file }}
+        BENCHER_JSON: ${{ inputs.bencher-json }}
+        ACTION_JSON: ${{ inputs.action-json }}
         METRICS: ${{ inputs.metrics }}
         RUNS: ${{ inputs.runs }}
         TOGETHER: ${{ inputs.together }}
         FAIL_ON: ${{ inputs.fail-on }}
       run: |
         set -f
+        if [ -n "$BENCHMARK" ] && [ -n "$COMMAND" ] && [ "$COMMAND" != "$DEFAULT_COMMAND" ]; then
+          echo "::error::The inputs benchmark and command are both set. Keep benchmark for a shell command, or command for arguments to ringbench."
+          exit 64
+        fi
         if [ -z "$BASE" ]; then
           case "$GITHUB_EVENT_NAME $GITHUB_REF" in
             "push "*)
@@ -77,8 +103,19 @@ runs:
         # Without a base, the gate uses the merge base with the default branch.
         [ -z "${DEFAULT_BRANCH:-}" ] || git remote set-head origin "$DEFAULT_BRANCH" 2>/dev/null || true
         set -- --base "$BASE" --runs "$RUNS" --fail-on "$FAIL_ON" --junit gate.xml
-        [ "$TOGETHER" != true ] || set -- "$@" --together
         [ -z "$METRICS" ] || set -- "$@" --metrics "$METRICS"
         [ -z "$BUILD" ] || set -- "$@" --build "$BUILD"
+        [ -z "$FORMAT" ] || set -- "$@" --format "$FORMAT"
+        [ -z "$RESULT_FILE" ] || set -- "$@" --result-file "$RESULT_FILE"
+        [ -z "$BENCHER_JSON" ] || set -- "$@" --bencher-json "$BENCHER_JSON"
+        [ -z "$ACTION_JSON" ] || set -- "$@" --action-json "$ACTION_JSON"
+        if [ -n "$BENCHMARK" ]; then
+          set -- "$@" --command "$BENCHMARK"
+        else
+          [ "$TOGETHER" != true ] || set -- "$@" --together
+          set -- "$@" -- $COMMAND
+        fi
+        # The build and the benchmark inherit this environment, and may read variables of these names.
+        unset BASE BUILD COMMAND BENCHMARK FORMAT RESULT_FILE METRICS RUNS
         "$GITHUB_ACTION_PATH/node_modules/.bin/node" "$GITHUB_ACTION_PATH/bench/cli/main.ts" \
-          gate ab "$@" -- $COMMAND
+          gate ab "$@"

@@ -88,7 +88,7 @@ function createPullRequestEvent(target: string, outdated = target): Event {
 }
 
 /** Runs the action's steps in the current state of the checkout. */
-function runAction(event: Event, givenInputs: Readonly<Record<string, string>>) {
+function runAction(event: Event, givenInputs: Readonly<Record<string, string>>, actionDir = ROOT) {
   const { EVENT_NAME = "workflow_dispatch", REF = "refs/heads/main", SHA = "", payload } = event;
   const github = { event: { repository: { default_branch: "main" }, ...payload } };
   const defaults = Object.entries(action.inputs).map(([name, input]) => {
@@ -112,7 +112,7 @@ function runAction(event: Event, givenInputs: Readonly<Record<string, string>>) 
       env: {
         ...process.env,
         GITHUB_ACTIONS: "true",
-        GITHUB_ACTION_PATH: ROOT,
+        GITHUB_ACTION_PATH: actionDir,
         RUNNER_TEMP: tempDir,
         GITHUB_OUTPUT: output,
         GITHUB_STEP_SUMMARY: summary,
@@ -260,6 +260,37 @@ test("rejects the default branch in pull_request_target; a merge group uses its 
     status: 0,
     verdict: "verdict=unchanged",
     log: expect.stringContaining(`base is ${ahead}, the parent of the merge group`),
+  });
+});
+
+/** Runs the action with a Node that prints the arguments of the gate, and returns them. */
+function captureGateArgs(givenInputs: Readonly<Record<string, string>>): string[] {
+  const actionDir = path.join(tempDir, "stub");
+  const node = path.join(actionDir, "node_modules/.bin/node");
+  fs.mkdirSync(path.dirname(node), { recursive: true });
+  fs.writeFileSync(node, `#!/bin/sh\nprintf '%s\\0' "$@"`, { mode: 0o755 });
+  return runAction({}, givenInputs, actionDir).log.split("\0").slice(1, -1);
+}
+
+test("passes `benchmark` as one argument, with its files and without --together", () => {
+  const benchmark = "go test -run '^$' -bench \"$(echo .)\" *\necho `done`";
+  const files = { "result-file": "my out", "bencher-json": "b.json", "action-json": "a.json" };
+  const common = ["gate", "ab", "--base", "", "--runs", "20", "--fail-on", "regressed"];
+  expect(captureGateArgs({ benchmark, format: "go", ...files })).toEqual([
+    ...[...common, "--junit", "gate.xml", "--format", "go"],
+    ...Object.entries(files).flatMap(([name, file]) => [`--${name}`, file]),
+    ...["--command", benchmark],
+  ]);
+  expect(captureGateArgs({ command: "run a.yaml" })).toEqual([
+    ...[...common, "--junit", "gate.xml"],
+    ...["--together", "--", "run", "a.yaml"],
+  ]);
+});
+
+test("rejects `benchmark` together with `command`", () => {
+  expect(runAction({}, { benchmark: "true", command: COMMAND })).toMatchObject({
+    status: 64,
+    log: expect.stringContaining("::error::The inputs benchmark and command are both set"),
   });
 });
 
