@@ -1,7 +1,15 @@
-// Parses the output of db_bench: reports on standard output, and progress on standard error. The
-// `Native` types hold the values as db_bench printed them.
+// Follows the output of a running db_bench: reports on standard output, and progress on standard
+// error. The `Native` types hold the values as db_bench printed them.
 
-import type { Interval, Latency } from "../../reports/model/result.ts";
+import {
+  type NativeHistogram,
+  parseResultLine,
+  parseSetting,
+  type ResultLine,
+  readHistogramLine,
+  type Totals,
+} from "../../reports/external/db-bench-lines.ts";
+import type { Interval } from "../../reports/model/result.ts";
 import type { Progress } from "../measure/progress.ts";
 import { type NativePacing, readPacing } from "./pacing.ts";
 
@@ -25,24 +33,6 @@ export interface NativeReport {
   readonly pacing: NativePacing;
 }
 
-export interface NativeHistogram {
-  /** Operation of the histogram: read, write, seek, delete or op. */
-  readonly what: string;
-  count: number;
-  /** In microseconds, like `min` and `max`. */
-  average: number;
-  min: number;
-  max: number;
-  readonly buckets: NativeBucket[];
-}
-
-interface NativeBucket {
-  /** Range in microseconds, excluding `from` except in the first bucket, and including `to`. */
-  readonly from: number;
-  readonly to: number;
-  readonly count: number;
-}
-
 /** Statistics since the previous report, or since the store was opened. */
 interface NativeStats {
   /** Has a resolution of a hundredth of a GB. */
@@ -52,15 +42,10 @@ interface NativeStats {
   stallNs?: number;
 }
 
-const THROUGHPUT =
-  /^(\w+) +: +[\d.]+ micros\/op (\d+) ops\/sec ([\d.]+) seconds (\d+) operations;(.*)$/;
 /** db_bench prints this for a benchmark that it skips (`Benchmark::Run`). */
 const SKIPPED = /^\w+ +: skipped \((.*)\)$/;
-const MEGABYTES = /^ *([\d.]+) MB\/s/;
 /** Header lines that look like settings, but describe the machine or are reported elsewhere. */
 const NOT_SETTINGS: ReadonlySet<string> = new Set(["RocksDB", "Date", "CPU", "CPUCache"]);
-const SETTING = /^([A-Z][\w ]*): +(\S.*)$/;
-const BUCKET = /^[[(] *(\d+), *(\d+) \] +(\d+)(?: |$)/;
 const UNITS: Readonly<Record<string, number>> = {
   B: 1,
   KB: 2 ** 10,
@@ -103,10 +88,12 @@ export class DbBenchOutput {
   }
 
   parseLine(text: string): void {
-    const throughput = THROUGHPUT.exec(text);
-    if (throughput?.[1] === "waitforcompaction") {
+    const line = parseResultLine(text);
+    // A row needs the totals, so a line without them does not count.
+    const throughput = line?.totals === undefined ? null : parseReport(line, line.totals);
+    if (throughput?.name === "waitforcompaction") {
       if (this.#report === undefined) return;
-      this.#report.settlingSeconds = Number(throughput[3]);
+      this.#report.settlingSeconds = line!.totals!.seconds;
       this.#listener.onTimed?.("wait");
       return;
     }
@@ -115,11 +102,14 @@ export class DbBenchOutput {
     if (throughput !== null || skipped !== null || isBegin) this.end();
     if (isBegin) this.#listener.onBegin?.();
     if (throughput !== null) {
-      this.#report = parseReport(throughput);
+      this.#report = throughput;
       this.#listener.onTimed?.("benchmark");
     } else if (skipped !== null) this.#listener.onSkipped?.(skipped[1]!);
     else if (this.#report === undefined) this.#readHeader(text);
-    else if (!readPacing(this.#report.pacing, text) && !readHistogram(this.#report, text)) {
+    else if (
+      !readPacing(this.#report.pacing, text) &&
+      !readHistogramLine(this.#report.histograms, text)
+    ) {
       readStats(this.#report.stats, text);
       if (text.startsWith("Interval stall:")) this.end();
     }
@@ -136,9 +126,9 @@ export class DbBenchOutput {
     const warning = /^WARNING: (.*)$/.exec(text);
     if (warning !== null) this.warnings.push(warning[1]!.trim());
     else if (/^-{8}/.test(text)) this.#isPastSettings = true;
-    const setting = this.#isPastSettings || warning !== null ? null : SETTING.exec(text);
-    if (setting === null || NOT_SETTINGS.has(setting[1]!)) return;
-    this.settings.push(`${setting[1]}: ${setting[2]!.trim()}`);
+    const setting = this.#isPastSettings || warning !== null ? undefined : parseSetting(text);
+    if (setting === undefined || NOT_SETTINGS.has(setting.name)) return;
+    this.settings.push(`${setting.name}: ${setting.value}`);
   }
 }
 
@@ -148,56 +138,21 @@ export class DbBenchOutput {
  */
 const FINE_RATE_MIN = 10_000;
 
-function parseReport([, name, rate, time, count, rest]: RegExpExecArray): NativeReport {
-  const message = rest!.replace(MEGABYTES, "").trim();
-  const megabytes = MEGABYTES.exec(rest!);
-  const operations = Number(count);
-  const seconds = Number(rate) > FINE_RATE_MIN ? operations / Number(rate) : Number(time);
+function parseReport(line: ResultLine, totals: Totals): NativeReport {
+  const { operations } = totals;
+  const rate = line.opsPerSec ?? 0;
+  const seconds = rate > FINE_RATE_MIN ? operations / rate : totals.seconds;
   return {
-    name: name!,
+    name: line.name,
     seconds,
     operations,
-    bytes: megabytes === null ? undefined : Math.round(Number(megabytes[1]) * seconds * UNITS.MB!),
-    message: message.replace(/^\( *(.*?) *\)$/, "$1"),
-    found: parseFound(message),
+    bytes: line.bytesPerSec === undefined ? undefined : Math.round(line.bytesPerSec * seconds),
+    message: line.message,
+    found: line.found,
     histograms: [],
     stats: {},
     pacing: {},
   };
-}
-
-function parseFound(message: string): NativeReport["found"] {
-  const plain = /\((\d+) of (\d+) found\)/.exec(message);
-  // Mixgraph counts gets and seeks together, so the hits of gets are unknown.
-  return plain === null ? undefined : { hits: Number(plain[1]), reads: Number(plain[2]) };
-}
-
-/** Returns whether the line belongs to a histogram. */
-function readHistogram(report: NativeReport, text: string): boolean {
-  const begin = /^Microseconds per (\w+):/.exec(text);
-  if (begin !== null) {
-    report.histograms.push({ what: begin[1]!, count: 0, average: 0, min: 0, max: 0, buckets: [] });
-    return true;
-  }
-  const histogram = report.histograms.at(-1);
-  if (histogram === undefined) return false;
-  const bucket = BUCKET.exec(text);
-  if (bucket !== null) {
-    const [from, to, count] = bucket.slice(1).map(Number);
-    histogram.buckets.push({ from: from!, to: to!, count: count! });
-    return true;
-  }
-  const count = /^Count: (\d+) +Average: ([\d.]+)/.exec(text);
-  if (count !== null) {
-    histogram.count = Number(count[1]);
-    histogram.average = Number(count[2]);
-  }
-  const range = /^Min: (\d+) .*Max: (\d+)/.exec(text);
-  if (range !== null) {
-    histogram.min = Number(range[1]);
-    histogram.max = Number(range[2]);
-  }
-  return count !== null || range !== null;
 }
 
 function readStats(stats: NativeStats, text: string): void {
@@ -216,61 +171,6 @@ function readStats(stats: NativeStats, text: string): void {
 
 function parseBytes(number: string, unit: string): number {
   return Math.round(Number(number) * (UNITS[unit] ?? Number.NaN));
-}
-
-const NS_PER_US = 1000;
-
-/**
- * Summarises one or several histograms. Returns undefined if they are empty.
- *
- * db_bench measures integer microseconds and prints buckets, each 1.5 times as wide as the one
- * before. Percentiles are interpolated within their bucket as db_bench does
- * (HistogramStat::Percentile of RocksDB), so they equal those that it prints, and also give p95,
- * which it does not.
- */
-export function computeNativeLatency(histograms: readonly NativeHistogram[]): Latency | undefined {
-  const used = histograms.filter(({ count }) => count > 0);
-  if (used.length === 0) return undefined;
-  const count = used.reduce((sum, histogram) => sum + histogram.count, 0);
-  const buckets = mergeBuckets(used);
-  const min = Math.min(...used.map((histogram) => histogram.min));
-  const max = Math.max(...used.map((histogram) => histogram.max));
-  const at = (percentile: number) =>
-    NS_PER_US * Math.min(max, Math.max(min, interpolatePercentile(buckets, count, percentile)));
-  return {
-    mean:
-      (NS_PER_US * used.reduce((sum, histogram) => sum + histogram.average * histogram.count, 0)) /
-      count,
-    p50: at(50),
-    p95: at(95),
-    p99: at(99),
-    p999: at(99.9),
-    max: NS_PER_US * max,
-  };
-}
-
-/** Merges equal buckets of several histograms, in ascending order. */
-function mergeBuckets(histograms: readonly NativeHistogram[]): NativeBucket[] {
-  const merged = new Map<number, NativeBucket>();
-  for (const bucket of histograms.flatMap((histogram) => histogram.buckets)) {
-    const count = bucket.count + (merged.get(bucket.to)?.count ?? 0);
-    merged.set(bucket.to, { ...bucket, count });
-  }
-  return [...merged.values()].sort((a, b) => a.to - b.to);
-}
-
-function interpolatePercentile(
-  buckets: readonly NativeBucket[],
-  count: number,
-  percentile: number,
-): number {
-  const threshold = (count * percentile) / 100;
-  let below = 0;
-  for (const { from, to, count: inside } of buckets) {
-    if (below + inside >= threshold) return from + ((to - from) * (threshold - below)) / inside;
-    below += inside;
-  }
-  return buckets.at(-1)?.to ?? 0;
 }
 
 const PROGRESS_LINE =

@@ -1,10 +1,14 @@
 // Converts a db_bench report to a result row. "Native" refers to db_bench's own names and values.
 
 import type { Durability, EngineStats } from "../../engines/engine.ts";
+import {
+  computeNativeLatency,
+  type NativeHistogram,
+} from "../../reports/external/db-bench-lines.ts";
 import type { Interval, OperationResult, Row } from "../../reports/model/result.ts";
 import type { DbBenchmark } from "../../workloads/db-bench/benchmarks.ts";
 import { OPERATION_NAMES, OperationKind } from "../../workloads/workload.ts";
-import { computeNativeLatency, type NativeHistogram, type NativeReport } from "./output.ts";
+import type { NativeReport } from "./output.ts";
 import { NATIVE_KEY_BYTES } from "./plan.ts";
 
 export interface NativeRowInputs {

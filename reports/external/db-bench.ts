@@ -1,7 +1,182 @@
-import type { Reader } from "./reader.ts";
+// Reads the saved output of db_bench, of RocksDB or LevelDB. db-bench-lines.ts names the sources.
+//
+//  1. Each header starts a process. Its first line on standard output is `Keys:`.
+//  2. Each result line is a run. With --histogram, its histograms follow.
+//  3. `[W2]` and `[X5]` after a benchmark's name make RocksDB announce warm-ups and repeats
+//     (`Benchmark::Run`). Warm-ups are dropped, and repeats are runs of one benchmark.
+//  4. A name that occurs again otherwise is another benchmark, `readrandom #2`, because the store
+//     has changed in between.
+
+import {
+  computeNativeLatency,
+  type NativeHistogram,
+  parseResultLine,
+  parseSetting,
+  type ResultLine,
+  readHistogramLine,
+} from "./db-bench-lines.ts";
+import { createLineError, type ExternalResults, type ExternalRun, type Reader } from "./reader.ts";
+
+const CONDITIONS: ReadonlySet<string> = new Set(["Keys", "Values", "Entries", "Compression"]);
+const ANNOUNCEMENT = /^(Warming up benchmark by running|Running benchmark for) (\d+) times/;
+const FAILURE = /^(?:(?:open|put|del) error: |unknown benchmark ')/;
+/** A terminal's copy has the progress in front of the next line, without the carriage return. */
+const PROGRESS = /^(?:\.\.\. finished \d+ ops +)+/;
+/** Below this rate, truncation to an integer costs more than a thousandth. */
+const COARSE_RATE = 1000;
 
 export const DB_BENCH: Reader = {
   title: "db_bench",
-  recognizes: () => false,
-  read: () => ({ runs: [] }),
+  recognizes: (text) => /^(?:\w+ +: +[\d.]+ micros\/op|Keys: +\d+ bytes each)/m.test(text),
+  read: (text, source) => new DbBenchReader(text, source).read(),
 };
+
+interface Measurement {
+  readonly run: Omit<ExternalRun, "values">;
+  readonly line: ResultLine;
+  readonly histograms: NativeHistogram[];
+  readonly isWarmup: boolean;
+}
+
+class DbBenchReader {
+  readonly #lines: readonly string[];
+  readonly #source: string;
+  readonly #measurements: Measurement[] = [];
+  readonly #occurrences = new Map<string, number>();
+  #process = 0;
+  #conditions: string[] = [];
+  #cpu: string | undefined;
+  #warmupsLeft = 0;
+  #repeatsLeft = 0;
+  /** Whether the next result line repeats the previous one. */
+  #isRepeating = false;
+  /** The index of the line that announced a result which has not followed yet. */
+  #announcedAt: number | undefined;
+  /** The index of the first line of a histogram whose buckets have not all followed yet. */
+  #histogramAt: number | undefined;
+
+  constructor(text: string, source: string) {
+    this.#lines = text.split("\n").map((line) => line.replace(PROGRESS, ""));
+    this.#source = source;
+  }
+
+  read(): ExternalResults {
+    for (const [index, text] of this.#lines.entries()) this.#readLine(text, index);
+    this.#checkComplete();
+    const runs = this.#measurements.filter(({ isWarmup }) => !isWarmup).map(toRun);
+    return { runs, ...(this.#cpu === undefined ? {} : { machine: { cpu: this.#cpu } }) };
+  }
+
+  #readLine(text: string, index: number): void {
+    if (FAILURE.test(text)) this.#refuse(index, "db_bench failed");
+    const announcement = ANNOUNCEMENT.exec(text);
+    if (text.includes(" micros/op")) this.#readResult(text, index);
+    else if (announcement !== null) {
+      if (text.startsWith("Warming")) this.#warmupsLeft = Number(announcement[2]);
+      else this.#repeatsLeft = Number(announcement[2]);
+      this.#announcedAt = index;
+    } else if (text.startsWith("DB path:")) {
+      if (this.#occurrences.size > 0) this.#checkComplete();
+      this.#announcedAt = index;
+    } else if (!this.#readHistogram(text, index)) this.#readHeader(text, index);
+  }
+
+  #readHeader(text: string, index: number): void {
+    const setting = parseSetting(text);
+    if (setting?.name === "CPU") this.#cpu = setting.value;
+    if (setting?.name === "Keys" && setting.value.includes("bytes each")) {
+      this.#checkComplete();
+      if (this.#occurrences.size > 0) this.#process++;
+      this.#occurrences.clear();
+      this.#conditions = [];
+      this.#announcedAt = index;
+    }
+    if (setting !== undefined && CONDITIONS.has(setting.name) && this.#occurrences.size === 0) {
+      this.#conditions.push(`${setting.name}: ${setting.value}`);
+    }
+  }
+
+  #readResult(text: string, index: number): void {
+    this.#checkHistogram();
+    const line = parseResultLine(text);
+    const isCut = index === this.#lines.length - 1 && !/(?:;|MB\/s|\))$/.test(text.trimEnd());
+    if (line === undefined || isCut) this.#refuse(index, "the result is damaged or cut off");
+    if (!Object.values(computeRates(line)).every(Number.isFinite)) {
+      this.#refuse(index, "the benchmark was too short to be timed");
+    }
+    const isWarmup = this.#warmupsLeft > 0;
+    if (this.#isRepeating && line.name !== this.#measurements.at(-1)!.line.name) {
+      this.#refuse(index, "repeats of the previous benchmark are missing");
+    }
+    const isNew = !isWarmup && !this.#isRepeating;
+    const occurrence = (this.#occurrences.get(line.name) ?? 0) + (isNew ? 1 : 0);
+    this.#occurrences.set(line.name, occurrence);
+    if (isWarmup) this.#warmupsLeft--;
+    else if (this.#repeatsLeft > 0) this.#repeatsLeft--;
+    this.#isRepeating = !isWarmup && this.#repeatsLeft > 0;
+    if (!isWarmup && !this.#isRepeating) this.#announcedAt = undefined;
+    const { found } = line;
+    const run = {
+      name: occurrence > 1 ? `${line.name} #${occurrence}` : line.name,
+      ...(occurrence > 1 ? { filterName: line.name } : {}),
+      process: this.#process,
+      conditions: this.#conditions,
+      ...(found !== undefined && found.reads > 0 ? { foundReads: found.hits / found.reads } : {}),
+    };
+    this.#measurements.push({ run, line, histograms: [], isWarmup });
+  }
+
+  /** The statistics contain histograms too, so a histogram ends when its buckets are complete. */
+  #readHistogram(text: string, index: number): boolean {
+    const histograms = this.#measurements.at(-1)?.histograms;
+    if (histograms === undefined) return false;
+    if (/^Microseconds per \w+:/.test(text)) {
+      this.#checkHistogram();
+      this.#histogramAt = index;
+    }
+    if (this.#histogramAt === undefined || !readHistogramLine(histograms, text)) return false;
+    const { count, buckets, max } = histograms.at(-1)!;
+    const isEmpty = count === 0 && text.startsWith("Count:");
+    const last = buckets.at(-1);
+    // A maximum below the last bucket means that its line was damaged.
+    const isFull =
+      last !== undefined &&
+      max >= last.from &&
+      Number.isFinite(max) &&
+      buckets.reduce((sum, bucket) => sum + bucket.count, 0) === count;
+    if (isEmpty || isFull) this.#histogramAt = undefined;
+    return true;
+  }
+
+  #checkHistogram(): void {
+    if (this.#histogramAt === undefined) return;
+    this.#refuse(this.#histogramAt, "the histogram is damaged or cut off");
+  }
+
+  #checkComplete(): void {
+    this.#checkHistogram();
+    if (this.#announcedAt === undefined) return;
+    this.#refuse(this.#announcedAt, "a result is missing after this line");
+  }
+
+  #refuse(index: number, problem: string): never {
+    throw createLineError(this.#source, index, this.#lines[index]!, problem);
+  }
+}
+
+function toRun({ run, line, histograms }: Measurement): ExternalRun {
+  // The mean of the result line takes precedence, so that --histogram does not change its meaning.
+  return { ...run, values: { ...computeNativeLatency(histograms), ...computeRates(line) } };
+}
+
+function computeRates(line: ResultLine): Record<string, number> {
+  const { meanNs, opsPerSec = 0, totals, bytesPerSec } = line;
+  const isTotalFiner =
+    totals !== undefined && opsPerSec < Math.min(COARSE_RATE, 1000 * totals.seconds);
+  return {
+    // Without a printed rate, this is the rate of one thread.
+    opsPerSec: isTotalFiner ? totals.operations / totals.seconds : opsPerSec || 1e9 / meanNs,
+    mean: meanNs,
+    ...(bytesPerSec ? { bytesPerSec } : {}),
+  };
+}

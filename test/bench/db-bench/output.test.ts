@@ -1,10 +1,10 @@
 import { describe, expect, test } from "vitest";
 import {
-  computeNativeLatency,
   DbBenchOutput,
   DbBenchProgress,
   type NativeReport,
 } from "../../../bench/db-bench/output.ts";
+import { computeNativeLatency } from "../../../reports/external/db-bench-lines.ts";
 import { BLOCK } from "./fake-db-bench.ts";
 
 function parseOutput(text: string): { reports: NativeReport[]; warnings: readonly string[] } {

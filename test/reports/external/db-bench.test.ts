@@ -1,0 +1,104 @@
+// The samples are output of db_bench of RocksDB 7.8.3, with most of its progress lines removed.
+
+import { readFileSync } from "node:fs";
+import { expect, test } from "vitest";
+import { findAnyMetric } from "../../../reports/analysis/external-metrics.ts";
+import { readExternalOutput } from "../../../reports/external/formats.ts";
+import { fuzz } from "../../support/fuzz.ts";
+
+const sample = (suffix: string) =>
+  readFileSync(new URL(`./samples/db-bench${suffix}.txt`, import.meta.url), "utf8");
+const read = (text: string) => readExternalOutput(text, "out")!.runs;
+const PLAIN = sample("");
+const HISTOGRAM = sample("-histogram");
+const REPEATS = sample("-repeats");
+
+test("reads the rates, the keys found and the conditions", () => {
+  const runs = read(PLAIN);
+  expect(runs[2]).toEqual({
+    name: "readrandom",
+    process: 0,
+    values: { opsPerSec: 170_291, mean: 5869, bytesPerSec: 12 * 2 ** 20 },
+    foundReads: 12_787 / 20_000,
+    conditions: [
+      "Keys: 16 bytes each (+ 0 bytes user-defined timestamp)",
+      "Values: 100 bytes each (50 bytes after compression)",
+      "Entries: 20000",
+      "Compression: Snappy",
+    ],
+  });
+  // The line of the compaction says 7 ops/sec, which hides a change of a tenth.
+  expect(runs[3]!.values.opsPerSec).toBe(1 / 0.142);
+});
+
+test("numbers a benchmark that occurs again, and starts again at the next header", () => {
+  const reads = read(PLAIN + PLAIN).filter(({ name }) => name.startsWith("readrandom"));
+  expect(reads.map(({ name, process }) => [name, process])).toEqual([
+    ["readrandom", 0],
+    ["readrandom #2", 0],
+    ["readrandom", 1],
+    ["readrandom #2", 1],
+  ]);
+});
+
+test("keeps repeats as runs of one benchmark, without the warm-up", () => {
+  const reads = read(REPEATS).filter(({ name }) => name.startsWith("readrandom"));
+  expect(reads.map(({ name, values }) => [name, values.opsPerSec])).toEqual([
+    ["readrandom", 121_243],
+    ["readrandom", 119_658],
+    ["readrandom", 158_357],
+    ["readrandom #2", 153_324],
+  ]);
+});
+
+test("gives the percentiles that db_bench printed, whatever histograms the statistics have", () => {
+  const statistics = "Count: 5 Average: 1.0\nMin: 1  Median: 1  Max: 1\n[  0,  1 ]  5 100%\n";
+  const { p50, p99, p999, max } = read(HISTOGRAM + statistics)[0]!.values;
+  const printed = [p50, p99, p999, max].map((ns) => (ns! / 1000).toFixed(2));
+  expect(printed).toEqual(["8.68", "43.78", "3275.00", "11905.00"]);
+});
+
+test("reads the format of LevelDB between progress lines", () => {
+  const lines = [
+    "Keys:       16 bytes each",
+    "... finished 100 ops    \rfillseq      :       2.500 micros/op;   44.3 MB/s",
+    "Microseconds per op:",
+    "Count: 200  Average: 2.5000  StdDev: 0.50",
+    "Min: 2.0000  Median: 3.0000  Max: 3.5000",
+    "[       2,       3 )     100  50.000%  50.000% ##########",
+    "[       3,       4 )     100  50.000% 100.000% ##########",
+  ];
+  const [run] = read(lines.join("\n"));
+  expect(run!.values).toMatchObject({ opsPerSec: 400_000, mean: 2500, p50: 3000, max: 3500 });
+});
+
+test.each([
+  [PLAIN, "fillrandom", "a result is missing"],
+  [PLAIN, "56616 ops", "damaged or cut off"],
+  [PLAIN, ".3 MB/s\nDB path", "damaged or cut off"],
+  [HISTOGRAM, "(    9900,", "the histogram is damaged"],
+  [REPEATS, "readrandom [AVG 2", "a result is missing"],
+])("refuses output that is cut off, case %#", (text, end, problem) => {
+  const cut = text.slice(0, text.indexOf(end));
+  expect(() => read(cut)).toThrow(problem);
+  expect(() => read(cut)).toThrow(/^out, line \d+: /);
+});
+
+test("refuses a damaged result and a failure", () => {
+  expect(() => read(PLAIN.replace("56616", "566 log 16"))).toThrow("the result is damaged");
+  expect(() => read(`${PLAIN}put error: IO error\n`)).toThrow("db_bench failed: put error");
+});
+
+test("returns finite values of known metrics, or refuses, for any input", () => {
+  fuzz({
+    samples: [HISTOGRAM, REPEATS].map((text) => Buffer.from(text)),
+    rejectionCodes: ["REPORT_EXTERNAL"],
+    accepts(input) {
+      const { runs } = readExternalOutput(Buffer.from(input).toString(), "out", "db_bench")!;
+      for (const [name, value] of runs.flatMap(({ values }) => Object.entries(values))) {
+        if (!findAnyMetric(name) || !Number.isFinite(value)) throw new Error(`${name}: ${value}`);
+      }
+      return true;
+    },
+  });
+});
