@@ -4,9 +4,12 @@ import { findAnyMetric } from "../../../reports/analysis/external-metrics.ts";
 import { GO } from "../../../reports/external/go.ts";
 import { fuzz } from "../../support/fuzz.ts";
 
-// Both samples are the output of Go 1.26, for benchmarks that log, print and skip.
-const PACKAGES = readFileSync(new URL("./samples/go-packages.txt", import.meta.url), "utf8");
-const VERBOSE = readFileSync(new URL("./samples/go-verbose.txt", import.meta.url), "utf8");
+// Both samples are the output of Go 1.26, for benchmarks that log, print and skip. Their tabs are
+// escaped, since no file of this repository contains one.
+const readSample = (name: string) =>
+  readFileSync(new URL(`./samples/go-${name}.txt`, import.meta.url), "utf8").replace(/\\t/g, "\t");
+const PACKAGES = readSample("packages");
+const VERBOSE = readSample("verbose");
 const HEADER = "goos: linux\ngoarch: amd64\npkg: p\ncpu: X\n";
 const LINE = "BenchmarkA-2 \t 10\t 5 ns/op\n";
 
