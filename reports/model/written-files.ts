@@ -4,8 +4,15 @@ import { z } from "zod";
 
 const pathsSchema = z.array(z.string()).readonly();
 
-/** The report of `engines --suite faults` has only these files. */
-const pagePathsSchema = z.object({ html: z.string(), results: pathsSchema });
+/** The page and the medians of other tools' output. Without a result, `html` is this page too. */
+const externalPathsSchema = z.object({ externalHtml: z.string(), externalCsv: z.string() });
+
+/** The report of `engines --suite faults`, or of other tools alone, has only these files. */
+const pagePathsSchema = z.object({
+  html: z.string(),
+  results: pathsSchema,
+  ...externalPathsSchema.partial().shape,
+});
 
 const allPathsSchema = pagePathsSchema.extend({
   rowsCsv: z.string(),
@@ -29,4 +36,5 @@ export const chartPathsSchema = z.object({
 /** Each path begins with the output directory. */
 export type ReportPaths = z.infer<typeof allPathsSchema>;
 export type ReportDocument = z.infer<typeof reportPathsSchema>;
+export type ExternalPaths = z.infer<typeof externalPathsSchema>;
 export type ChartPaths = z.infer<typeof chartPathsSchema>;

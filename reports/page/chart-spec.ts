@@ -135,6 +135,8 @@ export interface BarChart {
   readonly y: ChartUnit;
   /** Title of the value axis. */
   readonly axis: string;
+  /** What a bar stands for, as the heading in the chart's table. The default is `Store`. */
+  readonly subject?: string;
   readonly bars: readonly Bar[];
 }
 

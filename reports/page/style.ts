@@ -217,6 +217,11 @@ table.works tbody th[colspan] { color: var(--muted); }
   table.figures td, table.figures th, table.figures th.n { min-width: 0; padding: 5px; }
   table.figures .mark { display: table; margin-left: 17px; }
 }
+.external { overflow-wrap: anywhere; }
+.external table { width: 100%; overflow-wrap: normal; }
+.external table.quorums tbody th { min-width: 12em; overflow-wrap: anywhere; }
+.external th > small { padding-left: 0; }
+.external .chart:only-child { grid-column: 1 / -1; }
 #method > .scroll > .settings { width: auto; min-width: 300px; }
 `;
 

@@ -33,11 +33,11 @@ export function fillTable(live: LiveChart): void {
   container.replaceChildren(createTable(buildRows(spec, shown)));
 }
 
-function buildBarRows({ bars, y }: BarChart): TableRows {
+function buildBarRows({ bars, y, subject = "Store" }: BarChart): TableRows {
   const format = (value: number | undefined) =>
     value === undefined ? "–" : formatChartValue(value, y);
   const isPredicted = bars.some((bar) => bar.predicted !== undefined);
-  const head = ["Store", "Median", "Lowest", "Highest", "Runs"];
+  const head = [subject, "Median", "Lowest", "Highest", "Runs"];
   const lines = bars.map((bar) => {
     const cells = [format(bar.value), format(bar.low), format(bar.high), String(bar.runs)];
     return [formatBarLabel(bar), ...cells, ...(isPredicted ? [format(bar.predicted)] : [])];

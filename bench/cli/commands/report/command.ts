@@ -1,10 +1,12 @@
 // `ringbench report DIR...`: rebuilds reports from results, or compares several in one report.
+// It also reports the output of other benchmark tools (external.ts).
 
 import fs from "node:fs";
 import path from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { Command } from "commander";
 import { saveDerivedFile, saveFile } from "../../../../engines/storage/save-file.ts";
+import { FORMATS } from "../../../../reports/external/formats.ts";
 import type { HistogramPaths } from "../../../../reports/files/write.ts";
 import { resultJsonSchema, writeReport } from "../../../../reports/index.ts";
 import { type FaultResult, parseDocument } from "../../../../reports/model/fault-result.ts";
@@ -14,15 +16,17 @@ import { FAULTS_FILE, saveFaults } from "../../../methods/engines/fault-report.t
 import { WorkThread } from "../../../run/worker/work-thread.ts";
 import { checkFolder, resolveResultFile } from "../../../system/folders.ts";
 import { readInput } from "../../../system/input-file.ts";
-import { type Exit, UsageError } from "../../../system/usage.ts";
+import { type Exit, parseChoice, UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
 import { computeClaimsExitCode, formatClaimsTable } from "../../terminal/claims-text.ts";
+import { chooseExternalPaths, summarizeIfExternal, writeExternalReport } from "./external.ts";
 import type { HistogramsTask } from "./histograms-thread.ts";
 
 const EXAMPLE = `
 Examples:
   $ ringbench report results/2026-01-31T12-00-00Z
   $ ringbench report before/ after/ --out comparison/
+  $ ringbench report ycsb.txt db_bench.txt --out others/
   $ ringbench report --schema > result.schema.json`;
 
 /**
@@ -33,6 +37,7 @@ const THREAD_THRESHOLD_CHARS = 10e6;
 
 interface ReportFlags {
   readonly out?: string;
+  readonly format?: string;
   readonly claims?: string;
   readonly json?: true;
   readonly schema?: true;
@@ -40,8 +45,12 @@ interface ReportFlags {
 
 export function createReportCommand(context: CliContext, done: (exit: Exit) => void): Command {
   return new Command("report")
-    .argument("[dir...]", "result folders, or their JSON files")
+    .argument("[dir...]", "result folders, their JSON files, or the output of other tools")
     .option("--out <dir>", "folder for the report (default for a single result: its folder)")
+    .option(
+      "--format <name>",
+      `format of other tools' output: ${FORMATS.join(", ")} (default: by content)`,
+    )
     .option("--claims <file>", "evaluate the claims in this experiment file against the result")
     .option("--json", "print the file paths as one JSON document")
     .option("--schema", "print the JSON Schema of result.json, and exit")
@@ -58,31 +67,81 @@ export function createReportCommand(context: CliContext, done: (exit: Exit) => v
         throw new UsageError("comparing several results requires --out DIR");
       }
       checkFolder("--out", flags.out);
-      const files = dirs.map(resolveDocumentFile);
-      const sourceTexts = files.map((file) => readInput(file));
-      const { claims } = flags;
-      const parsed = sourceTexts.map((text, i) => parseDocument(text, files[i]!));
-      const documents = await (claims === undefined
-        ? withCurrentMethod(parsed)
-        : withClaims(parsed, claims));
-      const texts =
-        claims === undefined ? sourceTexts : documents.map((item) => `${JSON.stringify(item)}\n`);
-      if (flags.out !== undefined) warnIfReplacing(context, flags.out, documents, texts[0]!);
-      const out = flags.out ?? path.dirname(files[0]!);
-      const labels = dirs.map((dir) => path.basename(path.resolve(dir)));
-      const paths = await writeDocuments(out, documents, texts, labels, (file, text) => {
-        // Never overwrite the source result: it may be the only copy, and may have been reformatted
-        // by hand.
-        const isSource = files.length === 1 && path.resolve(file) === path.resolve(files[0]!);
-        if (!isSource) saveFile(file, text);
-      });
-      for (const result of documents) {
-        if (claims === undefined || result.kind === "faults") continue;
-        if (!flags.json) context.out(`${formatClaimsTable(result).join("\n")}\n`);
-        done(computeClaimsExitCode(result));
-      }
-      context.out(flags.json ? `${JSON.stringify(paths)}\n` : `${paths.html}\n`);
+      await reportInputs(context, done, dirs, flags);
     });
+}
+
+interface ReportInput {
+  /** The argument, which may be the folder of `file`. */
+  readonly given: string;
+  readonly file: string;
+  readonly text: string;
+}
+
+async function reportInputs(
+  context: CliContext,
+  done: (exit: Exit) => void,
+  dirs: readonly string[],
+  flags: ReportFlags,
+): Promise<void> {
+  const format =
+    flags.format === undefined ? undefined : parseChoice("format", flags.format, FORMATS);
+  const files = dirs.map(resolveDocumentFile);
+  const inputs = files.map((file, i) => ({ given: dirs[i]!, file, text: readInput(file) }));
+  // A folder always holds a result of ringbench.
+  const found = inputs.map(({ given, file, text }) =>
+    given === file ? summarizeIfExternal(text, file, format) : undefined,
+  );
+  const summaries = found.filter((summary) => summary !== undefined);
+  const own = inputs.filter((_, i) => found[i] === undefined);
+  if (own.length === 0 && flags.claims !== undefined) {
+    const { source, tool } = summaries[0]!;
+    throw new UsageError(
+      `--claims requires a result of ringbench, but ${source} is output of ${tool}; ` +
+        "remove --claims, or add a result",
+    );
+  }
+  const external = summaries.length > 0 ? chooseExternalPaths(flags.out, files) : undefined;
+  const paths =
+    own.length > 0
+      ? await reportResults(context, done, own, flags)
+      : { html: external!.externalHtml, results: [] };
+  if (external !== undefined) writeExternalReport(external, summaries);
+  const pages = new Set([paths.html, external?.externalHtml ?? paths.html]);
+  const text = flags.json ? JSON.stringify({ ...paths, ...external }) : [...pages].join("\n");
+  context.out(`${text}\n`);
+}
+
+async function reportResults(
+  context: CliContext,
+  done: (exit: Exit) => void,
+  inputs: readonly ReportInput[],
+  flags: ReportFlags,
+): Promise<ReportDocument> {
+  const { claims } = flags;
+  const files = inputs.map(({ file }) => file);
+  const sourceTexts = inputs.map(({ text }) => text);
+  const parsed = sourceTexts.map((text, i) => parseDocument(text, files[i]!));
+  const documents = await (claims === undefined
+    ? withCurrentMethod(parsed)
+    : withClaims(parsed, claims));
+  const texts =
+    claims === undefined ? sourceTexts : documents.map((item) => `${JSON.stringify(item)}\n`);
+  if (flags.out !== undefined) warnIfReplacing(context, flags.out, documents, texts[0]!);
+  const out = flags.out ?? path.dirname(files[0]!);
+  const labels = inputs.map(({ given }) => path.basename(path.resolve(given)));
+  const paths = await writeDocuments(out, documents, texts, labels, (file, text) => {
+    // Never overwrite the source result: it may be the only copy, and may have been reformatted
+    // by hand.
+    const isSource = files.length === 1 && path.resolve(file) === path.resolve(files[0]!);
+    if (!isSource) saveFile(file, text);
+  });
+  for (const result of documents) {
+    if (claims === undefined || result.kind === "faults") continue;
+    if (!flags.json) context.out(`${formatClaimsTable(result).join("\n")}\n`);
+    done(computeClaimsExitCode(result));
+  }
+  return paths;
 }
 
 /**

@@ -1,0 +1,66 @@
+// The part of `ringbench report` for the output of other benchmark tools. That output gets a page
+// and a CSV file of its own, so it never enters a ranking and never replaces a result's report.
+
+import fs from "node:fs";
+import path from "node:path";
+import { saveDerivedFile } from "../../../../engines/storage/save-file.ts";
+import { type Format, readExternalOutput } from "../../../../reports/external/formats.ts";
+import { type OutputSummary, summarizeOutput } from "../../../../reports/external/summary.ts";
+import { formatExternalCsv } from "../../../../reports/files/external-csv.ts";
+import type { ExternalPaths } from "../../../../reports/model/written-files.ts";
+import { renderExternalPage } from "../../../../reports/page/external-page.ts";
+import { checkFolder } from "../../../system/folders.ts";
+import { UsageError } from "../../../system/usage.ts";
+
+/**
+ * Returns undefined if the text is to be read as a result of ringbench. That includes a damaged
+ * result, whose own error is more useful than that of a reader.
+ */
+export function summarizeIfExternal(
+  text: string,
+  file: string,
+  format: Format | undefined,
+): OutputSummary | undefined {
+  if (text.trimStart().startsWith("{") && /"schemaVersion"\s*:/.test(text)) return undefined;
+  const output = readExternalOutput(text, file, format);
+  return output && summarizeOutput(output, file);
+}
+
+/**
+ * Without `--out`, the files are named after the only input, because its folder may hold the output
+ * of other runs. Throws UsageError if one of them cannot be written, or is an input.
+ */
+export function chooseExternalPaths(
+  out: string | undefined,
+  inputs: readonly string[],
+): ExternalPaths {
+  const stem = out === undefined ? `${inputs[0]}.report` : path.join(out, "external");
+  if (out === undefined) {
+    if (!fs.lstatSync(inputs[0]!).isFile()) {
+      throw new UsageError(`${inputs[0]} is not a regular file, so its report requires --out DIR`);
+    }
+    checkFolder("the default of --out,", path.dirname(stem));
+  }
+  const paths = { externalHtml: `${stem}.html`, externalCsv: `${stem}.csv` };
+  for (const file of Object.values(paths)) {
+    if (!inputs.some((input) => isSameFile(input, file))) continue;
+    throw new UsageError(`the report would replace its input ${file}; choose another --out`);
+  }
+  return paths;
+}
+
+function isSameFile(first: string, second: string): boolean {
+  const [a, b] = [first, second].map((file) => {
+    return fs.statSync(file, { bigint: true, throwIfNoEntry: false });
+  });
+  return a !== undefined && a.dev === b?.dev && a.ino === b.ino;
+}
+
+export function writeExternalReport(
+  { externalHtml, externalCsv }: ExternalPaths,
+  summaries: readonly OutputSummary[],
+): void {
+  fs.mkdirSync(path.dirname(externalHtml), { recursive: true });
+  saveDerivedFile(externalHtml, renderExternalPage(summaries));
+  saveDerivedFile(externalCsv, formatExternalCsv(summaries));
+}
