@@ -45,7 +45,7 @@ const NAMED = [TIME, ALLOCATIONS, ALLOCATED_BYTES, BYTES_PER_SEC];
  */
 const CUSTOM_NAME = /^(lower|higher|custom)\.(\S+)$/;
 
-/** Returns the name of a custom metric. Spaces would split it in `--metrics`, so they become `-`. */
+/** Names a custom metric. Spaces would split it in `--metrics`, so they become `-`. */
 export function nameCustomMetric(label: string, better: Metric["better"]): string {
   return `${better ?? "custom"}.${label.trim().replace(/\s+/g, "-")}`;
 }

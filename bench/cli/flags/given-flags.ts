@@ -6,7 +6,16 @@ import { type FileSpec, toCurrentSpelling, toFileValue } from "../../spec/fields
 import { getFullCommandName } from "../program.ts";
 
 /** Flags that control where output goes, rather than what is measured. */
-const OUTPUT_FLAGS = ["out", "json", "save", "summary", "junit", "dry-run"];
+const OUTPUT_FLAGS = [
+  "out",
+  "json",
+  "save",
+  "summary",
+  "junit",
+  "bencher-json",
+  "action-json",
+  "dry-run",
+];
 /** The output flags, plus the flags that control where the benchmark's data is stored. */
 export const OUTPUT_AND_DATA_FLAGS: readonly string[] = [...OUTPUT_FLAGS, "dir", "keep"];
 
@@ -45,7 +54,11 @@ export function collectFlagsToSave(command: Command): FileSpec {
   const outputs = getFullCommandName(command).startsWith("ycsb")
     ? OUTPUT_FLAGS
     : OUTPUT_AND_DATA_FLAGS;
-  const kept = [...listGivenFlags(command), ...positionals].flatMap(([name, values]) => {
+  // A flag keeps its dashes if an argument has the same name, as `command` has in `gate ab`.
+  const flags = listGivenFlags(command).map(([name, values]): GivenFlags[number] => {
+    return [positionals.some(([argument]) => argument === name) ? `--${name}` : name, values];
+  });
+  const kept = [...flags, ...positionals].flatMap(([name, values]) => {
     if (values.length === 0 || outputs.includes(name)) return [];
     const option = command.options.find((each) => each.name() === name);
     return [[name, toFileValue(values, isRepeatable(option))]];

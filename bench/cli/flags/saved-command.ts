@@ -89,11 +89,13 @@ export class SavedCommand {
   /** Converts the saved flags and arguments to command-line arguments. */
   toArgs({ options, registeredArguments }: Command): string[] {
     const findOption = (name: string) => {
-      return options.find((each) => each.name() === name || each.attributeName() === name);
+      return options.find((each) => [each.name(), each.attributeName(), each.long].includes(name));
     };
     const fileFlags: GivenFlags = this.#given.map(([name, values]) => {
       const option = findOption(name);
-      return option === undefined ? [name, values] : toCanonicalFlag(option, values);
+      return option === undefined || name === option.long
+        ? [name, values]
+        : toCanonicalFlag(option, values);
     });
     const positionals: string[] = [];
     const flags = Object.entries({

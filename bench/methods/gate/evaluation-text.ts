@@ -134,7 +134,8 @@ function formatHeadline(evaluation: ReportedEvaluation): string {
     return `unchanged: ${count}${bound}${rest}`;
   }
   const names = matching.map((metric) => [metric.name, describeOutcome(metric)].join(" ").trim());
-  return `${verdict}: ${formatFirstNames(names, unpaired ? HEADLINE_NAMES_MAX : names.length)}${rest}`;
+  const list = formatFirstNames(names, unpaired ? HEADLINE_NAMES_MAX : names.length);
+  return `${verdict}: ${list}${rest}`;
 }
 
 function describeOutcome(metric: MetricVerdict): string {

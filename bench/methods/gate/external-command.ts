@@ -55,6 +55,7 @@ export function createExternalMeasurer(options: MeasurerOptions): MeasurePair {
       options.format ?? firstOutputs.get(side)?.format,
     );
     if (output === undefined) return undefined;
+    if (firstOutputs.size === 0) warnOfRepeats(output, options.warn);
     if (!firstOutputs.has(side)) firstOutputs.set(side, output);
     checkComplete(side, firstOutputs.get(side)!, output, wanted);
     return toExternalRunSet(output, { title: side, startedAt: "" });
@@ -75,6 +76,18 @@ export function createExternalMeasurer(options: MeasurerOptions): MeasurePair {
       return measurePair();
     }
   };
+}
+
+/** Different benchmarks under one name would hide each other's changes. */
+function warnOfRepeats({ runs }: ExternalOutput, warn: (line: string) => void): void {
+  const repeated = [...Map.groupBy(runs, ({ name }) => name)].filter(([, all]) => all.length > 1);
+  if (repeated.length === 0) return;
+  const names = formatFirstNames(
+    repeated.map(([name]) => name),
+    3,
+  );
+  const advice = "if these are different benchmarks, give them different names";
+  warn(`one run reports ${names} several times, and only the median counts; ${advice}`);
 }
 
 /** Returns undefined if no benchmark can be omitted. */

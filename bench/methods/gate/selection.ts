@@ -351,7 +351,8 @@ function describeUnknown({ text }: MetricRequest, set: RunSet): string {
   const [reason = "the result has no runs"] = set.leftOut;
   if (set.metrics.length === 0) return `no usable run for "${text}": ${reason}`;
   const metrics = formatMetricNames(set.metrics.map(({ metricName }) => metricName));
-  return `no metric matches "${text}"; available: ${metrics} for ${formatFirstNames(listSubjects(set))}`;
+  const subjects = formatFirstNames(listSubjects(set));
+  return `no metric matches "${text}"; available: ${metrics} for ${subjects}`;
 }
 
 /** Lists, for a message, the stored metrics that users can name. */

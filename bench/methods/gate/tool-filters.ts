@@ -94,8 +94,15 @@ function escapePattern(text: string): string {
   return text.replace(/[\\.+*?()|[\]{}^$]/g, "\\$&");
 }
 
+/** Criterion cuts a name after 100 bytes, or before the character there (src/report.rs). */
+const SHORTENED_NAME_BYTES_MIN = 97;
+
 function createPattern(names: readonly string[]): string {
-  return `^(?:${names.map(escapePattern).join("|")})$`;
+  const patterns = names.map((name) => {
+    const mayBeShortened = Buffer.byteLength(name) >= SHORTENED_NAME_BYTES_MIN;
+    return `${escapePattern(name)}${mayBeShortened ? ".*" : ""}`;
+  });
+  return `^(?:${patterns.join("|")})$`;
 }
 
 /**

@@ -44,7 +44,7 @@ import {
   parseExternalCommand,
   withEstimate,
 } from "./ab-external.ts";
-import { checkBisectBase, isErrorOfCommit, judgeCommit } from "./bisect.ts";
+import { checkBisectBase, evaluateCommit, isErrorOfCommit } from "./bisect.ts";
 import {
   addGateOutputFlags,
   addGateRuleFlags,
@@ -190,9 +190,9 @@ async function compareVersions(
   const evaluation = { ...found, notes: [note, ...notes, ...found.notes, ...unresolved] };
   const exit = reportGateEvaluation(context, evaluation, flags, { base: baseVersion });
   if (!flags.bisect) return exit;
-  const judgement = judgeCommit(evaluation, flags.metrics !== undefined);
-  context.warn(`bisect: this commit is ${judgement.reason}`);
-  return judgement.exit;
+  const outcome = evaluateCommit(evaluation, flags.metrics !== undefined);
+  context.warn(`bisect: this commit is ${outcome.reason}`);
+  return outcome.exit;
 }
 
 interface Setup extends Pick<AbFlags, "build" | "together">, Pick<CliContext, "clock" | "warn"> {
@@ -256,9 +256,7 @@ async function prepareExternal(command: ExternalCommand, setup: Setup): Promise<
   const measure = createExternalMeasurer({ ...setup, ...command, versions });
   const isUnequal = !parent.isSameDevice && !versions.base.worktree !== !versions.head.worktree;
   const notes = isUnequal
-    ? [
-        `one version ran on another file system, in ${parent.dir}, which may affect its files' speed`,
-      ]
+    ? [`one version ran in ${parent.dir}, whose file system may have another speed`]
     : [];
   return { measure: withEstimate(measure, setup.maxRuns, setup), decidesEach: true, notes };
 }
@@ -355,6 +353,6 @@ function formatInterimResult({ runs, evaluation }: InterimAnalysis): string {
   });
   return (
     `after ${runs} runs per version: ` +
-    `${changes.length === 0 ? "all metrics are new" : formatFirstNames(changes, evaluation.unpaired ? 3 : undefined)}`
+    (formatFirstNames(changes, evaluation.unpaired ? 3 : undefined) || "all metrics are new")
   );
 }

@@ -20,7 +20,7 @@ export function checkBisectBase(base = ""): void {
  *
  * @param hasSelection whether the user named the metrics, so that other benchmarks do not matter
  */
-export function judgeCommit(
+export function evaluateCommit(
   evaluation: GateEvaluation,
   hasSelection: boolean,
 ): { readonly exit: Exit; readonly reason: string } {

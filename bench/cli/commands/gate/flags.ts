@@ -107,8 +107,8 @@ export interface FormatFlags {
 }
 
 export function addFormatFlag(command: Command): Command {
-  const description = `format of another tool's output: ${FORMATS.join(", ")} (default: recognised)`;
-  return command.option("--format <name>", description);
+  const description = `format of another tool's output: ${FORMATS.join(", ")}`;
+  return command.option("--format <name>", `${description} (default: recognised)`);
 }
 
 export function parseFormat({ format }: FormatFlags): Format | undefined {

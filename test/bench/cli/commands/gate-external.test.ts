@@ -1,0 +1,304 @@
+// Tests the gate on the output of another tool. A shell script named `go` stands in for that tool:
+// it prints the lines of the file `results.txt` in its version, with a little noise in the times.
+
+import { execFileSync } from "node:child_process";
+import fs from "node:fs";
+import os from "node:os";
+import path from "node:path";
+import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
+import { cli } from "../run-cli.ts";
+
+const FAKE_GO = `#!/bin/sh
+echo "$PWD|$*|$CRITERION_HOME|$CARGO_TARGET_DIR" >> "$CALLS"
+pattern=.
+while [ $# -gt 0 ]; do [ "$1" != -bench ] || pattern=$2; shift; done
+[ "$pattern" = . ] || [ -z "$BROKEN_FILTER" ] || exit 2
+PATTERN=$pattern awk -v call="$(wc -l < "$CALLS")" '$1 ~ ENVIRON["PATTERN"] {
+  print $1, 1000, $2 + call * 7 % 11 / 10, "ns/op", $3 + 0, "allocs/op"
+}' results.txt
+`;
+const COMMAND = "go test -bench .";
+const BASE = "BenchmarkGet 100 0\nBenchmarkPut 200 3\n";
+
+let dir = "";
+let originalCwd = "";
+
+const git = (...args: string[]) => {
+  const identity = ["-c", "user.name=a", "-c", "user.email=a@localhost"];
+  return execFileSync("git", [...identity, ...args], { encoding: "utf8" }).trim();
+};
+const readCalls = () => {
+  const lines = fs.readFileSync(path.join(dir, "calls"), "utf8").trim().split("\n");
+  return lines.map((line) => line.split("|"));
+};
+
+function gate(head: string, ...flags: string[]) {
+  fs.writeFileSync("results.txt", head);
+  const command = flags.includes("--command") ? [] : ["--command", COMMAND];
+  return cli("gate", "ab", "--base", "main", ...command, ...flags);
+}
+
+beforeEach(() => {
+  originalCwd = process.cwd();
+  dir = fs.realpathSync(fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-external-")));
+  for (const name of ["bin", "repository"]) fs.mkdirSync(path.join(dir, name));
+  fs.writeFileSync(path.join(dir, "bin/go"), FAKE_GO, { mode: 0o755 });
+  vi.stubEnv("PATH", `${dir}/bin:${process.env.PATH}`);
+  vi.stubEnv("CALLS", path.join(dir, "calls"));
+  process.chdir(path.join(dir, "repository"));
+  git("init", "--quiet", "--initial-branch", "main");
+  fs.writeFileSync("results.txt", BASE);
+  git("add", ".");
+  git("commit", "--quiet", "-m", "base");
+});
+
+afterEach(() => {
+  process.chdir(originalCwd);
+  vi.unstubAllEnvs();
+  fs.rmSync(dir, { recursive: true, force: true });
+});
+
+describe("gate ab --command", () => {
+  test("passes equal versions after five pairs, which alternate, and leaves nothing", async () => {
+    const { exit, out, err } = await gate(BASE);
+    expect([exit, out.trim().split("\n").at(-1)]).toEqual([
+      0,
+      expect.stringMatching(/^unchanged: 4/),
+    ]);
+    expect(err).toMatch(/2 benchmarks; expected duration: /);
+    const sides = readCalls().map(([cwd]) => (cwd === process.cwd() ? "h" : "b"));
+    expect(sides.join("")).toBe("bhhbbhhbbh");
+    expect([git("status", "--porcelain"), git("worktree", "list").split("\n").length]).toEqual([
+      "",
+      1,
+    ]);
+  });
+
+  test("names a slowdown, and runs only that benchmark after the fifth pair", async () => {
+    const { exit, out } = await gate("BenchmarkGet 100 0\nBenchmarkPut 260 3\n");
+    expect(exit).toBe(1);
+    expect(out.split("\n")[1]).toMatch(/^BenchmarkPut time .* regressed$/);
+    expect(out).toContain("confirmed in a second round");
+    const args = readCalls().map(([, given]) => given);
+    expect(new Set(args.slice(0, 10))).toEqual(new Set(["test -bench ."]));
+    expect(new Set(args.slice(10))).toEqual(new Set(["test -bench . -bench ^BenchmarkPut$"]));
+  });
+
+  test("runs all benchmarks if the filter fails", async () => {
+    vi.stubEnv("BROKEN_FILTER", "1");
+    const { exit, err } = await gate("BenchmarkGet 100 0\nBenchmarkPut 260 3\n");
+    expect([exit, err.match(/running all benchmarks/g)?.length]).toEqual([1, 1]);
+  });
+
+  test("compares allocations by value, including zero", async () => {
+    const { exit, out } = await gate("BenchmarkGet 100 1\nBenchmarkPut 200 0\n", "--json");
+    expect(exit).toBe(1);
+    expect(JSON.parse(out).metrics).toMatchObject([
+      { name: "BenchmarkGet time", verdict: "unchanged" },
+      { name: "BenchmarkGet allocations", base: 0, head: 1, byValue: true, verdict: "regressed" },
+      { name: "BenchmarkPut time", verdict: "unchanged" },
+      { name: "BenchmarkPut allocations", base: 3, head: 0, verdict: "improved" },
+    ]);
+  });
+
+  test("lists added and removed benchmarks, and applies a limit to an added one", async () => {
+    const head = "BenchmarkGet 100 0\nBenchmarkScan 900 0\n";
+    const { exit, out } = await gate(head);
+    expect(exit).toBe(0);
+    expect(out).toContain("added in head, so not compared: BenchmarkScan\n");
+    expect(out).toContain("removed in head, so not compared: BenchmarkPut\n");
+    const limited = await gate(head, "--metrics", "time < 500 ns");
+    expect([limited.exit, limited.out]).toEqual([
+      1,
+      expect.stringContaining("regressed: BenchmarkScan"),
+    ]);
+    const renamed = await gate("BenchmarkOther 100 0\n");
+    expect([renamed.exit, renamed.err]).toEqual([2, expect.stringContaining("GATE_INCOMPARABLE")]);
+  });
+
+  test("gates all of 200 benchmarks, and leads the summary with the change", async () => {
+    const suite = Array.from({ length: 200 }, (_, i) => `Benchmark${i}<b>_ 100 0\n`).join("");
+    fs.writeFileSync("results.txt", suite);
+    git("commit", "--quiet", "-am", "more");
+    const [summary, junit] = [path.join(dir, "summary.md"), path.join(dir, "junit.xml")];
+    const head = suite.replace("Benchmark150<b>_ 100", "Benchmark150<b>_ 130");
+    const { exit, out } = await gate(head, "--summary", summary, "--junit", junit);
+    expect([exit, out]).toEqual([1, expect.stringContaining("399 unchanged metrics")]);
+    const lines = fs.readFileSync(summary, "utf8").split("\n");
+    expect(lines[0]).toContain("regressed: Benchmark150&lt;b&gt;\\_ time +");
+    expect(lines.slice(4, 6)).toEqual([expect.stringContaining("Benchmark150"), ""]);
+    expect(lines.join("") + fs.readFileSync(junit, "utf8")).not.toContain("<b>");
+  });
+
+  test("shares no state between runs or versions", async () => {
+    vi.stubEnv("CARGO_TARGET_DIR", "/shared-target");
+    await gate(BASE);
+    const calls = readCalls();
+    expect(new Set(calls.map((call) => call[2])).size).toBe(calls.length);
+    const [[baseDir, , , baseTarget], [, , , headTarget]] = calls as [string[], string[]];
+    expect([baseTarget, headTarget]).toEqual([`${baseDir}/target`, "/shared-target"]);
+    expect(baseDir).not.toContain(process.cwd());
+  });
+
+  test("never reads an old result file, and puts it back", async () => {
+    const old = "BenchmarkOld 1 5 ns/op\n";
+    fs.writeFileSync("out.txt", old);
+    const appended = await gate(
+      BASE,
+      "--command",
+      `${COMMAND} >> out.txt`,
+      "--result-file",
+      "out.txt",
+    );
+    expect([appended.exit, appended.out]).toEqual([0, expect.not.stringContaining("Old")]);
+    const { exit, err } = await gate(BASE, "--base", ".", "--result-file", "out.txt");
+    expect([exit, err]).toEqual([70, expect.stringContaining("did not write out.txt")]);
+    expect(fs.readFileSync("out.txt", "utf8")).toBe(old);
+    expect(git("status", "--porcelain")).toBe("?? out.txt");
+  });
+
+  test("can be saved and run again", async () => {
+    const file = path.join(dir, "gate.yaml");
+    await gate(BASE, "--command", `${COMMAND} | sed 's/Get/A, b/; s/, b/,c/'`, "--save", file);
+    const { exit, out } = await cli("run", file);
+    expect([exit, out]).toEqual([0, expect.stringContaining("BenchmarkA,c time")]);
+  });
+
+  test("exports the values of head", async () => {
+    const [bencher, action] = [path.join(dir, "bencher.json"), path.join(dir, "action.json")];
+    await gate("BenchmarkGet 500 0\n", "--bencher-json", bencher, "--action-json", action);
+    expect(JSON.parse(fs.readFileSync(bencher, "utf8")).BenchmarkGet.latency.value).toBeCloseTo(
+      500,
+      -1,
+    );
+    expect(JSON.parse(fs.readFileSync(action, "utf8"))[0].value).toBeCloseTo(500, -1);
+  });
+
+  test.each([
+    [`${COMMAND}; echo broken >&2; exit 3`, [], /exited with code 3: .*broken/],
+    ["echo nothing here", [], /no benchmark in a known format.*nothing here/],
+    ["echo waiting; trap '' TERM; sleep 600", ["--timeout", "2s"], /did not end within 2.*waiting/],
+    ["printf 'BenchmarkA 10 5 ns/op\\nBenchmarkB 10 5'", [], /line 2/],
+    [`${COMMAND}; echo "BenchmarkN$$ 1 5 ns/op"`, [], /only some runs of head report BenchmarkN/],
+  ])("reports the command `%s` as an error", async (command, flags, message) => {
+    const { exit, out, err } = await gate(BASE, "--command", command, ...flags);
+    expect([exit, out, err.trim().split("\n").at(-1)]).toEqual([
+      70,
+      "",
+      expect.stringMatching(message),
+    ]);
+  });
+
+  test("ends a background process of the command", async () => {
+    const { exit } = await gate(BASE, "--command", `sleep 600 & ${COMMAND}`, "--timeout", "60s");
+    expect(exit).toBe(0);
+  });
+
+  test.each([
+    [["--command", COMMAND, "--together"], "--together is not supported"],
+    [["--command", "go", "test"], "put all of --command in quotes"],
+    [["--command", " "], "--command is empty"],
+    [["--command", COMMAND, "--format", "jmh"], "unknown format"],
+    [["--result-file", "a"], "no effect without --command"],
+  ])("refuses %j", async (flags, message) => {
+    const { exit, err } = await cli("gate", "ab", ...flags);
+    expect([exit, err]).toEqual([64, expect.stringContaining(message)]);
+  });
+});
+
+describe("gate ab --bisect", () => {
+  const inHead = (command: string) => `[ ! -d .git ] || ${command}`;
+  const noisy =
+    'echo "BenchmarkGet 1 $((100 + $(echo >> "$CALLS"; wc -l < "$CALLS") * 7 % 11 * 6)) ns/op"';
+
+  test.each([
+    ["an equal commit", BASE, [], 0],
+    ["a slower one", BASE.replace("100", "150"), [], 1],
+    ["one that does not build", BASE, ["--build", inHead("exit 1")], 125],
+    ["one whose benchmark fails", BASE, ["--command", `${inHead("exit 1")}; ${COMMAND}`], 125],
+    ["one without a benchmark of base", "BenchmarkGet 100 0\n", [], 125],
+    ["one that is too noisy", BASE, ["--command", noisy, "--runs", "6"], 125],
+    ["a base that does not build", BASE, ["--build", "[ -d .git ]"], 128],
+    ["a base that moves", BASE, ["--base", "HEAD~1"], 128],
+    ["an unknown flag", BASE, ["--rusn"], 128],
+  ])("exits for %s", async (_, head, flags, expected) => {
+    expect((await gate(head, "--bisect", ...flags)).exit).toBe(expected);
+  });
+});
+
+describe("saved output", () => {
+  /** Writes the output of `processes` processes, each of which repeats its benchmark. */
+  function save(name: string, timeNs: number, processes: number, repeats = 1, allocations = 0) {
+    const outputs = Array.from({ length: processes }, (_, process) => {
+      const lines = Array.from({ length: repeats }, (_, repeat) => {
+        const time = timeNs + process / 10 + repeat / 100;
+        return `BenchmarkGet-8 100 ${time} ns/op ${allocations} allocs/op ${1e4 / time} hits/s\n`;
+      });
+      return `goos: linux\npkg: example.com/kv\n${lines.join("")}PASS\n`;
+    });
+    fs.writeFileSync(name, outputs.join(""));
+    return name;
+  }
+
+  test("counts a process as one run, however often it repeats", async () => {
+    const repeated = await cli("gate", "compare", save("a", 100, 1, 20), save("b", 150, 1, 20));
+    expect([repeated.exit, repeated.out]).toEqual([
+      2,
+      expect.stringContaining("one process is one run"),
+    ]);
+    const separate = await cli("gate", "compare", save("a", 100, 10), save("b", 150, 10));
+    expect([separate.exit, separate.out]).toEqual([
+      1,
+      expect.stringMatching(/higher.hits\/s .* regressed/),
+    ]);
+  });
+
+  test("gives the same verdicts through a baseline", async () => {
+    fs.writeFileSync("baseline.json", (await cli("gate", "baseline", save("a", 100, 10))).out);
+    const listVerdicts = async (base: string) => {
+      const { out } = await cli("gate", "compare", base, save("b", 100, 10, 1, 1), "--json");
+      const { metrics } = JSON.parse(out) as { metrics: { name: string; verdict: string }[] };
+      return metrics.map(({ name, verdict }) => `${name} ${verdict}`);
+    };
+    expect(await listVerdicts("a")).toContain(
+      "example.com/kv BenchmarkGet-8 allocations regressed",
+    );
+    expect(await listVerdicts("baseline.json")).toEqual(await listVerdicts("a"));
+  });
+
+  test.each([
+    ["BenchmarkGet", 1],
+    ["BenchmarkGet time within 60 %", 0],
+    ["allocs/op = 0", 0],
+    ["higher.hits/s > 80", 1],
+    ["BenchmarkG", 64],
+  ])("selects %s", async (metrics, expected) => {
+    const files = [save("a", 100, 10), save("b", 150, 10)];
+    expect((await cli("gate", "compare", ...files, "--metrics", metrics)).exit).toBe(expected);
+  });
+
+  test("is never compared with a result of ringbench", async () => {
+    const baseline = JSON.parse((await cli("gate", "baseline", save("a", 100, 10))).out);
+    fs.writeFileSync("ours.json", JSON.stringify({ ...baseline, configuration: {} }));
+    const { exit, err } = await cli("gate", "compare", "ours.json", "a", "--allow-different");
+    expect([exit, err]).toEqual([2, expect.stringContaining("measure both with one tool")]);
+  });
+
+  test.each([
+    ["time", 150, 0],
+    ["allocations", 100, 1],
+  ])("has a history, in which a change of %s is found", async (metric, timeNs, allocations) => {
+    for (let commit = 0; commit < 16; commit++) {
+      const jitter = (commit * 7) % 5;
+      const file =
+        commit < 10 ? save("a", 100 + jitter, 1) : save("a", timeNs + jitter, 1, 1, allocations);
+      fs.utimesSync(file, commit, commit);
+      await cli("gate", "history", "--db", "runs.db", "--add", file, "--commit", `c${commit}`);
+    }
+    const { exit, out } = await cli("gate", "history", "--db", "runs.db");
+    expect([exit, out]).toEqual([
+      1,
+      expect.stringContaining(`BenchmarkGet-8 ${metric}: regressed`),
+    ]);
+  });
+});
