@@ -92,8 +92,8 @@ function findTinybench(repository: Repository): FoundBenchmarks | undefined {
   const notes = [];
   if (printing === undefined) {
     notes.push(
-      `${script} does not seem to print its results as JSON. Add this line after the run, and ` +
-        `merge it before the gate, because the base commit must print them too:\n  ${PRINT_TASKS}`,
+      `${script} does not seem to print its results as JSON. Add this line after the run. ` +
+        `Until the base commit has it too, use \`npm run gate -- --base .\`.\n  ${PRINT_TASKS}`,
     );
   }
   if (!read(script).includes("RINGBENCH_FILTER")) {

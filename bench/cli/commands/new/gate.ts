@@ -30,6 +30,13 @@ const GO_MODULE_FILE: StarterFile = {
   content: `// This file keeps node_modules out of the enclosing module.\nmodule ${GATE_DIR}\n`,
 };
 
+const BENCHMARK_STEP = [
+  "|",
+  "# The change that adds the gate is compared with itself: its base may lack the benchmark.",
+  `git cat-file -e HEAD^:${GATE_DIR}/gate.sh 2>/dev/null || set -- --base HEAD`,
+  'npm run gate -- "$@"',
+].join("\n          ");
+
 export interface GateStarterFlags {
   readonly engine?: string;
   readonly build?: string;
@@ -46,6 +53,8 @@ interface GatePlan {
   readonly files: readonly StarterFile[];
   /** The toolchains that the workflow sets up. */
   readonly toolchains: readonly Toolchain[];
+  /** The value of `run` in the last step of the workflow. */
+  readonly run: string;
   /** The page of docs/guides that the README refers to. */
   readonly guide: string;
   readonly notes: readonly string[];
@@ -74,7 +83,7 @@ export function createGateStarter(dir: string, flags: GateStarterFlags, tarball:
     {
       path: WORKFLOW,
       about: "runs the gate for each pull request on GitHub",
-      content: renderStarterTemplate("gate-workflow.yml", { setup }),
+      content: renderStarterTemplate("gate-workflow.yml", { setup, run: plan.run }),
     },
   ];
   return {
@@ -134,7 +143,7 @@ function planGate(repository: Repository, flags: GateStarterFlags, type: ModuleT
     `Found ${found.description}. The gate runs:\n  ${found.command}`,
     ...found.notes,
     ...others.map(({ description, command }) => {
-      return `Also found ${description}, which the gate does not run. The command is:\n  ${command}`;
+      return `Also found ${description}, which the gate leaves out. To run them:\n  ${command}`;
     }),
   ];
   const build = flags.build ?? found.build;
@@ -160,7 +169,14 @@ function planBenchmarkGate(repository: Repository, options: BenchmarkGateOptions
     command: quoteEditable(command),
     flags: flags.map(quoteShellArg).join(" "),
   });
-  return { script, files: [], toolchains, guide: "gate-any-benchmark.md", notes };
+  return {
+    script,
+    files: [],
+    toolchains,
+    run: BENCHMARK_STEP,
+    guide: "gate-any-benchmark.md",
+    notes,
+  };
 }
 
 /** Quotes a command for the shell. Double quotes keep one that has single quotes readable. */
@@ -186,6 +202,7 @@ function planStoreGate(
     }),
     files: hasCustomEngine ? [] : [createAdapterFile(type)],
     toolchains: [],
+    run: "npm run gate",
     guide: "gate.md",
     notes: hasCustomEngine
       ? []

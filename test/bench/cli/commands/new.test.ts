@@ -196,7 +196,7 @@ describe("new gate for a project's own benchmark", () => {
     const [searchPath, ...args] = printed.split("\0").slice(0, -1);
     const flag = (name: string) => (args.includes(name) ? args[args.indexOf(name) + 1] : undefined);
     const { steps } = parse(read(dir, ".github/workflows/perf-gate.yml")).jobs.gate;
-    return { dir, out, searchPath, args, flag, setup: steps.slice(1, -2) };
+    return { dir, out, searchPath, args, flag, setup: steps.slice(1, -2), run: steps.at(-1).run };
   }
 
   const GO_BENCHMARK = "package a\n\nfunc BenchmarkGet(b *testing.B) {}\n";
@@ -215,6 +215,16 @@ describe("new gate for a project's own benchmark", () => {
     expect(read(dir, "perf-gate/go.mod")).toMatch(/^module perf-gate$/m);
     const outside = listFiles(dir).filter((file) => !/^(perf-gate|\.git)/.test(file));
     expect(outside).toEqual(Object.keys(GO));
+  });
+
+  test("the workflow compares only the change that adds the gate with itself", async () => {
+    const { dir, run } = await generate(GO);
+    const commit = "git -c user.name=a -c user.email=a@localhost commit -q --allow-empty -m a";
+    const step = `(cd perf-gate; npm() { echo "$@"; }\n${run})`;
+    const script = ["rm -r .git; git init -q", commit, "git add .", commit, step, commit, step];
+    expect(execFileSync("sh", ["-ec", script.join("\n")], { cwd: dir, encoding: "utf8" })).toBe(
+      "run gate -- --base HEAD\nrun gate --\n",
+    );
   });
 
   const CRITERION = "criterion::criterion_main!(all);";

@@ -13,5 +13,5 @@ jobs:
       # {{setup}}
       - run: npm ci
         working-directory: perf-gate
-      - run: npm run gate
+      - run: { { run } }
         working-directory: perf-gate
