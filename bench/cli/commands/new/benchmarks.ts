@@ -34,7 +34,7 @@ function findGo({ files, read }: Repository): FoundBenchmarks | undefined {
     description: `Go benchmarks in ${describeFiles(found)}`,
     toolchain: "go",
     build: "go test -run '^$' ./...",
-    command: "go test -run '^$' -bench . -benchmem -benchtime 200ms ./...",
+    command: "go test -run '^$' -bench . -benchmem -benchtime 150ms ./...",
     format: "go",
     notes: [],
   };

@@ -31,7 +31,7 @@ export function findCriterionBenchmarks(repository: Repository): FoundBenchmarks
   if (isOld) {
     notes.push(
       "Criterion 0.3 accepts only whole seconds, so each benchmark takes 2 s per run. With a " +
-        `later version, shorten the times in ${GATE_DIR}/gate.sh to 0.1 and 0.2.`,
+        `later version, shorten the times in ${GATE_DIR}/gate.sh to 0.05 and 0.2.`,
     );
   }
   if (isMember(workspace ?? "", GATE_DIR)) {
@@ -40,7 +40,7 @@ export function findCriterionBenchmarks(repository: Repository): FoundBenchmarks
         "folder to `exclude` in the [workspace] table of Cargo.toml.",
     );
   }
-  const times = isOld ? "1 --measurement-time 1" : "0.1 --measurement-time 0.2";
+  const times = isOld ? "1 --measurement-time 1" : "0.05 --measurement-time 0.2";
   const names = [...new Set(targets.map(({ name }) => name))];
   return {
     description: `the Criterion target${names.length === 1 ? "" : "s"} ${names.join(", ")}`,

@@ -31,7 +31,6 @@ const GO_MODULE_FILE: StarterFile = {
 };
 
 const BENCHMARK_STEP = [
-  "|",
   "# The change that adds the gate is compared with itself: its base may lack the benchmark.",
   `git cat-file -e HEAD^:${GATE_DIR}/gate.sh 2>/dev/null || set -- --base HEAD`,
   'npm run gate -- "$@"',
@@ -53,7 +52,7 @@ interface GatePlan {
   readonly files: readonly StarterFile[];
   /** The toolchains that the workflow sets up. */
   readonly toolchains: readonly Toolchain[];
-  /** The value of `run` in the last step of the workflow. */
+  /** The commands of the last step of the workflow. */
   readonly run: string;
   /** The page of docs/guides that the README refers to. */
   readonly guide: string;

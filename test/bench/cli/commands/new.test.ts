@@ -207,7 +207,7 @@ describe("new gate for a project's own benchmark", () => {
     expect(out).toContain("Found Go benchmarks in kv/a_test.go.");
     expect(args).toEqual([
       ...["gate", "ab", "--build", "go test -run '^$' ./..."],
-      ...["--command", "go test -run '^$' -bench . -benchmem -benchtime 200ms ./..."],
+      ...["--command", "go test -run '^$' -bench . -benchmem -benchtime 150ms ./..."],
       ...["--format", "go", "--fail-on", "regressed", "--runs", "6"],
     ]);
     expect(searchPath).toBe("/my tools:/usr/bin:/bin");
@@ -244,7 +244,7 @@ describe("new gate for a project's own benchmark", () => {
     expect(out).toContain("Found the Criterion targets a, b.");
     expect(flag("--build")).toBe("cargo bench --bench a --bench b --no-run");
     expect(flag("--command")).toBe(
-      "cargo bench --bench a --bench b -- --warm-up-time 0.1 --measurement-time 0.2 " +
+      "cargo bench --bench a --bench b -- --warm-up-time 0.05 --measurement-time 0.2 " +
         "--sample-size 10 --nresamples 2000 --noplot",
     );
     expect(setup).toEqual([{ run: expect.stringContaining("rustup toolchain install") }]);

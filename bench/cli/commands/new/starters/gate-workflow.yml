@@ -13,5 +13,6 @@ jobs:
       # {{setup}}
       - run: npm ci
         working-directory: perf-gate
-      - run: { { run } }
+      - run: |
+          {{run}}
         working-directory: perf-gate
