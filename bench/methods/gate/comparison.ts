@@ -213,6 +213,31 @@ export function computeRegression({ base }: Pick<MetricPair, "base">, ratio: num
   return (better === "lower" ? ratio : 1 / ratio) - 1;
 }
 
+/** A metric needs no more runs once slowdowns of this multiple of `minChange` are ruled out. */
+const RESOLUTION_FACTOR = 2;
+
+/** Whether the interval rules out a slowdown of `RESOLUTION_FACTOR` times the minimum change. */
+export function rulesOutSlowdown(metric: MetricVerdict, rules: GateRules): boolean {
+  // An unchanged metric without an interval is 0 in every run of head.
+  if (metric.interval === undefined) return metric.verdict === "unchanged";
+  const worst = Math.max(...metric.interval.map((end) => computeRegression(metric, end)));
+  return worst < RESOLUTION_FACTOR * getMinChange(metric, rules);
+}
+
+/** Lists the metrics that count as unchanged, although a slowdown that matters remains possible. */
+export function listUnresolved({
+  metrics,
+  rules,
+}: {
+  readonly metrics: readonly MetricVerdict[];
+  readonly rules: GateRules;
+}): MetricVerdict[] {
+  return metrics.filter((metric) => {
+    const isTested = !(metric.isLimitOnly || metric.isByValue);
+    return metric.verdict === "unchanged" && isTested && !rulesOutSlowdown(metric, rules);
+  });
+}
+
 type MetricStatistics = Omit<MetricVerdict, "verdict">;
 type MetricOutcome = Pick<MetricVerdict, "verdict"> & Partial<MetricVerdict>;
 

@@ -15,7 +15,7 @@ import {
   escapeMarkdownLine,
   toSingleLine,
 } from "../../../reports/text/plain-text.ts";
-import { computeRegression, type MetricVerdict } from "./comparison.ts";
+import { computeRegression, listUnresolved, type MetricVerdict } from "./comparison.ts";
 import type { GateEvaluation } from "./evaluation.ts";
 import { formatGateValue } from "./run-set.ts";
 
@@ -117,8 +117,10 @@ function formatHeadline(evaluation: ReportedEvaluation): string {
   const metrics = sortByImportance(evaluation);
   const matching = metrics.filter((metric) => metric.verdict === verdict);
   const inconclusive = metrics.filter((metric) => metric.verdict === "insufficient").length;
+  const unresolved = listNoisyNames(evaluation).length;
   const rest = [
     inconclusive === 0 || verdict === "insufficient" ? "" : `; ${inconclusive} inconclusive`,
+    unresolved === 0 ? "" : `; ${unresolved} too noisy to be sure`,
     ...Object.entries(unpaired ?? {}).map(([change, { length }]) =>
       length === 0 ? "" : `; ${formatCountWithNoun(length, "benchmark")} ${change}`,
     ),
@@ -138,6 +140,11 @@ function formatHeadline(evaluation: ReportedEvaluation): string {
   return `${verdict}: ${list}${rest}`;
 }
 
+/** Names the metrics of another tool whose interval stayed wide, which a long table would hide. */
+function listNoisyNames(evaluation: GateEvaluation): string[] {
+  return evaluation.unpaired ? listUnresolved(evaluation).map(({ name }) => name) : [];
+}
+
 function describeOutcome(metric: MetricVerdict): string {
   const { verdict, violation, head, medians, ratio } = metric;
   const format = (value: number | undefined) => formatGateValue(head.unit, value);
@@ -148,6 +155,10 @@ function describeOutcome(metric: MetricVerdict): string {
   return ratio === undefined ? `from ${medians.map(format).join(" to ")}` : formatChange(metric);
 }
 
+const TOO_NOISY =
+  "no change was found, but a slowdown of twice the minimum change is not ruled out; add runs, " +
+  "or use a quieter machine";
+
 /**
  * Lists the reasons and advice for the metrics that have any, followed by the differences and
  * notes.
@@ -156,6 +167,7 @@ function listRemarks(evaluation: ReportedEvaluation): string[] {
   const { metrics, differences, notes, rules, hasNoBase } = evaluation;
   const reasons = Object.groupBy(metrics, formatReason);
   delete reasons[""];
+  const noisy = formatFirstNames(listNoisyNames(evaluation));
   const confidence = `${Number((100 * (1 - rules.alpha)).toFixed(3))} % confidence interval`;
   const threshold = `changes below ${Number((100 * rules.minChange).toFixed(3))} % are ignored`;
   const change = "The change is the median over all pairs of runs";
@@ -164,6 +176,7 @@ function listRemarks(evaluation: ReportedEvaluation): string[] {
     ...Object.entries(reasons).map(
       ([reason, matching]) => `${formatFirstNames(matching!.map(({ name }) => name))}: ${reason}`,
     ),
+    ...(noisy === "" ? [] : [`${noisy}: ${TOO_NOISY}`]),
     ...Object.entries(evaluation.unpaired ?? {}).flatMap(([change, names]) =>
       names.length === 0 ? [] : `${change} in head, so not compared: ${names.join(", ")}`,
     ),

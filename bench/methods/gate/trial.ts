@@ -31,10 +31,10 @@
 import { spawnSync } from "node:child_process";
 import fs from "node:fs";
 import {
-  computeRegression,
   type GateRules,
   getMinChange,
   type MetricVerdict,
+  rulesOutSlowdown,
 } from "./comparison.ts";
 import {
   combineVerdicts,
@@ -56,8 +56,6 @@ const INTERIM_ANALYSES = [
   { runs: 0.8, error: 0.25 },
   { runs: 1, error: 0.5 },
 ];
-/** A round ends early once slowdowns of this multiple of `minChange` are ruled out. */
-const EARLY_STOP_FACTOR = 2;
 /** The fewest pairs that give an interval at the confidence of the first analysis, by default. */
 export const DECISIVE_RUNS_MIN = 5;
 
@@ -280,22 +278,6 @@ function decide(
   if (!isSmall || !rulesOutSlowdown(metric, rules)) return undefined;
   const { reason: _, runsNeeded: __, ...rest } = metric;
   return verdict === "unchanged" ? metric : { ...rest, verdict: "unchanged" };
-}
-
-/** Whether the interval rules out a slowdown of `EARLY_STOP_FACTOR` times the minimum change. */
-function rulesOutSlowdown(metric: MetricVerdict, rules: GateRules): boolean {
-  // An unchanged metric without an interval is 0 in every run of head.
-  if (metric.interval === undefined) return metric.verdict === "unchanged";
-  const worst = Math.max(...metric.interval.map((end) => computeRegression(metric, end)));
-  return worst < EARLY_STOP_FACTOR * getMinChange(metric, rules);
-}
-
-/** Lists the metrics that count as unchanged, although a slowdown that matters remains possible. */
-export function listUnresolved({ metrics, rules }: GateEvaluation): MetricVerdict[] {
-  return metrics.filter((metric) => {
-    const isTested = !(metric.isLimitOnly || metric.isByValue);
-    return metric.verdict === "unchanged" && isTested && !rulesOutSlowdown(metric, rules);
-  });
 }
 
 function needsConfirmation({ verdict, violation, head }: MetricVerdict): boolean {

@@ -1,14 +1,9 @@
 // The part of `gate ab` that measures the benchmark of another tool, which `--command` names.
 
 import type { Command } from "commander";
-import { formatFirstNames, formatRoughly } from "../../../../reports/text/format.ts";
-import type { GateEvaluation } from "../../../methods/gate/evaluation.ts";
+import { formatRoughly } from "../../../../reports/text/format.ts";
 import type { ExternalCommand } from "../../../methods/gate/external-command.ts";
-import {
-  DECISIVE_RUNS_MIN,
-  listUnresolved,
-  type MeasurePair,
-} from "../../../methods/gate/trial.ts";
+import { DECISIVE_RUNS_MIN, type MeasurePair } from "../../../methods/gate/trial.ts";
 import { parseDuration } from "../../../spec/numbers.ts";
 import { UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
@@ -90,12 +85,4 @@ export function withEstimate(
     }
     return pair;
   };
-}
-
-/** Names the metrics whose interval stayed wide, since a long table would hide them. */
-export function describeUnresolved(evaluation: GateEvaluation): string[] {
-  const names = listUnresolved(evaluation).map(({ name }) => name);
-  if (names.length === 0) return [];
-  const problem = "too noisy to rule out a slowdown of twice the minimum change";
-  return [`${problem}: ${formatFirstNames(names)}; raise --runs, or use a quieter machine`];
 }

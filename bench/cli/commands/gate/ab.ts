@@ -39,7 +39,6 @@ import { Interrupt } from "../../terminal/interrupt.ts";
 import { ProgressDisplay } from "../../terminal/progress-display.ts";
 import {
   addExternalFlags,
-  describeUnresolved,
   type ExternalFlags,
   parseExternalCommand,
   withEstimate,
@@ -186,8 +185,7 @@ async function compareVersions(
     context.warn("interrupted: no verdict");
     return Exit.interrupted;
   }
-  const unresolved = "args" in benchmark ? [] : describeUnresolved(found);
-  const evaluation = { ...found, notes: [note, ...notes, ...found.notes, ...unresolved] };
+  const evaluation = { ...found, notes: [note, ...notes, ...found.notes] };
   const exit = reportGateEvaluation(context, evaluation, flags, { base: baseVersion });
   if (!flags.bisect) return exit;
   const outcome = evaluateCommit(evaluation, flags.metrics !== undefined);

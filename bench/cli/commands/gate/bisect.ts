@@ -1,9 +1,9 @@
 // `gate ab --bisect`: the exit codes that `git bisect run` expects (git-bisect(1), "Bisect run").
 // It reads every code from 1 to 127, except 125, as a bad commit, so an error must not use those.
 
+import { listUnresolved } from "../../../methods/gate/comparison.ts";
 import type { GateEvaluation } from "../../../methods/gate/evaluation.ts";
 import { GateError } from "../../../methods/gate/gate-error.ts";
-import { listUnresolved } from "../../../methods/gate/trial.ts";
 import { Exit, UsageError } from "../../../system/usage.ts";
 
 /** Throws UsageError unless base stays the same while git checks out other commits. */

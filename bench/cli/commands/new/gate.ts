@@ -32,7 +32,9 @@ const GO_MODULE_FILE: StarterFile = {
 
 const BENCHMARK_STEP = [
   "# The change that adds the gate is compared with itself: its base may lack the benchmark.",
-  `git cat-file -e HEAD^:${GATE_DIR}/gate.sh 2>/dev/null || set -- --base HEAD`,
+  `if git cat-file -e HEAD^ && ! git cat-file -e HEAD^:${GATE_DIR}/gate.sh; then`,
+  '  echo "This change adds the gate, so it is compared with itself."; set -- --base HEAD',
+  "fi 2>/dev/null",
   'npm run gate -- "$@"',
 ].join("\n          ");
 

@@ -223,7 +223,8 @@ describe("new gate for a project's own benchmark", () => {
     const step = `(cd perf-gate; npm() { echo "$@"; }\n${run})`;
     const script = ["rm -r .git; git init -q", commit, "git add .", commit, step, commit, step];
     expect(execFileSync("sh", ["-ec", script.join("\n")], { cwd: dir, encoding: "utf8" })).toBe(
-      "run gate -- --base HEAD\nrun gate --\n",
+      "This change adds the gate, so it is compared with itself.\n" +
+        "run gate -- --base HEAD\nrun gate --\n",
     );
   });
 

@@ -3,13 +3,10 @@
 // vitest run test/bench/methods/gate/suite-trial.test.ts`.
 
 import { describe, expect, test } from "vitest";
-import { DEFAULT_RULES } from "../../../../bench/methods/gate/comparison.ts";
+import { DEFAULT_RULES, listUnresolved } from "../../../../bench/methods/gate/comparison.ts";
+import { formatGateText } from "../../../../bench/methods/gate/evaluation-text.ts";
 import { toExternalRunSet } from "../../../../bench/methods/gate/external-run-set.ts";
-import {
-  createSequentialMeasurer,
-  listUnresolved,
-  runTrial,
-} from "../../../../bench/methods/gate/trial.ts";
+import { createSequentialMeasurer, runTrial } from "../../../../bench/methods/gate/trial.ts";
 import { Random } from "../../../../workloads/random.ts";
 import { drawBoxMullerNormal } from "./noise.ts";
 
@@ -117,5 +114,6 @@ describe("deciding each metric", () => {
     const names = listUnresolved(evaluation).map(({ name }) => name);
     expect(names.length).toBeGreaterThan(0);
     expect(names.filter((name) => !name.endsWith(" time"))).toEqual([]);
+    expect(formatGateText(evaluation)).toContain(`; ${names.length} too noisy to be sure\n`);
   });
 });
