@@ -99,7 +99,8 @@ class DbBenchReader {
   #readResult(text: string, index: number): void {
     this.#checkHistogram();
     const line = parseResultLine(text);
-    const isCut = index === this.#lines.length - 1 && !/(?:;|MB\/s|\))$/.test(text.trimEnd());
+    // The count of found records comes last, in parentheses.
+    const isCut = index === this.#lines.length - 1 && !text.trimEnd().endsWith(")");
     if (line === undefined || isCut) this.#refuse(index, "the result is damaged or cut off");
     if (!Object.values(computeRates(line)).every(Number.isFinite)) {
       this.#refuse(index, "the benchmark was too short to be timed");

@@ -240,7 +240,10 @@ function resemblesResult(fields: readonly string[]): boolean {
   return /^\d/.test(iterations) && (NUMBER.test(value) || fields.some((unit) => UNITS.has(unit)));
 }
 
-/** A rate is better if higher, and a time if lower. Any other unit has no evident direction. */
+/** What a benchmark gets done. A rate of anything else, such as `errors/s`, may be bad. */
+const WORK = /^(?:[kmg]i?b|(?:op|byte|key|row|record|item|msg|req|request|read|write|txn|hit)s?)$/i;
+
+/** A rate of work is better if higher, and a time if lower. Other units have no direction. */
 function inferDirection(unit: string): Direction | undefined {
   const [numerator = "", ...denominators] = unit.split(/\/|[-_]per[-_]/);
   const words = numerator.split(/[-_]/);
@@ -251,5 +254,6 @@ function inferDirection(unit: string): Direction | undefined {
   );
   const isPerSecond = /^(?:s|sec)$/.test(denominators.at(-1) ?? "");
   if (isTime === isPerSecond) return undefined;
-  return isTime ? "lower" : "higher";
+  if (isTime) return "lower";
+  return words.every((word) => WORK.test(word)) ? "higher" : undefined;
 }

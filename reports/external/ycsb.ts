@@ -135,8 +135,9 @@ function listRuns({ sections, conditions }: Block, process: number, refuse: Refu
   const { errors, foundReads } = countOutcomes(operations, refuse);
   // `ringbench ycsb` marks an interrupted run in this way.
   const interruption = overall.measurements.has("Partial") ? "the run was interrupted" : undefined;
-  const problem =
-    errors > 0 ? `${errors} ${errors === 1 ? "operation" : "operations"} failed` : interruption;
+  // The failures may be of any kind of operation, and they disturb the times of all kinds.
+  const failures = `${errors} ${errors === 1 ? "operation" : "operations"} of the workload failed`;
+  const problem = errors > 0 ? failures : interruption;
   const prefix = operations.every(([name]) => /^INSERT(?:-|$)/.test(name)) ? "load " : "";
   const createRun = (name: string, values: ExternalRun["values"]): ExternalRun => ({
     name: prefix + name,

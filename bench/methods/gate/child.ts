@@ -98,7 +98,9 @@ export function createChildError(
 }
 
 export function formatLastLines({ out, err }: ChildResult): string {
-  const lines = [out, err].flatMap((text) => listLastLines(text, 3)).slice(-3);
+  const shown = [out, err].flatMap((text) => listLastLines(text, FAILURE_LINES_SHOWN));
+  // A stack trace follows the message that says what went wrong.
+  const lines = shown.filter((line) => !/^\s+at /.test(line)).slice(-3);
   return lines.length === 0 ? "it printed nothing" : lines.join("; ");
 }
 

@@ -144,7 +144,8 @@ const CONSTANT_RUNS_MIN = 4;
 
 function hasNoNoise({ base, head, gap }: MetricPair): boolean {
   if (gap !== undefined || !isExternalCost(base.metricName)) return false;
-  const isExact = base.metricName === ALLOCATIONS.name || base.values[0] === head.values[0];
+  const isSteadyCount = base.metricName === ALLOCATIONS.name && !base.varies && !head.varies;
+  const isExact = isSteadyCount || base.values[0] === head.values[0];
   return [base, head].every(({ values }) => {
     const isConstant = values.every((value) => value === values[0]);
     return isConstant && values.length >= (isExact ? 1 : CONSTANT_RUNS_MIN);

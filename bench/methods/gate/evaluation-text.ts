@@ -35,8 +35,8 @@ const VERDICT_ICONS = {
 
 /** In a longer table, unchanged metrics would bury the changes, so they are counted or folded. */
 const ROWS_MAX = 30;
-/** The headline names at most this many metrics. */
-const HEADLINE_NAMES_MAX = 5;
+/** The headline names at most this many benchmarks of another tool. */
+const HEADLINE_NAMES_MAX = 3;
 const VERDICT_ORDER = ["regressed", "insufficient", "improved", "new", "unchanged"] as const;
 
 /**
@@ -135,7 +135,15 @@ function formatHeadline(evaluation: ReportedEvaluation): string {
     const count = matching.length === 1 ? "1 metric" : `${formatCount(matching.length)} metrics`;
     return `unchanged: ${count}${bound}${rest}`;
   }
-  const names = matching.map((metric) => [metric.name, describeOutcome(metric)].join(" ").trim());
+  // One change often moves several metrics of a benchmark, and should not hide another benchmark.
+  const named = unpaired
+    ? [...Map.groupBy(matching, ({ head }) => head.of).values()]
+    : matching.map((metric) => [metric]);
+  const names = named.map(([first, ...others]) => {
+    const more =
+      others.length === 0 ? "" : ` (and ${others.map(({ head }) => head.metricName).join(", ")})`;
+    return `${[first!.name, describeOutcome(first!)].join(" ").trim()}${more}`;
+  });
   const list = formatFirstNames(names, unpaired ? HEADLINE_NAMES_MAX : names.length);
   return `${verdict}: ${list}${rest}`;
 }
@@ -203,7 +211,7 @@ function formatCells(metric: MetricVerdict): string[] {
     formatGateValue(head.unit, medians[1]),
     formatChange(metric),
     ends === undefined ? "" : ends.join(" to "),
-    isNew ? "" : isByValue ? "exact" : p,
+    isNew || metric.isLimitOnly ? "" : isByValue ? "exact" : p,
     `${base.values.length}+${head.values.length}`,
     metric.verdict,
   ];

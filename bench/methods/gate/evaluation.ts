@@ -11,13 +11,15 @@ import type { FailedOperations } from "../../../reports/model/baseline.ts";
 import type { GateVerdict } from "../../../reports/model/gate.ts";
 import { formatFirstNames } from "../../../reports/text/format.ts";
 import { compareMetrics, type GateRules, type MetricVerdict } from "./comparison.ts";
-import { describeSource, isExternalSet } from "./external-run-set.ts";
+import { describeSource } from "./external-run-set.ts";
 import { GateError } from "./gate-error.ts";
 import {
   describeWorkDifference,
   explainInvalidMetric,
   FOUND_READS,
   getMetric,
+  getOutputFormat,
+  isExternalSet,
   type MetricRequest,
   type MetricRuns,
   parseMetricRequest,
@@ -231,9 +233,13 @@ function describeNoOverlap(base: RunSet, head: RunSet): string {
   if (empty !== undefined) return `"${empty.title}" has no usable runs; measure it again`;
   const listNames = ({ metrics }: RunSet) =>
     formatFirstNames([...new Set(metrics.map(({ of }) => of))]);
+  const advice =
+    getOutputFormat(head) === "go"
+      ? "; a Go name ends in the number of cores, which `go test -cpu N` keeps constant"
+      : "";
   return (
     "the two versions have no measurements in common: base has " +
-    `${listNames(base)}; head has ${listNames(head)}`
+    `${listNames(base)}; head has ${listNames(head)}${advice}`
   );
 }
 

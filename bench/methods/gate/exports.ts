@@ -11,7 +11,7 @@ import {
 } from "../../../reports/analysis/external-metrics.ts";
 import type { Metric } from "../../../reports/analysis/metrics.ts";
 import { toBencherMeasure } from "../../../reports/external/bencher.ts";
-import { FOUND_READS, getMetric, type RunSet, summarizeRuns } from "./run-set.ts";
+import { FOUND_READS, getMetric, getOutputFormat, type RunSet, summarizeRuns } from "./run-set.ts";
 
 interface Summary {
   readonly metric: Metric;
@@ -27,7 +27,7 @@ interface Summary {
  * which names a Go benchmark with its number of processors and without its package.
  */
 export function formatBencherJson(set: RunSet): string {
-  const rename = (of: string) => (getFormat(set) === "go" ? splitGoName(of).benchmark : of);
+  const rename = (of: string) => (getOutputFormat(set) === "go" ? splitGoName(of).benchmark : of);
   const benchmarks = renameWhereUnique(summarizeBenchmarks(set), rename).map(([name, all]) => {
     const measures = all.map(({ metric, value, values }) => {
       const bounds = { lower_value: Math.min(...values), upper_value: Math.max(...values) };
@@ -46,7 +46,7 @@ export function formatBencherJson(set: RunSet): string {
  * https://github.com/benchmark-action/github-action-benchmark.
  */
 export function formatBenchmarkActionJson(set: RunSet): string {
-  const format = getFormat(set);
+  const format = getOutputFormat(set);
   const summaries = summarizeBenchmarks(set);
   const benchmarks = format === "go" ? renameGoForAction(summaries) : summaries;
   const entries = benchmarks.flatMap(([name, all]) =>
@@ -95,10 +95,6 @@ function summarizeBenchmarks({ metrics }: RunSet): Benchmark[] {
     return { of: runs.of, metric: getMetric(runs), value, values: runs.values };
   });
   return [...Map.groupBy(summaries, ({ of }) => of)];
-}
-
-function getFormat({ configuration }: RunSet): string | undefined {
-  return configuration["output format"];
 }
 
 /** Splits `PACKAGE BenchmarkGet-8`. The package is empty if the output did not name one. */

@@ -150,14 +150,27 @@ async function runCommand(
     if (signal.aborted) return undefined;
     const output = describeFailure(result, timeoutMs) ?? readOutput(result, file, format);
     if (typeof output !== "string") return output;
+    const advice =
+      result.code === 0 ? TOOL_ADVICE.find(([pattern]) => pattern.test(command)) : undefined;
+    const problem = `cannot measure ${side}: ${output}${advice ? ` (${advice[1]})` : ""}`;
     // The failure of a filtered run is not final, so its output would only distract.
     const show = filter === undefined ? warn : () => {};
-    throw createChildError(`cannot measure ${side}: ${output}`, result, side, show);
+    throw createChildError(problem, result, side, show);
   } finally {
     tempDir.close();
     restoreFile?.();
   }
 }
+
+/** The commands that succeed without a result that can be read, and their remedies. */
+const TOOL_ADVICE: readonly (readonly [command: RegExp, advice: string])[] = [
+  [/\bgo\s+test\b(?!.*-bench\b)/, "go test runs benchmarks only with -bench ."],
+  [
+    /\bvitest\b/,
+    "Vitest needs --result-file F, and --reporter=json --outputFile=F, or before version 5 " +
+      "--outputJson F",
+  ],
+];
 
 function describeFailure({ code, stoppedFor }: ChildResult, timeoutMs: number): string | undefined {
   if (stoppedFor === "time") {
@@ -197,7 +210,11 @@ function moveAside(file: string): () => void {
   if (found?.isFile() === false) {
     throw new UsageError(`--result-file ${file} is not a regular file; name the file to read`);
   }
-  const saved = `${file}.saved-${process.pid}`;
+  const saved = `${file}.before-gate`;
+  if (fs.existsSync(saved)) {
+    const problem = `${saved} was moved aside by a gate that was killed, or is still running`;
+    throw new UsageError(`${problem}; rename it to ${path.basename(file)}, or delete it`);
+  }
   if (found) fs.renameSync(file, saved);
   const restore = () => {
     cancel();

@@ -1,32 +1,23 @@
 // Converts the output of another benchmark tool to the data that a gate compares.
 
 import { isExternalCost, TIME } from "../../../reports/analysis/external-metrics.ts";
-import { computeSpread } from "../../../reports/analysis/groups.ts";
 import { OPS_PER_SEC, P99 } from "../../../reports/analysis/metrics.ts";
 import type { ExternalOutput } from "../../../reports/external/formats.ts";
 import type { ExternalRun } from "../../../reports/external/reader.ts";
 import {
   createMetricLabels,
+  FORMAT_SETTING,
   FOUND_READS,
   getMetric,
+  getOutputFormat,
   listMetrics,
   type MetricRuns,
   type RunSet,
+  summarizeRuns,
 } from "./run-set.ts";
 
-/** This setting marks a set as external, also in baselines and histories. */
-const FORMAT_SETTING = "output format";
-
-export function isExternalConfiguration(configuration: RunSet["configuration"]): boolean {
-  return configuration[FORMAT_SETTING] !== undefined;
-}
-
-export function isExternalSet({ configuration }: RunSet): boolean {
-  return isExternalConfiguration(configuration);
-}
-
-export function describeSource({ configuration }: RunSet): string {
-  const format = configuration[FORMAT_SETTING];
+export function describeSource(set: RunSet): string {
+  const format = getOutputFormat(set);
   return format === undefined ? "a result of ringbench" : `output in the format ${format}`;
 }
 
@@ -54,11 +45,14 @@ function readBenchmark(name: string, runs: readonly ExternalRun[]): MetricRuns[]
   return listMetrics(false, names)
     .filter((metric) => names.includes(metric.name))
     .map((metric) => {
-      const values = (metric.kind === "outcome" ? processes : usable).flatMap((repeats) => {
-        const printed = repeats.flatMap((run) => readValues(run)[metric.name] ?? []);
-        return computeSpread(printed)?.[metric.count === undefined ? "median" : "max"] ?? [];
-      });
-      return { ...createMetricLabels(name, metric), conditions, values };
+      const printed = (metric.kind === "outcome" ? processes : usable).map((repeats) =>
+        repeats.flatMap((run) => readValues(run)[metric.name] ?? []),
+      );
+      const values = printed.flatMap(
+        (all) => summarizeRuns({ metricName: metric.name, values: all }) ?? [],
+      );
+      const varies = printed.some((all) => all.some((value) => value !== all[0]));
+      return { ...createMetricLabels(name, metric), conditions, values, ...(varies && { varies }) };
     });
 }
 
@@ -74,7 +68,7 @@ function readValues({ values, foundReads }: ExternalRun): Readonly<Record<string
 export function listExternalDefaults(names: readonly string[]): string[] {
   const findFirst = (...wanted: string[]) => wanted.find((name) => names.includes(name)) ?? [];
   const speed = names.includes(TIME.name)
-    ? [TIME.name]
+    ? [TIME.name, findFirst(OPS_PER_SEC.name)].flat()
     : [findFirst(OPS_PER_SEC.name, "mean", "p50", "bytesPerSec"), findFirst(P99.name)].flat();
   const counts = names.filter((metricName) => {
     return isExternalCost(metricName) && getMetric({ metricName }).better !== undefined;

@@ -56,6 +56,22 @@ export interface RunSet {
   readonly metrics: readonly MetricRuns[];
 }
 
+/** This setting marks a set as external, also in baselines and histories. */
+export const FORMAT_SETTING = "output format";
+
+export function isExternalConfiguration(configuration: RunSet["configuration"]): boolean {
+  return configuration[FORMAT_SETTING] !== undefined;
+}
+
+export function isExternalSet({ configuration }: RunSet): boolean {
+  return isExternalConfiguration(configuration);
+}
+
+/** Returns undefined for a result of ringbench. */
+export function getOutputFormat({ configuration }: RunSet): string | undefined {
+  return configuration[FORMAT_SETTING];
+}
+
 /** One metric of one store and benchmark, over all its runs. */
 export interface MetricRuns {
   /** Store, benchmark and metric: `hashlog readrandom p99`. */
@@ -73,6 +89,8 @@ export interface MetricRuns {
   readonly failed?: FailedOperations;
   /** Why some runs are unusable for this metric only. Not stored in baselines. */
   readonly problem?: string;
+  /** Whether another tool printed different values within one run. Not stored in baselines. */
+  readonly varies?: true;
 }
 
 /**
@@ -217,7 +235,10 @@ export function toRunSet(result: Result): RunSet {
  */
 export function mergeRuns(sets: readonly RunSet[]): RunSet {
   const subjects = new Set(sets[0]!.metrics.map(({ of }) => of));
-  const known = sets.flatMap((set) => set.metrics.filter(({ of }) => subjects.has(of)));
+  // The output of another tool may be split over files, one for each package.
+  const known = sets.flatMap((set) =>
+    set.metrics.filter(({ of }) => subjects.has(of) || isExternalSet(set)),
+  );
   const metrics = [...Map.groupBy(known, ({ name }) => name).values()].map((all): MetricRuns => {
     const values = all.flatMap((runs) => summarizeRuns(runs) ?? []);
     const { problem } = all.find((runs) => runs.problem !== undefined) ?? {};

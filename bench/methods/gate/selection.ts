@@ -6,11 +6,13 @@ import { isDeepStrictEqual } from "node:util";
 import { TIME } from "../../../reports/analysis/external-metrics.ts";
 import { OPS_PER_SEC, SETTLED_OPS_PER_SEC } from "../../../reports/analysis/metrics.ts";
 import { formatFirstNames } from "../../../reports/text/format.ts";
-import { isExternalSet, listExternalDefaults } from "./external-run-set.ts";
+import { listExternalDefaults } from "./external-run-set.ts";
 import { GateError } from "./gate-error.ts";
 import {
   FOUND_READS,
   findMetricToken,
+  getOutputFormat,
+  isExternalSet,
   isSpeedMetric,
   type Limit,
   type MetricRequest,
@@ -137,6 +139,7 @@ function selectExternalMetrics(
   const describe = (label: string, names: readonly string[]) =>
     names.length === 0 ? [] : [`${label}: ${formatFirstNames(names)}`];
   if (wanted !== undefined) {
+    checkNotRemoved(base, head, wanted);
     const { pairs, notes } = selectRequested(base, head, subjects, wanted);
     const gated = new Set(pairs.map((pair) => pair.head.of));
     const ungated = shared.filter((subject) => !gated.has(subject));
@@ -168,6 +171,16 @@ function selectExternalMetrics(
       ),
     ],
   };
+}
+
+/** A name that only base has is no mistake of the user's, but a property of this head. */
+function checkNotRemoved(base: RunSet, head: RunSet, wanted: readonly MetricRequest[]): void {
+  const matchesIn = (set: RunSet, request: MetricRequest) =>
+    set.metrics.some(resolveMetricRequest(request, listSubjects(set)).matches);
+  const removed = wanted.find((request) => matchesIn(base, request) && !matchesIn(head, request));
+  if (removed === undefined) return;
+  const problem = `only base reports "${removed.text}"`;
+  throw new GateError("GATE_INCOMPARABLE", `${problem}; restore it in head, or change --metrics`);
 }
 
 const metricsBySubject = new WeakMap<RunSet, ReadonlyMap<string, readonly MetricRuns[]>>();
@@ -352,7 +365,9 @@ function describeUnknown({ text }: MetricRequest, set: RunSet): string {
   if (set.metrics.length === 0) return `no usable run for "${text}": ${reason}`;
   const metrics = formatMetricNames(set.metrics.map(({ metricName }) => metricName));
   const subjects = formatFirstNames(listSubjects(set));
-  return `no metric matches "${text}"; available: ${metrics} for ${subjects}`;
+  const isGoCount = getOutputFormat(set) === "go" && /alloc|B\/op/.test(text);
+  const advice = isGoCount ? "; Go reports allocations with -benchmem" : "";
+  return `no metric matches "${text}"; available: ${metrics} for ${subjects}${advice}`;
 }
 
 /** Lists, for a message, the stored metrics that users can name. */

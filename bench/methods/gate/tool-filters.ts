@@ -19,8 +19,9 @@ interface ToolFilter {
 const FILTERS: readonly ToolFilter[] = [
   {
     // Flags may follow the packages, and the last one wins, but not after -args (`go help test`).
+    // A call without -bench runs only tests, perhaps with -race, and must stay that way.
     format: "go",
-    invocation: /(?:^|[\s/])go\s+test\s(?!.*-args\b)/,
+    invocation: /(?:^|[\s/])go\s+test(?=.*\s--?bench[\s=])(?!.*-args\b)/,
     listArgs: (names) => ["-bench", createGoPattern(names)],
   },
   {
@@ -49,7 +50,7 @@ const COMMAND_BYTES_MAX = 100_000;
 
 /**
  * Appends the tool's filter wherever the shell command visibly runs that tool. Returns undefined if
- * there are too many names for a command line.
+ * a command line cannot hold the names.
  *
  * @param names as the tool's filter matches them
  */
@@ -64,7 +65,9 @@ export function filterCommand(
     return args === undefined ? text : `${text} ${args.join(" ")} `;
   });
   const result = { command: filtered.join(""), pattern: createPattern(names) };
-  const fits = Object.values(result).every((text) => Buffer.byteLength(text) < COMMAND_BYTES_MAX);
+  const fits = Object.values(result).every(
+    (text) => Buffer.byteLength(text) < COMMAND_BYTES_MAX && !text.includes("\0"),
+  );
   return fits ? result : undefined;
 }
 

@@ -20,7 +20,7 @@ import {
   type ChangePointSettings,
   estimateChangeRange,
 } from "../../measure/change-points.ts";
-import { isExternalConfiguration, listExternalDefaults } from "./external-run-set.ts";
+import { listExternalDefaults } from "./external-run-set.ts";
 import { GateError } from "./gate-error.ts";
 import type { StoredMetric } from "./run-history.ts";
 import {
@@ -28,6 +28,7 @@ import {
   FOUND_READS,
   formatGateValue,
   getMetric,
+  isExternalConfiguration,
   isSpeedMetric,
   isWorse,
   type MetricRequest,

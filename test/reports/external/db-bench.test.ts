@@ -102,3 +102,9 @@ test("returns finite values of known metrics, or refuses, for any input", () => 
     },
   });
 });
+
+test("refuses a last line that may have lost its count of found records", () => {
+  const line =
+    "readrandom   :       1.000 micros/op 1000000 ops/sec 0.001 seconds 1000 operations;";
+  expect(() => read(line)).toThrow("damaged or cut off");
+});

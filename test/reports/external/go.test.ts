@@ -56,7 +56,7 @@ describe("the reader of Go", () => {
   it.each([
     ["higher", ["keys/s", "ops/sec", "ops_per_sec"]],
     ["lower", ["ns/key", "p99-ns", "user-sec/op"]],
-    ["custom", ["hits/op", "gc-ns/s", "ops-sec", "items"]],
+    ["custom", ["hits/op", "errors/s", "failed-ops/s", "gc-ns/s", "ops-sec", "items"]],
   ])("gives the prefix %s to %s", (prefix, units) => {
     for (const unit of units) expect(readValues(`1 ${unit}`)).toEqual({ [`${prefix}.${unit}`]: 1 });
   });

@@ -58,7 +58,9 @@ test.each([
   ["failed-each", 519, ["OVERALL", "READ", "Intended-READ"]],
 ])("marks all runs of a process with errors: %s", (name, errors, names) => {
   const runs = read(sample(name) + LOAD);
-  const failed = runs.filter(({ problem }) => problem === `${errors} operations failed`);
+  const failed = runs.filter(
+    ({ problem }) => problem === `${errors} operations of the workload failed`,
+  );
   expect(failed.map((run) => run.name)).toEqual(names);
   expect(runs[0]!.values.errors).toBe(errors);
 });

@@ -1,14 +1,17 @@
 // `gate ab --bisect`: the exit codes that `git bisect run` expects (git-bisect(1), "Bisect run").
 // It reads every code from 1 to 127, except 125, as a bad commit, so an error must not use those.
 
+import fs from "node:fs";
 import { listUnresolved } from "../../../methods/gate/comparison.ts";
 import type { GateEvaluation } from "../../../methods/gate/evaluation.ts";
 import { GateError } from "../../../methods/gate/gate-error.ts";
+import { isFolder } from "../../../methods/gate/versions.ts";
 import { Exit, UsageError } from "../../../system/usage.ts";
 
 /** Throws UsageError unless base stays the same while git checks out other commits. */
 export function checkBisectBase(base = ""): void {
-  if (!/^(?:0*|\.\/?|(?:HEAD|@)(?:[~^@{].*)?)$/.test(base)) return;
+  const isCheckout = isFolder(base) && fs.realpathSync(base) === fs.realpathSync(".");
+  if (!isCheckout && !/^(?:0*|(?:HEAD|@)(?:[~^@{].*)?)$/.test(base)) return;
   throw new UsageError(
     "--bisect requires a --base that does not move with the checkout, such as the good commit's id",
   );
@@ -24,10 +27,12 @@ export function evaluateCommit(
   evaluation: GateEvaluation,
   hasSelection: boolean,
 ): { readonly exit: Exit; readonly reason: string } {
-  const { verdict, unpaired } = evaluation;
+  const { verdict, metrics, unpaired } = evaluation;
   const skip = (why: string) => ({ exit: Exit.skipCommit, reason: `skipped, because ${why}` });
   if (verdict === "regressed") return { exit: Exit.bad, reason: "bad" };
   if (verdict === "insufficient" || verdict === "new") return skip(`the verdict is ${verdict}`);
+  const undecided = metrics.find((metric) => metric.verdict === "insufficient");
+  if (undecided !== undefined) return skip(`${undecided.name} is inconclusive`);
   if (!hasSelection && unpaired?.removed.length) return skip("it lacks benchmarks of base");
   if (listUnresolved(evaluation).length === 0) return { exit: Exit.ok, reason: "good" };
   return skip(

@@ -1,9 +1,10 @@
 // `ringbench gate`: decides in CI whether performance has regressed.
 
+import path from "node:path";
 import { Command } from "commander";
 import { evaluateRunSets } from "../../../methods/gate/evaluation.ts";
-import { describeSource, isExternalSet } from "../../../methods/gate/external-run-set.ts";
-import { formatBaseline, mergeRuns } from "../../../methods/gate/run-set.ts";
+import { describeSource } from "../../../methods/gate/external-run-set.ts";
+import { formatBaseline, isExternalSet, mergeRuns } from "../../../methods/gate/run-set.ts";
 import { type Exit, UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
 import { createGateAbCommand } from "./ab.ts";
@@ -62,6 +63,7 @@ function createCompareCommand(context: CliContext, done: (exit: Exit) => void): 
   return addGateOutputFlags(addGateRuleFlags(addFormatFlag(command))).action(
     (base: string, head: string | undefined, flags: RulesFlags & OutputFlags & FormatFlags) => {
       checkOutputs(flags);
+      checkNotInput([flags.bencherJson, flags.actionJson], [base, head]);
       const options = parseEvaluationOptions(flags);
       if (head === undefined && !options.wanted?.every(({ limit }) => limit !== undefined)) {
         throw new UsageError(
@@ -82,6 +84,13 @@ function createCompareCommand(context: CliContext, done: (exit: Exit) => void): 
       done(reportGateEvaluation(context, { ...evaluation, notes, hasNoBase }, flags));
     },
   );
+}
+
+/** An export has the format of an input, so it is easily given the name of one. */
+function checkNotInput(outputs: readonly (string | undefined)[], inputs: typeof outputs): void {
+  const resolved = inputs.map((file) => file && path.resolve(file));
+  const input = outputs.find((file) => file && resolved.includes(path.resolve(file)));
+  if (input !== undefined) throw new UsageError(`${input} is an input; export to another file`);
 }
 
 function createBaselineCommand(context: CliContext): Command {

@@ -155,6 +155,9 @@ describe("gate ab --command", () => {
     expect([exit, err]).toEqual([70, expect.stringContaining("did not write out.txt")]);
     expect(fs.readFileSync("out.txt", "utf8")).toBe(old);
     expect(git("status", "--porcelain")).toBe("?? out.txt");
+    fs.renameSync("out.txt", "out.txt.before-gate");
+    const afterKill = await gate(BASE, "--base", ".", "--result-file", "out.txt");
+    expect([afterKill.exit, afterKill.err]).toEqual([64, expect.stringContaining("rename it")]);
   });
 
   test("can be saved and run again", async () => {
@@ -176,6 +179,7 @@ describe("gate ab --command", () => {
 
   test.each([
     [`${COMMAND}; echo broken >&2; exit 3`, [], /exited with code 3: .*broken/],
+    ["echo go test", [], /go test runs benchmarks only with -bench/],
     ["echo nothing here", [], /no benchmark in a known format.*nothing here/],
     ["echo waiting; trap '' TERM; sleep 600", ["--timeout", "2s"], /did not end within 2.*waiting/],
     ["printf 'BenchmarkA 10 5 ns/op\\nBenchmarkB 10 5'", [], /line 2/],
@@ -207,9 +211,10 @@ describe("gate ab --command", () => {
 });
 
 describe("gate ab --bisect", () => {
+  const countCalls = 'echo >> "$CALLS"; wc -l < "$CALLS"';
   const inHead = (command: string) => `[ ! -d .git ] || ${command}`;
-  const noisy =
-    'echo "BenchmarkGet 1 $((100 + $(echo >> "$CALLS"; wc -l < "$CALLS") * 7 % 11 * 6)) ns/op"';
+  const flickering = `echo "BenchmarkGet 1 5 ns/op $(($(${countCalls}) % 3 / 2)) B/op"`;
+  const noisy = `echo "BenchmarkGet 1 $((100 + $(${countCalls}) * 7 % 11 * 6)) ns/op"`;
 
   test.each([
     ["an equal commit", BASE, [], 0],
@@ -217,6 +222,9 @@ describe("gate ab --bisect", () => {
     ["one that does not build", BASE, ["--build", inHead("exit 1")], 125],
     ["one whose benchmark fails", BASE, ["--command", `${inHead("exit 1")}; ${COMMAND}`], 125],
     ["one without a benchmark of base", "BenchmarkGet 100 0\n", [], 125],
+    ["one without the named benchmark", "BenchmarkGet 100 0\n", ["--metrics", "BenchmarkPut"], 125],
+    ["one with an undecided count", BASE, ["--command", flickering], 125],
+    ["the checkout as base", BASE, ["--base", "../repository"], 128],
     ["one that is too noisy", BASE, ["--command", noisy, "--runs", "6"], 125],
     ["a base that does not build", BASE, ["--build", "[ -d .git ]"], 128],
     ["a base that moves", BASE, ["--base", "HEAD~1"], 128],
@@ -275,6 +283,28 @@ describe("saved output", () => {
   ])("selects %s", async (metrics, expected) => {
     const files = [save("a", 100, 10), save("b", 150, 10)];
     expect((await cli("gate", "compare", ...files, "--metrics", metrics)).exit).toBe(expected);
+  });
+
+  test("does not trust allocations that vary within their only process", async () => {
+    const format = (count: number) => `BenchmarkA 1 5 ns/op ${count} allocs/op\n`;
+    fs.writeFileSync("a", [10, 11, 10].map(format).join(""));
+    fs.writeFileSync("b", [11, 11, 10].map(format).join(""));
+    expect((await cli("gate", "compare", "a", "b")).exit).toBe(2);
+  });
+
+  test("gates a throughput beside a latency", async () => {
+    const format = (rate: number) =>
+      `{"get":{"latency":{"value":5},"throughput":{"value":${rate}}}}\n`;
+    fs.writeFileSync("a", format(1000).repeat(10));
+    fs.writeFileSync("b", format(100).repeat(10));
+    expect((await cli("gate", "compare", "a", "b")).exit).toBe(1);
+    expect((await cli("gate", "compare", "a", "b", "--bencher-json", "./b")).exit).toBe(64);
+  });
+
+  test("joins files with different benchmarks in a baseline", async () => {
+    fs.writeFileSync("b", "BenchmarkPut 1 5 ns/op\n");
+    const { groups } = JSON.parse((await cli("gate", "baseline", save("a", 100, 1), "b")).out);
+    expect(groups).toHaveLength(2);
   });
 
   test("is never compared with a result of ringbench", async () => {

@@ -47,8 +47,12 @@ test("takes one sample per process, and keeps different conditions apart", async
 test("leaves out a process with a problem, and marks a benchmark that has no other", async () => {
   await cli("report", save("a", formatYcsb("READ", 10) + formatYcsb("SCAN", 90, "ERROR")));
   expect(load("a.report.csv")).toContain("OVERALL,,opsPerSec,ops/s,10,10,10,1,");
-  expect(load("a.report.html")).toContain("Left out:</b> process 2: 90 operations failed");
-  expect(load("a.report.html")).toContain("Unusable:</b> process 2: 90 operations failed");
+  expect(load("a.report.html")).toContain(
+    "Left out:</b> process 2: 90 operations of the workload failed",
+  );
+  expect(load("a.report.html")).toContain(
+    "Unusable:</b> process 2: 90 operations of the workload failed",
+  );
 });
 
 test("keeps names as text in the page and in the CSV file", async () => {

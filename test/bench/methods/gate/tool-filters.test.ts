@@ -22,6 +22,7 @@ describe("filterCommand", () => {
 
   test.each([
     "make bench",
+    "go test -race -benchmem ./...",
     "sh -c 'go test -bench .'",
     "go test -bench . -args -v",
     "go test -bench . # all",
@@ -43,5 +44,6 @@ describe("filterCommand", () => {
 
   test("gives up if the names do not fit on a command line", () => {
     expect(filter("cargo bench", "criterion", "a".repeat(200_000))).toBeUndefined();
+    expect(filter("cargo bench", "criterion", "a\0")).toBeUndefined();
   });
 });

@@ -13,6 +13,7 @@ benchmark={{command}}
 # so that each version is built and measured with the project's own tools.
 PATH=$(printf '%s\n' "$PATH" | tr : '\n' | grep -v '/node_modules/\.bin$' | paste -s -d : -)
 bin=perf-gate/node_modules/.bin
+[ -x "$bin/ringbench" ] || { echo "run npm install in perf-gate first" >&2; exit 64; }
 
 exec "$bin/node" "$bin/ringbench" gate ab --build "$build" --command "$benchmark" \
   {{flags}} "$@"
