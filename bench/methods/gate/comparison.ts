@@ -51,6 +51,8 @@ export interface MetricVerdict extends MetricPair {
   /** Head / base; undefined when a side has no runs or a value of 0. */
   readonly ratio: number | undefined;
   readonly interval: readonly [low: number, high: number] | undefined;
+  /** The error probability of the interval. In a trial it depends on the analysis that decided. */
+  readonly alpha: number;
   /** The uncorrected two-sided p-value of this metric; 1 if it could not be tested. */
   readonly p: number;
   /** The p value corrected for the number of metrics. */
@@ -120,6 +122,7 @@ export function compareMetrics(pairs: readonly MetricPair[], rules: GateRules): 
       ...pair,
       medians: [computeSpread(base.values)?.median, computeSpread(head.values)?.median],
       ...(isComparable(pair) ? test.shift(base.values, head.values, rules.alpha) : NO_SHIFT),
+      alpha: rules.alpha,
       ...(tested.get(pair) ?? { p: 1, adjustedP: 1 }),
     };
     const outcome =

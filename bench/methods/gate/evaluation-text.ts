@@ -176,7 +176,9 @@ function listRemarks(evaluation: ReportedEvaluation): string[] {
   const reasons = Object.groupBy(metrics, formatReason);
   delete reasons[""];
   const noisy = formatFirstNames(listNoisyNames(evaluation));
-  const confidence = `${Number((100 * (1 - rules.alpha)).toFixed(3))} % confidence interval`;
+  const levels = metrics.map(({ alpha }) => Number((100 * (1 - alpha)).toFixed(3)));
+  const range = new Set([Math.min(...levels), Math.max(...levels)]);
+  const confidence = `${[...range].join(" to ")} % confidence interval`;
   const threshold = `changes below ${Number((100 * rules.minChange).toFixed(3))} % are ignored`;
   const change = "The change is the median over all pairs of runs";
   const method = `${change}, with its ${confidence}; ${threshold}.`;

@@ -106,6 +106,8 @@ describe("deciding each metric", () => {
     expect(evaluation.metrics.find(({ verdict }) => verdict === "improved")?.name).toBe(
       "Benchmark3 time",
     );
+    // The metrics were decided in different analyses, and the text must not claim the best of them.
+    expect(formatGateText(evaluation)).toMatch(/with its [\d.]+ to 99 % confidence/);
     expect(evaluation.unpaired).toEqual({ added: [], removed: [] });
   });
 
