@@ -27,10 +27,15 @@
 // are still undecided, until there are none. A metric may be found unchanged after any pair,
 // because that cannot raise a false alarm. Decided metrics still count in the correction for the
 // number of metrics.
+//
+// A single benchmark costs little to run, so those that still appear slower at the maximum number
+// of runs get two more analyses. These double the error of a round. Only one side of the two-sided
+// tests is an alarm, so the false alarms still stay within the allowed error.
 
 import { spawnSync } from "node:child_process";
 import fs from "node:fs";
 import {
+  computeRegression,
   type GateRules,
   getMinChange,
   type MetricVerdict,
@@ -56,6 +61,13 @@ const INTERIM_ANALYSES = [
   { runs: 0.8, error: 0.25 },
   { runs: 1, error: 0.5 },
 ];
+/** The further analyses for the metrics of another tool that appear worse. */
+const EXTRA_ANALYSES = [
+  { runs: 2, error: 0.5 },
+  { runs: 3, error: 0.5 },
+];
+/** How many times the maximum number of runs a metric that appears worse may get. */
+export const EXTRA_RUNS_FACTOR = EXTRA_ANALYSES.at(-1)!.runs;
 /** The fewest pairs that give an interval at the confidence of the first analysis, by default. */
 export const DECISIVE_RUNS_MIN = 5;
 
@@ -203,6 +215,7 @@ async function runRound(
   const round = toConfirm === undefined ? 1 : 2;
   const only = toConfirm && new Set(toConfirm.map(({ name }) => name));
   const roundAlpha = Math.sqrt(options.rules.alpha);
+  const analyses = [...INTERIM_ANALYSES, ...(decidesEach ? EXTRA_ANALYSES : [])];
   const decided = new Map<string, MetricVerdict>();
   let undecided = decidesEach && toConfirm && listBenchmarks(toConfirm);
   for (let count = 1; ; count++) {
@@ -212,31 +225,40 @@ async function runRound(
     runs.base.push(pair.base);
     runs.head.push(pair.head);
     // The first pair is evaluated too, so that incomparable versions are reported at once.
-    const analysis = INTERIM_ANALYSES.find(
-      (candidate) => Math.ceil(candidate.runs * maxRuns) === count,
-    );
+    const analysis = analyses.find((candidate) => Math.ceil(candidate.runs * maxRuns) === count);
     const canDecide = decidesEach ? count >= DECISIVE_RUNS_MIN : analysis !== undefined;
     if (count > 1 && !canDecide) continue;
     const sides = [mergeRuns(runs.base), mergeRuns(runs.head)] as const;
-    const alpha = roundAlpha * (analysis ?? INTERIM_ANALYSES[0]!).error;
-    const rules = { ...options.rules, alpha };
+    const rules = { ...options.rules, alpha: roundAlpha * (analysis ?? analyses[0]!).error };
     const latest = evaluateRunSets(...sides, {
       ...evaluationOptions,
       rules,
       ...(only && { only }),
     });
     if (!canDecide) continue;
-    const evaluation = decidesEach
-      ? keepDecisions(latest, decided, analysis !== undefined)
-      : latest;
+    const decideMetric = (metric: MetricVerdict) => {
+      const decision = decide(metric, rules, analysis !== undefined);
+      if (analysis === undefined || count < maxRuns) return decision;
+      return analysis !== analyses.at(-1) && isSuspect(metric, rules)
+        ? undefined
+        : (decision ?? metric);
+    };
+    const evaluation = decidesEach ? keepDecisions(latest, decided, decideMetric) : latest;
     if (analysis !== undefined) onAnalysis?.({ round, runs: count, evaluation });
-    if (count >= maxRuns) return evaluation;
     if (decidesEach) {
       undecided = listBenchmarks(evaluation.metrics.filter(({ name }) => !decided.has(name)));
       if (undecided.size === 0) return evaluation;
-    } else if (canStopEarly(evaluation))
+    } else if (count >= maxRuns) return evaluation;
+    else if (canStopEarly(evaluation))
       return { ...evaluation, metrics: evaluation.metrics.map(markStoppedEarly) };
   }
+}
+
+/** Whether a metric appears worse by a change that matters, although this is not proven. */
+function isSuspect(metric: MetricVerdict, rules: GateRules): boolean {
+  const { verdict, ratio, isLimitOnly, isByValue } = metric;
+  if (verdict === "regressed" || ratio === undefined || isLimitOnly || isByValue) return false;
+  return computeRegression(metric, ratio) >= getMinChange(metric, rules);
 }
 
 function listBenchmarks(metrics: readonly MetricVerdict[]): Set<string> {
@@ -250,10 +272,10 @@ function listBenchmarks(metrics: readonly MetricVerdict[]): Set<string> {
 function keepDecisions(
   evaluation: GateEvaluation,
   decided: Map<string, MetricVerdict>,
-  isAnalysis: boolean,
+  decideMetric: (metric: MetricVerdict) => MetricVerdict | undefined,
 ): GateEvaluation {
   const metrics = evaluation.metrics.map((metric) => {
-    const decision = decided.get(metric.name) ?? decide(metric, evaluation.rules, isAnalysis);
+    const decision = decided.get(metric.name) ?? decideMetric(metric);
     if (decision !== undefined) decided.set(metric.name, decision);
     return decision ?? metric;
   });

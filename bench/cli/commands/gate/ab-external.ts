@@ -78,7 +78,7 @@ export function withEstimate(
     const count = new Set(pair.head.metrics.map(({ of }) => of)).size;
     warn(
       `${count === 1 ? "1 benchmark" : `${count} benchmarks`}; expected duration: ` +
-        `${least === most ? most : `${least} to ${most}`}, plus a second round for any that differ`,
+        `${least === most ? most : `${least} to ${most}`}, and longer if some seem to differ`,
     );
     if (maxRuns * pairMs > LONG_GATE_MS) {
       warn("many short runs decide sooner than a few long ones: measure each for about 0.3 s");

@@ -16,6 +16,7 @@ import { getBaseArgs } from "../../../methods/gate/new-engines.ts";
 import {
   createConcurrentMeasurer,
   createSequentialMeasurer,
+  EXTRA_RUNS_FACTOR,
   type InterimAnalysis,
   type MeasurePair,
   runTrial,
@@ -92,7 +93,12 @@ export function createGateAbCommand(context: CliContext, done: (exit: Exit) => v
         "default branch; on that branch, the last commit, or its parent if nothing is modified)",
     )
     .option("--head <version>", "new version", ".")
-    .option("--runs <n>", "maximum number of runs per version and round", "20")
+    .option(
+      "--runs <n>",
+      "maximum number of runs per version and round; with --command, a benchmark that appears " +
+        "slower gets up to three times as many",
+      "20",
+    )
     .option("--together", "run both concurrently on one core, for noisy machines (Linux only)")
     .option(
       "--build <command>",
@@ -332,12 +338,13 @@ function withProgress(
     const suffix = undecided
       ? `, ${formatCountWithNoun(undecided.size, "benchmark")} undecided`
       : "";
+    const limit = pairsByRound[round] < maxRuns ? maxRuns : EXTRA_RUNS_FACTOR * maxRuns;
     const describe = (pairs: number) =>
-      `${prefix}${pairs} of at most ${maxRuns} runs per version${suffix}`;
+      `${prefix}${pairs} of at most ${limit} runs per version${suffix}`;
     if (pairsByRound[round] === 0) display.showStatus(describe(0), 0);
     const pair = await measure(order, round, undecided);
     const pairs = ++pairsByRound[round];
-    display.showStep(describe(pairs), pairs / maxRuns);
+    display.showStep(describe(pairs), pairs / limit);
     return pair;
   };
 }

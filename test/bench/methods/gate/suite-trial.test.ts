@@ -106,9 +106,19 @@ describe("deciding each metric", () => {
     expect(evaluation.metrics.find(({ verdict }) => verdict === "improved")?.name).toBe(
       "Benchmark3 time",
     );
-    // The metrics were decided in different analyses, and the text must not claim the best of them.
-    expect(formatGateText(evaluation)).toMatch(/with its [\d.]+ to 99 % confidence/);
     expect(evaluation.unpaired).toEqual({ added: [], removed: [] });
+  });
+
+  test("in heavy noise, only a benchmark that appears slower gets extra runs", async () => {
+    let found = 0;
+    for (let seed = 0; seed < 20; seed++) {
+      const suite = { count: 3, variation: 0.25, slowdowns: { 0: 1.2, 1: 0.8 } };
+      const { regressed, evaluation } = await simulate(suite, seed);
+      found += Number(regressed.includes("Benchmark0 time"));
+      const faster = evaluation.metrics.find(({ name }) => name === "Benchmark1 time")!;
+      expect(faster.head.values.length).toBeLessThanOrEqual(20);
+    }
+    expect(found).toBeGreaterThanOrEqual(18);
   });
 
   test("metrics whose interval stays wide are listed", async () => {
@@ -117,5 +127,7 @@ describe("deciding each metric", () => {
     expect(names.length).toBeGreaterThan(0);
     expect(names.filter((name) => !name.endsWith(" time"))).toEqual([]);
     expect(formatGateText(evaluation)).toContain(`; ${names.length} too noisy to be sure\n`);
+    // The allocations were decided in an earlier analysis, at another level.
+    expect(formatGateText(evaluation)).toContain("with its 95 to 99 % confidence");
   });
 });
