@@ -2,7 +2,10 @@
 // a small project with a copy of itself, and with a copy in which one benchmark does 20 % more
 // work. It exits with 0 only if no copy raises a false alarm, and 90 % of the slowdowns are found.
 //
-//   npm run -s gate:selftest:tools -- --tool criterion --pairs 10 --benchmarks 3
+//   npm run -s gate:selftest:tools -- --tool criterion --pairs 10 --benchmarks 3 --work lookups
+//
+// A chain of `hashes` waits for each result, so it hardly notices another thread on its core.
+// `lookups` in a map keep the core busy, and on a shared machine their speed varies twofold.
 
 import { spawnSync } from "node:child_process";
 import fs from "node:fs";
@@ -16,25 +19,30 @@ import type { GateDocument } from "../reports/model/gate.ts";
 interface Tool {
   readonly build: string;
   readonly command: string;
-  /** @param lookups for each benchmark, how many keys it looks up per iteration */
-  listFiles(lookups: readonly number[]): Record<string, string>;
+  /** @param counts for each benchmark, how many keys it processes per iteration */
+  listFiles(counts: readonly number[], work: "hashes" | "lookups"): Record<string, string>;
 }
 
 const GO: Tool = {
   build: "go test -run xxx ./...",
   command: "go test -run xxx -bench . -benchmem -benchtime 0.3s ./...",
-  listFiles: (lookups) => ({
+  listFiles: (counts, work) => ({
     "go.mod": "module example.com/store\n\ngo 1.22\n",
     "store_test.go": `package store
 import "testing"
 var sink int
-func get(b *testing.B, lookups int) {
+func hashes(b *testing.B, count int) {
+  hash := 1
+  for range b.N { for key := range count { hash = (hash ^ hash>>29 ^ key) * 0x1e3779b97f4a7c15 } }
+  sink = hash
+}
+func lookups(b *testing.B, count int) {
   store := map[int]int{}
   for key := range 1024 { store[key] = key }
   b.ResetTimer()
-  for range b.N { for key := range lookups { sink += store[key%1024] } }
+  for range b.N { for key := range count { sink += store[key%1024] } }
 }
-${lookups.map((count, i) => `func BenchmarkGet${i}(b *testing.B) { get(b, ${count}) }`).join("\n")}
+${counts.map((n, i) => `func BenchmarkGet${i}(b *testing.B) { ${work}(b, ${n}) }`).join("\n")}
 `,
   }),
 };
@@ -44,7 +52,7 @@ const CRITERION: Tool = {
   command:
     "cargo bench --bench store -- --warm-up-time 0.1 --measurement-time 0.3 --nresamples 1001 " +
     "--noplot",
-  listFiles: (lookups) => ({
+  listFiles: (counts, work) => ({
     "Cargo.toml": `[package]
 name = "store"
 edition = "2021"
@@ -58,9 +66,11 @@ harness = false
     "store.rs": `use std::{collections::HashMap, hint::black_box};
 fn get(c: &mut criterion::Criterion) {
     let store: HashMap<u64, u64> = (0..1024).map(|key| (key, key)).collect();
-    for (i, lookups) in [${lookups.join(", ")}].into_iter().enumerate() {
-        let read = || (0..black_box(lookups)).map(|key: u64| store[&(key % 1024)]).sum::<u64>();
-        c.bench_function(&format!("Get{i}"), |b| b.iter(read));
+    let mix = |hash: u64, key: u64| (hash ^ hash >> 29 ^ key).wrapping_mul(0x1e3779b97f4a7c15);
+    let hashes = |count: u64| (0..count).fold(1, mix);
+    let lookups = |count: u64| (0..count).map(|key| store[&(key % 1024)]).sum::<u64>();
+    for (i, count) in [${counts.join(", ")}].into_iter().enumerate() {
+        c.bench_function(&format!("Get{i}"), |b| b.iter(|| ${work}(black_box(count))));
     }
 }
 criterion::criterion_group!(benches, get);
@@ -72,27 +82,31 @@ criterion::criterion_main!(benches);
 const { values } = parseArgs({
   options: {
     tool: { type: "string", default: "go" },
+    work: { type: "string", default: "hashes" },
     pairs: { type: "string", default: "1" },
     benchmarks: { type: "string", default: "3" },
   },
 });
 const tool = { go: GO, criterion: CRITERION }[values.tool];
 const [pairs, benchmarks] = [Number(values.pairs), Number(values.benchmarks)];
-if (tool === undefined || !(pairs >= 1 && benchmarks >= 1)) {
-  process.stderr.write("usage: [--tool go|criterion] [--pairs N] [--benchmarks N]\n");
+const work = (["hashes", "lookups"] as const).find((name) => name === values.work);
+if (tool === undefined || work === undefined || !(pairs >= 1 && benchmarks >= 1)) {
+  process.stderr.write(
+    "usage: [--tool go|criterion] [--work hashes|lookups] [--pairs N] [--benchmarks N]\n",
+  );
   process.exit(64);
 }
 
 const MAIN = path.join(import.meta.dirname, "../bench/cli/main.ts");
-const LOOKUPS = 2048;
+const KEYS = 2048;
 const SLOWDOWNS = { base: 1, equal: 1, slower: 1.2 };
 const dataDir = new DataDir(os.tmpdir());
 for (const [version, slowdown] of Object.entries(SLOWDOWNS)) {
-  const lookups = Array.from({ length: benchmarks }, (_, i) =>
-    Math.round(LOOKUPS * (i === 0 ? slowdown : 1)),
+  const counts = Array.from({ length: benchmarks }, (_, i) =>
+    Math.round(KEYS * (i === 0 ? slowdown : 1)),
   );
   fs.mkdirSync(path.join(dataDir.path, version));
-  for (const [name, text] of Object.entries(tool.listFiles(lookups))) {
+  for (const [name, text] of Object.entries(tool.listFiles(counts, work))) {
     fs.writeFileSync(path.join(dataDir.path, version, name), text);
   }
 }
