@@ -365,8 +365,12 @@ const COMMON_FLAGS: Readonly<Record<string, readonly string[]>> = {
     ...["--dry-run", "--save", "--out", "--json"],
   ],
   "gate ab": [
-    ...["--base", "--head", "--runs", "--build", "--command", "--result-file", "--metrics"],
-    ...["--bisect", "--summary", "--json"],
+    ...["--base", "--head", "--runs", "--build", "--command", "--metrics", "--summary"],
+    "--json",
+  ],
+  "gate history": [
+    ...["--db", "--add", "--commit", "--format", "--metrics", "--recent", "--out", "--series"],
+    ...["--min-magnitude", "--json"],
   ],
   quorum: [
     ...["--n", "--dc", "--wan", "--target", "--latency", "--workload", "--p99", "--staleness"],
