@@ -8,7 +8,7 @@ export interface ResultLine {
   readonly name: string;
   /** The time that a thread spent on one operation. */
   readonly meanNs: number;
-  /** Of all threads, truncated to an integer. LevelDB does not print it. */
+  /** The rate of all threads, truncated to an integer. LevelDB does not print it. */
   readonly opsPerSec: number | undefined;
   /** Only newer releases of RocksDB print them. */
   readonly totals: Totals | undefined;

@@ -240,7 +240,7 @@ function resemblesResult(fields: readonly string[]): boolean {
   return /^\d/.test(iterations) && (NUMBER.test(value) || fields.some((unit) => UNITS.has(unit)));
 }
 
-/** What a benchmark gets done. A rate of anything else, such as `errors/s`, may be bad. */
+/** These words name useful work. A rate of anything else, such as `errors/s`, may be bad. */
 const WORK = /^(?:[kmg]i?b|(?:op|byte|key|row|record|item|msg|req|request|read|write|txn|hit)s?)$/i;
 
 /** A rate of work is better if higher, and a time if lower. Other units have no direction. */

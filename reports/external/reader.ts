@@ -1,4 +1,4 @@
-// What the readers of other tools' output have in common.
+// The types and errors that the readers of other tools' output share.
 
 import { ReportError, toShortLine } from "../model/document.ts";
 

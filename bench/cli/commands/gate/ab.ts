@@ -137,7 +137,7 @@ export function createGateAbCommand(context: CliContext, done: (exit: Exit) => v
     });
 }
 
-/** What is measured: a command of ringbench, or that of another tool. */
+/** The measured command is one of ringbench, or that of another tool. */
 type Benchmark = { readonly args: readonly string[] } | ExternalCommand;
 
 async function compareVersions(
