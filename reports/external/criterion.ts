@@ -130,7 +130,7 @@ class CriterionOutput {
     if (estimate === undefined) return;
     const column = line.slice(0, line.lastIndexOf(TIME_LABEL));
     const isOnOwnLine = column.trim() === "";
-    const printed = isOnOwnLine ? (this.#lines[this.#index - 1] ?? "") : column.trimEnd();
+    const printed = (isOnOwnLine ? (this.#lines[this.#index - 1] ?? "") : column).trimEnd();
     // The progress lines, if they were captured, tell the name apart from other output.
     if (this.#pending !== undefined && printed.endsWith(this.#pending.name)) {
       this.#addResult(this.#pending.name, ...estimate);

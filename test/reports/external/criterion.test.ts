@@ -135,3 +135,9 @@ describe("the reader of Criterion", () => {
     });
   });
 });
+
+it("does not rename a benchmark for spaces at the end of a line", () => {
+  const name = "a name that is longer than its column";
+  const text = `${name}  \n${" ".repeat(24)}time:   [1.0 ns 2.0 ns 3.0 ns]  \n`;
+  expect(CRITERION.read(text, "out").runs.map((run) => run.name)).toEqual([name]);
+});
