@@ -258,6 +258,8 @@ async function runRound(
 function isSuspect(metric: MetricVerdict, rules: GateRules): boolean {
   const { verdict, ratio, isLimitOnly, isByValue } = metric;
   if (verdict === "regressed" || ratio === undefined || isLimitOnly || isByValue) return false;
+  // Without a direction both sides of the test are an alarm, which leaves no error to spend.
+  if (getMetric(metric.head).better === undefined) return false;
   return computeRegression(metric, ratio) >= getMinChange(metric, rules);
 }
 

@@ -160,6 +160,20 @@ describe("gate ab --command", () => {
     expect([afterKill.exit, afterKill.err]).toEqual([64, expect.stringContaining("rename it")]);
   });
 
+  test("gives extra runs only to a metric that has a direction", async () => {
+    const noise = '$(echo >> "$CALLS"; wc -l < "$CALLS") % 2 * 100';
+    const value = `${noise} + $([ -d .git ] && echo 130 || echo 100)`;
+    const countRuns = async (unit: string, metric: string) => {
+      fs.rmSync(path.join(dir, "calls"), { force: true });
+      const command = `echo "BenchmarkGet 1 $((${value})) ${unit}"`;
+      const flags = ["--command", command, "--metrics", metric, "--runs", "6", "--json"];
+      await gate(BASE, ...flags);
+      return fs.readFileSync(path.join(dir, "calls")).length / 2;
+    };
+    expect(await countRuns("ns/key", "lower.ns/key")).toBeGreaterThan(6);
+    expect(await countRuns("items", "custom.items")).toBe(6);
+  });
+
   test("can be saved and run again", async () => {
     const file = path.join(dir, "gate.yaml");
     await gate(BASE, "--command", `${COMMAND} | sed 's/Get/A, b/; s/, b/,c/'`, "--save", file);
