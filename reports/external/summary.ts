@@ -11,7 +11,7 @@ export interface BenchmarkSummary {
   readonly name: string;
   readonly conditions: readonly string[];
   readonly processes: number;
-  /** By metric name. Processes with a problem count only for errors, or if there are no others. */
+  /** The key is the metric. A process with a problem counts for errors, or if all have one. */
   readonly spreads: ReadonlyMap<string, Spread>;
   /** The median fraction of reads that found their record. */
   readonly foundReads: number | undefined;

@@ -30,7 +30,7 @@ export interface ChildResult {
 
 /** A string holds at most 512 MiB. */
 const OUTPUT_CHARS_MAX = 400e6;
-/** Of standard error, only the end is ever shown. */
+/** Only the end of standard error is ever shown. */
 const ERROR_CHARS_KEPT = 1e6;
 
 /** Runs a program and collects its output, until it ends or the signal aborts it. */

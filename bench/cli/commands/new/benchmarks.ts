@@ -1,8 +1,8 @@
 // Finds the benchmarks of a repository, and the commands that build and run them. It only reads
 // files, so that `new gate` works without the project's toolchain and runs none of its code.
 //
-// The measuring times add up to about 0.3 s per benchmark. Two rounds of 20 processes per version
-// then take eight minutes for 20 benchmarks.
+// The measuring times add up to about 0.3 s per benchmark, so that a suite of 20 is decided within
+// ten minutes.
 
 import path from "node:path";
 import { quoteShellArg } from "../../../../reports/text/format.ts";
