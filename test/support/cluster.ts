@@ -1,8 +1,10 @@
 // Starts clusters of node processes with `cluster up`. The command itself runs inside the test
 // process, which saves one process start per cluster.
 
+import { isCluster } from "../../bench/stores/process-cluster.ts";
 import type { Exit } from "../../bench/system/usage.ts";
 import { type CliOutcome, type CliOutput, cli, runCliWithListener } from "../bench/cli/run-cli.ts";
+import { type PortRange, reservePortRange } from "./free-port.ts";
 
 interface StartedNode {
   readonly id: string;
@@ -24,8 +26,29 @@ export interface ProcessCluster {
 /** The running `cluster up` commands, by cluster folder. */
 const running = new Map<string, Promise<CliOutcome>>();
 
-/** Resolves when all nodes are serving, or when the command has exited. */
+const reserved: PortRange[] = [];
+
+/** Returns the first port of a range that stays reserved until `stopAllClusters`. */
+export async function reserveClusterPorts(): Promise<number> {
+  const range = await reservePortRange();
+  reserved.push(range);
+  return range.first;
+}
+
+/**
+ * Resolves when all nodes are serving, or when the command has exited.
+ *
+ * A new cluster gets reserved ports, unless `--port` is given. A cluster restarts only on the ports
+ * that it had, and while it is stopped, any test that runs in parallel could take the default ones.
+ */
 export async function clusterUp(dir: string, ...args: string[]): Promise<ProcessCluster> {
+  const hasPorts = isCluster(dir) || args.includes("--port");
+  const port = hasPorts ? [] : ["--port", String(await reserveClusterPorts())];
+  return clusterUpUnreserved(dir, ...args, ...port);
+}
+
+/** Like `clusterUp`, but leaves the choice of ports to the command, so a restart may fail. */
+export async function clusterUpUnreserved(dir: string, ...args: string[]): Promise<ProcessCluster> {
   const argv = ["cluster", "up", "--engine", "memory", "--dir", dir, ...args, "--json"];
   const ready = Promise.withResolvers<CliOutput>();
   const ended = runCliWithListener((output) => {
@@ -53,7 +76,8 @@ export async function clusterDown(dir: string): Promise<CliOutcome> {
   return result;
 }
 
-/** Stops every cluster that `clusterUp` started and that is still running. */
+/** Stops every cluster that `clusterUp` started and that is still running, and frees its ports. */
 export async function stopAllClusters(): Promise<void> {
   await Promise.all([...running.keys()].map(clusterDown));
+  await Promise.all(reserved.splice(0).map(({ release }) => release()));
 }

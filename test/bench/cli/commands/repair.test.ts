@@ -281,7 +281,9 @@ test("a cluster of processes restarts after repair regenerates its damaged metad
   const { lost, notes } = JSON.parse(saved.out) as RepairDocument;
   expect({ lost, noted: notes.map(({ file }) => file) }).toEqual({ lost: [], noted: damaged });
   const again = await clusterUp(repaired);
-  expect(await cli("get", "k", "--cluster", again.address)).toMatchObject({ out: "kept\n" });
+  expect(again.exit, again.err).toBeUndefined();
+  const found = await cli("get", "k", "--cluster", again.address);
+  expect(found, found.err).toMatchObject({ out: "kept\n" });
   await clusterDown(repaired);
 
   // With every copy of the ring damaged and the node list unrecoverable, repair reports a loss.

@@ -11,7 +11,9 @@ import { findNodePid } from "../../../../../bench/stores/process-cluster.ts";
 import {
   clusterDown,
   clusterUp,
+  clusterUpUnreserved,
   type ProcessCluster,
+  reserveClusterPorts,
   stopAllClusters,
 } from "../../../../support/cluster.ts";
 import { cli } from "../../run-cli.ts";
@@ -94,7 +96,7 @@ describe("port selection", () => {
     // If this fails, another process holds the port, which serves the test equally well.
     await listen(7101);
     const [inProcess, inChild] = await Promise.all([
-      clusterUp(dirA, "--nodes", "2"),
+      clusterUpUnreserved(dirA, "--nodes", "2"),
       upInChildProcess(dirB, "--nodes", "2"),
     ]);
     const ports = listPorts(inProcess);
@@ -106,6 +108,19 @@ describe("port selection", () => {
     expect(new Set([...ports, ...listPorts(inChild)]).size).toBe(4);
     expect(await inChild.interrupt()).toBe(0);
     expect(inChild.nodes.filter(({ id }) => findNodePid(dirB, id) !== undefined)).toEqual([]);
+  });
+
+  test("a test's cluster restarts, even if other clusters started while it was down", async () => {
+    const { address } = await clusterUp(dirA, "--nodes", "1");
+    await clusterDown(dirA);
+    for (const other of [
+      await clusterUpUnreserved(dirB, "--nodes", "1"),
+      await clusterUp(path.join(dir, "c"), "--nodes", "1"),
+    ]) {
+      expect(other.exit, other.err).toBeUndefined();
+    }
+    const again = await clusterUp(dirA);
+    expect(again, again.err).toMatchObject({ exit: undefined, address });
   });
 });
 
@@ -147,9 +162,8 @@ test("a failed cluster up leaves no settings behind that would affect a retry", 
 });
 
 test("a cluster folder works with a relative path, and keeps its data when moved", async () => {
-  const port = ["--port", String((await occupyPort()) - 1)];
   const spaced = path.relative("", `${dirA} of mine`);
-  const { address } = await clusterUp(spaced, "--nodes", "1", "--engine", "lsm", ...port);
+  const { address } = await clusterUp(spaced, "--nodes", "1", "--engine", "lsm");
   expect(await cli("put", "k", "kept", "--cluster", address)).toMatchObject({ exit: 0 });
   // The suggested command quotes the folder name for the shell.
   const { exit, err } = await clusterUp(spaced);
@@ -190,7 +204,7 @@ test("a folder created before clusters had unique names still starts", async () 
 });
 
 test("a cluster that reuses another cluster's address rejects that cluster's clients", async () => {
-  const port = (await occupyPort()) - 1;
+  const port = await reserveClusterPorts();
   const first = await clusterUp(dirA, "--nodes", "1", "--port", String(port));
   expect(await cli("put", "k", "of a", "--cluster", first.address)).toMatchObject({ exit: 0 });
   await clusterDown(dirA);
