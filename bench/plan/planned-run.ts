@@ -157,6 +157,8 @@ export interface PlannedRun extends PlannedLoad {
   readonly latency?: boolean;
   /** Whether to check for stale reads and lost writes, which takes time. Default: true. */
   readonly isJudged?: boolean;
+  /** Present if the run is profiled, in which case its row is not a measurement. */
+  readonly explain?: { readonly hasInlining: boolean };
   /** Notes to add to the run's row. */
   readonly notes?: readonly string[];
 }

@@ -20,6 +20,7 @@ import {
   ReportError,
   toShortLine,
 } from "./document.ts";
+import { explanationSchema } from "./explanation.ts";
 import { quorumAdviceSchema } from "./quorum-advice.ts";
 
 /** The settings that were varied, by name, with their values. */
@@ -488,6 +489,8 @@ export const resultSchema = z.object({
   answer: answerSchema.optional(),
   /** The data behind the `answer` of `quorum`, for each combination of the listed values. */
   quorumAdvice: z.array(quorumAdviceSchema).optional(),
+  /** The findings of `--explain`, from extra runs that are not among the rows. */
+  explanations: z.array(explanationSchema).optional(),
   /** The site address (see published.ts) of the original result, if this is a reproduction. */
   repeats: z.string().optional(),
   /** How this reproduction compares with the original; absent in older reproductions. */
