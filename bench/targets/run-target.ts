@@ -10,6 +10,7 @@ import { MIX } from "../../workloads/patterns/mix.ts";
 import type { Agents } from "../agents/agents.ts";
 import type { GeneratorThreads } from "../agents/generators.ts";
 import type { LoadDestination } from "../agents/protocol.ts";
+import type { NodeObserver } from "../explain/node-observer.ts";
 import { StoreSession } from "../measure/session.ts";
 import type { MeasuredOutcome, MeasureShared } from "../measure/shared-workload.ts";
 import type { MeasuredStore, StoreModule } from "../measure/store.ts";
@@ -138,6 +139,11 @@ export interface RunTarget {
   recover?(): Promise<void>;
   /** Throws if the operating system killed a store process for exceeding its memory limit. */
   checkMemory?(): void;
+  /**
+   * Starts to observe the nodes for `--explain`, after the store is loaded. Absent unless the run
+   * is profiled and ringbench has started the nodes itself, in real time.
+   */
+  observeNodes?(): Promise<NodeObserver>;
   /** Durability of a running cluster, which overrides that of the run. */
   readonly durability?: Durability;
   /** Measured latencies between nodes; undefined if unknown. */
