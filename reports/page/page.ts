@@ -9,12 +9,39 @@ import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 import type { ChartSpec, ChartTheme, PageData } from "./chart-spec.ts";
 import { bundleClientScript } from "./client-script.ts";
+import { buildExplanationStyle } from "./explanation-style.ts";
 import { html, type Markup, raw, toScriptJson } from "./markup.ts";
 import { CHART_BACKGROUND, EVENT_COLOURS, PALETTE } from "./palette.ts";
 import { buildStyleSheet } from "./style.ts";
 
-export function renderHtmlPage(title: string, body: Markup, charts: readonly ChartSpec[]): string {
+/** @param hasExplanations whether to include the scripts and styles that explanations need. */
+export function renderHtmlPage(
+  title: string,
+  body: Markup,
+  charts: readonly ChartSpec[],
+  hasExplanations = false,
+): string {
   const { libraries, client } = loadScripts();
+  const content = html`${body}\n${renderChartData(charts)}`;
+  if (!hasExplanations) return renderDocument(title, content, buildStyleSheet(), libraries, client);
+  const style = buildStyleSheet() + buildExplanationStyle();
+  const extended = bundleClientScript([...CLIENT_MODULES, ...EXPLANATION_MODULES]);
+  return renderDocument(title, content, style, libraries, extended);
+}
+
+/** Renders a page that has flame graphs but no charts, and so needs no library. */
+export function renderFlamePage(title: string, body: Markup): string {
+  const style = buildStyleSheet() + buildExplanationStyle();
+  return renderDocument(title, body, style, [], bundleClientScript(FLAME_PAGE_MODULES));
+}
+
+function renderDocument(
+  title: string,
+  body: Markup,
+  style: string,
+  libraries: readonly string[],
+  client: string,
+): string {
   const sources = [...libraries, client].map((script) => `'sha256-${sha256(script)}'`).join(" ");
   const policy = [
     "default-src 'none'",
@@ -31,11 +58,10 @@ export function renderHtmlPage(title: string, body: Markup, charts: readonly Cha
 <meta name="color-scheme" content="light dark">
 <link rel="icon" href="data:,">
 <title>${title}</title>
-<style>${raw(buildStyleSheet())}</style>
+<style>${raw(style)}</style>
 </head>
 <body>
 ${body}
-${renderChartData(charts)}
 ${libraries.map((library) => html`<script>${raw(library)}</script>`)}
 <script>${raw(client)}</script>
 </body>
@@ -118,6 +144,20 @@ const CLIENT_MODULES = [
   new URL("./client/compare-table.ts", import.meta.url),
   new URL("./client/tables.ts", import.meta.url),
   new URL("./client/report.ts", import.meta.url),
+];
+
+/** These follow CLIENT_MODULES only in a report with explanations, so others do not grow. */
+const EXPLANATION_MODULES = [
+  new URL("./client/elements.ts", import.meta.url),
+  new URL("./client/flame.ts", import.meta.url),
+  new URL("./client/spikes.ts", import.meta.url),
+];
+
+const FLAME_PAGE_MODULES = [
+  new URL("../text/format.ts", import.meta.url),
+  new URL("./client/elements.ts", import.meta.url),
+  new URL("./client/flame.ts", import.meta.url),
+  new URL("./client/theme.ts", import.meta.url),
 ];
 
 let scripts: { readonly libraries: readonly string[]; readonly client: string } | undefined;

@@ -1,0 +1,96 @@
+// Draws the slowest operations of a profiled run over time, and leads to them from the charts of
+// latency over time.
+
+import { formatDuration, formatNanoseconds } from "../../text/format.ts";
+import type { Spike, SpikeSpec } from "../explanation-spec.ts";
+import { appendElement, formatShare, readFigureData } from "./elements.ts";
+import { Chart } from "./page.ts";
+
+function drawSpikeAxes(plot: HTMLElement, highestNs: number, endMs: number): void {
+  for (const share of [0, 0.5, 1]) {
+    const position = `${100 * share}%`;
+    appendElement(plot, "span", "grid").style.bottom = position;
+    const latency = share === 0 ? "0" : formatNanoseconds(share * highestNs);
+    appendElement(plot, "span", "y", latency).style.bottom = position;
+    const time = appendElement(plot, "span", "x", formatDuration(share * endMs));
+    time.style.cssText = `left:${position};translate:-${position}`;
+  }
+}
+
+function showCauses(table: HTMLTableElement, spec: SpikeSpec, spike: Spike): void {
+  const [startMs, durationNs, causeNs] = spike;
+  const when = `${formatNanoseconds(durationNs)} at ${formatDuration(startMs)}`;
+  table.replaceChildren();
+  appendElement(table, "caption", "", `Selected operation: ${when}`);
+  for (const [i, { id, name }] of spec.causes.entries()) {
+    const row = table.insertRow();
+    const head = appendElement(row, "th");
+    appendElement(head, "span", `swatch cause-${id}`);
+    head.append(name);
+    const ns = causeNs[i] ?? null;
+    if (ns === null) appendElement(row, "td", "", "not measured").colSpan = 2;
+    else {
+      appendElement(row, "td", "", ns === 0 ? "0" : formatNanoseconds(ns));
+      appendElement(row, "td", "", formatShare(ns, durationNs));
+    }
+  }
+}
+
+function drawSpikes(figure: Element): void {
+  const spec = readFigureData<SpikeSpec>(figure);
+  const plot = figure.querySelector<HTMLElement>(".spike-plot")!;
+  const durations = spec.spikes.map(([, durationNs]) => durationNs);
+  const highestNs = Math.max(...durations);
+  drawSpikeAxes(plot, highestNs, spec.endMs);
+  const bars = spec.spikes.map(([startMs, durationNs, causeNs]) => {
+    const mostNs = Math.max(...causeNs.map((ns) => ns ?? 0));
+    const cause = mostNs > 0 ? spec.causes[causeNs.indexOf(mostNs)]!.id : "unexplained";
+    const bar = appendElement(plot, "i", `cause-${cause}`);
+    bar.style.left = `${(100 * Math.max(0, startMs)) / spec.endMs}%`;
+    bar.style.height = `${(100 * durationNs) / highestNs}%`;
+    return bar;
+  });
+  let selected = 0;
+  const select = (index: number) => {
+    bars[selected]!.classList.remove("selected");
+    selected = Math.max(0, Math.min(bars.length - 1, index));
+    bars[selected]!.classList.add("selected");
+    plot.setAttribute("aria-valuenow", String(selected + 1));
+    showCauses(figure.querySelector("table")!, spec, spec.spikes[selected]!);
+  };
+  select(durations.indexOf(highestNs));
+  // A spike may be under two pixels wide, so a click selects the one at the least distance.
+  plot.addEventListener("click", ({ clientX, clientY }) => {
+    const distances = bars.map((bar) => {
+      const { left, right, top } = bar.getBoundingClientRect();
+      return Math.hypot(clientX - (left + right) / 2, Math.max(0, top - clientY));
+    });
+    select(distances.indexOf(Math.min(...distances)));
+  });
+  plot.addEventListener("keydown", (event) => {
+    const steps = { ArrowLeft: -1, ArrowRight: 1, Home: -bars.length, End: bars.length };
+    if (!(event.key in steps)) return;
+    event.preventDefault();
+    select(selected + steps[event.key as keyof typeof steps]);
+  });
+}
+
+/** A click in the plot area follows the link of the store whose line is nearest. */
+function wireLatencyChart(note: Element): void {
+  const canvas = note.closest("figure")!.querySelector("canvas")!;
+  const links = [...note.querySelectorAll("a")];
+  // A label begins with the name of its store, and one name may begin with another.
+  links.sort((a, b) => b.dataset.store!.length - a.dataset.store!.length);
+  canvas.addEventListener("click", (event) => {
+    const chart = Chart.getChart(canvas);
+    if (!chart?.isPointInArea({ x: event.offsetX, y: event.offsetY })) return;
+    const [point] = chart.getElementsAtEventForMode(event, "nearest", { intersect: false }, false);
+    // A tap shows the tooltip, which following the link would take away.
+    if (point === undefined || event.pointerType === "touch") return;
+    const label = chart.data.datasets[point.datasetIndex]!.label ?? "";
+    links.find(({ dataset }) => label.startsWith(dataset.store!))?.click();
+  });
+}
+
+for (const figure of document.querySelectorAll(".spikes")) drawSpikes(figure);
+for (const note of document.querySelectorAll(".explained")) wireLatencyChart(note);
