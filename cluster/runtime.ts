@@ -58,6 +58,29 @@ export interface NodeProbes {
   isPlanted(bug: string): boolean;
 }
 
+/** What a coordinator can wait for. A `write` or `read` goes to another node. */
+export type QuorumStep =
+  | ("local write" | "forwarded write" | "write" | "timed-out write")
+  | (
+      | "local read"
+      | "read"
+      | "digest"
+      | "second round of a read"
+      | "read repair"
+      | "timed-out read"
+    );
+
+/** Records what one request waits for. It must not affect the request. */
+export interface RequestTrace {
+  /** States that the request has waited for these replicas since its start or the last call. */
+  endWait(replicas: readonly NodeId[], step: QuorumStep): void;
+  /** Called when the request has succeeded or timed out. */
+  finish(): void;
+}
+
+/** Returns a trace for a read or write that begins now, or undefined to ignore the request. */
+export type RequestTracer = (coordinator: NodeId) => RequestTrace | undefined;
+
 /** The environment of one incarnation of a node, from its start until it stops or crashes. */
 export interface Runtime {
   readonly nodeId: NodeId;
@@ -67,4 +90,6 @@ export interface Runtime {
   readonly files: FileSystem;
   readonly network: NodeNetwork;
   readonly probes: NodeProbes;
+  /** Set only in profiled runs. */
+  readonly traceRequest?: RequestTracer | undefined;
 }

@@ -10,6 +10,7 @@ import type { Keyspace } from "../../cluster/keyspace.ts";
 import type { Liveness } from "../../cluster/membership/events.ts";
 import { ClusterNode } from "../../cluster/node.ts";
 import { decodeRing, encodeRing, type Ring } from "../../cluster/ring/ring.ts";
+import type { RequestTracer } from "../../cluster/runtime.ts";
 import { LocalNetwork } from "../../cluster/transport/local.ts";
 import type {
   Capabilities,
@@ -56,6 +57,7 @@ export function createClusterModule(
   cluster: MeasuredCluster,
   timer: Timer,
   oracle?: StalenessOracle,
+  traceRequest?: RequestTracer,
 ): StoreModule<InProcessCluster> {
   checkNodeEngine(engine);
   return {
@@ -64,7 +66,7 @@ export function createClusterModule(
     supports: computeCapabilities(engine, cluster),
     notes: [formatClusterNote(engine.name, cluster)],
     cluster: toClusterSettings(cluster),
-    open: (options) => openCluster({ engine, cluster, timer, oracle }, options),
+    open: (options) => openCluster({ engine, cluster, timer, oracle, traceRequest }, options),
   };
 }
 
@@ -93,6 +95,7 @@ interface InProcessClusterOptions {
   readonly timer: Timer;
   /** Observes all reads and writes. */
   readonly oracle: StalenessOracle | undefined;
+  readonly traceRequest: RequestTracer | undefined;
 }
 
 interface InProcessCluster extends NonEngineStore {
@@ -102,7 +105,7 @@ interface InProcessCluster extends NonEngineStore {
 
 /** Rejects with EngineError, and with ClusterError for an impossible configuration. */
 async function openCluster(
-  { engine: module, cluster, timer, oracle }: InProcessClusterOptions,
+  { engine: module, cluster, timer, oracle, traceRequest }: InProcessClusterOptions,
   options: EngineOptions,
 ): Promise<InProcessCluster> {
   const { dir, durability, clock } = options;
@@ -122,7 +125,7 @@ async function openCluster(
     const getNodeEngineOpener = createEngineOpener(module, options, ring.nodes.length, engines);
     const real = { clock, timer };
     for (const { id } of ring.nodes) {
-      const runtime = createRealRuntime(id, network.networkOf(id), real);
+      const runtime = { ...createRealRuntime(id, network.networkOf(id), real), traceRequest };
       names.push(id);
       const node = new ClusterNode(runtime, {
         ring,

@@ -3,11 +3,10 @@
 import os from "node:os";
 import { fileURLToPath } from "node:url";
 
-const ENTRY = fileURLToPath(
-  new URL(
-    import.meta.url.endsWith(".ts") ? "../cli/node-main.ts" : "../cli/node-main.js",
-    import.meta.url,
-  ),
+const EXTENSION = import.meta.url.endsWith(".ts") ? "ts" : "js";
+const ENTRY = fileURLToPath(new URL(`../cli/node-main.${EXTENSION}`, import.meta.url));
+const PROFILED_ENTRY = fileURLToPath(
+  new URL(`../cli/profiled-node-main.${EXTENSION}`, import.meta.url),
 );
 /** The default of Node's `--v8-pool-size` (doc/api/cli.md, src/node_options.h). */
 const HELPER_THREADS_MAX = 4;
@@ -25,4 +24,10 @@ export function buildNodeCommand(
   const helpers = Math.max(1, Math.min(HELPER_THREADS_MAX, Math.floor(cores / nodes)));
   const program = [process.execPath, `--v8-pool-size=${helpers}`, ENTRY];
   return [...program, "node", "--config", settingsFile, "--json"];
+}
+
+/** Changes the command of a node so that its parent can profile it over an IPC channel. */
+export function toProfiledCommand(command: readonly string[], hasInlining: boolean): string[] {
+  const flags = hasInlining ? [] : ["--no-turbo-inlining", "--no-maglev-inlining"];
+  return command.flatMap((word) => (word === ENTRY ? [...flags, PROFILED_ENTRY] : word));
 }

@@ -272,11 +272,10 @@ function resolveDataDir(dir: string, id: string): string {
 }
 
 interface NodeStartOptions {
-  /**
-   * Called with the node's process, to serve its IPC requests. Without it, the node has no IPC
-   * channel.
-   */
-  readonly onChild?: (child: ChildProcess) => void;
+  /** Called with the node's process, to use its IPC channel. Without it, the node has none. */
+  readonly onChild?: (child: ChildProcess, id: string) => void;
+  /** Rewrites the command line of a node. */
+  readonly mapCommand?: (command: readonly string[]) => string[];
   /** Whether the node exits when this process does, even after kill -9. */
   readonly exitsWithParent?: boolean;
   /** Returns environment variables for a node, in addition to those of this process. */
@@ -292,8 +291,9 @@ interface NodeStartOptions {
 export async function startNodeProcess(
   dir: string,
   id: string,
-  { onChild, exitsWithParent = false, getEnv = async () => ({}), groups }: NodeStartOptions = {},
+  options: NodeStartOptions = {},
 ): Promise<StartedNode> {
+  const { onChild, mapCommand, exitsWithParent = false, getEnv, groups } = options;
   const nodeDir = path.join(dir, id);
   if (!readNodeList(dir).some((node) => node.id === id)) {
     const known = readNodeList(dir)
@@ -305,9 +305,10 @@ export async function startNodeProcess(
   if (running !== undefined) {
     throw new ClusterError("CLUSTER_SETTINGS", `${id} is already running as process ${running}`);
   }
-  const extraEnv = await getEnv(id);
+  const extraEnv = await getEnv?.(id);
   const log = fs.openSync(path.join(nodeDir, "log"), "a");
-  const args = buildNodeCommand(getSettingsPath(dir, id), readNodeList(dir).length);
+  const command = buildNodeCommand(getSettingsPath(dir, id), readNodeList(dir).length);
+  const args = mapCommand?.(command) ?? command;
   // The node's standard input closes when this process exits, and `--until-eof` makes the node exit
   // then.
   if (exitsWithParent) args.push("--until-eof");
@@ -329,7 +330,7 @@ export async function startNodeProcess(
     child.unref();
     (child.stdin as Socket | null)?.unref();
     child.channel?.unref();
-    onChild?.(child);
+    onChild?.(child, id);
     return JSON.parse(line);
   } catch (error) {
     child.kill("SIGKILL");

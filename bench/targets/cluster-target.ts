@@ -1,6 +1,8 @@
 // An in-process cluster as the target of a run. This file is imported lazily, so runs of a single
 // engine do not load the cluster's modules.
 
+import { observeLocalNodes } from "../explain/node-observer.ts";
+import { QuorumRecorder } from "../explain/quorum-recorder.ts";
 import type { StoreClient } from "../measure/store-client.ts";
 import { StalenessOracle } from "../staleness/oracle.ts";
 import { checkRegisterHistory } from "../staleness/registers.ts";
@@ -47,7 +49,9 @@ export async function createInProcessTarget(options: RunTargetOptions): Promise<
   // Import lazily: the node code is a third of all modules, and is not needed if the nodes run in
   // other processes.
   const { createClusterModule } = await import("../stores/in-process-cluster.ts");
-  const module = createClusterModule(await loadMeasuredEngine(run.engine), cluster, timer, oracle);
+  const recorder = run.explain && new QuorumRecorder({ clock, timer, isThreadShared: true });
+  const engine = await loadMeasuredEngine(run.engine);
+  const module = createClusterModule(engine, cluster, timer, oracle, recorder?.traceRequest);
   const opened = createSessionTarget(module, { ...options, dir: dataDir.emptyDir("run") });
   let client: StoreClient | undefined;
   return {
@@ -59,5 +63,12 @@ export async function createInProcessTarget(options: RunTargetOptions): Promise<
       client = new ClusterStoreClient(store.client, store.keyspace, cluster);
       return store;
     },
+    ...(recorder && {
+      observeNodes: async () => observeLocalNodes(recorder),
+      close: () => {
+        recorder.stop();
+        return opened.close();
+      },
+    }),
   };
 }

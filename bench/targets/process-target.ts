@@ -7,6 +7,7 @@ import type { Connection } from "../../cluster/transport/grpc/connect.ts";
 import { completeOptions } from "../../engines/options.ts";
 import { wallClockMs } from "../../engines/storage/machine.ts";
 import { formatUnreachableNote } from "../../reports/text/unreachable-nodes.ts";
+import { NodeProcessObserver } from "../explain/node-process-observer.ts";
 import { lockPorts } from "../faults/free-ports.ts";
 import { checkCompactions } from "../measure/background-failure.ts";
 import { DEFAULT_CENTRE } from "../measure/centres.ts";
@@ -24,6 +25,7 @@ import {
   type MeasuredCluster,
   sumCentreCounts,
 } from "../stores/measured-cluster.ts";
+import { toProfiledCommand } from "../stores/node-command.ts";
 import { NodeLinks } from "../stores/node-links.ts";
 import {
   addNodes,
@@ -72,7 +74,8 @@ export async function createProcessesTarget(options: RunTargetOptions): Promise<
   const dir = dataDir.emptyDir("run");
   const links = hasPartitions ? new NodeLinks(dir, { clock, timer }) : undefined;
   const groups = new MemoryGroups(run.memoryBytes);
-  const started = await TemporaryCluster.start(dir, config, { timer, links, groups });
+  const profiling = run.explain && { ...run.explain, observer: new NodeProcessObserver(timer) };
+  const started = await TemporaryCluster.start(dir, config, { timer, links, groups, profiling });
   // Resource usage is measured only in runs without faults, because the counters of a node are lost
   // when its process exits.
   if (run.faults.length === 0)
@@ -95,6 +98,7 @@ export async function createProcessesTarget(options: RunTargetOptions): Promise<
     });
     return {
       ...target,
+      ...(profiling && { observeNodes: () => profiling.observer.start() }),
       injectFaults: (planned) => faults.begin(planned),
       checkMemory: () => {
         const reason = groups.describeOomKill();
@@ -266,6 +270,10 @@ interface NodeDeps {
    */
   readonly links: NodeLinks | undefined;
   readonly groups: MemoryGroups;
+  /** Undefined unless the run is profiled. */
+  readonly profiling:
+    | { readonly observer: NodeProcessObserver; readonly hasInlining: boolean }
+    | undefined;
 }
 
 class TemporaryCluster {
@@ -273,20 +281,26 @@ class TemporaryCluster {
   readonly #timer: Timer;
   readonly #links: NodeLinks | undefined;
   readonly #groups: MemoryGroups;
+  readonly #observer: NodeProcessObserver | undefined;
   readonly #processOptions: Parameters<typeof startNodeProcess>[2];
   /** Process ids of the started nodes, by name. */
   readonly #pids = new Map<string, number>();
   #isClosing = false;
 
-  private constructor(dir: string, { timer, links, groups }: NodeDeps) {
+  private constructor(dir: string, { timer, links, groups, profiling }: NodeDeps) {
     this.#dir = dir;
     this.#timer = timer;
     this.#links = links;
     this.#groups = groups;
+    this.#observer = profiling?.observer;
     this.#processOptions = {
       exitsWithParent: true,
       groups,
       ...(links && { getEnv: (id) => links.getProxyEnv(id) }),
+      ...(profiling && {
+        mapCommand: (command) => toProfiledCommand(command, profiling.hasInlining),
+        onChild: (child, id) => profiling.observer.addNode(id, child),
+      }),
     };
   }
 
@@ -353,10 +367,12 @@ class TemporaryCluster {
   /** Suspends the node until `resumeNode` is called. */
   pauseNode(id: string): void {
     this.#signal(id, "SIGSTOP");
+    this.#observer?.setPaused(id, true);
   }
 
   resumeNode(id: string): void {
     this.#signal(id, "SIGCONT");
+    this.#observer?.setPaused(id, false);
   }
 
   /**

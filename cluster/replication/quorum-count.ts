@@ -343,6 +343,11 @@ export class QuorumCount {
     return contacts.map(({ node }) => node);
   }
 
+  /** Returns the nodes that have neither succeeded nor failed. */
+  listSilent(): NodeId[] {
+    return this.#contacts.filter((_, i) => !this.#hasResult(i)).map(({ node }) => node);
+  }
+
   /** Adds another contact, and returns its index. */
   add(contact: Contact): number {
     const index = this.#contacts.length;

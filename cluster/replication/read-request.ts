@@ -22,8 +22,7 @@
 import assert from "node:assert";
 import { ClusterError, type ClusterErrorCode } from "../errors.ts";
 import type { NodeContext } from "../node-context.ts";
-import type { NodeId, Runtime } from "../runtime.ts";
-import type { ConflictPolicy } from "../versioning/policy.ts";
+import type { NodeId, QuorumStep, RequestTrace, Runtime } from "../runtime.ts";
 import { Kind, type ReadMode, type Requester, Status } from "../wire/message.ts";
 import type { Contact, QuorumRequirement } from "./consistency.ts";
 import {
@@ -32,13 +31,8 @@ import {
   QuorumCount,
   selectMinimalContacts,
 } from "./quorum-count.ts";
-import {
-  computeVersionsDigest,
-  type LocalKeyspace,
-  mergeLocal,
-  readLocal,
-  UNREADABLE,
-} from "./replica.ts";
+import { ReadResponses } from "./read-responses.ts";
+import { type LocalKeyspace, mergeLocal, readLocal, UNREADABLE } from "./replica.ts";
 import {
   type EndCode,
   type OpenRequest,
@@ -87,6 +81,7 @@ export class ReadRequest implements OpenRequest {
   readonly local: LocalKeyspace;
   readonly #node: NodeContext;
   readonly #responses: ReadResponses;
+  readonly #trace: RequestTrace | undefined;
   /** Step 2: the contacts that responded, with versions or a digest. */
   readonly #count: QuorumCount;
   /** Step 3, if the responses differ: the contacts whose versions are awaited. */
@@ -112,6 +107,7 @@ export class ReadRequest implements OpenRequest {
       mode.fanOut === "all" ? contacts : selectMinimalContacts(contacts, requirement);
     this.#count = new QuorumCount(requirement, contacted);
     this.#responses = new ReadResponses(local.policy, contacted);
+    this.#trace = self.runtime.traceRequest?.(self.runtime.nodeId);
   }
 
   start(): void {
@@ -143,8 +139,15 @@ export class ReadRequest implements OpenRequest {
   onTick(nowMs: number, isCrowded: boolean): void {
     const isLate = nowMs >= this.#endMs;
     if (this.#phase === Phase.after && (isLate || isCrowded)) this.#close();
-    else if (isLate) this.#fail("CLUSTER_TIMEOUT", describeQuorumTimeout(this.#currentCount));
-    else if (this.#phase === Phase.fetching) this.#advance();
+    else if (isLate) {
+      this.#trace?.endWait(this.#listAwaited(), "timed-out read");
+      this.#trace?.finish();
+      this.#fail("CLUSTER_TIMEOUT", describeQuorumTimeout(this.#currentCount));
+    } else if (this.#phase === Phase.fetching) {
+      if (this.#currentCount.state === "met")
+        this.#trace?.endWait(this.#listAwaited(), "second round of a read");
+      this.#advance();
+    }
   }
 
   onEnd(code: EndCode): void {
@@ -161,6 +164,23 @@ export class ReadRequest implements OpenRequest {
   /** The quorum that the request is currently waiting for. */
   get #currentCount(): QuorumCount {
     return this.#repairs ?? this.#fullResponses ?? this.#count;
+  }
+
+  /** Once a second round has its quorum, only first responders are still awaited. */
+  #listAwaited(): NodeId[] {
+    const silent = this.#currentCount.listSilent();
+    if (this.#currentCount.state !== "met") return silent;
+    return silent.filter((node) => this.#first?.indexes.includes(this.#responses.indexOf(node)));
+  }
+
+  /** Attributes the wait to a contact, if its response has completed the current quorum. */
+  #traceResponse(index: number, firstStep: QuorumStep): void {
+    if (this.#phase >= Phase.after || this.#currentCount.state !== "met") return;
+    const { node } = this.#responses.asked[index]!;
+    let step = node === this.#node.runtime.nodeId ? "local read" : firstStep;
+    if (this.#phase === Phase.fetching) step = "second round of a read";
+    if (this.#phase === Phase.repairing) step = "read repair";
+    this.#trace?.endWait([node], step);
   }
 
   #sendRead(index: number, isDigest: boolean): void {
@@ -196,7 +216,9 @@ export class ReadRequest implements OpenRequest {
     this.#count.fail(index, status);
     this.#fullResponses?.fail(index, status);
     this.#repairs?.fail(index, status);
-    const { dc } = this.#responses.asked[index]!;
+    const { dc, node } = this.#responses.asked[index]!;
+    // The contact that replaces this one must not be charged with the time so far.
+    if (this.parts.mode.fanOut === "r") this.#trace?.endWait([node], "read");
     if (this.#phase === Phase.after) this.#closeWhenSettled();
     else if (this.#phase !== Phase.first || !this.#contactAnother(dc)) this.#advance();
   }
@@ -205,6 +227,7 @@ export class ReadRequest implements OpenRequest {
     if (this.#phase === Phase.closed || this.#responses.hasVersions(index)) return;
     this.#responses.setDigest(index, digest);
     this.#count.succeed(index);
+    if (this.#trace !== undefined) this.#traceResponse(index, "digest");
     if (this.#phase === Phase.after) this.#onLate(index);
     else this.#advance();
   }
@@ -214,6 +237,7 @@ export class ReadRequest implements OpenRequest {
     this.#responses.setVersions(index, versions);
     this.#count.succeed(index);
     if (this.#phase === Phase.fetching) this.#fullResponses!.succeed(index);
+    if (this.#trace !== undefined) this.#traceResponse(index, "read");
     if (this.#phase === Phase.after) this.#onLate(index);
     else this.#advance();
   }
@@ -291,6 +315,7 @@ export class ReadRequest implements OpenRequest {
     this.#cancelHedge?.();
     this.#phase = Phase.after;
     if (mode.hedge) this.local.hedges.record(clock.nowMs() - this.#startedMs);
+    this.#trace?.finish();
     listener.readDone(this, this.#responses.result);
     if (mode.repair === "off" || probes.isPlanted("repair-not-blocking")) this.#close();
     else if (this.#fullResponses !== undefined)
@@ -331,6 +356,7 @@ export class ReadRequest implements OpenRequest {
     if (this.#phase !== Phase.repairing) return;
     if (status === Status.ok) this.#repairs!.succeed(index);
     else this.#repairs!.fail(index, status);
+    if (this.#trace !== undefined) this.#traceResponse(index, "read repair");
     this.#advance();
   }
 
@@ -354,6 +380,7 @@ export class ReadRequest implements OpenRequest {
     if (delayMs === undefined) return;
     this.#cancelHedge = timers.after(delayMs, () => {
       if (this.#phase !== Phase.first || !hedges.tryHedge()) return;
+      this.#trace?.endWait(this.#count.listSilent(), "read");
       if (this.#contactAnother(this.#responses.findSlowCentre(this.#count)))
         probes.mark("a read was hedged");
     });
@@ -377,131 +404,6 @@ export class ReadRequest implements OpenRequest {
     if (this.#phase === Phase.closed) return;
     this.#phase = Phase.closed;
     this.#node.requests.close(this.#number);
-  }
-}
-
-/** The placeholder digest of a contact that has not responded yet. */
-const UNKNOWN = -1;
-
-/** The responses of the contacts of one read, and the result of merging them. */
-class ReadResponses {
-  readonly #policy: ConflictPolicy;
-  /** The contacts that the read was sent to. All contact indexes refer to this list. */
-  asked: readonly Contact[];
-  readonly #digests: number[] = [];
-  readonly #versions: (Uint8Array | undefined)[] = [];
-  /** A bit mask of the contacts that sent their versions, rather than only a digest. */
-  #fullMask = 0;
-  /** The merged versions, or undefined as long as no contact has returned any. */
-  result: Uint8Array | undefined;
-  resultDigest = 0;
-
-  constructor(policy: ConflictPolicy, contacted: readonly Contact[]) {
-    this.#policy = policy;
-    this.asked = contacted;
-    for (let i = 0; i < contacted.length; i++) this.#digests.push(UNKNOWN);
-  }
-
-  /** Returns the index of the node's contact, or -1 if the node was not contacted. */
-  indexOf(node: NodeId): number {
-    for (let i = 0; i < this.asked.length; i++) if (this.asked[i]!.node === node) return i;
-    return -1;
-  }
-
-  /** Returns a replica that has not been contacted yet, preferably in the given data centre. */
-  findUncontacted(contacts: readonly Contact[], centre: string): Contact | undefined {
-    const uncontacted = contacts.filter(({ node }) => this.indexOf(node) < 0);
-    return uncontacted.find(({ dc }) => dc === centre) ?? uncontacted[0];
-  }
-
-  /** Returns the data centre of the first contact that has not responded successfully. */
-  findSlowCentre(count: QuorumCount): string {
-    return this.asked.find((_, i) => !count.hasSucceeded(i))!.dc;
-  }
-
-  add(contact: Contact): void {
-    this.asked = [...this.asked, contact];
-    this.#digests.push(UNKNOWN);
-  }
-
-  setDigest(index: number, digest: number): void {
-    this.#digests[index] = digest;
-  }
-
-  setVersions(index: number, versions: Uint8Array | undefined): void {
-    this.#versions[index] = versions;
-    this.#fullMask |= 1 << index;
-    this.#digests[index] = computeVersionsDigest(versions);
-  }
-
-  hasVersions(index: number): boolean {
-    return (this.#fullMask & (1 << index)) !== 0;
-  }
-
-  /** Whether the contact has responded with something other than the result. */
-  differs(index: number): boolean {
-    const digest = this.#digests[index]!;
-    return digest !== UNKNOWN && digest !== this.resultDigest;
-  }
-
-  /** Returns the contacts that sent their versions. */
-  listWithVersions(): number[] {
-    const indexes = [...this.asked.keys()];
-    return indexes.filter((i) => this.hasVersions(i));
-  }
-
-  /** Returns the contacts that sent versions that differ from the result. */
-  listDifferingVersions(): number[] {
-    return this.listWithVersions().filter((i) => this.differs(i));
-  }
-
-  /**
-   * Returns the contacts that are known to be missing part of the result: either they sent their
-   * versions, or their digest is `before`, the digest of an earlier result. A contact with any
-   * other digest may hold versions that the result is missing.
-   */
-  listStale(before: number): number[] {
-    const indexes = [...this.asked.keys()];
-    return indexes.filter((i) => {
-      return this.differs(i) && (this.hasVersions(i) || this.#digests[i] === before);
-    });
-  }
-
-  /** Records that the result was sent to the contact, which should therefore hold it. */
-  setRepaired(index: number): void {
-    this.#digests[index] = this.resultDigest;
-  }
-
-  /**
-   * Compares the successful responses. Returns "no" if they differ. If they agree, returns
-   * "versions" if one contact sent its versions, which become the result, and otherwise "digests".
-   */
-  checkAgreement(count: QuorumCount): "versions" | "digests" | "no" {
-    let full = -1;
-    let digest = UNKNOWN;
-    for (let i = 0; i < this.#digests.length; i++) {
-      if (!count.hasSucceeded(i)) continue;
-      if (digest !== UNKNOWN && digest !== this.#digests[i]) return "no";
-      digest = this.#digests[i]!;
-      if (this.hasVersions(i)) full = i;
-    }
-    if (full < 0) return "digests";
-    this.result = this.#versions[full];
-    this.resultDigest = digest;
-    return "versions";
-  }
-
-  /** Merges the versions of a contact into the result. */
-  mergeIntoResult(index: number): void {
-    const versions = this.#versions[index];
-    if (versions === undefined || this.#digests[index] === this.resultDigest) return;
-    const policy = this.#policy;
-    if (this.result === undefined) this.result = versions;
-    else {
-      const merged = policy.merge(policy.decode(this.result), policy.decode(versions));
-      this.result = policy.encode(merged);
-    }
-    this.resultDigest = computeVersionsDigest(this.result);
   }
 }
 
@@ -552,7 +454,7 @@ const FIRST_RESPONDER_WAIT_FRACTION = 0.1;
 class FirstResponders {
   readonly #runtime: Runtime;
   readonly #responses: ReadResponses;
-  readonly #indexes: readonly number[];
+  readonly indexes: readonly number[];
   readonly #waitUntilMs: number;
 
   /** @param count the quorum whose successful contacts are the first responders */
@@ -560,14 +462,14 @@ class FirstResponders {
     const nowMs = runtime.clock.nowMs();
     this.#runtime = runtime;
     this.#responses = responses;
-    this.#indexes = [...responses.asked.keys()].filter((i) => count.hasSucceeded(i));
+    this.indexes = [...responses.asked.keys()].filter((i) => count.hasSucceeded(i));
     this.#waitUntilMs = nowMs + FIRST_RESPONDER_WAIT_FRACTION * (deadlineMs - nowMs);
   }
 
   /** Whether to keep waiting. Contacts that have failed in `fullResponses` are not awaited. */
   isAwaited(fullResponses: QuorumCount): boolean {
     const { clock, probes } = this.#runtime;
-    if (this.#indexes.every((i) => this.#responses.hasVersions(i) || fullResponses.hasFailed(i)))
+    if (this.indexes.every((i) => this.#responses.hasVersions(i) || fullResponses.hasFailed(i)))
       return false;
     if (clock.nowMs() < this.#waitUntilMs) return true;
     // Counts the reads that stopped waiting for the versions of a first responder.

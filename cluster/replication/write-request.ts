@@ -24,7 +24,7 @@
 import assert from "node:assert";
 import { ClusterError, type ClusterErrorCode, type WriteFate } from "../errors.ts";
 import type { NodeContext } from "../node-context.ts";
-import type { NodeId } from "../runtime.ts";
+import type { NodeId, RequestTrace } from "../runtime.ts";
 import type { Context } from "../versioning/codec.ts";
 import type { RequestId } from "../versioning/dvv-set.ts";
 import { Kind, type Requester, Status } from "../wire/message.ts";
@@ -83,6 +83,7 @@ export class WriteRequest implements OpenRequest {
   readonly local: LocalKeyspace;
   readonly #node: NodeContext;
   readonly #count: QuorumCount;
+  readonly #trace: RequestTrace | undefined;
   #phase: Phase = Phase.coordinating;
   #number = 0;
   /** The contact that is currently to create the version, and when that request was sent. */
@@ -100,6 +101,7 @@ export class WriteRequest implements OpenRequest {
     this.local = local;
     this.parts = params;
     this.#count = new QuorumCount(params.requirement, params.contacts);
+    this.#trace = self.runtime.traceRequest?.(self.runtime.nodeId);
   }
 
   /** Begins with step 2, because the caller has already chosen the contacts. */
@@ -145,6 +147,7 @@ export class WriteRequest implements OpenRequest {
       nowMs - this.#sentMs > this.#coordinateTimeoutMs
     ) {
       this.#node.runtime.probes.mark("a silent replica was passed over");
+      if (this.#trace !== undefined) this.#traceWait(this.#chosen);
       this.#coordinateElsewhere(false);
     }
   }
@@ -195,6 +198,7 @@ export class WriteRequest implements OpenRequest {
       if (status === Status.ok && this.#phase !== Phase.closed) this.#onMerged(index, status);
       return;
     }
+    if (this.#trace !== undefined) this.#traceWait(index);
     if (status !== Status.ok) {
       this.#onRefused(index, status);
       return;
@@ -264,7 +268,23 @@ export class WriteRequest implements OpenRequest {
     if (this.#phase !== Phase.replicating && this.#phase !== Phase.after) return;
     if (status === Status.ok) this.#count.succeed(index);
     else this.#count.fail(index, status);
+    if (this.#trace !== undefined && this.#count.state === "met") this.#traceWait(index);
     this.#advance();
+  }
+
+  #traceWait(index: number): void {
+    if (this.#phase >= Phase.after) return;
+    const { node } = this.parts.contacts[index]!;
+    const remoteStep = this.#phase === Phase.coordinating ? "forwarded write" : "write";
+    this.#trace?.endWait([node], node === this.#node.runtime.nodeId ? "local write" : remoteStep);
+  }
+
+  #traceTimeout(trace: RequestTrace): void {
+    // While the version is being created, the other contacts have not been sent anything.
+    const chosen = this.parts.contacts[this.#chosen]!.node;
+    const silent = this.#phase === Phase.coordinating ? [chosen] : this.#count.listSilent();
+    trace.endWait(silent, "timed-out write");
+    trace.finish();
   }
 
   #advance(): void {
@@ -287,6 +307,7 @@ export class WriteRequest implements OpenRequest {
   #finish(): void {
     if (this.#phase >= Phase.after) return;
     this.#phase = Phase.after;
+    this.#trace?.finish();
     this.parts.listener.writeDone(this, this.#versions!);
   }
 
@@ -305,6 +326,7 @@ export class WriteRequest implements OpenRequest {
         return;
       }
     }
+    if (this.#trace !== undefined) this.#traceTimeout(this.#trace);
     const shortfall = this.#count.describeShortfall();
     const advice = "read the key to check the outcome, or retry with the same request id";
     const message = `the write timed out with responses from ${shortfall}; ${advice}`;

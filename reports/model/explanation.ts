@@ -60,6 +60,11 @@ const slowOperationSchema = z.object({
   causeNs: causesSchema,
 });
 
+/** The step of a wait in which the coordinator, named as the replica, was blocked or not running. */
+export const COORDINATOR_STEP = "coordinator";
+/** Replaces the replica if the blocked coordinator shares its thread with all other nodes. */
+export const ALL_NODES = "all nodes";
+
 /** A replica and a step of a request for which quorums waited. */
 const quorumWaitSchema = z.object({
   replica: z.string(),
@@ -67,6 +72,8 @@ const quorumWaitSchema = z.object({
   /** The number of slow requests whose quorum this replica completed. */
   count: z.int().positive(),
   totalNs: z.number().nonnegative(),
+  /** `totalNs` by the node that coordinated the requests. */
+  coordinatorNs: z.record(z.string(), z.number().nonnegative()).optional(),
 });
 
 const tailSchema = z.object({

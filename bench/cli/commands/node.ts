@@ -2,6 +2,7 @@
 
 import { flushCompileCache } from "node:module";
 import { Command } from "commander";
+import type { RequestTracer } from "../../../cluster/runtime.ts";
 import {
   type NodeConfig,
   nodeConfigSchema,
@@ -45,7 +46,12 @@ interface NodeFlags {
   readonly untilEof?: true;
 }
 
-export function createNodeCommand(context: CliContext, done: (exit: Exit) => void): Command {
+/** @param traceRequest set only for the nodes of a profiled run */
+export function createNodeCommand(
+  context: CliContext,
+  done: (exit: Exit) => void,
+  traceRequest?: RequestTracer,
+): Command {
   return new Command("node")
     .option("--config <file>", "the node's settings file, YAML or JSON")
     .option("--json", "print a JSON line once the node is serving, and log events as JSON lines")
@@ -63,12 +69,17 @@ export function createNodeCommand(context: CliContext, done: (exit: Exit) => voi
         throw new UsageError("--config is required: pass the node's settings file");
       if (flags.untilEof) exitWhenStdinCloses();
       const config = parseNodeConfig(readInput(flags.config), process.env, flags.config);
-      done(await runNode(context, config, flags.json === true));
+      done(await runNode(context, config, flags.json === true, traceRequest));
     });
 }
 
 /** Runs until a signal, a drain or a failure ends the node. */
-async function runNode(context: CliContext, config: NodeConfig, isJson: boolean): Promise<Exit> {
+async function runNode(
+  context: CliContext,
+  config: NodeConfig,
+  isJson: boolean,
+  traceRequest: RequestTracer | undefined,
+): Promise<Exit> {
   const { clock, timer } = context;
   const ended = Promise.withResolvers<Exit>();
   const interrupt = new Interrupt({ warn: () => {}, clock });
@@ -81,7 +92,7 @@ async function runNode(context: CliContext, config: NodeConfig, isJson: boolean)
   // Lets the autoscaler start and stop nodes through the parent process, if there is one.
   const provider = createParentProvider();
   const { signal } = interrupt;
-  const runtime = createRuntimeWithoutNetwork(config.id, context);
+  const runtime = { ...createRuntimeWithoutNetwork(config.id, context), traceRequest };
   const starting = NodeProcess.start({
     signal,
     config,

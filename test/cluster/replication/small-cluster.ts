@@ -57,6 +57,7 @@ export interface SmallClusterOptions extends Pick<NodeParts, ForwardedOption> {
   readonly openingMs?: number;
   /** The names of the planted bugs to enable on all nodes. */
   readonly planted?: readonly string[];
+  readonly traceRequest?: Runtime["traceRequest"];
 }
 
 export class SmallCluster {
@@ -272,7 +273,12 @@ export class SmallCluster {
     // Disable `buggify`, so that only the test injects faults.
     const isPlanted = (bug: string) => this.#options.planted?.includes(bug) === true;
     const probes = { ...runtime.probes, buggify: () => false, mark: () => {}, isPlanted };
-    return { ...runtime, network: countingNetwork, probes };
+    return {
+      ...runtime,
+      network: countingNetwork,
+      probes,
+      traceRequest: this.#options.traceRequest,
+    };
   }
 
   #findUpNode(node: NodeId): NodeId {
