@@ -8,7 +8,7 @@ import { html, type Markup } from "./markup.ts";
  * @param caption a sentence that describes what the chart shows and how it was made.
  * @param hasControls false if the chart is driven by shared controls elsewhere on the page.
  */
-export function renderChart(spec: ChartSpec, caption: string, hasControls = true): Markup {
+export function renderChart(spec: ChartSpec, caption: string | Markup, hasControls = true): Markup {
   const choices = hasControls && "choices" in spec ? renderChartControls([spec]) : undefined;
   return html`<figure class="chart">
 <div class="chart-head"><h3>${spec.title}</h3>${choices}

@@ -59,8 +59,8 @@ const RULES = `
 .layer-bar { display: flex; height: 20px; }
 .layer-bar span { box-shadow: inset -1px 0 var(--card); }
 .layer-row small { display: block; font-size: 12.5px; }
-table.functions { width: 100%; }
-table.functions th, table.functions td.location { white-space: normal; overflow-wrap: anywhere; }
+table.functions { width: 100%; max-width: 900px; }
+table.functions tbody th { white-space: normal; overflow-wrap: anywhere; }
 table.functions tbody th { font-weight: 500; }
 table.functions tbody th small { display: inline; padding-left: 8px; }
 .flame select { max-width: min(26em, 70vw); }
@@ -68,7 +68,9 @@ table.functions tbody th small { display: inline; padding-left: 8px; }
   font: inherit; color: var(--text); background: var(--card); width: 12em;
   border: 1px solid var(--line); border-radius: 5px; padding: 1px 6px;
 }
-.flame-matches, .flame-detail { font-size: 12.5px; max-width: none; min-height: 1.5em; margin: 4px 0; }
+.flame-matches, .flame-detail {
+  font-size: 12.5px; max-width: none; min-height: 1.5em; margin: 4px 0;
+}
 .flame-detail { min-height: 3em; white-space: pre-line; }
 .flame-frames { position: relative; overflow: hidden auto; max-height: 620px; }
 .flame-frames button {

@@ -118,7 +118,7 @@ function listNodes(node: CallNode, nodes: CallNode[] = []): CallNode[] {
 function flattenTree(tree: CallTree, table: FunctionTable, isComparison: boolean) {
   accumulateTimes(tree.root);
   const nodes = listNodes(tree.root);
-  // A caller is never narrower than its callee and the sort is stable, so no frame loses its parent.
+  // A caller is never narrower than its callee and the sort is stable, so every parent is kept.
   const widest = new Set(nodes.toSorted((a, b) => b.totalNs - a.totalNs).slice(0, FRAMES_MAX));
   const round = (ns: number) => Number(ns.toPrecision(5));
   const frames = nodes

@@ -21,7 +21,7 @@ import { summarizeMixedStores } from "../analysis/same-work.ts";
 import { findSweeps } from "../analysis/sweeps.ts";
 import { computeSetVerdict, isVirtual, type SetVerdict } from "../analysis/verdict.ts";
 import { listResumeTimes } from "../model/published.ts";
-import type { Result } from "../model/result.ts";
+import type { Result, Row } from "../model/result.ts";
 import { type ConsistencySummary, summariseConsistency } from "../text/consistency-summary.ts";
 import { formatCountWithNoun, formatDuration, formatInstant } from "../text/format.ts";
 import { shortenStoreNames } from "../text/store-names.ts";
@@ -35,6 +35,7 @@ import { createCompareChart, renderChangesSection, renderCompareSection } from "
 import { renderComputedSection } from "./computed-section.ts";
 import { renderCostTable } from "./cost-table.ts";
 import { renderEngineStatistics } from "./engine-statistics.ts";
+import { renderExplanationSection } from "./explanation-section.ts";
 import { html, type Markup, renderPanel } from "./markup.ts";
 import { renderMemorySections } from "./memory-section.ts";
 import { renderMethodSection } from "./method-section.ts";
@@ -63,7 +64,11 @@ export interface ReportOptions {
  */
 export function reportHtml(results: readonly Result[], options: ReportOptions = {}): string {
   const { title, body, charts, studyCharts } = buildReportParts(results, options);
-  return renderHtmlPage(title, body, [...studyCharts, ...charts]);
+  return renderHtmlPage(title, body, [...studyCharts, ...charts], results.some(hasExplanations));
+}
+
+function hasExplanations({ explanations = [] }: Result): boolean {
+  return explanations.length > 0;
 }
 
 /** Returns the charts of the report in page order. @throws ReportError as `reportHtml` does */
@@ -98,7 +103,8 @@ function buildReportParts(all: readonly Result[], options: ReportOptions) {
   const verdicts = sets.map(computeSetVerdict);
   const clusterVerdicts = verdicts.filter(({ set }) => isClusterSet(set));
   const engineVerdicts = verdicts.filter((verdict) => !clusterVerdicts.includes(verdict));
-  const context = { results, labels, detail };
+  const explained = renderExplanationSection(all, labels);
+  const context = { results, labels, detail, panelIds: explained?.panelIds };
   const candidates = listQuorumCandidates(buildQuorumLines(results, sets, subjects), results);
   const quorums = renderQuorumSection(candidates);
   const isOnlyClusters = engineVerdicts.length === 0;
@@ -145,7 +151,7 @@ ${renderConsistencyChecks(results)}
 ${renderWarnings(warnings)}
 ${memory.markup}
 ${engines.markup}
-${clusters.markup}
+${clusters.markup}${explained?.markup}
 ${renderThinningNote(describeOmittedDetail(detail))}
 ${renderMethodSection(results, labels)}
 </main>`;
@@ -176,6 +182,7 @@ interface ReportContext {
   readonly results: readonly Result[];
   readonly labels: readonly string[];
   readonly detail: Detail;
+  readonly panelIds: ReadonlyMap<Row, string> | undefined;
 }
 
 /** Renders the whole section on engines, or the whole section on clusters. */
@@ -183,7 +190,7 @@ function renderTargetSection(
   id: "engines" | "clusters",
   title: string,
   verdicts: readonly SetVerdict[],
-  { results, labels, detail }: ReportContext,
+  { results, labels, detail, panelIds }: ReportContext,
   leadingMarkup: readonly (Markup | undefined)[] = [],
 ): { readonly markup: Markup; readonly charts: readonly ChartSpec[] } {
   if (verdicts.length === 0 && leadingMarkup.every((each) => each === undefined))
@@ -195,7 +202,7 @@ function renderTargetSection(
     return results.length === 1 ? findChoiceForSet(results[0]!, set) : undefined;
   };
   const sections = verdicts.map((verdict) => {
-    return renderSetSection(verdict, findChoice(verdict.set), floorNs, detail);
+    return renderSetSection(verdict, findChoice(verdict.set), floorNs, detail, panelIds);
   });
   const cores = describeCoreScaling(sets).map((line) => html`<li>${line}</li>`);
   const compare = createCompareChart(verdicts, floorNs, detail.everyRun, id, (set) => {
@@ -225,7 +232,7 @@ function getReportTitle(results: readonly Result[]): string {
   return isProvisional ? `${title} (provisional: shards are missing)` : title;
 }
 
-/** The caveats are below the first screen, so the header links to them. */
+/** The explanations and the caveats are below the first screen, so the header links to them. */
 function renderHeader(title: string, results: readonly Result[], caveats: number): Markup {
   const first = results[0]!;
   const elapsedMs = Date.parse(first.finishedAt) - Date.parse(first.startedAt);
@@ -236,7 +243,10 @@ function renderHeader(title: string, results: readonly Result[], caveats: number
       : formatDuration(elapsedMs);
   const when = `${formatInstant(first.startedAt)}, ${end}`;
   const machine = `${cpuModel}, ${cores} cores, ${platform}, Node ${node.replace(/^v/, "")}`;
-  const meta = results.length === 1 ? [when, machine].join(" · ") : undefined;
+  const facts = results.length === 1 ? [when, machine].join(" · ") : undefined;
+  const meta = results.some(hasExplanations)
+    ? html`${facts && `${facts} · `}<a href="#explanations">Where the time goes</a>`
+    : facts;
   if (caveats === 0) return renderPageHeader(title, meta);
   const count = formatCountWithNoun(caveats, "caveat");
   const link = html`<a class="caveats" href="#warnings">${count}</a>`;

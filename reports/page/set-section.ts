@@ -70,12 +70,14 @@ interface SetSection {
  * @param choice the recommendation for this workload, which replaces the verdict.
  * @param floorNs the clock resolution; shorter latencies are drawn at this value.
  * @param detail the level of detail of the charts.
+ * @param panelIds the ids of the panels that explain rows.
  */
 export function renderSetSection(
   { set, text }: SetVerdict,
   choice: Choice | undefined,
   floorNs: number,
   detail: Detail,
+  panelIds: ReadonlyMap<Row, string> = new Map(),
 ): SetSection {
   const downsampled = thinSet(set, detail);
   // A store is marked for problems in any of its runs, even if the chart shows only the median run.
@@ -91,7 +93,7 @@ export function renderSetSection(
   const markedForThroughput = markProblems(downsampled, OPS_PER_SEC);
   const markedForAmplification = markProblems(downsampled, WRITE_AMPLIFICATION);
   const charts: ChartSpec[] = [];
-  const addChart = (spec: ChartSpec | undefined, caption: string): Markup | undefined => {
+  const addChart = (spec: ChartSpec | undefined, caption: string | Markup): Markup | undefined => {
     if (spec === undefined) return undefined;
     charts.push(spec);
     return renderChart(spec, caption);
@@ -107,7 +109,7 @@ export function renderSetSection(
     ),
     addChart(
       createLatencyChart(markProblems(downsampled, P99), floorNs),
-      formatLatencyCaption(set),
+      html`${formatLatencyCaption(set)}${renderExplanationLinks(set, panelIds)}`,
     ),
     addOptionalChart(
       () => createHeatChart(markProblems(set, P99), floorNs),
@@ -132,6 +134,21 @@ ${renderOperationsTable(set)}
 ${renderNotes(set)}
 <div class="charts">${chartMarkup || undefined}${renderEventTables(set, detail.listedMax)}</div>`;
   return { markup: renderSetPanel(set, body), charts };
+}
+
+function renderExplanationLinks(
+  { groups }: ComparisonSet,
+  panelIds: ReadonlyMap<Row, string>,
+): Markup | undefined {
+  const links = groups
+    .flatMap(({ subject: { name }, rows }) => {
+      const id = rows.map((row) => panelIds.get(row)).find((each) => each !== undefined);
+      return id === undefined ? [] : html`<a href="#${id}" data-store="${name}">${name}</a>`;
+    })
+    .map((link, i) => (i === 0 ? link : html`, ${link}`));
+  if (links.length === 0) return undefined;
+  return html`<p class="explained">For the causes of spikes in an extra, profiled run, click a line
+or choose a store: ${links}.</p>`;
 }
 
 function renderSetPanel(set: ComparisonSet, body: Markup): Markup {

@@ -12,7 +12,7 @@ function drawSpikeAxes(plot: HTMLElement, highestNs: number, endMs: number): voi
     appendElement(plot, "span", "grid").style.bottom = position;
     const latency = share === 0 ? "0" : formatNanoseconds(share * highestNs);
     appendElement(plot, "span", "y", latency).style.bottom = position;
-    const time = appendElement(plot, "span", "x", formatDuration(share * endMs));
+    const time = appendElement(plot, "span", "x", share ? formatDuration(share * endMs) : "0");
     time.style.cssText = `left:${position};translate:-${position}`;
   }
 }

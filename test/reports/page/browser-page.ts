@@ -68,7 +68,8 @@ export function setUpReportPages(executable: string | undefined): ReportPages {
     await page.emulateMedia({ colorScheme: scheme });
     await page.goto(pathToFileURL(path).href);
     expect(requests).toEqual([pathToFileURL(path).href]);
-    await page.locator("html[data-charts=drawn]").waitFor();
+    // A page of flame graphs has no chart data, and is drawn by the time it has loaded.
+    await page.locator("html[data-charts=drawn], html:not(:has(#ringbench-data))").waitFor();
   }
 
   async function open(content: readonly Result[] | string, scheme?: "light" | "dark") {
