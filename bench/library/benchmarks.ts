@@ -17,6 +17,8 @@ export interface BenchOptions {
   readonly out?: string | undefined;
   /** The parent of the temporary folders for data, on the disk to measure. Default: `results`. */
   readonly dir?: string | undefined;
+  /** Whether to profile extra runs, as `--explain` does, for `result.explanations`. */
+  readonly explain?: boolean | undefined;
 }
 
 export interface RunOptions extends BenchOptions {

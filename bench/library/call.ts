@@ -28,6 +28,7 @@ const OPTION_TYPES = {
   onEvent: "function",
   out: "string",
   dir: "string",
+  explain: "boolean",
   keep: "string",
   allowCommands: "boolean",
 } as const;
@@ -38,6 +39,7 @@ interface Options {
   readonly signal?: AbortSignal | undefined;
   readonly onEvent?: ((event: BenchEvent) => void) | undefined;
   readonly out?: string | undefined;
+  readonly explain?: boolean | undefined;
 }
 
 /** Settles when all calls so far have ended. */
@@ -56,7 +58,7 @@ export class LibraryCall {
    * @throws BenchError if the options are invalid
    */
   constructor(options: Options, extra: readonly OptionName[], fields: readonly Field[] = []) {
-    const known: readonly OptionName[] = ["signal", "onEvent", "out", "dir", ...extra];
+    const known: readonly OptionName[] = ["signal", "onEvent", "out", "dir", "explain", ...extra];
     checkOptions(options, known);
     this.#options = options;
     this.#names = [...known, ...fields.map(getSpecName)];
@@ -122,13 +124,14 @@ export class LibraryCall {
   }
 
   #createContext(signal: AbortSignal): BenchContext {
-    const { onEvent, out } = this.#options;
+    const { onEvent, out, explain } = this.#options;
     const failure = this.#listenerFailure;
     return {
       clock: systemClock,
       timer: systemTimer,
       signal,
       out,
+      ...(explain && { explain: { hasInlining: true } }),
       // The result contains its own spec, so this command reproduces it.
       argv: ["run", "result.json"],
       allowMemoryLimits: async () => checkCanLimitMemory(),

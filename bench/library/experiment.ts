@@ -26,7 +26,7 @@ export function createMethod(
   };
 }
 
-const OPTIONS = ["signal", "onEvent", "out", "dir", "keep", "allowCommands"];
+const OPTIONS = ["signal", "onEvent", "out", "dir", "explain", "keep", "allowCommands"];
 
 /** JSON is a subset of YAML. Throws UsageError for values that JSON would drop or change. */
 function serialize(spec: unknown): string {

@@ -22,9 +22,10 @@ import { ClosedLoop } from "./closed-loop.ts";
 import { evaluateLateness } from "./lateness.ts";
 import { createDispatch, type LoadModel } from "./load-model.ts";
 import { computeQuotas, divideOperations, type OperationLoop } from "./loop.ts";
+import { createRecorder } from "./observed-recorder.ts";
 import { OpenLoop } from "./open-loop.ts";
 import type { Progress } from "./progress.ts";
-import { Recorder, type Recording } from "./recorder.ts";
+import type { Recorder, Recording } from "./recorder.ts";
 import type { Dispatch } from "./schedule.ts";
 import type { OperationStatus } from "./series.ts";
 import { Stopwatch } from "./stopwatch.ts";
@@ -178,7 +179,7 @@ class Phase {
     this.#clients = Array.from({ length: count }, (_, client) => createClient(client));
     this.#stopwatch = new Stopwatch(options.clock, options.timer.reference);
     this.#startNs = this.#stopwatch.startNs;
-    this.#recorder = new Recorder({
+    this.#recorder = createRecorder(options.watch?.profiler, {
       latency: options.latency,
       openLoop: options.offer.kind === "open",
       startNs: this.#startNs,

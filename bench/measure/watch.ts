@@ -51,7 +51,18 @@ export interface LiveState {
   readonly ended: ReadonlyMap<string, number>;
 }
 
+/** Follows the measured part of a profiled run. */
+export interface MeasurementObserver {
+  beginMeasurement(): void;
+  /** Called for each successful operation whose latency is recorded, in the warm-up too. */
+  onOperation(intendedNs: number, sentNs: number, doneNs: number): void;
+  onEvent(event: WatchedEvent): void;
+  endMeasurement(): void;
+}
+
 export class Watch {
+  /** Set only during a profiled run. */
+  profiler: MeasurementObserver | undefined;
   /** Called about once a second while a row runs; set by an observer. */
   onState: ((state: LiveState) => void) | undefined;
   readonly #clock: Clock;
@@ -88,7 +99,11 @@ export class Watch {
 
   /** Returns the `onEvent` callback for an engine that is about to be opened. */
   createEventListener(): (event: WatchedEvent) => void {
-    return this.#events.listen();
+    const log = this.#events.listen();
+    return (event) => {
+      log(event);
+      this.profiler?.onEvent(event);
+    };
   }
 
   /** Starts a row. */
@@ -111,6 +126,7 @@ export class Watch {
     this.#userBytesAtStart = readUserBytes(engine);
     if (this.processes !== undefined) this.#meter = new ProcessCosts(this.processes);
     else if (engine.isElsewhere !== true) this.#meter = new CostMeter(this.#counters);
+    this.profiler?.beginMeasurement();
   }
 
   /** Call about ten times per second. `p99Ns` is called only if there is an observer. */
@@ -141,6 +157,7 @@ export class Watch {
   end(): WatchedFields {
     const engine = this.#engine;
     if (engine === undefined) return {};
+    this.profiler?.endMeasurement();
     // Stop the meter first, because everything below is work of the harness.
     const costs = this.#meter?.end();
     this.#meter = undefined;

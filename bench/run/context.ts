@@ -1,12 +1,25 @@
 // The dependencies that a benchmark gets from its caller: the command line, the library or a test.
 
 import type { Clock } from "../../engines/storage/machine.ts";
-import type { Result } from "../../reports/model/result.ts";
+import type { Result, Row } from "../../reports/model/result.ts";
 import type { Timer } from "../measure/timer.ts";
 import type { LiveState } from "../measure/watch.ts";
+import type { PlannedTrial } from "../plan/planned-run.ts";
 import type { WarningSink } from "../system/usage.ts";
 import type { Emit } from "./events.ts";
-import type { ExecuteTrial } from "./execute-trial.ts";
+import type { ExecuteTrial, LoadSource } from "./execute-trial.ts";
+
+export interface ExplainOptions {
+  /** Whether V8 may inline functions in the profiled runs, as it does in the measured ones. */
+  readonly hasInlining: boolean;
+}
+
+/** A trial that has started, with the rows that it has yielded so far. */
+export interface MeasuredTrial {
+  readonly trial: PlannedTrial;
+  readonly source?: LoadSource | undefined;
+  readonly rows: readonly Row[];
+}
 
 /** The part of the context that is needed to execute a trial (a sequence of runs on one store). */
 export interface HostContext extends WarningSink {
@@ -14,9 +27,13 @@ export interface HostContext extends WarningSink {
   readonly timer: Timer;
   /** Replaces the executor in tests. */
   readonly executeTrial?: ExecuteTrial | undefined;
+  /** Set if some trials are to be repeated under a profiler. */
+  readonly onTrial?: ((measured: MeasuredTrial) => void) | undefined;
 }
 
-export interface BenchContext extends Omit<HostContext, "warn"> {
+export interface BenchContext extends Omit<HostContext, "warn" | "onTrial"> {
+  /** Present if the measurement is followed by profiled runs. */
+  readonly explain?: ExplainOptions | undefined;
   /** Ends the benchmark early, with a partial result. */
   readonly signal: AbortSignal;
   readonly emit: Emit;

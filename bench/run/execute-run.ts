@@ -12,8 +12,7 @@
 //  5. The row records the measured staleness and the model's prediction.
 
 import assert from "node:assert";
-import type { HistoryEvent } from "../../cluster/checking/history.ts";
-import type { Engine } from "../../engines/engine.ts";
+import type { Engine, EngineStats } from "../../engines/engine.ts";
 import type { Clock } from "../../engines/storage/machine.ts";
 import { formatExternalLevels } from "../../reports/analysis/groups.ts";
 import type { Row, Staleness } from "../../reports/model/result.ts";
@@ -24,13 +23,8 @@ import { GeneratorThreads } from "../agents/generators.ts";
 import { checkCompactions } from "../measure/background-failure.ts";
 import { loadInBatches } from "../measure/load.ts";
 import { type RunOptions, runPhase } from "../measure/phase.ts";
-import { type RunProgress, SILENT_PROGRESS } from "../measure/progress.ts";
-import {
-  countRowOperations,
-  type Settle,
-  type Settling,
-  WRITE_OPERATION_NAMES,
-} from "../measure/result.ts";
+import { SILENT_PROGRESS } from "../measure/progress.ts";
+import { countRowOperations, WRITE_OPERATION_NAMES } from "../measure/result.ts";
 import {
   type MeasuredOutcome,
   makeWorkload,
@@ -38,19 +32,12 @@ import {
 } from "../measure/shared-workload.ts";
 import type { InsertRetry, MeasuredStore } from "../measure/store.ts";
 import type { Timer } from "../measure/timer.ts";
-import { type LiveState, Watch } from "../measure/watch.ts";
+import { Watch } from "../measure/watch.ts";
 import { throttleToCompactions } from "../measure/without-debt.ts";
-import type {
-  KeptFolder,
-  PlannedRun,
-  PlannedTrial,
-  RecordChanges,
-  RunWorkload,
-} from "../plan/planned-run.ts";
+import type { KeptFolder, PlannedRun, PlannedTrial, RunWorkload } from "../plan/planned-run.ts";
 import type { TargetKind } from "../spec/targets.ts";
 import { EVENTS_MAX, HistoryLog } from "../staleness/history-log.ts";
 import { DataDir } from "../system/data-dir.ts";
-import type { OnOutput } from "../system/usage.ts";
 import { withCommandFaults } from "../targets/command-faults.ts";
 import {
   type CheckedStore,
@@ -63,46 +50,10 @@ import { evictFromPageCache } from "./cold.ts";
 import { runFinalReads } from "./final-reads.ts";
 import { markRunStarted, markStoreClosed, markStoreLoaded, markStoreOpen } from "./kept-stores.ts";
 import { addNetworkModel } from "./network-model.ts";
+import { prepareProfiling, withProfiler } from "./profiled-run.ts";
+import type { RunObserver, StoreActivity } from "./run-observer.ts";
 import { buildRunRow, type RowContext, type RunMetadata } from "./run-row.ts";
 import { measureShape, writesAllRecords } from "./shapes.ts";
-
-/** Observes a run and can interrupt it. */
-export interface RunObserver {
-  /** Ends the run early with a partial row; operations in progress are completed. */
-  readonly signal: AbortSignal;
-  readonly progress: RunProgress;
-  /** Called about once a second with the state of the store, for a live view. */
-  readonly onState?: ((state: LiveState) => void) | undefined;
-  /** Collects the store's events for the row; without it, the row has none. */
-  readonly watch?: Watch;
-  /** Receives all requests to a cluster and their responses, for checkers. */
-  readonly onHistory?: (events: readonly HistoryEvent[]) => void;
-  /**
-   * Waits for the store's background work, such as compactions, before and after the measured part.
-   */
-  readonly settle?: Settle;
-  /**
-   * Called after each run of a sample trial (see `isSample` in `StoreState` below). The engine's
-   * background work after the run is reported only here and not in a row, because several runs may
-   * have caused it.
-   */
-  readonly onStoreActivity?: (activity: StoreActivity) => void;
-  /** Receives what workers write to stdout and stderr; without it, their output is dropped. */
-  readonly onOutput?: OnOutput | undefined;
-  /** Prints the status lines of YCSB. */
-  readonly status?: RunOptions["status"] | undefined;
-}
-
-/** The changes that the runs of a trial have made to their store, including the warm-ups. */
-export interface StoreActivity extends RecordChanges {
-  /** Time that it took to open the store. */
-  readonly openMs: number;
-  readonly writes: number;
-  /** The store's background work after the last run; absent if there was none. */
-  readonly settling?: Settling | undefined;
-  /** The largest compaction debt that remained after waiting for compactions. */
-  readonly leftBytes: number;
-}
 
 /** Resolves to a partial row when the signal of the observer is aborted. */
 export type ExecuteRun = (run: PlannedRun, observer: RunObserver) => Promise<Row>;
@@ -149,6 +100,7 @@ export async function* executeRealTimeTrial(
   environment: RealTimeEnvironment,
 ): AsyncGenerator<Row, void, undefined> {
   const { signal } = observer;
+  await prepareProfiling(trial.runs);
   const rehearsalTrial = { runs: rehearsal };
   // The rehearsal (unmeasured runs that warm up the JIT compiler) uses the same generator threads,
   // so that their code is compiled too.
@@ -393,10 +345,14 @@ class Execution {
     const before = await settle?.(opened, this.#run.isUnsettled);
     const store = await this.#reopenIfCold(opened);
     progress.begin(this.#label, true);
-    await this.#warmUp(store);
-    const statsBefore = store.stats();
-    checked?.oracle.reset();
-    const outcome = await this.#measure(store);
+    let statsBefore: EngineStats = {};
+    const measured = { target: this.#target, store };
+    const outcome = await withProfiler(this.#run, measured, this.#observer, async () => {
+      await this.#warmUp(store);
+      statsBefore = store.stats();
+      checked?.oracle.reset();
+      return this.#measure(store);
+    });
     this.failure = outcome.failure;
     this.#target.checkMemory?.();
     // A run that has already failed produces a partial row with its own reason.

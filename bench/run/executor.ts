@@ -1,5 +1,6 @@
 // Creates the executors of a benchmark, whose trials share the machine in time slices.
 
+import type { Row } from "../../reports/model/result.ts";
 import { Random } from "../../workloads/random.ts";
 import type { PlannedRun, PlannedTrial } from "../plan/planned-run.ts";
 import type { MemoryGroup } from "../system/memory-group.ts";
@@ -32,7 +33,7 @@ export function createExecutor(context: HostContext, options: ExecutorOptions): 
   const { clock, timer, executeTrial: execute = executeTrial } = context;
   const { seed = 0, stores, findGroup, ...shared } = options;
   const timeSlices = new TimeSliceScheduler(new Random(seed).split("turns"));
-  return (trial, observer) => {
+  const executeAny: TrialExecutor = (trial, observer) => {
     const executeOne = (plannedTrial: PlannedTrial) => {
       return execute(plannedTrial, observer, {
         ...shared,
@@ -45,6 +46,16 @@ export function createExecutor(context: HostContext, options: ExecutorOptions): 
     if (stores === undefined || trial.runs[0]!.target !== "engine") return executeOne(trial);
     const notify = (line: string) => observer.progress.reportSkipped(line);
     return stores.executeOnKeptStore(trial, { seed, notify }, executeOne);
+  };
+  const { onTrial } = context;
+  if (onTrial === undefined) return executeAny;
+  return async function* (trial, observer) {
+    const rows: Row[] = [];
+    onTrial({ trial, source: options.source, rows });
+    for await (const row of executeAny(trial, observer)) {
+      rows.push(row);
+      yield row;
+    }
   };
 }
 

@@ -6,7 +6,8 @@
 //  3. The method measures by submitting its trials to the scheduler.
 //  4. The rows are assembled into a result, which records the spec. If the benchmark reproduces an
 //     earlier result (`repeats` is the ID of that result), the two are compared.
-//  5. The report is written, and all resources that the method acquired are released.
+//  5. With `explain`, one trial of each configuration runs again under a profiler.
+//  6. The report is written, and all resources that the method acquired are released.
 
 import os from "node:os";
 import { wallClockMs } from "../../engines/storage/machine.ts";
@@ -25,8 +26,9 @@ import type {
   Session,
 } from "./benchmark.ts";
 import { computeCapacityBytes } from "./capacity.ts";
-import type { BenchContext } from "./context.ts";
+import type { BenchContext, MeasuredTrial } from "./context.ts";
 import { createRunExecutor } from "./executor.ts";
+import { explainTrials } from "./explain-trials.ts";
 import type { JournalSession } from "./journal-entry.ts";
 import { Resume } from "./resume.ts";
 import { Scheduler, type SchedulerOptions } from "./scheduler.ts";
@@ -52,10 +54,12 @@ export async function runBenchmark<Details>(
   context: BenchContext,
 ): Promise<Outcome<Details>> {
   const resources = new AsyncDisposableStack();
-  const session = createSession(context, resources, false);
+  const trials: MeasuredTrial[] = [];
+  const onTrial = context.explain && ((trial: MeasuredTrial) => void trials.push(trial));
+  const session = { ...createSession(context, resources, false), onTrial };
   let outcome: Outcome<Details>;
   try {
-    outcome = await measure(await method(session), session, context);
+    outcome = await measure(await method(session), session, context, trials);
   } catch (error) {
     // Ignore cleanup errors, which would hide the original error.
     await resources.disposeAsync().catch(() => {});
@@ -129,8 +133,9 @@ async function measure<Details>(
   benchmark: Benchmark<Details>,
   session: Session,
   context: BenchContext,
+  trials: readonly MeasuredTrial[],
 ): Promise<Outcome<Details>> {
-  const { out, earlier, signal, emit, onState } = context;
+  const { out, explain, earlier, signal, emit, onState } = context;
   const startedAtMs = wallClockMs();
   const environment = captureEnvironment(benchmark.dataParent);
   const repeats = earlier && getResultAddress(earlier);
@@ -152,7 +157,7 @@ async function measure<Details>(
   scheduler.begin(estimatedMs, reviewEstimate);
   const measurement = await benchmark.measure(scheduler);
 
-  const result = await assembleResult(benchmark, measurement, session, {
+  const measured = await assembleResult(benchmark, measurement, session, {
     argv: context.argv,
     repeats,
     ...(modules.length > 0 && { modules }),
@@ -161,6 +166,14 @@ async function measure<Details>(
   });
   const { details, failure } = measurement;
   const failures = failure === undefined ? [] : [failure];
+  const isExplained = explain !== undefined && failures.length === 0 && !signal.aborted;
+  const { explanations, files } = isExplained
+    ? await explainTrials(measured, trials, session, {
+        ...explain,
+        dataParent: benchmark.dataParent,
+      })
+    : {};
+  const result = { ...measured, ...(explanations && { explanations }) };
   const isInterrupted = signal.aborted;
   const canResume = result.partial && result.rows.length > 0 && resume?.isWorthResuming === true;
   const outcome = { result, details, isInterrupted, failures, canResume };
@@ -171,8 +184,9 @@ async function measure<Details>(
   const isShard = benchmark.journal?.shard !== undefined;
   if (out === undefined || isEmpty || isShard) return outcome;
   try {
-    const { saveReport } = await import("./save-report.ts");
+    const { saveProfiles, saveReport } = await import("./save-report.ts");
     const reportFile = await saveReport(out, result);
+    if (files !== undefined) saveProfiles(out, files);
     if (!result.partial) resume?.finish();
     return { ...outcome, reportFile };
   } catch (error) {

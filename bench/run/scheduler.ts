@@ -15,10 +15,11 @@ import type { RunSettings } from "../plan/combinations.ts";
 import { isVirtual } from "../spec/targets.ts";
 import type { BenchContext } from "./context.ts";
 import { type EstimatedRun, estimatePlanMs, probeEngineRates } from "./estimate.ts";
-import type { ExecuteRun, RunObserver } from "./execute-run.ts";
+import type { ExecuteRun } from "./execute-run.ts";
 import type { Journal, TrialKey } from "./journal.ts";
 import { emitPhases } from "./phase-events.ts";
 import { RemainingTime } from "./remaining-time.ts";
+import type { RunObserver } from "./run-observer.ts";
 import { WorkMeter } from "./work-meter.ts";
 
 export interface Trial {

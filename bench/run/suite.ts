@@ -20,7 +20,7 @@ import type { TargetKind } from "../spec/targets.ts";
 import type { MeasuredCluster } from "../stores/measured-cluster.ts";
 import type { DataDir } from "../system/data-dir.ts";
 import { toSharedWorkload } from "../targets/run-target.ts";
-import type { RunObserver } from "./execute-run.ts";
+import type { RunObserver } from "./run-observer.ts";
 
 /** A store's settings, and the settings shared by all benchmarks that run on it. */
 export interface SuiteSettings extends RunSettings {

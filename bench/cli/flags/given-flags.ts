@@ -15,6 +15,9 @@ const OUTPUT_FLAGS = [
   "bencher-json",
   "action-json",
   "dry-run",
+  "explain",
+  "no-explain",
+  "explain-inlining",
 ];
 /** The output flags, plus the flags that control where the benchmark's data is stored. */
 export const OUTPUT_AND_DATA_FLAGS: readonly string[] = [...OUTPUT_FLAGS, "dir", "keep"];

@@ -2,8 +2,9 @@
 // outcome is converted to text and an exit code.
 
 import type { Command } from "commander";
+import { formatExplanations } from "../../../reports/text/explanation-text.ts";
 import { formatCommand } from "../../../reports/text/format.ts";
-import type { TextLine } from "../../../reports/text/table.ts";
+import { type TextLine, toPlainText } from "../../../reports/text/table.ts";
 import type { Method, Session } from "../../run/benchmark.ts";
 import type { BenchContext } from "../../run/context.ts";
 import type { BenchEvent } from "../../run/events.ts";
@@ -13,10 +14,11 @@ import type { Outcome } from "../../run/lifecycle.ts";
 import { Exit } from "../../system/usage.ts";
 import { redactCommand, toRedactedJson } from "../../system/without-passwords.ts";
 import type { CliContext } from "../context.ts";
+import { readExplainFlags } from "../flags/explain-flags.ts";
 import { saveCommand } from "../flags/save-command.ts";
 import { Interrupt } from "./interrupt.ts";
 import type { FinishedCommand, NextStep } from "./next-step.ts";
-import { printLines } from "./print-lines.ts";
+import { getOutputWidth, printLines } from "./print-lines.ts";
 import { type DisplayOptions, ProgressDisplay } from "./progress-display.ts";
 
 /** A context that prints above the progress bar. */
@@ -68,8 +70,8 @@ class RestartedError extends Error {
 }
 
 /**
- * Runs a benchmark command. Also handles `--dry-run`, `--save` and `--json`, if the command has
- * them.
+ * Runs a benchmark command. Also handles `--dry-run`, `--explain`, `--save` and `--json`, if the
+ * command has them.
  */
 export async function runMeasuringCommand<Details>(
   context: CliContext,
@@ -77,6 +79,7 @@ export async function runMeasuringCommand<Details>(
   measuring: MeasuringCommand<Details>,
 ): Promise<Exit> {
   const { dryRun, json } = command.opts<{ readonly dryRun?: true; readonly json?: true }>();
+  const explain = readExplainFlags(command);
   const display = new ProgressDisplay(context, measuring);
   const terminal: MeasuringTerminal = {
     ...context,
@@ -88,6 +91,7 @@ export async function runMeasuringCommand<Details>(
   const benchContext: BenchContext = {
     ...context,
     out: measuring.out,
+    explain,
     signal: interrupt.signal,
     onState: display.onState,
     emit: (event) => {
@@ -141,7 +145,12 @@ async function conclude<Details>(
 ): Promise<Exit> {
   const verdict = await measuring.print(outcome);
   const { result, details, reportFile, canResume } = outcome;
-  const isOnStdout = measuring.printsReportPath && finished.command.opts().json !== true;
+  const isJson = finished.command.opts().json === true;
+  const explained = formatExplanations(result.explanations ?? [], getOutputWidth(context));
+  if (isJson)
+    for (const line of toPlainText(explained).split("\n").filter(Boolean)) context.warn(line);
+  else printLines(context, explained);
+  const isOnStdout = measuring.printsReportPath && !isJson;
   const print = isOnStdout ? (line: string) => context.out(`${line}\n`) : context.warn;
   if (reportFile !== undefined) print(`report: ${reportFile}`);
   const exit = reportFailure(context, outcome, measuring.allowsFailedRows === true) ?? verdict;
@@ -171,6 +180,10 @@ function reportFailure(
   // The root cause is printed last, where the user looks first.
   for (const failure of failures.toReversed()) warn(toFailure(failure).line);
   if (failures.length > 0) return Exit.failed;
+  if (isInterrupted && result.explanations !== undefined) {
+    warn("interrupted while profiling: the measured runs are unaffected");
+    return Exit.interrupted;
+  }
   if (isInterrupted) {
     const isEmpty = result.rows.length === 0;
     warn(`interrupted: the result is partial${isEmpty ? ", and has no rows to report" : ""}`);

@@ -37,14 +37,10 @@ import type {
 } from "../../plan/planned-run.ts";
 import type { HostContext } from "../../run/context.ts";
 import { measureDiskUsage } from "../../run/data-files.ts";
-import {
-  type RunObserver,
-  type StoreActivity,
-  stripPlanFields,
-  type TrialExecutor,
-} from "../../run/execute-run.ts";
+import { stripPlanFields, type TrialExecutor } from "../../run/execute-run.ts";
 import { createExecutor } from "../../run/executor.ts";
 import type { KeptStore } from "../../run/kept-stores.ts";
+import type { RunObserver, StoreActivity } from "../../run/run-observer.ts";
 import {
   type Demand,
   type Scheduler,

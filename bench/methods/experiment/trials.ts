@@ -6,7 +6,8 @@ import type { Row } from "../../../reports/model/result.ts";
 import { findRate } from "../../plan/find-rate.ts";
 import { withFactors } from "../../plan/format-plan.ts";
 import type { ExperimentPlan, ExperimentRun } from "../../plan/plan.ts";
-import type { ExecuteRun, RunObserver } from "../../run/execute-run.ts";
+import type { ExecuteRun } from "../../run/execute-run.ts";
+import type { RunObserver } from "../../run/run-observer.ts";
 import { estimateDemand, type Scheduler, type Trial } from "../../run/scheduler.ts";
 import { createEmptyRow } from "../../targets/empty-row.ts";
 

@@ -14,7 +14,7 @@ import {
   formatCompressionLine,
   mergeConfigs,
 } from "../../run/config.ts";
-import type { RunObserver } from "../../run/execute-run.ts";
+import type { RunObserver } from "../../run/run-observer.ts";
 import { warnIfTooFewCores } from "../../spec/engine-list.ts";
 import { checkReportFolder } from "../../system/folders.ts";
 import type { YcsbPlan, YcsbRun } from "./plan.ts";
@@ -89,6 +89,9 @@ export async function prepareYcsb(
         first,
         status,
       });
+      for (const [i, row] of rows.entries()) {
+        session.onTrial?.({ trial: { runs: [opened[i]!.run] }, rows: [row] });
+      }
       const isIncomplete = failure !== undefined || rows.length < runs.length;
       return {
         kind: "ycsb",

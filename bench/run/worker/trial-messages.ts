@@ -2,10 +2,11 @@
 
 import type { HistoryEvent } from "../../../cluster/checking/history.ts";
 import type { Row } from "../../../reports/model/result.ts";
+import type { RunFindings } from "../../explain/run-explainer.ts";
 import type { Progress } from "../../measure/progress.ts";
 import type { LiveState } from "../../measure/watch.ts";
 import type { PlannedTrial } from "../../plan/planned-run.ts";
-import type { RunObserver, StoreActivity } from "../execute-run.ts";
+import type { RunObserver, StoreActivity } from "../run-observer.ts";
 
 /** The task that the worker process is started with. */
 export interface TrialTask {
@@ -40,6 +41,7 @@ export type RunNote =
   | { readonly kind: "leftOut"; readonly line: string }
   | { readonly kind: "kept"; readonly account: StoreActivity }
   | { readonly kind: "state"; readonly state: LiveState }
+  | { readonly kind: "findings"; readonly findings: RunFindings }
   | { readonly kind: "history"; readonly events: readonly HistoryEvent[] };
 
 /**
@@ -59,6 +61,7 @@ export function createForwardingObserver(
     },
     onState: (state) => send({ kind: "state", state }),
     onStoreActivity: (activity) => send({ kind: "kept", account: activity }),
+    onFindings: (findings) => send({ kind: "findings", findings }),
     ...(keepsHistory ? { onHistory: (events) => send({ kind: "history", events }) } : {}),
   };
 }
@@ -66,7 +69,7 @@ export function createForwardingObserver(
 /** Delivers a forwarded message to the real observer. */
 export function dispatchRunNote(
   note: RunNote,
-  { progress, onState, onStoreActivity, onHistory }: RunObserver,
+  { progress, onState, onStoreActivity, onFindings, onHistory }: RunObserver,
 ): void {
   if (note.kind === "begin") progress.begin(note.label, note.timed);
   else if (note.kind === "update") progress.update(note.progress);
@@ -74,5 +77,6 @@ export function dispatchRunNote(
   else if (note.kind === "leftOut") progress.reportSkipped(note.line);
   else if (note.kind === "state") onState?.(note.state);
   else if (note.kind === "kept") onStoreActivity?.(note.account);
+  else if (note.kind === "findings") onFindings?.(note.findings);
   else onHistory?.(note.events);
 }

@@ -8,7 +8,7 @@ import type { KeptFolder, PlannedTrial } from "../../plan/planned-run.ts";
 import { DataDir } from "../../system/data-dir.ts";
 import { MemoryGroup } from "../../system/memory-group.ts";
 import { evictFromPageCache } from "../cold.ts";
-import type { RunObserver } from "../execute-run.ts";
+import type { RunObserver } from "../run-observer.ts";
 import { SuspendedProcess } from "./suspended-process.ts";
 import type { TimeSliceScheduler } from "./time-slices.ts";
 import {

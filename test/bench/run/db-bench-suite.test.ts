@@ -10,11 +10,8 @@ import { systemTimer } from "../../../bench/measure/timer.ts";
 import { Watch } from "../../../bench/measure/watch.ts";
 import { createSuiteExecutor } from "../../../bench/methods/engines/contenders.ts";
 import { dbBenchSuite } from "../../../bench/run/db-bench-suite.ts";
-import {
-  executeRealTimeTrial,
-  type RunObserver,
-  type TrialExecutor,
-} from "../../../bench/run/execute-run.ts";
+import { executeRealTimeTrial, type TrialExecutor } from "../../../bench/run/execute-run.ts";
+import type { RunObserver } from "../../../bench/run/run-observer.ts";
 import { planSuite, type SuiteSettings } from "../../../bench/run/suite.ts";
 import { DataDir } from "../../../bench/system/data-dir.ts";
 import type { Capabilities } from "../../../engines/engine.ts";

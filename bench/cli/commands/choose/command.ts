@@ -6,6 +6,7 @@ import { CHOOSE_FIELDS } from "../../../methods/choose/spec.ts";
 import { WITH_CODE } from "../../../spec/fields.ts";
 import { type Exit, UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
+import { EXPLAIN, EXPLAIN_INLINING } from "../../flags/explain-flags.ts";
 import { addFields, DRY_RUN, KEEP, SAVE } from "../../flags/spec-flags.ts";
 import type { NextCommand } from "../../program.ts";
 
@@ -39,6 +40,8 @@ export function createChooseCommand(
     .option(...KEEP)
     .option(...DRY_RUN)
     .option(...SAVE)
+    .option(...EXPLAIN)
+    .option(...EXPLAIN_INLINING)
     .option(WITH_CODE.flag, WITH_CODE.text)
     .option("--out <dir>", "write the report to this folder")
     .option("--json", "print the result as one JSON document");

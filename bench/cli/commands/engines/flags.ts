@@ -14,6 +14,7 @@ import { dbBenchSuite } from "../../../run/db-bench-suite.ts";
 import { SUITES } from "../../../run/suites.ts";
 import { WITH_CODE } from "../../../spec/fields.ts";
 import { UsageError } from "../../../system/usage.ts";
+import { EXPLAIN, EXPLAIN_INLINING } from "../../flags/explain-flags.ts";
 import { addFields, DRY_RUN, KEEP, SAVE } from "../../flags/spec-flags.ts";
 
 /** The flags that have an effect with `--suite faults`. */
@@ -88,6 +89,8 @@ export function defineEnginesFlags(): Command {
     .option(...KEEP)
     .option(...DRY_RUN)
     .option(...SAVE)
+    .option(...EXPLAIN)
+    .option(...EXPLAIN_INLINING)
     .option(WITH_CODE.flag, WITH_CODE.text)
     .option("--out <dir>", "write the report to this folder")
     .option("--json", "print the result as one JSON document")

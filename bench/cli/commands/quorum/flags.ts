@@ -5,6 +5,7 @@ import { QUORUM_FIELDS } from "../../../methods/quorum/spec.ts";
 import { type Spec, WITH_CODE } from "../../../spec/fields.ts";
 import { type LatencyModel, PUBLISHED_MODELS } from "../../../staleness/latency-model.ts";
 import { UsageError } from "../../../system/usage.ts";
+import { EXPLAIN, EXPLAIN_INLINING } from "../../flags/explain-flags.ts";
 import { addFields, DRY_RUN, readSpec, SAVE } from "../../flags/spec-flags.ts";
 
 const formatModelLine = ([name, { description }]: [string, LatencyModel]) =>
@@ -56,7 +57,10 @@ export interface QuorumFlags {
 export function defineQuorumFlags(): Command {
   const { all } = QUORUM_FIELDS;
   const withCodeIndex = all.indexOf(WITH_CODE);
-  const command = addFields(new Command("quorum"), all.slice(0, withCodeIndex)).option(...SAVE);
+  const command = addFields(new Command("quorum"), all.slice(0, withCodeIndex))
+    .option(...SAVE)
+    .option(...EXPLAIN)
+    .option(...EXPLAIN_INLINING);
   addFields(command, [WITH_CODE])
     .option("--tls <ca,cert,key>", "PEM files for a running cluster, from `certs client`")
     .option("--out <dir>", "write the report to this folder")

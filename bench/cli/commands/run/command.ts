@@ -37,6 +37,7 @@ import {
 import { SpecFields, WITH_CODE } from "../../../spec/fields.ts";
 import { type Exit, UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
+import { EXPLAIN, EXPLAIN_INLINING } from "../../flags/explain-flags.ts";
 import { SavedCommand } from "../../flags/saved-command.ts";
 import { addFields, KEEP, SAVE } from "../../flags/spec-flags.ts";
 import type { NextCommand } from "../../program.ts";
@@ -112,6 +113,8 @@ export function createRunCommand(
     .option(WITH_CODE.flag, WITH_CODE.text)
     .option("--allow-code", "allow the code in a result that is rerun; it is printed first")
     .option(...SAVE)
+    .option(...EXPLAIN)
+    .option(...EXPLAIN_INLINING)
     .option("--json", "print the result as one JSON document")
     .option("--list", "print the presets with their titles")
     .option("--schema", "print the JSON Schema of an experiment file")

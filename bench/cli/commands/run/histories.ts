@@ -4,7 +4,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { saveFile } from "../../../../engines/storage/save-file.ts";
 import type { PlannedRun } from "../../../plan/planned-run.ts";
-import type { RunObserver } from "../../../run/execute-run.ts";
+import type { RunObserver } from "../../../run/run-observer.ts";
 import type { CliContext } from "../../context.ts";
 
 export class RunHistories {

@@ -28,6 +28,7 @@ const MEASURING_FLAGS = {
   histories: "--histories",
   dryRun: "--dry-run",
   save: "--save",
+  explain: "--explain",
 };
 
 /**

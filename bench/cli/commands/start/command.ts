@@ -20,6 +20,7 @@ import { WITH_CODE } from "../../../spec/fields.ts";
 import { loadLatencyModel } from "../../../spec/latency-model.ts";
 import { type Exit, UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
+import { EXPLAIN, EXPLAIN_INLINING } from "../../flags/explain-flags.ts";
 import { addFields, DRY_RUN, readSpec, SAVE } from "../../flags/spec-flags.ts";
 import { reportClaims } from "../../terminal/claims-text.ts";
 import { runMeasuringCommand } from "../../terminal/measuring.ts";
@@ -50,6 +51,8 @@ export function createStartCommand(context: CliContext, done: (exit: Exit) => vo
     .option("--out <dir>", "folder for the report (default: results/<time>)")
     .option(...DRY_RUN)
     .option(...SAVE)
+    .option(...EXPLAIN)
+    .option(...EXPLAIN_INLINING)
     .option(WITH_CODE.flag, WITH_CODE.text)
     .addHelpText("after", EXAMPLE)
     .action(async (_flags: unknown, command: Command) => done(await start(context, command)));

@@ -21,6 +21,7 @@ import { LOCAL_STORES } from "../../../stores/served/start-local.ts";
 import { type Exit, UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
 import { type AddressFlags, readClusterAddresses } from "../../flags/cluster-address.ts";
+import { EXPLAIN, EXPLAIN_INLINING } from "../../flags/explain-flags.ts";
 import { addFields, readSpec, SAVE } from "../../flags/spec-flags.ts";
 import { explainBinding, explainBindingProperty } from "../../flags/ycsb-names.ts";
 import { restartWithMemoryLimit } from "../../memory-limits.ts";
@@ -83,6 +84,8 @@ function createPhaseCommand(
     phase === "load" ? "insert the records of a workload" : "run the operations of a workload";
   const command = addFields(new Command(phase).description(description), OWN_FIELDS)
     .option(...SAVE)
+    .option(...EXPLAIN)
+    .option(...EXPLAIN_INLINING)
     .option(WITH_CODE.flag, WITH_CODE.text)
     .option("--out <dir>", "write the report to this folder")
     .option("--json", "print the result as one JSON document");

@@ -1,0 +1,38 @@
+// Runs the warm-up and the measured part of a run under a profiler, if the run asks for that.
+
+import type { MeasuredOutcome } from "../measure/shared-workload.ts";
+import type { MeasuredStore } from "../measure/store.ts";
+import type { PlannedRun } from "../plan/planned-run.ts";
+import type { RunTarget } from "../targets/run-target.ts";
+import type { RunObserver } from "./run-observer.ts";
+
+/** The profiler is imported lazily, so that measured runs never load it. */
+const importExplainer = () => import("../explain/run-explainer.ts");
+
+/** Call it before any code of the store runs. */
+export async function prepareProfiling([first]: readonly PlannedRun[]): Promise<void> {
+  if (first?.explain?.hasInlining === false) (await importExplainer()).disableInlining();
+}
+
+/** Resolves to the outcome of `measure`, and passes the findings to the observer. */
+export async function withProfiler(
+  { explain }: PlannedRun,
+  { target, store }: { readonly target: RunTarget; readonly store: MeasuredStore },
+  { watch, onFindings }: RunObserver,
+  measure: () => Promise<MeasuredOutcome>,
+): Promise<MeasuredOutcome> {
+  if (explain === undefined || watch === undefined) return measure();
+  const { RunExplainer } = await importExplainer();
+  const nodes = await target.observeNodes?.();
+  const explainer = await RunExplainer.start({ ...explain, store, clock: target.clock, nodes });
+  watch.profiler = explainer;
+  let outcome: MeasuredOutcome | undefined;
+  try {
+    outcome = await measure();
+    return outcome;
+  } finally {
+    watch.profiler = undefined;
+    const findings = await explainer.stop(outcome);
+    onFindings?.(findings);
+  }
+}

@@ -1,0 +1,50 @@
+// What the caller of a trial learns about its runs while they execute.
+
+import type { HistoryEvent } from "../../cluster/checking/history.ts";
+import type { RunFindings } from "../explain/run-explainer.ts";
+import type { RunOptions } from "../measure/phase.ts";
+import type { RunProgress } from "../measure/progress.ts";
+import type { Settle, Settling } from "../measure/result.ts";
+import type { LiveState, Watch } from "../measure/watch.ts";
+import type { RecordChanges } from "../plan/planned-run.ts";
+import type { OnOutput } from "../system/usage.ts";
+
+/** Observes a run and can interrupt it. */
+export interface RunObserver {
+  /** Ends the run early with a partial row; operations in progress are completed. */
+  readonly signal: AbortSignal;
+  readonly progress: RunProgress;
+  /** Called about once a second with the state of the store, for a live view. */
+  readonly onState?: ((state: LiveState) => void) | undefined;
+  /** Collects the store's events for the row; without it, the row has none. */
+  readonly watch?: Watch;
+  /** Receives all requests to a cluster and their responses, for checkers. */
+  readonly onHistory?: (events: readonly HistoryEvent[]) => void;
+  /**
+   * Waits for the store's background work, such as compactions, before and after the measured part.
+   */
+  readonly settle?: Settle;
+  /**
+   * Called after each run of a sample trial (see `isSample` in `PlannedTrial`). The engine's
+   * background work after the run is reported only here and not in a row, because several runs may
+   * have caused it.
+   */
+  readonly onStoreActivity?: (activity: StoreActivity) => void;
+  /** Receives what workers write to stdout and stderr; without it, their output is dropped. */
+  readonly onOutput?: OnOutput | undefined;
+  /** Receives what a profiled run has found, before its row is yielded. */
+  readonly onFindings?: (findings: RunFindings) => void;
+  /** Prints the status lines of YCSB. */
+  readonly status?: RunOptions["status"] | undefined;
+}
+
+/** The changes that the runs of a trial have made to their store, including the warm-ups. */
+export interface StoreActivity extends RecordChanges {
+  /** Time that it took to open the store. */
+  readonly openMs: number;
+  readonly writes: number;
+  /** The store's background work after the last run; absent if there was none. */
+  readonly settling?: Settling | undefined;
+  /** The largest compaction debt that remained after waiting for compactions. */
+  readonly leftBytes: number;
+}

@@ -1,0 +1,75 @@
+// Formats the findings of `--explain` for a terminal.
+
+import { type Explanation, LAYERS, type Layer, type Profile } from "../model/explanation.ts";
+import { alignCells, formatNanoseconds, formatPercent } from "./format.ts";
+import { toSingleLine } from "./plain-text.ts";
+import { describeQuorumWaits } from "./quorum-wait-text.ts";
+import { formatTable, type TextLine, withStyle } from "./table.ts";
+import { describeTail } from "./tail-text.ts";
+
+const FUNCTIONS_SHOWN = 5;
+
+const LAYER_TITLES: Readonly<Record<Layer, string>> = {
+  harness: "harness",
+  engine: "engine",
+  cluster: "cluster",
+  gc: "GC",
+  native: "native",
+  waiting: "waiting",
+};
+
+export function formatExplanations(
+  explanations: readonly Explanation[],
+  width: number,
+): TextLine[] {
+  if (explanations.length === 0) return [];
+  return [
+    "",
+    withStyle("bold", "Where the time goes (one extra, profiled run each; not measurements)"),
+    ...formatLayers(explanations, width),
+    ...explanations.flatMap((explanation) => [
+      "",
+      withStyle("bold", toSingleLine(explanation.label)),
+      ...formatDetails(explanation).map((line) => `  ${toSingleLine(line)}`),
+    ]),
+  ];
+}
+
+function formatLayers(explanations: readonly Explanation[], width: number): TextLine[] {
+  const profiled = explanations.flatMap(({ label, profile }) => {
+    return profile === undefined ? [] : [{ label, layerNs: profile.layerNs }];
+  });
+  if (profiled.length === 0) return [];
+  const hasCluster = profiled.some(({ layerNs }) => layerNs.cluster > 0);
+  const layers = LAYERS.filter((layer) => layer !== "cluster" || hasCluster);
+  const rows = profiled.map(({ label, layerNs }) => {
+    const cpuNs = LAYERS.reduce((sum, layer) => sum + layerNs[layer], -layerNs.waiting);
+    const values = [cpuNs, ...layers.map((layer) => layerNs[layer])];
+    return [label, ...values.map((ns) => ({ text: formatNanoseconds(ns) }))];
+  });
+  const head = ["per operation", "CPU", ...layers.map((layer) => LAYER_TITLES[layer])];
+  return formatTable({ head, rows }, width);
+}
+
+function formatDetails({ profile, tail, quorumWaits = [], notes }: Explanation): string[] {
+  return [
+    ...(profile === undefined ? [] : formatFunctions(profile)),
+    ...(tail === undefined ? [] : describeTail(tail)),
+    ...(quorumWaits.length === 0 ? [] : describeQuorumWaits(quorumWaits)),
+    ...notes,
+  ];
+}
+
+function formatFunctions({ functions }: Profile): string[] {
+  const working = functions.filter(({ layer, selfNs }) => layer !== "waiting" && selfNs > 0);
+  const totalNs = working.reduce((sum, { selfNs }) => sum + selfNs, 0);
+  const shown = working.slice(0, FUNCTIONS_SHOWN);
+  if (shown.length === 0) return [];
+  const numbers = alignCells(
+    shown.map(({ selfNs }) => ["", formatNanoseconds(selfNs), formatPercent(selfNs / totalNs)]),
+  );
+  return shown.map(({ name, file, line }, i) => {
+    const location = file === undefined ? "" : ` (${file}${line === undefined ? "" : `:${line}`})`;
+    return `${numbers[i]!.slice(2)}  ${name}${location}`;
+  });
+}
