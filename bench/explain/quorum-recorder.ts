@@ -37,7 +37,7 @@ export interface WaitBucket {
 interface RecorderOptions {
   readonly clock: Clock;
   readonly timer: Pick<Timer, "after">;
-  /** Whether all nodes run on this thread, so that no single node can be charged with blocking it. */
+  /** Whether all nodes run on this thread, so that none can be charged with blocking it. */
   readonly isThreadShared: boolean;
 }
 

@@ -3,10 +3,15 @@
 import os from "node:os";
 import { fileURLToPath } from "node:url";
 
-const EXTENSION = import.meta.url.endsWith(".ts") ? "ts" : "js";
-const ENTRY = fileURLToPath(new URL(`../cli/node-main.${EXTENSION}`, import.meta.url));
+const IS_SOURCE = import.meta.url.endsWith(".ts");
+const ENTRY = fileURLToPath(
+  new URL(IS_SOURCE ? "../cli/node-main.ts" : "../cli/node-main.js", import.meta.url),
+);
 const PROFILED_ENTRY = fileURLToPath(
-  new URL(`../cli/profiled-node-main.${EXTENSION}`, import.meta.url),
+  new URL(
+    IS_SOURCE ? "../cli/profiled-node-main.ts" : "../cli/profiled-node-main.js",
+    import.meta.url,
+  ),
 );
 /** The default of Node's `--v8-pool-size` (doc/api/cli.md, src/node_options.h). */
 const HELPER_THREADS_MAX = 4;

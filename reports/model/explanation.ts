@@ -60,7 +60,7 @@ const slowOperationSchema = z.object({
   causeNs: causesSchema,
 });
 
-/** The step of a wait in which the coordinator, named as the replica, was blocked or not running. */
+/** The step of a wait in which the coordinator, named as the replica, was busy or suspended. */
 export const COORDINATOR_STEP = "coordinator";
 /** Replaces the replica if the blocked coordinator shares its thread with all other nodes. */
 export const ALL_NODES = "all nodes";

@@ -13,6 +13,13 @@ const SINGLE_COORDINATOR_SHARE = 0.9;
 const STEP_SHARE_MIN = 0.1;
 
 export function describeQuorumWaits(waits: readonly QuorumWait[]): string[] {
+  const timedOut = waits.filter(({ step }) => step.startsWith("timed-out"));
+  const silent = [...new Set(timedOut.map(({ replica }) => replica))].sort();
+  const timeouts = `Requests timed out without a response from ${formatNames(silent)}.`;
+  return [...describeShares(waits), ...(silent.length > 0 ? [timeouts] : [])];
+}
+
+function describeShares(waits: readonly QuorumWait[]): string[] {
   const totalNs = sumNs(waits);
   if (totalNs === 0) return [];
   const nodes = [...Map.groupBy(waits, ({ replica }) => replica)]
@@ -26,7 +33,7 @@ export function describeQuorumWaits(waits: readonly QuorumWait[]): string[] {
   if (share < DOMINANT_SHARE) {
     const steps = formatNames(listSteps(waits).map((step) => formatStepShare(step, totalNs)));
     return [
-      `${OPENING}, the waits were spread over the nodes, and no replica stands out.`,
+      `${OPENING}, the waits were spread over several nodes, and no replica stands out.`,
       `Most of that time was spent waiting for ${steps}.`,
     ];
   }

@@ -6,7 +6,6 @@ import type { QuorumWait } from "../../../reports/model/explanation.ts";
 import { describeQuorumWaits } from "../../../reports/text/quorum-wait-text.ts";
 import { bytes, runInCluster } from "../../cluster/replication/small-cluster.ts";
 
-/** Writes and reads through n1 and n3 at level ALL, while n2 loses every message. */
 it("names the replica that did not respond to requests that timed out", async () => {
   let recorder: QuorumRecorder | undefined;
   const traceRequest = (node: string) => recorder?.traceRequest(node);
@@ -102,4 +101,12 @@ it("names no node if the waits are spread evenly", () => {
 it("does not blame a replica for which only one coordinator waited", () => {
   const wait = { replica: "n2", step: "write", count: 9, totalNs: 9, coordinatorNs: { n1: 9 } };
   expect(describeQuorumWaits([wait])[0]).toContain("to the coordinator n1. Either node");
+});
+
+it("names all replicas that caused timeouts, even if none has most of the time", () => {
+  const step = "timed-out read";
+  const waits = ["n3", "n2"].map((replica) => ({ replica, step, count: 1, totalNs: 5 }));
+  expect(describeQuorumWaits(waits).at(-1)).toBe(
+    "Requests timed out without a response from n2 and n3.",
+  );
 });
