@@ -77,6 +77,10 @@ const MICRO_THREADS: Exemption = {
   path: "bench/micro/threads.ts",
   reason: "compares the performance of two threads with that of two processes",
 };
+const PAUSE_PROBES: Exemption = {
+  path: "bench/explain/pause-probes.ts",
+  reason: "observes real garbage collections, syncs, event-loop turns and waits for a core",
+};
 const SCRIPTS: Exemption = {
   path: "scripts/",
   reason: "the build and the CI run on the real machine",
@@ -94,6 +98,7 @@ export const BANS: readonly Ban[] = [
     instead: "take the clock as a parameter (the real one is in engines/storage/machine.ts)",
     exemptions: [
       { path: "engines/storage/machine.ts", reason: "implements the only real clock" },
+      PAUSE_PROBES,
       GUARD,
       GUARD_TEST,
     ],
@@ -131,6 +136,7 @@ export const BANS: readonly Ban[] = [
       "bench/measure/timer.ts); in tests, wait for an event",
     exemptions: [
       { path: "bench/measure/timer.ts", reason: "implements the only real timer" },
+      PAUSE_PROBES,
       { path: "bench/system/reaper-main.ts", reason: "waits for killed processes to end" },
       {
         path: "engines/storage/machine.ts",
@@ -178,6 +184,7 @@ export const BANS: readonly Ban[] = [
         reason: "reports its progress to its parent process synchronously",
       },
       { path: "bench/doctor/environment.ts", reason: "describes the machine" },
+      PAUSE_PROBES,
       { path: "bench/system/", reason: "reads user-supplied files, and creates folders" },
       {
         path: "bench/methods/",

@@ -1,0 +1,236 @@
+// Collects the slowest operations of a run, and the pauses that may have caused them.
+// tail-attribution.ts then divides their latency among the causes.
+
+import type { Clock } from "../../engines/storage/machine.ts";
+import type { Tail } from "../../reports/model/explanation.ts";
+import { formatCount, formatNanoseconds } from "../../reports/text/format.ts";
+import { OperationKind } from "../../workloads/workload.ts";
+import type { MeasuredStore, WatchedEvent } from "../measure/store.ts";
+import { AwaitedSyncs } from "./awaited-syncs.ts";
+import { PauseLog } from "./intervals.ts";
+import { type PauseProbes, startPauseProbes } from "./pause-probes.ts";
+import { SlowestKept } from "./slowest-kept.ts";
+import { attributeTail, OPERATIONS_MIN, type Pauses } from "./tail-attribution.ts";
+
+/** Enough for the slowest 1 % of ten million operations. */
+const KEPT_MAX = 100_000;
+/** Bounds the memory for an engine that never ends its events. */
+const OPEN_EVENTS_MAX = 256;
+/**
+ * No operation completes while the thread waits for a core, so the scheduler's counter is read
+ * after every gap of this length between completions. Shorter waits remain unexplained.
+ */
+const GAP_NS = 5e4;
+/** The counter is also read this often, so that short waits do not add up and fall into a gap. */
+const READ_EVERY_NS = 1e6;
+const NATIVE_ENGINES = ["leveldb", "rocksdb", "lmdb", "sqlite"];
+
+interface SlowOperationsOptions {
+  readonly clock: Clock;
+  readonly store: MeasuredStore;
+  /** The default observes the real machine. */
+  readonly startProbes?: typeof startPauseProbes;
+  readonly keptMax?: number;
+}
+
+export class SlowOperations {
+  readonly #clock: Clock;
+  readonly #store: MeasuredStore;
+  readonly #probes: PauseProbes;
+  readonly #memory: Float64Array;
+  readonly #collections = new PauseLog();
+  readonly #blockingSyncs = new PauseLog();
+  readonly #asyncSyncs = new PauseLog();
+  readonly #coreWaits = new PauseLog();
+  readonly #awaitedSyncs: AwaitedSyncs;
+  readonly #events = new Map<string, PauseLog>();
+  readonly #openEvents = new Map<number, { readonly log: PauseLog; readonly startNs: number }>();
+  readonly #stallsAtStart: number | undefined;
+  readonly #createdNs: number;
+  #kept: SlowestKept | undefined;
+  #isMeasuring = false;
+  #hasWrites = false;
+  #hasSyncs = false;
+  #hasLostEvents = false;
+  #startNs = 0;
+  #endNs = 0;
+  #lastDoneNs = 0;
+  #lastReadNs = 0;
+  #coreWaitNs: number | undefined;
+
+  constructor(options: SlowOperationsOptions) {
+    const { clock, store, startProbes = startPauseProbes, keptMax = KEPT_MAX } = options;
+    this.#clock = clock;
+    this.#store = store;
+    this.#createdNs = clock.now();
+    this.#memory = SlowestKept.allocate(keptMax);
+    this.#stallsAtStart = countStalls(store);
+    this.#probes = startProbes(clock, {
+      onCollection: (startNs, endNs) => this.#collections.add(startNs, endNs),
+      onBlockingSync: (startNs, endNs) => {
+        this.#hasSyncs = true;
+        this.#blockingSyncs.add(startNs, endNs);
+      },
+      onAsyncSync: () => {
+        this.#hasSyncs = true;
+        return this.#awaitedSyncs.begin();
+      },
+    });
+    this.#awaitedSyncs = new AwaitedSyncs(clock, this.#probes, this.#asyncSyncs);
+  }
+
+  beginMeasurement(): void {
+    this.#coreWaitNs = this.#probes.readCoreWaitNs();
+    this.#startNs = this.#clock.now();
+    this.#lastReadNs = this.#startNs;
+    this.#kept = new SlowestKept(this.#startNs, this.#memory);
+    this.#isMeasuring = true;
+  }
+
+  /** Call for every successful operation. Without `kind`, the operation counts as a write. */
+  onOperation(intendedNs: number, sentNs: number, doneNs: number, kind?: OperationKind): void {
+    const isRead = kind === OperationKind.read || kind === OperationKind.scan;
+    if (!isRead) this.#awaitedSyncs.onWriteDone(sentNs);
+    if (!this.#isMeasuring) return;
+    if (!isRead) this.#hasWrites = true;
+    this.#kept!.add(intendedNs, sentNs, doneNs, isRead);
+    if (doneNs - this.#lastDoneNs >= GAP_NS || doneNs - this.#lastReadNs >= READ_EVERY_NS) {
+      this.#readCoreWait();
+    }
+    this.#lastDoneNs = doneNs;
+  }
+
+  onEvent({ kind, phase, id }: WatchedEvent): void {
+    if (kind === "node-away") return;
+    const nowNs = this.#clock.now();
+    const log = this.#getEventLog(kind);
+    const open = this.#openEvents;
+    if (phase === "begin") {
+      if (open.size < OPEN_EVENTS_MAX) open.set(id, { log, startNs: nowNs });
+      else this.#hasLostEvents = true;
+      return;
+    }
+    // Unless its begin was dropped, an unknown event began before the observation did.
+    log.add(open.get(id)?.startNs ?? (this.#hasLostEvents ? nowNs : this.#createdNs), nowNs);
+    open.delete(id);
+  }
+
+  endMeasurement(): void {
+    if (!this.#isMeasuring) return;
+    this.#isMeasuring = false;
+    this.#endNs = this.#clock.now();
+  }
+
+  async stop(): Promise<{ tail?: Tail; notes: string[] }> {
+    this.endMeasurement();
+    await this.#probes.stop();
+    const kept = this.#kept;
+    if (kept === undefined || kept.count < OPERATIONS_MIN) {
+      const note =
+        `Slow operations are not explained: that takes ${formatCount(OPERATIONS_MIN)} ` +
+        `successful operations, and the run had ${formatCount(kept?.count ?? 0)}.`;
+      return { notes: [note] };
+    }
+    for (const { log, startNs } of this.#openEvents.values()) log.add(startNs, this.#endNs);
+    const { pauses, notes } = this.#collectPauses();
+    const background = [...this.#events].filter(([kind]) => kind !== "stall");
+    const tail = attributeTail({
+      startNs: this.#startNs,
+      endNs: this.#endNs,
+      count: kept.count,
+      slowest: kept.listSlowest(),
+      timeline: kept.listTimeline(),
+      pauses,
+      background: new Map(background.map(([kind, log]) => [kind, log.listIntervals()])),
+    });
+    return { tail, notes };
+  }
+
+  #getEventLog(kind: string): PauseLog {
+    const log = this.#events.get(kind) ?? new PauseLog();
+    this.#events.set(kind, log);
+    return log;
+  }
+
+  #readCoreWait(): void {
+    const beforeNs = this.#coreWaitNs;
+    if (beforeNs === undefined) return;
+    const fromNs = Math.max(this.#lastDoneNs, this.#lastReadNs);
+    const nowNs = this.#clock.now();
+    const totalNs = this.#probes.readCoreWaitNs() ?? beforeNs;
+    if (nowNs - fromNs >= GAP_NS) this.#coreWaits.add(fromNs, nowNs, totalNs - beforeNs);
+    this.#coreWaitNs = totalNs;
+    this.#lastReadNs = nowNs;
+  }
+
+  #collectPauses(): { pauses: Pauses; notes: string[] } {
+    const notes: string[] = [];
+    const keep = <T>(subject: string, problem: string | undefined, value: T) => {
+      if (problem === undefined) return value;
+      notes.push(`${subject} not measured, because ${problem}.`);
+      return undefined;
+    };
+    const stalls = this.#events.get("stall")?.listIntervals() ?? [];
+    const blocking = this.#blockingSyncs.listIntervals();
+    const awaited = this.#asyncSyncs.listIntervals();
+    const coreProblem =
+      this.#coreWaitNs === undefined ? "this system does not report it" : undefined;
+    const pauses = {
+      stalls: keep("Write stalls were", this.#findStallProblem(), stalls),
+      syncs: keep("Syncs were", this.#findSyncProblem(), { blocking, awaited }),
+      collections: this.#collections.listIntervals(),
+      coreWaits: keep("Waiting for a core was", coreProblem, this.#coreWaits.listPauses()),
+    };
+    if (isElsewhere(this.#store)) {
+      notes.push(
+        "Garbage collection and waiting for a core are those of the load generator. " +
+          "Time in the store's processes counts as unexplained.",
+      );
+    }
+    const logs = [this.#collections, this.#blockingSyncs, this.#asyncSyncs, this.#coreWaits];
+    const droppedNs = Math.max(
+      ...[...logs, ...this.#events.values()].map((log) => log.droppedUpToNs),
+    );
+    if (droppedNs > 0) {
+      notes.push(
+        "The run had too many pauses to keep, so some of up to " +
+          `${formatNanoseconds(droppedNs)} are not attributed to their cause.`,
+      );
+    }
+    return { pauses, notes };
+  }
+
+  #findStallProblem(): string | undefined {
+    if (this.#events.has("stall")) return undefined;
+    const stalls = countStalls(this.#store);
+    if (stalls === undefined) {
+      return this.#events.size > 0 ? undefined : "the store does not report them";
+    }
+    if (isElsewhere(this.#store)) return "they happen in other processes";
+    return stalls === this.#stallsAtStart ? undefined : "the store does not report their times";
+  }
+
+  #findSyncProblem(): string | undefined {
+    const store = this.#store;
+    if (isElsewhere(store)) return "they happen in other processes";
+    const isNative = "name" in store && NATIVE_ENGINES.includes(store.name);
+    if (isNative) return "they happen in native code";
+    const mustSync = this.#hasWrites && ["group", "sync"].includes(store.durability);
+    return mustSync && !this.#hasSyncs
+      ? "the store made none through node:fs on the thread that sends the load"
+      : undefined;
+  }
+}
+
+function isElsewhere(store: MeasuredStore): boolean {
+  return "isElsewhere" in store && store.isElsewhere === true;
+}
+
+/** Returns undefined if the store does not count stalls, or has failed. */
+function countStalls(store: MeasuredStore): number | undefined {
+  try {
+    return store.stats().stalls;
+  } catch {
+    return undefined;
+  }
+}
