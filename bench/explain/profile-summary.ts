@@ -1,0 +1,258 @@
+// Turns the samples of one or more processes into time per operation, by layer, function and stack.
+
+import {
+  LAYERS,
+  type Layer,
+  type Profile,
+  type ProfiledFunction,
+} from "../../reports/model/explanation.ts";
+import { getPackageDir } from "../system/package-info.ts";
+import { type Folders, findOrigin, nameFile, type Origin } from "./code-origin.ts";
+import {
+  type CpuProfile,
+  nameThread,
+  type ProcessProfile,
+  type ProfileNode,
+  type ThreadProfile,
+} from "./cpu-profile.ts";
+import { divideThreadTime } from "./sample-times.ts";
+
+const SAMPLE_COUNT_MIN = 100;
+const FRAME_COUNT_MAX = 1500;
+const NATIVE_SHARE_NOTED = 0.2;
+
+/** One call stack. In the list of a thread, a stack follows its parent. */
+interface Stack {
+  readonly parent: Stack | undefined;
+  readonly origin: Origin;
+  readonly layer: Layer;
+  selfNs: number;
+  totalNs: number;
+}
+
+interface ThreadStacks {
+  readonly name: string;
+  readonly sampleCount: number;
+  readonly stacks: readonly Stack[];
+}
+
+interface SummaryOptions {
+  readonly operations: number;
+  readonly hasInlining: boolean;
+  /** By default, the working directory and the folder of this package. */
+  readonly folders?: Folders;
+}
+
+interface ProfileSummary {
+  readonly profile?: Profile;
+  readonly notes: string[];
+  /** The .cpuprofile document of each thread that has samples. */
+  readonly files: readonly { readonly thread: string; readonly text: string }[];
+}
+
+/** The first process must be the one that runs the load: only its main thread can be `waiting`. */
+export function summarizeProfiles(
+  processes: readonly ProcessProfile[],
+  options: SummaryOptions,
+): ProfileSummary {
+  const { operations, hasInlining } = options;
+  const folders = options.folders ?? { workingDir: process.cwd(), packageDir: getPackageDir() };
+  const notes = [...new Set(processes.flatMap((each) => each.notes))];
+  const sampled = processes.flatMap(({ name, threads }) =>
+    threads.map(({ profile, ...thread }) => ({ thread: nameThread(name, thread.name), profile })),
+  );
+  if (sampled.length === 0 && notes.length > 0) return { notes, files: [] };
+  // Each thread is sampled separately, so the sum would grow with the number of idle threads.
+  const sampleCount = Math.max(0, ...sampled.map(({ profile }) => profile.samples.length));
+  if (sampleCount < SAMPLE_COUNT_MIN || operations <= 0) {
+    return { notes: [...notes, describeShortRun(sampleCount, operations)], files: [] };
+  }
+  const threads = processes.flatMap((each, index) => buildThreads(each, index === 0, folders));
+  const profile = { ...mergeThreads(threads, operations), hasInlining };
+  const cpuNs = sum(LAYERS.map((layer) => (layer === "waiting" ? 0 : profile.layerNs[layer])));
+  if (profile.layerNs.native > NATIVE_SHARE_NOTED * cpuNs) {
+    notes.push(
+      `Native code takes ${Math.round((100 * profile.layerNs.native) / cpuNs)} % of the CPU time. ` +
+        "Each native call, and all native threads together, are one box that is not broken down.",
+    );
+  }
+  const files = sampled
+    .filter((each) => each.profile.samples.length > 0)
+    .map((each) => ({ thread: each.thread, text: formatFile(each.profile, folders) }));
+  return { profile, notes, files };
+}
+
+function describeShortRun(sampleCount: number, operations: number): string {
+  const reason =
+    operations <= 0
+      ? "it completed no operations"
+      : `it has ${sampleCount} of the ${SAMPLE_COUNT_MIN} samples that are needed`;
+  return (
+    `The run is too short for a profile: ${reason}. Raise its duration or its number of ` +
+    "operations, so that it measures for at least a second."
+  );
+}
+
+function formatFile(profile: CpuProfile, folders: Folders): string {
+  const nodes = profile.nodes.map((node) => ({
+    ...node,
+    callFrame: { ...node.callFrame, url: nameFile(node.callFrame.url, folders) },
+  }));
+  return JSON.stringify({ ...profile, nodes });
+}
+
+function sum(values: readonly number[]): number {
+  return values.reduce((total, value) => total + value, 0);
+}
+
+function createStack(name: string, layer: Layer, selfNs: number, parent?: Stack): Stack {
+  return { parent, origin: { name }, layer, selfNs, totalNs: 0 };
+}
+
+function buildThreads(profile: ProcessProfile, isFirst: boolean, folders: Folders): ThreadStacks[] {
+  const threads = profile.threads.map((thread, index) => {
+    const mainLayer = isFirst ? "harness" : "cluster";
+    const stacks = buildStacks(thread, {
+      folders,
+      outerLayer: index === 0 ? mainLayer : undefined,
+      hasWaiting: isFirst && index === 0,
+    });
+    const name = nameThread(profile.name, thread.name);
+    return { name, sampleCount: thread.profile.samples.length, stacks };
+  });
+  const running = threads.flatMap(({ stacks }) => stacks.filter((s) => s.layer !== "waiting"));
+  const threadsNs = sum(running.map((stack) => stack.selfNs));
+  if (threadsNs >= profile.cpuNs) {
+    // The threads are read at slightly different times, and the time of some may be an estimate.
+    for (const stack of running) stack.selfNs *= profile.cpuNs / (threadsNs || 1);
+    return threads;
+  }
+  const stacks = [createStack("(native threads)", "native", profile.cpuNs - threadsNs)];
+  return [...threads, { name: nameThread(profile.name, "native threads"), sampleCount: 0, stacks }];
+}
+
+interface StackOptions {
+  readonly folders: Folders;
+  /** The layer of Node's own code that has no caller; by default, the thread's largest layer. */
+  readonly outerLayer: Layer | undefined;
+  readonly hasWaiting: boolean;
+}
+
+function buildStacks(thread: ThreadProfile, options: StackOptions): Stack[] {
+  const { nodes } = thread.profile;
+  const origins = new Map(nodes.map((node) => [node, findOrigin(node.callFrame, options.folders)]));
+  const isNativeCall = (node: ProfileNode) =>
+    node.callFrame.url === "" && origins.get(node)?.layer === "native";
+  const times = divideThreadTime(thread, isNativeCall);
+  const readCpuNs = (node: ProfileNode) => times.byNode.get(node.id)?.cpuNs ?? 0;
+  const sumLayer = (layer: Layer) =>
+    sum(nodes.filter((node) => origins.get(node)?.layer === layer).map(readCpuNs));
+  const outerLayer =
+    options.outerLayer ??
+    (["engine", "harness", "cluster"] as const).reduce((largest, layer) =>
+      sumLayer(layer) > sumLayer(largest) ? layer : largest,
+    );
+  const program = createStack("(program)", "native", times.loopNs);
+  const stacks = [program];
+  const waits = [
+    createStack("(idle)", "waiting", times.idleNs),
+    createStack("(waiting for a core)", "waiting", times.preemptedNs),
+  ];
+  const callers = new Map<number, { parent: Stack; callerLayer: Layer }>();
+  for (const [node, origin] of [...origins].slice(1)) {
+    const { parent, callerLayer = outerLayer } = callers.get(node.id) ?? {};
+    const layer = origin.layer ?? callerLayer;
+    const isProgram = parent === undefined && origin.name === program.origin.name;
+    const stack = isProgram ? program : { parent, origin, layer, selfNs: 0, totalNs: 0 };
+    if (!isProgram) stacks.push(stack);
+    stack.selfNs += readCpuNs(node);
+    const call = isNativeCall(node) ? origin.name : "Atomics.wait";
+    const waitName = isProgram ? "(waiting in native code)" : `(waiting in ${call})`;
+    waits.push(createStack(waitName, "waiting", times.byNode.get(node.id)?.blockedNs ?? 0, stack));
+    // JavaScript that native code calls back belongs to the code that made the native call.
+    const caller = { parent: stack, callerLayer: layer === "native" ? callerLayer : layer };
+    for (const id of node.children ?? []) callers.set(id, caller);
+  }
+  return options.hasWaiting ? [...stacks, ...waits] : stacks;
+}
+
+function mergeThreads(
+  threads: readonly ThreadStacks[],
+  operations: number,
+): Omit<Profile, "hasInlining"> {
+  const all = threads.flatMap(({ stacks }) => stacks);
+  for (const stack of all.toReversed()) {
+    stack.selfNs /= operations;
+    stack.totalNs += stack.selfNs;
+    if (stack.parent !== undefined) stack.parent.totalNs += stack.totalNs;
+  }
+  const used = all.filter((stack) => stack.totalNs > 0);
+  const layerNs = Object.fromEntries(LAYERS.map((layer) => [layer, 0])) as Record<Layer, number>;
+  for (const { layer, selfNs } of used) layerNs[layer] += selfNs;
+  const { functions, indexes } = mergeFunctions(used);
+  const shown = chooseShownStacks(used);
+  return {
+    layerNs,
+    functions,
+    threads: threads.map(({ name, sampleCount, stacks }) => ({
+      name,
+      sampleCount,
+      frames: buildFrames(stacks, shown, indexes),
+    })),
+  };
+}
+
+function mergeFunctions(stacks: readonly Stack[]) {
+  const groups = Map.groupBy(stacks, ({ origin }) =>
+    JSON.stringify([origin.name, origin.file, origin.line]),
+  );
+  const merged = [...groups.values()].map((group) => {
+    // One of Node's functions may be called from several layers, and is listed under the largest.
+    const sumLayer = (layer: Layer) =>
+      sum(group.filter((stack) => stack.layer === layer).map((stack) => stack.totalNs));
+    const layer = LAYERS.reduce((most, each) => (sumLayer(each) > sumLayer(most) ? each : most));
+    const selfNs = sum(group.map((stack) => stack.selfNs));
+    const entry: ProfiledFunction = { ...(group[0] as Stack).origin, layer, selfNs };
+    return { group, entry };
+  });
+  merged.sort((a, b) => b.entry.selfNs - a.entry.selfNs);
+  const indexes = new Map(
+    merged.flatMap(({ group }, index) => group.map((stack) => [stack, index] as const)),
+  );
+  return { functions: merged.map(({ entry }) => entry), indexes };
+}
+
+/**
+ * Chooses the largest stacks. A parent is at least as large as its child and the sort is stable, so
+ * the parents of a chosen stack are chosen too. Outermost frames have no parent to be folded into.
+ */
+function chooseShownStacks(stacks: readonly Stack[]): Set<Stack> {
+  const outermost = stacks.filter((stack) => stack.parent === undefined);
+  const inner = stacks.filter((stack) => stack.parent !== undefined);
+  inner.sort((a, b) => b.totalNs - a.totalNs);
+  const innerCount = Math.max(0, FRAME_COUNT_MAX - outermost.length);
+  return new Set([...outermost, ...inner.slice(0, innerCount)]);
+}
+
+type Frame = Profile["threads"][number]["frames"][number];
+
+function buildFrames(
+  stacks: readonly Stack[],
+  shown: ReadonlySet<Stack>,
+  functionIndexes: ReadonlyMap<Stack, number>,
+): Frame[] {
+  const frames: Frame[] = [];
+  const frameIndexes = new Map<Stack | undefined, number>();
+  for (const stack of stacks) {
+    const parent = frameIndexes.get(stack.parent) ?? -1;
+    if (shown.has(stack)) {
+      frameIndexes.set(stack, frames.length);
+      frames.push({ parent, function: functionIndexes.get(stack) ?? 0, selfNs: stack.selfNs });
+      continue;
+    }
+    frameIndexes.set(stack, parent);
+    const frame = frames[parent];
+    if (frame !== undefined) frame.selfNs += stack.selfNs;
+  }
+  return frames;
+}
