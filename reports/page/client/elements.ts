@@ -12,9 +12,9 @@ export function appendElement<Tag extends keyof HTMLElementTagNameMap>(
   return element;
 }
 
-/** Returns the data that a figure carries in its JSON element. */
-export function readFigureData<Data>(figure: Element): Data {
-  return JSON.parse(figure.querySelector("script")!.textContent);
+/** Returns the data that an element carries in its JSON element. */
+export function readEmbeddedData<Data>(host: Element): Data {
+  return JSON.parse(host.querySelector("script")!.textContent);
 }
 
 export function formatShare(part: number, whole: number): string {

@@ -3,7 +3,7 @@
 
 import { formatCountWithNoun, formatNanoseconds } from "../../text/format.ts";
 import type { FlameFunction, FlameSpec, FlameThread } from "../explanation-spec.ts";
-import { appendElement, formatShare, readFigureData } from "./elements.ts";
+import { appendElement, formatShare, readEmbeddedData } from "./elements.ts";
 
 const ROW_PX = 20;
 /** Frames below this share of the zoomed frame are about a pixel wide, and appear on zooming in. */
@@ -42,7 +42,7 @@ function getChangeColour(changeNs: number, threadNs: number): string {
 }
 
 class FlameGraph {
-  readonly #figure: Element;
+  readonly #host: Element;
   readonly #spec: FlameSpec;
   readonly #frames: HTMLElement;
   readonly #threads: HTMLSelectElement;
@@ -52,13 +52,13 @@ class FlameGraph {
   #root!: Box;
   #zoomed!: Box;
 
-  constructor(figure: Element) {
-    this.#figure = figure;
-    this.#spec = readFigureData(figure);
-    this.#frames = figure.querySelector(".flame-frames")!;
-    this.#threads = figure.querySelector("select")!;
-    this.#idle = figure.querySelector("[type=checkbox]")!;
-    this.#search = figure.querySelector("[type=search]")!;
+  constructor(host: Element) {
+    this.#host = host;
+    this.#spec = readEmbeddedData(host);
+    this.#frames = host.querySelector(".flame-frames")!;
+    this.#threads = host.querySelector("select")!;
+    this.#idle = host.querySelector("[type=checkbox]")!;
+    this.#search = host.querySelector("[type=search]")!;
     for (const thread of this.#spec.threads) {
       const busyNs = buildBoxes(this.#spec, thread, false).totalNs;
       const share = formatShare(busyNs, thread.frames[0]![2]);
@@ -67,7 +67,7 @@ class FlameGraph {
     this.#threads.addEventListener("change", () => this.#showThread());
     this.#idle.addEventListener("change", () => this.#showThread());
     this.#search.addEventListener("input", () => this.#draw());
-    figure.querySelector("button")!.addEventListener("click", () => this.#zoom(this.#root));
+    host.querySelector("button")!.addEventListener("click", () => this.#zoom(this.#root));
     this.#showThread();
   }
 
@@ -162,7 +162,7 @@ class FlameGraph {
   }
 
   #showDetail(box: Box): void {
-    this.#figure.querySelector(".flame-detail")!.textContent = this.#describe(box);
+    this.#host.querySelector(".flame-detail")!.textContent = this.#describe(box);
   }
 
   get #query(): string {
@@ -187,7 +187,7 @@ class FlameGraph {
     const found = `Matches: ${share} of the graph, ${formatNanoseconds(matchedNs)} per operation.`;
     const omitted = formatCountWithNoun(omittedCount, "narrow or deep frame");
     this.#frames.classList.toggle("searched", this.#query !== "");
-    this.#figure.querySelector(".flame-matches")!.textContent = [
+    this.#host.querySelector(".flame-matches")!.textContent = [
       this.#query === "" ? "" : matchedNs > 0 ? found : "No frame matches.",
       omittedCount > 0 ? `Neither drawn nor searched: ${omitted}.` : "",
     ]
@@ -196,4 +196,4 @@ class FlameGraph {
   }
 }
 
-for (const figure of document.querySelectorAll(".flame")) new FlameGraph(figure);
+for (const host of document.querySelectorAll(".flame")) new FlameGraph(host);

@@ -3,7 +3,7 @@
 
 import { formatDuration, formatNanoseconds } from "../../text/format.ts";
 import type { Spike, SpikeSpec } from "../explanation-spec.ts";
-import { appendElement, formatShare, readFigureData } from "./elements.ts";
+import { appendElement, formatShare, readEmbeddedData } from "./elements.ts";
 import { Chart } from "./page.ts";
 
 function drawSpikeAxes(plot: HTMLElement, highestNs: number, endMs: number): void {
@@ -36,9 +36,9 @@ function showCauses(table: HTMLTableElement, spec: SpikeSpec, spike: Spike): voi
   }
 }
 
-function drawSpikes(figure: Element): void {
-  const spec = readFigureData<SpikeSpec>(figure);
-  const plot = figure.querySelector<HTMLElement>(".spike-plot")!;
+function drawSpikes(host: Element): void {
+  const spec = readEmbeddedData<SpikeSpec>(host);
+  const plot = host.querySelector<HTMLElement>(".spike-plot")!;
   const durations = spec.spikes.map(([, durationNs]) => durationNs);
   const highestNs = Math.max(...durations);
   drawSpikeAxes(plot, highestNs, spec.endMs);
@@ -56,7 +56,7 @@ function drawSpikes(figure: Element): void {
     selected = Math.max(0, Math.min(bars.length - 1, index));
     bars[selected]!.classList.add("selected");
     plot.setAttribute("aria-valuenow", String(selected + 1));
-    showCauses(figure.querySelector("table")!, spec, spec.spikes[selected]!);
+    showCauses(host.querySelector("table")!, spec, spec.spikes[selected]!);
   };
   select(durations.indexOf(highestNs));
   // A spike may be under two pixels wide, so a click selects the one at the least distance.
@@ -92,5 +92,5 @@ function wireLatencyChart(note: Element): void {
   });
 }
 
-for (const figure of document.querySelectorAll(".spikes")) drawSpikes(figure);
+for (const host of document.querySelectorAll(".spikes")) drawSpikes(host);
 for (const note of document.querySelectorAll(".explained")) wireLatencyChart(note);
