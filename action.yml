@@ -30,6 +30,9 @@ inputs:
   together:
     description: If true, both versions run concurrently on one core, which compensates for noisy runners. If false, and always with `benchmark`, they alternate.
     default: "true"
+  explain:
+    description: If true, a regression is explained by profiling both versions, and a flame graph is uploaded as an artifact. It has no effect with `benchmark`.
+    default: "true"
   fail-on:
     description: The verdict that fails the job. Use "regressed", or "insufficient" to also fail when the runs are inconclusive.
     default: regressed
@@ -77,6 +80,7 @@ runs:
         METRICS: ${{ inputs.metrics }}
         RUNS: ${{ inputs.runs }}
         TOGETHER: ${{ inputs.together }}
+        EXPLAIN: ${{ inputs.explain }}
         FAIL_ON: ${{ inputs.fail-on }}
       run: |
         set -f
@@ -113,9 +117,19 @@ runs:
           set -- "$@" --command "$BENCHMARK"
         else
           [ "$TOGETHER" != true ] || set -- "$@" --together
+          [ "$EXPLAIN" = true ] || set -- "$@" --no-explain
           set -- "$@" -- $COMMAND
         fi
         # The build and the benchmark inherit this environment, and may read variables of these names.
-        unset BASE BUILD COMMAND BENCHMARK FORMAT RESULT_FILE METRICS RUNS
+        unset BASE BUILD COMMAND BENCHMARK FORMAT RESULT_FILE METRICS RUNS EXPLAIN
         "$GITHUB_ACTION_PATH/node_modules/.bin/node" "$GITHUB_ACTION_PATH/bench/cli/main.ts" \
           gate ab "$@"
+    - name: Upload the flame graph
+      if: ${{ !cancelled() && steps.gate.outputs.flame-graph != '' }}
+      # The verdict must not depend on the upload.
+      continue-on-error: true
+      uses: actions/upload-artifact@v7
+      with:
+        name: flame-graph-${{ github.job }}-${{ strategy.job-index }}
+        path: ${{ steps.gate.outputs.flame-graph }}
+        overwrite: true

@@ -172,7 +172,9 @@ describe.skipIf(!isInstallEnabled)(
       await shell(clone, "git switch -q -c slower");
       edit(path.join(clone, "index.js"), ["return", `${SLOWDOWN}\n    return`]);
       await shell(clone, COMMIT);
-      await expect(shell(path.join(clone, "perf-gate"), "npm run gate")).rejects.toMatchObject({
+      await expect(
+        shell(path.join(clone, "perf-gate"), "npm run gate -- --no-explain"),
+      ).rejects.toMatchObject({
         code: 1,
         stdout: expect.stringMatching(/readrandom opsPerSec .* regressed/),
       });

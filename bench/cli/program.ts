@@ -366,7 +366,7 @@ const COMMON_FLAGS: Readonly<Record<string, readonly string[]>> = {
   ],
   "gate ab": [
     ...["--base", "--head", "--runs", "--build", "--command", "--metrics", "--summary"],
-    "--json",
+    ...["--no-explain", "--json"],
   ],
   "gate history": [
     ...["--db", "--add", "--commit", "--format", "--metrics", "--recent", "--out", "--series"],

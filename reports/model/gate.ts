@@ -42,10 +42,61 @@ export const gateSchema = z.object({
   rules: z.object({ alpha: z.number(), minChangePercent: z.number() }),
 });
 
+const locationSchema = z.object({
+  name: z.string(),
+  /** Relative to the folder of the version if it lies there; absent unless it is a function. */
+  file: z.string().optional(),
+  /** The line in head at which the function begins. */
+  line: z.int().positive().optional(),
+});
+
+const suspectSchema = locationSchema.extend({
+  kind: z.enum(["function", "gc", "native", "waiting"]),
+  /** Names the store and the workload. */
+  label: z.string(),
+  /**
+   * The median time per operation, corrected for the speed of the machine. It includes the
+   * built-in and native functions that the function calls.
+   */
+  baseNs: z.number(),
+  headNs: z.number(),
+  /** The one-sided p of the rise of its share, corrected for the number of candidates. */
+  p: z.number(),
+  /** Whether the content of `file` differs between the versions. */
+  isFileChanged: z.boolean().optional(),
+  /** The caller into which V8 inlined the function. The times are then those without inlining. */
+  inlinedInto: locationSchema.optional(),
+  /** Set if neither the function nor its callees rose with inlining off. */
+  isUnconfirmed: z.literal(true).optional(),
+});
+
+/** An engine counter that rose, with its medians per operation and its corrected p. */
+const counterSchema = z.object({
+  label: z.string(),
+  name: z.string(),
+  base: z.number(),
+  head: z.number(),
+  p: z.number(),
+});
+
+const gateExplanationSchema = z.object({
+  outcome: z.enum(["found", "no difference", "not profiled"]),
+  /** The number of profiled processes per version, without those with inlining off. */
+  samples: z.int().nonnegative(),
+  /** At most three, in descending order of the time that they added. */
+  suspects: z.array(suspectSchema).readonly(),
+  counters: z.array(counterSchema).readonly(),
+  /** The path of the differential flame graph, relative to the working directory. */
+  flameGraph: z.string().optional(),
+  notes: z.array(z.string()).readonly(),
+});
+
 /** The output of `gate ab`. */
 export const gateAbSchema = gateSchema.extend({
   /** The directory or commit that head was compared with, and why it was chosen. */
   base: z.object({ version: z.string(), reason: z.string() }),
+  /** Present after a regression, or with `--explain`. The verdict does not depend on it. */
+  explanation: gateExplanationSchema.optional(),
 });
 
 export const calibrationSchema = z.object({
@@ -125,6 +176,9 @@ export const gateHistorySchema = z.union([
 export type GateVerdict = z.infer<typeof verdictSchema>;
 export type GateDocument = z.infer<typeof gateSchema>;
 export type GateAbDocument = z.infer<typeof gateAbSchema>;
+export type GateExplanation = z.infer<typeof gateExplanationSchema>;
+export type GateSuspect = z.infer<typeof suspectSchema>;
+export type GateCounter = z.infer<typeof counterSchema>;
 export type CalibrationDocument = z.infer<typeof calibrationSchema>;
 export type TrendVerdict = z.infer<typeof trendVerdictSchema>;
 export type TrendDocument = z.infer<typeof trendSchema>;

@@ -154,7 +154,7 @@ export function createConcurrentMeasurer(
 }
 
 /** Adds a time limit unless the user set the length of `engines` runs. */
-function addTimeLimit(args: readonly string[]): readonly string[] {
+export function addTimeLimit(args: readonly string[]): readonly string[] {
   const hasLengthFlag = args.some((arg) =>
     /^--(?:operations|warmup|time|max-time)(?:=|$)/.test(arg),
   );

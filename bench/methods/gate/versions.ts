@@ -4,6 +4,7 @@ import { execFileSync, spawnSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
 import { parseResult } from "../../../reports/index.ts";
+import type { Result } from "../../../reports/model/result.ts";
 import { atExit } from "../../system/at-exit.ts";
 import { createChildEnvironment } from "../../system/child-environment.ts";
 import { DataDir, findLeftoverDataDirs } from "../../system/data-dir.ts";
@@ -215,6 +216,12 @@ export interface MeasuredRunOptions {
  * @throws GateError GATE_RUN when the run fails, or prints no result
  */
 export async function measureRun(options: MeasuredRunOptions): Promise<RunSet | undefined> {
+  const result = await runVersion(options);
+  return result && toRunSet(result);
+}
+
+/** Like `measureRun`, but returns the whole result. */
+export async function runVersion(options: MeasuredRunOptions): Promise<Result | undefined> {
   const { dir, args, signal } = options;
   if (signal.aborted) return undefined;
   if (args[0] !== "run") return measure(options, args);
@@ -231,7 +238,7 @@ export async function measureRun(options: MeasuredRunOptions): Promise<RunSet | 
 async function measure(
   options: MeasuredRunOptions,
   args: readonly string[],
-): Promise<RunSet | undefined> {
+): Promise<Result | undefined> {
   const { dir, signal } = options;
   const env = { ...createChildEnvironment(), ...options.env };
   const pinArgs = options.core === undefined ? [] : ["taskset", "-c", String(options.core)];
@@ -239,7 +246,7 @@ async function measure(
   const command = [...pinArgs, process.execPath, program, ...args, "--json"];
   const result = await runChild(command[0]!, command.slice(1), { cwd: dir, env, signal });
   if (signal.aborted) return undefined;
-  if (result.code === 0) return toRunSet(parseResult(result.out, "the result of a run"));
+  if (result.code === 0) return parseResult(result.out, "the result of a run");
   const problem = `ringbench ${args.join(" ")} exited with code ${result.code} in ${dir}`;
   throw new GateError(
     "GATE_RUN",

@@ -3,9 +3,13 @@
 
 import path from "node:path";
 import { Command } from "commander";
+import type { GateAbDocument, GateExplanation } from "../../../../reports/model/gate.ts";
 import { formatCountWithNoun, formatFirstNames } from "../../../../reports/text/format.ts";
 import { findBaseVersion } from "../../../methods/gate/base-version.ts";
+import type { GateEvaluation } from "../../../methods/gate/evaluation.ts";
 import { sortByImportance } from "../../../methods/gate/evaluation-text.ts";
+import type { ExplanationOptions } from "../../../methods/gate/explanation.ts";
+import { formatExplanationText } from "../../../methods/gate/explanation-text.ts";
 import {
   createExternalMeasurer,
   type ExternalCommand,
@@ -14,6 +18,7 @@ import {
 } from "../../../methods/gate/external-command.ts";
 import { getBaseArgs } from "../../../methods/gate/new-engines.ts";
 import {
+  addTimeLimit,
   createConcurrentMeasurer,
   createSequentialMeasurer,
   EXTRA_RUNS_FACTOR,
@@ -25,6 +30,7 @@ import {
 import {
   Checkout,
   findRingbenchEntry,
+  type MeasuredRunOptions,
   measureRun,
   removeDeadWorktrees,
   tryGit,
@@ -38,6 +44,7 @@ import { saveCommand } from "../../flags/save-command.ts";
 import { collect } from "../../flags/spec-flags.ts";
 import { Interrupt } from "../../terminal/interrupt.ts";
 import { ProgressDisplay } from "../../terminal/progress-display.ts";
+import { appendExplanationSummary, explainEvaluation } from "./ab-explanation.ts";
 import {
   addExternalFlags,
   type ExternalFlags,
@@ -78,6 +85,7 @@ interface AbFlags extends RulesFlags, OutputFlags, ExternalFlags {
   readonly head: string;
   readonly runs: string;
   readonly bisect?: true;
+  readonly explain?: boolean;
   readonly build?: string;
   readonly baseEnv: string[];
   readonly headEnv: string[];
@@ -117,6 +125,8 @@ export function createGateAbCommand(context: CliContext, done: (exit: Exit) => v
       [],
     )
     .option("--bisect", "exit as `git bisect run` expects: 0 good, 1 bad, 125 cannot be decided")
+    .option("--explain", "profile both versions even without a regression, or with --bisect")
+    .option("--no-explain", "do not profile the versions to find the cause of a regression")
     .option("--save <file>", "save the command as an experiment file");
   return addGateOutputFlags(addGateRuleFlags(addExternalFlags(command)))
     .addHelpText("after", EXAMPLE)
@@ -124,6 +134,9 @@ export function createGateAbCommand(context: CliContext, done: (exit: Exit) => v
       const benchmark = parseExternalCommand(flags, given) ?? {
         args: await resolveMeasuredArgs(context, given),
       };
+      if (flags.explain && !("args" in benchmark)) {
+        throw new UsageError("--explain cannot profile another tool: remove it, or --command");
+      }
       if (flags.bisect) checkBisectBase(flags.base);
       await saveCommand(context, command);
       try {
@@ -176,7 +189,7 @@ async function compareVersions(
     warn: display.warn,
     signal: interrupt.signal,
   };
-  const { notes, ...trial } = await ("args" in benchmark
+  const { notes, profiled, ...trial } = await ("args" in benchmark
     ? prepareRingbench(benchmark.args, setup)
     : prepareExternal(benchmark, setup));
   const found = await runTrial({
@@ -192,11 +205,36 @@ async function compareVersions(
     return Exit.interrupted;
   }
   const evaluation = { ...found, notes: [note, ...notes, ...found.notes] };
-  const exit = reportGateEvaluation(context, evaluation, flags, { base: baseVersion });
+  const isExplained = flags.explain ?? (found.verdict === "regressed" && !flags.bisect);
+  const explain =
+    isExplained && "args" in benchmark
+      ? () => explainEvaluation(found, { versions: profiled, display, signal: interrupt.signal })
+      : undefined;
+  const exit = await report(context, evaluation, flags, { base: baseVersion, explain });
   if (!flags.bisect) return exit;
   const outcome = evaluateCommit(evaluation, flags.metrics !== undefined);
   context.warn(`bisect: this commit is ${outcome.reason}`);
   return outcome.exit;
+}
+
+interface ReportOptions extends Pick<GateAbDocument, "base"> {
+  readonly explain: (() => Promise<GateExplanation>) | undefined;
+}
+
+/** Reports the verdict before the slow explanation, unless both belong to one JSON document. */
+async function report(
+  context: CliContext,
+  evaluation: GateEvaluation,
+  flags: AbFlags,
+  { base, explain }: ReportOptions,
+): Promise<Exit> {
+  const included = flags.json && explain && { explanation: await explain() };
+  const exit = reportGateEvaluation(context, evaluation, flags, { base, ...included });
+  const explanation = included?.explanation ?? (await explain?.());
+  if (explanation === undefined) return exit;
+  if (!flags.json) context.out(formatExplanationText(explanation));
+  appendExplanationSummary(explanation, flags);
+  return exit;
 }
 
 interface Setup extends Pick<AbFlags, "build" | "together">, Pick<CliContext, "clock" | "warn"> {
@@ -211,6 +249,8 @@ interface Setup extends Pick<AbFlags, "build" | "together">, Pick<CliContext, "c
 
 interface PreparedTrial {
   readonly measure: MeasurePair;
+  /** How to run the versions for a profile; undefined if one of them cannot be profiled. */
+  readonly profiled?: ExplanationOptions["versions"] | undefined;
   readonly allowNew?: true;
   readonly decidesEach?: true;
   readonly notes: readonly string[];
@@ -239,8 +279,14 @@ async function prepareRingbench(args: readonly string[], setup: Setup): Promise<
   const baseArgs = await getBaseArgs(args, { base: base.dir, head: head.dir, signal, buildBase });
   if (baseArgs !== args)
     setup.warn("an engine does not exist in the base version: treating that engine as new");
-  const measure = createPairMeasurer({ base, head }, { ...setup, args, baseArgs });
-  return { measure, notes: [], ...(baseArgs !== args && { allowNew: true }) };
+  const options = { ...setup, args, baseArgs };
+  const sides = createRunOptions({ base, head }, options);
+  const measure = createPairMeasurer(sides, options);
+  // The profiled runs must do the same work as the measured ones.
+  const toProfiled = (side: Side) =>
+    setup.together ? { ...sides[side], args: addTimeLimit(sides[side].args) } : sides[side];
+  const profiled = baseArgs && { base: toProfiled("base"), head: toProfiled("head") };
+  return { measure, profiled, notes: [], ...(baseArgs !== args && { allowNew: true }) };
 }
 
 async function prepareExternal(command: ExternalCommand, setup: Setup): Promise<PreparedTrial> {
@@ -286,26 +332,31 @@ interface MeasureOptions {
   readonly together?: true;
 }
 
-function createPairMeasurer(
+type RunOptions = Readonly<Record<Side, MeasuredRunOptions>>;
+
+function createRunOptions(
   versions: Readonly<Record<Side, Checkout>>,
   options: MeasureOptions,
-): MeasurePair {
+): RunOptions {
   const { args, baseArgs, env, signal } = options;
   const programs = [versions.base, versions.head].map(({ dir }) => findRingbenchEntry(dir));
   const hasOwnProgram = programs.every((program) => program !== undefined);
-  const createRunOptions = (side: Side) => {
+  const create = (side: Side) => {
     const { dir } = versions[side];
     const program = hasOwnProgram ? findRingbenchEntry(dir) : undefined;
     return { dir, program, args, env: env[side], signal, side };
   };
   // If base has none of the engines, a second copy of head runs in its place, so that head is
   // measured under the same machine load as in later comparisons.
-  const base =
-    baseArgs === undefined
-      ? createRunOptions("head")
-      : { ...createRunOptions("base"), args: baseArgs };
-  const sides = { base, head: createRunOptions("head") };
-  const measure = options.together
+  const base = baseArgs === undefined ? create("head") : { ...create("base"), args: baseArgs };
+  return { base, head: create("head") };
+}
+
+function createPairMeasurer(
+  sides: RunOptions,
+  { baseArgs, together }: MeasureOptions,
+): MeasurePair {
+  const measure = together
     ? createConcurrentMeasurer(sides)
     : createSequentialMeasurer((side) => measureRun(sides[side]));
   if (baseArgs !== undefined) return measure;

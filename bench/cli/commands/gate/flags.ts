@@ -234,9 +234,7 @@ export function reportGateEvaluation(
 ): Exit {
   const document = { ...toGateDocument(evaluation), ...more };
   context.out(flags.json === true ? `${JSON.stringify(document)}\n` : formatGateText(evaluation));
-  // GitHub provides this file for the summary page, and other steps append to it too.
-  const summary = flags.summary ?? (process.env.GITHUB_STEP_SUMMARY || undefined);
-  if (summary !== undefined) fs.appendFileSync(summary, formatGateMarkdown(evaluation));
+  appendSummary(flags, formatGateMarkdown(evaluation));
   if (flags.junit !== undefined) saveFile(flags.junit, formatGateJunit(evaluation));
   const { head } = evaluation;
   if (flags.bencherJson !== undefined) saveFile(flags.bencherJson, formatBencherJson(head));
@@ -247,6 +245,13 @@ export function reportGateEvaluation(
   writeGithubVerdict(evaluation.verdict);
   const isPassed = evaluation.verdict === "insufficient" && flags.failOn === "regressed";
   return isPassed ? Exit.ok : EXIT_CODES[evaluation.verdict];
+}
+
+/** Does nothing if no summary is requested. */
+export function appendSummary(flags: OutputFlags, markdown: string): void {
+  // GitHub provides this file for the summary page, and other steps append to it too.
+  const summary = flags.summary ?? (process.env.GITHUB_STEP_SUMMARY || undefined);
+  if (summary !== undefined) fs.appendFileSync(summary, markdown);
 }
 
 /** Sets the verdict as a step output in GitHub Actions; does nothing elsewhere. */
@@ -268,6 +273,11 @@ export async function resolveMeasuredArgs(
   if (commandArgs[0] === "run" && commandArgs.some((arg) => /^--out(?:=|$)/.test(arg))) {
     throw new UsageError(
       "--out is not supported in the measured command: each run uses its own temporary folder",
+    );
+  }
+  if (commandArgs.some((arg) => /^--explain(?:-inlining)?(?:=|$)/.test(arg))) {
+    throw new UsageError(
+      "--explain is not supported in the measured command: pass it to `gate ab`, before --",
     );
   }
   const [name = "", ...rest] = commandArgs;

@@ -38,6 +38,16 @@ const BENCHMARK_STEP = [
   'npm run gate -- "$@"',
 ].join("\n          ");
 
+/** Follows the step that runs the gate of a store, which explains a regression. */
+const UPLOAD_STEP = `      - name: Upload the flame graph of a regression
+        if: failure()
+        uses: actions/upload-artifact@v7
+        with:
+          name: flame-graph
+          path: results/gate-flame-graph.html
+          if-no-files-found: ignore
+`;
+
 export interface GateStarterFlags {
   readonly engine?: string;
   readonly build?: string;
@@ -54,8 +64,10 @@ interface GatePlan {
   readonly files: readonly StarterFile[];
   /** The toolchains that the workflow sets up. */
   readonly toolchains: readonly Toolchain[];
-  /** The commands of the last step of the workflow. */
+  /** The commands of the step of the workflow that runs the gate. */
   readonly run: string;
+  /** The steps of the workflow after that one. */
+  readonly laterSteps: string;
   /** The page of docs/guides that the README refers to. */
   readonly guide: string;
   readonly notes: readonly string[];
@@ -84,7 +96,8 @@ export function createGateStarter(dir: string, flags: GateStarterFlags, tarball:
     {
       path: WORKFLOW,
       about: "runs the gate for each pull request on GitHub",
-      content: renderStarterTemplate("gate-workflow.yml", { setup, run: plan.run }),
+      content:
+        renderStarterTemplate("gate-workflow.yml", { setup, run: plan.run }) + plan.laterSteps,
     },
   ];
   return {
@@ -175,6 +188,7 @@ function planBenchmarkGate(repository: Repository, options: BenchmarkGateOptions
     files: [],
     toolchains,
     run: BENCHMARK_STEP,
+    laterSteps: "",
     guide: "gate-any-benchmark.md",
     notes,
   };
@@ -204,6 +218,7 @@ function planStoreGate(
     files: hasCustomEngine ? [] : [createAdapterFile(type)],
     toolchains: [],
     run: "npm run gate",
+    laterSteps: UPLOAD_STEP,
     guide: "gate.md",
     notes: hasCustomEngine
       ? []

@@ -101,7 +101,7 @@ function runAction(event: Event, givenInputs: Readonly<Record<string, string>>, 
   const eventFile = path.join(tempDir, "event.json");
   fs.writeFileSync(eventFile, JSON.stringify(github.event));
   let log = "";
-  for (const { run, env = {} } of action.runs.steps) {
+  for (const { run, env = {} } of action.runs.steps.filter((step) => !("uses" in step))) {
     const stepEnv = Object.entries(env).map(([name, text]) => [
       name,
       expandExpressions(text, { github, inputs }),
@@ -285,6 +285,10 @@ test("passes `benchmark` as one argument, with its files and without --together"
     ...[...common, "--junit", "gate.xml"],
     ...["--together", "--", "run", "a.yaml"],
   ]);
+});
+
+test("skips the explanation if `explain` is false", () => {
+  expect(captureGateArgs({ explain: "false" })).toContain("--no-explain");
 });
 
 test("rejects `benchmark` together with `command`", () => {

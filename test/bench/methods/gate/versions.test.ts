@@ -192,7 +192,15 @@ describe("a pair of versions with fixed results", () => {
     fs.rmSync(path.join(pair, "runs.log"), { force: true });
     const versions = ["--base", path.join(pair, "base"), "--head", path.join(pair, "head")];
     const rates = ["--base-env", "RATE=100000", "--head-env", `RATE=${headRate}`];
-    const gateFlags = ["--runs", "10", "--metrics", "opsPerSec", "--json", ...flags];
+    const gateFlags = [
+      "--runs",
+      "10",
+      "--metrics",
+      "opsPerSec",
+      "--json",
+      "--no-explain",
+      ...flags,
+    ];
     const args = [...versions, ...rates, ...gateFlags, "--", ...benchmarkArgs];
     const { exit, out, err } = await cli("gate", "ab", ...args);
     const lines = fs.readFileSync(path.join(pair, "runs.log"), "utf8").trim().split("\n");
