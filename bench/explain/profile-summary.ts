@@ -71,8 +71,9 @@ export function summarizeProfiles(
   const profile = { ...mergeThreads(threads, operations), hasInlining };
   const cpuNs = sum(LAYERS.map((layer) => (layer === "waiting" ? 0 : profile.layerNs[layer])));
   if (profile.layerNs.native > NATIVE_SHARE_NOTED * cpuNs) {
+    const percent = Math.round((100 * profile.layerNs.native) / cpuNs);
     notes.push(
-      `Native code takes ${Math.round((100 * profile.layerNs.native) / cpuNs)} % of the CPU time. ` +
+      `Native code takes ${percent} % of the CPU time. ` +
         "Each native call, and all native threads together, are one box that is not broken down.",
     );
   }

@@ -119,7 +119,7 @@ export class ProcessProfiler {
 
   readonly #disconnect = (): void => {
     process.off("exit", this.#disconnect);
-    for (const worker of this.#workers.values()) worker.onDetached();
+    for (const worker of this.#workers.values()) worker.detach();
     this.#session?.disconnect();
     this.#session = undefined;
   };

@@ -4,7 +4,7 @@ import fs from "node:fs";
 
 const TASKS_DIR = "/proc/self/task";
 
-/** The name of V8's sampler threads: see ProfilerEventsProcessor in src/profiler/cpu-profiler.cc. */
+/** The name of V8's sampler threads, from V8's src/profiler/cpu-profiler.cc. */
 const SAMPLER_NAME = "v8:ProfEvntProc";
 
 function readTaskFile(threadId: string, name: string): string | undefined {

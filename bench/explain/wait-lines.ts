@@ -1,5 +1,5 @@
 // Finds the samples that lie in Atomics.wait. V8 gives that call no frame of its own, but counts
-// the samples of its caller by line (observed on Node 24 and 26), so the source identifies them.
+// the samples of its caller by line (observed on Node 26), so the source identifies them.
 
 import fs from "node:fs";
 import type { CpuProfile } from "./cpu-profile.ts";

@@ -81,6 +81,15 @@ export class WorkerProfiler {
     this.#pending.delete(message.id);
   }
 
+  /** Lets the worker end without waiting for us. Closing the session does not do that at once. */
+  detach(): void {
+    if (this.#isDetached) return;
+    const { session, sessionId } = this.#options;
+    void this.#send("NodeRuntime.notifyWhenWaitingForDisconnect", { enabled: false });
+    session.post("NodeWorker.detach", { sessionId }, () => {});
+    this.onDetached();
+  }
+
   onDetached(): void {
     this.#isDetached = true;
     for (const resolve of this.#pending.values()) resolve(undefined);
@@ -88,15 +97,14 @@ export class WorkerProfiler {
   }
 
   async #takeProfile(): Promise<void> {
-    const { session, sessionId, samplers } = this.#options;
     this.endMeasurement();
     // The sampler thread ends with the profile, so this is the last chance to read its time.
-    samplers.readTotalNs();
+    this.#options.samplers.readTotalNs();
     const profile = (await this.#send("Profiler.stop"))?.profile;
     const [beginNs, endNs] = await Promise.all([this.#beginCpuNs, this.#endCpuNs]);
     const cpuNs = beginNs === undefined || endNs === undefined ? undefined : endNs - beginNs;
     if (profile !== undefined) this.result = { profile, cpuNs };
-    if (!this.#isDetached) session.post("NodeWorker.detach", { sessionId }, () => {});
+    this.detach();
   }
 
   async #readCpuNs(): CpuReading {

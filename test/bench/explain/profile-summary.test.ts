@@ -1,0 +1,103 @@
+import { describe, expect, it } from "vitest";
+import { findOrigin } from "../../../bench/explain/code-origin.ts";
+import { cutProfile, type ThreadProfile } from "../../../bench/explain/cpu-profile.ts";
+import { summarizeProfiles } from "../../../bench/explain/profile-summary.ts";
+
+const folders = { workingDir: "/app", packageDir: "/app/node_modules/ringbench" };
+const OWN = "file:///app/node_modules/ringbench/dist";
+const GET = "get file:///app/engine.ts";
+
+/** Parses `NAME URL`. */
+function createFrame(text: string) {
+  const [functionName = "", url = ""] = text.split(/ (?=\w+:)/);
+  return { functionName, url, scriptId: url === "" ? "0" : "1", lineNumber: 4, columnNumber: 0 };
+}
+
+/** Each entry is a stack from the outside in, and its number of samples of 0.5 ms. */
+function createThread(cpuMs: number, stacks: [string[], number][], name = "main"): ThreadProfile {
+  const root = { id: 1, callFrame: createFrame("(root)"), children: [] as number[] };
+  const nodes = [root];
+  const samples = stacks.flatMap(([frames, count]) => {
+    let parent = root;
+    for (const frame of frames) {
+      parent.children.push(nodes.length + 1);
+      parent = { id: nodes.length + 1, callFrame: createFrame(frame), children: [] };
+      nodes.push(parent);
+    }
+    return Array<number>(count).fill(parent.id);
+  });
+  const timeDeltas = samples.map(() => 500);
+  const profile = { nodes, samples, timeDeltas, startTime: 0, endTime: 500 * samples.length };
+  return { name, cpuNs: cpuMs * 1e6, profile, waitShares: {} };
+}
+
+/** With a million operations, a millisecond in total is a nanosecond per operation. */
+function summarize(cpuMs: number, threads: ThreadProfile[]) {
+  const options = { operations: 1e6, hasInlining: true, folders };
+  return summarizeProfiles([{ name: "", cpuNs: cpuMs * 1e6, threads, notes: [] }], options);
+}
+
+describe("summarizeProfiles", () => {
+  it("counts the blocked part of a sync as waiting, and idle workers not at all", () => {
+    const main = createThread(110, [
+      [[GET], 200],
+      [[GET, "fdatasync"], 400],
+    ]);
+    const worker = createThread(0, [[["(idle)"], 600]], "worker 1");
+    const { profile, notes } = summarize(150, [main, worker]);
+    expect(profile?.layerNs).toMatchObject({ engine: 100, native: 50, waiting: 190 });
+    expect(profile?.functions.map(({ name, selfNs }) => [name, selfNs])).toEqual([
+      ["(waiting in fdatasync)", 190],
+      ["get", 100],
+      ["(native threads)", 40],
+      ["fdatasync", 10],
+    ]);
+    expect(notes).toEqual([expect.stringContaining("Native code takes 33 %")]);
+  });
+
+  it("counts the samples in Atomics.wait as waiting", () => {
+    const main = { ...createThread(50, [[[GET], 400]]), waitShares: { 2: 0.75 } };
+    const wait = { name: "(waiting in Atomics.wait)", layer: "waiting", selfNs: 150 };
+    expect(summarize(50, [main]).profile?.functions[0]).toEqual(wait);
+  });
+
+  it("gives Node's code and the clock the layer of their caller", () => {
+    const main = createThread(150, [
+      [[`run ${OWN}/bench/loop.js`, `now ${OWN}/engines/storage/machine.js`, "now"], 200],
+      [[GET, "from node:buffer"], 100],
+    ]);
+    expect(summarize(150, [main]).profile?.layerNs).toMatchObject({ harness: 100, engine: 50 });
+  });
+
+  it("folds small frames without losing time", () => {
+    const stack = Array.from({ length: 2000 }, (_, index) => `f${index} file:///app/a.ts`);
+    const { profile } = summarize(100, [createThread(100, [[stack, 200]])]);
+    expect(profile?.threads[0]?.frames).toHaveLength(1500);
+    expect(profile?.threads[0]?.frames.at(-1)?.selfNs).toBe(100);
+    expect(profile?.functions[0]).toMatchObject({ name: "f1999", selfNs: 100 });
+  });
+
+  it("reports a run that is too short", () => {
+    const notes = [expect.stringContaining("too short")];
+    expect(summarize(40, [createThread(40, [[[GET], 99]])])).toEqual({ notes, files: [] });
+  });
+});
+
+it.each([
+  ["file:///app/src/a.ts", "src/a.ts", "engine"],
+  [`${OWN}/cluster/node.js`, "ringbench/dist/cluster/node.js", "cluster"],
+  ["file:///other/node_modules/@grpc/grpc-js/a.js", "@grpc/grpc-js/a.js", "cluster"],
+  ["file:///app/bench/a.ts", "bench/a.ts", "engine"],
+])("findOrigin names %s", (url, file, layer) => {
+  expect(findOrigin(createFrame(`f ${url}`), folders)).toEqual({ name: "f", file, line: 5, layer });
+});
+
+it("cutProfile keeps only the measured part, without patterns and inline sources", () => {
+  const { profile } = createThread(0, [
+    [["warmUp"], 2],
+    [["f data:text/javascript,secret", "RegExp: secret"], 4],
+  ]);
+  const cut = cutProfile(profile, 1200, 2300);
+  expect(cut.timeDeltas).toEqual([300, 500, 300]);
+  expect(JSON.stringify(cut)).not.toMatch(/secret|warmUp/);
+});
