@@ -9,6 +9,8 @@ const OPENING = "In the slowest 1 % of requests";
 const DOMINANT_SHARE = 0.75;
 /** The share of a replica's time from which a single coordinator may be the real cause. */
 const SINGLE_COORDINATOR_SHARE = 0.9;
+/** With fewer waits, one node often has most of the time by chance. */
+const WAITS_MIN = 10;
 /** A step with a smaller share of a node's time is not mentioned. */
 const STEP_SHARE_MIN = 0.1;
 
@@ -22,14 +24,17 @@ export function describeQuorumWaits(waits: readonly QuorumWait[]): string[] {
 function describeShares(waits: readonly QuorumWait[]): string[] {
   const totalNs = sumNs(waits);
   if (totalNs === 0) return [];
-  const nodes = [...Map.groupBy(waits, ({ replica }) => replica)]
-    .map(([name, own]) => ({ name, own, share: sumNs(own) / totalNs }))
-    .sort((a, b) => b.share - a.share);
-  const { name, own, share } = nodes[0]!;
-  if (name === ALL_NODES && share >= 0.5) {
-    const cause = "the thread that all nodes share was busy or not running";
-    return [`${OPENING}, ${cause} for ${formatShare(share)} of the time. No replica stands out.`];
+  if (countWaits(waits) < WAITS_MIN) return ["The run had too few requests to compare replicas."];
+  const blocked = waits.filter(({ step }) => step === COORDINATOR_STEP);
+  if (sumNs(blocked) >= totalNs / 2) {
+    const isShared = blocked[0]!.replica === ALL_NODES;
+    const subject = isShared ? "the thread that all nodes share" : "the coordinator";
+    const time = `${formatShare(sumNs(blocked) / totalNs)} of the time`;
+    return [`${OPENING}, ${subject} was busy or not running for ${time}. No replica stands out.`];
   }
+  const { name, own, share } = [...Map.groupBy(waits, ({ replica }) => replica)]
+    .map(([name, own]) => ({ name, own, share: sumNs(own) / totalNs }))
+    .sort((a, b) => b.share - a.share)[0]!;
   if (share < DOMINANT_SHARE) {
     const steps = formatNames(listSteps(waits).map((step) => formatStepShare(step, totalNs)));
     return [
@@ -44,10 +49,10 @@ function describeShares(waits: readonly QuorumWait[]): string[] {
     return [`${opening} responses from ${name} to the coordinator ${coordinator}. ${doubt}`];
   }
   const steps = listSteps(own);
-  const count = own.reduce((sum, wait) => sum + wait.count, 0);
+  const count = countWaits(own);
   const mean = formatNanoseconds(sumNs(own) / count);
   const size = `That was ${formatCountWithNoun(count, "wait")} of ${mean} on average.`;
-  if (steps.length === 1 && steps[0]!.step !== COORDINATOR_STEP) {
+  if (steps.length === 1) {
     const { step, ns } = steps[0]!;
     const time = `${formatShare(ns / totalNs)} of the time`;
     return [`${OPENING}, ${time} was spent waiting for the ${step} on ${name}.`, size];
@@ -63,6 +68,10 @@ interface StepTime {
 
 function sumNs(waits: readonly QuorumWait[]): number {
   return waits.reduce((sum, { totalNs }) => sum + totalNs, 0);
+}
+
+function countWaits(waits: readonly QuorumWait[]): number {
+  return waits.reduce((sum, { count }) => sum + count, 0);
 }
 
 /** Returns the steps that matter, the longest first. */

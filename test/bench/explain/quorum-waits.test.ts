@@ -72,9 +72,9 @@ function createRecorder(isThreadShared = false) {
 
 it("counts only the slowest 1 % of the requests", () => {
   const { pass, write, summarize } = createRecorder();
-  for (let i = 0; i < 198; i++) write("n1", "n3", () => pass(5));
-  for (const coordinator of ["n1", "n3"]) write(coordinator, "n2", () => pass(40));
-  expect(summarize()).toMatchObject([{ replica: "n2", step: "write", count: 2, totalNs: 80e6 }]);
+  for (let i = 0; i < 990; i++) write("n1", "n3", () => pass(5));
+  for (let i = 0; i < 10; i++) write(i % 2 === 0 ? "n1" : "n3", "n2", () => pass(40));
+  expect(summarize()).toMatchObject([{ replica: "n2", step: "write", count: 10, totalNs: 400e6 }]);
   expect(describeQuorumWaits(summarize())[0]).toBe(
     "In the slowest 1 % of requests, 100 % of the time was spent waiting for the write on n2.",
   );
@@ -99,7 +99,7 @@ it("names no node if the waits are spread evenly", () => {
 });
 
 it("does not blame a replica for which only one coordinator waited", () => {
-  const wait = { replica: "n2", step: "write", count: 9, totalNs: 9, coordinatorNs: { n1: 9 } };
+  const wait = { replica: "n2", step: "write", count: 10, totalNs: 9, coordinatorNs: { n1: 9 } };
   expect(describeQuorumWaits([wait])[0]).toContain("to the coordinator n1. Either node");
 });
 
@@ -109,4 +109,13 @@ it("names all replicas that caused timeouts, even if none has most of the time",
   expect(describeQuorumWaits(waits).at(-1)).toBe(
     "Requests timed out without a response from n2 and n3.",
   );
+});
+
+it.each([
+  ["write", 9, "too few requests"],
+  ["coordinator", 10, "the coordinator was busy"],
+])("names no node for the step %s with %i waits", (step, count, expected) => {
+  const text = describeQuorumWaits([{ replica: "n1", step, count, totalNs: 5 }]).join(" ");
+  expect(text).toContain(expected);
+  expect(text).not.toContain("n1");
 });
