@@ -144,7 +144,7 @@ class BoxComparison {
     this.#profiles = [...set.base, ...set.head].map(({ profile }) => profile);
     this.#boxes = this.#profiles.map((profile) => collectBoxes(profile));
     this.#totalsNs = this.#boxes.map((boxes) => {
-      const busy = boxes.values().filter(({ kind }) => kind !== "waiting");
+      const busy = [...boxes.values()].filter(({ kind }) => kind !== "waiting");
       return busy.reduce((sum, { timeNs }) => sum + timeNs, 0) || 1;
     });
     this.#candidates = this.#selectKeys(this.#boxes);

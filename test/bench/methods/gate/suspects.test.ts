@@ -61,9 +61,12 @@ function countFirst(base: Version, head: Version, name?: string): number {
   return firsts.filter((first) => first && first.name === (name ?? first.name)).length;
 }
 
-test.each([0, 0.5])("equal versions have a suspect in at most 1 %% (inlining %d)", (inlining) => {
-  expect(countFirst({ inlining }, { inlining })).toBeLessThanOrEqual(2);
-});
+test.each([0, 0.5])(
+  "equal versions have a suspect in at most 2 of 200 gates (inlining %d)",
+  (inlining) => {
+    expect(countFirst({ inlining }, { inlining })).toBeLessThanOrEqual(2);
+  },
+);
 
 test("finds a slowdown of 15 %, and charges a built-in function to its caller", () => {
   expect(countFirst({}, { timesNs: { c: 250 } }, "c")).toBeGreaterThan(190);
