@@ -71,8 +71,8 @@ export async function explainTrials(
 
 /** Returns one subject for each set of repeats, in the order of the rows. */
 function listSubjects(result: Result, trials: readonly MeasuredTrial[]): Subject[] {
-  // Methods rename and copy rows, but keep the time and the duration of the measurement.
-  const identify = ({ measuredAt, elapsedNs }: Row) => `${measuredAt} ${elapsedNs}`;
+  // Methods rename and copy rows, but the copies share their nested objects with the original.
+  const identify = (row: Row): object => row.warmup;
   const origins = new Map(
     trials.flatMap((measured) => {
       return measured.rows.map((row, index) => [identify(row), { measured, index }] as const);
@@ -90,7 +90,7 @@ function listSubjects(result: Result, trials: readonly MeasuredTrial[]): Subject
     const usable = rows.filter(({ failure }) => failure === undefined);
     const origin = usable.map((row) => origins.get(identify(row))).find(Boolean);
     // Some methods remove the target from their rows, so the planned run takes precedence.
-    const target = origin?.measured.trial.runs[0]!.target ?? first.target ?? "engine";
+    const target = origin?.measured.trial.runs[0]?.target ?? first.target ?? "engine";
     const missing = usable.length === 0 ? "its measured runs failed" : NOT_MEASURED_HERE;
     const problem = UNPROFILED_TARGETS[target] ?? (origin === undefined ? missing : undefined);
     return { names, ...(origin && { origin }), problem };

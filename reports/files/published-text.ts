@@ -31,7 +31,7 @@ function serializeResult({ schemaVersion, rows, ...others }: Result, published: 
   return `{\n${formatFields({ ...head, sha256 })},\n"columns":{\n${formatFields(columns)}\n}}\n`;
 }
 
-function trimResult(result: Result, hasDetails: boolean): Result {
+function trimResult({ explanations: _profiles, ...result }: Result, hasDetails: boolean): Result {
   const { gitChanges: _, ...environment } = result.environment;
   const { rows, choices, claims = [] } = result;
   const claimedStats = claims.flatMap(({ claim }) => [...claim.matchAll(/\bstats\.(\w+)/g)]);
