@@ -21,7 +21,7 @@ export interface FlameThread {
 
 export interface FlameSpec {
   readonly functions: readonly FlameFunction[];
-  /** The thread that used the most CPU time comes first. */
+  /** In descending order of CPU time, except that threads with a single box come last. */
   readonly threads: readonly FlameThread[];
 }
 

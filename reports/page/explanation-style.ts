@@ -85,7 +85,7 @@ table.functions tbody th small { display: inline; padding-left: 8px; }
 .flame-frames button:hover, .flame-frames button:focus-visible {
   outline: 2px solid #14181c; outline-offset: -2px;
 }
-.spike-body { display: grid; grid-template-columns: minmax(0, 1fr) 340px; gap: 8px 28px; }
+.spike-body { display: grid; grid-template-columns: minmax(0, 1fr) 380px; gap: 8px 28px; }
 .spike-plot {
   position: relative; height: 190px; margin: 18px 8px 26px 60px; cursor: pointer;
   font-size: 12px; color: var(--muted); white-space: nowrap;
@@ -102,7 +102,9 @@ table.functions tbody th small { display: inline; padding-left: 8px; }
 .spike-plot .x { top: calc(100% + 4px); }
 .spike-body table { width: 100%; align-self: start; margin-top: 10px; }
 .spike-body th { font-weight: 400; }
-@media (max-width: 700px) {
+.spike-body th, table.functions tbody th { padding-left: 22px; }
+#explanations th .swatch { margin-left: -17px; }
+@media (max-width: 800px) {
   .layer-row, .spike-body { grid-template-columns: minmax(0, 1fr); }
   table.functions tbody th small { display: block; padding: 0; }
   table.functions th, table.functions td { padding: 5px 4px; }

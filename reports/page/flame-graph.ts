@@ -56,7 +56,9 @@ export function buildFlameSpec(head: readonly Profile[], base: readonly Profile[
   const threads = [...trees]
     .sort(([, a], [, b]) => b.cpuNs - a.cpuNs)
     .map(([name, tree]) => ({ name, ...flattenTree(tree, table, isComparison) }))
-    .filter(({ frames }) => frames.length > 1);
+    .filter(({ frames }) => frames.length > 1)
+    // The native threads are a single box, which would be a useless first view.
+    .sort((a, b) => Number(a.frames.length === 2) - Number(b.frames.length === 2));
   return { functions: table.functions, threads };
 }
 

@@ -89,6 +89,14 @@ test("bad indexes, cycles and very deep stacks keep their time in a bounded grap
   expect(functions[0]!.name).toBe("(unknown)");
 });
 
+test("a thread that is a single box comes last, however busy it is", () => {
+  const profile: Profile = makeProfile();
+  const frames = [{ parent: -1, function: 2, selfNs: 1e6 }];
+  profile.threads[0] = { name: "native threads", sampleCount: 0, frames };
+  const names = buildFlameSpec([profile]).threads.map(({ name }) => name);
+  expect(names).toEqual(["main", "native threads"]);
+});
+
 test("a comparison takes means, and matches functions whose lines shifted", () => {
   const head = [500, 700].map((hashNs) => makeProfile({ hashNs, line: 9 }));
   const { threads, functions } = buildFlameSpec(head, [makeProfile()]);
