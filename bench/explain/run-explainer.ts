@@ -4,6 +4,7 @@ import v8 from "node:v8";
 import { type EngineStats, STATS_COUNTERS } from "../../engines/engine.ts";
 import type { Clock } from "../../engines/storage/machine.ts";
 import type { Explanation } from "../../reports/model/explanation.ts";
+import type { OperationKind } from "../../workloads/workload.ts";
 import type { Recording } from "../measure/recorder.ts";
 import { computeStatsDelta } from "../measure/stats-delta.ts";
 import type { MeasuredStore, WatchedEvent } from "../measure/store.ts";
@@ -63,9 +64,9 @@ export class RunExplainer implements MeasurementObserver {
     this.#slowOperations.beginMeasurement();
   }
 
-  onOperation(intendedNs: number, sentNs: number, doneNs: number): void {
+  onOperation(intendedNs: number, sentNs: number, doneNs: number, kind?: OperationKind): void {
     this.#hasTimedOperations = true;
-    this.#slowOperations.onOperation(intendedNs, sentNs, doneNs);
+    this.#slowOperations.onOperation(intendedNs, sentNs, doneNs, kind);
   }
 
   onEvent(event: WatchedEvent): void {

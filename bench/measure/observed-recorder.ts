@@ -30,6 +30,6 @@ class ObservedRecorder extends Recorder {
     doneNs: number,
   ): void {
     super.record(kind, outcome, intendedNs, sentNs, doneNs);
-    if (outcome < Outcome.error) this.#observer.onOperation(intendedNs, sentNs, doneNs);
+    if (outcome < Outcome.error) this.#observer.onOperation(intendedNs, sentNs, doneNs, kind);
   }
 }

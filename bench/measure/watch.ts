@@ -10,6 +10,7 @@
 import type { Engine, EngineStats } from "../../engines/engine.ts";
 import type { Clock } from "../../engines/storage/machine.ts";
 import type { Row } from "../../reports/model/result.ts";
+import type { OperationKind } from "../../workloads/workload.ts";
 import { CostMeter, type Costs, type ProcessCounters } from "./costs.ts";
 import { ProcessCosts } from "./process-costs.ts";
 import type { Progress } from "./progress.ts";
@@ -55,7 +56,7 @@ export interface LiveState {
 export interface MeasurementObserver {
   beginMeasurement(): void;
   /** Called for each successful operation whose latency is recorded, in the warm-up too. */
-  onOperation(intendedNs: number, sentNs: number, doneNs: number): void;
+  onOperation(intendedNs: number, sentNs: number, doneNs: number, kind?: OperationKind): void;
   onEvent(event: WatchedEvent): void;
   endMeasurement(): void;
 }
