@@ -362,7 +362,7 @@ const COMMON_FLAGS: Readonly<Record<string, readonly string[]>> = {
   engines: [
     ...["--engines", "--suite", "--benchmarks", "--records", "--value", "--durability"],
     ...["--clients", "--rate", "--repeat", "--trace", "--cache", "--nodes", "--store"],
-    ...["--dry-run", "--save", "--out", "--json"],
+    ...["--explain", "--dry-run", "--save", "--out", "--json"],
   ],
   "gate ab": [
     ...["--base", "--head", "--runs", "--build", "--command", "--metrics", "--summary"],
@@ -377,7 +377,7 @@ const COMMON_FLAGS: Readonly<Record<string, readonly string[]>> = {
     ...["--survive", "--durable", "--predict", "--dry-run", "--save", "--out", "--json"],
   ],
   run: [
-    ...["--out", "--repeat", "--store", "--dry-run", "--keep", "--live", "--agents"],
+    ...["--out", "--repeat", "--store", "--dry-run", "--keep", "--live", "--explain"],
     ...["--allow-commands", "--shard", "--merge", "--dir", "--save", "--list", "--json"],
   ],
   sim: [

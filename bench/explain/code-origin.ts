@@ -3,7 +3,7 @@
 import path from "node:path";
 import { fileURLToPath } from "node:url";
 import type { Layer } from "../../reports/model/explanation.ts";
-import type { CallFrame } from "./cpu-profile.ts";
+import { type CallFrame, type CpuProfile, SYNC_CALL } from "./cpu-profile.ts";
 
 export interface Folders {
   readonly workingDir: string;
@@ -43,6 +43,23 @@ const BUILT_IN_NAMES = new Set([
   ...["sort", "toSorted", "forEach", "map", "flatMap", "filter", "reduce", "some", "every", "join"],
   ...["findIndex", "from", "stringify", "parse", "replace", "replaceAll", "split", "Promise"],
 ]);
+
+/**
+ * V8 gives every call of a Node-API addon the name of the addon function that was defined last
+ * (https://github.com/nodejs/node/issues/59976). Only native functions that Node's own code calls
+ * therefore keep their names.
+ */
+export function renameAddonCalls(profile: CpuProfile): CpuProfile {
+  const callers = profile.nodes.filter(({ callFrame }) => !/^(?:$|node:)/.test(callFrame.url));
+  const calledIds = new Set(callers.flatMap(({ children = [] }) => children));
+  const nodes = profile.nodes.map((node) => {
+    const { functionName: name, url, scriptId } = node.callFrame;
+    const isKnown = name.startsWith("(") || BUILT_IN_NAMES.has(name) || SYNC_CALL.test(name);
+    if (!calledIds.has(node.id) || url !== "" || scriptId !== "0" || isKnown) return node;
+    return { ...node, callFrame: { ...node.callFrame, functionName: "(native call)" } };
+  });
+  return { ...profile, nodes };
+}
 
 export function findOrigin(frame: CallFrame, folders: Folders): Origin {
   const { url, lineNumber } = frame;

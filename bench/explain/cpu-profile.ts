@@ -50,6 +50,9 @@ export interface ProcessProfile {
 
 export const SAMPLING_INTERVAL_US = 500;
 
+/** The names of Node's C++ functions behind `fs.fsyncSync` and `fs.fdatasyncSync`. */
+export const SYNC_CALL = /^(?:fsync|fdatasync)$/;
+
 /**
  * Returns the part of the profile between two times, without the nodes that only occur outside it,
  * and without text that may hold a key or a value.

@@ -7,7 +7,13 @@ import {
   type ProfiledFunction,
 } from "../../reports/model/explanation.ts";
 import { getPackageDir } from "../system/package-info.ts";
-import { type Folders, findOrigin, nameFile, type Origin } from "./code-origin.ts";
+import {
+  type Folders,
+  findOrigin,
+  nameFile,
+  type Origin,
+  renameAddonCalls,
+} from "./code-origin.ts";
 import {
   type CpuProfile,
   nameThread,
@@ -52,9 +58,16 @@ interface ProfileSummary {
 
 /** The first process must be the one that runs the load: only its main thread can be `waiting`. */
 export function summarizeProfiles(
-  processes: readonly ProcessProfile[],
+  recorded: readonly ProcessProfile[],
   options: SummaryOptions,
 ): ProfileSummary {
+  const processes = recorded.map((each) => ({
+    ...each,
+    threads: each.threads.map((thread) => ({
+      ...thread,
+      profile: renameAddonCalls(thread.profile),
+    })),
+  }));
   const { operations, hasInlining } = options;
   const folders = options.folders ?? { workingDir: process.cwd(), packageDir: getPackageDir() };
   const notes = [...new Set(processes.flatMap((each) => each.notes))];
@@ -74,7 +87,7 @@ export function summarizeProfiles(
     const percent = Math.round((100 * profile.layerNs.native) / cpuNs);
     notes.push(
       `Native code takes ${percent} % of the CPU time. ` +
-        "Each native call, and all native threads together, are one box that is not broken down.",
+        "The profile cannot divide native calls or native threads into functions.",
     );
   }
   const files = sampled

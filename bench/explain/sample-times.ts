@@ -8,10 +8,12 @@
 //     or the sampler had no core, or if a system call delayed the sampler's signal.
 //  4. Idle time and Atomics.wait come last.
 
-import { type ProfileNode, SAMPLING_INTERVAL_US, type ThreadProfile } from "./cpu-profile.ts";
-
-/** The names of Node's C++ functions behind `fs.fsyncSync` and `fs.fdatasyncSync`, and of msync. */
-const SYNC_CALL = /^(?:fsync|fdatasync|msync)$/;
+import {
+  type ProfileNode,
+  SAMPLING_INTERVAL_US,
+  SYNC_CALL,
+  type ThreadProfile,
+} from "./cpu-profile.ts";
 
 /**
  * Interrupts and brief preemptions take this much of the wall time of running code at most. Only a

@@ -1,11 +1,11 @@
 // Formats the findings of `--explain` for a terminal.
 
 import { type Explanation, LAYERS, type Layer, type Profile } from "../model/explanation.ts";
-import { alignCells, formatNanoseconds, formatPercent } from "./format.ts";
+import { alignCells, formatNanoseconds } from "./format.ts";
 import { toSingleLine } from "./plain-text.ts";
 import { describeQuorumWaits } from "./quorum-wait-text.ts";
 import { formatTable, type TextLine, withStyle } from "./table.ts";
-import { describeTail } from "./tail-text.ts";
+import { describeTail, formatShare } from "./tail-text.ts";
 
 const FUNCTIONS_SHOWN = 5;
 
@@ -66,7 +66,7 @@ function formatFunctions({ functions }: Profile): string[] {
   const shown = working.slice(0, FUNCTIONS_SHOWN);
   if (shown.length === 0) return [];
   const numbers = alignCells(
-    shown.map(({ selfNs }) => ["", formatNanoseconds(selfNs), formatPercent(selfNs / totalNs)]),
+    shown.map(({ selfNs }) => ["", formatNanoseconds(selfNs), formatShare(selfNs / totalNs)]),
   );
   return shown.map(({ name, file, line }, i) => {
     const location = file === undefined ? "" : ` (${file}${line === undefined ? "" : `:${line}`})`;

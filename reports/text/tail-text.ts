@@ -22,7 +22,7 @@ const SHARE_MIN = 0.005;
 const EXCESS_SHARE_MIN = 0.1;
 const ODDS_RATIO_MIN = 3;
 
-function formatShare(share: number): string {
+export function formatShare(share: number): string {
   return share > 0 && share < SHARE_MIN ? "under 1 %" : `${Math.round(100 * share)} %`;
 }
 

@@ -6,7 +6,7 @@ import { parseChoice, UsageError } from "../../system/usage.ts";
 
 export const EXPLAIN = [
   "--explain",
-  "profile extra runs: where the time goes, and what slow operations wait for",
+  "profile extra runs to show where the time goes",
 ] as const;
 export const EXPLAIN_INLINING = [
   "--explain-inlining <on|off>",

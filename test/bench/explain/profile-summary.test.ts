@@ -55,6 +55,17 @@ describe("summarizeProfiles", () => {
     expect(notes).toEqual([expect.stringContaining("Native code takes 33 %")]);
   });
 
+  it("does not trust the name of an addon's function", () => {
+    const main = createThread(150, [
+      [[GET, "listAttrsSync"], 200],
+      [[GET, "readSync node:fs", "read"], 100],
+    ]);
+    const { profile, files } = summarize(150, [main]);
+    const natives = profile?.functions.filter(({ layer }) => layer === "native");
+    expect(natives?.map(({ name }) => name)).toEqual(["(native call)", "read"]);
+    expect(files[0]?.text).not.toContain("listAttrsSync");
+  });
+
   it("counts the samples in Atomics.wait as waiting", () => {
     const main = { ...createThread(50, [[[GET], 400]]), waitShares: { 2: 0.75 } };
     const wait = { name: "(waiting in Atomics.wait)", layer: "waiting", selfNs: 150 };
