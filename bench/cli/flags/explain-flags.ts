@@ -4,10 +4,7 @@ import type { Command } from "commander";
 import type { ExplainOptions } from "../../run/context.ts";
 import { parseChoice, UsageError } from "../../system/usage.ts";
 
-export const EXPLAIN = [
-  "--explain",
-  "profile extra runs to show where the time goes",
-] as const;
+export const EXPLAIN = ["--explain", "profile extra runs to show where the time goes"] as const;
 export const EXPLAIN_INLINING = [
   "--explain-inlining <on|off>",
   "with off, --explain shows functions that V8 would merge into their callers (default: on)",
