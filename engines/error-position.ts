@@ -20,8 +20,9 @@ const COMPILE_MS_MAX = 60_000;
 
 /** Returns `file:line:column`, counted from 1; undefined when the error has no position. */
 export function findErrorPosition(error: unknown): string | undefined {
-  const stack = error instanceof Error ? (error.stack ?? "") : "";
-  return parsePositionHeader(stack) ?? findPositionInFrames(stack);
+  const [first] = listStackPositions(error);
+  const inFrames = first?.startsWith(OWN_FOLDER) ? undefined : first;
+  return parsePositionHeader(getStack(error)) ?? inFrames;
 }
 
 /**
@@ -47,15 +48,19 @@ function parsePositionHeader(text: string): string | undefined {
   return file === undefined ? undefined : `${toFilePath(file)}:${line}:${indent!.length + 1}`;
 }
 
-function findPositionInFrames(stack: string): string | undefined {
-  const frame = /^\s+at (?:.* \()?(file:\/\/.+|\/.+|[A-Za-z]:\\.+):(\d+):(\d+)\)?$/;
-  for (const text of stack.split("\n")) {
-    const [, file, line, column] = frame.exec(text) ?? [];
-    if (file === undefined) continue;
-    const found = toFilePath(file);
-    return found.startsWith(OWN_FOLDER) ? undefined : `${found}:${line}:${column}`;
-  }
-  return undefined;
+/** Returns `file:line:column` for each stack frame outside of Node, innermost first. */
+export function listStackPositions(error: unknown): string[] {
+  const frame = /^\s+at (?:async )?(?:.* \()?(file:\/\/.+|\/.+|[A-Za-z]:\\.+):(\d+):(\d+)\)?$/;
+  return getStack(error)
+    .split("\n")
+    .flatMap((text) => {
+      const [, file, line, column] = frame.exec(text) ?? [];
+      return file === undefined ? [] : `${toFilePath(file)}:${line}:${column}`;
+    });
+}
+
+function getStack(error: unknown): string {
+  return error instanceof Error ? (error.stack ?? "") : "";
 }
 
 function toFilePath(file: string): string {

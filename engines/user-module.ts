@@ -61,7 +61,7 @@ export function describeMissingFile(specifier: string): string | undefined {
   return `no such file: ${path.resolve(specifier)}; paths are relative to the working directory`;
 }
 
-function isPath(specifier: string): boolean {
+export function isPath(specifier: string): boolean {
   const isUrl = specifier.startsWith("file:");
   return !isUrl && (/^\.|\.[cm]?[jt]s$/.test(specifier) || path.isAbsolute(specifier));
 }

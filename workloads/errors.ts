@@ -9,6 +9,9 @@
  * - `WORKLOAD_VALUE`: an argument other than a property is out of range.
  * - `WORKLOAD_WINDOW_FULL`: there are more unacknowledged inserts than the window holds.
  * - `WORKLOAD_RECORD`: a record from the store does not have the layout of the workload.
+ * - `WORKLOAD_MODULE`: a workload file is missing, cannot be loaded, or has the wrong shape.
+ * - `WORKLOAD_STEP`: the load phase of a workload file failed.
+ * - `WORKLOAD_TIMEOUT`: a step of a workload file exceeded its time limit.
  */
 export type WorkloadErrorCode =
   | "WORKLOAD_PROPERTY_UNKNOWN"
@@ -18,7 +21,10 @@ export type WorkloadErrorCode =
   | "WORKLOAD_UNKNOWN"
   | "WORKLOAD_VALUE"
   | "WORKLOAD_WINDOW_FULL"
-  | "WORKLOAD_RECORD";
+  | "WORKLOAD_RECORD"
+  | "WORKLOAD_MODULE"
+  | "WORKLOAD_STEP"
+  | "WORKLOAD_TIMEOUT";
 
 export class WorkloadError extends Error {
   readonly code: WorkloadErrorCode;

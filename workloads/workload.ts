@@ -1,7 +1,10 @@
 // The interfaces between workloads and the load generator.
 //
 // Workloads are pure and seeded: the same workload, seed and client index give the same operations,
-// regardless of the store's responses. No operation allocates.
+// regardless of the store's responses. No operation allocates. The exception is the workload of a
+// user's file (steps/), whose operations are functions.
+
+import type { Store } from "./steps/public.ts";
 
 /** Kinds of operation as small integers, which can index typed arrays. */
 export const OperationKind = {
@@ -24,6 +27,9 @@ export const OPERATION_NAMES = [
   "DELETE",
 ] as const;
 
+/** The kind of a workload file's first step. The kinds below it include the recorder's extras. */
+export const FIRST_STEP_KIND = 8;
+
 /**
  * One operation, filled in by `WorkloadClient.next` and reused. `key` and `value` are views of
  * buffers that the client owns, valid until its next call of `next`.
@@ -43,6 +49,8 @@ export interface Operation {
   field: number;
   /** Number of records to scan; 0 for the other kinds. */
   scanLength: number;
+  /** For a workload file, the function to run. Only `kind` and `keyNumber` apply then. */
+  step?: ((store: Store) => unknown) | undefined;
 }
 
 /** The operations of one logical client. */
@@ -84,6 +92,8 @@ export interface Workload {
   readonly seed: number;
   /** Kinds of operation in the run phase. */
   readonly kinds: readonly OperationKind[];
+  /** For a workload file, the names of the kinds from FIRST_STEP_KIND upwards. */
+  readonly stepNames?: readonly string[];
   /**
    * Identifies the records of the load phase. Workloads with the same `dataSet` can share a store.
    */

@@ -11,6 +11,7 @@ import { z } from "zod";
 import type { Progress } from "../measure/progress.ts";
 import type { MeasuredCluster } from "../stores/measured-cluster.ts";
 import type { StoreUse } from "../stores/served/served-store.ts";
+import { isWorkloadFile } from "../system/workload-file.ts";
 import type { LoadPart } from "./load-part.ts";
 import type { GeneratorPart } from "./merge-generators.ts";
 
@@ -92,7 +93,8 @@ const partSchema = z.strictObject({
       .refine(
         (name) => name !== "trace",
         "agents cannot replay a trace, because the file is on the runner's machine",
-      ),
+      )
+      .refine((name) => !isWorkloadFile(name), "agents do not run workload files"),
     options: z.strictObject({
       records: count,
       operations: count,

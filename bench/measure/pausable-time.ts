@@ -50,6 +50,10 @@ export class PausableTime implements Clock, Timer {
     this.#timer = timer;
   }
 
+  get underlying(): Timer {
+    return this.#timer;
+  }
+
   now(): number {
     return (this.#pausedAtNs ?? this.#clock.now()) - this.#pausesNs;
   }

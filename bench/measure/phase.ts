@@ -10,7 +10,8 @@
 import assert from "node:assert/strict";
 import type { Engine } from "../../engines/engine.ts";
 import type { Clock } from "../../engines/storage/machine.ts";
-import type { Loop as LoopResult } from "../../reports/model/result.ts";
+import type { Loop as LoopResult, StoreCalls } from "../../reports/model/result.ts";
+import { StepWorkload } from "../../workloads/steps/step-workload.ts";
 import {
   type Lane,
   ONLY_LANE,
@@ -28,8 +29,10 @@ import type { Progress } from "./progress.ts";
 import type { Recorder, Recording } from "./recorder.ts";
 import type { Dispatch } from "./schedule.ts";
 import type { OperationStatus } from "./series.ts";
+import { createEngineDriver } from "./steps/backend.ts";
+import { StepTarget } from "./steps/step-target.ts";
 import { Stopwatch } from "./stopwatch.ts";
-import { createStoreDriver, type InsertRetry, type MeasuredStore } from "./store.ts";
+import { EngineTarget, type InsertRetry, type MeasuredStore, type TargetOptions } from "./store.ts";
 import type { Target } from "./target.ts";
 import type { Timer } from "./timer.ts";
 import type { Watch, WatchedFields } from "./watch.ts";
@@ -122,6 +125,8 @@ export interface RunOutcome extends Recording {
   readonly notes: string[];
   /** Events and statistics of the engine, if a `watch` was passed. */
   readonly watched?: WatchedFields | undefined;
+  /** Present for a workload file. */
+  readonly storeCalls?: StoreCalls | undefined;
 }
 
 /**
@@ -133,6 +138,13 @@ export function runPhase(options: RunOptions<MeasuredStore>): Promise<RunOutcome
   options.watch?.begin(options.engine);
   if (options.warmupOperations === 0) options.watch?.beginMeasurement();
   return new Phase(options).run();
+}
+
+/** Creates the target that drives the store. */
+function createStoreDriver(store: MeasuredStore, parts: TargetOptions): Target {
+  if ("newTarget" in store) return store.newTarget(parts);
+  if (!(parts.workload instanceof StepWorkload)) return new EngineTarget(store, parts);
+  return new StepTarget(parts.workload, parts, createEngineDriver(store));
 }
 
 /** A snapshot of the progress of a phase. */
@@ -187,7 +199,9 @@ class Phase {
       warmup: options.warmupOperations > 0,
       status: options.status !== undefined,
       isPart: options.lane !== undefined,
+      stepNames: workload.stepNames,
       onMeasurement: () => {
+        this.#target.onMeasurement?.();
         options.watch?.beginMeasurement();
         options.onMeasurement?.();
       },
@@ -254,7 +268,8 @@ class Phase {
   async #drive(loop: OperationLoop): Promise<void> {
     this.#loop = loop;
     const end = this.#options.timer.trackInFlight?.(() => loop.outstanding);
-    await loop.run().finally(end);
+    const running = loop.run();
+    await (this.#target.supervise?.(running, this.#options) ?? running).finally(end);
   }
 
   #createLoopOptions(quotas: readonly number[]) {
@@ -360,6 +375,7 @@ class Phase {
       ...(isCutShort ? { cutShortOf: this.#total } : {}),
       notes: [...this.#notes, ...(this.#target.notes?.() ?? [])],
       watched,
+      ...(this.#target.storeCalls && { storeCalls: { ...this.#target.storeCalls } }),
     };
   }
 

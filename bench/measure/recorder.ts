@@ -36,7 +36,7 @@ import {
 } from "./series.ts";
 import { OUTCOME_NAMES, Outcome } from "./target.ts";
 
-/** Measurements other than workload operations. Their indexes follow those of OperationKind. */
+/** Measurements other than workload operations. They lie between OperationKind and the steps. */
 export const ExtraMeasurement = { verify: 6, scanPerRecord: 7 } as const;
 export type ExtraMeasurement = (typeof ExtraMeasurement)[keyof typeof ExtraMeasurement];
 
@@ -56,6 +56,8 @@ export interface RecorderOptions {
   readonly status?: boolean;
   /** Whether this is one of several load generators, whose recordings will be merged. */
   readonly isPart?: boolean;
+  /** The names of the kinds from FIRST_STEP_KIND upwards. */
+  readonly stepNames?: readonly string[] | undefined;
   /** Called at the end of the warm-up, if there is one. */
   readonly onMeasurement?: (() => void) | undefined;
 }
@@ -84,6 +86,8 @@ export interface Recording {
 }
 
 export class Recorder {
+  /** The names of the operations, by kind. */
+  readonly #names: readonly string[];
   readonly #latency: boolean;
   readonly #openLoop: boolean;
   readonly #notFoundFails: boolean;
@@ -94,7 +98,7 @@ export class Recorder {
   readonly #series: (LatencySeries | undefined)[];
   readonly #stepSeries: (LatencySeries | undefined)[];
   /** Number of operations by kind and outcome, which YCSB prints as "Return=OK" and so on. */
-  readonly #returns = new Float64Array(NAMES.length * OUTCOME_COUNT);
+  readonly #returns: Float64Array;
   readonly #intervals: IntervalPart[] = [];
   readonly #rawIntervals: RawInterval[] = [];
   readonly #errorSamples: string[] = [];
@@ -124,12 +128,11 @@ export class Recorder {
     this.#measuredFromNs = options.startNs;
     this.#intervalStartNs = options.startNs;
     this.#list = new SeriesList(options.openLoop, options.status === true);
-    this.#series = new Array<LatencySeries | undefined>(NAMES.length * OUTCOME_COUNT).fill(
-      undefined,
-    );
-    this.#stepSeries = new Array<LatencySeries | undefined>(NAMES.length * OUTCOME_COUNT).fill(
-      undefined,
-    );
+    this.#names = [...NAMES, ...(options.stepNames ?? [])];
+    const indexCount = this.#names.length * OUTCOME_COUNT;
+    this.#returns = new Float64Array(indexCount);
+    this.#series = new Array<LatencySeries | undefined>(indexCount).fill(undefined);
+    this.#stepSeries = new Array<LatencySeries | undefined>(indexCount).fill(undefined);
   }
 
   /** Records an operation of the workload. In closed loop `intendedNs` equals `sentNs`. */
@@ -275,7 +278,7 @@ export class Recorder {
       errorSamples: this.#errorSamples,
       latencies: totals.all,
       latencyNs: totals.all?.summary(),
-      perOperation: buildOperationResults(NAMES, this.#returns, totals),
+      perOperation: buildOperationResults(this.#names, this.#returns, totals),
       intervals: this.#intervals,
       warmup: this.#warmup,
     };
@@ -303,7 +306,7 @@ export class Recorder {
     const outcome = index % OUTCOME_COUNT;
     const kind = (index - outcome) / OUTCOME_COUNT;
     const series = this.#list.findOrCreate(
-      this.#getSeriesName(NAMES[kind]!, outcome as Outcome),
+      this.#getSeriesName(this.#names[kind]!, outcome as Outcome),
       isInOverall,
     );
     table[index] = series;

@@ -5,6 +5,7 @@ import type { Capabilities, Durability, Engine, EngineStats } from "../../engine
 import { wallClockMs } from "../../engines/storage/machine.ts";
 import { countSucceeded } from "../../reports/analysis/latencies.ts";
 import { addEnvironmentHash } from "../../reports/analysis/provenance.ts";
+import { countStepWrites } from "../../reports/analysis/steps.ts";
 import { encodeBase64 } from "../../reports/hdr/codec.ts";
 import { RESULT_SCHEMA_VERSION } from "../../reports/model/document.ts";
 import type { Environment, Result, Row } from "../../reports/model/result.ts";
@@ -217,6 +218,7 @@ export function makeRow(
     ...(outcome.cutShortOf === undefined ? {} : { cutShortOf: outcome.cutShortOf }),
     notes: [...inputs.notes, ...outcome.notes],
     perOperation: outcome.perOperation,
+    ...(outcome.storeCalls && { storeCalls: outcome.storeCalls }),
     intervals: outcome.intervals,
     ...outcome.watched,
     ...(isChanging ? {} : evaluateSteadiness({ ...outcome, ...outcome.watched })),
@@ -320,8 +322,8 @@ export function countRowOperations(
 function toSettledFields(settling: Settling | undefined, row: Row): Pick<Row, "settled" | "costs"> {
   const { elapsedNs, costs } = row;
   // A concurrent writer's puts are not among the row's operations, so check the written bytes too.
-  const wrote =
-    countRowOperations(row, WRITE_OPERATION_NAMES) > 0 || (costs?.userBytesWritten ?? 0) > 0;
+  const writeCount = countRowOperations(row, WRITE_OPERATION_NAMES) + countStepWrites(row);
+  const wrote = writeCount > 0 || (costs?.userBytesWritten ?? 0) > 0;
   if (settling === undefined || !wrote) return {};
   const ns = settling.syncNs + settling.compactionNs;
   return {

@@ -13,6 +13,7 @@ import type { ResolvedProperties } from "../../workloads/ycsb/core-settings.ts";
 import { CoreWorkload, type CoreWorkloadOptions } from "../../workloads/ycsb/core-workload.ts";
 import { PRESETS } from "../../workloads/ycsb/presets.ts";
 import { readTrace } from "../system/trace-file.ts";
+import { createFileWorkload, isWorkloadFile } from "../system/workload-file.ts";
 import type { RunOptions, RunOutcome } from "./phase.ts";
 
 /** A YCSB core workload, described by its complete set of properties. */
@@ -71,6 +72,7 @@ export function makeWorkload(shared: SharedWorkload, lane?: Lane): Workload {
   const laneOption = lane === undefined ? {} : { lane };
   if ("core" in shared) return new CoreWorkload(shared.core, { ...shared.options, ...laneOption });
   const { name, options, trace } = shared;
+  if (isWorkloadFile(name)) return createFileWorkload(name, options);
   const replayed = trace === undefined ? {} : { trace: readTrace(trace) };
   return createWorkloadByName(name, { ...options, ...replayed, ...laneOption });
 }

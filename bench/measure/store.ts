@@ -60,11 +60,6 @@ export interface StoreModule<S extends MeasuredStore = MeasuredStore>
   open(options: EngineOptions): Promise<S>;
 }
 
-/** Creates the target that drives the store. */
-export function createStoreDriver(store: MeasuredStore, parts: TargetOptions): Target {
-  return "newTarget" in store ? store.newTarget(parts) : new EngineTarget(store, parts);
-}
-
 /**
  * Opens an engine in a new folder and closes it again. Only this reveals that a native package is
  * missing, or that the engine rejects its settings. Rejects with the engine's error.
@@ -275,7 +270,11 @@ const FATAL_CODES: ReadonlySet<string> = new Set([
   "ENGINE_UNSUPPORTED",
 ]);
 
-class EngineTarget extends StoreTarget {
+export function isFatalEngineError(error: unknown): boolean {
+  return !(error instanceof EngineError) || FATAL_CODES.has(error.code);
+}
+
+export class EngineTarget extends StoreTarget {
   readonly #engine: Engine;
   /** Whether the engine keeps no data (the `null` engine), so that its values cannot be parsed. */
   readonly #keepsNoData: boolean;
@@ -328,7 +327,7 @@ class EngineTarget extends StoreTarget {
   }
 
   protected isFatal(error: unknown): boolean {
-    return !(error instanceof EngineError) || FATAL_CODES.has(error.code);
+    return isFatalEngineError(error);
   }
 
   #read(client: number, operation: Operation): TargetResult {

@@ -1,7 +1,10 @@
 // The interface between the load loops and stores, and the outcomes of operations.
 
 import type { Cursor, ScanChunk } from "../../engines/engine.ts";
+import type { Clock } from "../../engines/storage/machine.ts";
+import type { StoreCalls } from "../../reports/model/result.ts";
 import { type Operation, OperationKind } from "../../workloads/workload.ts";
+import type { Timer } from "./timer.ts";
 
 export const Outcome = {
   ok: 0,
@@ -70,6 +73,18 @@ export interface Target {
    * The error that prevents the run from continuing, if any. The load loops stop once it is set.
    */
   readonly fatal: unknown;
+  /** The calls that the steps of a workload file have made since the warm-up. */
+  readonly storeCalls?: StoreCalls;
+  /** Called at the end of the warm-up, if there is one. */
+  onMeasurement?(): void;
+  /** Settles like the load loop, or earlier if an operation does not end and must be abandoned. */
+  supervise?(loop: Promise<void>, options: SupervisionOptions): Promise<void>;
+}
+
+export interface SupervisionOptions {
+  readonly clock: Clock;
+  readonly timer: Timer;
+  readonly signal: AbortSignal;
 }
 
 const NO_BYTES = new Uint8Array(0);

@@ -10,6 +10,8 @@ export interface Timer {
   readonly slackNs?: number;
   /** Real-time clocks against which measurements check their own clock; absent in virtual time. */
   readonly reference?: ReferenceClocks | undefined;
+  /** For a timer that can be paused, the timer that keeps running. */
+  readonly underlying?: Timer;
   /** Runs the callback in this event-loop tick, after the microtasks that are already queued. */
   microtask(callback: () => void): void;
   /** Runs the callback in the next event-loop tick, after I/O, like `setImmediate`. */

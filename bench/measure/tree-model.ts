@@ -139,6 +139,7 @@ function findViolatedAssumption(
   if (!["leveled", "tiered", "lazy-leveled"].includes(compaction)) {
     return `the model does not cover compaction policy ${compaction}`;
   }
+  if (row.storeCalls !== undefined) return "the model does not cover workload files";
   if (changesRecords) return "records were added or removed";
   if (!isUniform) return "some keys are overwritten more often than others";
   if (row.valueBytes >= largeValueBytes) return "large values are stored outside the tree";

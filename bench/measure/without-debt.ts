@@ -3,7 +3,8 @@
 // At full speed an LSM tree postpones compactions, so it writes less and uses more space than it
 // would in the long run. Published amplification values are for stores whose compactions keep up.
 
-import type { Batch, Engine, MaybePromise } from "../../engines/engine.ts";
+import { WriteBatch } from "../../engines/batch.ts";
+import type { Engine, MaybePromise } from "../../engines/engine.ts";
 import type { Clock } from "../../engines/storage/machine.ts";
 import type { Timer } from "./timer.ts";
 
@@ -52,7 +53,14 @@ export function throttleToCompactions(engine: Engine, timer: Timer, clock: Clock
           return () => engine.delete(keyCopy);
         },
       ),
-    batch: (batch: Batch) => waitForCompactions().then(() => engine.batch(batch)),
+    batch: (batch) =>
+      write(
+        () => engine.batch(batch),
+        () => {
+          const copy = WriteBatch.unpack(WriteBatch.of(batch).pack());
+          return () => engine.batch(copy);
+        },
+      ),
   };
   const methods = new Map<PropertyKey, unknown>(Object.entries(writes));
   return new Proxy(engine, {

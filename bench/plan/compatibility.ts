@@ -32,8 +32,15 @@ import {
 } from "../stores/served/start-local.ts";
 import { readTrace } from "../system/trace-file.ts";
 import { UsageError } from "../system/usage.ts";
+import {
+  createFileWorkload,
+  hasWorkloadFile,
+  isWorkloadFile,
+  loadWorkloadFiles,
+} from "../system/workload-file.ts";
 import type { Combination, RunSettings } from "./combinations.ts";
 import {
+  findBatchProblem,
   findColdStartProblem,
   findDurabilityProblem,
   findGeneratorProblem,
@@ -70,6 +77,7 @@ export async function findIncompatibility(
 ): Promise<Incompatibility | undefined> {
   if (run.computed !== undefined) return checkComputation(run.computed);
   return (
+    (await checkWorkloadFile(run)) ??
     checkWorkload(run, supports, validator) ??
     checkEngine(run, supports) ??
     checkGenerators(run, supports) ??
@@ -176,6 +184,24 @@ function checkStore({ store, faults, memoryBytes }: RunSettings): Incompatibilit
   return reason === undefined ? undefined : { reason, at: "nodes" };
 }
 
+/** Loads the workload's file, if it has one. */
+async function checkWorkloadFile(run: RunSettings): Promise<Incompatibility | undefined> {
+  if (!hasWorkloadFile(run)) return undefined;
+  if (run.cores !== undefined) {
+    return {
+      reason: "a workload file supports only one load generator; remove cores",
+      at: "cores",
+    };
+  }
+  try {
+    await loadWorkloadFiles([run.workload.name]);
+    return undefined;
+  } catch (error) {
+    if (!(error instanceof WorkloadError)) throw error;
+    return { reason: error.message, at: "name" };
+  }
+}
+
 function checkWorkload(
   run: RunSettings,
   supports: Capabilities,
@@ -202,6 +228,11 @@ function checkWorkload(
       at: missing.property,
       alternativeCause: "name",
     };
+  }
+  const store = cluster === undefined ? engine : `a cluster of ${engine} (target ${target})`;
+  const batchProblem = findBatchProblem(run, created, supports, store);
+  if (batchProblem !== undefined) {
+    return { reason: `${batchProblem}, which ${workload.name} requires`, at: "name" };
   }
   const canScan = !isLinearizable && (supports.scan || target === "remote" || target === "store");
   if (canScan || !created.kinds.includes(OperationKind.scan)) return undefined;
@@ -477,8 +508,9 @@ function tryWorkload(
   trace: OperationTrace | undefined,
 ): WorkloadCheck {
   const { name, records, operations, warmupOperations, valueBytes, properties } = workload;
+  const create = isWorkloadFile(name) ? createFileWorkload : createWorkloadByName;
   try {
-    return createWorkloadByName(name, {
+    return create(name, {
       records: Math.min(records, VALIDATION_RECORDS_MAX),
       operations: operations + warmupOperations,
       valueBytes,

@@ -4,6 +4,7 @@
 
 import { type Capabilities, DURABILITIES, type Durability } from "../../engines/engine.ts";
 import { TraceWorkload } from "../../workloads/patterns/trace.ts";
+import { StepWorkload } from "../../workloads/steps/step-workload.ts";
 import type { Workload } from "../../workloads/workload.ts";
 import type { PlannedRun } from "./planned-run.ts";
 
@@ -26,6 +27,18 @@ export function findColdStartProblem(
 ): string | undefined {
   if (!cold || persistent) return undefined;
   return `${subject} does not store data in files, so a cold start is not supported; remove cold`;
+}
+
+/** Only an engine applies a batch as one write; other stores get one request per key. */
+export function findBatchProblem(
+  { target }: Pick<PlannedRun, "target">,
+  workload: Workload,
+  supports: Supports<"atomicBatch">,
+  subject = "it",
+): string | undefined {
+  const isRequired = workload instanceof StepWorkload && workload.requires.includes("atomicBatch");
+  if (!isRequired || (target === "engine" && supports.atomicBatch)) return undefined;
+  return `${subject} does not support atomic batches`;
 }
 
 /** Checks that each load generator has at least one client. This applies to every store. */

@@ -1,9 +1,10 @@
-// Finds the user-supplied code in runs: an engine, an `lsm` compaction policy, or a database
-// adapter.
+// Finds the user-supplied code in runs: an engine, an `lsm` compaction policy, a workload file, or
+// a database adapter.
 
 import { listPolicyNames } from "../../engines/lsm/policies/load.ts";
 import { engineNames } from "../../engines/registry.ts";
 import { MODULE_ADDRESS_PATTERN } from "../stores/served/scheme.ts";
+import { isWorkloadFile } from "../system/workload-file.ts";
 import type { PlannedRun } from "./planned-run.ts";
 
 type EngineSettings = Readonly<Record<string, unknown>>;
@@ -25,6 +26,16 @@ export function listStoreAdapters({ store }: Pick<PlannedRun, "store">): string[
   return module === undefined ? [] : [module];
 }
 
+/** The workloads of a run, or of all runs of a suite (`benchmarks`). */
+export interface NamedWorkloads {
+  readonly workload?: { readonly name: string };
+  readonly benchmarks?: readonly string[];
+}
+
+export function listWorkloadFiles({ workload, benchmarks = [] }: NamedWorkloads): string[] {
+  return [workload?.name ?? [], benchmarks].flat().filter(isWorkloadFile);
+}
+
 /** Returns the latency model of a simulated cluster, which may be a file name. */
 export function listLatencyInputs({ cluster }: Pick<PlannedRun, "cluster">): string[] {
   return cluster?.latency === undefined ? [] : [cluster.latency];
@@ -40,13 +51,14 @@ export interface CodeFile {
  * Returns the hashes of the files that a run uses. Changing any of them makes it a different run.
  */
 export function listCodeHashes(
-  run: Pick<PlannedRun, "engine" | "engineSettings" | "store" | "cluster">,
+  run: Pick<PlannedRun, "engine" | "engineSettings" | "store" | "cluster"> & NamedWorkloads,
   files: readonly CodeFile[],
 ): string[] {
   const names = [
     ...listUserCode(run.engine, run.engineSettings),
     ...listStoreAdapters(run),
     ...listLatencyInputs(run),
+    ...listWorkloadFiles(run),
   ];
   return files.filter(({ path }) => names.includes(path)).map(({ sha256 }) => sha256);
 }

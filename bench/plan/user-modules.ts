@@ -9,13 +9,20 @@ import { initSync, parse } from "es-module-lexer";
 import type { Result } from "../../reports/model/result.ts";
 import { computeSha256 } from "../system/package-info.ts";
 import { type EngineRun, isLocallyOpened } from "./engine-defaults.ts";
-import { type CodeFile, listLatencyInputs, listStoreAdapters, listUserCode } from "./user-code.ts";
+import {
+  type CodeFile,
+  listLatencyInputs,
+  listStoreAdapters,
+  listUserCode,
+  listWorkloadFiles,
+  type NamedWorkloads,
+} from "./user-code.ts";
 
 export type UserModule = NonNullable<Result["modules"]>[number];
 
-type CodeRun = Omit<EngineRun, "cacheBytes">;
+type CodeRun = Omit<EngineRun, "cacheBytes"> & NamedWorkloads;
 
-/** Collects the user's engines and policies with their imports, as a result records them. */
+/** Collects the user's engines, policies and workloads with their imports, for a result. */
 export function collectModules(runs: readonly CodeRun[], withCode: boolean): UserModule[] {
   const byPath = new Map<string, UserModule>();
   for (const { code, ...module } of listModuleNames(runs).flatMap(readModule)) {
@@ -60,7 +67,7 @@ function listModuleNames(runs: readonly CodeRun[]): string[] {
   const names = runs
     .filter(isLocallyOpened)
     .flatMap((run) => listUserCode(run.engine, run.engineSettings));
-  return [...new Set(names)];
+  return [...new Set([...names, ...runs.flatMap(listWorkloadFiles)])];
 }
 
 /** Converts a module name, which may be a `file:` URL, to a path. */

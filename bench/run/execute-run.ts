@@ -18,6 +18,7 @@ import { formatExternalLevels } from "../../reports/analysis/groups.ts";
 import type { Row, Staleness } from "../../reports/model/result.ts";
 import { TraceWorkload } from "../../workloads/patterns/trace.ts";
 import { Random } from "../../workloads/random.ts";
+import { StepWorkload } from "../../workloads/steps/step-workload.ts";
 import { OperationKind, type Workload, type WorkloadClient } from "../../workloads/workload.ts";
 import { GeneratorThreads } from "../agents/generators.ts";
 import { checkCompactions } from "../measure/background-failure.ts";
@@ -38,6 +39,7 @@ import type { KeptFolder, PlannedRun, PlannedTrial, RunWorkload } from "../plan/
 import type { TargetKind } from "../spec/targets.ts";
 import { EVENTS_MAX, HistoryLog } from "../staleness/history-log.ts";
 import { DataDir } from "../system/data-dir.ts";
+import { hasWorkloadFile, loadWorkloadFiles } from "../system/workload-file.ts";
 import { withCommandFaults } from "../targets/command-faults.ts";
 import {
   type CheckedStore,
@@ -101,7 +103,9 @@ export async function* executeRealTimeTrial(
 ): AsyncGenerator<Row, void, undefined> {
   const { signal } = observer;
   await prepareProfiling(trial.runs);
-  const rehearsalTrial = { runs: rehearsal };
+  await loadWorkloadFiles(trial.runs.map(({ workload }) => workload.name));
+  // A rehearsal of a workload file would change the state of its module before the measurement.
+  const rehearsalTrial = { runs: rehearsal.filter((run) => !hasWorkloadFile(run)) };
   // The rehearsal (unmeasured runs that warm up the JIT compiler) uses the same generator threads,
   // so that their code is compiled too.
   const threads = new GeneratorThreads();
@@ -266,7 +270,8 @@ class Execution {
   constructor(run: PlannedRun, observer: RunObserver, target: RunTarget, storeState: StoreState) {
     this.#run = run;
     this.#observer = observer;
-    this.#target = target;
+    // The checks stamp the values and expect one request per client, which steps do not allow.
+    this.#target = hasWorkloadFile(run) ? { ...target, checked: undefined } : target;
     this.#storeState = storeState;
     this.#shared = toSharedWorkload(run, target.checked?.oracle.centres, storeState.activity);
     this.#workload = makeWorkload(this.#shared);
@@ -416,17 +421,17 @@ class Execution {
     const clients = Math.max(this.#run.clients, target === "store" ? LOADING_CLIENTS : 0);
     const phase = this.#createPhaseOptions(store);
     // Load engines in batches, so that their files do not depend on the number of measured clients.
-    if (target === "engine") {
+    if (target === "engine" && !hasWorkloadFile(this.#run)) {
       this.#storeState.loadedBytes = await loadInBatches({ ...phase, engine: store as Engine });
       return;
     }
-    await runPhase({
+    await this.#runPhase({
       ...phase,
       phase: "load",
       operations: 0,
       warmupOperations: 0,
       latency: false,
-      clients,
+      clients: target === "engine" ? 1 : clients,
       offer: { kind: "closed" },
       insertRetry: { limit: 3, delayNs: () => 1e8, keepGoing: false },
       // An earlier run may have left records that still carry its staleness-check stamps.
@@ -471,13 +476,24 @@ class Execution {
     const engineRun = run as unknown as RunOptions;
     const outcome: MeasuredOutcome = await (measureShape(engineRun, workload) ??
       this.#target.measure?.(engineRun, this.#shared, this.#run) ??
-      runPhase(run));
+      this.#runPhase(run));
     const { activity } = this.#storeState;
     // Count only consecutive inserts: later runs insert the keys after a gap again.
     activity.inserted += outcome.contiguousInserts ?? countRowOperations(outcome, ["INSERT"]);
     activity.deleted += countRowOperations(outcome, ["DELETE"]);
     activity.writes += countRowOperations(outcome, WRITE_OPERATION_NAMES);
     return outcome;
+  }
+
+  async #runPhase(options: RunOptions<MeasuredStore>): Promise<MeasuredOutcome> {
+    if (!(this.#workload instanceof StepWorkload)) return runPhase(options);
+    const { name, timeoutMs } = this.#workload;
+    this.#observer.onSteps?.({ name, timeoutMs });
+    try {
+      return await runPhase(options);
+    } finally {
+      this.#observer.onSteps?.(undefined);
+    }
   }
 
   #createPhaseOptions(store: MeasuredStore) {

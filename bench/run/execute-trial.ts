@@ -1,17 +1,22 @@
 // Chooses where a trial (a sequence of runs on one store) executes: an engine in its own process, a
 // real-time cluster on this thread, and a simulation, or a calculation that needs no store, on a
 // worker thread without a real clock.
+//
+// The steps of a workload file never run on this thread, and their process or thread ends with the
+// trial. This bounds an endless loop, and gives each trial fresh module state.
 
 import type { Clock } from "../../engines/storage/machine.ts";
 import type { Row } from "../../reports/model/result.ts";
 import type { Timer } from "../measure/timer.ts";
 import type { PlannedRun, PlannedTrial } from "../plan/planned-run.ts";
 import { isVirtual } from "../spec/targets.ts";
+import { hasWorkloadFile } from "../system/workload-file.ts";
 import type { RunTargetOptions } from "../targets/run-target.ts";
 import { executeRealTimeTrial } from "./execute-run.ts";
 import type { RunObserver } from "./run-observer.ts";
 import type { VirtualRun } from "./worker/run-thread.ts";
-import { dispatchRunNote, type RunNote } from "./worker/trial-messages.ts";
+import { StepWatchdog } from "./worker/step-watchdog.ts";
+import { dispatchRunNote, isEngineLike, type RunNote } from "./worker/trial-messages.ts";
 import { executeInChildProcess } from "./worker/trial-process.ts";
 import { WorkThread } from "./worker/work-thread.ts";
 
@@ -43,9 +48,9 @@ export const executeTrial: ExecuteTrial = async function* (trial, observer, opti
   const [first] = trial.runs as [PlannedRun];
   const { clock, timer, dataParent, source } = options;
   // A sample trial ends with `kill -9`, so it needs its own process on any target.
-  if (first.target === "engine" || trial.isSample)
-    yield* executeInChildProcess(trial, observer, options);
+  if (isEngineLike(trial)) yield* executeInChildProcess(trial, observer, options);
   else if (isVirtual(first)) for (const run of trial.runs) yield executeInThread(run, observer);
+  else if (trial.runs.some(hasWorkloadFile)) yield* executeInChildProcess(trial, observer, options);
   else yield* executeRealTimeTrial(trial, observer, { ...source, clock, timer, dataParent });
 };
 
@@ -55,13 +60,15 @@ async function executeInThread(run: PlannedRun, observer: RunObserver): Promise<
   );
   const task = { run, keepsHistory: observer.onHistory !== undefined };
   try {
-    const row = await thread.run(
-      task,
-      observer.signal,
-      (note) => dispatchRunNote(note, observer),
-      observer.onOutput,
-    );
-    thread.release();
+    const row = await new StepWatchdog(observer.signal).supervise((onNote) => {
+      const dispatch = (note: RunNote): void => {
+        onNote(note);
+        dispatchRunNote(note, observer);
+      };
+      return thread.run(task, observer.signal, dispatch, observer.onOutput);
+    });
+    if (hasWorkloadFile(run)) await thread.close();
+    else thread.release();
     return row;
   } catch (error) {
     // The thread may have exited, or may still hold state from the failed run.

@@ -28,10 +28,12 @@ const CLUSTER_USAGE_ERRORS: ReadonlySet<ClusterErrorCode> = new Set([
   "CLUSTER_CONTEXT",
 ]);
 
-/** These two errors occur while a workload runs; the others are caused by user input. */
+/** These errors occur while a workload runs; the others are caused by user input. */
 const WORKLOAD_FAILURES: ReadonlySet<WorkloadErrorCode> = new Set([
   "WORKLOAD_WINDOW_FULL",
   "WORKLOAD_RECORD",
+  "WORKLOAD_STEP",
+  "WORKLOAD_TIMEOUT",
 ]);
 
 const GATE_EXITS: Readonly<Record<GateErrorCode, Exit>> = {

@@ -27,6 +27,7 @@ import { combineHashes, hashCode } from "../plan/user-modules.ts";
 import { loadMeasuredEngine } from "../stores/measured-engine.ts";
 import { makeFolders } from "../system/data-dir.ts";
 import { UsageError } from "../system/usage.ts";
+import { hasWorkloadFile } from "../system/workload-file.ts";
 import { toSharedWorkload, withSettings } from "../targets/run-target.ts";
 import { measureDiskUsage, syncFiles } from "./data-files.ts";
 
@@ -111,12 +112,16 @@ export class KeptStores {
 
   /**
    * Returns a store that has the run's records, or an empty store to load them into. The caller has
-   * exclusive use of it until `release`. Returns undefined for a non-persistent engine.
+   * exclusive use of it until `release`. Returns undefined if the store cannot be kept.
    */
   async take(run: LoadSettings, { seed, notify }: CommandContext): Promise<KeptStore | undefined> {
     const engine = await loadMeasuredEngine(run.engine);
     if (!engine.supports.persistent) {
       notify(`${run.engine} is not persistent, so it is loaded each time`);
+      return undefined;
+    }
+    if (hasWorkloadFile(run)) {
+      notify(`${run.workload.name} may change any record, so its store is loaded each time`);
       return undefined;
     }
     const workload = makeWorkload(toSharedWorkload({ ...run, seed }));

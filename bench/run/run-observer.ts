@@ -34,8 +34,16 @@ export interface RunObserver {
   readonly onOutput?: OnOutput | undefined;
   /** Receives what a profiled run has found, before its row is yielded. */
   readonly onFindings?: (findings: RunFindings) => void;
+  /** Called when the steps of a workload file begin, and with undefined when they have ended. */
+  readonly onSteps?: (limit: StepLimit | undefined) => void;
   /** Prints the status lines of YCSB. */
   readonly status?: RunOptions["status"] | undefined;
+}
+
+/** The workload file whose steps are running, and the time that one step may take. */
+export interface StepLimit {
+  readonly name: string;
+  readonly timeoutMs: number;
 }
 
 /** The changes that the runs of a trial have made to their store, including the warm-ups. */

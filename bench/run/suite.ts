@@ -12,7 +12,7 @@ import {
   makeRun,
   type RunSettings,
 } from "../plan/combinations.ts";
-import { findDurabilityProblem } from "../plan/engine-limits.ts";
+import { findBatchProblem, findDurabilityProblem } from "../plan/engine-limits.ts";
 import { deduplicateRuns, type Factors } from "../plan/plan.ts";
 import type { PlannedRun, PlannedTrial } from "../plan/planned-run.ts";
 import type { PartSettings } from "../spec/table.ts";
@@ -203,7 +203,7 @@ export function listCoreWorkloadNotes(workload: CoreWorkload): string[] {
 
 /** Returns why a store cannot execute a run, such as "it does not support scans". */
 export function findMissingCapability(
-  { durability }: PlannedRun,
+  run: PlannedRun,
   workload: Workload,
   supports: Capabilities,
 ): string | undefined {
@@ -212,5 +212,7 @@ export function findMissingCapability(
   if (!supports.scan && workload.kinds.includes(OperationKind.scan))
     return "it does not support scans";
   if (!supports.compact && isCompaction) return "it does not support compaction";
-  return findDurabilityProblem(durability, supports);
+  return (
+    findBatchProblem(run, workload, supports) ?? findDurabilityProblem(run.durability, supports)
+  );
 }

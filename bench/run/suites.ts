@@ -42,6 +42,9 @@ function resolveProperties(
   return Object.fromEntries([...common, ...unprefixed]);
 }
 
+/** The suite of a comparison whose benchmarks are all workload files. No flag selects it. */
+export const FILES_SUITE = createWorkloadSuite("workload files", []);
+
 /** All suites, in the order of `--help`. */
 export const SUITES: readonly Suite[] = [
   dbBenchSuite,

@@ -168,8 +168,8 @@ const workload = settings({
   as,
   name: setting(oneOrMore(z.string()), {
     text:
-      "The operation mix and key distribution: workloada to workloadf, or another workload " +
-      "from docs/reference/workloads.md.",
+      "The operation mix and key distribution: workloada to workloadf, another workload " +
+      "from docs/reference/workloads.md, or a file such as ./mine.ts (docs/extend/own-workload.md).",
   }),
   records: setting(oneOrMore(count({ min: 1 })).prefault(10_000), {
     flag: "--records <n>",

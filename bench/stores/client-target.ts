@@ -26,7 +26,7 @@ import { isTransientStoreError, STORE_ERRORS, StoreError } from "../system/store
  */
 const CAS_RETRY_SECONDS_MAX = 10;
 
-interface ClientTargetOptions {
+export interface ClientTargetOptions {
   /** One for each data centre with clients (`listClientCentres`). */
   readonly clients: readonly StoreClient[];
   /** Whether the store runs in other processes. */
@@ -147,7 +147,7 @@ export class ClientTarget extends StoreTarget {
   }
 
   override fail(client: number, operation: Operation, error: unknown): TargetResult {
-    const code = this.#getErrorCode(error) ?? "for another reason";
+    const code = getErrorCode(error, this.#clients[0]!) ?? "for another reason";
     this.#failuresByCode.set(code, (this.#failuresByCode.get(code) ?? 0) + 1);
     this.#oracle?.fail(client, code);
     return super.fail(client, operation, error);
@@ -175,19 +175,7 @@ export class ClientTarget extends StoreTarget {
   }
 
   protected isFatal(error: unknown): boolean {
-    const code = this.#getErrorCode(error);
-    if (code === undefined) return true;
-    return (
-      this.#clients[0]!.isFatal(code) && !(this.#acknowledged.hasAny && isTransientStoreError(code))
-    );
-  }
-
-  /**
-   * Returns the error's code. It falls back to the generic store codes, which cover updates that
-   * this class abandons.
-   */
-  #getErrorCode(error: unknown): string | undefined {
-    return this.#clients[0]!.codeOf(error) ?? STORE_ERRORS.codeOf(error);
+    return isFatalClientError(error, this.#clients[0]!, this.#acknowledged);
   }
 
   #read(client: number, { key, keyNumber }: Operation): void {
@@ -335,6 +323,22 @@ export class ClientTarget extends StoreTarget {
     }
     return rows;
   }
+}
+
+/** Whether no operation can succeed after this error. */
+export function isFatalClientError(
+  error: unknown,
+  client: StoreClient,
+  acknowledged: AcknowledgedWrites,
+): boolean {
+  const code = getErrorCode(error, client);
+  if (code === undefined) return true;
+  return client.isFatal(code) && !(acknowledged.hasAny && isTransientStoreError(code));
+}
+
+/** Falls back to the generic store codes, which cover updates that ClientTarget abandons. */
+function getErrorCode(error: unknown, client: StoreClient): string | undefined {
+  return client.codeOf(error) ?? STORE_ERRORS.codeOf(error);
 }
 
 function createCasTimeoutError(): StoreError {

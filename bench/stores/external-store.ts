@@ -4,7 +4,8 @@ import type { Capabilities } from "../../engines/engine.ts";
 import type { NonEngineStore } from "../measure/store.ts";
 import type { StoreClient } from "../measure/store-client.ts";
 import type { StalenessOracle } from "../staleness/oracle.ts";
-import { type AcknowledgedWrites, ClientTarget, type UserBytes } from "./client-target.ts";
+import { createClientTarget } from "./client-backend.ts";
+import type { AcknowledgedWrites, UserBytes } from "./client-target.ts";
 
 interface ExternalStoreOptions {
   readonly supports: Capabilities;
@@ -32,7 +33,7 @@ export function createExternalMeasuredStore({
     isElsewhere: true,
     supports,
     durability: supports.durability[0]!,
-    newTarget: (parts) => new ClientTarget(parts, { ...common, clients: clients() }),
+    newTarget: (parts) => createClientTarget(parts, { ...common, clients: clients() }),
     /** All other statistics are available only on the servers. */
     stats: () => ({ userBytesWritten: userBytes.written, userBytesRead: userBytes.read }),
     flush: async () => {},

@@ -25,7 +25,8 @@ import { claimFolder, replaceFile } from "../../engines/storage/folder.ts";
 import type { NonEngineStore, StoreModule } from "../measure/store.ts";
 import type { Timer } from "../measure/timer.ts";
 import type { StalenessOracle } from "../staleness/oracle.ts";
-import { ClientTarget, type UserBytes } from "./client-target.ts";
+import { createClientTarget } from "./client-backend.ts";
+import type { UserBytes } from "./client-target.ts";
 import { ClusterStoreClient } from "./cluster-client.ts";
 import { CLUSTER_FORMAT, formatClusterMark, RING_NAME } from "./cluster-mark.ts";
 import {
@@ -158,7 +159,7 @@ async function openCluster(
       supports: computeCapabilities(module, cluster),
       newTarget: (parts) => {
         const clients = [new ClusterStoreClient(client, keyspace, cluster)];
-        return new ClientTarget(parts, { clients, failures, userBytes, oracle });
+        return createClientTarget(parts, { clients, failures, userBytes, oracle });
       },
       stats: () => sumClusterStats(engines, userBytes),
       flush: async () => {

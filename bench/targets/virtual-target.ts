@@ -24,7 +24,8 @@ import type { PlannedRun, RunFault } from "../plan/planned-run.ts";
 import type { LatencyModel } from "../staleness/latency-model.ts";
 import { type Leg, TableLeg } from "../staleness/leg.ts";
 import { StalenessOracle } from "../staleness/oracle.ts";
-import { ClientTarget, type UserBytes } from "../stores/client-target.ts";
+import { createClientTarget } from "../stores/client-backend.ts";
+import type { UserBytes } from "../stores/client-target.ts";
 import { ClusterStoreClient } from "../stores/cluster-client.ts";
 import {
   createMeasuredKeyspace,
@@ -81,7 +82,7 @@ export async function createVirtualTarget(
   const measured: NonEngineStore = {
     durability: keyspace.durability,
     supports: { ...engine.supports, scan: keyspace.conflicts !== "linearizable" },
-    newTarget: (parts) => new ClientTarget(parts, { clients, oracle, userBytes }),
+    newTarget: (parts) => createClientTarget(parts, { clients, oracle, userBytes }),
     stats: () => ({
       ...sumStats([...engines.values()].map((nodeEngine) => nodeEngine.stats())),
       userBytesWritten: userBytes.written,

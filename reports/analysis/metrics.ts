@@ -14,6 +14,7 @@ import { COMPUTATIONS, type ComputedUnit } from "./computed.ts";
 import { computeCostMetrics } from "./costs.ts";
 import { getRowClock, getRowRate, getSettledRate, isAllFailed, mergeEncoded } from "./latencies.ts";
 import type { Samples } from "./noise.ts";
+import { countStepWrites } from "./steps.ts";
 
 /** A `count` is a whole number, and a `number` may have a fraction. */
 export type MetricUnit =
@@ -68,9 +69,10 @@ const WRITES = ["UPDATE", "INSERT", "DELETE", "READ-MODIFY-WRITE"];
  * Whether the measured part of a row wrote to the store. `settled` is present if the run waited for
  * deferred syncs and compactions.
  */
-function hasWrites({ perOperation, settled }: Row): boolean {
+function hasWrites(row: Row): boolean {
+  const { perOperation, settled } = row;
   const wrote = perOperation.some((entry) => WRITES.includes(entry.operation) && entry.count > 0);
-  return wrote || settled !== undefined;
+  return wrote || countStepWrites(row) > 0 || settled !== undefined;
 }
 
 type Definition = Omit<Metric, "aliases" | "kind"> & Partial<Metric>;

@@ -50,6 +50,21 @@ const operationSchema = z.object({
   responseHistogram: z.string().optional(),
 });
 
+/** The calls that the steps of a workload file made, and the keys that their reads asked for. */
+const storeCallsSchema = z.object({
+  get: z.int().nonnegative(),
+  getMany: z.int().nonnegative(),
+  put: z.int().nonnegative(),
+  delete: z.int().nonnegative(),
+  batch: z.int().nonnegative(),
+  scan: z.int().nonnegative(),
+  /** Keys of the successful calls of `get` and `getMany`, and (next field) those that existed. */
+  keysRead: z.int().nonnegative(),
+  keysFound: z.int().nonnegative(),
+  keysScanned: z.int().nonnegative(),
+});
+export type StoreCalls = z.infer<typeof storeCallsSchema>;
+
 /** One interval of a row, about a second long; those of the warm-up are included. */
 const intervalSchema = z.object({
   /** Offset from the start of the row, in milliseconds. */
@@ -348,6 +363,8 @@ const rowSchema = z.object({
   /** Notes on the store's behaviour, for example that updating a field is a read-modify-write. */
   notes: z.array(z.string()),
   perOperation: z.array(operationSchema),
+  /** Present if the workload is a user's file, in which case `perOperation` lists its steps. */
+  storeCalls: storeCallsSchema.optional(),
   intervals: z.array(intervalSchema),
   /** Latencies in coarse buckets: with `--histogram`, or for a store that reports nothing finer. */
   latencyBuckets: z.array(bucketsSchema).optional(),

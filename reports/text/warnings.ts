@@ -17,6 +17,9 @@ type RowName = ReturnType<typeof createRunNamer>;
 export const UNCHECKED_NOTE =
   "lost writes and stale reads were not checked: the load came from agents or load.cores";
 
+/** Begins the notes on how the steps of a workload file were served and checked. */
+export const STEP_NOTE_PREFIX = "workload file: ";
+
 /**
  * Returns all warnings of the report, most severe first. Each is one or two sentences of plain
  * text.
@@ -48,7 +51,7 @@ export function listReportWarnings(
     add(warnOfTooFewFlushes(result).map((text) => getPrefix(i) + text));
     add(warnOfDurability(result).map((text) => getPrefix(i) + text));
     add(listMergeWarnings(result).map((text) => getPrefix(i) + text));
-    add(listTraceNotes(result).map((text) => getPrefix(i) + text));
+    add(listWorkloadNotes(result).map((text) => getPrefix(i) + text));
   });
   add(warnOfDifferences(results));
   add(warnOfLogMapping(results));
@@ -62,11 +65,11 @@ export function listReportWarnings(
   return [...warnings];
 }
 
-/**
- * Notes on how a trace was interpreted count as warnings, because they affect what was measured.
- */
-function listTraceNotes({ rows }: Result): string[] {
-  return rows.flatMap(({ notes }) => notes.filter((note) => note.startsWith("trace: ")));
+/** Notes on how a trace or a workload file was run are warnings: they affect what was measured. */
+function listWorkloadNotes({ rows }: Result): string[] {
+  const isWarning = (note: string) =>
+    note.startsWith("trace: ") || note.startsWith(STEP_NOTE_PREFIX);
+  return rows.flatMap(({ notes }) => notes.filter(isWarning));
 }
 
 function warnOfPartialRuns(result: Result, rowName: RowName): string[] {

@@ -2,10 +2,10 @@
 
 import { Command } from "commander";
 import type { StartedAgent } from "../../../reports/model/cluster.ts";
+import { readClientCredentials, readTlsIdentity } from "../../stores/credentials.ts";
 import { exitWhenStdinCloses } from "../../system/folders.ts";
 import { Exit, UsageError } from "../../system/usage.ts";
 import type { CliContext } from "../context.ts";
-import { readClientCredentials, readTlsIdentity } from "../flags/cluster-connection.ts";
 import { Interrupt } from "../terminal/interrupt.ts";
 
 const EXAMPLE = `

@@ -53,7 +53,10 @@ export function describeConfig(
       : `${warmup?.join(", ") ?? DEFAULT_WARMUP}: ${suite.warmupScope}`,
     engineSettings: Object.fromEntries(engineSettings),
     ...buildClusterConfig(stores),
-    compression: buildCompressionConfig(measureCompression(sample)),
+    // A workload file may write any values.
+    ...(sample.stepNames === undefined && {
+      compression: buildCompressionConfig(measureCompression(sample)),
+    }),
   };
 }
 

@@ -22,6 +22,7 @@ import type { Spec } from "../../spec/fields.ts";
 import type { CommandSettings } from "../../spec/table.ts";
 import { checkDataFolder } from "../../system/folders.ts";
 import { UsageError } from "../../system/usage.ts";
+import { loadWorkloadFiles } from "../../system/workload-file.ts";
 import { describeConfig } from "./config.ts";
 import { type Contender, loadContenders } from "./contenders.ts";
 import { findNativeStores } from "./native-stores.ts";
@@ -51,6 +52,7 @@ export async function prepareEngines(
 ): Promise<Benchmark<EnginesDetails>> {
   const request = parseSuiteRequest(spec);
   const { suite, common } = request;
+  await loadWorkloadFiles(common.benchmarks);
   const { part, asked, contenders, skipped, programs, dataParent } = await openStores(
     request,
     options,

@@ -4,7 +4,7 @@ import { TRACE } from "../../../workloads/patterns/trace.ts";
 import { parseClusters } from "../../plan/parse-clusters.ts";
 import { dbBenchSuite } from "../../run/db-bench-suite.ts";
 import type { Suite, SuiteSettings } from "../../run/suite.ts";
-import { SUITES } from "../../run/suites.ts";
+import { FILES_SUITE, SUITES } from "../../run/suites.ts";
 import { CLUSTER_SETTINGS, type ClusterSpec } from "../../spec/cluster-fields.ts";
 import { parseEngines, parseSettingLists } from "../../spec/engine-list.ts";
 import {
@@ -18,6 +18,7 @@ import { parseRate } from "../../spec/numbers.ts";
 import type { CommandSettings } from "../../spec/table.ts";
 import type { MeasuredCluster } from "../../stores/measured-cluster.ts";
 import { parseChoice, parseList, UsageError } from "../../system/usage.ts";
+import { isWorkloadFile } from "../../system/workload-file.ts";
 import { COUNT_FLAGS, explainDbBenchBenchmarks, isInteger } from "./db-bench-names.ts";
 import { isDbBenchRequested, type NativeSpec, withReadsAfterWrites } from "./native-stores.ts";
 
@@ -37,7 +38,7 @@ export const SUITE_FIELDS: readonly Field[] = [
     default: "hashlog,lsm,memory,leveldb,rocksdb,lmdb,sqlite",
   },
   { flag: "--suite <name>", text: [...SUITE_NAMES, FAULTS].join(", "), default: "db_bench" },
-  { flag: "--benchmarks <name,...>", text: "benchmarks to run, in order (default: the suite's)" },
+  { flag: "--benchmarks <name,...>", text: "benchmarks or workload files (default: the suite's)" },
 ];
 
 export const DETAIL_FIELDS: readonly Field[] = [
@@ -137,7 +138,7 @@ export interface SuiteRequest {
 export function parseSuiteRequest(given: Spec): SuiteRequest {
   const spec = ENGINES_FIELDS.withDefaults<EnginesSpec>(given);
   if (spec.case !== undefined) throw new UsageError("--case requires --suite faults");
-  const suite = SUITES[SUITE_NAMES.indexOf(parseChoice("suite", spec.suite, SUITE_NAMES))]!;
+  const suite = selectSuite(spec);
   const isEntireSuite = isDbBenchRequested(spec) || given.suite !== undefined;
   const named =
     spec.benchmarks === undefined
@@ -157,6 +158,9 @@ export function parseSuiteRequest(given: Spec): SuiteRequest {
     workload: { name: named, value: suite.defaultValueBytes },
   });
   checkUnused(spec, suite, named);
+  if (named.some(isWorkloadFile) && part.load.some(({ cores }) => cores?.some((n) => n > 1))) {
+    throw new UsageError("a workload file supports only one load generator; remove --cores");
+  }
   const common = {
     benchmarks: withReadsAfterWrites(spec, named),
     latency: parseChoice("value of --latency", spec.latency, ["on", "off"]) === "on",
@@ -168,6 +172,20 @@ export function parseSuiteRequest(given: Spec): SuiteRequest {
   // The cluster settings must be valid for every durability level.
   const clusters = part.durability.map((level) => parseClusters(spec, level))[0]!;
   return { spec, suite, part, clusters, common };
+}
+
+/** Workload files can join the other suites, but not db_bench, whose benchmarks share one store. */
+function selectSuite(spec: EnginesSpec): Suite {
+  const suite = SUITES[SUITE_NAMES.indexOf(parseChoice("suite", spec.suite, SUITE_NAMES))]!;
+  const names = spec.benchmarks === undefined ? [] : parseList("--benchmarks", spec.benchmarks);
+  const file = names.find(isWorkloadFile);
+  if (suite !== dbBenchSuite || file === undefined) return suite;
+  if (isDbBenchRequested(spec) || spec.rival.length > 0) {
+    throw new UsageError(`other programs cannot run ${file}; remove --db-bench and --rival`);
+  }
+  if (names.every(isWorkloadFile)) return FILES_SUITE;
+  const advice = "run it alone, or with --suite ycsb or patterns";
+  throw new UsageError(`${file} cannot run beside the benchmarks of db_bench; ${advice}`);
 }
 
 /** Throws UsageError. */
@@ -216,9 +234,10 @@ function checkUnused(spec: EnginesSpec, suite: Suite, benchmarks: readonly strin
 
 function parseBenchmarks(list: string, suite: Suite): string[] {
   const names = parseList("--benchmarks", list);
-  const advice = explainDbBenchBenchmarks(names.filter((name) => !suite.benchmarks.includes(name)));
+  const unknown = names.filter((name) => !suite.benchmarks.includes(name) && !isWorkloadFile(name));
+  const advice = explainDbBenchBenchmarks(unknown);
   if (advice !== undefined) throw new UsageError(advice);
-  return names.map((name) => checkBenchmark(name, suite));
+  return names.map((name) => (isWorkloadFile(name) ? name : checkBenchmark(name, suite)));
 }
 
 /** Throws UsageError for db_bench's `--reads=N` or `--writes=N`, which the parser accepts. */

@@ -10,6 +10,7 @@ import type { Experiment } from "../../spec/experiment-file.ts";
 import { readInput } from "../../system/input-file.ts";
 import { UsageError } from "../../system/usage.ts";
 import { redactPasswords } from "../../system/without-passwords.ts";
+import { isWorkloadFile } from "../../system/workload-file.ts";
 
 /** A result that includes its experiment, read from a result file or folder. */
 export interface EarlierResult extends Result {
@@ -54,9 +55,10 @@ export function listCodeAndAddresses({
 }: Experiment): Record<"code" | "addresses", string[]> {
   const settings = parts.map((part) => part.settings);
   return {
-    code: settings.flatMap(({ engine }) =>
-      engine.flatMap(({ name, own }) => listUserCode(name, own)),
-    ),
+    code: settings.flatMap(({ engine, workload }) => [
+      ...engine.flatMap(({ name, own }) => listUserCode(name, own)),
+      ...workload.flatMap(({ name }) => name.filter(isWorkloadFile)),
+    ]),
     addresses: settings.flatMap(({ store = [], addresses = [] }) => {
       return [...store.flatMap(({ address }) => address ?? []), ...addresses];
     }),

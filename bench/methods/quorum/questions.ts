@@ -20,6 +20,7 @@ import {
 import { LATENCY_MODEL_NAMES } from "../../staleness/latency-model.ts";
 import { type MeasuredCluster, sumCentreCounts } from "../../stores/measured-cluster.ts";
 import { parseChoice, parseList, UsageError } from "../../system/usage.ts";
+import { isWorkloadFile } from "../../system/workload-file.ts";
 import type { QuorumRequirements } from "./advice.ts";
 import { explainImpossibleLevel, type Quorum, sortLevels } from "./pairs.ts";
 import { QUORUM_FIELDS, type QuorumValues } from "./spec.ts";
@@ -107,6 +108,10 @@ function planCombination(
   }
   // Rejects an invalid model or workload before the first run.
   loadLatencyModel(values.latency);
+  if (isWorkloadFile(values.workload)) {
+    const problem = "quorum needs the check for stale reads, which a workload file does not have";
+    throw new UsageError(`${problem}; compare the latencies of quorums with \`ringbench run\``);
+  }
   const { trace: _, ...sizes } = workload;
   createWorkloadByName(values.workload, { ...sizes, clients: baseRun.clients, seed });
   const n = parseCount("--n", values.n, { min: 1, max: REPLICAS_MAX });

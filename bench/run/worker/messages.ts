@@ -1,6 +1,9 @@
 // Messages between the runner and a worker process that is suspended between requests. A "note" is
 // a progress notification during a request.
 
+/** The environment variable that holds the worker's task, as JSON. */
+export const TASK_VARIABLE = "RINGBENCH_WORKER_TASK";
+
 /**
  * Maps each kind of request to the type of its arguments (`ask`) and of its response (`answer`).
  */

@@ -6,6 +6,7 @@ import type { Row } from "../../../reports/model/result.ts";
 import { executeComputed } from "../../computed/execute-computed.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
 import { loadLatencyModel } from "../../spec/latency-model.ts";
+import { loadWorkloadFiles } from "../../system/workload-file.ts";
 import { createVirtualTarget } from "../../targets/virtual-target.ts";
 import { executeOnTarget } from "../execute-run.ts";
 import { createForwardingObserver, type RunNote } from "./trial-messages.ts";
@@ -19,6 +20,7 @@ export interface VirtualRun {
 
 serveTasks<VirtualRun, RunNote, Row>(async ({ run, keepsHistory }, { signal, notify }) => {
   if (run.computed !== undefined) return executeComputed(run, createForwardingObserver(notify));
+  await loadWorkloadFiles([run.workload.name]);
   const target = await createVirtualTarget(run, loadLatencyModel(run.cluster!.latency));
   return executeOnTarget(target, run, {
     ...createForwardingObserver(notify, keepsHistory),

@@ -2,7 +2,12 @@
 // and exits when the runner disconnects.
 
 import module from "node:module";
-import type { RequestMap, WorkerRequest, WorkerResponse } from "./messages.ts";
+import {
+  type RequestMap,
+  TASK_VARIABLE,
+  type WorkerRequest,
+  type WorkerResponse,
+} from "./messages.ts";
 
 /**
  * One handler per kind of request. `ask` is the type of its arguments, `answer` of its response.
@@ -15,7 +20,10 @@ export type Handlers<Requests extends RequestMap<Requests>> = {
 
 /** Returns the task with which the runner has started this process. */
 export function readTask<Task>(): Task {
-  return JSON.parse(process.argv[2]!) as Task;
+  const task = JSON.parse(process.env[TASK_VARIABLE]!) as Task;
+  // The processes that this one starts must not inherit it.
+  delete process.env[TASK_VARIABLE];
+  return task;
 }
 
 /** @param onInterrupt called to end the current request early */

@@ -7,13 +7,19 @@
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { fileURLToPath } from "node:url";
+import { ClusterError, type ClusterErrorCode } from "../../../cluster/errors.ts";
 import { EngineError, type EngineErrorCode } from "../../../engines/errors.ts";
 import { WorkloadError, type WorkloadErrorCode } from "../../../workloads/errors.ts";
 import { createChildEnvironment } from "../../system/child-environment.ts";
 import type { MemoryGroup } from "../../system/memory-group.ts";
 import { killOnExit } from "../../system/reaper.ts";
 import type { OnOutput } from "../../system/usage.ts";
-import type { RequestMap, SerializedError, WorkerResponse } from "./messages.ts";
+import {
+  type RequestMap,
+  type SerializedError,
+  TASK_VARIABLE,
+  type WorkerResponse,
+} from "./messages.ts";
 
 const STDERR_LINES = 3;
 
@@ -43,7 +49,7 @@ export class SuspendedProcess<Requests extends RequestMap<Requests>> {
   constructor(entry: URL, task: object, options: SuspendedProcessOptions) {
     this.#options = options;
     // The worker inherits none of this process's Node flags; use NODE_OPTIONS to pass it flags.
-    const command = [process.execPath, fileURLToPath(entry), JSON.stringify(task)];
+    const command = [process.execPath, fileURLToPath(entry)];
     const [program, ...args] = options.group?.wrapCommand(command) ?? command;
     const child = spawn(program!, args, {
       stdio: ["ignore", "pipe", "pipe", "ipc"],
@@ -51,7 +57,8 @@ export class SuspendedProcess<Requests extends RequestMap<Requests>> {
       // worker.
       detached: true,
       serialization: "advanced",
-      env: createChildEnvironment(),
+      // Other users can read the arguments of a process, and a task may contain a store's password.
+      env: { ...createChildEnvironment(), [TASK_VARIABLE]: JSON.stringify(task) },
     });
     this.#child = child;
     killOnExit(child, "group");
@@ -140,6 +147,8 @@ function restoreError({ code, message, file, offset }: SerializedError): Error {
     };
     return new EngineError(code as EngineErrorCode, message, location);
   }
+  if (code?.startsWith("CLUSTER_")) return new ClusterError(code as ClusterErrorCode, message);
   if (code?.startsWith("WORKLOAD_")) return new WorkloadError(code as WorkloadErrorCode, message);
-  return new ProcessEnded(message);
+  // Some codes, such as those of stores, determine the exit code.
+  return Object.assign(new ProcessEnded(message), code === undefined ? {} : { code });
 }

@@ -6,13 +6,25 @@ import type { RunFindings } from "../../explain/run-explainer.ts";
 import type { Progress } from "../../measure/progress.ts";
 import type { LiveState } from "../../measure/watch.ts";
 import type { PlannedTrial } from "../../plan/planned-run.ts";
-import type { RunObserver, StoreActivity } from "../run-observer.ts";
+import type { RunObserver, StepLimit, StoreActivity } from "../run-observer.ts";
 
 /** The task that the worker process is started with. */
 export interface TrialTask {
   /** The trial to execute. */
   readonly start: PlannedTrial;
   readonly dataParent: string;
+  /** The files of `--tls`, from which the worker reads its own credentials. */
+  readonly tls?: string | undefined;
+  /** Whether faults may run user-supplied commands. */
+  readonly allowsCommands?: boolean | undefined;
+}
+
+/**
+ * Whether the runner measures the trial's store like an engine: in time slices, and with a wait for
+ * its background work.
+ */
+export function isEngineLike({ runs, isSample }: PlannedTrial): boolean {
+  return runs[0]!.target === "engine" || isSample === true;
 }
 
 export interface TrialRequests {
@@ -42,6 +54,7 @@ export type RunNote =
   | { readonly kind: "kept"; readonly account: StoreActivity }
   | { readonly kind: "state"; readonly state: LiveState }
   | { readonly kind: "findings"; readonly findings: RunFindings }
+  | { readonly kind: "steps"; readonly limit: StepLimit | undefined }
   | { readonly kind: "history"; readonly events: readonly HistoryEvent[] };
 
 /**
@@ -62,6 +75,7 @@ export function createForwardingObserver(
     onState: (state) => send({ kind: "state", state }),
     onStoreActivity: (activity) => send({ kind: "kept", account: activity }),
     onFindings: (findings) => send({ kind: "findings", findings }),
+    onSteps: (limit) => send({ kind: "steps", limit }),
     ...(keepsHistory ? { onHistory: (events) => send({ kind: "history", events }) } : {}),
   };
 }
@@ -78,5 +92,5 @@ export function dispatchRunNote(
   else if (note.kind === "state") onState?.(note.state);
   else if (note.kind === "kept") onStoreActivity?.(note.account);
   else if (note.kind === "findings") onFindings?.(note.findings);
-  else onHistory?.(note.events);
+  else if (note.kind === "history") onHistory?.(note.events);
 }

@@ -9,10 +9,12 @@ import { DataDir } from "../../system/data-dir.ts";
 import { MemoryGroup } from "../../system/memory-group.ts";
 import { evictFromPageCache } from "../cold.ts";
 import type { RunObserver } from "../run-observer.ts";
+import { StepWatchdog } from "./step-watchdog.ts";
 import { SuspendedProcess } from "./suspended-process.ts";
 import type { TimeSliceScheduler } from "./time-slices.ts";
 import {
   dispatchRunNote,
+  isEngineLike,
   type RunNote,
   type TrialRequests,
   type TrialTask,
@@ -27,6 +29,7 @@ interface ChildProcessOptions {
   readonly group?: MemoryGroup | undefined;
   /** After this time the process is killed and the trial fails. Default: no limit. */
   readonly limitMs?: number;
+  readonly source?: Pick<TrialTask, "tls" | "allowsCommands"> | undefined;
 }
 
 /** Creates the cgroup that limits a store's memory in all its trials; undefined for no limit. */
@@ -44,14 +47,14 @@ export function createMemoryGroup(
 const CHILD_ENTRY = new URL("./trial-entry.ts", import.meta.url);
 
 /**
- * Like `executeRealTimeTrial`, but runs a single engine in a child process. If `isSample` is set,
+ * Like `executeRealTimeTrial`, but runs in a child process. If `isSample` is set,
  * the trial must end like a crash, so the process is killed without closing the engine: immediately
  * on an interrupt, and otherwise after the last run.
  */
 export async function* executeInChildProcess(
   trial: PlannedTrial,
   observer: RunObserver,
-  { timeSlices, dataParent, group: sharedGroup, limitMs }: ChildProcessOptions,
+  { timeSlices, dataParent, group: sharedGroup, limitMs, source }: ChildProcessOptions,
 ): AsyncGenerator<Row, void, undefined> {
   const { signal, onOutput } = observer;
   const { memoryBytes } = trial.runs[0]!;
@@ -59,7 +62,8 @@ export async function* executeInChildProcess(
     sharedGroup === undefined ? createMemoryGroup(memoryBytes, trial.kept) : undefined;
   // The runner owns the directory, so that it is removed however the child process ends.
   const dataDir = new DataDir(dataParent);
-  const task: TrialTask = { start: trial, dataParent: dataDir.path };
+  const { tls, allowsCommands } = source ?? {};
+  const task: TrialTask = { start: trial, dataParent: dataDir.path, tls, allowsCommands };
   const worker = new SuspendedProcess<TrialRequests>(CHILD_ENTRY, task, {
     group: sharedGroup ?? ownGroup,
     onOutput,
@@ -75,13 +79,18 @@ export async function* executeInChildProcess(
   const isUnsliced = trial.runs.some(({ cores, store, waitForCompactions }) => {
     return cores !== undefined || store !== undefined || waitForCompactions === true;
   });
+  const watchdog = new StepWatchdog(signal);
   try {
     for (let rows = 0; !isSample || rows < trial.runs.length; rows++) {
       const { row } = await timeSlices.runInSlices(async (isAlone) => {
-        const args = { isAlone: isAlone || isUnsliced };
-        return (
-          await worker.request("next", args, (note) => dispatchRunNote(note as RunNote, observer))
-        ).done;
+        const args = { isAlone: isAlone || isUnsliced || !isEngineLike(trial) };
+        const response = await watchdog.supervise((onNote) => {
+          return worker.request("next", args, (note) => {
+            onNote(note as RunNote);
+            dispatchRunNote(note as RunNote, observer);
+          });
+        });
+        return response.done;
       });
       if (row === undefined) return;
       yield row;

@@ -1,4 +1,4 @@
-// The worker process that executes a trial on an engine. Each request executes one run, or one time
+// The worker process that executes a trial. Each request executes one run, or one time
 // slice of a run. `isAlone` means that no other trial is waiting, and `settle` waits for the
 // engine's background work.
 
@@ -6,9 +6,14 @@ import type { Row } from "../../../reports/model/result.ts";
 import { executeRealTimeTrial } from "../execute-run.ts";
 import { readTask, sendNote, serveRequests } from "./serve.ts";
 import { Slicer } from "./slicer.ts";
-import { createForwardingObserver, type TrialRequests, type TrialTask } from "./trial-messages.ts";
+import {
+  createForwardingObserver,
+  isEngineLike,
+  type TrialRequests,
+  type TrialTask,
+} from "./trial-messages.ts";
 
-const { start: trial, dataParent } = readTask<TrialTask>();
+const { start: trial, dataParent, tls, allowsCommands = false } = readTask<TrialTask>();
 const interrupt = new AbortController();
 const { signal } = interrupt;
 const slicer = new Slicer(trial.kept?.dir ?? dataParent, signal, trial.isSample);
@@ -19,9 +24,14 @@ const observer = {
   signal,
   progress: slicer.wrapProgress(forwarder.progress),
   // A database server's background work cannot be observed from here, so do not wait for it.
-  ...(trial.runs[0]!.store === undefined && { settle }),
+  ...(isEngineLike(trial) && trial.runs[0]!.store === undefined && { settle }),
 };
-const rows = executeRealTimeTrial(trial, observer, { clock: time, timer: time, dataParent });
+const credentials =
+  tls === undefined
+    ? undefined
+    : (await import("../../stores/credentials.ts")).readClientCredentials({ tls });
+const environment = { clock: time, timer: time, dataParent, tls, credentials, allowsCommands };
+const rows = executeRealTimeTrial(trial, observer, environment);
 let next: Promise<{ readonly row?: Row }> | undefined;
 
 serveRequests<TrialRequests>(

@@ -9,14 +9,11 @@ import { afterAll, beforeAll, expect, test } from "vitest";
 import { Agent } from "../../../bench/agents/agent.ts";
 import { Agents } from "../../../bench/agents/agents.ts";
 import type { ClusterDestination } from "../../../bench/agents/protocol.ts";
-import {
-  readClientCredentials,
-  readTlsIdentity,
-} from "../../../bench/cli/flags/cluster-connection.ts";
 import { DEFAULT_CENTRE } from "../../../bench/measure/centres.ts";
 import type { Progress } from "../../../bench/measure/progress.ts";
 import type { SharedWorkload } from "../../../bench/measure/shared-workload.ts";
 import { systemTimer } from "../../../bench/measure/timer.ts";
+import { readClientCredentials, readTlsIdentity } from "../../../bench/stores/credentials.ts";
 import { Exit } from "../../../bench/system/usage.ts";
 import { systemClock } from "../../../engines/storage/machine.ts";
 import { decodeBase64 } from "../../../reports/hdr/codec.ts";

@@ -16,6 +16,7 @@ import { wallClockMs } from "../../../../engines/storage/machine.ts";
 import type { AddedNode } from "../../../../reports/model/cluster.ts";
 import { quoteShellArg } from "../../../../reports/text/format.ts";
 import { lockPorts } from "../../../faults/free-ports.ts";
+import { readClientCredentials } from "../../../stores/credentials.ts";
 import {
   addNodes,
   findNodePid,
@@ -24,7 +25,6 @@ import {
 } from "../../../stores/process-cluster.ts";
 import { UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
-import { readClientCredentials } from "../../flags/cluster-connection.ts";
 import { createSleepFunction } from "./up.ts";
 
 const POLL_INTERVAL_MS = 200;

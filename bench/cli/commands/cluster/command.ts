@@ -11,6 +11,7 @@ import { wallClockMs } from "../../../../engines/storage/machine.ts";
 import type { ClusterStatus, RingChange } from "../../../../reports/model/cluster.ts";
 import { formatBytes, formatCount } from "../../../../reports/text/format.ts";
 import { parseDuration } from "../../../spec/numbers.ts";
+import { readClientCredentials } from "../../../stores/credentials.ts";
 import {
   findRespondingNodes,
   readNodeList,
@@ -25,7 +26,6 @@ import {
   addClusterAddress,
   readClusterAddresses,
 } from "../../flags/cluster-address.ts";
-import { readClientCredentials } from "../../flags/cluster-connection.ts";
 import { createClusterAddCommand } from "./add.ts";
 import { createClusterUpCommand, createSleepFunction } from "./up.ts";
 import { waitUntilServing } from "./wait.ts";

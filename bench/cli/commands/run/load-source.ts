@@ -4,6 +4,7 @@ import type { ExperimentPlan } from "../../../plan/plan.ts";
 import type { PlannedRun } from "../../../plan/planned-run.ts";
 import type { LoadSource } from "../../../run/execute-trial.ts";
 import { UsageError } from "../../../system/usage.ts";
+import { hasWorkloadFile } from "../../../system/workload-file.ts";
 import { parseAddressList } from "../../flags/cluster-address.ts";
 
 export interface LoadFlags {
@@ -18,9 +19,14 @@ export async function connectLoadSource(
 ): Promise<LoadSource> {
   const { agents, tls } = flags;
   if (agents === undefined && tls === undefined) return {};
-  const { readClientCredentials } = await import("../../flags/cluster-connection.ts");
+  const { readClientCredentials } = await import("../../../stores/credentials.ts");
   const credentials = readClientCredentials(flags);
   if (agents === undefined) return { credentials, tls };
+  const fileRun = runs.find(hasWorkloadFile);
+  if (fileRun !== undefined) {
+    const problem = `agents take no files, so they cannot run ${fileRun.workload.name}`;
+    throw new UsageError(`${problem}; remove --agents`);
+  }
   // An address with "#" names a custom adapter module, which exists only on this machine.
   const isRemote = ({ target, store }: PlannedRun) => {
     return target === "remote" || (store?.address !== undefined && !store.address.includes("#"));

@@ -17,6 +17,7 @@ import { isLocalStoreName } from "../../../run/started-servers.ts";
 import { parseVariant } from "../../../spec/engine-list.ts";
 import { YamlSource } from "../../../spec/yaml-source.ts";
 import { UsageError } from "../../../system/usage.ts";
+import { isWorkloadFile } from "../../../system/workload-file.ts";
 import { listGivenFlags, OUTPUT_AND_DATA_FLAGS } from "../../flags/given-flags.ts";
 import { SavedCommand } from "../../flags/saved-command.ts";
 import type { NextCommand } from "../../program.ts";
@@ -146,13 +147,14 @@ const LOAD_FLAGS = new Set([
  */
 function refusePrograms(
   file: string,
-  { engines, engine, setting, rival = [] }: Flags,
+  { engines, engine, benchmarks, setting, rival = [] }: Flags,
   { allowCode, allowCommands }: Permissions,
 ): void {
   if (allowCode !== true) {
     const variants = splitLists(engines, engine).map(parseVariant);
     const code = variants.flatMap((each) => listUserCode(each.engine, each.settings));
-    refuseCode([...code, ...findSettingModules(setting)]);
+    const workloads = splitLists(benchmarks).map((name) => name.trim());
+    refuseCode([...code, ...findSettingModules(setting), ...workloads.filter(isWorkloadFile)]);
   }
   const programs = [rival].flat();
   if (programs.length === 0 || allowCommands === true) return;

@@ -1,0 +1,54 @@
+// Detects a worker whose thread is blocked by a step of a workload file, for example in an endless
+// loop. The worker's own time limit cannot fire then, because it needs the event loop.
+
+import { createTimeoutError } from "../../measure/steps/step-target.ts";
+import { systemTimer } from "../../measure/timer.ts";
+import type { StepLimit } from "../run-observer.ts";
+import type { RunNote } from "./trial-messages.ts";
+
+/** Gives the worker's own limit time to fire first, since its message names the step. */
+const MARGIN_MS = 5000;
+
+export class StepWatchdog {
+  readonly #signal: AbortSignal;
+  /** Present while the worker runs steps, during which it reports progress ten times a second. */
+  #limit: StepLimit | undefined;
+
+  constructor(signal: AbortSignal) {
+    this.#signal = signal;
+  }
+
+  /**
+   * Settles like the request, or rejects with WORKLOAD_TIMEOUT. The caller must then end the worker.
+   *
+   * @param request sends a request to the worker, and passes all its notes to the callback
+   */
+  async supervise<T>(request: (onNote: (note: RunNote) => void) => Promise<T>): Promise<T> {
+    const blocked = Promise.withResolvers<never>();
+    let cancel = () => {};
+    const restart = (): void => {
+      cancel();
+      const limit = this.#limit;
+      if (limit === undefined) return;
+      const silenceMs = MARGIN_MS + (this.#signal.aborted ? 0 : limit.timeoutMs);
+      cancel = systemTimer.after(silenceMs * 1e6, () => {
+        // If this process was suspended or busy, the worker's notes are still waiting to be read.
+        cancel = systemTimer.after(1e8, () => {
+          blocked.reject(createTimeoutError(limit, "a step that blocks its thread"));
+        });
+      });
+    };
+    restart();
+    this.#signal.addEventListener("abort", restart);
+    try {
+      const response = request((note) => {
+        if (note.kind === "steps") this.#limit = note.limit;
+        restart();
+      });
+      return await Promise.race([response, blocked.promise]);
+    } finally {
+      cancel();
+      this.#signal.removeEventListener("abort", restart);
+    }
+  }
+}

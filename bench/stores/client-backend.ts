@@ -1,0 +1,171 @@
+// Serves the steps of a workload file from a cluster or a database. These take one key per request,
+// so `getMany` and `batch` send concurrent requests.
+//
+// In a store that keeps siblings, a write carries the context of the step's earlier read of that
+// key. Without such a read it reads first, as the updates of other workloads do.
+
+import type { StoreCalls } from "../../reports/model/result.ts";
+import type { Entry } from "../../workloads/steps/public.ts";
+import { StepWorkload } from "../../workloads/steps/step-workload.ts";
+import { selectForClient } from "../measure/centres.ts";
+import type { KeyWrite, StepBackend, StepDriver } from "../measure/steps/backend.ts";
+import { StepTarget } from "../measure/steps/step-target.ts";
+import type { TargetOptions } from "../measure/store.ts";
+import type { StoreClient } from "../measure/store-client.ts";
+import type { Target } from "../measure/target.ts";
+import {
+  type AcknowledgedWrites,
+  ClientTarget,
+  type ClientTargetOptions,
+  isFatalClientError,
+  type UserBytes,
+} from "./client-target.ts";
+
+/** Creates the target that sends a workload of any kind through these clients. */
+export function createClientTarget(parts: TargetOptions, options: ClientTargetOptions): Target {
+  const { workload } = parts;
+  if (!(workload instanceof StepWorkload)) return new ClientTarget(parts, options);
+  return new StepTarget(workload, parts, createClientDriver(options));
+}
+
+/** The state that all clients of a store share. */
+interface SharedState {
+  readonly userBytes: UserBytes;
+  readonly acknowledged: AcknowledgedWrites;
+  /** Errors of the nodes' background work; the first one ends the run. */
+  readonly failures: readonly unknown[];
+  hasSiblings: boolean;
+  hasReadsForContext: boolean;
+}
+
+function createClientDriver(options: ClientTargetOptions): StepDriver {
+  const { clients, userBytes, failures = [], acknowledged = { hasAny: false } } = options;
+  const flags = { hasSiblings: false, hasReadsForContext: false };
+  const shared: SharedState = { userBytes, acknowledged, failures, ...flags };
+  return {
+    isElsewhere: options.isElsewhere ?? false,
+    createBackend: (client) => new ClientBackend(selectForClient(clients, client), shared),
+    isFatal: (error) => isFatalClientError(error, clients[0]!, acknowledged),
+    listNotes: (calls) => listNotes(calls, shared),
+  };
+}
+
+function listNotes({ getMany, batch }: StoreCalls, shared: SharedState): string[] {
+  const where = "on clusters and databases";
+  return [
+    `stale reads and lost writes were not checked ${where}`,
+    getMany > 0 && `${where}, getMany sent one concurrent request per key`,
+    batch > 0 && `${where}, batch sent one concurrent request per key, and was not atomic`,
+    shared.hasReadsForContext &&
+      "with vector clocks, a write first read its key, unless the step had already read it",
+    shared.hasSiblings && "some reads found siblings, and returned the bytewise greatest",
+  ].filter((note) => note !== false);
+}
+
+class ClientBackend implements StepBackend {
+  readonly #client: StoreClient;
+  readonly #shared: SharedState;
+  /** The contexts of the keys that the current step has read and not yet written. */
+  readonly #contexts = new Map<string, Uint8Array | undefined>();
+
+  constructor(client: StoreClient, shared: SharedState) {
+    this.#client = client;
+    this.#shared = shared;
+  }
+
+  reset(): void {
+    this.#contexts.clear();
+  }
+
+  async get(given: Uint8Array): Promise<Uint8Array | undefined> {
+    this.#checkFailures();
+    const key = Buffer.from(given);
+    const { values, context } = await this.#client.get(key);
+    if (this.#client.wantsContext) this.#contexts.set(toMapKey(key), context);
+    return this.#resolveSiblings(key, values);
+  }
+
+  getMany(keys: readonly Uint8Array[]): Promise<(Uint8Array | undefined)[]> {
+    return awaitAll(keys.map((key) => this.get(key)));
+  }
+
+  put(key: Uint8Array, value: Uint8Array): Promise<void> {
+    return this.#write(Buffer.from(key), Buffer.from(value));
+  }
+
+  delete(key: Uint8Array): Promise<void> {
+    return this.#write(Buffer.from(key), undefined);
+  }
+
+  async batch(writes: readonly KeyWrite[]): Promise<void> {
+    // Concurrent writes to one key have no order, so only the last is sent.
+    const lastWrites = new Map(writes.map((write) => [toMapKey(write.key), write]));
+    const requests = Array.from(lastWrites.values(), ({ key, value }) => {
+      return value === undefined ? this.delete(key) : this.put(key, value);
+    });
+    await awaitAll(requests);
+  }
+
+  async scan(start: Uint8Array, limit: number): Promise<Entry[]> {
+    this.#checkFailures();
+    const entries: Entry[] = [];
+    let from: Uint8Array | undefined = Buffer.from(start);
+    while (from !== undefined && entries.length < limit) {
+      const page = await this.#client.scan(from, limit - entries.length);
+      for (const { key, values } of page.entries) {
+        const value = this.#resolveSiblings(key, values);
+        if (value !== undefined) entries.push({ key, value });
+      }
+      from = page.next;
+    }
+    return entries;
+  }
+
+  async #write(key: Uint8Array, value: Uint8Array | undefined): Promise<void> {
+    this.#checkFailures();
+    const context = this.#client.wantsContext ? await this.#takeContext(key) : undefined;
+    this.#shared.userBytes.written += key.length + (value?.length ?? 0);
+    if (value === undefined) await this.#client.delete(key, context);
+    else await this.#client.put(key, value, context);
+    this.#shared.acknowledged.hasAny = true;
+  }
+
+  async #takeContext(key: Uint8Array): Promise<Uint8Array | undefined> {
+    const mapKey = toMapKey(key);
+    const context = this.#contexts.get(mapKey);
+    if (this.#contexts.delete(mapKey)) return context;
+    this.#shared.hasReadsForContext = true;
+    const found = await this.#client.get(key);
+    this.#countRead(key, found.values);
+    return found.context;
+  }
+
+  #resolveSiblings(key: Uint8Array, values: readonly Uint8Array[]): Uint8Array | undefined {
+    this.#countRead(key, values);
+    if (values.length < 2) return values[0];
+    this.#shared.hasSiblings = true;
+    return values.toSorted(Buffer.compare).at(-1);
+  }
+
+  #countRead(key: Uint8Array, values: readonly Uint8Array[]): void {
+    if (values.length === 0) return;
+    this.#shared.userBytes.read += values.reduce((sum, { length }) => sum + length, key.length);
+  }
+
+  #checkFailures(): void {
+    if (this.#shared.failures.length > 0) throw this.#shared.failures[0];
+  }
+}
+
+function toMapKey(key: Uint8Array): string {
+  return Buffer.from(key.buffer, key.byteOffset, key.length).toString("latin1");
+}
+
+/** Like `Promise.all`, but waits for all requests even if one fails, so none outlives its step. */
+async function awaitAll<T>(requests: readonly Promise<T>[]): Promise<T[]> {
+  const outcomes = await Promise.allSettled(requests);
+  return outcomes.map((outcome) => {
+    if (outcome.status === "rejected") throw outcome.reason;
+    return outcome.value;
+  });
+}
