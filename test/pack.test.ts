@@ -253,7 +253,13 @@ whenInstalled("installed by npm $npm from $source (RINGBENCH_INSTALL)", ({ npm, 
   );
 });
 
-const EXAMPLES = ["c-engine.ts", "tiny-engine.ts", "tiny-policy.ts", "tiny-store.ts"];
+const EXAMPLES = [
+  "c-engine.ts",
+  "shop-workload.ts",
+  "tiny-engine.ts",
+  "tiny-policy.ts",
+  "tiny-store.ts",
+];
 
 beforeAll(() => {
   if (!isNightly) return;

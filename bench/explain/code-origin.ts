@@ -9,6 +9,8 @@ export interface Folders {
   readonly workingDir: string;
   /** The folder that contains ringbench's package.json. */
   readonly packageDir: string;
+  /** The real paths of a workload file and its imports, which are part of the harness. */
+  readonly workloadFiles?: readonly string[] | undefined;
 }
 
 export interface Origin {
@@ -73,7 +75,7 @@ export function findOrigin(frame: CallFrame, folders: Folders): Origin {
     return isNative ? { name, layer: "native" } : { name };
   }
   const file = toPath(url);
-  const layer = file === undefined ? "engine" : findLayer(file, name, folders.packageDir);
+  const layer = file === undefined ? "engine" : findLayer(file, name, folders);
   return {
     name,
     file: nameFile(url, folders),
@@ -82,7 +84,9 @@ export function findOrigin(frame: CallFrame, folders: Folders): Origin {
   };
 }
 
-function findLayer(file: string, name: string, packageDir: string): Layer | undefined {
+function findLayer(file: string, name: string, folders: Folders): Layer | undefined {
+  const { packageDir, workloadFiles } = folders;
+  if (workloadFiles?.includes(file)) return "harness";
   if (GRPC_FILE.test(file)) return "cluster";
   const ownFile = findPathInside(packageDir, file)?.replace(/^dist\//, "") ?? "";
   if (MACHINE_FILE.test(ownFile) && MACHINE_FUNCTIONS.has(name)) return undefined;

@@ -47,6 +47,7 @@ interface SummaryOptions {
   readonly hasInlining: boolean;
   /** By default, the working directory and the folder of this package. */
   readonly folders?: Folders;
+  readonly workloadFiles?: Folders["workloadFiles"];
 }
 
 interface ProfileSummary {
@@ -68,8 +69,12 @@ export function summarizeProfiles(
       profile: renameAddonCalls(thread.profile),
     })),
   }));
-  const { operations, hasInlining } = options;
-  const folders = options.folders ?? { workingDir: process.cwd(), packageDir: getPackageDir() };
+  const { operations, hasInlining, workloadFiles } = options;
+  const folders = options.folders ?? {
+    workingDir: process.cwd(),
+    packageDir: getPackageDir(),
+    workloadFiles,
+  };
   const notes = [...new Set(processes.flatMap((each) => each.notes))];
   const sampled = processes.flatMap(({ name, threads }) =>
     threads.map(({ profile, ...thread }) => ({ thread: nameThread(name, thread.name), profile })),

@@ -26,6 +26,7 @@ interface ExplainerOptions {
   readonly clock: Clock;
   readonly hasInlining: boolean;
   readonly nodes: NodeObserver | undefined;
+  readonly workloadFiles?: readonly string[];
 }
 
 const UNTIMED_NOTE =
@@ -83,12 +84,16 @@ export class RunExplainer implements MeasurementObserver {
   /** Must be called even if the run fails, which is when `recording` is undefined. */
   async stop(recording: Recording | undefined): Promise<RunFindings> {
     const { operations = 0, elapsedNs = 0 } = recording ?? {};
-    const { hasInlining } = this.#options;
+    const { hasInlining, workloadFiles } = this.#options;
     const slow = await this.#slowOperations.stop();
     const own = await this.#profiler.stop();
     const nodes = await this.#options.nodes?.stop();
     const profiles = [own, ...(nodes?.profiles ?? [])];
-    const { profile, notes, files } = summarizeProfiles(profiles, { operations, hasInlining });
+    const { profile, notes, files } = summarizeProfiles(profiles, {
+      operations,
+      hasInlining,
+      workloadFiles,
+    });
     const tailNotes = this.#hasTimedOperations ? slow.notes : [UNTIMED_NOTE];
     const explanation = {
       operations,

@@ -363,8 +363,8 @@ interface WorkloadSettings {
   /** Name of the entry in results, claims and charts. */
   readonly as?: string | undefined;
   /**
-   * The operation mix and key distribution: workloada to workloadf, or another workload from
-   * docs/reference/workloads.md.
+   * The operation mix and key distribution: workloada to workloadf, another workload from
+   * docs/reference/workloads.md, or a file such as ./mine.ts (docs/extend/own-workload.md).
    */
   readonly name: OneOrMore<string>;
   /** Records to load before measuring (not timed). Default: 10,000. */

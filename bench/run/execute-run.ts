@@ -488,7 +488,7 @@ class Execution {
   async #runPhase(options: RunOptions<MeasuredStore>): Promise<MeasuredOutcome> {
     if (!(this.#workload instanceof StepWorkload)) return runPhase(options);
     const { name, timeoutMs } = this.#workload;
-    this.#observer.onSteps?.({ name, timeoutMs });
+    this.#observer.onSteps?.({ name, timeoutMs, temporarySpace: this.#target.temporarySpace });
     try {
       return await runPhase(options);
     } finally {

@@ -1,8 +1,10 @@
 // Runs the warm-up and the measured part of a run under a profiler, if the run asks for that.
 
+import fs from "node:fs";
 import type { MeasuredOutcome } from "../measure/shared-workload.ts";
 import type { MeasuredStore } from "../measure/store.ts";
 import type { PlannedRun } from "../plan/planned-run.ts";
+import { listWorkloadFiles } from "../plan/user-code.ts";
 import type { RunTarget } from "../targets/run-target.ts";
 import type { RunObserver } from "./run-observer.ts";
 
@@ -16,15 +18,19 @@ export async function prepareProfiling([first]: readonly PlannedRun[]): Promise<
 
 /** Resolves to the outcome of `measure`, and passes the findings to the observer. */
 export async function withProfiler(
-  { explain }: PlannedRun,
+  { explain, workload }: PlannedRun,
   { target, store }: { readonly target: RunTarget; readonly store: MeasuredStore },
   { watch, onFindings }: RunObserver,
   measure: () => Promise<MeasuredOutcome>,
 ): Promise<MeasuredOutcome> {
   if (explain === undefined || watch === undefined) return measure();
   const { RunExplainer } = await importExplainer();
+  const { readModule } = await import("../plan/user-modules.ts");
   const nodes = await target.observeNodes?.();
-  const explainer = await RunExplainer.start({ ...explain, store, clock: target.clock, nodes });
+  const modules = listWorkloadFiles({ workload }).flatMap(readModule);
+  const workloadFiles = modules.map(({ path }) => fs.realpathSync(path));
+  const options = { ...explain, store, clock: target.clock, nodes, workloadFiles };
+  const explainer = await RunExplainer.start(options);
   watch.profiler = explainer;
   let outcome: MeasuredOutcome | undefined;
   try {

@@ -44,6 +44,8 @@ export interface RunObserver {
 export interface StepLimit {
   readonly name: string;
   readonly timeoutMs: number;
+  /** The namespace to remove from the run's database if the worker has to be killed. */
+  readonly temporarySpace?: string | undefined;
 }
 
 /** The changes that the runs of a trial have made to their store, including the warm-ups. */

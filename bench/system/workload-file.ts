@@ -37,7 +37,8 @@ export async function loadWorkloadFiles(names: readonly string[]): Promise<void>
     if (exported === undefined) {
       throw new WorkloadError("WORKLOAD_MODULE", `workload ${file}: ${describeMissingFile(file)}`);
     }
-    definitions.set(toAbsoluteSpecifier(file), checkDefinition(file, exported.default));
+    const definition = checkDefinition(file, exported.workload ?? exported.default);
+    definitions.set(toAbsoluteSpecifier(file), definition);
   }
 }
 

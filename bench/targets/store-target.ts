@@ -77,10 +77,13 @@ export async function createStoreTarget(parts: RunTargetOptions): Promise<RunTar
       await faults!.recover();
       await current.reconnect();
     };
+    // Servers that were started for this run need no cleanup: their data is removed with them.
+    const isTemporary = servers === undefined && store.space === undefined;
     return {
       clock,
       timer,
       isPreloaded,
+      temporarySpace: isTemporary ? connectOptions.space : undefined,
       module: {
         ...module,
         notes: [...(module.notes ?? []), ...describeDurabilityMismatch(run, opened)],
@@ -92,8 +95,7 @@ export async function createStoreTarget(parts: RunTargetOptions): Promise<RunTar
       close: async () => {
         await end();
         await faults?.end();
-        // Servers that were started for this run need no cleanup: their data is removed with them.
-        if (servers === undefined && store.space === undefined) {
+        if (isTemporary) {
           await current
             .clear()
             .catch((error) => parts.warn(formatLeftoverWarning(connectOptions, error)));
@@ -170,6 +172,22 @@ export async function probeStores(runs: readonly PlannedRun[]): Promise<string[]
     addresses.add(redactPasswords(address));
   }
   return [...addresses];
+}
+
+/** Removes the namespace of a run whose process was killed before it could do so. */
+export async function clearAbandonedSpace(
+  store: PlannedStore,
+  space: string,
+  warn: RunTargetOptions["warn"],
+): Promise<void> {
+  const address = store.address!;
+  const use = { space, ...(await resolveLevels(store, address)), clients: 1, scans: false };
+  try {
+    const connected = await connect(address, use);
+    await connected.clear().finally(() => connected.close());
+  } catch (error) {
+    warn(formatLeftoverWarning(use, error as Error));
+  }
 }
 
 /**

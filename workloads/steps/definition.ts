@@ -1,4 +1,4 @@
-// Checks the shape of a workload file's default export, which may be plain JavaScript.
+// Checks the shape of what a workload file exports, which may be plain JavaScript.
 
 import { WorkloadError } from "../errors.ts";
 import { describeUnknownName, quoteInput } from "../nearest.ts";
@@ -46,7 +46,7 @@ export function checkDefinition(file: string, exported: unknown): WorkloadDefini
 }
 
 function checkWorkload(exported: unknown): void {
-  const workload = checkObject("the default export", exported, FIELDS);
+  const workload = checkObject("the export `workload`", exported, FIELDS);
   const { parameters = {}, requires = [], timeoutMs, load, steps } = workload;
   for (const [name, value] of Object.entries(checkObject("parameters", parameters))) {
     checkName("parameters", name, RESERVED_PARAMETER_NAMES);

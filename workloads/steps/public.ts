@@ -76,7 +76,7 @@ export interface Step<Parameters = ParameterValues> {
 /** A capability that only some stores have. */
 export type Requirement = "scan" | "atomicBatch";
 
-/** The default export of a workload file. */
+/** What a workload file exports as `workload`, or as its default export. */
 export interface Workload<Parameters = ParameterValues> {
   /** The parameters with their defaults. The setting `properties` overrides and sweeps them. */
   readonly parameters?: Parameters;

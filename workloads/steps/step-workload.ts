@@ -48,6 +48,8 @@ export class StepWorkload implements Workload {
   readonly #random: Random;
   readonly #sequence: Sequence = { next: 0 };
   #pool: Uint8Array = new Uint8Array(0);
+  /** The length after which the pool repeats; 0 until it is filled. */
+  #periodBytes = 0;
 
   /** Throws WORKLOAD_PROPERTY_UNKNOWN or _VALUE, and WORKLOAD_MODULE for invalid weights. */
   constructor(file: string, definition: WorkloadDefinition, options: WorkloadOptions) {
@@ -136,21 +138,22 @@ export class StepWorkload implements Workload {
     }
     this.#growPool(bytes);
     // The offset must not depend on the size of the pool, which other records may have grown (I2).
-    const start = offsets.nextBelow(OFFSET_COUNT);
+    const start = offsets.nextBelow(this.#periodBytes);
     return this.#pool.subarray(start, start + bytes);
   }
 
-  /** A larger pool begins with the same bytes, because it is filled from the same seed. */
+  /** The pool grows by repeating itself, which is fast and invisible to a store's compression. */
   #growPool(valueBytes: number): void {
-    if (OFFSET_COUNT + valueBytes <= this.#pool.length) return;
-    const poolBytes = OFFSET_COUNT + Math.min(VALUE_BYTES_MAX, Math.max(2 * valueBytes, 2 ** 16));
-    const random = this.#random.split("values");
-    this.#pool = createCompressiblePool(random, this.#compressionRatio, poolBytes);
+    if (this.#periodBytes === 0) {
+      this.#pool = createCompressiblePool(this.#random.split("values"), this.#compressionRatio, 0);
+      this.#periodBytes = this.#pool.length;
+    }
+    if (this.#periodBytes + valueBytes <= this.#pool.length) return;
+    const length = this.#periodBytes + Math.max(2 * valueBytes, 2 ** 16);
+    const repeated = Buffer.alloc(length, this.#pool.subarray(0, this.#periodBytes));
+    this.#pool = new Uint8Array(repeated.buffer);
   }
 }
-
-/** Values start at this many offsets, so that they seldom repeat within a compressed block. */
-const OFFSET_COUNT = 4 * 1024 * 1024;
 
 /** Overrides the defaults with the given texts, which must have the type of the default. */
 function readParameters(

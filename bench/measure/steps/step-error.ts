@@ -9,11 +9,14 @@ const OWN_FOLDERS = ["bench", "cluster", "engines", "workloads"].map((name) => {
   return path.join(ROOT, name, path.sep);
 });
 
-/** @param file named instead of a position if the error has none in the user's code */
 export function describeStepError(error: unknown, file: string): string {
+  return `${describeThrown(error)} (${locateStepError(error, file)})`;
+}
+
+/** Returns `at mine.ts:3:7`, or `in FILE` if the error has no position in the user's code. */
+export function locateStepError(error: unknown, file: string): string {
   const position = listStackPositions(error).find(isUserCode);
-  const where = position === undefined ? `in ${file}` : `at ${toShortPath(position)}`;
-  return `${describeThrown(error)} (${where})`;
+  return position === undefined ? `in ${file}` : `at ${toShortPath(position)}`;
 }
 
 function isUserCode(position: string): boolean {

@@ -178,7 +178,7 @@ export class StepTarget implements Target {
   #checkScan(): void {
     const { name, requires } = this.#workload;
     if (requires.includes("scan")) return;
-    const fix = 'add requires: ["scan"] to its default export';
+    const fix = 'add requires: ["scan"] to the workload';
     this.fatal ??= new WorkloadError("WORKLOAD_MODULE", `${name} calls scan; ${fix}`);
     throw this.fatal;
   }

@@ -2,11 +2,14 @@
 // metric of an algorithm without any store. It keeps one core busy and has no access to real clocks
 // or timers.
 
+import { StrayCallError } from "../../../cluster/simulation/world/guard.ts";
 import type { Row } from "../../../reports/model/result.ts";
+import { WorkloadError } from "../../../workloads/errors.ts";
 import { executeComputed } from "../../computed/execute-computed.ts";
+import { locateStepError } from "../../measure/steps/step-error.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
 import { loadLatencyModel } from "../../spec/latency-model.ts";
-import { loadWorkloadFiles } from "../../system/workload-file.ts";
+import { hasWorkloadFile, loadWorkloadFiles } from "../../system/workload-file.ts";
 import { createVirtualTarget } from "../../targets/virtual-target.ts";
 import { executeOnTarget } from "../execute-run.ts";
 import { createForwardingObserver, type RunNote } from "./trial-messages.ts";
@@ -22,8 +25,16 @@ serveTasks<VirtualRun, RunNote, Row>(async ({ run, keepsHistory }, { signal, not
   if (run.computed !== undefined) return executeComputed(run, createForwardingObserver(notify));
   await loadWorkloadFiles([run.workload.name]);
   const target = await createVirtualTarget(run, loadLatencyModel(run.cluster!.latency));
-  return executeOnTarget(target, run, {
-    ...createForwardingObserver(notify, keepsHistory),
-    signal,
+  const observer = { ...createForwardingObserver(notify, keepsHistory), signal };
+  return executeOnTarget(target, run, observer).catch((error: unknown) => {
+    const isFromStep = error instanceof StrayCallError && hasWorkloadFile(run);
+    throw isFromStep ? createStrayStepError(error, run.workload.name) : error;
   });
 });
+
+/** The error's own advice is meant for the code of nodes. */
+function createStrayStepError(error: StrayCallError, file: string): WorkloadError {
+  const problem = `${error.functionName} was called in virtual time (${locateStepError(error, file)})`;
+  const fix = "a reproducible step must use the context's `random`, and no clock, timer or file";
+  return new WorkloadError("WORKLOAD_STEP", `${problem}; ${fix}`);
+}

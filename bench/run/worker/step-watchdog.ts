@@ -18,6 +18,11 @@ export class StepWatchdog {
     this.#signal = signal;
   }
 
+  /** The namespace that the worker leaves in its database if it ends now, in a step. */
+  get temporarySpace(): string | undefined {
+    return this.#limit?.temporarySpace;
+  }
+
   /**
    * Settles like the request, or rejects with WORKLOAD_TIMEOUT. The caller must then end the worker.
    *

@@ -101,5 +101,10 @@ export async function* executeInChildProcess(
     await worker.kill();
     dataDir.close();
     ownGroup?.close();
+    if (watchdog.temporarySpace !== undefined) {
+      const { clearAbandonedSpace } = await import("../../targets/store-target.ts");
+      const warn = (line: string) => observer.progress.reportSkipped(line);
+      await clearAbandonedSpace(trial.runs[0]!.store!, watchdog.temporarySpace, warn);
+    }
   }
 }

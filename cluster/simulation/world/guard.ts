@@ -35,12 +35,14 @@ import zlib from "node:zlib";
 /** Code under simulation used the real system, which is a bug in that code. */
 export class StrayCallError extends Error {
   readonly code = "SIMULATION_STRAY_CALL";
+  readonly functionName: string;
 
   constructor(functionName: string) {
     super(
       `${functionName} was called in a simulation; use the Runtime (cluster/runtime.ts) instead`,
     );
     this.name = "StrayCallError";
+    this.functionName = functionName;
   }
 }
 

@@ -232,7 +232,10 @@ async function run(
         shard,
         allowCommands: flags.allowCommands,
         withCode: flags.withCode,
-        connect: (plan) => connectLoadSource(flags, plan),
+        connect: async (plan) => {
+          histories?.check(plan.runs);
+          return connectLoadSource(flags, plan);
+        },
         observe: async (execute, runs, title) => {
           const recording: ExecuteRun = (run, observer) => {
             return execute(run, { ...observer, ...histories?.observe(run) });

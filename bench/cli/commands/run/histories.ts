@@ -5,6 +5,8 @@ import path from "node:path";
 import { saveFile } from "../../../../engines/storage/save-file.ts";
 import type { PlannedRun } from "../../../plan/planned-run.ts";
 import type { RunObserver } from "../../../run/run-observer.ts";
+import { UsageError } from "../../../system/usage.ts";
+import { hasWorkloadFile } from "../../../system/workload-file.ts";
 import type { CliContext } from "../../context.ts";
 
 export class RunHistories {
@@ -14,6 +16,13 @@ export class RunHistories {
 
   constructor(out: string) {
     this.#dir = path.join(out, "histories");
+  }
+
+  /** Throws UsageError for a workload whose requests are not recorded. */
+  check(runs: readonly PlannedRun[]): void {
+    const file = runs.find(hasWorkloadFile)?.workload.name;
+    if (file === undefined) return;
+    throw new UsageError(`the requests of ${file} are not recorded; remove --histories`);
   }
 
   /** Writes the history of a run, replacing that of an earlier attempt. */
