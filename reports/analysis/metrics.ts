@@ -12,9 +12,16 @@ import {
 import type { Direction } from "./compare.ts";
 import { COMPUTATIONS, type ComputedUnit } from "./computed.ts";
 import { computeCostMetrics } from "./costs.ts";
-import { getRowClock, getRowRate, getSettledRate, isAllFailed, mergeEncoded } from "./latencies.ts";
+import {
+  computeOperationRate,
+  getRowClock,
+  getRowRate,
+  getSettledRate,
+  isAllFailed,
+  mergeEncoded,
+} from "./latencies.ts";
 import type { Samples } from "./noise.ts";
-import { countStepWrites } from "./steps.ts";
+import { countStepErrors, countStepWrites, findStep, listStepNames } from "./steps.ts";
 
 /** A `count` is a whole number, and a `number` may have a fraction. */
 export type MetricUnit =
@@ -60,6 +67,11 @@ export interface Metric {
   readonly computedBy?: string;
   /** Whether the value is misleading while there is a compaction backlog. */
   readonly needsCompacted?: true;
+  /**
+   * For a metric of one step of a workload file: the step, and how often it must have succeeded in
+   * a run for the value to be usable.
+   */
+  readonly step?: { readonly name: string; readonly samplesMin: number };
 }
 
 const READS = ["READ", "SCAN"];
@@ -316,10 +328,83 @@ export const METRICS: readonly Metric[] = [
   ...COMPUTED,
 ];
 
+/** A weight can make a step so rare that its values describe a few operations, not the step. */
+const STEP_SAMPLES_MIN = 20;
+
+/**
+ * The metrics that each step has, with their labels and the samples that they need. With fewer
+ * samples than these, a percentile is merely the slowest one, and is usually too low.
+ */
+const STEP_STATISTICS = {
+  opsPerSec: { label: "per second", samplesMin: STEP_SAMPLES_MIN },
+  mean: { label: "mean", samplesMin: STEP_SAMPLES_MIN },
+  p50: { label: "p50", samplesMin: STEP_SAMPLES_MIN },
+  p95: { label: "p95", samplesMin: STEP_SAMPLES_MIN },
+  p99: { label: "p99", samplesMin: 100 },
+  p999: { label: "p99.9", samplesMin: 1000 },
+  max: { label: "slowest", samplesMin: STEP_SAMPLES_MIN },
+  errors: { label: "errors", samplesMin: STEP_SAMPLES_MIN },
+} as const;
+
+export type StepStatistic = keyof typeof STEP_STATISTICS;
+export const STEP_STATISTIC_NAMES = Object.keys(STEP_STATISTICS) as readonly StepStatistic[];
+
+/** Returns `steps.STEP.STATISTIC`, which has the unit, direction and kind of the overall metric. */
+export function getStepMetric(step: string, statistic: StepStatistic): Metric {
+  const { unit, better, kind } = findMetric(statistic)!;
+  const { label, samplesMin } = STEP_STATISTICS[statistic];
+  const read = (row: Row) => {
+    const entry = findStep(row, step);
+    if (entry === undefined) return undefined;
+    if (statistic === "errors") return countStepErrors(row, step).count;
+    if (statistic === "opsPerSec") return computeOperationRate(row, entry);
+    return entry[getRowClock(row)]?.[statistic];
+  };
+  return define({
+    name: `steps.${step}.${statistic}`,
+    title: `Step ${step}, ${label}`,
+    unit,
+    better: better!,
+    kind,
+    read,
+    ...(statistic === "errors" && { count: (row: Row) => countStepErrors(row, step) }),
+    step: { name: step, samplesMin },
+  });
+}
+
+/** Lists the metrics of the steps that ran in any of the rows. */
+export function listStepMetrics(rows: readonly Row[], statistics = STEP_STATISTIC_NAMES): Metric[] {
+  return listStepNames(rows).flatMap((step) => {
+    return statistics.map((statistic) => getStepMetric(step, statistic));
+  });
+}
+
+/** Lists the metrics that a page offers. Each one adds to its size, so steps have only four. */
+export function listSelectableMetrics(rows: readonly Row[]): Metric[] {
+  return [...METRICS, ...listStepMetrics(rows, ["opsPerSec", "p50", "p99", "p999"])];
+}
+
+/** Splits a name that begins with `steps.`, whether or not it is valid. Absent parts are empty. */
+export function splitStepMetricName(name: string): { step: string; statistic: string } | undefined {
+  const [, step, statistic = ""] = /^steps\.([^.]*)(?:\.(.*))?$/i.exec(name) ?? [];
+  return step === undefined ? undefined : { step, statistic };
+}
+
+function findStepMetric(step: string, given: string): Metric | undefined {
+  const overall = findMetric(given)?.name;
+  const statistic = STEP_STATISTIC_NAMES.find((candidate) => candidate === overall);
+  return step === "" || statistic === undefined ? undefined : getStepMetric(step, statistic);
+}
+
 const STATS_PREFIX = "stats.";
 
-/** Finds a metric by name or alias, ignoring case. `stats.NAME` is a statistic of the engine. */
+/**
+ * Finds a metric by name or alias, ignoring case. `stats.NAME` is a statistic of the engine, and
+ * `steps.NAME.p99` a metric of one step of a workload file. The case of both NAMEs matters.
+ */
 export function findMetric(name: string): Metric | undefined {
+  const parts = splitStepMetricName(name);
+  if (parts !== undefined) return findStepMetric(parts.step, parts.statistic);
   const wanted = name.toLowerCase();
   const known = METRICS.find((metric) => {
     return [metric.name, ...metric.aliases].some((candidate) => candidate.toLowerCase() === wanted);

@@ -6,6 +6,7 @@ import { formatBytes, formatCount } from "../text/format.ts";
 import { explainPartialRow } from "./groups.ts";
 import { findMissingTime, isAllFailed, NOT_FOUND } from "./latencies.ts";
 import { DISK_BYTES, type Metric } from "./metrics.ts";
+import { countStepErrors, hasSteps } from "./steps.ts";
 
 export const PROBLEM_KINDS = [
   "failed",
@@ -16,6 +17,7 @@ export const PROBLEM_KINDS = [
   "errors under faults",
   "not comparable",
   "compactions behind",
+  "too few samples",
 ] as const;
 
 export interface RowProblem {
@@ -37,19 +39,15 @@ export function findRowProblems(row: Row, metric: Metric): RowProblem[] {
   const unread = metric.name === "lostWrites" && metric.read(row) === 0 && row.staleness?.unread;
   if (unread) add("partial", `${formatCount(unread)} records could not be read at the end`);
   // Outcome metrics count errors, lost writes and stale reads, so errors do not invalidate them.
-  if (metric.kind === "outcome") return problems;
+  if (metric.kind === "outcome") {
+    // An error is certain, however rare its step is; only the absence of errors needs samples.
+    add("too few samples", !metric.read(row) && findSampleShortage(row, metric));
+    return problems;
+  }
   if (metric.kind !== "cost" && row.loop.kind === "open" && row.loop.invalid) {
     add("invalid", "invalid: the load generator was the bottleneck");
   }
-  if (row.errors > 0) {
-    const failed = `${formatCount(row.errors)} operations failed`;
-    // Injected faults make operations fail on purpose. Throughput counts only successful operations
-    // (except in older rows), so it stays valid, but a latency percentile would hide the failures.
-    const hidesFailures = metric.kind === "latency" || row.succeeded === undefined;
-    if (isAllFailed(row)) add("errors", "all operations failed");
-    else if (!row.faults?.length) add("errors", failed);
-    else add("errors under faults", hidesFailures && `${failed} in a run with faults`);
-  }
+  if (row.errors > 0) add(...describeErrors(row, metric));
   const incomparableReason = row.incomparable ?? findMissedReads(row);
   add("not comparable", incomparableReason && `not comparable: ${incomparableReason}`);
   // `cutShortOf` is set if the time limit ended the run early. Such a run did less work than the
@@ -61,7 +59,36 @@ export function findRowProblems(row: Row, metric: Metric): RowProblem[] {
     isBeforeCompaction && hasCompactionBacklog(row) && "compactions were behind",
   );
   if (metric.name === "settledOpsPerSec") add("compactions behind", findRemainingDebt(row));
+  add("too few samples", findSampleShortage(row, metric));
   return problems;
+}
+
+/** The reason is false if the row's errors do not affect the metric. */
+function describeErrors(row: Row, metric: Metric): [RowProblem["kind"], string | false] {
+  if (isAllFailed(row)) return ["errors", "all operations failed"];
+  const { step } = metric;
+  const own = step && countStepErrors(row, step.name);
+  const failed = own?.count
+    ? `step ${step!.name} failed ${formatCount(own.count)} of ${formatCount(own.total)} times`
+    : `${formatCount(row.errors)} operations failed`;
+  // A step that fails ends early, so it also changes the load under which the other steps run.
+  if (!row.faults?.length) return ["errors", failed];
+  // The gate tolerates errors under faults, but a minority of successes does not describe a step.
+  if (own !== undefined && 2 * own.count > own.total) return ["errors", failed];
+  // Injected faults make operations fail on purpose. Throughput counts only successful operations
+  // (except in older rows), so it stays valid, but a latency percentile would hide the failures.
+  const hidesFailures =
+    (metric.kind === "latency" && own?.count !== 0) || row.succeeded === undefined;
+  return ["errors under faults", hidesFailures && `${failed} in a run with faults`];
+}
+
+/** Returns a reason if the metric belongs to a step that succeeded too rarely in this run. */
+function findSampleShortage(row: Row, { name, step }: Metric): string | undefined {
+  if (step === undefined || !hasSteps(row)) return undefined;
+  const { count, total } = countStepErrors(row, step.name);
+  if (total - count >= step.samplesMin) return undefined;
+  const samples = `${formatCount(step.samplesMin)} samples in each run`;
+  return `${name} needs ${samples}, but run ${row.run} has ${formatCount(total - count)}`;
 }
 
 /**

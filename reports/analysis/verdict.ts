@@ -96,7 +96,11 @@ export function rankGroups(
 
 /** Ranks the groups of one comparison set, or explains why they cannot be ranked. */
 export function computeSetVerdict(set: ComparisonSet): SetVerdict {
-  const metric = chooseRankingMetric(set);
+  return computeMetricVerdict(set, chooseRankingMetric(set));
+}
+
+/** Like `computeSetVerdict`, but ranks by the given rate or latency, such as the p99 of a step. */
+export function computeMetricVerdict(set: ComparisonSet, metric: Metric): SetVerdict {
   const unranked = { set, metric, places: [], compare: () => undefined };
   // In a run with faults, the verdict is about what survived, not about speed.
   const survival = describeFaultSurvival(set);
@@ -335,8 +339,10 @@ function findInconclusive(pairs: readonly Pair[]): Pair[] {
 
 function describeRanking(ranked: Ranked): string {
   const { metric, places, compare } = ranked;
+  const isLatency = metric.kind === "latency";
+  const latencyName = metric === P99 ? "p99 response time" : metric.name;
   const format = (value: number) => {
-    return metric === P99 ? formatNanoseconds(value) : `${formatRate(value)} ops/s`;
+    return isLatency ? formatNanoseconds(value) : `${formatRate(value)} ops/s`;
   };
   const formatPlace = (place: Place) => {
     const parts = place.map(({ group, summary }) => {
@@ -349,18 +355,17 @@ function describeRanking(ranked: Ranked): string {
   const runnersUp = rest.length === 0 ? "" : ` Then ${rest.join("; then ")}.`;
   const settled = metric === SETTLED_OPS_PER_SEC ? ", compactions included" : "";
   if (best.length > 1) {
-    const by = metric === P99 ? " by p99 response time" : settled;
+    const by = isLatency ? ` by ${latencyName}` : settled;
     return `No leader${by}: ${formatPlace(best)}. ${describeTie(ranked)}${runnersUp}`;
   }
   const [{ group: leader, summary }] = best as [RankedGroup];
   const second = others[0]![0]!.group;
   const [first, next] = [leader.subject.name, second.subject.name];
   const value = format(summary.median);
-  if (metric === P99) {
+  if (isLatency) {
     const longer = describeRatio(compare(second, leader)!, "as long");
     return (
-      `${first} had the lowest p99 response time: ${value}; ` +
-      `${next} took ${longer}.${runnersUp}`
+      `${first} had the lowest ${latencyName}: ${value}; ` + `${next} took ${longer}.${runnersUp}`
     );
   }
   const lead = describeRatio(compare(leader, second)!, next);

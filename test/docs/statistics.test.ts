@@ -20,5 +20,5 @@ test("docs/concepts/statistics.md lists every measured metric with all its alias
     );
   const measured = METRICS.filter(({ computedBy }) => computedBy === undefined);
   const names = measured.flatMap(({ name, aliases }) => [name, ...aliases]);
-  expect(listed.toSorted()).toEqual([...names, "stats.NAME"].toSorted());
+  expect(listed.toSorted()).toEqual([...names, "stats.NAME", "steps.NAME.STATISTIC"].toSorted());
 });
