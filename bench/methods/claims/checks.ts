@@ -121,7 +121,7 @@ function listChecks(
   }
   const names = new Set(bound.selectors.map(({ name }) => name));
   const candidates = cells.filter((other) => {
-    const isOther = other !== cell || bound.metric !== metric;
+    const isOther = other !== cell || bound.metric.name !== metric.name;
     return isOther && matchesSelectors(other, bound.selectors);
   });
   const others = findPartners(cell, candidates, names);

@@ -20,6 +20,7 @@ import {
   resolveSettingName,
   type Selector,
 } from "./cells.ts";
+import { explainStepSyntax } from "./step-names.ts";
 import { parseMetricValue } from "./values.ts";
 
 /** The value that a metric is compared with. */
@@ -105,6 +106,8 @@ function isZero(bound: Bound): boolean {
 function parseMetric(name: string): Metric {
   const metric = findMetric(name);
   if (metric !== undefined) return metric;
+  const stepProblem = explainStepSyntax(name);
+  if (stepProblem !== undefined) throw new ClaimError(stepProblem);
   const names = METRICS.map(({ name }) => name);
   const rule = "the metric must be the last word before the comparison";
   throw new ClaimError(joinClauses([describeUnknownName("metric", name, names), rule]));
@@ -133,7 +136,7 @@ function checkHasMetric({ settings }: Cell, { name, computedBy }: Metric): void 
 
 function requireSelector(token: string, cells: readonly Cell[]): Selector {
   const selector = parseSelector(token, cells);
-  if (typeof selector === "string") throw new ClaimError(selector);
+  if (typeof selector === "string") throw new ClaimError(explainStepSyntax(token) ?? selector);
   return selector;
 }
 

@@ -1,20 +1,28 @@
 // Validates the claims of an experiment file against its plan before anything runs, and evaluates
 // them against the measured rows afterwards.
 
+import { listStepNames } from "../../../reports/analysis/steps.ts";
 import type { EvaluatedClaim } from "../../../reports/model/claims.ts";
 import type { Result, Row } from "../../../reports/model/result.ts";
+import { makeWorkload } from "../../measure/shared-workload.ts";
 import type { ExperimentRun } from "../../plan/plan.ts";
 import { ExperimentError } from "../../spec/experiment-error.ts";
 import type { Experiment } from "../../spec/experiment-file.ts";
 import { claims } from "../../spec/file.ts";
 import { YamlSource } from "../../spec/yaml-source.ts";
-import { groupIntoCells } from "../claims/cells.ts";
+import { hasWorkloadFile } from "../../system/workload-file.ts";
+import { toSharedWorkload } from "../../targets/run-target.ts";
+import { type Cell, groupIntoCells } from "../claims/cells.ts";
+import { listCases } from "../claims/checks.ts";
+import { parseClaim } from "../claims/claim.ts";
 import {
   describeRepeatsNeeded,
   evaluateClaims,
   findUndecidable,
 } from "../claims/evaluate-claims.ts";
 import { evaluateValidClaims, findClaimError, updateClaims } from "../claims/reevaluate.ts";
+import { explainMissingStep, explainStepMetric } from "../claims/step-names.ts";
+import { parseMetricRequest } from "../gate/run-set.ts";
 import { findClaimAcrossSplit } from "./split.ts";
 
 /** An engine that the experiment file names but that is not installed on this machine. */
@@ -56,9 +64,11 @@ export function checkClaims(
   const checkable = claims.filter(
     ({ given }) => !findMissingEngineReason(given.claim, experiment, absent),
   );
+  const steps = listPlannedSteps(runs);
   const problems = checkable.flatMap(({ given, position }) => {
     const message =
       findClaimError(given.claim, cells) ??
+      checkSteps(given.claim, cells, (cell) => steps.get(cell.settings.get("workload")) ?? []) ??
       checkClusterOnlyMetrics(given.claim, runs) ??
       findClaimAcrossSplit(given.claim, cells);
     return message === undefined ? [] : [{ position, message }];
@@ -74,28 +84,71 @@ export function checkClaims(
 
 /**
  * Returns a warning for each claim that is certain to stay undecided. Such a claim is not rejected,
- * because the experiments stored in earlier results must remain runnable.
+ * because the experiments stored in earlier results must remain runnable. Also warns of each entry
+ * of `gate` with a misspelt step, which the gate would reject only after the runs.
  */
 export function listClaimWarnings(
-  { claims = [] }: Experiment,
+  { claims = [], gate = [] }: Experiment,
   runs: readonly ExperimentRun[],
 ): string[] {
   const cells = groupIntoCells([], runs);
   const hasOneSeed = runs.every(({ target, repeat }) => target === "sim" && repeat === 1);
-  return claims.flatMap(({ given: { claim } }) => {
+  const undecidable = claims.flatMap(({ given: { claim } }) => {
     const reason = findClaimError(claim, cells)
       ? undefined
       : findUndecidable(claim, cells, hasOneSeed);
     return reason === undefined ? [] : [`the claim "${claim}" will be undecided: ${reason}`];
   });
+  const steps = [...new Set([...listPlannedSteps(runs).values()].flat())];
+  const rejected = gate.flatMap((text) => {
+    const { tokens = [] } = parseMetricRequest(text) ?? {};
+    const reason = tokens.map((token) => explainStepMetric(token, steps)).find(Boolean);
+    return reason === undefined ? [] : [`the gate will reject "${text}": ${reason}`];
+  });
+  return [...undecidable, ...rejected];
+}
+
+/** Returns the steps of each workload file, by the name that cells have for the workload. */
+function listPlannedSteps(runs: readonly ExperimentRun[]): Map<unknown, readonly string[]> {
+  const byWorkload = Map.groupBy(runs.filter(hasWorkloadFile), (run) => {
+    return groupIntoCells([], [run])[0]!.settings.get("workload");
+  });
+  return new Map(
+    [...byWorkload].map(([name, [run]]) => {
+      return [name, makeWorkload(toSharedWorkload(run!)).stepNames ?? []];
+    }),
+  );
+}
+
+/**
+ * Returns an error message if a valid claim names a step that one of its workloads does not have.
+ * This is not part of parsing, because the rows of a run lack a step that was never chosen.
+ */
+function checkSteps(
+  claim: string,
+  cells: readonly Cell[],
+  listSteps: (cell: Cell) => readonly string[],
+): string | undefined {
+  const checks = listCases(parseClaim(claim, cells), cells).flatMap((each) => each.checks);
+  const sides = checks.flatMap((check) => [check, ...(check.other ? [check.other] : [])]);
+  return sides
+    .map(
+      ({ cell, metric: { step } }) => step && explainMissingStep(cell, step.name, listSteps(cell)),
+    )
+    .find((message) => message !== undefined);
 }
 
 function checkClusterOnlyMetrics(
   claim: string,
   runs: readonly ExperimentRun[],
 ): string | undefined {
-  const [metric] = /\b(?:staleReads|lostWrites)\b/i.exec(claim) ?? [];
-  if (metric === undefined || runs.some(({ target }) => target !== "engine")) return undefined;
+  // A step may have the name of a metric, as in `steps.staleReads.p99`.
+  const [metric] = /(?<!\.)\b(?:staleReads|lostWrites)\b/i.exec(claim) ?? [];
+  if (metric === undefined) return undefined;
+  if (runs.length > 0 && runs.every(hasWorkloadFile)) {
+    return `${metric} is not checked for a workload file; use a built-in workload for this claim`;
+  }
+  if (runs.some(({ target }) => target !== "engine")) return undefined;
   const advice = "measure a cluster, for example with `target: sim`";
   return `a standalone engine has no ${metric}; ${advice}`;
 }
@@ -142,8 +195,14 @@ export function evaluateClaimsAgainstRows(text: string, rows: readonly Row[]): E
       "claims",
     );
   const cells = groupIntoCells(rows);
+  const listSteps = (cell: Cell) => {
+    return listStepNames(rows.filter(({ benchmark }) => benchmark === cell.rows[0]!.benchmark));
+  };
   for (const [i, { claim }] of given.data.entries()) {
-    const message = findClaimError(claim, cells) ?? findClaimAcrossSplit(claim, cells);
+    const message =
+      findClaimError(claim, cells) ??
+      checkSteps(claim, cells, listSteps) ??
+      findClaimAcrossSplit(claim, cells);
     if (message !== undefined) throw createError(message, "claims", i);
   }
   return evaluateClaims(given.data, cells);

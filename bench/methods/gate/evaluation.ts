@@ -33,6 +33,7 @@ import {
   selectGateMetrics,
   type UnpairedBenchmarks,
 } from "./selection.ts";
+import { WORKLOAD_FILE_SETTING } from "./workload-files.ts";
 
 export interface GateEvaluation {
   readonly verdict: GateVerdict;
@@ -94,8 +95,10 @@ export function evaluateRunSets(
   if (chosen.length === 0) throw new GateError("GATE_INCOMPARABLE", describeNoOverlap(base, head));
   const setDifferences = listDifferences(base, head, pairs);
   if (setDifferences.length > 0 && !options.allowDifferent) {
-    const advice =
-      "measure both the same way on one machine (as `gate ab` does), or use --allow-different";
+    const remedy = setDifferences.every((text) => text.startsWith(WORKLOAD_FILE_SETTING))
+      ? "the work may differ, so measure both with the same workload file"
+      : "measure both the same way on one machine (as `gate ab` does)";
+    const advice = `${remedy}, or use --allow-different`;
     throw new GateError(
       "GATE_INCOMPARABLE",
       "the base and head versions were measured under different conditions: " +

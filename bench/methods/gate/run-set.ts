@@ -14,12 +14,14 @@ import { isAllFailed, NOT_FOUND } from "../../../reports/analysis/latencies.ts";
 import {
   findMetric,
   formatMetric,
+  listStepMetrics,
   METRICS,
   type Metric,
   type MetricUnit,
   OPS_PER_SEC,
 } from "../../../reports/analysis/metrics.ts";
 import { parseStatement } from "../../../reports/analysis/statement.ts";
+import { computeFoundKeyFraction, hasSteps } from "../../../reports/analysis/steps.ts";
 import { findRowProblems, type RowProblem } from "../../../reports/analysis/validity.ts";
 import {
   BASELINE_KIND,
@@ -38,6 +40,7 @@ import { quoteInput } from "../../../workloads/nearest.ts";
 import { COUNT_UNITS, explainSeparators } from "../../system/quantity.ts";
 import { parseMetricValue } from "../claims/values.ts";
 import { GateError } from "./gate-error.ts";
+import { listWorkloadFileSettings } from "./workload-files.ts";
 
 export interface RunSet {
   readonly title: string;
@@ -118,9 +121,11 @@ export const FOUND_READS: Metric = {
   title: "Records found",
   unit: "share",
   kind: "cost",
-  read: ({ perOperation, faults }) => {
-    const reads = perOperation.find(({ operation }) => operation === "READ");
-    if (!reads?.count || faults?.length) return undefined;
+  read: (row) => {
+    if (row.faults?.length) return undefined;
+    if (hasSteps(row)) return computeFoundKeyFraction([row]);
+    const reads = row.perOperation.find(({ operation }) => operation === "READ");
+    if (!reads?.count) return undefined;
     return 1 - (reads.returns[NOT_FOUND] ?? 0) / reads.count;
   },
 };
@@ -210,7 +215,11 @@ export function toRunSet(result: Result): RunSet {
     set.groups.flatMap((group) => {
       const name = `${group.subject.name} ${set.title}`;
       const stats = group.rows.flatMap((row) => Object.keys(row.stats));
-      const extraNames = [FOUND_READS.name, ...stats.map((statName) => `stats.${statName}`)];
+      const extraNames = [
+        FOUND_READS.name,
+        ...stats.map((statName) => `stats.${statName}`),
+        ...listStepMetrics(group.rows).map((metric) => metric.name),
+      ];
       return readGroup(name, listMetrics(group.rows[0]!.loop.kind === "open", extraNames), group);
     }),
   );
@@ -250,6 +259,11 @@ export function mergeRuns(sets: readonly RunSet[]): RunSet {
 
 const CHECKED_METRICS: readonly string[] = ["lostWrites", "staleReads"];
 
+function explainUnchecked(row: Row): string | undefined {
+  if (row.notes.includes(UNCHECKED_NOTE)) return UNCHECKED_NOTE;
+  return hasSteps(row) && row.cluster ? "not checked for a workload file" : undefined;
+}
+
 function readGroup(subject: string, metrics: readonly Metric[], group: Group): MetricRuns[] {
   const { rows } = group;
   // Saved baselines and histories include the cache size for every row, even where reports omit it.
@@ -264,13 +278,13 @@ function readGroup(subject: string, metrics: readonly Metric[], group: Group): M
   return metrics.flatMap((metric) => {
     // A benchmark that failed stays in the set, without values, so that it cannot pass unnoticed.
     const isRequired =
-      metric === OPS_PER_SEC || (isSpeedMetric(metric.name) && rows.some(isAllFailed));
+      metric === OPS_PER_SEC ||
+      (isSpeedMetric(metric.name) && rows.some(isAllFailed)) ||
+      (metric.step !== undefined && rows.some(({ errors }) => errors > 0));
     // So does a check that was omitted.
-    const isUnchecked =
-      CHECKED_METRICS.includes(metric.name) && rows[0]!.notes.includes(UNCHECKED_NOTE);
-    if (isUnchecked) {
-      const labels = createMetricLabels(subject, metric);
-      return { ...shared, ...labels, values: [], problem: UNCHECKED_NOTE };
+    const unchecked = CHECKED_METRICS.includes(metric.name) && explainUnchecked(rows[0]!);
+    if (unchecked) {
+      return { ...shared, ...createMetricLabels(subject, metric), values: [], problem: unchecked };
     }
     if (!isRequired && rows.every((row) => metric.read(row) === undefined)) return [];
     const usable = rows.filter((row) => findExclusion(row, metric) === undefined);
@@ -322,10 +336,12 @@ function formatOperations({ rows }: Group): string {
   return requested.size === 1 ? `${[...requested][0]} operations` : "";
 }
 
-function describeConfiguration({ config }: Result): Record<string, string> {
+function describeConfiguration(result: Result): Record<string, string> {
+  const { config } = result;
   const entries = [
     ...CONFIGURATION.map((name) => [name, stringifyValue(config[name])] as const),
     ["workload properties", stringifyValue(getWorkloadProperties(config))] as const,
+    ...listWorkloadFileSettings(result),
   ];
   return Object.fromEntries(entries.filter(([, text]) => !UNSET.has(text)));
 }
@@ -533,7 +549,7 @@ function parseOrExplain(given: string): MetricRequest | string {
   const limit = parseLimit(givenLimit, named?.metric ?? speed);
   if (typeof limit !== "string") return { ...request, limit };
   // An alias such as `memory` may be the name of a store, with a limit on its speed.
-  const isAlias = named !== undefined && tokens[named.index] !== named.metric.name;
+  const isAlias = named && !named.metric.step && tokens[named.index] !== named.metric.name;
   const speedLimit = isAlias ? parseLimit(givenLimit, speed) : limit;
   if (typeof speedLimit !== "string") return { ...request, limit: speedLimit, hasNoMetric: true };
   return explainSeparators(givenLimit.bound, COUNT_UNITS, false) ?? reject(limit);

@@ -4,8 +4,9 @@
 
 import { isDeepStrictEqual } from "node:util";
 import { TIME } from "../../../reports/analysis/external-metrics.ts";
-import { OPS_PER_SEC, SETTLED_OPS_PER_SEC } from "../../../reports/analysis/metrics.ts";
+import { findMetric, OPS_PER_SEC, SETTLED_OPS_PER_SEC } from "../../../reports/analysis/metrics.ts";
 import { formatFirstNames } from "../../../reports/text/format.ts";
+import { explainStepMetric } from "../claims/step-names.ts";
 import { listExternalDefaults } from "./external-run-set.ts";
 import { GateError } from "./gate-error.ts";
 import {
@@ -247,7 +248,12 @@ function selectDefaults(
   const pairs = [sharedSubjects, newSubjects].flatMap((subjects) =>
     takeFirst(subjects.map(listSpeed)),
   );
-  const notes: string[] = [];
+  // A workload may have many steps, and each tested metric would weaken the tests of the others.
+  const [step] = listSteps(head.metrics.map(({ metricName }) => metricName));
+  const notes =
+    step === undefined
+      ? []
+      : [`steps are not gated by default; select one with --metrics steps.${step}.p99`];
   const settled = SETTLED_OPS_PER_SEC.name;
   for (const subject of sharedSubjects.filter((candidate) =>
     pairs.some((pair) => pair.base.of === candidate),
@@ -360,10 +366,14 @@ function mergeRequests(pair: MetricPair, requests: readonly MetricRequest[]): Me
   };
 }
 
-function describeUnknown({ text }: MetricRequest, set: RunSet): string {
+function describeUnknown(request: MetricRequest, set: RunSet): string {
+  const { text } = request;
   const [reason = "the result has no runs"] = set.leftOut;
   if (set.metrics.length === 0) return `no usable run for "${text}": ${reason}`;
-  const metrics = formatMetricNames(set.metrics.map(({ metricName }) => metricName));
+  const names = set.metrics.map(({ metricName }) => metricName);
+  const stepProblem = isExternalSet(set) ? undefined : explainUnknownStep(request, names);
+  if (stepProblem !== undefined) return `no metric matches "${text}": ${stepProblem}`;
+  const metrics = formatMetricNames(names);
   const subjects = formatFirstNames(listSubjects(set));
   const isGoCount = getOutputFormat(set) === "go" && /alloc|B\/op/.test(text);
   const advice = isGoCount ? "; Go reports allocations with -benchmem" : "";
@@ -372,7 +382,24 @@ function describeUnknown({ text }: MetricRequest, set: RunSet): string {
 
 /** Lists, for a message, the stored metrics that users can name. */
 export function formatMetricNames(metricNames: readonly string[]): string {
-  return [...new Set(metricNames)].filter((name) => name !== FOUND_READS.name).join(", ");
+  const names = [...new Set(metricNames)].filter((name) => name !== FOUND_READS.name);
+  const overall = names.filter((name) => findMetric(name)?.step === undefined);
+  return [...overall, ...listSteps(names).map((step) => `steps.${step}.*`)].join(", ");
+}
+
+function listSteps(metricNames: readonly string[]): string[] {
+  return [
+    ...new Set([...new Set(metricNames)].flatMap((name) => findMetric(name)?.step?.name ?? [])),
+  ];
+}
+
+/** Returns a message if the request has a misspelt step or statistic. */
+export function explainUnknownStep(
+  { tokens }: MetricRequest,
+  metricNames: readonly string[],
+): string | undefined {
+  const steps = listSteps(metricNames);
+  return tokens.map((token) => explainStepMetric(token, steps)).find(Boolean);
 }
 
 interface Selector extends MetricRequest {

@@ -34,7 +34,7 @@ import {
   type MetricRequest,
   summarizeRuns,
 } from "./run-set.ts";
-import { formatMetricNames, resolveMetricRequest } from "./selection.ts";
+import { explainUnknownStep, formatMetricNames, resolveMetricRequest } from "./selection.ts";
 
 /** With fewer results, a change of 20 % is not detectable at a noise of 5 %. */
 const RESULTS_MIN = 10;
@@ -105,10 +105,11 @@ export function findTrends(metrics: readonly StoredMetric[], options: TrendOptio
     return !metrics.some(({ subject, metricName }) => matches({ of: subject, metricName }));
   });
   if (unknown !== undefined) {
-    const available =
-      `${formatMetricNames(metrics.map(({ metricName }) => metricName))} for ` +
-      `${subjects.join(", ")}`;
-    const message = `no metric in the history matches "${unknown.text}"; available: ${available}`;
+    const names = metrics.map(({ metricName }) => metricName);
+    const advice =
+      explainUnknownStep(unknown, names) ??
+      `available: ${formatMetricNames(names)} for ${subjects.join(", ")}`;
+    const message = `no metric in the history matches "${unknown.text}"; ${advice}`;
     throw new GateError("GATE_METRIC", message);
   }
   const bySetup = Map.groupBy(metrics, ({ subject, conditions, machine, configuration }) => {

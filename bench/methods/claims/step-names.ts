@@ -1,0 +1,48 @@
+// Explains mistakes in the metrics of steps, `steps.NAME.STATISTIC`, for claims, gates and charts.
+
+import {
+  findMetric,
+  STEP_STATISTIC_NAMES,
+  splitStepMetricName,
+} from "../../../reports/analysis/metrics.ts";
+import { describeUnknownName, quoteInput } from "../../../workloads/nearest.ts";
+import type { Cell } from "./cells.ts";
+
+/** Returns undefined unless the word begins with `steps.` and is not the name of a metric. */
+export function explainStepSyntax(word: string): string | undefined {
+  const parts = splitStepMetricName(word);
+  if (parts === undefined || findMetric(word) !== undefined) return undefined;
+  const { step, statistic } = parts;
+  if (step !== "" && statistic !== "") {
+    return describeUnknownName("statistic of a step", statistic, STEP_STATISTIC_NAMES);
+  }
+  const example = `steps.${step || "NAME"}.p99`;
+  return `${quoteInput(word)} must name a step and a statistic, as in ${example}`;
+}
+
+/**
+ * Returns undefined unless the word begins with `steps.` and is not a metric of one of these steps.
+ */
+export function explainStepMetric(word: string, steps: readonly string[]): string | undefined {
+  const step = findMetric(word)?.step?.name;
+  if (step === undefined) return explainStepSyntax(word);
+  if (steps.includes(step)) return undefined;
+  if (steps.length > 0) return describeUnknownName("step", step, steps);
+  return `${word} is a metric of a workload file, and no run has one`;
+}
+
+/**
+ * Returns undefined if the workload of the cell has the step.
+ *
+ * @param steps the steps of the cell's workload; empty for a built-in workload
+ */
+export function explainMissingStep(
+  { settings }: Cell,
+  step: string,
+  steps: readonly string[],
+): string | undefined {
+  if (steps.includes(step)) return undefined;
+  const workload = settings.get("workload");
+  if (steps.length > 0) return `${workload}: ${describeUnknownName("step", step, steps)}`;
+  return `${workload} has no steps; name a workload file before the metric, as in workload=FILE`;
+}
