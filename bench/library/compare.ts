@@ -6,7 +6,12 @@ import {
   labelResults,
   listReportSubjects,
 } from "../../reports/analysis/groups.ts";
-import { computeSetVerdict, type SetVerdict } from "../../reports/analysis/verdict.ts";
+import { listStepMetrics } from "../../reports/analysis/metrics.ts";
+import {
+  computeMetricVerdict,
+  computeSetVerdict,
+  type SetVerdict,
+} from "../../reports/analysis/verdict.ts";
 import type { Result } from "../../reports/model/result.ts";
 import { createUsageError } from "./error.ts";
 import { listResults } from "./results.ts";
@@ -37,6 +42,11 @@ export interface Comparison {
   }[];
   /** The verdict as prose, with its assumptions, or the reason why there is no verdict. */
   readonly text: string;
+  /**
+   * For a workload file: the same stores ranked by the p99 of each step, by the step's name. Each
+   * of these is a comparison with its own 5 % probability of a false verdict.
+   */
+  readonly steps?: Readonly<Record<string, Comparison>>;
 }
 
 /**
@@ -59,7 +69,14 @@ export function compare(results: Result | readonly Result[], ...others: never[])
     );
   }
   const sets = buildComparisonSets(measured, listReportSubjects(measured, labelResults(measured)));
-  return sets.map((set) => toComparison(computeSetVerdict(set)));
+  return sets.map((set) => {
+    const rows = set.groups.flatMap((group) => group.rows);
+    const steps = listStepMetrics(rows, ["p99"]).map((metric) => {
+      return [metric.step!.name, toComparison(computeMetricVerdict(set, metric))] as const;
+    });
+    const overall = toComparison(computeSetVerdict(set));
+    return steps.length === 0 ? overall : { ...overall, steps: Object.fromEntries(steps) };
+  });
 }
 
 /** `places` lists the ranks, best first, each with the stores that share it. */

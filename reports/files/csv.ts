@@ -25,6 +25,7 @@ import {
 import { METRICS } from "../analysis/metrics.ts";
 import { describeProblems } from "../analysis/problems.ts";
 import { buildQuorumLines, computePredictionRmse } from "../analysis/quorums.ts";
+import { countStepErrors, listStepNames } from "../analysis/steps.ts";
 import type {
   ClusterSettings,
   Latency,
@@ -188,7 +189,8 @@ export function formatRowsCsv(all: readonly Result[], labels: readonly string[])
   const rows = results.flatMap((result) => result.rows);
   const factors = new Set(rows.flatMap((row) => Object.keys(toFactorCells(row))));
   const machine = rows.some((row) => row.machine !== undefined) ? ["machine"] : [];
-  const columns = [...ROW_COLUMNS, ...factors, ...machine, ...SETTING_COLUMNS];
+  const calls = listStoreCallColumns(rows);
+  const columns = [...ROW_COLUMNS, ...factors, ...machine, ...calls, ...SETTING_COLUMNS];
   return toCsvWithComputed(lines, columns, buildComputedLines(all, labels));
 }
 
@@ -274,6 +276,7 @@ export function formatMediansCsv(all: readonly Result[], labels: readonly string
     "predictionRmse",
     ...factors,
     ...RANGE_COLUMNS,
+    ...listStoreCallColumns(groups.flatMap(({ rows }) => rows)),
     "conditions",
   ];
   const bySetting = Map.groupBy(
@@ -426,6 +429,7 @@ function buildRowLines(row: Row, label: string, result: Result): Line[] {
     ...toOutcomeCells(row),
     ...computeCostMetrics(row),
     ...toFactorCells(row),
+    ...toStoreCallCells(row),
     ...Object.fromEntries([...METRIC_COLUMNS].map(([name, { read }]) => [name, read(row)])),
     problems: describeProblems({ rows: [row], failed: [] }),
   };
@@ -439,16 +443,23 @@ function buildRowLines(row: Row, label: string, result: Result): Line[] {
     ...toLatencyCells("service", total.service),
     ...toLatencyCells("response", total.response),
   };
-  const operationLines = row.perOperation.map((operation) => ({
+  return [overall, ...buildOperationLines(row, commonCells)];
+}
+
+function buildOperationLines(row: Row, commonCells: Line): Line[] {
+  const steps = listStepNames([row]);
+  return row.perOperation.map((operation) => ({
     ...commonCells,
     operation: operation.operation,
     count: operation.count,
     opsPerSec: computeOperationRate(row, operation),
+    ...(steps.includes(operation.operation) && {
+      errors: countStepErrors(row, operation.operation).count,
+    }),
     returns: formatPairs(operation.returns),
     ...toLatencyCells("service", operation.service),
     ...toLatencyCells("response", operation.response),
   }));
-  return [overall, ...operationLines];
 }
 
 function buildIntervalLines(row: Row, commonCells: Line): Line[] {
@@ -547,6 +558,16 @@ function toFactorCells({ factors }: Pick<Row, "factors">): Line {
   return Object.fromEntries(
     cells.map(([name, value]) => [formatColumnName("factor", name), value]),
   );
+}
+
+/** Returns the cells of a workload file's calls, in columns such as `storeCallsGet`. */
+function toStoreCallCells({ storeCalls }: Row): Line {
+  const cells = Object.entries(storeCalls ?? {});
+  return Object.fromEntries(cells.map(([name, n]) => [formatColumnName("storeCalls", name), n]));
+}
+
+function listStoreCallColumns(rows: readonly Row[]): Set<string> {
+  return new Set(rows.flatMap((row) => Object.keys(toStoreCallCells(row))));
 }
 
 /** Formats a fault, for example `kill of=n1,n2 atMs=5000 forMs=10000`. */

@@ -3,6 +3,7 @@
 import { findClaimMetric } from "../analysis/claim-verdicts.ts";
 import { NOT_FOUND } from "../analysis/latencies.ts";
 import { SPACE_AMPLIFICATION } from "../analysis/metrics.ts";
+import { hasSteps } from "../analysis/steps.ts";
 import type { Choice } from "../model/choice.ts";
 import { hashJsonValue, roundMeasurement } from "../model/digest.ts";
 import { type Publisher, rowsToColumns } from "../model/published.ts";
@@ -87,7 +88,8 @@ function trimRow(row: Row, names: readonly string[], hasDetails: boolean): Row {
     ...kept,
     stats,
     intervals: [],
-    perOperation: hasDetails ? perOperation : missed,
+    // The steps are the results of a workload file, and claims may refer to them.
+    perOperation: hasDetails || hasSteps(row) ? perOperation : missed,
   };
   if (costs === undefined) return trimmed;
   const { cpuNs, peakAnonymousBytes } = costs;

@@ -9,7 +9,14 @@ import {
   type Group,
   measuresHarness,
 } from "../analysis/groups.ts";
-import { formatMetric, METRICS, type Metric, P99, readSamples } from "../analysis/metrics.ts";
+import {
+  formatMetric,
+  listSelectableMetrics,
+  listStepMetrics,
+  type Metric,
+  P99,
+  readSamples,
+} from "../analysis/metrics.ts";
 import { findGroupProblem } from "../analysis/problems.ts";
 import type { Ranking } from "../analysis/ranking.ts";
 import {
@@ -67,7 +74,11 @@ same conditions are compared.</p>
 
 function renderSetRows(set: ComparisonSet, count: number): Markup | undefined {
   const stores = set.groups.filter(({ subject }) => !measuresHarness(subject));
-  const metrics = [...new Set([chooseRankingMetric(set), P99])];
+  const steps = listStepMetrics(
+    stores.flatMap((group) => group.rows),
+    ["p99"],
+  );
+  const metrics = [...new Set([chooseRankingMetric(set), P99]), ...steps];
   const rankings = metrics.map((metric) => rankGroups(set.groups, metric));
   const rows = [...Map.groupBy(stores, ({ subject }) => subject.store)].flatMap(
     ([store, storeGroups]) => {
@@ -152,7 +163,9 @@ export function createCompareChart(
 ): CompareChart | undefined {
   const sets = verdicts.map(({ set }) => set);
   const rows = sets.flatMap(({ groups }) => groups.flatMap((group) => group.rows));
-  const metrics = METRICS.filter(({ read }) => rows.some((row) => read(row) !== undefined));
+  const metrics = listSelectableMetrics(rows).filter(({ read }) => {
+    return rows.some((row) => read(row) !== undefined);
+  });
   const entries: ComparedEntry[] = [];
   const series: ChartSeries[] = [];
   const names: string[] = [];

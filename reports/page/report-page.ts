@@ -45,6 +45,7 @@ import { renderQuorumAnswer, renderQuorumSummary } from "./quorum-answer.ts";
 import { renderQuorumSection } from "./quorum-section.ts";
 import { renderSameWorkloadSection } from "./same-workload-section.ts";
 import { renderSetSection } from "./set-section.ts";
+import { renderStepSection } from "./step-section.ts";
 import { hasOwnClaims, hasStoredAnswer, renderStudySection } from "./study-section.ts";
 import { renderSweepSection } from "./sweep-section.ts";
 import { chooseDetailLevel, type Detail, describeOmittedDetail } from "./thinning.ts";
@@ -146,7 +147,7 @@ function buildReportParts(all: readonly Result[], options: ReportOptions) {
   const body = html`<main>
 ${renderHeader(title, results, warnings.length)}
 ${study ? [study.markup, claims, agreements, answerMarkup] : [opening, agreements, claims]}
-${computed}
+${computed}${renderStepSection(sets)}
 ${renderConsistencyChecks(results)}
 ${renderWarnings(warnings)}
 ${memory.markup}

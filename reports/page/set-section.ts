@@ -24,6 +24,7 @@ import {
 } from "../analysis/latencies.ts";
 import { type Metric, OPS_PER_SEC, P99, WRITE_AMPLIFICATION } from "../analysis/metrics.ts";
 import { formatNameWithProblem, SPEED_METRICS } from "../analysis/problems.ts";
+import { computeFoundKeyFraction, hasSteps } from "../analysis/steps.ts";
 import { type SetVerdict, summarizeRankingMetric } from "../analysis/verdict.ts";
 import type { Choice } from "../model/choice.ts";
 import type { Latency, OperationResult, Row } from "../model/result.ts";
@@ -34,6 +35,7 @@ import {
   formatCount,
   formatDigits,
   formatNanoseconds,
+  formatPercent,
   formatRate,
 } from "../text/format.ts";
 import { nameWorkload } from "../text/workload-names.ts";
@@ -257,6 +259,20 @@ function describeFailedRuns(set: ComparisonSet): string {
     : ` Not plotted because all operations failed: ${failed.join(", ")}.`;
 }
 
+const STORE_METHODS = ["get", "getMany", "put", "delete", "batch", "scan"] as const;
+
+/** Returns a note on what the steps of a workload file did, or none for other workloads. */
+function describeStoreCalls({ rows }: Group): string[] {
+  if (!rows.some(hasSteps)) return [];
+  const calls = STORE_METHODS.flatMap((method) => {
+    const count = computeSpread(rows.map(({ storeCalls }) => storeCalls?.[method]))?.median;
+    return count ? `${formatCount(count)} ${method}` : [];
+  });
+  const found = computeFoundKeyFraction(rows);
+  const keys = found === undefined ? "" : `; ${formatPercent(found)} of the keys read were found`;
+  return [`calls to the store per run: ${calls.join(", ") || "none"}${keys}`];
+}
+
 /** Renders the notes and errors of the rows. A note that all stores share appears once. */
 function renderNotes(set: ComparisonSet): Markup | undefined {
   const failed = listFailedRuns(set).map(
@@ -265,7 +281,10 @@ function renderNotes(set: ComparisonSet): Markup | undefined {
   );
   const byNote = new Map<string, string[]>();
   for (const group of set.groups) {
-    for (const note of new Set(group.rows.flatMap((row) => row.notes))) {
+    for (const note of new Set([
+      ...describeStoreCalls(group),
+      ...group.rows.flatMap((row) => row.notes),
+    ])) {
       byNote.set(note, [...(byNote.get(note) ?? []), group.subject.name]);
     }
     for (const sample of new Set(group.rows.flatMap((row) => row.errorSamples ?? []))) {

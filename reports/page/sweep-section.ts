@@ -3,7 +3,7 @@
 
 import type { Spread, Subject } from "../analysis/groups.ts";
 import {
-  METRICS,
+  listSelectableMetrics,
   type Metric,
   OPS_PER_SEC,
   P99,
@@ -32,14 +32,14 @@ interface SweepSection {
 /** @param selectable the metrics that the reader can select, provided that the rows have them. */
 export function renderSweepSection(
   subjects: readonly Subject[],
-  selectable: readonly Metric[] = METRICS,
+  selectable?: readonly Metric[],
 ): SweepSection {
   const sweeps = findSweeps(subjects);
   const rows = listSweepRows(sweeps);
   // Rows that were calculated from a model rather than measured have only the metrics in `figures`,
   // although their error count reads as 0.
   const isComputed = rows.some(({ figures }) => figures !== undefined);
-  const metrics = selectable.filter(({ read, computedBy }) => {
+  const metrics = (selectable ?? listSelectableMetrics(rows)).filter(({ read, computedBy }) => {
     return isComputed === (computedBy !== undefined) && rows.some((row) => read(row) !== undefined);
   });
   if (metrics.length === 0) return { markup: undefined, charts: [] };
@@ -187,7 +187,11 @@ function isGeometric(values: readonly number[]): boolean {
 }
 
 /** @param metrics the metrics that the chart can show */
-export function formatSweepCaption({ setting, lines }: Sweep, metrics = METRICS): string {
+export function formatSweepCaption(
+  sweep: Sweep,
+  metrics: readonly Metric[] = listSelectableMetrics(listSweepRows([sweep])),
+): string {
+  const { setting, lines } = sweep;
   const points = lines.flatMap((line) => line.points.map((point) => ({ ...point, line })));
   const isRepeated = points.some(({ rows }) => rows.length > 1);
   const method = isRepeated ? "Median over the runs, with the min–max range." : "One run each.";

@@ -7,6 +7,7 @@ import { findSweeps, type Sweep } from "../analysis/sweeps.ts";
 import { computeSetVerdict } from "../analysis/verdict.ts";
 import type { Result } from "../model/result.ts";
 import { html, type Markup, renderPanel } from "../page/markup.ts";
+import { renderStepSection } from "../page/step-section.ts";
 import { formatSettingValues } from "../page/study-charts.ts";
 import { renderStudySection } from "../page/study-section.ts";
 import { formatCountWithNoun } from "../text/format.ts";
@@ -34,6 +35,15 @@ export function buildSiteStudy(result: Result) {
     rankings: rankings.filter(({ ranking }) => ranking.stores.length > 0),
     fullNames: renderFullNames(subjects),
   };
+}
+
+/** Returns undefined unless the result ran a workload file. */
+export function renderSiteSteps(result: Result): Markup | undefined {
+  const measured = [omitComputedRows(result)];
+  const subjects = shortenStoreNames(listReportSubjects(measured, [""])).map((subject) => {
+    return { ...subject, name: markExternal(subject.name, [...subject.rows]) };
+  });
+  return renderStepSection(buildComparisonSets(measured, subjects));
 }
 
 function markExternalLines(sweep: Sweep): Sweep {

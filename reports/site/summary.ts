@@ -22,6 +22,7 @@ import {
 } from "../analysis/groups.ts";
 import { findGroupProblem } from "../analysis/problems.ts";
 import { fingerprintRows } from "../analysis/provenance.ts";
+import { listWorkloadModules } from "../analysis/steps.ts";
 import {
   chooseRankingMetric,
   computeSetVerdict,
@@ -168,6 +169,8 @@ export function buildRanking(result: Result, set: ComparisonSet): QuestionRankin
     getMachineKey(environment),
     getConditionsKey(row),
     Object.fromEntries(workloadSettings),
+    // Two publishers may give different workload files the same name.
+    ...listWorkloadModules([row], result.modules).map(({ sha256 }) => sha256),
   ];
   const groups = set.groups.filter(({ subject }) => !measuresHarness(subject));
   const choice = Object.hasOwn(choices, set.benchmark) ? choices[set.benchmark] : undefined;

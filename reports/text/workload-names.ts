@@ -2,6 +2,8 @@
 
 import type { ComparisonSet, Group } from "../analysis/groups.ts";
 import { countMeasuredOperations } from "../analysis/latencies.ts";
+import { countStepErrors, hasSteps, listStepNames } from "../analysis/steps.ts";
+import type { Row } from "../model/result.ts";
 
 export interface WorkloadName {
   /** What the workload does: `95 % reads, 5 % updates`. */
@@ -49,6 +51,22 @@ const OPERATION_LABELS: readonly (readonly [operation: string, text: string])[] 
   ["READ-MODIFY-WRITE", "read-modify-writes"],
 ];
 
+/** The mix is used as a heading, so only the most frequent steps are named. */
+const NAMED_STEPS_MAX = 4;
+
+function describeStepMix(rows: readonly Row[]): string {
+  const steps = listStepNames(rows).map((name) => {
+    return { name, count: rows.reduce((sum, row) => sum + countStepErrors(row, name).total, 0) };
+  });
+  const total = steps.reduce((sum, { count }) => sum + count, 0);
+  const shares = steps
+    .sort((a, b) => b.count - a.count)
+    .map(({ name, count }) => `${Math.round((100 * count) / total) || "under 1"} % ${name}`);
+  const omitted = shares.length - NAMED_STEPS_MAX;
+  if (omitted <= 1) return shares.join(", ");
+  return `${shares.slice(0, NAMED_STEPS_MAX).join(", ")}, and ${omitted} more steps`;
+}
+
 /** Describes the measured mix, such as `95 % reads, 5 % updates`. Other operations are ignored. */
 export function describeOperationMix({
   groups,
@@ -56,6 +74,7 @@ export function describeOperationMix({
   readonly groups: readonly Pick<Group, "rows">[];
 }): string {
   const rows = groups.flatMap((group) => group.rows);
+  if (rows.some(hasSteps)) return describeStepMix(rows);
   const counts = new Map<string, number>();
   for (const row of rows) {
     const countOperations = (name: string) => {

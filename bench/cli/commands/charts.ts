@@ -6,10 +6,12 @@ import { Command } from "commander";
 import { saveDerivedFile } from "../../../engines/storage/save-file.ts";
 import {
   findMetric,
+  listStepMetrics,
   METRICS,
   type Metric,
   SETTLED_OPS_PER_SEC,
 } from "../../../reports/analysis/metrics.ts";
+import { listStepNames } from "../../../reports/analysis/steps.ts";
 import {
   createPaperChart,
   listInitialOptions,
@@ -23,6 +25,7 @@ import type { ChartPaths } from "../../../reports/model/written-files.ts";
 import type { ChartSpec } from "../../../reports/page/chart-spec.ts";
 import { createMetricCharts, reportCharts } from "../../../reports/page/report-page.ts";
 import { quoteInput } from "../../../workloads/nearest.ts";
+import { explainStepMetric } from "../../methods/claims/step-names.ts";
 import { parseNumber } from "../../spec/numbers.ts";
 import { checkFolder, resolveResultFile } from "../../system/folders.ts";
 import { readInput } from "../../system/input-file.ts";
@@ -212,20 +215,26 @@ function selectCharts(name: string, specs: readonly ChartSpec[], result: Result)
     const initial = spec.choices[0]!.options.indexOf(name);
     return initial < 0 ? [] : [{ ...spec, choices: [{ ...spec.choices[0]!, initial }] }];
   });
-  const metric = findChartMetric(name);
+  const metric = findChartMetric(name, result);
   const found =
     titled.length > 0 || metric === undefined ? titled : createMetricCharts(result, metric);
   const suffix = name.toLowerCase().replace(/[^a-z\d]+/g, "-");
   if (found.length > 0) return found.map((spec) => ({ ...spec, id: `${spec.id}-${suffix}` }));
-  const known = METRICS.filter((candidate) => createMetricCharts(result, candidate).length > 0);
+  const stepProblem = explainStepMetric(name, listStepNames(result.rows));
+  if (stepProblem !== undefined) throw new UsageError(stepProblem);
+  const known = [...METRICS, ...listStepMetrics(result.rows, ["p99"])].filter((candidate) => {
+    return createMetricCharts(result, candidate).length > 0;
+  });
   const all = known
     .map((candidate) => `${candidate.name} (${quoteInput(candidate.title)})`)
     .join(", ");
   throw new UsageError(`no chart shows the metric ${quoteInput(name)}: use one of ${all}`);
 }
 
-function findChartMetric(name: string): Metric | undefined {
+function findChartMetric(name: string, { rows }: Result): Metric | undefined {
   // This was the metric's title in earlier releases.
   if (name === "Operations per second, compacted") return SETTLED_OPS_PER_SEC;
-  return METRICS.find(({ title }) => title === name) ?? findMetric(name);
+  return (
+    [...METRICS, ...listStepMetrics(rows)].find(({ title }) => title === name) ?? findMetric(name)
+  );
 }

@@ -31,6 +31,7 @@ import { formatRowHistograms } from "./histogram-text.ts";
 import { getOutputWidth, printLines } from "./print-lines.ts";
 import { buildSetTable, markGroups, sortGroups } from "./set-table.ts";
 import { formatStatsLine } from "./stats-line.ts";
+import { buildStepTable } from "./step-table.ts";
 
 interface PrintOptions {
   /** Whether every requested engine is optional and not installed. */
@@ -88,6 +89,7 @@ function formatResult(fullResult: Result, width: number): TextLine[] {
     ],
     ...formatTable(tables[i]!, width),
     ...formatRemarks(set),
+    ...formatSteps(set, width),
     "",
   ]);
   const legend = formatLegend(tables, describeMarks(sets));
@@ -134,6 +136,11 @@ function describeMarks(sets: readonly ComparisonSet[]): Record<Mark, string> {
     ahead: `${[...extremes].join(" or ")} in these runs (not a verdict)`,
     rival: "may be as fast",
   };
+}
+
+function formatSteps(set: ComparisonSet, width: number): TextLine[] {
+  const table = buildStepTable(sortGroups(set));
+  return table === undefined ? [] : ["", ...formatTable(table, width)];
 }
 
 /** Formats the statistics and problems of each store, which are too long for a column. */

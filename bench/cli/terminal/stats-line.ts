@@ -5,6 +5,7 @@ import { type CostMetrics, computeCostMetrics } from "../../../reports/analysis/
 import { computeSpread, type Group } from "../../../reports/analysis/groups.ts";
 import { NOT_FOUND } from "../../../reports/analysis/latencies.ts";
 import { SPACE_AMPLIFICATION } from "../../../reports/analysis/metrics.ts";
+import { computeFoundKeyFraction } from "../../../reports/analysis/steps.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import {
   describePendingCompaction,
@@ -87,8 +88,9 @@ function describeReads(group: Group): string[] {
   const hits = countOutcome("OK");
   // Failed reads are excluded, since they do not show whether the key exists.
   const completed = hits + countOutcome(NOT_FOUND);
+  const found = completed === 0 ? computeFoundKeyFraction(rows) : hits / completed;
   return [
-    ...describeFraction("keys found", completed === 0 ? undefined : hits / completed),
+    ...describeFraction("keys found", found),
     ...(bytes === undefined || bytes === 0 ? [] : [`returned by reads: ${formatBytes(bytes)}`]),
   ];
 }

@@ -1,0 +1,37 @@
+// The steps of workload files. They are what such a result is about, so they are never folded.
+
+import type { ComparisonSet } from "../analysis/groups.ts";
+import { getStepMetric } from "../analysis/metrics.ts";
+import { listStepNames } from "../analysis/steps.ts";
+import { formatStepCells, STEP_COLUMNS } from "../text/step-cells.ts";
+import { html, type Markup, renderSubjectName } from "./markup.ts";
+import { renderProblemNote } from "./problem-note.ts";
+
+/** Returns undefined if no set ran a workload file. */
+export function renderStepSection(sets: readonly ComparisonSet[]): Markup | undefined {
+  const tables = sets.flatMap((set) => renderStepTable(set) ?? []);
+  if (tables.length === 0) return undefined;
+  return html`<section id="steps"><h2>Steps</h2>
+<p class="legend-text">Medians over the runs; errors are totals. In an open loop, latencies are
+response times. “Too few” means that the step ran too rarely for that percentile.</p>
+${tables}</section>`;
+}
+
+function renderStepTable({ title, conditions, groups }: ComparisonSet): Markup | undefined {
+  const steps = listStepNames(groups.flatMap(({ rows }) => rows));
+  if (steps.length === 0) return undefined;
+  const bodies = steps.map((step) => {
+    const name = html`<th scope="rowgroup" rowspan="${groups.length}">${step}</th>`;
+    const rows = groups.map((group, i) => {
+      const cells = formatStepCells(group.rows, step).map((text) => html`<td>${text}</td>`);
+      const note = renderProblemNote(group, [getStepMetric(step, "p50")]);
+      return html`<tr>${i === 0 ? name : undefined}
+<th scope="row">${renderSubjectName(group.subject)}${note}</th>${cells}</tr>`;
+    });
+    return html`<tbody>${rows}</tbody>`;
+  });
+  const head = STEP_COLUMNS.map((name) => html`<th class="n">${name}</th>`);
+  return html`<p class="conditions">${title} (${conditions})</p>
+<div class="scroll" tabindex="0"><table>
+<thead><tr><th>Step</th><th>Store</th>${head}</tr></thead>${bodies}</table></div>`;
+}
