@@ -169,7 +169,8 @@ const workload = settings({
   name: setting(oneOrMore(z.string()), {
     text:
       "The operation mix and key distribution: workloada to workloadf, another workload " +
-      "from docs/reference/workloads.md, or a file such as ./mine.ts (docs/extend/own-workload.md).",
+      "from docs/reference/workloads.md, or a file such as ./mine.ts " +
+      "(docs/extend/own-workload.md).",
   }),
   records: setting(oneOrMore(count({ min: 1 })).prefault(10_000), {
     flag: "--records <n>",

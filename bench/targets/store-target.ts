@@ -95,11 +95,8 @@ export async function createStoreTarget(parts: RunTargetOptions): Promise<RunTar
       close: async () => {
         await end();
         await faults?.end();
-        if (isTemporary) {
-          await current
-            .clear()
-            .catch((error) => parts.warn(formatLeftoverWarning(connectOptions, error)));
-        }
+        const warn = (error: Error) => parts.warn(formatLeftoverWarning(connectOptions, error));
+        if (isTemporary) await current.clear().catch(warn);
         await current.close();
         await servers?.close();
       },

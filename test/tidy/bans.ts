@@ -81,6 +81,10 @@ const PAUSE_PROBES: Exemption = {
   path: "bench/explain/pause-probes.ts",
   reason: "observes real garbage collections, syncs, event-loop turns and waits for a core",
 };
+const PAUSED_ENGINE: Exemption = {
+  path: "scripts/explain-selftest/paused-engine.ts",
+  reason: "plants real pauses of a known length",
+};
 const SCRIPTS: Exemption = {
   path: "scripts/",
   reason: "the build and the CI run on the real machine",
@@ -98,6 +102,7 @@ export const BANS: readonly Ban[] = [
     instead: "take the clock as a parameter (the real one is in engines/storage/machine.ts)",
     exemptions: [
       { path: "engines/storage/machine.ts", reason: "implements the only real clock" },
+      PAUSED_ENGINE,
       PAUSE_PROBES,
       GUARD,
       GUARD_TEST,
@@ -136,6 +141,7 @@ export const BANS: readonly Ban[] = [
       "bench/measure/timer.ts); in tests, wait for an event",
     exemptions: [
       { path: "bench/measure/timer.ts", reason: "implements the only real timer" },
+      PAUSED_ENGINE,
       PAUSE_PROBES,
       { path: "bench/system/reaper-main.ts", reason: "waits for killed processes to end" },
       {
@@ -308,7 +314,7 @@ export const BANS: readonly Ban[] = [
     exemptions: [
       { path: "cluster/transport/grpc/", reason: "implements the transport between processes" },
       { path: "cluster/server/", reason: "opens the gRPC transport of a node" },
-      { path: "bench/cli/flags/cluster-connection.ts", reason: "creates the client's credentials" },
+      { path: "bench/run/credentials.ts", reason: "creates the client's credentials" },
       {
         path: "bench/agents/",
         reason: "connects the benchmark runner to its agents (remote load generators)",

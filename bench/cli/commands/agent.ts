@@ -2,7 +2,7 @@
 
 import { Command } from "commander";
 import type { StartedAgent } from "../../../reports/model/cluster.ts";
-import { readClientCredentials, readTlsIdentity } from "../../stores/credentials.ts";
+import { readClientCredentials, readTlsIdentity } from "../../run/credentials.ts";
 import { exitWhenStdinCloses } from "../../system/folders.ts";
 import { Exit, UsageError } from "../../system/usage.ts";
 import type { CliContext } from "../context.ts";

@@ -5,7 +5,7 @@ import {
   type ConnectOptions,
   connect,
 } from "../../../cluster/transport/grpc/connect.ts";
-import { readClientCredentials } from "../../stores/credentials.ts";
+import { readClientCredentials } from "../../run/credentials.ts";
 import { createRuntimeWithoutNetwork } from "../../stores/real-runtime.ts";
 import type { CliContext } from "../context.ts";
 import { type AddressFlags, readClusterAddresses } from "./cluster-address.ts";

@@ -34,7 +34,8 @@ serveTasks<VirtualRun, RunNote, Row>(async ({ run, keepsHistory }, { signal, not
 
 /** The error's own advice is meant for the code of nodes. */
 function createStrayStepError(error: StrayCallError, file: string): WorkloadError {
-  const problem = `${error.functionName} was called in virtual time (${locateStepError(error, file)})`;
+  const position = locateStepError(error, file);
+  const problem = `${error.functionName} was called in virtual time (${position})`;
   const fix = "a reproducible step must use the context's `random`, and no clock, timer or file";
   return new WorkloadError("WORKLOAD_STEP", `${problem}; ${fix}`);
 }

@@ -24,7 +24,7 @@ export class StepWatchdog {
   }
 
   /**
-   * Settles like the request, or rejects with WORKLOAD_TIMEOUT. The caller must then end the worker.
+   * Settles like the request, or rejects with WORKLOAD_TIMEOUT. Then end the worker.
    *
    * @param request sends a request to the worker, and passes all its notes to the callback
    */

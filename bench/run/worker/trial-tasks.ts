@@ -29,7 +29,7 @@ const observer = {
 const credentials =
   tls === undefined
     ? undefined
-    : (await import("../../stores/credentials.ts")).readClientCredentials({ tls });
+    : (await import("../credentials.ts")).readClientCredentials({ tls });
 const environment = { clock: time, timer: time, dataParent, tls, credentials, allowsCommands };
 const rows = executeRealTimeTrial(trial, observer, environment);
 let next: Promise<{ readonly row?: Row }> | undefined;

@@ -13,7 +13,7 @@ import { DEFAULT_CENTRE } from "../../../bench/measure/centres.ts";
 import type { Progress } from "../../../bench/measure/progress.ts";
 import type { SharedWorkload } from "../../../bench/measure/shared-workload.ts";
 import { systemTimer } from "../../../bench/measure/timer.ts";
-import { readClientCredentials, readTlsIdentity } from "../../../bench/stores/credentials.ts";
+import { readClientCredentials, readTlsIdentity } from "../../../bench/run/credentials.ts";
 import { Exit } from "../../../bench/system/usage.ts";
 import { systemClock } from "../../../engines/storage/machine.ts";
 import { decodeBase64 } from "../../../reports/hdr/codec.ts";

@@ -4,6 +4,7 @@ import { execFileSync } from "node:child_process";
 import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
+import { fileURLToPath } from "node:url";
 import { afterAll, describe, expect, test } from "vitest";
 import type { Result } from "../../../reports/model/result.ts";
 import { hasProgram } from "../../skips/skips.ts";
@@ -11,7 +12,7 @@ import { findUnusedPort } from "../../support/free-port.ts";
 import { startServer, stopServers } from "../../support/server-process.ts";
 import { cli } from "../cli/run-cli.ts";
 
-const SHOP = path.resolve("docs/examples/shop-workload.ts");
+const SHOP = fileURLToPath(new URL("../../../docs/examples/shop-workload.ts", import.meta.url));
 const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-workload-file-"));
 afterAll(async () => {
   await stopServers();

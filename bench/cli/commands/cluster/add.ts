@@ -16,7 +16,7 @@ import { wallClockMs } from "../../../../engines/storage/machine.ts";
 import type { AddedNode } from "../../../../reports/model/cluster.ts";
 import { quoteShellArg } from "../../../../reports/text/format.ts";
 import { lockPorts } from "../../../faults/free-ports.ts";
-import { readClientCredentials } from "../../../stores/credentials.ts";
+import { readClientCredentials } from "../../../run/credentials.ts";
 import {
   addNodes,
   findNodePid,

@@ -10,8 +10,8 @@ import type {
 import { wallClockMs } from "../../../../engines/storage/machine.ts";
 import type { ClusterStatus, RingChange } from "../../../../reports/model/cluster.ts";
 import { formatBytes, formatCount } from "../../../../reports/text/format.ts";
+import { readClientCredentials } from "../../../run/credentials.ts";
 import { parseDuration } from "../../../spec/numbers.ts";
-import { readClientCredentials } from "../../../stores/credentials.ts";
 import {
   findRespondingNodes,
   readNodeList,

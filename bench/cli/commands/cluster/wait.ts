@@ -10,7 +10,7 @@ import { AdminClient } from "../../../../cluster/transport/grpc/admin-client.ts"
 import type { StatusResponse } from "../../../../cluster/transport/grpc/admin-service.ts";
 import { splitAddress } from "../../../../cluster/transport/grpc/network.ts";
 import { wallClockMs } from "../../../../engines/storage/machine.ts";
-import { readClientCredentials } from "../../../stores/credentials.ts";
+import { readClientCredentials } from "../../../run/credentials.ts";
 import type { CliContext } from "../../context.ts";
 import { type AddressFlags, readClusterAddresses } from "../../flags/cluster-address.ts";
 import { createSleepFunction } from "./up.ts";

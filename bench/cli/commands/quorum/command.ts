@@ -69,7 +69,7 @@ function measure(
 
 /** Imports gRPC only now, because virtual time does not need it. Rejects with UsageError. */
 async function readTlsSource(tls: string): Promise<LoadSource> {
-  const { readClientCredentials } = await import("../../../stores/credentials.ts");
+  const { readClientCredentials } = await import("../../../run/credentials.ts");
   return { credentials: readClientCredentials({ tls }), tls };
 }
 

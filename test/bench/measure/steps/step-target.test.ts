@@ -89,7 +89,7 @@ describe("a failure", () => {
     expect(bad!.returns).toEqual({ ERROR: outcome.errors });
     expect(outcome.errorSamples).toEqual([
       expect.stringMatching(
-        /^step bad failed: TypeError: a key must be .* got 1 \(at .*step-target\.test\.ts:\d+:\d+\)$/,
+        /^step bad failed: TypeError: a key .* got 1 \(at .*step-target\.test\.ts:\d+:\d+\)$/,
       ),
     ]);
   });
