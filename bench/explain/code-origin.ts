@@ -31,6 +31,9 @@ const LAYER_BY_FOLDER: ReadonlyMap<string, Layer> = new Map([
 
 const GRPC_FILE = /\/node_modules\/(?:@grpc|@?protobufjs)\//;
 
+/** This file wraps the sync functions of node:fs while a profiled run lasts. */
+const PROBES_FILE = /\/bench\/explain\/pause-probes\.[jt]s$/;
+
 /** The functions of this file that give access to the clock and the event loop, for every layer. */
 const MACHINE_FILE = /^engines\/storage\/machine\.[jt]s$/;
 const MACHINE_FUNCTIONS = new Set(["now", "wallClockMs", "yieldToEventLoop"]);
@@ -74,6 +77,8 @@ export function findOrigin(frame: CallFrame, folders: Folders): Origin {
     const isNative = frame.scriptId === "0" && !BUILT_IN_NAMES.has(name);
     return isNative ? { name, layer: "native" } : { name };
   }
+  // Without a file, the time of a sync is charged to the function that asked for it.
+  if (name === "timeSync" && PROBES_FILE.test(url)) return { name: "(sync probe)" };
   const file = toPath(url);
   const layer = file === undefined ? "engine" : findLayer(file, name, folders);
   return {

@@ -11,7 +11,7 @@ import {
 const REMARKS: Readonly<Record<GateSuspect["kind"], string>> = {
   function: "",
   gc: "; look for new allocations",
-  native: "; native code is one box, which the profile cannot divide into functions",
+  native: "; native code is one box, which includes addons and V8's threads that free buffers",
   waiting: "; this is time without CPU use, such as for a disk or a timer",
 };
 

@@ -2,6 +2,7 @@ import { describe, expect, it } from "vitest";
 import { findOrigin } from "../../../bench/explain/code-origin.ts";
 import { cutProfile, type ThreadProfile } from "../../../bench/explain/cpu-profile.ts";
 import { summarizeProfiles } from "../../../bench/explain/profile-summary.ts";
+import { collectBoxes } from "../../../bench/methods/gate/profile-boxes.ts";
 
 const folders = { workingDir: "/app", packageDir: "/app/node_modules/ringbench" };
 const OWN = "file:///app/node_modules/ringbench/dist";
@@ -111,4 +112,11 @@ it("cutProfile keeps only the measured part, without patterns and inline sources
   const cut = cutProfile(profile, 1200, 2300);
   expect(cut.timeDeltas).toEqual([300, 500, 300]);
   expect(JSON.stringify(cut)).not.toMatch(/secret|warmUp/);
+});
+
+it("the time of a sync belongs to its caller, not to the probe that wraps it", () => {
+  const probe = `timeSync ${OWN}/bench/explain/pause-probes.js`;
+  const thread = createThread(100, [[[GET, probe, "fdatasyncSync node:fs"], 200]]);
+  const boxes = [...collectBoxes(summarize(100, [thread]).profile!).values()];
+  expect(boxes.map(({ name }) => name)).toEqual(["get"]);
 });
