@@ -35,10 +35,8 @@ export function formatExplanationMarkdown(
   const remarks = listRemarks(explanation).map(escapeMarkdownBlock);
   if (flameGraph !== undefined) {
     const target = (artifactsUrl ?? encodeURI(flameGraph)).replace(/[()]/g, "\\$&");
-    const place = artifactsUrl === undefined ? "" : ", if the job uploads it as an artifact";
-    remarks.push(
-      `[Differential flame graph](${target}): ${escapeMarkdownLine(flameGraph)}${place}`,
-    );
+    const place = `: ${escapeMarkdownLine(flameGraph)}, if the job uploads it as an artifact`;
+    remarks.push(`[Differential flame graph](${target})${artifactsUrl === undefined ? "" : place}`);
   }
   return [
     `#### ${escapeMarkdownLine(formatHeadline(explanation))}`,
