@@ -1,5 +1,6 @@
 // Gives a sampled function its name, its file and its layer.
 
+import os from "node:os";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
 import type { Layer } from "../../reports/model/explanation.ts";
@@ -108,7 +109,11 @@ export function nameFile(url: string, { workingDir, packageDir }: Folders): stri
   // A checkout may have its own node_modules or a link to another, which must not change a name.
   if (localFile !== undefined && !isPackage(localFile)) return localFile;
   if (ownFile !== undefined && !isPackage(ownFile)) return `ringbench/${ownFile}`;
-  return isPackage(file) ? (file.split("/node_modules/").at(-1) ?? file) : file;
+  if (isPackage(file)) return file.split("/node_modules/").at(-1) ?? file;
+  // Results are shared, so a name must not reveal the user's home folder.
+  const homeFile = findPathInside(os.homedir(), file);
+  const passesHome = homeFile && findPathInside(os.homedir(), workingDir) === undefined;
+  return passesHome ? `~/${homeFile}` : path.relative(workingDir, file);
 }
 
 function toPath(url: string): string | undefined {
@@ -123,5 +128,5 @@ function toPath(url: string): string | undefined {
 
 function findPathInside(dir: string, file: string): string | undefined {
   const relative = path.relative(dir, file);
-  return relative.startsWith("../") ? undefined : relative;
+  return `${relative}/`.startsWith("../") ? undefined : relative;
 }

@@ -9,6 +9,7 @@ import type { Recording } from "../measure/recorder.ts";
 import { computeStatsDelta } from "../measure/stats-delta.ts";
 import type { MeasuredStore, WatchedEvent } from "../measure/store.ts";
 import type { MeasurementObserver } from "../measure/watch.ts";
+import { SYNC_CALL } from "./cpu-profile.ts";
 import type { NodeObserver } from "./node-observer.ts";
 import { summarizeProfiles } from "./profile-summary.ts";
 import { ProcessProfiler } from "./profiler.ts";
@@ -85,8 +86,12 @@ export class RunExplainer implements MeasurementObserver {
   async stop(recording: Recording | undefined): Promise<RunFindings> {
     const { operations = 0, elapsedNs = 0 } = recording ?? {};
     const { hasInlining, workloadFiles } = this.#options;
-    const slow = await this.#slowOperations.stop();
     const own = await this.#profiler.stop();
+    const mainNodes = own.threads[0]?.profile.nodes ?? [];
+    const hasSampledSyncs = mainNodes.some(({ callFrame }) => {
+      return callFrame.url === "" && SYNC_CALL.test(callFrame.functionName);
+    });
+    const slow = await this.#slowOperations.stop(hasSampledSyncs);
     const nodes = await this.#options.nodes?.stop();
     const profiles = [own, ...(nodes?.profiles ?? [])];
     const { profile, notes, files } = summarizeProfiles(profiles, {

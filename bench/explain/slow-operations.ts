@@ -33,6 +33,10 @@ interface SlowOperationsOptions {
   readonly keptMax?: number;
 }
 
+const CONCURRENT_NOTE =
+  "Operations ran concurrently, so a pause of the thread may have overlapped another wait. " +
+  "Garbage collection and waiting for a core count only beyond their share of the whole run.";
+
 export class SlowOperations {
   readonly #clock: Clock;
   readonly #store: MeasuredStore;
@@ -57,6 +61,7 @@ export class SlowOperations {
   #lastDoneNs = 0;
   #lastReadNs = 0;
   #coreWaitNs: number | undefined;
+  #isConcurrent = false;
 
   constructor(options: SlowOperationsOptions) {
     const { clock, store, startProbes = startPauseProbes, keptMax = KEPT_MAX } = options;
@@ -93,6 +98,7 @@ export class SlowOperations {
     if (!isRead) this.#awaitedSyncs.onWriteDone(sentNs);
     if (!this.#isMeasuring) return;
     if (!isRead) this.#hasWrites = true;
+    if (sentNs < this.#lastDoneNs) this.#isConcurrent = true;
     this.#kept!.add(intendedNs, sentNs, doneNs, isRead);
     if (doneNs - this.#lastDoneNs >= GAP_NS || doneNs - this.#lastReadNs >= READ_EVERY_NS) {
       this.#readCoreWait();
@@ -121,7 +127,8 @@ export class SlowOperations {
     this.#endNs = this.#clock.now();
   }
 
-  async stop(): Promise<{ tail?: Tail; notes: string[] }> {
+  /** @param hasSampledSyncs whether the profile of this thread contains a sync */
+  async stop(hasSampledSyncs = false): Promise<{ tail?: Tail; notes: string[] }> {
     this.endMeasurement();
     await this.#probes.stop();
     const kept = this.#kept;
@@ -132,7 +139,7 @@ export class SlowOperations {
       return { notes: [note] };
     }
     for (const { log, startNs } of this.#openEvents.values()) log.add(startNs, this.#endNs);
-    const { pauses, notes } = this.#collectPauses();
+    const { pauses, notes } = this.#collectPauses(hasSampledSyncs);
     const background = [...this.#events].filter(([kind]) => kind !== "stall");
     const tail = attributeTail({
       startNs: this.#startNs,
@@ -141,8 +148,11 @@ export class SlowOperations {
       slowest: kept.listSlowest(),
       timeline: kept.listTimeline(),
       pauses,
+      isConcurrent: this.#isConcurrent,
       background: new Map(background.map(([kind, log]) => [kind, log.listIntervals()])),
     });
+    const threadPausesNs = (tail.causeNs.gc ?? 0) + (tail.causeNs.core ?? 0);
+    if (this.#isConcurrent && threadPausesNs >= tail.totalNs / 10) notes.push(CONCURRENT_NOTE);
     return { tail, notes };
   }
 
@@ -163,7 +173,7 @@ export class SlowOperations {
     this.#lastReadNs = nowNs;
   }
 
-  #collectPauses(): { pauses: Pauses; notes: string[] } {
+  #collectPauses(hasSampledSyncs: boolean): { pauses: Pauses; notes: string[] } {
     const notes: string[] = [];
     const keep = <T>(subject: string, problem: string | undefined, value: T) => {
       if (problem === undefined) return value;
@@ -177,7 +187,7 @@ export class SlowOperations {
       this.#coreWaitNs === undefined ? "this system does not report it" : undefined;
     const pauses = {
       stalls: keep("Write stalls were", this.#findStallProblem(), stalls),
-      syncs: keep("Syncs were", this.#findSyncProblem(), { blocking, awaited }),
+      syncs: keep("Syncs were", this.#findSyncProblem(hasSampledSyncs), { blocking, awaited }),
       collections: this.#collections.listIntervals(),
       coreWaits: keep("Waiting for a core was", coreProblem, this.#coreWaits.listPauses()),
     };
@@ -210,11 +220,12 @@ export class SlowOperations {
     return stalls === this.#stallsAtStart ? undefined : "the store does not report their times";
   }
 
-  #findSyncProblem(): string | undefined {
+  #findSyncProblem(hasSampledSyncs: boolean): string | undefined {
     const store = this.#store;
     if (isElsewhere(store)) return "they happen in other processes";
     const isNative = "name" in store && NATIVE_ENGINES.includes(store.name);
     if (isNative) return "they happen in native code";
+    if (hasSampledSyncs && !this.#hasSyncs) return "the store keeps its own reference to fsync";
     const mustSync = this.#hasWrites && ["group", "sync"].includes(store.durability);
     return mustSync && !this.#hasSyncs
       ? "the store made none through node:fs on the thread that sends the load"

@@ -42,6 +42,8 @@ export interface ObservedRun {
   readonly slowest: readonly TimedOperation[];
   readonly timeline: readonly TimedOperation[];
   readonly pauses: Pauses;
+  /** Whether several operations were in progress at once. */
+  readonly isConcurrent?: boolean;
   readonly background: ReadonlyMap<string, readonly Interval[]>;
 }
 
@@ -145,6 +147,28 @@ function createDivider(pauses: Pauses): (operation: TimedOperation) => CauseTime
   };
 }
 
+/**
+ * A concurrent operation may be waiting for something else while the thread pauses. If pauses take
+ * the share r of the run, an operation of length D that they delayed by C is expected to overlap
+ * them for O = C + r (D - C). This returns a function that charges only C.
+ */
+function createOverlapDiscount({ pauses, startNs, endNs }: ObservedRun) {
+  const collections = new IntervalSet(pauses.collections);
+  const runNs = {
+    gc: collections.measureOverlap(startNs, endNs),
+    core: new CoreWaits(pauses.coreWaits ?? [], collections).measure(startNs, endNs),
+  };
+  return (times: CauseTimes, latencyNs: number): CauseTimes => {
+    for (const cause of ["gc", "core"] as const) {
+      const share = runNs[cause] / (endNs - startNs);
+      const causedNs = share < 1 ? Math.max(0, times[cause] - share * latencyNs) / (1 - share) : 0;
+      times.unexplained += times[cause] - causedNs;
+      times[cause] = causedNs;
+    }
+    return times;
+  };
+}
+
 function getLatencyNs({ intendedNs, doneNs }: TimedOperation): number {
   return doneNs - intendedNs;
 }
@@ -180,7 +204,10 @@ export function attributeTail(run: ObservedRun): Tail {
   const observed = CAUSES.filter((cause) => !(cause in sources) || sources[cause] !== undefined);
   const keepObserved = (times: CauseTimes) =>
     Object.fromEntries(observed.map((cause) => [cause, times[cause]]));
-  const divide = createDivider(pauses);
+  const divideOverlaps = createDivider(pauses);
+  const discount = run.isConcurrent ? createOverlapDiscount(run) : (times: CauseTimes) => times;
+  const divide = (operation: TimedOperation) =>
+    discount(divideOverlaps(operation), getLatencyNs(operation));
   const sorted = run.slowest.toSorted((a, b) => getLatencyNs(b) - getLatencyNs(a));
   const [lowest, ...higher] = choosePercentiles(run.count, sorted.length).map((level) => {
     const sums = createZeroTimes();

@@ -4,6 +4,9 @@
 import fs from "node:fs";
 import type { CpuProfile } from "./cpu-profile.ts";
 
+/** A longer line is minified code, whose samples may belong to anything on it. */
+const LINE_LENGTH_MAX = 200;
+
 /** Returns, by node id, the share of the node's samples on lines that call Atomics.wait. */
 export function findWaitShares(profile: CpuProfile): Record<number, number> {
   const linesByUrl = new Map<string, ReadonlySet<number>>();
@@ -27,7 +30,9 @@ function findWaitLines(url: string): Set<number> {
   if (!url.startsWith("file:") && !url.startsWith("/")) return new Set();
   try {
     const lines = fs.readFileSync(url.startsWith("/") ? url : new URL(url), "utf8").split("\n");
-    return new Set(lines.flatMap((text, at) => (text.includes("Atomics.wait(") ? [at + 1] : [])));
+    const isWait = (text: string) =>
+      text.length <= LINE_LENGTH_MAX && text.includes("Atomics.wait(");
+    return new Set(lines.flatMap((text, at) => (isWait(text) ? [at + 1] : [])));
   } catch {
     // Without the source, the wait is still reported, but not under its caller.
     return new Set();

@@ -66,6 +66,10 @@ const suspectSchema = locationSchema.extend({
   isFileChanged: z.boolean().optional(),
   /** The caller into which V8 inlined the function. The times are then those without inlining. */
   inlinedInto: locationSchema.optional(),
+  /** The lines of other functions with this name in `file`, which the times include. */
+  otherLines: z.array(z.int()).optional(),
+  /** A function of base that is gone and took a similar time, so this may only be its new name. */
+  replaces: z.string().optional(),
   /** Set if neither the function nor its callees rose with inlining off. */
   isUnconfirmed: z.literal(true).optional(),
 });
@@ -86,6 +90,8 @@ const gateExplanationSchema = z.object({
   /** At most three, in descending order of the time that they added. */
   suspects: z.array(suspectSchema).readonly(),
   counters: z.array(counterSchema).readonly(),
+  /** Set if there is no suspect, but more profiles might have proven one. */
+  isUndecided: z.literal(true).optional(),
   /** The path of the differential flame graph, relative to the working directory. */
   flameGraph: z.string().optional(),
   notes: z.array(z.string()).readonly(),

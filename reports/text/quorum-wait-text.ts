@@ -42,6 +42,9 @@ function describeShares(waits: readonly QuorumWait[]): string[] {
       `Most of that time was spent waiting for ${steps}.`,
     ];
   }
+  if (countWaits(own) < WAITS_MIN) {
+    return [`${OPENING}, a few long waits took most of the time, too few to compare replicas.`];
+  }
   const opening = `${OPENING}, ${formatShare(share)} of the time was spent waiting for`;
   const coordinator = findSingleCoordinator(own);
   if (coordinator !== undefined && coordinator !== name) {

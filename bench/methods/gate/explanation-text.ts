@@ -48,9 +48,10 @@ export function formatExplanationMarkdown(
   ].join("\n");
 }
 
-function formatHeadline({ outcome, suspects, samples }: GateExplanation): string {
+function formatHeadline({ outcome, suspects, samples, isUndecided }: GateExplanation): string {
   if (outcome === "not profiled") return "Not profiled";
-  const subject = suspects.length === 0 ? "No function differs" : "Suspects";
+  const none = isUndecided ? "Inconclusive: no suspect was proven" : "No function differs";
+  const subject = suspects.length === 0 ? none : "Suspects";
   return `${subject} in ${samples} profiles of each version`;
 }
 
@@ -60,10 +61,15 @@ function listRemarks({ counters, notes }: GateExplanation): string[] {
 
 function describeSuspect(suspect: GateSuspect): string {
   const { kind, label, baseNs, headNs, inlinedInto, isFileChanged, isUnconfirmed } = suspect;
+  const { otherLines, replaces } = suspect;
   const caller = inlinedInto === undefined ? "" : `, inlined into ${formatFunction(inlinedInto)}`;
   const times = `from ${formatNanoseconds(baseNs)} to ${formatNanoseconds(headNs)} per operation`;
   return [
     `${formatFunction(suspect)}${caller}: ${times} in ${label}${REMARKS[kind]}`,
+    ...(otherLines
+      ? [`this includes functions of that name at line ${otherLines.join(", ")}`]
+      : []),
+    ...(replaces === undefined ? [] : [`it may only be ${replaces} under a new name`]),
     ...(isFileChanged ? ["its file changed"] : []),
     ...(isUnconfirmed ? ["with inlining off it did not rise, so only inlining may differ"] : []),
   ].join("; ");

@@ -106,6 +106,7 @@ class Investigation {
       samples: sampler.pairCount,
       suspects,
       counters: findings.counters,
+      ...(suspects.length === 0 && findings.isUndecided && { isUndecided: true as const }),
       notes: [...sampler.problems, ...this.#notes],
     };
     return { explanation, sets: sampler.sets };

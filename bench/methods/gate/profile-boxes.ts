@@ -4,7 +4,7 @@
 import type { Profile, ProfiledFunction } from "../../../reports/model/explanation.ts";
 import type { GateSuspect } from "../../../reports/model/gate.ts";
 
-export interface Box extends Pick<GateSuspect, "kind" | "name" | "file" | "line"> {
+export interface Box extends Pick<GateSuspect, "kind" | "name" | "file" | "line" | "otherLines"> {
   /** Identifies the box in both versions. It omits the line, which an edit shifts. */
   readonly key: string;
   /** The time per operation. */
@@ -16,6 +16,8 @@ type Owner = Omit<Box, "timeNs">;
 const GC: Owner = { key: "gc", kind: "gc", name: "garbage collection" };
 const NATIVE: Owner = { key: "native", kind: "native", name: "native code" };
 const WAITING: Owner = { key: "waiting", kind: "waiting", name: "waiting" };
+
+const OTHER_LINE_SHARE_MIN = 0.05;
 
 /**
  * Returns the boxes by key. The time of built-ins, of Node's own code and of native calls is
@@ -41,10 +43,17 @@ export function collectBoxes(profile: Profile, caller?: string): Map<string, Box
     }
   }
   const boxes = new Map<string, Box>();
-  // Of several functions with one name in one file, the most expensive one provides the line.
+  // Several functions may have one name in one file. The most expensive one provides the line.
   for (const [owner, timeNs] of [...times].sort(([, a], [, b]) => b - a)) {
     const known = boxes.get(owner.key);
-    boxes.set(owner.key, { ...(known ?? owner), timeNs: timeNs + (known?.timeNs ?? 0) });
+    if (known === undefined) {
+      boxes.set(owner.key, { ...owner, timeNs });
+      continue;
+    }
+    const { line } = owner;
+    const isListed = line && line !== known.line && timeNs >= OTHER_LINE_SHARE_MIN * known.timeNs;
+    const lines = isListed && { otherLines: [...(known.otherLines ?? []), line] };
+    boxes.set(owner.key, { ...known, ...lines, timeNs: timeNs + known.timeNs });
   }
   return boxes;
 }

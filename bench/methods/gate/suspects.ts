@@ -39,6 +39,8 @@ export interface Rise extends Omit<Box, "timeNs"> {
   readonly p: number;
   /** The function that had the rise while inlining was on. */
   readonly inlinedInto?: Pick<Box, "name" | "file" | "line">;
+  /** A function of base that is gone and took a similar time, so this may only be its new name. */
+  readonly replaces?: string;
   /** Set if neither the function nor one of its callees rose with inlining off. */
   readonly isUnconfirmed?: true;
 }
@@ -59,6 +61,11 @@ const COUNTER_CHANGE_MIN = 0.05;
 /** The level of the tests that only confirm or locate a rise which another test has proven. */
 const SUPPORT_ALPHA = 0.05;
 const UNDECIDED_ALPHA = 0.02;
+/** The measured time only has to point the right way, because it varies with the machine. */
+const DIRECTION_ALPHA = 0.25;
+/** The versions alternate, so the machine is hardly ever this much slower for one of them. */
+const SPEED_ALPHA = 0.01;
+const RENAMED_RATIO_MAX = 1.3;
 /** The median of fewer boxes may be the box that changed. */
 const SPEED_BOXES_MIN = 3;
 
@@ -118,7 +125,8 @@ function getAddedNs({ baseNs, headNs }: Rise): number {
 
 /** Workloads differ in their time per operation, so the added time is taken relative to it. */
 function compareRises(a: Rise, b: Rise): number {
-  return Number(!!a.isUnconfirmed) - Number(!!b.isUnconfirmed) || b.addedShare - a.addedShare;
+  const isDoubtful = (rise: Rise) => Number(rise.isUnconfirmed || rise.replaces !== undefined);
+  return isDoubtful(a) - isDoubtful(b) || b.addedShare - a.addedShare;
 }
 
 interface Tested<T> {
@@ -152,7 +160,15 @@ class BoxComparison {
   }
 
   testCandidates(): Tested<Rise>[] {
-    return this.#candidates.map((key) => this.#test(this.#boxes, key));
+    const tests = this.#candidates.map((key) => this.#test(this.#boxes, key));
+    const gone = tests.map(({ change }) => change).filter(({ headNs }) => headNs === 0);
+    return tests.map(({ change, hasRisen }) => {
+      const former = gone.find(({ baseNs }) => {
+        const ratio = Math.max(baseNs, change.headNs) / Math.min(baseNs, change.headNs);
+        return change.baseNs === 0 && ratio <= RENAMED_RATIO_MAX;
+      });
+      return { change: { ...change, ...(former && { replaces: former.name }) }, hasRisen };
+    });
   }
 
   /** Tests a function and its callees, counting only their time in calls of that function. */
@@ -177,7 +193,9 @@ class BoxComparison {
 
   /**
    * Estimates by which factor each process was slower than usual. A change affects few functions
-   * and the machine affects all, so this is the median of the factors of the functions.
+   * and the machine affects all, so this is the median of the factors of the functions. If that
+   * differs between the versions, the change has affected most functions, and only the variation
+   * within each version is due to the machine.
    */
   #estimateSlowness(): number[] {
     const factors = this.#candidates.flatMap((key) => {
@@ -187,9 +205,14 @@ class BoxComparison {
       const typicalNs = computeMedian(times);
       return [times.map((timeNs) => timeNs / typicalNs)];
     });
-    return this.#boxes.map((_, index) =>
+    const slowness = this.#boxes.map((_, index) =>
       factors.length < SPEED_BOXES_MIN ? 1 : computeMedian(factors.map((list) => list[index]!)),
     );
+    const baseCount = this.#set.base.length;
+    const sides = [slowness.slice(0, baseCount), slowness.slice(baseCount)] as const;
+    const { greater, less } = mannWhitney(...sides);
+    if (Math.min(greater, less) > SPEED_ALPHA) return slowness;
+    return sides.flatMap((side) => side.map((factor) => factor / computeMedian(side)));
   }
 
   #test(samples: readonly Boxes[], key: string): Tested<Rise> {
@@ -206,9 +229,10 @@ class BoxComparison {
     const [headNs = 0, baseNs = 0] = split(corrected).map(computeMedian);
     const [, totalNs = 1] = split(divide(this.#totalsNs, this.#slowness)).map(computeMedian);
     const addedShare = (headNs - baseNs) / totalNs;
-    const { greater, less } = test(measured);
     const hasRisen =
-      addedShare >= ADDED_SHARE_MIN && greater < less && test(corrected).greater <= SUPPORT_ALPHA;
+      addedShare >= ADDED_SHARE_MIN &&
+      test(measured).greater <= DIRECTION_ALPHA &&
+      test(corrected).greater <= SUPPORT_ALPHA;
     // The samples of head come last, and its line is the one that the user will look up.
     const { timeNs: _, ...box } = samples.findLast((boxes) => boxes.has(key))!.get(key)!;
     const p = test(divide(measured, this.#totalsNs)).greater;

@@ -118,3 +118,52 @@ test("names stay text in Markdown", () => {
   const explanation = { outcome: "found" as const, samples: 8, suspects, counters: [], notes: [] };
   expect(formatExplanationMarkdown(explanation)).toContain("1. &lt;b&gt;\\[x\\](y) (a\\_b.js:3)");
 });
+
+type ExactFunction = readonly [name: string, timeNs: number, line?: number];
+
+/** Compares versions on a machine of constant speed. */
+function findExactly(base: readonly ExactFunction[], head: readonly ExactFunction[], seed = 1) {
+  const random = new Random(seed);
+  const draw = (given: readonly ExactFunction[]) =>
+    Array.from({ length: 8 }, (): Sample => {
+      const functions = given.map(([name, timeNs, line = 1]) => {
+        const selfNs = timeNs * (0.97 + 0.06 * random.nextDouble());
+        return { name, file: "engine.ts", line, layer: "engine" as const, selfNs };
+      });
+      const frames = functions.map(({ selfNs }, index) => ({
+        parent: -1,
+        function: index,
+        selfNs,
+      }));
+      const threads = [{ name: "main", sampleCount: 1000, frames }];
+      return { profile: { ...createSample(random, {}).profile, functions, threads }, counters: {} };
+    });
+  return findSuspects([{ label: "", base: draw(base), head: draw(head) }], 0.005).suspects;
+}
+
+const listFunctions = (timeNs: number, ...names: string[]) =>
+  names.map((name): ExactFunction => [name, timeNs]);
+
+test("a change of most functions is not mistaken for the speed of the machine", () => {
+  const version = (timeNs: number) => [
+    ...listFunctions(timeNs, "a", "b", "c"),
+    ...listFunctions(400, "same", "other"),
+  ];
+  const slower = findExactly(version(200), version(400));
+  expect(slower.map(({ name }) => name).sort()).toEqual(["a", "b", "c"]);
+  const seeds = Array.from({ length: 20 }, (_, seed) => seed);
+  expect(seeds.flatMap((seed) => findExactly(version(200), version(100), seed))).toEqual([]);
+});
+
+test("a renamed function ranks last, and functions of one name keep their lines", () => {
+  const others = listFunctions(200, "x", "y", "z");
+  expect(
+    findExactly(
+      [...others, ["old", 400], ["(anonymous)", 500, 10], ["(anonymous)", 50, 90]],
+      [...others, ["new", 400], ["(anonymous)", 500, 10], ["(anonymous)", 250, 90]],
+    ),
+  ).toMatchObject([
+    { name: "(anonymous)", line: 10, otherLines: [90] },
+    { name: "new", replaces: "old" },
+  ]);
+});
