@@ -1,3 +1,6 @@
+import os from "node:os";
+import path from "node:path";
+import { pathToFileURL } from "node:url";
 import { describe, expect, it } from "vitest";
 import { findOrigin } from "../../../bench/explain/code-origin.ts";
 import { cutProfile, type ThreadProfile } from "../../../bench/explain/cpu-profile.ts";
@@ -119,4 +122,11 @@ it("the time of a sync belongs to its caller, not to the probe that wraps it", (
   const thread = createThread(100, [[[GET, probe, "fdatasyncSync node:fs"], 200]]);
   const boxes = [...collectBoxes(summarize(100, [thread]).profile!).values()];
   expect(boxes.map(({ name }) => name)).toEqual(["get"]);
+});
+
+it("the name of a file outside the working directory does not reveal the home folder", () => {
+  const frame = createFrame(`get ${pathToFileURL(path.join(os.homedir(), "lib/engine.js"))}`);
+  const nameFrom = (workingDir: string) => findOrigin(frame, { ...folders, workingDir }).file;
+  expect(nameFrom(path.join(os.homedir(), "app"))).toBe("../lib/engine.js");
+  expect(nameFrom("/app")).toBe("~/lib/engine.js");
 });

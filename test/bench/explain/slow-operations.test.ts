@@ -140,3 +140,20 @@ test("the real probes see a sync that fails, and restore node:fs", async () => {
   expect(syncCount).toBe(1);
   expect(fs.fdatasyncSync).toBe(original);
 });
+
+test("pauses count for a concurrent operation only beyond their share of the run", async () => {
+  const run = startRun();
+  for (let ms = 0; ms < 100; ms += 10) run.listener.onCollection(ms * MS, (ms + 5) * MS);
+  // The first operation lies within a collection, and the second overlaps them like any other time.
+  run.complete(90, 90, 95);
+  run.complete(0, 0, 100);
+  expect(await run.stopInMs()).toEqual({ gc: 5, unexplained: 100 });
+});
+
+test("syncs that the profile shows and the probe missed are not measured", async () => {
+  const { tail, notes } = await startRun().slow.stop(true);
+  expect(tail!.causeNs.sync).toBeUndefined();
+  expect(notes).toContain(
+    "Syncs were not measured, because the store keeps its own reference to fsync.",
+  );
+});
