@@ -32,6 +32,7 @@ const LAYER_BY_FOLDER: ReadonlyMap<string, Layer> = new Map([
 
 const GRPC_FILE = /\/node_modules\/(?:@grpc|@?protobufjs)\//;
 
+const EXPLAINER_FILE = /\/bench\/(?:explain\/[\w-]+|measure\/observed-recorder)\.[jt]s$/;
 /** This file wraps the sync functions of node:fs while a profiled run lasts. */
 const PROBES_FILE = /\/bench\/explain\/pause-probes\.[jt]s$/;
 
@@ -83,7 +84,7 @@ export function findOrigin(frame: CallFrame, folders: Folders): Origin {
   const file = toPath(url);
   const layer = file === undefined ? "engine" : findLayer(file, name, folders);
   return {
-    name,
+    name: EXPLAINER_FILE.test(url) ? `${name} (only with --explain)` : name,
     file: nameFile(url, folders),
     ...(lineNumber >= 0 ? { line: lineNumber + 1 } : {}),
     ...(layer === undefined ? {} : { layer }),

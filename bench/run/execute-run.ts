@@ -351,9 +351,8 @@ class Execution {
     const store = await this.#reopenIfCold(opened);
     progress.begin(this.#label, true);
     let statsBefore: EngineStats = {};
-    const measured = { target: this.#target, store };
-    const outcome = await withProfiler(this.#run, measured, this.#observer, async () => {
-      await this.#warmUp(store);
+    const measured = { target: this.#target, store, warmUp: () => this.#warmUp(store) };
+    const outcome = await withProfiler(this.#run, measured, this.#observer, () => {
       statsBefore = store.stats();
       checked?.oracle.reset();
       return this.#measure(store);

@@ -5,9 +5,11 @@
 //  I2. A profiled run uses a temporary store, so it cannot change a store that the user keeps.
 //  I3. A profiled run that fails costs only its explanation.
 
+import fs from "node:fs";
+import path from "node:path";
 import { createSettingDescriber } from "../../reports/analysis/groups.ts";
 import type { Explanation } from "../../reports/model/explanation.ts";
-import type { Result, Row } from "../../reports/model/result.ts";
+import { parseResult, type Result, type Row } from "../../reports/model/result.ts";
 import { formatCountWithNoun } from "../../reports/text/format.ts";
 import type { RunFindings } from "../explain/run-explainer.ts";
 import type { RunProgress } from "../measure/progress.ts";
@@ -40,8 +42,10 @@ const UNPROFILED_TARGETS: Partial<Record<TargetKind | (string & {}), string>> = 
   remote: "ringbench can profile only the nodes that it starts; use --target processes",
   store: "ringbench cannot profile another database",
 };
-const NOT_MEASURED_HERE = "an earlier command or another program measured it";
+const NOT_MEASURED_HERE =
+  "another program or an earlier command measured it; a new --out measures it again";
 const FILE_NAME_LENGTH_MAX = 100;
+const SECONDS_MIN = 1;
 
 export async function explainTrials(
   result: Result,
@@ -66,7 +70,29 @@ export async function explainTrials(
   }
   const files = new Map<string, string>();
   const linked = session.out === undefined ? undefined : files;
-  return { explanations: subjects.map((subject) => toExplanation(subject, linked)), files };
+  const earlier = subjects.some(isRestored) ? readEarlierExplanations(session.out) : [];
+  const explanations = subjects.map((subject) => {
+    const kept = isRestored(subject) && earlier.find(({ label }) => label === subject.names.label);
+    return kept ? { ...kept, ...subject.names } : toExplanation(subject, linked);
+  });
+  return { explanations, files };
+}
+
+function isRestored({ problem }: Subject): boolean {
+  return problem === NOT_MEASURED_HERE;
+}
+
+/** Returns the findings of the resumed command, whose result is about to be replaced. */
+function readEarlierExplanations(out: string | undefined): Explanation[] {
+  const file = out && path.join(out, "result.json");
+  if (!file || !fs.existsSync(file)) return [];
+  try {
+    const { explanations = [] } = parseResult(fs.readFileSync(file, "utf8"));
+    return explanations.filter(({ operations }) => operations > 0);
+  } catch {
+    // A damaged result must not cost the new one (I3).
+    return [];
+  }
 }
 
 /** Returns one subject for each set of repeats, in the order of the rows. */
@@ -107,7 +133,7 @@ async function profileTrial(
   // Earlier runs of the trial shape the store, so they are repeated even without a subject.
   const runs = trial.runs
     .slice(0, Math.max(...byIndex.keys()) + 1)
-    .map((run): PlannedRun => ({ ...run, explain: { hasInlining } }));
+    .map((run): PlannedRun => ({ ...lengthen(run), explain: { hasInlining } }));
   const profiled: PlannedTrial = { runs, ...(trial.rehearsal && { rehearsal: trial.rehearsal }) };
   const { signal, emit } = session;
   const progress = labelPhases(emitPhases(emit));
@@ -132,6 +158,13 @@ async function profileTrial(
   } finally {
     progress.end(undefined);
   }
+}
+
+/** The slices of `start` and `choose` can be too short for a profile. */
+function lengthen(run: PlannedRun): PlannedRun {
+  const { operations, seconds = SECONDS_MIN } = run.workload;
+  if (operations > 0 || seconds >= SECONDS_MIN) return run;
+  return { ...run, workload: { ...run.workload, seconds: SECONDS_MIN } };
 }
 
 /** Presents the phases as unmeasured and without rows, so that nobody takes them for results. */

@@ -185,8 +185,13 @@ async function measure<Details>(
   if (out === undefined || isEmpty || isShard) return outcome;
   try {
     const { saveProfiles, saveReport } = await import("./save-report.ts");
+    // The report links only profiles that exist, but a failure to write them must not cost it.
+    try {
+      if (files !== undefined) saveProfiles(out, files);
+    } catch (error) {
+      failures.push(error);
+    }
     const reportFile = await saveReport(out, result);
-    if (files !== undefined) saveProfiles(out, files);
     if (!result.partial) resume?.finish();
     return { ...outcome, reportFile };
   } catch (error) {

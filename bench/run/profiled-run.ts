@@ -16,14 +16,24 @@ export async function prepareProfiling([first]: readonly PlannedRun[]): Promise<
   if (first?.explain?.hasInlining === false) (await importExplainer()).disableInlining();
 }
 
+interface MeasuredPart {
+  readonly target: RunTarget;
+  readonly store: MeasuredStore;
+  /** Runs the timed warm-up. It is a phase of its own, which must not pass for the measurement. */
+  readonly warmUp: () => Promise<void>;
+}
+
 /** Resolves to the outcome of `measure`, and passes the findings to the observer. */
 export async function withProfiler(
   { explain, workload }: PlannedRun,
-  { target, store }: { readonly target: RunTarget; readonly store: MeasuredStore },
+  { target, store, warmUp }: MeasuredPart,
   { watch, onFindings }: RunObserver,
   measure: () => Promise<MeasuredOutcome>,
 ): Promise<MeasuredOutcome> {
-  if (explain === undefined || watch === undefined) return measure();
+  if (explain === undefined || watch === undefined) {
+    await warmUp();
+    return measure();
+  }
   const { RunExplainer } = await importExplainer();
   const { readModule } = await import("../plan/user-modules.ts");
   const nodes = await target.observeNodes?.();
@@ -31,9 +41,10 @@ export async function withProfiler(
   const workloadFiles = modules.map(({ path }) => fs.realpathSync(path));
   const options = { ...explain, store, clock: target.clock, nodes, workloadFiles };
   const explainer = await RunExplainer.start(options);
-  watch.profiler = explainer;
   let outcome: MeasuredOutcome | undefined;
   try {
+    await warmUp();
+    watch.profiler = explainer;
     outcome = await measure();
     return outcome;
   } finally {

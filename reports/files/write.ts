@@ -15,7 +15,7 @@
 // NAME consists of the engine, the benchmark, the settings and conditions that vary between runs,
 // and the run number. If there are several results, it is prefixed with the result's number.
 
-import { mkdirSync } from "node:fs";
+import { existsSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { createSettingDescriber, labelResults } from "../analysis/groups.ts";
 import {
@@ -79,7 +79,11 @@ export async function writeReport(
   });
   const [paths, texts] = await Promise.all([
     histograms(),
-    renderReportFiles(results, labels, options),
+    renderReportFiles(
+      results.map((result) => unlinkMissingProfiles(result, dir)),
+      labels,
+      options,
+    ),
   ]);
   const write = (name: string, text: string): string => {
     const path = join(dir, name);
@@ -101,6 +105,19 @@ export async function writeReport(
     samplesCsv: write("samples.csv", texts.samplesCsv),
     ...paths,
   };
+}
+
+/** The profiles lie beside the first report of a result, and not beside later ones. */
+function unlinkMissingProfiles(result: Result, dir: string): Result {
+  const explanations = result.explanations?.map((explanation) => {
+    const { profile } = explanation;
+    if (profile === undefined) return explanation;
+    const threads = profile.threads.map(({ file, ...thread }) => {
+      return file !== undefined && existsSync(join(dir, file)) ? { ...thread, file } : thread;
+    });
+    return { ...explanation, profile: { ...profile, threads } };
+  });
+  return explanations === undefined ? result : { ...result, explanations };
 }
 
 /**

@@ -52,9 +52,11 @@ function formatLayers(explanations: readonly Explanation[], width: number): Text
 }
 
 function formatDetails({ profile, tail, quorumWaits = [], notes }: Explanation): string[] {
+  // The notes name the causes that were not measured, each with its reason.
+  const causes = tail === undefined ? [] : describeTail(tail);
   return [
     ...(profile === undefined ? [] : formatFunctions(profile)),
-    ...(tail === undefined ? [] : describeTail(tail)),
+    ...causes.filter((sentence) => notes.length === 0 || !sentence.startsWith("Not measured")),
     ...(quorumWaits.length === 0 ? [] : describeQuorumWaits(quorumWaits)),
     ...notes,
   ];

@@ -4,11 +4,14 @@
 import { spawn } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
+import { fileURLToPath } from "node:url";
 import { runVersion } from "../../bench/methods/gate/versions.ts";
 import type { DataDir } from "../../bench/system/data-dir.ts";
 import type { Cause } from "../../reports/model/explanation.ts";
 import { describeQuorumWaits } from "../../reports/text/quorum-wait-text.ts";
 import { describeTail } from "../../reports/text/tail-text.ts";
+
+const ENGINE_FILE = fileURLToPath(new URL("./paused-engine.ts", import.meta.url));
 
 const CAUSE_BY_PAUSE: Readonly<Record<string, Cause>> = {
   gc: "gc",
@@ -58,7 +61,7 @@ export async function checkPauses(dataDir: DataDir, signal: AbortSignal): Promis
 
 async function explainPause(pause: string, dir: string, signal: AbortSignal) {
   const args = [
-    ...["engines", "--engines", path.join(import.meta.dirname, "paused-engine.ts"), "--explain"],
+    ...["engines", "--engines", ENGINE_FILE, "--explain"],
     ...["--benchmarks", "fillrandom", "--records", "10000"],
     ...(pause === "overload" ? ["--rate", "40000"] : []),
   ];

@@ -135,3 +135,32 @@ test.each([
 ])("%j is a usage error", async (args, message) => {
   expect(await cli(...args)).toMatchObject({ exit: 64, err: expect.stringContaining(message) });
 });
+
+test("choose profiles the measured part, not its timed warm-up", async () => {
+  const folder = path.join(root, "choose");
+  const traffic = ["--reads", "100%", "--data", "1MB", "--engines", "memory", "--seconds", "1"];
+  await cli("choose", ...traffic, "--explain", "--out", folder);
+  const { explanations } = parseResult(fs.readFileSync(path.join(folder, "result.json"), "utf8"));
+  expect(explanations![0]!.profile!.layerNs.engine).toBeGreaterThan(0);
+
+  // A report in another folder has no profiles beside it.
+  const readPage = (dir: string) => fs.readFileSync(path.join(dir, "report.html"), "utf8");
+  await cli("report", folder, "--out", `${folder}-again`);
+  expect(readPage(folder)).toContain('href="profiles/');
+  expect(readPage(`${folder}-again`)).not.toContain('href="profiles/');
+});
+
+test("a resumed command keeps the explanations of the earlier one", async () => {
+  const file = path.join(root, "resumed.yaml");
+  fs.writeFileSync(
+    file,
+    "engine: memory\nworkload: { name: workloadc, records: 10, time: 50ms }\n",
+  );
+  const run = async () => {
+    const { out } = await cli("run", file, "--explain", "--json", "--out", `${file}.out`);
+    return parseResult(out).explanations!;
+  };
+  const first = await run();
+  expect(first[0]!.operations).toBeGreaterThan(0);
+  expect(await run()).toEqual(first);
+});
