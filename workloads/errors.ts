@@ -10,7 +10,7 @@
  * - `WORKLOAD_WINDOW_FULL`: there are more unacknowledged inserts than the window holds.
  * - `WORKLOAD_RECORD`: a record from the store does not have the layout of the workload.
  * - `WORKLOAD_MODULE`: a workload file is missing, cannot be loaded, or has the wrong shape.
- * - `WORKLOAD_STEP`: a workload file failed to load a record, or is not reproducible.
+ * - `WORKLOAD_STEP`: a workload file failed to load a record, or broke a rule for steps.
  * - `WORKLOAD_TIMEOUT`: a step of a workload file exceeded its time limit.
  */
 export type WorkloadErrorCode =

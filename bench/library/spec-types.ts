@@ -183,7 +183,10 @@ export interface QuorumSpec {
    * (incompressible) (default: 0.5; YCSB workloads use YCSB's random bytes)
    */
   readonly compressionRatio?: OneOrMore<string | number> | undefined;
-  /** --property <name=value>: workload properties, using YCSB's names */
+  /**
+   * --property <name=value>: workload properties, using YCSB's names, or the parameters of a
+   * workload file
+   */
   readonly property?: OneOrMore<string | number> | undefined;
   /** --clients <n>: logical clients (default: 64) */
   readonly clients?: OneOrMore<string | number> | undefined;
@@ -397,7 +400,10 @@ interface WorkloadSettings {
    * The entire file is replayed unless `operations` or `time` sets a limit.
    */
   readonly trace?: OneOrMore<string> | undefined;
-  /** Workload properties, using YCSB's names. Specify all proportions; they must sum to 1. */
+  /**
+   * Workload properties, using YCSB's names, or the parameters of a workload file. Specify all
+   * proportions; they must sum to 1.
+   */
   readonly properties?: Readonly<Record<string, OneOrMore<string | number | boolean>>> | undefined;
 }
 

@@ -45,6 +45,10 @@ export function formatPresetList(): string {
 
 /** Reads an experiment's text. A bare name refers to a preset, unless a file has that name. */
 function readExperimentText(given: string): string {
+  if (/\.[cm]?[jt]s$/.test(given) && /\bexports?\b/.test(readInput(given))) {
+    const fix = "to run a workload file, use `ringbench engines --benchmarks FILE`";
+    throw new UsageError(`${given} is code, but an experiment is YAML; ${fix}`);
+  }
   if (fs.statSync(given, { throwIfNoEntry: false })?.isFile()) return readInput(given);
   const presets = [...listPresetNames(), ...listPresetNames(PUBLISHED_PRESETS_DIR)];
   if (presets.includes(given)) return readInput(getPresetPath(given));

@@ -221,7 +221,9 @@ const workload = settings({
   }),
   properties: setting(properties.prefault({}), {
     flag: "--property <name=value>",
-    text: "Workload properties, using YCSB's names. Specify all proportions; they must sum to 1.",
+    text:
+      "Workload properties, using YCSB's names, or the parameters of a workload file. Specify " +
+      "all proportions; they must sum to 1.",
   }),
 })
   .refine(({ cold, warmup }) => warmup === undefined || !cold?.every(Boolean), {

@@ -37,8 +37,13 @@ export async function loadWorkloadFiles(names: readonly string[]): Promise<void>
     if (exported === undefined) {
       throw new WorkloadError("WORKLOAD_MODULE", `workload ${file}: ${describeMissingFile(file)}`);
     }
-    const definition = checkDefinition(file, exported.workload ?? exported.default);
-    definitions.set(toAbsoluteSpecifier(file), definition);
+    const workload = exported.workload ?? exported.default;
+    if (workload === undefined) {
+      const found = Object.keys(exported).join(", ") || "nothing";
+      const fix = "write `export const workload = { steps: { ... } }`";
+      throw new WorkloadError("WORKLOAD_MODULE", `${file} exports ${found}; ${fix}`);
+    }
+    definitions.set(toAbsoluteSpecifier(file), checkDefinition(file, workload));
   }
 }
 

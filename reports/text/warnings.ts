@@ -1,8 +1,9 @@
 // The warnings of a report: reasons why its numbers may be unreliable.
 
-import { explainPartialRow, formatRowFault } from "../analysis/groups.ts";
+import { explainPartialRow, formatRowFault, getConditionsKey } from "../analysis/groups.ts";
 import { isShort } from "../analysis/latencies.ts";
 import { OPS_PER_SEC } from "../analysis/metrics.ts";
+import { hasSteps } from "../analysis/steps.ts";
 import { findRowProblems } from "../analysis/validity.ts";
 import type { Result, Row } from "../model/result.ts";
 import { formatCount, formatNanoseconds } from "./format.ts";
@@ -42,6 +43,7 @@ export function listReportWarnings(
     add(warnOfUnreachableNodes(result.rows).map((text) => getPrefix(i) + text));
     add(warnOfInvalidRuns(result, names[i]!).map((text) => getPrefix(i) + text));
     add(warnOfIncomparableRuns(result, names[i]!).map((text) => getPrefix(i) + text));
+    add(warnOfDifferentWork(result).map((text) => getPrefix(i) + text));
     add(warnOfLateFaults(result, names[i]!).map((text) => getPrefix(i) + text));
     add(warnOfUncheckedRuns(result).map((text) => getPrefix(i) + text));
     add(warnOfBottlenecks(result, names[i]!).map((text) => getPrefix(i) + text));
@@ -129,6 +131,29 @@ function warnOfIncomparableRuns(result: Result, rowName: RowName): string[] {
     const problem = findRowProblems(row, OPS_PER_SEC).find(({ kind }) => kind === "not comparable");
     if (problem === undefined) return [];
     return [`Not comparable: ${rowName(row)}: ${problem.reason.replace(`${problem.kind}: `, "")}.`];
+  });
+}
+
+/** Chance hardly causes such a difference between runs of at least STEPS_MIN steps. */
+const WORK_DIFFERENCE_MAX = 0.25;
+const STEPS_MIN = 1000;
+
+/** The steps of a workload file may depend on the store's responses, and so do different work. */
+function warnOfDifferentWork({ rows }: Result): string[] {
+  const usable = rows.filter((row) => hasSteps(row) && !row.errors && row.operations >= STEPS_MIN);
+  return [...Map.groupBy(usable, getConditionsKey).values()].flatMap((same) => {
+    const stores = [...Map.groupBy(same, ({ engine }) => engine)].map(([engine, runs]) => {
+      const perStep = runs.map(({ storeCalls: calls, operations }) => {
+        const { keysRead: _, ...counts } = calls!;
+        return Object.values(counts).reduce((sum, count) => sum + count, 0) / operations;
+      });
+      return { engine, least: Math.min(...perStep), most: Math.max(...perStep) };
+    });
+    const light = stores.toSorted((a, b) => a.most - b.most)[0]!;
+    const heavy = stores.toSorted((a, b) => b.least - a.least)[0]!;
+    if (light.most >= (1 - WORK_DIFFERENCE_MAX) * heavy.least) return [];
+    const work = `fewer calls, or found fewer keys, on ${light.engine} than on ${heavy.engine}`;
+    return [`The steps of ${same[0]!.benchmark} made ${work}, so these did different work.`];
   });
 }
 

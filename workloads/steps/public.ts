@@ -14,7 +14,10 @@ export interface Entry {
   readonly value: Uint8Array;
 }
 
-/** The store under test. It copies all arguments, so the caller may reuse its buffers at once. */
+/**
+ * The store under test, valid until the step returns. It copies all arguments, so the caller may
+ * reuse its buffers at once. All bytes that it returns are Node's Buffers.
+ */
 export interface Store {
   /** Resolves to undefined if the key is absent. */
   get(key: Bytes): Promise<Uint8Array | undefined>;

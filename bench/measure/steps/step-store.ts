@@ -17,62 +17,75 @@ interface StepStoreOptions {
   readonly checkScan: () => void;
   /** Called with each error of the backend. */
   readonly onError: (error: unknown) => void;
+  /** Called when a step that has succeeded calls the store afterwards. */
+  readonly onLateCall: () => void;
+}
+
+/** The permission of one step to call the store. */
+interface Lease {
+  state: "open" | "succeeded" | "failed";
+}
+
+/** One method of the backend. `finish` counts its result, and converts it for the step. */
+interface Method<First, Second, Result> {
+  readonly send: (first: First, second: Second) => MaybePromise<Result>;
+  readonly finish: (result: Result) => Result;
 }
 
 const NEVER_SETTLED: Promise<never> = new Promise(() => {});
 
 export class StepStore {
-  /** The methods are closures, so that a step can destructure them or pass them to `map`. */
-  readonly api: Store;
   readonly #options: StepStoreOptions;
+  readonly #methods: ReturnType<typeof createMethods>;
+  #lease: Lease = { state: "failed" };
   #inFlightCount = 0;
   #onIdle: (() => void) | undefined;
-  #isClosed = false;
 
   constructor(options: StepStoreOptions) {
     this.#options = options;
-    const { backend, calls, checkScan } = options;
-    const get = (key: Uint8Array) => backend.get(key);
-    const getMany = (keys: Uint8Array[]) => backend.getMany(keys);
-    const put = (key: Uint8Array, value: Uint8Array) => backend.put(key, value);
-    const remove = (key: Uint8Array) => backend.delete(key);
-    const batch = (writes: KeyWrite[]) => backend.batch(writes);
-    const scan = (from: Uint8Array, limit: number) => backend.scan(from, limit);
-    const countValue = (value: Value): void => {
-      calls.keysRead++;
-      if (value !== undefined) calls.keysFound++;
-    };
-    const countValues = (values: Value[]) => values.forEach(countValue);
-    const countEntries = (entries: Entry[]) => void (calls.keysScanned += entries.length);
-    const countWrite = () => {};
-    this.api = Object.freeze<Store>({
-      get: (key) => {
-        calls.get++;
-        return this.#call(get, countValue, toBytes("a key", key), undefined);
-      },
+    this.#methods = createMethods(options);
+  }
+
+  /**
+   * Returns the store for the next step. Each step has its own, so that a late call is not charged
+   * to a later step. The methods are closures, so that a step can destructure them.
+   */
+  beginStep(): Store {
+    const { backend, checkScan } = this.#options;
+    const methods = this.#methods;
+    const lease: Lease = { state: "open" };
+    this.#lease = lease;
+    backend.reset?.();
+    return {
+      get: (key) => this.#call(lease, methods.get, toKey(key), undefined),
       getMany: (keys) => {
-        calls.getMany++;
-        const encoded = checkArray("getMany", keys).map((key) => toBytes("a key", key));
-        return this.#call(getMany, countValues, encoded, undefined);
+        return this.#call(
+          lease,
+          methods.getMany,
+          checkArray("getMany", keys).map(toKey),
+          undefined,
+        );
       },
-      put: (key, value) => {
-        calls.put++;
-        return this.#call(put, countWrite, toBytes("a key", key), toBytes("a value", value));
-      },
-      delete: (key) => {
-        calls.delete++;
-        return this.#call(remove, countWrite, toBytes("a key", key), undefined);
-      },
+      put: (key, value) => this.#call(lease, methods.put, toKey(key), toBytes("a value", value)),
+      delete: (key) => this.#call(lease, methods.delete, toKey(key), undefined),
       batch: (writes) => {
-        calls.batch++;
-        return this.#call(batch, countWrite, checkArray("batch", writes).map(toWrite), undefined);
+        return this.#call(
+          lease,
+          methods.batch,
+          checkArray("batch", writes).map(toWrite),
+          undefined,
+        );
       },
       scan: (from, limit) => {
         checkScan();
-        calls.scan++;
-        return this.#call(scan, countEntries, toBytes("a key", from), checkLimit(limit));
+        return this.#call(lease, methods.scan, toKey(from), checkLimit(limit));
       },
-    });
+    };
+  }
+
+  /** What remains of a failed or abandoned step is suspended at its next call. */
+  endStep(state: "succeeded" | "failed"): void {
+    this.#lease.state = state;
   }
 
   get isIdle(): boolean {
@@ -86,48 +99,87 @@ export class StepStore {
     });
   }
 
-  /** Suspends an abandoned step at its next call, so that it cannot use a closed store. */
-  close(): void {
-    this.#isClosed = true;
-  }
-
   #call<First, Second, Result>(
-    send: (first: First, second: Second) => MaybePromise<Result>,
-    count: (result: Result) => void,
+    { state }: Lease,
+    { send, finish }: Method<First, Second, Result>,
     first: First,
     second: Second,
   ): Promise<Result> {
-    if (this.#isClosed) return NEVER_SETTLED;
+    if (state === "succeeded") this.#options.onLateCall();
+    if (state !== "open") return NEVER_SETTLED;
     let result: MaybePromise<Result>;
     try {
       result = send(first, second);
     } catch (error) {
       result = Promise.reject(error);
     }
-    if (result instanceof Promise) return this.#track(result, count);
-    count(result);
-    return Promise.resolve(result);
-  }
-
-  #track<Result>(promise: Promise<Result>, count: (result: Result) => void): Promise<Result> {
+    if (!(result instanceof Promise)) return Promise.resolve(finish(result));
     this.#inFlightCount++;
-    promise.then((result) => {
-      count(result);
-      this.#endCall();
-    }, this.#onCallFailed);
-    return promise;
+    const finished = result.then(finish);
+    finished.then(this.#endCall, this.#failCall);
+    return finished;
   }
 
-  readonly #onCallFailed = (error: unknown): void => {
+  readonly #failCall = (error: unknown): void => {
     this.#options.onError(error);
     this.#endCall();
   };
 
-  #endCall(): void {
+  readonly #endCall = (): void => {
     if (--this.#inFlightCount > 0) return;
     this.#onIdle?.();
     this.#onIdle = undefined;
-  }
+  };
+}
+
+function createMethods({ backend, calls }: StepStoreOptions) {
+  const define = <First, Second, Result>(
+    name: keyof Store,
+    send: (first: First, second: Second) => MaybePromise<Result>,
+    finish: (result: Result) => Result,
+  ): Method<First, Second, Result> => ({
+    send: (first, second) => {
+      calls[name]++;
+      return send.call(backend, first, second);
+    },
+    finish,
+  });
+  const finishRead = (value: Value): Value => {
+    calls.keysRead++;
+    if (value === undefined) return undefined;
+    calls.keysFound++;
+    return toBuffer(value);
+  };
+  const finishScan = (entries: Entry[]): Entry[] => {
+    calls.keysScanned += entries.length;
+    return entries.map(({ key, value }) => ({ key: toBuffer(key), value: toBuffer(value) }));
+  };
+  const finishWrite = (): void => {};
+  return {
+    get: define("get", backend.get, finishRead),
+    getMany: define("getMany", backend.getMany, (values) => values.map(finishRead)),
+    put: define("put", backend.put, finishWrite),
+    delete: define("delete", backend.delete, finishWrite),
+    batch: define("batch", backend.batch, finishWrite),
+    scan: define("scan", backend.scan, finishScan),
+  };
+}
+
+/** V8 keeps arrays up to this length on its heap, and must move them to provide their `buffer`. */
+const ON_HEAP_BYTES_MAX = 64;
+
+/**
+ * Some stores return a Buffer and others a plain Uint8Array. Their `toString` and `slice` differ,
+ * so the same step would do different work.
+ */
+function toBuffer(bytes: Uint8Array): Buffer {
+  if (Buffer.isBuffer(bytes)) return bytes;
+  if (bytes.length <= ON_HEAP_BYTES_MAX) return Buffer.from(bytes);
+  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+}
+
+function toKey(given: Bytes): Uint8Array {
+  return toBytes("a key", given);
 }
 
 function toBytes(subject: string, given: Bytes): Uint8Array {
@@ -142,7 +194,7 @@ function toWrite(write: BatchWrite): KeyWrite {
     throw new TypeError(`the type of a write in a batch must be "put" or "delete", got ${type}`);
   }
   const value = write.type === "put" ? toBytes("a value", write.value) : undefined;
-  return { key: toBytes("a key", write.key), value };
+  return { key: toKey(write.key), value };
 }
 
 function checkArray<T>(method: string, given: readonly T[]): readonly T[] {

@@ -19,8 +19,8 @@ import {
   type Target,
   type TargetResult,
 } from "../target.ts";
-import type { StepBackend, StepDriver } from "./backend.ts";
-import { describeStepError } from "./step-error.ts";
+import type { StepDriver } from "./backend.ts";
+import { describeStepError, locateStepError } from "./step-error.ts";
 import { StepStore } from "./step-store.ts";
 
 /** How often the steps in progress are checked against the time limit. */
@@ -29,7 +29,6 @@ const CHECK_INTERVAL_NS = 1e8;
 const INTERRUPT_GRACE_MS = 1000;
 
 interface Client {
-  readonly backend: StepBackend;
   readonly store: StepStore;
   /** The step in progress. */
   operation: Operation | undefined;
@@ -66,9 +65,8 @@ export class StepTarget implements Target {
     client.operation = operation;
     client.failure = undefined;
     client.seenNs = Number.NaN;
-    client.backend.reset?.();
     try {
-      this.pending = Promise.resolve(operation.step!(client.store.api));
+      this.pending = Promise.resolve(operation.step!(client.store.beginStep()));
     } catch (error) {
       // The function is not async. Its calls in flight must still complete (I1).
       this.pending = Promise.reject(error);
@@ -83,6 +81,7 @@ export class StepTarget implements Target {
       return PENDING;
     }
     client.operation = undefined;
+    client.store.endStep(client.failure === undefined ? "succeeded" : "failed");
     if (client.failure === undefined) {
       client.retryCount = 0;
       return Outcome.ok;
@@ -134,7 +133,7 @@ export class StepTarget implements Target {
       const limitMs = signal.aborted ? INTERRUPT_GRACE_MS : this.#workload.timeoutMs;
       const overdue = this.#findOverdueStep(clock.now(), limitMs);
       if (overdue === undefined) return;
-      for (const { store } of this.#clients) store.close();
+      for (const { store } of this.#clients) store.endStep("failed");
       if (signal.aborted) abandoned.resolve();
       else {
         this.fatal ??= createTimeoutError(this.#workload, this.#nameOperation(overdue));
@@ -159,9 +158,11 @@ export class StepTarget implements Target {
   }
 
   #createClient(index: number): Client {
-    const backend = this.#driver.createBackend(index);
     const store = new StepStore({
-      backend,
+      backend: this.#driver.createBackend(index),
+      onLateCall: () => {
+        this.fatal ??= createLateCallError(this.#workload.name);
+      },
       calls: this.storeCalls,
       checkScan: () => this.#checkScan(),
       onError: (error) => {
@@ -170,7 +171,7 @@ export class StepTarget implements Target {
       },
     });
     const idle = { operation: undefined, failure: undefined, seenNs: Number.NaN, retryCount: 0 };
-    const client: Client = { backend, store, ...idle };
+    const client: Client = { store, ...idle };
     return client;
   }
 
@@ -197,6 +198,14 @@ export class StepTarget implements Target {
 function createStoreCalls(): StoreCalls {
   const keys = { keysRead: 0, keysFound: 0, keysScanned: 0 };
   return { get: 0, getMany: 0, put: 0, delete: 0, batch: 0, scan: 0, ...keys };
+}
+
+/** The time of such a call would be charged to another step, or to none. */
+function createLateCallError(file: string): WorkloadError {
+  const position = locateStepError(new Error(), file);
+  const problem = `a step called the store after it had returned (${position})`;
+  const fix = "await every function that uses the store, and do not keep the store for later steps";
+  return new WorkloadError("WORKLOAD_STEP", `${problem}; ${fix}`);
 }
 
 /** @param subject what has exceeded the limit, such as `step checkout` */

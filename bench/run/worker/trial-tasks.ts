@@ -3,6 +3,8 @@
 // engine's background work.
 
 import type { Row } from "../../../reports/model/result.ts";
+import { describeStepError } from "../../measure/steps/step-error.ts";
+import { hasWorkloadFile } from "../../system/workload-file.ts";
 import { executeRealTimeTrial } from "../execute-run.ts";
 import { readTask, sendNote, serveRequests } from "./serve.ts";
 import { Slicer } from "./slicer.ts";
@@ -32,6 +34,14 @@ const credentials =
     : (await import("../credentials.ts")).readClientCredentials({ tls });
 const environment = { clock: time, timer: time, dataParent, tls, credentials, allowsCommands };
 const rows = executeRealTimeTrial(trial, observer, environment);
+const workloadFile = trial.runs.find(hasWorkloadFile)?.workload.name;
+if (workloadFile !== undefined) {
+  // The runner shows the last lines of standard error, where Node would print only its version.
+  process.on("uncaughtException", (error) => {
+    process.stderr.write(`uncaught ${describeStepError(error, workloadFile)}\n`);
+    process.exit(1);
+  });
+}
 let next: Promise<{ readonly row?: Row }> | undefined;
 
 serveRequests<TrialRequests>(

@@ -2,7 +2,7 @@ import { describe, expect, test } from "vitest";
 import { type RunOptions, runPhase } from "../../../../bench/measure/phase.ts";
 import type { Engine } from "../../../../engines/engine.ts";
 import { EngineError } from "../../../../engines/errors.ts";
-import type { Workload } from "../../../../workloads/steps/public.ts";
+import type { Store, Workload } from "../../../../workloads/steps/public.ts";
 import { StepWorkload } from "../../../../workloads/steps/step-workload.ts";
 import { MapEngine } from "../../map-engine.ts";
 import { VirtualTime } from "../../virtual-time.ts";
@@ -75,6 +75,38 @@ test("a call that the step does not await is part of its latency", async () => {
   const steps: Workload["steps"] = { write: { run: async (store) => void store.put("a", "b") } };
   const { latencyNs } = await run(time, { steps }, { engine: createSlowEngine(time) });
   expect(latencyNs!.p50 / MS).toBeCloseTo(10, 0);
+});
+
+test.each([false, true])("reads return Buffers on any engine (promises: %s)", async (promises) => {
+  const engine = new MapEngine({ promises });
+  for (const length of [2, 200]) engine.data.set(`${length}`, new Uint8Array(length).fill(97));
+  const texts = new Set<string>();
+  const read: Workload["steps"][string] = {
+    async run({ get }) {
+      texts.add(`${await get("2")} ${await get("200")}`);
+    },
+  };
+  await run(new VirtualTime(), { steps: { read } }, { engine: engine.asEngine() });
+  expect([...texts]).toEqual([`aa ${"a".repeat(200)}`]);
+});
+
+describe("a call after its step has returned", () => {
+  const writeMany = async (store: Store) => {
+    for (let i = 0; i < 50; i++) await store.put("a", "b");
+  };
+
+  test("ends the run, instead of slowing down other steps", async () => {
+    const steps: Workload["steps"] = { write: { run: async (store) => void writeMany(store) } };
+    await expect(run(new VirtualTime(), { steps })).rejects.toThrow(
+      /after it had returned \(at .*step-target\.test\.ts:\d+/,
+    );
+  });
+
+  test("is dropped if the step has failed, as with Promise.all", async () => {
+    const fail = () => Promise.reject(new Error("planted"));
+    const steps: Workload["steps"] = { write: { run: (s) => Promise.all([writeMany(s), fail()]) } };
+    expect((await run(new VirtualTime(), { steps })).errors).toBe(100);
+  });
 });
 
 describe("a failure", () => {
