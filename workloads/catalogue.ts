@@ -13,8 +13,9 @@ import {
   type PatternWorkloadOptions,
 } from "./patterns/pattern-workload.ts";
 import { LARGE_VALUES, QUEUE, TIME_SERIES, WRITE_READ } from "./patterns/steady.ts";
-import { type OperationTrace, TRACE, TraceWorkload } from "./patterns/trace.ts";
+import { TRACE, TraceWorkload } from "./patterns/trace.ts";
 import { integerProperty, numberProperty, PropertyReader } from "./properties.ts";
+import type { OperationTrace } from "./traces/operation-trace.ts";
 import type { Workload } from "./workload.ts";
 import { resolveProperties } from "./ycsb/core-settings.ts";
 import { CoreWorkload } from "./ycsb/core-workload.ts";

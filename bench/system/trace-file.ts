@@ -1,7 +1,8 @@
 // Reads the trace file given with `--trace`.
 
 import { WorkloadError } from "../../workloads/errors.ts";
-import { OperationTrace } from "../../workloads/patterns/trace.ts";
+import { parseTrace } from "../../workloads/traces/csv-trace.ts";
+import type { OperationTrace } from "../../workloads/traces/operation-trace.ts";
 import { readInputBytes } from "./input-file.ts";
 import { UsageError } from "./usage.ts";
 
@@ -9,7 +10,7 @@ import { UsageError } from "./usage.ts";
 export function readTrace(file: string): OperationTrace {
   const text = readInputBytes(file);
   try {
-    return new OperationTrace(text);
+    return parseTrace(text);
   } catch (error) {
     if (!(error instanceof WorkloadError)) throw error;
     throw new UsageError(`${file}: ${error.message}`);

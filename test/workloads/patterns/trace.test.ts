@@ -1,7 +1,7 @@
 import assert from "node:assert";
 import { describe, expect, test } from "vitest";
-import { OperationTrace } from "../../../workloads/patterns/trace.ts";
 import { Random } from "../../../workloads/random.ts";
+import { parseTrace } from "../../../workloads/traces/csv-trace.ts";
 import { OperationKind, type Workload } from "../../../workloads/workload.ts";
 import { fuzz } from "../../support/fuzz.ts";
 import { decodeLatin1, takeClientOperations } from "../operation.ts";
@@ -19,7 +19,7 @@ const LINES = [
 const createTraceWorkload = (lines: readonly string[], end = "\n", overrides = {}): Workload =>
   createTestWorkload("trace", {
     operations: 0,
-    trace: new OperationTrace(Buffer.from(lines.join(end))),
+    trace: parseTrace(Buffer.from(lines.join(end))),
     ...overrides,
   });
 
@@ -175,9 +175,7 @@ describe("a cache trace", () => {
   });
 
   test("reports how many hits become misses because their key was deleted", () => {
-    const trace = new OperationTrace(
-      Buffer.from("set,a,5\ndel,a,\nget,a,5\nget,a,\nset,a,5\nget,a,5"),
-    );
+    const trace = parseTrace(Buffer.from("set,a,5\ndel,a,\nget,a,5\nget,a,\nset,a,5\nget,a,5"));
     expect(trace.notes).toEqual([
       expect.stringMatching(/deleted and not written again \(1 of them/),
     ]);
@@ -223,7 +221,7 @@ describe("a cache trace", () => {
     ["Meta's columns without a header", ["pear,GET,5,1,4"], []],
     ["Twitter's columns", ["0,pear,4,5,17,get,0"], ["timestamp", "client_id", "ttl"]],
   ])("may have %s, and lists the ignored columns", (_, lines, ignored) => {
-    expect(new OperationTrace(Buffer.from(lines.join("\n"))).ignoredColumns).toEqual(ignored);
+    expect(parseTrace(Buffer.from(lines.join("\n"))).ignoredColumns).toEqual(ignored);
     expect(replay(createTraceWorkload(lines))).toEqual([5]);
   });
 
@@ -270,7 +268,7 @@ test("fuzzed input is either rejected or yields a replayable trace", () => {
     samples: [Buffer.from(LINES.join("\n")), Buffer.from(table)],
     rejectionCodes: ["WORKLOAD_VALUE"],
     accepts(input) {
-      const trace = new OperationTrace(input);
+      const trace = parseTrace(input);
       const { kinds, keys, amounts, sizes, firstSizes, loaded, table } = trace;
       // `amounts[i]` is the length of a scan, or for any other operation an index into `sizes`.
       // `firstSizes[key]` is the index into `sizes` of the key's first known value size.
@@ -295,7 +293,7 @@ const KEY_COUNT = process.env.RINGBENCH_NIGHTLY === "1" ? 2 ** 24 + 1 : 100_000;
 
 test("the key table numbers keys in order of first use, and returns their bytes", () => {
   const random = new Random(SEED);
-  const { table } = new OperationTrace(Buffer.from("get,first,1\n"));
+  const { table } = parseTrace(Buffer.from("get,first,1\n"));
   const numbers = new Map([["first", 0]]);
   for (let i = 0; i < 50_000; i++) {
     const key = ["é", "k", "", "𝄞"][random.nextBelow(4)]! + random.nextBelow(20_000);
@@ -311,7 +309,7 @@ test("the key table numbers keys in order of first use, and returns their bytes"
 });
 
 test(`the key table holds ${KEY_COUNT} keys`, () => {
-  const { table } = new OperationTrace(Buffer.from("get,key0,1\n"));
+  const { table } = parseTrace(Buffer.from("get,key0,1\n"));
   for (let i = 0; i < KEY_COUNT; i++) table.intern(`key${i}`);
   expect(table.count).toBe(KEY_COUNT);
   expect([0, KEY_COUNT >> 1, KEY_COUNT - 1].map((i) => table.intern(`key${i}`))).toEqual([

@@ -1,0 +1,244 @@
+// A trace in memory, as the readers of all formats produce it.
+
+import { WorkloadError } from "../errors.ts";
+import { OperationKind } from "../workload.ts";
+import { doubleCapacity, KeyTable } from "./key-table.ts";
+
+/**
+ * The maximum number of operations in a trace. All operations and their keys are held in memory.
+ */
+export const TRACE_OPERATIONS_MAX = 20_000_000;
+const KEY_BYTES_MAX = 65_534;
+export const VALUE_BYTES_MAX = 2 ** 30;
+/** The maximum number of distinct sizes, which is the capacity of a Map. */
+const SIZES_MAX = 2 ** 24;
+
+/** Index of the unknown size in `OperationTrace.sizes`. */
+export const UNKNOWN_SIZE_INDEX = 0;
+export const UNKNOWN = -1;
+
+/** The largest size found so far, and the line on which it occurs; both are 0 if there is none. */
+interface LargestSize {
+  readonly bytes: number;
+  readonly line: number;
+}
+
+const NONE: LargestSize = { bytes: 0, line: 0 };
+
+/** The state of a key according to the rows read so far. Misses do not change it. */
+const KeyState = { unused: 0, filled: 1, empty: 2, deleted: 3 } as const;
+
+/**
+ * A sequence of operations. Build it with `addKey` and `add`, and then call `finish`.
+ *
+ *  I1. An operation is stored as four numbers, which takes less memory than the file.
+ *  I2. A key is loaded, with its first known size, if the trace shows that it exists before it is
+ *      written: by a hit, a scan from it, or a delete with a size.
+ *  I3. A miss never finds a record. A cache evicts keys and a store does not, and a trace may be
+ *      replayed again on the same store. So if a key is ever stored, a miss on it is redirected to
+ *      a "twin": a similar key that is never written.
+ */
+export class OperationTrace {
+  /** The kind of each operation. `keys` holds the number of its key in `table`. */
+  kinds = new Uint8Array(512);
+  keys = new Uint32Array(512);
+  /**
+   * Number of records of a scan; for other operations, the index of the value's size in `sizes`.
+   */
+  amounts = new Uint32Array(512);
+  /** 1 for a miss that must read the absent twin of its key (I3), otherwise 0. */
+  redirected = new Uint8Array(512);
+  /** All distinct sizes. The first entry is -1, for an unknown size. */
+  readonly sizes: number[] = [UNKNOWN];
+  /** Index in `sizes` of the size that each key is loaded with, by key number. */
+  readonly firstSizes: number[] = [];
+  /** The length of each key in bytes, including padding, by key number. */
+  readonly keySizes: number[] = [];
+  /** The keys that exist before the trace starts (I2); see also `listKeysToLoad`. */
+  readonly loaded: number[] = [];
+  readonly table: KeyTable = new KeyTable();
+  ignoredColumns: readonly string[] = [];
+  /** The number of operations added so far. */
+  length = 0;
+  /**
+   * The recorded time of each operation in microseconds since the first, in ascending order.
+   * Undefined if the file has no usable times; `timeProblem` then says why.
+   */
+  timesUs: Float64Array | undefined;
+  timeProblem: string | undefined = "the file has no timestamps";
+  /**
+   * For each write, when its record expires on the scale of `timesUs`, after all later changes of
+   * its TTL; 0 if it never does. A later write or delete of the key may come first. Undefined if
+   * nothing expires, or without `timesUs`.
+   */
+  expiresUs: Float64Array | undefined;
+  /** Like `expiresUs` for the keys in `loaded`, whose write precedes the trace, by key number. */
+  readonly loadedExpiresUs = new Map<number, number>();
+  missCount = 0;
+  /**
+   * The number of gets that hit a key after it was deleted, which means that a write is missing
+   * from the trace.
+   */
+  private hitsAfterDeleteCount = 0;
+  largestValue: LargestSize = NONE;
+  longestKey: LargestSize = NONE;
+  private readonly sizeIndexes = new Map([[UNKNOWN, UNKNOWN_SIZE_INDEX]]);
+  private readonly states: number[] = [];
+
+  /** Ends the trace. Throws WORKLOAD_VALUE if it is empty. */
+  finish(): this {
+    const { length } = this;
+    if (length === 0)
+      throw new WorkloadError("WORKLOAD_VALUE", "trace: the file contains no operations");
+    this.kinds = this.kinds.slice(0, length);
+    this.keys = this.keys.slice(0, length);
+    this.amounts = this.amounts.slice(0, length);
+    this.redirected = this.redirected.subarray(0, length).map((isMiss, i) => {
+      return this.states[this.keys[i]!] === KeyState.unused ? 0 : isMiss;
+    });
+    return this;
+  }
+
+  /** Notes on how the file was interpreted, where that might surprise the user. */
+  get notes(): string[] {
+    const { ignoredColumns, missCount, hitsAfterDeleteCount: lostHits } = this;
+    const lost =
+      "gets with a size are replayed as misses if their key was deleted and not written again";
+    const ignored = `ignored columns: ${ignoredColumns.join(", ")}`;
+    const misses = `gets of size 0 are replayed as misses (${missCount} of them)`;
+    return [
+      ...(ignoredColumns.length === 0 ? [] : [ignored]),
+      ...(missCount === 0 ? [] : [`${misses}; leave the size empty for a hit of unknown size`]),
+      ...(lostHits === 0 ? [] : [`${lost} (${lostHits} of them)`]),
+    ].map((note) => `trace: ${note}`);
+  }
+
+  /**
+   * Returns the keys to load. Multiple clients drift apart, so a get can overtake the write before
+   * it. With multiple clients, every key that the trace writes and then reads is therefore loaded
+   * too.
+   */
+  listKeysToLoad(clients: number): readonly number[] {
+    if (clients === 1) return this.loaded;
+    const [UNUSED, WRITTEN, LOADED] = [0, 1, 2];
+    const states = new Uint8Array(this.table.count);
+    for (const key of this.loaded) states[key] = LOADED;
+    const keys = [...this.loaded];
+    this.kinds.forEach((kind, i) => {
+      const key = this.keys[i]!;
+      if (isWrite(kind as OperationKind) && states[key] === UNUSED) states[key] = WRITTEN;
+      if (kind !== OperationKind.read || states[key] !== WRITTEN || this.redirected[i] === 1)
+        return;
+      states[key] = LOADED;
+      keys.push(key);
+    });
+    return keys;
+  }
+
+  /** Returns the total size in bytes of the first value of every key that is loaded or written. */
+  countValueBytes(unknownSizeBytes: number): number {
+    const written = this.firstSizes.reduce(
+      (sum, sizeIndex) => sum + Math.max(0, this.sizes[sizeIndex]!),
+      0,
+    );
+    const unknown = this.loaded.filter((key) => this.firstSizes[key] === UNKNOWN_SIZE_INDEX);
+    return written + unknown.length * unknownSizeBytes;
+  }
+
+  /**
+   * Appends an operation. Throws WORKLOAD_VALUE above TRACE_OPERATIONS_MAX.
+   *
+   * @param key a number from `addKey`
+   * @param amount the size of the value, or UNKNOWN; for a scan, the number of records
+   */
+  add(kind: OperationKind, key: number, amount: number, line: number): void {
+    const operation = this.length++;
+    if (operation === TRACE_OPERATIONS_MAX) {
+      const limit = `the trace exceeds the limit of ${TRACE_OPERATIONS_MAX} operations`;
+      throw createMalformedError(line, `${limit}; truncate it before this line`);
+    }
+    if (operation === this.kinds.length) this.grow();
+    this.kinds[operation] = kind;
+    this.keys[operation] = key;
+    const state = this.states[key];
+    if (kind === OperationKind.read && amount === 0 && state !== KeyState.empty) {
+      this.redirected[operation] = 1;
+      this.missCount++;
+      return;
+    }
+    const isHit = kind === OperationKind.read && amount > 0;
+    if (isHit && state === KeyState.deleted) this.hitsAfterDeleteCount++;
+    if (kind === OperationKind.scan) {
+      this.amounts[operation] = amount;
+    } else {
+      this.amounts[operation] = this.internSize(amount, line);
+      this.firstSizes[key] ||= this.amounts[operation];
+    }
+    const isDelete = kind === OperationKind.delete;
+    if (state === KeyState.unused && !isWrite(kind) && !(isDelete && amount === UNKNOWN)) {
+      this.loaded.push(key);
+      this.states[key] = KeyState.filled;
+    }
+    if (isWrite(kind)) this.states[key] = amount === 0 ? KeyState.empty : KeyState.filled;
+    if (isDelete) this.states[key] = KeyState.deleted;
+  }
+
+  /**
+   * Registers a key and returns its number. The key is padded to the largest size that any row
+   * specifies for it.
+   */
+  addKey(key: string, paddedBytes: number, line: number): number {
+    const ownBytes = Buffer.byteLength(key);
+    const bytes = ownBytes === 0 ? 0 : Math.max(ownBytes, paddedBytes);
+    if (bytes === 0 || bytes > KEY_BYTES_MAX) {
+      throw createMalformedError(
+        line,
+        `a key must be 1 to ${KEY_BYTES_MAX} bytes long, got ${bytes}`,
+      );
+    }
+    const keyNumber = this.table.intern(key);
+    if (keyNumber === this.states.length) {
+      this.states.push(KeyState.unused);
+      this.firstSizes.push(UNKNOWN_SIZE_INDEX);
+    }
+    this.keySizes[keyNumber] = Math.max(bytes, this.keySizes[keyNumber] ?? 0);
+    if (bytes > this.longestKey.bytes) this.longestKey = { bytes, line };
+    return keyNumber;
+  }
+
+  private internSize(size: number, line: number): number {
+    const known = this.sizeIndexes.get(size);
+    if (known !== undefined) return known;
+    if (size > this.largestValue.bytes) this.largestValue = { bytes: size, line };
+    if (this.sizeIndexes.size === SIZES_MAX) {
+      throw createMalformedError(
+        line,
+        `the trace exceeds the limit of ${SIZES_MAX} distinct sizes; truncate it before this line`,
+      );
+    }
+    const sizeIndex = this.sizes.push(size) - 1;
+    this.sizeIndexes.set(size, sizeIndex);
+    return sizeIndex;
+  }
+
+  private grow(): void {
+    this.kinds = doubleByteCapacity(this.kinds);
+    this.redirected = doubleByteCapacity(this.redirected);
+    this.keys = doubleCapacity(this.keys);
+    this.amounts = doubleCapacity(this.amounts);
+  }
+}
+
+function doubleByteCapacity(bytes: Uint8Array): Uint8Array<ArrayBuffer> {
+  const copy = new Uint8Array(2 * bytes.length);
+  copy.set(bytes);
+  return copy;
+}
+
+export function isWrite(kind: OperationKind): boolean {
+  return kind === OperationKind.update || kind === OperationKind.insert;
+}
+
+export function createMalformedError(line: number, problem: string): WorkloadError {
+  return new WorkloadError("WORKLOAD_VALUE", `trace: line ${line}: ${problem}`);
+}
