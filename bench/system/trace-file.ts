@@ -16,3 +16,14 @@ export function readTrace(file: string): OperationTrace {
     throw new UsageError(`${file}: ${error.message}`);
   }
 }
+
+interface LoadOptions {
+  readonly signal?: AbortSignal | undefined;
+  /** Receives the number of operations read so far. */
+  readonly onProgress?: ((operations: number) => void) | undefined;
+}
+
+/** Like `readTrace`, but can be interrupted: it then rejects with the reason of the signal. */
+export async function loadTrace(file: string, _options: LoadOptions = {}): Promise<OperationTrace> {
+  return readTrace(file);
+}

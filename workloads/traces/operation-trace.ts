@@ -58,6 +58,12 @@ export class OperationTrace {
   readonly loaded: number[] = [];
   readonly table: KeyTable = new KeyTable();
   ignoredColumns: readonly string[] = [];
+  /** The name of the file's format, such as "CSV" or "Redis MONITOR". */
+  format = "CSV";
+  /** The number of commands or rows in the file. One of them may be several operations. */
+  recordedCount = 0;
+  /** The number of commands or rows that are not replayed, by name, the most frequent first. */
+  leftOut: ReadonlyMap<string, number> = new Map();
   /** The number of operations added so far. */
   length = 0;
   /**
