@@ -42,6 +42,12 @@ export const COMMANDS: CommandTable = {
     about: "run an experiment file: engines, clusters, quorums, loads and faults",
     load: async () => (await import("./commands/run/command.ts")).createRunCommand,
   },
+  trace: {
+    group: COMPARE,
+    summary: "describe recorded traffic, size a cache, and save a model",
+    about: "describe recorded traffic, find the cache size it needs, and save a model",
+    load: async () => (await import("./commands/trace/command.ts")).createTraceCommand,
+  },
   settings: {
     group: COMPARE,
     summary: "list engine settings, and tuning profiles worth trying",

@@ -30,6 +30,7 @@ import { predictionSchema, quorumSchema } from "./quorum.ts";
 import { repairSchema } from "./repair.ts";
 import { resultSchema } from "./result.ts";
 import { simSchema } from "./sim.ts";
+import { traceSchema } from "./trace.ts";
 import { verifySchema } from "./verify.ts";
 import { chartPathsSchema, reportPathsSchema } from "./written-files.ts";
 
@@ -56,6 +57,7 @@ export const DOCUMENTS = {
     title: "The predictions of ringbench quorum --predict",
     schema: predictionSchema,
   },
+  trace: { title: "The description of a trace", schema: traceSchema },
   settings: { title: "Engine settings", schema: engineSettingsSchema },
   report: { title: "The files of a report", schema: reportPathsSchema },
   charts: { title: "The exported chart files", schema: chartPathsSchema },

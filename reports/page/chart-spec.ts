@@ -88,7 +88,7 @@ export interface LineChart {
   readonly kind: "percentiles" | "time" | "curve" | "sweep";
   readonly id: string;
   readonly title: string;
-  /** Title of the x axis of a `curve`; the default is operations per second. */
+  /** Title of the x axis. For `time`, the default is the seconds since the start of the run. */
   readonly x?: string;
   /** Names of the x values 1, 2, 3, ... of a `curve` whose x axis is not a rate. */
   readonly xLabels?: readonly string[];

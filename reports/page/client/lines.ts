@@ -145,7 +145,7 @@ export function buildLineData(live: LiveChart, theme: ChartTheme): ChartData<"li
 
 function buildXAxis(live: LiveChart, theme: ChartTheme): Axis {
   if (live.spec.kind === "time") {
-    return buildAxis(theme, "seconds since the start of the run", {
+    return buildAxis(theme, live.spec.x ?? "seconds since the start of the run", {
       type: "linear",
       min: 0,
       ticks: { color: theme.muted, maxRotation: 0 },
