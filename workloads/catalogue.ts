@@ -30,6 +30,8 @@ export interface WorkloadOptions extends PatternWorkloadOptions {
   readonly compressionRatio?: number | undefined;
   /** The trace to replay in the `trace` workload. Other workloads ignore it. */
   readonly trace?: OperationTrace | undefined;
+  /** Whether the trace is replayed at its recorded times. Default: false. */
+  readonly isTimed?: boolean;
 }
 
 const YCSB_FIELD_COUNT = 10;

@@ -49,6 +49,8 @@ export interface Operation {
   field: number;
   /** Number of records to scan; 0 for the other kinds. */
   scanLength: number;
+  /** For a trace that is replayed in time, the TTL of a written record; 0 for none. */
+  expireSeconds?: number;
   /** For a workload file, the function to run. Only `kind` and `keyNumber` apply then. */
   step?: ((store: Store) => unknown) | undefined;
 }

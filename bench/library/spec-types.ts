@@ -396,8 +396,9 @@ interface WorkloadSettings {
    */
   readonly compressionRatio?: OneOrMore<number | string> | undefined;
   /**
-   * CSV file that the trace workload replays: operation,key,size (docs/reference/workloads.md).
-   * The entire file is replayed unless `operations` or `time` sets a limit.
+   * File that the trace workload replays: CSV (operation,key,size) or Redis MONITOR output
+   * (docs/reference/workloads.md). The entire file is replayed unless `operations` or `time` sets
+   * a limit.
    */
   readonly trace?: OneOrMore<string> | undefined;
   /**
@@ -455,6 +456,12 @@ interface LoadSettings {
   readonly rate?: OneOrMore<number | string | RateSettings> | undefined;
   /** Arrival process when a rate is set: constant or poisson. Default: constant. */
   readonly arrivals?: OneOrMore<"constant" | "poisson"> | undefined;
+  /**
+   * Replays a trace at its recorded times, with its TTLs: 1 keeps the gaps, 10 is ten times as
+   * fast. Response times count from the recorded moment, and the order per key is kept. There is
+   * no warm-up unless `warmup` is set. Default: timestamps are ignored.
+   */
+  readonly speed?: OneOrMore<number | string> | undefined;
   /** Writes wait until no compaction is due, to measure amplification in a steady state. */
   readonly waitForCompactions?: OneOrMore<boolean> | undefined;
   /**

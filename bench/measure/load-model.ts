@@ -31,6 +31,11 @@ export interface OpenLoadModel {
   readonly change?: RateChange;
   /** One schedule for all clients, or one for each (YCSB's -target; constant rate only). */
   readonly schedule: "shared" | "client";
+  /**
+   * If present, operations arrive at the recorded times of a trace, this many times as fast.
+   * `ratePerSec` is then their mean rate, and `arrivals` does not apply.
+   */
+  readonly speed?: number;
 }
 
 /**
@@ -47,6 +52,11 @@ export type LoadModel = ClosedLoadModel | OpenLoadModel;
 
 export function createClosedLoadModel(thinkMs = 0): ClosedLoadModel {
   return { kind: "closed", ...(thinkMs > 0 && { thinkMs }) };
+}
+
+/** Returns the speed at which a trace is replayed in time; undefined for any other load. */
+export function getReplaySpeed(model: LoadModel | undefined): number | undefined {
+  return model?.kind === "open" ? model.speed : undefined;
 }
 
 /**

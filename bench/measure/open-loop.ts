@@ -28,8 +28,8 @@ import {
   SleepingClients,
   WaitingClients,
 } from "./loop.ts";
-import type { Recorder } from "./recorder.ts";
-import type { Dispatch } from "./schedule.ts";
+import { ExtraMeasurement, type Recorder } from "./recorder.ts";
+import { type Dispatch, NO_CLIENT } from "./schedule.ts";
 import { isMultiStep, newOperation, type Outcome, PENDING, type Target } from "./target.ts";
 import type { Timer } from "./timer.ts";
 
@@ -178,7 +178,9 @@ export class OpenLoop implements OperationLoop {
         nowNs = this.#clock.now();
         continue;
       }
-      nowNs = this.#send(dueNs, this.#dispatch.take());
+      const client = this.#dispatch.take();
+      if (client === NO_CLIENT) continue;
+      nowNs = this.#send(dueNs, client);
       spinNs = Math.min(spinNs, SPIN_AT_ONCE_NS);
       if (nowNs >= sliceEndNs) break;
     }
@@ -192,8 +194,10 @@ export class OpenLoop implements OperationLoop {
     this.#clients[client]!.next(operation);
     const sentNs = this.#clock.now();
     const earliestNs = Math.max(dueNs, this.#freeNs[client]!, this.#heldUntilNs);
-    this.#lateness.add(dueNs, earliestNs, sentNs);
-    if (this.#sleeps) this.#workLateness.add(dueNs, Math.max(earliestNs, this.#wokenNs), sentNs);
+    // The store, not the generator, made an operation wait for another while newer ones were sent.
+    const turnNs = Math.max(dueNs, this.#dispatch.newestDueNs ?? dueNs);
+    this.#lateness.add(turnNs, earliestNs, sentNs);
+    if (this.#sleeps) this.#workLateness.add(turnNs, Math.max(earliestNs, this.#wokenNs), sentNs);
     this.#dueNs[client] = dueNs;
     return this.#start(client, sentNs);
   }
@@ -204,15 +208,20 @@ export class OpenLoop implements OperationLoop {
     const doneNs = this.#clock.now();
     this.#heldUntilNs = doneNs;
     if (result === PENDING) this.#waiting.add(client, this.#target.pending);
-    else this.#conclude(client, result, doneNs);
+    else this.#conclude(client, result, doneNs, false);
     return doneNs;
   }
 
-  #conclude(client: number, outcome: Outcome, doneNs: number): void {
+  #conclude(client: number, outcome: Outcome, doneNs: number, hasWaited: boolean): void {
     const operation = this.#operations[client]!;
     const target = this.#target;
     const dueNs = this.#dueNs[client]!;
     const sentNs = this.#sentNs[client]!;
+    if (this.#dispatch.isExpiry?.(client) === true) {
+      this.#recorder.recordExtra(ExtraMeasurement.expire, outcome, dueNs, sentNs, doneNs);
+      this.#release(client, doneNs, hasWaited);
+      return;
+    }
     this.#recorder.record(operation.kind, outcome, dueNs, sentNs, doneNs);
     // Outcomes above 1 are errors. Kinds from `finishFromKind` upwards need `target.finish`.
     if (outcome > 1 || operation.kind >= target.finishFromKind) {
@@ -224,13 +233,17 @@ export class OpenLoop implements OperationLoop {
       target.finish(client, operation, outcome, dueNs, sentNs, doneNs);
     }
     this.#finished++;
-    this.#freeNs[client] = doneNs;
-    this.#dispatch.release(client);
+    this.#release(client, doneNs, hasWaited);
     if (this.#finished === this.#warmup?.operations) {
       this.lateness.reset();
       this.workLateness.reset();
       this.#warmup.ended(doneNs);
     }
+  }
+
+  #release(client: number, doneNs: number, hasWaited: boolean): void {
+    this.#freeNs[client] = doneNs;
+    this.#dispatch.release(client, hasWaited ? doneNs : undefined);
   }
 
   #retryLater(client: number, delayNs: number): void {
@@ -251,7 +264,9 @@ export class OpenLoop implements OperationLoop {
           ? this.#target.fail(client, operation, value)
           : this.#target.resume(client, operation, value);
         if (result === PENDING) this.#waiting.add(client, this.#target.pending);
-        else this.#conclude(client, result, isMultiStep(operation) ? this.#clock.now() : nowNs);
+        else {
+          this.#conclude(client, result, isMultiStep(operation) ? this.#clock.now() : nowNs, true);
+        }
       }
     } catch (error) {
       this.#reject?.(error);

@@ -11,6 +11,7 @@ import assert from "node:assert/strict";
 import type { Engine } from "../../engines/engine.ts";
 import type { Clock } from "../../engines/storage/machine.ts";
 import type { Loop as LoopResult, StoreCalls } from "../../reports/model/result.ts";
+import { TraceWorkload } from "../../workloads/patterns/trace.ts";
 import { StepWorkload } from "../../workloads/steps/step-workload.ts";
 import {
   type Lane,
@@ -21,7 +22,7 @@ import {
 import { SparseClock } from "./clock.ts";
 import { ClosedLoop } from "./closed-loop.ts";
 import { evaluateLateness } from "./lateness.ts";
-import { createDispatch, type LoadModel } from "./load-model.ts";
+import { createDispatch, getReplaySpeed, type LoadModel } from "./load-model.ts";
 import { computeQuotas, divideOperations, type OperationLoop } from "./loop.ts";
 import { createRecorder } from "./observed-recorder.ts";
 import { OpenLoop } from "./open-loop.ts";
@@ -35,6 +36,7 @@ import { Stopwatch } from "./stopwatch.ts";
 import { EngineTarget, type InsertRetry, type MeasuredStore, type TargetOptions } from "./store.ts";
 import type { Target } from "./target.ts";
 import type { Timer } from "./timer.ts";
+import { TraceReplay } from "./trace-replay.ts";
 import type { Watch, WatchedFields } from "./watch.ts";
 
 const HEARTBEAT_NS = 1e8;
@@ -147,6 +149,20 @@ function createStoreDriver(store: MeasuredStore, parts: TargetOptions): Target {
   return new StepTarget(parts.workload, parts, createEngineDriver(store));
 }
 
+/** Returns the schedule of a phase that replays a trace in time; undefined for other phases. */
+function createReplay(
+  { offer, workload, engine, operations, warmupOperations }: RunOptions<MeasuredStore>,
+  clients: number,
+): TraceReplay | undefined {
+  const speed = getReplaySpeed(offer);
+  if (speed === undefined) return undefined;
+  assert(workload instanceof TraceWorkload, "only a trace has recorded times");
+  const { length } = workload.trace.kinds;
+  const count = operations === 0 ? length : Math.min(length, operations + warmupOperations);
+  const hasExpiry = "newTarget" in engine && engine.hasExpiry?.() === true;
+  return new TraceReplay(workload, { count, speed, hasExpiry, clients });
+}
+
 /** A snapshot of the progress of a phase. */
 interface ProgressSnapshot {
   readonly ns: number;
@@ -160,7 +176,8 @@ class Phase {
   readonly #stopwatch: Stopwatch;
   readonly #startNs: number;
   readonly #total: number;
-  readonly #clients: WorkloadClient[];
+  readonly #clients: readonly WorkloadClient[];
+  readonly #replay: TraceReplay | undefined;
   readonly #quotas: number[];
   readonly #recorder: Recorder;
   readonly #target: Target;
@@ -188,7 +205,9 @@ class Phase {
     };
     // Create the clients before the stopwatch starts: the first client generates the workload's
     // values, which must not be timed.
-    this.#clients = Array.from({ length: count }, (_, client) => createClient(client));
+    this.#replay = createReplay(options, count);
+    this.#clients =
+      this.#replay?.clients ?? Array.from({ length: count }, (_, client) => createClient(client));
     this.#stopwatch = new Stopwatch(options.clock, options.timer.reference);
     this.#startNs = this.#stopwatch.startNs;
     this.#recorder = createRecorder(options.watch?.profiler, {
@@ -289,6 +308,7 @@ class Phase {
   #createSchedule(): Dispatch {
     const { offer, workload, warmupOperations, clock, lane = ONLY_LANE } = this.#options;
     assert(offer.kind === "open", "only an open loop has a schedule");
+    if (this.#replay !== undefined) return this.#replay.begin(clock.now());
     const warmups = divideOperations(warmupOperations, this.#clients.length);
     const quotas = this.#quotas.map((quota, client) => quota + warmups[client]!);
     const startNs = clock.now() + (1e9 / offer.ratePerSec) * (lane.index / lane.count);
@@ -363,6 +383,7 @@ class Phase {
         `${backlog} operations were due but had not been sent when the time limit was reached`,
       );
     }
+    this.#notes.push(...(this.#replay?.listNotes() ?? []));
     const loop = this.#createLoopResult(recording);
     const failure = this.#target.fatal;
     const unfinished = this.#total === 0 || recording.operations < this.#total;
@@ -383,10 +404,11 @@ class Phase {
     const { offer } = this.#options;
     const clients = this.#clients.length;
     if (offer.kind === "closed") return { ...offer, clients };
-    const { arrivals, ratePerSec, change } = offer;
+    const { arrivals, ratePerSec, change, speed } = offer;
     const { note, ...verdict } = evaluateLateness(this.#openLoop, recording.latencyNs);
     if (note !== undefined) this.#notes.push(note);
     const changing = change === undefined ? {} : { change };
-    return { kind: "open", arrivals, ratePerSec, ...changing, clients, ...verdict };
+    const replayed = speed === undefined ? {} : { speed };
+    return { kind: "open", arrivals, ratePerSec, ...changing, ...replayed, clients, ...verdict };
   }
 }

@@ -182,7 +182,8 @@ export function makeRow(
 ): Row {
   const { elapsedNs, operations, loop, generators, lostAgents = [] } = outcome;
   const succeeded = countSucceeded(outcome);
-  const isChanging = inputs.hasFaults === true || (loop.kind === "open" && "change" in loop);
+  const isChanging =
+    inputs.hasFaults === true || (loop.kind === "open" && ("change" in loop || "speed" in loop));
   const note = describeDurability(
     inputs.durability,
     inputs.engine.supports,
@@ -308,7 +309,7 @@ export function computeAvailability(
  * The operations that write. A read-modify-write needs no entry, because its write is also counted
  * as an UPDATE.
  */
-export const WRITE_OPERATION_NAMES: readonly string[] = ["UPDATE", "INSERT", "DELETE"];
+export const WRITE_OPERATION_NAMES: readonly string[] = ["UPDATE", "INSERT", "DELETE", "EXPIRE"];
 
 /** Returns the number of operations with these names. */
 export function countRowOperations(

@@ -3,37 +3,77 @@
 import assert from "node:assert/strict";
 import { Random } from "../../workloads/random.ts";
 
+/** Returned by `Dispatch.take` in place of a client. */
+export const NO_CLIENT = -1;
+
 /**
  * Assigns due operations to clients in open loop.
  *
  * `SharedQueue` has one schedule for all: a due operation goes to the client that has been free
  * longest, and waits if none is free. `ClientSchedules` has one schedule per client, as with YCSB's
- * -target: a due operation waits for its client even if others are free.
+ * -target: a due operation waits for its client even if others are free. `TraceReplay`
+ * (trace-replay.ts) follows the times of a trace.
  */
 export interface Dispatch {
   /** Due time of the next operation whose client is free; Infinity when there is none. */
   dueNs(): number;
   /**
    * Takes the next due operation and returns its client, which becomes busy. `dueNs` must not be
-   * Infinity.
+   * Infinity. Returns NO_CLIENT if the operation must wait for another, and
+   * will be offered again.
    */
   take(): number;
-  /** Marks the client as free. */
-  release(client: number): void;
+  /**
+   * Marks the client as free.
+   *
+   * @param waitedUntilNs when the response arrived; absent if the store responded within the call
+   */
+  release(client: number, waitedUntilNs?: number): void;
+  /**
+   * The due time of the newest operation that got a client. Present if operations may wait for one
+   * another, and so be sent after newer ones.
+   */
+  readonly newestDueNs?: number;
+  /** Whether the client's operation is a delete that stands for an expiry. Default: false. */
+  isExpiry?(client: number): boolean;
   /** Number of operations taken so far. */
   readonly taken: number;
   /** Number of operations that are due at `nowNs` but were not taken. */
   backlog(nowNs: number): number;
 }
 
+/** A queue of clients in a ring buffer. */
+export class ClientQueue {
+  readonly #clients: Int32Array;
+  #head = 0;
+  size = 0;
+
+  constructor(capacity: number) {
+    this.#clients = new Int32Array(capacity);
+  }
+
+  get first(): number {
+    return this.#clients[this.#head]!;
+  }
+
+  add(client: number): void {
+    this.#clients[(this.#head + this.size++) % this.#clients.length] = client;
+  }
+
+  take(): number {
+    assert(this.size > 0, "no client is free");
+    const client = this.first;
+    this.#head = (this.#head + 1) % this.#clients.length;
+    this.size--;
+    return client;
+  }
+}
+
 /** One schedule for all clients, which are taken in the order in which they became free. */
 export class SharedQueue implements Dispatch {
   readonly #arrivals: ArrivalTimes;
   readonly #limit: number;
-  /** A ring buffer of free clients. */
-  readonly #free: Int32Array;
-  #head = 0;
-  #freeCount: number;
+  readonly #free: ClientQueue;
   #nextNs: number;
   taken = 0;
 
@@ -41,28 +81,24 @@ export class SharedQueue implements Dispatch {
   constructor(arrivals: ArrivalTimes, clients: number, limit: number) {
     this.#arrivals = arrivals;
     this.#limit = limit;
-    this.#free = Int32Array.from({ length: clients }, (_, client) => client);
-    this.#freeCount = clients;
+    this.#free = new ClientQueue(clients);
+    for (let client = 0; client < clients; client++) this.#free.add(client);
     this.#nextNs = limit > 0 ? arrivals.next() : Number.POSITIVE_INFINITY;
   }
 
   dueNs(): number {
-    return this.#freeCount > 0 ? this.#nextNs : Number.POSITIVE_INFINITY;
+    return this.#free.size > 0 ? this.#nextNs : Number.POSITIVE_INFINITY;
   }
 
   take(): number {
-    assert(this.#freeCount > 0, "no client is free");
-    const client = this.#free[this.#head]!;
-    this.#head = (this.#head + 1) % this.#free.length;
-    this.#freeCount--;
+    const client = this.#free.take();
     this.taken++;
     this.#nextNs = this.taken < this.#limit ? this.#arrivals.next() : Number.POSITIVE_INFINITY;
     return client;
   }
 
   release(client: number): void {
-    this.#free[(this.#head + this.#freeCount) % this.#free.length] = client;
-    this.#freeCount++;
+    this.#free.add(client);
   }
 
   /** Consumes the schedule, so it must be the last call. */

@@ -67,12 +67,13 @@ export function hasFixedClientOperations(shared: SharedWorkload): boolean {
   return findDbBenchmark(shared.dbBench.benchmark).order === "sequential";
 }
 
-export function makeWorkload(shared: SharedWorkload, lane?: Lane): Workload {
+/** @param getTrace returns the trace in a file; by default the file is read */
+export function makeWorkload(shared: SharedWorkload, lane?: Lane, getTrace = readTrace): Workload {
   if ("dbBench" in shared) return new DbBenchWorkload(shared.dbBench);
   const laneOption = lane === undefined ? {} : { lane };
   if ("core" in shared) return new CoreWorkload(shared.core, { ...shared.options, ...laneOption });
   const { name, options, trace } = shared;
   if (isWorkloadFile(name)) return createFileWorkload(name, options);
-  const replayed = trace === undefined ? {} : { trace: readTrace(trace) };
+  const replayed = trace === undefined ? {} : { trace: getTrace(trace) };
   return createWorkloadByName(name, { ...options, ...replayed, ...laneOption });
 }

@@ -40,6 +40,8 @@ export interface NonEngineStore extends OpenStore {
    * store's.
    */
   readonly isElsewhere?: true;
+  /** Whether records can have a time to live. Default: false. */
+  hasExpiry?(): boolean;
   newTarget(parts: TargetOptions): Target;
 }
 

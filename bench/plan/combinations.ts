@@ -365,7 +365,7 @@ export function computeDefaultWarmup(operations: number): number {
 }
 
 function buildWorkload(combination: Combination): RunWorkload {
-  const { target, workload, properties } = combination;
+  const { target, workload, properties, load } = combination;
   const { name, records, time, value, warmup, cold: _, ...others } = workload;
   const {
     operations = time === undefined ? DEFAULT_OPERATIONS : 0,
@@ -381,11 +381,13 @@ function buildWorkload(combination: Combination): RunWorkload {
     ...(!isDefault && { compressionRatio }),
   });
   const { trace: __, ...conditions } = applicable;
+  // The start of a trace that is replayed in time is as much a part of it as the rest.
+  const defaultWarmup = load.speed === undefined ? computeDefaultWarmup(operations) : 0;
   return {
     name,
     records,
     operations,
-    warmupOperations: isCold(combination) ? 0 : (warmup ?? computeDefaultWarmup(operations)),
+    warmupOperations: isCold(combination) ? 0 : (warmup ?? defaultWarmup),
     ...(time === undefined ? {} : { seconds: time / 1000 }),
     valueBytes: value,
     properties: Object.fromEntries(Object.entries(properties).map(([key, v]) => [key, String(v)])),
@@ -429,7 +431,7 @@ export function getSingleCombination(part: PartSettings): Combination {
 
 /** In the result, `offer` is the load model: a closed loop, or an open loop with its rate. */
 function buildLoad(
-  { rate, arrivals, highest, thinkTime, ...others }: Combination["load"],
+  { rate, arrivals, highest, thinkTime, speed, ...others }: Combination["load"],
   target: TargetKind,
 ): PlannedLoad {
   const applicable = keepApplicable(target, "load", others);
@@ -437,15 +439,21 @@ function buildLoad(
   return {
     ...applicable,
     ...toConditionsField(conditions),
-    offer: buildLoadModel({ rate, arrivals, highest, thinkTime }),
+    offer: buildLoadModel({ rate, arrivals, highest, thinkTime, speed }),
   };
 }
 
+type LoadModelSetting = "rate" | "arrivals" | "highest" | "thinkTime" | "speed";
 type LoadModelSettings = {
-  readonly [Name in "rate" | "arrivals" | "highest" | "thinkTime"]: Combination["load"][Name];
+  readonly [Name in LoadModelSetting]: Combination["load"][Name];
 };
 
-function buildLoadModel({ rate, arrivals, highest, thinkTime }: LoadModelSettings): LoadModel {
+function buildLoadModel(settings: LoadModelSettings): LoadModel {
+  const { rate, arrivals, highest, thinkTime, speed } = settings;
+  if (speed !== undefined) {
+    // `fitToTrace` sets the rate, once the trace has been read.
+    return { kind: "open", arrivals: "constant", schedule: "shared", ratePerSec: 1, speed };
+  }
   const first = highest?.from ?? rate;
   if (first === undefined) return createClosedLoadModel(thinkTime);
   const open = { kind: "open", arrivals, schedule: "shared" } as const;

@@ -8,10 +8,11 @@ import { EngineError } from "../../engines/errors.ts";
 import { createWorkloadByName } from "../../workloads/catalogue.ts";
 import { WorkloadError } from "../../workloads/errors.ts";
 import { describeUnknownName, quoteInput, suggestNames } from "../../workloads/nearest.ts";
-import { TRACE } from "../../workloads/patterns/trace.ts";
+import { hasTtls, TRACE } from "../../workloads/patterns/trace.ts";
 import type { OperationTrace } from "../../workloads/traces/operation-trace.ts";
 import { OperationKind, type Workload } from "../../workloads/workload.ts";
 import { supportsThreads } from "../agents/generators.ts";
+import { getReplaySpeed } from "../measure/load-model.ts";
 import { probeEngine } from "../measure/store.ts";
 import { findUnmetRequirement, getWorkloadRequirements } from "../measure/workload-requirements.ts";
 import type { Computation } from "../spec/computed.ts";
@@ -49,6 +50,7 @@ import {
   listSizeRequirements,
 } from "./engine-limits.ts";
 import type { RunFault } from "./planned-run.ts";
+import { findTimingProblem, fitToTrace } from "./trace-timing.ts";
 
 /** A reason why a combination of settings cannot run. */
 export interface Incompatibility {
@@ -425,7 +427,14 @@ export class SettingsValidator {
     incompatibility?: Incompatibility;
   } {
     const { trace: file, ...workload } = combination.workload;
-    if (workload.name !== TRACE.name) return { combination: { ...combination, workload } };
+    const { speed, clients } = combination.load;
+    if (workload.name !== TRACE.name) {
+      const reason = `speed requires a trace; use a rate for ${workload.name}`;
+      return {
+        combination: { ...combination, workload },
+        ...(speed !== undefined && { incompatibility: { reason, at: "speed" } }),
+      };
+    }
     if (file === undefined) {
       const reason = "the trace workload requires a file: {name: trace, trace: operations.csv}";
       return { combination, incompatibility: { reason, at: "name" } };
@@ -437,10 +446,24 @@ export class SettingsValidator {
     const trace = this.#traces.get(file) ?? tryTrace(file);
     this.#traces.set(file, trace);
     if ("reason" in trace) return { combination, incompatibility: trace };
+    const reason = speed === undefined ? undefined : findTimingProblem(trace, file);
+    if (reason !== undefined) return { combination, incompatibility: { reason, at: "speed" } };
     const { operations = workload.time === undefined ? trace.kinds.length : undefined } = workload;
-    const records = trace.listKeysToLoad(combination.load.clients).length;
+    const records = (speed === undefined ? trace.listKeysToLoad(clients) : trace.loaded).length;
     const numbers = { records, ...(operations && { operations }) };
     return { combination: { ...combination, workload: { ...workload, ...numbers, trace: file } } };
+  }
+
+  /** Completes a run that replays a trace in time. Call `readTrace` first. */
+  fitToTrace(run: RunSettings): RunSettings {
+    const trace = this.#traces.get(run.workload.trace ?? "");
+    const isTimed = getReplaySpeed(run.offer) !== undefined;
+    if (!isTimed || trace === undefined || "reason" in trace) return run;
+    const fitted = fitToTrace(run, trace);
+    if (run.target !== "store" || !hasTtls(trace)) return fitted;
+    // The checks would take a record that the store has expired for a lost write.
+    const note = "trace: stale reads and lost writes are not checked, because records expire";
+    return { ...fitted, isJudged: false, notes: [note] };
   }
 
   makeWorkload({ workload, clients, cores = 1 }: RunSettings): WorkloadCheck {

@@ -222,7 +222,7 @@ async function listRunnableConfigurations(
     const supports = engines.get(value.engine);
     if (supports === undefined) continue;
     const { combination, incompatibility: traceProblem } = validator.readTrace(value);
-    const run = makeRun(combination, addresses);
+    const run = validator.fitToTrace(makeRun(combination, addresses));
     const incompatibility =
       traceProblem ?? (await findIncompatibility(run, combination, supports, validator));
     if (incompatibility !== undefined) {
@@ -300,7 +300,7 @@ function collectFactors(run: RunSettings, combination: Combination): Factors {
   const { cluster, offer } = run;
   const { name, warmupOperations, properties, conditions: __, ...sizes } = run.workload;
   const { warmup, ...requested } = combination.workload;
-  const { highest, rate, arrivals: _, thinkTime, ...others } = combination.load;
+  const { highest, rate, arrivals: _, thinkTime, speed, ...others } = combination.load;
   return {
     target: run.target,
     engine: run.as ?? run.engine,
@@ -326,7 +326,8 @@ function collectFactors(run: RunSettings, combination: Combination): Factors {
     ...(thinkTime === undefined ? {} : { thinkMs: thinkTime }),
     ...(rate === undefined ? {} : { rate: formatRateFactor(rate) }),
     ...(highest === undefined ? {} : { rate: `highest with ${formatLatencyLimits(highest)}` }),
-    ...(offer.kind === "closed" ? {} : { arrivals: offer.arrivals }),
+    ...(speed === undefined ? {} : { speed }),
+    ...(offer.kind === "closed" || speed !== undefined ? {} : { arrivals: offer.arrivals }),
     ...(combination.faults === undefined ? {} : { faults: combination.faults.name }),
   };
 }

@@ -479,7 +479,7 @@ class Execution {
     const { activity } = this.#storeState;
     // Count only consecutive inserts: later runs insert the keys after a gap again.
     activity.inserted += outcome.contiguousInserts ?? countRowOperations(outcome, ["INSERT"]);
-    activity.deleted += countRowOperations(outcome, ["DELETE"]);
+    activity.deleted += countRowOperations(outcome, ["DELETE", "EXPIRE"]);
     activity.writes += countRowOperations(outcome, WRITE_OPERATION_NAMES);
     return outcome;
   }
@@ -510,7 +510,7 @@ class Execution {
       notFoundFails:
         this.#run.workload.dbBench === undefined &&
         !kinds.includes(OperationKind.delete) &&
-        !(this.#workload instanceof TraceWorkload && this.#workload.trace.missCount > 0) &&
+        !(this.#workload instanceof TraceWorkload && this.#workload.expectsMisses) &&
         !this.#storeState.isSample,
       onProgress: progress.update.bind(progress),
       onMeasurement: () => this.#target.checked?.oracle.reset(),

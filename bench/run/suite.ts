@@ -3,6 +3,7 @@
 import type { Capabilities } from "../../engines/engine.ts";
 import type { ClusterSettings, Row } from "../../reports/model/result.ts";
 import { DbBenchWorkload } from "../../workloads/db-bench/db-bench-workload.ts";
+import type { OperationTrace } from "../../workloads/traces/operation-trace.ts";
 import { OperationKind, type Workload } from "../../workloads/workload.ts";
 import { CoreWorkload } from "../../workloads/ycsb/core-workload.ts";
 import { makeWorkload } from "../measure/shared-workload.ts";
@@ -19,6 +20,7 @@ import type { PartSettings } from "../spec/table.ts";
 import type { TargetKind } from "../spec/targets.ts";
 import type { MeasuredCluster } from "../stores/measured-cluster.ts";
 import type { DataDir } from "../system/data-dir.ts";
+import { readTrace } from "../system/trace-file.ts";
 import { toSharedWorkload } from "../targets/run-target.ts";
 import type { RunObserver } from "./run-observer.ts";
 
@@ -168,6 +170,15 @@ export interface ExternalStore extends ComparedStore {
 /** Cache of workloads that are only inspected and never run, keyed by the benchmark list. */
 const sampleWorkloads = new WeakMap<readonly string[], Map<string, Workload>>();
 
+const traces = new WeakMap<readonly string[], OperationTrace>();
+
+/** Returns the trace of a comparison, which has only one. The file is read once. */
+export function getSuiteTrace(benchmarks: readonly string[], file: string): OperationTrace {
+  const trace = traces.get(benchmarks) ?? readTrace(file);
+  traces.set(benchmarks, trace);
+  return trace;
+}
+
 /**
  * Returns a run's workload for inspecting its sizes and values. The result is cached, because
  * creating a workload takes 100 ms.
@@ -177,7 +188,8 @@ export function getSampleWorkload({ benchmarks }: SuiteSettings, run: PlannedRun
   const key = JSON.stringify(shared);
   const cache = sampleWorkloads.get(benchmarks) ?? new Map<string, Workload>();
   sampleWorkloads.set(benchmarks, cache);
-  const workload = cache.get(key) ?? makeWorkload(shared);
+  const getTrace = (file: string) => getSuiteTrace(benchmarks, file);
+  const workload = cache.get(key) ?? makeWorkload(shared, undefined, getTrace);
   cache.set(key, workload);
   return workload;
 }

@@ -92,6 +92,13 @@ export function rate() {
   return quantity({ units: COUNT_UNITS, text, example: "5k", isInteger: false, min: 0.001 });
 }
 
+/** How many times as fast as it was recorded a trace is replayed. */
+export function speed() {
+  const text = "a factor, such as 1 for the recorded speed or 10 for ten times as fast";
+  const range = { min: 0.001, max: 1_000_000 };
+  return quantity({ units: { "": 1 }, text, example: "10", isInteger: false, ...range });
+}
+
 export function factor() {
   const text = "a factor greater than 1, such as 10";
   const given = quantity({ units: COUNT_UNITS, text, example: "10", isInteger: false, min: 0 });

@@ -22,6 +22,7 @@ import {
   rate,
   settings,
   size,
+  speed,
   withShorthand,
 } from "./kinds.ts";
 import { describeSettings, type Setting, setting } from "./setting.ts";
@@ -214,7 +215,7 @@ const workload = settings({
   trace: setting(oneOrMore(z.string()).exactOptional(), {
     flag: "--trace <file>",
     text:
-      "CSV file that the trace workload replays: operation,key,size " +
+      "File that the trace workload replays: CSV (operation,key,size) or Redis MONITOR output " +
       "(docs/reference/workloads.md). The entire file is replayed unless " +
       "`operations` or `time` sets a limit.",
     targets: ["engine", "process", "processes", "store"],
@@ -305,6 +306,15 @@ const load = settings({
     oneOrMore(choice("arrival process", ["constant", "poisson"])).prefault("constant"),
     { flag: "--arrivals <law>", text: "Arrival process when a rate is set: constant or poisson." },
   ),
+  speed: setting(oneOrMore(speed()).exactOptional(), {
+    flag: "--speed <factor>",
+    text:
+      "Replays a trace at its recorded times, with its TTLs: 1 keeps the gaps, 10 is ten times " +
+      "as fast. Response times count from the recorded moment, and the order per key is kept. " +
+      "There is no warm-up unless `warmup` is set.",
+    default: "timestamps are ignored",
+    targets: ["engine", "process", "processes", "store"],
+  }),
   waitForCompactions: setting(oneOrMore(z.boolean("expected true or false")).exactOptional(), {
     flag: "--wait-for-compactions",
     text: "Writes wait until no compaction is due, to measure amplification in a steady state.",
@@ -325,6 +335,16 @@ const load = settings({
       "think time cannot be combined with a rate, which determines when each operation is " +
       "sent; remove one of them",
     path: ["thinkTime"],
+  })
+  .refine(({ speed, rate, highest, thinkTime }) => !speed || !(rate ?? highest ?? thinkTime), {
+    message:
+      "with a speed, the trace determines when each operation is sent, so it cannot be " +
+      "combined with a rate, `highest` or think time; remove one of them",
+    path: ["speed"],
+  })
+  .refine(({ speed, cores }) => !speed || !cores, {
+    message: "only a single load generator can keep the order of a trace; remove cores",
+    path: ["speed"],
   })
   .refine(({ cores, waitForCompactions }) => !cores || !waitForCompactions?.includes(true), {
     message: "waiting for compactions is not supported with several load generators; remove cores",

@@ -189,7 +189,7 @@ export class ClientTarget extends StoreTarget {
    */
   #write(
     client: number,
-    { key, keyNumber }: Operation,
+    { key, keyNumber, expireSeconds = this.requirements.expireSeconds }: Operation,
     given: Uint8Array | undefined,
     context?: Uint8Array,
     seen?: readonly VersionedWrite[],
@@ -197,7 +197,6 @@ export class ClientTarget extends StoreTarget {
     const value = this.#oracle?.beginWrite(client, keyNumber, key, given, seen) ?? given;
     this.#userBytes.written += key.length + (value === undefined ? 0 : value.length);
     const storeClient = selectForClient(this.#clients, client);
-    const { expireSeconds } = this.requirements;
     if (value === undefined) this.pending = storeClient.delete(key, context);
     else if (expireSeconds === 0) this.pending = storeClient.put(key, value, context);
     else this.pending = storeClient.put(key, value, context, expireSeconds);

@@ -33,6 +33,7 @@ export function createExternalMeasuredStore({
     isElsewhere: true,
     supports,
     durability: supports.durability[0]!,
+    hasExpiry: () => clients()[0]!.expires === true,
     newTarget: (parts) => createClientTarget(parts, { ...common, clients: clients() }),
     /** All other statistics are available only on the servers. */
     stats: () => ({ userBytesWritten: userBytes.written, userBytesRead: userBytes.read }),

@@ -18,6 +18,7 @@ export function createEmptyRow(run: PlannedRun): Row {
           kind: "open",
           arrivals: loadModel.arrivals,
           ratePerSec: loadModel.ratePerSec,
+          ...(loadModel.speed !== undefined && { speed: loadModel.speed }),
           clients,
           invalid: false,
         };

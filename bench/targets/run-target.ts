@@ -11,6 +11,7 @@ import type { Agents } from "../agents/agents.ts";
 import type { GeneratorThreads } from "../agents/generators.ts";
 import type { LoadDestination } from "../agents/protocol.ts";
 import type { NodeObserver } from "../explain/node-observer.ts";
+import { getReplaySpeed } from "../measure/load-model.ts";
 import { StoreSession } from "../measure/session.ts";
 import type { MeasuredOutcome, MeasureShared } from "../measure/shared-workload.ts";
 import type { MeasuredStore, StoreModule } from "../measure/store.ts";
@@ -163,10 +164,11 @@ export interface RunTarget {
  * @param changes the inserts and deletes that earlier runs made on the same records
  */
 export function toSharedWorkload(
-  { workload, seed, clients }: Pick<PlannedRun, "workload" | "seed" | "clients">,
+  run: Pick<PlannedRun, "workload" | "seed" | "clients"> & Partial<Pick<PlannedRun, "offer">>,
   centres = 1,
   changes: RecordChanges = { inserted: 0, deleted: 0 },
 ) {
+  const { workload, seed, clients } = run;
   const { name, operations, warmupOperations, valueBytes, compressionRatio } = workload;
   const values = { valueBytes, ...(compressionRatio !== undefined && { compressionRatio }) };
   if (workload.core !== undefined) return workload.core;
@@ -177,8 +179,11 @@ export function toSharedWorkload(
   }
   const { records, properties } = applyRecordChanges(workload, changes);
   // The warm-up also inserts records, so the key generators must be sized to include it.
-  const sizes = { records, operations: operations + warmupOperations, ...values, properties };
-  return { name, options: { ...sizes, seed, clients, centres }, trace: workload.trace };
+  const isUnlimitedTrace = operations === 0 && workload.trace !== undefined;
+  const total = isUnlimitedTrace ? 0 : operations + warmupOperations;
+  const sizes = { records, operations: total, ...values, properties };
+  const timed = getReplaySpeed(run.offer) !== undefined && { isTimed: true };
+  return { name, options: { ...sizes, seed, clients, centres, ...timed }, trace: workload.trace };
 }
 
 /**

@@ -489,6 +489,7 @@ export function getKnownCacheBytes({ target, cacheBytes }: Row): number | undefi
 export function getConditionsKey(row: Row): string {
   const { loop, concurrency } = row;
   const rates = loop.kind === "closed" ? [] : [loop.ratePerSec, loop.change];
+  if (loop.kind === "open" && loop.speed !== undefined) rates.push(loop.speed);
   return JSON.stringify([getKeyWithoutLoad(row), concurrency, ...rates]);
 }
 
@@ -498,7 +499,7 @@ function getKeyWithoutLoad(row: Row): string {
   const load =
     loop.kind === "closed"
       ? ["closed", ...(loop.thinkMs === undefined ? [] : [loop.thinkMs])]
-      : ["open", loop.arrivals, concurrency];
+      : ["open", loop.speed === undefined ? loop.arrivals : "recorded", concurrency];
   return JSON.stringify([
     ...[benchmark, durability, records, valueBytes, cacheBytes, ...load],
     ...[
@@ -540,7 +541,10 @@ function formatLoop(loop: Loop): string {
     const { thinkMs } = loop;
     return `closed loop${thinkMs === undefined ? "" : `, ${formatDuration(thinkMs)} think time`}`;
   }
-  const { arrivals, ratePerSec, change } = loop;
+  const { arrivals, ratePerSec, change, speed } = loop;
+  if (speed !== undefined) {
+    return `open loop, recorded times at speed ${speed}, mean ${formatRate(ratePerSec)} ops/s`;
+  }
   const steps = change?.steps === undefined ? "" : ` in ${change.steps} steps`;
   const rates =
     change === undefined

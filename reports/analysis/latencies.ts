@@ -19,9 +19,10 @@ export interface Latencies {
 
 /** YCSB's name for an operation that consists of a read and an update. */
 const READ_MODIFY_WRITE = "READ-MODIFY-WRITE";
-/** Entries of YCSB's output that are not requests to the store. */
+/** Entries that are not requests of the workload: those of YCSB, and the expiries of a trace. */
 const NOT_REQUESTS: ReadonlySet<string> = new Set([
   ...["VERIFY", "CLEANUP", "SCAN-LATENCY-PER-RECORD"],
+  ...["EXPIRE", "EXPIRE-FAILED"],
 ]);
 /** The suffix of the names under which YCSB reports failed operations. */
 const FAILED_SUFFIX = "-FAILED";

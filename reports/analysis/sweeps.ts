@@ -122,7 +122,7 @@ function getStandardSettings(row: Row): Settings {
     valueBytes,
     memoryBytes,
     cacheBytes: getKnownCacheBytes(row),
-    ...(loop.kind === "open" && { rate: loop.ratePerSec }),
+    ...(loop.kind === "open" && (loop.speed ? { speed: loop.speed } : { rate: loop.ratePerSec })),
   };
 }
 

@@ -169,6 +169,11 @@ const loopSchema = z.discriminatedUnion("kind", [
         steps: z.int().positive().optional(),
       })
       .optional(),
+    /**
+     * If present, operations arrived at the recorded times of a trace, this many times as fast.
+     * `ratePerSec` is then their mean rate, and `arrivals` does not apply.
+     */
+    speed: z.number().positive().optional(),
     clients: z.int().positive(),
     /** How late the load generator itself was, excluding waits for a free client. */
     latenessNs: latencySchema.optional(),

@@ -277,7 +277,8 @@ const GLOSSARY: readonly (readonly [string, string])[] = [
   ],
   [
     "Open loop",
-    "Operations are scheduled at a fixed arrival rate, whether or not the store keeps up.",
+    "Operations are scheduled at a given rate, or at the recorded times of a trace, whether or " +
+      "not the store keeps up.",
   ],
   ["Warm-up", "Shown in the charts, but excluded from all metrics."],
   [

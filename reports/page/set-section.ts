@@ -190,7 +190,9 @@ function formatPercentilesCaption(set: ComparisonSet): string {
 }
 
 function formatThroughputCaption(set: ComparisonSet): string {
-  const offered = set.open ? " The dashed grey line is the offered load." : "";
+  const isReplay = set.groups.some(({ rows }) => rows.some(({ loop }) => "speed" in loop));
+  const load = isReplay ? "the mean rate of the trace" : "the offered load";
+  const offered = set.open ? ` The dashed grey line is ${load}.` : "";
   const shown =
     "Operations finished in each interval. Shaded: the warm-up, " +
     "which is excluded from all metrics.";

@@ -244,7 +244,7 @@ function createOfferedLoadSeries(
   if (loop.kind === "closed") return undefined;
   const end = Math.max(...series.map((line) => line.points[line.points.length - 2] ?? 0));
   return {
-    label: "offered",
+    label: loop.speed === undefined ? "offered" : "offered, mean",
     slot: -1,
     dash: "dashed",
     points: computeOfferedLoadPoints(loop, end),

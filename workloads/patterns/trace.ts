@@ -29,15 +29,29 @@ interface TraceWorkloadOptions {
   readonly seed: number;
   /** Number of clients in the run phase; the default is 1. */
   readonly clients?: number;
+  /** Whether the trace is replayed at its recorded times, with its TTLs. Default: false. */
+  readonly isTimed?: boolean;
+}
+
+/** Generates the operations that a schedule selects. */
+interface ReplayClient {
+  /** @param position the index of an operation in the trace */
+  fill(position: number, operation: Operation): void;
+  fillDelete(keyNumber: number, operation: Operation): void;
+}
+
+/** Whether any record of the trace has a TTL. */
+export function hasTtls({ expiresUs, loadedExpiresUs }: OperationTrace): boolean {
+  return expiresUs !== undefined || loadedExpiresUs.size > 0;
 }
 
 /**
- * Replays the operations of a trace in order. Their timing comes from the load model, not the
- * trace.
+ * Replays the operations of a trace in order. Their timing comes from the load model.
  *
  *  1. The load phase inserts the keys that the trace expects to exist.
  *  2. Client i of n issues the operations i, i + n, ...: one client keeps the order of the trace;
- *     several may drift apart. After the last operation it starts over.
+ *     several may drift apart. After the last operation it starts over. In a replay at the recorded
+ *     times, the schedule assigns the operations instead, and keeps their order on each key.
  *
  * For traces that include these columns, see Yang, Yue and Rashmi, "A large scale analysis of
  * hundreds of in-memory cache clusters at Twitter", OSDI 2020.
@@ -55,6 +69,9 @@ export class TraceWorkload implements Workload {
   /** This workload does not verify the values that it reads. */
   readonly check = undefined;
   readonly trace: OperationTrace;
+  /** Whether a read may find nothing even if the replay deletes nothing. */
+  readonly expectsMisses: boolean;
+  private readonly isTimed: boolean;
   private readonly loaded: readonly number[];
   private readonly makeValues: () => Uint8Array[];
   /** Created with the first client. */
@@ -65,12 +82,17 @@ export class TraceWorkload implements Workload {
     const { length } = this.trace.kinds;
     const part = `only the first ${this.operationCount} of its ${length} operations are replayed`;
     const isTruncated = this.operationCount < length;
-    return [...this.trace.notes, ...(isTruncated ? [`trace: ${part}; raise --operations`] : [])];
+    const untimed = "trace: its timestamps and TTLs are ignored; add --speed 1 to replay them";
+    return [
+      ...this.trace.notes,
+      ...(isTruncated ? [`trace: ${part}; raise --operations`] : []),
+      ...(hasTtls(this.trace) && !this.isTimed ? [untimed] : []),
+    ];
   }
 
   /** Throws WORKLOAD_VALUE if there is no trace, or if a number is out of range. */
   constructor(options: TraceWorkloadOptions, given: Properties) {
-    const { trace, operations, valueBytes, seed, clients = 1 } = options;
+    const { trace, operations, valueBytes, seed, clients = 1, isTimed = false } = options;
     if (trace === undefined)
       throw new WorkloadError("WORKLOAD_VALUE", "trace: no trace file was specified");
     checkInteger("operations", operations, 0, Number.MAX_SAFE_INTEGER);
@@ -81,12 +103,18 @@ export class TraceWorkload implements Workload {
     });
     const length = trace.kinds.length;
     this.trace = trace;
-    this.loaded = trace.listKeysToLoad(clients);
+    this.isTimed = isTimed;
+    // MONITOR does not show the responses, so any read may have been a miss.
+    this.expectsMisses = trace.missCount > 0 || trace.format.includes("MONITOR");
+    this.loaded = isTimed ? trace.loaded : trace.listKeysToLoad(clients);
     this.recordCount = this.loaded.length;
     this.operationCount = operations === 0 ? length : Math.min(operations, length);
     this.properties = reader.getEffectiveValues();
     this.seed = seed;
-    this.kinds = Object.values(OperationKind).filter((kind) => trace.kinds.includes(kind));
+    const expires = isTimed && hasTtls(trace);
+    this.kinds = Object.values(OperationKind).filter((kind) => {
+      return trace.kinds.includes(kind) || (expires && kind === OperationKind.delete);
+    });
     const isUnknown = trace.loaded.some((key) => trace.firstSizes[key] === UNKNOWN_SIZE_INDEX);
     const sizes = [isUnknown ? valueBytes : 0, ...trace.sizes.slice(UNKNOWN_SIZE_INDEX + 1)];
     this.recordBytesMax = sizes.reduce((largest, size) => Math.max(largest, size), 0);
@@ -122,17 +150,29 @@ export class TraceWorkload implements Workload {
   }
 
   runClient(index: number, count: number): WorkloadClient {
-    const { kinds, keys, amounts, redirected, table } = this.trace;
-    let position = index % kinds.length;
+    const { length } = this.trace.kinds;
+    let position = index % length;
     return new TraceClient(this.trace, this.values, (operation) => {
-      const amount = amounts[position]!;
-      operation.kind = kinds[position] as OperationKind;
-      // A twin (I3) has its own key number; otherwise the stale-read check would expect the
-      // original key's value.
-      operation.keyNumber = keys[position]! + redirected[position]! * table.count;
-      position = (position + count) % kinds.length;
+      const amount = selectOperation(this.trace, position, operation);
+      position = (position + count) % length;
       return amount;
     });
+  }
+
+  createReplayClient(): ReplayClient {
+    let amount = 0;
+    const client = new TraceClient(this.trace, this.values, () => amount);
+    return {
+      fill: (position, operation) => {
+        amount = selectOperation(this.trace, position, operation);
+        client.next(operation);
+      },
+      fillDelete: (keyNumber, operation) => {
+        operation.kind = OperationKind.delete;
+        operation.keyNumber = keyNumber;
+        client.next(operation);
+      },
+    };
   }
 
   /** Does nothing: the operations do not depend on acknowledgements. */
@@ -146,6 +186,15 @@ export class TraceWorkload implements Workload {
 
 /** Sets kind and key number; returns the length of a scan, or the index of a value's size. */
 type Step = (operation: Operation) => number;
+
+/** The `Step` of the operation at a position in the trace. */
+function selectOperation(trace: OperationTrace, position: number, operation: Operation): number {
+  operation.kind = trace.kinds[position] as OperationKind;
+  // A twin (I3) has its own key number; otherwise the stale-read check would expect the original
+  // key's value.
+  operation.keyNumber = trace.keys[position]! + trace.redirected[position]! * trace.table.count;
+  return trace.amounts[position]!;
+}
 
 class TraceClient implements WorkloadClient {
   private readonly trace: OperationTrace;

@@ -17,6 +17,7 @@ export const SIDE_BY_SIDE_SETTINGS: AcceptedSettings = {
   load: {},
   "load.rate": false,
   "load.arrivals": false,
+  "load.speed": false,
 };
 
 const OWN_FIELDS: readonly Field[] = [

@@ -1,6 +1,7 @@
 // Builds the `config` field of an `engines` result: all settings, including their defaults.
 
 import { measureCompression } from "../../../workloads/compression.ts";
+import { getReplaySpeed } from "../../measure/load-model.ts";
 import {
   buildClusterConfig,
   buildCompressionConfig,
@@ -37,6 +38,7 @@ export function describeConfig(
   // A trace defines its own records, regardless of the flags.
   const traceSizes = { records: sample.recordCount, valueBytes: sample.recordBytesMax };
   const { warmup } = part.workload[0]!;
+  const defaultWarmup = getReplaySpeed(settings.offer) === undefined ? DEFAULT_WARMUP : "0";
   // An engine's `own` field holds its engine-specific settings.
   const engineSettings = part.engine.flatMap(({ name, own }) => {
     const lists = Object.entries(own).map(([setting, values]) => [setting, unwrapSingle(values)]);
@@ -50,7 +52,7 @@ export function describeConfig(
     ...(workload.trace !== undefined && benchmarks.length === 1 && traceSizes),
     warmupOperations: settings.cold
       ? "none: the store is cold"
-      : `${warmup?.join(", ") ?? DEFAULT_WARMUP}: ${suite.warmupScope}`,
+      : `${warmup?.join(", ") ?? defaultWarmup}: ${suite.warmupScope}`,
     engineSettings: Object.fromEntries(engineSettings),
     ...buildClusterConfig(stores),
     // A workload file may write any values.

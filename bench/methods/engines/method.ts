@@ -6,6 +6,7 @@ import type { Row } from "../../../reports/model/result.ts";
 import { findDbBenchmark } from "../../../workloads/db-bench/benchmarks.ts";
 import type { BenchmarkProgram } from "../../db-bench/program.ts";
 import { getLatencyBuckets } from "../../measure/latency-buckets.ts";
+import { fitToTrace } from "../../plan/trace-timing.ts";
 import { hashCode } from "../../plan/user-modules.ts";
 import type { Benchmark, Session } from "../../run/benchmark.ts";
 import { checkColdCacheSupport } from "../../run/cold.ts";
@@ -16,7 +17,7 @@ import { checkMemoryLimits } from "../../run/memory-limits.ts";
 import { checkResumableFolder } from "../../run/resume.ts";
 import { StartedServers } from "../../run/started-servers.ts";
 import { getStoreAddressFlags } from "../../run/store-address.ts";
-import { listSuiteRuns, type SuiteSettings } from "../../run/suite.ts";
+import { getSuiteTrace, listSuiteRuns, type SuiteSettings } from "../../run/suite.ts";
 import { checkCores, warnIfTooFewCores } from "../../spec/engine-list.ts";
 import type { Spec } from "../../spec/fields.ts";
 import type { CommandSettings } from "../../spec/table.ts";
@@ -28,7 +29,7 @@ import { type Contender, loadContenders } from "./contenders.ts";
 import { findNativeStores } from "./native-stores.ts";
 import { describePlan } from "./plan-text.ts";
 import { connectServedStores } from "./served-stores.ts";
-import { ENGINES_FIELDS, parseSuiteRequest, type SuiteRequest } from "./spec.ts";
+import { ENGINES_FIELDS, parseSuiteRequest, type SuiteRequest, withTraceDefaults } from "./spec.ts";
 import { compareEngines, planRounds } from "./trials.ts";
 
 export interface EnginesOptions {
@@ -46,10 +47,11 @@ export interface EnginesDetails {
 }
 
 export async function prepareEngines(
-  spec: Spec,
+  given: Spec,
   options: EnginesOptions,
   session: Session,
 ): Promise<Benchmark<EnginesDetails>> {
+  const spec = withTraceDefaults(given);
   const request = parseSuiteRequest(spec);
   const { suite, common } = request;
   await loadWorkloadFiles(common.benchmarks);
@@ -123,7 +125,10 @@ async function openStores(request: SuiteRequest, options: EnginesOptions, sessio
   const execute = createExecutor(session, { dataParent, seed: common.seed, stores });
   const served = await connectServedStores(session, getStoreAddressFlags(part), { suite, execute });
   const externalStores = [...native.stores, ...served];
-  const asked = listSuiteRuns(part, clusters, externalStores).map((run) => ({ ...run, ...common }));
+  const asked = listSuiteRuns(part, clusters, externalStores).map((run) => {
+    if (spec.speed === undefined) return { ...run, ...common };
+    return { ...fitToTrace(run, getSuiteTrace(common.benchmarks, spec.trace!)), ...common };
+  });
   if (!isDryRun) await checkMemoryLimits(asked, createRunExecutor(session, { dataParent }));
   warnIfTooFewCores(session, generators);
   const loaded = await loadContenders({
@@ -178,11 +183,11 @@ async function startDatabase(
 /** Returns the defaults that depend on other fields. */
 function deriveDefaults({ workload: [workload] }: CommandSettings) {
   const { name: benchmarks, records, operations, value } = workload!;
-  const isSingle = operations === undefined && records.length === 1;
+  const counts = operations ?? records;
   return {
     benchmarks,
     value: value.map(String),
-    ...(isSingle && { operations: records.map(String) }),
+    ...(counts.length === 1 && { operations: counts.map(String) }),
   };
 }
 

@@ -2,8 +2,9 @@
 
 import { TRACE } from "../../../workloads/patterns/trace.ts";
 import { parseClusters } from "../../plan/parse-clusters.ts";
+import { findTimingProblem } from "../../plan/trace-timing.ts";
 import { dbBenchSuite } from "../../run/db-bench-suite.ts";
-import type { Suite, SuiteSettings } from "../../run/suite.ts";
+import { getSuiteTrace, type Suite, type SuiteSettings } from "../../run/suite.ts";
 import { FILES_SUITE, SUITES } from "../../run/suites.ts";
 import { CLUSTER_SETTINGS, type ClusterSpec } from "../../spec/cluster-fields.ts";
 import { parseEngines, parseSettingLists } from "../../spec/engine-list.ts";
@@ -79,7 +80,7 @@ const SETTINGS: AcceptedSettings = {
   workload: LIST,
   load: LIST,
   "workload.records": { default: "1000000" },
-  "workload.operations": { defaultDescription: "the number of records" },
+  "workload.operations": { defaultDescription: "the number of records, or the whole trace" },
   // A file name may contain a comma.
   "workload.trace": { isList: false },
   "workload.value": { defaultDescription: "1000, or 100 in suite db_bench" },
@@ -111,6 +112,7 @@ export interface EnginesSpec extends NativeSpec, ClusterSpec {
   readonly writeRate?: string;
   readonly rate?: string;
   readonly arrivals?: string;
+  readonly speed?: string;
   readonly store?: string;
   /** `reads` and `writes` are legacy names for the consistency levels of `store`. */
   readonly reads?: string;
@@ -134,6 +136,20 @@ export interface SuiteRequest {
   readonly common: Pick<SuiteSettings, "benchmarks" | "seed" | "latency" | "writerOpsPerSec">;
 }
 
+/** A trace has concurrent requests, which one client would have to send one after another. */
+const REPLAY_CLIENTS = "16";
+
+/** Adds the defaults that `--trace` and `--speed` imply. */
+export function withTraceDefaults(spec: Spec): Spec {
+  if (spec.trace === undefined) return spec;
+  const hasClients = (spec.clients ?? spec.concurrency ?? spec.threads) !== undefined;
+  return {
+    ...spec,
+    suite: spec.suite ?? "patterns",
+    ...(spec.speed !== undefined && !hasClients && { clients: REPLAY_CLIENTS }),
+  };
+}
+
 /** Throws UsageError, and ClusterError CLUSTER_SETTINGS for an impossible cluster. */
 export function parseSuiteRequest(given: Spec): SuiteRequest {
   const spec = ENGINES_FIELDS.withDefaults<EnginesSpec>(given);
@@ -153,6 +169,10 @@ export function parseSuiteRequest(given: Spec): SuiteRequest {
   if (spec.trace === undefined && named.includes(TRACE.name)) {
     throw new UsageError('benchmark "trace" requires --trace FILE');
   }
+  if (spec.speed !== undefined && named.some((name) => name !== TRACE.name)) {
+    const fix = "add --trace FILE and run no other benchmark, or use --rate";
+    throw new UsageError(`--speed replays a trace at its recorded times; ${fix}`);
+  }
   const part = FIELDS_WITHOUT_CLUSTER.readSettings(spec, {
     engine: engines.map((name) => ({ ...engineSettings.get(name), name })),
     workload: { name: named, value: suite.defaultValueBytes },
@@ -171,7 +191,29 @@ export function parseSuiteRequest(given: Spec): SuiteRequest {
   };
   // The cluster settings must be valid for every durability level.
   const clusters = part.durability.map((level) => parseClusters(spec, level))[0]!;
-  return { spec, suite, part, clusters, common };
+  return { spec, suite, part: withWholeTrace(part, given, common.benchmarks), clusters, common };
+}
+
+/**
+ * Raises the default number of operations to the length of the trace. Throws UsageError if the
+ * trace cannot be replayed at the requested speed.
+ */
+function withWholeTrace(
+  part: CommandSettings,
+  given: Spec,
+  benchmarks: readonly string[],
+): CommandSettings {
+  const workload = part.workload[0]!;
+  const [file] = workload.trace ?? [];
+  if (file === undefined || benchmarks.some((name) => name !== TRACE.name)) return part;
+  const trace = getSuiteTrace(benchmarks, file);
+  const isTimed = given.speed !== undefined;
+  const problem = isTimed ? findTimingProblem(trace, file) : undefined;
+  if (problem !== undefined) throw new UsageError(`--speed: ${problem}`);
+  // Without a speed, an explicit `--records` sets the operations, as for every other benchmark.
+  if (workload.operations !== undefined || (!isTimed && given.records !== undefined)) return part;
+  const operations = Math.max(trace.kinds.length, isTimed ? 0 : workload.records[0]!);
+  return { ...part, workload: [{ ...workload, operations: [operations] }] };
 }
 
 /** Workload files can join the other suites, but not db_bench, whose benchmarks share one store. */
@@ -268,5 +310,5 @@ function listDefaultBenchmarks(
 ): readonly string[] {
   if (file === undefined) return defaults.filter((name) => name !== TRACE.name);
   if (suite.benchmarks.includes(TRACE.name)) return [TRACE.name];
-  throw new UsageError("--trace requires suite patterns; add --suite patterns");
+  throw new UsageError("--trace requires suite patterns; remove --suite");
 }

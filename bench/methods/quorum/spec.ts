@@ -65,6 +65,7 @@ export const QUORUM_FIELDS = new SpecFields(
     load: LIST,
     "load.rate": false,
     "load.arrivals": false,
+    "load.speed": false,
     "load.cores": false,
     "load.clients": { default: "64" },
   },

@@ -62,6 +62,7 @@ const PHASE_SETTINGS: Readonly<Record<PhaseName, AcceptedSettings>> = {
     "load.clients": false,
     "load.rate": false,
     "load.arrivals": false,
+    "load.speed": false,
   },
 };
 

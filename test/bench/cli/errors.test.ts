@@ -60,7 +60,7 @@ const UNKNOWN_NAMES: readonly Case[] = [
   ["engines --engines D:/empty.mjs", 64, "D:/empty.mjs", "name"],
   ["engines --benchmarks filrandom", 64, 'benchmark "filrandom"', '"fillrandom"'],
   ["engines --suite ycsb --benchmarks workloadg", 64, '"workloadg"', "workloada, workloadb"],
-  ["engines --trace a.csv", 64, "--trace requires suite patterns"],
+  ["engines --suite ycsb --trace a.csv", 64, "--trace requires suite patterns"],
   ["engines --suite patterns --trace nowhere.csv", 64, "cannot read nowhere.csv"],
   ["engines --suite patterns --benchmarks trace", 64, 'benchmark "trace" requires --trace FILE'],
   [
