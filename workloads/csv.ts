@@ -9,10 +9,15 @@
 //     Empty rows are skipped.
 
 import { CsvError, parse } from "csv-parse/sync";
+import { CsvRow } from "./csv-row.ts";
+import { type Line, LineSplitter } from "./lines.ts";
 import { quoteInput } from "./nearest.ts";
 
 /** Number of rows that are searched for the header. */
 const HEADER_SEARCH_ROWS = 20;
+/** A quoted value that is still open after this many bytes is taken to be unterminated. */
+const OPEN_ROW_BYTES_MAX = 64 * 2 ** 20;
+const UNTERMINATED = "unterminated quoted value";
 const DELIMITERS = [",", ";", "\t"] as const;
 /** Matches a comment, or the line in which spreadsheets declare the delimiter. */
 const COMMENT = /^(?:#|sep=)/;
@@ -42,10 +47,10 @@ export interface CsvTable {
   readonly createError: (line: number, message: string) => Error;
 }
 
-/** Receives the selected cells in the order of `columns`. The array is reused for the next row. */
+/** Receives the selected cells in the order of `columns`. */
 type RowReader = (cells: readonly string[], line: number) => void;
 
-interface Layout {
+export interface CsvLayout {
   readonly delimiter: string;
   /**
    * The line number of the header, or of the last line before the first row; 0 if there is no such
@@ -62,11 +67,6 @@ interface CsvSummary {
   readonly delimiter: string;
   /** The line number of the last row. */
   readonly lastLine: number;
-  /**
-   * The names of the columns that were not read. An unnamed column with values appears as, for
-   * example, `column 4`.
-   */
-  readonly ignoredColumns: readonly string[];
 }
 
 /**
@@ -80,38 +80,127 @@ export function readCsv(
 ): CsvSummary | undefined {
   const layout = detectLayout(text, table);
   if (layout === undefined) return undefined;
-  const { delimiter, headerLine, columnIndexes, header } = layout;
-  const width = header?.length ?? table.columns.length;
-  /** Whether each column has a name or a value. */
-  const isUsed = (header ?? []).map((name) => name !== "");
-  const needed = Math.max(...columnIndexes.slice(0, table.columns.length)) + 1;
-  const selectedCells: string[] = [];
-  let lastLine = headerLine;
-  forEachRow(text, delimiter, table, (cells, line) => {
-    if (line <= headerLine || (table.allowsComments && COMMENT.test(cells[0]!))) return;
-    lastLine = line;
-    const isWider =
-      header !== undefined &&
-      cells.length > width &&
-      cells.slice(width).some((cell) => cell !== "");
-    if (cells.length < needed || isWider) {
-      const count = `${cells.length} ${cells.length === 1 ? "value" : "values"}`;
-      const advice = `quote any value that contains "${delimiter}"`;
-      throw table.createError(line, `expected ${width} columns, got ${count}; ${advice}`);
-    }
-    for (let i = 0; i < cells.length; i++) isUsed[i] ||= cells[i] !== "";
-    for (let i = 0; i < columnIndexes.length; i++)
-      selectedCells[i] = cells[columnIndexes[i]!] ?? "";
-    onRow(selectedCells, line);
+  let lastLine = layout.headerLine;
+  const reader = new CsvReader(layout, table, (row) => {
+    lastLine = row.line;
+    onRow(
+      layout.columnIndexes.map((index) => row.getText(index)),
+      row.line,
+    );
   });
-  const ignoredColumns = isUsed.flatMap((used, i) => {
-    return used && !columnIndexes.includes(i) ? [header?.[i] || `column ${i + 1}`] : [];
-  });
-  return { delimiter, lastLine, ignoredColumns };
+  const splitter = new LineSplitter((line) => reader.addLine(line));
+  splitter.push(typeof text === "string" ? Buffer.from(text) : text);
+  splitter.end();
+  reader.end();
+  return { delimiter: layout.delimiter, lastLine };
 }
 
-/** Detects the delimiter and the header. Returns undefined if the text has no rows. */
-function detectLayout(text: Uint8Array | string, table: CsvTable): Layout | undefined {
+/** Reads the rows of a table line by line, so that the text need not fit in memory. */
+export class CsvReader {
+  readonly #layout: CsvLayout;
+  readonly #table: CsvTable;
+  readonly #onRow: (row: CsvRow) => void;
+  readonly #onCutOff: ((line: number) => boolean) | undefined;
+  readonly #row = new CsvRow();
+  readonly #delimiterByte: number;
+  readonly #cellsMin: number;
+  /** Whether each column has a name or a value. */
+  readonly #isUsed: boolean[];
+  /** The lines so far of a row with an open quote, and the number of the first of them. */
+  #openText = "";
+  #openLine = 0;
+
+  /**
+   * @param onRow receives an object that is reused for the next row
+   * @param onCutOff is called if the text ends within a row; returns true to skip that row
+   */
+  constructor(
+    layout: CsvLayout,
+    table: CsvTable,
+    onRow: (row: CsvRow) => void,
+    onCutOff?: (line: number) => boolean,
+  ) {
+    this.#layout = layout;
+    this.#table = table;
+    this.#onRow = onRow;
+    this.#onCutOff = onCutOff;
+    this.#delimiterByte = layout.delimiter.charCodeAt(0);
+    this.#cellsMin = Math.max(...layout.columnIndexes.slice(0, table.columns.length)) + 1;
+    this.#isUsed = (layout.header ?? []).map((name) => name !== "");
+  }
+
+  addLine(line: Line): void {
+    const row = this.#row;
+    row.line = line.number;
+    row.isUnterminated = line.end === line.next;
+    const isSplit = this.#openText === "" && row.split(line, this.#delimiterByte);
+    if (!isSplit && !this.#parseUnusualLine(line)) return;
+    if (row.line <= this.#layout.headerLine) return;
+    if (this.#table.allowsComments && COMMENT.test(row.getText(0))) return;
+    let filledCount = row.count;
+    while (filledCount > 0 && row.isEmpty(filledCount - 1)) filledCount--;
+    if (filledCount === 0) return;
+    const { header, delimiter } = this.#layout;
+    const isShort = row.count < this.#cellsMin;
+    if (isShort && row.isUnterminated && this.#onCutOff?.(row.line)) return;
+    if (isShort || (header !== undefined && filledCount > header.length)) {
+      const width = (header ?? this.#table.columns).length;
+      const count = `${row.count} ${row.count === 1 ? "value" : "values"}`;
+      const advice = `quote any value that contains "${delimiter}"`;
+      throw this.#table.createError(row.line, `expected ${width} columns, got ${count}; ${advice}`);
+    }
+    for (let i = 0; i < filledCount; i++) this.#isUsed[i] ||= !row.isEmpty(i);
+    this.#onRow(row);
+  }
+
+  /** Throws if a quoted value is still open. */
+  end(): void {
+    if (this.#openText === "") return;
+    const { line, isUnterminated } = this.#row;
+    if (line === this.#openLine && isUnterminated && this.#onCutOff?.(line)) return;
+    throw createQuoteError(this.#table, this.#openLine, UNTERMINATED);
+  }
+
+  /**
+   * Returns the names of the columns that are neither selected nor in `otherIndexes`. An unnamed
+   * column with values appears as, for example, `column 4`.
+   */
+  listIgnoredColumns(otherIndexes: readonly number[]): string[] {
+    const { header, columnIndexes } = this.#layout;
+    return this.#isUsed.flatMap((isUsed, i) => {
+      const isIgnored = isUsed && !columnIndexes.includes(i) && !otherIndexes.includes(i);
+      return isIgnored ? [header?.[i] || `column ${i + 1}`] : [];
+    });
+  }
+
+  /** Returns false if the row continues on the next line. */
+  #parseUnusualLine({ bytes, start, next, number }: Line): boolean {
+    const text = bytes.toString("utf8", start, next);
+    const isContinued = this.#openText !== "";
+    if (!isContinued) this.#openLine = number;
+    this.#openText += text;
+    if (this.#openText.length > OPEN_ROW_BYTES_MAX)
+      throw createQuoteError(this.#table, this.#openLine, UNTERMINATED);
+    // Parsing the row again at every line would take quadratic time.
+    if (isContinued && !text.replaceAll('""', "").includes('"')) return false;
+    try {
+      const [cells = []] = parse(this.#openText, createOptions(this.#layout.delimiter));
+      this.#row.setCells(cells);
+    } catch (error) {
+      if (!(error instanceof CsvError)) throw error;
+      if (error.code === "CSV_QUOTE_NOT_CLOSED") return false;
+      throw createQuoteError(this.#table, this.#openLine, describeCsvError(error));
+    }
+    this.#openText = "";
+    return true;
+  }
+}
+
+/**
+ * Detects the delimiter and the header from the start of a text. Returns undefined if the text has
+ * no rows.
+ */
+export function detectLayout(text: Uint8Array | string, table: CsvTable): CsvLayout | undefined {
   const { columns, optional = [], isFirstRow, createError } = table;
   let first: { line: number; text: string } | undefined;
   let closestHeader: { line: number; missing: readonly string[] } | undefined;
@@ -120,7 +209,7 @@ function detectLayout(text: Uint8Array | string, table: CsvTable): Layout | unde
     const rows: { cells: string[]; line: number }[] = [];
     const add = (cells: string[], line: number) => rows.push({ cells, line });
     try {
-      forEachRow(text, delimiter, table, add, HEADER_SEARCH_ROWS);
+      forEachFirstRow(text, delimiter, table, add);
     } catch (error) {
       // The quotes may be valid with another delimiter.
       parseError ??= error as Error;
@@ -176,32 +265,23 @@ function findColumn(column: string, given: readonly string[], { aliases }: CsvTa
 }
 
 /** Normalizes a column name: `Latency (ms)` becomes `latencyms`. */
-function normaliseName(name: string): string {
+export function normaliseName(name: string): string {
   return name.toLowerCase().replace(/[^\p{L}\p{N}]/gu, "");
 }
 
-/**
- * Calls `onRow` for each non-empty row.
- *
- * @param rowsMax the maximum number of rows to parse
- */
-function forEachRow(
+/** Calls `onRow` for each non-empty row among those that are searched for the header. */
+function forEachFirstRow(
   text: Uint8Array | string,
   delimiter: string,
-  { createError }: CsvTable,
+  table: CsvTable,
   onRow: (cells: string[], line: number) => void,
-  rowsMax?: number,
 ): void {
   let lastLine = 0;
   let countedTwice = 0;
   try {
     parse(text as Buffer | string, {
-      delimiter,
-      record_delimiter: ["\r\n", "\n", "\r"],
-      trim: true,
-      relax_column_count: true,
-      relax_quotes: true,
-      ...(rowsMax === undefined ? {} : { to: rowsMax }),
+      ...createOptions(delimiter),
+      to: HEADER_SEARCH_ROWS,
       on_record: (cells: string[], { lines }) => {
         // Inside quotes, the parser counts a CRLF as two lines.
         for (const cell of cells) countedTwice += cell.split("\r\n").length - 1;
@@ -212,8 +292,24 @@ function forEachRow(
     });
   } catch (error) {
     if (!(error instanceof CsvError)) throw error;
-    const isOpen = error.code === "CSV_QUOTE_NOT_CLOSED";
-    const problem = isOpen ? "unterminated quoted value" : "unexpected text after a closing quote";
-    throw createError(lastLine + 1, `${problem}; escape a quote inside a value as ""`);
+    throw createQuoteError(table, lastLine + 1, describeCsvError(error));
   }
+}
+
+function createOptions(delimiter: string) {
+  return {
+    delimiter,
+    record_delimiter: ["\r\n", "\n", "\r"],
+    trim: true,
+    relax_column_count: true,
+    relax_quotes: true,
+  };
+}
+
+function describeCsvError({ code }: CsvError): string {
+  return code === "CSV_QUOTE_NOT_CLOSED" ? UNTERMINATED : "unexpected text after a closing quote";
+}
+
+function createQuoteError({ createError }: CsvTable, line: number, problem: string): Error {
+  return createError(line, `${problem}; escape a quote inside a value as ""`);
 }

@@ -3,7 +3,9 @@
 import { isUtf8 } from "node:buffer";
 import fs from "node:fs";
 import path from "node:path";
+import { TextDecoder } from "node:util";
 import { quoteShellArg } from "../../reports/text/format.ts";
+import { LineSplitter } from "../../workloads/lines.ts";
 import { UsageError } from "./usage.ts";
 
 const REASONS: Readonly<Record<string, string>> = {
@@ -23,27 +25,86 @@ const REASONS: Readonly<Record<string, string>> = {
  *        one
  */
 export function readInput(file: string, fallbackEncoding?: "latin1"): string {
-  return readAndDecode(file, (bytes) => decodeText(bytes, fallbackEncoding));
+  try {
+    return decodeText(fs.readFileSync(file), fallbackEncoding);
+  } catch (error) {
+    throw createReadError(file, error);
+  }
+}
+
+/** Describes an error from reading or decoding a file. */
+export function createReadError(file: string, error: unknown): UsageError {
+  if (error instanceof NotTextError)
+    return new UsageError(`${file} ${error.message}${formatConversionAdvice(error, file)}`);
+  const { code } = error as NodeJS.ErrnoException;
+  return new UsageError(`cannot read ${file}: ${REASONS[code ?? ""] ?? code ?? String(error)}`);
 }
 
 /**
- * Like `readInput`, but returns UTF-8 bytes with the original line endings, for files too large for
- * a string.
+ * Like `readInput`, for text that arrives in chunks: converts it to UTF-8 without a byte-order
+ * mark, and keeps its line endings. Pass its errors to `createReadError`.
  */
-export function readInputBytes(file: string): Buffer {
-  return readAndDecode(file, toUtf8);
+export class ChunkDecoder {
+  /** Bytes that wait for more: the start of the file, or of a character. */
+  #pending: Buffer = Buffer.alloc(0);
+  #isStarted = false;
+  #utf16: TextDecoder | undefined;
+  /** Counts lines, for the position of an invalid byte. */
+  readonly #lines = new LineSplitter(() => {});
+
+  /** The result may share memory with `chunk`. */
+  decode(chunk: Buffer): Buffer {
+    const bytes = this.#pending.length === 0 ? chunk : Buffer.concat([this.#pending, chunk]);
+    const isTooShort = !this.#isStarted && bytes.length < SIGNATURE_BYTES;
+    if (!isTooShort) return this.#convert(bytes);
+    this.#pending = Buffer.from(bytes);
+    return Buffer.alloc(0);
+  }
+
+  /** Returns the remaining text, and whether the input ends in the middle of a character. */
+  end(): { text: Buffer; isCutOff: boolean } {
+    const text = this.#isStarted ? Buffer.alloc(0) : this.#convert(this.#pending);
+    try {
+      this.#utf16?.decode();
+    } catch {
+      return { text, isCutOff: true };
+    }
+    return { text, isCutOff: this.#pending.length > 0 };
+  }
+
+  #convert(bytes: Buffer): Buffer {
+    const isFirst = !this.#isStarted;
+    this.#isStarted = true;
+    this.#pending = Buffer.alloc(0);
+    if (isFirst) {
+      rejectArchive(bytes);
+      const encoding = detectUtf16(bytes);
+      if (encoding !== undefined) this.#utf16 = new TextDecoder(encoding, { fatal: true });
+    }
+    if (this.#utf16 !== undefined) return Buffer.from(decodeUtf16(bytes, this.#utf16, true));
+    const text = bytes.subarray(0, bytes.length - countIncompleteBytes(bytes));
+    this.#pending = Buffer.from(bytes.subarray(text.length));
+    this.#check(text);
+    this.#lines.push(text);
+    return isFirst ? removeByteOrderMark(text) : text;
+  }
+
+  #check(text: Buffer): void {
+    const zero = text.indexOf(0);
+    if (zero >= 0) throw createNotUtf8Error(text, zero, this.#lines);
+    if (!isUtf8(text)) throw createNotUtf8Error(text, findFirstInvalidByte(text), this.#lines);
+  }
 }
 
-function readAndDecode<T>(file: string, decode: (bytes: Buffer) => T): T {
-  try {
-    return decode(fs.readFileSync(file));
-  } catch (error) {
-    if (error instanceof NotTextError) {
-      throw new UsageError(`${file} ${error.message}${formatConversionAdvice(error, file)}`);
-    }
-    const { code } = error as NodeJS.ErrnoException;
-    throw new UsageError(`cannot read ${file}: ${REASONS[code ?? ""] ?? code ?? String(error)}`);
+/** Returns the length of the unfinished UTF-8 sequence at the end of `bytes`. */
+function countIncompleteBytes(bytes: Buffer): number {
+  for (let count = 1; count <= Math.min(3, bytes.length); count++) {
+    const byte = bytes[bytes.length - count]!;
+    if (byte < 0x80) return 0;
+    // The number of leading ones of a sequence's first byte is its length.
+    if (byte >= 0xc0) return Math.clz32(~(byte << 24)) > count ? count : 0;
   }
+  return 0;
 }
 
 function formatConversionAdvice({ isOtherEncoding }: NotTextError, file: string): string {
@@ -66,12 +127,13 @@ class NotTextError extends Error {
 }
 
 const LINE_FEED = 10;
-const CARRIAGE_RETURN = 13;
+const SIGNATURE_BYTES = 4;
 
 /** The magic numbers, in hex, of file types that must be unpacked or exported first. */
 const SIGNATURES: readonly (readonly [magic: string, message: string])[] = [
   ["1f8b", "is compressed; decompress it with gunzip first"],
   ["28b52ffd", "is compressed; decompress it with unzstd first"],
+  ["fd377a58", "is compressed; decompress it with unxz first"],
   ["504b0304", "is a zip archive or a spreadsheet; unpack it, or save the sheet as CSV UTF-8"],
 ];
 
@@ -94,18 +156,27 @@ function decodeText(bytes: Buffer, fallbackEncoding?: "latin1"): string {
 
 /** Converts to UTF-8 without a byte-order mark; line endings are unchanged. @throws NotTextError */
 function toUtf8(bytes: Buffer, fallbackEncoding?: "latin1"): Buffer {
-  const start = bytes.toString("hex", 0, 4);
-  const signature = SIGNATURES.find(([begin]) => start.startsWith(begin));
-  if (signature !== undefined) throw new NotTextError(signature[1], false);
+  rejectArchive(bytes);
   const utf16 = detectUtf16(bytes);
-  if (utf16 !== undefined) return Buffer.from(decodeUtf16(bytes, utf16));
+  if (utf16 !== undefined)
+    return Buffer.from(decodeUtf16(bytes, new TextDecoder(utf16, { fatal: true }), false));
   const zero = bytes.indexOf(0);
   if (zero >= 0) throw createNotUtf8Error(bytes, zero);
   if (!isUtf8(bytes)) {
     if (fallbackEncoding !== undefined) return Buffer.from(bytes.toString(fallbackEncoding));
     throw createNotUtf8Error(bytes, findFirstInvalidByte(bytes));
   }
-  return start.startsWith("efbbbf") ? bytes.subarray(3) : bytes;
+  return removeByteOrderMark(bytes);
+}
+
+function removeByteOrderMark(bytes: Buffer): Buffer {
+  return bytes.toString("hex", 0, 3) === "efbbbf" ? bytes.subarray(3) : bytes;
+}
+
+function rejectArchive(bytes: Buffer): void {
+  const start = bytes.toString("hex", 0, SIGNATURE_BYTES);
+  const signature = SIGNATURES.find(([begin]) => start.startsWith(begin));
+  if (signature !== undefined) throw new NotTextError(signature[1], false);
 }
 
 function detectUtf16([first, second]: Uint8Array): "utf-16le" | "utf-16be" | undefined {
@@ -115,31 +186,29 @@ function detectUtf16([first, second]: Uint8Array): "utf-16le" | "utf-16be" | und
   return undefined;
 }
 
-function decodeUtf16(bytes: Buffer, encoding: string): string {
+function decodeUtf16(bytes: Buffer, decoder: TextDecoder, stream: boolean): string {
   let text: string | undefined;
   try {
-    text = new TextDecoder(encoding, { fatal: true }).decode(bytes);
+    text = decoder.decode(bytes, { stream });
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== "ERR_ENCODING_INVALID_ENCODED_DATA") throw error;
   }
   if (text !== undefined && !text.includes("\0")) return text;
   throw new NotTextError(
-    `starts as ${encoding.toUpperCase()} but contains invalid data; save it again as UTF-8`,
+    `starts as ${decoder.encoding.toUpperCase()} but contains invalid data; save it again as UTF-8`,
     false,
   );
 }
 
-function createNotUtf8Error(bytes: Buffer, at: number): NotTextError {
-  let line = 1;
-  let lineStart = 0;
-  for (let i = 0; i < at; i++) {
-    const isCrlf = bytes[i] === CARRIAGE_RETURN && bytes[i + 1] === LINE_FEED;
-    if (isCrlf || (bytes[i] !== LINE_FEED && bytes[i] !== CARRIAGE_RETURN)) continue;
-    line++;
-    lineStart = i + 1;
-  }
+/** @param lines has received the text before `bytes` */
+function createNotUtf8Error(
+  bytes: Buffer,
+  at: number,
+  lines = new LineSplitter(() => {}),
+): NotTextError {
+  lines.push(bytes.subarray(0, at + 1));
   const byte = `0x${bytes.toString("hex", at, at + 1)}`;
-  const where = `line ${line} has the byte ${byte} at position ${at - lineStart + 1}`;
+  const where = `line ${lines.lineCount + 1} has the byte ${byte} at position ${lines.pendingBytes}`;
   return new NotTextError(`is not UTF-8: ${where}`, true);
 }
 

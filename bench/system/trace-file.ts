@@ -1,19 +1,33 @@
 // Reads the trace file given with `--trace`.
 
+import { yieldToEventLoop } from "../../engines/storage/machine.ts";
 import { WorkloadError } from "../../workloads/errors.ts";
-import { parseTrace } from "../../workloads/traces/csv-trace.ts";
-import type { OperationTrace } from "../../workloads/traces/operation-trace.ts";
-import { readInputBytes } from "./input-file.ts";
+import { LineSplitter } from "../../workloads/lines.ts";
+import { TraceParser } from "../../workloads/traces/csv-trace.ts";
+import {
+  type OperationTrace,
+  TRACE_OPERATIONS_MAX,
+} from "../../workloads/traces/operation-trace.ts";
+import { TextStream } from "./text-stream.ts";
 import { UsageError } from "./usage.ts";
+
+/** From this many lines on, the length of the trace is estimated. */
+const SAMPLED_LINES = 500_000;
+/** A trace is refused on an estimate only if that exceeds the limit by this factor. */
+const ESTIMATE_MARGIN = 1.1;
+
+const ARCHIVE_NOTES = {
+  complete: [],
+  truncated: ["the archive is truncated, so the trace ends early"],
+  trailing: ["the data after the end of the archive is ignored"],
+};
 
 /** Throws UsageError, with the line number, if a line is malformed. */
 export function readTrace(file: string): OperationTrace {
-  const text = readInputBytes(file);
-  try {
-    return parseTrace(text);
-  } catch (error) {
-    if (!(error instanceof WorkloadError)) throw error;
-    throw new UsageError(`${file}: ${error.message}`);
+  const steps = readInSteps(file);
+  for (;;) {
+    const step = steps.next();
+    if (step.done) return step.value!;
   }
 }
 
@@ -24,6 +38,63 @@ interface LoadOptions {
 }
 
 /** Like `readTrace`, but can be interrupted: it then rejects with the reason of the signal. */
-export async function loadTrace(file: string, _options: LoadOptions = {}): Promise<OperationTrace> {
-  return readTrace(file);
+export async function loadTrace(file: string, options: LoadOptions = {}): Promise<OperationTrace> {
+  const steps = readInSteps(file);
+  try {
+    for (;;) {
+      options.signal?.throwIfAborted();
+      const step = steps.next();
+      if (step.done) return step.value!;
+      options.onProgress?.(step.value);
+      await yieldToEventLoop();
+    }
+  } finally {
+    steps.return(undefined);
+  }
+}
+
+/** Yields the number of operations after each chunk of the file. */
+function* readInSteps(file: string): Generator<number, OperationTrace | undefined> {
+  const stream = new TextStream(file);
+  const parser = new TraceParser();
+  let isCounted = false;
+  try {
+    for (const chunk of stream.readChunks()) {
+      parser.push(chunk);
+      yield parser.trace.length;
+      if (isCounted || parser.lineCount < SAMPLED_LINES) continue;
+      const { length } = parser.trace;
+      isCounted = length / (stream.readShare ?? 1) > ESTIMATE_MARGIN * TRACE_OPERATIONS_MAX;
+      if (isCounted) yield* rejectLongTrace(file, length, parser.lineCount);
+    }
+    parser.trace.readerNotes.push(...ARCHIVE_NOTES[stream.archiveEnd]);
+    return parser.end(stream.isCutOff);
+  } catch (error) {
+    if (!(error instanceof WorkloadError)) throw error;
+    throw new UsageError(`${file}: ${error.message}`);
+  }
+}
+
+/**
+ * Refuses a trace far above the limit without parsing it up to there. The size of the file is not
+ * proof enough, since later lines may be longer or compress less well, so its lines are counted.
+ */
+function* rejectLongTrace(file: string, operations: number, lines: number): Generator<number> {
+  // A few rows with a large op_count must not make the rest of the file look long.
+  const linesMax = (ESTIMATE_MARGIN * TRACE_OPERATIONS_MAX) / Math.min(1, operations / lines);
+  let count = 0;
+  const splitter = new LineSplitter(({ start, end }) => {
+    if (end > start) count++;
+  });
+  for (const chunk of new TextStream(file).readChunks()) {
+    splitter.push(chunk);
+    yield operations;
+    if (count <= linesMax) continue;
+    const keptLines = Math.floor((TRACE_OPERATIONS_MAX / ESTIMATE_MARGIN / operations) * lines);
+    const rounded = Number(keptLines.toPrecision(2));
+    const problem = `the trace exceeds the limit of ${TRACE_OPERATIONS_MAX} operations`;
+    const evidence = `it has more than ${Math.floor(linesMax)} lines`;
+    const fix = `keep its start, for example with head -n ${rounded} (after zcat or zstdcat)`;
+    throw new WorkloadError("WORKLOAD_VALUE", `trace: ${problem}: ${evidence}; ${fix}`);
+  }
 }

@@ -1,5 +1,7 @@
 // Interns the keys of a trace, so that each distinct key is stored once.
 
+import { ensureIndex } from "./growing-arrays.ts";
+
 const FNV_OFFSET = 0x811c9dc5;
 const FNV_PRIME = 0x01000193;
 
@@ -14,36 +16,47 @@ const FNV_PRIME = 0x01000193;
  */
 export class KeyTable {
   #count = 0;
-  #bytes = Buffer.alloc(4096);
+  #bytes = new Uint8Array(4096);
   #starts = new Uint32Array(512);
-  #hashes = new Uint32Array(512);
+  #hashes = new Int32Array(512);
   #slots = new Uint32Array(1024);
 
   get count(): number {
     return this.#count;
   }
 
+  /** The total length of all keys. It must stay below 2^32. */
+  get totalBytes(): number {
+    return this.#starts[this.#count]!;
+  }
+
   /** Returns the number of a key; a new key gets the previous `count`. */
   intern(key: string): number {
-    const start = this.#starts[this.#count]!;
-    // A UTF-16 code unit takes at most three bytes in UTF-8.
-    const requiredBytes = start + 3 * key.length;
-    if (requiredBytes > this.#bytes.length)
-      this.#bytes = Buffer.concat([this.#bytes], 2 * requiredBytes);
-    const end = start + this.#bytes.write(key, start);
-    const hash = hashBytes(this.#bytes, start, end);
-    const mask = this.#slots.length - 1;
-    let slot = hash & mask;
-    for (; this.#slots[slot] !== 0; slot = (slot + 1) & mask) {
-      const number = this.#slots[slot]! - 1;
-      if (this.#hashes[number] === hash && this.#isKey(number, start, end)) return number;
-    }
-    this.#slots[slot] = this.#count + 1;
-    this.#hashes[this.#count] = hash;
-    this.#count++;
-    if (this.#starts.length === this.#count) this.#grow();
-    this.#starts[this.#count] = end;
-    return this.#count - 1;
+    const bytes = Buffer.from(key);
+    return this.internBytes(bytes, 0, bytes.length);
+  }
+
+  /** Like `intern`, for the key from `start` to `end`, which may contain any bytes. */
+  internBytes(bytes: Uint8Array, start: number, end: number): number {
+    const hash = hashBytes(bytes, start, end);
+    const slot = this.#findSlot(hash, bytes, start, end);
+    if (this.#slots[slot] !== 0) return this.#slots[slot]! - 1;
+    const number = this.#count++;
+    const offset = this.#starts[number]! - start;
+    this.#bytes = ensureIndex(this.#bytes, offset + end);
+    for (let i = start; i < end; i++) this.#bytes[offset + i] = bytes[i]!;
+    this.#starts = ensureIndex(this.#starts, number + 1);
+    this.#starts[number + 1] = offset + end;
+    this.#hashes = ensureIndex(this.#hashes, number);
+    this.#hashes[number] = hash;
+    this.#slots[slot] = number + 1;
+    if (2 * this.#count === this.#slots.length) this.#doubleSlots();
+    return number;
+  }
+
+  /** Returns the number of a key, or -1 if it is not in the table. */
+  find(bytes: Uint8Array, start: number, end: number): number {
+    return this.#slots[this.#findSlot(hashBytes(bytes, start, end), bytes, start, end)]! - 1;
   }
 
   /** Copies the bytes of a key to the start of `target`, and returns the key's length. */
@@ -54,18 +67,28 @@ export class KeyTable {
     return length;
   }
 
-  #isKey(number: number, start: number, end: number): boolean {
+  /** Returns the slot of a key, or else the free slot where it belongs. */
+  #findSlot(hash: number, bytes: Uint8Array, start: number, end: number): number {
+    const mask = this.#slots.length - 1;
+    let slot = hash & mask;
+    for (; this.#slots[slot] !== 0; slot = (slot + 1) & mask) {
+      const number = this.#slots[slot]! - 1;
+      if (this.#hashes[number] === hash && this.#isKey(number, bytes, start, end)) break;
+    }
+    return slot;
+  }
+
+  #isKey(number: number, bytes: Uint8Array, start: number, end: number): boolean {
     const from = this.#starts[number]!;
     if (this.#starts[number + 1]! - from !== end - start) return false;
+    const stored = this.#bytes;
     for (let i = 0; i < end - start; i++) {
-      if (this.#bytes[from + i] !== this.#bytes[start + i]) return false;
+      if (stored[from + i] !== bytes[start + i]) return false;
     }
     return true;
   }
 
-  #grow(): void {
-    this.#starts = doubleCapacity(this.#starts);
-    this.#hashes = doubleCapacity(this.#hashes);
+  #doubleSlots(): void {
     this.#slots = new Uint32Array(2 * this.#slots.length);
     const mask = this.#slots.length - 1;
     for (let number = 0; number < this.#count; number++) {
@@ -85,7 +108,7 @@ function hashBytes(bytes: Uint8Array, start: number, end: number): number {
   for (let i = start; i < end; i++) hash = Math.imul(hash ^ bytes[i]!, FNV_PRIME);
   hash = Math.imul(hash ^ (hash >>> 16), 0x85ebca6b);
   hash = Math.imul(hash ^ (hash >>> 13), 0xc2b2ae35);
-  return (hash ^ (hash >>> 16)) >>> 0;
+  return hash ^ (hash >>> 16);
 }
 
 /** Copies the numbers into an array of twice the length. */

@@ -2,16 +2,21 @@
 
 import { WorkloadError } from "../errors.ts";
 import { OperationKind } from "../workload.ts";
-import { doubleCapacity, KeyTable } from "./key-table.ts";
+import { ensureIndex, trimArray } from "./growing-arrays.ts";
+import { KeyTable } from "./key-table.ts";
 
 /**
  * The maximum number of operations in a trace. All operations and their keys are held in memory.
  */
 export const TRACE_OPERATIONS_MAX = 20_000_000;
-const KEY_BYTES_MAX = 65_534;
+export const KEY_BYTES_MAX = 65_534;
+const TOTAL_KEY_BYTES_MAX = 2 ** 31;
 export const VALUE_BYTES_MAX = 2 ** 30;
 /** The maximum number of distinct sizes, which is the capacity of a Map. */
 const SIZES_MAX = 2 ** 24;
+
+/** The number of names that the note on left-out commands lists. */
+const LISTED_NAMES_MAX = 5;
 
 /** Index of the unknown size in `OperationTrace.sizes`. */
 export const UNKNOWN_SIZE_INDEX = 0;
@@ -37,6 +42,8 @@ const KeyState = { unused: 0, filled: 1, empty: 2, deleted: 3 } as const;
  *  I3. A miss never finds a record. A cache evicts keys and a store does not, and a trace may be
  *      replayed again on the same store. So if a key is ever stored, a miss on it is redirected to
  *      a "twin": a similar key that is never written.
+ *  I4. Only traces whose keys are text have twins or padded keys. A twin is invalid UTF-8 and
+ *      padding consists of NUL bytes, so either could equal a binary key.
  */
 export class OperationTrace {
   /** The kind of each operation. `keys` holds the number of its key in `table`. */
@@ -51,9 +58,9 @@ export class OperationTrace {
   /** All distinct sizes. The first entry is -1, for an unknown size. */
   readonly sizes: number[] = [UNKNOWN];
   /** Index in `sizes` of the size that each key is loaded with, by key number. */
-  readonly firstSizes: number[] = [];
+  firstSizes = new Uint32Array(512);
   /** The length of each key in bytes, including padding, by key number. */
-  readonly keySizes: number[] = [];
+  keySizes = new Uint16Array(512);
   /** The keys that exist before the trace starts (I2); see also `listKeysToLoad`. */
   readonly loaded: number[] = [];
   readonly table: KeyTable = new KeyTable();
@@ -64,6 +71,8 @@ export class OperationTrace {
   recordedCount = 0;
   /** The number of commands or rows that are not replayed, by name, the most frequent first. */
   leftOut: ReadonlyMap<string, number> = new Map();
+  /** What the reader of the format adds to `notes`. */
+  readonly readerNotes: string[] = [];
   /** The number of operations added so far. */
   length = 0;
   /**
@@ -89,19 +98,26 @@ export class OperationTrace {
   largestValue: LargestSize = NONE;
   longestKey: LargestSize = NONE;
   private readonly sizeIndexes = new Map([[UNKNOWN, UNKNOWN_SIZE_INDEX]]);
-  private readonly states: number[] = [];
+  private states = new Uint8Array(512);
 
   /** Ends the trace. Throws WORKLOAD_VALUE if it is empty. */
   finish(): this {
     const { length } = this;
-    if (length === 0)
-      throw new WorkloadError("WORKLOAD_VALUE", "trace: the file contains no operations");
-    this.kinds = this.kinds.slice(0, length);
-    this.keys = this.keys.slice(0, length);
-    this.amounts = this.amounts.slice(0, length);
-    this.redirected = this.redirected.subarray(0, length).map((isMiss, i) => {
-      return this.states[this.keys[i]!] === KeyState.unused ? 0 : isMiss;
-    });
+    if (length === 0) {
+      const problem = ["the file contains no operations", ...this.describeLeftOut()];
+      const message = [...problem, ...this.readerNotes].join("; ");
+      throw new WorkloadError("WORKLOAD_VALUE", `trace: ${message}`);
+    }
+    this.kinds = trimArray(this.kinds, length);
+    this.keys = trimArray(this.keys, length);
+    this.amounts = trimArray(this.amounts, length);
+    this.redirected = trimArray(this.redirected, length);
+    this.firstSizes = trimArray(this.firstSizes, this.table.count);
+    this.keySizes = trimArray(this.keySizes, this.table.count);
+    const { redirected, states, keys } = this;
+    for (let i = 0; i < length; i++) {
+      if (redirected[i] === 1 && states[keys[i]!] === KeyState.unused) redirected[i] = 0;
+    }
     return this;
   }
 
@@ -113,6 +129,8 @@ export class OperationTrace {
     const ignored = `ignored columns: ${ignoredColumns.join(", ")}`;
     const misses = `gets of size 0 are replayed as misses (${missCount} of them)`;
     return [
+      ...this.describeLeftOut(),
+      ...this.readerNotes,
       ...(ignoredColumns.length === 0 ? [] : [ignored]),
       ...(missCount === 0 ? [] : [`${misses}; leave the size empty for a hit of unknown size`]),
       ...(lostHits === 0 ? [] : [`${lost} (${lostHits} of them)`]),
@@ -159,11 +177,9 @@ export class OperationTrace {
    */
   add(kind: OperationKind, key: number, amount: number, line: number): void {
     const operation = this.length++;
-    if (operation === TRACE_OPERATIONS_MAX) {
-      const limit = `the trace exceeds the limit of ${TRACE_OPERATIONS_MAX} operations`;
-      throw createMalformedError(line, `${limit}; truncate it before this line`);
-    }
-    if (operation === this.kinds.length) this.grow();
+    if (operation === TRACE_OPERATIONS_MAX)
+      throw createLimitError(line, `${TRACE_OPERATIONS_MAX} operations`);
+    if (operation === this.kinds.length) this.grow(operation);
     this.kinds[operation] = kind;
     this.keys[operation] = key;
     const state = this.states[key];
@@ -194,20 +210,34 @@ export class OperationTrace {
    * specifies for it.
    */
   addKey(key: string, paddedBytes: number, line: number): number {
-    const ownBytes = Buffer.byteLength(key);
-    const bytes = ownBytes === 0 ? 0 : Math.max(ownBytes, paddedBytes);
+    const bytes = Buffer.from(key);
+    return this.addKeyBytes(bytes, 0, bytes.length, paddedBytes, line);
+  }
+
+  /** Like `addKey`, for the key from `start` to `end` of `source`. For binary keys, see I4. */
+  addKeyBytes(
+    source: Uint8Array,
+    start: number,
+    end: number,
+    paddedBytes: number,
+    line: number,
+  ): number {
+    const bytes = start === end ? 0 : Math.max(end - start, paddedBytes);
     if (bytes === 0 || bytes > KEY_BYTES_MAX) {
       throw createMalformedError(
         line,
         `a key must be 1 to ${KEY_BYTES_MAX} bytes long, got ${bytes}`,
       );
     }
-    const keyNumber = this.table.intern(key);
-    if (keyNumber === this.states.length) {
-      this.states.push(KeyState.unused);
-      this.firstSizes.push(UNKNOWN_SIZE_INDEX);
+    const { table } = this;
+    const keyNumber = table.internBytes(source, start, end);
+    if (table.totalBytes > TOTAL_KEY_BYTES_MAX) throw createLimitError(line, "2 GiB of keys");
+    if (keyNumber >= this.keySizes.length) {
+      this.states = ensureIndex(this.states, keyNumber);
+      this.firstSizes = ensureIndex(this.firstSizes, keyNumber);
+      this.keySizes = ensureIndex(this.keySizes, keyNumber);
     }
-    this.keySizes[keyNumber] = Math.max(bytes, this.keySizes[keyNumber] ?? 0);
+    if (bytes > this.keySizes[keyNumber]!) this.keySizes[keyNumber] = bytes;
     if (bytes > this.longestKey.bytes) this.longestKey = { bytes, line };
     return keyNumber;
   }
@@ -216,29 +246,37 @@ export class OperationTrace {
     const known = this.sizeIndexes.get(size);
     if (known !== undefined) return known;
     if (size > this.largestValue.bytes) this.largestValue = { bytes: size, line };
-    if (this.sizeIndexes.size === SIZES_MAX) {
-      throw createMalformedError(
-        line,
-        `the trace exceeds the limit of ${SIZES_MAX} distinct sizes; truncate it before this line`,
-      );
-    }
+    if (this.sizeIndexes.size === SIZES_MAX)
+      throw createLimitError(line, `${SIZES_MAX} distinct sizes`);
     const sizeIndex = this.sizes.push(size) - 1;
     this.sizeIndexes.set(size, sizeIndex);
     return sizeIndex;
   }
 
-  private grow(): void {
-    this.kinds = doubleByteCapacity(this.kinds);
-    this.redirected = doubleByteCapacity(this.redirected);
-    this.keys = doubleCapacity(this.keys);
-    this.amounts = doubleCapacity(this.amounts);
+  private grow(operation: number): void {
+    this.kinds = ensureIndex(this.kinds, operation);
+    this.redirected = ensureIndex(this.redirected, operation);
+    this.keys = ensureIndex(this.keys, operation);
+    this.amounts = ensureIndex(this.amounts, operation);
+  }
+
+  private describeLeftOut(): string[] {
+    const { leftOut, recordedCount } = this;
+    if (leftOut.size === 0) return [];
+    const count = [...leftOut.values()].reduce((sum, each) => sum + each, 0);
+    const names = [...leftOut].slice(0, LISTED_NAMES_MAX).map(([name, n]) => `${name} ${n}`);
+    if (leftOut.size > names.length) names.push(`and ${leftOut.size - names.length} more`);
+    const percent = (100 * count) / recordedCount;
+    const isAlmostAll = percent > 99.9 && count < recordedCount;
+    const share = percent < 0.1 ? "<0.1" : isAlmostAll ? ">99.9" : percent.toFixed(1);
+    const counts = `${count} of ${recordedCount}`;
+    return [`${share} % of the commands are left out (${counts}): ${names.join(", ")}`];
   }
 }
 
-function doubleByteCapacity(bytes: Uint8Array): Uint8Array<ArrayBuffer> {
-  const copy = new Uint8Array(2 * bytes.length);
-  copy.set(bytes);
-  return copy;
+/** Orders counts for `OperationTrace.leftOut`, and omits those that are 0. */
+export function sortCounts(counts: ReadonlyMap<string, number>): Map<string, number> {
+  return new Map([...counts].filter(([, count]) => count > 0).sort((a, b) => b[1] - a[1]));
 }
 
 export function isWrite(kind: OperationKind): boolean {
@@ -247,4 +285,15 @@ export function isWrite(kind: OperationKind): boolean {
 
 export function createMalformedError(line: number, problem: string): WorkloadError {
   return new WorkloadError("WORKLOAD_VALUE", `trace: line ${line}: ${problem}`);
+}
+
+/** @param limit a number with its unit */
+export function createLimitError(line: number, limit: string): WorkloadError {
+  const fix = `truncate it before this line, for example with head -n ${line - 1}`;
+  return createMalformedError(line, `the trace exceeds the limit of ${limit}; ${fix}`);
+}
+
+/** The note on a last line that was dropped. */
+export function describeCutOff(line: number): string {
+  return `line ${line} is left out, because the file is cut off in the middle of it`;
 }

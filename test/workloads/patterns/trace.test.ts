@@ -215,23 +215,21 @@ describe("a cache trace", () => {
     ["an empty fourth column", ["set,pear,5,", "get,pear,5,"], []],
     [
       "Meta's header",
-      ["op_time,key,key_size,op,op_count,size,ttl", "1,pear,4,GET,1,5,0"],
-      ["op_time", "ttl"],
+      ["op_time,key,key_size,op,op_count,size,cache_hits,ttl", "1,pear,4,GET,1,5,1,0"],
+      ["cache_hits"],
     ],
     ["Meta's columns without a header", ["pear,GET,5,1,4"], []],
-    ["Twitter's columns", ["0,pear,4,5,17,get,0"], ["timestamp", "client_id", "ttl"]],
+    ["Twitter's columns", ["0,pear,4,5,17,get,0"], ["client_id"]],
   ])("may have %s, and lists the ignored columns", (_, lines, ignored) => {
     expect(parseTrace(Buffer.from(lines.join("\n"))).ignoredColumns).toEqual(ignored);
     expect(replay(createTraceWorkload(lines))).toEqual([5]);
   });
 
-  test.each(["OK\n", "", "+OK\r\n+"])(
-    "in Redis MONITOR format is rejected with a specific message: %j",
-    (start) => {
-      const line = '1712345678.000042 [3 unix:/run/redis.sock] "get" "a,b"';
-      expect(() => createTraceWorkload([start + line])).toThrow("the output of Redis MONITOR");
-    },
-  );
+  test.each(["OK\n", "", "+OK\r\n+"])("may be in Redis MONITOR format: %j", (start) => {
+    const line = '1712345678.000042 [3 unix:/run/redis.sock] "get" "a,b"';
+    const workload = createTraceWorkload([start + line, ""]);
+    expect(formatNextOperations(workload, 1)).toEqual(["get,db3:a,b,0"]);
+  });
 });
 
 describe("an invalid trace is rejected, with the line number if there is one", () => {

@@ -1,0 +1,156 @@
+import assert from "node:assert";
+import { describe, expect, test } from "vitest";
+import { parseTrace } from "../../../workloads/traces/csv-trace.ts";
+import { fuzz } from "../../support/fuzz.ts";
+import { listOperations } from "./list-operations.ts";
+
+const START_SECONDS = 1_700_000_000;
+const parse = (text: string) => parseTrace(Buffer.from(text));
+
+/** Command i is issued at second i. */
+function formatCapture(commands: readonly string[]): string {
+  const lines = commands.map((command, i) => {
+    const quoted = command.split(" ").map((argument) => `"${argument}"`);
+    return `${START_SECONDS + i}.000001 [0 127.0.0.1:50001] ${quoted.join(" ")}\n`;
+  });
+  return `OK\n${lines.join("")}`;
+}
+const record = (commands: string) => parse(formatCapture(commands.split(", ")));
+
+test.each([
+  ["GET a, mget b c", "get a @0, get b @1, get c @1"],
+  [
+    "MSET a 1 b 22, Del a b, UNLINK c",
+    "set a 1 @0, set b 2 @0, delete a @1, delete b @1, delete c @2",
+  ],
+  ["GETSET a 1, GETDEL a", "get a @0, set a 1 @0, get a @1, delete a @1"],
+  ["SETEX a 10 1, PSETEX b 500 22", "set a 1 @0 until 10, set b 2 @1 until 1.5"],
+  ["SET a 1 ex 10, SET a 1 PX 500 GET", "set a 1 @0 until 10, get a @1, set a 1 @1 until 1.5"],
+  [`SET a 1 EXAT ${START_SECONDS + 9}`, "set a 1 @0 until 8.999999"],
+  ["SET a 1 EX 9, SET a 1 KEEPTTL, SET a 1", "set a 1 @0 until 9, set a 1 @1 until 9, set a 1 @2"],
+  ["SET a 1 EX 1, SET a 1 KEEPTTL", "set a 1 @0 until 1, set a 1 @1"],
+  ["SET a 1 NX EX 2, SETNX a 1, SETNX a 1", "add a 1 @0 until 2, get a @1, add a 1 @2"],
+  ["GET a, SETNX a 1, FLUSHALL, SETNX a 1", "get a @0, add a 1 @1, add a 1 @3"],
+  ["SET a 1 XX, DEL a, SET a 1 XX", "set a 1 @0, delete a @1, get a @2"],
+  ["SET a 1, SET a 1, EXPIRE a 5, PEXPIRE a 9000", "set a 1 @0, set a 1 @1 until 12"],
+  [`SET a 1, PEXPIREAT a ${START_SECONDS + 5}000`, "set a 1 @0 until 4.999999"],
+  ["SETEX a 1 1, EXPIRE a 5, PERSIST a", "set a 1 @0 until 1"],
+  ["SETEX a 5 1, PERSIST a", "set a 1 @0"],
+  ["SET a 1, DEL a, EXPIRE a 5", "set a 1 @0, delete a @1"],
+  ["SET a 1, EXPIRE a -1", "set a 1 @0, delete a @1"],
+  ["SET a 1, EXPIRE a 5 XX, EXPIRE a 5 GT", "set a 1 @0"],
+  ["SET a 1, EXPIRE a 9 NX, EXPIRE a 20 NX, EXPIRE a 20 LT", "set a 1 @0 until 10"],
+  ["SETEX a 9 1, EXPIRE a 2 GT, EXPIRE a 20 GT", "set a 1 @0 until 22"],
+  ["SET a 1, GETEX a EX 5", "set a 1 @0 until 6, get a @1"],
+  ["SETEX a 5 1, GETEX a PERSIST", "set a 1 @0, get a @1"],
+  ["PING, SETEX a 5 1, GET a", "set a 1 @0 until 5, get a @1"],
+])("%s becomes %s", (commands, operations) => {
+  expect(listOperations(record(commands)).join(", ")).toBe(operations);
+});
+
+test("a key that exists before the capture expires too, even before its first read", () => {
+  const trace = record("EXPIRE b 9, GET a, EXPIRE a 5, GET b, EXPIRE c 5, SET c 1, EXPIRE h 5");
+  expect(Object.fromEntries(trace.loadedExpiresUs)).toEqual({ 0: 6e6, 1: 8e6 });
+  expect([trace.loaded, trace.table.count, trace.expiresUs]).toEqual([[0, 1], 3, undefined]);
+  expect([...trace.leftOut]).toEqual([["EXPIRE (key not replayed)", 1]]);
+});
+
+describe("a key", () => {
+  test("is unescaped, and so is the size of a value", () => {
+    const trace = record(String.raw`SET \x00\xFf\"\\\n\r\t\a\b] \xc3\xa9\"`);
+    expect(listOperations(trace)).toEqual(['set \0\xff"\\\n\r\t\x07\b] 3 @0']);
+  });
+
+  test("has neither padding nor a twin, which could equal another binary key", () => {
+    const trace = record(String.raw`SET a 1, DEL a, GET a, GET a\x00, GET \xe1`);
+    expect([[...trace.keySizes], trace.redirected.includes(1)]).toEqual([[1, 2, 1], false]);
+  });
+
+  test("differs from the equal key of another database, for any kind of client", () => {
+    const lines = [
+      '1.0 [0 [::1]:6379] "get" "a"',
+      '1.0 [1 unix:/my run/redis.sock] "get" "a"',
+      '1.0 [0 lua] "get" "db1:a"',
+      '1.0 [12 ?:0] "get" "a"',
+    ];
+    const keys = ["a", "db1:a", "db0:db1:a", "db12:a"];
+    expect(listOperations(parse(`+OK\r\n${lines.map((line) => `+${line}\r\n`).join("")}`))).toEqual(
+      keys.map((key) => `get ${key} @0`),
+    );
+  });
+});
+
+test("other commands are counted by name, and their arguments are never repeated", () => {
+  const trace = record("AUTH secret, hset h a b, HSET h a b, GET a, secret=1");
+  expect([trace.format, trace.recordedCount]).toEqual(["Redis MONITOR", 5]);
+  expect(trace.notes).toEqual([
+    "trace: 80.0 % of the commands are left out (4 of 5): HSET 2, AUTH 1, (other) 1",
+    expect.stringContaining("neither the sizes of reads nor whether they hit"),
+  ]);
+});
+
+test.each([
+  ...["SET b 1 EX x", "SET b 1 EX", "SET b 1 EX 0", "SET b 1 NX XX", "SET b 1 EX 1 PX 1"],
+  ...["SET b 1 IFEQ 2", "SET  1", "SET b", "SETEX b -1 1", "MSET b 1 c", "GETEX b EX", "DEL"],
+  ...["EXPIRE a x", "EXPIRE a 1 NX GT", `MGET b ${"k".repeat(70_000)}`],
+])("a command with unusable arguments changes nothing: case %#", (command) => {
+  const trace = record(`SET a 1, ${command}`);
+  expect([listOperations(trace), trace.table.count]).toEqual([["set a 1 @0"], 1]);
+  expect([...trace.leftOut.keys()]).toEqual([`${command.split(" ")[0]} (unusable arguments)`]);
+});
+
+describe("bad input", () => {
+  test.each([
+    ['9.0 [0 lua] "AUTH" "secret', "unterminated argument at position 20"],
+    ['9.0 [0 lua] "AUTH" secret', "expected a quoted argument at position 20"],
+    ['9.0 [0 lua] "AUTH""secret"', "expected a space at position 19"],
+    ['9.0 [0 lua] "AUTH" "\\xzzsecret"', "invalid escape sequence at position 21"],
+    ["AUTH secret", "expected MONITOR output such as"],
+  ])("%s is named by its line, but not quoted", (line, message) => {
+    const read = () => parse(`${formatCapture(["GET a"])}${line}\n`);
+    expect(read).toThrow(`line 3: ${message}`);
+    expect(read).not.toThrow("secret");
+  });
+
+  test("a capture that is cut off anywhere in its last line loses only that line", () => {
+    const text = formatCapture(["GET a", "SET b \\xff EX 5"]);
+    for (let end = text.lastIndexOf("\n", text.length - 2) + 2; end < text.length; end++) {
+      const trace = parse(text.slice(0, end));
+      expect(listOperations(trace)).toEqual(["get a @0"]);
+      expect(trace.notes[0]).toMatch(/line 3 is left out, because the file is cut off/);
+    }
+  });
+
+  test.each([
+    ["OK\n", "MONITOR recorded no command"],
+    ["OK\n1700000000.00", "line 2 is left out"],
+    [formatCapture(["HGET h a"]), "100.0 % of the commands are left out (1 of 1): HGET 1"],
+    ['"OK"\n"1.0 [0 lua] \\"AUTH\\" \\"secret\\""\n', "record it again without --csv"],
+  ])("%j has no operations", (text, message) => {
+    expect(() => parse(text)).toThrow(message);
+  });
+
+  test("time that runs backwards is raised if the step is tiny, and is unusable otherwise", () => {
+    const read = (time: string) => parse(`5.0 [0 lua] "GET" "a"\n${time} [0 lua] "GET" "b"\n`);
+    expect(listOperations(read("4.999"))).toEqual(["get a @0", "get b @0"]);
+    expect(read("4.999").notes.at(-1)).toMatch(/backwards by up to 1 ms .* first on line 2/);
+    expect(listOperations(read("4.5"))).toEqual(["get a", "get b"]);
+    expect(read("4.5").timeProblem).toMatch(/^time runs backwards by 500 ms on line 2; sort/);
+  });
+});
+
+test("fuzzed input is either rejected or yields a consistent trace", () => {
+  const commands = ["EXPIRE b 5", "SET a \\x00 NX PX 9", "MGET a b", "GETEX a EX 3", "DEL b"];
+  fuzz({
+    samples: [Buffer.from(formatCapture(commands))],
+    rejectionCodes: ["WORKLOAD_VALUE"],
+    accepts(input) {
+      const { keys, table, timesUs, expiresUs, timeProblem } = parseTrace(input);
+      assert(new Set(keys).size === table.count);
+      assert((timesUs === undefined) === (timeProblem !== undefined));
+      assert(timesUs?.every((us, i) => (i === 0 ? us === 0 : us >= timesUs[i - 1]!)) ?? true);
+      assert(expiresUs?.every((us, i) => us === 0 || us >= timesUs![i]!) ?? true);
+      return true;
+    },
+  });
+});

@@ -1,0 +1,150 @@
+// Reads a trace from saved output of the MONITOR command of Redis or Valkey.
+
+import { WorkloadError } from "../errors.ts";
+import type { Line } from "../lines.ts";
+import { KeyTable } from "./key-table.ts";
+import { type ApplyCommand, MonitorCommands } from "./monitor-commands.ts";
+import { MonitorKeyspace } from "./monitor-keyspace.ts";
+import { MonitorLine } from "./monitor-line.ts";
+import {
+  createMalformedError,
+  describeCutOff,
+  type OperationTrace,
+  sortCounts,
+} from "./operation-trace.ts";
+import { Timeline } from "./timeline.ts";
+
+const COMMAND_START = /^[ \t]*\+?\d+\.\d+ \[\d+ .*\] "/m;
+/** A capture that ended before the name of its first command. */
+const EMPTY_CAPTURE = /^\+?OK\s*(\+?\d[^,;\t\r\n]*)?$/;
+/** `redis-cli --csv monitor` and spreadsheets put quotes around each line. */
+const QUOTED_START = /^"\d+\.\d+ \[\d+ .*\] [\\"]".*[\\"]""$/m;
+const SEARCHED_BYTES = 4096;
+/** Replies of the server, and what redis-cli and the terminal print around a capture. */
+const NOISE =
+  /^(\+?OK|\^C|Warning: Using a password .*|Error: Server closed the connection|\([\d.]+s\))?$/;
+const EXAMPLE = '1700000000.000001 [0 127.0.0.1:50001] "GET" "key"';
+
+/** Other names are not repeated in messages, because they may be data. */
+const COMMAND_NAME = /^[A-Z_][\w.:|-]{0,39}$/;
+/** Bounds the memory for names. Redis has a few hundred commands. */
+const SPELLINGS_MAX = 10_000;
+
+interface Command {
+  readonly name: string;
+  readonly apply: ApplyCommand | undefined;
+  leftOutCount: number;
+}
+
+/**
+ * Returns whether the first lines of a file are MONITOR output. Throws WORKLOAD_VALUE if they are
+ * such output in quotes.
+ */
+export function isMonitorOutput(head: Buffer): boolean {
+  const text = head.toString("latin1", 0, SEARCHED_BYTES);
+  if (COMMAND_START.test(text) || EMPTY_CAPTURE.test(text)) return true;
+  if (!QUOTED_START.test(text)) return false;
+  const fix = "record it again without --csv: redis-cli monitor > FILE";
+  throw new WorkloadError("WORKLOAD_VALUE", `trace: this MONITOR output is quoted as CSV; ${fix}`);
+}
+
+/** Adds the commands of a capture to a trace. Throws WORKLOAD_VALUE at the first invalid line. */
+export class MonitorReader {
+  readonly #trace: OperationTrace;
+  readonly #line = new MonitorLine();
+  readonly #timeline: Timeline;
+  readonly #keys: MonitorKeyspace;
+  readonly #commands: MonitorCommands;
+  /** The spellings of names seen so far, so that a line is read without making a string. */
+  readonly #spellings = new KeyTable();
+  readonly #spelledCommands: Command[] = [];
+  readonly #otherCommand: Command = { name: "(other)", apply: undefined, leftOutCount: 0 };
+  #lastPreambleLine = 0;
+
+  constructor(trace: OperationTrace) {
+    trace.format = "Redis MONITOR";
+    this.#trace = trace;
+    this.#timeline = new Timeline(trace);
+    this.#keys = new MonitorKeyspace(trace, this.#timeline, this.#line);
+    this.#commands = new MonitorCommands(this.#line, this.#keys, this.#timeline);
+  }
+
+  addLine(line: Line): void {
+    // Even a last line that looks complete may lack further keys or options.
+    if (line.end === line.next || !this.#line.parse(line)) {
+      this.#skipLine(line);
+      return;
+    }
+    this.#trace.recordedCount++;
+    this.#timeline.advance(this.#line.timeUs, line.number);
+    const command = this.#findCommand();
+    if (command.apply?.()) {
+      this.#timeline.stamp();
+      return;
+    }
+    command.leftOutCount++;
+    if (command.name === "FLUSHALL" || command.name === "FLUSHDB") this.#keys.forgetWrites();
+  }
+
+  end(): void {
+    const trace = this.#trace;
+    const counts = new Map([["EXPIRE (key not replayed)", this.#keys.unusedExpiryCount]]);
+    for (const { name, apply, leftOutCount } of [...this.#spelledCommands, this.#otherCommand]) {
+      const label = apply === undefined ? name : `${name} (unusable arguments)`;
+      counts.set(label, (counts.get(label) ?? 0) + leftOutCount);
+    }
+    trace.leftOut = sortCounts(counts);
+    trace.readerNotes.push(...this.#listNotes());
+    this.#keys.end();
+    this.#timeline.end(false);
+  }
+
+  #listNotes(): string[] {
+    const { length, recordedCount } = this.#trace;
+    if (recordedCount === 0)
+      return ["MONITOR recorded no command; record while the server has traffic"];
+    if (length === 0) return ["only commands on strings, such as GET and SET, can be replayed"];
+    const notes = [
+      "MONITOR shows neither the sizes of reads nor whether they hit; a key that is read before " +
+        "it is written is assumed to exist, with the size of its first write or else the default",
+    ];
+    const { failedConditionCount: failed, assumedConditionCount: assumed } = this.#commands;
+    if (failed + assumed > 0) {
+      notes.push(
+        `writes with NX or XX are replayed as reads if earlier commands show that they failed ` +
+          `(${failed} of them), and as writes if their outcome is unknown (${assumed} of them)`,
+      );
+    }
+    if (this.#keys.hasOtherDatabases)
+      notes.push('keys of databases other than 0 get a prefix, such as "db1:"');
+    if (this.#lastPreambleLine > 0)
+      notes.push(`the text up to line ${this.#lastPreambleLine} is not a command, and is skipped`);
+    return notes;
+  }
+
+  #skipLine({ bytes, start, end, next, number }: Line): void {
+    const text = bytes.toString("latin1", start, Math.min(end, start + SEARCHED_BYTES)).trim();
+    if (NOISE.test(text)) return;
+    if (end === next) {
+      this.#trace.readerNotes.push(describeCutOff(number));
+    } else if (this.#trace.recordedCount === 0 && !/^\+?\d+\.\d+ /.test(text)) {
+      this.#lastPreambleLine = number;
+    } else {
+      const problem = `expected MONITOR output such as ${EXAMPLE}`;
+      throw createMalformedError(number, `${problem}; repair or remove the line`);
+    }
+  }
+
+  #findCommand(): Command {
+    const { bytes, starts, ends } = this.#line;
+    const spelling = this.#spellings.find(bytes, starts[0]!, ends[0]!);
+    if (spelling >= 0) return this.#spelledCommands[spelling]!;
+    const name = bytes.toString("latin1", starts[0], ends[0]).toUpperCase();
+    const apply = this.#commands.byName.get(name);
+    const isListed = COMMAND_NAME.test(name) && this.#spellings.count < SPELLINGS_MAX;
+    if (apply === undefined && !isListed) return this.#otherCommand;
+    const command = { name, apply, leftOutCount: 0 };
+    this.#spelledCommands[this.#spellings.internBytes(bytes, starts[0]!, ends[0]!)] = command;
+    return command;
+  }
+}
