@@ -98,6 +98,7 @@ export const traceSchema = z.object({
   recordedCount: z.int(),
   /** The commands or rows that are not replayed, the most frequent first. */
   leftOut: z.array(z.object({ name: z.string(), count: z.int() })),
+  /** How the file was interpreted, including a summary of `leftOut`. */
   notes: z.array(z.string()),
   operations: z.int(),
   mix: z.object({ get: z.int(), set: z.int(), add: z.int(), delete: z.int(), scan: z.int() }),

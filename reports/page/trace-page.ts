@@ -7,7 +7,6 @@ import {
   describeCacheNeed,
   describeTraceFile,
   formatMicroseconds,
-  listTraceCaveats,
   listTraceSections,
   type TraceSection,
 } from "../text/trace-text.ts";
@@ -37,7 +36,7 @@ export function renderTracePage(document: TraceDocument): string {
   const sections = listTraceSections(document).toSorted((a, b) => {
     return Number(b.id === "cache") - Number(a.id === "cache");
   });
-  const caveats = listTraceCaveats(document).map((text) => html`<li>${text}</li>`);
+  const caveats = document.notes.map((text) => html`<li>${text}</li>`);
   const warnings = html`<div class="warnings" role="note" id="warnings">
 <h2>Caveats</h2><ul>${caveats}</ul></div>`;
   const headline = renderHeadline(describeCacheNeed(document), listTiles(document));

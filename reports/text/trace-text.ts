@@ -6,7 +6,6 @@ import {
   formatCount,
   formatCountWithNoun,
   formatDuration,
-  formatFirstNames,
   formatNames,
   formatPercent,
   formatRate,
@@ -22,8 +21,8 @@ export interface TraceSection {
   readonly notes: readonly string[];
 }
 
+/** The answer names these hit ratios, and the highest one within reach. */
 const ANSWER_RATIOS = [0.5, 0.9, 0.99];
-const LEFT_OUT_NAMES_MAX = 8;
 const UNKNOWN_TEXT = "unknown";
 
 /** Selects a cache size. The same hit ratios are within reach in keys and in bytes. */
@@ -44,8 +43,9 @@ export function describeCacheNeed({ cache, sizes }: TraceDocument): string {
     const keys = formatCountWithNoun(pick(cache.byKeys)!, "key");
     return cache.byBytes === null ? keys : `${keys} (${formatBytes(pick(cache.byBytes)!)})`;
   };
-  const reached = cache.byKeys.targets.flatMap(({ hitRatio, size }, i) => {
-    if (size === null || !ANSWER_RATIOS.includes(hitRatio)) return [];
+  const highest = cache.byKeys.targets.findLastIndex(({ size }) => size !== null);
+  const reached = cache.byKeys.targets.flatMap(({ hitRatio }, i) => {
+    if (i > highest || (i < highest && !ANSWER_RATIOS.includes(hitRatio))) return [];
     return [{ hitRatio, size: formatSize(pickTarget(i)) }];
   });
   const ceiling = { hitRatio: cache.hitRatioMax, size: formatSize(pickCeiling) };
@@ -75,16 +75,6 @@ function describeUnavoidableMisses({ gets, firstAccesses, absentGets }: TraceCac
 export function describeTraceFile({ format, operations, time }: TraceDocument): string {
   const duration = time === null ? "" : ` in ${formatMicroseconds(time.durationUs)}`;
   return `${format}, ${formatCountWithNoun(operations, "operation")}${duration}`;
-}
-
-/** Lists what was left out, and how the file was interpreted. */
-export function listTraceCaveats({ leftOut, recordedCount, notes }: TraceDocument): string[] {
-  const total = leftOut.reduce((sum, { count }) => sum + count, 0);
-  if (total === 0) return notes;
-  const names = leftOut.map(({ name, count }) => `${name} (${formatCount(count)})`);
-  const share = `${formatCount(total)} of ${formatCount(recordedCount)} recorded commands`;
-  const list = formatFirstNames(names, LEFT_OUT_NAMES_MAX);
-  return [`left out ${share} (${formatPercent(total / recordedCount)}): ${list}`, ...notes];
 }
 
 export function listTraceSections(document: TraceDocument): TraceSection[] {
@@ -136,7 +126,8 @@ function formatSummaryRow(
   summary: TraceSummary | null,
   format: (value: number) => string,
 ): string[] {
-  return [name, ...SUMMARY_HEAD.map((field) => (summary ? format(summary[field]) : UNKNOWN_TEXT))];
+  if (summary === null) return [name, UNKNOWN_TEXT, "", "", "", ""];
+  return [name, ...SUMMARY_HEAD.map((field) => format(summary[field]))];
 }
 
 function createTimeSection(document: TraceDocument): TraceSection {

@@ -38,13 +38,12 @@ export async function describeTraceTask(
   });
   const text = `describing ${formatCount(trace.length)} operations`;
   onStatus({ text });
-  const leftOut = [...trace.leftOut].map(([name, count]) => ({ name, count }));
   const document: TraceDocument = {
     schemaVersion: 1,
     file,
     format: trace.format,
     recordedCount: trace.recordedCount,
-    leftOut: leftOut.sort((a, b) => b.count - a.count),
+    leftOut: [...trace.leftOut].map(([name, count]) => ({ name, count })),
     notes: trace.notes.map((note) => note.replace(/^trace: /, "")),
     ...describeTrace(trace, { valueBytes, onProgress: (fraction) => onStatus({ text, fraction }) }),
   };

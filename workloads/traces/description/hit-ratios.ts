@@ -10,7 +10,7 @@ import { isWrite, type OperationTrace, UNKNOWN_SIZE_INDEX } from "../operation-t
 import { LogHistogram } from "./log-histogram.ts";
 import { LruStack } from "./lru-stack.ts";
 
-const TARGET_PERCENTS = [50, 80, 90, 95, 99];
+const TARGET_PERCENTS = [50, 60, 70, 80, 90, 95, 99];
 const PROGRESS_OPERATIONS = 2 ** 18;
 
 interface CacheCurve {

@@ -8,7 +8,7 @@
 //  2. A key that is put on top uses up its weight from the highest gaps. A cache that contains
 //     those gaps thus evicts nothing, and a smaller one does.
 
-import { doubleCapacity } from "../key-table.ts";
+import { ensureIndex } from "../growing-arrays.ts";
 
 /** The tree sums blocks of 32 slots, so it is small enough for the processor's cache. */
 const BLOCK_BITS = 5;
@@ -80,7 +80,7 @@ export class LruStack {
     const slot = this.slots[key]!;
     if (slot === 0) return;
     this.slots[key] = 0;
-    if (this.gapCount === this.gaps.length) this.gaps = doubleCapacity(this.gaps);
+    if (this.gapCount === this.gaps.length) this.gaps = ensureIndex(this.gaps, this.gapCount);
     const { gaps } = this;
     let at = this.gapCount++;
     for (; at > 0 && gaps[(at - 1) >> 1]! < slot; at = (at - 1) >> 1) {

@@ -120,6 +120,5 @@ function suggestNext(context: CliContext, { file, model, time, sizes }: TraceDoc
 }
 
 function formatReplay({ program }: CliContext, file: string, ...flags: string[]): string {
-  const args = ["engines", "--suite", "patterns", "--trace", file, ...flags];
-  return `${program} ${formatCommand(args)}`;
+  return `${program} ${formatCommand(["engines", "--trace", file, ...flags])}`;
 }

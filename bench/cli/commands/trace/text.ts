@@ -12,7 +12,6 @@ import {
 import {
   describeCacheNeed,
   describeTraceFile,
-  listTraceCaveats,
   listTraceSections,
 } from "../../../../reports/text/trace-text.ts";
 
@@ -29,16 +28,16 @@ export function formatTraceLines(document: TraceDocument, columns: number): Text
     ({ id, title, tables, sentences, notes }) => [
       "",
       withStyle("bold", title),
+      ...(id === "time" && document.time ? [drawRates(document.time.intervalsPerSec, width)] : []),
       ...tables.flatMap(([head, ...rows], i) => [
         ...(i === 0 ? [] : [""]),
         ...formatTable({ head: head!, rows }).map((spans) => [{ text: INDENT }, ...spans]),
       ]),
-      ...(id === "time" && document.time ? [drawRates(document.time.intervalsPerSec, width)] : []),
       ...sentences.flatMap(wrapIndented),
       ...notes.flatMap(wrapIndented).map((line) => withStyle("dim", line)),
     ],
   );
-  const caveats = listTraceCaveats(document).flatMap((text) => wrapIndented(`note: ${text}`));
+  const caveats = document.notes.flatMap((text) => wrapIndented(`note: ${text}`));
   return [
     withStyle("bold", toSingleLine(`${document.file}: ${describeTraceFile(document)}`)),
     ...caveats.map((line) => withStyle("yellow", line)),

@@ -31,10 +31,11 @@ test("it answers how much cache is needed, and suggests a command that works", a
   const { exit, out } = await cli("trace", loops);
   expect(exit).toBe(0);
   expect(toOneLine(out)).toContain(
-    "An LRU cache needs 100 keys for a hit ratio of 50 % and 100 keys for 90 %. " +
+    "An LRU cache needs 100 keys for a hit ratio of 50 %, 100 keys for 90 % and " +
+      "100 keys for 95 %. " +
       "Starting empty, no size exceeds 95 %: 5 % of the gets are first accesses.",
   );
-  expect(out).toMatch(/values read( +unknown){5}\n/);
+  expect(out).toMatch(/values read +unknown\n/);
   expect(out).not.toMatch(/\b0 B/);
   const next = /^next, to replay the trace: ringbench (.*)$/m.exec(out)![1]!.split(" ");
   expect((await fakeCli(...next, "--engines", "null", "--dir", dir)).exit).toBe(0);
@@ -42,7 +43,7 @@ test("it answers how much cache is needed, and suggests a command that works", a
 
 test("--value gives sizes in bytes, and is named as an assumption", async () => {
   const text = toOneLine(toPlainText(formatTraceLines(await describeFile(loops, 1014), 80)));
-  expect(text).toContain("100 keys (100 KiB) for 90 %, if unknown values have 1014 B.");
+  expect(text).toContain("100 keys (100 KiB) for 95 %, if unknown values have 1014 B.");
   expect(text).toContain("Assumed: values of 1014 B (--value) for 100 of 100 keys.");
 });
 
@@ -113,16 +114,31 @@ test.each([
   expect(text + body).not.toMatch(/NaN|undefined|null|Infinity|–/);
 });
 
-test("names from the file stay text, and the share that was left out is stated", async () => {
+test("MONITOR output shows its pause, its TTLs and what was left out", async () => {
+  const file = path.join(dir, "monitor.log");
+  const commands = [
+    ["00.000000", '"SETEX" "secret1" "2" "abc"'],
+    ["00.000101", '"GET" "secret1"'],
+    ["00.000200", '"HGETALL" "secret2"'],
+    ["05.000101", '"GET" "secret1"'],
+  ];
+  const lines = commands.map(([at, command]) => `17000000${at} [0 127.0.0.1:5000] ${command}\n`);
+  fs.writeFileSync(file, lines.join(""));
+  const out = path.join(dir, "monitor");
+  const text = (await cli("trace", file, "--out", out)).out;
+  expect(text).toMatch(/left out \(1 of 4\): HGETALL/);
+  expect(text).toContain("The longest pause is 5.00 s");
+  expect(text).toContain("1 record expired during the trace");
+  expect(toOneLine(text)).toContain("50 % of the gets find no record");
+  expect(text).toMatch(/--speed 1\n$/);
+  const page = fs.readFileSync(path.join(out, "report.html"), "utf8");
+  expect(page).toContain('<canvas id="rate"');
+  expect(text + page).not.toMatch(/secret\d/);
+});
+
+test("names from the file stay text", async () => {
   const name = "<img src=x>\x1b[2J";
-  const document = {
-    ...(await describeFile(loops)),
-    file: name,
-    recordedCount: 2500,
-    leftOut: [{ name, count: 500 }],
-  };
-  const text = toPlainText(formatTraceLines(document, 100));
-  expect(text).toContain("left out 500 of 2,500 recorded commands (20 %)");
-  expect(text).not.toContain("\x1b");
+  const document = { ...(await describeFile(loops)), file: name, notes: [name] };
+  expect(toPlainText(formatTraceLines(document, 100))).not.toContain("\x1b");
   expect(renderTracePage(document)).not.toContain("<img src=x>");
 });
