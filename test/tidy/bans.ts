@@ -387,6 +387,11 @@ export const BANS: readonly Ban[] = [
         path: "bench/run/worker/work-thread.ts",
         reason: "keeps the main thread responsive to Ctrl-C during long tasks",
       },
+      {
+        path: "bench/system/decompress.ts",
+        reason: "needs a thread to decompress a stream synchronously",
+      },
+      { path: "bench/system/decompress-thread.ts", reason: "is the entry point of that thread" },
       { path: "engines/threads/", reason: "lets several threads use an engine" },
       { path: "engines/conformance/thread.ts", reason: "tests an engine from another thread" },
       {
@@ -491,6 +496,7 @@ export const TEST_ONLY_EXPORT_FILES: readonly Exemption[] = [
     path: "cluster/versioning/found-values.ts",
     reason: "the fast decoder is compared with the full decoder",
   },
+  { path: "workloads/traces/csv-trace.ts", reason: "the readers are tested without files" },
   { path: "engines/hashlog/merger.ts", reason: "tests run merges of tombstones one at a time" },
   {
     path: "engines/hashlog/segments.ts",
