@@ -94,7 +94,8 @@ ${notes.map((note) => html`<p class="legend-text">${note}</p>`)}</div>`;
 function renderTable([head, ...rows]: TraceSection["tables"][number]): Markup {
   const titles = head!.map((text, i) => html`<th class="${i === 0 ? "t" : "n"}">${text}</th>`);
   const lines = rows.map(([name, ...cells]) => {
-    return html`<tr><th scope="row">${name}</th>${cells.map((cell) => html`<td>${cell}</td>`)}</tr>`;
+    const values = cells.map((cell) => html`<td>${cell}</td>`);
+    return html`<tr><th scope="row">${name}</th>${values}</tr>`;
   });
   return html`<div class="scroll" tabindex="0"><table><thead><tr>${titles}</tr></thead>
 <tbody>${lines}</tbody></table></div>`;
