@@ -75,10 +75,12 @@ function recognizeHeader(cells: readonly string[]): readonly string[] | undefine
     const name = cells[operation]?.toLowerCase() ?? "";
     return (
       (KINDS.has(name) || IN_PLACE_UPDATES.has(name)) &&
-      numbers.every((i) => /^\d+$/.test(cells[i] ?? ""))
+      numbers.every((i) => /^\d+(\.0)?$/.test(cells[i] ?? ""))
     );
   };
-  if (cells.length === TWITTER_HEADER.length && hasColumns(5, [0, 2, 3])) return TWITTER_HEADER;
+  const { length } = TWITTER_HEADER;
+  const hasTwitterWidth = cells.length >= length && cells.slice(length).join("") === "";
+  if (hasTwitterWidth && hasColumns(5, [0, 2, 3])) return TWITTER_HEADER;
   const isMeta = cells.length <= META_HEADER.length && hasColumns(1, [2, 3, 4]);
   return isMeta ? META_HEADER.slice(0, cells.length) : undefined;
 }

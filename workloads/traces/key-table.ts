@@ -1,25 +1,26 @@
 // Interns the keys of a trace, so that each distinct key is stored once.
 
+import assert from "node:assert";
 import { ensureIndex } from "./growing-arrays.ts";
 
 const FNV_OFFSET = 0x811c9dc5;
 const FNV_PRIME = 0x01000193;
+const NUMBER_MASK = 2 ** 25 - 1;
 
 /**
  * Numbers distinct keys in order of first appearance. It replaces a JavaScript Map, whose limit of
  * 2^24 entries is too low for traces.
  *
- *  I1. The bytes of key n are in `bytes` from `starts[n]` to `starts[n + 1]`; `hashes[n]` is their
- *  hash.
- *  I2. `slots` is a hash table with open addressing and linear probing: a slot contains the number
- *  of a key + 1, or 0. At most half of the slots are used.
+ *  I1. The bytes of key n are in `bytes` from `starts[n]` to `starts[n + 1]`.
+ *  I2. `slots` is a hash table with open addressing and linear probing. A slot is 0, or has the
+ *      number of a key + 1 in NUMBER_MASK and the top of its hash in the other bits, which saves
+ *      most comparisons with other keys. At most half of the slots are used.
  */
 export class KeyTable {
   #count = 0;
   #bytes = new Uint8Array(4096);
   #starts = new Uint32Array(512);
-  #hashes = new Int32Array(512);
-  #slots = new Uint32Array(1024);
+  #slots = new Int32Array(1024);
 
   get count(): number {
     return this.#count;
@@ -40,23 +41,23 @@ export class KeyTable {
   internBytes(bytes: Uint8Array, start: number, end: number): number {
     const hash = hashBytes(bytes, start, end);
     const slot = this.#findSlot(hash, bytes, start, end);
-    if (this.#slots[slot] !== 0) return this.#slots[slot]! - 1;
+    if (this.#slots[slot] !== 0) return (this.#slots[slot]! & NUMBER_MASK) - 1;
+    assert(this.#count < NUMBER_MASK, "I2");
     const number = this.#count++;
     const offset = this.#starts[number]! - start;
     this.#bytes = ensureIndex(this.#bytes, offset + end);
     for (let i = start; i < end; i++) this.#bytes[offset + i] = bytes[i]!;
     this.#starts = ensureIndex(this.#starts, number + 1);
     this.#starts[number + 1] = offset + end;
-    this.#hashes = ensureIndex(this.#hashes, number);
-    this.#hashes[number] = hash;
-    this.#slots[slot] = number + 1;
+    this.#slots[slot] = (hash & ~NUMBER_MASK) | (number + 1);
     if (2 * this.#count === this.#slots.length) this.#doubleSlots();
     return number;
   }
 
   /** Returns the number of a key, or -1 if it is not in the table. */
   find(bytes: Uint8Array, start: number, end: number): number {
-    return this.#slots[this.#findSlot(hashBytes(bytes, start, end), bytes, start, end)]! - 1;
+    const slot = this.#findSlot(hashBytes(bytes, start, end), bytes, start, end);
+    return (this.#slots[slot]! & NUMBER_MASK) - 1;
   }
 
   /** Copies the bytes of a key to the start of `target`, and returns the key's length. */
@@ -72,8 +73,9 @@ export class KeyTable {
     const mask = this.#slots.length - 1;
     let slot = hash & mask;
     for (; this.#slots[slot] !== 0; slot = (slot + 1) & mask) {
-      const number = this.#slots[slot]! - 1;
-      if (this.#hashes[number] === hash && this.#isKey(number, bytes, start, end)) break;
+      const entry = this.#slots[slot]!;
+      if (((entry ^ hash) & ~NUMBER_MASK) !== 0) continue;
+      if (this.#isKey((entry & NUMBER_MASK) - 1, bytes, start, end)) break;
     }
     return slot;
   }
@@ -89,12 +91,13 @@ export class KeyTable {
   }
 
   #doubleSlots(): void {
-    this.#slots = new Uint32Array(2 * this.#slots.length);
+    this.#slots = new Int32Array(2 * this.#slots.length);
     const mask = this.#slots.length - 1;
     for (let number = 0; number < this.#count; number++) {
-      let slot = this.#hashes[number]! & mask;
+      const hash = hashBytes(this.#bytes, this.#starts[number]!, this.#starts[number + 1]!);
+      let slot = hash & mask;
       while (this.#slots[slot] !== 0) slot = (slot + 1) & mask;
-      this.#slots[slot] = number + 1;
+      this.#slots[slot] = (hash & ~NUMBER_MASK) | (number + 1);
     }
   }
 }

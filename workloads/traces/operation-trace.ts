@@ -192,7 +192,7 @@ export class OperationTrace {
     if (isHit && state === KeyState.deleted) this.hitsAfterDeleteCount++;
     if (kind === OperationKind.scan) {
       this.amounts[operation] = amount;
-    } else {
+    } else if (amount !== UNKNOWN) {
       this.amounts[operation] = this.internSize(amount, line);
       this.firstSizes[key] ||= this.amounts[operation];
     }
@@ -230,7 +230,9 @@ export class OperationTrace {
       );
     }
     const { table } = this;
+    const { count } = table;
     const keyNumber = table.internBytes(source, start, end);
+    if (keyNumber < count && bytes === end - start) return keyNumber;
     if (table.totalBytes > TOTAL_KEY_BYTES_MAX) throw createLimitError(line, "2 GiB of keys");
     if (keyNumber >= this.keySizes.length) {
       this.states = ensureIndex(this.states, keyNumber);

@@ -5,7 +5,7 @@ import { listOperations } from "./list-operations.ts";
 const parse = (...lines: string[]) => parseTrace(Buffer.from(lines.join("\n")));
 
 test("Twitter's rows are spread over their second, and in-place updates are left out", () => {
-  const rows = ["7,n,1,2,1,incr,0", "7,a,1,5,1,get,0", "7,b,1,5,1,set,60", "9,b,1,5,1,get,0"];
+  const rows = ["7.0,n,1,2,1,incr,0,", "7,a,1,5,1,get,0", "7,b,1,5,1,set,60", "9,b,1,5,1,get,0"];
   const trace = parse(...rows);
   expect(listOperations(trace)).toEqual(["get a 5 @0", "set b 5 @0.5 until 60.5", "get b 5 @2"]);
   expect(trace.format).toBe("Twitter cache trace");
