@@ -3,11 +3,11 @@
 import { yieldToEventLoop } from "../../engines/storage/machine.ts";
 import { WorkloadError } from "../../workloads/errors.ts";
 import { LineSplitter } from "../../workloads/lines.ts";
-import { TraceParser } from "../../workloads/traces/csv-trace.ts";
 import {
   type OperationTrace,
   TRACE_OPERATIONS_MAX,
 } from "../../workloads/traces/operation-trace.ts";
+import { TraceParser } from "../../workloads/traces/parse-trace.ts";
 import { TextStream } from "./text-stream.ts";
 import { UsageError } from "./usage.ts";
 

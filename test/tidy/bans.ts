@@ -496,7 +496,7 @@ export const TEST_ONLY_EXPORT_FILES: readonly Exemption[] = [
     path: "cluster/versioning/found-values.ts",
     reason: "the fast decoder is compared with the full decoder",
   },
-  { path: "workloads/traces/csv-trace.ts", reason: "the readers are tested without files" },
+  { path: "workloads/traces/parse-trace.ts", reason: "the readers are tested without files" },
   { path: "engines/hashlog/merger.ts", reason: "tests run merges of tombstones one at a time" },
   {
     path: "engines/hashlog/segments.ts",

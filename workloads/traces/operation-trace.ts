@@ -51,8 +51,9 @@ export class OperationTrace {
   keys = new Uint32Array(512);
   /**
    * Number of records of a scan; for other operations, the index of the value's size in `sizes`.
+   * Most traces need only 16 bits.
    */
-  amounts = new Uint32Array(512);
+  amounts: Uint16Array | Uint32Array = new Uint16Array(512);
   /** 1 for a miss that must read the absent twin of its key (I3), otherwise 0. */
   redirected = new Uint8Array(512);
   /** All distinct sizes. The first entry is -1, for an unknown size. */
@@ -191,10 +192,10 @@ export class OperationTrace {
     const isHit = kind === OperationKind.read && amount > 0;
     if (isHit && state === KeyState.deleted) this.hitsAfterDeleteCount++;
     if (kind === OperationKind.scan) {
-      this.amounts[operation] = amount;
+      this.setAmount(operation, amount);
     } else if (amount !== UNKNOWN) {
-      this.amounts[operation] = this.internSize(amount, line);
-      this.firstSizes[key] ||= this.amounts[operation];
+      this.setAmount(operation, this.internSize(amount, line));
+      this.firstSizes[key] ||= this.amounts[operation]!;
     }
     const isDelete = kind === OperationKind.delete;
     if (state === KeyState.unused && !isWrite(kind) && !(isDelete && amount === UNKNOWN)) {
@@ -242,6 +243,15 @@ export class OperationTrace {
     if (bytes > this.keySizes[keyNumber]!) this.keySizes[keyNumber] = bytes;
     if (bytes > this.longestKey.bytes) this.longestKey = { bytes, line };
     return keyNumber;
+  }
+
+  private setAmount(operation: number, amount: number): void {
+    if (amount > 0xffff && this.amounts instanceof Uint16Array) {
+      const wide = new Uint32Array(this.amounts.length);
+      wide.set(this.amounts.subarray(0, operation));
+      this.amounts = wide;
+    }
+    this.amounts[operation] = amount;
   }
 
   private internSize(size: number, line: number): number {

@@ -4,7 +4,7 @@ import path from "node:path";
 import { gzipSync, zstdCompressSync } from "node:zlib";
 import { afterAll, describe, expect, test } from "vitest";
 import { loadTrace, readTrace } from "../../../bench/system/trace-file.ts";
-import { parseTrace } from "../../../workloads/traces/csv-trace.ts";
+import { parseTrace } from "../../../workloads/traces/parse-trace.ts";
 import { listOperations } from "../../workloads/traces/list-operations.ts";
 
 const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-trace-file-"));

@@ -1,7 +1,7 @@
 import assert from "node:assert";
 import { describe, expect, test } from "vitest";
 import { Random } from "../../../workloads/random.ts";
-import { parseTrace } from "../../../workloads/traces/csv-trace.ts";
+import { parseTrace } from "../../../workloads/traces/parse-trace.ts";
 import { OperationKind, type Workload } from "../../../workloads/workload.ts";
 import { fuzz } from "../../support/fuzz.ts";
 import { decodeLatin1, takeClientOperations } from "../operation.ts";

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { parseTrace, TraceParser } from "../../../workloads/traces/csv-trace.ts";
+import { parseTrace, TraceParser } from "../../../workloads/traces/parse-trace.ts";
 import { listOperations } from "./list-operations.ts";
 
 const parse = (...lines: string[]) => parseTrace(Buffer.from(lines.join("\n")));
@@ -89,4 +89,8 @@ test("the result does not depend on where the chunks of a text end", () => {
     const last = listOperations(parser.trace.finish()).slice(897);
     expect(last).toEqual(["get a\r\nb 1", 'set c"d 2', "get e 3"]);
   }
+});
+
+test("amounts above 16 bits are kept, and so are those before them", () => {
+  expect([...parse("scan,a,7", "scan,a,70000", "scan,a,8").amounts]).toEqual([7, 70_000, 8]);
 });

@@ -1,6 +1,6 @@
 import assert from "node:assert";
 import { describe, expect, test } from "vitest";
-import { parseTrace } from "../../../workloads/traces/csv-trace.ts";
+import { parseTrace } from "../../../workloads/traces/parse-trace.ts";
 import { fuzz } from "../../support/fuzz.ts";
 import { listOperations } from "./list-operations.ts";
 
