@@ -396,9 +396,8 @@ interface WorkloadSettings {
    */
   readonly compressionRatio?: OneOrMore<number | string> | undefined;
   /**
-   * File that the trace workload replays: CSV (operation,key,size) or Redis MONITOR output
-   * (docs/reference/workloads.md). The entire file is replayed unless `operations` or `time` sets
-   * a limit.
+   * CSV or Redis MONITOR file that the trace workload replays (docs/reference/workloads.md). The
+   * entire file is replayed unless `operations` or `time` sets a limit.
    */
   readonly trace?: OneOrMore<string> | undefined;
   /**
@@ -458,8 +457,7 @@ interface LoadSettings {
   readonly arrivals?: OneOrMore<"constant" | "poisson"> | undefined;
   /**
    * Replays a trace at its recorded times, with its TTLs: 1 keeps the gaps, 10 is ten times as
-   * fast. Response times count from the recorded moment, and the order per key is kept. There is
-   * no warm-up unless `warmup` is set. Default: timestamps are ignored.
+   * fast. There is no warm-up unless `warmup` is set. Default: timestamps are ignored.
    */
   readonly speed?: OneOrMore<number | string> | undefined;
   /** Writes wait until no compaction is due, to measure amplification in a steady state. */

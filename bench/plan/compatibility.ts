@@ -449,7 +449,7 @@ export class SettingsValidator {
     const reason = speed === undefined ? undefined : findTimingProblem(trace, file);
     if (reason !== undefined) return { combination, incompatibility: { reason, at: "speed" } };
     const { operations = workload.time === undefined ? trace.kinds.length : undefined } = workload;
-    const records = (speed === undefined ? trace.listKeysToLoad(clients) : trace.loaded).length;
+    const records = trace.listKeysToLoad(clients).length;
     const numbers = { records, ...(operations && { operations }) };
     return { combination: { ...combination, workload: { ...workload, ...numbers, trace: file } } };
   }

@@ -20,7 +20,7 @@ export function findTimingProblem(trace: OperationTrace, file: string): string |
  */
 export function fitToTrace<Run extends Pick<PlannedRun, "workload" | "offer">>(
   run: Run,
-  { timesUs }: OperationTrace,
+  { timesUs, loaded }: OperationTrace,
 ): Run {
   const speed = getReplaySpeed(run.offer);
   if (speed === undefined || timesUs === undefined) return run;
@@ -37,6 +37,7 @@ export function fitToTrace<Run extends Pick<PlannedRun, "workload" | "offer">>(
     ...run,
     workload: {
       ...run.workload,
+      records: loaded.length,
       operations: isTimed ? 0 : count - warmup,
       warmupOperations: warmup,
     },

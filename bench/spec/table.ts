@@ -215,7 +215,7 @@ const workload = settings({
   trace: setting(oneOrMore(z.string()).exactOptional(), {
     flag: "--trace <file>",
     text:
-      "File that the trace workload replays: CSV (operation,key,size) or Redis MONITOR output " +
+      "CSV or Redis MONITOR file that the trace workload replays " +
       "(docs/reference/workloads.md). The entire file is replayed unless " +
       "`operations` or `time` sets a limit.",
     targets: ["engine", "process", "processes", "store"],
@@ -310,8 +310,7 @@ const load = settings({
     flag: "--speed <factor>",
     text:
       "Replays a trace at its recorded times, with its TTLs: 1 keeps the gaps, 10 is ten times " +
-      "as fast. Response times count from the recorded moment, and the order per key is kept. " +
-      "There is no warm-up unless `warmup` is set.",
+      "as fast. There is no warm-up unless `warmup` is set.",
     default: "timestamps are ignored",
     targets: ["engine", "process", "processes", "store"],
   }),

@@ -436,7 +436,9 @@ function getHistograms(row: Row, interval: Interval): Interval["serviceHistogram
 
 function countByBand(row: Row, intervals: readonly Interval[], floorNs: number): Bands {
   const encoded = intervals.flatMap((interval) => {
-    const histograms = Object.entries(getHistograms(row, interval)!);
+    // The deletes that stand for a trace's expiries are not operations, and would fill its pauses.
+    const { EXPIRE: _, ...ofOperations } = getHistograms(row, interval)!;
+    const histograms = Object.entries(ofOperations);
     return histograms.map(([name, base64]) => [formatIntervalName(row, name), base64] as const);
   });
   const bands = new Map<number, number>();

@@ -1,0 +1,72 @@
+// Replays traces in time through the command line.
+
+import fs from "node:fs";
+import os from "node:os";
+import path from "node:path";
+import { afterAll, beforeAll, expect, test } from "vitest";
+import { getConditionsKey } from "../../../reports/analysis/groups.ts";
+import { resultSchema } from "../../../reports/model/result.ts";
+import { inProcessCli } from "../cli/run-cli.ts";
+
+let dir = "";
+const getPath = (name: string) => path.join(dir, name);
+
+beforeAll(() => {
+  dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-speed-"));
+  const lines = ["0,set,a,10,100", "50.5,get,a,10,", "150,get,a,10,", "200,get,b,10,"];
+  const header = "timestamp,op,key,size,ttl";
+  fs.writeFileSync(getPath("timed.csv"), [header, ...lines, ""].join("\n"));
+  fs.writeFileSync(getPath("untimed.csv"), "get,a,10\n");
+});
+
+afterAll(() => {
+  fs.rmSync(dir, { recursive: true });
+});
+
+function runEngines(...flags: string[]) {
+  const args = flags.map((flag) => (flag.endsWith(".csv") ? getPath(flag) : flag));
+  return inProcessCli("engines", "--engines", "memory", "--dir", dir, ...args);
+}
+
+test("each speed replays the whole trace, and an expired key is a miss", async () => {
+  const flags = ["--trace", "timed.csv", "--speed", "10000, 20000", "--json"];
+  const { exit, out, err } = await runEngines(...flags);
+  expect(exit, err).toBe(0);
+  const { rows } = resultSchema.parse(JSON.parse(out));
+  expect(rows.map(({ loop }) => loop)).toMatchObject([
+    { speed: 10_000, ratePerSec: 200 },
+    { speed: 20_000, ratePerSec: 400 },
+  ]);
+  expect(new Set(rows.map(getConditionsKey)).size).toBe(2);
+  for (const row of rows) {
+    expect(row).toMatchObject({ operations: 4, errors: 0, warmup: { operations: 0 } });
+    expect(row.perOperation.map(({ operation, returns }) => [operation, returns])).toEqual([
+      ["READ", { OK: 2, NOT_FOUND: 1 }],
+      ["UPDATE", { OK: 1 }],
+      ["EXPIRE", { OK: 1 }],
+    ]);
+  }
+});
+
+test.each([
+  ["--trace timed.csv --speed 1 --rate 10", "cannot be combined with a rate"],
+  ["--trace timed.csv --speed 1 --think-time 5ms", "think time"],
+  ["--trace timed.csv --speed 1 --cores 2", "remove cores"],
+  ["--trace timed.csv --speed 0", "must be at least 0.001"],
+  ["--trace timed.csv --speed 1 --benchmarks trace,queue", "no other benchmark"],
+  ["--speed 1", "add --trace FILE"],
+  ["--trace untimed.csv --speed 1", "has no timestamps"],
+])("engines %s is refused", async (flags, message) => {
+  const { exit, err } = await runEngines(...flags.split(" "));
+  expect([exit, err]).toEqual([64, expect.stringContaining(message)]);
+});
+
+test.each([
+  ["workloada", "speed requires a trace"],
+  ["{name: trace, trace: DIR/untimed.csv}", "has no timestamps"],
+])("an experiment with a speed and workload %s is refused", async (workload, message) => {
+  const text = `engine: memory\nload: {speed: 1}\nworkload: ${workload}\n`;
+  fs.writeFileSync(getPath("x.yaml"), text.replace("DIR", dir));
+  const { exit, err } = await inProcessCli("run", getPath("x.yaml"), "--dry-run");
+  expect([exit, err]).toEqual([64, expect.stringContaining(message)]);
+});
