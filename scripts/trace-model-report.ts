@@ -71,22 +71,38 @@ async function execute(engine: Engine, { kind, key, value, scanLength }: Operati
   }
 }
 
+/**
+ * Opens a loaded store. Its memtables, index and filter count against `cacheBytes`, and take most of
+ * it in a small store. With `isForBlocks` they come on top, so that blocks get all of it.
+ */
+async function openLoaded(dir: string, cacheBytes: number, isForBlocks: boolean, key: Uint8Array) {
+  const options = { dir, background: "inline", settings: { memtableBytes: 65_536 } } as const;
+  if (!isForBlocks) return openEngine("lsm", { dir, background: "inline", cacheBytes });
+  const probe = await openEngine("lsm", options);
+  await probe.get(key);
+  const { memtables, cache } = probe.stats().memoryBytes!;
+  await probe.close();
+  return openEngine("lsm", { ...options, cacheBytes: cacheBytes + memtables! + cache! });
+}
+
 /** Replays a trace on `lsm`. Without `cacheBytes`, the cache is a tenth of the loaded data. */
-async function replay(trace: OperationTrace, cacheBytes?: number) {
+async function replay(trace: OperationTrace, isForBlocks: boolean, cacheBytes?: number) {
   const options = { trace, records: 1, operations: 0, valueBytes: VALUE_BYTES, seed: 1 };
   const workload = createWorkloadByName("trace", options);
   const dir = mkdtempSync(join(tmpdir(), "ringbench-trace-report-"));
   try {
     const loader = await openEngine("lsm", { dir, background: "inline" });
     let dataBytes = 0;
+    let lastKey: Uint8Array = Uint8Array.of(0);
     for (const operation of listOperations(workload.loadClient(0, 1), workload.recordCount)) {
       dataBytes += operation.key.length + operation.value.length;
+      lastKey = operation.key;
       await execute(loader, operation);
     }
     await loader.compact();
     await loader.close();
-    const budget = cacheBytes ?? Math.ceil(CACHE_SHARE * dataBytes);
-    const engine = await openEngine("lsm", { dir, background: "inline", cacheBytes: budget });
+    const budget = cacheBytes ?? Math.max(1, Math.ceil(CACHE_SHARE * dataBytes));
+    const engine = await openLoaded(dir, budget, isForBlocks, lastKey);
     const isInTables = engine.stats().levels!.some(({ bytes }) => bytes > 0);
     assert(isInTables || dataBytes === 0, "the loaded data must be in tables");
     let [writeCount, keyBytes, valueBytes] = [0, 0, 0];
@@ -96,10 +112,12 @@ async function replay(trace: OperationTrace, cacheBytes?: number) {
       valueBytes += operation.value.length;
       if (isWrite(operation.kind)) writeCount++;
     }
-    const { bytesRead, bytesWritten, userBytesWritten, userBytesRead } = engine.stats();
+    const { memoryBytes, bytesRead, bytesWritten, userBytesWritten, userBytesRead } =
+      engine.stats();
     await engine.close();
     return {
       cacheBytes: budget,
+      usedCacheShare: memoryBytes!.cache! / Math.max(1, dataBytes),
       bytesRead: bytesRead!.get! + bytesRead!.scan!,
       writes: {
         writes: writeCount,
@@ -124,50 +142,62 @@ function formatErrors(original: number, values: readonly number[]): string {
 const formatRow = (...cells: (string | number)[]) => `| ${cells.join(" | ")} |`;
 const formatCount = (count: number) => count.toLocaleString("en-US", { maximumFractionDigits: 1 });
 
-/** Prints the trace's row of the first table, and returns its rows of the second. */
-async function report(name: string, trace: OperationTrace): Promise<string[]> {
+/** Returns the trace's rows of the three tables. */
+async function report(name: string, trace: OperationTrace): Promise<string[][]> {
+  const label = `\`${name}\``;
   const text = formatModel(fitModel(trace));
   const model = parseModel(text);
   const { isPoor, drift } = assessModel(trace, model);
   const curve = computeHitCurve(trace, model.keys);
-  const original = await replay(trace);
-  const runs: (typeof original)[] = [];
+  const drawn = SEEDS.map((seed) => generateTrace(model, { operations: trace.length, seed }));
   let worstPoints = 0;
-  for (const seed of SEEDS) {
-    const generated = generateTrace(model, { operations: trace.length, seed });
+  for (const generated of drawn) {
     for (const [i, points] of computeHitCurve(generated, model.keys).entries())
       worstPoints = Math.max(worstPoints, Math.abs(points - curve[i]!));
-    runs.push(await replay(generated, original.cacheBytes));
   }
-  const bytesRead = runs.map((run) => run.bytesRead);
-  console.log(
-    formatRow(
-      ...[`\`${name}\``, formatCount(trace.length), formatCount(model.keys), `${text.length} B`],
-      ...[worstPoints.toFixed(1), drift.hitRatioPoints.toFixed(1)],
-      ...[
-        `${(original.bytesRead / 1e6).toFixed(1)} MB`,
-        formatErrors(original.bytesRead, bytesRead),
-      ],
-      isPoor ? "replay instead" : "usable",
-    ),
+  const hitRow = formatRow(
+    ...[label, formatCount(trace.length), formatCount(model.keys), `${text.length} B`],
+    ...[worstPoints.toFixed(1), drift.hitRatioPoints.toFixed(1)],
   );
-  if (original.writes.writes === 0) return [];
-  return Object.entries(original.writes).map(([label, value], i) => {
-    const values = runs.map((run) => Object.values(run.writes)[i]!);
-    return formatRow(`\`${name}\``, label, formatCount(value), formatErrors(value, values));
-  });
+  const [readCells, writeRows]: [string[], string[]] = [[], []];
+  for (const isForBlocks of [true, false]) {
+    const original = await replay(trace, isForBlocks);
+    const runs: (typeof original)[] = [];
+    for (const each of drawn) runs.push(await replay(each, isForBlocks, original.cacheBytes));
+    const share = `${(100 * original.usedCacheShare).toFixed(1)} %`;
+    const bytesRead = runs.map((run) => run.bytesRead);
+    readCells.push(
+      `${(original.bytesRead / 1e6).toFixed(1)} MB (${share})`,
+      formatErrors(original.bytesRead, bytesRead),
+    );
+    if (!isForBlocks || original.writes.writes === 0) continue;
+    for (const [i, [quantity, value]] of Object.entries(original.writes).entries()) {
+      const values = runs.map((run) => Object.values(run.writes)[i]!);
+      writeRows.push(formatRow(label, quantity, formatCount(value), formatErrors(value, values)));
+    }
+  }
+  const verdict = isPoor ? "replay instead" : "usable";
+  return [[hitRow], [formatRow(label, ...readCells, verdict)], writeRows];
 }
 
-console.log(
-  formatRow(
-    ...["trace", "operations", "keys", "model", "hit ratio: error in points", "drift in points"],
-    ...["read by `lsm`", `model, ${SEEDS.length} seeds`, "verdict"],
-  ),
-);
-console.log("|---|--:|--:|--:|--:|--:|--:|--:|---|");
-const writeRows = [];
-for (const file of process.argv.slice(2))
-  writeRows.push(...(await report(basename(file).replace(/\..*/, ""), readTrace(file))));
-writeRows.push(...(await report("mixgraph", recordMixgraph())));
-console.log(`\n${formatRow("trace", "", "recorded", `model, ${SEEDS.length} seeds`)}`);
-console.log(["|---|---|--:|--:|", ...writeRows].join("\n"));
+const tables = [
+  [
+    `LRU hit ratio with caches of 0.1 to 30 % of the keys, the worst of ${SEEDS.length} seeds:\n`,
+    "| trace | operations | keys | model | error in points | drift in points |",
+    "|---|--:|--:|--:|--:|--:|",
+  ],
+  [
+    "Bytes read by `lsm`, with 10 % of the data as its cache for blocks alone, or for everything.",
+    "In brackets: the cached blocks, index and filter at the end, as a share of the data.\n",
+    "| trace | for blocks | model | for everything | model | assessment |",
+    "|---|--:|--:|--:|--:|---|",
+  ],
+  ["Writes and sizes:\n", "| trace | | recorded | model |", "|---|---|--:|--:|"],
+];
+for (const file of [...process.argv.slice(2), undefined]) {
+  const name = file === undefined ? "mixgraph" : basename(file).replace(/\..*/, "");
+  console.error(`measuring ${name}`);
+  const rows = await report(name, file === undefined ? recordMixgraph() : readTrace(file));
+  for (const [i, table] of tables.entries()) table.push(...rows[i]!);
+}
+console.log(tables.map((table) => table.join("\n")).join("\n\n"));

@@ -32,6 +32,7 @@ const comparisonsSchema = z.object({
   /** Blocks read per operation; see block-cache.ts. */
   lruBlockMisses: comparisonSchema,
   sampledBlockMisses: comparisonSchema,
+  smallCacheBlockMisses: comparisonSchema,
   writeShare: comparisonSchema,
   /** Bytes of keys and values. */
   writtenBytes: comparisonSchema,
@@ -159,12 +160,13 @@ function measure(trace: OperationTrace, length: number) {
     if (isWritten) writtenBytes += trace.keySizes[key]! + bytes;
     else readBytes += trace.keySizes[key]! + bytes;
   }
-  const { lru, sampled } = simulateBlockMisses(trace, actions);
+  const { lru, sampled, sampledInSmallCache } = simulateBlockMisses(trace, actions);
   return {
     hits: countHits(trace, 0, length),
     hasUnknownSizes,
     lruBlockMisses: lru,
     sampledBlockMisses: sampled,
+    smallCacheBlockMisses: sampledInSmallCache,
     writeShare: writeCount / length,
     writtenBytes,
     readBytes,
@@ -183,12 +185,17 @@ const formatBytes = (bytes: number) => `${formatNumber(bytes)} B`;
 const formatShare = (share: number) => `${(100 * share).toFixed(share < 0.01 ? 2 : 1)} %`;
 const formatPoints = (points: number) => `${points.toFixed(1)} points`;
 
-const QUANTITIES: readonly [Quantity, label: string, format: (value: number) => string][] = [
-  ["lruBlockMisses", "block misses with LRU", formatShare],
-  ["sampledBlockMisses", "block misses with the cache of lsm", formatShare],
+type Row = readonly [name: Quantity, label: string, format: (value: number) => string];
+
+const BLOCK_ROWS: readonly Row[] = [
+  ["lruBlockMisses", "LRU", formatShare],
+  ["sampledBlockMisses", "lsm's policy", formatShare],
+  ["smallCacheBlockMisses", "lsm's policy in a quarter of that cache", formatShare],
+];
+const SIZE_ROWS: readonly Row[] = [
   ["writeShare", "share of writes", formatShare],
   ["writtenBytes", "bytes written", formatBytes],
-  ["readBytes", "bytes read", formatBytes],
+  ["readBytes", "bytes read by gets", formatBytes],
   ["scannedRecords", "records requested by scans", formatNumber],
   ["meanKeyBytes", "mean key size", formatBytes],
   ["meanValueBytes", "mean value size", formatBytes],
@@ -200,11 +207,14 @@ function listProblems(findings: Omit<ModelAssessment, "isPoor">): string[] {
     return [`it needs at least ${formatNumber(OPERATIONS_MIN)} operations, got ${operations}`];
   const problems = [];
   if (hitRatioErrorPoints > HIT_RATIO_ERROR_POINTS_MAX)
-    problems.push(`it misses the hit ratio by ${formatPoints(hitRatioErrorPoints)}`);
-  for (const [name, label] of QUANTITIES) {
+    problems.push(`its hit ratio is off by ${formatPoints(hitRatioErrorPoints)}`);
+  const blockError = Math.max(...BLOCK_ROWS.map(([name]) => measureError(comparisons[name])));
+  if (blockError > RELATIVE_ERROR_MAX)
+    problems.push(`its block misses are off by up to ${formatNumber(100 * blockError)} %`);
+  for (const [name, label] of SIZE_ROWS) {
     const error = measureError(comparisons[name]);
     if (error > RELATIVE_ERROR_MAX)
-      problems.push(`it misses the ${label} by ${formatNumber(100 * error)} %`);
+      problems.push(`it is off in the ${label} by ${formatNumber(100 * error)} %`);
   }
   if (Math.max(drift.hitRatioPoints, drift.writeSharePoints) > DRIFT_POINTS_MAX)
     problems.push("the trace has different phases, and the model keeps only their average");
@@ -214,7 +224,7 @@ function listProblems(findings: Omit<ModelAssessment, "isPoor">): string[] {
 /** Returns sentences for the terminal and the report. The last one is the verdict. */
 export function describeAssessment(assessment: ModelAssessment): string[] {
   const { operations, assessedOperations, comparisons, drift } = assessment;
-  const compare = (quantities: typeof QUANTITIES) =>
+  const compare = (quantities: readonly Row[]) =>
     quantities
       .filter(([name]) => comparisons[name].trace > 0 || comparisons[name].model > 0)
       .map(([name, label, format]) => {
@@ -222,7 +232,7 @@ export function describeAssessment(assessment: ModelAssessment): string[] {
         return `${label} ${format(model)} (trace: ${format(trace)})`;
       })
       .join(", ");
-  const blocks = compare(QUANTITIES.slice(0, 2));
+  const blocks = compare(BLOCK_ROWS);
   const assumed = ` Values of unknown size count as ${ASSUMED_VALUE_BYTES} B.`;
   const problems = listProblems(assessment);
   return [
@@ -231,8 +241,9 @@ export function describeAssessment(assessment: ModelAssessment): string[] {
         `checked on a model of the first ${formatNumber(assessedOperations)}.`,
     `Error of the model: at most ${formatPoints(assessment.hitRatioErrorPoints)} of LRU hit ` +
       "ratio, with caches of 0.1 to 30 % of the keys.",
-    blocks !== "" && `Simulated with a cache of 10 % of the data: ${blocks}.`,
-    `Mix and sizes: ${compare(QUANTITIES.slice(2))}.${assessment.hasUnknownSizes ? assumed : ""}`,
+    blocks !== "" &&
+      `Simulated block misses per operation, with a cache of 10 % of the data: ${blocks}.`,
+    `Mix and sizes: ${compare(SIZE_ROWS)}.${assessment.hasUnknownSizes ? assumed : ""}`,
     `Drift between the halves of the trace: at most ${formatPoints(drift.hitRatioPoints)} of hit ` +
       `ratio, and ${formatPoints(drift.writeSharePoints)} in the share of writes.`,
     problems.length === 0

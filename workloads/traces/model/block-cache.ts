@@ -10,6 +10,8 @@ const BLOCK_BYTES = 4096;
 /** The size of a value for which the trace has none. */
 export const ASSUMED_VALUE_BYTES = 100;
 const CACHE_SHARE = 0.1;
+/** Memtables, indexes and filters may leave only this part of a small cache to the blocks. */
+const SMALL_CACHE_FRACTION = 1 / 4;
 /** The cache of `lsm` admits one in this many missed blocks (engines/lsm/block-cache.ts). */
 const MISSES_PER_ADMISSION = 16;
 /** A scan counts with at most this many blocks, which bounds the time of the simulation. */
@@ -20,6 +22,7 @@ export interface BlockMisses {
   readonly lru: number;
   /** With a cache that favours blocks that are read often, which LRU alone would not show. */
   readonly sampled: number;
+  readonly sampledInSmallCache: number;
 }
 
 /** Hits and scans read blocks. A filter answers misses, and writes go to a log. */
@@ -41,7 +44,8 @@ export function simulateBlockMisses(trace: OperationTrace, actions: Uint8Array):
   }
   const capacity = Math.ceil(CACHE_SHARE * (block + 1));
   const [stack, clock] = [new RecencyStack(block + 1), new SamplingCache(block + 1, capacity)];
-  let [lru, sampled] = [0, 0];
+  const small = new SamplingCache(block + 1, Math.ceil(SMALL_CACHE_FRACTION * capacity));
+  let [lru, sampled, sampledInSmallCache] = [0, 0, 0];
   for (let i = 0; i < actions.length; i++) {
     if (actions[i] !== Action.hit && actions[i] !== Action.scan) continue;
     const position = positions[trace.keys[i]!]!;
@@ -53,9 +57,14 @@ export function simulateBlockMisses(trace: OperationTrace, actions: Uint8Array):
       if (depth < 0 || depth >= capacity) lru++;
       if (depth !== 0) stack.touch(read);
       if (!clock.read(read)) sampled++;
+      if (!small.read(read)) sampledInSmallCache++;
     }
   }
-  return { lru: lru / actions.length, sampled: sampled / actions.length };
+  return {
+    lru: lru / actions.length,
+    sampled: sampled / actions.length,
+    sampledInSmallCache: sampledInSmallCache / actions.length,
+  };
 }
 
 const BlockState = { absent: 0, cached: 1, used: 2 } as const;

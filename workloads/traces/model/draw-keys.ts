@@ -20,7 +20,10 @@ import {
 import type { TraceModel } from "./model.ts";
 import { drawFraction, Quotas } from "./quotas.ts";
 
-const CANDIDATES_MAX = 8;
+/** After this many tries, the best candidate so far is taken. */
+const CANDIDATES_MAX = 6;
+/** If this many tries find no candidate, any key of the drawn bin will do. */
+const NEIGHBOUR_TRIES_MAX = 16;
 const HORIZON_OPERATIONS_MAX = 8192;
 /** Credits are renewed after this many operations. */
 const ROUND_OPERATIONS = 64;
@@ -124,7 +127,7 @@ class KeyDrawer {
     for (let tries = 0; tries < CANDIDATES_MAX || best === NONE; tries++) {
       let bin = this.#drawBin();
       const drawnClass = this.#neighbours.draw(this.#depthClasses[bin]!, this.#random);
-      const isDirect = drawnClass === 0 || tries >= CANDIDATES_MAX;
+      const isDirect = drawnClass === 0 || tries >= NEIGHBOUR_TRIES_MAX;
       const key = isDirect ? this.#drawInBin(bin) : this.#drawNeighbour(drawnClass);
       if (key === NONE) continue;
       if (!isDirect) bin = this.#findBinWithCredit(key);

@@ -1,7 +1,7 @@
 // Draws a trace from a model: first the key of each operation, then its action, and last the sizes,
 // which depend on how often each key and value turned out to be used.
 
-import { checkInteger } from "../../errors.ts";
+import { checkInteger, WorkloadError } from "../../errors.ts";
 import { Random } from "../../random.ts";
 import { OperationTrace, TRACE_OPERATIONS_MAX, UNKNOWN } from "../operation-trace.ts";
 import { Action, drawActions, isWriteAction, KIND_OF_ACTION } from "./actions.ts";
@@ -24,6 +24,8 @@ interface GenerateOptions {
   readonly records?: number | undefined;
   readonly seed: number;
 }
+
+const TOTAL_KEY_BYTES_MAX = 2 ** 30;
 
 /** The same arguments give the same trace. Throws WORKLOAD_VALUE for a number out of range. */
 export function generateTrace(model: TraceModel, options: GenerateOptions): OperationTrace {
@@ -114,6 +116,10 @@ function createKeyFormatter(model: TraceModel, { keys, keyCount }: Accesses, ran
   for (let i = 0; i < keys.length; i++) counts[keys[i]!]!++;
   const ranks = new Uint16Array(keyCount).map((_, key) => toRank(counts[key]!, 0));
   const sizes = assignSizes(model.keySizes, ranks, counts, random);
+  if (sizes.reduce((sum, size) => sum + Math.max(0, size), 0) > TOTAL_KEY_BYTES_MAX) {
+    const cause = `${keyCount} keys of the model's sizes would take more than 1 GiB`;
+    throw new WorkloadError("WORKLOAD_VALUE", `trace model: ${cause}; lower --records`);
+  }
   const shortest = Math.min(...model.keySizes.flat().map(([size]) => size));
   const digits = 16 ** shortest >= keyCount ? HEX_DIGITS : DENSE_DIGITS;
   let width = 1;
