@@ -208,7 +208,8 @@ function createNotUtf8Error(
 ): NotTextError {
   lines.push(bytes.subarray(0, at + 1));
   const byte = `0x${bytes.toString("hex", at, at + 1)}`;
-  const where = `line ${lines.lineCount + 1} has the byte ${byte} at position ${lines.pendingBytes}`;
+  const { lineCount, pendingBytes } = lines;
+  const where = `line ${lineCount + 1} has the byte ${byte} at position ${pendingBytes}`;
   return new NotTextError(`is not UTF-8: ${where}`, true);
 }
 

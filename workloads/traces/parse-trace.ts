@@ -34,7 +34,7 @@ export class TraceParser {
     throw createMalformedError(this.lineCount + 1, problem);
   }
 
-  /** @param isCutOff whether the text is known to be incomplete, even if its last row looks whole */
+  /** @param isCutOff whether the text is known to be incomplete, however its last row looks */
   end(isCutOff = false): OperationTrace {
     this.#isCutOff = isCutOff;
     this.#lines.end();

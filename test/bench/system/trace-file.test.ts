@@ -92,3 +92,9 @@ test("a trace far above the limit is refused after parsing only its start", asyn
   await expect(loading).rejects.toThrow(/limit of 20000000 operations.*head -n 18000000/);
   expect(parsed).toBeLessThan(1e6);
 });
+
+test("the last row of a truncated archive is left out even if it looks complete", () => {
+  const stored = gzipSync("set,a,100\nset,b,100\n", { level: 0 });
+  const file = save(stored.subarray(0, stored.indexOf("b,100") + "b,1".length));
+  expect(listOperations(readTrace(file))).toEqual(["set a 100"]);
+});
