@@ -40,7 +40,7 @@ function* listOperations(client: WorkloadClient, count: number): Generator<Opera
 }
 
 function recordMixgraph(): OperationTrace {
-  const client = createWorkloadByName("mixgraph", MIXGRAPH).runClient(0, 1);
+  const client = createWorkloadByName("mixgraph", { ...MIXGRAPH, clients: 1 }).runClient(0, 1);
   const trace = new OperationTrace();
   for (const { kind, key, value, scanLength } of listOperations(client, MIXGRAPH.operations)) {
     const other = kind === OperationKind.scan ? Math.max(1, scanLength) : UNKNOWN;
@@ -88,7 +88,7 @@ async function openLoaded(dir: string, cacheBytes: number, isForBlocks: boolean,
 /** Replays a trace on `lsm`. Without `cacheBytes`, the cache is a tenth of the loaded data. */
 async function replay(trace: OperationTrace, isForBlocks: boolean, cacheBytes?: number) {
   const options = { trace, records: 1, operations: 0, valueBytes: VALUE_BYTES, seed: 1 };
-  const workload = createWorkloadByName("trace", options);
+  const workload = createWorkloadByName("trace", { ...options, clients: 1 });
   const dir = mkdtempSync(join(tmpdir(), "ringbench-trace-report-"));
   try {
     const loader = await openEngine("lsm", { dir, background: "inline" });

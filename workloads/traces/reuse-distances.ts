@@ -2,7 +2,7 @@
 // any size follows.
 
 /** The distance of the first access to an item. */
-export const FIRST_ACCESS = -1;
+const FIRST_ACCESS = -1;
 
 /**
  * Calls `visit` for each access with the number of other items accessed since the previous access

@@ -44,7 +44,7 @@ const comparisonsSchema = z.object({
 });
 type Quantity = keyof z.infer<typeof comparisonsSchema>;
 
-export const modelAssessmentSchema = z.object({
+const modelAssessmentSchema = z.object({
   isPoor: z.boolean(),
   operations: z.int(),
   /** The length of the prefix to which `comparisons` refer. */
@@ -87,7 +87,7 @@ export function assessModel(trace: OperationTrace, model: TraceModel): ModelAsse
     hasUnknownSizes: original.hasUnknownSizes,
     drift: whole.drift,
   };
-  return { isPoor: listProblems(findings).length > 0, ...findings };
+  return modelAssessmentSchema.parse({ isPoor: listProblems(findings).length > 0, ...findings });
 }
 
 /** Returns the drift, and the error of the model's bins, which needs no generated trace. */

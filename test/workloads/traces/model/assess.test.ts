@@ -1,9 +1,5 @@
 import { expect, test } from "vitest";
-import {
-  assessModel,
-  describeAssessment,
-  modelAssessmentSchema,
-} from "../../../../workloads/traces/model/assess.ts";
+import { assessModel, describeAssessment } from "../../../../workloads/traces/model/assess.ts";
 import { fitModel } from "../../../../workloads/traces/model/fit.ts";
 import { formatModel, parseModel } from "../../../../workloads/traces/model/model.ts";
 import type { OperationTrace } from "../../../../workloads/traces/operation-trace.ts";
@@ -14,7 +10,7 @@ const { read, update, scan } = OperationKind;
 
 function assess(trace: OperationTrace, model = fitModel(trace)) {
   const assessment = assessModel(trace, parseModel(formatModel(model)));
-  expect(modelAssessmentSchema.parse(JSON.parse(JSON.stringify(assessment)))).toEqual(assessment);
+  expect(JSON.parse(JSON.stringify(assessment))).toEqual(assessment);
   const text = describeAssessment(assessment).join("\n");
   expect(text).not.toMatch(/NaN|Infinity|undefined/);
   expect(text.includes("replay the trace instead")).toBe(assessment.isPoor);

@@ -35,7 +35,7 @@ function expectHitRatios(actual: OperationTrace, expected: OperationTrace, sizes
 
 /** Returns the sum of the sizes, or of the scan lengths, of one kind of operation. */
 function sumAmounts(trace: OperationTrace, kind: OperationKind): number {
-  return trace.amounts.reduce((sum, amount, i) => {
+  return [...trace.amounts].reduce((sum, amount, i) => {
     if (trace.kinds[i] !== kind) return sum;
     return sum + (kind === scan ? amount : Math.max(0, trace.sizes[amount]!));
   }, 0);
