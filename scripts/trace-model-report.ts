@@ -72,8 +72,8 @@ async function execute(engine: Engine, { kind, key, value, scanLength }: Operati
 }
 
 /**
- * Opens a loaded store. Its memtables, index and filter count against `cacheBytes`, and take most of
- * it in a small store. With `isForBlocks` they come on top, so that blocks get all of it.
+ * Opens a loaded store. Its memtables, index and filter count against `cacheBytes`, and take most
+ * of it in a small store. With `isForBlocks` they come on top, so that blocks get all of it.
  */
 async function openLoaded(dir: string, cacheBytes: number, isForBlocks: boolean, key: Uint8Array) {
   const options = { dir, background: "inline", settings: { memtableBytes: 65_536 } } as const;

@@ -2,7 +2,7 @@
 // depends on the number of items only, not on the number of accesses.
 //
 //  I1. Each accessed item has a stamp from 1 on; a later access has a larger stamp. Others have 0.
-//  I2. Bit s of `bits` is set exactly if an item has the stamp s, and `owners[s]` is then that item.
+//  I2. Bit s of `bits` is set exactly if an item has the stamp s; `owners[s]` is that item.
 //  I3. `tree` is a Fenwick tree of the number of set bits in each word of `bits`.
 
 /** Most items that are looked up are recent, so this many words are searched without the tree. */
