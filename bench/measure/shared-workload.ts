@@ -12,7 +12,7 @@ import type { Lane, Workload } from "../../workloads/workload.ts";
 import type { ResolvedProperties } from "../../workloads/ycsb/core-settings.ts";
 import { CoreWorkload, type CoreWorkloadOptions } from "../../workloads/ycsb/core-workload.ts";
 import { PRESETS } from "../../workloads/ycsb/presets.ts";
-import { readTrace } from "../system/trace-file.ts";
+import { type ModelDraw, openTrace } from "../system/trace-source.ts";
 import { createFileWorkload, isWorkloadFile } from "../system/workload-file.ts";
 import type { RunOptions, RunOutcome } from "./phase.ts";
 
@@ -30,6 +30,7 @@ export type SharedWorkload =
       readonly options: Omit<WorkloadOptions, "trace">;
       /** File of the operations that the workload `trace` replays. */
       readonly trace?: string | undefined;
+      readonly draw?: ModelDraw;
     };
 
 /** The outcome of a phase, measured by one or several load generators. */
@@ -68,12 +69,12 @@ export function hasFixedClientOperations(shared: SharedWorkload): boolean {
 }
 
 /** @param getTrace returns the trace in a file; by default the file is read */
-export function makeWorkload(shared: SharedWorkload, lane?: Lane, getTrace = readTrace): Workload {
+export function makeWorkload(shared: SharedWorkload, lane?: Lane, getTrace = openTrace): Workload {
   if ("dbBench" in shared) return new DbBenchWorkload(shared.dbBench);
   const laneOption = lane === undefined ? {} : { lane };
   if ("core" in shared) return new CoreWorkload(shared.core, { ...shared.options, ...laneOption });
-  const { name, options, trace } = shared;
+  const { name, options, trace, draw } = shared;
   if (isWorkloadFile(name)) return createFileWorkload(name, options);
-  const replayed = trace === undefined ? {} : { trace: getTrace(trace) };
+  const replayed = trace === undefined ? {} : { trace: getTrace(trace, draw) };
   return createWorkloadByName(name, { ...options, ...replayed, ...laneOption });
 }

@@ -32,7 +32,7 @@ import {
   type LocalKind,
   normaliseServerCounts,
 } from "../stores/served/start-local.ts";
-import { readTrace } from "../system/trace-file.ts";
+import { readModelSize, TraceCache } from "../system/trace-source.ts";
 import { UsageError } from "../system/usage.ts";
 import {
   createFileWorkload,
@@ -50,7 +50,7 @@ import {
   listSizeRequirements,
 } from "./engine-limits.ts";
 import type { RunFault } from "./planned-run.ts";
-import { findTimingProblem, fitToTrace } from "./trace-timing.ts";
+import { findTimingProblem, fitToTrace, withModelDraw } from "./trace-timing.ts";
 
 /** A reason why a combination of settings cannot run. */
 export interface Incompatibility {
@@ -414,7 +414,8 @@ export class SettingsValidator {
   readonly #dataParent: string;
   readonly #workloads = new Map<string, WorkloadCheck>();
   readonly #engines = new Map<string, EngineCheck>();
-  readonly #traces = new Map<string, OperationTrace | Incompatibility>();
+  readonly #traces = new TraceCache();
+  readonly #traceProblems = new Map<string, Incompatibility>();
 
   /** @param dataParent parent of a temporary folder for the engines' data. */
   constructor(dataParent: string) {
@@ -443,22 +444,23 @@ export class SettingsValidator {
       const reason = `target ${combination.target} cannot replay a trace`;
       return { combination, incompatibility: { reason, at: "trace" } };
     }
-    const trace = this.#traces.get(file) ?? tryTrace(file);
-    this.#traces.set(file, trace);
+    const trace = this.#tryTrace(file);
     if ("reason" in trace) return { combination, incompatibility: trace };
     const reason = speed === undefined ? undefined : findTimingProblem(trace, file);
     if (reason !== undefined) return { combination, incompatibility: { reason, at: "speed" } };
     const { operations = workload.time === undefined ? trace.kinds.length : undefined } = workload;
-    const records = trace.listKeysToLoad(clients).length;
+    // With a model, `records` bounds the key space.
+    const isModel = readModelSize(file) !== undefined;
+    const records = isModel ? workload.records : trace.listKeysToLoad(clients).length;
     const numbers = { records, ...(operations && { operations }) };
     return { combination: { ...combination, workload: { ...workload, ...numbers, trace: file } } };
   }
 
-  /** Completes a run that replays a trace in time. Call `readTrace` first. */
+  /** Completes a run of a model, or of a trace in time. `readTrace` must have accepted it. */
   fitToTrace(run: RunSettings): RunSettings {
-    const trace = this.#traces.get(run.workload.trace ?? "");
-    const isTimed = getReplaySpeed(run.offer) !== undefined;
-    if (!isTimed || trace === undefined || "reason" in trace) return run;
+    if (run.workload.trace === undefined) return run;
+    if (getReplaySpeed(run.offer) === undefined) return withModelDraw(run);
+    const trace = this.#traces.open(run.workload.trace);
     const fitted = fitToTrace(run, trace);
     if (run.target !== "store" || !hasTtls(trace)) return fitted;
     // The checks would take a record that the store has expired for a lost write.
@@ -477,7 +479,7 @@ export class SettingsValidator {
       cores > 1,
       file,
     ]);
-    const trace = this.#traces.get(file) as OperationTrace | undefined;
+    const trace = file === "" ? undefined : this.#traces.open(file);
     const known = this.#workloads.get(key) ?? tryWorkload(workload, clients, cores, trace);
     this.#workloads.set(key, known);
     return known;
@@ -493,6 +495,16 @@ export class SettingsValidator {
     const known = this.#engines.get(key) ?? this.#open(engine, engineSettings, options);
     this.#engines.set(key, known);
     return known;
+  }
+
+  #tryTrace(file: string): OperationTrace | Incompatibility {
+    try {
+      return this.#traceProblems.get(file) ?? this.#traces.open(file);
+    } catch (error) {
+      if (!(error instanceof UsageError)) throw error;
+      this.#traceProblems.set(file, { reason: error.message, at: "trace" });
+      return this.#traceProblems.get(file)!;
+    }
   }
 
   async #open(
@@ -513,15 +525,6 @@ export class SettingsValidator {
       );
       return { reason: error.message, at, conflictsWith };
     }
-  }
-}
-
-function tryTrace(file: string): OperationTrace | Incompatibility {
-  try {
-    return readTrace(file);
-  } catch (error) {
-    if (!(error instanceof UsageError)) throw error;
-    return { reason: error.message, at: "trace" };
   }
 }
 

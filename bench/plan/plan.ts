@@ -222,7 +222,8 @@ async function listRunnableConfigurations(
     const supports = engines.get(value.engine);
     if (supports === undefined) continue;
     const { combination, incompatibility: traceProblem } = validator.readTrace(value);
-    const run = validator.fitToTrace(makeRun(combination, addresses));
+    const requested = makeRun(combination, addresses);
+    const run = traceProblem === undefined ? validator.fitToTrace(requested) : requested;
     const incompatibility =
       traceProblem ?? (await findIncompatibility(run, combination, supports, validator));
     if (incompatibility !== undefined) {
@@ -298,7 +299,7 @@ function collectFactors(run: RunSettings, combination: Combination): Factors {
     return { target: run.target, workload: run.workload.name, ...settings };
   }
   const { cluster, offer } = run;
-  const { name, warmupOperations, properties, conditions: __, ...sizes } = run.workload;
+  const { name, warmupOperations, properties, conditions: __, draw: ___, ...sizes } = run.workload;
   const { warmup, ...requested } = combination.workload;
   const { highest, rate, arrivals: _, thinkTime, speed, ...others } = combination.load;
   return {

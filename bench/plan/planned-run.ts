@@ -9,6 +9,7 @@ import type { Computation } from "../spec/computed.ts";
 import type { TargetKind } from "../spec/targets.ts";
 import type { MeasuredCluster } from "../stores/measured-cluster.ts";
 import type { LocalStore } from "../stores/served/start-local.ts";
+import type { ModelDraw } from "../system/trace-source.ts";
 
 /** Settings without a dedicated row field, keyed by their names in experiment files. */
 export type Conditions = Readonly<Record<string, string | number | boolean>>;
@@ -31,6 +32,8 @@ export interface RunWorkload {
   readonly properties: Readonly<Record<string, string>>;
   /** File of the operations that the workload `trace` replays. */
   readonly trace?: string;
+  /** Present if that file is a model, and the run has its own size. */
+  readonly draw?: ModelDraw;
   readonly conditions?: Conditions;
   /** The raw properties of a YCSB core workload. If present, they override the other fields. */
   readonly core?: SharedCoreWorkload;

@@ -1,7 +1,8 @@
-// Plans a run that replays a trace at its recorded times (the setting `speed`).
+// Plans a run that replays a trace at its recorded times (the setting `speed`), or from a model.
 
 import type { OperationTrace } from "../../workloads/traces/operation-trace.ts";
 import { getReplaySpeed } from "../measure/load-model.ts";
+import { planDraw } from "../system/trace-source.ts";
 import type { PlannedRun } from "./planned-run.ts";
 
 /** Keeps the mean rate finite if all replayed operations have the same time. */
@@ -43,4 +44,12 @@ export function fitToTrace<Run extends Pick<PlannedRun, "workload" | "offer">>(
     },
     offer: { ...run.offer, ratePerSec: dueCount / Math.max(DURATION_SECONDS_MIN, durationSeconds) },
   };
+}
+
+/** Sizes the draw of a run whose trace is a model. Returns other runs unchanged. */
+export function withModelDraw<Run extends Pick<PlannedRun, "workload">>(run: Run): Run {
+  const { trace, operations, warmupOperations, records } = run.workload;
+  const total = operations === 0 ? 0 : operations + warmupOperations;
+  const draw = trace === undefined ? undefined : planDraw(trace, total, records);
+  return draw === undefined ? run : { ...run, workload: { ...run.workload, draw } };
 }

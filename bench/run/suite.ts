@@ -20,7 +20,7 @@ import type { PartSettings } from "../spec/table.ts";
 import type { TargetKind } from "../spec/targets.ts";
 import type { MeasuredCluster } from "../stores/measured-cluster.ts";
 import type { DataDir } from "../system/data-dir.ts";
-import { readTrace } from "../system/trace-file.ts";
+import { type ModelDraw, TraceCache } from "../system/trace-source.ts";
 import { toSharedWorkload } from "../targets/run-target.ts";
 import type { RunObserver } from "./run-observer.ts";
 
@@ -170,13 +170,17 @@ export interface ExternalStore extends ComparedStore {
 /** Cache of workloads that are only inspected and never run, keyed by the benchmark list. */
 const sampleWorkloads = new WeakMap<readonly string[], Map<string, Workload>>();
 
-const traces = new WeakMap<readonly string[], OperationTrace>();
+const traceCaches = new WeakMap<readonly string[], TraceCache>();
 
-/** Returns the trace of a comparison, which has only one. The file is read once. */
-export function getSuiteTrace(benchmarks: readonly string[], file: string): OperationTrace {
-  const trace = traces.get(benchmarks) ?? readTrace(file);
-  traces.set(benchmarks, trace);
-  return trace;
+/** Returns a trace of a comparison. It is read or drawn once. */
+export function getSuiteTrace(
+  benchmarks: readonly string[],
+  file: string,
+  draw?: ModelDraw,
+): OperationTrace {
+  const cache = traceCaches.get(benchmarks) ?? new TraceCache();
+  traceCaches.set(benchmarks, cache);
+  return cache.open(file, draw);
 }
 
 /**
@@ -188,7 +192,7 @@ export function getSampleWorkload({ benchmarks }: SuiteSettings, run: PlannedRun
   const key = JSON.stringify(shared);
   const cache = sampleWorkloads.get(benchmarks) ?? new Map<string, Workload>();
   sampleWorkloads.set(benchmarks, cache);
-  const getTrace = (file: string) => getSuiteTrace(benchmarks, file);
+  const getTrace = (file: string, draw?: ModelDraw) => getSuiteTrace(benchmarks, file, draw);
   const workload = cache.get(key) ?? makeWorkload(shared, undefined, getTrace);
   cache.set(key, workload);
   return workload;

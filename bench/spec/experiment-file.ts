@@ -2,6 +2,7 @@
 
 import { z } from "zod";
 import type { GivenClaim } from "../methods/claims/evaluate-claims.ts";
+import { readModelSize } from "../system/trace-source.ts";
 import { expandDefaults } from "./expand-defaults.ts";
 import { ExperimentError, type Path, type Position } from "./experiment-error.ts";
 import { explainIssues, type SettingProblem } from "./explain.ts";
@@ -119,7 +120,25 @@ export function experimentJsonSchema(): object {
  */
 const NO_WORKLOAD = { workload: "none" };
 
-function parsePart(data: RawSettings, locator: PartLocator): ExperimentPart {
+/** The key space of a model is by default that of its trace, not the usual number of records. */
+function withModelRecords(entry: unknown): unknown {
+  const { trace, records } = (entry ?? {}) as RawSettings;
+  if (trace === undefined || records !== undefined) return entry;
+  try {
+    const sizes = [trace].flat().flatMap((file) => readModelSize(String(file))?.records ?? []);
+    return sizes.length === 0 ? entry : { ...(entry as RawSettings), records: Math.max(...sizes) };
+  } catch {
+    // Planning reports an invalid model, with its position in the file.
+    return entry;
+  }
+}
+
+function parsePart(given: RawSettings, locator: PartLocator): ExperimentPart {
+  const { workload } = given;
+  const completed = Array.isArray(workload)
+    ? workload.map(withModelRecords)
+    : withModelRecords(workload);
+  const data = workload === undefined ? given : { ...given, workload: completed };
   const isComputed =
     data.target === undefined
       ? (data.placement ?? data.detection ?? data.staleness) !== undefined

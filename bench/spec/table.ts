@@ -215,8 +215,8 @@ const workload = settings({
   trace: setting(oneOrMore(z.string()).exactOptional(), {
     flag: "--trace <file>",
     text:
-      "CSV or Redis MONITOR file that the trace workload replays " +
-      "(docs/reference/workloads.md). The entire file is replayed unless " +
+      "CSV, Redis MONITOR output or model that the trace workload replays " +
+      "(docs/guides/traces.md). The entire file is replayed unless " +
       "`operations` or `time` sets a limit.",
     targets: ["engine", "process", "processes", "store"],
   }),

@@ -183,7 +183,9 @@ export function toSharedWorkload(
   const total = isUnlimitedTrace ? 0 : operations + warmupOperations;
   const sizes = { records, operations: total, ...values, properties };
   const timed = getReplaySpeed(run.offer) !== undefined && { isTimed: true };
-  return { name, options: { ...sizes, seed, clients, centres, ...timed }, trace: workload.trace };
+  const { trace, draw } = workload;
+  const options = { ...sizes, seed, clients, centres, ...timed };
+  return { name, options, trace, ...(draw && { draw }) };
 }
 
 /**

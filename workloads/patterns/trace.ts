@@ -4,7 +4,12 @@ import { createCompressiblePool, createSizedViews, DEFAULT_COMPRESSION_RATIO } f
 import { checkInteger, WorkloadError } from "../errors.ts";
 import { numberProperty, type Properties, PropertyReader } from "../properties.ts";
 import { Random } from "../random.ts";
-import { isWrite, type OperationTrace, UNKNOWN_SIZE_INDEX } from "../traces/operation-trace.ts";
+import {
+  isWrite,
+  MODEL_TRACE_FORMAT,
+  type OperationTrace,
+  UNKNOWN_SIZE_INDEX,
+} from "../traces/operation-trace.ts";
 import { type Operation, OperationKind, type Workload, type WorkloadClient } from "../workload.ts";
 
 export const TRACE = {
@@ -82,10 +87,13 @@ export class TraceWorkload implements Workload {
     const { length } = this.trace.kinds;
     const part = `only the first ${this.operationCount} of its ${length} operations are replayed`;
     const isTruncated = this.operationCount < length;
+    const source = `${length} operations on ${this.trace.table.count} keys were drawn from a model`;
+    const drawn = `trace: ${source}; a longer run repeats them`;
     const untimed = "trace: its timestamps and TTLs are ignored; add --speed 1 to replay them";
     return [
       ...this.trace.notes,
       ...(isTruncated ? [`trace: ${part}; raise --operations`] : []),
+      ...(this.trace.format === MODEL_TRACE_FORMAT ? [drawn] : []),
       ...(hasTtls(this.trace) && !this.isTimed ? [untimed] : []),
     ];
   }
@@ -108,7 +116,9 @@ export class TraceWorkload implements Workload {
     this.expectsMisses = trace.missCount > 0 || trace.format.includes("MONITOR");
     this.loaded = isTimed ? trace.loaded : trace.listKeysToLoad(clients);
     this.recordCount = this.loaded.length;
-    this.operationCount = operations === 0 ? length : Math.min(operations, length);
+    // A model can run for any length, so its draw starts over.
+    const limit = trace.format === MODEL_TRACE_FORMAT ? operations : length;
+    this.operationCount = operations === 0 ? length : Math.min(operations, limit);
     this.properties = reader.getEffectiveValues();
     this.seed = seed;
     const expires = isTimed && hasTtls(trace);

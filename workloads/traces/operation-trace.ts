@@ -11,6 +11,8 @@ import { KeyTable } from "./key-table.ts";
 export const TRACE_OPERATIONS_MAX = 20_000_000;
 export const KEY_BYTES_MAX = 65_534;
 const TOTAL_KEY_BYTES_MAX = 2 ** 31;
+/** The `format` of a trace that was drawn from a model. */
+export const MODEL_TRACE_FORMAT = "model";
 export const VALUE_BYTES_MAX = 2 ** 30;
 /** The maximum number of distinct sizes, which is the capacity of a Map. */
 const SIZES_MAX = 2 ** 24;

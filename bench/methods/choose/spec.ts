@@ -34,7 +34,7 @@ const OWN_FIELDS: readonly Field[] = [
     text: "uniform, latest, or a Zipf exponent (default: zipfian, which is 0.99)",
   },
   { flag: "--like <workload>", text: "start from a YCSB mix: workloada to workloadf" },
-  { flag: "--trace <file>", text: "replay your own operations from CSV: operation,key,size" },
+  { flag: "--trace <file>", text: "replay your own traffic: CSV, Redis MONITOR or a model" },
   { flag: "--data <bytes>", text: "total size of keys and values (default: 256MB)" },
   {
     flag: "--need <limit,...>",

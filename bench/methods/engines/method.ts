@@ -6,7 +6,7 @@ import type { Row } from "../../../reports/model/result.ts";
 import { findDbBenchmark } from "../../../workloads/db-bench/benchmarks.ts";
 import type { BenchmarkProgram } from "../../db-bench/program.ts";
 import { getLatencyBuckets } from "../../measure/latency-buckets.ts";
-import { fitToTrace } from "../../plan/trace-timing.ts";
+import { fitToTrace, withModelDraw } from "../../plan/trace-timing.ts";
 import { hashCode } from "../../plan/user-modules.ts";
 import type { Benchmark, Session } from "../../run/benchmark.ts";
 import { checkColdCacheSupport } from "../../run/cold.ts";
@@ -126,7 +126,7 @@ async function openStores(request: SuiteRequest, options: EnginesOptions, sessio
   const served = await connectServedStores(session, getStoreAddressFlags(part), { suite, execute });
   const externalStores = [...native.stores, ...served];
   const asked = listSuiteRuns(part, clusters, externalStores).map((run) => {
-    if (spec.speed === undefined) return { ...run, ...common };
+    if (spec.speed === undefined) return { ...withModelDraw(run), ...common };
     return { ...fitToTrace(run, getSuiteTrace(common.benchmarks, spec.trace!)), ...common };
   });
   if (!isDryRun) await checkMemoryLimits(asked, createRunExecutor(session, { dataParent }));

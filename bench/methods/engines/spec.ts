@@ -18,6 +18,7 @@ import {
 import { parseRate } from "../../spec/numbers.ts";
 import type { CommandSettings } from "../../spec/table.ts";
 import type { MeasuredCluster } from "../../stores/measured-cluster.ts";
+import { readModelSize } from "../../system/trace-source.ts";
 import { parseChoice, parseList, UsageError } from "../../system/usage.ts";
 import { isWorkloadFile } from "../../system/workload-file.ts";
 import { COUNT_FLAGS, explainDbBenchBenchmarks, isInteger } from "./db-bench-names.ts";
@@ -143,9 +144,14 @@ const REPLAY_CLIENTS = "16";
 export function withTraceDefaults(spec: Spec): Spec {
   if (spec.trace === undefined) return spec;
   const hasClients = (spec.clients ?? spec.concurrency ?? spec.threads) !== undefined;
+  const model = readModelSize(String(spec.trace));
   return {
     ...spec,
     suite: spec.suite ?? "patterns",
+    ...(model && {
+      records: spec.records ?? String(model.records),
+      operations: spec.operations ?? String(model.operations),
+    }),
     ...(spec.speed !== undefined && !hasClients && { clients: REPLAY_CLIENTS }),
   };
 }
@@ -206,8 +212,9 @@ function withWholeTrace(
   const workload = part.workload[0]!;
   const [file] = workload.trace ?? [];
   if (file === undefined || benchmarks.some((name) => name !== TRACE.name)) return part;
-  const trace = getSuiteTrace(benchmarks, file);
   const isTimed = given.speed !== undefined;
+  if (!isTimed && workload.operations !== undefined) return part;
+  const trace = getSuiteTrace(benchmarks, file);
   const problem = isTimed ? findTimingProblem(trace, file) : undefined;
   if (problem !== undefined) throw new UsageError(`--speed: ${problem}`);
   // Without a speed, an explicit `--records` sets the operations, as for every other benchmark.
