@@ -42,7 +42,7 @@ export interface ChooseSpec {
   readonly skew?: OneOrMore<string | number> | undefined;
   /** --like <workload>: start from a YCSB mix: workloada to workloadf */
   readonly like?: OneOrMore<string | number> | undefined;
-  /** --trace <file>: replay your own operations from CSV: operation,key,size */
+  /** --trace <file>: replay your own traffic: CSV, Redis MONITOR or a model */
   readonly trace?: OneOrMore<string | number> | undefined;
   /** --data <bytes>: total size of keys and values (default: 256MB) */
   readonly data?: OneOrMore<string | number> | undefined;
@@ -396,8 +396,8 @@ interface WorkloadSettings {
    */
   readonly compressionRatio?: OneOrMore<number | string> | undefined;
   /**
-   * CSV or Redis MONITOR file that the trace workload replays (docs/reference/workloads.md). The
-   * entire file is replayed unless `operations` or `time` sets a limit.
+   * CSV, Redis MONITOR output or model that the trace workload replays (docs/guides/traces.md).
+   * The entire file is replayed unless `operations` or `time` sets a limit.
    */
   readonly trace?: OneOrMore<string> | undefined;
   /**

@@ -165,7 +165,7 @@ async function measure<Details>(
       resume?.computeProvenance(scheduler.rows) ?? { startedAtMs, environment }),
   });
   const { details, failure } = measurement;
-  const failures = failure === undefined ? [] : [failure];
+  const failures: unknown[] = failure === undefined ? [] : [failure];
   const isExplained = explain !== undefined && failures.length === 0 && !signal.aborted;
   const { explanations, files } = isExplained
     ? await explainTrials(measured, trials, session, {

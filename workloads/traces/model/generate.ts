@@ -3,7 +3,12 @@
 
 import { checkInteger, WorkloadError } from "../../errors.ts";
 import { Random } from "../../random.ts";
-import { OperationTrace, TRACE_OPERATIONS_MAX, UNKNOWN } from "../operation-trace.ts";
+import {
+  MODEL_TRACE_FORMAT,
+  OperationTrace,
+  TRACE_OPERATIONS_MAX,
+  UNKNOWN,
+} from "../operation-trace.ts";
 import { Action, drawActions, isWriteAction, KIND_OF_ACTION } from "./actions.ts";
 import { type Accesses, drawKeys } from "./draw-keys.ts";
 import type { TraceModel } from "./model.ts";
@@ -47,7 +52,7 @@ export function generateTrace(model: TraceModel, options: GenerateOptions): Oper
     if (keyNumbers[key] === -1) keyNumbers[key] = trace.addKey(formatKey(key), 0, i + 1);
     trace.add(KIND_OF_ACTION[actions[i]!]!, keyNumbers[key]!, amounts[i]!, i + 1);
   }
-  trace.format = "model";
+  trace.format = MODEL_TRACE_FORMAT;
   trace.recordedCount = operations;
   trace.timeProblem = "a model has no timestamps";
   return trace.finish();
