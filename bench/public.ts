@@ -12,8 +12,9 @@ export {
   type RunOptions,
   run,
 } from "./library/benchmarks.ts";
+export type { ChooseSpec, QuorumSpec } from "./library/command-types.ts";
 export { type Comparison, compare } from "./library/compare.ts";
 export { BenchError } from "./library/error.ts";
 export { readResult, writeReport } from "./library/results.ts";
-export type { ChooseSpec, ExperimentSpec, QuorumSpec } from "./library/spec-types.ts";
+export type { ExperimentSpec } from "./library/spec-types.ts";
 export type { BenchEvent } from "./run/events.ts";

@@ -6,7 +6,8 @@ import type { TuningDocument } from "../../reports/model/choose.ts";
 import type { QuorumSweep } from "../../reports/model/quorum.ts";
 import type { Result } from "../../reports/model/result.ts";
 import type { BenchEvent } from "../run/events.ts";
-import type { ChooseSpec, ExperimentSpec, QuorumSpec } from "./spec-types.ts";
+import type { ChooseSpec, QuorumSpec } from "./command-types.ts";
+import type { ExperimentSpec } from "./spec-types.ts";
 
 export interface BenchOptions {
   /** Ends the benchmark early. The call then resolves to a result whose `partial` is true. */

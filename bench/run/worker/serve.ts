@@ -52,6 +52,14 @@ export function serveRequests<Requests extends RequestMap<Requests>>(
   process.on("disconnect", () => process.exit());
 }
 
+/** The runner shows the last lines of standard error, where Node would print only its version. */
+export function describeUncaughtErrors(describe: (error: unknown) => string): void {
+  process.on("uncaughtException", (error) => {
+    process.stderr.write(`uncaught ${describe(error)}\n`);
+    process.exit(1);
+  });
+}
+
 /** Sends a progress notification to the runner while a request is in progress. */
 export function sendNote(note: unknown): void {
   send({ kind: "note", note });

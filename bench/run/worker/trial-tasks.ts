@@ -6,7 +6,7 @@ import type { Row } from "../../../reports/model/result.ts";
 import { describeStepError } from "../../measure/steps/step-error.ts";
 import { hasWorkloadFile } from "../../system/workload-file.ts";
 import { executeRealTimeTrial } from "../execute-run.ts";
-import { readTask, sendNote, serveRequests } from "./serve.ts";
+import { describeUncaughtErrors, readTask, sendNote, serveRequests } from "./serve.ts";
 import { Slicer } from "./slicer.ts";
 import {
   createForwardingObserver,
@@ -36,11 +36,7 @@ const environment = { clock: time, timer: time, dataParent, tls, credentials, al
 const rows = executeRealTimeTrial(trial, observer, environment);
 const workloadFile = trial.runs.find(hasWorkloadFile)?.workload.name;
 if (workloadFile !== undefined) {
-  // The runner shows the last lines of standard error, where Node would print only its version.
-  process.on("uncaughtException", (error) => {
-    process.stderr.write(`uncaught ${describeStepError(error, workloadFile)}\n`);
-    process.exit(1);
-  });
+  describeUncaughtErrors((error) => describeStepError(error, workloadFile));
 }
 let next: Promise<{ readonly row?: Row }> | undefined;
 
