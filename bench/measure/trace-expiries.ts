@@ -4,7 +4,7 @@
 //     deleted before, or the replay ends before.
 //  2. On a store with expiry, the write carries the TTL, divided by the speed. Stores take whole
 //     seconds, so it is rounded up. The delete is then needed only if the rounding would distort:
-//     if it adds more than ROUNDING_SHARE_MAX, or if the key is read in the added time.
+//     if it adds more than ROUNDING_SHARE_MAX, or if the key is read before or just after it ends.
 //  3. A loaded key is written before the replay's clock starts, so it always expires by a delete.
 
 import { hasTtls } from "../../workloads/patterns/trace.ts";
@@ -14,6 +14,8 @@ import { OperationKind } from "../../workloads/workload.ts";
 const ROUNDING_SHARE_MAX = 0.1;
 /** An EXPIRE that follows its SET adds a moment to the TTL, which must not add a whole second. */
 const ROUNDING_SLACK_SECONDS = 0.001;
+/** A store starts a TTL when the write arrives, which may be this long after it was due. */
+const LATE_WRITE_US = 100_000;
 /** A year: longer than any replay, and within the limit of every store. */
 const TTL_SECONDS_MAX = 365 * 86_400;
 /** Stands for the position of the write of a loaded key. */
@@ -61,7 +63,7 @@ export function planExpiryDeletes(trace: OperationTrace, options: ExpiryOptions)
       const ttlUs = 1e6 * options.speed * computeTtlSeconds(trace, write, options.speed);
       const addedUs = timesUs[write]! + ttlUs - endUs;
       const isClose = addedUs <= ROUNDING_SHARE_MAX * (endUs - timesUs[write]!);
-      if (isClose && readUs >= endUs + addedUs) return;
+      if (isClose && readUs >= endUs + addedUs + options.speed * LATE_WRITE_US) return;
     }
     found.timesUs.push(endUs);
     found.keys.push(key);

@@ -28,7 +28,7 @@ export function listStoreAdapters({ store }: Pick<PlannedRun, "store">): string[
 
 /** The workloads of a run, or of all runs of a suite (`benchmarks`). */
 export interface NamedWorkloads {
-  readonly workload?: { readonly name: string };
+  readonly workload?: { readonly name: string; readonly trace?: string };
   readonly benchmarks?: readonly string[];
 }
 
@@ -59,6 +59,7 @@ export function listCodeHashes(
     ...listStoreAdapters(run),
     ...listLatencyInputs(run),
     ...listWorkloadFiles(run),
+    run.workload?.trace,
   ];
   return files.filter(({ path }) => names.includes(path)).map(({ sha256 }) => sha256);
 }

@@ -7,6 +7,7 @@ import path from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { initSync, parse } from "es-module-lexer";
 import type { Result } from "../../reports/model/result.ts";
+import { isModelFile } from "../system/model-file.ts";
 import { computeSha256 } from "../system/package-info.ts";
 import { type EngineRun, isLocallyOpened } from "./engine-defaults.ts";
 import {
@@ -42,9 +43,11 @@ export function hashCode(runs: readonly CodeRun[]): CodeFile[] {
   return hashFiles([...listModuleNames(runs), ...runs.flatMap(listStoreAdapters)]);
 }
 
-/** Returns the hashes of the user's code and of the latency files that the runs refer to. */
+/** Returns the hashes of the user's code, and of the latency files and models that the runs refer to. */
 export function hashInputs(runs: readonly CodeRun[]): CodeFile[] {
-  return [...hashCode(runs), ...hashFiles(runs.flatMap(listLatencyInputs))];
+  const models = [...new Set(runs.flatMap(({ workload }) => workload?.trace ?? []))];
+  const inputs = [...runs.flatMap(listLatencyInputs), ...models.filter(isModelFile)];
+  return [...hashCode(runs), ...hashFiles(inputs)];
 }
 
 function hashFiles(names: readonly string[]): CodeFile[] {

@@ -22,6 +22,8 @@ export interface ModelDraw {
  * load other records, and rows with different records are not compared.
  */
 const SEED = 1;
+/** The length of a timed run is unknown. Drawing this many operations takes about a second. */
+const TIMED_OPERATIONS_MIN = 1_000_000;
 
 /**
  * Throws UsageError for an invalid file.
@@ -59,7 +61,8 @@ export function readModelSize(file: string): ModelDraw | undefined {
 export function planDraw(file: string, operations: number, records: number): ModelDraw | undefined {
   const size = readModelSize(file);
   if (size === undefined) return undefined;
-  return { operations: Math.min(TRACE_OPERATIONS_MAX, operations || size.operations), records };
+  const wanted = operations || Math.max(size.operations, TIMED_OPERATIONS_MIN);
+  return { operations: Math.min(TRACE_OPERATIONS_MAX, wanted), records };
 }
 
 /** Opens each trace, or each draw from a model, only once. */

@@ -135,7 +135,7 @@ function createTimeSection(document: TraceDocument): TraceSection {
   const section = { id: "time", title: "Rate, bursts and TTLs", notes: [] } as const;
   const ttlRows = expiry?.ttlUs && [
     ["", ...SUMMARY_HEAD],
-    formatSummaryRow("TTL", expiry.ttlUs, formatMicroseconds),
+    formatSummaryRow("write to expiry", expiry.ttlUs, formatMicroseconds),
   ];
   const ttlTables = ttlRows ? [ttlRows] : [];
   if (time === null) {

@@ -88,7 +88,7 @@ export class TraceWorkload implements Workload {
     const part = `only the first ${this.operationCount} of its ${length} operations are replayed`;
     const isTruncated = this.operationCount < length;
     const source = `${length} operations on ${this.trace.table.count} keys were drawn from a model`;
-    const drawn = `trace: ${source}; a longer run repeats them`;
+    const drawn = `trace: ${source}, warm-up included; a run that outlasts them starts over`;
     const untimed = "trace: its timestamps and TTLs are ignored; add --speed 1 to replay them";
     return [
       ...this.trace.notes,

@@ -68,7 +68,7 @@ export class CsvTimes {
     } else {
       time.problem = Number.isNaN(timeUs)
         ? describeInvalidCell(row, time)
-        : `${describeCell(row, time)}, which is too large for its unit; ${UNIT_ADVICE}`;
+        : `${describeCell(row, time)} is too large for its unit; ${UNIT_ADVICE}`;
       return;
     }
     timeline.stamp();
@@ -151,10 +151,11 @@ function readNumber(row: CsvRow, cell: number): number {
   return SMALL_FRACTION.test(text) ? Number(text) : Number.NaN;
 }
 
-function describeCell(row: CsvRow, { name, index }: TimeColumn): string {
-  return `column ${quoteInput(name)} has ${quoteInput(row.getText(index))} on line ${row.line}`;
+/** Reports repeat this text, so it omits the cell, which may hold a key if columns have shifted. */
+function describeCell(row: CsvRow, { name }: TimeColumn): string {
+  return `the cell of column ${quoteInput(name)} on line ${row.line}`;
 }
 
 function describeInvalidCell(row: CsvRow, column: TimeColumn): string {
-  return `${describeCell(row, column)}; write a number such as 12 or 12.5`;
+  return `${describeCell(row, column)} is not a number; write one such as 12 or 12.5`;
 }

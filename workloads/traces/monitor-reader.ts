@@ -38,11 +38,15 @@ interface Command {
 
 /**
  * Returns whether the first lines of a file are MONITOR output. Throws WORKLOAD_VALUE if they are
- * such output in quotes.
+ * such output in quotes, or a refusal.
  */
 export function isMonitorOutput(head: Buffer): boolean {
   const text = head.toString("latin1", 0, SEARCHED_BYTES);
   if (COMMAND_START.test(text) || EMPTY_CAPTURE.test(text)) return true;
+  if (/^(\(error\) |-)?(NOAUTH|WRONGPASS|NOPERM) /.test(text)) {
+    const fix = "record it again with a password: redis-cli -a PASSWORD monitor > FILE";
+    throw new WorkloadError("WORKLOAD_VALUE", `trace: Redis refused to start MONITOR; ${fix}`);
+  }
   if (!QUOTED_START.test(text)) return false;
   const fix = "record it again without --csv: redis-cli monitor > FILE";
   throw new WorkloadError("WORKLOAD_VALUE", `trace: this MONITOR output is quoted as CSV; ${fix}`);
@@ -115,6 +119,8 @@ export class MonitorReader {
           `(${failed} of them), and as writes if their outcome is unknown (${assumed} of them)`,
       );
     }
+    if (["FLUSHALL", "FLUSHDB"].some((name) => this.#trace.leftOut.has(name)))
+      notes.push("flushes are left out, so later reads find keys that the server had removed");
     if (this.#keys.hasOtherDatabases)
       notes.push('keys of databases other than 0 get a prefix, such as "db1:"');
     if (this.#lastPreambleLine > 0)

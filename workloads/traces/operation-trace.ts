@@ -135,7 +135,9 @@ export class OperationTrace {
       ...this.describeLeftOut(),
       ...this.readerNotes,
       ...(ignoredColumns.length === 0 ? [] : [ignored]),
-      ...(missCount === 0 ? [] : [`${misses}; leave the size empty for a hit of unknown size`]),
+      ...(missCount === 0 || this.format === MODEL_TRACE_FORMAT
+        ? []
+        : [`${misses}; leave the size empty for a hit of unknown size`]),
       ...(lostHits === 0 ? [] : [`${lost} (${lostHits} of them)`]),
     ].map((note) => `trace: ${note}`);
   }

@@ -16,7 +16,7 @@ import { combineFlags } from "../../spec/combine-lists.ts";
 import { checkEngineFile, parseSettings, parseVariant } from "../../spec/engine-list.ts";
 import type { Spec } from "../../spec/fields.ts";
 import { parseBytes, parseCount, parseNumber, parseTimeIn } from "../../spec/numbers.ts";
-import { openTrace } from "../../system/trace-source.ts";
+import { openTrace, planDraw, readModelSize } from "../../system/trace-source.ts";
 import { parseChoice, parseList, UsageError } from "../../system/usage.ts";
 import { describeWorkloadConfig, readTrialSettings } from "./config.ts";
 import { type SizedQuestion, scaleQuestion } from "./limits.ts";
@@ -207,7 +207,9 @@ function readTraceTraffic(spec: ChooseSpec, file: string, clients: number): Traf
   if (unused !== undefined) {
     throw new UsageError(`--trace defines the operations and records; remove --${unused[0]}`);
   }
-  const trace = openTrace(file);
+  const model = readModelSize(file);
+  const draw = model && planDraw(file, 0, model.records);
+  const trace = openTrace(file, draw);
   const { kinds, notes } = trace;
   const records = trace.listKeysToLoad(clients).length;
   const valueBytes = parseBytes("--value", spec.value, { min: 1, max: LOGGED_VALUE_BYTES_MAX });
@@ -220,7 +222,14 @@ function readTraceTraffic(spec: ChooseSpec, file: string, clients: number): Traf
     traffic: { properties: {}, isWriting, text },
     dataBytes,
     notes,
-    workload: { name: TRACE.name, valueBytes, properties: {}, records, trace: file },
+    workload: {
+      name: TRACE.name,
+      valueBytes,
+      properties: {},
+      records,
+      trace: file,
+      ...(draw && { draw }),
+    },
   };
 }
 

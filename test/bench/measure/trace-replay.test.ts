@@ -158,7 +158,11 @@ describe("TTLs", () => {
 
   test("are carried by the writes on a store with expiry, divided by the speed", async () => {
     const { sent } = await replay(createTrace(lines), { expires: true, speed: 0.5 });
-    expect(sent).toHaveLength(lines.length);
+    // The store's own TTL starts a moment late, so a read at the time of the expiry needs a delete.
+    expect(sent.slice(6)).toEqual(["2000 del expires", "2000 get expires", "6000 get outlives"]);
+    const readLater = lines.with(6, [1200, "get", "expires"]);
+    const later = await replay(createTrace(readLater), { expires: true, speed: 0.5 });
+    expect(later.sent).toHaveLength(lines.length);
     expect(sent.slice(3, 5)).toEqual(["60 set outlives 120", "1000 set rewritten"]);
   });
 

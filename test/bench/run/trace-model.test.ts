@@ -70,3 +70,16 @@ test("a damaged model, and a speed, are refused", async () => {
   });
   expect((await cli("engines", "--trace", MODEL, "--speed", "1")).err).toContain("no timestamps");
 });
+
+test("an experiment is measured again after its model has changed", async () => {
+  const [model, file] = ["edited.json", "edited.yaml"].map((name) => path.join(dir, name));
+  const workload = { name: "trace", trace: model, operations: 100 };
+  fs.writeFileSync(file!, JSON.stringify({ engine: "memory", workload }));
+  const readValueBytes = async (valueBytes: number) => {
+    fs.writeFileSync(path.join(dir, "edited.csv"), `get,key,${valueBytes}\n`);
+    await cli("trace", path.join(dir, "edited.csv"), "--save-model", model!);
+    const { out } = await inProcessCli("run", file!, "--json", "--out", `${file}.out`);
+    return parseResult(out).rows[0]!.valueBytes;
+  };
+  expect([await readValueBytes(10), await readValueBytes(20)]).toEqual([10, 20]);
+});

@@ -29,8 +29,8 @@ describe("the time and the TTL", () => {
   });
 
   test.each([
-    ["time", "noon", 'column "time" has "noon" on line 3; write a number'],
-    ["time", "", 'column "time" has "" on line 3'],
+    ["time", "noon", 'column "time" on line 3 is not a number; write one'],
+    ["time", "", 'column "time" on line 3 is not a number'],
     ["time", "4", "time runs backwards by 1 s on line 3"],
     ["time", "1700000000000", "too large for its unit; end the name of the column in _ms"],
     ["time,time", "6", 'the columns "time" and "time" have the same meaning'],
@@ -45,7 +45,9 @@ describe("the time and the TTL", () => {
   test("are independent: an invalid TTL leaves the times usable", () => {
     const trace = parse("time_s,op,key,size,ttl", "1,set,a,1,5", "2,set,b,1,1h");
     expect(listOperations(trace)).toEqual(["set a 1 @0", "set b 1 @1"]);
-    expect(trace.notes[0]).toContain('TTLs are ignored: column "ttl" has "1h" on line 3');
+    expect(trace.notes[0]).toContain('TTLs are ignored: the cell of column "ttl" on line 3');
+    // The cell might hold a key, and notes reach reports.
+    expect(trace.notes.join()).not.toContain("1h");
   });
 
   test("tolerate a rare step back of one whole second", () => {

@@ -1,7 +1,7 @@
 // Judges a model by drawing traces from it and measuring them like the original.
 
 import { z } from "zod";
-import type { OperationKind } from "../../workload.ts";
+import { OperationKind } from "../../workload.ts";
 import { isWrite, type OperationTrace, UNKNOWN } from "../operation-trace.ts";
 import { Action, isWriteAction, listActions } from "./actions.ts";
 import { ASSUMED_VALUE_BYTES, simulateBlockMisses } from "./block-cache.ts";
@@ -24,6 +24,7 @@ const HIT_RATIO_ERROR_POINTS_MAX = 2;
 const RELATIVE_ERROR_MAX = 0.18;
 /** Beyond this, the average that the model keeps resembles neither half of the trace. */
 const DRIFT_POINTS_MAX = 25;
+const UNKNOWN_SHARE_NOTED = 0.01;
 
 const comparisonSchema = z.object({ trace: z.number(), model: z.number() });
 type Comparison = z.infer<typeof comparisonSchema>;
@@ -38,6 +39,8 @@ const comparisonsSchema = z.object({
   writtenBytes: comparisonSchema,
   readBytes: comparisonSchema,
   scannedRecords: comparisonSchema,
+  /** The share of the operations that read a value whose size `--value` will set. */
+  unknownReadShare: comparisonSchema,
   /** Means over operations: over all, and over hits and writes. */
   meanKeyBytes: comparisonSchema,
   meanValueBytes: comparisonSchema,
@@ -54,6 +57,8 @@ const modelAssessmentSchema = z.object({
   comparisons: comparisonsSchema,
   /** Whether ASSUMED_VALUE_BYTES stands in for sizes that the trace lacks. */
   hasUnknownSizes: z.boolean(),
+  /** The share of the operations that read an expired record, which the model would find. */
+  expiredReadPoints: z.number(),
   /** The differences between the halves of the trace, each starting with an empty cache. */
   drift: z.object({ hitRatioPoints: z.number(), writeSharePoints: z.number() }),
 });
@@ -85,6 +90,7 @@ export function assessModel(trace: OperationTrace, model: TraceModel): ModelAsse
     hitRatioErrorPoints: Math.max(whole.binErrorPoints, ...errors),
     comparisons: comparisonsSchema.parse(Object.fromEntries(comparisons)),
     hasUnknownSizes: original.hasUnknownSizes,
+    expiredReadPoints: (100 * countExpiredReads(trace)) / operations,
     drift: whole.drift,
   };
   return modelAssessmentSchema.parse({ isPoor: listProblems(findings).length > 0, ...findings });
@@ -110,6 +116,22 @@ function measureWholeTrace(trace: OperationTrace, model: TraceModel) {
     writeSharePoints: (100 * Math.abs(writeSurplus)) / divisor,
   };
   return { binErrorPoints, drift };
+}
+
+function countExpiredReads(trace: OperationTrace): number {
+  const { kinds, keys, redirected, timesUs, expiresUs, loadedExpiresUs } = trace;
+  if (timesUs === undefined || (expiresUs === undefined && loadedExpiresUs.size === 0)) return 0;
+  const endsUs = new Float64Array(trace.table.count);
+  for (const [key, endUs] of loadedExpiresUs) endsUs[key] = endUs;
+  let count = 0;
+  for (let i = 0; i < trace.length; i++) {
+    const endUs = endsUs[keys[i]!]!;
+    if (kinds[i] === OperationKind.read) {
+      // The model keeps the misses that the trace has recorded.
+      if (endUs > 0 && endUs <= timesUs[i]! && redirected[i] === 0) count++;
+    } else if (kinds[i] !== OperationKind.scan) endsUs[keys[i]!] = expiresUs?.[i] ?? 0;
+  }
+  return count;
 }
 
 /** Returns the hits of an LRU cache that is empty at `start`, by its size in keys. */
@@ -143,7 +165,7 @@ function measure(trace: OperationTrace, length: number) {
   const storedSizes = trace.firstSizes.slice();
   let [writeCount, hitCount, writtenBytes, readBytes] = [0, 0, 0, 0];
   let [keyBytes, valueBytes, scannedRecords] = [0, 0, 0];
-  let hasUnknownSizes = false;
+  let unknownCount = 0;
   for (let i = 0; i < length; i++) {
     const key = trace.keys[i]!;
     const isWritten = isWriteAction(actions[i]!);
@@ -153,7 +175,7 @@ function measure(trace: OperationTrace, length: number) {
     if (isWritten) storedSizes[key] = trace.amounts[i]!;
     const size = trace.sizes[storedSizes[key]!]!;
     const bytes = size === UNKNOWN ? ASSUMED_VALUE_BYTES : size;
-    hasUnknownSizes ||= size === UNKNOWN;
+    if (size === UNKNOWN) unknownCount++;
     valueBytes += bytes;
     if (isWritten) writeCount++;
     else hitCount++;
@@ -163,7 +185,8 @@ function measure(trace: OperationTrace, length: number) {
   const { lru, sampled, sampledInSmallCache } = simulateBlockMisses(trace, actions);
   return {
     hits: countHits(trace, 0, length),
-    hasUnknownSizes,
+    hasUnknownSizes: unknownCount > 0,
+    unknownReadShare: unknownCount / length,
     lruBlockMisses: lru,
     sampledBlockMisses: sampled,
     smallCacheBlockMisses: sampledInSmallCache,
@@ -208,6 +231,17 @@ function listProblems(findings: Omit<ModelAssessment, "isPoor">): string[] {
   const problems = [];
   if (hitRatioErrorPoints > HIT_RATIO_ERROR_POINTS_MAX)
     problems.push(`its hit ratio is off by ${formatPoints(hitRatioErrorPoints)}`);
+  if (findings.expiredReadPoints > HIT_RATIO_ERROR_POINTS_MAX) {
+    const share = formatShare(findings.expiredReadPoints / 100);
+    problems.push(`it has no expiry, but ${share} of the operations read an expired record`);
+  }
+  // Their size is a setting of each run, so the bytes read may differ by as much as their number.
+  const unknown = comparisons.unknownReadShare;
+  const isUnknownNotable = Math.abs(unknown.model - unknown.trace) > UNKNOWN_SHARE_NOTED;
+  if (isUnknownNotable && measureError(unknown) > RELATIVE_ERROR_MAX) {
+    const shares = `${formatShare(unknown.model)} instead of ${formatShare(unknown.trace)}`;
+    problems.push(`${shares} of its operations read a value of unknown size`);
+  }
   const blockError = Math.max(...BLOCK_ROWS.map(([name]) => measureError(comparisons[name])));
   if (blockError > RELATIVE_ERROR_MAX)
     problems.push(`its block misses are off by up to ${formatNumber(100 * blockError)} %`);

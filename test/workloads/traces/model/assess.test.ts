@@ -3,6 +3,7 @@ import { assessModel, describeAssessment } from "../../../../workloads/traces/mo
 import { fitModel } from "../../../../workloads/traces/model/fit.ts";
 import { formatModel, parseModel } from "../../../../workloads/traces/model/model.ts";
 import type { OperationTrace } from "../../../../workloads/traces/operation-trace.ts";
+import { parseTrace } from "../../../../workloads/traces/parse-trace.ts";
 import { OperationKind } from "../../../../workloads/workload.ts";
 import { buildSkewedTrace, buildTrace, drawSkewed } from "./synthetic-traces.ts";
 
@@ -73,4 +74,24 @@ test.each([
 
 test("a trace of one operation is too short for a model", () => {
   expect(assess(buildTrace(1, () => [1])).text).toContain("at least 1,000 operations, got 1");
+});
+
+test("a model is poor if many reads of its trace find an expired record", () => {
+  const assessWithTtl = (ttl: number) => {
+    const rows = Array.from({ length: 1000 }, (_, i) => {
+      return `${2 * i}.5,set,key${i},10,${ttl}\n${2 * i + 1}.5,get,key${i},,\n`;
+    });
+    return assess(parseTrace(Buffer.from(`time,op,key,size,ttl\n${rows.join("")}`))).text;
+  };
+  expect(assessWithTtl(0.5)).toContain("50.0 % of the operations read an expired record");
+  expect(assessWithTtl(5)).not.toContain("expired record");
+});
+
+test("a model is poor if it reads far fewer values of unknown size than its trace", () => {
+  const buildCsv = (isUnknown: boolean) => {
+    const rows = Array.from({ length: 2000 }, (_, i) => `get,key${i % 50},${isUnknown ? "" : 100}`);
+    return parseTrace(Buffer.from(rows.join("\n")));
+  };
+  expect(assess(buildCsv(true)).isPoor).toBe(false);
+  expect(assess(buildCsv(true), fitModel(buildCsv(false))).text).toContain("instead of 100.0 %");
 });
