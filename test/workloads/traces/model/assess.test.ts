@@ -92,6 +92,6 @@ test("a model is poor if it reads far fewer values of unknown size than its trac
     const rows = Array.from({ length: 2000 }, (_, i) => `get,key${i % 50},${isUnknown ? "" : 100}`);
     return parseTrace(Buffer.from(rows.join("\n")));
   };
-  expect(assess(buildCsv(true)).isPoor).toBe(false);
+  expect(assess(buildCsv(true)).text).not.toContain("instead of");
   expect(assess(buildCsv(true), fitModel(buildCsv(false))).text).toContain("instead of 100.0 %");
 });
