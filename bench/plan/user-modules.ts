@@ -43,7 +43,7 @@ export function hashCode(runs: readonly CodeRun[]): CodeFile[] {
   return hashFiles([...listModuleNames(runs), ...runs.flatMap(listStoreAdapters)]);
 }
 
-/** Returns the hashes of the user's code, and of the latency files and models that the runs refer to. */
+/** Returns the hashes of the user's code, latency files and trace models that the runs use. */
 export function hashInputs(runs: readonly CodeRun[]): CodeFile[] {
   const models = [...new Set(runs.flatMap(({ workload }) => workload?.trace ?? []))];
   const inputs = [...runs.flatMap(listLatencyInputs), ...models.filter(isModelFile)];
