@@ -10,6 +10,7 @@ import * as level from "../../engines/level/level.ts";
 import * as lsm from "../../engines/lsm/policy.ts";
 import * as main from "../../engines/public.ts";
 import * as random from "../../workloads/random.ts";
+import * as workload from "../../workloads/steps/public.ts";
 import { parseSourceFiles } from "../tidy/parse-source-files.ts";
 
 /** The modules in the `exports` of package.json. */
@@ -22,6 +23,7 @@ const MODULES: Readonly<Record<string, object>> = {
   "./lsm": lsm,
   "./store": store,
   "./random": random,
+  "./workload": workload,
 };
 
 export interface Exports {
