@@ -36,14 +36,16 @@ import {
 } from "./series.ts";
 import { OUTCOME_NAMES, Outcome } from "./target.ts";
 
-/**
- * Measurements other than workload operations. They follow OperationKind. `expire` has the kind of
- * a workload file's first step, since only a trace expires records, and a trace has no steps.
- */
+/** Measurements other than workload operations. They lie between OperationKind and the steps. */
 export const ExtraMeasurement = { verify: 6, scanPerRecord: 7, expire: 8 } as const;
 export type ExtraMeasurement = (typeof ExtraMeasurement)[keyof typeof ExtraMeasurement];
 
-const NAMES: readonly string[] = [...OPERATION_NAMES, "VERIFY", "SCAN-LATENCY-PER-RECORD"];
+const NAMES: readonly string[] = [
+  ...OPERATION_NAMES,
+  "VERIFY",
+  "SCAN-LATENCY-PER-RECORD",
+  "EXPIRE",
+];
 
 export interface RecorderOptions {
   /** Whether to record latencies, not only counts. */
@@ -131,7 +133,7 @@ export class Recorder {
     this.#measuredFromNs = options.startNs;
     this.#intervalStartNs = options.startNs;
     this.#list = new SeriesList(options.openLoop, options.status === true);
-    this.#names = [...NAMES, ...(options.stepNames ?? ["EXPIRE"])];
+    this.#names = [...NAMES, ...(options.stepNames ?? [])];
     const indexCount = this.#names.length * OUTCOME_COUNT;
     this.#returns = new Float64Array(indexCount);
     this.#series = new Array<LatencySeries | undefined>(indexCount).fill(undefined);
