@@ -68,6 +68,11 @@ export function renameAddonCalls(profile: CpuProfile): CpuProfile {
   return { ...profile, nodes };
 }
 
+export function isExplainerCode({ url, functionName }: CallFrame): boolean {
+  // The sync probe only wraps a call that the store makes.
+  return EXPLAINER_FILE.test(url) && functionName !== "timeSync";
+}
+
 export function findOrigin(frame: CallFrame, folders: Folders): Origin {
   const { url, lineNumber } = frame;
   const name = frame.functionName === "" ? "(anonymous)" : frame.functionName;
@@ -84,7 +89,7 @@ export function findOrigin(frame: CallFrame, folders: Folders): Origin {
   const file = toPath(url);
   const layer = file === undefined ? "engine" : findLayer(file, name, folders);
   return {
-    name: EXPLAINER_FILE.test(url) ? `${name} (only with --explain)` : name,
+    name: isExplainerCode(frame) ? `${name} (only with --explain)` : name,
     file: nameFile(url, folders),
     ...(lineNumber >= 0 ? { line: lineNumber + 1 } : {}),
     ...(layer === undefined ? {} : { layer }),

@@ -10,6 +10,7 @@ import { getPackageDir } from "../system/package-info.ts";
 import {
   type Folders,
   findOrigin,
+  isExplainerCode,
   nameFile,
   type Origin,
   renameAddonCalls,
@@ -177,10 +178,11 @@ function buildStacks(thread: ThreadProfile, options: StackOptions): Stack[] {
     createStack("(idle)", "waiting", times.idleNs),
     createStack("(waiting for a core)", "waiting", times.preemptedNs),
   ];
-  const callers = new Map<number, { parent: Stack; callerLayer: Layer }>();
+  const callers = new Map<number, { parent: Stack; callerLayer: Layer; isExplaining: boolean }>();
   for (const [node, origin] of [...origins].slice(1)) {
-    const { parent, callerLayer = outerLayer } = callers.get(node.id) ?? {};
-    const layer = origin.layer ?? callerLayer;
+    const { parent, callerLayer = outerLayer, isExplaining } = callers.get(node.id) ?? {};
+    // The probes read the scheduler's statistics, which must not count as the store's native code.
+    const layer = isExplaining ? "harness" : (origin.layer ?? callerLayer);
     const isProgram = parent === undefined && origin.name === program.origin.name;
     const stack = isProgram ? program : { parent, origin, layer, selfNs: 0, totalNs: 0 };
     if (!isProgram) stacks.push(stack);
@@ -189,7 +191,11 @@ function buildStacks(thread: ThreadProfile, options: StackOptions): Stack[] {
     const waitName = isProgram ? "(waiting in native code)" : `(waiting in ${call})`;
     waits.push(createStack(waitName, "waiting", times.byNode.get(node.id)?.blockedNs ?? 0, stack));
     // JavaScript that native code calls back belongs to the code that made the native call.
-    const caller = { parent: stack, callerLayer: layer === "native" ? callerLayer : layer };
+    const caller = {
+      parent: stack,
+      callerLayer: layer === "native" ? callerLayer : layer,
+      isExplaining: isExplaining || isExplainerCode(node.callFrame),
+    };
     for (const id of node.children ?? []) callers.set(id, caller);
   }
   return options.hasWaiting ? [...stacks, ...waits] : stacks;

@@ -130,3 +130,13 @@ it("the name of a file outside the working directory does not reveal the home fo
   expect(nameFrom(path.join(os.homedir(), "app"))).toBe("../lib/engine.js");
   expect(nameFrom("/app")).toBe("~/lib/engine.js");
 });
+
+it("the native calls of the explainer are not charged to the store", () => {
+  const probe = `read ${OWN}/bench/explain/pause-probes.js`;
+  const thread = createThread(100, [
+    [[probe, "readSync node:fs", "read"], 100],
+    [[GET, "readSync node:fs", "read"], 100],
+  ]);
+  const { layerNs } = summarize(100, [thread]).profile!;
+  expect([layerNs.harness, layerNs.native].map(Math.round)).toEqual([50, 50]);
+});
