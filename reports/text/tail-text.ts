@@ -68,7 +68,7 @@ function describeBackground({ kind, slowShare, runShare }: Tail["background"][nu
     `and ${formatShare(runShare)} of the run`;
   return isConcentrated
     ? `Slow operations are concentrated in ${work}: ${shares}.`
-    : `Slow operations are not explained by ${work}: ${shares}.`;
+    : `Slow operations are not concentrated in ${work}: ${shares}.`;
 }
 
 export function describeTail(tail: Tail): string[] {

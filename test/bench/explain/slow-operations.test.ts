@@ -117,7 +117,7 @@ test.each([
 
 test.each([
   [90, "are concentrated in flushes: they overlap 100 % of the slow time and 10 % of the run."],
-  [5, "are not explained by flushes: they overlap 100 % of the slow time and 95 % of the run."],
+  [5, "are not concentrated in flushes: they overlap 100 % of the slow time and 95 % of the run."],
 ])("a flush from %i ms is compared with its base rate", async (fromMs, sentence) => {
   const run = startRun();
   run.emit("flush", fromMs, 100);
