@@ -51,7 +51,7 @@ export function planExpiryDeletes(trace: OperationTrace, options: ExpiryOptions)
   const timesUs = trace.timesUs!;
   const found = { timesUs: [] as number[], keys: [] as number[], writes: [] as number[] };
   if (!hasTtls(trace)) return sortDeletes(found);
-  // By key: when its record expires (Infinity for never), and the position of its write.
+  // These hold the expiry time (Infinity for never) and the last write of each key.
   const endsUs = new Float64Array(trace.table.count).fill(Number.POSITIVE_INFINITY);
   const writes = new Int32Array(trace.table.count).fill(LOADED);
   for (const [key, endUs] of loadedExpiresUs) endsUs[key] = endUs;

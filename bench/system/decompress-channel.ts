@@ -4,7 +4,7 @@ export type Compression = "gzip" | "zstd";
 
 export const CHANNEL_DATA_BYTES = 2 ** 20;
 
-/** What the data of the channel means. The thread sets all but `reply`. */
+/** These states say how to read the channel's data. The thread sets all but `reply`. */
 export const ChannelState = {
   /** It is the thread's turn. After `needsInput`, the data is input; no data ends the input. */
   reply: 0,

@@ -79,7 +79,7 @@ export interface Step<Parameters = ParameterValues> {
 /** A capability that only some stores have. */
 export type Requirement = "scan" | "atomicBatch";
 
-/** What a workload file exports as `workload`, or as its default export. */
+/** A workload file exports this object as `workload`, or as its default export. */
 export interface Workload<Parameters = ParameterValues> {
   /** The parameters with their defaults. The setting `properties` overrides and sweeps them. */
   readonly parameters?: Parameters;

@@ -20,7 +20,7 @@ const UNITS: readonly (readonly [suffix: RegExp, us: number])[] = [
   [/^([uµμ]s|usec|micros|microseconds)$/, 1],
   [/^(ns|nsec|nanos|nanoseconds)$/, 0.001],
 ];
-/** As a Unix time this is in the year 5138, but a thousandth of it is in 1973. */
+/** Later Unix times (after the year 5138) are milliseconds that were read as seconds. */
 const PLAUSIBLE_TIME_MAX_US = 1e11 * SECOND_US;
 /** Python and R write small fractions like this. */
 const SMALL_FRACTION = /^\d(\.\d+)?e-\d+$/i;

@@ -74,7 +74,7 @@ export class OperationTrace {
   recordedCount = 0;
   /** The number of commands or rows that are not replayed, by name, the most frequent first. */
   leftOut: ReadonlyMap<string, number> = new Map();
-  /** What the reader of the format adds to `notes`. */
+  /** The format's reader adds these to `notes`. */
   readonly readerNotes: string[] = [];
   /** The number of operations added so far. */
   length = 0;

@@ -1,5 +1,5 @@
 // Computes LRU stack distances (Mattson et al., 1970), from which the hit ratio of an LRU cache of
-// any size follows.
+// any size follows. Models are checked against this, so it shares no code with their own stack.
 
 /** The distance of the first access to an item. */
 const FIRST_ACCESS = -1;

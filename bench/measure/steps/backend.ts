@@ -1,4 +1,4 @@
-// What the steps of a workload file need from a store, and its implementation for an engine.
+// Defines the store interface behind the steps of a workload file, and implements it for engines.
 // Clusters and databases implement it in bench/stores/client-backend.ts.
 
 import { WriteBatch } from "../../../engines/batch.ts";

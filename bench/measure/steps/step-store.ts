@@ -83,7 +83,7 @@ export class StepStore {
     };
   }
 
-  /** What remains of a failed or abandoned step is suspended at its next call. */
+  /** Ends the step. If it failed or was abandoned, its later calls never settle. */
   endStep(state: "succeeded" | "failed"): void {
     this.#lease.state = state;
   }

@@ -13,7 +13,7 @@ export interface TraceTask {
   readonly file: string;
   /** The size to assume for values of unknown size. */
   readonly valueBytes: number | undefined;
-  /** Where the model will be saved; undefined for no model. */
+  /** The path at which the model is saved; undefined for no model. */
   readonly modelFile: string | undefined;
 }
 

@@ -1,4 +1,4 @@
-// What an operation does to its key. The model keeps it as a Markov chain per key: the next action
+// An action is the effect of an operation on its key. Each key has a Markov chain: the next action
 // depends on the previous one and on how long ago that was. So it knows whether writes go to the
 // keys that are read, and that a miss is soon followed by a write.
 
