@@ -45,7 +45,7 @@ interface WorldOptions {
   readonly skewMaxMs?: number;
 }
 
-/** An error that is not concentrated in a fault. */
+/** An error that is not explained by a fault. */
 interface ProcessError {
   /** The node that failed, or "unknown node" for an unhandled rejection. */
   readonly node: NodeId;
