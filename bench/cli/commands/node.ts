@@ -1,6 +1,7 @@
 // `ringbench node --config FILE`: runs one node of a cluster in this process.
 
 import { flushCompileCache } from "node:module";
+import { setFlagsFromString } from "node:v8";
 import { Command } from "commander";
 import type { RequestTracer } from "../../../cluster/runtime.ts";
 import {
@@ -118,6 +119,7 @@ async function runNode(
   // Flush the compile cache now: a killed node never exits cleanly, and would have to compile again
   // on its next start.
   flushCompileCache();
+  raiseHeapGrowth();
   const { cluster, id, dc } = config;
   const line: StartedNode = { id, address: running.address, pid: process.pid, dc, cluster };
   context.out(isJson ? `${JSON.stringify(line)}\n` : `${id} is serving at ${running.address}\n`);
@@ -125,4 +127,16 @@ async function runNode(
   await running.stop();
   interrupt.close();
   return exit;
+}
+
+/**
+ * V8 starts a full collection when the old generation has less free space than the young one is
+ * large (`Heap::IncrementalMarkingLimitReached`). A node keeps its data outside the heap, so under
+ * load every collection would be a full one. V8 reads this flag after each full collection
+ * (`MemoryController::GrowingFactor`). It is set after the modules have loaded, because V8 rejects
+ * code that was cached under other flags.
+ */
+function raiseHeapGrowth(): void {
+  const isGiven = process.execArgv.some((flag) => /^--heap.growing.percent/.test(flag));
+  if (!isGiven) setFlagsFromString("--heap-growing-percent=200");
 }
