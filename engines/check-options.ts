@@ -19,6 +19,10 @@ const RULES: Readonly<Record<keyof EngineOptions, Rule>> = {
   writeGrouping: oneOf("one", "tick"),
   background: oneOf("worker", "inline"),
   spreadsWork: BOOLEAN,
+  firstMemtableFraction: [
+    "a number from 0.25 to 1",
+    (value) => typeof value === "number" && value >= 0.25 && value <= 1,
+  ],
   clock: withMethod("a Clock", "now"),
   onEvent: ["a function", (value) => typeof value === "function"],
   settings: ["an object", (value) => typeof value === "object"],

@@ -136,6 +136,11 @@ export interface EngineOptions {
    * the same cores stays responsive. Default: false.
    */
   readonly spreadsWork?: boolean;
+  /**
+   * The size of the first memtable, as a fraction of the later ones. Replicas receive the same
+   * writes, so they flush and compact at the same moments unless this differs. Default: 1.
+   */
+  readonly firstMemtableFraction?: number;
   /** Measures stalls and latencies for `stats`; stored data does not depend on it. */
   readonly clock: Clock;
   /** Called when background work and stalls begin and end. It must not call the engine. */

@@ -229,7 +229,10 @@ export class NodeProcess {
     const options = { dir, durability, cacheBytes, settings, scratch };
     // Group the writes of one event-loop tick, and spread maintenance out to avoid long pauses.
     const servingOptions = { writeGrouping: "tick", spreadsWork: true } as const;
-    const opened = await engine.open(completeOptions({ ...options, ...servingOptions }));
+    const firstMemtableFraction = computeFirstMemtableFraction(config.id);
+    const opened = await engine.open(
+      completeOptions({ ...options, ...servingOptions, firstMemtableFraction }),
+    );
     if (isUserKeyspace) this.#engines.set(name, opened);
     return opened;
   };
@@ -354,4 +357,13 @@ function createInitialRing(
   const partitions = 2 ** Math.ceil(Math.log2(nodes.length * PARTITIONS_PER_NODE));
   const sorted = [...nodes].sort((a, b) => (a.id < b.id ? -1 : 1));
   return plan(undefined, sorted, rules, fixedPartitions(partitions), random).ring;
+}
+
+/**
+ * Staggers the flushes and compactions of the nodes, so that a quorum rarely needs a busy replica.
+ * Steps of the golden ratio keep consecutively numbered nodes far apart.
+ */
+function computeFirstMemtableFraction(nodeId: string): number {
+  const sum = Buffer.from(nodeId).reduce((total, byte) => total + byte, 0);
+  return 0.25 + 0.75 * ((sum * (Math.sqrt(5) - 1) * 0.5) % 1);
 }

@@ -349,7 +349,8 @@ export class Tree {
       for (const memtable of empty) this.files.removeLog(memtable);
       return last.memtable;
     }
-    const active = this.files.createMemtable(memtableBytes);
+    const fraction = this.#options.firstMemtableFraction ?? 1;
+    const active = this.files.createMemtable(Math.ceil(fraction * memtableBytes));
     try {
       this.files.writeManifest(this.#version, this.#sealed, active);
     } catch (error) {

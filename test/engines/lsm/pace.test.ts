@@ -7,8 +7,9 @@ import { BackPressure } from "../../../engines/lsm/back-pressure.ts";
 import { WorkerBackground } from "../../../engines/lsm/background.ts";
 import { Pace } from "../../../engines/lsm/job.ts";
 import { nodeFileSystem, yieldToEventLoop } from "../../../engines/storage/machine.ts";
+import { MemoryFileSystem } from "../support/memory-filesystem.ts";
 import { bytes, inTempDir } from "../support/stores.ts";
-import { openTinyLsm } from "./tiny-levels.ts";
+import { drainBackgroundWork, openTinyLsm } from "./tiny-levels.ts";
 
 /** A memtable holds about 60 values of this size. */
 const VALUE = new Uint8Array(1000);
@@ -90,4 +91,24 @@ it("a flush gives paced writers credit for each of its steps", async () => {
     expect(credit.mock.calls.length, "about one step per 64 KiB").toBeGreaterThanOrEqual(14);
     await engine.close();
   });
+});
+
+it.each([
+  [1, [4, 8, 12]],
+  [0.25, [1, 5, 9]],
+])("with firstMemtableFraction %d, flushes begin after %j quarters", async (fraction, expected) => {
+  const quarters: number[] = [];
+  let writes = 0;
+  const engine = await openTinyLsm(new MemoryFileSystem(), {
+    firstMemtableFraction: fraction,
+    onEvent: ({ kind, phase }) => {
+      if (kind === "flush" && phase === "begin") quarters.push(Math.round(writes / 16));
+    },
+  });
+  for (; quarters.length < 3; writes++) {
+    await engine.put(bytes(`key ${writes}`), VALUE);
+    await drainBackgroundWork(engine);
+  }
+  await engine.close();
+  expect(quarters).toEqual(expected);
 });
