@@ -57,7 +57,7 @@ export class StepStore {
     this.#lease = lease;
     backend.reset?.();
     return {
-      get: (key) => this.#call(lease, methods.get, toKey(key), undefined),
+      get: (key) => this.#call(lease, methods.get, borrowKey(key), undefined),
       getMany: (keys) => {
         return this.#call(
           lease,
@@ -66,8 +66,9 @@ export class StepStore {
           undefined,
         );
       },
-      put: (key, value) => this.#call(lease, methods.put, toKey(key), toBytes("a value", value)),
-      delete: (key) => this.#call(lease, methods.delete, toKey(key), undefined),
+      put: (key, value) =>
+        this.#call(lease, methods.put, borrowKey(key), toBytes("a value", value)),
+      delete: (key) => this.#call(lease, methods.delete, borrowKey(key), undefined),
       batch: (writes) => {
         return this.#call(
           lease,
@@ -180,6 +181,24 @@ function toBuffer(bytes: Uint8Array): Buffer {
 
 function toKey(given: Bytes): Uint8Array {
   return toBytes("a key", given);
+}
+
+const KEY_SCRATCH = new Uint8Array(new ArrayBuffer(128));
+/** The prefixes of the scratch buffer, by length. */
+const KEY_VIEWS = Array.from(KEY_SCRATCH, (_, length) => KEY_SCRATCH.subarray(0, length));
+
+/**
+ * Like `toKey`, but the result is valid only until the next call. Allocating a buffer for each key
+ * would be a quarter of the cost of a step.
+ */
+function borrowKey(given: Bytes): Uint8Array {
+  if (typeof given !== "string" || given.length >= KEY_VIEWS.length) return toKey(given);
+  for (let i = 0; i < given.length; i++) {
+    const code = given.charCodeAt(i);
+    if (code > 0x7f) return toKey(given);
+    KEY_SCRATCH[i] = code;
+  }
+  return KEY_VIEWS[given.length]!;
 }
 
 function toBytes(subject: string, given: Bytes): Uint8Array {

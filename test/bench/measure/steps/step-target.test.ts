@@ -90,6 +90,23 @@ test.each([false, true])("reads return Buffers on any engine (promises: %s)", as
   expect([...texts]).toEqual([`aa ${"a".repeat(200)}`]);
 });
 
+test("string keys of any length and alphabet reach the engine as UTF-8", async () => {
+  const keys = [
+    "",
+    "ab",
+    "a",
+    "aé",
+    "a\u0080",
+    "a\u0161",
+    ...[127, 128, 129].map((n) => "k".repeat(n)),
+  ];
+  const received: Buffer[] = [];
+  const engine = { get: (key: Uint8Array) => void received.push(Buffer.from(key)) };
+  const steps: Workload["steps"] = { read: { run: ({ get }) => Promise.all(keys.map(get)) } };
+  await run(new VirtualTime(), { steps }, { engine: engine as unknown as Engine, operations: 1 });
+  expect(received).toEqual(keys.map((key) => Buffer.from(key)));
+});
+
 describe("a call after its step has returned", () => {
   const writeMany = async (store: Store) => {
     for (let i = 0; i < 50; i++) await store.put("a", "b");
