@@ -6,6 +6,7 @@ import { DbBenchWorkload } from "../../workloads/db-bench/db-bench-workload.ts";
 import type { OperationTrace } from "../../workloads/traces/operation-trace.ts";
 import { OperationKind, type Workload } from "../../workloads/workload.ts";
 import { CoreWorkload } from "../../workloads/ycsb/core-workload.ts";
+import { getReplaySpeed } from "../measure/load-model.ts";
 import { makeWorkload } from "../measure/shared-workload.ts";
 import {
   computeDefaultWarmup,
@@ -122,8 +123,11 @@ export function planSuite(suite: Suite, settings: SuiteSettings, repeat: number)
   // A cold run also gets a rehearsal (unmeasured runs on a small store), because that warms up only
   // V8's compiled code and not the measured store.
   const operations = cold ? computeDefaultWarmup(workload.operations) : workload.warmupOperations;
-  if (settings.target !== "engine" || workload.trace !== undefined || operations === 0)
-    return { runs };
+  if (settings.target !== "engine") return { runs };
+  if (getReplaySpeed(settings.offer) !== undefined) {
+    return { runs, rehearsal: runs.flatMap((run) => planReplayRehearsal(settings, run)) };
+  }
+  if (workload.trace !== undefined || operations === 0) return { runs };
   const small = { operations, records: Math.min(workload.records, operations) };
   const short = { warmupOperations: 0, seconds: REHEARSAL_SECONDS_MAX };
   return {
@@ -134,6 +138,21 @@ export function planSuite(suite: Suite, settings: SuiteSettings, repeat: number)
 
 /** Limits each benchmark of a rehearsal, which matters when every write is synced. */
 const REHEARSAL_SECONDS_MAX = 0.2;
+
+const REPLAY_REHEARSAL = { seconds: 1, ratePerSec: 5000, recordsMax: 20_000 };
+
+/**
+ * A replay in time has no warm-up, so V8's compiler would dominate the p99 of a short one. A large
+ * trace gets no rehearsal, because all its records would have to be loaded twice.
+ */
+function planReplayRehearsal(settings: SuiteSettings, run: PlannedRun): PlannedRun[] {
+  const { offer, workload } = run;
+  const { seconds, ratePerSec, recordsMax } = REPLAY_REHEARSAL;
+  if (offer.kind !== "open" || getSampleWorkload(settings, run).recordCount > recordsMax) return [];
+  const factor = Math.max(1, ratePerSec / offer.ratePerSec);
+  const faster = { ...offer, speed: factor * offer.speed!, ratePerSec: factor * offer.ratePerSec };
+  return [{ ...run, offer: faster, workload: { ...workload, seconds } }];
+}
 
 /** A run of all benchmarks on one store. */
 export interface StoreRun extends RunObserver {

@@ -4,6 +4,9 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { listSuiteRuns, planSuite } from "../../../bench/run/suite.ts";
+import { SUITES } from "../../../bench/run/suites.ts";
+import { partSchema } from "../../../bench/spec/table.ts";
 import { getConditionsKey } from "../../../reports/analysis/groups.ts";
 import { resultSchema } from "../../../reports/model/result.ts";
 import { inProcessCli } from "../cli/run-cli.ts";
@@ -46,6 +49,26 @@ test("each speed replays the whole trace, and an expired key is a miss", async (
       ["EXPIRE", { OK: 1 }],
     ]);
   }
+});
+
+test.each([
+  [20_000, [{ offer: { speed: expect.closeTo(250_000), ratePerSec: expect.closeTo(5000) } }]],
+  [20_001, []],
+])("a replay of %i records has its rehearsal at a higher speed, or none", (records, expected) => {
+  const trace = getPath(`${records}.csv`);
+  const reads = Array.from({ length: records }, (_, i) => `${i},get,k${i},10\n`);
+  fs.writeFileSync(trace, `timestamp,op,key,size\n${reads.join("")}`);
+  const part = partSchema.parse({ workload: { name: "trace", trace }, load: { speed: 1 } });
+  const [run] = listSuiteRuns(part);
+  const offer = { ...run!.offer, ratePerSec: 0.02 };
+  const suite = SUITES.find(({ benchmarks }) => benchmarks.includes("trace"))!;
+  const { runs, rehearsal } = planSuite(
+    suite,
+    { ...run!, offer, benchmarks: ["trace"], seed: 1 },
+    1,
+  );
+  expect(runs).toMatchObject([{ offer: { speed: 1 } }]);
+  expect(rehearsal).toMatchObject(expected);
 });
 
 test.each([
