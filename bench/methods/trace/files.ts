@@ -7,24 +7,9 @@ import { saveFile } from "../../../engines/storage/save-file.ts";
 import type { TraceDocument } from "../../../reports/model/trace.ts";
 import { renderTracePage } from "../../../reports/page/trace-page.ts";
 import { checkFolder, checkOutputFile, checkReportFolder } from "../../system/folders.ts";
-import { readInput } from "../../system/input-file.ts";
 import { UsageError } from "../../system/usage.ts";
 
 const MODEL_FLAG = "--save-model";
-/** A model has a few kB. */
-const MODEL_BYTES_MAX = 2 ** 20;
-
-/** Returns false for a file that cannot be read, which the reader of traces then reports. */
-export function isModelFile(file: string): boolean {
-  try {
-    const stats = fs.statSync(file);
-    // Reading from a pipe would consume the trace.
-    if (!stats.isFile() || stats.size > MODEL_BYTES_MAX) return false;
-    return JSON.parse(readInput(file)).format === "ringbench-trace-model";
-  } catch {
-    return false;
-  }
-}
 
 function getReportPaths(out: string) {
   return { html: path.join(out, "report.html"), json: path.join(out, "description.json") };
