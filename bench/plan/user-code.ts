@@ -36,6 +36,11 @@ export function listWorkloadFiles({ workload, benchmarks = [] }: NamedWorkloads)
   return [workload?.name ?? [], benchmarks].flat().filter(isWorkloadFile);
 }
 
+/** Returns the files of the traces and trace models that the runs replay. */
+export function listTraces(runs: readonly NamedWorkloads[]): string[] {
+  return [...new Set(runs.flatMap(({ workload }) => workload?.trace ?? []))];
+}
+
 /** Returns the latency model of a simulated cluster, which may be a file name. */
 export function listLatencyInputs({ cluster }: Pick<PlannedRun, "cluster">): string[] {
   return cluster?.latency === undefined ? [] : [cluster.latency];

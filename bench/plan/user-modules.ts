@@ -1,19 +1,20 @@
 // Finds the files of a user's module: the module itself, and every file that it imports by relative
 // paths. The files are only read, never executed.
 
+import { createHash } from "node:crypto";
 import fs from "node:fs";
 import { stripTypeScriptTypes } from "node:module";
 import path from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { initSync, parse } from "es-module-lexer";
 import type { Result } from "../../reports/model/result.ts";
-import { isModelFile } from "../system/model-file.ts";
 import { computeSha256 } from "../system/package-info.ts";
 import { type EngineRun, isLocallyOpened } from "./engine-defaults.ts";
 import {
   type CodeFile,
   listLatencyInputs,
   listStoreAdapters,
+  listTraces,
   listUserCode,
   listWorkloadFiles,
   type NamedWorkloads,
@@ -43,11 +44,34 @@ export function hashCode(runs: readonly CodeRun[]): CodeFile[] {
   return hashFiles([...listModuleNames(runs), ...runs.flatMap(listStoreAdapters)]);
 }
 
-/** Returns the hashes of the user's code, latency files and trace models that the runs use. */
-export function hashInputs(runs: readonly CodeRun[]): CodeFile[] {
-  const models = [...new Set(runs.flatMap(({ workload }) => workload?.trace ?? []))];
-  const inputs = [...runs.flatMap(listLatencyInputs), ...models.filter(isModelFile)];
-  return [...hashCode(runs), ...hashFiles(inputs)];
+/**
+ * Returns the hashes of the user's code, latency files and traces that the runs use.
+ *
+ * @param replays the runs whose traces are hashed
+ */
+export function hashInputs(runs: readonly CodeRun[], replays = runs): CodeFile[] {
+  // Reading from a pipe would consume the trace.
+  const traces = listTraces(replays).filter(isFile);
+  return [
+    ...hashCode(runs),
+    ...hashFiles(runs.flatMap(listLatencyInputs)),
+    ...traces.map((file) => ({ path: file, sha256: hashLargeFile(file) })),
+  ];
+}
+
+function hashLargeFile(file: string): string {
+  const hash = createHash("sha256");
+  const chunk = Buffer.alloc(2 ** 20);
+  const descriptor = fs.openSync(file, "r");
+  try {
+    for (;;) {
+      const length = fs.readSync(descriptor, chunk);
+      if (length === 0) return hash.digest("hex");
+      hash.update(chunk.subarray(0, length));
+    }
+  } finally {
+    fs.closeSync(descriptor);
+  }
 }
 
 function hashFiles(names: readonly string[]): CodeFile[] {

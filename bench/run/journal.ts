@@ -36,7 +36,7 @@ import { RESULT_SCHEMA_VERSION } from "../../reports/model/document.ts";
 import type { Row } from "../../reports/model/result.ts";
 import { listBlocks, type Shard } from "../plan/blocks.ts";
 import type { ExperimentRun } from "../plan/plan.ts";
-import { type CodeFile, listCodeHashes } from "../plan/user-code.ts";
+import { type CodeFile, listCodeHashes, listTraces } from "../plan/user-code.ts";
 import { getRingbenchVersion } from "../system/package-info.ts";
 import { toRedactedJson } from "../system/without-passwords.ts";
 import { isCompleteRow, listReusableEntries } from "./attempts.ts";
@@ -211,7 +211,7 @@ export class Journal {
       const line = JSON.parse(text) as PlanLine | RowLine | TrialLine;
       if ("runs" in line) {
         plan = text;
-        keys = computeRunKeys(line.runs, line.code);
+        keys = computeRunKeys(line.runs, addTraceHashes(line, code));
       } else {
         session = line.session ?? session;
         if ("key" in line) {
@@ -273,6 +273,12 @@ interface PlanLine extends PlannedRuns {
   readonly ringbench: string;
   readonly schemaVersion: number;
   readonly shard?: Shard;
+}
+
+/** Earlier releases did not hash traces, so theirs are assumed to be unchanged. */
+function addTraceHashes({ runs, code = [] }: PlanLine, current: readonly CodeFile[] = []) {
+  const missing = listTraces(runs).filter((trace) => !code.some(({ path }) => path === trace));
+  return [...code, ...current.filter(({ path }) => missing.includes(path))];
 }
 
 function isFromSameVersion(

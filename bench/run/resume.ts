@@ -60,7 +60,8 @@ export class Resume {
     checkResumableFolder(out);
     const createdFolders = makeFolders(out);
     defer(() => removeFolders(createdFolders));
-    const journal = Journal.open(nodeFileSystem, out, plan, hashInputs(engines));
+    // A spec identifies its trace itself.
+    const journal = Journal.open(nodeFileSystem, out, plan, hashInputs(engines, plan.runs ?? []));
     if (journal === undefined) {
       throw new UsageError(
         `--out ${out} contains the runs of another experiment or another version; use ` +
