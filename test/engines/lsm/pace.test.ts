@@ -107,7 +107,7 @@ it.each([
   });
   for (; quarters.length < 3; writes++) {
     await engine.put(bytes(`key ${writes}`), VALUE);
-    await drainBackgroundWork(engine);
+    await drainBackgroundWork();
   }
   await engine.close();
   expect(quarters).toEqual(expected);
