@@ -1,6 +1,7 @@
 // Rejects, before anything is measured, a memory limit that is too low for an engine to open.
 
 import os from "node:os";
+import { getReplaySpeed } from "../measure/load-model.ts";
 import { SILENT_PROGRESS } from "../measure/progress.ts";
 import type { PlannedRun } from "../plan/planned-run.ts";
 import { formatMegabytes } from "../system/quantity.ts";
@@ -27,6 +28,8 @@ export async function checkMemoryLimits(
   const { costs } = await execute(
     {
       ...run,
+      // Only a trace has recorded times.
+      ...(getReplaySpeed(run.offer) !== undefined && { offer: { kind: "closed" } }),
       engine: "null",
       engineSettings: {},
       durability: "memory",
