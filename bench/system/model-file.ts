@@ -12,9 +12,10 @@ const MODEL_BYTES_MAX = 2 ** 20;
 /**
  * Whether a file is meant as a model, valid or not: it begins as a JSON object, and is named *.json
  * or names the format. A pipe never is, since reading from it here would consume the trace.
+ *
+ * @param isNamedJson false to accept only a file that names the format
  */
-export function isModelFile(file: string): boolean {
-  const isNamedJson = /\.json$/i.test(file);
+export function isModelFile(file: string, isNamedJson = /\.json$/i.test(file)): boolean {
   try {
     const stats = fs.statSync(file);
     if (!stats.isFile() || stats.size > MODEL_BYTES_MAX) return false;

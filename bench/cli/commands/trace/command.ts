@@ -51,7 +51,7 @@ async function runTrace(context: CliContext, file: string, flags: TraceFlags): P
     value === undefined
       ? undefined
       : parseBytes("--value", value, { min: 0, max: VALUE_BYTES_MAX });
-  if (isModelFile(file)) {
+  if (isModelFile(file, false)) {
     throw new UsageError(
       `${file} is a model, not a trace; pass the trace that it was fitted to, or run the model: ` +
         formatReplay(context, file),

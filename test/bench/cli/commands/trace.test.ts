@@ -59,6 +59,7 @@ test("the JSON, the report and the model contain no key; a model is not a trace"
   expect(texts[0]).toBe(result.out);
   expect(() => parseModel(texts[1]!)).not.toThrow();
   expect(traceSchema.parse(JSON.parse(result.out)).model!.sizeBytes).toBe(fs.statSync(model).size);
+  expect((await cli("trace", path.join(out, "description.json"))).err).not.toContain("a model");
   expect(await cli("trace", model)).toMatchObject({
     exit: 64,
     err: expect.stringContaining("is a model, not a trace"),
