@@ -137,8 +137,8 @@ export interface EngineOptions {
    */
   readonly spreadsWork?: boolean;
   /**
-   * The size of the first memtable, as a fraction of the later ones. Replicas receive the same
-   * writes, so they flush and compact at the same moments unless this differs. Default: 1.
+   * The size of a memtable that `open` creates, as a fraction of the later ones. Replicas receive
+   * the same writes, so they flush and compact together unless this differs. Default: 1.
    */
   readonly firstMemtableFraction?: number;
   /** Measures stalls and latencies for `stats`; stored data does not depend on it. */

@@ -364,6 +364,6 @@ function createInitialRing(
  * Steps of the golden ratio keep consecutively numbered nodes far apart.
  */
 function computeFirstMemtableFraction(nodeId: string): number {
-  const sum = Buffer.from(nodeId).reduce((total, byte) => total + byte, 0);
-  return 0.25 + 0.75 * ((sum * (Math.sqrt(5) - 1) * 0.5) % 1);
+  const hash = Buffer.from(nodeId).reduce((total, byte) => (31 * total + byte) % 2 ** 24, 0);
+  return 0.25 + 0.75 * ((hash * (Math.sqrt(5) - 1) * 0.5) % 1);
 }
