@@ -207,11 +207,13 @@ export class Journal {
     let session: JournalSession | undefined;
     let plan: string | undefined;
     let keys: ReadonlyMap<number, string> = new Map();
-    for (const { text, endBytes } of lines) {
-      const line = JSON.parse(text) as PlanLine | RowLine | TrialLine;
+    const parsed = lines.map(({ text }) => JSON.parse(text) as PlanLine | RowLine | TrialLine);
+    const known = [...parsed, { code }].flatMap((line) => ("code" in line && line.code) || []);
+    for (const [i, { text, endBytes }] of lines.entries()) {
+      const line = parsed[i]!;
       if ("runs" in line) {
         plan = text;
-        keys = computeRunKeys(line.runs, addTraceHashes(line, code));
+        keys = computeRunKeys(line.runs, addTraceHashes(line, known));
       } else {
         session = line.session ?? session;
         if ("key" in line) {
@@ -275,10 +277,10 @@ interface PlanLine extends PlannedRuns {
   readonly shard?: Shard;
 }
 
-/** Earlier releases did not hash traces, so theirs are assumed to be unchanged. */
-function addTraceHashes({ runs, code = [] }: PlanLine, current: readonly CodeFile[] = []) {
+/** Earlier releases did not hash traces, so theirs are assumed to have the oldest known hash. */
+function addTraceHashes({ runs, code = [] }: PlanLine, known: readonly CodeFile[]): CodeFile[] {
   const missing = listTraces(runs).filter((trace) => !code.some(({ path }) => path === trace));
-  return [...code, ...current.filter(({ path }) => missing.includes(path))];
+  return [...code, ...missing.flatMap((trace) => known.find(({ path }) => path === trace) ?? [])];
 }
 
 function isFromSameVersion(

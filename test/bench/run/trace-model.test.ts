@@ -101,4 +101,7 @@ test.each([
   const text = fs.readFileSync(journal, "utf8");
   if (isEarlier) fs.writeFileSync(journal, text.replace(/"code":\[.*?\],/, ""));
   expect(await readValueBytes(20)).toBe(expected);
+  // Once a run has been added, the journal has a hash, and rows of two traces are never mixed.
+  await inProcessCli("run", file!, "--repeat", "2", "--out", `${file}.out`);
+  expect(await readValueBytes(30)).toBe(30);
 });
