@@ -139,7 +139,8 @@ export function planSuite(suite: Suite, settings: SuiteSettings, repeat: number)
 /** Limits each benchmark of a rehearsal, which matters when every write is synced. */
 const REHEARSAL_SECONDS_MAX = 0.2;
 
-const REPLAY_REHEARSAL = { seconds: 1, ratePerSec: 5000, recordsMax: 20_000 };
+/** The first operations of the trace are replayed fast enough to be due within this time. */
+const REPLAY_REHEARSAL = { operations: 5000, seconds: 1, recordsMax: 20_000 };
 
 /**
  * A replay in time has no warm-up, so V8's compiler would dominate the p99 of a short one. A large
@@ -147,11 +148,13 @@ const REPLAY_REHEARSAL = { seconds: 1, ratePerSec: 5000, recordsMax: 20_000 };
  */
 function planReplayRehearsal(settings: SuiteSettings, run: PlannedRun): PlannedRun[] {
   const { offer, workload } = run;
-  const { seconds, ratePerSec, recordsMax } = REPLAY_REHEARSAL;
-  if (offer.kind !== "open" || getSampleWorkload(settings, run).recordCount > recordsMax) return [];
-  const factor = Math.max(1, ratePerSec / offer.ratePerSec);
-  const faster = { ...offer, speed: factor * offer.speed!, ratePerSec: factor * offer.ratePerSec };
-  return [{ ...run, offer: faster, workload: { ...workload, seconds } }];
+  const { operations, seconds, recordsMax } = REPLAY_REHEARSAL;
+  const { timesUs, loaded } = getSuiteTrace(settings.benchmarks, workload.trace!);
+  if (offer.kind !== "open" || loaded.length > recordsMax) return [];
+  const lastUs = timesUs![Math.min(operations, timesUs!.length) - 1]!;
+  const speed = Math.max(offer.speed!, lastUs / (1e6 * seconds));
+  const shorter = { ...workload, operations, warmupOperations: 0, seconds: 2 * seconds };
+  return [{ ...run, offer: { ...offer, speed }, workload: shorter }];
 }
 
 /** A run of all benchmarks on one store. */

@@ -3,7 +3,8 @@
 import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { afterAll, beforeAll, expect, test, vi } from "vitest";
+import { checkMemoryLimits } from "../../../bench/run/memory-limits.ts";
 import { listSuiteRuns, planSuite } from "../../../bench/run/suite.ts";
 import { SUITES } from "../../../bench/run/suites.ts";
 import { partSchema } from "../../../bench/spec/table.ts";
@@ -51,8 +52,16 @@ test("each speed replays the whole trace, and an expired key is a miss", async (
   }
 });
 
+test("the probe for a memory limit has no trace, so it does not inherit the speed", async () => {
+  const workload = { name: "trace", trace: getPath("timed.csv") };
+  const [run] = listSuiteRuns(partSchema.parse({ workload, load: { speed: 1 } }));
+  const execute = vi.fn().mockResolvedValue({});
+  await checkMemoryLimits([{ ...run!, seed: 1, memoryBytes: 2 ** 29 }], execute);
+  expect(execute.mock.lastCall![0].offer).toEqual({ kind: "closed" });
+});
+
 test.each([
-  [20_000, [{ offer: { speed: expect.closeTo(250_000), ratePerSec: expect.closeTo(5000) } }]],
+  [20_000, [{ offer: { speed: 4999 }, workload: { operations: 5000 } }]],
   [20_001, []],
 ])("a replay of %i records has its rehearsal at a higher speed, or none", (records, expected) => {
   const trace = getPath(`${records}.csv`);
@@ -60,13 +69,8 @@ test.each([
   fs.writeFileSync(trace, `timestamp,op,key,size\n${reads.join("")}`);
   const part = partSchema.parse({ workload: { name: "trace", trace }, load: { speed: 1 } });
   const [run] = listSuiteRuns(part);
-  const offer = { ...run!.offer, ratePerSec: 0.02 };
   const suite = SUITES.find(({ benchmarks }) => benchmarks.includes("trace"))!;
-  const { runs, rehearsal } = planSuite(
-    suite,
-    { ...run!, offer, benchmarks: ["trace"], seed: 1 },
-    1,
-  );
+  const { runs, rehearsal } = planSuite(suite, { ...run!, benchmarks: ["trace"], seed: 1 }, 1);
   expect(runs).toMatchObject([{ offer: { speed: 1 } }]);
   expect(rehearsal).toMatchObject(expected);
 });
