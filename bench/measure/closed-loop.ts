@@ -158,13 +158,13 @@ export class ClosedLoop implements OperationLoop {
       else this.#retrying[0] = 0;
       const sentNs = clock.now();
       const result = target.start(0, operation);
+      doneNs = clock.now();
       if (result === PENDING) {
         this.#quotas[0] = left;
         this.#sentNs[0] = sentNs;
         this.#waiting.add(0, target.pending);
-        return sentNs;
+        return doneNs;
       }
-      doneNs = clock.now();
       recorder.record(operation.kind, result, sentNs, sentNs, doneNs);
       // Outcomes above 1 are errors. Kinds from `finishFromKind` upwards need `target.finish`.
       if (result > 1 || operation.kind >= finishFromKind) {
@@ -288,7 +288,7 @@ export class ClosedLoop implements OperationLoop {
     } catch (error) {
       this.#reject?.(error);
     }
-    this.#scheduler.wake(nowNs);
+    this.#scheduler.wake();
   };
 }
 
@@ -344,15 +344,11 @@ class StepScheduler {
     this.#step();
   };
 
-  /**
-   * Schedules a step after the other batches that settle in this round of microtasks.
-   *
-   * @param nowNs a recent reading of the clock, which saves another
-   */
-  wake(nowNs?: number): void {
+  /** Schedules a step after the other batches that settle in this round of microtasks. */
+  wake(): void {
     if (this.#scheduled) return;
     this.#scheduled = true;
-    if ((nowNs ?? this.#clock.now()) >= this.sliceEndNs) this.#timer.nextTurn(this.begin);
+    if (this.#clock.now() >= this.sliceEndNs) this.#timer.nextTurn(this.begin);
     else this.#timer.microtask(this.#step);
   }
 
