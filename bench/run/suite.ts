@@ -153,6 +153,7 @@ function planReplayRehearsal(settings: SuiteSettings, run: PlannedRun): PlannedR
   if (offer.kind !== "open" || loaded.length > recordsMax) return [];
   const lastUs = timesUs![Math.min(operations, timesUs!.length) - 1]!;
   const speed = Math.max(offer.speed!, lastUs / (1e6 * seconds));
+  // The time limit stops an engine that cannot keep this speed.
   const shorter = { ...workload, operations, warmupOperations: 0, seconds: 2 * seconds };
   return [{ ...run, offer: { ...offer, speed }, workload: shorter }];
 }

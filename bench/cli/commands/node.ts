@@ -132,7 +132,7 @@ async function runNode(
 /**
  * V8 starts a full collection when the old generation has less free space than the young one is
  * large (`Heap::IncrementalMarkingLimitReached`). A node keeps its data outside the heap, so under
- * load every collection would be a full one. V8 reads this flag after each full collection
+ * load every collection can become a full one. V8 reads this flag after each full collection
  * (`MemoryController::GrowingFactor`). It is set after the modules have loaded, because V8 rejects
  * code that was cached under other flags.
  */

@@ -189,7 +189,7 @@ const KEY_VIEWS = Array.from(KEY_SCRATCH, (_, length) => KEY_SCRATCH.subarray(0,
 
 /**
  * Like `toKey`, but the result is valid only until the next call. Allocating a buffer for each key
- * would be a quarter of the cost of a step.
+ * would be a tenth to a quarter of the cost of a step.
  */
 function borrowKey(given: Bytes): Uint8Array {
   if (typeof given !== "string" || given.length >= KEY_VIEWS.length) return toKey(given);
