@@ -94,6 +94,7 @@ function buildAnswer(results: readonly Result[], verdicts: readonly SetVerdict[]
     const { text, about, others } = answer;
     return { text, caveats: [], notes: about, reasons: others, boards: chosen };
   }
+  if (areSimulations(results)) return buildSimulationsAnswer(results);
   const all = Object.values(choices);
   if (all.length === 0) return buildVerdictAnswer(results, verdicts);
   const labelled = Object.entries(choices).map(([title, choice]) => {
@@ -106,6 +107,19 @@ function buildAnswer(results: readonly Result[], verdicts: readonly SetVerdict[]
     reasons: all.length === 1 ? listChoiceReasons(all[0]!) : [],
     boards: chosen,
   };
+}
+
+/** Whether all results come from `sim`, which checks guarantees and ranks nothing. */
+export function areSimulations(results: readonly Result[]): boolean {
+  return results.length > 0 && results.every(({ kind }) => kind === "sim");
+}
+
+/** Covers several simulations, and those of releases that did not record their verdict. */
+function buildSimulationsAnswer(results: readonly Result[]): Answer {
+  const unknown = "The result does not record whether the guarantees held; run it again to see.";
+  const reasons = results.map(({ title, answer }) => `${title}. ${answer?.text ?? unknown}`);
+  const text = "This report shows simulated faults over time.";
+  return { text, caveats: [], notes: [], reasons, boards: [] };
 }
 
 /** Lists what limits a recommendation: requirements, a smaller store, and a deadline. */

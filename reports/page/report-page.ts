@@ -27,7 +27,7 @@ import { formatCountWithNoun, formatDuration, formatInstant } from "../text/form
 import { shortenStoreNames } from "../text/store-names.ts";
 import { listReportWarnings } from "../text/warnings.ts";
 import { renderAgreement } from "./agreement-section.ts";
-import { findChoiceForSet, renderAnswerSection } from "./answer-section.ts";
+import { areSimulations, findChoiceForSet, renderAnswerSection } from "./answer-section.ts";
 import type { ChartSpec } from "./chart-spec.ts";
 import { createMetricBarChart } from "./charts.ts";
 import { renderClaimsSection } from "./claims-section.ts";
@@ -186,6 +186,9 @@ interface ReportContext {
   readonly panelIds: ReadonlyMap<Row, string> | undefined;
 }
 
+const SIMULATED_SET_TEXT =
+  "Faults make operations fail or wait on purpose, so these values do not measure speed.";
+
 /** Renders the whole section on engines, or the whole section on clusters. */
 function renderTargetSection(
   id: "engines" | "clusters",
@@ -203,7 +206,8 @@ function renderTargetSection(
     return results.length === 1 ? findChoiceForSet(results[0]!, set) : undefined;
   };
   const sections = verdicts.map((verdict) => {
-    return renderSetSection(verdict, findChoice(verdict.set), floorNs, detail, panelIds);
+    const shown = areSimulations(results) ? { ...verdict, text: SIMULATED_SET_TEXT } : verdict;
+    return renderSetSection(shown, findChoice(verdict.set), floorNs, detail, panelIds);
   });
   const cores = describeCoreScaling(sets).map((line) => html`<li>${line}</li>`);
   const compare = createCompareChart(verdicts, floorNs, detail.everyRun, id, (set) => {

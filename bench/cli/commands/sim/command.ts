@@ -27,7 +27,12 @@ import { Exit, parseChoice, UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
 import { Interrupt } from "../../terminal/interrupt.ts";
 import { ProgressDisplay } from "../../terminal/progress-display.ts";
-import { buildSimDocument, formatSimDocument, formatSubsetFlags } from "./document.ts";
+import {
+  buildSimAnswer,
+  buildSimDocument,
+  formatSimDocument,
+  formatSubsetFlags,
+} from "./document.ts";
 import type { SimTask, SimThreadMessage } from "./thread.ts";
 
 /**
@@ -384,7 +389,7 @@ function saveSimReport(
     partial,
     config: { scenario, firstSeed, seeds, minutes, ...envelope },
   });
-  return saveReport(out, result);
+  return saveReport(out, { ...result, answer: buildSimAnswer(document) });
 }
 
 /**

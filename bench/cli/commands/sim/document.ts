@@ -9,6 +9,7 @@ import type {
   SimulationViolation,
 } from "../../../../cluster/simulation/simulate.ts";
 import { describeFault } from "../../../../cluster/simulation/world/faults.ts";
+import type { Result } from "../../../../reports/model/result.ts";
 import type { SimDocument } from "../../../../reports/model/sim.ts";
 import { formatCount } from "../../../../reports/text/format.ts";
 import { formatIndexes } from "../../../spec/numbers.ts";
@@ -161,6 +162,35 @@ export function formatSimDocument(document: SimDocument): string {
   for (const violation of document.violations) lines.push("", ...formatViolation(violation));
   if (document.violations.length === 0 && operations > 0) lines.push("all guarantees held");
   return `${lines.join("\n")}\n`;
+}
+
+/** Returns the opening of the report. It covers all seeds, also those without a timeline. */
+export function buildSimAnswer(document: SimDocument): NonNullable<Result["answer"]> {
+  const { planted, violations, faultsByKind, figures: metrics } = document;
+  const toSentence = (line: string): string =>
+    `${line[0]!.toUpperCase()}${line.slice(1).replace(/ {2,}/, ": ")}.`;
+  return {
+    text: describeSimVerdict(document),
+    about: [
+      ...(planted === undefined ? [] : [`The bug ${planted} was planted.`]),
+      `Checked: ${formatCounts(metrics.checked)}.`,
+      `Faults: ${formatCounts(faultsByKind)}.`,
+      ...[...formatUntestedSeeds(document), ...formatAnomalies(metrics)].map(toSentence),
+    ],
+    others: violations.map(({ checker, seed, message }) => `Seed ${seed}, ${checker}: ${message}`),
+  };
+}
+
+function describeSimVerdict(document: SimDocument): string {
+  const { scenario, seeds, operations, violations, partial } = document;
+  const scope = `${formatCount(seeds)} seed${seeds === 1 ? "" : "s"} of ${scenario}`;
+  if (violations.length > 0) {
+    const failed = new Set(violations.map(({ seed }) => seed)).size;
+    return `A guarantee was violated in ${formatCount(failed)} of ${scope}.`;
+  }
+  if (partial) return `The simulation was interrupted after ${scope}, without a violation.`;
+  if (operations === 0) return "Nothing was checked, because no client sent a request.";
+  return `All guarantees held in ${scope}, with ${formatCount(operations)} operations.`;
 }
 
 /** Maximum number of seeds to name in a line. */

@@ -4,6 +4,7 @@ import path from "node:path";
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { formatIndexes, parseIndexes } from "../../../../bench/spec/numbers.ts";
+import { newDir } from "../new-dir.ts";
 import { cli, cliAs } from "../run-cli.ts";
 
 // Tests `ringbench sim`, the deterministic cluster simulation. In its JSON document:
@@ -50,6 +51,29 @@ describe("sim", () => {
     expect(operations / virtualHours / 3600).toBeGreaterThan(20);
     expect(figures.checked.answers).toBeGreaterThan(100);
     expect(figures.marks).toHaveProperty("a read was hedged");
+  });
+
+  test.each([
+    ["All guarantees held in 1 seed of register", [...REGISTER, ...SHORT]],
+    ["A guarantee was violated in 1 of 1 seed of register", [...PLANTED, "--shrink", "0"]],
+  ])("the report opens with the verdict: %s", async (verdict, args) => {
+    const out = newDir();
+    await cli(...args, "--out", out);
+    const readPage = () => fs.readFileSync(path.join(out, "report.html"), "utf8");
+    const [, opening] = readPage().split('id="verdict">');
+    expect(
+      opening!
+        .replace(/<[^>]*>/g, "")
+        .trim()
+        .slice(0, verdict.length),
+    ).toBe(verdict);
+    expect(readPage()).not.toContain("can be ranked");
+
+    const file = path.join(out, "result.json");
+    const { answer: _, ...earlierResult } = JSON.parse(fs.readFileSync(file, "utf8"));
+    fs.writeFileSync(file, JSON.stringify(earlierResult));
+    await cli("report", out);
+    expect(readPage()).toContain("does not record whether the guarantees held");
   });
 
   test("catches a planted bug, and prints commands for a full and a shrunk replay", async () => {
