@@ -51,6 +51,7 @@ export class NodeContext implements NodeContextParts {
   adopt({ epoch, ring, change }: Ownership): void {
     const nodes = [...(change?.ring.nodes ?? []), ...ring.nodes];
     this.#dcByNode = new Map(nodes.map(({ id, dc }) => [id, dc]));
+    this.requests.members = [...this.#dcByNode.keys()];
     this.epoch = epoch;
     this.dc = this.#dcByNode.get(this.runtime.nodeId) ?? ring.nodes[0]!.dc;
   }

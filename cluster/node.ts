@@ -40,6 +40,7 @@ import { type HintLimits, resolveHintLimits } from "./replication/hint-store.ts"
 import { createNodeLimits, type NodeLimits, RequestTable } from "./replication/request-table.ts";
 import type { NodeId, NodeProbes, NodeTimers, Runtime } from "./runtime.ts";
 import { type Receivers, Serving } from "./serving.ts";
+import { PROBE_ATTEMPT } from "./transport/peer-monitor.ts";
 import { VersioningError } from "./versioning/errors.ts";
 import { decodeMessage, encodeMessage } from "./wire/codec.ts";
 import { type ClientAnswer, type ClientMessage, Kind, type Message } from "./wire/message.ts";
@@ -439,7 +440,7 @@ class MessageRouter {
       case Kind.compareAndSet:
       case Kind.getMany:
       case Kind.scan:
-        this.#requestCount++;
+        if (message.attempt !== PROBE_ATTEMPT) this.#requestCount++;
         opened.coordinator.receive(from, message, waitedMs);
         return;
       case Kind.read:
@@ -483,7 +484,8 @@ class MessageRouter {
         return;
       case Kind.answer:
       case Kind.manyAnswer:
-        // These responses are meant for clients, so a node ignores them.
+        // A node receives these only in response to its probes.
+        this.#parts.requests.peers.recordAnswer(from, message);
         return;
     }
   }

@@ -40,6 +40,18 @@ export interface NodeNetwork {
    * the datagram, if the network measures it.
    */
   onDatagram(handler: (from: NodeId, datagram: Uint8Array, waitedMs?: number) => void): void;
+  /** Undefined if the network has no connections, so that only timeouts reveal a failed node. */
+  readonly connections?: NetworkConnections | undefined;
+}
+
+interface NetworkConnections {
+  /** The one-way delay between data centres in ms, if it is known, and otherwise 0. */
+  readonly oneWayMs: number;
+  /**
+   * Replaces the handler that is called when the connection to a node breaks or cannot be opened.
+   * It may be called repeatedly for one outage, but never within `send`.
+   */
+  onLost(handler: (node: NodeId) => void): void;
 }
 
 /** Hooks for simulation tests: they record which code paths run, and make rare paths frequent. */

@@ -22,6 +22,8 @@ export interface FoundRange {
   }[];
   /** The key at which the scan continues; undefined at the end. */
   readonly next: Uint8Array | undefined;
+  /** The number of attempts that the request took. Default: 1. */
+  readonly attempts?: number;
 }
 
 /** The caller must not modify keys and values until the request has completed. */

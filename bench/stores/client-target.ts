@@ -315,6 +315,7 @@ export class ClientTarget extends StoreTarget {
     let from = key;
     while (rows < scanLength) {
       const page = await storeClient.scan(from, scanLength - rows);
+      if ((page.attempts ?? 1) > 1) this.#retried++;
       rows += page.entries.length;
       for (const entry of page.entries) this.#countRead(entry.key, entry.values);
       if (page.next === undefined) break;

@@ -8,7 +8,7 @@ import { ClusterNode } from "../../cluster/node.ts";
 import type { Ring } from "../../cluster/ring/ring.ts";
 import { createSimulatedClientRuntime } from "../../cluster/simulation/cluster/client-runtime.ts";
 import { OracleLiveness } from "../../cluster/simulation/cluster/oracle.ts";
-import type { SimulatedFault } from "../../cluster/simulation/world/faults.ts";
+import { SimulatedConnections } from "../../cluster/simulation/world/connections.ts";
 import type { DelayModel, DistanceLookup } from "../../cluster/simulation/world/network.ts";
 import type { Scheduler } from "../../cluster/simulation/world/scheduler.ts";
 import { World } from "../../cluster/simulation/world/world.ts";
@@ -20,7 +20,7 @@ import { Histogram } from "../../reports/hdr/histogram.ts";
 import { Random } from "../../workloads/random.ts";
 import type { NonEngineStore } from "../measure/store.ts";
 import type { Timer } from "../measure/timer.ts";
-import type { PlannedRun, RunFault } from "../plan/planned-run.ts";
+import type { PlannedRun } from "../plan/planned-run.ts";
 import type { LatencyModel } from "../staleness/latency-model.ts";
 import { type Leg, TableLeg } from "../staleness/leg.ts";
 import { StalenessOracle } from "../staleness/oracle.ts";
@@ -31,14 +31,14 @@ import {
   createMeasuredKeyspace,
   keepsSiblings,
   listClientCentres,
-  type MeasuredCluster,
   planEvenRing,
 } from "../stores/measured-cluster.ts";
 import { loadMeasuredEngine } from "../stores/measured-engine.ts";
 import { sumStats } from "../stores/sum-stats.ts";
 import { createCheckedCluster } from "./cluster-target.ts";
 import { describeClusterForRows } from "./row-names.ts";
-import { createUnsupportedFaultError, keepStoreOpen, type RunTarget } from "./run-target.ts";
+import { keepStoreOpen, type RunTarget } from "./run-target.ts";
+import { VirtualFaults } from "./virtual-faults.ts";
 
 /** @param model the latency distributions of messages between nodes */
 export async function createVirtualTarget(
@@ -54,29 +54,26 @@ export async function createVirtualTarget(
   const names = new Map(centres.map((dc) => [getClientName(dc, centres), dc]));
   const legs = new MessageLegs(model, (id) => names.has(id));
   const centreById = new Map([...names, ...ring.nodes.map(({ id, dc }) => [id, dc] as const)]);
-  const wanLatency = { oneWayMs: cluster.wanMs, jitterMs: cluster.wanMs / 50 };
-  const isSameCentre = (from: string, to: string) => centreById.get(from) === centreById.get(to);
   const random = new Random(run.seed);
-  const { world, engines, ready } = createClusterWorld(run, {
+  const oneWayMs = cluster.wanMs + model.remoteMs;
+  const { world, connections, engines, ready } = createClusterWorld(run, {
+    oneWayMs,
     engine,
     keyspace,
     ring,
     random,
     getDelayUs: legs.sampleDelayUs,
-    getDistance:
-      cluster.wanMs === 0
-        ? undefined
-        : (from, to) => (isSameCentre(from, to) ? undefined : wanLatency),
+    getDistance: createWanLookup(cluster.wanMs, centreById),
   });
-  const oneWayMs = cluster.wanMs + model.remoteMs;
   const options = scaleTimeouts({ ring, keyspaces: [keyspace] }, oneWayMs);
   const clients = Array.from(names, ([id, dc]) => {
-    const runtime = createSimulatedClientRuntime(world, id, random.split(id));
+    const runtime = connections.attach(createSimulatedClientRuntime(world, id, random.split(id)));
     // `turns: "drawn"` picks each request's coordinator at random, as quorum models assume.
     const client = new ClusterClient(runtime, { ...options, dc, turns: "drawn" });
     return new ClusterStoreClient(client, keyspace, cluster);
   });
   const time = createVirtualTime(world.scheduler);
+  const faults = new VirtualFaults({ world, ring, connections, timer: time.timer });
   const oracle = new StalenessOracle(time.clock, keepsSiblings(cluster), centres);
   const userBytes: UserBytes = { written: 0, read: 0 };
   const measured: NonEngineStore = {
@@ -104,47 +101,26 @@ export async function createVirtualTarget(
     ...keepStoreOpen(measured),
     close: measured.close,
     runInVirtualTime: (work) => runSimulation(world, () => ready.then(work)),
-    injectFaults: (faults) =>
-      world.injectFaults(faults.flatMap((fault) => toSimulatedFaults(fault, cluster))),
+    injectFaults: (planned) => faults.begin(planned),
+    recover: () => faults.recover(),
     latencies: () => legs.toObservedModel(),
     clientTripMs: MessageLegs.clientTripMs,
     oneWayMs,
   };
 }
 
+function createWanLookup(
+  wanMs: number,
+  centreById: ReadonlyMap<string, string>,
+): DistanceLookup | undefined {
+  if (wanMs === 0) return undefined;
+  const latency = { oneWayMs: wanMs, jitterMs: wanMs / 50 };
+  return (from, to) => (centreById.get(from) === centreById.get(to) ? undefined : latency);
+}
+
 /** Network name of the client in a data centre. */
 function getClientName(dc: string, centres: readonly string[]): string {
   return centres.length === 1 ? "client" : `client-${dc}`;
-}
-
-/**
- * Returns the nodes affected by a fault. In its list `of`, a data centre stands for all its nodes.
- */
-function findAffectedNodes({ of }: RunFault, cluster: MeasuredCluster): string[] {
-  const { nodes } = planEvenRing(cluster.nodes, cluster.replicas);
-  const named = nodes.filter(({ id, dc }) => of.includes(id) || of.includes(dc));
-  return named.map(({ id }) => id);
-}
-
-function toSimulatedFaults(fault: RunFault, cluster: MeasuredCluster): SimulatedFault[] {
-  const { kind, atMs, forMs = 1e8, factor = 10 } = fault;
-  const nodes = findAffectedNodes(fault, cluster);
-  switch (kind) {
-    case "kill":
-    case "restart":
-    case "disk-loss":
-      return nodes.map((node) => ({ kind, atMs, forMs, node }));
-    case "dc-loss":
-      return nodes.map((node) => ({ kind: "kill", atMs, forMs, node }));
-    case "pause":
-      return nodes.map((node) => ({ kind: "clog-node", atMs, forMs, node }));
-    case "slow":
-      return nodes.map((node) => ({ kind: "slow-node", atMs, forMs, node, factor }));
-    case "partition":
-      return [{ kind: "partition", atMs, forMs, group: nodes }];
-    default:
-      throw createUnsupportedFaultError(fault, "sim");
-  }
 }
 
 // The cluster consists of real nodes on simulated machines, disks and networks. The speed of
@@ -161,6 +137,8 @@ interface WorldOptions {
   readonly ring: Ring;
   readonly keyspace: Keyspace;
   readonly random: Random;
+  /** The longest fixed delay of a message. */
+  readonly oneWayMs: number;
   readonly getDelayUs: DelayModel;
   /** Additional latency between data centres; undefined if there is none. */
   readonly getDistance: DistanceLookup | undefined;
@@ -168,7 +146,7 @@ interface WorldOptions {
 
 function createClusterWorld(
   { engineSettings, cacheBytes }: PlannedRun,
-  { engine, ring, keyspace, ...parts }: WorldOptions,
+  { engine, ring, keyspace, oneWayMs, ...parts }: WorldOptions,
 ) {
   /** The engines opened since each node's last start, keyed by node and keyspace. */
   const engines = new Map<string, Engine>();
@@ -184,7 +162,7 @@ function createClusterWorld(
     skewMaxMs: 0,
     nodes: ring.nodes.map(({ id }) => id),
     boot: (runtime, watch) => {
-      const node = new ClusterNode(runtime, {
+      const node = new ClusterNode(connections.attach(runtime), {
         ring,
         keyspaces: [keyspace],
         watch,
@@ -217,7 +195,8 @@ function createClusterWorld(
     },
   });
   world.probes.disableBuggify();
-  return { world, engines, ready: ready.promise };
+  const connections = new SimulatedConnections(world, oneWayMs, parts.getDistance);
+  return { world, connections, engines, ready: ready.promise };
 }
 
 /**

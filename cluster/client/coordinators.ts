@@ -2,21 +2,30 @@
 // possible, responsive.
 
 import type { NodeId, RandomStream } from "../runtime.ts";
+import type { PeerMonitor } from "../transport/peer-monitor.ts";
 import { type ClientMessage, Kind } from "../wire/message.ts";
 import type { ClientSendOptions } from "./options.ts";
 import { ConcurrencyLimit, type PendingClientRequest } from "./pending.ts";
 import type { KeyspaceRoutes } from "./routes.ts";
 
 const ROTATION_BOUND = 2 ** 26;
+/** Bounds the search for a rotation that starts at a healthy node, since there may be none. */
+const ROTATION_DRAWS_MAX = 8;
 
 export class Coordinators {
   readonly unresponsive: UnresponsiveNodes;
+  readonly #peers: PeerMonitor;
   readonly #random: RandomStream;
   readonly #isRandomOrder: boolean;
   readonly #limits = new Map<NodeId, ConcurrencyLimit>();
   #rotation: number;
 
-  constructor(random: RandomStream, { attemptTimeoutMs, turns }: ClientSendOptions) {
+  constructor(
+    random: RandomStream,
+    { attemptTimeoutMs, turns }: ClientSendOptions,
+    peers: PeerMonitor,
+  ) {
+    this.#peers = peers;
     this.unresponsive = new UnresponsiveNodes(attemptTimeoutMs);
     this.#random = random;
     // The `turns` option selects the order of coordinators: random ("drawn") or round-robin.
@@ -25,8 +34,18 @@ export class Coordinators {
   }
 
   /** Returns the offset by which the order of the candidates is rotated for a new request. */
-  nextRotation({ hasOneCoordinator }: KeyspaceRoutes): number {
-    if (hasOneCoordinator) return 0;
+  nextRotation(routes: KeyspaceRoutes, message: ClientMessage): number {
+    if (routes.hasOneCoordinator) return 0;
+    if (!this.#peers.hasSuspects) return this.#drawRotation();
+    // Merely skipping a suspect would give its entire share to the candidate after it.
+    const candidates = routes.getCandidates(getRoutingKey(message));
+    for (let draws = 0; draws < ROTATION_DRAWS_MAX; draws++) {
+      if (!this.#peers.isSuspect(candidates.at(this.#drawRotation(), 0, true))) break;
+    }
+    return this.#rotation;
+  }
+
+  #drawRotation(): number {
     this.#rotation = this.#isRandomOrder
       ? this.#random.nextBelow(ROTATION_BOUND)
       : (this.#rotation + 1) % ROTATION_BOUND;
@@ -67,7 +86,7 @@ export class Coordinators {
         if (probed !== undefined && !this.getLimit(probed).isFull) return probed;
       }
       const node = candidates.at(rotation, index, isLocal);
-      if (this.unresponsive.has(node, nowMs)) continue;
+      if (this.#peers.isSuspect(node) || this.unresponsive.has(node, nowMs)) continue;
       if (!this.getLimit(node).isFull) {
         request.tried = index + 1;
         return node;
@@ -76,10 +95,23 @@ export class Coordinators {
       // A second coordinator would compete with the first for ballots.
       if (routes.hasOneCoordinator) break;
     }
-    const node = candidates.at(rotation, tried, isLocal);
-    if (!areAllUnresponsive || this.getLimit(node).isFull) return undefined;
-    request.tried = tried + 1;
+    if (!areAllUnresponsive) return undefined;
+    // A node that was late for a request but answers probes is a better choice than a suspect.
+    const index = this.findUnsuspected(request, routes) ?? tried;
+    const node = candidates.at(rotation, index, isLocal);
+    if (this.getLimit(node).isFull) return undefined;
+    request.tried = index + 1;
     return node;
+  }
+
+  /** Returns the position of the request's next candidate that is not suspect, if there is one. */
+  findUnsuspected(request: PendingClientRequest, routes: KeyspaceRoutes): number | undefined {
+    const candidates = routes.getCandidates(getRoutingKey(request.message));
+    const { rotation, tried, isLocal } = request;
+    for (let index = tried; index < tried + candidates.count(isLocal); index++) {
+      if (!this.#peers.isSuspect(candidates.at(rotation, index, isLocal))) return index;
+    }
+    return undefined;
   }
 }
 
@@ -99,7 +131,8 @@ const PROBE_TIMEOUTS = 0.1;
 /**
  * Nodes that a client avoids for a while, because they did not respond in time, or rejected a
  * request while starting or stopping. This way only one request waits for a dead node, rather than
- * every request.
+ * every request. On a network with connections, `PeerMonitor` tracks the nodes that are dead,
+ * starting or stopping, and this class only those that answer probes but were late for a request.
  *
  * A node that rejected a request may only have been starting, and may be serving by now. This does
  * not matter while other nearby nodes are available; when the next candidate is in another data

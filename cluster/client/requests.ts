@@ -6,8 +6,8 @@
 //  2. If all candidates are at their limit (`ConcurrencyLimit`), it is queued, and is rejected if
 //     it waits too long (`SendQueue`).
 //  3. When an attempt times out, the request is also sent to the next candidate; a late response to
-//     the earlier attempt still counts. Unresponsive nodes are skipped for a while
-//     (`UnresponsiveNodes`).
+//     the earlier attempt still counts. The same happens at once when the attempt's connection
+//     breaks. Later requests avoid such nodes (`PeerMonitor`, `UnresponsiveNodes`).
 //  4. If the latest attempt is rejected for a reason that may not apply to another node, the next
 //     candidate is tried after a backoff. The backoff doubles each time, with random jitter over
 //     its upper half.
@@ -30,6 +30,7 @@
 import { ClusterError, type ClusterErrorCode } from "../errors.ts";
 import { SLOTS, SlotTable } from "../replication/request-table.ts";
 import type { NodeId } from "../runtime.ts";
+import { PeerMonitor, PROBE_ATTEMPT } from "../transport/peer-monitor.ts";
 import { decodeMessage, encodeMessage } from "../wire/codec.ts";
 import { type ClientMessage, Kind } from "../wire/message.ts";
 import { Coordinators } from "./coordinators.ts";
@@ -68,6 +69,7 @@ export class ClientRequests {
   readonly #limits: ClientSendOptions;
   readonly #ringUpdater: ClientRingUpdater;
   readonly writes = new OpenWrites();
+  readonly #peers: PeerMonitor;
   readonly #coordinators: Coordinators;
   readonly #sendQueue: SendQueue;
   readonly #ticker: RequestTicker;
@@ -85,7 +87,8 @@ export class ClientRequests {
     // Start at a random number, so that responses to an earlier client with the same name are
     // ignored (I1).
     this.#open = new SlotTable(1 + runtime.random.nextBelow(START_BOUND));
-    this.#coordinators = new Coordinators(runtime.random, limits);
+    this.#peers = new PeerMonitor(runtime.network, () => this.#retryDisconnected());
+    this.#coordinators = new Coordinators(runtime.random, limits, this.#peers);
     this.#ringUpdater = new ClientRingUpdater(runtime, routes);
     this.#sendQueue = new SendQueue({
       areFull: () => this.#coordinators.areFull(routes.nodes.length),
@@ -93,6 +96,7 @@ export class ClientRequests {
       refuse: (request) => this.#rejectOverloaded(request),
     });
     const tick = (nowMs: number, appliesTimeouts: boolean): void => {
+      this.#peers.tick(nowMs, routes.nodes);
       this.#sendQueue.processQueue(nowMs);
       if (appliesTimeouts && nowMs >= this.#earliestMs) this.#processDueRequests(nowMs);
     };
@@ -128,7 +132,7 @@ export class ClientRequests {
   ): Promise<T> {
     const { promise, resolve, reject } = Promise.withResolvers<never>();
     const nowMs = this.#runtime.clock.nowMs();
-    const rotation = this.#coordinators.nextRotation(routes);
+    const rotation = this.#coordinators.nextRotation(routes, message);
     const request = new PendingClientRequest(
       message,
       toResult,
@@ -175,7 +179,23 @@ export class ClientRequests {
     request.epoch = message.epoch;
     request.isPausing = false;
     this.#wakeAt(request, nowMs + this.aloneMs);
+    this.#peers.expectResponse(node);
     this.#runtime.network.send(node, encodeMessage(message));
+  }
+
+  /** Retries the attempts that were lost with a connection, if a better node is available. */
+  #retryDisconnected(): void {
+    if (!this.#peers.hasSuspects) return;
+    const nowMs = this.#runtime.clock.nowMs();
+    for (const request of this.#open.values()) {
+      if (request.isPausing || !this.#peers.isDisconnected(request.node)) continue;
+      if (nowMs >= request.deadlineMs || !this.#hasAttemptsLeft(request)) continue;
+      const routes = this.#routes.getKeyspaceRoutes(request.message.keyspace);
+      // Registers rely on `aloneMs` to apply a write only once, and the node may still be running.
+      if (routes.keyspace.conflicts === "linearizable" && request.openAttempts !== 0) continue;
+      if (this.#coordinators.findUnsuspected(request, routes) !== undefined)
+        this.#trySend(request, nowMs);
+    }
   }
 
   #retry(request: PendingClientRequest, nowMs: number): void {
@@ -239,11 +259,12 @@ export class ClientRequests {
     }
     if (response.kind !== Kind.answer && response.kind !== Kind.manyAnswer) return;
     const request = this.#open.get(response.attempt);
-    this.#coordinators.unresponsive.delete(from);
+    if (response.attempt !== PROBE_ATTEMPT) this.#coordinators.unresponsive.delete(from);
+    this.#peers.recordAnswer(from, response);
     if (request === undefined) return;
     if (response.error !== undefined) {
       if (response.error.code === "CLUSTER_EPOCH") this.#ringUpdater.fetchFrom(from);
-      if (response.error.code === "CLUSTER_CLOSED")
+      if (response.error.code === "CLUSTER_CLOSED" && !this.#peers.isEnabled)
         this.#coordinators.unresponsive.addNotServing(from, this.#runtime.clock.nowMs());
       this.#onErrorResponse(request, request.getAttemptIndex(response.attempt), response.error);
       return;
@@ -314,7 +335,8 @@ export class ClientRequests {
         continue;
       }
       if (!request.isPausing) {
-        this.#coordinators.unresponsive.add(request.node, nowMs);
+        if (!this.#peers.isSuspect(request.node))
+          this.#coordinators.unresponsive.add(request.node, nowMs);
         this.#ringUpdater.fetchFromOtherNodes();
       }
       if (nowMs >= request.deadlineMs)

@@ -90,6 +90,8 @@ export class ReadRequest implements OpenRequest {
   #fullResponses: QuorumCount | undefined;
   /** Step 4: the contacts that hold the merged versions. */
   #repairs: QuorumCount | undefined;
+  /** A bit mask of the suspect contacts for which another replica was contacted. */
+  #replaced = 0;
   #number = 0;
   #phase: Phase = Phase.first;
   #startedMs = 0;
@@ -147,6 +149,21 @@ export class ReadRequest implements OpenRequest {
       if (this.#currentCount.state === "met")
         this.#trace?.endWait(this.#listAwaited(), "second round of a read");
       this.#advance();
+    } else if (this.#phase === Phase.first && this.#node.requests.peers.hasSuspects) {
+      this.#replaceSuspects();
+    }
+  }
+
+  /** With fan-out `r`, contacts another replica for each one that has become suspect. */
+  #replaceSuspects(): void {
+    for (const node of this.#count.listSilent()) {
+      const index = this.#responses.indexOf(node);
+      const isReplaced = (this.#replaced & (1 << index)) !== 0;
+      if (isReplaced || !this.#node.requests.peers.isSuspect(node)) continue;
+      this.#replaced |= 1 << index;
+      if (this.parts.mode.fanOut === "r") this.#trace?.endWait([node], "read");
+      this.#contactAnother(this.#responses.asked[index]!.dc);
+      return;
     }
   }
 
@@ -192,6 +209,7 @@ export class ReadRequest implements OpenRequest {
       const keyspace = this.local.keyspace.name;
       const number = this.#number;
       const kind = Kind.read;
+      this.#node.requests.peers.expectResponse(node);
       this.#node.send(node, { kind, number, epoch, keyspace, key, isDigest, isDurable });
       return;
     }

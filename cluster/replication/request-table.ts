@@ -21,6 +21,7 @@
 import assert from "node:assert";
 import type { ClusterErrorCode } from "../errors.ts";
 import type { NodeId, Runtime } from "../runtime.ts";
+import { PeerMonitor } from "../transport/peer-monitor.ts";
 import type {
   CoordinateAnswerMessage,
   MergeAnswerMessage,
@@ -143,6 +144,10 @@ export interface OpenRequest {
 }
 
 export class RequestTable {
+  /** Knows which replicas do not respond to these requests. */
+  readonly peers: PeerMonitor;
+  /** The nodes of the ring, which are the only ones worth probing. */
+  members: readonly NodeId[] = [];
   readonly #runtime: Runtime;
   readonly #open: SlotTable<OpenRequest>;
   #isTicking = false;
@@ -150,6 +155,7 @@ export class RequestTable {
 
   constructor(runtime: Runtime) {
     this.#runtime = runtime;
+    this.peers = new PeerMonitor(runtime.network);
     // Responses to an earlier incarnation of this node must not count (I1).
     const random = runtime.random.split("request numbers");
     this.#open = new SlotTable(1 + random.nextBelow(FIRST_SEQUENCE_BOUND));
@@ -178,6 +184,7 @@ export class RequestTable {
   }
 
   dispatchResponse(from: NodeId, message: ReplicaResponse): void {
+    this.peers.recordResponse(from);
     this.#open.get(message.number)?.onResponse(from, message);
   }
 
@@ -209,6 +216,7 @@ export class RequestTable {
 
   #tick(): void {
     const nowMs = this.#runtime.clock.nowMs();
+    this.peers.tick(nowMs, this.members);
     const isCrowded = this.#open.size > SLOTS / 4;
     for (const request of this.#open.values()) request.onTick(nowMs, isCrowded);
     if (this.#open.size > 0) this.#scheduleTick();

@@ -35,7 +35,7 @@ import {
   REQUEST_END_MESSAGES,
   type ReplicaResponse,
 } from "./request-table.ts";
-import type { Topology } from "./topology.ts";
+import { moveSuspectsLast, type Topology } from "./topology.ts";
 
 interface ScanPage {
   readonly entries: readonly ManyEntry[];
@@ -99,7 +99,7 @@ export async function scanPage(
     if (retryVnodes.length > 0 && local.topology !== topology) {
       throw new ClusterError("CLUSTER_EPOCH", "the ring changed during the scan; retry it");
     }
-    plan = [...planCoverage([...new Set(retryVnodes)], params, failed)];
+    plan = [...planCoverage(self, [...new Set(retryVnodes)], params, failed)];
   }
   const answeredBy = summariseResponders(found, self);
   return { ...mergeParts(local, found, params.message, self.runtime.probes), answeredBy };
@@ -139,20 +139,22 @@ function getFullCoverage(self: NodeContext, local: LocalKeyspace, params: ScanPa
   const { nodeId } = self.runtime;
   const firstOwnVnode = vnodes.findIndex((vnode) => topology.contactsOf(vnode)[0]?.node === nodeId);
   const order = [...vnodes.slice(firstOwnVnode), ...vnodes.slice(0, firstOwnVnode)];
-  const planned = planCoverage(order, params, new Map());
+  const planned = planCoverage(self, order, params, new Map());
   coverageCache.set(topology, { requirement, contacts, coverage: planned });
   return planned;
 }
 
 /** Computes a coverage plan for the given vnodes that avoids the failed nodes (step 1). */
 function planCoverage(
+  { requests }: NodeContext,
   vnodes: readonly number[],
   { requirement, getContacts }: ScanParams,
   failed: ReadonlyMap<NodeId, Status>,
 ): Coverage {
   const plan = new Map<NodeId, number[]>();
   for (const vnode of vnodes) {
-    const candidates = preferPlannedNodes(getContacts(vnode), plan).filter(
+    const preferred = preferPlannedNodes(getContacts(vnode), plan);
+    const candidates = moveSuspectsLast(preferred, requests.peers).filter(
       ({ node }) => !failed.has(node),
     );
     const count = new QuorumCount(requirement, candidates);
@@ -265,6 +267,7 @@ class PartRequest implements OpenRequest {
     });
     this.#number = self.requests.open(this);
     const { epoch } = self;
+    self.requests.peers.expectResponse(node);
     self.send(node, {
       kind: Kind.scanPart,
       number: this.#number,

@@ -17,6 +17,7 @@ import { getActiveRings, type Ownership, refineRing } from "../ownership/ownersh
 import { activeList, fallbacksOf, PreferenceLists } from "../ring/preference-list.ts";
 import { positionOf, type Ring, type RingNode } from "../ring/ring.ts";
 import type { NodeId } from "../runtime.ts";
+import type { PeerMonitor } from "../transport/peer-monitor.ts";
 import type { Contact } from "./consistency.ts";
 
 /** The nodes that a vnode's keys belong to. */
@@ -171,7 +172,22 @@ interface WriteContacts {
 const NONE: readonly never[] = [];
 
 /**
+ * Moves suspect primaries behind the other primaries. They stay contacts, and stay ahead of
+ * fallbacks, so a wrong suspicion costs neither availability nor consistency.
+ */
+export function moveSuspectsLast(
+  contacts: readonly Contact[],
+  peers: PeerMonitor,
+): readonly Contact[] {
+  if (!peers.hasSuspects || !contacts.some(({ node }) => peers.isSuspect(node))) return contacts;
+  const rank = ({ node, role }: Contact): number =>
+    role === "primary" ? Number(peers.isSuspect(node)) : 2;
+  return contacts.toSorted((a, b) => rank(a) - rank(b));
+}
+
+/**
  * Orders contacts by distance: this node first, then its data centre, then preference list order.
+ * Primaries that do not respond come after those that do.
  */
 export class ContactLists {
   readonly #node: NodeContext;
@@ -187,7 +203,7 @@ export class ContactLists {
 
   getReadContacts(topology: Topology, vnode: number): readonly Contact[] {
     const primaries = this.#getNearestPrimaries(topology, vnode);
-    if (this.#areUp(primaries)) return primaries;
+    if (this.#areHealthy(primaries)) return primaries;
     return this.#selectLiveContacts(topology, vnode, primaries).contacts;
   }
 
@@ -196,7 +212,7 @@ export class ContactLists {
    */
   getWriteContacts(topology: Topology, vnode: number, isAny: boolean): WriteContacts {
     const all = this.#getAllWriteContacts(topology, vnode);
-    if (this.#areUp(all.contacts)) return all;
+    if (this.#areHealthy(all.contacts)) return all;
     const primaries = this.#getNearestPrimaries(topology, vnode);
     const active = this.#selectLiveContacts(topology, vnode, primaries);
     const pending = all.contacts.filter(({ role }) => role === "pending");
@@ -215,7 +231,11 @@ export class ContactLists {
     vnode: number,
     primaries: readonly Contact[],
   ): WriteContacts {
-    const up = primaries.filter(({ node }) => this.#isUp(node));
+    const { peers } = this.#node.requests;
+    const up = moveSuspectsLast(
+      primaries.filter(({ node }) => this.#isUp(node)),
+      peers,
+    );
     const down = primaries.filter((contact) => !up.includes(contact)).map(({ node }) => node);
     const isStrict = topology.keyspace.quorum === "strict";
     // The planted bug uses fallback nodes even with a strict quorum.
@@ -231,8 +251,11 @@ export class ContactLists {
     return { contacts: [...up, ...fallbacks], down: active.unfilled };
   }
 
-  #areUp(contacts: readonly Contact[]): boolean {
-    for (let i = 0; i < contacts.length; i++) if (!this.#isUp(contacts[i]!.node)) return false;
+  #areHealthy(contacts: readonly Contact[]): boolean {
+    for (let i = 0; i < contacts.length; i++) {
+      const { node } = contacts[i]!;
+      if (!this.#isUp(node) || this.#node.requests.peers.isSuspect(node)) return false;
+    }
     return true;
   }
 

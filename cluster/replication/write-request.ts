@@ -180,6 +180,7 @@ export class WriteRequest implements OpenRequest {
       );
       return;
     }
+    this.#node.requests.peers.expectResponse(node);
     this.#node.send(node, {
       kind: Kind.coordinate,
       number: this.#number,

@@ -36,6 +36,11 @@ export class WanNetwork implements NodeNetwork {
     this.#parts = parts;
   }
 
+  get connections(): NodeNetwork["connections"] {
+    const { network, wanMs } = this.#parts;
+    return network.connections && { ...network.connections, oneWayMs: wanMs };
+  }
+
   send(to: NodeId, datagram: Uint8Array): void {
     const { network, isClient } = this.#parts;
     if (isClient && this.#isFar(to)) this.#hold(() => network.send(to, datagram));

@@ -18,12 +18,15 @@ interface FaultTarget {
   readonly scheduler: Scheduler;
   readonly network: SimulatedNetwork;
   readonly machines: ReadonlyMap<NodeId, SimulatedMachine>;
+}
+
+interface ScheduleTarget extends FaultTarget {
   readonly onFault: (fault: SimulatedFault, phase: "begin" | "end") => void;
   /** Called before a fault begins; returning false skips the fault. Default: all are allowed. */
   readonly allows?: ((fault: SimulatedFault) => boolean) | undefined;
 }
 
-export function scheduleFaults(target: FaultTarget, faults: readonly SimulatedFault[]): void {
+export function scheduleFaults(target: ScheduleTarget, faults: readonly SimulatedFault[]): void {
   for (const fault of faults) {
     let isAllowed = true;
     scheduleAt(target, fault.atMs, () => {
@@ -47,7 +50,7 @@ function scheduleAt({ scheduler }: FaultTarget, atMs: number, callback: () => vo
   scheduler.schedule(Math.round(atMs * 1000) - scheduler.nowUs, callback);
 }
 
-function beginFault(target: FaultTarget, fault: SimulatedFault): void {
+export function beginFault(target: FaultTarget, fault: SimulatedFault): void {
   const { network } = target;
   switch (fault.kind) {
     case "flaky":
@@ -104,6 +107,16 @@ function beginFault(target: FaultTarget, fault: SimulatedFault): void {
       return;
     case "blackout":
       for (const machine of target.machines.values()) machine.losePower();
+  }
+}
+
+/** Ends a fault, even before its time. The datagrams that a clog has held back stay delayed. */
+export function revertFault(target: FaultTarget, fault: SimulatedFault): void {
+  endFault(target, fault);
+  if (fault.kind !== "clog-node") return;
+  for (const other of target.network.nodes) {
+    target.network.link(fault.node, other).cloggedUntilUs = 0;
+    target.network.link(other, fault.node).cloggedUntilUs = 0;
   }
 }
 

@@ -146,12 +146,6 @@ export class World {
     await runIsolated(() => runReportingRejections(reportRejection, runPhases));
   }
 
-  /** Adds faults, whose times are relative to now. */
-  injectFaults(faults: readonly SimulatedFault[]): void {
-    const nowMs = this.nowMs;
-    this.#schedule(faults.map((fault) => ({ ...fault, atMs: fault.atMs + nowMs })));
-  }
-
   /** Ends `run` after this event. */
   end(): void {
     this.#isEnded = true;

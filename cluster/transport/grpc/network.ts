@@ -64,7 +64,14 @@ export class GrpcNetwork implements NodeNetwork {
   #previousQueuedCount = 0;
   #batchTicks = 0;
   #handler: Handler = () => {};
+  #onLost: (node: NodeId) => void = () => {};
   #isClosed = false;
+  readonly connections: NodeNetwork["connections"] = {
+    oneWayMs: 0,
+    onLost: (handler) => {
+      this.#onLost = handler;
+    },
+  };
 
   constructor(parts: GrpcNetworkParts) {
     this.#parts = parts;
@@ -201,7 +208,9 @@ export class GrpcNetwork implements NodeNetwork {
         peer.retryAtMs = clock.nowMs() + pauseMs * (0.5 + 0.5 * random.nextDouble());
         if (peer.link !== undefined) return;
         peer.drop();
-        if (!this.#isClosed) this.#parts.onPeer?.(node, false);
+        if (this.#isClosed) return;
+        this.#parts.onPeer?.(node, false);
+        this.#onLost(node);
       },
     );
     return true;
@@ -246,6 +255,7 @@ export class GrpcNetwork implements NodeNetwork {
     if (!this.#isClosed) this.#parts.onPeer?.(node, false);
     // A client gets a new name when it reconnects, so its entry is of no further use.
     if (address === "") this.#peers.delete(node);
+    else if (!this.#isClosed) this.#onLost(node);
   }
 
   /** Passes on a welcome message, adds addresses, and forwards the new ones to all other peers. */

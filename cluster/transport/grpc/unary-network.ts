@@ -44,6 +44,10 @@ export class UnaryNetwork implements NodeNetwork {
     this.#parts = parts;
   }
 
+  get connections(): NodeNetwork["connections"] {
+    return this.#parts.streams.connections;
+  }
+
   onDatagram(handler: Handler): void {
     this.#handler = handler;
     this.#parts.streams.onDatagram(handler);

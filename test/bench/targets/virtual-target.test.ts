@@ -101,8 +101,9 @@ describe("a cluster in virtual time", () => {
     expect(row.faults).toEqual([{ kind: "kill", atMs: 20, forMs: 2000, of: ["n2"] }]);
     expect(row.staleness).toMatchObject({ staleReads: 0, lostUpdates: 0 });
     expect(row.availability).toBe(1);
-    // Requests sent to the killed node had to wait, which shows that it was really down.
-    expect(row.latencyNs!.max).toBeGreaterThan(0.5e9);
+    // Requests sent to the killed node were retried, which shows that it was really down.
+    expect(row.notes.join()).toMatch(/\d+ requests took more than one attempt/);
+    expect(row.latencyNs!.max).toBeLessThan(0.1e9);
   });
 
   test("loses concurrent updates of a key, unless siblings are kept", async () => {

@@ -88,6 +88,8 @@ export class FakeCluster {
    */
   readonly ownershipByNode = new Map<NodeId, Ownership>();
   nowMs = 1000;
+  /** Reports a broken connection to the client; requires `hasConnections`. */
+  breakConnection: (node: NodeId) => void = () => {};
   readonly #network: LocalNetwork;
   #timers: { readonly atMs: number; readonly callback: () => void }[] = [];
 
@@ -95,12 +97,18 @@ export class FakeCluster {
     nodes: readonly Partial<RingNode>[] = [{ id: "n1" }, { id: "n2" }, { id: "n3" }],
     options: Partial<ClientOptions> = {},
     seed = 1,
+    hasConnections = false,
   ) {
     const microtask = (callback: () => void): void => void resolved.then(callback);
     this.#network = new LocalNetwork({ microtask, nextTurn: microtask });
     this.ring = options.ring ?? planTestRing(nodes, options.keyspaces?.[0]);
     for (const { id } of this.ring.nodes) this.#addNode(id);
-    this.client = new ClusterClient(this.createRuntime("client", seed), {
+    const runtime = this.createRuntime("client", seed);
+    const onLost = (handler: (node: NodeId) => void): void => {
+      this.breakConnection = handler;
+    };
+    if (hasConnections) Object.assign(runtime.network, { connections: { oneWayMs: 0, onLost } });
+    this.client = new ClusterClient(runtime, {
       ring: this.ring,
       keyspaces: [KV],
       ...options,

@@ -36,23 +36,6 @@ describe("a simulated world", () => {
     expect(process.listenerCount("unhandledRejection")).toBe(listenersBefore);
   });
 
-  test("a fault injected with no delay starts at once, at any microsecond", async () => {
-    const world = createWorld(() => ({ async start() {} }));
-    const cut = { kind: "partition", group: ["n1"], atMs: 0, forMs: 1 } as const;
-    let injected = 0;
-    // Guards against rounding: 1,001 µs is 1.001 ms, but 1.001 * 1000 is less than 1,001 in
-    // floating point.
-    for (let atUs = 1000; atUs < 1100; atUs++) {
-      world.scheduler.schedule(atUs, () => {
-        world.injectFaults([cut]);
-        injected++;
-      });
-    }
-    await world.run(10, 0);
-    expect(injected).toBe(100);
-    expect(world.network.link("n1", "n2").partitions).toBe(0);
-  });
-
   test("synced files survive a kill and a power loss, but not a disk loss", async () => {
     const found: string[] = [];
     const boot: Boot = ({ files, nodeId, clock }) => ({

@@ -1,0 +1,62 @@
+// Simulated benchmarks with a node down. All latencies are in virtual time.
+
+import { expect, test } from "vitest";
+import type { RunFault } from "../../../bench/plan/planned-run.ts";
+import { executeOnTarget } from "../../../bench/run/execute-run.ts";
+import { getLatencyModel } from "../../../bench/staleness/latency-model.ts";
+import type { MeasuredCluster } from "../../../bench/stores/measured-cluster.ts";
+import { createVirtualTarget } from "../../../bench/targets/virtual-target.ts";
+import type { Row } from "../../../reports/model/result.ts";
+import { createClusterSpec, createTestRun } from "../run/runs.ts";
+
+const OBSERVER = {
+  signal: new AbortController().signal,
+  progress: { begin() {}, update() {}, end() {}, reportSkipped() {} },
+};
+
+/** Offers 100 operations per second for 14 s, with a fault of n2 that has no duration. */
+async function measure(
+  kind: RunFault["kind"],
+  name: string,
+  changes: Partial<MeasuredCluster> = {},
+): Promise<Row> {
+  const base = createTestRun(createClusterSpec(2, 2, changes), {
+    clients: 256,
+    offer: { kind: "open", arrivals: "constant", ratePerSec: 100, schedule: "shared" },
+    durability: "group",
+    faults: [{ kind, of: ["n2"], atMs: 500 }],
+  });
+  const run = { ...base, workload: { ...base.workload, name, records: 20, operations: 1400 } };
+  const target = await createVirtualTarget(run, getLatencyModel(undefined));
+  return executeOnTarget(target, run, OBSERVER);
+}
+
+const LOADS: readonly (readonly [string, string, Partial<MeasuredCluster>])[] = [
+  ["reads and writes", "workloada", {}],
+  ["reads with fan-out r", "workloadc", { fanOut: "r" }],
+  ["scans", "workloade", {}],
+  ["a linearizable keyspace", "workloadb", { conflicts: "linearizable" }],
+];
+
+for (const kind of ["kill", "pause"] as const) {
+  test.each(LOADS)(`a ${kind} does not stall the p99 of %s`, async (_, name, changes) => {
+    const { errors, latencyNs, staleness } = await measure(kind, name, changes);
+    expect(errors).toBe(0);
+    expect(latencyNs!.p99).toBeLessThan(30e6);
+    expect(staleness!.staleReads).toBe(0);
+  });
+}
+
+test.each(["kill", "dc-loss", "pause", "partition", "restart", "disk-loss"] as const)(
+  "a %s without a duration ends before lost writes are counted",
+  async (kind) => {
+    const { staleness } = await measure(kind, "workloada");
+    expect(staleness!.unread).toBeUndefined();
+    expect(staleness!.gone).toBe(0);
+  },
+);
+
+test("a restart without a duration starts the node again at once", async () => {
+  const { errors, operations } = await measure("restart", "workloadc", { read: { count: 3 } });
+  expect(errors / operations).toBeLessThan(0.05);
+});
