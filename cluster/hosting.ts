@@ -9,12 +9,14 @@
 
 import assert from "node:assert";
 import path from "node:path";
-import type { Durability, Engine, MaybePromise } from "../engines/engine.ts";
-import { Registers } from "./consensus/registers.ts";
-import type { Keyspace } from "./keyspace.ts";
+import type { Capabilities, Durability, Engine, MaybePromise } from "../engines/engine.ts";
+import type { Registers } from "./consensus/registers.ts";
+import { KEY_PREFIX_BYTES_MAX, type Keyspace } from "./keyspace.ts";
+import { fitKeyspace } from "./node-engine.ts";
 import { KeyVoters } from "./ownership/key-voters.ts";
 import type { Ownership } from "./ownership/ownership.ts";
 import type { VoteStoreOptions } from "./ownership/planning.ts";
+import { RegisterStore } from "./register-store.ts";
 import { Completeness } from "./repair/completeness.ts";
 import type { AntiEntropyEvent, StoreHealthEvent } from "./repair/events.ts";
 import type { KeyspaceRepair, KeyspaceRepairParts } from "./repair/keyspace-repair.ts";
@@ -233,8 +235,12 @@ export class Hosting {
     const { runtime, send, watch, openEngine, budget } = this.#parts;
     const keyVoters = new KeyVoters(runtime, keyspace, this.#ownership);
     this.#voters.set(keyspace.name, keyVoters);
-    const serve = ({ registers }: RegisterStore): void => {
-      this.served.set(keyspace.name, { keyspace, registers });
+    const serve = ({ registers, supports }: RegisterStore): void => {
+      this.served.set(keyspace.name, {
+        keyspace: fitKeyspace(keyspace, supports),
+        keyBytesMin: supports.minKeyBytes,
+        registers,
+      });
     };
     const parts = { runtime, keyspace, keyVoters, openEngine, send, watch, budget };
     const keeper = this.#createKeeper(keyspace.name, this.#getKeyspaceDir(keyspace), {
@@ -277,7 +283,7 @@ export class Hosting {
     const { keyspace } = local;
     this.#stores.set(keyspace.name, store);
     this.localKeyspaces.set(keyspace.name, local);
-    this.served.set(keyspace.name, { keyspace, local });
+    this.served.set(keyspace.name, { keyspace, keyBytesMin: store.supports.minKeyBytes, local });
   }
 
   #createEngineKeeper(
@@ -315,63 +321,6 @@ export class Hosting {
 
 function countReplicas({ replicas }: Keyspace): number {
   return Object.values(replicas).reduce((sum, count) => sum + count, 0);
-}
-
-interface RegisterStoreParts {
-  readonly runtime: Runtime;
-  readonly keyspace: Keyspace;
-  readonly keyVoters: KeyVoters;
-  readonly openEngine: (name: string, durability: Durability, dir: string) => Promise<Engine>;
-  readonly send: (to: NodeId, message: Message) => void;
-  readonly watch: (work: Promise<unknown>) => void;
-  /** Shared by all background transfers of the node. */
-  readonly budget: ByteBudget;
-}
-
-/**
- * One linearizable keyspace on this node: its registers, and the engine that stores their votes.
- * Its folder also holds the disk id: a voter that has lost its votes counts as a new voter, and
- * does not vote until it has caught up (consensus/voter-eligibility.ts).
- */
-class RegisterStore implements ManagedStore {
-  readonly registers: Registers;
-  readonly #store: EngineStore;
-
-  private constructor(registers: Registers, store: EngineStore) {
-    this.registers = registers;
-    this.#store = store;
-  }
-
-  /** Opens the engine; registers are started later. Throws EngineError, and leaves nothing open. */
-  static async open(
-    { runtime, keyspace, keyVoters, openEngine, send, watch, budget }: RegisterStoreParts,
-    folder: StoreFolder,
-    onFailure: OnFailure,
-  ): Promise<RegisterStore> {
-    const { name, durability } = keyspace;
-    const store = await EngineStore.open({ name, durability, openEngine }, folder, onFailure);
-    const { engine } = store;
-    const registers = new Registers({
-      runtime,
-      keyspace,
-      engine,
-      watch,
-      lists: () => keyVoters.all,
-      getVoters: (key) => keyVoters.getVoters(key),
-      pace: (bytes) => budget.take(bytes),
-      dir: path.join(folder.dir, "identity"),
-      send: (to, payload) => send(to, { kind: Kind.consensus, keyspace: name, payload }),
-    });
-    return new RegisterStore(registers, store);
-  }
-
-  stop(): void {
-    this.registers.stop();
-  }
-
-  close(): Promise<void> {
-    return this.#store.close();
-  }
 }
 
 /** A read is not hedged if the delay would be longer. */
@@ -444,7 +393,8 @@ class HostedStore {
       random: random.split("epochs").split(dir),
     });
     const { openEngine } = parts;
-    const { engine } = await EngineStore.open({ name, durability, openEngine }, folder, onFailure);
+    const options = { name, durability, openEngine, reservedKeyBytes: KEY_PREFIX_BYTES_MAX };
+    const { engine } = await EngineStore.open(options, folder, onFailure);
     const isWallClock = probes.isPlanted("wall-clock");
     const policy = createPolicy(conflicts, { siblingsMax, requestMemory, isWallClock });
     // Planted bugs: "no-epochs" disables actor epochs, and "empty-store-is-whole" (below) treats
@@ -470,7 +420,7 @@ class HostedStore {
     // Retries may use half of the tombstone grace period; the other half is for delayed messages.
     const retryWindowMs = repairs === undefined ? Number.POSITIVE_INFINITY : repairs.graceMs / 2;
     const local: LocalKeyspace = {
-      keyspace,
+      keyspace: fitKeyspace(keyspace, engine.supports),
       topology,
       replica,
       policy,
@@ -527,6 +477,10 @@ class HostedStore {
     this.local.topology = topology;
     this.#opened.repair?.adopt(topology);
     this.#rebuildIfIncomplete();
+  }
+
+  get supports(): Capabilities {
+    return this.#opened.engine.supports;
   }
 
   /** Whether the store may hold data; false only if it is known to be empty. */

@@ -35,7 +35,7 @@ export interface KeyspaceSettings {
    * appears as a sibling.
    */
   readonly requestMemory?: number;
-  /** The maximum lengths of a key and a value, in bytes, inclusive. */
+  /** The maximum lengths of a key and a value, in bytes, inclusive. An engine may lower them. */
   readonly keyBytesMax?: number;
   readonly valueBytesMax?: number;
 }
@@ -51,8 +51,10 @@ const SETTINGS: ReadonlySet<string> = new Set([
 
 /**
  * A hint is stored under its key prefixed with a node name and a keyspace name, which must fit too.
+ * The prefix of the key index is shorter.
  */
-const KEY_LENGTH_MAX = KEY_BYTES_MAX - 2 * (NODE_BYTES_MAX + 1);
+export const KEY_PREFIX_BYTES_MAX = 2 * (NODE_BYTES_MAX + 1);
+const KEY_LENGTH_MAX = KEY_BYTES_MAX - KEY_PREFIX_BYTES_MAX;
 /** A value must fit into every engine together with its version metadata and record header. */
 const VALUE_BYTES_MAX = 8 * 1024 * 1024;
 

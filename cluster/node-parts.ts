@@ -35,7 +35,10 @@ export interface NodeParts {
   readonly membership?: Pick<MembershipParts, "profile" | "detector">;
   /** The folder of all data of the node. */
   readonly dir: string;
-  /** Opens the engine of a keyspace, or of the hints, in its own folder. */
+  /**
+   * Opens the engine of a keyspace, its index, the hints or the votes, in its own folder. If the
+   * engine lacks the durability level, a stronger one will do.
+   */
   readonly openEngine: (name: string, durability: Durability, dir: string) => Promise<Engine>;
   /** Supervises a background task: if the task rejects, the node stops. */
   readonly watch: (work: Promise<unknown>) => void;

@@ -2,6 +2,7 @@
 // them, and that requests can succeed.
 
 import { ClusterError } from "../../cluster/errors.ts";
+import { computeNodeKeyBytesMax, findMissingNodeCapability } from "../../cluster/node-engine.ts";
 import { PARTITIONS_MAX } from "../../cluster/ring/fixed-partitions.ts";
 import type { Capabilities } from "../../engines/engine.ts";
 import { EngineError } from "../../engines/errors.ts";
@@ -115,9 +116,10 @@ function checkEngine(run: RunSettings, supports: Capabilities): Incompatibility 
   if (target === "remote" || target === "store") return undefined;
   const level = findDurabilityProblem(durability, supports, engine);
   if (level !== undefined) return { reason: level, at: "durability", alternativeCause: "engine" };
-  if (cluster !== undefined && (!supports.persistent || !supports.scan)) {
+  const missing = cluster && findMissingNodeCapability(supports);
+  if (missing !== undefined) {
     return {
-      reason: `${engine} cannot be used in a cluster, which requires persistence and scans`,
+      reason: `${engine} cannot be used in a cluster, which requires ${missing}`,
       at: "engine",
     };
   }
@@ -214,9 +216,13 @@ function checkWorkload(
   const created = validator.makeWorkload(run);
   if ("reason" in created) return created;
   const maxValueBytes = target === "engine" ? supports.maxValueBytes : VALUE_BYTES_MAX;
+  const hasOwnNodes = cluster !== undefined && target !== "remote" && target !== "store";
+  const maxKeyBytes = hasOwnNodes
+    ? Math.max(0, computeNodeKeyBytesMax(supports))
+    : supports.maxKeyBytes;
   // The cached workload may have been created with a different value size.
   const demands = listSizeRequirements(workload, created, workload.valueBytes);
-  const size = findSizeProblem({ ...supports, maxValueBytes }, demands, engine);
+  const size = findSizeProblem({ ...supports, maxKeyBytes, maxValueBytes }, demands, engine);
   if (size !== undefined) return size;
   const isLinearizable = cluster?.conflicts === "linearizable";
   // The capabilities of an external store are known only once its servers are running.

@@ -9,6 +9,11 @@ import { ClusterClient } from "../../cluster/client.ts";
 import type { Keyspace } from "../../cluster/keyspace.ts";
 import type { Liveness } from "../../cluster/membership/events.ts";
 import { ClusterNode } from "../../cluster/node.ts";
+import {
+  checkNodeEngine,
+  computeNodeKeyBytesMax,
+  openNodeEngine,
+} from "../../cluster/node-engine.ts";
 import { decodeRing, encodeRing, type Ring } from "../../cluster/ring/ring.ts";
 import type { RequestTracer } from "../../cluster/runtime.ts";
 import { LocalNetwork } from "../../cluster/transport/local.ts";
@@ -20,7 +25,6 @@ import type {
   EngineModule,
   EngineOptions,
 } from "../../engines/engine.ts";
-import { EngineError } from "../../engines/errors.ts";
 import { claimFolder, replaceFile } from "../../engines/storage/folder.ts";
 import type { NonEngineStore, StoreModule } from "../measure/store.ts";
 import type { Timer } from "../measure/timer.ts";
@@ -52,6 +56,8 @@ const TIMEOUT_MS = 30_000;
 /** Nodes are never reported as down, so clients keep waiting for an unresponsive node. */
 const ALL_UP: Liveness = { isUp: () => true, onChange: () => {} };
 
+export { checkNodeEngine };
+
 /** Wraps a cluster so that it can be opened like an engine. */
 export function createClusterModule(
   engine: EngineModule,
@@ -71,14 +77,6 @@ export function createClusterModule(
   };
 }
 
-/** Throws ENGINE_UNSUPPORTED for an engine on which nodes cannot run. */
-export function checkNodeEngine({ name, supports }: EngineModule): void {
-  if (supports.persistent && supports.scan) return;
-  const reason = "which require persistence and scans";
-  const message = `engine ${name} cannot be used for cluster nodes, ${reason}`;
-  throw new EngineError("ENGINE_UNSUPPORTED", message);
-}
-
 function computeCapabilities(
   { supports }: EngineModule,
   { conflicts }: MeasuredCluster,
@@ -87,7 +85,8 @@ function computeCapabilities(
   const durability = supports.durability.filter((level) => {
     return !isLinearizable || level === "group" || level === "sync";
   });
-  return { ...supports, durability, scan: !isLinearizable, synchronous: false };
+  const maxKeyBytes = computeNodeKeyBytesMax(supports);
+  return { ...supports, durability, maxKeyBytes, scan: !isLinearizable, synchronous: false };
 }
 
 interface InProcessClusterOptions {
@@ -226,7 +225,7 @@ function createEngineOpener(
   let engineCount = 0;
   return (node) => async (name, durability, dir) => {
     const engineIndex = engineCount++;
-    const engine = await module.open({
+    const engine = await openNodeEngine(module, {
       ...options,
       dir,
       durability,

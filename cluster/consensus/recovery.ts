@@ -10,7 +10,7 @@
 
 import type { Engine, ScanOptions } from "../../engines/engine.ts";
 import type { NodeId, Runtime } from "../runtime.ts";
-import { toMapKey } from "../wire/bytes.ts";
+import { copyView, toMapKey } from "../wire/bytes.ts";
 import { type Acceptor, VoteRecord } from "./acceptor.ts";
 import type { Electorate, Electorates } from "./electorate.ts";
 import type { Poll, PollListener, Polls } from "./poll.ts";
@@ -301,7 +301,7 @@ export async function readKeyPage(engine: Engine, after: Uint8Array | undefined)
   const cursor = engine.scan(after === undefined ? options : { ...options, gt: after });
   const keys: Uint8Array[] = [];
   for (let chunk = await cursor.next(); chunk !== undefined; chunk = await cursor.next()) {
-    for (let i = 0; i < chunk.count; i++) keys.push(chunk.key(i).slice());
+    for (let i = 0; i < chunk.count; i++) keys.push(copyView(chunk.key(i)));
   }
   await cursor.close();
   return { keys, next: keys.length < PAGE_RECORDS ? undefined : keys.at(-1) };

@@ -106,6 +106,16 @@ interface DamageEvent {
   readonly message: string;
 }
 
+/** A call of an engine failed. Each code is reported at most once a minute for each store. */
+interface StoreErrorEvent {
+  readonly kind: "store-error";
+  readonly atMs: number;
+  readonly store: string;
+  /** The code of the EngineError. */
+  readonly code: string;
+  readonly message: string;
+}
+
 /** An empty store has replaced a damaged store, whose files are kept in `dir`. */
 interface StoreReplacedEvent {
   readonly kind: "store-set-aside";
@@ -137,6 +147,7 @@ export interface ScrubEvent {
 export type StoreHealthEvent =
   | RebuildEvent
   | DamageEvent
+  | StoreErrorEvent
   | StoreReplacedEvent
   | SalvageEvent
   | ScrubEvent;

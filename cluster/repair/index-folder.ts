@@ -59,7 +59,10 @@ export class IndexFolder {
       files.removeSync(file);
       if (trees === undefined) {
         for (const name of files.listSync(this.engineDir)) {
-          if (!name.startsWith(LOCK_PREFIX)) files.removeSync(path.join(this.engineDir, name));
+          if (name.startsWith(LOCK_PREFIX)) continue;
+          const entry = path.join(this.engineDir, name);
+          if (files.removeTreeSync === undefined) files.removeSync(entry);
+          else files.removeTreeSync(entry);
         }
         if (files.existsSync(this.engineDir)) files.syncDirSync(this.engineDir);
       }

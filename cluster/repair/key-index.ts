@@ -2,7 +2,7 @@
 // versions, in a separate engine. Data engines sort by key, which scatters a range of the ring over
 // the entire store. In the index it is one contiguous range, which is cheap to compare, to send and
 // to drop. `Partition` describes such ranges. `IndexBuild` fills the index from the data, and
-// `DirtyKeys` corrects single entries.
+// `DirtyKeys` corrects single entries (index-build.ts).
 //
 //   index key := position key     position: four bytes, big-endian
 //   value     := hash             six bytes, big-endian (versioning/codec.ts)
@@ -13,7 +13,8 @@
 // Invariants:
 //  I1. `get` and `visit` reflect the latest put, even if the engine writes it asynchronously.
 //  I2. `onBroken` is called when a put fails. The index is invalid from then on.
-//  I3. `visit` reads a consistent snapshot of the index, taken when it is called.
+//  I3. `visit` reads a consistent snapshot of the index, taken when it is called. If the engine
+//      cannot provide one at once, visits run one at a time, and hold back the puts that follow.
 //
 // Hot path: every client write puts an entry here. That allocates nothing if the engine completes
 // the put synchronously.
@@ -22,10 +23,10 @@ import assert from "node:assert";
 import { WriteBatch } from "../../engines/batch.ts";
 import type { Engine, MaybePromise, ScanChunk } from "../../engines/engine.ts";
 import { EngineError } from "../../engines/errors.ts";
-import { positionOf, RING_POSITIONS } from "../ring/ring.ts";
+import { RING_POSITIONS } from "../ring/ring.ts";
 import type { Runtime } from "../runtime.ts";
-import { HASH_BYTES, NO_HASH, tryComputeRecordHash } from "../versioning/codec.ts";
-import { getUint32, getUint48, putUint32, putUint48 } from "../wire/bytes.ts";
+import { HASH_BYTES, NO_HASH } from "../versioning/codec.ts";
+import { copyView, getUint32, getUint48, putUint32, putUint48 } from "../wire/bytes.ts";
 import { pause } from "./pacing.ts";
 
 const POSITION_BYTES = 4;
@@ -41,12 +42,22 @@ interface PendingPut {
   readonly done: Promise<void>;
 }
 
+interface HoldingVisit {
+  /** Each function passes one put on to the engine. */
+  readonly heldPuts: (() => void)[];
+  readonly ended: Promise<void>;
+}
+
 export class KeyHashIndex {
   readonly #engine: Engine;
   readonly #runtime: Pick<Runtime, "probes" | "timers">;
   readonly #onBroken: (error: unknown) => void;
   /** The puts that the engine is still writing, by their index key as a string. */
   readonly #pendingPuts = new Map<string, PendingPut>();
+  /** Whether visits hold back puts, instead of using the engine's snapshots (I3). */
+  readonly #holdsPuts: boolean;
+  /** The newest visit that holds back puts, until it ends. */
+  #lastVisit: HoldingVisit | undefined;
   readonly #value = new Uint8Array(HASH_BYTES);
   /** The buffers in which index keys are built, one for each key length. */
   readonly #keyBuffers: (Uint8Array | undefined)[] = new Array(SHORT_KEY_BYTES + 1).fill(undefined);
@@ -62,10 +73,11 @@ export class KeyHashIndex {
     runtime: Pick<Runtime, "probes" | "timers">,
     onBroken: (error: unknown) => void,
   ) {
-    assert(
-      engine.supports.scan && engine.supports.scanIsolation,
-      "I3: the index engine must support isolated scans",
-    );
+    const { snapshot, scanIsolation, synchronous } = engine.supports;
+    // A snapshot needs a moment without pending puts, which never comes under load if puts wait for
+    // the disk or for another thread.
+    const writesAtOnce = synchronous && engine.durability === "memory";
+    this.#holdsPuts = !(snapshot && scanIsolation && writesAtOnce);
     this.#engine = engine;
     this.#runtime = runtime;
     this.#onBroken = onBroken;
@@ -75,18 +87,27 @@ export class KeyHashIndex {
   put(position: number, key: Uint8Array, hash: number): void {
     const indexKey = this.#buildIndexKey(position, key);
     try {
-      let done: MaybePromise<void>;
-      if (hash === NO_HASH) done = this.#engine.delete(indexKey);
-      else {
-        putUint48(this.#value, 0, hash);
-        done = this.#engine.put(indexKey, this.#value);
-      }
+      const done =
+        this.#lastVisit === undefined
+          ? this.#write(indexKey, hash)
+          : this.#holdPut(this.#lastVisit, copyView(indexKey), hash);
       if (done === undefined) {
         if (this.#pendingPuts.size > 0) this.#pendingPuts.delete(toLatin1(indexKey));
       } else this.#trackPut(toLatin1(indexKey), hash, done);
     } catch (error) {
       this.#reportFailure(error);
     }
+  }
+
+  #write(indexKey: Uint8Array, hash: number): MaybePromise<void> {
+    if (hash === NO_HASH) return this.#engine.delete(indexKey);
+    putUint48(this.#value, 0, hash);
+    return this.#engine.put(indexKey, this.#value);
+  }
+
+  #holdPut({ heldPuts }: HoldingVisit, indexKey: Uint8Array, hash: number): Promise<void> {
+    const write = async (): Promise<void> => this.#write(indexKey, hash);
+    return new Promise((resolve) => heldPuts.push(() => resolve(write())));
   }
 
   /** Returns the hash of a key, or NO_HASH if the key is absent. Throws EngineError. */
@@ -101,10 +122,14 @@ export class KeyHashIndex {
   }
 
   /**
-   * Returns undefined if the engine has written all puts; `visit` may then be called in the same
-   * event-loop tick. Otherwise returns a promise to await before calling this method again.
+   * Returns undefined if `visit` may be called in the same event-loop tick. Otherwise returns a
+   * promise to await before calling this method again.
    */
   settled(): Promise<unknown> | undefined {
+    return this.#holdsPuts ? undefined : this.#waitForPuts();
+  }
+
+  #waitForPuts(): Promise<unknown> | undefined {
     if (this.#pendingPuts.size === 0) return undefined;
     return Promise.allSettled(Array.from(this.#pendingPuts.values(), ({ done }) => done));
   }
@@ -115,15 +140,40 @@ export class KeyHashIndex {
    * entry is valid only during the call. Requires that `settled` has returned undefined. Throws
    * EngineError.
    */
-  async visit(
+  visit(
     partition: Partition,
     spans: readonly Span[],
     visit: (entry: VisitedEntry) => boolean,
   ): Promise<void> {
+    if (this.#holdsPuts) return this.#holdPutsDuring(() => this.#scan(partition, spans, visit));
     assert(this.#pendingPuts.size === 0, "I1: a scan requires that no put is pending");
+    return this.#scan(partition, spans, visit);
+  }
+
+  /** Runs `scan` while the engine has all earlier puts, and none of the later ones (I3). */
+  async #holdPutsDuring(scan: () => Promise<void>): Promise<void> {
+    const earlier = Promise.all([this.#lastVisit?.ended, this.#waitForPuts()]);
+    const { promise: ended, resolve } = Promise.withResolvers<void>();
+    const current: HoldingVisit = { heldPuts: [], ended };
+    this.#lastVisit = current;
+    try {
+      await earlier;
+      await scan();
+    } finally {
+      if (this.#lastVisit === current) this.#lastVisit = undefined;
+      for (const write of current.heldPuts) write();
+      resolve();
+    }
+  }
+
+  async #scan(
+    partition: Partition,
+    spans: readonly Span[],
+    visit: (entry: VisitedEntry) => boolean,
+  ): Promise<void> {
     const ranges = spans.flatMap((span) => toPositionRanges(partition, span));
     // A single scan that begins now is isolated without an explicit snapshot (I3).
-    const snapshot = ranges.length > 1 ? this.#engine.snapshot() : undefined;
+    const snapshot = ranges.length > 1 && !this.#holdsPuts ? this.#engine.snapshot() : undefined;
     const entry = new VisitedEntry(partition);
     let visited = 0;
     try {
@@ -157,7 +207,7 @@ export class KeyHashIndex {
   async clear(): Promise<void> {
     const batch = new WriteBatch();
     for (;;) {
-      await this.settled();
+      await this.#waitForPuts();
       const cursor = this.#engine.scan({ keysOnly: true, limit: CLEAR_BATCH_KEYS });
       try {
         for (let chunk = await cursor.next(); chunk !== undefined; chunk = await cursor.next()) {
@@ -175,7 +225,7 @@ export class KeyHashIndex {
 
   /** Makes all puts durable. Throws EngineError. */
   async flush(): Promise<void> {
-    await this.settled();
+    await this.#waitForPuts();
     await this.#engine.flush();
   }
 
@@ -271,7 +321,7 @@ function decodeHash(value: Uint8Array | undefined): number {
   return value === undefined ? NO_HASH : getUint48(value, 0);
 }
 
-function toLatin1(indexKey: Uint8Array): string {
+export function toLatin1(indexKey: Uint8Array): string {
   return Buffer.from(indexKey.buffer, indexKey.byteOffset, indexKey.length).toString("latin1");
 }
 
@@ -369,191 +419,4 @@ export function splitIntoPartitions(
   const tokens = [...new Set(rings.flatMap((ring) => [...ring.tokens]))].sort((a, b) => a - b);
   assert(tokens.length > 0, "a ring must have at least one token");
   return tokens.map((to, i) => new Partition(tokens[i > 0 ? i - 1 : tokens.length - 1]!, to));
-}
-
-// The key index is derived from the records of the data engine, either for all keys of an empty
-// index (`IndexBuild`), or for single dirty keys, whose entries may be wrong (`DirtyKeys`). Writes
-// continue in the meantime.
-//
-// A build proceeds slice by slice in key order:
-//  1. Scan the data after the frontier, the last key of the previous slice. Record each key beyond
-//     the frontier that is written during the scan.
-//  2. In one event-loop tick, put the entries of the slice, and advance the frontier to its last
-//     key. Recorded keys up to the frontier become dirty, since the scan may have read them before
-//     the write.
-//  3. Yield to the event loop.
-//
-// Steps for a dirty key:
-//  1. Read the record and the index entry.
-//  2. If the key was written in the meantime, start again.
-//  3. In the same tick, correct the index and mark the key clean.
-//
-// Invariants:
-//  I1. Keys up to the frontier are in the index, and every write updates their entry. Keys beyond
-//      it are not in the index, and a write does not add them.
-//  I2. While a key is dirty, only `DirtyKeys` changes its entry; writers just report the write.
-
-const SLICE_KEYS = 1024;
-const RETRY_MS = 1000;
-
-interface IndexBuildParts {
-  readonly runtime: Runtime;
-  readonly data: Engine;
-  /** Puts an entry for a key that has none. */
-  readonly put: (position: number, key: Uint8Array, hash: number) => void;
-  readonly markDirty: (key: Uint8Array) => void;
-  /** Whether to stop, because the index is broken or the node is stopping. */
-  readonly isCancelled: () => boolean;
-}
-
-interface Slice {
-  readonly keys: Uint8Array[];
-  /** NO_HASH for a malformed record, which the scrub will find. */
-  readonly hashes: number[];
-}
-
-export class IndexBuild {
-  readonly #parts: IndexBuildParts;
-  #frontier: Uint8Array | undefined;
-  /** The keys written while a slice is being read, by their string form. */
-  readonly #touched = new Map<string, Uint8Array>();
-  #isDone = false;
-
-  constructor(parts: IndexBuildParts) {
-    this.#parts = parts;
-  }
-
-  /** Whether a write of the key must update the index (I1). If not, the key is recorded. */
-  covers(key: Uint8Array): boolean {
-    if (this.#isDone) return true;
-    if (this.#frontier !== undefined && Buffer.compare(key, this.#frontier) <= 0) return true;
-    this.#touched.set(toLatin1(key), key.slice());
-    return false;
-  }
-
-  /** Resolves when all keys are in the index, or the build is cancelled. Throws EngineError. */
-  async run(): Promise<void> {
-    const { runtime, put, markDirty, isCancelled } = this.#parts;
-    while (!this.#isDone && !isCancelled()) {
-      this.#touched.clear();
-      const { keys, hashes } = await this.#read();
-      if (isCancelled()) return;
-      keys.forEach((key, i) => {
-        if (hashes[i] !== NO_HASH) put(positionOf(key), key, hashes[i]!);
-      });
-      this.#frontier = keys.at(-1);
-      this.#isDone = keys.length < SLICE_KEYS;
-      // The planted bug ignores the keys that were written during the scan.
-      if (!runtime.probes.isPlanted("entropy-build-forgets")) {
-        for (const key of [...this.#touched.values()]) if (this.covers(key)) markDirty(key);
-      }
-      await pause(runtime);
-    }
-  }
-
-  async #read(): Promise<Slice> {
-    const slice: Slice = { keys: [], hashes: [] };
-    const after = this.#frontier === undefined ? {} : { gt: this.#frontier };
-    const cursor = this.#parts.data.scan({ ...after, limit: SLICE_KEYS });
-    try {
-      for (let chunk = await cursor.next(); chunk !== undefined; chunk = await cursor.next()) {
-        for (let i = 0; i < chunk.count; i++) {
-          const key = chunk.key(i).slice();
-          slice.keys.push(key);
-          slice.hashes.push(tryComputeRecordHash(key, chunk.value(i)) ?? NO_HASH);
-        }
-      }
-      return slice;
-    } finally {
-      await cursor.close();
-    }
-  }
-}
-
-interface DirtyKeysDeps {
-  readonly runtime: Runtime;
-  readonly data: Engine;
-  readonly index: KeyHashIndex;
-  /** Supervises a background task: if the task rejects, the node stops. */
-  readonly watch: (work: Promise<unknown>) => void;
-  /** Corrects an entry. */
-  readonly apply: (position: number, key: Uint8Array, before: number, after: number) => void;
-}
-
-export class DirtyKeys {
-  readonly #parts: DirtyKeysDeps;
-  /** Maps each dirty key, as a string, to a number that grows with every write of the key. */
-  readonly #keys = new Map<string, number>();
-  #writes = 0;
-  #isWorking = false;
-  #isStopped = false;
-
-  constructor(parts: DirtyKeysDeps) {
-    this.#parts = parts;
-  }
-
-  get count(): number {
-    return this.#keys.size;
-  }
-
-  add(key: Uint8Array): void {
-    this.#keys.set(toLatin1(key), ++this.#writes);
-    if (this.#isWorking || this.#isStopped) return;
-    this.#isWorking = true;
-    this.#parts.watch(
-      this.#correctAll().finally(() => {
-        this.#isWorking = false;
-      }),
-    );
-  }
-
-  /**
-   * Records a write if the key is dirty, and returns whether it is. The correction then covers the
-   * write (I2).
-   */
-  recordWriteIfDirty(key: Uint8Array): boolean {
-    if (this.#keys.size === 0) return false;
-    const keyString = toLatin1(key);
-    if (!this.#keys.has(keyString)) return false;
-    this.#keys.set(keyString, ++this.#writes);
-    return true;
-  }
-
-  /** Drops all dirty keys, because the index will be rebuilt. */
-  clear(): void {
-    this.#keys.clear();
-  }
-
-  stop(): void {
-    this.#isStopped = true;
-  }
-
-  async #correctAll(): Promise<void> {
-    for (;;) {
-      const keyString = this.#keys.keys().next().value;
-      if (keyString === undefined || this.#isStopped) return;
-      try {
-        await this.#correctEntry(keyString);
-      } catch (error) {
-        if (!(error instanceof EngineError)) throw error;
-        // Counts the failed reads of dirty keys.
-        this.#parts.runtime.probes.mark("a key in doubt could not be read");
-        await pause(this.#parts.runtime, RETRY_MS);
-      }
-    }
-  }
-
-  async #correctEntry(keyString: string): Promise<void> {
-    const { data, index, apply } = this.#parts;
-    const key = Buffer.from(keyString, "latin1");
-    const position = positionOf(key);
-    const writes = this.#keys.get(keyString);
-    const record = await data.get(key);
-    const before = await index.get(position, key);
-    if (this.#keys.get(keyString) !== writes) return;
-    this.#keys.delete(keyString);
-    // The entry of a malformed record stays as it is, since the scrub will find the record.
-    const after = record === undefined ? NO_HASH : (tryComputeRecordHash(key, record) ?? before);
-    apply(position, key, before, after);
-  }
 }

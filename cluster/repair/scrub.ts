@@ -26,6 +26,7 @@ import type { Replica } from "../replication/replica.ts";
 import type { Runtime } from "../runtime.ts";
 import { computeRecordHash, NO_HASH } from "../versioning/codec.ts";
 import { VersioningError } from "../versioning/errors.ts";
+import { copyView } from "../wire/bytes.ts";
 import type { Completeness } from "./completeness.ts";
 import type { ScrubEvent } from "./events.ts";
 import { ByteBudget, pause } from "./pacing.ts";
@@ -143,7 +144,7 @@ export class Scrub {
     try {
       for (let chunk = await cursor.next(); chunk !== undefined; chunk = await cursor.next()) {
         for (let i = 0; i < chunk.count; i++) {
-          const key = chunk.key(i).slice();
+          const key = copyView(chunk.key(i));
           await visit(key, chunk.value(i));
           this.#counts.records++;
           this.#after = key;
@@ -208,6 +209,8 @@ export class Scrub {
     for (let attempt = 0; attempt < COMPARE_ATTEMPTS; attempt++) {
       if (!index.isReady) return false;
       const before = await index.hashOf(key);
+      const writing = index.waitUntilVisible();
+      if (writing !== undefined) await writing;
       const record = await data.get(key);
       const after = await index.hashOf(key);
       const hash = record === undefined ? NO_HASH : computeRecordHash(key, record);

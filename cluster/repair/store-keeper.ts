@@ -31,6 +31,7 @@ import { InterruptiblePauses } from "./pacing.ts";
 import type { StoreFolder } from "./store-folder.ts";
 
 const RETRY_MS = 1000;
+const ERROR_REPORT_INTERVAL_MS = 60_000;
 
 export interface ManagedStore {
   /** Stops all background work. */
@@ -39,7 +40,7 @@ export interface ManagedStore {
   close(): Promise<void>;
 }
 
-/** Called by a store whose engine has failed permanently. `isCorrupt` means that data was lost. */
+/** Called by a store for every error of its engines. `isCorrupt` means that data was lost. */
 export type OnFailure = (error: EngineError, isCorrupt: boolean) => void;
 
 export interface StoreKeeperDeps<S extends ManagedStore> {
@@ -70,6 +71,8 @@ export class StoreKeeper<S extends ManagedStore> {
    */
   #openCount = 0;
   #lastCorruptLocation = "";
+  /** When each error code was last reported. */
+  readonly #reportedAtMs = new Map<string, number>();
 
   constructor(deps: StoreKeeperDeps<S>) {
     this.#deps = deps;
@@ -135,7 +138,8 @@ export class StoreKeeper<S extends ManagedStore> {
     const { isRefillable, watch } = this.#deps;
     if (this.#isStopped || this.#replacement !== undefined) return;
     if (isCorrupt) this.#reportCorruption(error);
-    if (isCorrupt && !isRefillable) return;
+    else this.#reportError(error);
+    if (!isFatalEngineError(error) || (isCorrupt && !isRefillable)) return;
     this.#replacement = this.#replaceStore(isCorrupt ? error : undefined).finally(() => {
       this.#replacement = undefined;
     });
@@ -166,11 +170,22 @@ export class StoreKeeper<S extends ManagedStore> {
         isReadyToOpen = true;
         return await this.#openOrReplace();
       } catch (error) {
-        ignoreEngineError(error);
+        if (!(error instanceof EngineError)) throw error;
+        this.#reportError(error);
         await this.#pauses.pause(RETRY_MS);
       }
     }
     return undefined;
+  }
+
+  /** Background tasks retry after an error, so without this event they would stall silently. */
+  #reportError({ code, message }: EngineError): void {
+    const { name: store, runtime, onEvent } = this.#deps;
+    const atMs = runtime.clock.nowMs();
+    const lastMs = this.#reportedAtMs.get(code);
+    if (lastMs !== undefined && atMs - lastMs < ERROR_REPORT_INTERVAL_MS) return;
+    this.#reportedAtMs.set(code, atMs);
+    onEvent({ kind: "store-error", atMs, store, code, message });
   }
 
   /** Reports a corrupt location only once, although every read of it fails. */
@@ -203,6 +218,8 @@ export interface EngineStoreOptions {
   readonly name: string;
   readonly durability: Durability;
   readonly openEngine: (name: string, durability: Durability, dir: string) => Promise<Engine>;
+  /** The bytes of the engine's key limit that are left for prefixes in other stores. Default: 0. */
+  readonly reservedKeyBytes?: number;
   /** Called just before the store is closed. */
   readonly onClosing?: (() => void) | undefined;
 }
@@ -222,14 +239,13 @@ export class EngineStore implements ManagedStore {
 
   /** Throws EngineError. */
   static async open(
-    { name, durability, openEngine, onClosing }: EngineStoreOptions,
+    { name, durability, openEngine, reservedKeyBytes, onClosing }: EngineStoreOptions,
     folder: StoreFolder,
     onFailure: OnFailure,
   ): Promise<EngineStore> {
     const opened = await openEngine(name, durability, folder.dataDir);
-    const engine = new WatchedEngine(opened, (error) => {
-      onFailure(error, error.code === "ENGINE_CORRUPTION");
-    });
+    const onError = (error: EngineError): void => onFailure(error, isCorruptionError(error));
+    const engine = new WatchedEngine(opened, onError, reservedKeyBytes);
     return new EngineStore(engine, folder.dir, onClosing);
   }
 
@@ -243,9 +259,7 @@ export class EngineStore implements ManagedStore {
 }
 
 /**
- * An engine wrapper that reports the failures from which the engine cannot recover by itself:
- * corruption, and becoming read-only. A full disk is not such a failure, because writes resume once
- * there is free space.
+ * An engine wrapper that reports the errors of reads and writes, besides passing them on.
  *
  * Hot path: a call that completes synchronously allocates nothing here, and a promise that several
  * writers share gets only one handler.
@@ -256,12 +270,14 @@ export class WatchedEngine implements Engine {
   readonly durability: Engine["durability"];
   readonly #engine: Engine;
   readonly #onFailure: (error: EngineError) => void;
+  readonly #keyBytesMax: number;
   /** The promise of the last write. */
   #lastWrite: Promise<void> | undefined;
 
   /** `onFailure` may be called several times, and from within any engine call. */
-  constructor(engine: Engine, onFailure: (error: EngineError) => void) {
+  constructor(engine: Engine, onFailure: (error: EngineError) => void, reservedKeyBytes = 0) {
     this.#engine = engine;
+    this.#keyBytesMax = engine.supports.maxKeyBytes - reservedKeyBytes;
     this.#onFailure = onFailure;
     this.name = engine.name;
     this.supports = engine.supports;
@@ -284,6 +300,8 @@ export class WatchedEngine implements Engine {
 
   put(key: Uint8Array, value: Uint8Array): MaybePromise<void> {
     try {
+      // A coordinator on another engine may have accepted a key that would break this node's index.
+      if (key.length > this.#keyBytesMax) throw this.#createKeyLimitError(key);
       return this.#watchWrite(this.#engine.put(key, value));
     } catch (error) {
       return this.#fail(error);
@@ -319,7 +337,12 @@ export class WatchedEngine implements Engine {
   }
 
   scan(options?: ScanOptions): Cursor {
-    const cursor = this.#engine.scan(options);
+    let cursor: Cursor;
+    try {
+      cursor = this.#engine.scan(options);
+    } catch (error) {
+      return this.#fail(error);
+    }
     return {
       next: () => {
         try {
@@ -334,11 +357,19 @@ export class WatchedEngine implements Engine {
   }
 
   snapshot(): Snapshot {
-    return this.#engine.snapshot();
+    try {
+      return this.#engine.snapshot();
+    } catch (error) {
+      return this.#fail(error);
+    }
   }
 
   flush(): MaybePromise<void> {
-    return this.#engine.flush();
+    try {
+      return this.#watchWrite(this.#engine.flush());
+    } catch (error) {
+      return this.#fail(error);
+    }
   }
 
   compact(): Promise<void> {
@@ -361,25 +392,35 @@ export class WatchedEngine implements Engine {
     return this.#engine.close();
   }
 
+  #createKeyLimitError({ length }: Uint8Array): EngineError {
+    const message =
+      `a node on engine ${this.name} stores keys of at most ${this.#keyBytesMax} bytes, got ` +
+      `${length}; set keyBytesMax of the keyspace on all nodes`;
+    return new EngineError("ENGINE_LIMIT", message);
+  }
+
   #watchWrite(written: MaybePromise<void>): MaybePromise<void> {
     if (written === undefined || written === this.#lastWrite) return written;
     this.#lastWrite = written;
     // Writers await the same promise, so they still receive the error.
-    written.catch(this.#reportIfFatal);
+    written.catch(this.#report);
     return written;
   }
 
-  readonly #reportIfFatal = (error: unknown): void => {
-    if (isFatalEngineError(error)) this.#onFailure(error);
+  readonly #report = (error: unknown): void => {
+    if (error instanceof EngineError) this.#onFailure(error);
   };
 
   readonly #fail = (error: unknown): never => {
-    this.#reportIfFatal(error);
+    this.#report(error);
     throw error;
   };
 }
 
-/** Whether the engine cannot recover from this error by itself. */
+/**
+ * Whether the engine cannot recover from this error by itself. A full disk is not such an error,
+ * because writes resume once there is free space.
+ */
 export function isFatalEngineError(error: unknown): error is EngineError {
   const codes = ["ENGINE_CORRUPTION", "ENGINE_READ_ONLY"];
   return error instanceof EngineError && codes.includes(error.code);

@@ -23,15 +23,10 @@ import {
   NO_HASH,
   tryComputeRecordHash,
 } from "../versioning/codec.ts";
+import { copyView } from "../wire/bytes.ts";
 import { type HashTree, PartitionTrees } from "./hash-trees.ts";
-import {
-  DirtyKeys,
-  IndexBuild,
-  KeyHashIndex,
-  type Partition,
-  type Span,
-  type VisitedEntry,
-} from "./key-index.ts";
+import { DirtyKeys, IndexBuild } from "./index-build.ts";
+import { KeyHashIndex, type Partition, type Span, type VisitedEntry } from "./key-index.ts";
 import { pause } from "./pacing.ts";
 
 const RETRY_MS = 1000;
@@ -85,6 +80,8 @@ export class VersionIndex {
   onDeleted: ((position: number, key: Uint8Array, hash: number) => void) | undefined;
   #build: IndexBuild | undefined;
   #state: State = "new";
+  /** Whether the data engine has ever shown a write before its commit. */
+  #hasShownWrites = false;
 
   constructor(deps: VersionIndexDeps) {
     const { runtime, data, engine, watch } = deps;
@@ -97,6 +94,7 @@ export class VersionIndex {
       data,
       index,
       watch,
+      waitUntilVisible: () => this.waitUntilVisible(),
       apply: (position, key, before, after) => this.#apply(position, key, before, after),
     });
     this.#uncommitted = new UncommittedWrites((key) => this.doubt(key));
@@ -163,6 +161,14 @@ export class VersionIndex {
     return this.#index.get(positionOf(key), key);
   }
 
+  /**
+   * Waits until reads of the data engine see all writes reported so far, or returns undefined if
+   * they do. The index is ahead of an engine that shows a write only when it is committed.
+   */
+  waitUntilVisible(): Promise<unknown> | undefined {
+    return this.#deps.data.showsWrites === true ? undefined : this.#uncommitted.waitForAll();
+  }
+
   /** Like `KeyHashIndex.visit`, but first waits for all pending changes. Throws EngineError. */
   async visit(
     partition: Partition,
@@ -198,7 +204,7 @@ export class VersionIndex {
         end = offset;
         return false;
       }
-      const key = entry.key.slice();
+      const key = copyView(entry.key);
       entries.push({ offset, key, hash });
       bytes += key.length;
       return true;
@@ -221,8 +227,9 @@ export class VersionIndex {
     assert(this.#state !== "stopped", "I3: the index must not change after stop");
     const position = positionOf(key);
     // If a commit has failed and its writers have not been notified yet, `before` may be older than
-    // the index entry.
-    const mayBeUncommitted = this.#uncommitted.mayContain(position);
+    // the index entry. This cannot happen if writes are hidden, since the key is then locked.
+    this.#hasShownWrites ||= this.#deps.data.showsWrites === true;
+    const mayBeUncommitted = this.#hasShownWrites && this.#uncommitted.mayContain(position);
     if (written !== undefined) this.#uncommitted.add(position, key, written);
     if (!this.#covers(key) || this.#dirtyKeys.recordWriteIfDirty(key)) return;
     const newHash = this.#computeHash(key, after);
@@ -320,6 +327,7 @@ export class VersionIndex {
     const build = new IndexBuild({
       runtime,
       data,
+      waitUntilVisible: () => this.waitUntilVisible(),
       put: (position, key, hash) => this.#apply(position, key, NO_HASH, hash),
       markDirty: (key) => this.#dirtyKeys.add(key),
       isCancelled: () => this.#build !== build || this.#state !== "building",
@@ -418,6 +426,11 @@ class UncommittedWrites {
 
   get count(): number {
     return this.#count;
+  }
+
+  /** Commits end in order (R6), so it is enough to wait for the last. Never rejects. */
+  waitForAll(): Promise<unknown> | undefined {
+    return this.#lastPromise?.catch(() => {});
   }
 
   /** True for the position of every uncommitted write. False positives are possible but rare. */

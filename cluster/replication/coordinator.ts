@@ -47,6 +47,15 @@ import { DuplicateFilter } from "./duplicate-filter.ts";
 import { applyPlantedQuorumBugs, computeQuorumRequirement } from "./quorum-count.ts";
 import { type ReadListener, ReadRequest } from "./read-request.ts";
 import type { LocalKeyspace } from "./replica.ts";
+import {
+  checkKey,
+  checkKeyCount,
+  checkNoEmptyKey,
+  checkNoLevel,
+  checkPut,
+  checkValue,
+  fitPageStart,
+} from "./request-checks.ts";
 import { computeWriteBytes, type LoadLimit } from "./request-table.ts";
 import { scanPage } from "./scan-request.ts";
 import { ContactLists } from "./topology.ts";
@@ -72,6 +81,8 @@ const SCAN_LIMIT_MAX = 10_000;
  */
 export interface ServedKeyspace {
   readonly keyspace: Keyspace;
+  /** The shortest key that the engine can store: 0 or 1. */
+  readonly keyBytesMin: number;
   readonly local?: LocalKeyspace;
   readonly registers?: Registers;
 }
@@ -166,8 +177,9 @@ export class Coordinator implements ReadListener, WriteListener {
   #start(
     from: Requester,
     message: ClientMessage,
-    { keyspace, local, registers }: ServedKeyspace,
+    { keyspace, keyBytesMin, local, registers }: ServedKeyspace,
   ): void {
+    if (keyBytesMin > 0) checkNoEmptyKey(message);
     if (registers !== undefined) {
       this.#runLinearizable(from, message, keyspace, registers);
       return;
@@ -283,7 +295,8 @@ export class Coordinator implements ReadListener, WriteListener {
       (found) => {
         this.#limit.leave();
         const { attempt } = message;
-        this.#responder.send(from, { kind: Kind.manyAnswer, attempt, error: undefined, ...found });
+        const page = { ...found, next: found.next && fitPageStart(local.keyspace, found.next) };
+        this.#responder.send(from, { kind: Kind.manyAnswer, attempt, error: undefined, ...page });
       },
       (error: unknown) => {
         this.#limit.leave();
@@ -340,7 +353,7 @@ export class Coordinator implements ReadListener, WriteListener {
   }
 
   #computeRequirement(
-    { keyspace, topology }: LocalKeyspace,
+    { topology }: LocalKeyspace,
     consistency: Consistency,
     operation: "read" | "write",
     vnode?: number,
@@ -349,6 +362,7 @@ export class Coordinator implements ReadListener, WriteListener {
       vnode === undefined
         ? []
         : topology.contactsOf(vnode).filter(({ role }) => role === "pending");
+    const { keyspace } = topology;
     const context = { keyspace, topology, localDc: this.#node.dc, operation, pending };
     const requirement = computeQuorumRequirement(consistency, context);
     return applyPlantedQuorumBugs(requirement, operation, pending, this.#node.runtime.probes);
@@ -386,52 +400,6 @@ function runOnRegisters(
 
 function decodeOptionalContext(bytes: Uint8Array | undefined): Context | undefined {
   return bytes === undefined ? undefined : decodeContext(bytes);
-}
-
-/** The maximum number of keys in one request. */
-const KEYS_MAX = 10_000;
-
-function checkKeyCount(keys: number): void {
-  if (keys <= KEYS_MAX) return;
-  const text = `a request may have at most ${KEYS_MAX} keys, got ${keys}; split the request`;
-  throw new ClusterError("CLUSTER_LIMIT", text);
-}
-
-function checkKey({ name, keyBytesMax: max }: Keyspace, key: Uint8Array): void {
-  if (key.length <= max) return;
-  const text = `a key in keyspace ${name} must be at most ${max} bytes, got ${key.length}`;
-  throw new ClusterError("CLUSTER_LIMIT", text);
-}
-
-function checkValue({ name, valueBytesMax: max }: Keyspace, value: Uint8Array): void {
-  if (value.length <= max) return;
-  const text = `a value in keyspace ${name} must be at most ${max} bytes, got ${value.length}`;
-  throw new ClusterError("CLUSTER_LIMIT", text);
-}
-
-/** Validates a put. Its `timeoutMs` is the time left for this attempt and all retries together. */
-function checkPut(
-  { keyspace, retryWindowMs }: Pick<LocalKeyspace, "keyspace" | "retryWindowMs">,
-  { key, value, timeoutMs }: PutMessage,
-): void {
-  checkKey(keyspace, key);
-  if (value !== undefined) checkValue(keyspace, value);
-  if (timeoutMs <= retryWindowMs) return;
-  const text =
-    `the write timeout in keyspace ${keyspace.name} must be at most ${retryWindowMs} ms (half ` +
-    `of graceMs, after which tombstones are removed), got ${timeoutMs} ms; lower the ` +
-    "timeout, or raise graceMs on all nodes";
-  throw new ClusterError("CLUSTER_SETTINGS", text);
-}
-
-/**
- * A linearizable keyspace guarantees more than any consistency level, so it does not accept one.
- */
-function checkNoLevel(name: string, { level, count, primaries }: Consistency): void {
-  if (level === undefined && count === undefined && primaries === undefined) return;
-  const given = level ?? `R or W ${count ?? ""}, PR or PW ${primaries ?? ""}`;
-  const text = `linearizable keyspace ${name} does not accept a consistency level; remove ${given}`;
-  throw new ClusterError("CLUSTER_SETTINGS", text);
 }
 
 function asClusterError(error: unknown): ClusterError {

@@ -8,7 +8,7 @@
 
 import { createMessageError } from "../errors.ts";
 import type { NodeId } from "../runtime.ts";
-import { ByteReader, ByteWriter, NODE_BYTES_MAX } from "../wire/bytes.ts";
+import { ByteReader, ByteWriter, copyView, NODE_BYTES_MAX } from "../wire/bytes.ts";
 
 export interface Hint {
   readonly target: NodeId;
@@ -32,7 +32,7 @@ export function decodeHintName(name: Uint8Array): Hint {
   const reader = new ByteReader(name, 0, createMessageError);
   const target = reader.node();
   const keyspace = reader.node();
-  return { target, keyspace, key: name.slice(reader.at) };
+  return { target, keyspace, key: copyView(name.subarray(reader.at)) };
 }
 
 export function encodeHint(sinceMs: number, copyBytes: number): Uint8Array {

@@ -108,7 +108,7 @@ export const nodeConfigSchema = z
     engine: z
       .string()
       .default("lsm")
-      .describe("The storage engine: lsm, hashlog, memory, or a custom engine."),
+      .describe("The storage engine: a name such as lsm or rocksdb, or a custom engine."),
     engineSettings: z
       .record(z.string(), z.union([z.string(), z.number(), z.boolean()]))
       .default({})

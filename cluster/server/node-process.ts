@@ -17,6 +17,7 @@ import { ClusterError } from "../errors.ts";
 import { computeMaxReplicas, createKeyspace, type Keyspace } from "../keyspace.ts";
 import { fitProfileToDistance } from "../membership/settings.ts";
 import { ClusterNode } from "../node.ts";
+import { checkNodeEngine, fitKeyspace, openNodeEngine } from "../node-engine.ts";
 import type { NodeEvent, NodeParts } from "../node-parts.ts";
 import type { Provider } from "../ownership/autoscale-settings.ts";
 import { fixedPartitions } from "../ring/fixed-partitions.ts";
@@ -70,7 +71,7 @@ export class NodeProcess {
   readonly #network: GrpcNetwork;
   readonly #unary: UnaryNetwork | undefined;
   readonly #wan: WanNetwork | undefined;
-  /** The most recently opened engine of each keyspace. */
+  /** The most recently opened engine of each store: keyspaces, indexes, hints and votes. */
   readonly #engines = new Map<string, Engine>();
   readonly #keyspaces: readonly Keyspace[];
   #node: ClusterNode | undefined;
@@ -91,7 +92,9 @@ export class NodeProcess {
     const { secrets } = access;
     const { config, runtime, turns, warn } = parts;
     const { wanMs, dc } = config;
-    this.#keyspaces = config.keyspaces.map(createKeyspace);
+    this.#keyspaces = config.keyspaces.map((settings) =>
+      fitKeyspace(createKeyspace(settings), parts.engine.supports),
+    );
     const sinceMs = Math.floor(runtime.clock.wallMs());
     const self = { cluster: config.cluster, node: config.id, address, sinceMs };
     this.#network = new GrpcNetwork({
@@ -127,6 +130,7 @@ export class NodeProcess {
    */
   static async start(parts: NodeProcessOptions): Promise<NodeProcess> {
     const { config, runtime } = parts;
+    checkNodeEngine(parts.engine, config.keyspaces);
     const security = loadSecurity(config, runtime.files);
     if (security.access.isProofKnownToClients) {
       const problem = "with fewer than two `tokens`, a client can impersonate a node";
@@ -230,10 +234,11 @@ export class NodeProcess {
     // Group the writes of one event-loop tick, and spread maintenance out to avoid long pauses.
     const servingOptions = { writeGrouping: "tick", spreadsWork: true } as const;
     const firstMemtableFraction = computeFirstMemtableFraction(config.id);
-    const opened = await engine.open(
+    const opened = await openNodeEngine(
+      engine,
       completeOptions({ ...options, ...servingOptions, firstMemtableFraction }),
     );
-    if (isUserKeyspace) this.#engines.set(name, opened);
+    this.#engines.set(name, opened);
     return opened;
   };
 
@@ -251,9 +256,15 @@ export class NodeProcess {
       const message = `invalid snapshot name ${JSON.stringify(name)}: ${advice}`;
       throw new ClusterError("CLUSTER_SETTINGS", message);
     }
+    const { engine } = this.#parts;
+    if (!engine.supports.checkpoint) {
+      const advice = "stop the node and copy its folder instead";
+      const message = `engine ${engine.name} has no checkpoints, which a snapshot needs: ${advice}`;
+      throw new ClusterError("CLUSTER_SETTINGS", message);
+    }
     const dir = path.join(this.#parts.config.dir, "snapshots", name);
-    for (const [keyspace, engine] of this.#engines) {
-      await engine.checkpoint(path.join(dir, keyspace));
+    for (const keyspace of this.#keyspaces) {
+      await this.#engines.get(keyspace.name)!.checkpoint(path.join(dir, keyspace.name));
     }
   }
 
@@ -300,7 +311,11 @@ function buildNodeOptions(
     requestsMax,
     requestBytesMax,
     upkeepBytesPerSecond,
-    onEvent,
+    onEvent: (event) => {
+      const isFailure = event.kind === "store-error" || event.kind === "damage";
+      if (isFailure) warn(`store ${event.store}: ${event.message}`);
+      onEvent(event);
+    },
     ...(isFounder ? { ring: createInitialRing(founders, keyspaces, ringRandom) } : {}),
     membership: { profile: fitProfileToDistance(config.wanMs), detector: failureDetector },
     hints: { windowMs: hintWindowSeconds * 1000 },

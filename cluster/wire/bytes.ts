@@ -422,3 +422,8 @@ export function getUint32(bytes: Uint8Array, at: number): number {
 export function toMapKey(key: Uint8Array): string {
   return Buffer.from(key.buffer, key.byteOffset, key.length).toString("latin1");
 }
+
+/** Copies bytes that their owner may reuse. `slice` would not do: on a Buffer it returns a view. */
+export function copyView(view: Uint8Array): Uint8Array {
+  return new Uint8Array(view);
+}

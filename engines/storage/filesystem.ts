@@ -78,6 +78,11 @@ export interface FileSystem {
   renameSync(from: string, to: string): void;
   /** Removes the file; no error when it is absent. */
   removeSync(path: string): void;
+  /**
+   * Removes a file, or a folder with all its content; no error when it is absent. If the method is
+   * omitted, folders cannot be removed.
+   */
+  removeTreeSync?(path: string): void;
   /** Makes creations, renames and removals in the folder durable, including those of subfolders. */
   syncDirSync(dir: string): void;
   /** Reads an entire file. Intended for small files. */

@@ -295,6 +295,7 @@ export const nodeFileSystem: FileSystem = {
   },
   renameSync: (from, to) => fs.renameSync(from, to),
   removeSync: (filePath) => fs.rmSync(filePath, { force: true }),
+  removeTreeSync: (target) => fs.rmSync(target, { force: true, recursive: true }),
   syncDirSync: (dir) => {
     checkPlatform();
     const fd = fs.openSync(dir, "r");

@@ -30,6 +30,11 @@ test("a node with a full disk rejects only writes, and recovers once space is fr
     expect(events.filter(({ kind }) => kind === "damage" || kind === "store-set-aside")).toEqual(
       [],
     );
+    // All the failed writes are reported as one event.
+    const errors = events.filter((event) => event.kind === "store-error");
+    expect(
+      errors.filter(({ store, code }) => store === "data" && code === "ENGINE_NO_SPACE"),
+    ).toHaveLength(1);
     client.close();
   });
 });

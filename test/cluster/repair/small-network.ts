@@ -41,6 +41,8 @@ export interface NetworkOptions {
   readonly bytesPerSecond?: number;
   /** Whether the engine of the index delays its reads and writes. */
   readonly isIndexDelayed?: boolean;
+  /** Changes the behaviour of each engine that a node opens. */
+  readonly wrapEngine?: (engine: Engine, store: "data" | "index") => Engine;
 }
 
 const TOKENS = [2 ** 30, 2 ** 31, 3 * 2 ** 30, 2 ** 32 - 5];
@@ -259,7 +261,13 @@ export class EntropyNode {
       random,
       nowWallMs: network.nowMs,
     });
-    const opened = { data, indexEngine, folder, epochs };
+    const { wrapEngine = (engine) => engine } = network.options;
+    const opened = {
+      data: wrapEngine(data, "data"),
+      indexEngine: wrapEngine(indexEngine, "index"),
+      folder,
+      epochs,
+    };
     const node = new EntropyNode(network, id, runtime, disk, opened);
     await node.index.start(saved);
     return node;

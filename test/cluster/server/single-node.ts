@@ -34,7 +34,7 @@ export async function startSingleNode(
   );
   return NodeProcess.start({
     config,
-    engine: await loadEngine("memory"),
+    engine: await loadEngine(config.engine),
     turns: systemTimer,
     runtime: createRuntimeWithoutNetwork(config.id, SYSTEM_TIME),
     ringRandom: new Random(1),

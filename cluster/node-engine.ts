@@ -1,0 +1,106 @@
+// What a node needs of its engine, and how it adapts to the durability levels and size limits that
+// the engine declares. Only persistence and scans are required.
+
+import {
+  type Capabilities,
+  DURABILITIES,
+  type Engine,
+  type EngineModule,
+  type EngineOptions,
+  type MaybePromise,
+} from "../engines/engine.ts";
+import { EngineError } from "../engines/errors.ts";
+import {
+  createKeyspace,
+  KEY_PREFIX_BYTES_MAX,
+  type Keyspace,
+  type KeyspaceSettings,
+} from "./keyspace.ts";
+
+/** Returns what a node requires and the engine lacks, or undefined if nodes can run on it. */
+export function findMissingNodeCapability(supports: Capabilities): string | undefined {
+  if (!supports.persistent || !supports.scan) return "persistence and scans";
+  if (supports.maxKeyBytes > KEY_PREFIX_BYTES_MAX) return undefined;
+  return `keys of more than ${KEY_PREFIX_BYTES_MAX} bytes`;
+}
+
+/** Throws ENGINE_UNSUPPORTED for an engine on which nodes cannot run with these keyspaces. */
+export function checkNodeEngine(
+  { name, supports }: EngineModule,
+  keyspaces: readonly KeyspaceSettings[] = [],
+): void {
+  const missing = findMissingNodeCapability(supports);
+  if (missing !== undefined) {
+    const message = `engine ${name} cannot be used for cluster nodes, which require ${missing}`;
+    throw new EngineError("ENGINE_UNSUPPORTED", message);
+  }
+  const refused = keyspaces
+    .map(createKeyspace)
+    .find(({ durability }) => !supports.durability.includes(durability));
+  if (refused === undefined) return;
+  throw new EngineError(
+    "ENGINE_UNSUPPORTED",
+    `engine ${name} does not support durability ${refused.durability} of keyspace ` +
+      `${refused.name}; use one of: ${supports.durability.join(", ")}`,
+  );
+}
+
+/** Returns the longest key that fits into the data, the hints and the key index of a node. */
+export function computeNodeKeyBytesMax({ maxKeyBytes }: Capabilities): number {
+  return maxKeyBytes - KEY_PREFIX_BYTES_MAX;
+}
+
+/** Lowers the limits of a keyspace to those of the engine. Half a record is left for metadata. */
+export function fitKeyspace(keyspace: Keyspace, supports: Capabilities): Keyspace {
+  return {
+    ...keyspace,
+    keyBytesMax: Math.min(keyspace.keyBytesMax, computeNodeKeyBytesMax(supports)),
+    valueBytesMax: Math.min(keyspace.valueBytesMax, Math.floor(supports.maxValueBytes / 2)),
+  };
+}
+
+/**
+ * Opens a store that is at least as durable as requested: at the weakest such level of the engine,
+ * or else with a flush after each write. Throws EngineError.
+ */
+export async function openNodeEngine(
+  module: EngineModule,
+  options: EngineOptions,
+): Promise<Engine> {
+  const levels = DURABILITIES.filter((level) => module.supports.durability.includes(level));
+  if (levels.includes(options.durability)) return module.open(options);
+  const rank = DURABILITIES.indexOf(options.durability);
+  const stronger = levels.find((level) => DURABILITIES.indexOf(level) > rank);
+  if (stronger === undefined) {
+    return flushEveryWrite(await module.open({ ...options, durability: levels.at(-1)! }));
+  }
+  // The key index asks for `memory` and is rebuilt after a crash, so it need not pay for the syncs
+  // with which some engines protect an existing store (`supports.osOnceFlushed`).
+  const scratch = options.scratch === true || options.durability === "memory";
+  return module.open({ ...options, durability: stronger, scratch });
+}
+
+function flushEveryWrite(engine: Engine): Engine {
+  const flushAfter = async (written: MaybePromise<void>): Promise<void> => {
+    await written;
+    await engine.flush();
+  };
+  return {
+    name: engine.name,
+    supports: engine.supports,
+    durability: "sync",
+    put: (key, value) => flushAfter(engine.put(key, value)),
+    delete: (key) => flushAfter(engine.delete(key)),
+    batch: (batch) => flushAfter(engine.batch(batch)),
+    get: (key, snapshot) => engine.get(key, snapshot),
+    getMany: (keys, snapshot) => engine.getMany(keys, snapshot),
+    scan: (options) => engine.scan(options),
+    snapshot: () => engine.snapshot(),
+    flush: () => engine.flush(),
+    compact: () => engine.compact(),
+    verify: () => engine.verify(),
+    checkpoint: (dir) => engine.checkpoint(dir),
+    stats: () => engine.stats(),
+    close: () => engine.close(),
+  };
+}

@@ -1,0 +1,73 @@
+// The store of a linearizable keyspace, which hosting.ts opens and replaces.
+
+import path from "node:path";
+import type { Capabilities, Durability, Engine } from "../engines/engine.ts";
+import { Registers } from "./consensus/registers.ts";
+import type { Keyspace } from "./keyspace.ts";
+import type { KeyVoters } from "./ownership/key-voters.ts";
+import type { ByteBudget } from "./repair/pacing.ts";
+import type { StoreFolder } from "./repair/store-folder.ts";
+import { EngineStore, type ManagedStore, type OnFailure } from "./repair/store-keeper.ts";
+import type { NodeId, Runtime } from "./runtime.ts";
+import { Kind, type Message } from "./wire/message.ts";
+
+interface RegisterStoreParts {
+  readonly runtime: Runtime;
+  readonly keyspace: Keyspace;
+  readonly keyVoters: KeyVoters;
+  readonly openEngine: (name: string, durability: Durability, dir: string) => Promise<Engine>;
+  readonly send: (to: NodeId, message: Message) => void;
+  readonly watch: (work: Promise<unknown>) => void;
+  /** Shared by all background transfers of the node. */
+  readonly budget: ByteBudget;
+}
+
+/**
+ * One linearizable keyspace on this node: its registers, and the engine that stores their votes.
+ * Its folder also holds the disk id: a voter that has lost its votes counts as a new voter, and
+ * does not vote until it has caught up (consensus/voter-eligibility.ts).
+ */
+export class RegisterStore implements ManagedStore {
+  readonly registers: Registers;
+  readonly #store: EngineStore;
+
+  private constructor(registers: Registers, store: EngineStore) {
+    this.registers = registers;
+    this.#store = store;
+  }
+
+  /** Opens the engine; registers are started later. Throws EngineError, and leaves nothing open. */
+  static async open(
+    { runtime, keyspace, keyVoters, openEngine, send, watch, budget }: RegisterStoreParts,
+    folder: StoreFolder,
+    onFailure: OnFailure,
+  ): Promise<RegisterStore> {
+    const { name, durability } = keyspace;
+    const store = await EngineStore.open({ name, durability, openEngine }, folder, onFailure);
+    const { engine } = store;
+    const registers = new Registers({
+      runtime,
+      keyspace,
+      engine,
+      watch,
+      lists: () => keyVoters.all,
+      getVoters: (key) => keyVoters.getVoters(key),
+      pace: (bytes) => budget.take(bytes),
+      dir: path.join(folder.dir, "identity"),
+      send: (to, payload) => send(to, { kind: Kind.consensus, keyspace: name, payload }),
+    });
+    return new RegisterStore(registers, store);
+  }
+
+  get supports(): Capabilities {
+    return this.#store.engine.supports;
+  }
+
+  stop(): void {
+    this.registers.stop();
+  }
+
+  close(): Promise<void> {
+    return this.#store.close();
+  }
+}
