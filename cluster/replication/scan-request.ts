@@ -18,6 +18,7 @@ import { ClusterError, type ClusterErrorCode } from "../errors.ts";
 import type { NodeContext } from "../node-context.ts";
 import type { NodeId, NodeProbes } from "../runtime.ts";
 import { extractValuesAndContext } from "../versioning/found-values.ts";
+import { copyView } from "../wire/bytes.ts";
 import {
   type AnsweredBy,
   Kind,
@@ -450,8 +451,8 @@ export async function scanLocal(
         if (keys.length === limit || bytes > BYTES_MAX) {
           return { status: Status.ok, keys, versions, hasMore: true };
         }
-        const encoded = replica.extractVersions(chunk.value(i)).slice();
-        keys.push(key.slice());
+        const encoded = copyView(replica.extractVersions(chunk.value(i)));
+        keys.push(copyView(key));
         versions.push(encoded);
         bytes += key.length + encoded.length;
       }

@@ -4,6 +4,7 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
+import { connectCluster } from "../../bench/stores/connect-cluster.ts";
 import { openNodeEngine } from "../../cluster/node-engine.ts";
 import { WatchedEngine } from "../../cluster/repair/store-keeper.ts";
 import type { Durability } from "../../engines/engine.ts";
@@ -70,4 +71,21 @@ test("a node refuses an engine without persistence before it writes anything", a
   const dir = createTempDir();
   await expect(startSingleNode(dir, { engine: "null" })).rejects.toThrow("require persistence");
   expect(fs.readdirSync(dir)).toEqual([]);
+});
+
+test("a scan returns intact records from an engine that reuses its Buffers", async () => {
+  const node = await startSingleNode(createTempDir(), {
+    engine: "./test/support/minimal-engine.ts",
+  });
+  onTestFinished(() => node.stop());
+  const connection = await connectCluster(node.address, { timeoutMs: 30_000 });
+  onTestFinished(() => connection.close());
+  for (const key of "abc") await connection.client.put("data", bytes(key), bytes(key));
+  await vi.waitUntil(() => node.node.stats().lacking.length === 0, { timeout: 300_000 });
+  const { entries } = await connection.client.scanPage("data", {});
+  expect(entries.map(({ key, values }) => Buffer.concat([key, ...values]).toString())).toEqual([
+    "aa",
+    "bb",
+    "cc",
+  ]);
 });
