@@ -34,6 +34,7 @@ import {
 import { PLAN_KEYSPACE } from "./ownership/plan-register.ts";
 import { Planning } from "./ownership/planning.ts";
 import type { ChangeStatus } from "./ownership/ring-changes.ts";
+import { listKeyspacePeers, type RepairPeer } from "./repair/repair-peers.ts";
 import { ZERO_HINT_COUNTERS } from "./replication/backlog.ts";
 import { ClientResponder } from "./replication/coordinator.ts";
 import { type HintLimits, resolveHintLimits } from "./replication/hint-store.ts";
@@ -175,6 +176,24 @@ export class ClusterNode {
   /** Starts anti-entropy with all other nodes soon, ahead of the regular schedule. */
   repair(): void {
     for (const { id } of this.ownership.ring.nodes) this.#serving?.hosting.repairs?.expedite(id);
+  }
+
+  /**
+   * Lists the replicas that `repair` compares or skips. It polls them, since the failure detector
+   * is seconds late, and so takes a second if one does not respond.
+   */
+  async listRepairPeers(): Promise<RepairPeer[]> {
+    const believedUp = listRingNodes(this.ownership).filter((id) => {
+      return id !== this.#runtime.nodeId && this.liveness.isUp(id);
+    });
+    const up = await this.#planning.findResponding(believedUp);
+    const keyspaces = this.#serving?.hosting.repairs?.keyspaces ?? [];
+    return keyspaces.flatMap((keyspace) => listKeyspacePeers(keyspace, up));
+  }
+
+  /** The node's data folder, as it was configured. */
+  get dir(): string {
+    return this.#parts.dir;
   }
 
   /** The epoch of the node's current ring. It is 0 only before the node has started. */

@@ -1,12 +1,11 @@
 // Waits until the node processes of a newly started cluster are ready to serve all their replicas.
 
-import path from "node:path";
 import type { ClusterError } from "../../cluster/errors.ts";
 import { AdminClient } from "../../cluster/transport/grpc/admin-client.ts";
 import type { StatusResponse } from "../../cluster/transport/grpc/admin-service.ts";
 import { wallClockMs } from "../../engines/storage/machine.ts";
 import type { Timer } from "../measure/timer.ts";
-import { readNodeList, readSettings, SETTINGS_NAME } from "./process-cluster.ts";
+import { readSharedSettings } from "./process-cluster.ts";
 
 const READY_POLL_INTERVAL_MS = 50;
 /**
@@ -75,5 +74,5 @@ function fetchReadiness(admin: AdminClient): Promise<NodeReadiness | undefined> 
 
 /** Returns the delay between the data centres of the cluster in a folder, in ms. */
 export function readWanMs(dir: string): number {
-  return readSettings(path.join(dir, readNodeList(dir)[0]!.id, SETTINGS_NAME))?.wanMs ?? 0;
+  return readSharedSettings(dir).wanMs ?? 0;
 }

@@ -74,8 +74,6 @@ export const NODE_LIST_NAME = "cluster.json";
 export const SETTINGS_NAME = "node.yaml";
 const ERROR_LOG_LINES = 5;
 const NAME_DIGITS = 8;
-/** Matches the ports of nodes in the files of a cluster. */
-const PORT = /(?<=127\.0\.0\.1:|"port": )\d+/g;
 
 /** Makes module paths absolute, since nodes may be restarted from another working directory. */
 function withAbsoluteModules(settings: EngineOptions["settings"]): EngineOptions["settings"] {
@@ -138,49 +136,6 @@ function generateClusterName(prefix: string): string {
     .toString(36)}`;
 }
 
-/**
- * Returns all ports of a cluster in the order in which they were assigned: the advertised ports
- * first, then those behind proxies.
- */
-function listPorts(dir: string): readonly { readonly id: string; readonly port: number }[] {
-  const nodes = readNodeList(dir);
-  const behind = nodes.flatMap((node) => (node.behind ? [{ id: node.id, ...node.behind }] : []));
-  return [...nodes.map(({ id, address }) => ({ id, port: parsePort(address) })), ...behind];
-}
-
-/**
- * Moves a stopped cluster to the consecutive ports starting at `first`. Rejects with ClusterError
- * CLUSTER_SETTINGS if any of them is in use.
- */
-export async function movePorts(dir: string, first: number): Promise<void> {
-  const old = listPorts(dir);
-  const ports = await requirePortRange(first, old.length);
-  const moved = new Map(old.map(({ port }, i) => [String(port), ports[i]]));
-  const files = readNodeList(dir).map(({ id }) => path.join(id, SETTINGS_NAME));
-  for (const name of [...files, NODE_LIST_NAME]) {
-    const file = path.join(dir, name);
-    const text = fs.readFileSync(file, "utf8");
-    saveFile(
-      file,
-      text.replaceAll(PORT, (port) => String(moved.get(port) ?? port)),
-    );
-  }
-}
-
-/** Rejects with ClusterError CLUSTER_SETTINGS if other processes use the ports of the nodes. */
-export async function checkPorts(dir: string): Promise<void> {
-  const own = listPorts(dir);
-  const taken = await findPortsInUse(own.map(({ port }) => port));
-  if (taken.length === 0) return;
-  const names = own.filter(({ port }) => taken.includes(port));
-  const what = names.map(({ id, port }) => `${port} (${id})`).join(", ");
-  const advice = "stop the processes that listen on them, or move the nodes with --port";
-  throw new ClusterError(
-    "CLUSTER_SETTINGS",
-    `ports of the cluster in ${dir} are in use: ${what}; ${advice}`,
-  );
-}
-
 export function parsePort(address: string): number {
   return Number(address.split(":").at(-1));
 }
@@ -213,6 +168,10 @@ interface NodeSettings {
   readonly dc?: string;
   readonly dir?: string;
   readonly cluster?: string;
+  readonly seeds?: readonly string[];
+  readonly nodes?: unknown;
+  readonly http?: string;
+  readonly readiness?: string;
   readonly wanMs?: number;
 }
 
@@ -224,6 +183,19 @@ export function readSettings(file: string): NodeSettings | undefined {
   } catch {
     return undefined;
   }
+}
+
+/**
+ * Returns the settings of the first node that still has them, for the fields that all nodes share.
+ * @throws ClusterError CLUSTER_SETTINGS if no node has
+ */
+export function readSharedSettings(dir: string): NodeSettings {
+  for (const { id } of readNodeList(dir)) {
+    const settings = readSettings(getSettingsPath(dir, id));
+    if (settings !== undefined) return settings;
+  }
+  const problem = `no node in ${dir} has a readable ${SETTINGS_NAME}`;
+  throw new ClusterError("CLUSTER_SETTINGS", `${problem}: restore a backup, or use another folder`);
 }
 
 /**
@@ -263,7 +235,7 @@ export function readNodeList(dir: string): readonly NodeEntry[] {
  * command line, which is wrong in another working directory or after the folder has moved, so such
  * a path is corrected here. A custom path that the user put in the file is kept.
  */
-function resolveDataDir(dir: string, id: string): string {
+export function resolveDataDir(dir: string, id: string): string {
   const own = path.resolve(dir, id, "data");
   const { dir: given } = parse(fs.readFileSync(getSettingsPath(dir, id), "utf8"));
   if (!given.endsWith(path.join(id, "data"))) return given;
@@ -440,13 +412,14 @@ const KILL_TIMEOUT_MS = 10_000;
  * stopped, waits for the rest and then rejects with a ClusterError CLUSTER_SETTINGS that names
  * them.
  * @param signal SIGKILL terminates the nodes immediately, including suspended ones.
+ * @param ids the nodes to stop, if not all.
  */
 export async function stopAll(
   dir: string,
   sleep: (ms: number) => Promise<void>,
   signal: "SIGTERM" | "SIGKILL" = "SIGTERM",
+  ids: readonly string[] = readNodeList(dir).map(({ id }) => id),
 ): Promise<void> {
-  const ids = readNodeList(dir).map(({ id }) => id);
   /** The reason why a node could not be stopped, by node ID. */
   const failures = new Map<string, string>();
   const stopNode = (id: string, stopSignal: NodeJS.Signals): void => {
@@ -484,7 +457,7 @@ export async function findRespondingNodes(dir: string): Promise<readonly NodeEnt
   const candidates = nodes.filter(({ address }) => taken.includes(parsePort(address)));
   const found = await Promise.all(
     candidates.map(async ({ id, address }) => {
-      const { cluster = "ringbench" } = readSettings(getSettingsPath(dir, id)) ?? {};
+      const { cluster = "ringbench" } = readSharedSettings(dir);
       const admin = new AdminClient(`${cluster}@${address}`, wallClockMs);
       const status = await admin.status().catch(() => undefined);
       admin.close();
@@ -531,11 +504,7 @@ export async function addNodes(
   }));
   // Record the nodes first, so that their IDs are never reused, even if they fail to start.
   writeNodes(dir, [...nodes, ...added]);
-  const {
-    nodes: _,
-    http: __,
-    ...settings
-  } = parse(fs.readFileSync(getSettingsPath(dir, nodes[0]!.id), "utf8"));
+  const { nodes: _, http: __, readiness: ___, ...settings } = readSharedSettings(dir);
   const seeds = nodes.map(({ address }) => address);
   const started = added.map(async ({ id, address }, i) => {
     const rack = racks[i] ?? id;

@@ -105,6 +105,12 @@ export function isOwnershipFileIntact(bytes: Uint8Array): boolean {
   return extractVerifiedText(bytes) !== undefined;
 }
 
+/** Decodes an ownership file; undefined if its checksum is wrong. Throws RingError. */
+export function decodeOwnershipFile(bytes: Uint8Array): Ownership | undefined {
+  const text = extractVerifiedText(bytes);
+  return text === undefined ? undefined : decodeOwnership(text.split("\n")[0]!);
+}
+
 /** Returns the file's content after the checksum; undefined if the checksum does not match. */
 function extractVerifiedText(bytes: Uint8Array): string | undefined {
   const text = new TextDecoder().decode(bytes.subarray(CHECKSUM_DIGITS + 1));

@@ -124,7 +124,7 @@ export class Planning {
       whyBusy,
       current: () => this.#follower.current!,
       begin: (plan) => this.begin(plan),
-      continueWithout: (selectNodes) => this.#steward!.goOnWithout(selectNodes),
+      continueWithout: (selectNodes) => this.#requireSteward().goOnWithout(selectNodes),
     });
   }
 
@@ -203,6 +203,11 @@ export class Planning {
   /** @throws ClusterError as Steward.abandon */
   async abandon(): Promise<Ownership> {
     return this.#requireSteward().abandon();
+  }
+
+  /** Returns those of the other nodes that respond within a second. */
+  async findResponding(nodes: readonly NodeId[]): Promise<NodeId[]> {
+    return [...(await this.#poller.pollNodes(nodes, this.#follower.current!.epoch)).keys()];
   }
 
   #requireSteward(): Steward {

@@ -28,7 +28,7 @@ export const clusterStatusSchema = z.object({
   cluster: z.string(),
   /** The node that answered. */
   node: z.string(),
-  /** The version of the ring. */
+  /** The ownership epoch, which grows with each step of a ring change. */
   epoch: z.int(),
   /** The current step of the ring change in progress. */
   step: z.string(),

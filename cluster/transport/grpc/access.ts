@@ -528,6 +528,8 @@ const REQUIRED_ROLES: Readonly<Record<string, Role>> = {
   "Admin/Status": "read",
   "Admin/Ring": "read",
   "Admin/Change": "admin",
+  "Admin/DeclareGone": "admin",
+  "Admin/Locate": "admin",
   "Admin/Repair": "admin",
   "Admin/Snapshot": "admin",
   "Admin/Drain": "admin",

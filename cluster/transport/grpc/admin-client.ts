@@ -12,7 +12,12 @@ import {
 } from "@grpc/grpc-js";
 import { CLUSTER_ERROR_CODES, ClusterError, type ClusterErrorCode } from "../../errors.ts";
 import { CLUSTER_KEY } from "./access.ts";
-import type { ChangeProto, ChangeResponse, StatusResponse } from "./admin-service.ts";
+import type {
+  ChangeProto,
+  ChangeResponse,
+  StartedRepair,
+  StatusResponse,
+} from "./admin-service.ts";
 import { PROTO } from "./definition.ts";
 import { CHANNEL_OPTIONS, createTokenSecrets } from "./dial.ts";
 import { splitAddress } from "./network.ts";
@@ -51,15 +56,23 @@ export class AdminClient {
     return this.#call("Status", {}, timeoutMs);
   }
 
-  ring(): Promise<{ readonly ring: string }> {
-    return this.#call("Ring", {});
+  ring(timeoutMs?: number): Promise<{ readonly ring: string }> {
+    return this.#call("Ring", {}, timeoutMs);
   }
 
   change(request: Partial<ChangeProto>): Promise<ChangeResponse> {
     return this.#call("Change", request);
   }
 
-  repair(): Promise<object> {
+  declareGone(nodes: readonly string[], force: boolean): Promise<object> {
+    return this.#call("DeclareGone", { nodes, force });
+  }
+
+  locate(): Promise<{ readonly dir: string }> {
+    return this.#call("Locate", {});
+  }
+
+  repair(): Promise<StartedRepair> {
     return this.#call("Repair", {});
   }
 
@@ -98,6 +111,10 @@ export class AdminClient {
     const remoteCode = String(metadata.get("ringbench-code")[0] ?? "");
     const isKnown = (CLUSTER_ERROR_CODES as readonly string[]).includes(remoteCode);
     if (isKnown) return new ClusterError(remoteCode as ClusterErrorCode, details);
+    if (code === status.UNIMPLEMENTED) {
+      const advice = "wait if the node is starting, or else restart it with this release";
+      return new ClusterError("CLUSTER_UNAVAILABLE", `${this.#address}: ${details}; ${advice}`);
+    }
     const reason = remoteCode === "" ? details : `${remoteCode}: ${details}`;
     const isUnreachable = code === status.UNAVAILABLE;
     const message = `${this.#address}: ${isUnreachable ? describeUnreachable(reason) : reason}`;

@@ -1,8 +1,10 @@
 // The gRPC service `Admin`, with which operators and tools inspect and change the cluster.
 
+import path from "node:path";
 import type { ServerUnaryCall, sendUnaryData } from "@grpc/grpc-js";
 import type { ClusterNode } from "../../node.ts";
 import type { ChangeRequest } from "../../ownership/change-plan.ts";
+import type { RepairPeer } from "../../repair/repair-peers.ts";
 import { encodeRing } from "../../ring/ring.ts";
 import type { NodeId } from "../../runtime.ts";
 import type { NodeAddress } from "./definition.ts";
@@ -49,6 +51,17 @@ export interface ChangeResponse {
   readonly warnings: readonly string[];
 }
 
+interface DeclareGoneProto {
+  readonly nodes: readonly string[];
+  readonly force: boolean;
+}
+
+export interface StartedRepair {
+  /** The called node. It is empty if the node is of a release that does not report `peers`. */
+  readonly node: string;
+  readonly peers: readonly RepairPeer[];
+}
+
 export interface StatusResponse {
   readonly cluster: string;
   readonly node: string;
@@ -81,10 +94,16 @@ export function createAdminHandlers(parts: AdminParts) {
     status: unary(() => getNodeStatus(parts)),
     ring: unary(async () => ({ ring: encodeRing(node.ownership.ring) })),
     change: unary((request: ChangeProto) => change(node, request)),
-    repair: unary(async () => {
-      node.repair();
+    declareGone: unary(async ({ nodes, force }: DeclareGoneProto) => {
+      await node.declareGone(nodes, { force });
       return {};
     }),
+    repair: unary(async (): Promise<StartedRepair> => {
+      const peers = await node.listRepairPeers();
+      node.repair();
+      return { node: parts.nodeId, peers };
+    }),
+    locate: unary(async () => ({ dir: path.resolve(node.dir) })),
     snapshot: unary(async ({ name }: { readonly name: string }) => {
       await snapshot(name);
       return {};

@@ -35,6 +35,8 @@ const REQUIRED_ROLES: Readonly<Record<string, Readonly<Record<string, string>>>>
     Status: "read",
     Ring: "read",
     Change: "admin",
+    DeclareGone: "admin",
+    Locate: "admin",
     Repair: "admin",
     Snapshot: "admin",
     Drain: "admin",

@@ -24,17 +24,16 @@ import { isEmpty } from "../../../stores/cluster-folder.ts";
 import { readWanMs, waitForClusterReady } from "../../../stores/cluster-ready.ts";
 import { checkNodeEngine } from "../../../stores/in-process-cluster.ts";
 import {
-  checkPorts,
   createClusterFolder,
   findNodePid,
   isCluster,
   isStopped,
-  movePorts,
   openDelayProxies,
   type ProcessClusterLayout,
   parsePort,
   processExists,
   readNodeList,
+  readSharedSettings,
   SETTINGS_NAME,
   serveProvider,
   setStopped,
@@ -43,8 +42,15 @@ import {
 } from "../../../stores/process-cluster.ts";
 import { Exit, parseChoice, UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
-import { CLUSTER_VARIABLE } from "../../flags/cluster-address.ts";
 import { Interrupt } from "../../terminal/interrupt.ts";
+import {
+  adviseOnLocalNode,
+  buildSeedEnv,
+  formatExportLine,
+  hasSettings,
+  listFolderMembers,
+} from "./folder.ts";
+import { checkPorts, movePorts } from "./ports.ts";
 
 const EXAMPLE = `
 Examples:
@@ -213,6 +219,7 @@ async function serve(
     const advice = `stop them with \`${context.program} cluster down --dir ${quoteShellArg(dir)}\``;
     throw new UsageError(`nodes in ${dir} are already running, including ${running.id}: ${advice}`);
   }
+  const ids = selectNodesToStart(context, dir);
   const ports = readNodeList(dir).map(({ address }) => parsePort(address));
   if (isNew) {
     if (ports.some((port, i) => port !== layout.port + i)) {
@@ -220,7 +227,7 @@ async function serve(
       context.warn(`${problem}: using ports ${ports.join(", ")}`);
     }
   } else if (layout.isPortFixed && ports[0] !== layout.port) await movePorts(dir, layout.port);
-  else await checkPorts(dir);
+  else await checkPorts(dir, ids);
   warnOfIgnoredWan(context, dir, layout);
   setStopped(dir, false);
   const warn = (): void => context.warn("stopping all nodes");
@@ -229,14 +236,15 @@ async function serve(
   const delayProxies = await openDelayProxies(dir, { ...context, random: new Random(1) });
   try {
     const started = await Promise.all(
-      readNodeList(dir).map(({ id }) => {
-        return startNodeProcess(dir, id, { onChild: (child) => serveProvider(child, dir) });
+      ids.map((id) => {
+        const getEnv = () => buildSeedEnv(dir, id);
+        return startNodeProcess(dir, id, { getEnv, onChild: (child) => serveProvider(child, dir) });
       }),
     );
     shouldClearFolder = false;
     lock.release();
     await waitUntilConnected(context, flags, started, interrupt.signal);
-    await watchNodes(context, dir, interrupt.signal);
+    await watchNodes(context, dir, ids, interrupt.signal);
   } finally {
     await stopAll(dir, sleep);
     // A cluster that never served has no data, and its settings could make the next start fail too.
@@ -247,6 +255,22 @@ async function serve(
     interrupt.close();
   }
   return Exit.ok;
+}
+
+/** Returns the members that can start, and reports the other nodes that the user may expect. */
+function selectNodesToStart(context: CliContext, dir: string): string[] {
+  // This throws if no node can start.
+  readSharedSettings(dir);
+  const members = listFolderMembers(dir).map(({ id }) => id);
+  for (const { id } of readNodeList(dir)) {
+    if (members.includes(id) && !hasSettings(dir, id)) {
+      context.warn(`${id} cannot start: ${adviseOnLocalNode(context.program, dir, id)}`);
+    } else if (!members.includes(id) && hasSettings(dir, id)) {
+      const files = `its files are in ${path.join(dir, id)}`;
+      context.warn(`${id} is not started, because it is out of the ring; ${files}`);
+    }
+  }
+  return members.filter((id) => hasSettings(dir, id));
 }
 
 /**
@@ -266,10 +290,15 @@ function parseAutoscale({ autoscale, nodeRequests }: UpFlags) {
 }
 
 /** Reports nodes that exit or come back up. It does not restart them. */
-async function watchNodes(context: CliContext, dir: string, signal: AbortSignal): Promise<void> {
+async function watchNodes(
+  context: CliContext,
+  dir: string,
+  ids: readonly string[],
+  signal: AbortSignal,
+): Promise<void> {
   const down = new Set<string>();
   /** Nodes that have been seen running. A node that is being added is listed before it starts. */
-  const started = new Set(readNodeList(dir).map(({ id }) => id));
+  const started = new Set(ids);
   /** Process ids of running nodes, cached since looking up a process is slow on some systems. */
   const pids = new Map<string, number>();
   while (!signal.aborted) {
@@ -287,10 +316,10 @@ async function watchNodes(context: CliContext, dir: string, signal: AbortSignal)
       if (isDown === down.has(id) || !started.has(id) || signal.aborted) continue;
       if (isDown) down.add(id);
       else down.delete(id);
-      const start = `${context.program} cluster start ${id} --dir ${quoteShellArg(dir)}`;
-      context.warn(
-        isDown ? `${id} has exited; restart it with \`${start}\`` : `${id} is running again`,
-      );
+      if (!isDown) context.warn(`${id} is running again`);
+      else if (listFolderMembers(dir).some((node) => node.id === id)) {
+        context.warn(`${id} has exited; ${adviseOnLocalNode(context.program, dir, id)}`);
+      } else context.warn(`${id} is out of the ring, and has stopped`);
     }
   }
 }
@@ -352,8 +381,7 @@ function printStartedNodes(
   { dir, json }: UpFlags,
   nodes: readonly StartedNode[],
 ) {
-  const [{ cluster, address }] = nodes as [StartedNode];
-  const line = `export ${CLUSTER_VARIABLE}=${cluster}@${address}\n`;
+  const line = formatExportLine(dir);
   if (json) {
     context.stderr.write(line);
     const document: ClusterUpDocument = { dir, nodes };
@@ -361,8 +389,9 @@ function printStartedNodes(
     return;
   }
   const lines = nodes.map(({ id, address, pid, dc }) => `${id}  ${address}  ${dc}  pid ${pid}\n`);
+  const which = nodes.length < listFolderMembers(dir).length ? "These" : "All";
   context.out(
-    `${lines.join("")}All nodes are serving. Press Ctrl-C to stop them; their data is kept.\n`,
+    `${lines.join("")}${which} nodes are serving. Press Ctrl-C to stop them; their data is kept.\n`,
   );
   context.out(`For clients in another shell:\n${line}`);
 }

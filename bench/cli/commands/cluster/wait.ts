@@ -6,18 +6,14 @@
 //  3. Finish if every node has responded, is in the ring, has its data, and reaches all members.
 
 import { ClusterError } from "../../../../cluster/errors.ts";
-import { AdminClient } from "../../../../cluster/transport/grpc/admin-client.ts";
 import type { StatusResponse } from "../../../../cluster/transport/grpc/admin-service.ts";
 import { splitAddress } from "../../../../cluster/transport/grpc/network.ts";
-import { wallClockMs } from "../../../../engines/storage/machine.ts";
-import { readClientCredentials } from "../../../run/credentials.ts";
-import type { CliContext } from "../../context.ts";
-import { type AddressFlags, readClusterAddresses } from "../../flags/cluster-address.ts";
+import { appendSteps, listNextSteps } from "./advice.ts";
+import { surveyMembers } from "./survey.ts";
+import { type AdminTarget, PROBE_TIMEOUT_MS } from "./target.ts";
 import { createSleepFunction } from "./up.ts";
 
 const POLL_INTERVAL_MS = 500;
-/** A status takes a second if a member is silent. A frozen node must not hold up a round. */
-const CALL_TIMEOUT_MS = 5000;
 
 interface Reply {
   readonly address: string;
@@ -32,23 +28,22 @@ interface Reply {
  *         nodes that do not serve; CLUSTER_REFUSED at once, since waiting would not help
  */
 export async function waitUntilServing(
-  context: CliContext,
-  flags: AddressFlags,
+  target: AdminTarget,
   limitMs: number,
 ): Promise<StatusResponse> {
-  const targets = readClusterAddresses(flags);
-  const credentials = readClientCredentials(flags);
-  const ask = (target: string) => askNode(target, credentials);
+  const { context, flags } = target;
   const sleep = createSleepFunction(context);
   const deadlineNs = context.clock.now() + limitMs * 1e6;
   for (let lastReported = ""; ; await sleep(POLL_INTERVAL_MS)) {
-    const { first, problems } = await surveyNodes(targets, ask);
+    const { first, problems } = await surveyNodes(target);
     if (first !== undefined && problems.size === 0) return first;
     if (context.clock.now() >= deadlineNs) {
       const list = [...problems].map(([node, problem]) => `${node} ${problem}`).join("; ");
       const advice = "check the logs of these nodes, or allow more time with --wait";
       const message = `not all nodes serve after ${limitMs / 1000} s: ${list}; ${advice}`;
-      throw new ClusterError("CLUSTER_TIMEOUT", message);
+      const survey = first && (await surveyMembers(target).catch(() => undefined));
+      const steps = survey === undefined ? [] : listNextSteps(target, survey);
+      throw new ClusterError("CLUSTER_TIMEOUT", appendSteps(message, steps));
     }
     const names = [...problems.keys()].join(", ");
     // A node with TLS looks like a silent one to a client without it.
@@ -59,27 +54,32 @@ export async function waitUntilServing(
   }
 }
 
-async function askNode(
-  target: string,
-  { credentials, token }: ReturnType<typeof readClientCredentials>,
-): Promise<Reply> {
-  const { address } = splitAddress(target);
-  const admin = new AdminClient(target, wallClockMs, credentials, token);
+async function askNode(target: AdminTarget, given: string): Promise<Reply> {
+  const { address } = splitAddress(given);
   try {
-    return { address, status: await admin.status(CALL_TIMEOUT_MS) };
+    return {
+      address,
+      status: await target.callNode(given, (admin) => admin.status(PROBE_TIMEOUT_MS)),
+    };
   } catch (error) {
     if (!(error instanceof ClusterError) || error.code === "CLUSTER_REFUSED") throw error;
     return { address, failure: error.message };
-  } finally {
-    admin.close();
   }
 }
 
 /** Performs one round. `problems` has the nodes that do not serve, by name or else by address. */
-async function surveyNodes(targets: readonly string[], ask: (target: string) => Promise<Reply>) {
-  const given = await Promise.all(targets.map(ask));
-  const first = given.find(({ status }) => status !== undefined)?.status;
+async function surveyNodes(target: AdminTarget) {
+  const ask = (address: string) => askNode(target, address);
+  const addresses = target.listAddresses();
+  const all = await Promise.all(addresses.map(ask));
+  const first = all.find(({ status }) => status !== undefined)?.status;
   const members = first?.members ?? [];
+  // The line that `cluster up` prints for clients must still work after one of its nodes has left.
+  const isExportLine = addresses.length > 1 && addresses.every((it) => it.includes("@"));
+  const mayHaveLeft = isExportLine && first?.step === "stable" && first.epoch > 1;
+  const given = all.filter(({ address, status }) => {
+    return !mayHaveLeft || members.some((it) => it.address === address || it.id === status?.node);
+  });
   const remaining = members.filter(({ id, address }) => {
     const wasAsked = given.some((reply) => reply.address === address || reply.status?.node === id);
     return !wasAsked && address !== "";
@@ -89,21 +89,27 @@ async function surveyNodes(targets: readonly string[], ask: (target: string) => 
   const problems = new Map<string, string>();
   for (const { address, failure } of replies) {
     const node = members.find((member) => member.address === address)?.id ?? address;
-    if (failure !== undefined) problems.set(node, `does not respond (${failure})`);
+    const hint = first && node === address ? ", and is no member: omit it if it was removed" : "";
+    if (failure !== undefined) problems.set(node, `does not respond (${failure})${hint}`);
   }
   // Members that are down are reported once, and not again for each node that misses them.
   const down = [...problems.keys()];
   for (const { status } of replies) {
-    const problem = status && findProblem(status, down);
+    const problem = status && findProblem(target, status, down);
     if (problem !== undefined) problems.set(status!.node, problem);
   }
   return { first, problems };
 }
 
-function findProblem(status: StatusResponse, down: readonly string[]): string | undefined {
+function findProblem(
+  target: AdminTarget,
+  status: StatusResponse,
+  down: readonly string[],
+): string | undefined {
   const { node, step, members, unreached, lacking } = status;
   if (!members.some(({ id }) => id === node)) {
-    const advice = step === "stable" ? `run \`ringbench cluster join ${node}\`` : `step ${step}`;
+    const advice =
+      step === "stable" ? `run ${target.formatCommand(`join ${node}`)}` : `step ${step}`;
     return `is not in the ring (${advice})`;
   }
   const missed = members

@@ -104,7 +104,9 @@ describe("port selection", () => {
     expect(inProcess.err).toContain(
       `some ports from 7101 upwards are in use: using ports ${ports.join(", ")}`,
     );
-    expect(inProcess.address).toMatch(new RegExp(`@${HOST}:${ports[0]}$`));
+    expect(inProcess.address).toMatch(
+      new RegExp(`^(.+)@${HOST}:${ports[0]},\\1@${HOST}:${ports[1]}$`),
+    );
     expect(new Set([...ports, ...listPorts(inChild)]).size).toBe(4);
     expect(await inChild.interrupt()).toBe(0);
     expect(inChild.nodes.filter(({ id }) => findNodePid(dirB, id) !== undefined)).toEqual([]);

@@ -1,0 +1,84 @@
+// Determines which nodes in the folder of a local cluster still belong to it.
+//
+// A node that has left the ring stays in the node list, so its name and port are not used again.
+// Membership is read from the nodes' own ownership files, which are right however the ring was
+// changed: by a command with or without `--dir`, by a program, or by an earlier release.
+
+import fs from "node:fs";
+import path from "node:path";
+import { listChangeMembers, type Ownership } from "../../../../cluster/ownership/ownership.ts";
+import {
+  decodeOwnershipFile,
+  OWNERSHIP_FILE_NAME,
+} from "../../../../cluster/ownership/ownership-file.ts";
+import { quoteShellArg } from "../../../../reports/text/format.ts";
+import {
+  readNodeList,
+  readSettings,
+  readSharedSettings,
+  resolveDataDir,
+  SETTINGS_NAME,
+} from "../../../stores/process-cluster.ts";
+import { CLUSTER_VARIABLE } from "../../flags/cluster-address.ts";
+
+/** Returns the nodes that are in the ring or are joining it; all nodes before the first start. */
+export function listFolderMembers(dir: string): ReturnType<typeof readNodeList> {
+  const nodes = readNodeList(dir);
+  const [newest] = nodes
+    .flatMap(({ id }) => readOwnership(dir, id) ?? [])
+    .sort((a, b) => b.epoch - a.epoch);
+  if (newest === undefined) return nodes;
+  const members = listChangeMembers(newest);
+  return nodes.filter(({ id }) => members.includes(id));
+}
+
+function readOwnership(dir: string, id: string): Ownership | undefined {
+  try {
+    const file = path.join(resolveDataDir(dir, id), "plan", "known", OWNERSHIP_FILE_NAME);
+    return decodeOwnershipFile(fs.readFileSync(file));
+  } catch {
+    // The files of this node are lost or damaged, but every other node has a copy.
+    return undefined;
+  }
+}
+
+/** Whether a node has the settings file without which it cannot start. */
+export function hasSettings(dir: string, id: string): boolean {
+  return fs.existsSync(path.join(dir, id, SETTINGS_NAME));
+}
+
+/** Returns the members' addresses with the cluster's name, so that other clusters refuse calls. */
+export function listFolderAddresses(dir: string): string[] {
+  const { cluster = "ringbench" } = readSharedSettings(dir);
+  return listFolderMembers(dir).map(({ address }) => `${cluster}@${address}`);
+}
+
+/** The line names every member, so that it works whichever of them is lost. */
+export function formatExportLine(dir: string): string {
+  return `export ${CLUSTER_VARIABLE}=${listFolderAddresses(dir).join(",")}\n`;
+}
+
+/**
+ * Returns the variable that gives an added node today's members as seeds. Those in its settings
+ * may all have been replaced, and the node would wait for them forever.
+ */
+export async function buildSeedEnv(dir: string, id: string): Promise<Record<string, string>> {
+  const { seeds } = readSettings(path.join(dir, id, SETTINGS_NAME)) ?? {};
+  if (!Array.isArray(seeds)) return {};
+  const members = listFolderMembers(dir);
+  const others = members.filter((node) => node.id !== id && hasSettings(dir, node.id));
+  const local = readNodeList(dir).map(({ address }) => address);
+  // The last member is its own seed.
+  const current = (others.length > 0 ? others : members).map(({ address }) => address);
+  const external = seeds.filter((seed) => !local.includes(seed));
+  return { RINGBENCH_NODE_SEEDS: [...current, ...external].join(",") };
+}
+
+/** Says how to restart or replace a member that is not running. */
+export function adviseOnLocalNode(program: string, dir: string, id: string): string {
+  const format = (args: string) => `\`${program} cluster ${args} --dir ${quoteShellArg(dir)}\``;
+  const replace = `replace it with ${format(`replace ${id} --gone`)}`;
+  return hasSettings(dir, id)
+    ? `restart it with ${format(`start ${id}`)}, or if it is lost for good, ${replace}`
+    : `its ${SETTINGS_NAME} is missing, so ${replace}`;
+}

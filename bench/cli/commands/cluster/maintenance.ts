@@ -1,0 +1,85 @@
+// `ringbench cluster repair` and `ringbench cluster snapshot`. Both work on one node, or with
+// `--dir` on every member, and exit with 2 if they had to skip something.
+
+import { Command } from "commander";
+import type { AdminClient } from "../../../../cluster/transport/grpc/admin-client.ts";
+import { formatCountWithNoun } from "../../../../reports/text/format.ts";
+import { Exit } from "../../../system/usage.ts";
+import type { CliContext } from "../../context.ts";
+import { listNextSteps } from "./advice.ts";
+import { type MemberSurvey, surveyMembers } from "./survey.ts";
+import { AdminTarget, addTargetFlags, type TargetFlags } from "./target.ts";
+
+interface NodeReport {
+  readonly done: readonly string[];
+  readonly skipped: readonly string[];
+}
+
+type NodeTask = (admin: AdminClient, node: string, survey: MemberSurvey) => Promise<NodeReport>;
+
+export function createMaintenanceCommands(
+  context: CliContext,
+  done: (exit: Exit) => void,
+): Command[] {
+  const repair = new Command("repair")
+    .description("start to compare and repair the replicas of a node; with --dir, of every node")
+    .addHelpText("after", "\nExits with 2 if a replica is down, and names what it skipped.")
+    .action(async (flags: TargetFlags) => {
+      done(await runOnNodes(new AdminTarget(context, flags), startRepair));
+    });
+  const snapshot = new Command("snapshot")
+    .description("take a snapshot of the stores of a node; with --dir, of every node")
+    .argument(
+      "<name>",
+      "name of the snapshot: a new folder in `snapshots`, next to the node's data",
+    )
+    .action(async (name: string, flags: TargetFlags) => {
+      const takeSnapshot: NodeTask = async (admin, node) => {
+        await admin.snapshot(name);
+        return { done: [`${node} wrote snapshots/${name} in its data folder`], skipped: [] };
+      };
+      done(await runOnNodes(new AdminTarget(context, flags), takeSnapshot));
+    });
+  return [repair, snapshot].map(addTargetFlags);
+}
+
+async function runOnNodes(target: AdminTarget, task: NodeTask): Promise<Exit> {
+  const survey = await surveyMembers(target);
+  const { cluster, node, members } = survey.status;
+  const reports: NodeReport[] = await Promise.all(
+    target.flags.dir === undefined
+      ? [target.call((admin) => task(admin, node, survey))]
+      : members.map(async ({ id, address }) => {
+          if (survey.down.includes(id)) return { done: [], skipped: [`${id}, which is down`] };
+          return target.callNode(`${cluster}@${address}`, (admin) => task(admin, id, survey));
+        }),
+  );
+  const skipped = reports.flatMap((report) => report.skipped).map((text) => `skipped ${text}`);
+  const steps = skipped.length === 0 ? [] : listNextSteps(target, survey);
+  const lines = [...reports.flatMap(({ done }) => done), ...skipped, ...steps];
+  target.context.out(`${lines.join("\n")}\n`);
+  return skipped.length === 0 ? Exit.ok : Exit.inconclusive;
+}
+
+const startRepair: NodeTask = async (admin, node, { down }) => {
+  const response = await admin.repair();
+  const started = `${node} has started to repair its replicas in the background`;
+  // A node of an earlier release sends an empty response.
+  if (response.node === "") {
+    const skipped = down.map((id) => `all that ${node} shares with ${id}, which is down`);
+    return { done: [started], skipped };
+  }
+  const { peers } = response;
+  const compared = [...new Set(peers.filter(({ isUp }) => isUp).map(({ id }) => id))];
+  const skipped = peers
+    .filter(({ isUp }) => !isUp)
+    .map(({ id, keyspace, partitions }) => {
+      const what = `${formatCountWithNoun(partitions, "partition")} of keyspace "${keyspace}"`;
+      return `${what} between ${node} and ${id}: ${node} does not reach ${id}`;
+    });
+  const idle = `${node} has no other replica to compare with`;
+  return {
+    done: [compared.length > 0 ? `${started}, with ${compared.join(", ")}` : idle],
+    skipped,
+  };
+};

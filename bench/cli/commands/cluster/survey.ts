@@ -1,0 +1,60 @@
+// Asks every member for its status. The view of one node is not enough: it counts a member as up
+// until its failure detector finds otherwise, and knows only its own hints and data.
+
+import path from "node:path";
+import type { StatusResponse } from "../../../../cluster/transport/grpc/admin-service.ts";
+import { findNodePid, isCluster, readSharedSettings } from "../../../stores/process-cluster.ts";
+import { type AdminTarget, PROBE_TIMEOUT_MS } from "./target.ts";
+
+export interface MemberSurvey {
+  /** The status of the first node that responded. */
+  readonly status: StatusResponse;
+  /** The status of each node that responded, by name. */
+  readonly replies: ReadonlyMap<string, StatusResponse>;
+  /** The members that are down. */
+  readonly down: readonly string[];
+  /** The folder of the cluster, if `cluster up` started it on this machine. */
+  readonly dir: string | undefined;
+}
+
+export async function surveyMembers(target: AdminTarget): Promise<MemberSurvey> {
+  const status = await target.call((admin) => admin.status());
+  const { cluster, node, members, unreached } = status;
+  const replies = new Map([[node, status]]);
+  const others = members.filter(({ id, address }) => id !== node && address !== "");
+  await Promise.allSettled(
+    others.map(({ id, address }) =>
+      target.callNode(`${cluster}@${address}`, async (admin) => {
+        const reply = await admin.status(PROBE_TIMEOUT_MS);
+        if (reply.node === id) replies.set(id, reply);
+      }),
+    ),
+  );
+  const dir = target.flags.dir ?? (await findLocalFolder(target, status));
+  // A firewall may hide a remote member from this client, so the cluster must miss it too.
+  const missed = [...unreached, ...listSilentNodes(status)];
+  const down = members
+    .filter(
+      ({ id, isUp }) => !replies.has(id) && (dir !== undefined || !isUp || missed.includes(id)),
+    )
+    .map(({ id }) => id);
+  return { status, replies, down, dir };
+}
+
+/** Returns the nodes that the ring change waits for, and that do not respond. */
+export function listSilentNodes({ waitsFor }: StatusResponse): string[] {
+  // Every release writes these entries as `NODE is REASON`.
+  return waitsFor.flatMap((entry) => /^(\S+) is silent$/.exec(entry)?.[1] ?? []);
+}
+
+async function findLocalFolder(target: AdminTarget, { cluster, node }: StatusResponse) {
+  try {
+    const { dir: dataDir } = await target.call((admin) => admin.locate());
+    const dir = path.resolve(dataDir, "..", "..");
+    const isSame = isCluster(dir) && readSharedSettings(dir).cluster === cluster;
+    return isSame && findNodePid(dir, node) !== undefined ? dir : undefined;
+  } catch {
+    // The folder only shortens advice. Older nodes do not report it, and newer ones only to admins.
+    return undefined;
+  }
+}

@@ -1,0 +1,124 @@
+// Tests that a lost node of a local cluster is replaced by following what the commands print.
+
+import fs from "node:fs";
+import os from "node:os";
+import path from "node:path";
+import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import {
+  addNodes,
+  findNodePid,
+  readNodeList,
+} from "../../../../../bench/stores/process-cluster.ts";
+import { clusterDown, clusterUp, stopAllClusters } from "../../../../support/cluster.ts";
+import { cli } from "../../run-cli.ts";
+import { expectKeys, POLLING, paste, writeKeys } from "./operator.ts";
+
+vi.setConfig({ testTimeout: 240_000 });
+
+let dir = "";
+
+beforeEach(() => {
+  dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-lost-"));
+});
+
+afterEach(async () => {
+  await stopAllClusters();
+  fs.rmSync(dir, { recursive: true, force: true });
+});
+
+const runInFolder = (...args: string[]) => cli("cluster", ...args, "--dir", dir);
+const listRunning = () => readNodeList(dir).flatMap(({ id }) => (findNodePid(dir, id) ? id : []));
+
+/** Kills a node, and removes its folder or a subfolder of it. */
+async function loseNode(id: string, subfolder = ""): Promise<void> {
+  process.kill(findNodePid(dir, id)!, "SIGKILL");
+  await expect.poll(() => findNodePid(dir, id), POLLING).toBeUndefined();
+  fs.rmSync(path.join(dir, id, subfolder), { recursive: true });
+}
+
+test("the printed commands replace a lost node, with every key intact", async () => {
+  const { address } = await clusterUp(dir, "--engine", "lsm");
+  await writeKeys(address);
+  expect(await runInFolder("repair")).toMatchObject({
+    exit: 0,
+    out: expect.stringMatching(/n3 has started .* with n1, n2/),
+  });
+  await loseNode("n1", "data");
+
+  const status = await cli("cluster", "status", "--cluster", address);
+  expect(status.exit, status.err).toBe(0);
+  expect(status.out).toContain("DEGRADED, 2 of 3 nodes up");
+  expect(status.out).not.toContain("stable");
+  expect(status.out).toMatch(/^node +state .* ring share +stored +hints\nn1 +DOWN .* 3\d\.\d % /m);
+  expect(status.out).toMatch(/^n3 +up .*B +\d+$/m);
+  expect(JSON.parse((await runInFolder("status", "--json")).out)).toMatchObject({ step: "stable" });
+  const repair = await cli("cluster", "repair", "--cluster", address);
+  expect(repair.exit).toBe(2);
+  expect(repair.out).toContain('skipped 128 partitions of keyspace "data" between n2 and n1');
+  expect(await runInFolder("snapshot", "s")).toMatchObject({
+    exit: 2,
+    out: expect.stringContaining("skipped n1"),
+  });
+
+  // Every wrong attempt leads to the same command, and leaves no node behind.
+  for (const args of ["add", "replace n1", "replace n1 n4 --gone", "leave n1 --gone", "abandon"]) {
+    const { exit, err } = await runInFolder(...args.split(" "));
+    expect(exit, args).toBe(70);
+    expect(err).toContain(`\`ringbench cluster replace n1 --gone --dir ${dir}\``);
+  }
+  expect((await runInFolder("replace", "n1", "--gone", "--dry-run")).out).toContain("would move");
+  expect(listRunning()).toEqual(["n2", "n3"]);
+
+  await paste(status, "replace");
+  const healed = await cli("cluster", "status", "--wait", "--cluster", address);
+  expect(healed.out).toMatch(/: 3 of 3 nodes up.*\nring version 2, ownership epoch 4/);
+  const ring = await runInFolder("ring");
+  expect(JSON.parse(ring.out).epoch).toBe(2);
+  expect(ring.err).toMatch(/ring version 2.*ownership epoch 4/);
+
+  await clusterDown(dir);
+  const again = await clusterUp(dir);
+  expect(listRunning()).toEqual(["n2", "n3", "n4"]);
+  // A read of several replicas would hide keys that the new node lacks.
+  for (const id of ["n2", "n3"]) await loseNode(id, "data");
+  await vi.waitFor(() => expectKeys(again.address, "ONE"), POLLING);
+});
+
+test("a node without a folder is replaced after a restart, with a join stuck on it", async () => {
+  const { address } = await clusterUp(dir);
+  await writeKeys(address);
+  await loseNode("n1");
+  await addNodes(dir, 1, { dc: "dc1", racks: [] }, {});
+  expect((await cli("cluster", "join", "n4", "--cluster", address)).err).toContain("waits for n1");
+  await clusterDown(dir);
+  const { err } = await clusterUp(dir);
+  expect((await runInFolder("start", "n1")).err).toContain("cluster replace n1 --gone");
+  expect((await paste({ err }, "replace")).err).toContain("abandoning");
+  expect(listRunning()).toEqual(["n2", "n3", "n4"]);
+  await runInFolder("status", "--wait");
+  await expectKeys(address);
+});
+
+test("--gone refuses a live node, and successors restart without their seeds", async () => {
+  await writeKeys((await clusterUp(dir, "--nodes", "2")).address);
+  const refused = await runInFolder("replace", "n1", "--gone", "--force");
+  expect(refused).toMatchObject({ exit: 70, err: expect.stringContaining("still responds") });
+  expect(listRunning()).toEqual(["n1", "n2"]);
+  await paste(refused, "replace");
+  await runInFolder("replace", "n2");
+  expect(listRunning()).toEqual(["n3", "n4"]);
+  await clusterDown(dir);
+  expect((await runInFolder("status")).err).toContain(`cluster up --dir ${dir}`);
+  await expectKeys((await clusterUp(dir)).address);
+  expect(listRunning()).toEqual(["n3", "n4"]);
+});
+
+test("two lost nodes are removed together", async () => {
+  const { address } = await clusterUp(dir, "--nodes", "5", "--n", "5");
+  await writeKeys(address);
+  for (const id of ["n1", "n5"]) await loseNode(id);
+  expect((await runInFolder("replace", "n1", "--gone")).err).toContain("leave n1 n5 --gone");
+  await paste(await runInFolder("leave", "n1", "n5", "--gone"), "leave");
+  await runInFolder("status", "--wait");
+  await expectKeys(address, "QUORUM");
+});
