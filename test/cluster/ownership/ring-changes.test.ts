@@ -2,8 +2,10 @@
 // "transfer" (keys are copied), "switch" (the new ring takes over) and "stable". A node that is
 // declared "gone" is permanently lost with its data, so the change does not wait for it.
 
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import type { ClusterNode } from "../../../cluster/node.ts";
+import { ZERO_HINT_COUNTERS } from "../../../cluster/replication/backlog.ts";
+import { HintStore } from "../../../cluster/replication/hint-store.ts";
 import {
   bytes,
   runInCluster,
@@ -91,6 +93,23 @@ test("a member that dies during the switch step can be declared gone", async () 
     expect(node.ownership).toMatchObject({ step: "stable", epoch: 6 });
     await node.changeRing({ gone: ["n4", "n5"], force: true });
     await expect(node.declareGone(["n1"])).rejects.toMatchObject({ code: "CLUSTER_CHANGE" });
+  });
+});
+
+test("a leaving node does not wait to deliver hints to a member declared gone", async () => {
+  await runInCluster(OPTIONS, async (cluster) => {
+    const node = getNode(cluster, "n2");
+    await node.changeRing({ leave: ["n4"] });
+    for (let i = 0; i < 500 && node.ownership.step !== "switch"; i++) await cluster.sleep(10);
+    cluster.kill("n3");
+    onTestFinished(() => void vi.restoreAllMocks());
+    vi.spyOn(HintStore.prototype, "targets", "get").mockReturnValue(["n3"]);
+    const counters = { ...ZERO_HINT_COUNTERS, pending: 1 };
+    vi.spyOn(HintStore.prototype, "sumCounters").mockReturnValue(counters);
+    expect((await node.changeStatus()).waitsFor.at(-1)).toMatchObject({ node: "n4", why: "busy" });
+    await node.declareGone(["n3"]);
+    await cluster.sleep(3000);
+    expect(node.ownership.step).toBe("stable");
   });
 });
 
