@@ -13,7 +13,7 @@ import { AdminTarget, addTargetFlags, type TargetFlags } from "./target.ts";
 import { waitUntilServing } from "./wait.ts";
 
 const WAIT_DEFAULT = "2min";
-const HEADINGS = ["node", "state", "address", "dc", "rack", "ring share", "stored", "hints"];
+const HEADINGS = ["id", "state", "address", "dc", "rack", "ring share", "stored", "hints"];
 
 interface StatusFlags extends TargetFlags {
   readonly wait?: string | true;
@@ -84,7 +84,7 @@ function formatStatus(survey: MemberSurvey, ring: Ring): string[] {
   return [
     `${cluster}: ${health}, ${change}`,
     `ring version ${ring.epoch}, ownership epoch ${epoch}, as seen by ${node}`,
-    ...alignCells([HEADINGS, ...rows]),
+    ...alignRows([HEADINGS, ...rows]),
     ...waitsFor.map((text) => `ring change pending: ${text}`),
     ...problems,
   ];
@@ -104,6 +104,13 @@ function listNodeProblems(status: StatusResponse, down: readonly string[]): stri
     }),
     ...compactionFailures.map((reason) => `compactions failed on ${node}: ${reason}`),
   ];
+}
+
+/** Aligns text to the left, and numbers to the right. */
+function alignRows(rows: readonly (readonly string[])[]): string[] {
+  const textColumns = HEADINGS.slice(0, HEADINGS.indexOf("ring share"));
+  const widths = textColumns.map((_, i) => Math.max(...rows.map((row) => row[i]!.length)));
+  return alignCells(rows.map((row) => row.map((cell, i) => cell.padEnd(widths[i] ?? 0))));
 }
 
 function computeShare(ring: Ring, id: string): number {

@@ -49,7 +49,7 @@ test("the printed commands replace a lost node, with every key intact", async ()
   expect(status.exit, status.err).toBe(0);
   expect(status.out).toContain("DEGRADED, 2 of 3 nodes up");
   expect(status.out).not.toContain("stable");
-  expect(status.out).toMatch(/^node +state .* ring share +stored +hints\nn1 +DOWN .* 3\d\.\d % /m);
+  expect(status.out).toMatch(/^id +state .* ring share +stored +hints\nn1 +DOWN .* 3\d\.\d % /m);
   expect(status.out).toMatch(/^n3 +up .*B +\d+$/m);
   expect(JSON.parse((await runInFolder("status", "--json")).out)).toMatchObject({ step: "stable" });
   const repair = await cli("cluster", "repair", "--cluster", address);
