@@ -55,6 +55,12 @@ export interface NodeParts {
   readonly antiEntropy?: AntiEntropySettings;
   /** The bandwidth limit for maintenance (hints, transfers, anti-entropy); default 8 MiB/s. */
   readonly upkeepBytesPerSecond?: number;
+  /**
+   * Whether the ring's current and next voters exchange disk ids before the step `switch`. Without
+   * that, losing one early in that step blocks every vote, including `declareGone`, until it
+   * restarts. Default: false, since released simulation scenarios must keep their messages.
+   */
+  readonly greetsNextVoters?: boolean;
   /** Undefined if operators add and remove nodes manually. */
   readonly autoscale?: AutoscaleParts;
   readonly onEvent?: (event: NodeEvent) => void;

@@ -96,9 +96,10 @@ export class ClusterNode {
       whyBusy: (ownership) => {
         if (this.#autoscaler?.isDismissed === true)
           return "it has been dismissed by the autoscaler, and will stop soon";
-        return this.#serving === undefined
-          ? "it is still starting"
-          : this.#serving.findBusyReason(ownership);
+        if (this.#serving === undefined) return "it is still starting";
+        const canVote = !parts.greetsNextVoters || this.#planning.greetNextVoters(ownership);
+        const voterReason = canVote ? undefined : "it has not reached all voters yet";
+        return this.#serving.findBusyReason(ownership) ?? voterReason;
       },
       getHandoverBlocker: () => this.#serving?.hosting.getHandoverBlocker(),
       onRefused: (event) => this.#emit(event),

@@ -158,6 +158,11 @@ export class Registers {
     return peers !== undefined && this.#running?.eligibility.isComplete(peers) === true;
   }
 
+  /** Whether all these nodes have stored this disk's id. Starts a handshake with the rest. */
+  isKnownTo(nodes: readonly NodeId[]): boolean {
+    return this.#running?.eligibility.isKnownTo(nodes) === true;
+  }
+
   /** Reads a value. In all requests, `key` must not be modified until the promise settles. */
   get(key: Uint8Array, timeoutMs: number): Promise<RegisterAnswer> {
     return this.#request(key, undefined, timeoutMs, NO_RETRIES);

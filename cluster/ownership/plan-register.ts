@@ -85,6 +85,11 @@ export class PlanRegister {
     this.#registers.stop();
   }
 
+  /** Whether all these nodes have stored this disk's id. Starts a handshake with the rest. */
+  isKnownTo(nodes: readonly NodeId[]): boolean {
+    return this.#registers.isKnownTo(nodes);
+  }
+
   /** @throws ClusterError CLUSTER_MESSAGE */
   receive(from: NodeId, payload: Uint8Array): void {
     this.#registers.receive(from, payload);

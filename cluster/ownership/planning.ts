@@ -205,6 +205,17 @@ export class Planning {
     return this.#requireSteward().abandon();
   }
 
+  /**
+   * Prepares this node to vote in the step `switch`, and returns whether it can. A disk votes only
+   * once every other voter has stored its id (voter-eligibility.ts), so this must happen while the
+   * change can still be abandoned.
+   */
+  greetNextVoters({ step, voters, change }: Ownership): boolean {
+    if (step !== "transfer") return true;
+    const all = [...voters, ...change!.voters].filter((node) => !change!.gone.includes(node));
+    return !all.includes(this.#parts.runtime.nodeId) || this.#register?.isKnownTo(all) === true;
+  }
+
   /** Returns those of the other nodes that respond within a second. */
   async findResponding(nodes: readonly NodeId[]): Promise<NodeId[]> {
     return [...(await this.#poller.pollNodes(nodes, this.#follower.current!.epoch)).keys()];

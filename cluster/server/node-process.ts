@@ -216,7 +216,10 @@ export class NodeProcess {
     this.#server.isServing = true;
     if (this.#getReadiness() === "outside") {
       const advice = `add it with \`ringbench cluster join ${id} --dc ${config.dc}\``;
-      this.#parts.warn(`${id} is not in the ring, so it holds no data and is not ready: ${advice}`);
+      const other = "; to replace a lost node with it, follow `ringbench cluster status` instead";
+      this.#parts.warn(
+        `${id} is not in the ring, so it holds no data and is not ready: ${advice}${other}`,
+      );
     }
   }
 
@@ -318,6 +321,7 @@ function buildNodeOptions(
     },
     ...(isFounder ? { ring: createInitialRing(founders, keyspaces, ringRandom) } : {}),
     membership: { profile: fitProfileToDistance(config.wanMs), detector: failureDetector },
+    greetsNextVoters: true,
     hints: { windowMs: hintWindowSeconds * 1000 },
     antiEntropy: { intervalMs: antiEntropySeconds * 1000 },
     // Supervises a background task: if the task rejects, the node fails.
@@ -341,6 +345,8 @@ async function connectToSeeds(
   if (config.nodes.some(({ id }) => id === config.id)) return [];
   const addresses =
     config.seeds.length > 0 ? config.seeds : config.nodes.map((founder) => founder.address);
+  // The last member of a cluster has only itself as a seed, and finds the ring on its disk.
+  if (addresses.every((each) => each === (config.advertise ?? config.listen))) return [];
   for (let round = 0; signal?.aborted !== true; round++) {
     const attempts = await Promise.allSettled(addresses.map((each) => network.connect(each)));
     const seeds = attempts.filter((each) => each.status === "fulfilled").map(({ value }) => value);

@@ -96,6 +96,18 @@ test("a member that dies during the switch step can be declared gone", async () 
   });
 });
 
+test.each(["n3", "n4"])("voter %s can be declared gone while the voters change", async (lost) => {
+  await runInCluster({ ...OPTIONS, greetsNextVoters: true }, async (cluster) => {
+    const node = getNode(cluster, "n2");
+    await node.changeRing({ leave: ["n1"] });
+    for (let i = 0; i < 500 && node.ownership.step !== "switch"; i++) await cluster.sleep(10);
+    cluster.kill(lost);
+    await node.declareGone([lost]);
+    await cluster.sleep(3000);
+    expect(node.ownership.step).toBe("stable");
+  });
+});
+
 test("a leaving node does not wait to deliver hints to a member declared gone", async () => {
   await runInCluster(OPTIONS, async (cluster) => {
     const node = getNode(cluster, "n2");

@@ -31,7 +31,7 @@ export const toSortedTexts = (values: readonly Uint8Array[]): string[] =>
 /** The node options that are passed on. `upkeepBytesPerSecond` limits maintenance traffic. */
 type ForwardedOption =
   | ("requestsMax" | "requestBytesMax" | "pending" | "antiEntropy" | "upkeepBytesPerSecond")
-  | ("hints" | "membership" | "autoscale" | "onEvent");
+  | ("hints" | "membership" | "autoscale" | "onEvent" | "greetsNextVoters");
 
 export interface SmallClusterOptions extends Pick<NodeParts, ForwardedOption> {
   /** The number of nodes in each data centre. They are named n1, n2 and so on. */

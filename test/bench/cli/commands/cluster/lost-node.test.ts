@@ -111,6 +111,11 @@ test("--gone refuses a live node, and successors restart without their seeds", a
   expect((await runInFolder("status")).err).toContain(`cluster up --dir ${dir}`);
   await expectKeys((await clusterUp(dir)).address);
   expect(listRunning()).toEqual(["n3", "n4"]);
+
+  await runInFolder("leave", "n3", "--force");
+  await clusterDown(dir);
+  await expectKeys((await clusterUp(dir)).address, "ONE");
+  expect(listRunning()).toEqual(["n4"]);
 });
 
 test("two lost nodes are removed together", async () => {
