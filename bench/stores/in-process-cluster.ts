@@ -56,8 +56,6 @@ const TIMEOUT_MS = 30_000;
 /** Nodes are never reported as down, so clients keep waiting for an unresponsive node. */
 const ALL_UP: Liveness = { isUp: () => true, onChange: () => {} };
 
-export { checkNodeEngine };
-
 /** Wraps a cluster so that it can be opened like an engine. */
 export function createClusterModule(
   engine: EngineModule,

@@ -108,7 +108,8 @@ export async function createClusterFolder(
   const engineSettings = withAbsoluteModules(
     fitSettingsToCache(rest.engine, rest.cacheBytes, rest.engineSettings),
   );
-  const settings = { cluster: generateClusterName(prefix), ...rest, engineSettings };
+  const engine = toAbsoluteSpecifier(rest.engine);
+  const settings = { cluster: generateClusterName(prefix), ...rest, engine, engineSettings };
   const centres = Object.entries(nodeCounts).flatMap(([dc, count]) =>
     Array<string>(count).fill(dc),
   );

@@ -148,11 +148,13 @@ async function checkHints(dir: string, keys: readonly string[]): Promise<void> {
 }
 
 /** Removes the hints of a stopped cluster, and adds a linearizable keyspace if possible. */
-function editNodes(dir: string, hasRegisters: boolean): void {
+function editNodes(dir: string, engine: string, hasRegisters: boolean): void {
   for (const { id } of readNodeList(dir)) {
     fs.rmSync(path.join(dir, id, "data/hints"), { recursive: true });
     const file = path.join(dir, id, "node.yaml");
     const settings = parse(fs.readFileSync(file, "utf8"));
+    // A node may be restarted from another working directory.
+    expect(settings.engine).toBe(engine === FROM_FILE ? path.resolve(engine) : engine);
     const registers = { name: "registers", replicas: { dc1: 3 }, conflicts: "linearizable" };
     if (hasRegisters) settings.keyspaces.push(registers);
     fs.writeFileSync(file, stringify({ ...settings, antiEntropySeconds: 5 }));
@@ -188,7 +190,7 @@ async function checkEngine(engine: string, supports: Capabilities): Promise<void
   await write(dir, missed);
   await clusterDown(dir);
   expect(await findHeld(dir, engine, "n3", [...hinted, ...missed])).toEqual(hinted);
-  editNodes(dir, hasGroup);
+  editNodes(dir, engine, hasGroup);
   await up(dir);
   await waitForAntiEntropy(dir);
   await kill(dir, "n3");
@@ -216,3 +218,10 @@ for (const engine of [...engineNames(), FROM_FILE]) {
   if (engine !== "rocksdb") test.concurrent(name, check);
   else test.skipIf(!fs.existsSync(ROCKSDB_PACKAGE)).concurrent(`${name} (needs rocksdb)`, check);
 }
+
+test("a durability that the engine lacks is refused before anything is created", async () => {
+  const dir = path.join(root, "refused");
+  const { err } = await clusterUp(dir, "--engine", "sqlite", "--durability", "memory");
+  expect(err).toContain("does not support durability memory of keyspace data; use one of: os");
+  expect(fs.existsSync(dir)).toBe(false);
+});

@@ -4,6 +4,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { Command } from "commander";
 import type { ConflictMode } from "../../../../cluster/keyspace.ts";
+import { checkNodeEngine } from "../../../../cluster/node-engine.ts";
 import { WAN_MS_MAX } from "../../../../cluster/transport/wan.ts";
 import { DURABILITIES } from "../../../../engines/engine.ts";
 import { loadEngine } from "../../../../engines/registry.ts";
@@ -22,7 +23,6 @@ import {
 } from "../../../spec/numbers.ts";
 import { isEmpty } from "../../../stores/cluster-folder.ts";
 import { readWanMs, waitForClusterReady } from "../../../stores/cluster-ready.ts";
-import { checkNodeEngine } from "../../../stores/in-process-cluster.ts";
 import {
   createClusterFolder,
   findNodePid,
@@ -211,7 +211,7 @@ async function serve(
     if (fs.existsSync(path.join(dir, MARKER_NAME))) {
       throw new UsageError(`${dir} already holds an engine's store: choose another folder`);
     }
-    checkNodeEngine(await loadEngine(layout.engine));
+    checkNodeEngine(await loadEngine(layout.engine), layout.keyspaces);
   }
   await createClusterFolder(dir, layout);
   const running = readNodeList(dir).find(({ id }) => findNodePid(dir, id) !== undefined);
