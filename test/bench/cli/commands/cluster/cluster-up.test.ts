@@ -8,6 +8,7 @@ import os from "node:os";
 import path from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { findNodePid } from "../../../../../bench/stores/process-cluster.ts";
+import { writeEngineVariant } from "../../../../support/changed-engine.ts";
 import {
   clusterDown,
   clusterUp,
@@ -155,10 +156,11 @@ test("a failed cluster up leaves no settings behind that would affect a retry", 
   expect(empty.err).toContain(
     "engine null cannot be used for cluster nodes, which require persistence and scans",
   );
-  const weak = ["--engine", "sqlite", "--durability", "memory"];
-  const { exit, err } = await clusterUp(dirA, "--nodes", "1", ...weak, ...port);
+  const changes = '{ open: async () => { throw new Error("the store does not open"); } }';
+  const broken = ["--engine", writeEngineVariant(path.dirname(dirA), "broken", changes)];
+  const { exit, err } = await clusterUp(dirA, "--nodes", "1", ...broken, ...port);
   expect(exit).toBe(70);
-  expect(err).toContain("does not support durability memory");
+  expect(err).toContain("the store does not open");
   expect(fs.readdirSync(dirA)).toEqual([]);
   expect((await clusterUp(dirA, "--nodes", "1", ...port)).exit).toBeUndefined();
 });
