@@ -7,6 +7,7 @@ import os from "node:os";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { captureEnvironment } from "../../bench/doctor/environment.ts";
 import { findFreePorts } from "../../bench/faults/free-ports.ts";
 import { EngineError } from "../../engines/errors.ts";
 import { openEngine } from "../../engines/public.ts";
@@ -121,6 +122,7 @@ const CHECKS: Record<string, readonly [what: string, check: (file: string) => Pr
   "results/experiment": [
     "an interrupted experiment resumes",
     async (out) => {
+      await adoptJournal(out);
       const before = fs.readFileSync(path.join(out, "runs.jsonl"), "utf8");
       const { exit, err } = await cli("run", `${out}.yaml`, "--out", out);
       expect(err).toContain("4 of them are already complete");
@@ -148,6 +150,25 @@ const CHECKS: Record<string, readonly [what: string, check: (file: string) => Pr
   ],
   nodes: ["a cluster started from its folder serves its records", expectServed],
 };
+
+/**
+ * A journal that names its machine and commit resumes only there. This checks that it is refused
+ * unharmed, and then replaces only that description with the current one.
+ */
+async function adoptJournal(out: string): Promise<void> {
+  const file = path.join(out, "runs.jsonl");
+  const recorded = fs.readFileSync(file, "utf8");
+  if (!recorded.includes('"environment"')) return;
+  const { err } = await cli("run", `${out}.yaml`, "--out", out);
+  expect(err).toContain("contains runs from another machine or version");
+  expect(fs.readFileSync(file, "utf8")).toBe(recorded);
+  const environment = captureEnvironment(out);
+  const adopt = (key: string, value: unknown) => (key === "environment" ? environment : value);
+  fs.writeFileSync(
+    file,
+    recorded.replace(/.+/g, (line) => JSON.stringify(JSON.parse(line, adopt))),
+  );
+}
 
 async function expectServed(dir: string): Promise<void> {
   // Replace the recorded ports with free ones.
