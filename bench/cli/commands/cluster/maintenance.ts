@@ -22,12 +22,14 @@ export function createMaintenanceCommands(
   done: (exit: Exit) => void,
 ): Command[] {
   const repair = new Command("repair")
+    .summary("compare and repair replicas")
     .description("start to compare and repair the replicas of a node; with --dir, of every node")
     .addHelpText("after", "\nExits with 2 if a replica is down, and names what it skipped.")
     .action(async (flags: TargetFlags) => {
       done(await runOnNodes(new AdminTarget(context, flags), startRepair));
     });
   const snapshot = new Command("snapshot")
+    .summary("take a snapshot of the stores")
     .description("take a snapshot of the stores of a node; with --dir, of every node")
     .argument(
       "<name>",

@@ -14,6 +14,7 @@ export function createUnblockCommands(context: CliContext): Command[] {
     .description("abandon the current ring change")
     .action((flags: TargetFlags) => abandonChange(new AdminTarget(context, flags)));
   const declare = new Command("declare-gone")
+    .summary("end a ring change without lost nodes")
     .description("end a ring change without lost nodes, when it is too late to abandon it")
     .argument("<ids...>", "the nodes that are permanently lost")
     .option("--force", "proceed even if writes may be lost")
