@@ -65,8 +65,10 @@ export function fitKeyspace(keyspace: Keyspace, supports: Capabilities): Keyspac
  */
 export async function openNodeEngine(
   module: EngineModule,
-  options: EngineOptions,
+  requested: EngineOptions,
 ): Promise<Engine> {
+  // A node that silently lost commits would keep voting, and count as a complete replica.
+  const options = { ...requested, strictRecovery: true };
   const levels = DURABILITIES.filter((level) => module.supports.durability.includes(level));
   if (levels.includes(options.durability)) return module.open(options);
   const rank = DURABILITIES.indexOf(options.durability);

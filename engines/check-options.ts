@@ -27,6 +27,7 @@ const RULES: Readonly<Record<keyof EngineOptions, Rule>> = {
   onEvent: ["a function", (value) => typeof value === "function"],
   settings: ["an object", (value) => typeof value === "object"],
   scratch: BOOLEAN,
+  strictRecovery: BOOLEAN,
 };
 
 function oneOf(...values: readonly string[]): Rule {

@@ -156,6 +156,11 @@ export interface EngineOptions {
    * Default: false.
    */
   readonly scratch?: boolean;
+  /**
+   * Makes a native engine check its logs or meta pages in `open`, and throw ENGINE_CORRUPTION
+   * instead of dropping commits. Cluster nodes set it. Default: false.
+   */
+  readonly strictRecovery?: boolean;
 }
 
 /** Internal work of an engine that affects latencies. */

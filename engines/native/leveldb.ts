@@ -24,7 +24,7 @@
 // The binding copies keys and values before its calls return, as rule R2 in engines/engine.ts
 // requires. By default LevelDB does not verify the checksums of table blocks, and the binding has
 // no option to enable that, so `verifiesReads` is false. A corrupt log is silently truncated at the
-// corruption.
+// corruption, unless `strictRecovery` is set.
 //
 // `cacheBytes` is split evenly between the block cache and the two memtables (`writeBufferBytes`, a
 // quarter each). `compression` (default true, as in the package) enables Snappy for table blocks.
@@ -46,6 +46,7 @@ import { createMemtableProfiles } from "../memtable-profiles.ts";
 import { completeOptions, readSettings } from "../options.ts";
 import { type ScanBounds, toScanBounds } from "../scan.ts";
 import { attachTo } from "../threads/attached-engine.ts";
+import { findLeveldbLogDamage } from "./leveldb-log.ts";
 import {
   CHUNK_BYTES,
   CHUNK_RECORDS,
@@ -60,6 +61,7 @@ import {
   toAbstractLevelBounds,
 } from "./native-engine.ts";
 import { loadPackage, readInstalledVersion } from "./package.ts";
+import { checkNumberedLogs } from "./strict-recovery.ts";
 
 const PACKAGE = "classic-level";
 const MIB = 1024 * 1024;
@@ -190,6 +192,7 @@ async function openLeveldb(
 ): Promise<Engine> {
   const { compression, writeBufferBytes } = readLeveldbSettings(options);
   try {
+    if (options.strictRecovery) checkNumberedLogs(options, folder.dataDir, findLeveldbLogDamage);
     const store = new ClassicLevel(folder.dataDir, {
       keyEncoding: "view",
       valueEncoding: "view",

@@ -31,6 +31,7 @@
 // tick (R2). Pages carry no checksum, so `verifiesReads` is false. Keys are 1 to 1978 bytes long.
 // `cacheBytes` has no effect, because LMDB uses the kernel's page cache (`stats().recovery.cache`).
 
+import path from "node:path";
 import type {
   Batch,
   Cursor,
@@ -47,6 +48,7 @@ import { readSettings } from "../options.ts";
 import { type ScanBounds, toScanBounds } from "../scan.ts";
 import { attachTo } from "../threads/attached-engine.ts";
 import { GatheringEngine } from "./gathering-engine.ts";
+import { findLmdbMetaDamage } from "./lmdb-meta.ts";
 import {
   CHUNK_BYTES,
   CHUNK_RECORDS,
@@ -60,6 +62,7 @@ import {
   type NativeFolder,
 } from "./native-engine.ts";
 import { loadPackage, readInstalledVersion } from "./package.ts";
+import { checkNativeFile } from "./strict-recovery.ts";
 
 const PACKAGE = "lmdb";
 /** The transaction flags for a synced commit (2); an unsynced commit adds MDB_NOSYNC (0x10000). */
@@ -144,6 +147,10 @@ export const lmdbModule: EngineModule = {
     const lmdbPackage = (await loadPackage("lmdb", PACKAGE, load)) as LmdbPackage;
     const folder = claimNativeFolder(lmdbModule, options);
     try {
+      if (options.strictRecovery) {
+        const file = path.join(folder.dataDir, "data.mdb");
+        checkNativeFile(options, file, findLmdbMetaDamage, "a meta page or its root is invalid");
+      }
       const store = openLmdbStore(lmdbPackage, folder.dataDir, { readAhead });
       return new LmdbEngine(options, folder, lmdbPackage, store);
     } catch (error) {

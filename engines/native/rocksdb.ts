@@ -45,6 +45,7 @@ import { createMemtableProfiles } from "../memtable-profiles.ts";
 import { completeOptions, readSettings } from "../options.ts";
 import { toScanBounds } from "../scan.ts";
 import { attachTo } from "../threads/attached-engine.ts";
+import { findLeveldbLogDamage } from "./leveldb-log.ts";
 import {
   CHUNK_BYTES,
   CHUNK_RECORDS,
@@ -65,6 +66,7 @@ import {
   loadPackage,
   readInstalledVersion,
 } from "./package.ts";
+import { checkNumberedLogs } from "./strict-recovery.ts";
 
 const PACKAGE = "@nxtedition/rocksdb";
 /** The package's x86 binaries are compiled with `-march=znver1`. */
@@ -138,6 +140,7 @@ export const rocksdbModule: EngineModule = {
     const RocksLevel = await loadRocksLevel();
     const folder = claimNativeFolder(rocksdbModule, options);
     try {
+      if (options.strictRecovery) checkNumberedLogs(options, folder.dataDir, findLeveldbLogDamage);
       const store = new RocksLevel(folder.dataDir, native);
       await store.open();
       return new RocksdbEngine(options, folder, store);

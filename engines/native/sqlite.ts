@@ -60,6 +60,8 @@ import {
   PairsChunk,
 } from "./native-engine.ts";
 import { loadPackage } from "./package.ts";
+import { findSqliteLogDamage } from "./sqlite-log.ts";
+import { checkNativeLogs, recordNativeOpen } from "./strict-recovery.ts";
 
 const FILE_NAME = "store.sqlite";
 const WAL_FILE_NAME = `${FILE_NAME}-wal`;
@@ -107,6 +109,8 @@ export const sqliteModule: EngineModule = {
     const sqlitePackage = (await loadPackage("sqlite", "node:sqlite", load)) as SqlitePackage;
     const folder = claimNativeFolder(sqliteModule, options);
     try {
+      const log = path.join(folder.dataDir, WAL_FILE_NAME);
+      if (options.strictRecovery) checkNativeLogs(options, [log], findSqliteLogDamage);
       const database = openDatabase(sqlitePackage, options, folder);
       const file = openFile(options, folder);
       return new SqliteEngine({ options, folder, sqlitePackage, database, file });
@@ -166,6 +170,11 @@ function openDatabase(
     if (options.durability !== "os") database.exec("PRAGMA synchronous = FULL");
     else if (mustGuardFromStart(options, folder)) database.exec(SYNCED_CHECKPOINTS);
     else database.exec("PRAGMA synchronous = OFF");
+    if (options.strictRecovery) {
+      // SQLite would overwrite a torn tail in place, and its remains could later look like damage.
+      database.exec("PRAGMA wal_checkpoint(TRUNCATE)");
+      recordNativeOpen(options);
+    }
     database.exec(
       "CREATE TABLE IF NOT EXISTS records " +
         "(key BLOB PRIMARY KEY NOT NULL, value BLOB NOT NULL) WITHOUT ROWID",
