@@ -45,8 +45,8 @@ export interface NodeNetwork {
 }
 
 interface NetworkConnections {
-  /** The one-way delay between data centres in ms, if it is known, and otherwise 0. */
-  readonly oneWayMs: number;
+  /** Returns the one-way delay to a node in ms, if it is known, and otherwise 0. */
+  getOneWayMs(node: NodeId): number;
   /**
    * Replaces the handler that is called when the connection to a node breaks or cannot be opened.
    * It may be called repeatedly for one outage, but never within `send`.

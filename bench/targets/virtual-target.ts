@@ -57,7 +57,7 @@ export async function createVirtualTarget(
   const random = new Random(run.seed);
   const oneWayMs = cluster.wanMs + model.remoteMs;
   const { world, connections, engines, ready } = createClusterWorld(run, {
-    oneWayMs,
+    remoteMs: model.remoteMs,
     engine,
     keyspace,
     ring,
@@ -137,8 +137,8 @@ interface WorldOptions {
   readonly ring: Ring;
   readonly keyspace: Keyspace;
   readonly random: Random;
-  /** The longest fixed delay of a message. */
-  readonly oneWayMs: number;
+  /** The fixed delay of the latency model between any two nodes. */
+  readonly remoteMs: number;
   readonly getDelayUs: DelayModel;
   /** Additional latency between data centres; undefined if there is none. */
   readonly getDistance: DistanceLookup | undefined;
@@ -146,7 +146,7 @@ interface WorldOptions {
 
 function createClusterWorld(
   { engineSettings, cacheBytes }: PlannedRun,
-  { engine, ring, keyspace, oneWayMs, ...parts }: WorldOptions,
+  { engine, ring, keyspace, remoteMs, ...parts }: WorldOptions,
 ) {
   /** The engines opened since each node's last start, keyed by node and keyspace. */
   const engines = new Map<string, Engine>();
@@ -195,7 +195,10 @@ function createClusterWorld(
     },
   });
   world.probes.disableBuggify();
-  const connections = new SimulatedConnections(world, oneWayMs, parts.getDistance);
+  const connections = new SimulatedConnections(world, (from, to) => {
+    const areNodes = world.machines.has(from) && world.machines.has(to);
+    return (parts.getDistance?.(from, to)?.oneWayMs ?? 0) + (areNodes ? remoteMs : 0);
+  });
   return { world, connections, engines, ready: ready.promise };
 }
 

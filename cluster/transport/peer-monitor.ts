@@ -20,7 +20,7 @@ import type { NodeId, NodeNetwork } from "../runtime.ts";
 import { encodeMessage } from "../wire/codec.ts";
 import { type ClientAnswer, Kind } from "../wire/message.ts";
 
-/** The probe interval within a data centre. Two round trips to other data centres are added. */
+/** The probe interval within a data centre. For a distant node, two round trips are added. */
 const PROBE_INTERVAL_MS = 40;
 /** A suspect is probed less often, because probes pile up in the connection to a frozen process. */
 const SUSPECT_PROBE_INTERVAL_MS = 100;
@@ -56,7 +56,6 @@ export class PeerMonitor {
   readonly isEnabled: boolean;
   readonly #network: NodeNetwork;
   readonly #onChange: () => void;
-  readonly #intervalMs: number;
   readonly #peers = new Map<NodeId, PeerState>();
   #suspectCount = 0;
   #lastTickMs = 0;
@@ -67,7 +66,6 @@ export class PeerMonitor {
     this.isEnabled = connections !== undefined;
     this.#network = network;
     this.#onChange = onChange;
-    this.#intervalMs = PROBE_INTERVAL_MS + 4 * (connections?.oneWayMs ?? 0);
     connections?.onLost((node) => {
       const peer = this.#getPeer(node);
       peer.isDisconnected = true;
@@ -119,14 +117,16 @@ export class PeerMonitor {
     const elapsedMs = Math.min(TICK_MS_MAX, nowMs - this.#lastTickMs);
     this.#lastTickMs = nowMs;
     for (const [node, peer] of this.#peers) {
+      if (!peer.isAwaited && !peer.isSuspect) continue;
+      const intervalMs = PROBE_INTERVAL_MS + 4 * this.#network.connections!.getOneWayMs(node);
       if (peer.isAwaited) peer.silentMs = peer.silentMs < 0 ? 0 : peer.silentMs + elapsedMs;
-      if (peer.silentMs >= 2 * this.#intervalMs) this.#suspect(peer);
+      if (peer.silentMs >= 2 * intervalMs) this.#suspect(peer);
       if (peer.isSuspect && !members.includes(node)) {
         this.#peers.delete(node);
         this.#suspectCount--;
-      } else if (peer.isSuspect || peer.silentMs >= this.#intervalMs) {
+      } else if (peer.isSuspect || peer.silentMs >= intervalMs) {
         if (nowMs < peer.nextProbeMs) continue;
-        peer.nextProbeMs = nowMs + Math.max(SUSPECT_PROBE_INTERVAL_MS, this.#intervalMs);
+        peer.nextProbeMs = nowMs + Math.max(SUSPECT_PROBE_INTERVAL_MS, intervalMs);
         this.#network.send(node, PROBE);
       }
     }

@@ -38,7 +38,8 @@ export class WanNetwork implements NodeNetwork {
 
   get connections(): NodeNetwork["connections"] {
     const { network, wanMs } = this.#parts;
-    return network.connections && { ...network.connections, oneWayMs: wanMs };
+    const getOneWayMs = (node: NodeId): number => (this.#isFar(node) ? wanMs : 0);
+    return network.connections && { ...network.connections, getOneWayMs };
   }
 
   send(to: NodeId, datagram: Uint8Array): void {

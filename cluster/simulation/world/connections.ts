@@ -3,23 +3,23 @@
 // if every failed host went silent.
 
 import type { NodeId, NodeNetwork, Runtime } from "../../runtime.ts";
-import type { DistanceLookup } from "./network.ts";
 import type { World } from "./world.ts";
 
 /** The time that a TCP reset takes within a data centre. */
 const RESET_MS = 0.1;
 
+/** Returns the fixed part of the delay between two nodes or clients, in ms. */
+type OneWayLookup = (from: NodeId, to: NodeId) => number;
+
 export class SimulatedConnections {
   readonly #world: World;
-  readonly #oneWayMs: number;
-  readonly #getDistance: DistanceLookup | undefined;
+  readonly #getOneWayMs: OneWayLookup;
   /** For each process: reports a lost connection to it, after a number of one-way trips. */
   readonly #reporters = new Map<NodeId, (lost: NodeId, trips: number) => void>();
 
-  constructor(world: World, oneWayMs: number, getDistance?: DistanceLookup) {
+  constructor(world: World, getOneWayMs: OneWayLookup) {
     this.#world = world;
-    this.#oneWayMs = oneWayMs;
-    this.#getDistance = getDistance;
+    this.#getOneWayMs = getOneWayMs;
   }
 
   /** Returns the runtime of a node or a client with a network that reports lost connections. */
@@ -27,7 +27,7 @@ export class SimulatedConnections {
     const { nodeId, timers, network: datagrams } = runtime;
     let onLost = (_node: NodeId): void => {};
     const reportLost = (lost: NodeId, trips: number): void => {
-      const tripMs = RESET_MS + (this.#getDistance?.(lost, nodeId)?.oneWayMs ?? 0);
+      const tripMs = RESET_MS + this.#getOneWayMs(lost, nodeId);
       timers.after(trips * tripMs, () => onLost(lost));
     };
     this.#reporters.set(nodeId, reportLost);
@@ -40,7 +40,7 @@ export class SimulatedConnections {
       },
       onDatagram: (handler) => datagrams.onDatagram(handler),
       connections: {
-        oneWayMs: this.#oneWayMs,
+        getOneWayMs: (node) => this.#getOneWayMs(nodeId, node),
         onLost: (handler) => {
           onLost = handler;
         },

@@ -67,7 +67,7 @@ export class GrpcNetwork implements NodeNetwork {
   #onLost: (node: NodeId) => void = () => {};
   #isClosed = false;
   readonly connections: NodeNetwork["connections"] = {
-    oneWayMs: 0,
+    getOneWayMs: () => 0,
     onLost: (handler) => {
       this.#onLost = handler;
     },

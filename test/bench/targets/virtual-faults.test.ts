@@ -31,9 +31,16 @@ async function measure(
   return executeOnTarget(target, run, OBSERVER);
 }
 
+const CENTRES = { eu: 3, us: 3 };
+const LOCAL = { level: "LOCAL_QUORUM" } as const;
 const LOADS: readonly (readonly [string, string, Partial<MeasuredCluster>])[] = [
   ["reads and writes", "workloada", {}],
   ["reads with fan-out r", "workloadc", { fanOut: "r" }],
+  [
+    "local quorums",
+    "workloada",
+    { nodes: CENTRES, replicas: CENTRES, wanMs: 300, read: LOCAL, write: LOCAL },
+  ],
   ["scans", "workloade", {}],
   ["a linearizable keyspace", "workloadb", { conflicts: "linearizable" }],
 ];
@@ -43,7 +50,7 @@ for (const kind of ["kill", "pause"] as const) {
     const { errors, latencyNs, staleness } = await measure(kind, name, changes);
     expect(errors).toBe(0);
     expect(latencyNs!.p99).toBeLessThan(30e6);
-    expect(staleness!.staleReads).toBe(0);
+    if (changes.read !== LOCAL) expect(staleness!.staleReads).toBe(0);
   });
 }
 

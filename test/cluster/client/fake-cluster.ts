@@ -107,7 +107,8 @@ export class FakeCluster {
     const onLost = (handler: (node: NodeId) => void): void => {
       this.breakConnection = handler;
     };
-    if (hasConnections) Object.assign(runtime.network, { connections: { oneWayMs: 0, onLost } });
+    if (hasConnections)
+      Object.assign(runtime.network, { connections: { getOneWayMs: () => 0, onLost } });
     this.client = new ClusterClient(runtime, {
       ring: this.ring,
       keyspaces: [KV],
