@@ -280,6 +280,7 @@ export async function startNodeProcess(
   }
   const extraEnv = await getEnv?.(id);
   const log = fs.openSync(path.join(nodeDir, "log"), "a");
+  const earlierLogBytes = fs.fstatSync(log).size;
   const command = buildNodeCommand(getSettingsPath(dir, id), readNodeList(dir).length);
   const args = mapCommand?.(command) ?? command;
   // The node's standard input closes when this process exits, and `--until-eof` makes the node exit
@@ -307,7 +308,8 @@ export async function startNodeProcess(
     return JSON.parse(line);
   } catch (error) {
     child.kill("SIGKILL");
-    const logLines = fs.readFileSync(path.join(nodeDir, "log"), "utf8").trim().split("\n");
+    const logged = fs.readFileSync(path.join(nodeDir, "log")).toString("utf8", earlierLogBytes);
+    const logLines = (logged.trim() || "it logged nothing").split("\n");
     const reason = groups?.describeOomKill() ?? logLines.slice(-ERROR_LOG_LINES).join("; ");
     throw new ClusterError("CLUSTER_CLOSED", `${id} ${(error as Error).message}: ${reason}`);
   }
@@ -325,7 +327,9 @@ export function waitForFirstLine(
       text += chunk;
       if (text.includes("\n")) resolve(text.split("\n")[0]!);
     });
-    child.once("exit", () => reject(new Error("exited before it was ready")));
+    child.once("exit", (_, signal) => {
+      reject(new Error(`exited${signal === null ? "" : ` on ${signal}`} before it was ready`));
+    });
     child.once("error", reject);
   });
 }

@@ -37,6 +37,13 @@ import { type KeyPage, readKeyPage } from "./recovery.ts";
 import type { RegisterAnswer } from "./request.ts";
 import type { VoterEligibility } from "./voter-eligibility.ts";
 
+/**
+ * Simulation digests include this text, so its wording is fixed. The voters of a new cluster send
+ * it too, although they have lost nothing, so users see another text.
+ */
+export const CATCHING_UP_REASON =
+  "it lost its disk, and has not got back all keys that it votes on";
+
 const READ_TIMEOUT_MS = 2000;
 const RETRY_MS = 200;
 /** The number of concurrent reads. */
@@ -100,8 +107,7 @@ export class Sweep {
     // A scan may miss writes that are still pending.
     await records.allSettled();
     while (!this.#coversAllKeys()) {
-      // Simulation digests include this text, so its wording is fixed.
-      this.#busyReason = "it lost its disk, and has not got back all keys that it votes on";
+      this.#busyReason = CATCHING_UP_REASON;
       await this.#pause();
       if (this.#generation !== generation) return;
     }

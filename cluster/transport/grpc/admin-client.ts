@@ -56,7 +56,7 @@ export class AdminClient {
     return this.#call("Status", {}, timeoutMs);
   }
 
-  ring(timeoutMs?: number): Promise<{ readonly ring: string }> {
+  ring(timeoutMs?: number): Promise<{ readonly ring: string; readonly voters: readonly string[] }> {
     return this.#call("Ring", {}, timeoutMs);
   }
 

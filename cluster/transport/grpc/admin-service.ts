@@ -2,6 +2,7 @@
 
 import path from "node:path";
 import type { ServerUnaryCall, sendUnaryData } from "@grpc/grpc-js";
+import { CATCHING_UP_REASON } from "../../consensus/sweep.ts";
 import type { ClusterNode } from "../../node.ts";
 import type { ChangeRequest } from "../../ownership/change-plan.ts";
 import type { RepairPeer } from "../../repair/repair-peers.ts";
@@ -92,7 +93,10 @@ export function createAdminHandlers(parts: AdminParts) {
   const { node, drain, snapshot } = parts;
   return {
     status: unary(() => getNodeStatus(parts)),
-    ring: unary(async () => ({ ring: encodeRing(node.ownership.ring) })),
+    ring: unary(async () => ({
+      ring: encodeRing(node.ownership.ring),
+      voters: node.ownership.voters,
+    })),
     change: unary((request: ChangeProto) => change(node, request)),
     declareGone: unary(async ({ nodes, force }: DeclareGoneProto) => {
       await node.declareGone(nodes, { force });
@@ -146,7 +150,8 @@ export async function getNodeStatus(
     }),
     // `why` is silent, behind or busy; `says` is the remaining work that a busy node reports.
     waitsFor: waitsFor.map(({ node: awaited, why, says }) => {
-      return `${awaited} is ${why}${says === undefined ? "" : `: ${says}`}`;
+      const work = says?.replace(CATCHING_UP_REASON, "it is still fetching keys that it votes on");
+      return `${awaited} is ${why}${work === undefined ? "" : `: ${work}`}`;
     }),
     pendingHints: hints.pending,
     unreached: otherNodes.filter((id) => !reaches(id)),

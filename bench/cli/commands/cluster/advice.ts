@@ -3,7 +3,7 @@
 
 import { findNodePid, readNodeList } from "../../../stores/process-cluster.ts";
 import { adviseOnLocalNode, hasSettings } from "./folder.ts";
-import { listSilentNodes, type MemberSurvey } from "./survey.ts";
+import { lacksMajority, listSilentNodes, type MemberSurvey } from "./survey.ts";
 import type { AdminTarget } from "./target.ts";
 
 /**
@@ -12,6 +12,7 @@ import type { AdminTarget } from "./target.ts";
  */
 export function listNextSteps(target: AdminTarget, survey: MemberSurvey, spare?: string): string[] {
   const { status, down, dir } = survey;
+  if (lacksMajority(survey)) return adviseWithoutMajority(target, survey);
   const isStable = status.step === "stable";
   const nodes = isStable ? down : listSilentNodes(status);
   const [id] = nodes;
@@ -44,6 +45,15 @@ export function listNextSteps(target: AdminTarget, survey: MemberSurvey, spare?:
     ...restarts,
     `${ifLost} replace it with ${replace}.`,
     adviseNewNode(target, survey, name),
+  ];
+}
+
+function adviseWithoutMajority(target: AdminTarget, { down, voters, dir }: MemberSurvey): string[] {
+  return [
+    ...down.map((id) => `${id} is down: ${adviseRestart(target, dir, id)}.`),
+    `No node can be added, removed or replaced until a majority of ${voters.join(", ")} is up.`,
+    "If that is impossible, read the remaining keys with --consistency ONE, and write them to a " +
+      "new cluster.",
   ];
 }
 

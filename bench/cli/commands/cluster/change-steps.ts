@@ -6,7 +6,7 @@ import type { AdminClient } from "../../../../cluster/transport/grpc/admin-clien
 import type { StatusResponse } from "../../../../cluster/transport/grpc/admin-service.ts";
 import { quoteShellArg } from "../../../../reports/text/format.ts";
 import { appendSteps, listNextSteps } from "./advice.ts";
-import { listSilentNodes, type MemberSurvey, surveyMembers } from "./survey.ts";
+import { lacksMajority, listSilentNodes, type MemberSurvey, surveyMembers } from "./survey.ts";
 import type { AdminTarget } from "./target.ts";
 import { createSleepFunction } from "./up.ts";
 
@@ -30,7 +30,7 @@ export function requireMembersUp(
   survey: MemberSurvey,
   gone: readonly string[],
 ): void {
-  const awaited = survey.down.filter((id) => !gone.includes(id));
+  const awaited = survey.down.filter((id) => !gone.includes(id) || lacksMajority(survey));
   if (awaited.length === 0) return;
   const problem = `nothing was changed, because the change would wait for ${awaited.join(", ")}`;
   throw createChangeError(appendSteps(problem, listNextSteps(target, survey)));
@@ -49,8 +49,8 @@ export async function sendChange<T>(
     const { code, message, fate } = error;
     if (code === "CLUSTER_TIMEOUT") {
       const advice =
-        "A ring change needs a majority of the ring's voters: restart the nodes that " +
-        `${target.formatCommand("status")} shows as down, and see there whether it has begun.`;
+        "A ring change needs a majority of the ring's voters. " +
+        `${target.formatCommand("status")} shows whether it has begun, and what to do next.`;
       throw new ClusterError(code, appendSteps(message, [advice]), { fate });
     }
     if (code !== "CLUSTER_CHANGE") throw error;

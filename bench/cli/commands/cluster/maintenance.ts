@@ -66,10 +66,11 @@ async function runOnNodes(target: AdminTarget, task: NodeTask): Promise<Exit> {
 const startRepair: NodeTask = async (admin, node, { down }) => {
   const response = await admin.repair();
   const started = `${node} has started to repair its replicas in the background`;
-  // A node of an earlier release sends an empty response.
-  if (response.node === "") {
+  // A node of an earlier release sends an empty response, and registers have no anti-entropy.
+  if (response.peers.length === 0) {
     const skipped = down.map((id) => `all that ${node} shares with ${id}, which is down`);
-    return { done: [started], skipped };
+    const idle = `${node} has nothing to compare: its keys are linearizable, or have one replica`;
+    return { done: [response.node === "" ? started : idle], skipped };
   }
   const { peers } = response;
   const compared = [...new Set(peers.filter(({ isUp }) => isUp).map(({ id }) => id))];
@@ -79,7 +80,7 @@ const startRepair: NodeTask = async (admin, node, { down }) => {
       const what = `${formatCountWithNoun(partitions, "partition")} of keyspace "${keyspace}"`;
       return `${what} between ${node} and ${id}: ${node} does not reach ${id}`;
     });
-  const idle = `${node} has no other replica to compare with`;
+  const idle = `${node} reaches no other replica to compare with`;
   return {
     done: [compared.length > 0 ? `${started}, with ${compared.join(", ")}` : idle],
     skipped,

@@ -13,12 +13,16 @@ export interface MemberSurvey {
   readonly replies: ReadonlyMap<string, StatusResponse>;
   /** The members that are down. */
   readonly down: readonly string[];
+  /** The members that decide ring changes; empty if the node does not report them. */
+  readonly voters: readonly string[];
   /** The folder of the cluster, if `cluster up` started it on this machine. */
   readonly dir: string | undefined;
 }
 
 export async function surveyMembers(target: AdminTarget): Promise<MemberSurvey> {
-  const status = await target.call((admin) => admin.status());
+  const [status, { voters }] = await target.call((admin) =>
+    Promise.all([admin.status(), admin.ring()]),
+  );
   const { cluster, node, members, unreached } = status;
   const replies = new Map([[node, status]]);
   const others = members.filter(({ id, address }) => id !== node && address !== "");
@@ -38,7 +42,12 @@ export async function surveyMembers(target: AdminTarget): Promise<MemberSurvey> 
       ({ id, isUp }) => !replies.has(id) && (dir !== undefined || !isUp || missed.includes(id)),
     )
     .map(({ id }) => id);
-  return { status, replies, down, dir };
+  return { status, replies, down, voters, dir };
+}
+
+/** Whether too many voters are down for any ring change to be decided. */
+export function lacksMajority({ voters, down }: MemberSurvey): boolean {
+  return voters.length > 0 && 2 * voters.filter((id) => down.includes(id)).length >= voters.length;
 }
 
 /** Returns the nodes that the ring change waits for, and that do not respond. */

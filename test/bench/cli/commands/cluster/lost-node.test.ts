@@ -127,3 +127,25 @@ test("two lost nodes are removed together", async () => {
   await runInFolder("status", "--wait");
   await expectKeys(address, "QUORUM");
 });
+
+test("without a majority of the voters, no command suggests a ring change", async () => {
+  const { address } = await clusterUp(dir);
+  await cli("put", "key", "value", "--consistency", "ALL", "--cluster", address);
+  for (const id of ["n1", "n2"]) await loseNode(id);
+  for (const args of ["status", "leave n1 n2 --gone --force"]) {
+    const { out, err } = await runInFolder(...args.split(" "));
+    expect(out + err).toContain("until a majority of n1, n2, n3 is up");
+    expect(out + err).not.toContain("--gone");
+  }
+  const read = await cli("get", "key", "--consistency", "ONE", "--cluster", address);
+  expect(read.out).toContain("value");
+});
+
+test("the commands say what is true of a linearizable keyspace too", async () => {
+  const { address } = await clusterUp(dir, "--conflicts", "linearizable", "--durability", "group");
+  await writeKeys(address);
+  await loseNode("n1");
+  const repair = await cli("cluster", "repair", "--cluster", address);
+  expect(repair).toMatchObject({ exit: 2, out: expect.stringContaining("n1, which is down") });
+  expect((await paste(repair, "replace")).err).not.toContain("lost its disk");
+});
