@@ -1,5 +1,5 @@
-// What a node needs of its engine, and how it adapts to the durability levels and size limits that
-// the engine declares. Only persistence and scans are required.
+// This module checks that an engine can host a node, and adapts the node to the durability levels
+// and size limits that the engine declares. Only persistence and scans are required.
 
 import {
   type Capabilities,
