@@ -88,6 +88,7 @@ export class Coordinators {
       const node = candidates.at(rotation, index, isLocal);
       if (this.#peers.isSuspect(node) || this.unresponsive.has(node, nowMs)) continue;
       if (!this.getLimit(node).isFull) {
+        if (this.#peers.isEnabled) this.unresponsive.renew(node, nowMs);
         request.tried = index + 1;
         return node;
       }
@@ -133,6 +134,7 @@ const PROBE_TIMEOUTS = 0.1;
  * request while starting or stopping. This way only one request waits for a dead node, rather than
  * every request. On a network with connections, `PeerMonitor` tracks the nodes that are dead,
  * starting or stopping, and this class only those that answer probes but were late for a request.
+ * Only a request can show that such a node works again, so it then gets one at a time.
  *
  * A node that rejected a request may only have been starting, and may be serving by now. This does
  * not matter while other nearby nodes are available; when the next candidate is in another data
@@ -166,6 +168,11 @@ class UnresponsiveNodes {
     this.#probeAtMs.set(node, nowMs + this.#probeIntervalMs);
   }
 
+  /** Avoids the node again while one request tests it, unless it has responded meanwhile. */
+  renew(node: NodeId, nowMs: number): void {
+    if (this.#untilMs.has(node)) this.add(node, nowMs);
+  }
+
   /** Called when a node has responded (invariant I1 above). */
   delete(node: NodeId): void {
     this.#untilMs.delete(node);
@@ -182,9 +189,6 @@ class UnresponsiveNodes {
 
   has(node: NodeId, nowMs: number): boolean {
     const untilMs = this.#untilMs.get(node);
-    if (untilMs === undefined) return false;
-    if (nowMs < untilMs) return true;
-    this.#untilMs.delete(node);
-    return false;
+    return untilMs !== undefined && nowMs < untilMs;
   }
 }

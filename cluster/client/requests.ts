@@ -259,7 +259,10 @@ export class ClientRequests {
     }
     if (response.kind !== Kind.answer && response.kind !== Kind.manyAnswer) return;
     const request = this.#open.get(response.attempt);
-    if (response.attempt !== PROBE_ATTEMPT) this.#coordinators.unresponsive.delete(from);
+    // A node behind a partition answers probes, and reports that its requests timed out.
+    const hasTimedOut = this.#peers.isEnabled && response.error?.code === "CLUSTER_TIMEOUT";
+    if (response.attempt !== PROBE_ATTEMPT && !hasTimedOut)
+      this.#coordinators.unresponsive.delete(from);
     this.#peers.recordAnswer(from, response);
     if (request === undefined) return;
     if (response.error !== undefined) {

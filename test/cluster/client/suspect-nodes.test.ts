@@ -8,8 +8,9 @@ import { encodeUtf8, FakeCluster, trackPromise } from "./fake-cluster.ts";
 
 const KEY = encodeUtf8("key");
 const STARTING = { code: "CLUSTER_CLOSED", text: "starting", fate: "not-done" } as const;
+const TIMEOUT = { code: "CLUSTER_TIMEOUT", text: "no majority", fate: "not-done" } as const;
 
-type Behaviour = "silent" | "starting" | "answers only probes";
+type Behaviour = "silent" | "starting" | "answers only probes" | "times out";
 
 function createCluster(options: Partial<ClientOptions> = {}): FakeCluster {
   return new FakeCluster(undefined, options, 1, true);
@@ -27,6 +28,7 @@ async function sendGets(cluster: FakeCluster, count: number, n2?: Behaviour) {
       if (message.kind === Kind.get) received[node]!++;
       if (behaviour === "silent") continue;
       if (message.kind !== Kind.get) respondMany(fields);
+      else if (behaviour === "times out") respond({ error: TIMEOUT });
       else if (behaviour !== "answers only probes") respond(fields);
     }
     await cluster.advance(10);
@@ -55,6 +57,14 @@ test("a node that answers probes is avoided only after a request has timed out",
   expect((await sendGets(cluster, 90, "answers only probes")).n2).toBe(30);
   await sendGets(cluster, 20, "answers only probes");
   expect((await sendGets(cluster, 90, "answers only probes")).n2).toBe(0);
+});
+
+test("a node whose requests keep timing out gets one at a time, until one succeeds", async () => {
+  const cluster = createCluster();
+  await sendGets(cluster, 110, "answers only probes");
+  expect((await sendGets(cluster, 2500, "times out")).n2).toBe(2);
+  await sendGets(cluster, 1000);
+  expect(await sendGets(cluster, 30)).toEqual({ n1: 10, n2: 10, n3: 10 });
 });
 
 test("a pause of the client does not count as silence of a node", async () => {
