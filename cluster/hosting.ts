@@ -11,7 +11,7 @@ import assert from "node:assert";
 import path from "node:path";
 import type { Capabilities, Durability, Engine, MaybePromise } from "../engines/engine.ts";
 import type { Registers } from "./consensus/registers.ts";
-import { KEY_PREFIX_BYTES_MAX, type Keyspace } from "./keyspace.ts";
+import type { Keyspace } from "./keyspace.ts";
 import { fitKeyspace } from "./node-engine.ts";
 import { KeyVoters } from "./ownership/key-voters.ts";
 import type { Ownership } from "./ownership/ownership.ts";
@@ -239,6 +239,7 @@ export class Hosting {
       this.served.set(keyspace.name, {
         keyspace: fitKeyspace(keyspace, supports),
         keyBytesMin: supports.minKeyBytes,
+        boundBytesMax: keyspace.keyBytesMax,
         registers,
       });
     };
@@ -283,7 +284,12 @@ export class Hosting {
     const { keyspace } = local;
     this.#stores.set(keyspace.name, store);
     this.localKeyspaces.set(keyspace.name, local);
-    this.served.set(keyspace.name, { keyspace, keyBytesMin: store.supports.minKeyBytes, local });
+    this.served.set(keyspace.name, {
+      keyspace,
+      keyBytesMin: store.supports.minKeyBytes,
+      boundBytesMax: store.configured.keyBytesMax,
+      local,
+    });
   }
 
   #createEngineKeeper(
@@ -392,8 +398,7 @@ class HostedStore {
       nowWallMs: clock.wallMs(),
       random: random.split("epochs").split(dir),
     });
-    const { openEngine } = parts;
-    const options = { name, durability, openEngine, reservedKeyBytes: KEY_PREFIX_BYTES_MAX };
+    const options = { name, durability, openEngine: parts.openEngine };
     const { engine } = await EngineStore.open(options, folder, onFailure);
     const isWallClock = probes.isPlanted("wall-clock");
     const policy = createPolicy(conflicts, { siblingsMax, requestMemory, isWallClock });
@@ -477,6 +482,11 @@ class HostedStore {
     this.local.topology = topology;
     this.#opened.repair?.adopt(topology);
     this.#rebuildIfIncomplete();
+  }
+
+  /** The keyspace before its limits were lowered to those of the engine. */
+  get configured(): Keyspace {
+    return this.#parts.keyspace;
   }
 
   get supports(): Capabilities {

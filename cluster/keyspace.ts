@@ -50,11 +50,10 @@ const SETTINGS: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * A hint is stored under its key prefixed with a node name and a keyspace name, which must fit too.
- * The prefix of the key index is shorter.
+ * The longest key of any cluster. It leaves space for the two names of a hint, because nodes of
+ * earlier releases do not shorten keys (short-key.ts), and may be members during an upgrade.
  */
-export const KEY_PREFIX_BYTES_MAX = 2 * (NODE_BYTES_MAX + 1);
-const KEY_LENGTH_MAX = KEY_BYTES_MAX - KEY_PREFIX_BYTES_MAX;
+export const KEY_LENGTH_MAX = KEY_BYTES_MAX - 2 * (NODE_BYTES_MAX + 1);
 /** A value must fit into every engine together with its version metadata and record header. */
 const VALUE_BYTES_MAX = 8 * 1024 * 1024;
 

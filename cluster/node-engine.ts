@@ -12,16 +12,17 @@ import {
 import { EngineError } from "../engines/errors.ts";
 import {
   createKeyspace,
-  KEY_PREFIX_BYTES_MAX,
+  KEY_LENGTH_MAX,
   type Keyspace,
   type KeyspaceSettings,
 } from "./keyspace.ts";
+import { KEY_LIMIT_BYTES_MIN } from "./short-key.ts";
 
 /** Returns what a node requires and the engine lacks, or undefined if nodes can run on it. */
 export function findMissingNodeCapability(supports: Capabilities): string | undefined {
   if (!supports.persistent || !supports.scan) return "persistence and scans";
-  if (supports.maxKeyBytes > KEY_PREFIX_BYTES_MAX) return undefined;
-  return `keys of more than ${KEY_PREFIX_BYTES_MAX} bytes`;
+  if (supports.maxKeyBytes >= KEY_LIMIT_BYTES_MIN) return undefined;
+  return `keys of ${KEY_LIMIT_BYTES_MIN} bytes`;
 }
 
 /** Throws ENGINE_UNSUPPORTED for an engine on which nodes cannot run with these keyspaces. */
@@ -45,9 +46,9 @@ export function checkNodeEngine(
   );
 }
 
-/** Returns the longest key that fits into the data, the hints and the key index of a node. */
+/** Returns the longest key that a node on this engine accepts. */
 export function computeNodeKeyBytesMax({ maxKeyBytes }: Capabilities): number {
-  return maxKeyBytes - KEY_PREFIX_BYTES_MAX;
+  return Math.min(maxKeyBytes, KEY_LENGTH_MAX);
 }
 
 /** Lowers the limits of a keyspace to those of the engine. Half a record is left for metadata. */

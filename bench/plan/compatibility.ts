@@ -217,9 +217,7 @@ function checkWorkload(
   if ("reason" in created) return created;
   const maxValueBytes = target === "engine" ? supports.maxValueBytes : VALUE_BYTES_MAX;
   const hasOwnNodes = cluster !== undefined && target !== "remote" && target !== "store";
-  const maxKeyBytes = hasOwnNodes
-    ? Math.max(0, computeNodeKeyBytesMax(supports))
-    : supports.maxKeyBytes;
+  const maxKeyBytes = hasOwnNodes ? computeNodeKeyBytesMax(supports) : supports.maxKeyBytes;
   // The cached workload may have been created with a different value size.
   const demands = listSizeRequirements(workload, created, workload.valueBytes);
   const size = findSizeProblem({ ...supports, maxKeyBytes, maxValueBytes }, demands, engine);

@@ -10,6 +10,9 @@
 // For example the key "k7" at position 0x0a0b0c0d with the hash 0x1122334455aa is
 // `0a 0b 0c 0d 6b 37` = `11 22 33 44 55 aa`, in hexadecimal.
 //
+// If that index key is too long for the engine, it has a digest in place of the key (short-key.ts),
+// and the key follows the hash in the value.
+//
 // Invariants:
 //  I1. `get` and `visit` reflect the latest put, even if the engine writes it asynchronously.
 //  I2. `onBroken` is called when a put fails. The index is invalid from then on.
@@ -25,6 +28,7 @@ import type { Engine, MaybePromise, ScanChunk } from "../../engines/engine.ts";
 import { EngineError } from "../../engines/errors.ts";
 import { RING_POSITIONS } from "../ring/ring.ts";
 import type { Runtime } from "../runtime.ts";
+import { shortenKey } from "../short-key.ts";
 import { HASH_BYTES, NO_HASH } from "../versioning/codec.ts";
 import { copyView, getUint32, getUint48, putUint32, putUint48 } from "../wire/bytes.ts";
 import { pause } from "./pacing.ts";
@@ -58,6 +62,7 @@ export class KeyHashIndex {
   readonly #holdsPuts: boolean;
   /** The newest visit that holds back puts, until it ends. */
   #lastVisit: HoldingVisit | undefined;
+  readonly #indexKeyBytesMax: number;
   readonly #value = new Uint8Array(HASH_BYTES);
   /** The buffers in which index keys are built, one for each key length. */
   readonly #keyBuffers: (Uint8Array | undefined)[] = new Array(SHORT_KEY_BYTES + 1).fill(undefined);
@@ -79,6 +84,7 @@ export class KeyHashIndex {
     const writesAtOnce = synchronous && engine.durability === "memory";
     this.#holdsPuts = !(snapshot && scanIsolation && writesAtOnce);
     this.#engine = engine;
+    this.#indexKeyBytesMax = engine.supports.maxKeyBytes;
     this.#runtime = runtime;
     this.#onBroken = onBroken;
   }
@@ -100,9 +106,19 @@ export class KeyHashIndex {
   }
 
   #write(indexKey: Uint8Array, hash: number): MaybePromise<void> {
-    if (hash === NO_HASH) return this.#engine.delete(indexKey);
+    const stored = this.#fitIndexKey(indexKey);
+    if (hash === NO_HASH) return this.#engine.delete(stored);
     putUint48(this.#value, 0, hash);
-    return this.#engine.put(indexKey, this.#value);
+    if (stored === indexKey) return this.#engine.put(stored, this.#value);
+    const key = indexKey.subarray(POSITION_BYTES);
+    return this.#engine.put(stored, Buffer.concat([this.#value, key]));
+  }
+
+  /** Returns the index key itself, unless it is too long for the engine. */
+  #fitIndexKey(indexKey: Uint8Array): Uint8Array {
+    if (indexKey.length <= this.#indexKeyBytesMax) return indexKey;
+    const position = indexKey.subarray(0, POSITION_BYTES);
+    return shortenKey(position, indexKey.subarray(POSITION_BYTES), this.#indexKeyBytesMax);
   }
 
   #holdPut({ heldPuts }: HoldingVisit, indexKey: Uint8Array, hash: number): Promise<void> {
@@ -117,7 +133,7 @@ export class KeyHashIndex {
       const pending = this.#pendingPuts.get(toLatin1(indexKey));
       if (pending !== undefined) return pending.hash;
     }
-    const found = this.#engine.get(indexKey);
+    const found = this.#engine.get(this.#fitIndexKey(indexKey));
     return found instanceof Promise ? found.then(decodeHash) : decodeHash(found);
   }
 
@@ -136,9 +152,9 @@ export class KeyHashIndex {
 
   /**
    * Calls `visit` for the entries in the given spans of a partition, until it returns false.
-   * Entries are ordered by offset and then by key, which gives the same order on every node. An
-   * entry is valid only during the call. Requires that `settled` has returned undefined. Throws
-   * EngineError.
+   * Entries are ordered by offset and then by index key, which gives the same order on all nodes
+   * with the same key limit. An entry is valid only during the call. Requires that `settled` has
+   * returned undefined. Throws EngineError.
    */
   visit(
     partition: Partition,
@@ -288,12 +304,14 @@ export class VisitedEntry {
 
   get hash(): number {
     const value = this.#chunk.value(this.#i);
-    assert(value.length === HASH_BYTES, "the value of an index entry must be a hash");
+    assert(value.length >= HASH_BYTES, "the value of an index entry must begin with a hash");
     return getUint48(value, 0);
   }
 
   /** The key, as a view. */
   get key(): Uint8Array {
+    const value = this.#chunk.value(this.#i);
+    if (value.length > HASH_BYTES) return value.subarray(HASH_BYTES);
     return this.#chunk.key(this.#i).subarray(POSITION_BYTES);
   }
 }

@@ -218,8 +218,6 @@ export interface EngineStoreOptions {
   readonly name: string;
   readonly durability: Durability;
   readonly openEngine: (name: string, durability: Durability, dir: string) => Promise<Engine>;
-  /** The bytes of the engine's key limit that are left for prefixes in other stores. Default: 0. */
-  readonly reservedKeyBytes?: number;
   /** Called just before the store is closed. */
   readonly onClosing?: (() => void) | undefined;
 }
@@ -239,13 +237,13 @@ export class EngineStore implements ManagedStore {
 
   /** Throws EngineError. */
   static async open(
-    { name, durability, openEngine, reservedKeyBytes, onClosing }: EngineStoreOptions,
+    { name, durability, openEngine, onClosing }: EngineStoreOptions,
     folder: StoreFolder,
     onFailure: OnFailure,
   ): Promise<EngineStore> {
     const opened = await openEngine(name, durability, folder.dataDir);
     const onError = (error: EngineError): void => onFailure(error, isCorruptionError(error));
-    const engine = new WatchedEngine(opened, onError, reservedKeyBytes);
+    const engine = new WatchedEngine(opened, onError);
     return new EngineStore(engine, folder.dir, onClosing);
   }
 
@@ -270,14 +268,12 @@ export class WatchedEngine implements Engine {
   readonly durability: Engine["durability"];
   readonly #engine: Engine;
   readonly #onFailure: (error: EngineError) => void;
-  readonly #keyBytesMax: number;
   /** The promise of the last write. */
   #lastWrite: Promise<void> | undefined;
 
   /** `onFailure` may be called several times, and from within any engine call. */
-  constructor(engine: Engine, onFailure: (error: EngineError) => void, reservedKeyBytes = 0) {
+  constructor(engine: Engine, onFailure: (error: EngineError) => void) {
     this.#engine = engine;
-    this.#keyBytesMax = engine.supports.maxKeyBytes - reservedKeyBytes;
     this.#onFailure = onFailure;
     this.name = engine.name;
     this.supports = engine.supports;
@@ -300,8 +296,6 @@ export class WatchedEngine implements Engine {
 
   put(key: Uint8Array, value: Uint8Array): MaybePromise<void> {
     try {
-      // A coordinator on another engine may have accepted a key that would break this node's index.
-      if (key.length > this.#keyBytesMax) throw this.#createKeyLimitError(key);
       return this.#watchWrite(this.#engine.put(key, value));
     } catch (error) {
       return this.#fail(error);
@@ -390,13 +384,6 @@ export class WatchedEngine implements Engine {
 
   close(): Promise<void> {
     return this.#engine.close();
-  }
-
-  #createKeyLimitError({ length }: Uint8Array): EngineError {
-    const message =
-      `a node on engine ${this.name} stores keys of at most ${this.#keyBytesMax} bytes, got ` +
-      `${length}; set keyBytesMax of the keyspace on all nodes`;
-    return new EngineError("ENGINE_LIMIT", message);
   }
 
   #watchWrite(written: MaybePromise<void>): MaybePromise<void> {

@@ -48,6 +48,7 @@ import { applyPlantedQuorumBugs, computeQuorumRequirement } from "./quorum-count
 import { type ReadListener, ReadRequest } from "./read-request.ts";
 import type { LocalKeyspace } from "./replica.ts";
 import {
+  checkBounds,
   checkKey,
   checkKeyCount,
   checkNoEmptyKey,
@@ -83,6 +84,8 @@ export interface ServedKeyspace {
   readonly keyspace: Keyspace;
   /** The shortest key that the engine can store: 0 or 1. */
   readonly keyBytesMin: number;
+  /** The longest bound of a scan. The engine does not lower it, since a bound is not stored. */
+  readonly boundBytesMax: number;
   readonly local?: LocalKeyspace;
   readonly registers?: Registers;
 }
@@ -177,7 +180,7 @@ export class Coordinator implements ReadListener, WriteListener {
   #start(
     from: Requester,
     message: ClientMessage,
-    { keyspace, keyBytesMin, local, registers }: ServedKeyspace,
+    { keyspace, keyBytesMin, boundBytesMax, local, registers }: ServedKeyspace,
   ): void {
     if (keyBytesMin > 0) checkNoEmptyKey(message);
     if (registers !== undefined) {
@@ -203,6 +206,7 @@ export class Coordinator implements ReadListener, WriteListener {
         throw new ClusterError("CLUSTER_KEYSPACE", text);
       }
       case Kind.scan:
+        checkBounds(keyspace.name, boundBytesMax, message);
         this.#scan(from, message, local);
         return;
     }
@@ -283,8 +287,6 @@ export class Coordinator implements ReadListener, WriteListener {
   }
 
   #scan(from: Requester, message: ScanMessage, local: LocalKeyspace): void {
-    checkKey(local.keyspace, message.from);
-    if (message.to !== undefined) checkKey(local.keyspace, message.to);
     const scanning = scanPage(this.#node, local, {
       message: { ...message, limit: Math.min(message.limit, SCAN_LIMIT_MAX) },
       requirement: this.#computeRequirement(local, message.consistency, "read"),

@@ -28,7 +28,7 @@ import {
   type StoredHint,
   ZERO_HINT_COUNTERS,
 } from "./backlog.ts";
-import { decodeHint, decodeHintName, encodeHint, encodeHintName, type Hint } from "./hint-entry.ts";
+import { decodeHint, encodeHint, encodeHintName, fitHintName, type Hint } from "./hint-entry.ts";
 
 export interface HintStoreDeps {
   readonly engine: Engine;
@@ -67,8 +67,7 @@ export class HintStore {
         const chunk = await cursor.next();
         if (chunk === undefined) break;
         for (let i = 0; i < chunk.count; i++) {
-          const hint = decodeHintName(chunk.key(i));
-          const { sinceMs, copyBytes } = decodeHint(chunk.value(i));
+          const { hint, sinceMs, copyBytes } = decodeHint(chunk.key(i), chunk.value(i));
           this.#getBacklog(hint.target).add(
             formatHintKey(hint),
             sinceMs,
@@ -89,14 +88,11 @@ export class HintStore {
    * that cannot be written are still delivered, unless the node stops first.
    */
   async restore(): Promise<void> {
-    const { engine, probes } = this.#deps;
+    const { probes } = this.#deps;
     try {
       for (const [target, backlog] of this.#backlogs) {
         for (const [text, { sinceMs, copyBytes }] of backlog.entries()) {
-          await engine.put(
-            encodeHintName({ target, ...parseHintKey(text) }),
-            encodeHint(sinceMs, copyBytes),
-          );
+          await this.#put({ target, ...parseHintKey(text) }, sinceMs, copyBytes);
         }
       }
     } catch (error) {
@@ -152,13 +148,12 @@ export class HintStore {
    * @param copyBytes the size of the versions that this node would not hold without the hint
    */
   async add<T>(hint: Hint, copyBytes: number, store: () => MaybePromise<T>): Promise<T> {
-    const { engine, clock, observer } = this.#deps;
+    const { clock, observer } = this.#deps;
     const nowMs = Math.max(0, Math.floor(clock.wallMs()));
     const backlog = this.#getBacklog(hint.target);
     const entry = backlog.add(formatHintKey(hint), nowMs, copyBytes, ++this.#lastSequence);
     entry.writes++;
-    const put = async (): Promise<void> =>
-      engine.put(encodeHintName(hint), encodeHint(entry.sinceMs, copyBytes));
+    const put = async (): Promise<void> => this.#put(hint, entry.sinceMs, copyBytes);
     try {
       const [stored] = await Promise.all([(async () => store())(), put()]);
       observer?.kept(hint);
@@ -215,7 +210,15 @@ export class HintStore {
   /** Deletes a removed hint from disk, unless it has been stored again. Throws EngineError. */
   erase(hint: Hint): MaybePromise<void> {
     if (this.#getBacklog(hint.target).get(formatHintKey(hint)) !== undefined) return undefined;
-    return this.#deps.engine.delete(encodeHintName(hint));
+    const { engine } = this.#deps;
+    return engine.delete(fitHintName(encodeHintName(hint), engine.supports.maxKeyBytes));
+  }
+
+  #put(hint: Hint, sinceMs: number, copyBytes: number): MaybePromise<void> {
+    const { engine } = this.#deps;
+    const name = encodeHintName(hint);
+    const key = fitHintName(name, engine.supports.maxKeyBytes);
+    return engine.put(key, encodeHint(sinceMs, copyBytes, key === name ? undefined : name));
   }
 
   #isPastWindow({ sinceMs }: Pick<StoredHint, "sinceMs">): boolean {

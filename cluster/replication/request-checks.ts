@@ -2,7 +2,7 @@
 
 import { ClusterError } from "../errors.ts";
 import type { Keyspace } from "../keyspace.ts";
-import { type ClientMessage, Kind, type PutMessage } from "../wire/message.ts";
+import { type ClientMessage, Kind, type PutMessage, type ScanMessage } from "../wire/message.ts";
 import type { Consistency } from "./consistency.ts";
 import type { LocalKeyspace } from "./replica.ts";
 
@@ -15,10 +15,18 @@ export function checkKeyCount(keys: number): void {
   throw new ClusterError("CLUSTER_LIMIT", text);
 }
 
-export function checkKey({ name, keyBytesMax: max }: Keyspace, key: Uint8Array): void {
+export function checkKey(
+  { name, keyBytesMax: max }: Pick<Keyspace, "name" | "keyBytesMax">,
+  key: Uint8Array,
+): void {
   if (key.length <= max) return;
   const text = `a key in keyspace ${name} must be at most ${max} bytes, got ${key.length}`;
   throw new ClusterError("CLUSTER_LIMIT", text);
+}
+
+export function checkBounds(name: string, keyBytesMax: number, { from, to }: ScanMessage): void {
+  checkKey({ name, keyBytesMax }, from);
+  if (to !== undefined) checkKey({ name, keyBytesMax }, to);
 }
 
 export function checkValue({ name, valueBytesMax: max }: Keyspace, value: Uint8Array): void {

@@ -46,7 +46,7 @@ function readEvents(dir: string, id: string): Record<string, unknown>[] {
 /** Returns 20 keys, of which the first is as long as a key can be. */
 function createKeys(prefix: string, { maxKeyBytes }: Capabilities): string[] {
   const short = Array.from({ length: 19 }, (_, i) => `${prefix}${i}`);
-  return [prefix.padEnd(maxKeyBytes - 130, "x"), ...short];
+  return [prefix.padEnd(Math.min(maxKeyBytes, 65_405), "x"), ...short];
 }
 
 async function withClient(

@@ -38,12 +38,12 @@ test("without a level that syncs, a vote is flushed before it is acknowledged", 
   expect(engine.stats().syncs).toBeGreaterThan(before);
 });
 
-test("a replica refuses and reports a key that leaves no space for prefixes", async () => {
+test("a replica refuses and reports a key that is too long for its engine", async () => {
   const { engine } = await openWithLevels(["os"], "os");
   const codes: string[] = [];
-  const watched = new WatchedEngine(engine, ({ code }) => codes.push(code), 130);
-  await watched.put(new Uint8Array(65_405), bytes("v"));
-  expect(() => watched.put(new Uint8Array(65_406), bytes("v"))).toThrow("at most 65405 bytes");
+  const watched = new WatchedEngine(engine, ({ code }) => codes.push(code));
+  await watched.put(new Uint8Array(65_535), bytes("v"));
+  expect(() => watched.put(new Uint8Array(65_536), bytes("v"))).toThrow(/65,?536/);
   expect(codes).toEqual(["ENGINE_LIMIT"]);
 });
 

@@ -31,6 +31,41 @@ describe("an in-process cluster", () => {
     });
   });
 
+  test.each([
+    { name: "lmdb", conflicts: "dvv", keyBytes: 1978 },
+    { name: "lmdb", conflicts: "linearizable", keyBytes: 1978 },
+    { name: "lsm", conflicts: "dvv", keyBytes: 65_405 },
+  ] as const)("keeps keys of $keyBytes bytes on $name, $conflicts", async (each) => {
+    const { name, conflicts, keyBytes } = each;
+    const cluster = { ...CLUSTER, conflicts };
+    const module = createClusterModule(await loadEngine(name), cluster, systemTimer);
+    expect(module.supports.maxKeyBytes).toBe(keyBytes);
+    const [key, tooLong] = [new Uint8Array(keyBytes).fill(7), new Uint8Array(keyBytes + 1)];
+    await inTempDir(async (dir) => {
+      const options = completeOptions({ dir, durability: "group" });
+      const first = await module.open(options);
+      await first.client.put("ycsb", key, bytes("value")).finally(() => first.close());
+      const { client, close } = await module.open(options);
+      try {
+        expect((await client.get("ycsb", key)).values.map(text)).toEqual(["value"]);
+        const refused = client.put("ycsb", tooLong, bytes("value"));
+        await expect(refused).rejects.toMatchObject({ code: "CLUSTER_LIMIT" });
+        if (conflicts === "linearizable") return;
+        // A bound need not be a key that the engine can store.
+        const to = new Uint8Array(65_405).fill(8);
+        expect((await client.scanPage("ycsb", { from: key, to })).entries).toHaveLength(1);
+      } finally {
+        await close();
+      }
+    });
+  });
+
+  test("runs on an engine whose keys are shorter than the prefix of a hint can be", async () => {
+    const memory = await loadEngine("memory");
+    const engine = { ...memory, supports: { ...memory.supports, maxKeyBytes: 64 } };
+    expect(createClusterModule(engine, CLUSTER, systemTimer).supports.maxKeyBytes).toBe(64);
+  });
+
   test("writes under a new writer id after it is reopened", async () => {
     await inTempDir(async (dir) => {
       for (const value of ["one", "two"]) {

@@ -15,6 +15,7 @@ import type { DistanceLookup } from "../../../cluster/simulation/world/network.t
 import { World } from "../../../cluster/simulation/world/world.ts";
 import { createPolicy } from "../../../cluster/versioning/policy.ts";
 import type { Engine } from "../../../engines/engine.ts";
+import { EngineError } from "../../../engines/errors.ts";
 import { completeOptions } from "../../../engines/options.ts";
 import { loadEngine } from "../../../engines/registry.ts";
 import { Random } from "../../../workloads/random.ts";
@@ -52,6 +53,8 @@ export interface SmallClusterOptions extends Pick<NodeParts, ForwardedOption> {
   readonly keyspace?: Partial<KeyspaceSettings>;
   readonly client?: Partial<ClientOptions>;
   readonly engine?: string;
+  /** Lowers the key limit that the engine declares and enforces. */
+  readonly maxKeyBytes?: number;
   readonly getDistance?: DistanceLookup;
   /** How long a node takes to open each store. */
   readonly openingMs?: number;
@@ -138,6 +141,7 @@ export class SmallCluster {
               }),
             );
             if (name === this.keyspace.name) this.#engines.set(runtime.nodeId, opened);
+            if (options.maxKeyBytes !== undefined) limitKeys(opened, options.maxKeyBytes);
             return this.#injectFailures(runtime.nodeId, dir, opened);
           },
           ...options.getNodeOverrides?.(runtime.nodeId),
@@ -297,6 +301,19 @@ export class SmallCluster {
     engine.get = (key, snapshot) => (this.failingReads.has(node) ? refuse() : get(key, snapshot));
     return engine;
   }
+}
+
+function limitKeys(engine: Engine, maxKeyBytes: number): void {
+  Object.defineProperty(engine, "supports", { value: { ...engine.supports, maxKeyBytes } });
+  const check = (key: Uint8Array): Uint8Array => {
+    if (key.length <= maxKeyBytes) return key;
+    throw new EngineError("ENGINE_LIMIT", `a key of ${key.length} bytes is too long`);
+  };
+  const [put, get] = [engine.put.bind(engine), engine.get.bind(engine)];
+  const remove = engine.delete.bind(engine);
+  engine.put = (key, value) => put(check(key), value);
+  engine.get = (key, snapshot) => get(check(key), snapshot);
+  engine.delete = (key) => remove(check(key));
 }
 
 /** Starts a cluster, and runs the script to completion once all nodes are up. */
