@@ -34,6 +34,8 @@ export class NodeContext implements NodeContextParts {
   epoch = 0;
   /** This node's data centre; if this node is not in the ring, that of the ring's first node. */
   dc = "";
+  /** The members that the current ring change has declared permanently lost. */
+  gone: readonly NodeId[] = [];
   #dcByNode: ReadonlyMap<NodeId, string> = new Map();
 
   constructor(ownership: Ownership, parts: NodeContextParts) {
@@ -53,6 +55,7 @@ export class NodeContext implements NodeContextParts {
     this.#dcByNode = new Map(nodes.map(({ id, dc }) => [id, dc]));
     this.requests.members = [...this.#dcByNode.keys()];
     this.epoch = epoch;
+    this.gone = change?.gone ?? [];
     this.dc = this.#dcByNode.get(this.runtime.nodeId) ?? ring.nodes[0]!.dc;
   }
 

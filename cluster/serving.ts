@@ -243,9 +243,7 @@ class Maintenance {
     const { hints, runtime } = this.#node;
     const { pending } = hints.sumCounters();
     if (ownership.step === "switch" && pending > 0 && !staysInRing(ownership, runtime.nodeId)) {
-      // The node is leaving the ring, and must first deliver its hints. Those for a member that is
-      // gone stand in for that member's copy, whose loss the change has accepted.
-      if (hints.targets.every((id) => ownership.change!.gone.includes(id))) return undefined;
+      // The node is leaving the ring, and must first deliver its hints or pass them on.
       return `it leaves, and hands back ${pending} keys that it keeps for others`;
     }
     if (ownership.step !== "transfer") return undefined;

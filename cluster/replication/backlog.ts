@@ -13,10 +13,10 @@ import type { NodeId } from "../runtime.ts";
  * The reason why a hint was removed.
  *
  * - `delivered`: the target has the versions.
- * - `expired`: the target was down for too long. All other owners of the key have the versions, and
- *   anti-entropy will copy them to the target.
- * - `superseded`: it was replaced, either by a newer hint for the same key and target, or by hints
- *   for the key's new owners.
+ * - `expired`: the target was down for too long, or is gone. All other owners of the key have the
+ *   versions, and anti-entropy will copy them to the target.
+ * - `superseded`: it was replaced, by a newer hint for the same key and target, by hints for the
+ *   key's new owners, or by a hint on another node.
  */
 export type HintOutcome = "delivered" | "expired" | "superseded";
 

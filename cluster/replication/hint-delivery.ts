@@ -12,6 +12,9 @@
 //       and only the owners that are up must receive the versions, because a data centre may be
 //       unreachable.
 //     - If the target is an owner and has been down for less than that, keep the hint.
+//     - If the target is an owner that is declared gone and this node is leaving, the hint can
+//       neither wait nor be dropped: it may be the only copy of a write. Send the versions to all
+//       owners that are not gone. If there are none, a node that stays takes over the hint.
 //     - If the target is no longer an owner, replace the hint with hints for all current owners.
 //  2. After the acknowledgement, remove the hint from memory, unless a newer hint was stored for
 //     the key in the meantime.
@@ -79,7 +82,8 @@ export class HintDelivery {
     const { hints, liveness, watch, runtime, epoch } = this.#deps.self;
     if (this.#isStopped || this.#running.has(target) || !hints.hasAny(target)) return;
     const isFullScan = this.#checkedEpochs.get(target) !== epoch;
-    if (!isFullScan && !liveness.isUp(target) && !hints.isOverdue(target)) return;
+    const isDue = hints.isOverdue(target) || mustPassOn(this.#deps.self, target);
+    if (!isFullScan && !liveness.isUp(target) && !isDue) return;
     const round = new Round(this.#deps, target, isFullScan);
     this.#running.set(target, round);
     const run = async (): Promise<void> => {
@@ -165,6 +169,8 @@ class Round {
     const isUp = self.liveness.isUp(this.#target);
     if (!contacts.some(({ node }) => node === this.#target)) {
       await this.#reassignToOwners(hint, contacts);
+    } else if (mustPassOn(self, this.#target)) {
+      await this.#passOn(local, contacts, hint);
     } else if (!isUp && !hint.isOverdue) {
       await this.#skip();
     } else {
@@ -204,6 +210,30 @@ class Round {
     if (hints.remove(hint, "superseded")) await hints.erase(hint);
   }
 
+  async #passOn(
+    local: LocalKeyspace,
+    contacts: readonly Contact[],
+    hint: PendingHint,
+  ): Promise<void> {
+    const { gone, liveness } = this.#deps.self;
+    const versions = await this.#read(local, hint);
+    if (versions === UNREADABLE) return;
+    const owners = contacts
+      .filter(({ node, role }) => role === "primary" && !gone.includes(node))
+      .map(({ node }) => node);
+    if (owners.length > 0) {
+      if (!owners.every((node) => liveness.isUp(node))) return;
+      if (await this.#sendVersions(owners, contacts, hint, versions))
+        await this.#finishHint(local, hint, versions, "expired");
+      return;
+    }
+    for (const heir of local.topology.fallbacks(local.topology.vnodeOf(hint.key))) {
+      if (gone.includes(heir) || !liveness.isUp(heir)) continue;
+      if (await this.#sendVersions([heir], [], hint, versions, this.#target))
+        return this.#finishHint(local, hint, versions, "superseded");
+    }
+  }
+
   async #expire(
     local: LocalKeyspace,
     contacts: readonly Contact[],
@@ -232,12 +262,14 @@ class Round {
 
   /**
    * Sends the versions (step 1). Returns whether these nodes and all future owners acknowledged.
+   * With `standsInFor`, they also store a hint for that node.
    */
   async #sendVersions(
     nodes: readonly NodeId[],
     contacts: readonly Contact[],
     hint: PendingHint,
     versions: Uint8Array | undefined,
+    standsInFor?: NodeId,
   ): Promise<boolean> {
     if (versions === undefined) return true;
     const { self, budget } = this.#deps;
@@ -247,7 +279,7 @@ class Round {
     for (const node of all) {
       if (!this.#isStopped) await budget.take(hint.key.length + versions.length + FRAME_BYTES);
       if (this.#isStopped) return false;
-      const status = await new HintMergeRequest(self, node, hint, versions).answer;
+      const status = await new HintMergeRequest(self, node, hint, versions, standsInFor).answer;
       if (status === Status.ok) continue;
       this.#refusals++;
       // An unresponsive node is retried in a later round. A rejected write keeps its hint, and does
@@ -297,6 +329,11 @@ class Round {
 /** A sentinel for versions that could not be read. It is compared by identity. */
 const UNREADABLE = new Uint8Array(0);
 
+/** Whether this node is leaving the ring, and the target will never accept its hints. */
+function mustPassOn({ hints, gone }: NodeContext, target: NodeId): boolean {
+  return hints.isClosed && gone.includes(target);
+}
+
 function findOwners({ topology }: LocalKeyspace, key: Uint8Array): readonly Contact[] {
   return topology.contactsOf(topology.vnodeOf(key));
 }
@@ -317,6 +354,7 @@ class HintMergeRequest implements OpenRequest {
     to: NodeId,
     { keyspace, key }: Pick<Hint, "keyspace" | "key">,
     versions: Uint8Array,
+    standsInFor: NodeId | undefined,
   ) {
     this.#node = self;
     this.#deadlineMs = self.runtime.clock.nowMs() + TIMEOUT_MS;
@@ -326,7 +364,6 @@ class HintMergeRequest implements OpenRequest {
     this.#number = self.requests.open(this);
     const { epoch } = self;
     const number = this.#number;
-    const standsInFor = undefined;
     self.send(to, { kind: Kind.merge, number, epoch, keyspace, key, versions, standsInFor });
   }
 

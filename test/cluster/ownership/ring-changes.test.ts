@@ -2,10 +2,8 @@
 // "transfer" (keys are copied), "switch" (the new ring takes over) and "stable". A node that is
 // declared "gone" is permanently lost with its data, so the change does not wait for it.
 
-import { expect, onTestFinished, test, vi } from "vitest";
+import { expect, test } from "vitest";
 import type { ClusterNode } from "../../../cluster/node.ts";
-import { ZERO_HINT_COUNTERS } from "../../../cluster/replication/backlog.ts";
-import { HintStore } from "../../../cluster/replication/hint-store.ts";
 import {
   bytes,
   runInCluster,
@@ -103,23 +101,6 @@ test.each(["n3", "n4"])("voter %s can be declared gone while the voters change",
     for (let i = 0; i < 500 && node.ownership.step !== "switch"; i++) await cluster.sleep(10);
     cluster.kill(lost);
     await node.declareGone([lost]);
-    await cluster.sleep(3000);
-    expect(node.ownership.step).toBe("stable");
-  });
-});
-
-test("a leaving node does not wait to deliver hints to a member declared gone", async () => {
-  await runInCluster(OPTIONS, async (cluster) => {
-    const node = getNode(cluster, "n2");
-    await node.changeRing({ leave: ["n4"] });
-    for (let i = 0; i < 500 && node.ownership.step !== "switch"; i++) await cluster.sleep(10);
-    cluster.kill("n3");
-    onTestFinished(() => void vi.restoreAllMocks());
-    vi.spyOn(HintStore.prototype, "targets", "get").mockReturnValue(["n3"]);
-    const counters = { ...ZERO_HINT_COUNTERS, pending: 1 };
-    vi.spyOn(HintStore.prototype, "sumCounters").mockReturnValue(counters);
-    expect((await node.changeStatus()).waitsFor.at(-1)).toMatchObject({ node: "n4", why: "busy" });
-    await node.declareGone(["n3"]);
     await cluster.sleep(3000);
     expect(node.ownership.step).toBe("stable");
   });
