@@ -33,7 +33,7 @@ export function encodeHintName({ target, keyspace, key }: Hint): Uint8Array {
 }
 
 /** Decodes a hint's name. The returned key is a copy. @throws ClusterError CLUSTER_MESSAGE */
-export function decodeHintName(name: Uint8Array): Hint {
+function decodeHintName(name: Uint8Array): Hint {
   const reader = new ByteReader(name, 0, createMessageError);
   const target = reader.node();
   const keyspace = reader.node();

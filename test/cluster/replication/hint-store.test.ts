@@ -5,7 +5,8 @@ import {
   ZERO_HINT_COUNTERS,
 } from "../../../cluster/replication/backlog.ts";
 import {
-  decodeHintName,
+  decodeHint,
+  encodeHint,
   encodeHintName,
   type Hint,
 } from "../../../cluster/replication/hint-entry.ts";
@@ -151,7 +152,7 @@ test("a fuzzed hint name is either rejected or re-encodes to the same bytes", ()
     samples: [createHint("key"), createHint("", "n12")].map((hint) => encodeHintName(hint)),
     rejectionCodes: ["CLUSTER_MESSAGE"],
     accepts(input) {
-      const again = encodeHintName(decodeHintName(input));
+      const again = encodeHintName(decodeHint(input, encodeHint(0, 0)).hint);
       if (Buffer.compare(again, input) !== 0) throw new Error("one hint has two encodings");
       return true;
     },
