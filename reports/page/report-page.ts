@@ -206,7 +206,9 @@ function renderTargetSection(
     return results.length === 1 ? findChoiceForSet(results[0]!, set) : undefined;
   };
   const sections = verdicts.map((verdict) => {
-    const shown = areSimulations(results) ? { ...verdict, text: SIMULATED_SET_TEXT } : verdict;
+    const shown = areSimulations(results)
+      ? { ...verdict, text: SIMULATED_SET_TEXT, expectsErrors: true }
+      : verdict;
     return renderSetSection(shown, findChoice(verdict.set), floorNs, detail, panelIds);
   });
   const cores = describeCoreScaling(sets).map((line) => html`<li>${line}</li>`);

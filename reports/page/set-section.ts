@@ -69,13 +69,14 @@ interface SetSection {
 }
 
 /**
+ * @param verdict has `expectsErrors` if operations fail on purpose, and nothing is ranked.
  * @param choice the recommendation for this workload, which replaces the verdict.
  * @param floorNs the clock resolution; shorter latencies are drawn at this value.
  * @param detail the level of detail of the charts.
  * @param panelIds the ids of the panels that explain rows.
  */
 export function renderSetSection(
-  { set, text }: SetVerdict,
+  { set, text, expectsErrors = false }: SetVerdict & { readonly expectsErrors?: boolean },
   choice: Choice | undefined,
   floorNs: number,
   detail: Detail,
@@ -132,7 +133,7 @@ export function renderSetSection(
   const body = html`<p class="conditions">${set.conditions}</p>
 <p class="set-verdict">${choice?.answer.text ?? text}</p>
 ${reasons && html`<ul class="reasons">${reasons}</ul>`}
-${renderOperationsTable(set)}
+${renderOperationsTable(set, expectsErrors)}
 ${renderNotes(set)}
 <div class="charts">${chartMarkup || undefined}${renderEventTables(set, detail.listedMax)}</div>`;
   return { markup: renderSetPanel(set, body), charts };
@@ -347,7 +348,7 @@ const LATENCY_COLUMNS: readonly (readonly [keyof Latency, string])[] = [
  * Renders the results table of a comparison set. Each store has one line for all operations
  * combined and one line per operation.
  */
-function renderOperationsTable(set: ComparisonSet): Markup {
+function renderOperationsTable(set: ComparisonSet, expectsErrors: boolean): Markup {
   const perGroup = set.groups.map((group) => buildGroupLines(group, set.open));
   const lines = perGroup.flat();
   const rate = chooseSharedUnit(
@@ -359,7 +360,10 @@ function renderOperationsTable(set: ComparisonSet): Markup {
   const clock = set.open ? html`<th rowspan="2">Latency type</th>` : undefined;
   const latencyHeaders = LATENCY_COLUMNS.map(([, name]) => html`<th class="n">${name}</th>`);
   const bodies = perGroup.map((group) => {
-    const rows = group.map((line, i) => renderLine(line, i, group.length, set, rate, time));
+    const note = expectsErrors
+      ? undefined
+      : group[0] && renderProblemNote(group[0].group, SPEED_METRICS);
+    const rows = group.map((line, i) => renderLine(line, i, group.length, set, rate, time, note));
     return html`<tbody>${rows}</tbody>`;
   });
   const range = hasRange(set)
@@ -388,12 +392,13 @@ function renderLine(
   set: ComparisonSet,
   rate: Unit,
   time: Unit,
+  problemNote: Markup | undefined,
 ): Markup {
   const row = line.group.rows[0]!;
   const store =
     index === 0
       ? html`<th scope="rowgroup" rowspan="${length}">${renderSubjectName(line.group.subject)}
-<small>${line.group.engineVersion}</small>${renderProblemNote(line.group, SPEED_METRICS)}</th>`
+<small>${line.group.engineVersion}</small>${problemNote}</th>`
       : undefined;
   const clock = set.open ? html`<td class="t">${line.clock}</td>` : undefined;
   const latencyCells = LATENCY_COLUMNS.map(([name]) =>

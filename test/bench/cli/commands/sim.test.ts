@@ -76,6 +76,20 @@ describe("sim", () => {
     expect(readPage()).toContain("does not record whether the guarantees held");
   });
 
+  test("operations that fail under faults do not make a report unusable", async () => {
+    const out = newDir();
+    expect(await cli(...REGISTER, "--minutes", "0.5", "--out", out)).toMatchObject({ exit: 0 });
+    const { rows } = JSON.parse(fs.readFileSync(path.join(out, "result.json"), "utf8"));
+    expect(rows[0].errors).toBeGreaterThan(0);
+    const comparison = newDir();
+    expect(await cli("report", out, out, "--out", comparison)).toMatchObject({ exit: 0 });
+    for (const dir of [out, comparison]) {
+      const page = fs.readFileSync(path.join(dir, "report.html"), "utf8");
+      expect(page.match(/Unusable[^<]*/g)).toBeNull();
+      expect(page).toContain("Faults make operations fail or wait on purpose");
+    }
+  });
+
   test("catches a planted bug, and prints commands for a full and a shrunk replay", async () => {
     const { exit, out, err } = await cli(...PLANTED, "--shrink", "10", "--json");
     expect(exit).toBe(1);
