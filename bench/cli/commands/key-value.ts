@@ -2,6 +2,7 @@
 
 import { Command } from "commander";
 import type { ClusterClient, GetResult } from "../../../cluster/client.ts";
+import { ClusterError } from "../../../cluster/errors.ts";
 import {
   type Consistency,
   LEVELS,
@@ -18,10 +19,10 @@ import type { KeyValueDocument, ScanEntry } from "../../../reports/model/cluster
 import { parseCount } from "../../spec/numbers.ts";
 import { Exit, parseChoice, UsageError } from "../../system/usage.ts";
 import type { CliContext } from "../context.ts";
-import { type AddressFlags, addClusterAddress } from "../flags/cluster-address.ts";
 import { connectToCluster } from "../flags/cluster-connection.ts";
+import { AdminTarget, addTargetFlags, type TargetFlags } from "./cluster/target.ts";
 
-interface RequestFlags extends AddressFlags {
+interface RequestFlags extends TargetFlags {
   readonly consistency?: string;
   readonly keyspace?: string;
   readonly context?: string;
@@ -117,7 +118,7 @@ export function createScanCommand(context: CliContext): Command {
 }
 
 function addRequestFlags(command: Command): Command {
-  return addClusterAddress(command)
+  return addTargetFlags(command)
     .option("--consistency <level>", `${LEVELS.join(", ")} (default: QUORUM)`)
     .option("--keyspace <name>", "keyspace to use (default: the first)")
     .option("--json", "print JSON: {key, values, context, answeredBy}");
@@ -156,12 +157,23 @@ async function write(
   });
 }
 
+async function connectToTarget(target: AdminTarget): ReturnType<typeof connectToCluster> {
+  const cluster = target.listAddresses().join(",");
+  try {
+    return await connectToCluster(target.context, { ...target.flags, cluster });
+  } catch (error) {
+    const isUnavailable = error instanceof ClusterError && error.code === "CLUSTER_UNAVAILABLE";
+    const stopped = isUnavailable ? target.describeStopped() : undefined;
+    throw stopped === undefined ? error : new ClusterError("CLUSTER_UNAVAILABLE", stopped);
+  }
+}
+
 async function withClient<T>(
   context: CliContext,
   flags: RequestFlags,
   run: (target: RequestTarget) => Promise<T>,
 ): Promise<T> {
-  const connection = await connectToCluster(context, flags);
+  const connection = await connectToTarget(new AdminTarget(context, flags));
   try {
     const { client, keyspaces } = connection;
     const names = keyspaces.map((each) => each.name);

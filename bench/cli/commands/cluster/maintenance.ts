@@ -2,13 +2,19 @@
 // `--dir` on every member, and exit with 2 if they had to skip something.
 
 import { Command } from "commander";
+import { ClusterError } from "../../../../cluster/errors.ts";
 import type { AdminClient } from "../../../../cluster/transport/grpc/admin-client.ts";
+import { NODE_NAME } from "../../../../cluster/wire/bytes.ts";
 import { formatCountWithNoun } from "../../../../reports/text/format.ts";
 import { Exit } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
-import { listNextSteps } from "./advice.ts";
+import { appendSteps, listNextSteps } from "./advice.ts";
 import { type MemberSurvey, surveyMembers } from "./survey.ts";
 import { AdminTarget, addTargetFlags, type TargetFlags } from "./target.ts";
+
+const SNAPSHOT_HELP = `
+The engine must have checkpoints: hashlog, lsm, memory, lmdb or sqlite.
+With another engine, run \`cluster down\`, and then copy the folder of the cluster.`;
 
 interface NodeReport {
   readonly done: readonly string[];
@@ -35,12 +41,10 @@ export function createMaintenanceCommands(
       "<name>",
       "name of the snapshot: a new folder in `snapshots`, next to the node's data",
     )
+    .addHelpText("after", SNAPSHOT_HELP)
     .action(async (name: string, flags: TargetFlags) => {
-      const takeSnapshot: NodeTask = async (admin, node) => {
-        await admin.snapshot(name);
-        return { done: [`${node} wrote snapshots/${name} in its data folder`], skipped: [] };
-      };
-      done(await runOnNodes(new AdminTarget(context, flags), takeSnapshot));
+      const target = new AdminTarget(context, flags);
+      done(await runOnNodes(target, createSnapshotTask(target, name)));
     });
   return [repair, snapshot].map(addTargetFlags);
 }
@@ -61,6 +65,21 @@ async function runOnNodes(target: AdminTarget, task: NodeTask): Promise<Exit> {
   const lines = [...reports.flatMap(({ done }) => done), ...skipped, ...steps];
   target.context.out(`${lines.join("\n")}\n`);
   return skipped.length === 0 ? Exit.ok : Exit.inconclusive;
+}
+
+function createSnapshotTask(target: AdminTarget, name: string): NodeTask {
+  return async (admin, node, { dir }) => {
+    await admin.snapshot(name).catch((error: ClusterError) => {
+      // A node uses this code for an invalid name, and for an engine without checkpoints.
+      const lacksCheckpoints = error.code === "CLUSTER_SETTINGS" && NODE_NAME.test(name);
+      if (!lacksCheckpoints || dir === undefined) throw error;
+      // The node advises to stop it, but no command stops a single node of a local cluster.
+      const [down, up] = ["down", "up"].map((args) => target.formatCommand(args, dir));
+      const step = `For this cluster, run ${down}, copy the folder ${dir}, and restart with ${up}.`;
+      throw new ClusterError(error.code, appendSteps(error.message, [step]));
+    });
+    return { done: [`${node} wrote snapshots/${name} in its data folder`], skipped: [] };
+  };
 }
 
 const startRepair: NodeTask = async (admin, node, { down }) => {

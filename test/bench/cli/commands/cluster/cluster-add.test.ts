@@ -1,10 +1,11 @@
-// Tests `cluster add` and `cluster down` on a local cluster that is stored in a folder.
+// Tests `cluster add`, `cluster down` and other commands on a local cluster in a folder.
 
 import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { findNodePid, readNodeList } from "../../../../../bench/stores/process-cluster.ts";
+import { engineNames, loadEngine } from "../../../../../engines/registry.ts";
 import { clusterDown, clusterUp, stopAllClusters } from "../../../../support/cluster.ts";
 import { cli } from "../../run-cli.ts";
 
@@ -38,6 +39,16 @@ test("an added node owns part of the ring, and stops with the other nodes", asyn
   expect(status.members.map(({ id }: { id: string }) => id).sort()).toEqual(["n1", "n2", "n3"]);
   expect(await cli("get", "k", "--cluster", node.address)).toMatchObject({ out: "v\n" });
 
+  // Requests take the folder in place of addresses.
+  expect(await cli("put", "other", "w", "--dir", dir)).toMatchObject({ exit: 0 });
+  expect(await cli("delete", "k", "--dir", dir)).toMatchObject({ exit: 0 });
+  expect(await cli("get", "other", "--dir", dir)).toMatchObject({ exit: 0, out: "w\n" });
+  expect(await cli("scan", "--dir", dir)).toMatchObject({ exit: 0, out: "other\tw\n" });
+  expect(await cli("get", "k", "--dir", dir, "--cluster", address)).toMatchObject({
+    exit: 64,
+    err: expect.stringContaining("use only one of them"),
+  });
+
   // A node that the cluster rejects leaves no files behind.
   const refused = await runClusterAdd("--dc", "elsewhere");
   expect(refused).toMatchObject({ exit: 70, out: "" });
@@ -68,7 +79,34 @@ test("cluster add fails without a running cluster, or with an invalid capacity",
   const stopped = await runClusterAdd();
   expect(stopped).toMatchObject({ exit: 64 });
   expect(stopped.err).toMatch(/no node in .* is running.*cluster up --dir/);
+  expect((await cli("get", "k", "--dir", dir)).err).toMatch(/no node in .* is running.*up --dir/);
   expect((await runClusterAdd("--capacity", "much")).err).toContain(
     "--capacity must be a positive number, got much",
   );
+});
+
+test("without checkpoints, cluster snapshot suggests steps that copy the data", async () => {
+  const { address } = await clusterUp(dir, "--nodes", "1", "--engine", "leveldb");
+  await cli("put", "k", "v", "--cluster", address);
+  const { exit, err } = await cli("cluster", "snapshot", "s", "--cluster", address);
+  expect(exit).toBe(64);
+  expect(err).toContain("engine leveldb has no checkpoints");
+  expect(err).toContain(`\`ringbench cluster down --dir ${dir}\`, copy the folder ${dir}`);
+  expect((await cli("cluster", "snapshot", "a/b", "--dir", dir)).err).not.toContain("down");
+
+  await clusterDown(dir);
+  const copy = path.join(tempDir, "copy");
+  fs.cpSync(dir, copy, { recursive: true });
+  fs.rmSync(path.join(dir, "n1", "data"), { recursive: true });
+  await clusterUp(copy);
+  expect(await cli("get", "k", "--dir", copy)).toMatchObject({ out: "v\n" });
+});
+
+test("the help of cluster snapshot names the engines that have checkpoints", async () => {
+  const { out } = await cli("cluster", "snapshot", "--help");
+  const named = /checkpoints: ([^.]*)\./.exec(out)?.[1]?.split(/, | or /);
+  const engines = await Promise.allSettled(engineNames().map((name) => loadEngine(name)));
+  // An engine without binaries for this platform does not load.
+  for (const engine of engines.flatMap((it) => (it.status === "fulfilled" ? [it.value] : [])))
+    expect(named?.includes(engine.name), engine.name).toBe(engine.supports.checkpoint);
 });
