@@ -485,6 +485,11 @@ function signalNode(dir: string, id: string, signal: NodeJS.Signals): void {
   }
 }
 
+/** Returns the name that `addNodes` gives to a new node; `index` counts the new nodes from 0. */
+export function getNewNodeName(nodes: readonly NodeEntry[], index = 0): string {
+  return `n${Math.max(...nodes.map(({ id }) => Number(id.slice(1)))) + 1 + index}`;
+}
+
 /**
  * Starts new nodes with the existing nodes as seeds, without adding them to the ring. The `Wish`
  * specifies their data centre and racks. Returns the nodes that started. If none did, rejects with
@@ -497,13 +502,12 @@ export async function addNodes(
   parent: NodeStartOptions,
 ): Promise<readonly RingNode[]> {
   const nodes = readNodeList(dir);
-  const lastNumber = Math.max(...nodes.map(({ id }) => Number(id.slice(1))));
   const highest = Math.max(
     ...nodes.map(({ address, behind }) => behind?.port ?? parsePort(address)),
   );
   const ports = await findFreePorts(highest + 1, count);
   const added = ports.map((port, i) => ({
-    id: `n${lastNumber + 1 + i}`,
+    id: getNewNodeName(nodes, i),
     address: `${HOST}:${port}`,
     dc,
   }));

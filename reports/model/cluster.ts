@@ -23,6 +23,19 @@ export const clusterUpSchema = z.object({
   nodes: z.array(startedNodeSchema).readonly(),
 });
 
+const memberListSchema = z
+  .array(
+    z.object({
+      id: z.string(),
+      address: z.string(),
+      dataCentre: z.string(),
+      rack: z.string(),
+      capacity: z.number(),
+      isUp: z.boolean(),
+    }),
+  )
+  .readonly();
+
 /** The cluster as one node sees it. */
 export const clusterStatusSchema = z.object({
   cluster: z.string(),
@@ -32,18 +45,9 @@ export const clusterStatusSchema = z.object({
   epoch: z.int(),
   /** The current step of the ring change in progress. */
   step: z.string(),
-  members: z
-    .array(
-      z.object({
-        id: z.string(),
-        address: z.string(),
-        dataCentre: z.string(),
-        rack: z.string(),
-        capacity: z.number(),
-        isUp: z.boolean(),
-      }),
-    )
-    .readonly(),
+  members: memberListSchema,
+  /** The nodes that the ring change in progress adds. Earlier releases omit it. */
+  joining: memberListSchema.optional(),
   /** What the ring change is waiting for. */
   waitsFor: stringListSchema,
   /** The number of requests in progress on the node. */

@@ -6,7 +6,7 @@ import { CATCHING_UP_REASON } from "../../consensus/sweep.ts";
 import type { ClusterNode } from "../../node.ts";
 import type { ChangeRequest } from "../../ownership/change-plan.ts";
 import type { RepairPeer } from "../../repair/repair-peers.ts";
-import { encodeRing } from "../../ring/ring.ts";
+import { encodeRing, type RingNode } from "../../ring/ring.ts";
 import type { NodeId } from "../../runtime.ts";
 import type { NodeAddress } from "./definition.ts";
 import { toGrpcStatus } from "./status.ts";
@@ -63,20 +63,20 @@ export interface StartedRepair {
   readonly peers: readonly RepairPeer[];
 }
 
+interface MemberProto extends JoiningNodeProto {
+  readonly address: string;
+  readonly isUp: boolean;
+}
+
 export interface StatusResponse {
   readonly cluster: string;
   readonly node: string;
   readonly epoch: number;
   /** The step of the current ring change: `transfer` or `switch`; `stable` if there is none. */
   readonly step: string;
-  readonly members: readonly {
-    readonly id: string;
-    readonly address: string;
-    readonly dataCentre: string;
-    readonly rack: string;
-    readonly capacity: number;
-    readonly isUp: boolean;
-  }[];
+  readonly members: readonly MemberProto[];
+  /** The nodes that the current ring change adds. They are members once it has ended. */
+  readonly joining: readonly MemberProto[];
   /** The nodes that the current ring change is waiting for, each with the reason. */
   readonly waitsFor: readonly string[];
   readonly openRequests: number;
@@ -135,7 +135,14 @@ export async function getNodeStatus(
   const { epoch, step, waitsFor } = await node.changeStatus();
   const byId = new Map(addresses().map(({ id, address }) => [id, address]));
   const { openRequests, hints, storedBytes, lacking } = node.stats();
-  const otherNodes = node.ownership.ring.nodes.map(({ id }) => id).filter((id) => id !== nodeId);
+  const { ring, change: ringChange } = node.ownership;
+  const memberIds = ring.nodes.map(({ id }) => id);
+  const otherNodes = memberIds.filter((id) => id !== nodeId);
+  const joining = ringChange?.ring.nodes.filter(({ id }) => !memberIds.includes(id)) ?? [];
+  const toMember = ({ id, dc, rack, capacity }: RingNode): MemberProto => {
+    const isUp = id === nodeId || node.liveness.isUp(id);
+    return { id, address: byId.get(id) ?? "", dataCentre: dc, rack, capacity, isUp };
+  };
   return {
     cluster,
     node: nodeId,
@@ -144,10 +151,8 @@ export async function getNodeStatus(
     openRequests,
     storedBytes,
     lacking,
-    members: node.ownership.ring.nodes.map(({ id, dc, rack, capacity }) => {
-      const isUp = id === nodeId || node.liveness.isUp(id);
-      return { id, address: byId.get(id) ?? "", dataCentre: dc, rack, capacity, isUp };
-    }),
+    members: ring.nodes.map(toMember),
+    joining: joining.map(toMember),
     // `why` is silent, behind or busy; `says` is the remaining work that a busy node reports.
     waitsFor: waitsFor.map(({ node: awaited, why, says }) => {
       const work = says?.replace(CATCHING_UP_REASON, "it is still fetching keys that it votes on");

@@ -1,6 +1,7 @@
 // The next steps for a cluster with nodes that are down. All subcommands take them from here, so
 // they agree, and every suggested command has the flags that select the cluster.
 
+import type { StatusResponse } from "../../../../cluster/transport/grpc/admin-service.ts";
 import { findNodePid, readNodeList } from "../../../stores/process-cluster.ts";
 import { adviseOnLocalNode, hasSettings } from "./folder.ts";
 import { lacksMajority, listSilentNodes, type MemberSurvey } from "./survey.ts";
@@ -45,6 +46,25 @@ export function listNextSteps(target: AdminTarget, survey: MemberSurvey, spare?:
     ...restarts,
     `${ifLost} replace it with ${replace}.`,
     adviseNewNode(target, survey, name),
+  ];
+}
+
+/** Nodes send this text to each other, and `status --json` has it, so its wording is fixed. */
+const GREETING_REASON = "it has not reached all voters yet";
+
+/** Returns what the ring change waits for, in the terms of a user. */
+export function describeWaits({ waitsFor }: StatusResponse): string[] {
+  const plain = "it is still connecting to the nodes that decide ring changes";
+  return waitsFor.map((entry) => entry.replace(GREETING_REASON, plain));
+}
+
+/** Returns the next step if a node is still connecting, unless one that is down explains that. */
+export function adviseOnWaits(target: AdminTarget, status: StatusResponse): string[] {
+  const isGreeting = status.waitsFor.some((entry) => entry.endsWith(GREETING_REASON));
+  if (!isGreeting || listSilentNodes(status).length > 0) return [];
+  return [
+    "Connecting normally takes a few seconds, so wait. If it lasts, check that the nodes can " +
+      `reach each other, or undo the change with ${target.formatCommand("abandon")}.`,
   ];
 }
 

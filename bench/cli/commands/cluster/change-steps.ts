@@ -5,7 +5,7 @@ import { createChangeError } from "../../../../cluster/ownership/change-plan.ts"
 import type { AdminClient } from "../../../../cluster/transport/grpc/admin-client.ts";
 import type { StatusResponse } from "../../../../cluster/transport/grpc/admin-service.ts";
 import { quoteShellArg } from "../../../../reports/text/format.ts";
-import { appendSteps, listNextSteps } from "./advice.ts";
+import { adviseOnWaits, appendSteps, describeWaits, listNextSteps } from "./advice.ts";
 import { lacksMajority, listSilentNodes, type MemberSurvey, surveyMembers } from "./survey.ts";
 import type { AdminTarget } from "./target.ts";
 import { createSleepFunction } from "./up.ts";
@@ -77,10 +77,11 @@ export async function waitForChange(target: AdminTarget, epoch: number): Promise
         return target.call((admin) => admin.status());
       });
     if (status.step === "stable" && status.epoch > epoch) return status;
-    const text = status.waitsFor.join(", ");
+    const text = describeWaits(status).join(", ");
     if (text === lastReported || text === "") continue;
     lastReported = text;
     context.warn(`${status.step}: ${text}`);
+    for (const step of adviseOnWaits(target, status)) context.warn(step);
     if (listSilentNodes(status).length > 0) await printNextSteps(target);
   }
 }

@@ -5,7 +5,7 @@ import { Command } from "commander";
 import { createChangeError } from "../../../../cluster/ownership/change-plan.ts";
 import type { ChangeProto } from "../../../../cluster/transport/grpc/admin-service.ts";
 import type { RingChange } from "../../../../reports/model/cluster.ts";
-import { findNodePid, readNodeList } from "../../../stores/process-cluster.ts";
+import { findNodePid, getNewNodeName, readNodeList } from "../../../stores/process-cluster.ts";
 import { UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
 import { adviseNewNode, appendSteps, listNextSteps, suggestName } from "./advice.ts";
@@ -16,7 +16,7 @@ import {
   requireNoChange,
   sendChange,
 } from "./change-steps.ts";
-import { formatExportLine } from "./folder.ts";
+import { formatExportLine, readPredecessor, recordPredecessor } from "./folder.ts";
 import {
   beginWithNewNode,
   type ChangedNodes,
@@ -24,7 +24,7 @@ import {
   finishLocalChange,
   listChangedNodes,
 } from "./local-change.ts";
-import { formatRingShare } from "./status.ts";
+import { describeMove } from "./status.ts";
 import { type MemberSurvey, surveyMembers } from "./survey.ts";
 import { AdminTarget, addTargetFlags, type TargetFlags } from "./target.ts";
 
@@ -32,6 +32,8 @@ const REPLACE_EXAMPLE = `
 Examples:
   $ ringbench cluster replace n1 --gone --dir data
   $ ringbench cluster replace n1 n4 --gone --cluster 10.0.0.2:7101`;
+
+const NO_CHANGE: RingChange = { moved: 0, ideal: 0, warnings: [] };
 
 interface ChangeFlags extends TargetFlags {
   readonly dc?: string;
@@ -76,6 +78,13 @@ export function createChangeCommands(context: CliContext): Command[] {
   });
 }
 
+/** Finds a node that runs outside the ring, as after an abandoned `add` or `replace`. */
+function findSpare({ status }: MemberSurvey, dir: string, dc: string): string | undefined {
+  return readNodeList(dir).find((node) => {
+    return node.dc === dc && !isRingMember(status, node.id) && findNodePid(dir, node.id);
+  })?.id;
+}
+
 class ChangeCommand {
   readonly #target: AdminTarget;
   readonly #flags: ChangeFlags;
@@ -98,44 +107,82 @@ class ChangeCommand {
 
   async replace(old: string, replacement: string | undefined): Promise<void> {
     const { dir, gone, dryRun } = this.#flags;
-    const survey = await this.#prepare([old], `replace ${old} ${replacement ?? ""}`.trim());
+    const before = await surveyMembers(this.#target);
+    const { members, joining } = before.status;
+    const known = [...members, ...joining].find(({ id }) => id === old);
+    if (known === undefined) return this.#reportReplaced(before, old, replacement);
+    const args = `replace ${old} ${replacement ?? ""}`.trim();
+    const survey = await this.#prepare([old], args, before);
     if (survey === undefined) return;
     const build = (id: string): Partial<ChangeProto> => {
       return { replace: { [old]: this.#describeNewMember(id) }, gone: gone ? [old] : [] };
     };
     if (replacement !== undefined) return this.#run(survey, build(replacement));
-    const planned = build(suggestName(survey));
-    if (dryRun) return this.#run(survey, planned);
+    const { dataCentre: dc, rack } = known;
+    const spare = dir === undefined ? undefined : findSpare(survey, dir, dc);
+    if (spare !== undefined) return this.#run(survey, build(spare));
+    const name = dir === undefined ? suggestName(survey) : getNewNodeName(readNodeList(dir));
+    if (dryRun) {
+      const start = dir === undefined ? "you would start first" : "would be started";
+      return this.#run(survey, build(name), `, which ${start}`);
+    }
     // The preview rejects an impossible change before a process is started for it.
-    await this.#send({ ...planned, dryRun: true });
+    await this.#send({ ...build(name), dryRun: true });
     if (dir === undefined) throw this.#createMissingNodeError(survey, old);
-    const { dataCentre: dc, rack } = survey.status.members.find(({ id }) => id === old)!;
-    // An abandoned `add` or `replace` leaves its node running.
-    const spare = readNodeList(dir).find((node) => {
-      return node.dc === dc && !isRingMember(survey.status, node.id) && findNodePid(dir, node.id);
-    });
-    if (spare !== undefined) return this.#run(survey, build(spare.id));
     const begin = (id: string) => this.#send(build(id));
     const started = await beginWithNewNode(this.#target, dir, { dc, racks: [rack] }, begin);
     await this.#finish(survey, started.response, { added: [started.id], removed: [old] });
   }
 
   /**
+   * Handles the replacement of a node that is not in the ring, as when the command is repeated.
+   * @throws UsageError unless the folder records this replacement: the name may be wrong, or the
+   *         node may have left without a successor
+   */
+  #reportReplaced(
+    { status, dir }: MemberSurvey,
+    old: string,
+    replacement: string | undefined,
+  ): void {
+    const ids = status.members.map(({ id }) => id);
+    const successor = dir && ids.find((id) => readPredecessor(dir, id) === old);
+    if (successor && (replacement ?? successor) === successor) {
+      this.#print(NO_CHANGE, [
+        `${old} has already been replaced by ${successor}; nothing was changed.`,
+      ]);
+      return;
+    }
+    const format = (args: string) => this.#target.formatCommand(args, dir);
+    const cause = successor
+      ? `It has already been replaced by ${successor}.`
+      : "It has already been replaced or removed, or the name is wrong.";
+    const add = dir === undefined ? "join NAME" : "add";
+    const step = `Check the nodes with ${format("status")}; if one is missing, run ${format(add)}.`;
+    const problem = `${old} is not in the ring, whose nodes are ${ids.join(", ")}`;
+    throw new UsageError(appendSteps(problem, [cause, step]));
+  }
+
+  /**
    * Checks that a change can begin. Returns undefined if the change that was in progress has
    * already removed the nodes, as when an interrupted command is repeated.
    * @param args the subcommand and its arguments, without `--gone`
+   * @param before a survey that the caller has just made
    */
-  async #prepare(removed: readonly string[], args: string): Promise<MemberSurvey | undefined> {
+  async #prepare(
+    removed: readonly string[],
+    args: string,
+    before?: MemberSurvey,
+  ): Promise<MemberSurvey | undefined> {
     const target = this.#target;
     const { dir, dryRun, force = false } = this.#flags;
     const gone = this.#flags.gone ? removed : [];
-    let survey = await surveyMembers(target);
+    let survey = before ?? (await surveyMembers(target));
     if (!dryRun && (dir !== undefined || !force)) this.#requireDead(survey, gone, args);
     if (dir !== undefined && !dryRun) {
       if (gone.some((id) => isRingMember(survey.status, id))) {
         survey = await endBlockedChange(target, survey, gone, force);
         if (!gone.some((id) => isRingMember(survey.status, id))) {
-          this.#printCompleted({ moved: 0, ideal: 0, warnings: [] }, { added: [], removed });
+          this.#printCompleted(NO_CHANGE, { added: [], removed });
           return undefined;
         }
       }
@@ -167,7 +214,8 @@ class ChangeCommand {
     return new UsageError(appendSteps(`${problem}: run ${command}`, steps));
   }
 
-  async #run(survey: MemberSurvey, request: Partial<ChangeProto>): Promise<void> {
+  /** @param remark follows the name of the new node in the preview of a replacement */
+  async #run(survey: MemberSurvey, request: Partial<ChangeProto>, remark = ""): Promise<void> {
     const nodes = listChangedNodes(request);
     const spare = nodes.added.find((id) => !isRingMember(survey.status, id));
     const steps = listNextSteps(this.#target, survey, spare);
@@ -177,7 +225,13 @@ class ChangeCommand {
       const remote = adviseNewNode(this.#target, survey, spare);
       steps.push(survey.dir === undefined ? remote : `${local} starts a new node by itself.`);
     }
-    await this.#finish(survey, await this.#send(request, steps), nodes);
+    const response = await this.#send(request, steps);
+    if (this.#flags.dryRun && !this.#flags.json && request.replace !== undefined) {
+      this.#target.context.out(
+        `would replace ${nodes.removed[0]} with ${nodes.added[0]}${remark}\n`,
+      );
+    }
+    await this.#finish(survey, response, nodes);
   }
 
   #send(request: Partial<ChangeProto>, steps: readonly string[] = []): Promise<RingChange> {
@@ -188,13 +242,17 @@ class ChangeCommand {
   async #finish(survey: MemberSurvey, response: RingChange, nodes: ChangedNodes): Promise<void> {
     const target = this.#target;
     const { dir, dryRun, gone } = this.#flags;
+    const [[added], [removed]] = [nodes.added, nodes.removed];
+    if (survey.dir !== undefined && !dryRun && added !== undefined && removed !== undefined) {
+      recordPredecessor(survey.dir, added, removed);
+    }
     if (dir !== undefined && !dryRun) {
       await finishLocalChange(target, survey, response, nodes);
       this.#printCompleted(response, nodes);
       return;
     }
-    const moved = `${dryRun ? "would move" : "moves"} ${formatRingShare(response.moved)}`;
-    this.#print(response, [`${moved} of the ring`, ...response.warnings]);
+    const moved = describeMove(response.moved, survey.ring, nodes.removed);
+    this.#print(response, [`${dryRun ? "would move" : "moves"} ${moved}`, ...response.warnings]);
     if (dryRun) return;
     if (survey.down.some((id) => !gone || !nodes.removed.includes(id)))
       await printNextSteps(target);

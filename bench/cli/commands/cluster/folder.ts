@@ -11,6 +11,7 @@ import {
   decodeOwnershipFile,
   OWNERSHIP_FILE_NAME,
 } from "../../../../cluster/ownership/ownership-file.ts";
+import { saveFile } from "../../../../engines/storage/save-file.ts";
 import { quoteShellArg } from "../../../../reports/text/format.ts";
 import {
   readNodeList,
@@ -20,6 +21,9 @@ import {
   SETTINGS_NAME,
 } from "../../../stores/process-cluster.ts";
 import { CLUSTER_VARIABLE } from "../../flags/cluster-address.ts";
+
+/** The file in a node's folder that names the node it replaces. The ring does not record this. */
+const PREDECESSOR_NAME = "replaces";
 
 /** Returns the nodes that are in the ring or are joining it; all nodes before the first start. */
 export function listFolderMembers(dir: string): ReturnType<typeof readNodeList> {
@@ -45,6 +49,16 @@ function readOwnership(dir: string, id: string): Ownership | undefined {
 /** Whether a node has the settings file without which it cannot start. */
 export function hasSettings(dir: string, id: string): boolean {
   return fs.existsSync(path.join(dir, id, SETTINGS_NAME));
+}
+
+/** Records a replacement that the cluster has accepted, if the new node is in the folder. */
+export function recordPredecessor(dir: string, id: string, old: string): void {
+  if (hasSettings(dir, id)) saveFile(path.join(dir, id, PREDECESSOR_NAME), `${old}\n`);
+}
+
+export function readPredecessor(dir: string, id: string): string | undefined {
+  const file = path.join(dir, id, PREDECESSOR_NAME);
+  return fs.existsSync(file) ? fs.readFileSync(file, "utf8").trim() : undefined;
 }
 
 /** Returns the members' addresses with the cluster's name, so that other clusters refuse calls. */

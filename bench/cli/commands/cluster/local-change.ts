@@ -12,7 +12,7 @@ import type {
 import { lockPorts } from "../../../faults/free-ports.ts";
 import { addNodes, readNodeList, removeNode, stopAll } from "../../../stores/process-cluster.ts";
 import { isRingMember, sendChange, waitForChange } from "./change-steps.ts";
-import { formatRingShare } from "./status.ts";
+import { describeMove } from "./status.ts";
 import { listSilentNodes, type MemberSurvey, surveyMembers } from "./survey.ts";
 import type { AdminTarget } from "./target.ts";
 import { createSleepFunction } from "./up.ts";
@@ -67,7 +67,7 @@ export async function finishLocalChange(
   { added, removed }: ChangedNodes,
 ): Promise<void> {
   const { context } = target;
-  context.warn(`moving ${formatRingShare(moved)} of the ring`);
+  context.warn(`moving ${describeMove(moved, before.ring, removed)}`);
   const status = await waitForChange(target, before.status.epoch);
   const undone = [
     ...added.filter((id) => !isRingMember(status, id)).map((id) => `${id} did not join`),

@@ -7,8 +7,8 @@ import type { ClusterStatus } from "../../../../reports/model/cluster.ts";
 import { alignCells, formatBytes, formatCount } from "../../../../reports/text/format.ts";
 import { parseDuration } from "../../../spec/numbers.ts";
 import type { CliContext } from "../../context.ts";
-import { listNextSteps } from "./advice.ts";
-import { type MemberSurvey, surveyMembers } from "./survey.ts";
+import { adviseOnWaits, describeWaits, listNextSteps } from "./advice.ts";
+import { listSilentNodes, type MemberSurvey, surveyMembers } from "./survey.ts";
 import { AdminTarget, addTargetFlags, type TargetFlags } from "./target.ts";
 import { waitUntilServing } from "./wait.ts";
 
@@ -39,10 +39,8 @@ export function createStatusCommand(context: CliContext): Command {
       return;
     }
     const survey = await surveyMembers(target);
-    const ring = decodeRing((await target.call((admin) => admin.ring())).ring);
-    context.out(
-      `${[...formatStatus(survey, ring), ...listNextSteps(target, survey)].join("\n")}\n`,
-    );
+    const steps = [...adviseOnWaits(target, survey.status), ...listNextSteps(target, survey)];
+    context.out(`${[...formatStatus(survey), ...steps].join("\n")}\n`);
   });
 }
 
@@ -64,14 +62,18 @@ export function createRingCommand(context: CliContext): Command {
   });
 }
 
-function formatStatus(survey: MemberSurvey, ring: Ring): string[] {
-  const { status, replies, down } = survey;
-  const { cluster, node, epoch, step, members, waitsFor } = status;
-  const rows = members.map(({ id, address, dataCentre, rack }) => {
+function formatStatus(survey: MemberSurvey): string[] {
+  const { status, ring, replies, down } = survey;
+  const { cluster, node, epoch, step, members, joining } = status;
+  const rows = [...members, ...joining].map((member) => {
+    const { id, address, dataCentre, rack } = member;
     const reply = replies.get(id);
-    const place = [address, dataCentre, rack, formatRingShare(computeShare(ring, id))];
-    if (reply === undefined) return [id, down.includes(id) ? "DOWN" : "up?", ...place, "-", "-"];
-    return [id, "up", ...place, formatBytes(reply.storedBytes), formatCount(reply.pendingHints)];
+    const isJoining = joining.includes(member);
+    const share = isJoining ? "-" : formatRingShare(computeShare(ring, id));
+    const load = reply
+      ? [formatBytes(reply.storedBytes), formatCount(reply.pendingHints)]
+      : ["-", "-"];
+    return [id, describeState(survey, id, isJoining), address, dataCentre, rack, share, ...load];
   });
   const problems = members.flatMap(({ id }) => {
     const reply = replies.get(id);
@@ -80,14 +82,25 @@ function formatStatus(survey: MemberSurvey, ring: Ring): string[] {
   });
   const upCount = members.filter(({ id }) => replies.has(id)).length;
   const health = `${down.length > 0 ? "DEGRADED, " : ""}${upCount} of ${members.length} nodes up`;
+  const newcomers = joining.length > 0 ? `, ${joining.length} joining` : "";
   const change = step === "stable" ? "no ring change in progress" : `ring change in step ${step}`;
   return [
-    `${cluster}: ${health}, ${change}`,
+    `${cluster}: ${health}${newcomers}, ${change}`,
     `ring version ${ring.epoch}, ownership epoch ${epoch}, as seen by ${node}`,
     ...alignRows([HEADINGS, ...rows]),
-    ...waitsFor.map((text) => `ring change pending: ${text}`),
+    ...describeWaits(status).map((text) => `ring change pending: ${text}`),
     ...problems,
   ];
+}
+
+function describeState(
+  { status, replies, down }: MemberSurvey,
+  id: string,
+  isJoining: boolean,
+): string {
+  if (replies.has(id)) return isJoining ? "joining" : "up";
+  if (isJoining) return listSilentNodes(status).includes(id) ? "joining, DOWN" : "joining";
+  return down.includes(id) ? "DOWN" : "up?";
 }
 
 /** Members that are down are in the table, and are not repeated for each node that misses them. */
@@ -118,6 +131,18 @@ function computeShare(ring: Ring, id: string): number {
   return owned.reduce((sum, vnode) => sum + ring.sizeOf(vnode), 0) / RING_POSITIONS;
 }
 
-export function formatRingShare(fraction: number): string {
+function formatRingShare(fraction: number): string {
   return `${(100 * fraction).toFixed(1)} %`;
+}
+
+/**
+ * Describes the fraction that changes owner. A change also evens out the shares of the other nodes,
+ * so this may exceed the share that `status` shows for the removed nodes.
+ */
+export function describeMove(moved: number, ring: Ring, removed: readonly string[]): string {
+  const total = formatRingShare(moved);
+  const share = formatRingShare(removed.reduce((sum, id) => sum + computeShare(ring, id), 0));
+  if (removed.length === 0 || share === total) return `${total} of the ring`;
+  const own = `the ring share of ${removed.join(", ")} (${share})`;
+  return `${total} of the ring: ${own}, and the rest to balance the other nodes`;
 }

@@ -2,6 +2,7 @@
 // until its failure detector finds otherwise, and knows only its own hints and data.
 
 import path from "node:path";
+import { decodeRing, type Ring } from "../../../../cluster/ring/ring.ts";
 import type { StatusResponse } from "../../../../cluster/transport/grpc/admin-service.ts";
 import { findNodePid, isCluster, readSharedSettings } from "../../../stores/process-cluster.ts";
 import { type AdminTarget, PROBE_TIMEOUT_MS } from "./target.ts";
@@ -9,7 +10,9 @@ import { type AdminTarget, PROBE_TIMEOUT_MS } from "./target.ts";
 export interface MemberSurvey {
   /** The status of the first node that responded. */
   readonly status: StatusResponse;
-  /** The status of each node that responded, by name. */
+  /** The ring, without the change in progress. */
+  readonly ring: Ring;
+  /** The status of each member or joining node that responded, by name. */
   readonly replies: ReadonlyMap<string, StatusResponse>;
   /** The members that are down. */
   readonly down: readonly string[];
@@ -20,12 +23,14 @@ export interface MemberSurvey {
 }
 
 export async function surveyMembers(target: AdminTarget): Promise<MemberSurvey> {
-  const [status, { voters }] = await target.call((admin) =>
+  const [status, { ring, voters }] = await target.call((admin) =>
     Promise.all([admin.status(), admin.ring()]),
   );
-  const { cluster, node, members, unreached } = status;
+  const { cluster, node, members, joining, unreached } = status;
   const replies = new Map([[node, status]]);
-  const others = members.filter(({ id, address }) => id !== node && address !== "");
+  const others = [...members, ...joining].filter(
+    ({ id, address }) => id !== node && address !== "",
+  );
   await Promise.allSettled(
     others.map(({ id, address }) =>
       target.callNode(`${cluster}@${address}`, async (admin) => {
@@ -42,7 +47,7 @@ export async function surveyMembers(target: AdminTarget): Promise<MemberSurvey> 
       ({ id, isUp }) => !replies.has(id) && (dir !== undefined || !isUp || missed.includes(id)),
     )
     .map(({ id }) => id);
-  return { status, replies, down, voters, dir };
+  return { status, ring: decodeRing(ring), replies, down, voters, dir };
 }
 
 /** Whether too many voters are down for any ring change to be decided. */

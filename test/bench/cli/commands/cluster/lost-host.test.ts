@@ -5,6 +5,7 @@ import os from "node:os";
 import path from "node:path";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { parse } from "yaml";
+import { Planning } from "../../../../../cluster/ownership/planning.ts";
 import type { NodeProcess } from "../../../../../cluster/server/node-process.ts";
 import { Serving } from "../../../../../cluster/serving.ts";
 import { AdminClient } from "../../../../../cluster/transport/grpc/admin-client.ts";
@@ -90,8 +91,20 @@ test("the messages lead from a join that waits for a lost host to its replacemen
   await startAsAdvised(await run("replace", "n1", "n4", "--gone"));
   expect((await run("join", "n4")).err).toContain("cluster abandon");
   expect((await run("declare-gone", "n1")).err).toContain("cluster abandon");
-  await paste(await paste(await run("replace", "n1", "n4", "--gone"), "abandon"), "replace");
+  const abandoned = await paste(await run("replace", "n1", "n4", "--gone"), "abandon");
+  const hold = vi.spyOn(Planning.prototype, "greetNextVoters");
+  hold.mockImplementation(({ step }) => step !== "transfer");
+  await paste(abandoned, "replace");
+  await expect.poll(async () => (await run("status", "--json")).out, POLLING).toContain("voters");
+  const { out } = await run("status");
+  expect(out).not.toContain("voters");
+  expect(out).toMatch(/still connecting to the nodes that decide ring changes.*\n.*wait/s);
+  hold.mockRestore();
   await expectMembers(["n2", "n3", "n4"]);
+  expect(await run("replace", "n1", "n4", "--gone")).toMatchObject({
+    exit: 64,
+    err: expect.stringContaining("already been replaced"),
+  });
 });
 
 test("declare-gone ends a change that lost a member when it was too late to abandon", async () => {

@@ -66,10 +66,25 @@ test("the printed commands replace a lost node, with every key intact", async ()
     expect(exit, args).toBe(70);
     expect(err).toContain(`\`ringbench cluster replace n1 --gone --dir ${dir}\``);
   }
-  expect((await runInFolder("replace", "n1", "--gone", "--dry-run")).out).toContain("would move");
+  const preview = (await runInFolder("replace", "n1", "--gone", "--dry-run")).out;
+  const [, share] = /^n1 .* (\S+ %) /m.exec(status.out)!;
+  expect(preview).toContain("would replace n1 with n4, which would be started\n");
+  expect(preview).toMatch(new RegExp(`would move .* of the ring.*ring share of n1 \\(${share}`));
   expect(listRunning()).toEqual(["n2", "n3"]);
 
   await paste(status, "replace");
+  expect(await runInFolder("replace", "n1", "--gone")).toMatchObject({
+    exit: 0,
+    out: expect.stringContaining("n1 has already been replaced by n4"),
+  });
+  // Neither a wrong name nor another successor is reported as done.
+  for (const args of ["n9", "n1 n2"]) {
+    expect(await runInFolder("replace", ...args.split(" "), "--gone")).toMatchObject({
+      exit: 64,
+      err: expect.stringMatching(/is not in the ring.*`ringbench cluster status --dir/),
+    });
+  }
+  expect(listRunning()).toEqual(["n2", "n3", "n4"]);
   const healed = await cli("cluster", "status", "--wait", "--cluster", address);
   expect(healed.out).toMatch(/: 3 of 3 nodes up.*\nring version 2, ownership epoch 4/);
   const ring = await runInFolder("ring");
@@ -90,6 +105,15 @@ test("a node without a folder is replaced after a restart, with a join stuck on 
   await loseNode("n1");
   await addNodes(dir, 1, { dc: "dc1", racks: [] }, {});
   expect((await cli("cluster", "join", "n4", "--cluster", address)).err).toContain("waits for n1");
+  const joining = new RegExp(`^n4 +joining +${readNodeList(dir)[3]!.address} +dc1 `, "m");
+  await expect.poll(async () => (await runInFolder("status")).out, POLLING).toContain("transfer");
+  const { out } = await runInFolder("status");
+  expect(out).toMatch(joining);
+  expect(out).toContain("2 of 3 nodes up, 1 joining");
+  expect(JSON.parse((await runInFolder("status", "--json")).out)).toMatchObject({
+    members: [{ id: "n1" }, { id: "n2" }, { id: "n3" }],
+    joining: [{ id: "n4" }],
+  });
   await clusterDown(dir);
   const { err } = await clusterUp(dir);
   expect((await runInFolder("start", "n1")).err).toContain("cluster replace n1 --gone");
@@ -113,6 +137,11 @@ test("--gone refuses a live node, and successors restart without their seeds", a
   expect(listRunning()).toEqual(["n3", "n4"]);
 
   await runInFolder("leave", "n3", "--force");
+  // No node has taken the place of n3, so success would be untrue.
+  expect(await runInFolder("replace", "n3", "--gone")).toMatchObject({
+    exit: 64,
+    err: expect.stringContaining(`\`ringbench cluster add --dir ${dir}\``),
+  });
   await clusterDown(dir);
   await expectKeys((await clusterUp(dir)).address, "ONE");
   expect(listRunning()).toEqual(["n4"]);
