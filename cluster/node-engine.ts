@@ -51,12 +51,12 @@ export function computeNodeKeyBytesMax({ maxKeyBytes }: Capabilities): number {
   return Math.min(maxKeyBytes, KEY_LENGTH_MAX);
 }
 
-/** Lowers the limits of a keyspace to those of the engine. Half a record is left for metadata. */
+/** Lowers the limits of a keyspace to those of the engine. */
 export function fitKeyspace(keyspace: Keyspace, supports: Capabilities): Keyspace {
   return {
     ...keyspace,
     keyBytesMax: Math.min(keyspace.keyBytesMax, computeNodeKeyBytesMax(supports)),
-    valueBytesMax: Math.min(keyspace.valueBytesMax, Math.floor(supports.maxValueBytes / 2)),
+    valueBytesMax: Math.min(keyspace.valueBytesMax, supports.maxValueBytes),
   };
 }
 

@@ -61,6 +61,18 @@ test("a scan continues after a page that ends at a key of the maximum length", a
   });
 });
 
+test("a value is accepted if it fits into the engine together with its version", async () => {
+  await runInCluster({ nodes: { dc1: 3 }, maxValueBytes: 1000 }, async (cluster) => {
+    const client = cluster.client();
+    const put = (length: number) => client.put("data", bytes(`${length}`), new Uint8Array(length));
+    await expect(put(1001)).rejects.toMatchObject({ code: "CLUSTER_LIMIT" });
+    await expect(put(1000)).rejects.toMatchObject({ code: "CLUSTER_QUORUM" });
+    await put(900);
+    expect((await client.get("data", bytes("900"))).values).toEqual([new Uint8Array(900)]);
+    client.close();
+  });
+});
+
 function createTempDir(): string {
   const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-node-"));
   onTestFinished(() => fs.rmSync(dir, { recursive: true }));

@@ -55,6 +55,8 @@ export interface SmallClusterOptions extends Pick<NodeParts, ForwardedOption> {
   readonly engine?: string;
   /** Lowers the key limit that the engine declares and enforces. */
   readonly maxKeyBytes?: number;
+  /** Lowers the value limit in the same way. */
+  readonly maxValueBytes?: number;
   readonly getDistance?: DistanceLookup;
   /** How long a node takes to open each store. */
   readonly openingMs?: number;
@@ -142,6 +144,7 @@ export class SmallCluster {
             );
             if (name === this.keyspace.name) this.#engines.set(runtime.nodeId, opened);
             if (options.maxKeyBytes !== undefined) limitKeys(opened, options.maxKeyBytes);
+            if (options.maxValueBytes !== undefined) limitValues(opened, options.maxValueBytes);
             return this.#injectFailures(runtime.nodeId, dir, opened);
           },
           ...options.getNodeOverrides?.(runtime.nodeId),
@@ -301,6 +304,15 @@ export class SmallCluster {
     engine.get = (key, snapshot) => (this.failingReads.has(node) ? refuse() : get(key, snapshot));
     return engine;
   }
+}
+
+function limitValues(engine: Engine, maxValueBytes: number): void {
+  Object.defineProperty(engine, "supports", { value: { ...engine.supports, maxValueBytes } });
+  const put = engine.put.bind(engine);
+  engine.put = (key, value) => {
+    if (value.length <= maxValueBytes) return put(key, value);
+    throw new EngineError("ENGINE_LIMIT", `a value of ${value.length} bytes is too long`);
+  };
 }
 
 function limitKeys(engine: Engine, maxKeyBytes: number): void {
