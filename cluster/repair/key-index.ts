@@ -1,8 +1,8 @@
 // The key index lists every key of a node by its position on the ring, with the hash of its
 // versions, in a separate engine. Data engines sort by key, which scatters a range of the ring over
 // the entire store. In the index it is one contiguous range, which is cheap to compare, to send and
-// to drop. `Partition` describes such ranges. `IndexBuild` fills the index from the data, and
-// `DirtyKeys` corrects single entries (index-build.ts).
+// to drop. `Partition` describes such ranges. `IndexBuild` fills the index from the data
+// (index-build.ts), and `DirtyKeys` corrects single entries.
 //
 //   index key := position key     position: four bytes, big-endian
 //   value     := hash             six bytes, big-endian (versioning/codec.ts)
@@ -18,6 +18,8 @@
 //  I2. `onBroken` is called when a put fails. The index is invalid from then on.
 //  I3. `visit` reads a consistent snapshot of the index, taken when it is called. If the engine
 //      cannot provide one at once, visits run one at a time, and hold back the puts that follow.
+//  I4. While a key is dirty, only `DirtyKeys` changes its entry; writers just report the write.
+//  I5. The data is read only after every write that was reported earlier has become visible.
 //
 // Hot path: every client write puts an entry here. That allocates nothing if the engine completes
 // the put synchronously.
@@ -26,10 +28,10 @@ import assert from "node:assert";
 import { WriteBatch } from "../../engines/batch.ts";
 import type { Engine, MaybePromise, ScanChunk } from "../../engines/engine.ts";
 import { EngineError } from "../../engines/errors.ts";
-import { RING_POSITIONS } from "../ring/ring.ts";
+import { positionOf, RING_POSITIONS } from "../ring/ring.ts";
 import type { Runtime } from "../runtime.ts";
 import { shortenKey } from "../short-key.ts";
-import { HASH_BYTES, NO_HASH } from "../versioning/codec.ts";
+import { HASH_BYTES, NO_HASH, tryComputeRecordHash } from "../versioning/codec.ts";
 import { copyView, getUint32, getUint48, putUint32, putUint48 } from "../wire/bytes.ts";
 import { pause } from "./pacing.ts";
 
@@ -39,6 +41,7 @@ const SHORT_KEY_BYTES = 256;
 const CLEAR_BATCH_KEYS = 1024;
 /** The number of entries that `visit` processes before it yields to the event loop. */
 const SLICE_ENTRIES = 2048;
+const RETRY_MS = 1000;
 
 /** A put that the engine is still writing. */
 interface PendingPut {
@@ -437,4 +440,102 @@ export function splitIntoPartitions(
   const tokens = [...new Set(rings.flatMap((ring) => [...ring.tokens]))].sort((a, b) => a - b);
   assert(tokens.length > 0, "a ring must have at least one token");
   return tokens.map((to, i) => new Partition(tokens[i > 0 ? i - 1 : tokens.length - 1]!, to));
+}
+
+interface DirtyKeysDeps {
+  readonly runtime: Runtime;
+  readonly data: Engine;
+  /** Returns undefined if reads of `data` already see all reported writes (I5). */
+  readonly waitUntilVisible: () => Promise<unknown> | undefined;
+  readonly index: KeyHashIndex;
+  /** Supervises a background task: if the task rejects, the node stops. */
+  readonly watch: (work: Promise<unknown>) => void;
+  /** Corrects an entry. */
+  readonly apply: (position: number, key: Uint8Array, before: number, after: number) => void;
+}
+
+/**
+ * Corrects the entries that may be wrong. Steps for such a dirty key:
+ *  1. Read the record and the index entry.
+ *  2. If the key was written in the meantime, start again.
+ *  3. In the same tick, correct the index and mark the key clean.
+ */
+export class DirtyKeys {
+  readonly #parts: DirtyKeysDeps;
+  /** Maps each dirty key, as a string, to a number that grows with every write of the key. */
+  readonly #keys = new Map<string, number>();
+  #writes = 0;
+  #isWorking = false;
+  #isStopped = false;
+
+  constructor(parts: DirtyKeysDeps) {
+    this.#parts = parts;
+  }
+
+  get count(): number {
+    return this.#keys.size;
+  }
+
+  add(key: Uint8Array): void {
+    this.#keys.set(toLatin1(key), ++this.#writes);
+    if (this.#isWorking || this.#isStopped) return;
+    this.#isWorking = true;
+    this.#parts.watch(
+      this.#correctAll().finally(() => {
+        this.#isWorking = false;
+      }),
+    );
+  }
+
+  /**
+   * Records a write if the key is dirty, and returns whether it is. The correction then covers the
+   * write (I4).
+   */
+  recordWriteIfDirty(key: Uint8Array): boolean {
+    if (this.#keys.size === 0) return false;
+    const keyString = toLatin1(key);
+    if (!this.#keys.has(keyString)) return false;
+    this.#keys.set(keyString, ++this.#writes);
+    return true;
+  }
+
+  /** Drops all dirty keys, because the index will be rebuilt. */
+  clear(): void {
+    this.#keys.clear();
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+  }
+
+  async #correctAll(): Promise<void> {
+    for (;;) {
+      const keyString = this.#keys.keys().next().value;
+      if (keyString === undefined || this.#isStopped) return;
+      try {
+        await this.#correctEntry(keyString);
+      } catch (error) {
+        if (!(error instanceof EngineError)) throw error;
+        // Counts the failed reads of dirty keys.
+        this.#parts.runtime.probes.mark("a key in doubt could not be read");
+        await pause(this.#parts.runtime, RETRY_MS);
+      }
+    }
+  }
+
+  async #correctEntry(keyString: string): Promise<void> {
+    const { data, index, apply } = this.#parts;
+    const key = Buffer.from(keyString, "latin1");
+    const position = positionOf(key);
+    const writes = this.#keys.get(keyString);
+    const writing = this.#parts.waitUntilVisible();
+    if (writing !== undefined) await writing;
+    const record = await data.get(key);
+    const before = await index.get(position, key);
+    if (this.#keys.get(keyString) !== writes) return;
+    this.#keys.delete(keyString);
+    // The entry of a malformed record stays as it is, since the scrub will find the record.
+    const after = record === undefined ? NO_HASH : (tryComputeRecordHash(key, record) ?? before);
+    apply(position, key, before, after);
+  }
 }

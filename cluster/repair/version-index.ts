@@ -25,8 +25,14 @@ import {
 } from "../versioning/codec.ts";
 import { copyView } from "../wire/bytes.ts";
 import { type HashTree, PartitionTrees } from "./hash-trees.ts";
-import { DirtyKeys, IndexBuild } from "./index-build.ts";
-import { KeyHashIndex, type Partition, type Span, type VisitedEntry } from "./key-index.ts";
+import { IndexBuild } from "./index-build.ts";
+import {
+  DirtyKeys,
+  KeyHashIndex,
+  type Partition,
+  type Span,
+  type VisitedEntry,
+} from "./key-index.ts";
 import { pause } from "./pacing.ts";
 
 const RETRY_MS = 1000;

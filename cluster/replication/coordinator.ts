@@ -27,7 +27,6 @@ import {
   type FoundValues,
   NO_VALUES_FOUND,
 } from "../versioning/found-values.ts";
-import { NO_DCS, withDc } from "../wire/bytes.ts";
 import {
   type AnsweredBy,
   type AnswerMessage,
@@ -36,27 +35,16 @@ import {
   type GetManyMessage,
   type GetMessage,
   Kind,
-  type ManyAnswerMessage,
-  type ManyEntry,
   type PutMessage,
   type Requester,
   type ScanMessage,
 } from "../wire/message.ts";
 import type { Consistency } from "./consistency.ts";
 import { DuplicateFilter } from "./duplicate-filter.ts";
+import { MultiGetCollector } from "./multi-get.ts";
 import { applyPlantedQuorumBugs, computeQuorumRequirement } from "./quorum-count.ts";
 import { type ReadListener, ReadRequest } from "./read-request.ts";
 import type { LocalKeyspace } from "./replica.ts";
-import {
-  checkBounds,
-  checkKey,
-  checkKeyCount,
-  checkNoEmptyKey,
-  checkNoLevel,
-  checkPut,
-  checkValue,
-  fitPageStart,
-} from "./request-checks.ts";
 import { computeWriteBytes, type LoadLimit } from "./request-table.ts";
 import { scanPage } from "./scan-request.ts";
 import { ContactLists } from "./topology.ts";
@@ -400,6 +388,87 @@ function runOnRegisters(
   return registers.compareAndSet(key, message.expected, value, id, timeoutMs, message);
 }
 
+/** The maximum number of keys in one request. */
+const KEYS_MAX = 10_000;
+
+function checkKeyCount(keys: number): void {
+  if (keys <= KEYS_MAX) return;
+  const text = `a request may have at most ${KEYS_MAX} keys, got ${keys}; split the request`;
+  throw new ClusterError("CLUSTER_LIMIT", text);
+}
+
+function checkKey(
+  { name, keyBytesMax: max }: Pick<Keyspace, "name" | "keyBytesMax">,
+  key: Uint8Array,
+): void {
+  if (key.length <= max) return;
+  const text = `a key in keyspace ${name} must be at most ${max} bytes, got ${key.length}`;
+  throw new ClusterError("CLUSTER_LIMIT", text);
+}
+
+function checkBounds(name: string, keyBytesMax: number, { from, to }: ScanMessage): void {
+  checkKey({ name, keyBytesMax }, from);
+  if (to !== undefined) checkKey({ name, keyBytesMax }, to);
+}
+
+function checkValue({ name, valueBytesMax: max }: Keyspace, value: Uint8Array): void {
+  if (value.length <= max) return;
+  const text = `a value in keyspace ${name} must be at most ${max} bytes, got ${value.length}`;
+  throw new ClusterError("CLUSTER_LIMIT", text);
+}
+
+/** Validates a put. Its `timeoutMs` is the time left for this attempt and all retries together. */
+function checkPut(
+  { keyspace, retryWindowMs }: Pick<LocalKeyspace, "keyspace" | "retryWindowMs">,
+  { key, value, timeoutMs }: PutMessage,
+): void {
+  checkKey(keyspace, key);
+  if (value !== undefined) checkValue(keyspace, value);
+  if (timeoutMs <= retryWindowMs) return;
+  const text =
+    `the write timeout in keyspace ${keyspace.name} must be at most ${retryWindowMs} ms (half ` +
+    `of graceMs, after which tombstones are removed), got ${timeoutMs} ms; lower the ` +
+    "timeout, or raise graceMs on all nodes";
+  throw new ClusterError("CLUSTER_SETTINGS", text);
+}
+
+/**
+ * A linearizable keyspace guarantees more than any consistency level, so it does not accept one.
+ */
+function checkNoLevel(name: string, { level, count, primaries }: Consistency): void {
+  if (level === undefined && count === undefined && primaries === undefined) return;
+  const given = level ?? `R or W ${count ?? ""}, PR or PW ${primaries ?? ""}`;
+  const text = `linearizable keyspace ${name} does not accept a consistency level; remove ${given}`;
+  throw new ClusterError("CLUSTER_SETTINGS", text);
+}
+
+/** Rejects an empty key, for an engine that cannot store one. The bounds of a scan may be empty. */
+function checkNoEmptyKey(message: ClientMessage): void {
+  if (message.kind === Kind.scan) return;
+  const hasEmptyKey =
+    message.kind === Kind.getMany ? message.keys.some(isEmpty) : isEmpty(message.key);
+  if (!hasEmptyKey) return;
+  const text =
+    `a key in keyspace ${message.keyspace} must be at least 1 byte, because the engine of the ` +
+    "node cannot store an empty key";
+  throw new ClusterError("CLUSTER_LIMIT", text);
+}
+
+function isEmpty(key: Uint8Array): boolean {
+  return key.length === 0;
+}
+
+/**
+ * The page after a key starts at that key and a zero byte, which `checkKey` rejects if the key has
+ * the maximum length. Returns the first valid key from there on, or undefined if there is none.
+ */
+function fitPageStart({ keyBytesMax }: Keyspace, start: Uint8Array): Uint8Array | undefined {
+  if (start.length !== keyBytesMax + 1 || start.at(-1) !== 0) return start;
+  const last = start.subarray(0, keyBytesMax).findLastIndex((byte) => byte < 255);
+  if (last < 0) return undefined;
+  return Buffer.concat([start.subarray(0, last), Uint8Array.of(start[last]! + 1)]);
+}
+
 function decodeOptionalContext(bytes: Uint8Array | undefined): Context | undefined {
   return bytes === undefined ? undefined : decodeContext(bytes);
 }
@@ -483,71 +552,4 @@ export class ClientResponder {
 /** An error's `fate` states whether the request may have taken effect. */
 function toWireError({ code, message, fate }: ClusterError): NonNullable<AnswerMessage["error"]> {
   return { code, text: message, fate };
-}
-
-/**
- * The maximum size of the values in one message between processes. The rest is reserved for keys.
- */
-const VALUES_BYTES_MAX = 224 * 1024 * 1024;
-
-/**
- * Collects the response to a multi-key read. Each key is read separately, and a failed read does
- * not fail the other reads. The exception is a ring change during the request: then the entire
- * request fails, so that the client retries all keys.
- */
-export class MultiGetCollector implements ReadListener {
-  readonly #entries: (ManyEntry | undefined)[];
-  readonly #onDone: (collector: MultiGetCollector) => void;
-  readonly #primaries = new Set<string>();
-  readonly #fallbacks = new Set<string>();
-  #dcs = NO_DCS;
-  #pendingReads: number;
-  #valuesBytes = 0;
-
-  constructor(keys: readonly Uint8Array[], onDone: (collector: MultiGetCollector) => void) {
-    this.#entries = keys.map(() => undefined);
-    this.#pendingReads = keys.length;
-    this.#onDone = onDone;
-  }
-
-  /** The `attempt` of each read is the index of its key. */
-  readDone(request: ReadRequest, versions: Uint8Array | undefined): void {
-    const { key, attempt } = request.parts;
-    const { primaries, fallbacks, dcs } = request.answeredBy();
-    for (const node of primaries) this.#primaries.add(node);
-    for (const node of fallbacks) this.#fallbacks.add(node);
-    for (const dc of dcs) this.#dcs = withDc(this.#dcs, dc);
-    const found = extractValuesAndContext(request.local.policy, versions);
-    const bytes = found.values.reduce((sum, { length }) => sum + length, 0);
-    if (this.#valuesBytes + bytes > VALUES_BYTES_MAX) {
-      const text =
-        "the value does not fit into one response with the other values; request fewer keys";
-      this.#settle(attempt, { ...NO_VALUES_FOUND, key, error: { code: "CLUSTER_LIMIT", text } });
-      return;
-    }
-    this.#valuesBytes += bytes;
-    this.#settle(attempt, { key, ...found });
-  }
-
-  readFailed({ parts: { key, attempt } }: ReadRequest, { code, message }: ClusterError): void {
-    this.#settle(attempt, { ...NO_VALUES_FOUND, key, error: { code, text: message } });
-  }
-
-  createResponse(attempt: number): ManyAnswerMessage {
-    const [primaries, fallbacks] = [[...this.#primaries], [...this.#fallbacks]];
-    const stale = this.#entries.find((entry) => entry?.error?.code === "CLUSTER_EPOCH");
-    return {
-      kind: Kind.manyAnswer,
-      attempt,
-      error: stale?.error && { ...stale.error, fate: "not-done" },
-      answeredBy: { primaries, fallbacks, dcs: this.#dcs },
-      entries: stale === undefined ? (this.#entries as ManyEntry[]) : [],
-      next: undefined,
-    };
-  }
-
-  #settle(index: number, entry: ManyEntry): void {
-    this.#entries[index] = entry;
-    if (--this.#pendingReads === 0) this.#onDone(this);
-  }
 }

@@ -216,7 +216,7 @@ export class RequestTable {
 
   #tick(): void {
     const nowMs = this.#runtime.clock.nowMs();
-    this.peers.tick(nowMs, this.members);
+    if (this.members.length > 1) this.peers.tick(nowMs, this.members);
     const isCrowded = this.#open.size > SLOTS / 4;
     for (const request of this.#open.values()) request.onTick(nowMs, isCrowded);
     if (this.#open.size > 0) this.#scheduleTick();

@@ -252,9 +252,11 @@ export class ContactLists {
   }
 
   #areHealthy(contacts: readonly Contact[]): boolean {
+    const { runtime, liveness, requests } = this.#node;
     for (let i = 0; i < contacts.length; i++) {
       const { node } = contacts[i]!;
-      if (!this.#isUp(node) || this.#node.requests.peers.isSuspect(node)) return false;
+      if (node === runtime.nodeId) continue;
+      if (!liveness.isUp(node) || requests.peers.isSuspect(node)) return false;
     }
     return true;
   }

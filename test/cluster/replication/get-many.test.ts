@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { MultiGetCollector } from "../../../cluster/replication/coordinator.ts";
+import { MultiGetCollector } from "../../../cluster/replication/multi-get.ts";
 import type { ReadRequest } from "../../../cluster/replication/read-request.ts";
 import { createPolicy } from "../../../cluster/versioning/policy.ts";
 

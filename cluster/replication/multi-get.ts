@@ -1,0 +1,74 @@
+// Collects the reads of a multi-key request into one response (coordinator.ts).
+
+import type { ClusterError } from "../errors.ts";
+import { extractValuesAndContext, NO_VALUES_FOUND } from "../versioning/found-values.ts";
+import { NO_DCS, withDc } from "../wire/bytes.ts";
+import { Kind, type ManyAnswerMessage, type ManyEntry } from "../wire/message.ts";
+import type { ReadListener, ReadRequest } from "./read-request.ts";
+
+/**
+ * The maximum size of the values in one message between processes. The rest is reserved for keys.
+ */
+const VALUES_BYTES_MAX = 224 * 1024 * 1024;
+
+/**
+ * Collects the response to a multi-key read. Each key is read separately, and a failed read does
+ * not fail the other reads. The exception is a ring change during the request: then the entire
+ * request fails, so that the client retries all keys.
+ */
+export class MultiGetCollector implements ReadListener {
+  readonly #entries: (ManyEntry | undefined)[];
+  readonly #onDone: (collector: MultiGetCollector) => void;
+  readonly #primaries = new Set<string>();
+  readonly #fallbacks = new Set<string>();
+  #dcs = NO_DCS;
+  #pendingReads: number;
+  #valuesBytes = 0;
+
+  constructor(keys: readonly Uint8Array[], onDone: (collector: MultiGetCollector) => void) {
+    this.#entries = keys.map(() => undefined);
+    this.#pendingReads = keys.length;
+    this.#onDone = onDone;
+  }
+
+  /** The `attempt` of each read is the index of its key. */
+  readDone(request: ReadRequest, versions: Uint8Array | undefined): void {
+    const { key, attempt } = request.parts;
+    const { primaries, fallbacks, dcs } = request.answeredBy();
+    for (const node of primaries) this.#primaries.add(node);
+    for (const node of fallbacks) this.#fallbacks.add(node);
+    for (const dc of dcs) this.#dcs = withDc(this.#dcs, dc);
+    const found = extractValuesAndContext(request.local.policy, versions);
+    const bytes = found.values.reduce((sum, { length }) => sum + length, 0);
+    if (this.#valuesBytes + bytes > VALUES_BYTES_MAX) {
+      const text =
+        "the value does not fit into one response with the other values; request fewer keys";
+      this.#settle(attempt, { ...NO_VALUES_FOUND, key, error: { code: "CLUSTER_LIMIT", text } });
+      return;
+    }
+    this.#valuesBytes += bytes;
+    this.#settle(attempt, { key, ...found });
+  }
+
+  readFailed({ parts: { key, attempt } }: ReadRequest, { code, message }: ClusterError): void {
+    this.#settle(attempt, { ...NO_VALUES_FOUND, key, error: { code, text: message } });
+  }
+
+  createResponse(attempt: number): ManyAnswerMessage {
+    const [primaries, fallbacks] = [[...this.#primaries], [...this.#fallbacks]];
+    const stale = this.#entries.find((entry) => entry?.error?.code === "CLUSTER_EPOCH");
+    return {
+      kind: Kind.manyAnswer,
+      attempt,
+      error: stale?.error && { ...stale.error, fate: "not-done" },
+      answeredBy: { primaries, fallbacks, dcs: this.#dcs },
+      entries: stale === undefined ? (this.#entries as ManyEntry[]) : [],
+      next: undefined,
+    };
+  }
+
+  #settle(index: number, entry: ManyEntry): void {
+    this.#entries[index] = entry;
+    if (--this.#pendingReads === 0) this.#onDone(this);
+  }
+}
