@@ -5,10 +5,13 @@
 //      has no effect.
 //  I2. A damaged file, or a file that is not a history, is rejected and left unchanged.
 //  I3. Several results are added atomically. Concurrent writers wait.
+//  I4. Results of ringbench are ordered by their start time. The output of another tool is dated
+//      only by its file, whose time a copy or a download changes, so it follows everything that the
+//      history had when it was added.
 
 import { DatabaseSync } from "node:sqlite";
 import { GateError } from "./gate-error.ts";
-import { findStoredMetric, isSpeedMetric, type RunSet } from "./run-set.ts";
+import { findStoredMetric, isExternalSet, isSpeedMetric, type RunSet } from "./run-set.ts";
 
 /** The application id in the SQLite header: "ring" in ASCII. */
 const APPLICATION_ID = 0x72696e67;
@@ -38,6 +41,16 @@ const METRIC_COLUMNS = `(
  */
 const OTHER_METRICS = "other_metrics";
 
+/**
+ * The table for the outputs of other tools. `follows` replaces the start time in the order of
+ * results (I4). Outputs that earlier releases added are not in it, and so keep their order.
+ */
+const SAVED_OUTPUTS = `saved_outputs (
+    id INTEGER PRIMARY KEY REFERENCES results (id),
+    file_name TEXT NOT NULL,
+    follows TEXT NOT NULL
+  ) STRICT`;
+
 const TABLES = `
   CREATE TABLE results (
     id INTEGER PRIMARY KEY,
@@ -56,6 +69,8 @@ export interface StoredMetric {
   readonly startedAt: string;
   /** Empty when the result has no commit. */
   readonly commit: string;
+  /** The name of the file, for the output of another tool. */
+  readonly fileName?: string | null;
   /** JSON with sorted keys, so that equal machines have equal texts. */
   readonly machine: string;
   readonly configuration: string;
@@ -74,22 +89,28 @@ export function addToHistory(file: string, sets: readonly RunSet[]): number {
       if (readPragma(database, "schema_version") === 0) database.exec(TABLES);
       checkHistoryFile(file, database);
       database.exec(`CREATE TABLE IF NOT EXISTS ${OTHER_METRICS} ${METRIC_COLUMNS}`);
+      database.exec(`CREATE TABLE IF NOT EXISTS ${SAVED_OUTPUTS}`);
       return sets.filter((set) => insert(database, set)).length;
     });
   });
 }
 
-/** Returns all metrics, ordered by the start time of their result, then by their position in it. */
+/** Returns all metrics, in the order of their results (I4), then by their position in it. */
 export function readHistory(file: string): StoredMetric[] {
   return withDatabase(file, { readOnly: true }, (database) => {
     checkHistoryFile(file, database);
     const hasOtherMetrics = readPragma(database, `table_list(${OTHER_METRICS})`) !== undefined;
     const unionClause = hasOtherMetrics ? `UNION ALL SELECT * FROM ${OTHER_METRICS}` : "";
+    const hasSavedOutputs = readPragma(database, "table_list(saved_outputs)") !== undefined;
+    const outputs = hasSavedOutputs
+      ? "saved_outputs"
+      : "(SELECT NULL AS id, NULL AS file_name, NULL AS follows)";
     const select = `
       SELECT started_at AS startedAt, commit_id AS "commit", machine, configuration, conditions,
-        subject, figure AS metricName, runs
+        subject, figure AS metricName, runs, file_name AS fileName
       FROM (SELECT * FROM metrics ${unionClause}) JOIN results ON results.id = result
-      ORDER BY started_at, results.id, position`;
+        LEFT JOIN ${outputs} AS outputs ON outputs.id = result
+      ORDER BY coalesce(follows, started_at), results.id, position`;
     const rows = database.prepare(select).all() as unknown as (Omit<StoredMetric, "runs"> & {
       readonly runs: string;
     })[];
@@ -111,6 +132,15 @@ function insert(database: DatabaseSync, set: RunSet): boolean {
     )
     .run(startedAt, commit, toSortedJson(machine), toSortedJson(configuration));
   if (Number(changes) === 0) return false;
+  if (isExternalSet(set)) {
+    database
+      .prepare(
+        `INSERT INTO saved_outputs
+          SELECT :id, :title, coalesce(max(coalesce(follows, started_at)), '')
+          FROM results LEFT JOIN saved_outputs USING (id) WHERE id <> :id`,
+      )
+      .run({ id: lastInsertRowid, title: set.title });
+  }
   const [insertSpeed, insertOther] = ["metrics", OTHER_METRICS].map((table) => {
     return database.prepare(`INSERT INTO ${table} VALUES (?, ?, ?, ?, ?, ?)`);
   });

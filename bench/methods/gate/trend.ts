@@ -12,7 +12,7 @@ import {
 } from "../../../reports/analysis/metrics.ts";
 import type { MetricTrend } from "../../../reports/index.ts";
 import type { TrendDocument, TrendVerdict } from "../../../reports/model/gate.ts";
-import { formatCount, formatInstant } from "../../../reports/text/format.ts";
+import { formatCount, formatInstant, formatNames } from "../../../reports/text/format.ts";
 import { toSingleLine } from "../../../reports/text/plain-text.ts";
 import {
   analyzeSeries,
@@ -42,6 +42,8 @@ const RESULTS_MIN = 10;
 interface TrendPoint {
   readonly startedAt: string;
   readonly commit: string;
+  /** Names the result in text. */
+  readonly label: string;
   readonly value: number;
 }
 
@@ -74,6 +76,8 @@ export interface Trend {
    * requested metric.
    */
   readonly isBlocking?: true;
+  /** Whether the metric was due for a verdict and has none. The first note gives the reason. */
+  readonly isUnchecked?: true;
 }
 
 interface TrendOptions {
@@ -115,6 +119,10 @@ export function findTrends(metrics: readonly StoredMetric[], options: TrendOptio
   const bySetup = Map.groupBy(metrics, ({ subject, conditions, machine, configuration }) => {
     return JSON.stringify([subject, conditions, machine, configuration]);
   });
+  const current = metrics.filter((metric) => isSameCommit(metric, newest));
+  const unmet = selectors?.filter(({ matches }) => {
+    return !current.some(({ subject, metricName }) => matches({ of: subject, metricName }));
+  });
   const trends = [...bySetup.values()].flatMap((all) => {
     const series = Map.groupBy(all, ({ metricName }) => metricName);
     const analyze = (metricName: string) => analyzeMetric(series, metricName, newest, options);
@@ -125,10 +133,49 @@ export function findTrends(metrics: readonly StoredMetric[], options: TrendOptio
       );
       if (requests.length === 0) return [];
       const trend = analyze(metricName);
-      return { ...trend, notes: [...trend.notes, ...requests.flatMap(({ note }) => note ?? [])] };
+      const isUnmet = !trend.isBlocking && requests.some((request) => unmet!.includes(request));
+      const notes = [
+        ...(isUnmet ? [VANISHED] : trend.notes),
+        ...requests.flatMap(({ note }) => note ?? []),
+      ];
+      return { ...trend, notes, ...(isUnmet && { isBlocking: true as const }) };
     });
   });
-  return trends.sort((a, b) => Number(b.isCurrent) - Number(a.isCurrent));
+  trends.sort((a, b) => Number(b.isCurrent) - Number(a.isCurrent));
+  return markUnchecked(trends, metrics, options.recent);
+}
+
+const VANISHED = "missing from the newest result";
+
+/**
+ * Marks the trends that an overall verdict does not cover. A benchmark that vanished is marked only
+ * for `recent` commits, because it may have been removed on purpose.
+ */
+function markUnchecked(
+  trends: readonly Trend[],
+  metrics: readonly StoredMetric[],
+  recent: number,
+): Trend[] {
+  const recentCommits = [...new Set(metrics.map(getCommitKey))].slice(-recent - 1);
+  const currentNames = new Set(trends.filter(({ isCurrent }) => isCurrent).map(({ name }) => name));
+  const findReason = ({ name, isCurrent, verdict, points }: Trend) => {
+    if (isCurrent) {
+      const shortage = `only ${points.length} of the ${RESULTS_MIN} required results`;
+      return verdict === "insufficient" ? shortage : undefined;
+    }
+    const isRecent = recentCommits.includes(getCommitKey(points.at(-1)!));
+    return isRecent && !currentNames.has(name) ? VANISHED : undefined;
+  };
+  return trends.map((trend) => {
+    if (trend.isBlocking) return { ...trend, isUnchecked: true };
+    const reason = findReason(trend);
+    if (reason === undefined) return trend;
+    return { ...trend, notes: [reason, ...trend.notes], isUnchecked: true };
+  });
+}
+
+function getCommitKey({ commit, startedAt }: Pick<TrendPoint, "commit" | "startedAt">): string {
+  return commit || startedAt;
 }
 
 /**
@@ -216,8 +263,12 @@ function computeTrend(
   const { metricName, machine, configuration, conditions } = metrics[0]!;
   const metric = getMetric({ metricName });
   const { unit } = metric;
-  const points = metrics.map(({ startedAt, commit, runs }) => {
-    return { startedAt, commit, value: summarizeRuns({ metricName, values: runs })! };
+  // The name of a file identifies its result only if no other result has that name.
+  const fileNames = metrics.flatMap(({ fileName }) => fileName ?? []);
+  const isNameReused = new Set(fileNames).size < fileNames.length;
+  const points = metrics.map(({ startedAt, commit, fileName, runs }) => {
+    const label = commit.slice(0, 8) || (!isNameReused && fileName) || formatInstant(startedAt);
+    return { startedAt, commit, label, value: summarizeRuns({ metricName, values: runs })! };
   });
   const values = points.map(({ value }) => value);
   const { points: changePoints, outliers } = analyzeSeries(values, settings);
@@ -311,12 +362,21 @@ export function formatTrends(trends: readonly Trend[]): string {
   return `${[...lines, "", formatTrendHeadline(trends)].map(toSingleLine).join("\n")}\n`;
 }
 
+/** States the overall verdict, and the metrics that it does not cover. */
 export function formatTrendHeadline(trends: readonly Trend[]): string {
   const verdict = getOverallTrendVerdict(trends);
-  const blocking = trends.find(({ isBlocking }) => isBlocking);
-  if (verdict === "insufficient" && blocking) {
-    return `${verdict}: ${blocking.name}: ${blocking.notes[0]}`;
-  }
+  const cause = trends.find(({ isBlocking }) => isBlocking && verdict === "insufficient");
+  const headline = cause
+    ? `${verdict}: ${cause.name}: ${cause.notes[0]}`
+    : formatVerdict(verdict, trends);
+  const unchecked = trends.filter((trend) => trend.isUnchecked && trend !== cause);
+  const groups = [...Map.groupBy(unchecked, ({ notes }) => notes[0])].map(([reason, all]) => {
+    return `${formatNames([...new Set(all.map(({ name }) => name))])} (${reason})`;
+  });
+  return groups.length === 0 ? headline : `${headline}; not checked: ${groups.join("; ")}`;
+}
+
+function formatVerdict(verdict: TrendVerdict, trends: readonly Trend[]): string {
   if (verdict === "insufficient")
     return `${verdict}: a verdict requires at least ${RESULTS_MIN} results`;
   const matching = trends.filter((trend) => trend.isCurrent && trend.verdict === verdict);
@@ -353,7 +413,7 @@ export function toTrendChart(trend: Trend): MetricTrend {
   return {
     name,
     y: CHART_UNITS[unit],
-    points: points.map((point) => ({ commit: formatPoint(point), value: scale * point.value })),
+    points: points.map((point) => ({ commit: point.label, value: scale * point.value })),
     levels: [
       { from: 0, mean: scale * first },
       ...changes.map(({ index, meanAfter }) => ({ from: index, mean: scale * meanAfter })),
@@ -371,7 +431,7 @@ function formatChange({ unit }: Trend, change: Change): string {
     meanBefore === 0 ? "" : `${Math.abs(100 * computeRelativeChange(change)).toFixed(1)} % `;
   const means = [meanBefore, meanAfter].map((value) => formatGateValue(unit, value)).join(" to ");
   const pText = p < P_SHOWN_MIN ? `p below ${P_SHOWN_MIN}` : `p ${p.toFixed(4)}`;
-  const where = `between ${formatPoint(after)} and ${formatPoint(until)}`;
+  const where = `between ${after.label} and ${until.label}`;
   return `${percent}${isRegression ? "worse" : "better"} ${where}: ${means}, ${pText}`;
 }
 
@@ -388,16 +448,11 @@ const OUTLIERS_SHOWN_MAX = 5;
 function describeOutliers({ unit, points, outliers }: Trend): string[] {
   if (outliers.length === 0) return [];
   const shown = outliers.slice(-OUTLIERS_SHOWN_MAX).map((index) => {
-    return `${formatPoint(points[index]!)} (${formatGateValue(unit, points[index]!.value)})`;
+    return `${points[index]!.label} (${formatGateValue(unit, points[index]!.value)})`;
   });
   const earlier = outliers.length - shown.length;
   const list = [...shown, ...(earlier > 0 ? [`and ${earlier} earlier`] : [])].join(", ");
   return [`excluded as ${outliers.length === 1 ? "an outlier" : "outliers"}: ${list}`];
-}
-
-/** The abbreviated commit, or the time of the measurement. */
-function formatPoint({ commit, startedAt }: TrendPoint): string {
-  return commit === "" ? formatInstant(startedAt) : commit.slice(0, 8);
 }
 
 /** Machine, configuration and conditions, which distinguish trends of the same name. */

@@ -13,7 +13,12 @@ import {
 } from "../../../measure/change-points.ts";
 import { GateError } from "../../../methods/gate/gate-error.ts";
 import { addToHistory, readHistory } from "../../../methods/gate/run-history.ts";
-import { isSpeedMetric, type MetricRequest, type RunSet } from "../../../methods/gate/run-set.ts";
+import {
+  isExternalSet,
+  isSpeedMetric,
+  type MetricRequest,
+  type RunSet,
+} from "../../../methods/gate/run-set.ts";
 import {
   findTrends,
   formatTrendHeadline,
@@ -57,7 +62,7 @@ export function createGateHistoryCommand(context: CliContext, done: (exit: Exit)
     .option("--db <file>", "the history, an SQLite file; created by --add")
     .option(
       "--add <result...>",
-      "add results: each a result.json, its folder, or another tool's output",
+      "add results: each a result.json, its folder, or another tool's output, oldest first",
     )
     .option("--commit <id>", "commit of the added results (default: the one recorded in each)")
     .option(
@@ -123,13 +128,32 @@ function addResults(
   const sets = results.map((given) => {
     const set = readRunSet(given, parseFormat(flags));
     checkRuns(given, set);
+    for (const run of set.leftOut) context.warn(`${given}: left out ${run}`);
     return commit === undefined ? set : { ...set, commit };
   });
   const added = addToHistory(db, sets);
+  if (added > 0) warnIfOutOfOrder(context, results, sets);
   const known = sets.length - added;
   const duplicatesNote = known === 0 ? "" : `, ${known} already present`;
   const document: GateHistoryDocument = { added, known };
   context.out(json ? `${JSON.stringify(document)}\n` : `added ${added}${duplicatesNote}\n`);
+}
+
+/** A shell sorts `night-10.txt` before `night-2.txt`, which only the times of the files reveal. */
+function warnIfOutOfOrder(
+  { warn }: CliContext,
+  results: readonly string[],
+  sets: readonly RunSet[],
+): void {
+  const outputs = results
+    .map((given, i) => ({ given, timeMs: Date.parse(sets[i]!.startedAt) }))
+    .filter((_, i) => isExternalSet(sets[i]!));
+  const index = outputs.findIndex(({ timeMs }, i) => i > 0 && timeMs < outputs[i - 1]!.timeMs);
+  if (index === -1) return;
+  warn(
+    `${outputs[index]!.given} is older than ${outputs[index - 1]!.given}, but was added after ` +
+      "it; if the times of the files are right, add them to a new history, oldest first",
+  );
 }
 
 /** Throws GateError for a result without usable runs. `leftOut` describes each excluded run. */
@@ -253,7 +277,8 @@ function reportSeries(context: CliContext, file: string, flags: SeriesFlags): vo
     const [before, after] = [meanBefore, meanAfter].map((mean) => Number(mean.toPrecision(4)));
     return `at index ${index}: from ${before} to ${after}, p ${Number(p.toPrecision(2))}\n`;
   });
-  context.out(lines.length === 0 ? "no change\n" : lines.join(""));
+  const nothing = values.length < valuesMin ? "not checked: too few values\n" : "no change\n";
+  context.out(lines.length === 0 ? nothing : lines.join(""));
 }
 
 function readSeries(file: string): number[] {
