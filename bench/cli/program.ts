@@ -7,6 +7,8 @@ import { describeUnknownName, quoteInput } from "../../workloads/nearest.ts";
 import { toFailure } from "../run/failure.ts";
 import { getRingbenchVersion, resolveDocPaths } from "../system/package-info.ts";
 import { Exit, UsageError } from "../system/usage.ts";
+import { getFullCommandName } from "./command-name.ts";
+import { guardCommandOutputs } from "./command-outputs.ts";
 import { type CliContext, createProcessContext, withSanitizedOutput } from "./context.ts";
 import { explainDbBenchFlags } from "./flags/db-bench-names.ts";
 import { RepeatedFlags } from "./flags/repeated-flags.ts";
@@ -109,6 +111,7 @@ export async function main(
     addSchemaFlag(command, getFullCommandName(command));
     redirectParserOutput(command, context, isFullHelp ? (text) => text : shortenHelp(command));
   }
+  program.hook("preAction", (_, command) => guardCommandOutputs(command));
   const repeated = new RepeatedFlags(walkCommands(program));
   program.hook("preAction", async (_, command) => {
     const notes = repeated.notes();
@@ -294,12 +297,6 @@ function listVisibleFlags(command: Command): string[] {
   const shown = command.options.filter(({ hidden }) => !hidden);
   const flags = shown.map((option) => option.long ?? option.short ?? "");
   return [...flags.filter((flag) => flag !== ""), "--help"];
-}
-
-/** Returns the full name of a command, such as `ycsb run`. */
-export function getFullCommandName(command: Command): string {
-  const { parent } = command;
-  return parent?.parent ? `${getFullCommandName(parent)} ${command.name()}` : command.name();
 }
 
 /** Returns the command line that prints a command's help, such as `ringbench ycsb run --help`. */

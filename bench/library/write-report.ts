@@ -4,20 +4,30 @@
 import path from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { nodeFileSystem, wallClockMs } from "../../engines/storage/machine.ts";
+import { nameResultFiles } from "../../reports/files/write.ts";
 import { parseAnyResult } from "../../reports/model/published.ts";
 import type { Result } from "../../reports/model/result.ts";
 import { formatTimestampName } from "../measure/result.ts";
 import { updateClaims } from "../methods/claims/reevaluate.ts";
 import { saveReport } from "../run/save-report.ts";
+import { FILE_KINDS } from "../system/file-kinds.ts";
 import { checkFolder } from "../system/folders.ts";
 import { readInput } from "../system/input-file.ts";
+import { guardOutputs } from "../system/outputs.ts";
+import { listDerivedEntries } from "../system/report-entries.ts";
 import { UsageError } from "../system/usage.ts";
 
 export function writeNewReport(results: readonly Result[], given?: string): Promise<string> {
   const dir = given ?? findFreeFolder();
   checkFolder("the folder", dir);
+  const names = nameResultFiles(results.length);
+  const entries = [
+    ...names.map((name) => ({ name, kind: FILE_KINDS.result })),
+    ...listDerivedEntries(results),
+  ];
+  guardOutputs([{ label: "the report", dir, entries }]);
   for (const [i, result] of results.entries()) {
-    const file = path.join(dir, results.length > 1 ? `result-${i + 1}.json` : "result.json");
+    const file = path.join(dir, names[i]!);
     if (!nodeFileSystem.existsSync(file)) continue;
     const [existing, incoming] = [readInput(file), JSON.stringify(result)].map((text) => {
       return parseAnyResult(text, file);

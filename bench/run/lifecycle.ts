@@ -16,7 +16,10 @@ import type { Result } from "../../reports/model/result.ts";
 import { captureEnvironment } from "../doctor/environment.ts";
 import { makeResult, type ResultInputs } from "../measure/result.ts";
 import { collectEngineDefaults } from "../plan/engine-defaults.ts";
+import { listLatencyInputs, listTraces } from "../plan/user-code.ts";
 import { collectModules } from "../plan/user-modules.ts";
+import { guardOutputs } from "../system/outputs.ts";
+import { BENCHMARK_ENTRIES, JOURNAL_ENTRIES } from "../system/report-entries.ts";
 import type {
   Benchmark,
   Measurement,
@@ -136,6 +139,7 @@ async function measure<Details>(
   trials: readonly MeasuredTrial[],
 ): Promise<Outcome<Details>> {
   const { out, explain, earlier, signal, emit, onState } = context;
+  if (out !== undefined) guardReportFolder(out, benchmark);
   const startedAtMs = wallClockMs();
   const environment = captureEnvironment(benchmark.dataParent);
   const repeats = earlier && getResultAddress(earlier);
@@ -197,6 +201,13 @@ async function measure<Details>(
   } catch (error) {
     return { ...outcome, failures: [...failures, error] };
   }
+}
+
+/** The library has no command line that was checked, and only the plan names all inputs. */
+function guardReportFolder(dir: string, { journal, plan: { runs } }: Benchmark<unknown>): void {
+  const entries = [...BENCHMARK_ENTRIES, ...(journal === undefined ? [] : JOURNAL_ENTRIES)];
+  const inputs = new Set([...listTraces(runs), ...runs.flatMap(listLatencyInputs)]);
+  guardOutputs([{ label: "--out", dir, entries }], [...inputs]);
 }
 
 async function assembleResult(

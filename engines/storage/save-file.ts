@@ -17,6 +17,9 @@ import { nodeFileSystem } from "./machine.ts";
 /** The errors of rename(2) and open(2) that trigger the in-place write (rule 3 above). */
 const IN_PLACE_ERROR_CODES = ["EACCES", "EPERM", "EROFS", "EBUSY"];
 
+/** /dev/stdout resolves to such a path. The descriptor's reader would not see a replacement. */
+const DESCRIPTOR_FOLDER = /^\/(?:proc|dev\/fd)\//;
+
 /** Truncating names to this length keeps a temporary name and its suffix within 255 bytes. */
 const TEMP_NAME_LENGTH_MAX = 50;
 
@@ -59,9 +62,14 @@ function save(
       writeNew(file, text);
       return;
     }
-    const target = existing === undefined || existing.isFile() ? resolveTarget(file) : undefined;
-    if (target === undefined) {
+    if (existing !== undefined && !existing.isFile()) {
       fs.writeFileSync(file, text);
+      return;
+    }
+    const target = resolveTarget(file);
+    if (DESCRIPTOR_FOLDER.test(target)) {
+      // Opening the path again would empty the file to which the shell has redirected the stream.
+      fs.writeFileSync(findOpenDescriptor(file) ?? file, text);
       return;
     }
     const bytes = typeof text === "string" ? Buffer.from(text) : text;
@@ -99,17 +107,24 @@ function getErrorCode(error: unknown): string {
 }
 
 /**
- * Resolves symbolic links to the file, which may not exist yet. Returns undefined if the path
- * refers to an open file descriptor.
+ * Resolves symbolic links to the file, which may not exist yet. It stops at the path of an open
+ * file descriptor. Throws the error of node:fs if the file's folder does not exist.
  */
-function resolveTarget(file: string): string | undefined {
-  const resolved = path.join(fs.realpathSync(path.dirname(file)), path.basename(file));
-  // /dev/stdout resolves to such a path. The descriptor's reader would not see a replacement.
-  if (/^\/(?:proc|dev\/fd)\//.test(resolved)) return undefined;
-  const isLink = fs.lstatSync(resolved, { throwIfNoEntry: false })?.isSymbolicLink() === true;
-  return isLink
-    ? resolveTarget(path.resolve(path.dirname(resolved), fs.readlinkSync(resolved)))
-    : resolved;
+export function resolveTarget(file: string): string {
+  // Unlike the kernel, `realpathSync` itself would remove "link/.." before it follows the link.
+  const dir = fs.realpathSync.native(path.dirname(file));
+  const resolved = path.join(dir, path.basename(file));
+  if (DESCRIPTOR_FOLDER.test(resolved)) return resolved;
+  if (!fs.lstatSync(resolved, { throwIfNoEntry: false })?.isSymbolicLink()) return resolved;
+  const link = fs.readlinkSync(resolved);
+  return resolveTarget(path.isAbsolute(link) ? link : `${dir}/${link}`);
+}
+
+/** Returns the descriptor of this process that a path such as /dev/stdout names, if any. */
+export function findOpenDescriptor(file: string): number | undefined {
+  const target = resolveTarget(file);
+  const isOwn = ["/dev/fd", `/proc/${process.pid}/fd`].includes(path.dirname(target));
+  return isOwn ? Number(path.basename(target)) : undefined;
 }
 
 function replace(

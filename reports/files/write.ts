@@ -72,9 +72,9 @@ export async function writeReport(
   const labels = labelResults(results, options.labels);
   mkdirSync(join(dir, "histograms"), { recursive: true });
   // Write the results first, because everything else can be regenerated from them.
-  const resultPaths = results.map((result, i) => {
-    const path = join(dir, results.length > 1 ? `result-${i + 1}.json` : "result.json");
-    saveResult(path, result);
+  const resultPaths = nameResultFiles(results.length).map((name, i) => {
+    const path = join(dir, name);
+    saveResult(path, results[i]!);
     return path;
   });
   const [paths, texts] = await Promise.all([
@@ -105,6 +105,13 @@ export async function writeReport(
     samplesCsv: write("samples.csv", texts.samplesCsv),
     ...paths,
   };
+}
+
+/** Returns the names under which a report stores this many results. */
+export function nameResultFiles(count: number): string[] {
+  return count > 1
+    ? Array.from({ length: count }, (_, i) => `result-${i + 1}.json`)
+    : ["result.json"];
 }
 
 /** The profiles lie beside the first report of a result, and not beside later ones. */

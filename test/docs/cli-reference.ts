@@ -1,8 +1,8 @@
 // Generates docs/reference/cli.md from the commands themselves.
 
 import { Command, Help } from "commander";
+import { getFullCommandName } from "../../bench/cli/command-name.ts";
 import { COMMANDS } from "../../bench/cli/commands.ts";
-import { getFullCommandName } from "../../bench/cli/program.ts";
 import { addSchemaFlag } from "../../bench/cli/schema-flag.ts";
 
 /** A flag that this many commands describe in the same words is described once. */

@@ -3,7 +3,7 @@
 import os from "node:os";
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
-import { getFullCommandName } from "../../bench/cli/program.ts";
+import { getFullCommandName } from "../../bench/cli/command-name.ts";
 import { cli } from "../bench/cli/run-cli.ts";
 import { formatReference, listDescendants, loadCommands } from "./cli-reference.ts";
 

@@ -14,7 +14,9 @@ import { NODE_NAME } from "../../../cluster/wire/bytes.ts";
 import { wallClockMs } from "../../../engines/storage/machine.ts";
 import { saveFile } from "../../../engines/storage/save-file.ts";
 import { parseCount } from "../../spec/numbers.ts";
+import { FILE_KINDS } from "../../system/file-kinds.ts";
 import { readInput } from "../../system/input-file.ts";
+import { guardOutputs } from "../../system/outputs.ts";
 import { parseChoice, parseList, UsageError } from "../../system/usage.ts";
 import type { CliContext } from "../context.ts";
 
@@ -132,6 +134,7 @@ async function issueCertificates(
   const authorityFiles = { ...defaultFiles, key: flags.caKey ?? defaultFiles.key };
   const files = subjects.map(({ name }) => getFiles(dir, name));
   checkFiles(files, authorityFiles, flags.caKey !== undefined);
+  guardKeys(dir, files, authorityFiles);
   fs.mkdirSync(dir, { recursive: true });
   if (!fs.existsSync(authorityFiles.cert)) {
     fs.mkdirSync(path.dirname(authorityFiles.key), { recursive: true });
@@ -186,6 +189,17 @@ function checkFiles(
     const advice = "pass the --dir of its CA, or another --ca-key for a new CA";
     throw new UsageError(`${authority.key} exists, but ${authority.cert} does not: ${advice}`);
   }
+}
+
+/** A key whose certificate was removed is replaced, which is how a certificate is renewed. */
+function guardKeys(dir: string, files: readonly CredentialFiles[], authority: CredentialFiles) {
+  const hasAuthority = fs.existsSync(authority.cert);
+  const keys = [...files, ...(hasAuthority ? [] : [authority])].map(({ key }) => key);
+  const entries = keys.map((key) => ({
+    name: path.relative(dir, key),
+    kind: FILE_KINDS.privateKey,
+  }));
+  guardOutputs([{ label: "--dir", dir, entries }], hasAuthority ? Object.values(authority) : []);
 }
 
 function saveCredential(files: CredentialFiles, { cert, key }: Credential): void {

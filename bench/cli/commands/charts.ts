@@ -27,9 +27,11 @@ import { createMetricCharts, reportCharts } from "../../../reports/page/report-p
 import { quoteInput } from "../../../workloads/nearest.ts";
 import { explainStepMetric } from "../../methods/claims/step-names.ts";
 import { parseNumber } from "../../spec/numbers.ts";
+import { FILE_KINDS } from "../../system/file-kinds.ts";
 import { checkFolder, resolveResultFile } from "../../system/folders.ts";
 import { readInput } from "../../system/input-file.ts";
 import { UsageError } from "../../system/usage.ts";
+import { guardCommandOutputs } from "../command-outputs.ts";
 import type { CliContext } from "../context.ts";
 
 const EXAMPLE = `
@@ -83,19 +85,27 @@ export function createChartsCommand(context: CliContext): Command {
     .option("--font <family>", "an installed font (default: Helvetica, Arial or Liberation Sans)")
     .option("--json", "print the file paths as one JSON document")
     .addHelpText("after", EXAMPLE)
-    .action((resultPath: string, flags: ChartsFlags) => writeCharts(context, resultPath, flags));
+    .action((resultPath: string, _, command: Command) => writeCharts(context, resultPath, command));
 }
+
+const EXTENSIONS = ["svg", "pdf", "csv"] as const;
 
 async function writeCharts(
   context: CliContext,
   resultPath: string,
-  flags: ChartsFlags,
+  command: Command,
 ): Promise<void> {
+  const flags = command.opts<ChartsFlags>();
   const widthMm = parseMillimetres("--width", flags.width, 40);
   const heightMm =
     flags.height === undefined ? undefined : parseMillimetres("--height", flags.height, 20);
   checkFolder("--out", flags.out);
   const charts = listCharts(resolveResultFile(resultPath), flags);
+  const stems = new Set(charts.flatMap(({ spec, name }) => [spec.id, name]));
+  const entries = [...stems].flatMap((stem) =>
+    EXTENSIONS.map((extension) => ({ name: `${stem}.${extension}`, kind: FILE_KINDS[extension] })),
+  );
+  await guardCommandOutputs(command, [{ label: "--out", dir: flags.out, entries }]);
   const series = parseSeriesLabels(flags.label ?? [], charts);
   const labels = { xTitle: flags.xLabel, yTitle: flags.yLabel, series };
   const drawing = await import("../../../reports/files/draw-charts.ts");

@@ -3,7 +3,7 @@
 
 import type { Command, Option } from "commander";
 import { type FileSpec, toCurrentSpelling, toFileValue } from "../../spec/fields.ts";
-import { getFullCommandName } from "../program.ts";
+import { getFullCommandName } from "../command-name.ts";
 
 /** Flags that control where output goes, rather than what is measured. */
 const OUTPUT_FLAGS = [

@@ -1,8 +1,8 @@
 // Implements `--save`. The YAML library is loaded only when the flag is used.
 
 import type { Command } from "commander";
+import { getFullCommandName } from "../command-name.ts";
 import type { CliContext } from "../context.ts";
-import { getFullCommandName } from "../program.ts";
 import { collectFlagsToSave } from "./given-flags.ts";
 
 /**

@@ -5,6 +5,7 @@
 //     value: [400, 1KiB]
 
 import fs from "node:fs";
+import path from "node:path";
 import type { Command } from "commander";
 import { Document, visit } from "yaml";
 import { saveFile } from "../../../engines/storage/save-file.ts";
@@ -13,6 +14,8 @@ import { explainIssues } from "../../spec/explain.ts";
 import type { FileSpec } from "../../spec/fields.ts";
 import { commandSchema, SAVED_COMMANDS } from "../../spec/file.ts";
 import { YamlSource } from "../../spec/yaml-source.ts";
+import { makeFolders } from "../../system/data-dir.ts";
+import type { FileKind } from "../../system/file-kinds.ts";
 import { readInput } from "../../system/input-file.ts";
 import { UsageError } from "../../system/usage.ts";
 import { type GivenFlags, isRepeatable, listGivenFlags, toCanonicalFlag } from "./given-flags.ts";
@@ -130,9 +133,14 @@ export class SavedCommand {
   }
 }
 
+export const SAVED_COMMAND_KIND: FileKind = {
+  name: "a saved command",
+  matches: (_, file) => SavedCommand.read(file) !== undefined,
+};
+
 /**
- * Writes a command to a file. An existing file is overwritten only if it holds a saved command of
- * the same name; otherwise throws UsageError.
+ * Writes a command to a file. Throws UsageError if the file holds a saved command of another name,
+ * which the guard for outputs cannot know while `run` has not read its file.
  *
  * @param comment written at the top of the file, one sentence per line
  */
@@ -142,7 +150,7 @@ export function writeCommand(
   flags: FileSpec,
   comment = "",
 ): void {
-  if (fs.existsSync(file) && SavedCommand.read(file)?.commandName !== commandName) {
+  if ((SavedCommand.read(file)?.commandName ?? commandName) !== commandName) {
     throw new UsageError(
       `--save ${file}: the file exists, and is not a saved ` +
         `${commandName} command: choose another file`,
@@ -155,5 +163,6 @@ export function writeCommand(
       node.flow = true;
     },
   });
+  makeFolders(path.dirname(file));
   saveFile(file, document.toString({ lineWidth: 0, flowCollectionPadding: false }));
 }

@@ -15,8 +15,8 @@ import { summarizeMixedStores } from "../../../reports/analysis/same-work.ts";
 import { findSweeps } from "../../../reports/analysis/sweeps.ts";
 import { computeSetVerdict, countRunsToDecide } from "../../../reports/analysis/verdict.ts";
 import type { Result } from "../../../reports/model/result.ts";
+import { getFullCommandName } from "../command-name.ts";
 import { listGivenFlags } from "../flags/given-flags.ts";
-import { getFullCommandName } from "../program.ts";
 
 export interface NextStep {
   /** Completes the phrase "next, to ...". */

@@ -248,6 +248,18 @@ test("resuming from a journal does not overwrite another benchmark's result", as
   expect((await catchError(quorum(spec, { out }))).message).toContain("already contains a result");
 });
 
+test("a report replaces no file of another kind, and is refused before anything runs", async () => {
+  const [own, out] = [path.join(dir, "own"), path.join(dir, "out")];
+  const spec = { n: 1, operations: 200, records: 100 };
+  await quorum(spec, { out: own });
+  fs.mkdirSync(out);
+  fs.writeFileSync(path.join(out, "events.csv"), "op,key\nget,a\n");
+  const refusal = { code: "USAGE", message: expect.stringContaining("is not a table") };
+  expect(await catchError(quorum(spec, { out }))).toMatchObject(refusal);
+  expect(await catchError(writeReport(await readResult(own), out))).toMatchObject(refusal);
+  expect(fs.readdirSync(out)).toEqual(["events.csv"]);
+});
+
 test("a plan lists the runs without measuring them", async () => {
   // `leftOut` lists the runs that would be skipped.
   const { runs, leftOut, estimatedMs } = await plan({ ...SPEC, repeat: 2 }, { dir });

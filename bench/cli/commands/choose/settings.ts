@@ -5,7 +5,6 @@ import type { Command } from "commander";
 import type { AnsweredQuestion } from "../../../methods/choose/answers.ts";
 import { formatTuningAnswer, getChosenCandidate } from "../../../methods/choose/format-tuning.ts";
 import type { Tuning } from "../../../methods/choose/tuning.ts";
-import { makeFolders } from "../../../system/data-dir.ts";
 import { collectFlagsToSave } from "../../flags/given-flags.ts";
 import { findUnusedPath } from "../../terminal/next-step.ts";
 
@@ -36,7 +35,6 @@ export async function saveSettings(
   const flags = { ...baseFlags, ...Object.fromEntries(factorFlags), engines };
   const stem = path.join(dir, `settings-${path.parse(asked.engines[0]!.engine).name}`);
   const file = findUnusedPath(stem, ".yaml");
-  makeFolders(dir);
   const { writeCommand } = await import("../../flags/saved-command.ts");
   writeCommand(file, "choose", flags, formatTuningAnswer(tuning).replaceAll("\u202f", " "));
   return file;

@@ -9,11 +9,9 @@ import { type ExplanationOptions, explainVersions } from "../../../methods/gate/
 import { formatExplanationMarkdown } from "../../../methods/gate/explanation-text.ts";
 import type { SampleSet } from "../../../methods/gate/suspects.ts";
 import { makeFolders } from "../../../system/data-dir.ts";
+import { FLAME_GRAPH_FILE } from "../../command-paths.ts";
 import type { ProgressDisplay } from "../../terminal/progress-display.ts";
 import { appendSummary, type OutputFlags } from "./flags.ts";
-
-/** The workflow of `new gate` uploads this path. */
-const FLAME_GRAPH_FILE = "results/gate-flame-graph.html";
 
 interface ExplainOptions {
   /** Undefined if base has none of the engines. */

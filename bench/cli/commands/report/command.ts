@@ -7,16 +7,20 @@ import { isDeepStrictEqual } from "node:util";
 import { Command } from "commander";
 import { saveDerivedFile, saveFile } from "../../../../engines/storage/save-file.ts";
 import { FORMATS } from "../../../../reports/external/formats.ts";
-import type { HistogramPaths } from "../../../../reports/files/write.ts";
+import { type HistogramPaths, nameResultFiles } from "../../../../reports/files/write.ts";
 import { resultJsonSchema, writeReport } from "../../../../reports/index.ts";
 import { type FaultResult, parseDocument } from "../../../../reports/model/fault-result.ts";
 import type { Result } from "../../../../reports/model/result.ts";
 import type { ReportDocument } from "../../../../reports/model/written-files.ts";
 import { FAULTS_FILE, saveFaults } from "../../../methods/engines/fault-report.ts";
 import { WorkThread } from "../../../run/worker/work-thread.ts";
+import { FILE_KINDS } from "../../../system/file-kinds.ts";
 import { checkFolder, resolveResultFile } from "../../../system/folders.ts";
 import { readInput } from "../../../system/input-file.ts";
+import { isSameFile } from "../../../system/outputs.ts";
+import { listDerivedEntries, PAGE_ENTRY } from "../../../system/report-entries.ts";
 import { type Exit, parseChoice, UsageError } from "../../../system/usage.ts";
+import { guardCommandOutputs } from "../../command-outputs.ts";
 import type { CliContext } from "../../context.ts";
 import { computeClaimsExitCode, formatClaimsTable } from "../../terminal/claims-text.ts";
 import { chooseExternalPaths, summarizeIfExternal, writeExternalReport } from "./external.ts";
@@ -55,7 +59,7 @@ export function createReportCommand(context: CliContext, done: (exit: Exit) => v
     .option("--json", "print the file paths as one JSON document")
     .option("--schema", "print the JSON Schema of result.json, and exit")
     .addHelpText("after", EXAMPLE)
-    .action(async (dirs: string[], flags: ReportFlags) => {
+    .action(async (dirs: string[], flags: ReportFlags, command: Command) => {
       if (flags.schema) {
         context.out(`${JSON.stringify(resultJsonSchema(), null, 2)}\n`);
         return;
@@ -67,7 +71,7 @@ export function createReportCommand(context: CliContext, done: (exit: Exit) => v
         throw new UsageError("comparing several results requires --out DIR");
       }
       checkFolder("--out", flags.out);
-      await reportInputs(context, done, dirs, flags);
+      await reportInputs(context, done, dirs, command);
     });
 }
 
@@ -82,8 +86,9 @@ async function reportInputs(
   context: CliContext,
   done: (exit: Exit) => void,
   dirs: readonly string[],
-  flags: ReportFlags,
+  command: Command,
 ): Promise<void> {
+  const flags = command.opts<ReportFlags>();
   const format =
     flags.format === undefined ? undefined : parseChoice("format", flags.format, FORMATS);
   const files = dirs.map(resolveDocumentFile);
@@ -101,10 +106,11 @@ async function reportInputs(
         "remove --claims, or add a result",
     );
   }
-  const external = summaries.length > 0 ? chooseExternalPaths(flags.out, files) : undefined;
+  const external =
+    summaries.length > 0 ? await chooseExternalPaths(command, flags.out, files) : undefined;
   const paths =
     own.length > 0
-      ? await reportResults(context, done, own, flags)
+      ? await reportResults(context, done, own, command)
       : { html: external!.externalHtml, results: [] };
   if (external !== undefined) writeExternalReport(external, summaries);
   const pages = new Set([paths.html, external?.externalHtml ?? paths.html]);
@@ -116,8 +122,9 @@ async function reportResults(
   context: CliContext,
   done: (exit: Exit) => void,
   inputs: readonly ReportInput[],
-  flags: ReportFlags,
+  command: Command,
 ): Promise<ReportDocument> {
+  const flags = command.opts<ReportFlags>();
   const { claims } = flags;
   const files = inputs.map(({ file }) => file);
   const sourceTexts = inputs.map(({ text }) => text);
@@ -127,13 +134,22 @@ async function reportResults(
     : withClaims(parsed, claims));
   const texts =
     claims === undefined ? sourceTexts : documents.map((item) => `${JSON.stringify(item)}\n`);
-  if (flags.out !== undefined) warnIfReplacing(context, flags.out, documents, texts[0]!);
   const out = flags.out ?? path.dirname(files[0]!);
+  const isFaults = documents[0]!.kind === "faults";
+  const copies = (isFaults ? [FAULTS_FILE] : nameResultFiles(files.length)).map((name, i) => {
+    // The source is never overwritten: it may be the only copy, or have been reformatted by hand.
+    return { name, kind: FILE_KINDS.result, isSource: isSameFile(path.join(out, name), files[i]!) };
+  });
+  const entries = [
+    ...copies.filter(({ isSource }) => !isSource),
+    ...(isFaults ? [PAGE_ENTRY] : listDerivedEntries(documents as Result[])),
+  ];
+  await guardCommandOutputs(command, [{ label: "--out", dir: out, entries }]);
+  if (flags.out !== undefined || !copies[0]!.isSource)
+    warnIfReplacing(context, out, documents, texts[0]!);
   const labels = inputs.map(({ given }) => path.basename(path.resolve(given)));
   const paths = await writeDocuments(out, documents, texts, labels, (file, text) => {
-    // Never overwrite the source result: it may be the only copy, and may have been reformatted
-    // by hand.
-    const isSource = files.length === 1 && path.resolve(file) === path.resolve(files[0]!);
+    const isSource = copies.some(({ name, isSource }) => isSource && name === path.basename(file));
     if (!isSource) saveFile(file, text);
   });
   for (const result of documents) {
@@ -220,6 +236,14 @@ async function writeDocuments(
   );
 }
 
+function isSameResult(existingText: string, text: string, result: object): boolean {
+  try {
+    return existingText === text || isDeepStrictEqual(JSON.parse(existingText), result);
+  } catch {
+    return false;
+  }
+}
+
 /** Warns if the new report replaces the report of a different result. */
 function warnIfReplacing(
   context: CliContext,
@@ -230,12 +254,7 @@ function warnIfReplacing(
   const file = path.join(out, "result.json");
   if (!fs.existsSync(file)) return;
   const isSingleResult = results.length === 1 && results[0]!.kind !== "faults";
-  const existingText = isSingleResult ? readInput(file) : "";
-  if (
-    isSingleResult &&
-    (existingText === text || isDeepStrictEqual(JSON.parse(existingText), results[0]))
-  )
-    return;
+  if (isSingleResult && isSameResult(readInput(file), text, results[0]!)) return;
   const contents = isSingleResult
     ? "another result, which is replaced"
     : "a result, whose report is replaced";

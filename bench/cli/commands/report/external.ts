@@ -3,14 +3,17 @@
 
 import fs from "node:fs";
 import path from "node:path";
+import type { Command } from "commander";
 import { saveDerivedFile } from "../../../../engines/storage/save-file.ts";
 import { type Format, readExternalOutput } from "../../../../reports/external/formats.ts";
 import { type OutputSummary, summarizeOutput } from "../../../../reports/external/summary.ts";
 import { formatExternalCsv } from "../../../../reports/files/external-csv.ts";
 import type { ExternalPaths } from "../../../../reports/model/written-files.ts";
 import { renderExternalPage } from "../../../../reports/page/external-page.ts";
+import { FILE_KINDS } from "../../../system/file-kinds.ts";
 import { checkFolder } from "../../../system/folders.ts";
 import { UsageError } from "../../../system/usage.ts";
+import { guardCommandOutputs } from "../../command-outputs.ts";
 
 /**
  * Returns undefined if the text is to be read as a result of ringbench. That includes a damaged
@@ -28,12 +31,13 @@ export function summarizeIfExternal(
 
 /**
  * Without `--out`, the files are named after the only input, because its folder may hold the output
- * of other runs. Throws UsageError if one of them cannot be written, or is an input.
+ * of other runs. Rejects with UsageError if one of them cannot be written.
  */
-export function chooseExternalPaths(
+export async function chooseExternalPaths(
+  command: Command,
   out: string | undefined,
   inputs: readonly string[],
-): ExternalPaths {
+): Promise<ExternalPaths> {
   const stem = out === undefined ? `${inputs[0]}.report` : path.join(out, "external");
   if (out === undefined) {
     if (!fs.lstatSync(inputs[0]!).isFile()) {
@@ -41,19 +45,13 @@ export function chooseExternalPaths(
     }
     checkFolder("the default of --out,", path.dirname(stem));
   }
-  const paths = { externalHtml: `${stem}.html`, externalCsv: `${stem}.csv` };
-  for (const file of Object.values(paths)) {
-    if (!inputs.some((input) => isSameFile(input, file))) continue;
-    throw new UsageError(`the report would replace its input ${file}; choose another --out`);
-  }
-  return paths;
-}
-
-function isSameFile(first: string, second: string): boolean {
-  const [a, b] = [first, second].map((file) => {
-    return fs.statSync(file, { bigint: true, throwIfNoEntry: false });
-  });
-  return a !== undefined && a.dev === b?.dev && a.ino === b.ino;
+  const [dir, name] = [path.dirname(stem), path.basename(stem)];
+  const entries = [
+    { name: `${name}.html`, kind: FILE_KINDS.page },
+    { name: `${name}.csv`, kind: FILE_KINDS.table },
+  ];
+  await guardCommandOutputs(command, [{ label: "--out", dir, entries }]);
+  return { externalHtml: `${stem}.html`, externalCsv: `${stem}.csv` };
 }
 
 export function writeExternalReport(

@@ -36,6 +36,8 @@ import {
 } from "../../../spec/experiment-input.ts";
 import { SpecFields, WITH_CODE } from "../../../spec/fields.ts";
 import { type Exit, UsageError } from "../../../system/usage.ts";
+import { guardCommandOutputs } from "../../command-outputs.ts";
+import { listRunEntries } from "../../command-paths.ts";
 import type { CliContext } from "../../context.ts";
 import { EXPLAIN, EXPLAIN_INLINING } from "../../flags/explain-flags.ts";
 import { SavedCommand } from "../../flags/saved-command.ts";
@@ -185,16 +187,15 @@ async function restoreExperiment({ experiment, engineDefaults }: EarlierResult):
 }
 
 /** Runs every preset that reproduces a published paper's result, each in its own folder. */
-function runPublished(context: CliContext, flags: RunFlags, command: Command): Promise<Exit> {
+async function runPublished(context: CliContext, flags: RunFlags, command: Command): Promise<Exit> {
   const out = chooseOutFolder(flags);
-  return runEach(
-    context,
-    listPresetNames(PUBLISHED_PRESETS_DIR),
-    flags.json === true,
-    (name, presetContext) => {
-      return run(presetContext, name, { ...flags, out: path.join(out, name) }, command);
-    },
-  );
+  const names = listPresetNames(PUBLISHED_PRESETS_DIR);
+  const entries = flags.dryRun ? [] : listRunEntries(flags);
+  const folders = names.map((name) => ({ label: "--out", dir: path.join(out, name), entries }));
+  await guardCommandOutputs(command, folders);
+  return runEach(context, names, flags.json === true, (name, presetContext) => {
+    return run(presetContext, name, { ...flags, out: path.join(out, name) }, command);
+  });
 }
 
 async function run(

@@ -7,9 +7,10 @@ import { formatCommand } from "../../../../reports/text/format.ts";
 import { toSingleLine } from "../../../../reports/text/plain-text.ts";
 import { VALUE_BYTES_MAX } from "../../../../workloads/traces/operation-trace.ts";
 import type { TraceOutcome, TraceStatus, TraceTask } from "../../../methods/trace/describe-file.ts";
-import { checkOutputs, saveTraceReport } from "../../../methods/trace/files.ts";
+import { saveTraceReport } from "../../../methods/trace/files.ts";
 import { WorkThread } from "../../../run/worker/work-thread.ts";
 import { parseBytes } from "../../../spec/numbers.ts";
+import { checkReportFolder } from "../../../system/folders.ts";
 import { isModelFile } from "../../../system/model-file.ts";
 import { Exit, UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
@@ -57,7 +58,7 @@ async function runTrace(context: CliContext, file: string, flags: TraceFlags): P
         formatReplay(context, file),
     );
   }
-  checkOutputs(file, out, modelFile);
+  checkReportFolder(out);
   const display = new ProgressDisplay(context);
   // The handler stays until the files are written, so that Ctrl-C leaves no temporary file.
   const interrupt = new Interrupt({ clock: context.clock, warn: display.warn });

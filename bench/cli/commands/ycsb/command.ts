@@ -19,6 +19,7 @@ import { formatClearAdvice } from "../../../run/store-address.ts";
 import { getFlagName, WITH_CODE } from "../../../spec/fields.ts";
 import { LOCAL_STORES } from "../../../stores/served/start-local.ts";
 import { type Exit, UsageError } from "../../../system/usage.ts";
+import { guardCommandOutputs } from "../../command-outputs.ts";
 import type { CliContext } from "../../context.ts";
 import { type AddressFlags, readClusterAddresses } from "../../flags/cluster-address.ts";
 import { EXPLAIN, EXPLAIN_INLINING } from "../../flags/explain-flags.ts";
@@ -27,7 +28,7 @@ import { explainBinding, explainBindingProperty } from "../../flags/ycsb-names.t
 import { restartWithMemoryLimit } from "../../memory-limits.ts";
 import { reportClaims } from "../../terminal/claims-text.ts";
 import { runMeasuringCommand } from "../../terminal/measuring.ts";
-import { checkYcsbFiles, formatYcsbStatusLine, writeYcsbOutput } from "./files.ts";
+import { formatYcsbStatusLine, listYcsbOutputs, writeYcsbOutput } from "./files.ts";
 import { suggestAfterYcsb } from "./next-step.ts";
 
 export function createYcsbCommand(context: CliContext, done: (exit: Exit) => void): Command {
@@ -100,7 +101,7 @@ function createPhaseCommand(
       const { db, dir } = flags;
       if (db !== undefined) throw new UsageError(`-db is not supported; ${explainBinding(db)}`);
       const plan = planYcsb(phase, readSpec(command, all), explainBindingProperty);
-      checkYcsbFiles(plan.runs[0].resolved.client);
+      await guardCommandOutputs(command, listYcsbOutputs(plan.runs[0].resolved.client));
       const exit = plan.startsServer
         ? undefined
         : await restartWithMemoryLimit(plan.memoryBytes, dir);

@@ -1,5 +1,7 @@
 // The output of `ycsb` in YCSB's own formats: measurements, histogram files and status lines.
 
+import fs from "node:fs";
+import path from "node:path";
 import { saveFile } from "../../../../engines/storage/save-file.ts";
 import {
   formatYcsbJsonArray,
@@ -13,16 +15,27 @@ import type { Interval, Result, Row } from "../../../../reports/model/result.ts"
 import type { ClientProperties } from "../../../../workloads/ycsb/core-settings.ts";
 import type { Progress } from "../../../measure/progress.ts";
 import type { OperationStatus } from "../../../measure/series.ts";
-import { checkOutputFile } from "../../../system/folders.ts";
+import { FILE_KINDS } from "../../../system/file-kinds.ts";
+import type { Output } from "../../../system/outputs.ts";
 import type { CliContext } from "../../context.ts";
 
-/** Throws UsageError if a file that the properties name cannot be written. */
-export function checkYcsbFiles(client: ClientProperties): void {
-  checkOutputFile("exportfile", client.exportFile);
-  if (client.histogramFileOutput) {
-    // The path is a prefix that is followed by the name of an operation.
-    checkOutputFile("hdrhistogram.output.path", `${client.histogramOutputPath}READ.hdr`);
-  }
+/** Lists the files that the properties name. */
+export function listYcsbOutputs(client: ClientProperties): Output[] {
+  const { exportFile, histogramOutputPath: prefix } = client;
+  const outputs: Output[] = [];
+  if (exportFile !== undefined)
+    outputs.push({ label: "exportfile", file: exportFile, kind: FILE_KINDS.ycsbExport });
+  if (!client.histogramFileOutput) return outputs;
+  // The prefix is followed by the name of an operation. READ also shows that the folder exists.
+  const [label, file, kind] = [
+    "hdrhistogram.output.path",
+    `${prefix}READ.hdr`,
+    FILE_KINDS.intervalLog,
+  ];
+  const start = path.basename(file).slice(0, -"READ.hdr".length).replaceAll(/\W/g, "\\$&");
+  const pattern = new RegExp(`^${start}(?!READ\\.)(?:Intended-)?[A-Z_-]+\\.hdr$`);
+  const others = { label, dir: path.dirname(file), entries: [{ name: ".", pattern, kind }] };
+  return [...outputs, { label, file, kind }, ...(fs.existsSync(others.dir) ? [others] : [])];
 }
 
 /** Prints the result, and writes the files that the properties name. */

@@ -93,7 +93,7 @@ test("refuses claims, an unknown format, a damaged file, and to replace its inpu
     [[file, "--format", "ycsb"], "has no benchmark in the format of YCSB", 70],
     [[save("cut", text.slice(0, -5))], "line 5: the result is damaged", 70],
     [[save("other", "hello")], "is not JSON", 70],
-    [[file, "--out", dir], "would replace its input", 64],
+    [[file, "--out", dir], "external.csv for --out: it is the input", 64],
   ] as const;
   for (const [args, message, code] of cases) {
     const { exit, err } = await cli("report", ...args);

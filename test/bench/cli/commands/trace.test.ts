@@ -72,14 +72,14 @@ test("a bad output path is refused before the trace is read", async () => {
   fs.symlinkSync(file, link);
   const out = path.join(dir, "unused");
   for (const [flags, problem] of [
-    [["--save-model", file], "it is the trace itself"],
-    [["--save-model", link], "it is the trace itself"],
+    [["--save-model", file], "it is the input"],
+    [["--save-model", link], "it is the input"],
     [["--save-model", dir], "it is a directory"],
     [["--save-model", ""], "it has no file name"],
     [["--save-model", path.join(out, "model.json")], "does not exist"],
     [["--save-model", path.join(file, "a", "model.json")], "cannot write --save-model"],
     [["--save-model", path.join(out, "report.html"), "--out", out], "--out writes there"],
-    [["--out", dir], "would overwrite the trace"],
+    [["--out", dir], "report.html for --out: it is the input"],
     [["--out", out], "line 2"],
   ] as const) {
     const outcome = await cli("trace", file, ...flags);

@@ -1,0 +1,89 @@
+// Recognises the files that ringbench writes, so that an output replaces only its own kind.
+//
+// A pattern must also match what every earlier release wrote, so it names only the start of a
+// format. Source code, traces and other inputs are protected because they match no pattern.
+
+export interface FileKind {
+  /** Completes the sentence "The file is not ...". */
+  readonly name: string;
+  /** @param start the first 64 KiB of the file as UTF-8, without leading white space; not empty */
+  matches(start: string, file: string): boolean;
+}
+
+/** Creates the kind of the files whose start matches all patterns. */
+function defineKind(name: string, ...patterns: readonly RegExp[]): FileKind {
+  return { name, matches: (start) => patterns.every((pattern) => pattern.test(start)) };
+}
+
+const JOURNAL_START = '{"experiment":';
+
+/** The extensions of source code, settings and data, which Markdown at their end would damage. */
+const STRUCTURED_NAME =
+  /\.(?:[cm]?[jt]sx?|go|rs|py|java|c|cc|cpp|h|sh|jsonl?|ya?ml|toml|xml|[ct]sv|properties|pem)$/i;
+
+/** The starts of JSON, XML, a web page, a script, CSV, and the output of MONITOR, Go and YCSB. */
+const STRUCTURED_STARTS = [
+  /^(?:\[?\s*\{\s*"|<\?xml|<!doctype|#!|\w+(?:,\w+)+\r?\n)/i,
+  /^(?:(?:OK\s+)?[\d.]+ \[\d|goos: |Benchmark\S+\s+\d+\s+[\d.]+ ns|\[OVERALL\])/,
+];
+
+export const FILE_KINDS = {
+  result: defineKind(
+    "a result of ringbench",
+    /^\{/,
+    // `jq --sort-keys` moves the version to the end of the file, and the command near its start.
+    /"schemaVersion":\s*\d+,\s*"kind":|"command":\s*\[\s*"ringbench"/,
+  ),
+  simResult: defineKind("a result of sim", /^\{\s*"schemaVersion":\s*\d+,\s*"kind":\s*"sim"/),
+  page: defineKind(
+    "a report of ringbench",
+    /^<!doctype html>/i,
+    /name="color-scheme" content="light dark"[\s/]*>\s*<link rel="icon" href="data:,"/,
+  ),
+  table: defineKind(
+    "a table of ringbench",
+    /^(?:result,engine,benchmark|(?:setting,)?result,kind,startedAt|file,tool,benchmark),/,
+  ),
+  claims: defineKind("a table of claims", /^\| claim +\| verdict +\|/),
+  junit: defineKind("a JUnit report", /^(?:<\?xml[^>]*>\s*)?<testsuites?[\s/>]/),
+  intervalLog: defineKind("a histogram log of ringbench", /^#(?:ringbench|\[Logging for): /),
+  percentiles: defineKind("a percentile distribution", /^Value +Percentile +TotalCount /),
+  profile: defineKind("a CPU profile", /^\{/, /"callFrame":/),
+  history: defineKind("a client history", /^\{/, /^.*"process":/),
+  journal: {
+    name: "a journal of ringbench",
+    // A crash may have cut off the first line anywhere.
+    matches: (start) => JOURNAL_START.startsWith(start.slice(0, JOURNAL_START.length)),
+  },
+  lock: { name: "the empty lock file of ringbench", matches: () => false },
+  traceModel: defineKind("a trace model", /^\{/, /"ringbench-trace-model"/),
+  traceDescription: defineKind("the description of a trace", /^\{/, /"recordedCount":/),
+  // Skia draws the charts. An editor that saves one of them writes another header.
+  svg: defineKind("a chart of ringbench", /^<\?xml [^>]*" \?>\s*<svg [^>]*width="[\d.]+mm"/),
+  pdf: defineKind("a chart of ringbench", /^%PDF-/, /\/Producer \(Skia\/PDF/),
+  csv: defineKind(
+    "the data of a chart",
+    /^(?:(?:store|line,[^\n]*),median,lowest,highest|setting,stalePercent,)/,
+  ),
+  bencherJson: defineKind(
+    "an export for Bencher",
+    /^\{\s*(?:\}\s*$|"(?:[^"\\]|\\.)*":\s*\{\s*(?:\}|"[^"]*":\s*\{\s*"value":))/,
+  ),
+  actionJson: defineKind(
+    "an export for github-action-benchmark",
+    /^\[\s*(?:\]\s*$|\{\s*"name":(?=[\s\S]*"unit":)(?=[\s\S]*"value":))/,
+  ),
+  ycsbExport: defineKind("an export of YCSB", /^(?:\[OVERALL\], |\[?\s*\{\s*"metric"\s*:)/),
+  privateKey: defineKind("a private key", /^-----BEGIN [A-Z ]*PRIVATE KEY-----/),
+  // A summary is appended to the user's own text, so here the other kinds are the ones listed.
+  markdown: {
+    name: "Markdown",
+    matches: (start, file) =>
+      start.startsWith("### ") ||
+      !(
+        start.includes("\0") ||
+        STRUCTURED_NAME.test(file) ||
+        STRUCTURED_STARTS.some((pattern) => pattern.test(start))
+      ),
+  },
+} as const satisfies Record<string, FileKind>;
