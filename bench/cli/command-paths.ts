@@ -101,7 +101,8 @@ const COMMAND_ROLES: Readonly<Record<string, PathRoles>> = {
   "ycsb load": { "--out": declareFolder(...BENCHMARK_ENTRIES) },
   "ycsb run": { "--out": declareFolder(...BENCHMARK_ENTRIES) },
   run: {
-    "<file>": RESULT,
+    // A rerun into the folder of its original has a check of its own, with better advice.
+    "<file>": INPUT,
     "--merge": MANAGED,
     "--out": { type: "folder", listEntries: listRunEntries },
   },
