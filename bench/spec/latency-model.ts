@@ -1,5 +1,6 @@
 // Parses `--latency`, which selects a model for inter-node message latency, by name or file.
 
+import { describeKnownFormat } from "../../reports/external/known-formats.ts";
 import { describeUnknownName } from "../../workloads/nearest.ts";
 import { LatencyFileError, readLatencies } from "../staleness/latency-file.ts";
 import {
@@ -13,11 +14,14 @@ import { UsageError } from "../system/usage.ts";
 /** Loads a latency model. Throws UsageError naming the line at fault if the file is invalid. */
 export function loadLatencyModel(given: string | undefined): LatencyModel {
   if (given === undefined || LATENCY_MODEL_NAMES.includes(given)) return getLatencyModel(given);
+  const text = readLatencyFile(given);
   try {
-    return readLatencies(readLatencyFile(given));
+    return readLatencies(text);
   } catch (error) {
-    if (error instanceof LatencyFileError) throw new UsageError(`${given}: ${error.message}`);
-    throw error;
+    if (!(error instanceof LatencyFileError)) throw error;
+    const known = describeKnownFormat(text, "latencies");
+    const problem = known && `it is not a file of latencies but ${known}`;
+    throw new UsageError(`${given}: ${problem ?? error.message}`);
   }
 }
 

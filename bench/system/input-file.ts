@@ -127,14 +127,36 @@ class NotTextError extends Error {
 }
 
 const LINE_FEED = 10;
-const SIGNATURE_BYTES = 4;
+const SIGNATURE_BYTES = 32;
+
+const RECORD_ADVICE = "for a trace, record the commands with redis-cli monitor > FILE";
 
 /** The magic numbers, in hex, of file types that must be unpacked or exported first. */
-const SIGNATURES: readonly (readonly [magic: string, message: string])[] = [
-  ["1f8b", "is compressed; decompress it with gunzip first"],
-  ["28b52ffd", "is compressed; decompress it with unzstd first"],
-  ["fd377a58", "is compressed; decompress it with unxz first"],
-  ["504b0304", "is a zip archive or a spreadsheet; unpack it, or save the sheet as CSV UTF-8"],
+const SIGNATURES: readonly (readonly [magic: RegExp, message: string])[] = [
+  [/^1f8b/, "is compressed; decompress it with gunzip first"],
+  [/^28b52ffd/, "is compressed; decompress it with unzstd first"],
+  [/^fd377a58/, "is compressed; decompress it with unxz first"],
+  [/^425a683.314159265359/, "is compressed; decompress it with bunzip2 first"],
+  [/^04224d18/, "is compressed; decompress it with unlz4 first"],
+  [/^377abcaf271c/, "is a 7z archive; unpack it with 7z x first"],
+  [/^504b0304/, "is a zip archive or a spreadsheet; unpack it, or save the sheet as CSV UTF-8"],
+  [/^5041523115/, "is a Parquet file; export it as CSV"],
+  // pcap in both byte orders, with microseconds or nanoseconds, and pcapng (pcap-savefile(5)).
+  [
+    /^(?:a1b2c3d4|d4c3b2a1|a1b23c4d|4d3cb2a1|0a0d0d0a.{8}(?:1a2b3c4d|4d3c2b1a))/,
+    `is a packet capture (pcap), which ringbench does not decode; ${RECORD_ADVICE}, or write ` +
+      "CSV with the columns operation,key,size",
+  ],
+  // "REDIS" and a version of four digits.
+  [/^524544495330303.3.f/, `is a snapshot of Redis (RDB), without operations; ${RECORD_ADVICE}`],
+  // A time, a type and a length precede kTraceMagic, "feedcafedeadbeef" (trace_replay.cc).
+  [
+    /^.{26}66656564636166656465616462656566/,
+    "is a binary trace of RocksDB; convert it with trace_analyzer -trace_path=FILE -output_dir=. " +
+      "-convert_to_human_readable_trace -analyze_get -analyze_multiget -analyze_put " +
+      "-analyze_delete -analyze_single_delete, and pass the text to ringbench trace, which " +
+      "prints the last step",
+  ],
 ];
 
 /**
@@ -175,7 +197,7 @@ function removeByteOrderMark(bytes: Buffer): Buffer {
 
 function rejectArchive(bytes: Buffer): void {
   const start = bytes.toString("hex", 0, SIGNATURE_BYTES);
-  const signature = SIGNATURES.find(([begin]) => start.startsWith(begin));
+  const signature = SIGNATURES.find(([magic]) => magic.test(start));
   if (signature !== undefined) throw new NotTextError(signature[1], false);
 }
 

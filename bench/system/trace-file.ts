@@ -1,6 +1,7 @@
 // Reads the trace file given with `--trace`.
 
 import { yieldToEventLoop } from "../../engines/storage/machine.ts";
+import { describeKnownFormat } from "../../reports/external/known-formats.ts";
 import { WorkloadError } from "../../workloads/errors.ts";
 import { LineSplitter } from "../../workloads/lines.ts";
 import {
@@ -15,6 +16,9 @@ import { UsageError } from "./usage.ts";
 const SAMPLED_LINES = 500_000;
 /** A trace is refused on an estimate only if that exceeds the limit by this factor. */
 const ESTIMATE_MARGIN = 1.1;
+
+/** A file that is no trace is searched for the marks of other formats up to this length. */
+const HEAD_CHARACTERS = 64 * 1024;
 
 const ARCHIVE_NOTES = {
   complete: [],
@@ -58,8 +62,10 @@ function* readInSteps(file: string): Generator<number, OperationTrace | undefine
   const stream = new TextStream(file);
   const parser = new TraceParser();
   let isCounted = false;
+  let head = "";
   try {
     for (const chunk of stream.readChunks()) {
+      if (head.length < HEAD_CHARACTERS) head += chunk.toString("utf8", 0, HEAD_CHARACTERS);
       parser.push(chunk);
       yield parser.trace.length;
       if (isCounted || parser.lineCount < SAMPLED_LINES) continue;
@@ -71,7 +77,11 @@ function* readInSteps(file: string): Generator<number, OperationTrace | undefine
     return parser.end(stream.isCutOff);
   } catch (error) {
     if (!(error instanceof WorkloadError)) throw error;
-    throw new UsageError(`${file}: ${error.message}`);
+    // The keys and values of a trace may hold any text.
+    const isTrace = parser.trace.length > 0 || parser.trace.format === "Redis MONITOR";
+    const known = isTrace ? undefined : describeKnownFormat(head.replace(/\r\n?/g, "\n"), "trace");
+    const problem = known && `it is not a trace that ringbench reads but ${known}`;
+    throw new UsageError(`${file}: ${problem ?? error.message}`);
   }
 }
 

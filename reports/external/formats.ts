@@ -6,6 +6,9 @@ import { BENCHER } from "./bencher.ts";
 import { CRITERION } from "./criterion.ts";
 import { DB_BENCH } from "./db-bench.ts";
 import { GO } from "./go.ts";
+import { GOOGLE_BENCHMARK } from "./google-benchmark.ts";
+import { JMH } from "./jmh.ts";
+import { describeKnownFormat } from "./known-formats.ts";
 import type { ExternalResults, Reader } from "./reader.ts";
 import { TINYBENCH } from "./tinybench.ts";
 import { VITEST } from "./vitest.ts";
@@ -19,6 +22,8 @@ const READERS = {
   ycsb: YCSB,
   db_bench: DB_BENCH,
   bencher: BENCHER,
+  "google-benchmark": GOOGLE_BENCHMARK,
+  jmh: JMH,
 } as const satisfies Record<string, Reader>;
 
 export type Format = keyof typeof READERS;
@@ -35,7 +40,8 @@ export interface ExternalOutput extends ExternalResults {
  * run.
  *
  * @param source names the text in error messages
- * @throws ReportError REPORT_EXTERNAL if the output is damaged, ambiguous, or has no benchmark
+ * @throws ReportError REPORT_EXTERNAL if the output is damaged, ambiguous, has no benchmark, or has
+ *         a well-known format that is not read
  */
 export function readExternalOutput(
   given: string,
@@ -45,18 +51,29 @@ export function readExternalOutput(
   const text = stripVTControlCharacters(given).replace(/\r\n?/g, "\n");
   const formats = format ? [format] : FORMATS.filter((name) => READERS[name].recognizes(text));
   const [found] = formats;
-  if (found === undefined) return undefined;
+  if (found === undefined) {
+    rejectKnownFormat(text, source);
+    return undefined;
+  }
   if (formats.length > 1) {
     const problem = `${source} mixes the formats ${formats.join(" and ")}`;
     throw new ReportError("REPORT_EXTERNAL", `${problem}; choose one with --format`);
   }
-  const { title, read } = READERS[found];
-  const results = read(text, source);
-  if (results.runs.length === 0) {
-    throw new ReportError(
-      "REPORT_EXTERNAL",
-      `${source} has no benchmark in the format of ${title}`,
-    );
+  const { title, read, recognizes } = READERS[found];
+  try {
+    const results = read(text, source);
+    if (results.runs.length > 0) return { ...results, format: found, tool: title };
+    const problem = `${source} has no benchmark in the format of ${title}`;
+    throw new ReportError("REPORT_EXTERNAL", problem);
+  } catch (error) {
+    if (!(error instanceof ReportError)) throw error;
+    rejectKnownFormat(text, source, recognizes(text) ? found : undefined);
+    throw error;
   }
-  return { ...results, format: found, tool: title };
+}
+
+function rejectKnownFormat(text: string, source: string, reader?: Format): void {
+  const known = describeKnownFormat(text, "results", reader);
+  if (known === undefined) return;
+  throw new ReportError("REPORT_EXTERNAL", `cannot read ${source}: it is ${known}`);
 }

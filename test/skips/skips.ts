@@ -165,6 +165,7 @@ export function listSkipReasons(env: Environment): SkipReason[] {
     { prerequisite: "rocksdb", pattern: /needs rocksdb/, present: existsSync(ROCKSDB_PACKAGE) },
     { prerequisite: "a disk", pattern: /needs a disk/, present: findDiskFolder(env) !== undefined },
     { prerequisite: "control groups", pattern: /needs control groups/i, present: canLimitMemory() },
+    { prerequisite: "jq", pattern: /needs jq/i, present: hasProgram(env, ["jq"]) },
     { prerequisite: "taskset", pattern: /needs taskset/i, present: hasProgram(env, ["taskset"]) },
     {
       prerequisite: "an older Node",

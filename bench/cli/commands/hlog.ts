@@ -1,6 +1,7 @@
 // `ringbench hlog FILE`: prints summary statistics of an HdrHistogram interval log.
 
 import { Command } from "commander";
+import { describeKnownFormat } from "../../../reports/external/known-formats.ts";
 import { HistogramError } from "../../../reports/hdr/errors.ts";
 import type { LogFilter } from "../../../reports/hdr/interval-log.ts";
 import { summarizeLog } from "../../../reports/hdr/log-summary.ts";
@@ -80,31 +81,6 @@ function parseSeconds(flag: string, text: string): number {
 }
 
 /**
- * Percentile outputs that are often mistaken for an interval log, each with advice for the user.
- */
-const PERCENTILE_FORMATS = [
-  {
-    // The header, a row and the footer of HdrHistogram's outputPercentileDistribution, also as CSV.
-    pattern:
-      /\bValue\W+Percentile\W+TotalCount|^ *[\d.]+[ ,]+0\.0+[ ,]+\d+[ ,]+1\.00\s*$|^#\[Mean +=/m,
-    name: "HdrHistogram's percentile distribution (.hgrm), as printed by wrk2",
-    fix:
-      "pass the log of a HistogramLogWriter (.hlog), or read the " +
-      "percentiles directly from the file",
-  },
-  {
-    pattern: /^\[[\w-]+\], \w*PercentileLatency/m,
-    name: "YCSB's summary of percentiles",
-    fix: "run YCSB with -p hdrhistogram.fileoutput=true, and pass one of its .hdr files",
-  },
-  {
-    pattern: /^\s*Latency Distribution\b|^Percentiles: P50:/m,
-    name: "a table of percentiles, as printed by wrk and db_bench",
-    fix: "read the percentiles directly from the file",
-  },
-] as const;
-
-/**
  * Reads and summarises the log. A HistogramError is rethrown with the file name and, if the file
  * has another known format, the name of that format.
  */
@@ -114,8 +90,8 @@ function readLogSummary(file: string, filter: LogFilter): LogSummary {
     return summarizeLog(text, filter);
   } catch (error) {
     if (!(error instanceof HistogramError)) throw error;
-    const other = PERCENTILE_FORMATS.find(({ pattern }) => pattern.test(text));
-    const problem = other && `it is not an interval log but ${other.name}; ${other.fix}`;
+    const other = describeKnownFormat(text, "intervalLog");
+    const problem = other && `it is not an interval log but ${other}`;
     throw new HistogramError(error.code, `${file}: ${problem ?? error.message}`, { cause: error });
   }
 }

@@ -43,6 +43,18 @@ const FILTERS: readonly ToolFilter[] = [
     invocation: /(?:^|[\s/])vitest\s+bench(?:\s|$)/,
     listArgs: (names) => ["-t", createPattern(names)],
   },
+  {
+    // The last flag wins. The expression is POSIX's (src/re.h), whose groups all capture.
+    format: "google-benchmark",
+    invocation: /\s--benchmark_(?:format|out)=/,
+    listArgs: (names) => [`--benchmark_filter=${createPattern(names).replace("(?:", "(")}`],
+  },
+  {
+    // A second pattern would add to those of the command, so all other benchmarks are excluded.
+    format: "jmh",
+    invocation: /(?:^|[\s/])java\s.*\s-rf\s/,
+    listArgs: (names) => ["-e", `^(?!${createPattern(names)})`],
+  },
 ];
 
 /** Linux limits one argument to 128 KiB (MAX_ARG_STRLEN), and the whole command is one. */

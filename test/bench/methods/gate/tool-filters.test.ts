@@ -31,6 +31,15 @@ describe("filterCommand", () => {
     expect(filter(command, "go", "BenchmarkA")).toBe(command);
   });
 
+  test("gives Google Benchmark a POSIX expression, and JMH an exclusion", () => {
+    expect(filter("./b --benchmark_format=json", "google-benchmark", "A/1", "B")).toBe(
+      "./b --benchmark_format=json '--benchmark_filter=^(A/1|B)$'",
+    );
+    expect(filter("java -jar b.jar Get -rf json", "jmh", "a.get")).toBe(
+      "java -jar b.jar Get -rf json -e '^(?!^(?:a\\.get)$)'",
+    );
+  });
+
   test("has a pattern that matches exactly the names", () => {
     const pattern = new RegExp(filterCommand("node a.js", "tinybench", ["a (1)", "b|c"])!.pattern);
     const names = ["a (1)", "b|c", "b", "a 1", "a (1) big"];

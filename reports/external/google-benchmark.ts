@@ -1,0 +1,139 @@
+// Reads the JSON of Google Benchmark: `--benchmark_format=json`, or the file of `--benchmark_out`.
+//
+// Source: src/json_reporter.cc in https://github.com/google/benchmark. One document is one process.
+// A name includes the arguments and the number of threads: `BM_Get/64/threads:2`.
+
+import { z } from "zod";
+import {
+  ALLOCATIONS,
+  BYTES_PER_SEC,
+  isCustomMetric,
+  nameCustomMetric,
+  TIME,
+} from "../analysis/external-metrics.ts";
+import { OPS_PER_SEC } from "../analysis/metrics.ts";
+import { type JsonRun, parseOrRefuse, type Refuse } from "./json-documents.ts";
+import type { Reader } from "./reader.ts";
+import { createRepeatingReader, type RepeatedBenchmark } from "./repeating-reader.ts";
+
+const READER = createRepeatingReader({
+  title: "Google Benchmark",
+  matches: (text) =>
+    /"(?:mhz_per_cpu|library_build_type|per_family_instance_index)"\s*:/.test(text) ||
+    [/"benchmarks"\s*:/, /"real_time"\s*:/, /"cpu_time"\s*:/].every((field) => field.test(text)),
+  readDocument: (value, refuse) => {
+    const { context, benchmarks } = parseOrRefuse(documentSchema, value, refuse);
+    const groups = Map.groupBy(benchmarks.map(identifyEntry), ({ name }) => name);
+    return {
+      benchmarks: [...groups].flatMap(([name, entries]) =>
+        readBenchmark(name, entries, (why) => refuse(`${JSON.stringify(name)}: ${why}`)),
+      ),
+      // The clock rate and the host name vary between the jobs of one pool of machines.
+      machine: { cores: context?.num_cpus?.toString() },
+    };
+  },
+});
+
+export const GOOGLE_BENCHMARK: Reader = {
+  ...READER,
+  read: (text, source) => READER.read(toValidJson(text), source),
+};
+
+/**
+ * The reporter prints NaN and Infinity without quotes, and a counter that is named like one of its
+ * integer fields as a second field of that name. Only counters and times have an exponent.
+ */
+function toValidJson(text: string): string {
+  return text
+    .replace(/(?<!\\)(": ?)-?(?:NaN|Infinity)(?=\s*[,}])/g, "$1null")
+    .replace(/"(threads|iterations|repetitions)(": -?\d\.\d+e)/g, '"custom.$1$2');
+}
+
+/** All other numbers of an entry are counters. */
+const entrySchema = z.looseObject({
+  name: z.string().regex(/\S/),
+  run_name: z.string().regex(/\S/).optional(),
+  run_type: z.enum(["iteration", "aggregate"]).optional(),
+  aggregate_name: z.string().optional(),
+  family_index: z.number().optional(),
+  per_family_instance_index: z.number().optional(),
+  repetitions: z.number().optional(),
+  repetition_index: z.number().optional(),
+  threads: z.number().optional(),
+  iterations: z.number().optional(),
+  real_time: z.number().nullish(),
+  cpu_time: z.number().nullish(),
+  error_occurred: z.boolean().optional(),
+  error_message: z.string().optional(),
+  skipped: z.boolean().optional(),
+});
+
+const documentSchema = z.object({
+  context: z.object({ num_cpus: z.number().optional() }).optional(),
+  benchmarks: z.array(entrySchema),
+});
+
+interface Entry {
+  readonly name: string;
+  /** The statistic over the repetitions; undefined for a repetition. */
+  readonly aggregate: string | undefined;
+  readonly fields: z.infer<typeof entrySchema>;
+}
+
+/** Early versions mark an aggregate only by the end of its name. */
+const AGGREGATE_SUFFIX = /_(mean|median|stddev|cv|BigO|RMS)$/;
+
+function identifyEntry(fields: Entry["fields"]): Entry {
+  const suffix = fields.run_type === "iteration" ? null : AGGREGATE_SUFFIX.exec(fields.name);
+  const name = fields.run_name ?? fields.name.slice(0, suffix?.index || undefined);
+  const aggregate = fields.aggregate_name ?? suffix?.[1];
+  const { threads = 1 } = fields;
+  const lacksThreads = threads !== 1 && !name.includes("/threads:");
+  return { name: lacksThreads ? `${name}/threads:${threads}` : name, aggregate, fields };
+}
+
+function readBenchmark(name: string, all: readonly Entry[], refuse: Refuse): RepeatedBenchmark[] {
+  const failed = all.find(({ fields }) => fields.error_occurred);
+  if (failed !== undefined) {
+    const fix = "fix it, or exclude it with --benchmark_filter=-REGEX";
+    refuse(`it failed with ${JSON.stringify(failed.fields.error_message ?? "")}; ${fix}`);
+  }
+  const select = (wanted?: string) =>
+    all.filter(({ aggregate, fields }) => aggregate === wanted && !fields.skipped);
+  // With --benchmark_report_aggregates_only, the median stands for the repetitions.
+  const entries = [select(), select("median"), select("mean")].find(({ length }) => length > 0);
+  if (entries === undefined) return [];
+  if (new Set(entries.map(({ fields }) => fields.family_index)).size > 1) {
+    refuse("two benchmarks have this name; rename one with ->Name()");
+  }
+  return [{ name, processes: [entries.map(({ fields }) => readValues(fields, refuse))] }];
+}
+
+const NANOSECONDS = { ns: 1, us: 1e3, ms: 1e6, s: 1e9 };
+const timeSchema = z.number().nonnegative().max(1e100);
+const timesSchema = z.object({
+  real_time: timeSchema,
+  cpu_time: timeSchema,
+  time_unit: z.enum(["ns", "us", "ms", "s"]).default("ns"),
+});
+
+const METRICS_BY_COUNTER: ReadonlyMap<string, string> = new Map([
+  ["items_per_second", OPS_PER_SEC.name],
+  ["bytes_per_second", BYTES_PER_SEC.name],
+  ["allocs_per_iter", ALLOCATIONS.name],
+]);
+
+function readValues(fields: Entry["fields"], refuse: Refuse): JsonRun["values"] {
+  const times = parseOrRefuse(timesSchema, fields, refuse);
+  const factor = NANOSECONDS[times.time_unit];
+  // The processor time misses waits for the disk, for locks and for background threads. The real
+  // time holds the benchmark's own measurement if it has UseManualTime.
+  const values = { [TIME.name]: times.real_time * factor, cpuNs: times.cpu_time * factor };
+  for (const [counter, value] of Object.entries(fields)) {
+    const isCounter = typeof value === "number" && !Object.hasOwn(entrySchema.shape, counter);
+    if (!isCounter || !Number.isFinite(value) || counter.trim() === "") continue;
+    const custom = isCustomMetric(counter) ? counter : nameCustomMetric(counter, undefined);
+    values[METRICS_BY_COUNTER.get(counter) ?? custom] = value;
+  }
+  return values;
+}
