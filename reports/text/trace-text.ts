@@ -35,7 +35,17 @@ function pickTarget(index: number): PickSize {
 }
 
 /** Answers "how much cache do I need?". */
-export function describeCacheNeed({ cache, sizes }: TraceDocument): string {
+export function describeCacheNeed(document: TraceDocument): string {
+  const { leftOut, recordedCount } = document;
+  const answer = describeReplayedNeed(document);
+  if (leftOut.length === 0) return answer;
+  // The answer is read on its own, and says nothing about the traffic on other types of keys.
+  const share = leftOut.reduce((sum, { count }) => sum + count, 0) / recordedCount;
+  const amount = share < 0.01 ? "under 1 %" : formatPercent(share);
+  return `${answer} Left out of this are ${amount} of the commands, such as ${leftOut[0]!.name}.`;
+}
+
+function describeReplayedNeed({ cache, sizes }: TraceDocument): string {
   if (cache === null) return "The trace has no gets, so a cache has no hit ratio.";
   const causes = describeUnavoidableMisses(cache);
   if (cache.hitRatioMax === 0) return `No cache that starts empty has a hit: ${causes}.`;

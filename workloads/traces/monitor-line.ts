@@ -5,19 +5,27 @@
 // The format is that of replicationFeedMonitors (replication.c) and sdscatrepr (sds.c) in Redis,
 // which Valkey shares. The client is an address, "unix:" and a path, or "lua". On the wire, a line
 // starts with "+". Errors never quote the line, because it may contain a password.
+//
+// Proxies and log collectors put a prefix before the time, such as "[ proxy1 ]" or "redis-1 |".
+// Kvrocks has a namespace in place of the database, and also escapes \v and \f. Pika has "db0", or
+// only the client.
 
-import { type Line, parseDecimal, parseDigits } from "../lines.ts";
+import { type Line, parseDigits } from "../lines.ts";
+import type { ReadFraction } from "./monitor-clock.ts";
 import { createMalformedError } from "./operation-trace.ts";
 import { SECOND_US } from "./timeline.ts";
 
 const toByte = (character: string) => character.charCodeAt(0);
-const [SPACE, QUOTE, PLUS, MINUS] = [toByte(" "), toByte('"'), toByte("+"), toByte("-")];
+const [SPACE, QUOTE, MINUS] = [toByte(" "), toByte('"'), toByte("-")];
 const [OPEN, CLOSE, BACKSLASH, X] = [toByte("["), toByte("]"), toByte("\\"), toByte("x")];
-const TAB = toByte("\t");
+const [TAB, POINT, ZERO, NINE] = [toByte("\t"), toByte("."), toByte("0"), toByte("9")];
+const HASH = toByte("#");
+/** Namespaces are numbered from here, above the databases that servers have in practice. */
+const FIRST_NAMESPACE = 1000;
 
 /** The byte that each character stands for after a backslash; 0 if there is none. */
 const ESCAPES = new Uint8Array(256);
-for (const [letter, value] of ["n\n", "r\r", "t\t", "a\x07", "b\b", '""', "\\\\"])
+for (const [letter, value] of ["n\n", "r\r", "t\t", "a\x07", "b\b", "v\v", "f\f", '""', "\\\\"])
   ESCAPES[toByte(letter!)] = toByte(value!);
 
 /** The value of each hexadecimal digit; -1 for other bytes. */
@@ -38,6 +46,12 @@ export class MonitorLine {
   /** The length of each argument after unescaping. */
   readonly lengths: number[] = [];
   #lineStart = 0;
+  readonly #readFraction: ReadFraction;
+  readonly #namespaces = new Map<string, number>();
+
+  constructor(readFraction: ReadFraction) {
+    this.#readFraction = readFraction;
+  }
 
   /**
    * Returns false if the line does not start like a command. Throws WORKLOAD_VALUE if its
@@ -46,15 +60,10 @@ export class MonitorLine {
   parse({ bytes, start, end: lineEnd, number }: Line): boolean {
     let end = lineEnd;
     while (end > start && (bytes[end - 1] === SPACE || bytes[end - 1] === TAB)) end--;
-    let from = start;
-    while (from < end && (bytes[from] === SPACE || bytes[from] === TAB)) from++;
-    if (bytes[from] === PLUS) from++;
+    const from = this.#parseTime(bytes, start, end);
+    if (from < 0) return false;
     let at = findSpace(bytes, from, end);
-    this.timeUs = Math.round(parseDecimal(bytes, from, at) * SECOND_US);
-    if (!Number.isSafeInteger(this.timeUs) || at === end || bytes[at + 1] !== OPEN) return false;
-    from = at + 2;
-    at = findSpace(bytes, from, end);
-    this.database = parseDigits(bytes, from, at);
+    this.database = this.#parseDatabase(bytes, from, at);
     // An IPv6 address has brackets of its own, and the path of a socket may have spaces.
     while (at < end && !(bytes[at] === QUOTE && bytes[at - 2] === CLOSE)) at++;
     if (!Number.isSafeInteger(this.database) || at >= end) return false;
@@ -105,6 +114,39 @@ export class MonitorLine {
     return parseDigits(this.bytes, start, end);
   }
 
+  /** Reads the first time that " [" follows. Returns the position after that, or else -1. */
+  #parseTime(bytes: Buffer, start: number, end: number): number {
+    // A quote before the time means that a line lost its end, and `#` starts a comment.
+    if (bytes[start] === HASH) return -1;
+    for (let at = start; at < end && bytes[at] !== QUOTE; at++) {
+      if (bytes[at] !== OPEN || bytes[at - 1] !== SPACE) continue;
+      const fractionStart = findDigitsBefore(bytes, start, at - 1);
+      const hasPoint = fractionStart > start && bytes[fractionStart - 1] === POINT;
+      if (!hasPoint) continue;
+      const secondsStart = findDigitsBefore(bytes, start, fractionStart - 1);
+      const fraction = parseDigits(bytes, fractionStart, at - 1);
+      this.timeUs =
+        parseDigits(bytes, secondsStart, fractionStart - 1) * SECOND_US +
+        this.#readFraction(fraction, at - 1 - fractionStart);
+      // The last part of an address or a version in the prefix is not a time.
+      const isPart = secondsStart > start && bytes[secondsStart - 1] === POINT;
+      if (Number.isSafeInteger(this.timeUs) && !isPart) return at + 1;
+    }
+    return -1;
+  }
+
+  #parseDatabase(bytes: Buffer, start: number, end: number): number {
+    const number = parseDigits(bytes, start, end);
+    if (!Number.isNaN(number)) return number;
+    if (bytes[end - 1] === CLOSE) return 0;
+    const name = bytes.toString("latin1", start, end);
+    if (name === "__namespace") return 0;
+    if (/^db\d+$/.test(name)) return Number(name.slice(2));
+    const namespaces = this.#namespaces;
+    if (!namespaces.has(name)) namespaces.set(name, FIRST_NAMESPACE + namespaces.size);
+    return namespaces.get(name)!;
+  }
+
   /** Returns the position after the closing quote. */
   #parseArgument(start: number, end: number): number {
     const { bytes } = this;
@@ -136,6 +178,12 @@ export class MonitorLine {
     const where = `at position ${at - this.#lineStart + 1} of this MONITOR line`;
     return createMalformedError(this.number, `${problem} ${where}; repair or remove the line`);
   }
+}
+
+function findDigitsBefore(bytes: Buffer, start: number, end: number): number {
+  let at = end;
+  while (at > start && bytes[at - 1]! >= ZERO && bytes[at - 1]! <= NINE) at--;
+  return at;
 }
 
 function findSpace(bytes: Buffer, start: number, end: number): number {

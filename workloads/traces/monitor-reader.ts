@@ -3,6 +3,7 @@
 import { WorkloadError } from "../errors.ts";
 import type { Line } from "../lines.ts";
 import { KeyTable } from "./key-table.ts";
+import { detectClock } from "./monitor-clock.ts";
 import { type ApplyCommand, MonitorCommands } from "./monitor-commands.ts";
 import { MonitorKeyspace } from "./monitor-keyspace.ts";
 import { MonitorLine } from "./monitor-line.ts";
@@ -14,7 +15,7 @@ import {
 } from "./operation-trace.ts";
 import { Timeline } from "./timeline.ts";
 
-const COMMAND_START = /^[ \t]*\+?\d+\.\d+ \[\d+ .*\] "/m;
+const COMMAND_START = /^[^"\n]*?(?<!\d)\d+\.\d+ \[[^"\n]+\] "/m;
 /** A capture that ended before the name of its first command. */
 const EMPTY_CAPTURE = /^\+?OK\s*(\+?\d[^,;\t\r\n]*)?$/;
 /** `redis-cli --csv monitor` and spreadsheets put quotes around each line. */
@@ -22,7 +23,7 @@ const QUOTED_START = /^"\d+\.\d+ \[\d+ .*\] [\\"]".*[\\"]""$/m;
 const SEARCHED_BYTES = 4096;
 /** Replies of the server, and what redis-cli and the terminal print around a capture. */
 const NOISE =
-  /^(\+?OK|\^C|Warning: Using a password .*|Error: Server closed the connection|\([\d.]+s\))?$/;
+  /^(([^"]*[\s:])?\+?OK|\^C|Warning: Using a password .*|Error: Server closed the connection|\([\d.]+s\))?$/;
 const EXAMPLE = '1700000000.000001 [0 127.0.0.1:50001] "GET" "key"';
 
 /** Other names are not repeated in messages, because they may be data. */
@@ -55,7 +56,7 @@ export function isMonitorOutput(head: Buffer): boolean {
 /** Adds the commands of a capture to a trace. Throws WORKLOAD_VALUE at the first invalid line. */
 export class MonitorReader {
   readonly #trace: OperationTrace;
-  readonly #line = new MonitorLine();
+  readonly #line: MonitorLine;
   readonly #timeline: Timeline;
   readonly #keys: MonitorKeyspace;
   readonly #commands: MonitorCommands;
@@ -65,9 +66,11 @@ export class MonitorReader {
   readonly #otherCommand: Command = { name: "(other)", apply: undefined, leftOutCount: 0 };
   #lastPreambleLine = 0;
 
-  constructor(trace: OperationTrace) {
+  /** @param head the first lines of the capture */
+  constructor(trace: OperationTrace, head: Buffer) {
     trace.format = "Redis MONITOR";
     this.#trace = trace;
+    this.#line = new MonitorLine(detectClock(head.toString("latin1")));
     this.#timeline = new Timeline(trace);
     this.#keys = new MonitorKeyspace(trace, this.#timeline, this.#line);
     this.#commands = new MonitorCommands(this.#line, this.#keys, this.#timeline);

@@ -69,7 +69,7 @@ export class TraceParser {
   #startReader(): void {
     const head = Buffer.concat(this.#head.map(({ bytes }) => bytes));
     const reader = isMonitorOutput(head)
-      ? new MonitorReader(this.trace)
+      ? new MonitorReader(this.trace, head)
       : CsvTraceReader.create(this.trace, head);
     const isBlank = () => !this.#isHeadFull && !/[^\s,;]/.test(head.toString("latin1"));
     if (reader === undefined && !isBlank()) {

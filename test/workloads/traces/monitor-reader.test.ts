@@ -80,6 +80,44 @@ describe("a key", () => {
   });
 });
 
+describe("a capture from another source", () => {
+  const read = (starts: readonly string[]) =>
+    parse(starts.map((start) => `${start} "GET" "a"\n`).join(""));
+
+  test.each([
+    ...["[ proxy1 ] ", "redis-1  | ", "monitor.log:", "10.0.0.1 [main] ", "[pod/redis-0/redis] "],
+    ...["2025-06-15T15:06:40.500000001Z stdout F ", "Jun 15 15:06:40 host redis-cli[7]: "],
+  ])("may have the prefix %j", (prefix) => {
+    const text = formatCapture(["SET a 1", "GET a"]).replace(/^(?=.)/gm, prefix);
+    const trace = parse(`${text}${prefix}OK\n`);
+    expect(listOperations(trace)).toEqual(["set a 1 @0", "get a @1"]);
+    expect(trace.notes).toHaveLength(1);
+  });
+
+  test.each([
+    ["Kvrocks", "ns", ["5.20000", "5.60000"], 40_000],
+    ["Kvrocks", "0", ["5.980000", "6.20000", "6.100000"], 120_000],
+    ["Dragonfly", "0", ["5.9800006", "6.76", "6.200006"], 40_000],
+    ["Redis", "0", ["5.100006", "5.200006"], 100_000],
+    ["a script", "0", ["5.25", "5.5", "5.750001"], 500_001],
+    ["Pika", "db0", ["5.020000", "5.120000"], 100_000],
+  ])("has the times of %s", (_, database, times, lastUs) => {
+    const trace = read(times.map((time) => `${time} [${database} 127.0.0.1:1]`));
+    expect(trace.timesUs?.at(-1)).toBe(lastUs);
+  });
+
+  test("keeps the keys of namespaces apart, and may lack the database", () => {
+    const clients = ["__namespace h:1", "x h:1", "y h:1", "x h:2", "db2 h:1", "127.0.0.1:1"];
+    const keys = ["a", "db1000:a", "db1001:a", "db1000:a", "db2:a", "a"];
+    const trace = read(clients.map((client) => `1.0 [${client}]`));
+    expect(listOperations(trace)).toEqual(keys.map((key) => `get ${key} @0`));
+  });
+
+  test("may have the further escapes of Kvrocks", () => {
+    expect(listOperations(record(String.raw`SET a \v\f`))).toEqual(["set a 2 @0"]);
+  });
+});
+
 test("other commands are counted by name, and their arguments are never repeated", () => {
   const trace = record("AUTH secret, hset h a b, HSET h a b, GET a, secret=1");
   expect([trace.format, trace.recordedCount]).toEqual(["Redis MONITOR", 5]);

@@ -27,6 +27,14 @@ const describeFile = async (file: string, valueBytes?: number) =>
   (await describeTraceTask({ file, valueBytes, modelFile: undefined }, () => {})).document;
 const toOneLine = (text: string) => text.replace(/\s+/g, " ");
 
+test("the answer says which commands it excludes", async () => {
+  const lines = ["GET", "GET", "HGETALL"].map((name, i) => `${i}.0 [0 lua] "${name}" "a"\n`);
+  const file = path.join(path.dirname(loops), "hashes.log");
+  fs.writeFileSync(file, lines.join(""));
+  const { out } = await cli("trace", file);
+  expect(toOneLine(out)).toMatch(/accesses\. Left out .* 33.33 % of the commands, such as HGETALL/);
+});
+
 test("it answers how much cache is needed, and suggests a command that works", async () => {
   const { exit, out } = await cli("trace", loops);
   expect(exit).toBe(0);
