@@ -95,7 +95,9 @@ const HARNESSES: readonly KnownFormat[] = [
     name: "the output of BenchmarkDotNet",
     pattern:
       /"HostEnvironmentInfo"\s*:|^BenchmarkDotNet[ =]v\d|^Method[,;]Job[,;]|^\| +Method +\|/m,
-    results: `use --exporters json, and ${convertWithJq(".Benchmarks", ".FullName", ".Statistics.Mean")}`,
+    results:
+      "run it with --exporters json, and " +
+      convertWithJq(".Benchmarks", ".FullName", ".Statistics.Mean"),
   },
   {
     name: "the output of Catch2",

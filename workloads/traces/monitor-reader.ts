@@ -23,7 +23,7 @@ const QUOTED_START = /^"\d+\.\d+ \[\d+ .*\] [\\"]".*[\\"]""$/m;
 const SEARCHED_BYTES = 4096;
 /** Replies of the server, and what redis-cli and the terminal print around a capture. */
 const NOISE =
-  /^(([^"]*[\s:])?\+?OK|\^C|Warning: Using a password .*|Error: Server closed the connection|\([\d.]+s\))?$/;
+  /^([^"]*\bOK|\^C|Warning: Using a password .*|Error: Server closed the connection|\([\d.]+s\))?$/;
 const EXAMPLE = '1700000000.000001 [0 127.0.0.1:50001] "GET" "key"';
 
 /** Other names are not repeated in messages, because they may be data. */

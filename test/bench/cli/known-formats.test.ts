@@ -132,7 +132,7 @@ test("a trace with a bad line keeps its error, whatever its keys hold", () => {
   expect(() => readTrace(file)).toThrow("line 2");
 });
 
-const ROCKSDB_TRACE = `1122334455660600015b000000${Buffer.from("feedcafedeadbeef").toString("hex")}`;
+const ROCKSDB_TRACE = "12345\x06\0\0\x01[\0\0\0feedcafedeadbeef";
 
 test.each([
   ["pcap", Buffer.from("d4c3b2a102000400", "hex")],
@@ -140,7 +140,7 @@ test.each([
   ["bunzip2", Buffer.from("BZh91AY&SY\xff", "latin1")],
   ["unlz4", Buffer.from("04224d186440a7", "hex")],
   ["RDB", Buffer.from("REDIS0011\xfa", "latin1")],
-  ["binary trace of RocksDB", Buffer.from(ROCKSDB_TRACE, "hex")],
+  ["binary trace of RocksDB", Buffer.from(ROCKSDB_TRACE)],
   ["go-ycsb", Buffer.from(GO_YCSB(1))],
 ])("every command names %s", async (name, content) => {
   const file = save(content);

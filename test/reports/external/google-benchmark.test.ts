@@ -4,7 +4,7 @@ import { readExternalOutput } from "../../../reports/external/formats.ts";
 import { fuzz } from "../../support/fuzz.ts";
 
 /** The output of version 1.7.1. Its last benchmark calls SkipWithError. */
-const FAILED = readFileSync(new URL("samples/google-benchmark.txt", import.meta.url), "utf8");
+const FAILED = readFileSync(new URL("./samples/google-benchmark.txt", import.meta.url), "utf8");
 const SAMPLE = FAILED.replace('"error_occurred"', '"skipped"');
 const read = (text: string) => readExternalOutput(text, "out")!;
 const find = (name: string) => read(SAMPLE).runs.filter((run) => run.name.startsWith(name));

@@ -4,7 +4,7 @@ import { readExternalOutput } from "../../../reports/external/formats.ts";
 import { fuzz } from "../../support/fuzz.ts";
 
 /** The output of version 1.37 with `-bm all -f 2 -prof gc`, and a group; shortened. */
-const SAMPLE = readFileSync(new URL("samples/jmh.txt", import.meta.url), "utf8");
+const SAMPLE = readFileSync(new URL("./samples/jmh.txt", import.meta.url), "utf8");
 const read = (text: string) => readExternalOutput(text, "out")!;
 const find = (name: string) => read(SAMPLE).runs.filter((run) => run.name.endsWith(name));
 const format = (entry: object, metric: object = {}) => {
