@@ -54,7 +54,7 @@ export interface ChooseSpec {
   readonly seconds?: OneOrMore<string | number> | undefined;
   /** --deadline <time>: total time, such as 5min; gives the best answer so far */
   readonly deadline?: OneOrMore<string | number> | undefined;
-  /** --with-code: embed the code of your own engines and compaction policies in the result */
+  /** --with-code: embed your engines, policies and workloads in the result; publish shows them */
   readonly withCode?: boolean | undefined;
   /**
    * --read-level <level>: consistency level of reads, using the database's own name for it
@@ -146,7 +146,7 @@ export interface QuorumSpec {
   readonly survive?: OneOrMore<string | number> | undefined;
   /** --durable: acknowledged writes must also survive the failures in --survive */
   readonly durable?: boolean | undefined;
-  /** --with-code: embed the code of your own engines and compaction policies in the result */
+  /** --with-code: embed your engines, policies and workloads in the result; publish shows them */
   readonly withCode?: boolean | undefined;
   /**
    * --memory <bytes>: memory limit for an engine, including the page cache of its files (default:

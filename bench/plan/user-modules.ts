@@ -33,7 +33,7 @@ export function collectModules(runs: readonly CodeRun[], withCode: boolean): Use
     byPath.set(module.path, {
       ...known,
       ...module,
-      ...(withCode && code !== undefined && { code }),
+      ...(withCode && code !== undefined && { code, isPublic: true }),
     });
   }
   return [...byPath.values()];

@@ -8,6 +8,7 @@ import type { CheckedResultFile } from "../../reports/model/publish.ts";
 import { isPublished, type Published, parsePublished } from "../../reports/model/published.ts";
 import { parseResult, type Result } from "../../reports/model/result.ts";
 import { readInput } from "../system/input-file.ts";
+import { listCodePaths, omitCode } from "./code.ts";
 import { findPublishedFileProblems, type Site } from "./site.ts";
 import { findRepeatBlocker, findResultContradictions, findResultGaps } from "./validate-result.ts";
 
@@ -58,7 +59,7 @@ export function findContributionProblems(
 export function isSameRun(left: Result, right: Result): boolean {
   const [ours, theirs] = [left, right].map((result) => {
     // The publisher's details (the stores that it develops, and the licence) are irrelevant here.
-    const text = formatPublishedResult(result, { makerOf: [], licence: "" });
+    const text = formatPublishedResult(omitCode(result), { makerOf: [], licence: "" });
     const { rows } = parsePublished(text, "a result").result;
     return hashJsonValue(rows.map(({ perOperation: _, stats: __, costs: ___, ...row }) => row));
   });
@@ -72,6 +73,7 @@ export function checkContribution(file: string, site: Site | undefined): Checked
     const problems = findContributionProblems(contribution, site);
     const isValid = problems.length === 0;
     const why = findRepeatBlocker(result);
+    const codePaths = listCodePaths(result);
     return {
       file,
       isSound: isValid,
@@ -79,6 +81,7 @@ export function checkContribution(file: string, site: Site | undefined): Checked
       missing: isValid ? findResultGaps(result, publisher) : [],
       isRepeatable: isValid && why === undefined,
       ...(why !== undefined && { whyNotRepeatable: why }),
+      ...(codePaths.length > 0 && { codePaths }),
     };
   } catch (error) {
     if (!(error instanceof ReportError)) throw error;

@@ -35,7 +35,7 @@ export interface Field {
 
 export const WITH_CODE: Field = {
   flag: "--with-code",
-  text: "embed the code of your own engines and compaction policies in the result",
+  text: "embed your engines, policies and workloads in the result; publish shows them",
 };
 
 /** Command-specific changes to one entry of the settings table (table.ts). */

@@ -20,7 +20,11 @@ export function formatPublishedResult(result: Result, publisher: Publisher): str
   return isSmall ? detailed : serializeResult(trimResult(result, false), publisher);
 }
 
-function serializeResult({ schemaVersion, rows, ...others }: Result, published: Publisher): string {
+/** Returns the file's contents for a result that is already trimmed. */
+export function serializeResult(
+  { schemaVersion, rows, ...others }: Result,
+  published: Publisher,
+): string {
   const columns = rowsToColumns(rows);
   const head = { schemaVersion, published, ...others, rowCount: rows.length };
   const sha256 = hashJsonValue({ ...head, columns });

@@ -32,6 +32,8 @@ const checkedSchema = z.object({
   /** Whether CI may rerun the result. If not, `whyNotRepeatable` gives the reason. */
   isRepeatable: z.boolean(),
   whyNotRepeatable: z.string().optional(),
+  /** The user's files whose text the result contains; absent if there are none. */
+  codePaths: z.array(z.string()).optional(),
 });
 
 export const publishSchema = z.union([
@@ -41,7 +43,14 @@ export const publishSchema = z.union([
     /** The number of results on the site. */
     count: z.int(),
     /** The results that this command added, corrected or withdrew. */
-    results: z.array(z.object({ address: z.string(), page: z.string() })),
+    results: z.array(
+      z.object({
+        address: z.string(),
+        page: z.string(),
+        /** Whether the site has the result's code; absent if the result has none. */
+        code: z.enum(["published", "omitted"]).optional(),
+      }),
+    ),
   }),
   /** With `--check`. */
   z.object({ results: z.array(checkedSchema) }),

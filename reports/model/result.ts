@@ -440,6 +440,8 @@ const moduleSchema = z.object({
   imports: z.array(z.string()).optional(),
   /** The source code, if the user chose to embed it in the result. */
   code: z.string().optional(),
+  /** Set if the code was embedded by a release in which `publish` keeps it by default. */
+  isPublic: z.literal(true).optional(),
 });
 
 /** One invocation of `run` that measured rows of a result. */

@@ -9,6 +9,7 @@ import { getResultAddress } from "../../../reports/analysis/address.ts";
 import {
   formatPublishedResult,
   PUBLISHED_TARGET_BYTES,
+  serializeResult,
 } from "../../../reports/files/published-text.ts";
 import type { CheckedResultFile, PublishDocument } from "../../../reports/model/publish.ts";
 import { getResultPagePath } from "../../../reports/site/frame.ts";
@@ -21,6 +22,7 @@ import {
   isSameRun,
   readContribution,
 } from "../../publish/check.ts";
+import { type CodeFlags, listCodePaths, selectCode } from "../../publish/code.ts";
 import { createInvalidResultError, Site } from "../../publish/site.ts";
 import { findResultGaps } from "../../publish/validate-result.ts";
 import { checkFolder, resolveResultFile } from "../../system/folders.ts";
@@ -38,7 +40,7 @@ Examples:
 Without results, it rebuilds all pages or, with --check, checks all results on the site.
 --check exits with 1 if a result is not sound.`;
 
-interface PublishFlags {
+interface PublishFlags extends CodeFlags {
   readonly to?: string;
   readonly by?: string;
   /** Comma-separated stores that the publisher develops, declared as a conflict of interest. */
@@ -56,6 +58,8 @@ export function createPublishCommand(context: CliContext, done: (exit: Exit) => 
     .option("--to <dir>", "folder of the site, which any static host can serve")
     .option("--by <name>", "who measured the results (default: anonymous)")
     .option("--maker-of <store,...>", "declare which of the measured stores you develop")
+    .option("--with-code", "publish the code that the results contain, whatever their origin")
+    .option("--without-code", "publish no code, even of results measured with --with-code")
     .option(
       "--corrects <address>",
       "the published result that this one replaces; requires --reason",
@@ -75,11 +79,12 @@ export function createPublishCommand(context: CliContext, done: (exit: Exit) => 
 function checkFlags(flags: PublishFlags, files: readonly string[]): void {
   const { to, by, makerOf, corrects, withdraw, reason = "", check } = flags;
   const isNotice = (corrects ?? withdraw) !== undefined;
+  const hasCodeFlag = (flags.withCode ?? flags.withoutCode) === true;
   const mistakes: readonly (readonly [boolean, string])[] = [
     [to === undefined && !check, "publish requires --to DIR, the folder of the site"],
     [to === undefined && files.length === 0, "--check requires results, or a site in --to"],
     [
-      check === true && (isNotice || (by ?? makerOf) !== undefined),
+      check === true && (isNotice || hasCodeFlag || (by ?? makerOf) !== undefined),
       "--check can only be combined with --to and --json",
     ],
     [
@@ -96,6 +101,14 @@ function checkFlags(flags: PublishFlags, files: readonly string[]): void {
       "--withdraw does not accept a result; use --corrects to replace one",
     ],
     [makerOf !== undefined && files.length === 0, "--maker-of requires a result"],
+    [
+      flags.withCode === true && flags.withoutCode === true,
+      "--with-code and --without-code cannot be combined; choose one",
+    ],
+    [
+      hasCodeFlag && files.length === 0,
+      "--with-code and --without-code require a result, and never change a published one",
+    ],
   ];
   const mistake = mistakes.find(([applies]) => applies);
   if (mistake !== undefined) throw new UsageError(mistake[1]);
@@ -131,6 +144,7 @@ function formatCheckResult({
   problems,
   missing,
   whyNotRepeatable,
+  codePaths,
 }: CheckedResultFile): string[] {
   const more = problems.length - PROBLEMS_MAX;
   const rerunNote = whyNotRepeatable
@@ -141,6 +155,7 @@ function formatCheckResult({
     ...problems.slice(0, PROBLEMS_MAX).map((text) => `  error: ${text}`),
     ...(more > 0 ? [`  and ${more} more`] : []),
     ...missing.map((text) => `  missing: ${text}`),
+    ...(codePaths ? [`  note: the file contains the code of ${codePaths.join(", ")}`] : []),
   ];
 }
 
@@ -148,6 +163,8 @@ interface AddedResult {
   readonly address: string;
   /** The contents of its file; absent if the site already has this run. */
   readonly text?: string;
+  /** Whether the result came with code, whatever became of it. */
+  readonly hasCode: boolean;
 }
 
 function publish(context: CliContext, files: readonly string[], flags: PublishFlags): Exit {
@@ -183,6 +200,7 @@ function writeSite(
     const correction = corrects === undefined ? {} : { correctedBy: added[0]!.address };
     const at = new Date(wallClockMs()).toISOString();
     site.addNotice(noticeAddress, { at, ...(by && { by }), reason, ...correction });
+    warnOfPublishedCode(context, site, noticeAddress);
   }
   const isFullRebuild = added.length === 0 && supersededName === undefined;
   const display = new ProgressDisplay(context, { isQuiet: !isFullRebuild });
@@ -196,8 +214,12 @@ function writeSite(
   }
   const pages = [
     ...added,
-    ...(noticeAddress === undefined ? [] : [{ address: noticeAddress }]),
-  ].map(({ address }) => ({ address, page: path.join(to, getResultPagePath(address)) }));
+    ...(noticeAddress === undefined ? [] : [{ address: noticeAddress, hasCode: false }]),
+  ].map(({ address, hasCode }) => {
+    const page = { address, page: path.join(to, getResultPagePath(address)) };
+    if (listSiteCodePaths(site, address).length > 0) return { ...page, code: "published" as const };
+    return hasCode ? { ...page, code: "omitted" as const } : page;
+  });
   const index = path.join(to, "index.html");
   const lines = pages.map(({ address, page }, i) => {
     const noticeKind = corrects === undefined ? "withdrawn" : "corrected";
@@ -210,16 +232,32 @@ function writeSite(
   return Exit.ok;
 }
 
+function listSiteCodePaths(site: Site, address: string): string[] {
+  const published = site.read(address);
+  return published === undefined ? [] : listCodePaths(published.result);
+}
+
+/** A published file never changes, so neither a flag nor a notice takes its code off the site. */
+function warnOfPublishedCode({ warn }: CliContext, site: Site, address: string): void {
+  const paths = listSiteCodePaths(site, address).join(", ");
+  if (paths === "") return;
+  warn(
+    `the site still shows the code of ${paths}; to remove it, delete ` +
+      `${site.getResultFile(address)}, and publish the result again with --without-code`,
+  );
+}
+
 /**
  * Validates the results to publish. Throws ReportError for a result that is not sound, and
  * UsageError for an unknown store.
  */
 function acceptResults(
-  { warn }: CliContext,
+  context: CliContext,
   files: readonly string[],
   site: Site,
   flags: PublishFlags,
 ): AddedResult[] {
+  const { warn } = context;
   const contributions = files.map(readContribution);
   const listStores = ({ result }: (typeof contributions)[number]) => {
     return result.rows.map(({ engine }) => engine.split(/[ #]/)[0]!);
@@ -238,9 +276,11 @@ function acceptResults(
     if (result.partial && flags.corrects !== undefined) {
       throw new UsageError(`--corrects requires a complete result, but ${file} was interrupted`);
     }
+    const hasCode = listCodePaths(result).length > 0;
     if (first !== contribution || site.read(address) !== undefined) {
       warn(`${file} is already published as ${address}: leaving it unchanged`);
-      return { address };
+      warnOfPublishedCode(context, site, address);
+      return { address, hasCode };
     }
     const publisher = contribution.publisher ?? {
       ...(flags.by?.trim() && { by: flags.by.trim() }),
@@ -249,21 +289,19 @@ function acceptResults(
     };
     for (const gap of findResultGaps(result, publisher))
       warn(`${file} is accepted, but would be more convincing with ${gap}`);
-    const code = result.modules?.filter((module) => module.code !== undefined) ?? [];
-    if (code.length > 0) {
-      const paths = code.map((module) => module.path).join(", ");
-      warn(`${file} was measured with --with-code, so the site shows the code of ${paths}`);
-    }
-    const text = contribution.publisher
-      ? contribution.text
-      : formatPublishedResult(result, publisher);
+    const { result: selected, message } = selectCode(result, site, flags);
+    if (message !== undefined) warn(`${file}: ${message}`);
+    // A file from another site is already trimmed, and is copied unless it loses code.
+    const format = contribution.publisher ? serializeResult : formatPublishedResult;
+    const isCopy = contribution.publisher !== undefined && selected === result;
+    const text = isCopy ? contribution.text : format(selected, publisher);
     const bytes = Buffer.byteLength(text);
     if (bytes > PUBLISHED_TARGET_BYTES) {
       warn(
         `${file} has ${result.rows.length} rows, which take up ${formatBytes(bytes)} on the site`,
       );
     }
-    return { address, text };
+    return { address, text, hasCode };
   });
 }
 

@@ -17,7 +17,9 @@ const RATES = {
   "lsm compaction=leveled compress=false": 1,
 };
 const CODE = `</code></pre><script>document.title = "ran"</script>\nexport default {};\n`;
-const MODULES = [{ path: "./mine.ts", sha256: computeSha256(CODE), code: CODE }];
+const MODULES = [
+  { path: "./mine.ts", sha256: computeSha256(CODE), code: CODE, isPublic: true as const },
+];
 
 /** A study of write amplification at three value sizes. */
 function createStudy(over: Partial<Result> = {}): Partial<Result> {
