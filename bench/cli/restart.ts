@@ -3,17 +3,16 @@
 
 import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
-import fs from "node:fs";
-import path from "node:path";
 import { createChildEnvironment } from "../system/child-environment.ts";
+import { readJobMemory } from "../system/job-memory.ts";
 import {
   canLimitMemory,
-  findDelegatedGroup,
+  findWritableV2Group,
   hasControlGroups,
   type MemoryGroup,
-  RUNNER_GROUP,
 } from "../system/memory-group.ts";
 import { killOnExit } from "../system/reaper.ts";
+import { enableMemoryController } from "./delegated-group.ts";
 
 /**
  * Environment variable that is set in a process that systemd started with a delegated cgroup
@@ -36,22 +35,34 @@ export function isRestarted(): boolean {
 }
 
 /**
- * Obtains permission to create cgroups: in this process if possible, or else by restarting the
- * command under systemd with a delegated subtree. Resolves to the exit code of the new process, or
- * to undefined if a restart is unnecessary or impossible.
+ * Obtains permission to create cgroups: by restarting the command under systemd with a delegated
+ * subtree, or else in this process (delegated-group.ts). Resolves to the exit code of the new
+ * process, or to undefined if a restart is unnecessary or impossible.
  */
 export async function startDelegated(): Promise<number | undefined> {
-  if (!canLimitMemory()) enableMemoryController();
-  if (process.env[DELEGATED_VARIABLE] !== undefined || canLimitMemory()) return undefined;
-  if (!hasControlGroups()) return undefined;
-  const isRoot = process.getuid?.() === 0;
-  const scope = [...(isRoot ? [] : ["--user"]), "--scope", "--quiet", "-p", "Delegate=yes", "--"];
-  if (spawnSync("systemd-run", [...scope, "true"], { stdio: "ignore" }).status !== 0) {
-    return undefined;
-  }
-  return (
-    (await restart((command) => ["systemd-run", ...scope, ...command], DELEGATED_VARIABLE)) ?? 1
-  );
+  // With cgroup v1, a group can have both processes and children, so nothing has to move.
+  const isV1Usable = findWritableV2Group() === undefined && canLimitMemory();
+  if (isV1Usable || !hasControlGroups()) return undefined;
+  const isOwnScope = process.env[DELEGATED_VARIABLE] !== undefined;
+  const launcher = isOwnScope ? undefined : findScopeLauncher();
+  if (launcher !== undefined)
+    return (await restart((command) => [...launcher, ...command], DELEGATED_VARIABLE)) ?? 1;
+  if (!canLimitMemory()) enableMemoryController(isOwnScope);
+  return undefined;
+}
+
+/** Returns the args that run a command in a delegated scope, if systemd can create one. */
+function findScopeLauncher(): string[] | undefined {
+  const job = readJobMemory();
+  const args = [
+    ...(process.getuid?.() === 0 ? [] : ["--user"]),
+    ...["--scope", "--quiet", "-p", "Delegate=yes"],
+    // The scope is outside the group of the job, and would otherwise escape its limit.
+    ...(job.isLimited ? ["-p", `MemoryMax=${job.usableBytes}`] : []),
+    "--",
+  ];
+  const { status } = spawnSync("systemd-run", [...args, "true"], { stdio: "ignore" });
+  return status === 0 ? ["systemd-run", ...args] : undefined;
 }
 
 /**
@@ -90,55 +101,4 @@ async function restart(
   const [code] = await once(child, "exit");
   for (const signal of SIGNALS) process.off(signal, forward);
   return code ?? undefined;
-}
-
-/**
- * In cgroup v2, a group that contains processes cannot limit its child groups, so its processes are
- * moved to a leaf group. This is done only if all of them belong to this command, as in a container
- * or a dedicated scope, and never for an entire login session.
- */
-function enableMemoryController(): void {
-  const parent = findDelegatedGroup();
-  if (parent === undefined) return;
-  try {
-    const ownPids = listAncestors();
-    if (!listProcesses(parent).every((pid) => ownPids.has(pid))) return;
-    const leaf = path.join(parent, RUNNER_GROUP);
-    fs.mkdirSync(leaf, { recursive: true });
-    for (const pid of listProcesses(parent)) moveTo(leaf, pid);
-    fs.writeFileSync(path.join(parent, "cgroup.subtree_control"), "+memory");
-  } catch {
-    // The caller detects that memory still cannot be limited, and reports how to fix that.
-  }
-}
-
-function listProcesses(group: string): string[] {
-  return fs.readFileSync(path.join(group, "cgroup.procs"), "utf8").split("\n").filter(Boolean);
-}
-
-function moveTo(group: string, pid: string): void {
-  try {
-    fs.writeFileSync(path.join(group, "cgroup.procs"), pid);
-  } catch (error) {
-    // ESRCH means that the process has exited in the meantime.
-    if ((error as NodeJS.ErrnoException).code !== "ESRCH") throw error;
-  }
-}
-
-/** Returns the pids of this process and all its ancestors. */
-function listAncestors(): ReadonlySet<string> {
-  const pids = new Set<string>();
-  for (let pid = String(process.pid); Number(pid) > 0 && !pids.has(pid); pid = readParent(pid)) {
-    pids.add(pid);
-  }
-  return pids;
-}
-
-/** Returns the parent's pid, or "0" if /proc hides the process. */
-function readParent(pid: string): string {
-  try {
-    return /^PPid:\s+(\d+)/m.exec(fs.readFileSync(`/proc/${pid}/status`, "utf8"))?.[1] ?? "0";
-  } catch {
-    return "0";
-  }
 }

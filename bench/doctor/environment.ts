@@ -5,6 +5,7 @@ import os from "node:os";
 import path from "node:path";
 import type { Environment } from "../../reports/model/result.ts";
 import { measureClock } from "../measure/clock.ts";
+import { readJobMemory } from "../system/job-memory.ts";
 import { getGitState, getRingbenchVersion } from "../system/package-info.ts";
 import { createGoodCheck, createPoorCheck, createUnknownCheck, type DoctorCheck } from "./check.ts";
 
@@ -19,10 +20,13 @@ export function captureEnvironment(dataDir: string): Environment {
   const governor = readLine(GOVERNOR_FILE);
   const hugePages = /\[(\w+)\]/.exec(readLine(HUGE_PAGES_FILE) ?? "")?.[1];
   const fileSystem = findFileSystemType(dataDir);
+  const memory = readJobMemory();
   const info = {
     cpuModel: cpus[0]?.model.trim() || "unknown",
     cores: Math.max(1, os.availableParallelism()),
-    memoryBytes: os.totalmem(),
+    // Baselines, histories and the addresses of results identify a machine by all of its memory.
+    memoryBytes: memory.machineBytes,
+    ...(memory.isLimited && { memoryLimitBytes: memory.usableBytes }),
     platform: `${os.platform()} ${os.arch()}`,
     kernel: `${os.type()} ${os.release()}`,
     ...(governor === undefined ? {} : { governor }),

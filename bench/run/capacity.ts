@@ -1,9 +1,9 @@
 // Estimates the machine's capacity for stores that are measured concurrently.
 
 import fs from "node:fs";
-import os from "node:os";
 import path from "node:path";
 import { readFreeBytes } from "../doctor/environment.ts";
+import { readJobMemory } from "../system/job-memory.ts";
 
 /**
  * Disk space needed per byte of data. Compactions write a second copy before removing the first.
@@ -22,5 +22,6 @@ export function findExistingAncestor(dir: string): string {
 
 /** Returns the total bytes of data and caches that concurrent stores may use. */
 export function computeCapacityBytes(dir: string): number {
-  return Math.min(os.totalmem() * MEMORY_FRACTION, getFreeDiskBytes(dir) / DISK_SPACE_FACTOR);
+  const { usableBytes } = readJobMemory();
+  return Math.min(usableBytes * MEMORY_FRACTION, getFreeDiskBytes(dir) / DISK_SPACE_FACTOR);
 }

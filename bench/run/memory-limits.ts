@@ -1,9 +1,9 @@
 // Rejects, before anything is measured, a memory limit that is too low for an engine to open.
 
-import os from "node:os";
 import { getReplaySpeed } from "../measure/load-model.ts";
 import { SILENT_PROGRESS } from "../measure/progress.ts";
 import type { PlannedRun } from "../plan/planned-run.ts";
+import { readJobMemory } from "../system/job-memory.ts";
 import { formatMegabytes } from "../system/quantity.ts";
 import { UsageError } from "../system/usage.ts";
 import type { ExecuteRun } from "./execute-run.ts";
@@ -88,10 +88,12 @@ export function checkMemoryLimit(limit: Limit): void {
     );
   }
   const allBytes = memoryBytes * engines;
-  if (allBytes <= os.totalmem()) return;
-  const largestLimit = formatMegabytes(os.totalmem() / engines);
+  const { usableBytes, isLimited } = readJobMemory();
+  if (allBytes <= usableBytes) return;
+  const largestLimit = formatMegabytes(usableBytes / engines);
+  const available = isLimited ? "job is limited to" : "machine has";
   throw new UsageError(
     `--memory: ${engines} engines need ${formatMegabytes(allBytes)} at once, but this ` +
-      `machine has ${formatMegabytes(os.totalmem())}; use at most --memory ${largestLimit}`,
+      `${available} ${formatMegabytes(usableBytes)}; use at most --memory ${largestLimit}`,
   );
 }

@@ -13,7 +13,7 @@ import { removeOnExit } from "./reaper.ts";
 import { tryRemove } from "./resources.ts";
 import { UsageError } from "./usage.ts";
 
-const ROOT = "/sys/fs/cgroup";
+export const CGROUP_ROOT = "/sys/fs/cgroup";
 
 /** The parent directory and the control file names for one version of the cgroup interface. */
 interface CgroupLayout {
@@ -27,7 +27,7 @@ interface CgroupLayout {
 }
 
 /** Matches the name of a ringbench cgroup, and captures the ID of the process that created it. */
-const GROUP_NAME = /^ringbench-(\d+)-\d+/;
+export const GROUP_NAME = /^ringbench-(\d+)-\d+/;
 
 /**
  * The leaf cgroup for the runner's own processes, because cgroup v2 does not allow processes in a
@@ -36,11 +36,11 @@ const GROUP_NAME = /^ringbench-(\d+)-\d+/;
 export const RUNNER_GROUP = "ringbench-runner";
 
 function findV2Layout(): CgroupLayout | undefined {
-  // An earlier command may have moved the shell into the leaf.
+  // In a container, an earlier command may have moved all processes into the leaf.
   const ownPath = readOwnGroup("")?.replace(new RegExp(`/${RUNNER_GROUP}$`), "/");
   if (ownPath === undefined) return undefined;
-  const parent = [path.join(ROOT, ownPath), path.join(ROOT, "unified", ownPath)].find((dir) =>
-    readText(path.join(dir, "cgroup.controllers")).split(/\s/).includes("memory"),
+  const parent = [path.join(CGROUP_ROOT, ownPath), path.join(CGROUP_ROOT, "unified", ownPath)].find(
+    (dir) => readControlFile(path.join(dir, "cgroup.controllers")).split(/\s/).includes("memory"),
   );
   if (parent === undefined || !isWritable(parent)) return undefined;
   return {
@@ -55,7 +55,7 @@ function findV2Layout(): CgroupLayout | undefined {
 function findV1Layout(): CgroupLayout | undefined {
   const ownPath = readOwnGroup("memory");
   if (ownPath === undefined) return undefined;
-  const parent = path.join(ROOT, "memory", ownPath);
+  const parent = path.join(CGROUP_ROOT, "memory", ownPath);
   if (!fs.existsSync(path.join(parent, "memory.limit_in_bytes")) || !isWritable(parent)) {
     return undefined;
   }
@@ -72,8 +72,8 @@ function findV1Layout(): CgroupLayout | undefined {
  * Returns the path of this process's cgroup for a v1 controller, or its v2 cgroup if `controller`
  * is "".
  */
-function readOwnGroup(controller: string): string | undefined {
-  for (const line of readText("/proc/self/cgroup").split("\n")) {
+export function readOwnGroup(controller: string): string | undefined {
+  for (const line of readControlFile("/proc/self/cgroup").split("\n")) {
     const [, controllers, group] = /^\d+:([^:]*):(.*)$/.exec(line) ?? [];
     if (controllers === undefined || group === undefined) continue;
     if (controllers === controller || controllers.split(",").includes(controller || "-")) {
@@ -87,12 +87,12 @@ function readOwnGroup(controller: string): string | undefined {
 function findUsableLayout(): CgroupLayout | undefined {
   const found = findV2Layout();
   if (found === undefined) return findV1Layout();
-  const enabled = readText(path.join(found.parent, "cgroup.subtree_control"));
+  const enabled = readControlFile(path.join(found.parent, "cgroup.subtree_control"));
   return enabled.split(/\s/).includes("memory") ? found : undefined;
 }
 
 /** Returns this process's v2 cgroup, if it is writable and has the memory controller. */
-export function findDelegatedGroup(): string | undefined {
+export function findWritableV2Group(): string | undefined {
   return findV2Layout()?.parent;
 }
 
@@ -160,7 +160,7 @@ export class MemoryGroup {
    * limit.
    */
   describeOomKill(processName = "it"): string | undefined {
-    const events = readText(path.join(this.#dir, this.#layout.events));
+    const events = readControlFile(path.join(this.#dir, this.#layout.events));
     if (!/^oom_kill [1-9]/m.test(events)) return undefined;
     const limit = `${Math.floor(this.#limitBytes / 2 ** 20)} MiB`;
     return `${processName} exceeded its memory limit of ${limit}; raise the limit`;
@@ -168,7 +168,7 @@ export class MemoryGroup {
 
   /** Returns the peak memory usage so far in bytes, including the page cache. */
   readPeakBytes(): number {
-    return Number(readText(path.join(this.#dir, this.#layout.peak)));
+    return Number(readControlFile(path.join(this.#dir, this.#layout.peak)));
   }
 
   /**
@@ -233,9 +233,10 @@ const NO_DELEGATION =
   "docs/guides/benchmarking.md for what a program needs";
 
 const NO_PERMISSION =
-  "a memory limit requires a control group, which this process is not permitted to create; " +
+  "a memory limit requires a delegated control group, and this process could not obtain one; " +
   "run as root, or in a systemd user session where `systemd-run --user --scope true` works; " +
-  "in a container, the control groups must be writable (see docs/guides/container.md)";
+  "a container needs writable control groups, and no second session such as `docker exec` " +
+  "(see docs/guides/container.md)";
 
 function getProcsFile(dir: string): string {
   return path.join(dir, "cgroup.procs");
@@ -266,7 +267,7 @@ function createGroup(parent: string): string {
   }
 }
 
-function isWritable(dir: string): boolean {
+export function isWritable(dir: string): boolean {
   try {
     fs.accessSync(dir, fs.constants.W_OK);
     return true;
@@ -275,7 +276,8 @@ function isWritable(dir: string): boolean {
   }
 }
 
-function readText(file: string): string {
+/** Returns "" for a file that cannot be read. */
+export function readControlFile(file: string): string {
   try {
     return fs.readFileSync(file, "utf8");
   } catch {

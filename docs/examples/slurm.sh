@@ -12,10 +12,12 @@ shift 2
 
 # --exclusive keeps other jobs from disturbing the measurement. After a node failure or a
 # preemption, --requeue starts the script again, and ringbench resumes from the shard's journal.
+# --exclusive alone grants only the partition's default memory, and --mem=0 requests all of the
+# node's. To request less, pass an option such as --mem=16G, which applies to the merge too.
 array=$(sbatch --parsable --array="1-$SWEEP_SHARDS" "$@" <<'SHARD'
 #!/bin/sh
 #SBATCH --job-name=shard --output=shard-%a.log --open-mode=append
-#SBATCH --exclusive --requeue
+#SBATCH --exclusive --mem=0 --requeue
 export RINGBENCH_MACHINE="$SLURMD_NODENAME"
 # The stores belong on the node's own disk.
 exec ringbench run "$SWEEP_FILE" --shard "$SLURM_ARRAY_TASK_ID/$SWEEP_SHARDS" \

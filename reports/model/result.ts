@@ -393,6 +393,8 @@ export const environmentSchema = z.object({
   cpuModel: z.string(),
   cores: z.int().positive(),
   memoryBytes: z.number(),
+  /** The memory limit of the job or container, if it is below `memoryBytes`. */
+  memoryLimitBytes: z.number().optional(),
   platform: z.string(),
   kernel: z.string(),
   governor: z.string().optional(),

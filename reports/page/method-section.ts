@@ -179,6 +179,7 @@ function renderSettingsTable(
 
 function listEnvironmentSettings(result: Result): Settings {
   const environment: Environment = result.environment;
+  const { memoryLimitBytes } = environment;
   const git =
     environment.gitCommit === undefined
       ? undefined
@@ -194,6 +195,7 @@ function listEnvironmentSettings(result: Result): Settings {
     ["CPU", environment.cpuModel],
     ["Cores", formatCount(environment.cores)],
     ["Memory", formatBytes(environment.memoryBytes)],
+    ["Memory limit of the job", memoryLimitBytes ? formatBytes(memoryLimitBytes) : undefined],
     ["Platform", environment.platform],
     ["Kernel", environment.kernel],
     ["CPU governor", environment.governor],

@@ -71,7 +71,11 @@ const MEMORY_GROUP: Exemption = {
 };
 const RESTART: Exemption = {
   path: "bench/cli/restart.ts",
-  reason: "moves the command to a control group, or restarts it in one",
+  reason: "restarts the command in a control group",
+};
+const DELEGATED_GROUP: Exemption = {
+  path: "bench/cli/delegated-group.ts",
+  reason: "moves the command to a control group",
 };
 const MICRO_THREADS: Exemption = {
   path: "bench/micro/threads.ts",
@@ -261,7 +265,7 @@ export const BANS: readonly Ban[] = [
       { path: "bench/cli/commands/sim/thread.ts", reason: "writes new files only" },
       { path: "bench/fault-suite/", reason: "creates stores in order to damage them" },
       MEMORY_GROUP,
-      RESTART,
+      DELEGATED_GROUP,
       PROCESS_CLUSTER,
       { path: "bench/stores/served/", reason: "recreates its files whenever a server starts" },
     ],

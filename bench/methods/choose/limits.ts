@@ -1,9 +1,9 @@
 // Handles data sets that do not fit on the disk: `choose` either scales the data and the memory
 // limit down by the same ratio, or fails before anything is loaded.
 
-import os from "node:os";
 import type { Scale } from "../../../reports/model/choice.ts";
 import { DISK_SPACE_FACTOR, findExistingAncestor, getFreeDiskBytes } from "../../run/capacity.ts";
+import { readJobMemory } from "../../system/job-memory.ts";
 import { hasControlGroups } from "../../system/memory-group.ts";
 import { formatMegabytes } from "../../system/quantity.ts";
 import { UsageError } from "../../system/usage.ts";
@@ -88,7 +88,8 @@ export function scaleToFitDisk<T extends SizedQuestion>(question: T, stores: num
     findScalingObstacle(question) !== undefined
   )
     return question;
-  const memoryLimitBytes = (dataBytes * os.totalmem()) / stores / bounds[0]!.memoryBytes;
+  const { usableBytes } = readJobMemory();
+  const memoryLimitBytes = (dataBytes * usableBytes) / stores / bounds[0]!.memoryBytes;
   const megabyte = 2 ** 20;
   const maxDataBytes =
     megabyte *

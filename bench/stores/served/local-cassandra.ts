@@ -8,6 +8,7 @@ import { pathToFileURL } from "node:url";
 import type { types } from "cassandra-driver";
 import type { Durability } from "../../../engines/engine.ts";
 import type { ServerLinkDeps } from "../../faults/server-links.ts";
+import { readJobMemory } from "../../system/job-memory.ts";
 import { StoreError } from "../../system/store-error.ts";
 import { findCassandraJars } from "./cassandra-programs.ts";
 import { loadDriver } from "./driver.ts";
@@ -77,7 +78,7 @@ export async function startLocalCassandra(
  * as much again off-heap.
  */
 function computeHeapMiB(nodes: number): number {
-  const freeMiB = Math.floor(os.freemem() / 2 ** 20);
+  const freeMiB = Math.floor(Math.min(os.freemem(), readJobMemory().usableBytes) / 2 ** 20);
   const heapMiB = Math.min(HEAP_MIB_MAX, Math.floor(freeMiB / 2 / nodes));
   if (heapMiB >= HEAP_MIB_MIN) return heapMiB;
   const problem = `${nodes} Cassandra nodes require ${2 * nodes * HEAP_MIB_MIN} MiB of memory`;

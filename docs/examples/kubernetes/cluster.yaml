@@ -72,6 +72,7 @@ spec:
         - name: node
           image: localhost/ringbench:latest
           imagePullPolicy: IfNotPresent
+          resources: { requests: { memory: 1Gi }, limits: { memory: 1Gi } }
           args: [node, --config, /config/node.yaml]
           env:
             - { name: POD, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
@@ -115,6 +116,7 @@ spec:
         - name: agent
           image: localhost/ringbench:latest
           imagePullPolicy: IfNotPresent
+          resources: { requests: { memory: 512Mi }, limits: { memory: 512Mi } }
           args:
             - agent
             - --listen=0.0.0.0:7400
@@ -158,6 +160,7 @@ spec:
     - name: runner
       image: localhost/ringbench:latest
       imagePullPolicy: IfNotPresent
+      resources: { requests: { memory: 1Gi }, limits: { memory: 1Gi } }
       command: [tini, -g, --, sh, -c]
       args:
         - |

@@ -51,6 +51,8 @@ spec:
         - name: shard
           image: localhost/ringbench:latest
           imagePullPolicy: IfNotPresent
+          # ringbench plans with the limit, and the equal request reserves that much on the machine.
+          resources: { requests: { memory: 2Gi }, limits: { memory: 2Gi } }
           command: [tini, --, sh, -c]
           # Kubernetes counts from 0, and shards count from 1.
           args:
@@ -80,6 +82,7 @@ spec:
     - name: merge
       image: localhost/ringbench:latest
       imagePullPolicy: IfNotPresent
+      resources: { requests: { memory: 1Gi }, limits: { memory: 1Gi } }
       command: [tini, --, sleep, infinity]
       volumeMounts:
         - { name: config, mountPath: /config }

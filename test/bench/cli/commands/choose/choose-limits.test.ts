@@ -7,6 +7,7 @@ import { checkDisk, scaleToFitDisk } from "../../../../../bench/methods/choose/l
 import { type Choice, choiceSchema } from "../../../../../reports/model/choice.ts";
 import { buildGrowthTable } from "../../../../../reports/text/choice-growth.ts";
 import { repeatFirstTrials } from "../../../../support/repeated-trials.ts";
+import { fakeCgroups } from "../../../system/fake-cgroups.ts";
 import { newDir } from "../../new-dir.ts";
 import { cli } from "../../run-cli.ts";
 import { parseChooseArgs } from "./parse-choose-args.ts";
@@ -24,6 +25,12 @@ function parseQuestion(...args: string[]) {
   vi.spyOn(os, "totalmem").mockReturnValue(16 * GIB);
   return parseChooseArgs(args, newDir())[0]!;
 }
+
+test("a scaled-down store fits the memory limit of the job", () => {
+  const question = parseQuestion("--data", "16GB", "--memory", "8GB");
+  fakeCgroups({ "/proc/self/cgroup": "0::/", "/sys/fs/cgroup/memory.max": `${GIB}` });
+  expect(scaleToFitDisk(question, 2).bounds[0]!.memoryBytes / GIB).toBeCloseTo(0.4, 2);
+});
 
 test("data too large for the disk is scaled down, along with memory, cache and records", () => {
   // `asked` is the configuration before scaling, and `bounds` holds its memory limits.

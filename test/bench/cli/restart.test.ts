@@ -1,0 +1,118 @@
+import { spawn, spawnSync } from "node:child_process";
+import { EventEmitter } from "node:events";
+import { afterEach, expect, test, vi } from "vitest";
+import { enableMemoryLimits } from "../../../bench/cli/memory-limits.ts";
+import { fakeCgroups } from "../system/fake-cgroups.ts";
+
+vi.mock("node:child_process", () => ({ spawn: vi.fn(), spawnSync: vi.fn() }));
+
+afterEach(() => {
+  vi.resetAllMocks();
+  vi.unstubAllEnvs();
+});
+
+const SELF = process.pid;
+// These are above the largest pid that Linux allows.
+const [SHELL, TEE, REAPER, STRANGER, ENDED] = [5e6, 5e6 + 1, 5e6 + 2, 5e6 + 3, 5e6 + 4] as const;
+const PARENTS = { 1: 0, [SHELL]: 1, [SELF]: SHELL, [TEE]: SHELL, [REAPER]: SELF, [STRANGER]: 0 };
+const PANE = "/user.slice/user@1000.service/tmux-spawn-1.scope";
+
+interface Machine {
+  readonly group: string;
+  readonly members: readonly number[];
+  readonly hasSystemd?: boolean;
+  readonly files?: Record<string, string>;
+  readonly readOnly?: readonly string[];
+}
+
+function fakeMachine({ group, members, hasSystemd = false, files, readOnly }: Machine): string[] {
+  vi.mocked(spawnSync).mockReturnValue({ status: hasSystemd ? 0 : 1 } as never);
+  vi.mocked(spawn).mockImplementation(() => {
+    const child = new EventEmitter();
+    queueMicrotask(() => child.emit("exit", 0));
+    return child as never;
+  });
+  const dir = `/sys/fs/cgroup${group}`.replace(/\/(?:ringbench-runner)?$/, "");
+  const statuses = Object.entries(PARENTS).map(([pid, parent]) => {
+    return [`/proc/${pid}/status`, `PPid:\t${parent}\n`];
+  });
+  const all = {
+    ...Object.fromEntries(statuses),
+    "/proc/self/cgroup": `0::${group}\n`,
+    [`${dir}/cgroup.controllers`]: "memory pids\n",
+    [`${dir}/cgroup.procs`]: members.join("\n"),
+    [`${dir}/memory.max`]: "max\n",
+    ...files,
+  };
+  return fakeCgroups(all, readOnly);
+}
+
+const listMoved = (writes: string[]) => writes.slice(0, -1).map((w) => Number(w.split(" ")[1]));
+
+test.each<[string, Machine]>([
+  ["a pane of tmux", { group: PANE, members: [SHELL, SELF] }],
+  [
+    "a pane whose shell an earlier release moved",
+    {
+      group: `${PANE}/ringbench-runner`,
+      members: [],
+      files: { [`/sys/fs/cgroup${PANE}/cgroup.subtree_control`]: "memory" },
+    },
+  ],
+])("in %s, the command restarts under systemd and moves nothing", async (_, machine) => {
+  const writes = fakeMachine({ ...machine, hasSystemd: true });
+  expect(await enableMemoryLimits()).toBe(0);
+  expect(vi.mocked(spawn).mock.calls).toMatchObject([
+    ["systemd-run", expect.arrayContaining(["--scope", "Delegate=yes"]), {}],
+  ]);
+  expect(writes).toEqual([]);
+});
+
+test("the new scope keeps the memory limit of the job", async () => {
+  const files = { "/sys/fs/cgroup/user.slice/memory.max": `${2 ** 29}\n` };
+  fakeMachine({ group: PANE, members: [SELF], hasSystemd: true, files });
+  await enableMemoryLimits();
+  expect(vi.mocked(spawn).mock.calls[0]![1]).toContain(`MemoryMax=${2 ** 29}`);
+});
+
+const SERVICE = { group: "/ci.service", readOnly: ["/sys/fs/cgroup/ci.service/memory.max"] };
+
+test.each<[string, Machine]>([
+  ["a writable pane", { group: PANE, members: [SHELL, SELF] }],
+  ["a writable pane without a shell", { group: PANE, members: [SELF] }],
+  ["a delegated group with a shell", { ...SERVICE, members: [SHELL, SELF] }],
+  ["the group of systemd itself", { group: "/init.scope", members: [1, SHELL, SELF] }],
+  ["a root with unrelated processes", { group: "/", members: [1, SHELL, SELF, STRANGER] }],
+  ["a sandbox that hides members", { group: PANE, members: [0, 1, SHELL, SELF] }],
+])("without systemd-run, %s is refused and left alone", async (_, machine) => {
+  const writes = fakeMachine(machine);
+  await expect(enableMemoryLimits()).rejects.toThrow("delegated");
+  expect(writes).toEqual([]);
+});
+
+test.each<[string, Machine]>([
+  ["a container with the reaper", { group: "/", members: [1, SHELL, SELF, REAPER] }],
+  ["a container with a pipe", { group: "/", members: [1, SHELL, SELF, TEE] }],
+  ["a container in which a process has just ended", { group: "/", members: [1, SELF, ENDED] }],
+  ["a pod that sees the host's groups", { group: "/kubepods/a", members: [1, SHELL, SELF] }],
+  ["a service with Delegate=yes", { ...SERVICE, members: [SELF, REAPER] }],
+])("%s gets memory limits", async (_, machine) => {
+  const writes = fakeMachine(machine);
+  expect(await enableMemoryLimits()).toBeUndefined();
+  expect(listMoved(writes)).toEqual(machine.members);
+  expect(writes.at(-1)).toMatch(/subtree_control \+memory$/);
+});
+
+test("a restarted command moves itself and its reaper, and does not restart again", async () => {
+  vi.stubEnv("RINGBENCH_DELEGATED", "1");
+  const writes = fakeMachine({ group: "/run-1.scope", members: [SELF, REAPER], hasSystemd: true });
+  expect(await enableMemoryLimits()).toBeUndefined();
+  expect(listMoved(writes)).toEqual([SELF, REAPER]);
+});
+
+test("a shell is not moved even if it has inherited the variable of a restart", async () => {
+  vi.stubEnv("RINGBENCH_DELEGATED", "1");
+  const writes = fakeMachine({ group: PANE, members: [SHELL, SELF] });
+  await expect(enableMemoryLimits()).rejects.toThrow("delegated");
+  expect(writes).toEqual([]);
+});
