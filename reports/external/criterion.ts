@@ -7,7 +7,13 @@
 // 3. The JSON messages of cargo-criterion (src/message_formats/json.rs of that crate).
 
 import { BYTES_PER_SEC, nameCustomMetric, TIME } from "../analysis/external-metrics.ts";
-import { createLineError, type ExternalResults, type ExternalRun, type Reader } from "./reader.ts";
+import {
+  createLineError,
+  type ExternalResults,
+  type ExternalRun,
+  type Reader,
+  replaceNoBreakSpaces,
+} from "./reader.ts";
 
 /** The units of time and of throughput are those of src/measurement.rs. */
 const NS_PER_UNIT = new Map([
@@ -15,6 +21,7 @@ const NS_PER_UNIT = new Map([
   ["ns", 1],
   ["us", 1e3],
   ["µs", 1e3],
+  ["\u03bcs", 1e3], // The Greek letter mu looks like the micro sign above.
   ["ms", 1e6],
   ["s", 1e9],
 ]);
@@ -39,12 +46,22 @@ const FAILURE = /^thread '.*' (?:\(\d+\) )?panicked at |^error: bench failed|^te
 
 export const CRITERION: Reader = {
   title: "Criterion",
-  recognizes: (text) =>
-    [` ${TIME_LABEL}`, " ... bench: ", "/iter (+/- ", JSON_MESSAGE].some((part) =>
-      text.includes(part),
-    ) || /^Benchmarking .*: Warming up for /m.test(text),
-  read: (text, source) => new CriterionOutput(text, source).read(),
+  recognizes: (given) => {
+    const text = normalizeCharacters(given);
+    const marks = [` ${TIME_LABEL}`, " ... bench: ", "/iter (+/- ", JSON_MESSAGE];
+    return (
+      marks.some((mark) => text.includes(mark)) || /^Benchmarking .*: Warming up for /m.test(text)
+    );
+  },
+  read: (text, source) => new CriterionOutput(normalizeCharacters(text), source).read(),
 };
+
+/** Text that was copied from a web page may have lost some of the spaces after a label. */
+function normalizeCharacters(text: string): string {
+  return replaceNoBreakSpaces(text)
+    .replace(/\btime:[ \t]+\[(?=[\d.]+ +\S+ +[\d.]+ )/g, TIME_LABEL)
+    .replace(/\bthrpt:[ \t]+\[/g, THROUGHPUT_LABEL);
+}
 
 interface Result {
   readonly name: string;

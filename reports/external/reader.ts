@@ -4,7 +4,10 @@ import { ReportError, toShortLine } from "../model/document.ts";
 
 /** One result of one benchmark. A process may print several for the same benchmark. */
 export interface ExternalRun {
-  /** Identifies the benchmark in the output, so it includes the package or file if there is one. */
+  /**
+   * Includes the package or file if there is one. `identifyRuns` adds labels if the output has the
+   * name under different conditions.
+   */
   readonly name: string;
   /** The name that the tool's own filter matches, if it differs from `name`. */
   readonly filterName?: string;
@@ -14,7 +17,7 @@ export interface ExternalRun {
    * Finite values by metric, in the metric's unit. The keys are names that `findAnyMetric` knows.
    */
   readonly values: Readonly<Record<string, number>>;
-  /** Settings that the tool printed, and that must be equal in a comparison: `1000 operations`. */
+  /** Settings that must be equal in a comparison: `Entries: 1000`. See conditions.ts. */
   readonly conditions?: readonly string[];
   /** The fraction of reads that found their record, if the tool reports it. */
   readonly foundReads?: number;
@@ -27,6 +30,8 @@ export interface ExternalResults {
   readonly runs: readonly ExternalRun[];
   /** What the tool printed about the machine, such as `cpu`. */
   readonly machine?: Readonly<Record<string, string>>;
+  /** Whether the format has an optional last line, such as `PASS`, and the output lacks it. */
+  readonly lacksTrailer?: true;
 }
 
 export interface Reader {
@@ -40,6 +45,11 @@ export interface Reader {
    * @throws ReportError REPORT_EXTERNAL if the output is damaged, or reports a failure
    */
   read(text: string, source: string): ExternalResults;
+}
+
+/** Text that was copied from a web page has these, and its results must not pass for log lines. */
+export function replaceNoBreakSpaces(text: string): string {
+  return text.replace(/[\u00a0\u2007\u202f]/g, " ");
 }
 
 /** @param index the index of the line, which counts from 0 */

@@ -31,10 +31,12 @@ export const latencySchema = z
     ...(p99 !== undefined && { p99 }),
   }));
 
-const OWN_FIELD = /"(?:numTotalTestSuites|assertionResults)":|"filepath":\s*"[^"]*",\s*"groups":/;
+const OWN_FIELD = /"(?:numTotalTestSuites|assertionResults)"\s*:/;
+/** These identify `--outputJson` only together. A tool that rewrites JSON may reorder them. */
+const OUTPUT_FIELDS = [/"filepath"\s*:\s*"/, /"groups"\s*:/];
 
 export function hasVitestFields(text: string): boolean {
-  return OWN_FIELD.test(text);
+  return OWN_FIELD.test(text) || OUTPUT_FIELDS.every((field) => field.test(text));
 }
 
 export const VITEST: Reader = createJsonReader({

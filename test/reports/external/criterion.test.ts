@@ -141,3 +141,13 @@ it("does not rename a benchmark for spaces at the end of a line", () => {
   const text = `${name}  \n${" ".repeat(24)}time:   [1.0 ns 2.0 ns 3.0 ns]  \n`;
   expect(CRITERION.read(text, "out").runs.map((run) => run.name)).toEqual([name]);
 });
+
+it.each([
+  "scan\u00a0\u00a0time:\u00a0\u00a0\u00a0[1.9\u00a0us\u00a02.0\u00a0us\u00a02.1\u00a0us]",
+  "scan time: [1.9 \u03bcs 2.0 \u03bcs 2.1 \u03bcs]",
+])("reads the pasted line %s", (line) => {
+  expect(CRITERION.recognizes(line)).toBe(true);
+  expect(CRITERION.read(`${line}\n`, "out").runs).toMatchObject([
+    { name: "scan", values: { time: 2000 } },
+  ]);
+});

@@ -78,3 +78,10 @@ describe("the JSON report of Vitest 5", () => {
     expect(() => read(sample)).toThrow('"a.bench.js > top" failed with "Error: boom"');
   });
 });
+
+it("recognises --outputJson whatever the order of its fields", () => {
+  const files = loadSample(4).files.map(({ filepath, groups }: Record<string, unknown>) => {
+    return { groups, filepath };
+  });
+  expect(read({ files })).toEqual(read(loadSample(4)));
+});
