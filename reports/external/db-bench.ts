@@ -6,6 +6,8 @@
 //     (`Benchmark::Run`). Warm-ups are dropped, and repeats are runs of one benchmark.
 //  4. A name that occurs again otherwise is another benchmark, `readrandom #2`, because the store
 //     has changed in between.
+//  5. If a benchmark has histograms of several operations, each is a benchmark of its own, such as
+//     `readrandomwriterandom write`. Among many reads, slow writes would not reach a percentile.
 
 import {
   computeNativeLatency,
@@ -15,9 +17,23 @@ import {
   type ResultLine,
   readHistogramLine,
 } from "./db-bench-lines.ts";
-import { createLineError, type ExternalResults, type ExternalRun, type Reader } from "./reader.ts";
+import { describeThreads, readWork } from "./db-bench-work.ts";
+import {
+  createLineError,
+  type ExternalResults,
+  type ExternalRun,
+  type Reader,
+  replaceNoBreakSpaces,
+} from "./reader.ts";
 
 const CONDITIONS: ReadonlySet<string> = new Set(["Keys", "Values", "Entries", "Compression"]);
+/** These are optional conditions (conditions.ts), because earlier releases did not store them. */
+const FURTHER_CONDITIONS: ReadonlySet<string> = new Set([
+  ...["Prefix", "Keys per prefix", "Write rate", "Read rate", "Compression sampling rate"],
+  ...["Memtablerep", "Perf Level", "Threads"],
+]);
+/** The operations that name a histogram (`OperationTypeString`). */
+const OPERATION = / (?:read|write|delete|seek|merge|update|compress|uncompress|crc|hash|op)$/;
 const ANNOUNCEMENT = /^(Warming up benchmark by running|Running benchmark for) (\d+) times/;
 const FAILURE = /^(?:(?:open|put|del) error: |unknown benchmark ')/;
 /** A terminal's copy has the progress in front of the next line, without the carriage return. */
@@ -28,12 +44,18 @@ const COARSE_RATE = 1000;
 export const DB_BENCH: Reader = {
   title: "db_bench",
   recognizes: (text) => /^(?:\w+ +: +[\d.]+ micros\/op|Keys: +\d+ bytes each)/m.test(text),
-  read: (text, source) => new DbBenchReader(text, source).read(),
+  read: (text, source) => new DbBenchReader(replaceNoBreakSpaces(text), source).read(),
 };
+
+/** Returns the benchmark that a histogram belongs to, or the name itself if it is a benchmark's. */
+export function removeOperation(name: string): string {
+  return name.replace(OPERATION, "");
+}
 
 interface Measurement {
   readonly run: Omit<ExternalRun, "values">;
   readonly line: ResultLine;
+  readonly threads: number | undefined;
   readonly histograms: NativeHistogram[];
   readonly isWarmup: boolean;
 }
@@ -45,6 +67,8 @@ class DbBenchReader {
   readonly #occurrences = new Map<string, number>();
   #process = 0;
   #conditions: string[] = [];
+  #entries = Number.NaN;
+  readonly #threadsByProcess: number[] = [];
   #cpu: string | undefined;
   #warmupsLeft = 0;
   #repeatsLeft = 0;
@@ -63,8 +87,18 @@ class DbBenchReader {
   read(): ExternalResults {
     for (const [index, text] of this.#lines.entries()) this.#readLine(text, index);
     this.#checkComplete();
-    const runs = this.#measurements.filter(({ isWarmup }) => !isWarmup).map(toRun);
+    const runs = this.#measurements
+      .filter(({ isWarmup }) => !isWarmup)
+      .flatMap((measurement) => toRuns(this.#addThreads(measurement)));
     return { runs, ...(this.#cpu === undefined ? {} : { machine: { cpu: this.#cpu } }) };
+  }
+
+  #addThreads(measurement: Measurement): Measurement {
+    const { run, line, threads = this.#threadsByProcess[run.process] } = measurement;
+    const { conditions = [] } = run;
+    if (conditions.some((condition) => condition.startsWith("threads: "))) return measurement;
+    const all = [...conditions, ...describeThreads(line, threads)];
+    return { ...measurement, run: { ...run, conditions: all } };
   }
 
   #readLine(text: string, index: number): void {
@@ -91,9 +125,11 @@ class DbBenchReader {
       this.#conditions = [];
       this.#announcedAt = index;
     }
-    if (setting !== undefined && CONDITIONS.has(setting.name) && this.#occurrences.size === 0) {
-      this.#conditions.push(`${setting.name}: ${setting.value}`);
-    }
+    if (setting === undefined || this.#occurrences.size > 0) return;
+    const { name, value } = setting;
+    if (name === "Entries") this.#entries = Number(value);
+    if (CONDITIONS.has(name)) this.#conditions.push(`${name}: ${value}`);
+    if (FURTHER_CONDITIONS.has(name)) this.#conditions.push(`${name.toLowerCase()}: ${value}`);
   }
 
   #readResult(text: string, index: number): void {
@@ -116,15 +152,17 @@ class DbBenchReader {
     else if (this.#repeatsLeft > 0) this.#repeatsLeft--;
     this.#isRepeating = !isWarmup && this.#repeatsLeft > 0;
     if (!isWarmup && !this.#isRepeating) this.#announcedAt = undefined;
-    const { found } = line;
+    const { mix, threads, ...found } = readWork(line, this.#entries);
+    const known = this.#threadsByProcess;
+    if (threads !== undefined) known[this.#process] = Math.max(threads, known[this.#process] ?? 1);
     const run = {
       name: occurrence > 1 ? `${line.name} #${occurrence}` : line.name,
       ...(occurrence > 1 ? { filterName: line.name } : {}),
       process: this.#process,
-      conditions: this.#conditions,
-      ...(found !== undefined && found.reads > 0 ? { foundReads: found.hits / found.reads } : {}),
+      conditions: [...this.#conditions, ...mix],
+      ...found,
     };
-    this.#measurements.push({ run, line, histograms: [], isWarmup });
+    this.#measurements.push({ run, line, threads, histograms: [], isWarmup });
   }
 
   /** The statistics contain histograms too, so a histogram ends when its buckets are complete. */
@@ -165,9 +203,19 @@ class DbBenchReader {
   }
 }
 
-function toRun({ run, line, histograms }: Measurement): ExternalRun {
-  // The mean of the result line takes precedence, so that --histogram does not change its meaning.
-  return { ...run, values: { ...computeNativeLatency(histograms), ...computeRates(line) } };
+function toRuns({ run, line, histograms }: Measurement): ExternalRun[] {
+  const used = histograms.filter(({ count }) => count > 0);
+  const byOperation = Map.groupBy(used, ({ what }) => what);
+  if (byOperation.size <= 1) {
+    // The mean of the result line takes precedence, so that --histogram does not change it.
+    return [{ ...run, values: { ...computeNativeLatency(used), ...computeRates(line) } }];
+  }
+  // db_bench prints the histograms in the order of a hash table.
+  const parts = [...byOperation.keys()].sort().map((operation) => {
+    const values = { ...computeNativeLatency(byOperation.get(operation)!) };
+    return { ...run, name: `${run.name} ${operation}`, filterName: line.name, values };
+  });
+  return [{ ...run, values: computeRates(line) }, ...parts];
 }
 
 function computeRates(line: ResultLine): Record<string, number> {

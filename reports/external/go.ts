@@ -2,6 +2,10 @@
 //
 // The format is that of proposal 14313, as package golang.org/x/perf/benchfmt reads it. What else
 // `go test` prints, and in which order, follows processBench in Go's src/testing/benchmark.go.
+//
+// Other programs print the format without the trailer, PASS or ok. If an output has no trailer at
+// all, each header starts a process. Without headers too, a process starts where a name returns
+// after other lines of the format, because `-count` repeats a benchmark at once.
 
 import {
   ALLOCATED_BYTES,
@@ -10,7 +14,14 @@ import {
   nameCustomMetric,
   TIME,
 } from "../analysis/external-metrics.ts";
-import { createLineError, type ExternalResults, type ExternalRun, type Reader } from "./reader.ts";
+import { addConditions, type LabelledRun } from "./go-labels.ts";
+import {
+  createLineError,
+  type ExternalResults,
+  type ExternalRun,
+  type Reader,
+  replaceNoBreakSpaces,
+} from "./reader.ts";
 
 type Direction = "lower" | "higher";
 type Measurement = readonly [value: number, unit: string];
@@ -20,6 +31,7 @@ const UNITS = new Map<string, readonly [string, number]>([
   ["ns/op", [TIME.name, 1]],
   ["us/op", [TIME.name, 1e3]],
   ["µs/op", [TIME.name, 1e3]],
+  ["\u03bcs/op", [TIME.name, 1e3]], // The Greek letter mu looks like the micro sign above.
   ["ms/op", [TIME.name, 1e6]],
   ["s/op", [TIME.name, 1e9]],
   ["sec/op", [TIME.name, 1e9]],
@@ -35,8 +47,12 @@ const NUMBER = /^[+-]?(?:(?:\d+(?:\.\d*)?|\.\d+)(?:e[+-]?\d+)?|NaN|Inf)$/i;
 /** The iteration count and the time, with the tab that `go test` puts between them. */
 const TIMING = /(?<!\d)\d+\t *\S+ ns\/op/;
 const FAILURE = /--- FAIL: |^FAIL(?:\t|$)|^panic: |^fatal error: /;
+/** What `go test` and `go run` print if their child dies, and what Go's runtime prints. */
+const CRASH =
+  /^exit status \d+$|^signal: (?:killed|terminated|interrupt|abort|segm|bus)|^SIG[A-Z]+: /;
 const TRAILER = /^PASS$|^ok\s+\S+\s+(?:[\d.]+s|\(cached\))/;
 const CONFIGURATION = /^(goos|goarch|pkg|cpu):(?:\s|$)/;
+const LABEL = /^(\p{Ll}[^\s\p{Lu}:=]*):(?:[ \t](.*))?$/u;
 const JSON_EVENT = /^\{(?:"Time":"[^"\n]*",)?"Action":"/m;
 const SIGNATURE =
   /^goarch: |^(?:FAIL|ok {2})\t|^Benchmark(?!\p{Ll})\S*(?: *\t|[ \t]+\d+[ \t]+\d)/mu;
@@ -44,13 +60,14 @@ const SIGNATURE =
 export const GO: Reader = {
   title: "Go",
   recognizes: (text) => SIGNATURE.test(text) || JSON_EVENT.test(text),
-  read: (text, source) => new GoOutput(text, source).read(),
+  read: (text, source) => new GoOutput(replaceNoBreakSpaces(text), source).read(),
 };
 
 class GoOutput {
   readonly #lines: readonly string[];
   readonly #source: string;
-  readonly #runs: ExternalRun[] = [];
+  readonly #runs: (LabelledRun & { readonly index: number })[] = [];
+  readonly #hasTrailer: boolean;
   readonly #directions = new Map<string, Direction>();
   readonly #configuration = new Map<string, string>();
   readonly #machine: Record<string, string> = {};
@@ -65,10 +82,22 @@ class GoOutput {
   #isRunning = false;
   /** A benchmark whose own output separates its name from its numbers. */
   #pending: { readonly name: string; readonly index: number } | undefined;
+  /** The other configuration lines, as they apply to the latest result. */
+  #labels: ReadonlyMap<string, string> = new Map();
+  /** The labels at the first result of this process. Keys that appear later end with it. */
+  #firstLabels: ReadonlyMap<string, string> | undefined;
+  /** The labels since the latest result. An empty value removes its key. */
+  readonly #newLabels = new Map<string, string>();
+  /** Whether `-v` has announced a benchmark, whose logs then look like any other line. */
+  #isVerbose = false;
+  #headers = 0;
+  /** The name of the latest result, unless a configuration line has followed it. */
+  #previousName: string | undefined;
 
   constructor(text: string, source: string) {
     this.#lines = text.split("\n");
     this.#source = source;
+    this.#hasTrailer = this.#lines.some((line) => TRAILER.test(line));
   }
 
   read(): ExternalResults {
@@ -76,7 +105,7 @@ class GoOutput {
     for (const [index, line] of this.#lines.entries()) {
       this.#index = index;
       if (JSON_EVENT.test(line)) this.#refuse("this is JSON; run go test without -json");
-      if (FAILURE.test(line)) this.#refuse("go test failed");
+      if (FAILURE.test(line) || CRASH.test(line)) this.#refuse("go test failed");
       if (/^Unit\s/.test(line)) this.#readUnit(line);
     }
     if (/^(?:Bench|goos)/.test(this.#lines.at(-1) ?? "")) {
@@ -87,12 +116,40 @@ class GoOutput {
       this.#readLine(line);
     }
     this.#requireNoPending();
-    if (this.#isRunning) {
+    if (this.#isRunning && (this.#hasTrailer || this.#isSingleGoTest())) {
       const last = this.#lines.findLastIndex((line) => line.trim() !== "");
       this.#refuse("the output of go test ends here, without PASS or ok", last);
     }
     const hasMachine = Object.keys(this.#machine).length > 0;
-    return { runs: this.#runs, ...(hasMachine && { machine: this.#machine }) };
+    const runs = addConditions(this.#runs);
+    if (!this.#hasTrailer && this.#headers > 1) this.#requireEqualEnds(runs);
+    return {
+      runs,
+      ...(hasMachine && { machine: this.#machine }),
+      ...(!this.#hasTrailer && { lacksTrailer: true }),
+    };
+  }
+
+  /** No other process shows where this one should end, but `go test` always prints a trailer. */
+  #isSingleGoTest(): boolean {
+    const hasFullHeader = this.#configuration.has("pkg") && this.#configuration.has("cpu");
+    return this.#headers === 1 && hasFullHeader && this.#lines.some((line) => TIMING.test(line));
+  }
+
+  /** Refuses a process that has only the first benchmarks of another one. */
+  #requireEqualEnds(runs: readonly ExternalRun[]): void {
+    const processes = [...Map.groupBy(runs.entries(), ([, run]) => run.process).values()];
+    const lists = processes.map((entries) => {
+      const names = entries.map(([, { name, conditions = [] }]) => `${name} ${conditions}\n`);
+      return [...new Set(names)].join("");
+    });
+    const distinct = [...new Set(lists)];
+    const cut = lists.findIndex((list) =>
+      distinct.some((other) => other !== list && other.startsWith(list)),
+    );
+    if (cut < 0) return;
+    const { index } = this.#runs[processes[cut]!.at(-1)![0]]!;
+    this.#refuse("this process ends here, before benchmarks that others have", index);
   }
 
   #readUnit(line: string): void {
@@ -108,12 +165,21 @@ class GoOutput {
 
   #readLine(line: string): void {
     const key = CONFIGURATION.exec(line)?.[1];
+    const [, label, value = ""] = LABEL.exec(line) ?? [];
+    if (label !== undefined) this.#previousName = undefined;
     if (key !== undefined) {
       this.#readConfiguration(key, line.slice(key.length + 1).trim());
     } else if (TRAILER.test(line)) {
       this.#requireNoPending();
       this.#isRunning = false;
+      this.#isVerbose = false;
       this.#trailers++;
+    } else if (
+      label !== undefined &&
+      this.#pending === undefined &&
+      !line.includes("\t", label.length + 2)
+    ) {
+      if (!this.#isVerbose) this.#newLabels.set(label, value.trim());
     } else if (this.#pending !== undefined || !/^ {4}(?! *\d+\t)/.test(line)) {
       // The text of b.Log is indented, and may quote a result.
       this.#readBenchmark(line);
@@ -122,7 +188,11 @@ class GoOutput {
 
   #readConfiguration(key: string, value: string): void {
     if (key === "goarch") {
-      if (this.#isRunning) this.#refuse("the output of go test before this has no PASS or ok");
+      if (this.#isRunning && this.#hasTrailer) {
+        this.#refuse("the output of go test before this has no PASS or ok");
+      }
+      if (this.#isRunning) this.#trailers++;
+      this.#headers++;
       this.#isRunning = true;
       this.#configuration.delete("pkg");
     } else if (this.#isRunning) {
@@ -138,6 +208,7 @@ class GoOutput {
   #readBenchmark(line: string): void {
     const [first = "", ...fields] = splitFields(line);
     const startsWithName = line.startsWith(first) && NAME.exec(first)?.index === 0;
+    if (startsWithName && line === first && this.#hasTrailer) this.#isVerbose = true;
     const measurements = startsWithName ? parseResult(fields) : undefined;
     if (measurements !== undefined) {
       this.#requireNoPending();
@@ -170,7 +241,11 @@ class GoOutput {
     const values = this.#convert(found);
     const pkg = this.#configuration.get("pkg");
     const name = pkg ? `${pkg} ${printed}` : printed;
-    if ((this.#trailersBefore.get(name) ?? this.#trailers) < this.#trailers) this.#startProcess();
+    const isBare = !this.#hasTrailer && this.#headers === 0;
+    const hasReturned = isBare && this.#trailersBefore.has(name) && name !== this.#previousName;
+    const hasEnded = (this.#trailersBefore.get(name) ?? this.#trailers) < this.#trailers;
+    if (hasReturned || hasEnded) this.#startProcess();
+    this.#previousName = name;
     this.#trailersBefore.set(name, this.#trailers);
     if (pkg) this.#packages.add(pkg);
     for (const [key, value] of this.#configuration) {
@@ -178,7 +253,12 @@ class GoOutput {
       this.#machine[key] ??= value;
       if (this.#machine[key] !== value) this.#refuse(`earlier results have another ${key}`);
     }
-    this.#runs.push({ name, filterName: printed, process: this.#process, values });
+    const labels = [...new Map([...this.#labels, ...this.#newLabels])];
+    this.#labels = new Map(labels.filter(([, value]) => value !== ""));
+    this.#firstLabels ??= this.#labels;
+    this.#newLabels.clear();
+    const run = { name, filterName: printed, process: this.#process, values };
+    this.#runs.push({ run, labels: this.#labels, index: this.#index });
   }
 
   #convert(measurements: readonly Measurement[]): Record<string, number> {
@@ -204,6 +284,8 @@ class GoOutput {
     this.#process++;
     this.#packages.clear();
     this.#trailersBefore.clear();
+    this.#labels = new Map([...this.#labels].filter(([key]) => this.#firstLabels?.has(key)));
+    this.#firstLabels = undefined;
   }
 
   #requireNoPending(): void {
@@ -250,7 +332,7 @@ function inferDirection(unit: string): Direction | undefined {
   // A unit such as `ops-sec` may be a rate, unlike `user-sec/op`.
   const mayBeRate = words.length > 1 && denominators.length === 0;
   const isTime = words.some(
-    (word) => /^[nuµm]s$/.test(word) || (/^(?:s|sec|seconds)$/.test(word) && !mayBeRate),
+    (word) => /^[nuµ\u03bcm]s$/.test(word) || (/^(?:s|sec|seconds)$/.test(word) && !mayBeRate),
   );
   const isPerSecond = /^(?:s|sec)$/.test(denominators.at(-1) ?? "");
   if (isTime === isPerSecond) return undefined;

@@ -32,10 +32,7 @@ export interface OutputSummary {
 
 export function summarizeOutput(output: ExternalOutput, source: string): OutputSummary {
   const { runs, tool, machine = {} } = output;
-  // Runs under different conditions are not samples of the same benchmark.
-  const groups = Map.groupBy(runs, ({ name, conditions = [] }) =>
-    JSON.stringify([name, conditions]),
-  );
+  const groups = Map.groupBy(runs, ({ name }) => name);
   const benchmarks = [...groups.values()].map(summarizeBenchmark);
   return { source, tool, machine, metrics: listRunMetrics(runs), benchmarks };
 }

@@ -9,6 +9,7 @@
 //     section: READ-FAILED, or READ-NOT_FOUND with `reportlatencyforeacherror`.
 //  4. The sections must account for all operations of the block; otherwise it was cut off.
 
+import { describeMix } from "./conditions.ts";
 import { createLineError, type ExternalResults, type ExternalRun, type Reader } from "./reader.ts";
 
 const LINE = /^\[([^\]]+)\], ([^,]+), (\S+) *$/;
@@ -36,6 +37,11 @@ const FAILED_SECTION = new RegExp(
   `^(${STORE_OPERATIONS.join("|")})-(?!MODIFY-WRITE$)|^(.+)-FAILED$`,
 );
 const INTENDED = "Intended-";
+/**
+ * Up to this fraction of failed operations, the times of a run are usable: failures are timed
+ * separately, and even instant ones raise the throughput by no more than this.
+ */
+const FAILED_FRACTION_MAX = 0.01;
 
 export const YCSB: Reader = {
   title: "YCSB",
@@ -91,6 +97,8 @@ function splitBlocks(lines: readonly string[], refuse: Refuse): Block[] {
     const { sections } = blocks.at(-1) ?? refuse(index, "[OVERALL] is missing before this line");
     // `measurementtype=hdrhistogram+histogram` prints HdrREAD, and then the coarser BucketREAD.
     if (/^(?:Bucket|Raw)[A-Z]/.test(name)) continue;
+    // A time series is not used, and its last point may repeat (OneMeasurementTimeSeries.java).
+    if (/^\d+$/.test(measurement)) continue;
     const key = name.replace(/^Hdr/, "");
     const section = sections.get(key) ?? { index, measurements: new Map<string, number>() };
     if (section.measurements.has(measurement))
@@ -103,8 +111,8 @@ function splitBlocks(lines: readonly string[], refuse: Refuse): Block[] {
 }
 
 /**
- * The results contain no settings: their counts are random, or depend on a time limit. The client
- * repeats its arguments on standard error, so conditions are known only if that was saved too.
+ * The results contain no settings, and reveal only the mix. The client repeats its arguments on
+ * standard error, so the other conditions are known only if that was saved too.
  */
 function listConditions(command: string): string[] {
   const words = command.split(" ").map((word) => word.replaceAll('"', ""));
@@ -137,13 +145,14 @@ function listRuns({ sections, conditions }: Block, process: number, refuse: Refu
   const interruption = overall.measurements.has("Partial") ? "the run was interrupted" : undefined;
   // The failures may be of any kind of operation, and they disturb the times of all kinds.
   const failures = `${errors} ${errors === 1 ? "operation" : "operations"} of the workload failed`;
-  const problem = errors > 0 ? failures : interruption;
+  const problem = errors > FAILED_FRACTION_MAX * counted ? failures : interruption;
   const prefix = operations.every(([name]) => /^INSERT(?:-|$)/.test(name)) ? "load " : "";
+  const mix = prefix === "" ? describeMix(countByOperation(operations)) : [];
   const createRun = (name: string, values: ExternalRun["values"]): ExternalRun => ({
     name: prefix + name,
     process,
     values,
-    conditions,
+    conditions: [...conditions, ...mix],
     ...(foundReads !== undefined &&
       /^(?:OVERALL|(?:Intended-)?READ)$/.test(name) && { foundReads }),
     ...(problem !== undefined && { problem }),
@@ -160,6 +169,17 @@ function listRuns({ sections, conditions }: Block, process: number, refuse: Refu
 
 function countOperations({ measurements }: Section): number | undefined {
   return measurements.get("Operations") ?? measurements.get("Total Operations");
+}
+
+/** Counts the attempts, so that failures do not change the mix. */
+function countByOperation(operations: readonly [string, Section][]): Map<string, number> {
+  const counts = new Map<string, number>();
+  for (const [name, section] of operations) {
+    const failed = FAILED_SECTION.exec(name);
+    const operation = failed?.[1] ?? failed?.[2] ?? name;
+    counts.set(operation, (counts.get(operation) ?? 0) + countOperations(section)!);
+  }
+  return counts;
 }
 
 /** A read of a missing record is an outcome of the workload, and not an error. */

@@ -27,6 +27,8 @@ export const baselineSchema = z.object({
   configuration: stringRecord,
   /** The metrics that the experiment's `gate` field selects for regression checks. */
   gate: z.array(z.string()).optional(),
+  /** Whether the output of another tool ended without its optional last line, such as `PASS`. */
+  lacksTrailer: z.literal(true).optional(),
   latencyUnit: z.string(),
   /** Describes each run that was excluded as unusable. */
   leftOut: z.array(z.string()).default([]),

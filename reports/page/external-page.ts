@@ -75,10 +75,9 @@ function createBenchmarkChart(
   // A package or file that all names begin with would leave no space for what distinguishes them.
   const prefix = /^\S*[./]\S* /.exec(benchmarks[0]!.name.slice(0, 200))?.[0] ?? "";
   const start = benchmarks.every(({ name }) => name.startsWith(prefix)) ? prefix.length : 0;
-  const bars = benchmarks.map(({ name, conditions, spreads, isUsable, problems }) => {
+  const bars = benchmarks.map(({ name, spreads, isUsable, problems }) => {
     const { median, min, max, count } = spreads.get(metric.name)!;
-    const isAmbiguous = benchmarks.filter((other) => other.name === name).length > 1;
-    const label = [name.slice(start), ...(isAmbiguous ? conditions : [])].join(", ");
+    const label = name.slice(start);
     // Shortening takes quadratic time, so a very long name loses its middle first.
     const ends = label.length > 200 ? label.slice(0, 100) + label.slice(-100) : label;
     return {

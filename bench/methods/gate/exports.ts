@@ -97,9 +97,12 @@ function summarizeBenchmarks({ metrics }: RunSet): Benchmark[] {
   return [...Map.groupBy(summaries, ({ of }) => of)];
 }
 
-/** Splits `PACKAGE BenchmarkGet-8`. The package is empty if the output did not name one. */
+/**
+ * Splits `PACKAGE BenchmarkGet-8 engine=log`. The package is empty if the output did not name one.
+ * The labels of a variant stay with the benchmark.
+ */
 function splitGoName(name: string): { readonly goPackage: string; readonly benchmark: string } {
-  const space = name.lastIndexOf(" ");
+  const space = name.lastIndexOf(" ", name.replace(/(?: \p{Ll}[^\s=]*=\S*)+$/u, "").length - 1);
   return { goPackage: name.slice(0, Math.max(space, 0)), benchmark: name.slice(space + 1) };
 }
 
@@ -111,7 +114,9 @@ function renameGoForAction(benchmarks: readonly Benchmark[]): Benchmark[] {
   const packages = new Set(benchmarks.map(([name]) => splitGoName(name).goPackage));
   return renameWhereUnique(benchmarks, (name) => {
     const { goPackage, benchmark } = splitGoName(name);
-    return benchmark.replace(/-\d+$/, "") + (packages.size > 1 ? ` (${goPackage})` : "");
+    return (
+      benchmark.replace(/^(\S*)-\d+(?= |$)/, "$1") + (packages.size > 1 ? ` (${goPackage})` : "")
+    );
   });
 }
 

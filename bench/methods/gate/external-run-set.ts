@@ -26,7 +26,7 @@ export function describeSource(set: RunSet): string {
  * a code layout and a moment, so they vary less than processes do, and would cause false alarms.
  */
 export function toExternalRunSet(
-  { runs, format, machine = {} }: ExternalOutput,
+  { runs, format, machine = {}, lacksTrailer }: ExternalOutput,
   metadata: Pick<RunSet, "title" | "startedAt">,
 ): RunSet {
   const benchmarks = [...Map.groupBy(runs, ({ name }) => name)];
@@ -34,11 +34,19 @@ export function toExternalRunSet(
   const leftOut = runs.flatMap(({ name, process, problem }) =>
     problem === undefined ? [] : `${name}, run ${process + 1}: ${problem}`,
   );
-  return { ...metadata, machine, configuration: { [FORMAT_SETTING]: format }, leftOut, metrics };
+  const configuration = { [FORMAT_SETTING]: format };
+  return {
+    ...metadata,
+    machine,
+    configuration,
+    ...(lacksTrailer && { lacksTrailer }),
+    leftOut,
+    metrics,
+  };
 }
 
 function readBenchmark(name: string, runs: readonly ExternalRun[]): MetricRuns[] {
-  const conditions = [...new Set(runs.flatMap((run) => run.conditions ?? []))];
+  const conditions = [...new Set(runs[0]!.conditions)];
   const names = runs.flatMap((run) => Object.keys(readValues(run)));
   const processes = [...Map.groupBy(runs, ({ process }) => process).values()];
   const usable = processes.filter((all) => all.every(({ problem }) => problem === undefined));

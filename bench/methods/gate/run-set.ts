@@ -54,6 +54,8 @@ export interface RunSet {
   readonly configuration: Readonly<Record<string, string>>;
   /** The entries of the experiment's `gate` field, verbatim. Absent if there are none. */
   readonly gate?: readonly string[];
+  /** Whether the output of another tool ends without its optional last line, such as `PASS`. */
+  readonly lacksTrailer?: true;
   /** Describes each excluded run, such as `lsm workloada, run 3: 5 operations failed`. */
   readonly leftOut: readonly string[];
   readonly metrics: readonly MetricRuns[];
@@ -132,11 +134,14 @@ export const FOUND_READS: Metric = {
 
 /** The margin is wide because the fraction may depend on the speed, as with a concurrent writer. */
 const FOUND_DIFFERENCE_MAX = 0.2;
+/** From this fraction on, it is no chance if the other version finds nothing. */
+const FOUND_MIN = 0.01;
 
 /** Explains why versions with these values of `FOUND_READS` are not comparable, if they are not. */
 export function describeWorkDifference(before?: number, after?: number): string | undefined {
   if (before === undefined || after === undefined) return undefined;
-  if (Math.abs(after - before) <= FOUND_DIFFERENCE_MAX) return undefined;
+  const findsNothing = after === 0 && before >= FOUND_MIN;
+  if (Math.abs(after - before) <= FOUND_DIFFERENCE_MAX && !findsNothing) return undefined;
   const [beforePercent, afterPercent] = [before, after].map((fraction) =>
     Math.round(100 * fraction),
   );
@@ -429,6 +434,7 @@ export function parseBaseline(value: unknown, file: string): RunSet {
     groups,
     commit,
     gate,
+    lacksTrailer,
     ...metadata
   } = parsed.data;
   if (latencyUnit !== "ns") {
@@ -458,6 +464,7 @@ export function parseBaseline(value: unknown, file: string): RunSet {
     ...metadata,
     ...(commit === undefined ? {} : { commit }),
     ...(gate === undefined ? {} : { gate }),
+    ...(lacksTrailer && { lacksTrailer }),
     metrics,
   };
 }

@@ -85,7 +85,11 @@ export function selectGateMetrics(
   wanted?: readonly MetricRequest[],
   allowNew = false,
 ): MetricSelection {
-  if (isExternalSet(head)) return selectExternalMetrics(base, head, wanted);
+  if (isExternalSet(head)) {
+    const { pairs, notes } = selectExternalMetrics(base, head, wanted);
+    const all = [...pairs.map(markUnmatched), ...listUnallowedErrors(base, head, pairs)];
+    return { pairs: pairs.length === 0 ? [] : all, notes };
+  }
   const [baseSubjects, headSubjects] = [listSubjects(base), listSubjects(head)];
   const sharedSubjects = baseSubjects.filter((subject) => headSubjects.includes(subject));
   const newSubjects = allowNew
@@ -172,6 +176,37 @@ function selectExternalMetrics(
       ),
     ],
   };
+}
+
+/** `alignBase` describes in `problem` why base has no runs for a benchmark of head. */
+function markUnmatched(pair: MetricPair): MetricPair {
+  const gap = pair.isLimitOnly ? undefined : pair.base.problem;
+  return gap === undefined ? pair : { ...pair, gap };
+}
+
+/**
+ * A few failed operations leave the times of a run usable. Unless `errors` is gated, they prevent a
+ * pass if all runs of head have them, or more runs than in base.
+ */
+function listUnallowedErrors(
+  base: RunSet,
+  head: RunSet,
+  gated: readonly MetricPair[],
+): MetricPair[] {
+  const countFailedRuns = ({ values }: MetricRuns) => values.filter((value) => value > 0).length;
+  const failing = head.metrics.filter(
+    (runs) => runs.metricName === "errors" && countFailedRuns(runs) > 0,
+  );
+  return failing.flatMap((runs) => {
+    const { name, of, metricName, values } = runs;
+    const before = findRuns(base, of, metricName) ?? { ...runs, values: [] };
+    const count = countFailedRuns(runs);
+    const isNoWorse = count < values.length && count <= countFailedRuns(before);
+    if (isNoWorse || gated.some((pair) => pair.name === name)) return [];
+    const problem = `operations failed in ${count} of ${values.length} runs of head`;
+    const gap = `${problem}; to allow some, add a limit such as "errors < 100" to --metrics`;
+    return { name, base: before, head: runs, gap };
+  });
 }
 
 /** A name that only base has is no mistake of the user's, but a property of this head. */
