@@ -7,6 +7,7 @@ import { CRITERION } from "./criterion.ts";
 import { DB_BENCH } from "./db-bench.ts";
 import { GO } from "./go.ts";
 import { GOOGLE_BENCHMARK } from "./google-benchmark.ts";
+import { identifyRuns } from "./identity.ts";
 import { JMH } from "./jmh.ts";
 import { describeKnownFormat } from "./known-formats.ts";
 import type { ExternalResults, Reader } from "./reader.ts";
@@ -62,7 +63,8 @@ export function readExternalOutput(
   const { title, read, recognizes } = READERS[found];
   try {
     const results = read(text, source);
-    if (results.runs.length > 0) return { ...results, format: found, tool: title };
+    const runs = identifyRuns(results.runs);
+    if (runs.length > 0) return { ...results, runs, format: found, tool: title };
     const problem = `${source} has no benchmark in the format of ${title}`;
     throw new ReportError("REPORT_EXTERNAL", problem);
   } catch (error) {

@@ -11,6 +11,7 @@ import type { FailedOperations } from "../../../reports/model/baseline.ts";
 import type { GateVerdict } from "../../../reports/model/gate.ts";
 import { formatFirstNames } from "../../../reports/text/format.ts";
 import { compareMetrics, type GateRules, type MetricVerdict } from "./comparison.ts";
+import { alignBase } from "./external-matching.ts";
 import { describeSource } from "./external-run-set.ts";
 import { GateError } from "./gate-error.ts";
 import {
@@ -75,10 +76,11 @@ export interface GateEvaluationOptions {
  * @throws GateError if the sets have nothing in common, or were measured under different conditions
  */
 export function evaluateRunSets(
-  base: RunSet,
+  givenBase: RunSet,
   head: RunSet,
   options: GateEvaluationOptions,
 ): GateEvaluation {
+  const base = alignBase(givenBase, head);
   const { only, wanted = getRequestedMetrics(head) } = options;
   if (isExternalSet(base) !== isExternalSet(head)) {
     const problem = `base is ${describeSource(base)}, and head is ${describeSource(head)}`;

@@ -21,6 +21,7 @@ import {
   estimateChangeRange,
 } from "../../measure/change-points.ts";
 import { listExternalDefaults } from "./external-run-set.ts";
+import { type AlignedMetric, alignHistory } from "./external-series.ts";
 import { GateError } from "./gate-error.ts";
 import type { StoredMetric } from "./run-history.ts";
 import {
@@ -92,14 +93,15 @@ interface TrendOptions {
 }
 
 /** The results of one store and benchmark under constant conditions, by metric. */
-type Series = ReadonlyMap<string, readonly StoredMetric[]>;
+type Series = ReadonlyMap<string, readonly AlignedMetric[]>;
 
 /**
  * Finds the trend of each selected metric. Trends that include the newest commit come first.
  *
  * @throws GateError GATE_METRIC when no result has a requested metric
  */
-export function findTrends(metrics: readonly StoredMetric[], options: TrendOptions): Trend[] {
+export function findTrends(stored: readonly StoredMetric[], options: TrendOptions): Trend[] {
+  const metrics = alignHistory(stored);
   const newest = metrics.at(-1);
   if (newest === undefined) return [];
   const subjects = [...new Set(metrics.map(({ subject }) => subject))];
@@ -218,6 +220,10 @@ function analyzeMetric(
     return metrics && computeTrend(metrics, isCurrent, options);
   };
   const trend = find(metricName)!;
+  const { gap } = series.get(metricName)!.at(-1)!;
+  if (gap && trend.isCurrent && trend.verdict === "insufficient") {
+    return { ...trend, notes: [gap], isBlocking: true };
+  }
   const rates = series.get(OPS_PER_SEC.name) ?? [];
   if (!rates.some((metric) => isSameCommit(metric, newest))) return trend;
   const missingCount = rates.length - trend.points.length;

@@ -24,11 +24,36 @@ test("reads the rates, the keys found and the conditions", () => {
       "Keys: 16 bytes each (+ 0 bytes user-defined timestamp)",
       "Values: 100 bytes each (50 bytes after compression)",
       "Entries: 20000",
+      ...["prefix: 0 bytes", "keys per prefix: 0"],
+      ...["write rate: 0 bytes/second", "read rate: 0 ops/second"],
       "Compression: Snappy",
+      ...["compression sampling rate: 0", "memtablerep: SkipListFactory", "perf level: 1"],
+      "threads: 1",
     ],
   });
   // The line of the compaction says 7 ops/sec, which hides a change of a tenth.
   expect(runs[3]!.values.opsPerSec).toBe(1 / 0.142);
+});
+
+test("reads a line that was pasted with no-break spaces", () => {
+  const pasted = PLAIN.replace(/^readseq.*/m, (line) => line.replaceAll(" ", "\u00a0"));
+  expect(read(pasted)).toEqual(read(PLAIN));
+});
+
+test.each([
+  ["14.684 micros/op 127628 ops/sec 0.031 seconds 4000 operations;", "2"],
+  ["3.342 micros/op 336502 ops/sec 0.012 seconds 1000 operations; (499 of 500 found)", "2"],
+  ["10.000 micros/op 399000 ops/sec 1.003 seconds 399996 operations;", "4"],
+  [
+    "1.000 micros/op 990000 ops/sec 0.005 seconds 5060 operations;\n" +
+      "fill : 10.000 micros/op 380000 ops/sec 0.021 seconds 8000 operations;",
+    "4",
+  ],
+  ["10.000 micros/op 1530000 ops/sec;", "about 16"],
+  ["10.000 micros/op 99000 ops/sec 0.081 seconds 8000 operations;", "1"],
+])("derives the threads from %s", (line, threads) => {
+  const [run] = read(`Keys: 16 bytes each\nEntries: 2000\nwork : ${line}\n`);
+  expect(run!.conditions).toContain(`threads: ${threads}`);
 });
 
 test("numbers a benchmark that occurs again, and starts again at the next header", () => {

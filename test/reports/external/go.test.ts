@@ -45,7 +45,25 @@ describe("the reader of Go", () => {
   it("reads lines without a header or trailer", () => {
     expect(read(LINE)).toEqual({
       runs: [{ name: "BenchmarkA-2", filterName: "BenchmarkA-2", process: 0, values: { time: 5 } }],
+      lacksTrailer: true,
     });
+  });
+
+  it("reads microseconds with the Greek letter mu", () => {
+    expect(readValues("2 \u03bcs/op")).toEqual({ time: 2000 });
+  });
+
+  it("takes any label that changes within a process as a condition, but no log", () => {
+    const listConditions = (text: string) =>
+      read(`${HEADER}${text}PASS\n`).runs.map((run) => run.conditions?.join());
+    expect(listConditions(`file: a/b\n${LINE}file: a/c\n${LINE}`)).toEqual([
+      "file: a/b",
+      "file: a/c",
+    ]);
+    const logged = ["a", "b"].map((mode) => `BenchmarkA-2 \tstart\nmode: ${mode}\n 10\t 5 ns/op\n`);
+    expect(listConditions(logged.join(""))).toEqual([undefined, undefined]);
+    const verbose = `BenchmarkA\nmode: a\n${LINE}mode: b\n${LINE}`;
+    expect(listConditions(verbose)).toEqual([undefined, undefined]);
   });
 
   it("converts units, keeps zero, and omits a custom value that is not finite", () => {

@@ -21,7 +21,11 @@ test("reads the throughput, and the latencies of each operation in nanoseconds",
     name: "OVERALL",
     process: 0,
     values: { opsPerSec: 1988.0715705765408, errors: 0 },
-    conditions: ["workload workloadf", "-target 2000"],
+    conditions: [
+      "workload workloadf",
+      "-target 2000",
+      "mix: READ 49.3 %, READ-MODIFY-WRITE 25.4 %, UPDATE 25.4 % of 2030 operations",
+    ],
     foundReads: 1,
   });
   expect(runs[1]!.values).toEqual({ mean: 596, p50: 0, p95: 0, p99: 1e3, p999: 36e3, max: 467e3 });
@@ -67,7 +71,8 @@ test.each([
 
 test("ignores status lines, buckets and logs", () => {
   const noise =
-    "[INSERT], 0, 990\n[INSERT], >1000, 0\n[main] INFO a, b\n1 sec: [INSERT: Count=4]\n";
+    "[INSERT], 0, 990\n".repeat(2) +
+    "[INSERT], >1000, 0\n[main] INFO a, b\n1 sec: [INSERT: Count=4]\n";
   expect(read(LOAD.replace("[INSERT], Max", `${noise}$&`))).toEqual(read(LOAD));
 });
 

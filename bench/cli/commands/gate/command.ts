@@ -3,6 +3,7 @@
 import path from "node:path";
 import { Command } from "commander";
 import { evaluateRunSets } from "../../../methods/gate/evaluation.ts";
+import { alignOutputs } from "../../../methods/gate/external-matching.ts";
 import { describeSource } from "../../../methods/gate/external-run-set.ts";
 import { formatBaseline, isExternalSet, mergeRuns } from "../../../methods/gate/run-set.ts";
 import { type Exit, UsageError } from "../../../system/usage.ts";
@@ -106,6 +107,6 @@ function createBaselineCommand(context: CliContext): Command {
         const sources = [...new Set(sets.map(describeSource))].join(" and ");
         throw new UsageError(`cannot join ${sources}; create a baseline for each`);
       }
-      context.out(formatBaseline(sets.length === 1 ? sets[0]! : mergeRuns(sets)));
+      context.out(formatBaseline(sets.length === 1 ? sets[0]! : mergeRuns(alignOutputs(sets))));
     });
 }

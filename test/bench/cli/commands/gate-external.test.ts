@@ -84,6 +84,18 @@ describe("gate ab --command", () => {
     expect(new Set(args.slice(10))).toEqual(new Set(["test -bench . -bench ^BenchmarkPut$"]));
   });
 
+  test("keeps the variants of a benchmark apart, also in filtered runs", async () => {
+    const command = `echo engine: hash; ${COMMAND} | sed s/26/20/; echo engine: log; ${COMMAND}`;
+    const head = "BenchmarkGet 100 0\nBenchmarkPut 260 3\n";
+    const { exit, out, err } = await gate(head, "--command", command);
+    expect([exit, out]).toEqual([
+      1,
+      expect.stringMatching(/regressed: BenchmarkPut engine=log time/),
+    ]);
+    expect(err).not.toMatch(/running all|several times/);
+    expect(readCalls().at(-1)![1]).toBe("test -bench . -bench ^BenchmarkPut$");
+  });
+
   test("runs all benchmarks if the filter fails", async () => {
     vi.stubEnv("BROKEN_FILTER", "1");
     const { exit, err } = await gate("BenchmarkGet 100 0\nBenchmarkPut 260 3\n");

@@ -39,19 +39,24 @@ test("takes one sample per process, and keeps different conditions apart", async
   const file = save("a.txt", processes.join("") + formatDbBench([7], 5));
   const { exit, out } = await cli("report", file);
   expect([exit, out]).toEqual([0, `${file}.report.html\n`]);
-  expect(load("a.txt.report.csv")).toContain('Entries: 100",opsPerSec,ops/s,20,10,40,3,');
-  expect(load("a.txt.report.csv")).toContain('Entries: 5",opsPerSec,ops/s,7,7,7,1,');
+  expect(load("a.txt.report.csv")).toContain(
+    'Entries: 100, threads: 1",opsPerSec,ops/s,20,10,40,3,',
+  );
+  expect(load("a.txt.report.csv")).toContain('Entries: 5, threads: 1",opsPerSec,ops/s,7,7,7,1,');
   expect(load("a.txt.report.html")).toContain("Their durability is unknown");
 });
 
 test("leaves out a process with a problem, and marks a benchmark that has no other", async () => {
-  await cli("report", save("a", formatYcsb("READ", 10) + formatYcsb("SCAN", 90, "ERROR")));
-  expect(load("a.report.csv")).toContain("OVERALL,,opsPerSec,ops/s,10,10,10,1,");
+  const failed = ["READ", "SCAN"].map((operation) => formatYcsb(operation, 90, "ERROR"));
+  await cli("report", save("a", formatYcsb("READ", 10) + failed.join("")));
+  expect(load("a.report.csv")).toContain(
+    "OVERALL mix=1,mix: READ 100 % of 10 operations,opsPerSec,ops/s,10,10,10,1,",
+  );
   expect(load("a.report.html")).toContain(
     "Left out:</b> process 2: 90 operations of the workload failed",
   );
   expect(load("a.report.html")).toContain(
-    "Unusable:</b> process 2: 90 operations of the workload failed",
+    "Unusable:</b> process 3: 90 operations of the workload failed",
   );
 });
 

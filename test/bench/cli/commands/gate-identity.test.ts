@@ -1,0 +1,260 @@
+// Tests that different work of another tool is never pooled, compared, or dropped unnoticed.
+
+import fs from "node:fs";
+import os from "node:os";
+import path from "node:path";
+import { afterEach, beforeEach, describe, expect, test } from "vitest";
+import { cli } from "../run-cli.ts";
+
+let dir = "";
+let fileCount = 0;
+beforeEach(() => {
+  dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-identity-"));
+});
+afterEach(() => fs.rmSync(dir, { recursive: true, force: true }));
+
+/** Formats one process. Its times are multiplied by `noise`. */
+type Process = (noise: number, index: number) => string;
+
+function write(text: string): string {
+  const file = path.join(dir, `${++fileCount}.txt`);
+  fs.writeFileSync(file, text);
+  fs.utimesSync(file, fileCount, fileCount);
+  return file;
+}
+
+const repeat = (all: readonly Process[], index: number) =>
+  all.map((format) => format(1 + ((index * 7) % 10) / 1000, index)).join("");
+const save = (...all: Process[]) =>
+  write(Array.from({ length: 10 }, (_, index) => repeat(all, index)).join(""));
+
+async function compare(...args: string[]): Promise<[number, string]> {
+  const { exit, out, err } = await cli("gate", "compare", ...args);
+  return [exit, out + err];
+}
+const result = (exit: number, pattern: RegExp) => [exit, expect.stringMatching(pattern)];
+
+const formatHistogram = (operation: string, count: number, us: number) =>
+  `Microseconds per ${operation}:\nCount: ${count} Average: ${us}  StdDev: 1\n` +
+  `Min: ${us - 1}  Median: ${us}  Max: ${us}\n( ${us - 1}, ${us} ] ${count} 100% 100%\n`;
+
+function dbBench(us: number, { size = 100, threads = 1, message = "", more = "" } = {}): Process {
+  return (noise) =>
+    `Keys: 16 bytes each\nValues: ${size} bytes each\nEntries: 100000\n${more}` +
+    `work : ${(us * noise).toFixed(3)} micros/op ${Math.floor((threads * 1e6) / us / noise)} ` +
+    `ops/sec ${(us * noise) / 10} seconds ${threads * 1e5} operations; ${message}\n`;
+}
+
+const withHistograms = (writeUs: number) =>
+  dbBench(50, {
+    message: `\n${formatHistogram("read", 99_900, 50)}${formatHistogram("write", 100, writeUs)}`,
+  });
+
+function ycsb(rate: number, readShare: number, errors = 0): Process {
+  return (noise, index) => {
+    const reads = 1000 * readShare + ((index * 7) % 10) * 3 - 14;
+    const section = (name: string, count: number) =>
+      `[${name}], Operations, ${count}\n[${name}], AverageLatency(us), ${100 * noise}\n` +
+      `[${name}], MaxLatency(us), 900\n[${name}], Return=OK, ${count}\n`;
+    const ms = Math.round((1e6 / rate) * noise);
+    return (
+      `[OVERALL], RunTime(ms), ${ms}\n[OVERALL], Throughput(ops/sec), ${1e6 / ms}\n` +
+      `${section("READ", reads)}[READ], Return=ERROR, ${errors}\n${section("UPDATE", 1000 - reads)}`
+    );
+  };
+}
+
+const HEADER = "goos: linux\ngoarch: amd64\npkg: p\n";
+/** Each `{N}` is a time. */
+const go =
+  (text: string): Process =>
+  (noise) =>
+    text.replace(/\{(\d+)\}/g, (_, ns) => `10 ${ns * noise} ns/op`);
+const engines = (logNs: number) =>
+  go(`${HEADER}BenchmarkGet-8 {100}\nengine: log\nBenchmarkGet-8 {${logNs}}\nPASS\n`);
+
+/** Creates a baseline with only the conditions that earlier releases stored. */
+async function saveOldBaseline(file: string, edit: (group: Group) => Partial<Group> = () => ({})) {
+  const baseline = JSON.parse((await cli("gate", "baseline", file)).out);
+  const groups = (baseline.groups as Group[]).map((group) => ({
+    ...group,
+    conditions: group.conditions.filter((text) => /^[A-Z]/.test(text)),
+    ...edit(group),
+  }));
+  return write(JSON.stringify({ ...baseline, groups }));
+}
+
+interface Group {
+  conditions: string[];
+  figures: Record<string, number[]>;
+  metrics: Record<string, number[]>;
+}
+
+describe("variants of a benchmark", () => {
+  test.each([
+    ["Values=400", { size: 400 }],
+    ["threads=4", { threads: 4 }],
+    ["memtablerep=vector", { more: "Memtablerep: vector\n" }],
+  ])("are gated separately: %s", async (label, settings) => {
+    const base = save(dbBench(2), dbBench(3, settings));
+    const head = save(dbBench(5, settings), dbBench(2));
+    expect(await compare(base, head)).toEqual(result(1, new RegExp(`regressed: work ${label} `)));
+    expect((await compare(base, head, "--metrics", `work ${label}`))[0]).toBe(1);
+    expect((await compare(base, base))[0]).toBe(0);
+  });
+
+  test("are not compared with each other", async () => {
+    const [one, four] = [dbBench(2), dbBench(2, { threads: 4 })];
+    expect(await compare(save(one), save(four))).toEqual(result(2, /threads: 1 in base/));
+    expect((await compare(save(one), save(four), "--allow-different"))[0]).toBe(0);
+    const changed = save(one, dbBench(2, { threads: 8 }));
+    expect(await compare(save(one, four), changed)).toEqual(result(2, /base has work threads=4/));
+  });
+
+  test("match a benchmark that has no other variant", async () => {
+    const [base, other] = [save(dbBench(2)), dbBench(2, { size: 400 })];
+    expect((await compare(base, save(dbBench(4), other)))[0]).toBe(1);
+    expect((await compare(save(dbBench(1), other), base))[0]).toBe(1);
+    expect(await compare(base, save(dbBench(2), other))).toEqual(result(0, /added.*Values=400/));
+  });
+
+  test("stay apart in a baseline of several files", async () => {
+    const files = [100, 400, 100].map((size) => save(dbBench(2, { size })));
+    const { groups } = JSON.parse((await cli("gate", "baseline", ...files)).out);
+    expect(groups).toMatchObject([{ of: "work Values=100" }, { of: "work Values=400" }]);
+  });
+
+  test("follow Go's configuration lines, also in exports", async () => {
+    const file = path.join(dir, "bencher.json");
+    expect(await compare(save(engines(300)), save(engines(600)), "--bencher-json", file)).toEqual(
+      result(1, /regressed: p BenchmarkGet-8 engine=log time/),
+    );
+    expect(Object.keys(JSON.parse(fs.readFileSync(file, "utf8")))).toEqual([
+      "BenchmarkGet-8 engine=unset",
+      "BenchmarkGet-8 engine=log",
+    ]);
+  });
+
+  test("do not follow the commit, the date or logs", async () => {
+    const logged =
+      (commit: string, ns: number): Process =>
+      (noise, index) =>
+        `commit: ${commit}\ndate: ${index}\ndir: /tmp/${index}\nloaded: ${4711 + index + ns}\n` +
+        go(`${HEADER}BenchmarkGet {${ns}}\nPASS\n`)(noise, index);
+    expect(await compare(save(logged("old", 100)), save(logged("new", 200)))).toEqual(
+      result(1, /regressed: p BenchmarkGet time/),
+    );
+  });
+
+  test("follow the mix of YCSB, but not its random variation", async () => {
+    const base = save(ycsb(1000, 0.5));
+    expect(await compare(base, save(ycsb(1000, 0.51)))).toEqual(result(0, /^OVERALL opsPerSec/m));
+    expect(await compare(base, save(ycsb(3000, 0.95)))).toEqual(result(2, /mix: READ/));
+    const both = save(ycsb(1000, 0.5), ycsb(3000, 0.95));
+    expect((await compare(both, save(ycsb(3000, 0.95), ycsb(1000, 0.5))))[0]).toBe(0);
+    expect((await compare(both, save(ycsb(2000, 0.95), ycsb(1000, 0.5))))[0]).toBe(1);
+  });
+
+  test("include the histogram of each operation", async () => {
+    expect(await compare(save(withHistograms(10)), save(withHistograms(30)))).toEqual(
+      result(1, /work write p99 .* regressed/),
+    );
+  });
+});
+
+describe("a baseline of an earlier release", () => {
+  test("matches a benchmark with one variant, and none of several", async () => {
+    const old = await saveOldBaseline(save(dbBench(2)));
+    expect((await compare(old, save(dbBench(2))))[0]).toBe(0);
+    expect((await compare(old, save(dbBench(4))))[0]).toBe(1);
+    const head = save(dbBench(2), dbBench(2, { threads: 4 }));
+    expect(await compare(old, head)).toEqual(result(2, /create the baseline again/));
+  });
+
+  test("does not pass with pooled histograms", async () => {
+    const old = await saveOldBaseline(save(dbBench(50)), ({ figures }) => ({
+      figures: { ...figures, p99: figures.mean! },
+    }));
+    expect(await compare(old, save(withHistograms(30)))).toEqual(result(2, /a histogram for each/));
+  });
+
+  test("does not pass a store that finds nothing", async () => {
+    const old = await saveOldBaseline(save(dbBench(2)));
+    const head = save(dbBench(1, { message: "( updates:100000 found:0)" }));
+    expect(await compare(old, head)).toEqual(result(2, /no read of head found/));
+  });
+});
+
+describe("a history", () => {
+  async function query(...commits: Process[][]) {
+    const db = path.join(dir, `${++fileCount}.db`);
+    for (const [index, all] of commits.entries()) {
+      const add = ["--add", write(repeat(all, index)), "--commit", `c${index}`];
+      await cli("gate", "history", "--db", db, ...add);
+    }
+    const { exit, out } = await cli("gate", "history", "--db", db);
+    return [exit, out];
+  }
+  const times = (count: number, ...all: Process[]): Process[][] => Array(count).fill(all);
+  const plain = go(`${HEADER}BenchmarkGet-8 {100}\nPASS\n`);
+
+  test("continues a series whose mix varies, or which gains a condition or a variant", async () => {
+    expect((await query(...times(10, ycsb(1000, 0.5)), ...times(5, ycsb(500, 0.5))))[0]).toBe(1);
+    const labelled = go(`engine: log\n${HEADER}BenchmarkGet-8 {200}\nPASS\n`);
+    expect((await query(...times(10, plain), ...times(5, labelled)))[0]).toBe(1);
+    const split = times(5, dbBench(4), dbBench(2, { size: 400 }));
+    expect((await query(...times(10, dbBench(2)), ...split))[0]).toBe(1);
+  });
+
+  test("does not pass while earlier results may be those of any variant", async () => {
+    const other = go(`${HEADER}BenchmarkPut-8 {100}\nPASS\n`);
+    expect(await query(...times(10, plain, other), [engines(600), other])).toEqual(
+      result(2, /do not show that they did the same work/),
+    );
+  });
+});
+
+test.each([
+  "( reads:90000 writes:10000 total:100000 found:N)",
+  "( get:90000 put:8000 del:2000 total:100000 found:N)",
+  "( updates:100000 found:N)",
+  "(reads:30000 merges:70000 total:100000 hits:N maxlength:100)",
+  "(N of 100000 found, issued 50 non-exist keys)",
+  "( Gets:100000 Puts:0 Seek:0, reads N in 100000 found, avg size: 1 value, 1 scan)",
+])("a store that finds no key is not improved: %s", async (message) => {
+  const [base, head] = [9000, 0].map((found) =>
+    save(dbBench(found ? 6 : 2, { message: message.replace("N", `${found}`) })),
+  );
+  expect(await compare(base!, head!)).toEqual(result(2, /0 % of the reads found/));
+});
+
+test("a few failed operations hide no slowdown, and pass only if they are allowed", async () => {
+  const base = save(ycsb(1000, 0.5, 1));
+  expect((await compare(base, save(ycsb(500, 0.5, 1))))[0]).toBe(1);
+  expect(await compare(base, base)).toEqual(result(2, /operations failed in 10 of 10 runs/));
+  expect((await compare(base, base, "--metrics", "opsPerSec,errors<5"))[0]).toBe(0);
+});
+
+describe("Go's format without a trailer", () => {
+  const both = (ns: number) => `BenchmarkA {${ns}}\nBenchmarkB {50}\n`;
+
+  test.each(["", HEADER])(
+    "counts appended runs as processes, with the header %j",
+    async (header) => {
+      const [base, head] = [100, 200].map((ns) => save(go(header + both(ns))));
+      expect((await compare(base!, head!))[0]).toBe(1);
+      const baseline = write((await cli("gate", "baseline", base!)).out);
+      const fewer = save(go(`${header}BenchmarkA {100}\nBenchmarkC {50}\n`));
+      expect(await compare(baseline, fewer)).toEqual(result(0, /removed.*BenchmarkB/));
+    },
+  );
+
+  test("does not pass a process that was cut off", async () => {
+    const [complete, cut] = [go(HEADER + both(100)), go(`${HEADER}BenchmarkA {100}\n`)];
+    const base = save(complete, go("PASS\n"));
+    expect(await compare(base, save(cut))).toEqual(result(2, /head ends without PASS/));
+    expect(await compare(save(cut), base)).toEqual(result(2, /base ends without PASS/));
+    expect(await compare(base, save(complete, cut))).toEqual(result(70, /this process ends here/));
+    expect(await compare(base, save(cut, go("signal: killed\n")))).toEqual(result(70, /failed/));
+  });
+});
