@@ -22,7 +22,6 @@ import {
   getSettledRate,
   getTotalLatencies,
 } from "../analysis/latencies.ts";
-import { METRICS } from "../analysis/metrics.ts";
 import { describeProblems } from "../analysis/problems.ts";
 import { buildQuorumLines, computePredictionRmse } from "../analysis/quorums.ts";
 import { countStepErrors, listStepNames } from "../analysis/steps.ts";
@@ -34,6 +33,7 @@ import type {
   RowFault,
   Staleness,
 } from "../model/result.ts";
+import { listAddedMetricColumns, METRIC_COLUMNS, toMetricCells } from "./csv-metrics.ts";
 import { formatCsv } from "./csv-text.ts";
 
 /** The value of the `operation` column in the line that aggregates all operations. */
@@ -63,20 +63,6 @@ const STALENESS_COUNTS: readonly Exclude<
   ...(["reads", "staleReads", "versionsBehindMax", "writes", "writesMissed"] as const),
   ...(["lostUpdates", "ownWritesMissed", "readsGoneBack"] as const),
 ];
-
-/** Metrics that already have a column whose name predates METRICS and must not change. */
-const METRICS_WITH_FIXED_COLUMN: ReadonlySet<string> = new Set([
-  ...["opsPerSec", "settledOpsPerSec", "cpuNs", "staleReads", "availability", "errors"],
-  ...LATENCY_STATISTICS,
-  ...Object.keys(computeCostMetrics({})),
-]);
-
-/** All other measured metrics, keyed by column name. */
-const METRIC_COLUMNS = new Map(
-  METRICS.filter(
-    ({ name, computedBy }) => !METRICS_WITH_FIXED_COLUMN.has(name) && computedBy === undefined,
-  ).map((metric) => [metric.unit === "ns" ? `${metric.name}Ns` : metric.name, metric]),
-);
 
 const ROW_COLUMNS: readonly string[] = [
   "result",
@@ -123,7 +109,7 @@ const ROW_COLUMNS: readonly string[] = [
   "returns",
   ...listLatencyColumns("service"),
   ...listLatencyColumns("response"),
-  ...METRIC_COLUMNS.keys(),
+  ...METRIC_COLUMNS,
   "problems",
 ];
 
@@ -224,10 +210,10 @@ function toCsvWithComputed(
 ): string {
   const computedColumns = computed.flatMap((line) => Object.keys(line));
   const isMeasured = lines.length > 0 || computed.length === 0;
-  return toCsv(
-    [...lines, ...computed],
-    [...new Set([...(isMeasured ? columns : []), ...computedColumns])],
-  );
+  const all = isMeasured
+    ? [...columns, ...computedColumns, ...listAddedMetricColumns()]
+    : computedColumns;
+  return toCsv([...lines, ...computed], [...new Set(all)]);
 }
 
 const INTERVAL_BOUND_REDUCERS: Readonly<Record<string, (...values: number[]) => number>> = {
@@ -432,7 +418,7 @@ function buildRowLines(row: Row, label: string, result: Result): Line[] {
     ...computeCostMetrics(row),
     ...toFactorCells(row),
     ...toStoreCallCells(row),
-    ...Object.fromEntries([...METRIC_COLUMNS].map(([name, { read }]) => [name, read(row)])),
+    ...toMetricCells(row),
     problems: describeProblems({ rows: [row], failed: [] }),
   };
   const total = getTotalLatencies(row);

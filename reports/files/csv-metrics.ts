@@ -1,0 +1,41 @@
+// Gives each metric a column in rows.csv and medians.csv, without moving the existing columns.
+
+import { METRICS, type Metric } from "../analysis/metrics.ts";
+import type { Row } from "../model/result.ts";
+
+/** Metrics that already have a column whose name predates METRICS and must not change. */
+const METRICS_WITH_FIXED_COLUMN: ReadonlySet<string> = new Set([
+  ...["opsPerSec", "settledOpsPerSec", "cpuNs", "staleReads", "availability", "errors"],
+  ...["mean", "p50", "p95", "p99", "p999", "max", "peakAnonymousBytes"],
+  ...["deviceBytesReadPerOperation", "deviceBytesWrittenPerOperation", "deviceWriteAmplification"],
+]);
+
+/** The columns of metrics in the middle of a line. This list must not grow. */
+export const METRIC_COLUMNS: readonly string[] = [
+  ...["readP99Ns", "writeP99Ns", "deviceBytesRead", "deviceBytesWritten", "reopenNs"],
+  ...["writeAmplification", "tableWriteAmplification", "readAmplification"],
+  ...["spaceAmplification", "diskBytes", "falseReads", "lostWrites"],
+];
+
+/** Lists the columns of all later metrics, which end a line. */
+export function listAddedMetricColumns(): string[] {
+  return listOtherMetrics()
+    .map(formatMetricColumn)
+    .filter((name) => !METRIC_COLUMNS.includes(name));
+}
+
+export function toMetricCells(row: Row): Record<string, number | undefined> {
+  return Object.fromEntries(
+    listOtherMetrics().map((metric) => [formatMetricColumn(metric), metric.read(row)]),
+  );
+}
+
+function listOtherMetrics(): Metric[] {
+  return METRICS.filter(({ name, computedBy }) => {
+    return !METRICS_WITH_FIXED_COLUMN.has(name) && computedBy === undefined;
+  });
+}
+
+function formatMetricColumn({ name, unit }: Metric): string {
+  return unit === "ns" ? `${name}Ns` : name;
+}

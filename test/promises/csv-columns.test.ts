@@ -1,0 +1,79 @@
+// Scripts read CSV columns by position, so new columns go at the end. csv-columns.json has the
+// columns that each file must begin with. Append to its lists, and never change their order.
+
+import fs from "node:fs";
+import { expect, onTestFinished, test } from "vitest";
+import { METRICS, type Metric, P99 } from "../../reports/analysis/metrics.ts";
+import { formatChartPointsCsv } from "../../reports/files/chart-points.ts";
+import {
+  formatEventsCsv,
+  formatIntervalsCsv,
+  formatMediansCsv,
+  formatRowsCsv,
+  formatSamplesCsv,
+} from "../../reports/files/csv.ts";
+import { formatExternalCsv } from "../../reports/files/external-csv.ts";
+import type { Row } from "../../reports/model/result.ts";
+import type { ChartSpec } from "../../reports/page/chart-spec.ts";
+import { CSV_HEAD } from "../../reports/site/summary.ts";
+import { makeResult, makeRow } from "../reports/fixture.ts";
+
+const PROMISED: Record<string, string> = JSON.parse(
+  fs.readFileSync(new URL("./csv-columns.json", import.meta.url), "utf8"),
+);
+
+const PLAIN = makeRow({ intervals: 1 });
+/** Some columns exist only if a row has their value. */
+const FULL = {
+  ...PLAIN,
+  factors: { clients: 2 },
+  machine: "a",
+  storeCalls: { get: 1 },
+  samples: [{ atMs: 1, stats: { diskBytes: 1 } }],
+} as unknown as Row;
+const COMPUTED: Row = { ...PLAIN, engine: "model", figures: { efficiency: 1 } };
+
+function listHeaders(): Record<string, string> {
+  const formats = {
+    "rows.csv": formatRowsCsv,
+    "medians.csv": formatMediansCsv,
+    "intervals.csv": formatIntervalsCsv,
+    "events.csv": formatEventsCsv,
+    "samples.csv": formatSamplesCsv,
+  };
+  const results = { plain: [PLAIN], full: [FULL, COMPUTED], computed: [COMPUTED] };
+  const reports = Object.entries(formats).flatMap(([file, format]) =>
+    Object.entries(results).map(([kind, rows]) => {
+      return [`${file}, ${kind}`, format([makeResult(rows)], ["label"])];
+    }),
+  );
+  const charts = ["tradeoff", "bars", "curve"].map((kind) => {
+    const spec = { kind, x: "clients", points: [], bars: [], views: {} } as unknown as ChartSpec;
+    return [`chart, ${kind}`, formatChartPointsCsv(spec, [])];
+  });
+  const others = Object.entries({ "external.csv": formatExternalCsv([]), "all.csv": CSV_HEAD });
+  const all = [...reports, ...charts, ...others];
+  return Object.fromEntries(all.map(([name, text]) => [name, text!.split(/\r?\n/)[0]]));
+}
+
+function expectPromisedColumns(headers: Record<string, string>): void {
+  for (const [name, text] of Object.entries(PROMISED)) {
+    const columns = text.split(",");
+    expect(headers[name]!.split(",").slice(0, columns.length), name).toEqual(columns);
+  }
+}
+
+test("every CSV file begins with the columns of earlier releases", () => {
+  expectPromisedColumns(listHeaders());
+});
+
+test("a new metric gets the last column, wherever it is in the table of metrics", () => {
+  const table = METRICS as Metric[];
+  table.unshift({ ...P99, name: "p90" });
+  onTestFinished(() => void table.shift());
+  const headers = listHeaders();
+  expectPromisedColumns(headers);
+  for (const name of ["rows.csv, full", "medians.csv, full"]) {
+    expect(headers[name]).toMatch(/,p90Ns$/);
+  }
+});
