@@ -1,23 +1,48 @@
 // Formats the claims of a result for CI: Markdown for the job summary, JUnit XML for test reports.
 
-import type { EvaluatedClaim } from "../model/claims.ts";
+import type { Result } from "../model/result.ts";
+import { isProvisional, listClaimGaps } from "../text/claim-gaps.ts";
 import { buildClaimRows, CLAIM_HEAD } from "../text/claim-text.ts";
 import { escapeMarkdownLine } from "../text/plain-text.ts";
 import { formatJunitReport } from "./junit.ts";
 
-export function formatClaimsMarkdown(claims: readonly EvaluatedClaim[]): string {
-  const formatLine = (cells: readonly string[]) =>
-    `| ${cells.map(escapeMarkdownLine).join(" | ")} |`;
-  const rows = [CLAIM_HEAD, CLAIM_HEAD.map(() => "---"), ...claims.flatMap(buildClaimRows)];
-  return `${rows.map(formatLine).join("\n")}\n`;
+const SUITE = "ringbench claims";
+
+/** `mark` is a text that every such file contains, and that tells it from a file of the user. */
+export const CLAIM_FILES = [
+  { name: "claims.md", format: formatClaimsMarkdown, mark: formatLine(CLAIM_HEAD) },
+  { name: "claims.xml", format: formatClaimsJunit, mark: `<testsuite name="${SUITE}"` },
+];
+
+function formatLine(cells: readonly string[]): string {
+  return `| ${cells.map(escapeMarkdownLine).join(" | ")} |`;
 }
 
-/** Reports a failed claim as a test failure, and an undecided claim as a skipped test. */
-export function formatClaimsJunit(claims: readonly EvaluatedClaim[]): string {
+function formatClaimsMarkdown(results: readonly Result[]): string {
+  const claims = results.flatMap((result) => result.claims ?? []);
+  const rows = [CLAIM_HEAD, CLAIM_HEAD.map(() => "---"), ...claims.flatMap(buildClaimRows)];
+  const gaps = results.flatMap(listClaimGaps).map(escapeMarkdownLine);
+  return `${[rows.map(formatLine).join("\n"), ...gaps].join("\n\n")}\n`;
+}
+
+/**
+ * Reports a failed claim as a test failure. An undecided claim, one that holds only so far, and
+ * each gap in the runs are skipped tests.
+ */
+function formatClaimsJunit(results: readonly Result[]): string {
   const outcomes = { holds: "ok", fails: "failure", undecided: "skipped" } as const;
-  const tests = claims.map((claim) => {
-    const [[, , measured = ""] = []] = buildClaimRows(claim);
-    return { name: claim.claim, outcome: outcomes[claim.verdict], text: measured };
+  const tests = results.flatMap((result) =>
+    (result.claims ?? []).map((claim) => {
+      const [[, , measured = ""] = [], ...details] = buildClaimRows(claim);
+      const lines = details.map((cells) => cells.filter(Boolean).join(": ").trim());
+      const text = [measured, ...lines].join("; ");
+      return claim.verdict === "holds" && isProvisional(result)
+        ? { name: claim.claim, outcome: outcomes.undecided, text: `holds so far: ${text}` }
+        : { name: claim.claim, outcome: outcomes[claim.verdict], text };
+    }),
+  );
+  const gaps = results.flatMap(listClaimGaps).map((text) => {
+    return { name: text, outcome: outcomes.undecided, text };
   });
-  return formatJunitReport("ringbench claims", tests);
+  return formatJunitReport(SUITE, [...tests, ...gaps]);
 }

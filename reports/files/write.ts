@@ -15,7 +15,7 @@
 // NAME consists of the engine, the benchmark, the settings and conditions that vary between runs,
 // and the run number. If there are several results, it is prefixed with the result's number.
 
-import { existsSync, mkdirSync } from "node:fs";
+import { existsSync, mkdirSync, readFileSync, rmSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { createSettingDescriber, labelResults } from "../analysis/groups.ts";
 import {
@@ -29,7 +29,7 @@ import type { Result, Row } from "../model/result.ts";
 import type { ReportPaths } from "../model/written-files.ts";
 import { type ReportOptions, reportHtml } from "../page/report-page.ts";
 import { toSingleLine } from "../text/plain-text.ts";
-import { formatClaimsJunit, formatClaimsMarkdown } from "./claims.ts";
+import { CLAIM_FILES } from "./claims.ts";
 import {
   formatEventsCsv,
   formatIntervalsCsv,
@@ -90,11 +90,9 @@ export async function writeReport(
     saveDerived(path, text);
     return path;
   };
-  const claims = results.flatMap((result) => result.claims ?? []);
-  if (claims.length > 0) {
-    write("claims.md", formatClaimsMarkdown(claims));
-    write("claims.xml", formatClaimsJunit(claims));
-  }
+  if (results.some(({ claims = [] }) => claims.length > 0)) {
+    for (const { name, format } of CLAIM_FILES) write(name, format(results));
+  } else removeClaimFiles(dir);
   return {
     html: write("report.html", texts.html),
     results: resultPaths,
@@ -112,6 +110,15 @@ export function nameResultFiles(count: number): string[] {
   return count > 1
     ? Array.from({ length: count }, (_, i) => `result-${i + 1}.json`)
     : ["result.json"];
+}
+
+/** Removes the verdicts of an earlier report, but no other file that has their name. */
+export function removeClaimFiles(dir: string): void {
+  for (const { name, mark } of CLAIM_FILES) {
+    const path = join(dir, name);
+    const isFile = statSync(path, { throwIfNoEntry: false })?.isFile();
+    if (isFile && readFileSync(path, "utf8").includes(mark)) rmSync(path);
+  }
 }
 
 /** The profiles lie beside the first report of a result, and not beside later ones. */

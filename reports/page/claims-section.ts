@@ -2,6 +2,7 @@
 
 import type { ClaimVerdict, EvaluatedClaim } from "../model/claims.ts";
 import type { Result } from "../model/result.ts";
+import { listClaimGaps } from "../text/claim-gaps.ts";
 import { buildClaimRows, CLAIM_HEAD, describeCase, summariseClaims } from "../text/claim-text.ts";
 import { renderHeadline, type Tile } from "./headline.ts";
 import { html, type Markup } from "./markup.ts";
@@ -16,7 +17,9 @@ const VERDICT_LABELS = new Map<ClaimVerdict, string>([
 ]);
 
 /** States whether the claims hold, with a tile for each of the first few. */
-export function renderClaimsHeadline(claims: readonly EvaluatedClaim[]): Markup {
+export function renderClaimsHeadline(results: readonly Result[]): Markup {
+  const claims = results.flatMap((result) => result.claims ?? []);
+  const hasGaps = results.flatMap(listClaimGaps).length > 0;
   const sorted = [...VERDICT_LABELS.keys()].flatMap((wanted) => {
     return claims.filter(({ verdict }) => verdict === wanted);
   });
@@ -25,7 +28,8 @@ export function renderClaimsHeadline(claims: readonly EvaluatedClaim[]): Markup 
       ? (["The claim holds.", "Both claims hold."][claims.length - 1] ??
         `All ${claims.length} claims hold.`)
       : summariseClaims(claims);
-  return renderHeadline(sentence, sorted.slice(0, TILES_MAX).map(createClaimTile));
+  const qualified = hasGaps ? sentence.replace(/\.$/, ", but some runs are missing.") : sentence;
+  return renderHeadline(qualified, sorted.slice(0, TILES_MAX).map(createClaimTile));
 }
 
 function createClaimTile(claim: EvaluatedClaim): Tile {
@@ -54,6 +58,7 @@ export function renderClaimsSection(results: readonly Result[]): Markup | undefi
 <div class="scroll" tabindex="0"><table>
 <thead><tr>${CLAIM_HEAD.map((text) => html`<th>${text}</th>`)}</tr></thead>
 <tbody>${rows}</tbody></table></div>
+${results.flatMap(listClaimGaps).map((gap) => html`<p>${gap}</p>`)}
 <p class="legend-text">A claim holds if its entire confidence interval satisfies it, and fails if no
 part of it does. Each run is one sample, and the intervals hold jointly with 95 % confidence.</p>
 ${[...sources].map((source) => html`<p class="legend-text">Source: ${source}</p>`)}</section>`;

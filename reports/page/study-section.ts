@@ -51,7 +51,7 @@ export function renderStudySection(
     sets.every((set) => describeFaultSurvival(set) === undefined);
   if (claims.length === 0 && !isSweep) return undefined;
   const headline =
-    claims.length > 0 ? renderClaimsHeadline(claims) : renderSweepHeadline(verdicts, sweeps);
+    claims.length > 0 ? renderClaimsHeadline(results) : renderSweepHeadline(verdicts, sweeps);
   const { charts, captions } = createStudyCharts(sweeps, sets, claims);
   const rendered = charts.map((chart, i) => renderChart(chart, captions[i]!, false));
   const panel =

@@ -8,17 +8,20 @@ import {
 } from "../../../reports/analysis/agreement.ts";
 import { listCountedVerdicts } from "../../../reports/analysis/claim-verdicts.ts";
 import type { Result } from "../../../reports/model/result.ts";
+import { isProvisional, listClaimGaps } from "../../../reports/text/claim-gaps.ts";
 import { buildClaimRows, CLAIM_HEAD, summariseClaims } from "../../../reports/text/claim-text.ts";
 import { alignCells } from "../../../reports/text/format.ts";
 import { toSingleLine } from "../../../reports/text/plain-text.ts";
 import { Exit } from "../../system/usage.ts";
 import type { CliContext } from "../context.ts";
 
-export function computeClaimsExitCode({ claims = [], merge }: Result): Exit {
+export function computeClaimsExitCode(result: Result): Exit {
+  const { claims = [], merge } = result;
   // The missing blocks could overturn any verdict.
   if (merge?.missingBlockCount) return Exit.inconclusive;
   const verdicts = listCountedVerdicts(claims);
   if (verdicts.includes("fails")) return Exit.bad;
+  if (verdicts.length > 0 && isProvisional(result)) return Exit.inconclusive;
   return verdicts.includes("undecided") ? Exit.inconclusive : Exit.ok;
 }
 
@@ -36,10 +39,11 @@ function formatAgreement({ agreement }: Result): string[] {
   return [...table, ...describeAgreement(agreement), ""].map(toSingleLine);
 }
 
-function formatClaims({ claims = [] }: Result): string[] {
+function formatClaims(result: Result): string[] {
+  const { claims = [] } = result;
   if (claims.length === 0) return [];
   const rows = alignCells([CLAIM_HEAD, ...claims.flatMap(buildClaimRows)]).map(toSingleLine);
-  return [...rows, "", summariseClaims(claims), ""];
+  return [...rows, "", summariseClaims(claims), ...listClaimGaps(result).map(toSingleLine), ""];
 }
 
 /** Prints the claims, unless the output is JSON, and returns the exit code for their verdicts. */

@@ -14,6 +14,8 @@ export interface Cell {
   readonly rows: readonly Row[];
   /** The settings that the experiment is split by, as in a row. */
   readonly split?: Row["split"];
+  /** The names of an engine file: its path, and the name in its module. */
+  readonly engineNames?: readonly string[];
 }
 
 /** Maps setting names in experiment files to the names of the same settings in results. */
@@ -31,6 +33,8 @@ interface Planned {
   readonly engine: string;
   /** An alias from the experiment file, which replaces the engine name. */
   readonly as?: string;
+  /** For an engine file, the name in its module. */
+  readonly moduleName?: string;
   readonly workload: { readonly name: string };
   /** The settings that vary within the experiment. */
   readonly factors: Readonly<Record<string, Value>>;
@@ -40,18 +44,26 @@ interface Planned {
 /** @param planned planned runs that may not have a row yet; empty by default */
 export function groupIntoCells(rows: readonly Row[], planned: readonly Planned[] = []): Cell[] {
   const cells = new Map<string, Cell & { readonly rows: Row[] }>();
-  const getOrCreateCell = (given: Readonly<Record<string, Value>>, split: Row["split"]) => {
+  const getOrCreateCell = (
+    given: Readonly<Record<string, Value>>,
+    split: Row["split"],
+    engineNames: string[],
+  ) => {
     const settings = new Map(Object.entries(given));
     const key = JSON.stringify([...settings]);
-    const cell = cells.get(key) ?? { settings, rows: [], ...(split && { split }) };
+    const cell = cells.get(key) ?? { settings, rows: [], engineNames, ...(split && { split }) };
     cells.set(key, cell);
     return cell;
   };
-  for (const { engine, as = engine, workload, factors, split } of planned) {
-    getOrCreateCell({ engine: as, workload: workload.name, ...factors }, split);
+  for (const { engine, as = engine, workload, factors, split, moduleName } of planned) {
+    const names = moduleName === undefined ? [] : [engine, moduleName];
+    getOrCreateCell({ engine: as, workload: workload.name, ...factors }, split, names);
   }
   for (const row of rows) {
-    getOrCreateCell(getRowSettings(row, planned.length > 0), row.split).rows.push(row);
+    const settings = getRowSettings(row, planned.length > 0);
+    // Among several engines, the factor of an engine file is its path.
+    const names = [String(settings.engine), row.engine.split(" ")[0]!];
+    getOrCreateCell(settings, row.split, names[0] === names[1] ? [] : names).rows.push(row);
   }
   return [...cells.values()];
 }
@@ -103,9 +115,12 @@ function resolveBareValue(token: string, cells: readonly Cell[]): Selector | str
   }
   const [match, ...others] = found;
   if (match === undefined) {
-    const knownValues = new Set(
-      cells.flatMap(({ settings }) => [...settings.values()].map(String)),
-    );
+    const engine = resolveEngineFile(token, cells);
+    if (engine !== undefined) return engine;
+    const knownValues = new Set([
+      ...cells.flatMap(({ settings }) => [...settings.values()].map(String)),
+      ...cells.flatMap(({ engineNames = [] }) => engineNames),
+    ]);
     return describeUnknownName(
       "selector",
       token,
@@ -123,7 +138,19 @@ function resolveNamedValue(given: string, text: string, cells: readonly Cell[]):
   const values = new Set(cells.flatMap(({ settings }) => settings.get(name) ?? []));
   const value = [...values].find((each) => matchesValue(each, text));
   if (value !== undefined) return { name, value };
-  return describeUnknownName(`value of ${given}`, text, [...values].map(String).sort());
+  const engine = name === "engine" ? resolveEngineFile(text, cells) : undefined;
+  return engine ?? describeUnknownName(`value of ${given}`, text, [...values].map(String).sort());
+}
+
+/** Returns undefined unless the text is the path of an engine file, or the name in its module. */
+function resolveEngineFile(text: string, cells: readonly Cell[]): Selector | string | undefined {
+  const omitDot = (name: string) => name.replace(/^\.\//, "");
+  const named = cells.filter(({ engineNames = [] }) => {
+    return engineNames.some((name) => matchesValue(omitDot(name), omitDot(text)));
+  });
+  const values = [...new Set(named.map(({ settings }) => settings.get("engine")!))].sort();
+  if (values.length > 1) return `"${text}" is ambiguous; use ${values.join(" or ")}`;
+  return values.length === 0 ? undefined : { name: "engine", value: values[0]! };
 }
 
 /** Resolves a setting name in a claim to the name of a varying setting in the results. */

@@ -21,7 +21,7 @@ import {
   type Selector,
 } from "./cells.ts";
 import { explainStepSyntax } from "./step-names.ts";
-import { parseMetricValue } from "./values.ts";
+import { explainBareShare, parseMetricValue } from "./values.ts";
 
 /** The value that a metric is compared with. */
 export type Bound =
@@ -92,7 +92,8 @@ export function parseClaim(text: string, cells: readonly Cell[]): Claim {
   for (const cell of chosen) checkHasMetric(cell, metric);
   const parsed = parseTest(statement, metric, cells, selectors);
   if (parsed.kind !== "below" || !parsed.isStrict || !isZero(parsed.bound)) {
-    return { selectors, metric, test: parsed };
+    const warning = explainBareShare(statement.limit?.bound ?? "", metric);
+    return { selectors, metric, test: parsed, ...(warning && { warning }) };
   }
   // Earlier releases had no other way to claim that something never happens.
   const warning = "the value cannot be below 0, so the claim is interpreted as `= 0`";
@@ -227,9 +228,9 @@ function parseBound(text: string, metric: Metric, cells: readonly Cell[]): Bound
   return { kind: "cells", factor: Number(times ?? 1), selectors, metric: other };
 }
 
-/** Returns undefined for a text that does not begin with a digit. */
+/** Returns undefined for a text that does not begin with a number, such as `./mine.ts`. */
 function parseNumber(text: string, metric: Metric): number | undefined {
-  if (!/^[\d.]/.test(text)) return undefined;
+  if (!/^\.?\d/.test(text)) return undefined;
   const value = parseMetricValue(text, metric);
   if (typeof value === "number") return value;
   const advice = value.includes("is not a valid value")

@@ -42,3 +42,12 @@ export function parseMetricValue(
     separatorError ?? `${text} is not a valid value for ${name}; the supported units are ${known}`
   );
 }
+
+/** Returns a warning for a limit such as `staleReads < 1`, whose author probably means 1 %. */
+export function explainBareShare(
+  text: string,
+  { name, unit }: { readonly name: string; readonly unit: MetricUnit },
+): string | undefined {
+  if (unit !== "share" || !(Number(text) >= 1)) return undefined;
+  return `for ${name}, the limit ${text} means ${100 * Number(text)} %; add a percent sign`;
+}

@@ -33,20 +33,20 @@ interface MissingEngine {
 
 /**
  * Labels the runs of a user's engine module with the name that their rows will have, by setting the
- * run's alias (`as`).
+ * run's alias (`as`), and with the name in the module, which claims may use on any target.
  */
 export function nameEngines(
   runs: readonly ExperimentRun[],
   names: ReadonlyMap<string, string>,
-): ExperimentRun[] {
+): (ExperimentRun & { readonly moduleName?: string })[] {
   return runs.map((run) => {
     // A running cluster has engines of its own, so its rows do not name that of the plan.
     if (run.target === "remote") return { ...run, as: run.as ?? "cluster" };
-    // Other cluster rows already use the engine name from the experiment file.
-    if (run.target !== "engine") return run;
     // In a row, the engine name ends at the first space, where its settings begin.
     const name = names.get(run.engine)?.split(" ")[0] ?? run.engine;
-    return name === run.engine ? run : { ...run, as: run.as ?? name };
+    if (name === run.engine) return run;
+    // Other cluster rows already use the engine name from the experiment file.
+    return { ...run, moduleName: name, ...(run.target === "engine" && { as: run.as ?? name }) };
   });
 }
 
