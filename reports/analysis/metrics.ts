@@ -58,6 +58,11 @@ export interface Metric {
   read(row: Row): number | undefined;
   /** Present if the metric counts events among operations. */
   count?(row: Row): EventCount | undefined;
+  /**
+   * Whether a single run violates an upper limit, because the metric is the maximum of a run or a
+   * number of failures. A median would hide that run.
+   */
+  readonly limitsEachRun?: true;
   /** Returns the value that a model predicts, independently of the measurement. */
   predict?(row: Row): number | undefined;
   /**
@@ -133,7 +138,7 @@ const LATENCIES = [
   defineLatency("p95"),
   P99,
   defineLatency("p999", "p99.9", "p99.9"),
-  defineLatency("max", "slowest"),
+  define({ ...defineLatency("max", "slowest"), limitsEachRun: true }),
   define({
     name: "readP99",
     title: "Reads, p99",
@@ -156,6 +161,7 @@ export const PEAK_MEMORY = define({
   title: "Peak memory",
   unit: "bytes",
   read: (row) => row.costs?.peakAnonymousBytes,
+  limitsEachRun: true,
 });
 
 export const REOPEN = define({
@@ -299,6 +305,7 @@ const OUTCOMES = [
     kind: "outcome",
     read: (row) => countLostWrites(row)?.count,
     count: countLostWrites,
+    limitsEachRun: true,
   }),
   define({
     name: "errors",
@@ -307,6 +314,7 @@ const OUTCOMES = [
     kind: "outcome",
     read: (row) => row.errors,
     count: ({ errors, operations }) => ({ count: errors, total: operations }),
+    limitsEachRun: true,
   }),
 ];
 
@@ -351,7 +359,7 @@ export const STEP_STATISTIC_NAMES = Object.keys(STEP_STATISTICS) as readonly Ste
 
 /** Returns `steps.STEP.STATISTIC`, which has the unit, direction and kind of the overall metric. */
 export function getStepMetric(step: string, statistic: StepStatistic): Metric {
-  const { unit, better, kind } = findMetric(statistic)!;
+  const { unit, better, kind, limitsEachRun } = findMetric(statistic)!;
   const { label, samplesMin } = STEP_STATISTICS[statistic];
   const read = (row: Row) => {
     const entry = findStep(row, step);
@@ -368,6 +376,7 @@ export function getStepMetric(step: string, statistic: StepStatistic): Metric {
     kind,
     read,
     ...(statistic === "errors" && { count: (row: Row) => countStepErrors(row, step) }),
+    ...(limitsEachRun && { limitsEachRun }),
     step: { name: step, samplesMin },
   });
 }

@@ -29,6 +29,11 @@ export const claimSchema = caseSchema.extend({
   unit: z.string(),
   /** The version of the method that produced the verdict; absent for version 1. */
   method: z.int().positive().optional(),
+  /**
+   * Set for a claim about a maximum, such as `max`, whose upper limit applied to each run. Earlier
+   * releases applied it to the median.
+   */
+  limitsEachRun: z.literal(true).optional(),
   /** A caveat about the verdict, for example that the other throughput metric contradicts it. */
   warning: z.string().optional(),
   /**

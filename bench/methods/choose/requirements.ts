@@ -2,7 +2,8 @@
 // meet to be recommended.
 //
 // Each trial is one sample. The verdict is "kept" if the entire confidence interval of the samples
-// is within the limit, "broken" if it is entirely outside, and "undecided" otherwise.
+// is within the limit, "broken" if it is entirely outside, and "undecided" otherwise. A single
+// trial breaks an upper limit on a metric that has `limitsEachRun`.
 
 import {
   countRunsNeeded,
@@ -28,7 +29,7 @@ import { parseStatement } from "../../../reports/analysis/statement.ts";
 import { findProblem } from "../../../reports/analysis/validity.ts";
 import type { EvaluatedRequirement } from "../../../reports/model/choice.ts";
 import type { Row } from "../../../reports/model/result.ts";
-import { parseMetricValue } from "../claims/values.ts";
+import { explainBareShare, parseMetricValue } from "../claims/values.ts";
 import { toTrialsNeeded } from "./ordering.ts";
 import { getSettledRate } from "./trial-metrics.ts";
 
@@ -37,6 +38,8 @@ export interface Requirement {
   readonly text: string;
   /** Whether the metric depends on the data size, so that a scaled-down store cannot check it. */
   readonly growsWithData: boolean;
+  /** Explains how an ambiguous limit was interpreted. */
+  readonly warning?: string | undefined;
   /**
    * @param rows one row per trial of an engine
    * @param roundSeconds how much of `--seconds` one more round of trials takes, if known
@@ -92,6 +95,7 @@ function parseRequirement(text: string): Requirement | string {
   const isSize = [PEAK_MEMORY.name, DISK_BYTES.name, REOPEN.name].includes(metric.name);
   return {
     text,
+    warning: explainBareShare(bound, metric),
     growsWithData: isSize || (metric.better === undefined && metric.unit === "bytes"),
     evaluate: (rows, roundSeconds) => {
       return {
@@ -138,10 +142,11 @@ function checkLimit(rows: readonly Row[], options: Limit): Omit<EvaluatedRequire
     return { verdict: "undecided", problem: `${problem.reason}${isBehind ? advice : ""}` };
   }
   const samples = readSamples(rows, metric);
-  if (samples.size < 2) return { verdict: "undecided" };
-  // A single event violates a limit of zero, so no confidence interval is used for it.
   const highest = Math.max(...samples.values());
-  const [low, high] = limit === 0 ? [highest, highest] : estimateInterval(samples);
+  const isViolated = metric.limitsEachRun && sign === "<" && highest > limit;
+  if (samples.size < 2 && !isViolated) return { verdict: "undecided" };
+  // A single event violates a limit of zero, so no confidence interval is used for it.
+  const [low, high] = limit === 0 || isViolated ? [highest, highest] : estimateInterval(samples);
   // Include the displayed value, so that a limit is never reported as met next to a value that
   // violates it.
   const shown = metric.readShown?.(rows) ?? low;

@@ -134,13 +134,14 @@ export class ClaimChecker {
       return { measured, interval: [Math.min(...ends), Math.min(1, Math.max(...ends))], ...note };
     }
     const { median, max } = computeSpread([...samples.values()])!;
-    // A limit on errors or lost writes applies to each run, as in the regression gate. Other claims
-    // use the median, as the report's tables do.
-    const isEventLimit = metric.count !== undefined && !Number.isFinite(region.low);
-    const measured = isEventLimit ? max : median;
+    // A limit on errors or on a maximum applies to each run, as in the regression gate. Other
+    // claims use the median, as the report's tables do.
+    const isRunLimit = metric.limitsEachRun && !Number.isFinite(region.low);
+    const measured = isRunLimit ? max : median;
     if (hasOneSeed(cell)) return { measured, interval: [measured, measured], ...note };
     const [low, high] = estimateInterval(samples, options);
-    if (isEventLimit) {
+    // One run can violate a limit on a maximum, but cannot show that it is met.
+    if (isRunLimit && (samples.size > 1 || metric.count !== undefined || max >= region.high)) {
       return { measured, interval: [max, Math.max(high, max)], note: "in the worst run" };
     }
     if (samples.size < 2) return { measured };

@@ -10,7 +10,11 @@ import {
   DEFAULT_ERROR_RATE,
   METHOD_VERSION,
 } from "../../../reports/analysis/compare.ts";
-import { OPS_PER_SEC, SETTLED_OPS_PER_SEC } from "../../../reports/analysis/metrics.ts";
+import {
+  type Metric,
+  OPS_PER_SEC,
+  SETTLED_OPS_PER_SEC,
+} from "../../../reports/analysis/metrics.ts";
 import type { ClaimVerdict, EvaluatedClaim } from "../../../reports/model/claims.ts";
 import { describeCase } from "../../../reports/text/claim-text.ts";
 import { type Cell, sortCells } from "./cells.ts";
@@ -22,7 +26,15 @@ import { type Claim, parseClaim } from "./claim.ts";
  * A claim as written in an experiment. `published` is the value that the source reports, and
  * `holds` says whether the claim is specific to the machine that it was made on.
  */
-export type GivenClaim = Pick<EvaluatedClaim, "claim" | "published" | "source" | "holds">;
+export type GivenClaim = Pick<EvaluatedClaim, "claim" | "published" | "source" | "holds"> & {
+  /** Set to check the verdict of an earlier release, which limited the median of a maximum. */
+  readonly limitsMedian?: true;
+};
+
+/** Whether the metric is the maximum of a run, such as its slowest operation. */
+export function isMaximum(metric: Metric | undefined): boolean {
+  return metric?.limitsEachRun === true && metric.count === undefined;
+}
 
 /** Evaluates the claims. Throws ClaimError if a claim is invalid for these cells. */
 export function evaluateClaims(
@@ -30,7 +42,11 @@ export function evaluateClaims(
   all: readonly Cell[],
 ): EvaluatedClaim[] {
   const cells = sortCells(all);
-  const claims = given.map(({ claim }) => parseClaim(claim, cells));
+  const claims = given.map(({ claim, limitsMedian }): Claim => {
+    const parsed = parseClaim(claim, cells);
+    const { limitsEachRun: _, ...metric } = parsed.metric;
+    return limitsMedian ? { ...parsed, metric } : parsed;
+  });
   const cases = claims.map((claim) => listCases(claim, cells));
   const checker = new ClaimChecker(cells, DEFAULT_ERROR_RATE / countChecks(cases));
   return claims.map((claim, i) => {
@@ -43,6 +59,7 @@ export function evaluateClaims(
       ...worst,
       unit: findUnit(claim),
       method: METHOD_VERSION,
+      ...(isMaximum(claim.metric) && { limitsEachRun: true as const }),
       ...(warning !== undefined && { warning }),
       ...(stored.length > 1 && { worst: setting, cases: stored }),
     };

@@ -1,6 +1,7 @@
 // Evaluates claims from rows alone, without an experiment: the claims stored in a result, and the
 // claims derived from a result that is being reproduced.
 
+import { findClaimMetric } from "../../../reports/analysis/claim-verdicts.ts";
 import { METHOD_VERSION } from "../../../reports/analysis/compare.ts";
 import type { Agreement } from "../../../reports/model/agreement.ts";
 import {
@@ -11,7 +12,7 @@ import {
 import type { Result, Row } from "../../../reports/model/result.ts";
 import { type Cell, groupIntoCells } from "./cells.ts";
 import { ClaimError, parseClaim } from "./claim.ts";
-import { evaluateClaims, type GivenClaim } from "./evaluate-claims.ts";
+import { evaluateClaims, type GivenClaim, isMaximum } from "./evaluate-claims.ts";
 import { createAgreementClaims, deriveClaims, findAgreement } from "./repeated.ts";
 
 /** Checks whether the rows of a rerun reproduce the findings of the original result. */
@@ -34,9 +35,15 @@ export function evaluateReproduction(
  */
 export function updateClaims(result: Result): Result {
   const { claims: stored = [], rows } = result;
-  if (stored.every(({ method = 1 }) => method >= METHOD_VERSION)) return result;
-  const reevaluated = evaluateStoredClaims(stored, rows, evaluateClaims);
+  if (!stored.some(isOutdated)) return result;
+  const reevaluated = evaluateStoredClaims(stored, rows, (given, cells) => {
+    return evaluateClaims(
+      given.map(({ claim }) => ({ claim })),
+      cells,
+    );
+  });
   const updated = stored.map((claim, i): EvaluatedClaim => {
+    if (!isOutdated(claim)) return claim;
     const current = reevaluated[i]?.isNarrower ? undefined : reevaluated[i]?.outcome;
     if (current === undefined) {
       if (claim.verdict === "undecided") return claim;
@@ -52,6 +59,14 @@ export function updateClaims(result: Result): Result {
     };
   });
   return { ...result, claims: updated };
+}
+
+function isOutdated(claim: EvaluatedClaim): boolean {
+  return (claim.method ?? 1) < METHOD_VERSION || limitsMedian(claim);
+}
+
+function limitsMedian({ claim, measured, limitsEachRun }: EvaluatedClaim): boolean {
+  return measured !== undefined && !limitsEachRun && isMaximum(findClaimMetric(claim));
 }
 
 interface Evaluated<T> {
@@ -79,7 +94,10 @@ export function evaluateStoredClaims<T>(
     const valid = batch.filter(({ claim }) => findClaimError(claim, cells) === undefined);
     const isNarrower = batch.some((each) => !valid.includes(each) && each.measured !== undefined);
     const outcomes = evaluate(
-      valid.map(({ claim }) => ({ claim })),
+      valid.map((each) => ({
+        claim: each.claim,
+        ...(limitsMedian(each) && { limitsMedian: true }),
+      })),
       cells,
     );
     for (const [i, each] of valid.entries()) {
