@@ -83,7 +83,8 @@ export async function prepareChoose(
   const questions = listQuestions(given, dataParent);
   const { notes, bounds, run } = questions[0]!;
   checkReportFolder(session.out);
-  for (const note of notes) session.warn(note);
+  const ambiguities = new Set(questions.flatMap((question) => question.ambiguities));
+  for (const note of [...notes, ...ambiguities]) session.warn(note);
   await options.onValid?.();
   if (run.cold) checkColdCacheSupport(dataParent);
   await session.allowMemoryLimits(bounds);

@@ -44,13 +44,17 @@ type Factors = Readonly<Record<string, string>>;
 
 export interface Question extends QuestionSettings {
   readonly factors: Factors;
+  /** Warnings about values that can be read in two ways. */
+  readonly ambiguities: readonly string[];
 }
 
 /** Returns one question per combination of the listed field values. Throws UsageError. */
 export function listQuestions(given: Spec, dataParent: string): Question[] {
   const complete = CHOOSE_FIELDS.withDefaults<ChooseSpec>(given);
   return combineFlags(complete, isList).map(({ flags: spec, differing: factors }) => {
-    const question = { ...readQuestion(spec, dataParent), factors };
+    const settings = readQuestion(spec, dataParent);
+    const limits = settings.requirements.flatMap(({ warning }) => warning ?? []);
+    const question = { ...settings, factors, ambiguities: [...explainBareOnes(spec), ...limits] };
     checkTryOptions(spec, question);
     const { scaleTo } = spec;
     return scaleTo === undefined
@@ -238,6 +242,15 @@ const KINDS = ["reads", "updates", "inserts", "scans", "deletes"] as const;
 function readPercentages(spec: ChooseSpec) {
   const given = KINDS.filter((kind) => spec[kind] !== undefined);
   return Object.fromEntries(given.map((kind) => [kind, parsePercentage(`--${kind}`, spec[kind]!)]));
+}
+
+/** YCSB writes 1 for all operations. The 1 is unambiguous if the shares add up to 100. */
+function explainBareOnes(spec: ChooseSpec): string[] {
+  const total = Object.values(readPercentages(spec)).reduce((sum, percent) => sum + percent, 0);
+  if (total === 100) return [];
+  return KINDS.filter((kind) => Number(spec[kind]?.replace(",", ".")) === 1).map((kind) => {
+    return `--${kind} ${spec[kind]} means 1 % of the operations; write 1%, or 100% for all of them`;
+  });
 }
 
 function parsePercentage(flag: string, text: string): number {

@@ -57,6 +57,9 @@ export async function prepareQuorum(
 ): Promise<Benchmark<QuorumDetails>> {
   const values = completeSpec(spec);
   const questions = parseQuestions(values);
+  if (Number(values.staleness) === 1) {
+    session.warn(`--staleness ${values.staleness} means 100 % of the reads; write 1%, or 100%`);
+  }
   const representativeRuns = questions.map(({ run }) => run);
   const { seed, target, cold } = representativeRuns[0]!;
   if (source !== undefined && target !== "remote") {

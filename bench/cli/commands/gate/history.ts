@@ -87,6 +87,13 @@ export function createGateHistoryCommand(context: CliContext, done: (exit: Exit)
       if ((series === undefined) === (db === undefined)) {
         throw new UsageError("history requires exactly one of --db FILE and --series FILE");
       }
+      const magnitude = Number(flags.minMagnitude);
+      if (magnitude >= 1) {
+        context.warn(
+          `--min-magnitude ${magnitude} means ${100 * magnitude} %; ` +
+            `for ${magnitude} %, write ${magnitude / 100}`,
+        );
+      }
       if (series !== undefined) {
         rejectUnusedFlags(
           flags,
