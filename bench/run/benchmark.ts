@@ -42,6 +42,8 @@ export interface Benchmark<Details> {
   readonly spec: NonNullable<ResultInputs["experiment"]>;
   /** The engine configurations: at least one entry for each engine, cache size and cluster. */
   readonly engines: readonly EngineRun[];
+  /** The compared programs and databases, for a journal with a spec. Default: none. */
+  readonly externalStores?: readonly StoreVersion[];
   /** Whether the result includes the source of the user's modules. Default: false. */
   readonly withCode?: boolean | undefined;
   /** The document that `--dry-run --json` prints. `leftOut` says why some runs are skipped. */
@@ -55,6 +57,12 @@ export interface Benchmark<Details> {
    * rows so far.
    */
   measure(scheduler: Scheduler): Promise<Measurement<Details>>;
+}
+
+export interface StoreVersion {
+  readonly name: string;
+  /** The text that the rows of the store have in `engineVersion`. */
+  readonly version: string;
 }
 
 export interface PlanDescription {

@@ -10,7 +10,8 @@
 //  6. The report is written, and all resources that the method acquired are released.
 
 import os from "node:os";
-import { wallClockMs } from "../../engines/storage/machine.ts";
+import path from "node:path";
+import { nodeFileSystem, wallClockMs } from "../../engines/storage/machine.ts";
 import { getResultAddress } from "../../reports/analysis/address.ts";
 import type { Result } from "../../reports/model/result.ts";
 import { captureEnvironment } from "../doctor/environment.ts";
@@ -35,6 +36,7 @@ import { explainTrials } from "./explain-trials.ts";
 import type { JournalSession } from "./journal-entry.ts";
 import { Resume } from "./resume.ts";
 import { Scheduler, type SchedulerOptions } from "./scheduler.ts";
+import { checkJournalVersions } from "./store-versions.ts";
 
 export interface Outcome<Details> {
   readonly result: Result;
@@ -153,6 +155,8 @@ async function measure<Details>(
   // The modules are read now, since the user may edit them while the benchmark runs.
   const modules = collectModules(benchmark.engines, benchmark.withCode === true);
   const journal = resume?.journal;
+  if (journal !== undefined) await checkJournalVersions(journal, benchmark, session);
+  if (out !== undefined) await removeEarlierVerdicts(out);
   const scheduler = createScheduler(benchmark, session, { environment, journal, onState });
 
   const { summary, runs, estimatedMs, reviewEstimate } = await benchmark.describe(scheduler);
@@ -208,6 +212,13 @@ function guardReportFolder(dir: string, { journal, plan: { runs } }: Benchmark<u
   const entries = [...BENCHMARK_ENTRIES, ...(journal === undefined ? [] : JOURNAL_ENTRIES)];
   const inputs = new Set([...listTraces(runs), ...runs.flatMap(listLatencyInputs)]);
   guardOutputs([{ label: "--out", dir, entries }], [...inputs]);
+}
+
+/** If this benchmark ends without a report, CI must not show the verdicts of an earlier one. */
+async function removeEarlierVerdicts(out: string): Promise<void> {
+  if (!nodeFileSystem.existsSync(path.join(out, "claims.xml"))) return;
+  const { removeClaimFiles } = await import("../../reports/files/write.ts");
+  removeClaimFiles(out);
 }
 
 async function assembleResult(

@@ -140,7 +140,7 @@ async function createTarget(
   return {
     module: {
       name,
-      version: () => "fake",
+      version: () => (isDatabase ? "fake" : module.version()),
       ...(run.cluster && describeClusterForRows(run, run.cluster)),
     },
     clock: { now: () => (nowNs += 1000) },

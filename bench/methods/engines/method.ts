@@ -55,7 +55,7 @@ export async function prepareEngines(
   const request = parseSuiteRequest(spec);
   const { suite, common } = request;
   await loadWorkloadFiles(common.benchmarks);
-  const { part, asked, contenders, skipped, programs, dataParent } = await openStores(
+  const { part, asked, contenders, skipped, programs, served, dataParent } = await openStores(
     request,
     options,
     session,
@@ -72,6 +72,7 @@ export async function prepareEngines(
     dataParent,
     spec: recorded,
     engines: engineRuns,
+    externalStores: [...programs, ...served],
     withCode: request.spec.withCode,
     plan: { runs: rounds.flat().flatMap(({ planned }) => planned), leftOut },
     journal: { spec: { ...recorded, inputs: identifyInputs(asked, programs) } },
@@ -141,7 +142,7 @@ async function openStores(request: SuiteRequest, options: EnginesOptions, sessio
   });
   const skipped = [...loaded.skipped, ...native.skipped];
   const { contenders } = loaded;
-  return { part, asked, contenders, skipped, programs: native.programs, dataParent };
+  return { part, asked, contenders, skipped, programs: native.programs, served, dataParent };
 }
 
 /**

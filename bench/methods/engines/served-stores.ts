@@ -1,6 +1,6 @@
 // Adds the database given by `--store` to the comparison of engines.
 
-import type { Session } from "../../run/benchmark.ts";
+import type { Session, StoreVersion } from "../../run/benchmark.ts";
 import { isLocalStoreName } from "../../run/started-servers.ts";
 import {
   connectSingleClient,
@@ -23,12 +23,13 @@ export async function connectServedStores(
   session: Session,
   flags: StoreAddressFlags,
   options: Parameters<typeof createSuiteExecutor>[1],
-): Promise<ExternalStore[]> {
+): Promise<(ExternalStore & StoreVersion)[]> {
   const { store: address } = flags;
   if (address === undefined) return [];
   if (session.isDryRun) {
     const name = isLocalStoreName(address) ? address : (await parseStoreAddress(address)).kind.name;
-    return [{ name, isServed: true, async *execute() {}, findUnsupportedReason: () => undefined }];
+    const findUnsupportedReason = () => undefined;
+    return [{ name, version: "", isServed: true, async *execute() {}, findUnsupportedReason }];
   }
   // A "space" is the key prefix or table that isolates ringbench's data in the database.
   const { store, module } = await connectSingleClient(address, flags, createSpaceName());
@@ -40,6 +41,7 @@ export async function connectServedStores(
   return [
     {
       name,
+      version: store.version,
       isServed: true,
       cluster: cluster!,
       execute: createSuiteExecutor(module, options),

@@ -18,6 +18,7 @@ import { Journal } from "../../run/journal.ts";
 import { openKeptStores } from "../../run/kept-folder.ts";
 import { checkMemoryLimits } from "../../run/memory-limits.ts";
 import { checkResumableFolder } from "../../run/resume.ts";
+import { findEngineChange } from "../../run/store-versions.ts";
 import { warnIfTooFewCores } from "../../spec/engine-list.ts";
 import type { Experiment } from "../../spec/experiment-file.ts";
 import { loadEngineCapabilities, withFileContext } from "../../spec/experiment-input.ts";
@@ -145,6 +146,13 @@ export async function prepareMerge(
   const described = describeBenchmark(experiment, plan, options);
   const merged = mergeShards({ runs: plan.runs, spec: described.spec }, inputs, session);
   const { rows, runs, provenance, missingBlockCount } = merged;
+  const change = await findEngineChange(rows.map((row, i) => ({ row, run: runs[i]! })));
+  if (change !== undefined) {
+    throw new UsageError(
+      `the shards measured ${change}; merge them where that version is installed, or measure ` +
+        "them again in new folders",
+    );
+  }
   const partial = missingBlockCount > 0 || rows.some((row) => row.partial);
   return {
     ...described,

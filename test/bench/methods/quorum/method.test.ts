@@ -104,6 +104,15 @@ describe("an interrupted sweep", () => {
     await expect(runSweep({ ...spec, staleness: 0.5 }, out)).rejects.toThrow("another experiment");
   });
 
+  test("cannot be resumed with another version of its engine", async () => {
+    const out = path.join(dir, "upgraded");
+    await runSweep(spec, out, 1);
+    const journal = path.join(out, "runs.jsonl");
+    const text = fs.readFileSync(journal, "utf8");
+    fs.writeFileSync(journal, text.replace('"engineVersion":"', "$&old-"));
+    await expect(runSweep(spec, out)).rejects.toThrow(/version old-.* of memory/);
+  });
+
   test("cannot be resumed after its latency file has changed", async () => {
     const [out, latency] = [path.join(dir, "edited"), path.join(dir, "latency.csv")];
     const writeLatencies = (maxMs: number) => {

@@ -194,7 +194,7 @@ test("the merge refuses other plans, builds, code and versions, and damaged jour
   const cases: [edit: (text: string) => string, message: string][] = [
     [(text) => text.replace('"records":20', '"records":30'), "the runs differ in workload"],
     [(text) => text.replace('"build":"', '"build":"0'), "another build of ringbench"],
-    [(text) => text.replaceAll('"fake"', '"newer"'), "different versions of lsm"],
+    [(text) => text.replaceAll('"engineVersion":"', "$&new"), "different versions of lsm"],
     [(text) => text.replace('"row":{', '"row":'), "runs.jsonl:2: this is not a line"],
     [(text) => text.replace(/,"shard":\{.*?\}/, ""), "was written without --shard"],
   ];

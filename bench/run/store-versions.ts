@@ -1,0 +1,127 @@
+// Checks that recorded rows come from the versions of the engines and databases that are installed
+// now. The hash of the user's code does not show this, because it covers no package or server.
+
+import { loadEngine } from "../../engines/registry.ts";
+import type { Row } from "../../reports/model/result.ts";
+import { isLocallyOpened } from "../plan/engine-defaults.ts";
+import type { PlannedRun } from "../plan/planned-run.ts";
+import { StoreError } from "../system/store-error.ts";
+import { UsageError } from "../system/usage.ts";
+import type { Benchmark, Session, StoreVersion } from "./benchmark.ts";
+import type { Journal } from "./journal.ts";
+
+/** Rejects with UsageError if the journal has a row of another version. */
+export async function checkJournalVersions(
+  journal: Journal,
+  benchmark: Benchmark<unknown>,
+  session: Session,
+): Promise<void> {
+  const { runs } = benchmark.journal!;
+  const recorded = (runs ?? []).flatMap((run) => {
+    return (journal.find(run.index) ?? []).map((row) => ({ run, row }));
+  });
+  const change =
+    runs === undefined
+      ? await findChangeByName(journal.listRows(), benchmark)
+      : ((await findEngineChange(recorded)) ??
+        (await findDatabaseChange(recorded, benchmark.dataParent, session)));
+  if (change === undefined) return;
+  throw new UsageError(
+    `--out ${session.out} contains runs of ${change}; use a new directory, or restore that version`,
+  );
+}
+
+interface RecordedRun {
+  readonly run: PlannedRun;
+  readonly row: Row;
+}
+
+/** Describes the first engine whose version differs from that in its row. */
+export async function findEngineChange(
+  recorded: readonly RecordedRun[],
+): Promise<string | undefined> {
+  const local = recorded.filter(({ run, row }) => {
+    return isLocallyOpened(run) && run.target !== "computed" && row.failure === undefined;
+  });
+  for (const [name, own] of Map.groupBy(local, ({ run }) => run.engine)) {
+    const version = (await loadEngine(name)).version();
+    const other = own.find(({ row }) => row.engineVersion !== version);
+    if (other !== undefined) return describeChange(other.row, { name, version });
+  }
+  return undefined;
+}
+
+async function findDatabaseChange(
+  recorded: readonly RecordedRun[],
+  dataParent: string,
+  session: Session,
+): Promise<string | undefined> {
+  const byStore = Map.groupBy(recorded, ({ run: { store } }) => store?.address ?? store?.start);
+  for (const [store, own] of byStore) {
+    if (store === undefined) continue;
+    const version = await readDatabaseVersion(store, own[0]!.run, dataParent, session);
+    const other = own.find(({ row }) => row.engineVersion !== (version ?? row.engineVersion));
+    if (other !== undefined) {
+      return describeChange(other.row, { name: other.run.engine, version: version! });
+    }
+  }
+  return undefined;
+}
+
+/**
+ * Returns undefined if the database is unavailable, since a finished experiment can be reported
+ * without it.
+ *
+ * @param store an address, or the name of a database to start
+ */
+async function readDatabaseVersion(
+  store: string,
+  { durability }: PlannedRun,
+  dataParent: string,
+  session: Session,
+): Promise<string | undefined> {
+  // These modules are slow to load, and most experiments have no database.
+  const { StartedServers } = await import("./started-servers.ts");
+  const { connectSingleClient } = await import("./store-address.ts");
+  const { createSpaceName } = await import("../stores/served/served-store.ts");
+  const servers = new StartedServers(session, dataParent);
+  try {
+    const address = await servers.resolveAddress(store, durability);
+    const connected = await connectSingleClient(address, {}, createSpaceName());
+    await connected.store.close();
+    return connected.store.version;
+  } catch (error) {
+    if (!(error instanceof StoreError)) throw error;
+    session.warn(`reusing the runs of a database without checking its version: ${error.message}`);
+    return undefined;
+  } finally {
+    await servers.close();
+  }
+}
+
+/** A journal with a spec has no planned runs, but each row's name begins with that of its store. */
+async function findChangeByName(
+  rows: readonly Row[],
+  { engines, externalStores = [] }: Benchmark<unknown>,
+): Promise<string | undefined> {
+  if (rows.length === 0) return undefined;
+  const stores = [...externalStores];
+  for (const given of new Set(engines.filter(isLocallyOpened).map(({ engine }) => engine))) {
+    // An engine that is no longer installed is skipped, together with its rows.
+    const engine = await loadEngine(given).catch(() => undefined);
+    if (engine === undefined) continue;
+    // The rows of a cluster name an engine file by its path.
+    const version = engine.version();
+    stores.push({ name: engine.name, version }, { name: given, version });
+  }
+  for (const row of rows) {
+    const named = stores.filter(({ name }) => `${row.engine} `.startsWith(`${name} `));
+    const isChanged = named.every(({ version }) => version !== row.engineVersion);
+    if (named.length > 0 && isChanged) return describeChange(row, named[0]!);
+  }
+  return undefined;
+}
+
+function describeChange({ engineVersion }: Row, { name, version }: StoreVersion): string {
+  return `version ${engineVersion} of ${name}, which now reports ${version}`;
+}
