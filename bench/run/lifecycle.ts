@@ -151,12 +151,10 @@ async function measure<Details>(
     repeats,
     machine: benchmark.journal?.machine,
   };
-  const resume = Resume.open(benchmark, session, origin);
+  const resume = await openOutputFolder(benchmark, session, origin);
   // The modules are read now, since the user may edit them while the benchmark runs.
   const modules = collectModules(benchmark.engines, benchmark.withCode === true);
   const journal = resume?.journal;
-  if (journal !== undefined) await checkJournalVersions(journal, benchmark, session);
-  if (out !== undefined) await removeEarlierVerdicts(out);
   const scheduler = createScheduler(benchmark, session, { environment, journal, onState });
 
   const { summary, runs, estimatedMs, reviewEstimate } = await benchmark.describe(scheduler);
@@ -214,11 +212,21 @@ function guardReportFolder(dir: string, { journal, plan: { runs } }: Benchmark<u
   guardOutputs([{ label: "--out", dir, entries }], [...inputs]);
 }
 
-/** If this benchmark ends without a report, CI must not show the verdicts of an earlier one. */
-async function removeEarlierVerdicts(out: string): Promise<void> {
-  if (!nodeFileSystem.existsSync(path.join(out, "claims.xml"))) return;
-  const { removeClaimFiles } = await import("../../reports/files/write.ts");
-  removeClaimFiles(out);
+/** Returns undefined, or rejects, as `Resume.open` does. Also rejects for an upgraded store. */
+async function openOutputFolder(
+  benchmark: Benchmark<unknown>,
+  session: Session,
+  origin: JournalSession,
+): Promise<Resume | undefined> {
+  const { out } = session;
+  const resume = Resume.open(benchmark, session, origin);
+  if (resume !== undefined) await checkJournalVersions(resume.journal, benchmark, session);
+  // If this benchmark ends without a report, CI must not show the verdicts of an earlier one.
+  if (out !== undefined && nodeFileSystem.existsSync(path.join(out, "claims.xml"))) {
+    const { removeClaimFiles } = await import("../../reports/files/write.ts");
+    removeClaimFiles(out);
+  }
+  return resume;
 }
 
 async function assembleResult(

@@ -430,6 +430,10 @@ export const BANS: readonly Ban[] = [
         path: "test/bench/methods/gate/metrics.test.ts",
         reason: "reads a history as earlier releases do",
       },
+      {
+        path: "test/bench/cli/commands/gate/history-outputs.test.ts",
+        reason: "gives a history the tables of earlier releases",
+      },
       { path: "test/engines/native/", reason: "records the adapter's calls to SQLite" },
       GUARD,
       GUARD_TEST,

@@ -89,7 +89,7 @@ test("a limit is undecided unless the metric's interval lies entirely on one sid
 
 test("the interval includes the highest memory of all trials and the last disk size", () => {
   const sizes = [...Array.from({ length: 20 }, () => 480), 510];
-  expect(listVerdicts("memory < 500 MB", ...sizes.map(withMemory))).toEqual(["undecided"]);
+  expect(listVerdicts("memory < 500 MB", ...sizes.map(withMemory))).toEqual(["broken"]);
   const trials = sizes.map((size) => ({ stats: { diskBytes: size * MIB } }));
   expect(listVerdicts("disk < 500 MB", ...trials)).toEqual(["undecided"]);
 });

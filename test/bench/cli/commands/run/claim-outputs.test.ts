@@ -96,9 +96,9 @@ describe("the verdicts of an earlier run in the folder", () => {
     const other = path.join(dir, "other");
     await run(`${STUDY}\n${CLAIM}`);
     await run(STUDY, ["--out", other]);
-    fs.writeFileSync(path.join(out, "claims.md"), "my notes");
+    fs.writeFileSync(path.join(out, "claims.xml"), "<testsuites/>");
     await cli("report", other, "--out", out);
-    expect([listClaimFiles(out), read("claims.md")]).toEqual([["claims.md"], "my notes"]);
+    expect([listClaimFiles(out), read("claims.xml")]).toEqual([["claims.xml"], "<testsuites/>"]);
   });
 });
 
