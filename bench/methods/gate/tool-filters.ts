@@ -44,10 +44,10 @@ const FILTERS: readonly ToolFilter[] = [
     listArgs: (names) => ["-t", createPattern(names)],
   },
   {
-    // The last flag wins. The expression is POSIX's (src/re.h), whose groups all capture.
+    // The last flag wins.
     format: "google-benchmark",
     invocation: /\s--benchmark_(?:format|out)=/,
-    listArgs: (names) => [`--benchmark_filter=${createPattern(names).replace("(?:", "(")}`],
+    listArgs: (names) => [`--benchmark_filter=${createPosixPattern(names)}`],
   },
   {
     // A second pattern would add to those of the command, so all other benchmarks are excluded.
@@ -118,6 +118,16 @@ function createPattern(names: readonly string[]): string {
     return `${escapePattern(name)}${mayBeShortened ? ".*" : ""}`;
   });
   return `^(?:${patterns.join("|")})$`;
+}
+
+/**
+ * Google Benchmark takes a POSIX extended expression (src/re.h). All its groups capture, and a
+ * closing bracket or brace must not be escaped.
+ */
+function createPosixPattern(names: readonly string[]): string {
+  return createPattern(names)
+    .replace("(?:", "(")
+    .replace(/\\([\]}])|\\./g, (escaped, bracket?: string) => bracket ?? escaped);
 }
 
 /**

@@ -32,8 +32,8 @@ describe("filterCommand", () => {
   });
 
   test("gives Google Benchmark a POSIX expression, and JMH an exclusion", () => {
-    expect(filter("./b --benchmark_format=json", "google-benchmark", "A/1", "B")).toBe(
-      "./b --benchmark_format=json '--benchmark_filter=^(A/1|B)$'",
+    expect(filter("./b --benchmark_format=json", "google-benchmark", "A/1", "B[2]")).toBe(
+      "./b --benchmark_format=json '--benchmark_filter=^(A/1|B\\[2])$'",
     );
     expect(filter("java -jar b.jar Get -rf json", "jmh", "a.get")).toBe(
       "java -jar b.jar Get -rf json -e '^(?!^(?:a\\.get)$)'",
