@@ -17,16 +17,16 @@ echo "$*" >> npm.log
 echo "output of npm"
 [ -z "$NPM_FAILS" ] || exit 1
 mkdir -p node_modules/zod node_modules/vitest node_modules/node/bin
-ln -sf "$REAL_NODE" node_modules/node/bin/node
+printf '#!/bin/sh\\nIS_PINNED=yes exec "$REAL_NODE" "$@"' > node_modules/node/bin/node
+chmod +x node_modules/node/bin/node
 cp installed.json node_modules/.package-lock.json
 `;
 
 const PROGRAM = `
-import { execSync } from "node:child_process";
-const node = execSync("command -v node", { encoding: "utf8" }).trim();
-const { RINGBENCH_LAUNCHER: launcher } = process.env;
+const { RINGBENCH_LAUNCHER: launcher, IS_PINNED, PATH } = process.env;
 const { pid, argv } = process;
-console.log(JSON.stringify({ args: argv.slice(2), cwd: process.cwd(), pid, node, launcher }));
+const args = argv.slice(2);
+console.log(JSON.stringify({ args, cwd: process.cwd(), pid, launcher, IS_PINNED, PATH }));
 process.exitCode = 2;
 `;
 

@@ -6,7 +6,7 @@ import { expect, test } from "vitest";
 import { createFakeClone } from "./fake-clone.ts";
 
 test("the launcher installs, then becomes the program, also through a chain of links", () => {
-  const { dir, root, env, listNpmCalls } = createFakeClone();
+  const { dir, env, listNpmCalls } = createFakeClone();
   fs.mkdirSync(`${dir}/my links`);
   fs.symlinkSync("../my clone/bin/ringbench", `${dir}/my links/relative`);
   fs.symlinkSync(`${dir}/my links/relative`, `${dir}/absolute`);
@@ -15,8 +15,9 @@ test("the launcher installs, then becomes the program, also through a chain of l
     const { status, stdout, pid } = spawnSync(launcher, args, { cwd: dir, env, encoding: "utf8" });
     expect(status).toBe(2);
     // With the same process id, signals reach the program directly.
-    const node = `${root}/node_modules/node/bin/node`;
-    expect(JSON.parse(stdout)).toEqual({ args, cwd: dir, pid, node, launcher });
+    const expected = { args, cwd: dir, pid, launcher };
+    // The program runs on the pinned Node, and the user's commands on the user's.
+    expect(JSON.parse(stdout)).toEqual({ ...expected, IS_PINNED: "yes", PATH: env.PATH });
   }
   expect(listNpmCalls()).toHaveLength(1);
 });
