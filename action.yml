@@ -51,12 +51,19 @@ runs:
   steps:
     - name: Install ringbench
       shell: bash
+      env:
+        BENCHMARK: ${{ inputs.benchmark }}
       run: |
         cd "$GITHUB_ACTION_PATH"
         # In a checkout of ringbench itself, keep the installed packages: the job needs them all.
-        [ ! -x node_modules/.bin/node ] || exit 0
+        # Only an earlier step's installation without engines may have to be replaced.
+        slim=node_modules/.without-engines
+        if [ -x node_modules/.bin/node ] && { [ -n "$BENCHMARK" ] || [ ! -e $slim ]; }; then exit 0; fi
         quiet="--omit=dev --no-audit --no-fund"
+        # A benchmark of your own needs none of the native engines, which are optional packages.
+        [ -z "$BENCHMARK" ] || quiet="$quiet --omit=optional"
         npm ci $quiet --ignore-scripts
+        [ -z "$BENCHMARK" ] || touch $slim
         # Install the Node version that ringbench is developed with.
         node=$(npm pkg get devDependencies.node | tr -d '"')
         npm install $quiet --no-save --save-prod "node@$node"

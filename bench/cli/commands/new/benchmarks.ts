@@ -20,24 +20,48 @@ function describeFiles(files: readonly string[]): string {
   return files.length === 1 ? files[0]! : `${files.length} files, such as ${files[0]}`;
 }
 
-/** The flags are described by `go help testflag`, and the pattern `./...` by `go help packages`. */
-function findGo({ files, read }: Repository): FoundBenchmarks | undefined {
-  if (!files.includes("go.mod")) return undefined;
-  const nestedModules = files.filter((file) => file.endsWith("/go.mod")).map(path.posix.dirname);
+/**
+ * The flags are described by `go help testflag` and `go help build`. The pattern `./...` stops at
+ * nested modules (`go help packages`), so each module with benchmarks gets its own call.
+ */
+function findGo(repository: Repository): FoundBenchmarks | undefined {
+  const { files, read } = repository;
   const found = files.filter((file) => {
     if (!file.endsWith("_test.go") || /(?:^|\/)_/.test(file)) return false;
-    if (nestedModules.some((folder) => file.startsWith(`${folder}/`))) return false;
-    return /^func Benchmark(?!\p{Ll})/mu.test(read(file));
+    return /^func Benchmark(?!\p{Ll})/mu.test(read(file)) && findAbove(files, file, "go.mod");
   });
   if (found.length === 0) return undefined;
+  const modules = [...new Set(found.map((file) => findAbove(files, file, "go.mod")!))].sort();
+  const formatCalls = (flags: string) =>
+    modules.map((dir) => `${formatGoTest(dir, repository)} ${flags} ./...`).join(" && ");
   return {
     description: `Go benchmarks in ${describeFiles(found)}`,
     toolchain: "go",
-    build: "go test -run '^$' ./...",
-    command: "go test -run '^$' -bench . -benchmem -benchtime 150ms ./...",
+    build: formatCalls("-run '^$'"),
+    command: formatCalls("-run '^$' -bench . -benchmem -benchtime 150ms"),
     format: "go",
     notes: [],
   };
+}
+
+/** Returns the nearest folder above a file that has a file of this name. */
+function findAbove(files: readonly string[], file: string, name: string): string | undefined {
+  const dir = path.posix.dirname(file);
+  if (files.includes(path.posix.join(dir, name))) return dir;
+  return dir === "." ? undefined : findAbove(files, dir, name);
+}
+
+/** Go refuses a module that the nearest go.work does not list (https://go.dev/ref/mod#workspaces). */
+function formatGoTest(moduleDir: string, { files, read }: Repository): string {
+  const call = moduleDir === "." ? "go test" : `go test -C ${quoteShellArg(moduleDir)}`;
+  const workspace = findAbove(files, `${moduleDir}/go.mod`, "go.work");
+  if (workspace === undefined) return call;
+  const text = read(`${workspace}/go.work`).replaceAll(/\/\/.*/g, "");
+  const isListed = [...text.matchAll(/^\s*use\b\s*(?:\(([^)]*)\)|(.*))/gm)]
+    .flatMap(([, block, line]) => (block ?? line!).split("\n"))
+    .map((entry) => entry.trim().replaceAll(/["`]/g, ""))
+    .some((dir) => dir !== "" && path.posix.join(workspace, dir, ".") === moduleDir);
+  return isListed ? call : `GOWORK=off ${call}`;
 }
 
 /** Every version has this folder after its build, and git ignores it. */

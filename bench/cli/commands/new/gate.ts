@@ -21,13 +21,20 @@ import type { Tarball } from "./tarball.ts";
 const ADAPTER = `${GATE_DIR}/gated-engine.js`;
 const WORKFLOW = `.github/workflows/${GATE_DIR}.yml`;
 const NON_NPM_LOCK_FILES = ["pnpm-lock.yaml", "yarn.lock", "bun.lock", "bun.lockb"];
-const TOOLCHAIN_FILES = { go: "go.mod", rust: "Cargo.toml", node: "package.json" } as const;
+const TOOLCHAIN_FILES = { rust: "Cargo.toml", node: "package.json" } as const;
 
 /** The pattern `./...` leaves out folders that have a go.mod (`go help packages`). */
 const GO_MODULE_FILE: StarterFile = {
   path: `${GATE_DIR}/go.mod`,
   about: "keeps this folder out of your Go module, and out of ./...",
   content: `// This file keeps node_modules out of the enclosing module.\nmodule ${GATE_DIR}\n`,
+};
+
+/** The native engines are optional dependencies, and take more space than all the rest. */
+const NPM_SETTINGS_FILE: StarterFile = {
+  path: `${GATE_DIR}/.npmrc`,
+  about: "leaves out ringbench's native engines, which this gate does not use",
+  content: "omit=optional\n",
 };
 
 const BENCHMARK_STEP = [
@@ -138,6 +145,7 @@ function planGate(repository: Repository, flags: GateStarterFlags, type: ModuleT
   const { command } = flags;
   if (command !== undefined) {
     const toolchains = (["go", "rust", "node"] as const).filter((name) => {
+      if (name === "go") return findGoVersionFile(repository.files) !== undefined;
       return repository.files.includes(TOOLCHAIN_FILES[name]);
     });
     return planBenchmarkGate(repository, { ...flags, command, toolchains, notes: [] });
@@ -185,7 +193,7 @@ function planBenchmarkGate(repository: Repository, options: BenchmarkGateOptions
   });
   return {
     script,
-    files: [],
+    files: [NPM_SETTINGS_FILE],
     toolchains,
     run: BENCHMARK_STEP,
     laterSteps: "",
@@ -232,13 +240,23 @@ function formatSetupSteps({ files }: Repository, toolchains: readonly Toolchain[
   const nodeFile = [".nvmrc", ".node-version"].find((name) => files.includes(name));
   const nodeVersion = nodeFile ? `node-version-file: ${nodeFile}` : "node-version: lts/*";
   const steps = {
-    go: ["- uses: actions/setup-go@v6", "  with:", "    go-version-file: go.mod"],
+    go: [
+      "- uses: actions/setup-go@v6",
+      "  with:",
+      `    go-version-file: ${findGoVersionFile(files)}`,
+    ],
     // GitHub's runners have rustup and stable Rust. This installs what rust-toolchain.toml pins.
     rust: ["- run: rustup show active-toolchain || rustup toolchain install"],
     node: ["- uses: actions/setup-node@v6", "  with:", `    ${nodeVersion}`],
   };
   const lines = toolchains.flatMap((name) => steps[name]);
   return ["If your build needs more than this, set it up here.", ...lines].join("\n      ");
+}
+
+/** A workspace requires the newest Go of all its modules (https://go.dev/doc/toolchain). */
+function findGoVersionFile(files: readonly string[]): string | undefined {
+  const inRoot = ["go.work", "go.mod"].find((name) => files.includes(name));
+  return inRoot ?? files.find((file) => file.endsWith("/go.mod"));
 }
 
 /** Returns the command that makes a fresh checkout ready to run, or "" if none is needed. */

@@ -39,7 +39,7 @@ export interface FoundBenchmarks {
   readonly toolchain: Toolchain;
   /** Undefined if the build follows from package.json. */
   readonly build?: string;
-  /** One plain invocation, to which the gate can append the tool's filter. */
+  /** Plain invocations, to which the gate can append the tool's filter. */
   readonly command: string;
   readonly format: Format;
   readonly resultFile?: string;
@@ -72,7 +72,7 @@ function listSourceFiles(root: string, prefix: string): string[] {
     // A folder of another user, such as the volume of a container, must not stop the search.
     return [];
   }
-  // A submodule or another clone is empty in the worktree of the base commit.
+  // The benchmarks in a submodule or another clone are those of another project.
   if (prefix !== "" && entries.some(({ name }) => name === ".git")) return [];
   return entries.flatMap((entry) => {
     if (entry.isFile()) return prefix + entry.name;

@@ -100,7 +100,7 @@ export function createPackageFiles(options: PackageOptions, tarball: Tarball): S
   const rules = [
     ...["node_modules", ...ignored].map((folder) => `${folder}/`),
     "# CI needs these files, even if other rules would ignore them.",
-    ...["!vendor/", "!vendor/*.tgz", "!package-lock.json"],
+    ...["!vendor/", "!vendor/*.tgz", "!package-lock.json", "!.npmrc"],
   ];
   return [
     {

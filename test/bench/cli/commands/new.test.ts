@@ -187,10 +187,12 @@ describe("new gate for a project's own benchmark", () => {
     const bin = path.join(dir, "perf-gate/node_modules/.bin");
     writeFiles(bin, {
       node: '#!/bin/sh\nexec "$@"',
-      ringbench: `#!/bin/sh\nprintf '%s\\0' "$PATH" "$@"`,
+      ringbench: `#!/bin/sh\nprintf '%s\\0' "$PATH$npm_config_omit" "$@"`,
     });
     for (const name of ["node", "ringbench"]) fs.chmodSync(path.join(bin, name), 0o755);
-    const env = { PATH: `${bin}:${dir}/node_modules/.bin:/my tools:/usr/bin:/bin` };
+    // npm sets both for its scripts, and neither may reach the project's tools.
+    const PATH = `${bin}:${dir}/node_modules/.bin:/my tools:/usr/bin:/bin`;
+    const env = { PATH, npm_config_omit: "optional" };
     const options = { cwd: path.join(dir, "perf-gate"), env, encoding: "utf8" } as const;
     const printed = execFileSync("sh", ["gate.sh", "--runs", "6"], options);
     const [searchPath, ...args] = printed.split("\0").slice(0, -1);
@@ -215,6 +217,33 @@ describe("new gate for a project's own benchmark", () => {
     expect(read(dir, "perf-gate/go.mod")).toMatch(/^module perf-gate$/m);
     const outside = listFiles(dir).filter((file) => !/^(perf-gate|\.git)/.test(file));
     expect(outside).toEqual(Object.keys(GO));
+  });
+
+  test("leaves the native engines out of the installation", async () => {
+    expect(read((await generate(GO)).dir, "perf-gate/.npmrc")).toBe("omit=optional\n");
+  });
+
+  const goModule = (dir: string) => ({ [`${dir}/go.mod`]: "", [`${dir}/a_test.go`]: GO_BENCHMARK });
+  test.each([
+    [{ ...GO, ...goModule("v2"), "tools/go.mod": "" }, ["go test", "go test -C v2"], "go.mod"],
+    [goModule("my server"), ["go test -C 'my server'"], "my server/go.mod"],
+    [
+      {
+        "go.work": 'go 1.22\nuse ./a\nuse (\n\t"./b/c/" // a comment\n\t// ./old\n)\n',
+        ...{ ...goModule("a"), ...goModule("b/c"), ...goModule("old") },
+      },
+      ["go test -C a", "go test -C b/c", "GOWORK=off go test -C old"],
+      "go.work",
+    ],
+  ])("runs each Go module with benchmarks: %j", async (files, calls, versionFile) => {
+    const { flag, setup } = await generate(files);
+    expect(flag("--build")).toBe(calls.map((call) => `${call} -run '^$' ./...`).join(" && "));
+    expect(
+      flag("--command")!
+        .split(" && ")
+        .map((call) => call.split(" -run")[0]),
+    ).toEqual(calls);
+    expect(setup[0].with).toEqual({ "go-version-file": versionFile });
   });
 
   test("the workflow compares only the change that adds the gate with itself", async () => {
@@ -355,7 +384,7 @@ describe("new gate for a project's own benchmark", () => {
     { "a_test.go": GO_BENCHMARK },
     { "go.mod": "", "a_test.go": "func Benchmarking() {}\n// func BenchmarkGet() {}" },
     { "go.mod": "", "vendor/a/a_test.go": GO_BENCHMARK, "_old/a_test.go": GO_BENCHMARK },
-    { "go.mod": "", "a/go.mod": "", "a/a_test.go": GO_BENCHMARK },
+    { "a/go.mod": "", "b/a_test.go": GO_BENCHMARK },
     { "go.mod": "", "a/.git": "", "a/a_test.go": GO_BENCHMARK },
     { "package.json": "{}", "node_modules/a/a.js": TINYBENCH, "a.bench.ts": OLD_SUITE },
   ])("writes the gate of a store, and mentions --command, for %j", async (files) => {
@@ -399,7 +428,7 @@ describe("`new` fails without writing anything", () => {
     ["gate --command a --engine mine.js", git, "and --engine a store: use only one"],
     ["gate --command a --type module", git, "and --type a store: use only one"],
     ["gate --command=", git, "--command is empty"],
-    ["gate --command a --format jmh", git, "one of go, criterion"],
+    ["gate --command a --format nosuch", git, "one of go, criterion"],
     ["gate --result-file a", git, "--result-file describes the results of --command"],
   ])("for %s in a folder with %j", async (args, files, message) => {
     await expectRejection(writeFiles(newDir(), files), args.split(" "), message);
