@@ -9,9 +9,18 @@
 //
 // Any other case is an error, because a wrong base could pass a slow change or fail a good one.
 
+import fs from "node:fs";
 import { GateError } from "./gate-error.ts";
+import {
+  getCloneAdvice,
+  git,
+  hasUncommittedChanges,
+  isTracked,
+  readParents,
+  tryGit,
+} from "./git.ts";
 import { checkPullRequestTarget, readMergeGroupBase } from "./github-event.ts";
-import { getCloneAdvice, git, isFolder, readParents, resolveCommit, tryGit } from "./versions.ts";
+import { isCheckoutRoot, isFolder, isInside, isPath, resolveCommit } from "./versions.ts";
 
 export interface BaseVersion {
   /** A folder, a commit id or any other git revision. */
@@ -43,7 +52,8 @@ interface BaseOptions {
 export function findBaseVersion({ given, head, env }: BaseOptions): BaseVersion | undefined {
   checkPullRequestTarget(head, env);
   if (!/^(?:0{40}|0{64})?$/.test(given)) {
-    if (!isFolder(given)) resolveCommit(given, "base");
+    if (isFolder(given)) checkBaseFolder(given, head);
+    else resolveCommit(given, "base");
     return { version: given, reason: "given by --base" };
   }
   const { tip, dir } = findTip(head);
@@ -90,6 +100,17 @@ export function findBaseVersion({ given, head, env }: BaseOptions): BaseVersion 
   return { version: mergeBase, reason: `the merge base of head and ${name}` };
 }
 
+/** A CI job often has not fetched the branch, and a folder of head may have the same name. */
+function checkBaseFolder(given: string, head: string): void {
+  if (isPath(given) || !isFolder(head) || isCheckoutRoot(given) || !isTracked(given)) return;
+  if (!isInside(fs.realpathSync(head), fs.realpathSync(given))) return;
+  throw new GateError(
+    "GATE_VERSION",
+    `--base "${given}" is no commit here, but a folder of head; fetch that branch, or write ` +
+      `./${given} if you mean the folder`,
+  );
+}
+
 /** Returns the head commit, and a folder whose repository contains it. */
 function findTip(head: string): { readonly tip: string; readonly dir: string } {
   if (!isFolder(head)) return { tip: resolveCommit(head, "head"), dir: "." };
@@ -99,11 +120,6 @@ function findTip(head: string): { readonly tip: string; readonly dir: string } {
   return folderCommit === undefined
     ? { tip: currentCommit, dir: "." }
     : { tip: folderCommit, dir: head };
-}
-
-/** Whether any tracked file differs from the last commit. */
-function hasUncommittedChanges(folder: string): boolean {
-  return git("-C", folder, "status", "--porcelain", "--untracked-files=no") !== "";
 }
 
 /** @throws GateError GATE_VERSION if the parent commit is missing from a shallow clone. */

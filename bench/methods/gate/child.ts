@@ -33,6 +33,15 @@ const OUTPUT_CHARS_MAX = 400e6;
 /** Only the end of standard error is ever shown. */
 const ERROR_CHARS_KEPT = 1e6;
 
+/**
+ * Git sets these variables for its hooks (githooks(5)). They would lead every git command in
+ * another version to the user's checkout.
+ */
+export function omitRepositoryVariables(env: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
+  const { GIT_DIR: _dir, GIT_WORK_TREE: _tree, GIT_INDEX_FILE: _index, ...others } = env;
+  return others;
+}
+
 /** Runs a program and collects its output, until it ends or the signal aborts it. */
 export async function runChild(
   program: string,
@@ -40,7 +49,8 @@ export async function runChild(
   { cwd, env, signal, timeoutMs }: ChildOptions,
 ): Promise<ChildResult> {
   // A process group allows stopping the children too, which a killed shell would leave running.
-  const child = spawn(program, args, { cwd, env: env ?? process.env, detached: true });
+  const options = { cwd, env: omitRepositoryVariables(env ?? process.env), detached: true };
+  const child = spawn(program, args, options);
   const kill = (name: NodeJS.Signals) => {
     try {
       if (child.pid !== undefined) process.kill(-child.pid, name);

@@ -3,7 +3,8 @@
 
 import fs from "node:fs";
 import { GateError } from "./gate-error.ts";
-import { isFolder, readParents, resolveCommit, tryGit } from "./versions.ts";
+import { readParents, tryGit } from "./git.ts";
+import { isFolder, resolveCommit } from "./versions.ts";
 
 interface Payload {
   readonly pull_request?: { readonly head?: { readonly sha?: string } };

@@ -1,16 +1,18 @@
 // Checks out and builds the versions that a gate compares, and runs them in separate processes.
 
-import { execFileSync, spawnSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
 import { parseResult } from "../../../reports/index.ts";
 import type { Result } from "../../../reports/model/result.ts";
 import { atExit } from "../../system/at-exit.ts";
 import { createChildEnvironment } from "../../system/child-environment.ts";
-import { DataDir, findLeftoverDataDirs } from "../../system/data-dir.ts";
+import { DataDir, isRunning } from "../../system/data-dir.ts";
+import { tryRemove } from "../../system/resources.ts";
 import { createChildError, formatLastLines, runChild } from "./child.ts";
 import { GateError } from "./gate-error.ts";
+import { getCloneAdvice, git, isTracked, tryGit } from "./git.ts";
 import { type RunSet, toRunSet } from "./run-set.ts";
+import { checkOutSubmodules } from "./submodules.ts";
 
 interface CheckoutOptions {
   /** A folder, or any name of a commit that git accepts. */
@@ -30,7 +32,9 @@ export class Checkout {
   /** The worktree; undefined for an existing folder. */
   readonly worktree: string | undefined;
   readonly #options: CheckoutOptions;
-  readonly #cancelExitCleanup: () => void = () => {};
+  /** The commit that `create` has yet to check out. */
+  #pendingCommit: string | undefined;
+  #cancelExitCleanup: (() => void) | undefined;
 
   /** @throws GateError GATE_VERSION when the version does not exist */
   constructor(options: CheckoutOptions) {
@@ -41,12 +45,26 @@ export class Checkout {
       return;
     }
     const commit = resolveCommit(given, side);
-    if (given !== commit) onStep(`${side}: ${given} is ${commit.slice(0, 10)}`);
-    this.worktree = path.join(parent, side);
+    const hint = isDirectory(given) ? `; for the folder of that name, write ./${given}` : "";
+    if (given !== commit) onStep(`${side}: ${given} is ${commit.slice(0, 10)}${hint}`);
+    this.#pendingCommit = commit;
+    this.worktree = path.join(fs.realpathSync(parent), side);
     this.dir = path.join(this.worktree, git("rev-parse", "--show-prefix"));
-    const worktree = this.worktree;
+  }
+
+  /**
+   * Checks out the commit with its submodules, unless that is done.
+   *
+   * @throws GateError GATE_VERSION if the commit of a submodule cannot be obtained
+   */
+  async create(signal: AbortSignal): Promise<void> {
+    const [worktree, commit] = [this.worktree, this.#pendingCommit];
+    if (worktree === undefined || commit === undefined) return;
+    this.#pendingCommit = undefined;
+    removeDeadWorktrees();
     this.#cancelExitCleanup = atExit(() => removeWorktree(worktree));
-    git("worktree", "add", "--detach", "--quiet", this.worktree, commit);
+    git("worktree", "add", "--detach", "--quiet", worktree, commit);
+    await checkOutSubmodules(worktree, { ...this.#options, signal });
     // The current subfolder may not exist in that commit.
     fs.mkdirSync(this.dir, { recursive: true });
   }
@@ -62,87 +80,101 @@ export class Checkout {
     signal: AbortSignal,
     env: BuildContext["env"] = {},
   ): Promise<void> {
+    await this.create(signal);
     const context = { ...this.#options, dir: this.dir, env, signal };
     if (command !== undefined) await runBuildCommand("sh", ["-c", command], context);
     else if (this.worktree !== undefined) await installPackages({ ...context, dir: this.worktree });
   }
 
   close(): void {
-    if (this.worktree === undefined) return;
+    if (this.worktree === undefined || this.#cancelExitCleanup === undefined) return;
     this.#cancelExitCleanup();
     removeWorktree(this.worktree);
   }
 }
 
-/** Removes worktrees that killed gates have left in a folder. */
-export function removeDeadWorktrees(parent: string): void {
-  const sides = findLeftoverDataDirs(parent).flatMap((dir) =>
-    fs.readdirSync(dir).map((name) => path.join(dir, name)),
-  );
-  const dead = sides.filter((dir) => fs.existsSync(path.join(dir, ".git")));
-  for (const dir of dead) {
-    removeWorktree(dir);
-    fs.rmSync(path.dirname(dir), { recursive: true, force: true });
+/** The path of a gate's worktree, whose parent is a DataDir, with the id of the gate's process. */
+const OWN_WORKTREE = /^worktree (.*\/ringbench-data-(\d+)-\w{6}\/(?:base|head))$/gm;
+
+/** Removes the worktrees of killed gates. The reaper removes their files, but does not tell git. */
+function removeDeadWorktrees(): void {
+  for (const [, dir = "", pid] of git("worktree", "list", "--porcelain").matchAll(OWN_WORKTREE)) {
+    if (fs.existsSync(dir) && isRunning(Number(pid))) continue;
+    // The files may belong to another user, and are not in this gate's way.
+    if (tryRemove({ kind: "folder", path: path.dirname(dir), parents: [] })) removeWorktree(dir);
   }
-}
-
-function removeWorktree(dir: string): void {
-  fs.rmSync(dir, { recursive: true, force: true });
-  spawnSync("git", ["worktree", "prune"], { stdio: "ignore" });
-}
-
-/** Runs git and returns its trimmed output. Throws if git fails. */
-export function git(...args: string[]): string {
-  const stdio = ["ignore", "pipe", "pipe"] as const;
-  return execFileSync("git", args, { encoding: "utf8", stdio: [...stdio] }).trim();
-}
-
-/** Like `git`, but returns undefined if git fails. */
-export function tryGit(...args: string[]): string | undefined {
-  try {
-    return git(...args);
-  } catch {
-    return undefined;
-  }
-}
-
-/** Lists the parents from the commit's header: `commit^` hides them in a shallow clone. */
-export function readParents(commit: string, dir = "."): string[] {
-  const [header = ""] = git("-C", dir, "cat-file", "commit", commit).split("\n\n", 1);
-  return [...header.matchAll(/^parent (\S+)$/gm)].map(([, parent]) => parent!);
-}
-
-export function isFolder(given: string): boolean {
-  return fs.statSync(given, { throwIfNoEntry: false })?.isDirectory() === true;
 }
 
 /**
- * Resolves a name to a commit id. A branch that does not exist locally is looked up in `origin`.
+ * `git worktree prune` is no option: it also deletes the index and HEAD of the user's worktrees
+ * that are out of sight, as on an unmounted disk. The second --force overrides the lock that an
+ * interrupted `git worktree add` leaves (git-worktree(1)).
  */
-export function resolveCommit(given: string, side: string): string {
-  const args = ["rev-parse", "--verify", "--quiet", "--end-of-options"];
-  for (const name of [given, `origin/${given}`]) {
-    const commit = tryGit(...args, `${name}^{commit}`);
-    if (commit !== undefined) return commit;
+function removeWorktree(dir: string): void {
+  fs.rmSync(dir, { recursive: true, force: true });
+  tryGit("worktree", "remove", "--force", "--force", dir);
+}
+
+/**
+ * Whether a version names a folder. If a commit has the same name, it is meant unless the folder is
+ * a checkout of that commit, because a tracked folder is only a part of the current version.
+ *
+ * @throws GateError GATE_VERSION if either could be meant
+ */
+export function isFolder(given: string): boolean {
+  if (!isDirectory(given)) return false;
+  const commit = isPath(given) ? undefined : findCommit(given);
+  if (commit === undefined) return true;
+  if (isCheckoutRoot(given)) {
+    if (tryGit("-C", given, "rev-parse", "HEAD") === commit) return true;
+  } else if (isTracked(given)) return false;
+  throw new GateError(
+    "GATE_VERSION",
+    `"${given}" is both a folder and a commit; write ./${given} for the folder, or ${given}~0 ` +
+      "for the commit",
+  );
+}
+
+/** Whether a name can only be a path. No ref has such a name (git-check-ref-format(1)). */
+export function isPath(given: string): boolean {
+  return /^[./]|\/\.|\/$/.test(given);
+}
+
+function isDirectory(file: string): boolean {
+  return fs.existsSync(file) && fs.statSync(file).isDirectory();
+}
+
+export function isCheckoutRoot(dir: string): boolean {
+  return fs.existsSync(path.join(dir, ".git"));
+}
+
+/** Returns the root of the checkout that contains a folder, or else the folder. Needs no git. */
+export function findCheckoutRoot(dir: string): string {
+  for (let root = dir; root !== path.dirname(root); root = path.dirname(root)) {
+    if (isCheckoutRoot(root)) return root;
   }
+  return dir;
+}
+
+/** Whether a path is a folder or lies below it. Both must be absolute and normalised. */
+export function isInside(dir: string, file: string): boolean {
+  return path.join(file, "/").startsWith(path.join(dir, "/"));
+}
+
+/** A branch that does not exist locally is looked up in `origin`. */
+function findCommit(given: string): string | undefined {
+  const args = ["rev-parse", "--verify", "--quiet", "--end-of-options"];
+  return tryGit(...args, `${given}^{commit}`) ?? tryGit(...args, `origin/${given}^{commit}`);
+}
+
+/** Resolves a name to a commit id. */
+export function resolveCommit(given: string, side: string): string {
+  const commit = findCommit(given);
+  if (commit !== undefined) return commit;
   const advice = getCloneAdvice() ?? "check the name, or run `git fetch`";
   throw new GateError(
     "GATE_VERSION",
     `--${side} "${given}" is neither a folder nor a commit; ${advice}`,
-  );
-}
-
-/**
- * Returns advice if the clone is shallow or this is not a git repository, and undefined otherwise.
- */
-export function getCloneAdvice(): string | undefined {
-  const isShallow = tryGit("rev-parse", "--is-shallow-repository");
-  if (isShallow === "false") return undefined;
-  if (isShallow === undefined)
-    return "the working directory is not in a git repository, so use a folder";
-  return (
-    "the clone is shallow, so fetch the full history " +
-    "(`fetch-depth: 0`, or `git fetch --unshallow`)"
   );
 }
 

@@ -14,9 +14,9 @@ import {
   createExternalMeasurer,
   type ExternalCommand,
   findCheckoutParent,
-  isolateCargo,
 } from "../../../methods/gate/external-command.ts";
-import { getBaseArgs } from "../../../methods/gate/new-engines.ts";
+import { prepareCommand } from "../../../methods/gate/pair-command.ts";
+import { prepareModules } from "../../../methods/gate/pair-modules.ts";
 import {
   addTimeLimit,
   createConcurrentMeasurer,
@@ -27,13 +27,13 @@ import {
   runTrial,
   type Side,
 } from "../../../methods/gate/trial.ts";
+import { VersionPair } from "../../../methods/gate/version-pair.ts";
 import {
   Checkout,
+  findCheckoutRoot,
   findRingbenchEntry,
   type MeasuredRunOptions,
   measureRun,
-  removeDeadWorktrees,
-  tryGit,
 } from "../../../methods/gate/versions.ts";
 import { toFailure } from "../../../run/failure.ts";
 import { parseCount } from "../../../spec/numbers.ts";
@@ -256,58 +256,44 @@ interface PreparedTrial {
   readonly notes: readonly string[];
 }
 
-/** Returns a function that checks out a side in a temporary folder under `parent`. */
-function createCheckouts(parent: string, { versions, resources, warn }: Setup) {
-  const tempDir = resources.adopt(new DataDir(parent), (dir) => dir.close());
-  return (side: Side): Checkout => {
-    const options = { given: versions[side], side, parent: tempDir.path, onStep: warn };
+/** A commit is checked out in a temporary folder under `parent`. */
+function createPair(parent: string, setup: Setup) {
+  const { versions, resources, warn } = setup;
+  const tempDir = resources.adopt(new DataDir(parent), (dir) => dir.close()).path;
+  const create = (side: Side): Checkout => {
+    const options = { given: versions[side], side, parent: tempDir, onStep: warn };
     return resources.adopt(new Checkout(options), (checkout) => checkout.close());
   };
+  return { pair: new VersionPair({ head: create("head"), base: create("base") }, setup), tempDir };
 }
 
-async function prepareRingbench(args: readonly string[], setup: Setup): Promise<PreparedTrial> {
-  const { build, signal } = setup;
-  const parent = path.resolve("results");
-  removeDeadWorktrees(parent);
-  const checkOut = createCheckouts(parent, setup);
-  // Head is built before base is checked out inside head's folder, since head's compiler could
-  // otherwise pick up base's files.
-  const head = checkOut("head");
-  await head.build(build, signal);
-  const base = checkOut("base");
-  const buildBase = () => base.build(build, signal);
-  const baseArgs = await getBaseArgs(args, { base: base.dir, head: head.dir, signal, buildBase });
-  if (baseArgs !== args)
+async function prepareRingbench(given: readonly string[], setup: Setup): Promise<PreparedTrial> {
+  const { pair, tempDir } = createPair(path.resolve("results"), setup);
+  const { args, baseArgs, hasNewEngine } = await prepareModules(pair, given, tempDir);
+  if (hasNewEngine)
     setup.warn("an engine does not exist in the base version: treating that engine as new");
-  const options = { ...setup, args, baseArgs };
-  const sides = createRunOptions({ base, head }, options);
+  const env = { base: pair.createEnvironment("base"), head: pair.createEnvironment("head") };
+  const options = { ...setup, args, baseArgs, env };
+  const sides = createRunOptions(pair.checkouts, options);
   const measure = createPairMeasurer(sides, options);
   // The profiled runs must do the same work as the measured ones.
   const toProfiled = (side: Side) =>
     setup.together ? { ...sides[side], args: addTimeLimit(sides[side].args) } : sides[side];
   const profiled = baseArgs && { base: toProfiled("base"), head: toProfiled("head") };
-  return { measure, profiled, notes: [], ...(baseArgs !== args && { allowNew: true }) };
+  return { measure, profiled, notes: pair.notes, ...(hasNewEngine && { allowNew: true }) };
 }
 
 async function prepareExternal(command: ExternalCommand, setup: Setup): Promise<PreparedTrial> {
-  const parent = findCheckoutParent(tryGit("rev-parse", "--show-toplevel") ?? process.cwd());
-  const checkOut = createCheckouts(parent.dir, setup);
-  const prepare = async (side: Side) => {
-    const checkout = checkOut(side);
-    const { dir, worktree } = checkout;
-    // The user's own checkout keeps its configuration, and with it its cached builds.
-    const cargoEnv = worktree || side === "base" ? isolateCargo(worktree ?? dir, dir) : {};
-    // The variables apply to the build too, or a tool would rebuild at its first run.
-    const env = { ...cargoEnv, ...setup.env[side] };
-    await checkout.build(setup.build, setup.signal, env);
-    return { dir, env, worktree };
-  };
-  const versions = { head: await prepare("head"), base: await prepare("base") };
-  const measure = createExternalMeasurer({ ...setup, ...command, versions });
-  const isUnequal = !parent.isSameDevice && !versions.base.worktree !== !versions.head.worktree;
+  const parent = findCheckoutParent(findCheckoutRoot(process.cwd()));
+  const { pair, tempDir } = createPair(parent.dir, setup);
+  const prepared = await prepareCommand(pair, command, tempDir);
+  const measure = createExternalMeasurer({ ...setup, ...prepared });
+  const { base, head } = pair.checkouts;
+  const isUnequal = !parent.isSameDevice && !base.worktree !== !head.worktree;
   const notes = isUnequal
     ? [`one version ran in ${parent.dir}, whose file system may have another speed`]
     : [];
+  notes.push(...pair.notes);
   return { measure: withEstimate(measure, setup.maxRuns, setup), decidesEach: true, notes };
 }
 

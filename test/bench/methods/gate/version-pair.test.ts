@@ -1,0 +1,143 @@
+// Tests that `gate ab` never measures one version in place of the other. Head is three times as
+// slow as base, so a gate that passes has compared a version with itself.
+
+import fs from "node:fs";
+import { describe, expect, test, vi } from "vitest";
+import { prepareModules } from "../../../../bench/methods/gate/pair-modules.ts";
+import { VersionPair } from "../../../../bench/methods/gate/version-pair.ts";
+import { Checkout } from "../../../../bench/methods/gate/versions.ts";
+import { enterRepository, formatTime, runGate, runShell, writeFiles } from "./temp-repository.ts";
+
+const OWN_FOLDER_SCRIPT = '#!/bin/sh\ncat "$(dirname "$0")/out.json"';
+const ENGINE = fs.readFileSync("docs/examples/tiny-engine.ts", "utf8");
+
+/** Returns a function that replaces TOP in a text with the parent folder of the repository. */
+function enterSlowHead(): (text: string) => string {
+  const files = { "out.json": formatTime(100), "bench.sh": OWN_FOLDER_SCRIPT, "sub/a": "" };
+  const top = enterRepository({ ...files, "mine.ts": ENGINE, "work.ts": "" });
+  runShell('ln -s "$PWD/out.json" link.json; git add .; git commit -qm link');
+  runShell('git clone -q . ../old; ln -s "$PWD" ../link');
+  writeFiles({
+    "out.json": formatTime(300),
+    "driver.sh": "cat out.json",
+    "lax-driver.sh": `cat out.json || echo '${formatTime(1)}'`,
+    "new.sh": OWN_FOLDER_SCRIPT,
+    "new.ts": ENGINE,
+    "tools/my-bench": `#!/bin/sh\necho '${formatTime(300)}'`,
+    "../shared.sh": "cat out.json",
+    "../workspace.sh": 'cat "$WORKSPACE/out.json"',
+  });
+  vi.stubEnv("HOME", top);
+  vi.stubEnv("WORKSPACE", process.cwd());
+  vi.stubEnv("PATH", `${process.cwd()}/tools:${process.env.PATH}`);
+  return (text) => text.replaceAll("TOP", top);
+}
+
+const bothEnv = (setting: string) => ["--base-env", setting, "--head-env", setting];
+
+describe("gate ab --command", () => {
+  test.each([
+    ["'TOP/my repo/bench.sh'"],
+    ["cd TOP/my\\ repo/sub && cat ../out.json # it's slow"],
+    ["sh -c 'cat \"TOP/my repo/out.json\"'"],
+    ["dd if=TOP/link/out.json"],
+    ["cat TOP/link/ou*.json"],
+    ["cat ~/link/out.json"],
+    ['cat "$WORKSPACE"/out.json'],
+    ["cat link.json"],
+    ["cat ../link/out.json"],
+    ["cat '../my repo/out.json'", "--base", "../old"],
+    ["cat link.json", "--base", "../old"],
+    ["cat TOP/old/out.json", "--base", "../old"],
+    ["sh TOP/workspace.sh"],
+    ['cat "$FILE"', ...bothEnv("FILE=TOP/my repo/out.json")],
+    ["cat built", "--build", "cp TOP/link/out.json built"],
+    ["cat TOP/link/built", "--build", "cp out.json TOP/link/built"],
+    ["cat built", "--build", "sh TOP/link/driver.sh > built"],
+    ["cp out.json TOP/link/result", "--result-file", "TOP/link/result"],
+    ["cp out.json result", "--result-file", "TOP/my repo/result"],
+    ["cp out.json TOP/link/tools/result", "--result-file", "TOP/link/tools/result"],
+    ["cp out.json TOP/result", "--result-file", "TOP/result"],
+    ["sh TOP/shared.sh"],
+    ['sh "$WORKSPACE/driver.sh"'],
+    ["sh TOP/link/lax-driver.sh"],
+    [
+      "cat TOP/link/$F",
+      "--base",
+      ".",
+      "--base-env",
+      "F=../old/out.json",
+      "--head-env",
+      "F=out.json",
+    ],
+  ])("finds the slowdown with %s (case %#)", async (command, ...flags) => {
+    const expand = enterSlowHead();
+    const { exit, out, err } = await runGate(expand(command), ...flags.map(expand));
+    expect([exit, out], err).toEqual([1, expect.stringContaining("+200 %")]);
+  });
+
+  test("redirects paths into the user's checkout if both versions are commits", async () => {
+    const expand = enterSlowHead();
+    runShell("git switch -qc slow; git commit -qam slow");
+    const { exit, out } = await runGate(expand("TOP/link/bench.sh"), "--head", "slow");
+    expect([exit, out]).toEqual([1, expect.stringContaining("base uses its own bench.sh in")]);
+  });
+
+  test.each([
+    ["TOP/link/new.sh"],
+    ["my-bench"],
+    ['"$SCRIPT"', ...bothEnv("SCRIPT=TOP/link/new.sh")],
+    ["cat TOP/built", "--build", "cp out.json TOP/built"],
+  ])("refuses %s, which is the same code for both", async (command, ...flags) => {
+    const expand = enterSlowHead();
+    expect(await runGate(expand(command), ...flags.map(expand))).toMatchObject({
+      exit: 64,
+      err: expect.stringContaining("GATE_VERSION: both versions would measure"),
+    });
+  });
+
+  test("says when a folder is compared with itself", async () => {
+    enterSlowHead();
+    const out = expect.stringContaining("base and head are one folder");
+    expect(await runGate("cat out.json", "--base", "../link")).toMatchObject({ exit: 0, out });
+  });
+});
+
+describe("a command of ringbench", () => {
+  async function prepare(args: string) {
+    const expand = enterSlowHead();
+    const experiment = "engine: [lsm, TOP/my repo/mine.ts]\nworkload:\n  name: TOP/link/work.ts\n";
+    writeFiles({ "../a.yaml": expand(experiment) });
+    const parent = expand("TOP");
+    const create = (given: string, side: string) =>
+      new Checkout({ given, side, parent, onStep: () => {} });
+    const pair = new VersionPair(
+      { base: create("../old", "base"), head: create(".", "head") },
+      { env: { base: {}, head: {} }, signal: new AbortController().signal, warn: () => {} },
+    );
+    return { expand, ...(await prepareModules(pair, expand(args).split(" "), parent)) };
+  }
+
+  test.each(["TOP/link/mine.ts", "../link/mine.ts", "TOP/old/mine.ts"])(
+    "loads the engine %s from each version, and shares the workload",
+    async (engine) => {
+      const rest = "--benchmarks TOP/link/work.ts";
+      const { args, baseArgs, expand } = await prepare(`engines --engines=lsm,${engine} ${rest}`);
+      const expected = expand(`engines --engines=lsm,./mine.ts ${rest}`).split(" ");
+      expect([args, baseArgs]).toEqual([expected, expected]);
+    },
+  );
+
+  test("does the same in a copy of the experiment file", async () => {
+    const { baseArgs, expand } = await prepare("run TOP/a.yaml");
+    expect(fs.readFileSync(baseArgs![1]!, "utf8")).toBe(
+      expand("engine: [lsm, ./mine.ts]\nworkload:\n  name: TOP/link/work.ts\n"),
+    );
+  });
+
+  test("refuses an engine that both would load from head", async () => {
+    await expect(prepare("engines --engines TOP/link/new.ts")).rejects.toThrow(
+      /both versions would measure .*new.ts/,
+    );
+  });
+});
