@@ -32,7 +32,8 @@ export const FILE_KINDS = {
     "a result of ringbench",
     /^\{/,
     // `jq --sort-keys` moves the version to the end of the file, and the command near its start.
-    /"schemaVersion":\s*\d+,\s*"kind":|"command":\s*\[\s*"ringbench"/,
+    // A result that was cut off early is recognised too, since its journal can replace it.
+    /"schemaVersion":\s*\d+,\s*"kind":|^\{(?:"sche[^}]{0,20})?$|"command":\s*\[\s*"ringbench"/,
   ),
   simResult: defineKind("a result of sim", /^\{\s*"schemaVersion":\s*\d+,\s*"kind":\s*"sim"/),
   page: defineKind(

@@ -29,8 +29,8 @@ export function listDerivedEntries(results: readonly Pick<Result, "claims">[]): 
 
 /** What a benchmark may write; whether it has claims or profiles is known only at its end. */
 export const BENCHMARK_ENTRIES: readonly FolderEntry[] = [
-  // A benchmark replaces no result.json of any kind, except the one that it resumes.
-  { name: "result.json", kind: undefined },
+  // A benchmark also refuses a result of ringbench, unless it resumes that one.
+  { name: "result.json", kind: FILE_KINDS.result },
   ...DERIVED_ENTRIES,
   ...CLAIM_ENTRIES,
   { name: "profiles", pattern: /^\d+-.*\.cpuprofile$/, kind: FILE_KINDS.profile },

@@ -277,6 +277,14 @@ test("a comparison is rebuilt in place, but its results are not swapped", async 
   await expectRefusal("report both/result-2.json both/result-1.json --out both", "is the input");
 });
 
+test("resuming replaces a damaged result, but no result.json of another program", async () => {
+  await succeed("run experiment.yaml --out resumed");
+  fs.truncateSync("resumed/result.json", 10);
+  await succeed("run experiment.yaml --out resumed");
+  fs.writeFileSync("resumed/result.json", '{"passed":12}');
+  await expectRefusal("run experiment.yaml --out resumed", "is not a result of ringbench");
+});
+
 test("sim does not replace a measured result", async () => {
   await expectRefusal("sim --out one", "is not a result of sim");
 });
