@@ -60,6 +60,8 @@ import { findResultContradictions } from "./validate-result.ts";
 
 const SETTINGS = "site.json";
 const BUILD_CACHE = ".built.json";
+/** The page of a result or a question is named by a hash. Any other page is the user's. */
+const GENERATED_PAGE = /[/-][0-9a-f]{10,12}\.html$/;
 const LOCK_DIR = ".lock";
 /** Increment this when pages or summaries change, so that no site keeps those of the old layout. */
 const LAYOUT_VERSION = 2;
@@ -302,7 +304,7 @@ export class Site {
   #removeStalePages({ pages }: BuildCache): void {
     for (const folder of ["r", "q"]) {
       const names = fs.readdirSync(path.join(this.dir, folder)).map((name) => `${folder}/${name}`);
-      const others = names.filter((name) => name.endsWith(".html") && !(name in pages));
+      const others = names.filter((name) => GENERATED_PAGE.test(name) && !(name in pages));
       for (const name of others) fs.rmSync(path.join(this.dir, name));
     }
   }

@@ -45,6 +45,17 @@ test("adding a result changes only its pages and the lists, and renames no page"
   expect(site.readFiles()).toEqual(after);
 });
 
+test("a build removes the pages of a result that is gone, and keeps the user's own", async () => {
+  const site = createSite();
+  const address = await site.add({ day: 1 });
+  await site.add({ day: 2, benchmark: "workloadb" });
+  fs.writeFileSync(path.join(site.dir, "r/about.html"), "mine");
+  fs.rmSync(path.join(site.dir, `data/${address}.json`));
+  await site.run();
+  expect(site.readFiles()).not.toHaveProperty([`r/${address}.html`]);
+  expect([listQuestionPages(site).length, site.text("r/about.html")]).toEqual([1, "mine"]);
+});
+
 test("Git tracks only results and settings, which suffice to rebuild the site", async () => {
   const site = createSite();
   const address = await site.add({ day: 1 });
