@@ -7,7 +7,7 @@
 //
 // Invariant: no data in the WebAssembly memory outlives a call, except its result.
 
-import { compressSync } from "lz4-napi";
+import { createRequire } from "node:module";
 import { decodeLz4 } from "./plain-lz4.ts";
 import { copyBytes } from "./record.ts";
 import {
@@ -47,6 +47,10 @@ import {
   when,
   whileLoop,
 } from "./wasm.ts";
+
+// If its optional binary is missing, an `import` of this CommonJS package also causes an unhandled
+// rejection, which ends the process before the registry can explain the error.
+const { compressSync }: typeof import("lz4-napi") = createRequire(import.meta.url)("lz4-napi");
 
 interface Lz4 {
   readonly memory: { readonly buffer: ArrayBuffer; grow(pages: number): void };

@@ -455,6 +455,7 @@ export const BANS: readonly Ban[] = [
         path: "engines/native/package.ts",
         reason: "loads optional packages, or reports that they are missing",
       },
+      { path: "engines/storage/lz4.ts", reason: "loads a package whose binary is optional" },
       { path: "reports/page/page.ts", reason: "resolves the file of chart.js" },
       {
         path: "reports/files/draw-charts.ts",
