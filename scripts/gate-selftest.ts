@@ -11,7 +11,7 @@ import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { DEFAULT_RULES } from "../bench/methods/gate/comparison.ts";
 import { formatGateText } from "../bench/methods/gate/evaluation-text.ts";
-import { parseMetricRequest } from "../bench/methods/gate/run-set.ts";
+import { parseMetricRequest } from "../bench/methods/gate/metric-request.ts";
 import { createConcurrentMeasurer, runTrial } from "../bench/methods/gate/trial.ts";
 import { DataDir } from "../bench/system/data-dir.ts";
 import type { GateVerdict } from "../reports/model/gate.ts";

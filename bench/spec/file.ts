@@ -1,7 +1,7 @@
 // The schema of a complete experiment file. Editors display its descriptions.
 
 import { z } from "zod";
-import { explainInvalidMetric, parseMetricRequest } from "../methods/gate/run-set.ts";
+import { explainInvalidMetric, parseMetricRequest } from "../methods/gate/metric-request.ts";
 import { name, oneOrMore, settings, withShorthand } from "./kinds.ts";
 import { seed, sharedPart } from "./table.ts";
 

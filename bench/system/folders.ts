@@ -119,17 +119,6 @@ export function checkReportFolder(given: string | undefined): void {
   );
 }
 
-/** Throws UsageError when the file cannot be written. */
-export function checkOutputFile(label: string, given: string | undefined): void {
-  if (given === undefined) return;
-  if (fs.statSync(given, { throwIfNoEntry: false })?.isDirectory()) {
-    throw new UsageError(`cannot write ${label} ${given}: it is a directory`);
-  }
-  const dir = path.dirname(path.resolve(given));
-  if (fs.statSync(dir, { throwIfNoEntry: false })?.isDirectory()) return;
-  throw new UsageError(`cannot write ${label} ${given}: the directory ${dir} does not exist`);
-}
-
 /**
  * Sends SIGTERM to this process when stdin closes. That shuts it down gracefully, or immediately if
  * it is still starting up.

@@ -4,6 +4,8 @@
 import { ALLOCATIONS, isExternalCost } from "../../../reports/analysis/external-metrics.ts";
 import { computeSpread } from "../../../reports/analysis/groups.ts";
 import type { GateVerdict } from "../../../reports/model/gate.ts";
+import { describeExtremeRuns, type ExtremeRuns, findExtremeRuns } from "./extreme-runs.ts";
+import type { Limit } from "./metric-request.ts";
 import {
   adjustHolm,
   computeLowestP,
@@ -15,10 +17,10 @@ import {
   signedRank,
 } from "./rank-tests.ts";
 import {
+  findHighest,
   formatGateValue,
   getMetric,
   isWorse,
-  type Limit,
   type MetricRuns,
   summarizeRuns,
 } from "./run-set.ts";
@@ -38,7 +40,7 @@ export interface GateRules {
 export const DEFAULT_RULES: GateRules = { alpha: 0.01, minChange: 0.05 };
 
 /** A change is likely if it is significant at this level. See condition 5 at `compareMetrics`. */
-const LIKELY_ALPHA = 0.05;
+export const LIKELY_ALPHA = 0.05;
 /**
  * For a metric to be unchanged, a change by this factor in either direction must be ruled out. See
  * condition 6 at `compareMetrics`.
@@ -68,6 +70,8 @@ export interface MetricVerdict extends MetricPair {
   readonly isTooNoisy?: true;
   /** Whether the metric is a count without noise, which needs no test. */
   readonly isByValue?: true;
+  /** The runs of head that are far worse than all of base, unless the ranks show a regression. */
+  readonly extremeRuns?: ExtremeRuns;
 }
 
 /**
@@ -86,6 +90,9 @@ export interface MetricVerdict extends MetricPair {
  *  4. There are so few runs that no difference could have been found, however large.
  *  5. A large change for the worse is likely, but not certain.
  *  6. The runs vary so much that twice or half the time is not ruled out.
+ *
+ * These tests ignore a minority of runs. If several runs of head are extreme (extreme-runs.ts), the
+ * metric has regressed when their number is significant, and is insufficient otherwise.
  *
  * A count of another tool that is the same in every run, such as allocations, is compared by value.
  *
@@ -125,12 +132,14 @@ export function compareMetrics(pairs: readonly MetricPair[], rules: GateRules): 
       alpha: rules.alpha,
       ...(tested.get(pair) ?? { p: 1, adjustedP: 1 }),
     };
+    const decide = ({ length }: readonly MetricPair[]) =>
+      checkExtremeRuns(statistics, decideVerdict(statistics, rules, length), rules.alpha / length);
     const outcome =
       checkLimits(statistics) ??
       compareByValue(statistics, rules) ??
       compareWithZeros(statistics, rules) ??
       explainUntestable(statistics) ??
-      decideVerdict(statistics, rules, families.get(pair.isAdded)!.length);
+      decide(families.get(pair.isAdded)!);
     return { ...statistics, ...outcome };
   });
 }
@@ -218,7 +227,7 @@ export function computeRegression({ base }: Pick<MetricPair, "base">, ratio: num
 }
 
 /** A metric needs no more runs once slowdowns of this multiple of `minChange` are ruled out. */
-const RESOLUTION_FACTOR = 2;
+export const RESOLUTION_FACTOR = 2;
 
 /** Whether the interval rules out a slowdown of `RESOLUTION_FACTOR` times the minimum change. */
 export function rulesOutSlowdown(metric: MetricVerdict, rules: GateRules): boolean {
@@ -236,10 +245,12 @@ export function listUnresolved({
   readonly metrics: readonly MetricVerdict[];
   readonly rules: GateRules;
 }): MetricVerdict[] {
-  return metrics.filter((metric) => {
-    const isTested = !(metric.isLimitOnly || metric.isByValue);
-    return metric.verdict === "unchanged" && isTested && !rulesOutSlowdown(metric, rules);
-  });
+  return metrics.filter((metric) => isUnresolved(metric, rules));
+}
+
+export function isUnresolved(metric: MetricVerdict, rules: GateRules): boolean {
+  const isTested = !(metric.isLimitOnly || metric.isByValue);
+  return metric.verdict === "unchanged" && isTested && !rulesOutSlowdown(metric, rules);
 }
 
 type MetricStatistics = Omit<MetricVerdict, "verdict">;
@@ -252,9 +263,10 @@ function checkLimits({
   isLimitOnly,
   gap,
 }: MetricStatistics): MetricOutcome | undefined {
-  const value = summarizeRuns(head);
-  if (limits.length === 0 || value === undefined) return undefined;
-  const statistic = getMetric(head).count === undefined ? "the median" : "the worst run";
+  if (limits.length === 0 || head.values.length === 0) return undefined;
+  const { count, limitsEachRun } = getMetric(head);
+  const value = limitsEachRun ? findHighest(head) : summarizeRuns(head)!;
+  const statistic = limitsEachRun || count !== undefined ? "the worst run" : "the median";
   const describe = (limit: Limit) => `the limit of ${formatGateValue(head.unit, limit.value)}`;
   const violated = limits.find((limit) => {
     return limit.side === "below" ? value > limit.value : value < limit.value;
@@ -386,6 +398,32 @@ function decideVerdict(
     verdict: "insufficient",
     reason: "the runs vary too much to detect even a twofold change; use longer runs",
     isTooNoisy: true,
+  };
+}
+
+/**
+ * Corrects the outcome of the rank test if head has extreme runs.
+ *
+ * @param alpha the allowed error for this metric alone
+ */
+function checkExtremeRuns(
+  { base, head }: MetricStatistics,
+  outcome: MetricOutcome,
+  alpha: number,
+): MetricOutcome {
+  const extremeRuns = outcome.verdict === "regressed" ? undefined : findExtremeRuns(base, head);
+  if (extremeRuns === undefined) return outcome;
+  const reason = describeExtremeRuns(extremeRuns, head.values.length);
+  if (extremeRuns.count === 1) return { reason, ...outcome, extremeRuns };
+  if (extremeRuns.p <= alpha) return { verdict: "regressed", reason, extremeRuns };
+  // A few extreme values of p99 are common, and must not block a verdict on the throughput.
+  const wasBlocking = outcome.verdict === "insufficient" && !outcome.isTooNoisy;
+  const isTooNoisy = !wasBlocking && extremeRuns.p > LIKELY_ALPHA;
+  return {
+    verdict: "insufficient",
+    reason: `${reason}; more runs would show whether head or the machine is the cause`,
+    extremeRuns,
+    ...(isTooNoisy && { isTooNoisy }),
   };
 }
 

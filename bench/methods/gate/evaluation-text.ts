@@ -15,7 +15,13 @@ import {
   escapeMarkdownLine,
   toSingleLine,
 } from "../../../reports/text/plain-text.ts";
-import { computeRegression, listUnresolved, type MetricVerdict } from "./comparison.ts";
+import {
+  computeRegression,
+  type GateRules,
+  isUnresolved,
+  listUnresolved,
+  type MetricVerdict,
+} from "./comparison.ts";
 import type { GateEvaluation } from "./evaluation.ts";
 import { formatGateValue } from "./run-set.ts";
 
@@ -24,6 +30,7 @@ export interface ReportedEvaluation extends GateEvaluation {
   readonly hasNoBase?: boolean;
 }
 
+const JUNIT_SUITE = "ringbench gate";
 const COLUMNS = ["metric", "base", "head", "change", "interval", "p", "runs", "verdict"] as const;
 const VERDICT_ICONS = {
   regressed: "❌",
@@ -55,10 +62,21 @@ export function sortByImportance({ metrics, unpaired }: GateEvaluation): MetricV
   });
 }
 
+/**
+ * Returns the word for a row. `unchanged` is also the verdict of a metric that is merely too noisy
+ * to show a change, and of a limit, where that word would mislead.
+ */
+function labelVerdict(metric: MetricVerdict, rules: GateRules): string {
+  if (metric.violation !== undefined) return "violated";
+  if (metric.isLimitOnly && metric.verdict === "unchanged") return "met";
+  return isUnresolved(metric, rules) ? "inconclusive" : metric.verdict;
+}
+
 function splitRows(evaluation: GateEvaluation): Record<"shown" | "folded", MetricVerdict[]> {
   const all = sortByImportance(evaluation);
-  const isFolded = ({ verdict }: MetricVerdict) =>
-    evaluation.unpaired !== undefined && all.length > ROWS_MAX && verdict === "unchanged";
+  const isLong = evaluation.unpaired !== undefined && all.length > ROWS_MAX;
+  const isFolded = (metric: MetricVerdict) =>
+    isLong && metric.verdict === "unchanged" && !isUnresolved(metric, evaluation.rules);
   return { shown: all.filter((metric) => !isFolded(metric)), folded: all.filter(isFolded) };
 }
 
@@ -102,13 +120,16 @@ export function formatGateMarkdown(evaluation: ReportedEvaluation): string {
 
 function buildTable(
   metrics: readonly MetricVerdict[],
-  { hasNoBase }: ReportedEvaluation,
+  { hasNoBase, rules }: ReportedEvaluation,
 ): (readonly string[])[] {
-  if (!hasNoBase) return [COLUMNS, ...metrics.map(formatCells)];
-  const rows = metrics.map(({ name, head, medians, verdict }) => {
-    return [name, formatGateValue(head.unit, medians[1]), `${head.values.length}`, verdict];
+  const rows = metrics.map((metric) => {
+    const { name, head, medians } = metric;
+    const cells = hasNoBase
+      ? [name, formatGateValue(head.unit, medians[1]), `${head.values.length}`]
+      : formatCells(metric);
+    return [...cells, labelVerdict(metric, rules)];
   });
-  return [["metric", "median", "runs", "verdict"], ...rows];
+  return [hasNoBase ? ["metric", "median", "runs", "verdict"] : COLUMNS, ...rows];
 }
 
 /** Formats the summary line, such as `regressed: hashlog readrandom p99 +23.1 %`. */
@@ -148,18 +169,20 @@ function formatHeadline(evaluation: ReportedEvaluation): string {
   return `${verdict}: ${list}${rest}`;
 }
 
-/** Names the metrics of another tool whose interval stayed wide, which a long table would hide. */
+/** Names the metrics whose interval stayed wide. */
 function listNoisyNames(evaluation: GateEvaluation): string[] {
-  return evaluation.unpaired ? listUnresolved(evaluation).map(({ name }) => name) : [];
+  return listUnresolved(evaluation).map(({ name }) => name);
 }
 
 function describeOutcome(metric: MetricVerdict): string {
-  const { verdict, violation, head, medians, ratio } = metric;
+  const { verdict, violation, head, medians, ratio, extremeRuns } = metric;
   const format = (value: number | undefined) => formatGateValue(head.unit, value);
   if (verdict === "insufficient") return "";
   if (verdict === "new") return format(medians[1]);
   if (violation !== undefined)
     return `${format(violation.value)}, limit ${format(violation.limit)}`;
+  if (verdict === "regressed" && extremeRuns !== undefined)
+    return `in ${extremeRuns.count} of ${head.values.length} runs`;
   return ratio === undefined ? `from ${medians.map(format).join(" to ")}` : formatChange(metric);
 }
 
@@ -215,7 +238,6 @@ function formatCells(metric: MetricVerdict): string[] {
     ends === undefined ? "" : ends.join(" to "),
     isNew || metric.isLimitOnly ? "" : isByValue ? "exact" : p,
     `${base.values.length}+${head.values.length}`,
-    metric.verdict,
   ];
 }
 
@@ -265,51 +287,73 @@ function toPercentChange(ratio: number): number {
   return Number((100 * (ratio - 1)).toFixed(3));
 }
 
-/** One test per metric: regressed is a failure, insufficient is skipped. */
-export function formatGateJunit({ metrics }: GateEvaluation): string {
-  const outcomes = { regressed: "failure", insufficient: "skipped" } as const;
+/** One test per metric. A regression is a failure, and whatever has no answer is skipped. */
+export function formatGateJunit(evaluation: GateEvaluation): string {
+  const { metrics, rules } = evaluation;
   const cases = metrics.map((metric) => {
-    const { verdict } = metric;
-    const outcome =
-      verdict === "regressed" || verdict === "insufficient" ? outcomes[verdict] : "ok";
-    return { name: metric.name, outcome, text: describeMetric(metric) } as const;
+    const isOpen = metric.verdict === "insufficient" || isUnresolved(metric, rules);
+    const outcome = metric.verdict === "regressed" ? "failure" : isOpen ? "skipped" : "ok";
+    return { name: metric.name, outcome, text: describeMetric(metric, rules) } as const;
   });
-  return formatJunitReport("ringbench gate", cases);
+  const skipped = listSkipped(evaluation).map(({ name, reason }) => {
+    return { name, outcome: "skipped", text: `not checked: ${reason}` } as const;
+  });
+  return formatJunitReport(JUNIT_SUITE, [...cases, ...skipped]);
+}
+
+/** Formats a gate without an evaluation, so that its reports are neither missing nor stale. */
+export function formatNoVerdict(
+  outcome: "failure" | "skipped",
+  message: string,
+): { junit: string; markdown: string } {
+  const text = `no verdict: ${message}`;
+  const icon = VERDICT_ICONS[outcome === "failure" ? "regressed" : "new"];
+  return {
+    junit: formatJunitReport(JUNIT_SUITE, [{ name: "gate", outcome, text }]),
+    markdown: `### ${icon} ${escapeMarkdownLine(text)}\n\n`,
+  };
+}
+
+function listSkipped({ unchecked, hasLostRuns }: GateEvaluation): GateEvaluation["unchecked"] {
+  const reason = "head has more unusable runs than base";
+  return hasLostRuns ? [...unchecked, { name: "unusable runs", reason }] : unchecked;
 }
 
 /** Annotations for metrics that need attention; GitHub reads these lines from the log of a job. */
 export function formatGateAnnotations(evaluation: GateEvaluation): string[] {
+  const { rules } = evaluation;
   const levels = {
     regressed: "error",
     insufficient: "warning",
     improved: "notice",
     new: "notice",
+    unchanged: "notice",
   } as const;
-  return sortByImportance(evaluation).flatMap((metric) => {
-    if (metric.verdict === "unchanged") return [];
-    const title = escapeProperty(`${metric.verdict}: ${metric.name}`);
-    return `::${levels[metric.verdict]} title=${title}::${escapeData(describeMetric(metric))}`;
-  });
+  const format = (level: string, title: string, text: string) =>
+    `::${level} title=${escapeProperty(title)}::${escapeData(text)}`;
+  return [
+    ...sortByImportance(evaluation).flatMap((metric) => {
+      if (metric.verdict === "unchanged" && !isUnresolved(metric, rules)) return [];
+      const title = `${labelVerdict(metric, rules)}: ${metric.name}`;
+      return format(levels[metric.verdict], title, describeMetric(metric, rules));
+    }),
+    ...listSkipped(evaluation).map(({ name, reason }) => {
+      return format("warning", `not checked: ${name}`, reason);
+    }),
+  ];
 }
 
-function describeMetric({
-  base,
-  head,
-  medians,
-  ratio,
-  adjustedP,
-  isNew,
-  isByValue,
-  reason,
-  verdict,
-}: MetricVerdict): string {
+function describeMetric(metric: MetricVerdict, rules: GateRules): string {
+  const { base, head, medians, ratio, adjustedP, isNew, isByValue, isLimitOnly } = metric;
+  const verdict = labelVerdict(metric, rules);
+  const reason = metric.reason ?? (isUnresolved(metric, rules) ? TOO_NOISY : undefined);
   const change = ratio === undefined ? "" : ` (${((ratio - 1) * 100).toFixed(1)} %)`;
   const [before, after] = [
     formatGateValue(base.unit, medians[0]),
     formatGateValue(head.unit, medians[1]),
   ];
   const why = reason === undefined ? "" : `: ${reason}`;
-  if (isNew) return `${verdict}: ${after}${why}`;
+  if (isNew || isLimitOnly) return `${verdict}: ${after}${why}`;
   const test = isByValue ? "in every run" : `p = ${adjustedP.toPrecision(2)}`;
   return `${verdict}: from ${before} to ${after}${change}, ${test}${why}`;
 }

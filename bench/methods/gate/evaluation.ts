@@ -14,16 +14,14 @@ import { compareMetrics, type GateRules, type MetricVerdict } from "./comparison
 import { alignBase } from "./external-matching.ts";
 import { describeSource } from "./external-run-set.ts";
 import { GateError } from "./gate-error.ts";
+import { explainInvalidMetric, type MetricRequest, parseMetricRequest } from "./metric-request.ts";
 import {
   describeWorkDifference,
-  explainInvalidMetric,
   FOUND_READS,
   getMetric,
   getOutputFormat,
   isExternalSet,
-  type MetricRequest,
   type MetricRuns,
-  parseMetricRequest,
   type RunSet,
   summarizeRuns,
 } from "./run-set.ts";
@@ -34,6 +32,7 @@ import {
   selectGateMetrics,
   type UnpairedBenchmarks,
 } from "./selection.ts";
+import { listUnchecked, type UncheckedItem } from "./unchecked.ts";
 import { WORKLOAD_FILE_SETTING } from "./workload-files.ts";
 
 export interface GateEvaluation {
@@ -43,6 +42,8 @@ export interface GateEvaluation {
   readonly differences: readonly string[];
   /** Notes on the runs and metrics that were excluded from the verdict, one per line. */
   readonly notes: readonly string[];
+  /** What has no verdict in `metrics`, for the outputs that do not show the notes. */
+  readonly unchecked: readonly UncheckedItem[];
   readonly rules: GateRules;
   /** Whether head has more unusable runs than base, in which case it cannot pass. */
   readonly hasLostRuns?: true;
@@ -125,6 +126,7 @@ export function evaluateRunSets(
     metrics,
     differences: setDifferences,
     notes,
+    unchecked: listUnchecked({ base, head }, chosen, wanted),
     rules,
     ...(hasLostRuns && { hasLostRuns }),
     ...(isExternalSet(head) && { unpaired: listUnpairedBenchmarks(base, head) }),

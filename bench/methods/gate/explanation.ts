@@ -13,6 +13,7 @@ import type { GateExplanation, GateSuspect } from "../../../reports/model/gate.t
 import { formatDuration } from "../../../reports/text/format.ts";
 import { systemTimer } from "../../measure/timer.ts";
 import { type ProfiledVersion, ProfileSampler } from "./profile-sampler.ts";
+import type { Side } from "./round.ts";
 import {
   type Findings,
   findSuspects,
@@ -20,7 +21,7 @@ import {
   resolveInlining,
   type SampleSet,
 } from "./suspects.ts";
-import { addTimeLimit, type Side } from "./trial.ts";
+import { addTimeLimit } from "./trial.ts";
 
 const PAIRS = 8;
 const PAIRS_MAX = 12;

@@ -16,11 +16,14 @@ import { DataDir } from "../../system/data-dir.ts";
 import { readInput } from "../../system/input-file.ts";
 import { UsageError } from "../../system/usage.ts";
 import { type ChildResult, createChildError, runChild } from "./child.ts";
+import { describePipelineFailure, explainCrash, listFailureSigns } from "./crashes.ts";
 import { toExternalRunSet } from "./external-run-set.ts";
 import { GateError } from "./gate-error.ts";
+import { type PipelineFailure, watchPipelines } from "./pipelines.ts";
+import type { MeasurePair, Side } from "./round.ts";
 import type { RunSet } from "./run-set.ts";
 import { type FilteredCommand, filterCommand } from "./tool-filters.ts";
-import { createSequentialMeasurer, type MeasurePair, type Side } from "./trial.ts";
+import { createSequentialMeasurer } from "./trial.ts";
 
 export interface ExternalCommand {
   /** A shell command, which runs in the folder of each version. */
@@ -40,12 +43,17 @@ interface MeasurerOptions extends ExternalCommand {
 
 type Environment = Readonly<Record<string, string>>;
 
+interface CommandOutput extends ExternalOutput {
+  /** Describes what suggests that a part of the command failed. */
+  readonly signs: readonly string[];
+}
+
 /**
  * Returns a function that measures a pair, with only the undecided benchmarks if the tool's filter
  * works. If it does not, the pair is measured again without it, so both sides do the same work.
  */
 export function createExternalMeasurer(options: MeasurerOptions): MeasurePair {
-  const firstOutputs = new Map<Side, ExternalOutput>();
+  const firstOutputs = new Map<Side, CommandOutput>();
   let canFilter = true;
   const measure = async (side: Side, wanted?: ReadonlySet<string>, filter?: FilteredCommand) => {
     const output = await runCommand(
@@ -56,13 +64,16 @@ export function createExternalMeasurer(options: MeasurerOptions): MeasurePair {
     );
     if (output === undefined) return undefined;
     if (firstOutputs.size === 0) warnOfRepeats(output, options.warn);
-    if (!firstOutputs.has(side)) firstOutputs.set(side, output);
+    if (!firstOutputs.has(side)) {
+      firstOutputs.set(side, output);
+      if (firstOutputs.size === 2) checkNoCrash(firstOutputs, options.warn);
+    }
     checkComplete(side, firstOutputs.get(side)!, output, wanted);
     return toExternalRunSet(output, { title: side, startedAt: "" });
   };
-  return async (order, round, undecided) => {
+  return async (order, step, undecided) => {
     const measurePair = (filter?: FilteredCommand): Promise<Record<Side, RunSet> | undefined> =>
-      createSequentialMeasurer((side) => measure(side, undecided, filter))(order, round);
+      createSequentialMeasurer((side) => measure(side, undecided, filter))(order, step);
     const filter = canFilter && undecided && createFilter(options, firstOutputs, undecided);
     if (!filter) return measurePair();
     try {
@@ -76,6 +87,27 @@ export function createExternalMeasurer(options: MeasurerOptions): MeasurePair {
       return measurePair();
     }
   };
+}
+
+/** Later runs must report the same benchmarks as the first, so only the first pair is checked. */
+function checkNoCrash(
+  outputs: ReadonlyMap<Side, CommandOutput>,
+  warn: (line: string) => void,
+): void {
+  const describe = (side: Side) => {
+    const { runs, signs } = outputs.get(side)!;
+    return { names: runs.map(({ name }) => name), signs };
+  };
+  const runs = { base: describe("base"), head: describe("head") };
+  for (const side of ["head", "base"] as const) {
+    const crash = explainCrash(runs[side], runs[side === "head" ? "base" : "head"]);
+    if (crash !== undefined) {
+      const advice = "fix this failure, which the exit code of --command hides";
+      throw new GateError("GATE_RUN", `cannot measure ${side}: ${crash}; ${advice}`, side);
+    }
+    const [sign] = runs[side].signs;
+    if (sign !== undefined) warn(`a part of the command may have failed in ${side}: ${sign}`);
+  }
 }
 
 /** Different benchmarks under one name would hide each other's changes. */
@@ -129,7 +161,7 @@ async function runCommand(
   side: Side,
   filter: FilteredCommand | undefined,
   format: Format | undefined,
-): Promise<ExternalOutput | undefined> {
+): Promise<CommandOutput | undefined> {
   const { signal, timeoutMs, resultFile, warn } = options;
   if (signal.aborted) return undefined;
   const { dir, env: versionEnv } = options.versions[side];
@@ -146,12 +178,15 @@ async function runCommand(
   };
   try {
     const command = filter?.command ?? options.command;
-    const result = await runChild("sh", ["-c", command], { cwd: dir, env, signal, timeoutMs });
+    const watched = watchPipelines(command, path.join(tempDir.path, ".pipelines"));
+    const args = ["-c", watched.command];
+    const result = await runChild("sh", args, { cwd: dir, env, signal, timeoutMs });
     if (signal.aborted) return undefined;
-    const output = describeFailure(result, timeoutMs) ?? readOutput(result, file, format);
-    if (typeof output !== "string") return output;
-    const advice =
-      result.code === 0 ? TOOL_ADVICE.find(([pattern]) => pattern.test(command)) : undefined;
+    const failures = watched.readFailures();
+    const failure = describeFailure(result, failures, timeoutMs);
+    const output = failure ?? readOutput(result, file, format);
+    if (typeof output !== "string") return { ...output, signs: listFailureSigns(result, failures) };
+    const advice = failure ? undefined : TOOL_ADVICE.find(([pattern]) => pattern.test(command));
     const problem = `cannot measure ${side}: ${output}${advice ? ` (${advice[1]})` : ""}`;
     // The failure of a filtered run is not final, so its output would only distract.
     const show = filter === undefined ? warn : () => {};
@@ -172,13 +207,21 @@ const TOOL_ADVICE: readonly (readonly [command: RegExp, advice: string])[] = [
   ],
 ];
 
-function describeFailure({ code, stoppedFor }: ChildResult, timeoutMs: number): string | undefined {
+function describeFailure(
+  { code, stoppedFor }: ChildResult,
+  failures: readonly PipelineFailure[],
+  timeoutMs: number,
+): string | undefined {
   if (stoppedFor === "time") {
     return `the command did not end within ${formatDuration(timeoutMs)} (--timeout)`;
   }
   if (stoppedFor === "output") return "the command printed too much; use --result-file";
-  if (code === 0) return undefined;
-  return code < 0 ? "the command was killed" : `the command exited with code ${code}`;
+  if (code < 0) return "the command was killed";
+  if (code > 0) return `the command exited with code ${code}`;
+  // An earlier pipeline may only clean up, as `pgrep server | xargs kill` does.
+  const failure = failures.find(({ isLast }) => isLast);
+  const advice = "if that is expected, write `{ COMMAND || true; } | ...`";
+  return failure && `${describePipelineFailure(failure)} (${advice})`;
 }
 
 /** Returns a description of the problem if there is no usable output. */

@@ -12,7 +12,7 @@ import { formatFirstNames, quoteShellArg } from "../../../reports/text/format.ts
 import { createExternalMeasurer, type ExternalCommand, isolateCargo } from "./external-command.ts";
 import { GateError } from "./gate-error.ts";
 import { expandTokens, type Replacement, replaceTokens, splitShellText } from "./path-search.ts";
-import type { Side } from "./trial.ts";
+import type { Side } from "./round.ts";
 import { type Environment, readStamp, type VersionPair, watchFiles } from "./version-pair.ts";
 import { resolveLinks } from "./version-paths.ts";
 
@@ -143,7 +143,7 @@ async function checkOwnCode(
     warn: () => {},
   });
   try {
-    if ((await measure(SIDES, 1)) === undefined) return;
+    if ((await measure(SIDES, { round: 1, runs: 1 })) === undefined) return;
   } catch (error) {
     if (error instanceof GateError) return;
     throw error;

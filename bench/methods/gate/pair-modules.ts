@@ -8,7 +8,7 @@ import { saveDerivedFile } from "../../../engines/storage/save-file.ts";
 import { GateError } from "./gate-error.ts";
 import { getBaseArgs } from "./new-engines.ts";
 import { replaceTokens, splitPlainText } from "./path-search.ts";
-import type { Side } from "./trial.ts";
+import type { Side } from "./round.ts";
 import { readStamp, type VersionPair, watchFiles } from "./version-pair.ts";
 import type { FoundPath } from "./version-paths.ts";
 import { measureRun } from "./versions.ts";

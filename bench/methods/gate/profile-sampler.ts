@@ -6,8 +6,8 @@ import { buildComparisonSets, listReportSubjects } from "../../../reports/analys
 import type { Explanation, Profile } from "../../../reports/model/explanation.ts";
 import type { Result } from "../../../reports/model/result.ts";
 import { GateError } from "./gate-error.ts";
+import type { Side } from "./round.ts";
 import type { Sample, SampleSet } from "./suspects.ts";
-import type { Side } from "./trial.ts";
 import { type MeasuredRunOptions, runVersion } from "./versions.ts";
 
 export type ProfiledVersion = Pick<MeasuredRunOptions, "dir" | "program" | "args" | "env">;

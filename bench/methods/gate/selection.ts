@@ -9,14 +9,12 @@ import { formatFirstNames } from "../../../reports/text/format.ts";
 import { explainStepMetric } from "../claims/step-names.ts";
 import { listExternalDefaults } from "./external-run-set.ts";
 import { GateError } from "./gate-error.ts";
+import { findMetricToken, type Limit, type MetricRequest } from "./metric-request.ts";
 import {
   FOUND_READS,
-  findMetricToken,
   getOutputFormat,
   isExternalSet,
   isSpeedMetric,
-  type Limit,
-  type MetricRequest,
   type MetricRuns,
   type RunSet,
 } from "./run-set.ts";

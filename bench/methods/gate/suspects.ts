@@ -15,7 +15,7 @@ import type { Profile } from "../../../reports/model/explanation.ts";
 import type { GateCounter } from "../../../reports/model/gate.ts";
 import { type Box, collectBoxes } from "./profile-boxes.ts";
 import { adjustHolm, mannWhitney } from "./rank-tests.ts";
-import type { Side } from "./trial.ts";
+import type { Side } from "./round.ts";
 
 export interface Sample {
   readonly profile: Profile;

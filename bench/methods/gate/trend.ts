@@ -23,6 +23,7 @@ import {
 import { listExternalDefaults } from "./external-run-set.ts";
 import { type AlignedMetric, alignHistory } from "./external-series.ts";
 import { GateError } from "./gate-error.ts";
+import type { MetricRequest } from "./metric-request.ts";
 import type { StoredMetric } from "./run-history.ts";
 import {
   describeWorkDifference,
@@ -32,7 +33,6 @@ import {
   isExternalConfiguration,
   isSpeedMetric,
   isWorse,
-  type MetricRequest,
   summarizeRuns,
 } from "./run-set.ts";
 import { explainUnknownStep, formatMetricNames, resolveMetricRequest } from "./selection.ts";

@@ -2,35 +2,17 @@
 // difference in a second round. "Base" is the reference version, and "head" is the version under
 // test.
 //
-// Steps of a round:
-//  1. Run base, head, head, base, so that gradual drift of the machine affects both equally.
-//     Alternatively, run both concurrently on one core, so that even sub-second variation affects
-//     both equally.
-//  2. Evaluate the runs in four interim analyses, the last at the maximum number of runs. Each
-//     analysis can raise a false alarm, so each gets a fraction of the allowed error. The total
-//     error then stays within the limit even though the analyses are dependent (Bonferroni), and
-//     the round may stop at any of them.
-//  3. An analysis ends the round if a metric has regressed, or if every metric has either improved
-//     or rules out a slowdown of twice `minChange`.
-//
-// Steps of a trial:
-//  1. Run a round over all metrics. If there is no difference, that is the result.
+// Steps:
+//  1. Run a round (round.ts) over all metrics. If there is no difference, that is the result.
 //  2. Run a second round, with new runs, for the metrics that differ. Only differences in the same
 //     direction are confirmed. The values of the first round are not reused, because they were used
-//     to select the metrics.
+//     to select the metrics. A regression is confirmed at once, even if the first round goes on for
+//     other benchmarks.
+//  3. A benchmark may be slow only after another has run, which a filter omits. If one appeared
+//     slower before the filter was applied, and has not regressed, run a round without the filter.
 //
 // A false alarm requires an error in both rounds, so each round may use the square root of the
 // allowed error.
-//
-// A suite of another tool may have hundreds of benchmarks, which can be run separately. There each
-// metric is decided on its own (`decidesEach`), and a round goes on, with only the benchmarks that
-// are still undecided, until there are none. A metric may be found unchanged after any pair,
-// because that cannot raise a false alarm. Decided metrics still count in the correction for the
-// number of metrics.
-//
-// A single benchmark costs little to run, so those that still appear slower at the maximum number
-// of runs get two more analyses. These double the error of a round. Only one side of the two-sided
-// tests is an alarm, so the false alarms still stay within the allowed error.
 
 import { spawnSync } from "node:child_process";
 import fs from "node:fs";
@@ -38,68 +20,21 @@ import {
   computeRegression,
   type GateRules,
   getMinChange,
+  LIKELY_ALPHA,
   type MetricVerdict,
-  rulesOutSlowdown,
+  RESOLUTION_FACTOR,
 } from "./comparison.ts";
-import {
-  combineVerdicts,
-  evaluateRunSets,
-  type GateEvaluation,
-  type GateEvaluationOptions,
-} from "./evaluation.ts";
+import { combineVerdicts, type GateEvaluation } from "./evaluation.ts";
 import { GateError } from "./gate-error.ts";
-import { getMetric, mergeRuns, type RunSet } from "./run-set.ts";
+import { type MeasurePair, Round, type RoundPlan, type Side, type TrialOptions } from "./round.ts";
+import { getMetric, type RunSet } from "./run-set.ts";
 import { type MeasuredRunOptions, measureRun } from "./versions.ts";
 
 /**
- * The interim analyses: when each happens, as a fraction of the maximum runs, and its fraction of
- * the allowed error. The last one gets the largest fraction.
+ * The fraction of the allowed error for the round without a filter. Its metrics are selected by
+ * weak evidence, so that round cannot rely on the first.
  */
-const INTERIM_ANALYSES = [
-  { runs: 0.4, error: 0.1 },
-  { runs: 0.6, error: 0.15 },
-  { runs: 0.8, error: 0.25 },
-  { runs: 1, error: 0.5 },
-];
-/** The further analyses for the metrics of another tool that appear worse. */
-const EXTRA_ANALYSES = [
-  { runs: 2, error: 0.5 },
-  { runs: 3, error: 0.5 },
-];
-/** How many times the maximum number of runs a metric that appears worse may get. */
-export const EXTRA_RUNS_FACTOR = EXTRA_ANALYSES.at(-1)!.runs;
-/** The fewest pairs that give an interval at the confidence of the first analysis, by default. */
-export const DECISIVE_RUNS_MIN = 5;
-
-export type Side = "base" | "head";
-
-/**
- * Measures one run of each side; undefined when interrupted.
- *
- * @param undecided the benchmarks that need more runs, if the others may be omitted
- */
-export type MeasurePair = (
-  sides: readonly [Side, Side],
-  round: InterimAnalysis["round"],
-  undecided?: ReadonlySet<string>,
-) => Promise<Readonly<Record<Side, RunSet>> | undefined>;
-
-interface TrialOptions extends GateEvaluationOptions {
-  /** Maximum number of runs per side and round, at least 6. */
-  readonly maxRuns: number;
-  readonly measure: MeasurePair;
-  /** Whether each metric is decided on its own, so that decided benchmarks need not run again. */
-  readonly decidesEach?: true;
-  readonly onAnalysis?: (analysis: InterimAnalysis) => void;
-}
-
-export interface InterimAnalysis {
-  /** The round number. Round 2 confirms the differences that round 1 found. */
-  readonly round: 1 | 2;
-  /** Number of runs per side. */
-  readonly runs: number;
-  readonly evaluation: GateEvaluation;
-}
+const UNFILTERED_ERROR = 0.1;
 
 /** Returns a function that measures the two sides one after the other. */
 export function createSequentialMeasurer(
@@ -171,168 +106,126 @@ function findLastCore(): number | undefined {
   }
 }
 
-/** Returns the combined evaluation of both rounds, or undefined if interrupted. */
+/** Returns the combined evaluation of all rounds, or undefined if interrupted. */
 export async function runTrial(options: TrialOptions): Promise<GateEvaluation | undefined> {
-  const runs: Runs = { base: [], head: [] };
-  const first = await runRound(options, runs, undefined);
-  const differing = first?.metrics.filter(needsConfirmation) ?? [];
-  if (first === undefined || differing.length === 0) return first;
-  // The second round may omit benchmarks, which must not appear to be missing.
-  const listMetrics = (side: Side) => (options.decidesEach ? [removeRuns(runs[side][0]!)] : []);
-  const newRuns = { base: listMetrics("base"), head: listMetrics("head") };
-  const second = await runRound(options, newRuns, differing);
-  if (second === undefined) return undefined;
-  const retests = new Map(second.metrics.map((metric) => [metric.name, metric]));
-  const metrics = first.metrics.map((metric) => {
-    const retest = retests.get(metric.name);
-    return retest === undefined ? metric : mergeRounds(metric, retest);
-  });
-  const confirmationNotes = metrics.some(needsConfirmation)
-    ? ["differences were confirmed in a second round"]
-    : [];
-  const notes = [...new Set([...first.notes, ...second.notes, ...confirmationNotes])];
-  const hasLostRuns = first.hasLostRuns ?? second.hasLostRuns ?? false;
-  const verdict = combineVerdicts(metrics, hasLostRuns);
-  return { ...second, metrics, notes, verdict, head: first.head };
+  const trial = new Trial(options);
+  return (await trial.run()) ? trial.combineRounds() : undefined;
 }
 
-type Runs = Readonly<Record<Side, RunSet[]>>;
+class Trial {
+  readonly #options: TrialOptions;
+  readonly #first: Round;
+  readonly #later: Round[] = [];
+  /** The verdicts that replace those of the first round, by the name of the metric. */
+  readonly #retests = new Map<string, MetricVerdict>();
 
-function removeRuns(set: RunSet): RunSet {
-  return { ...set, leftOut: [], metrics: set.metrics.map((runs) => ({ ...runs, values: [] })) };
-}
+  constructor(options: TrialOptions) {
+    this.#options = options;
+    this.#first = new Round(options, { alpha: Math.sqrt(options.rules.alpha) });
+  }
 
-/**
- * @param runs receives the runs of the round
- * @param toConfirm the metrics of the second round; undefined in the first
- */
-async function runRound(
-  options: TrialOptions,
-  runs: Runs,
-  toConfirm: readonly MetricVerdict[] | undefined,
-): Promise<GateEvaluation | undefined> {
-  const { maxRuns, measure, onAnalysis, decidesEach, ...evaluationOptions } = options;
-  const round = toConfirm === undefined ? 1 : 2;
-  const only = toConfirm && new Set(toConfirm.map(({ name }) => name));
-  const roundAlpha = Math.sqrt(options.rules.alpha);
-  const analyses = [...INTERIM_ANALYSES, ...(decidesEach ? EXTRA_ANALYSES : [])];
-  const decided = new Map<string, MetricVerdict>();
-  let undecided = decidesEach && toConfirm && listBenchmarks(toConfirm);
-  for (let count = 1; ; count++) {
-    const order = count % 2 === 1 ? (["base", "head"] as const) : (["head", "base"] as const);
-    const pair = await measure(order, round, undecided);
-    if (pair === undefined) return undefined;
-    runs.base.push(pair.base);
-    runs.head.push(pair.head);
-    // The first pair is evaluated too, so that incomparable versions are reported at once.
-    const analysis = analyses.find((candidate) => Math.ceil(candidate.runs * maxRuns) === count);
-    const canDecide = decidesEach ? count >= DECISIVE_RUNS_MIN : analysis !== undefined;
-    if (count > 1 && !canDecide) continue;
-    const sides = [mergeRuns(runs.base), mergeRuns(runs.head)] as const;
-    const rules = { ...options.rules, alpha: roundAlpha * (analysis ?? analyses[0]!).error };
-    const latest = evaluateRunSets(...sides, {
-      ...evaluationOptions,
-      rules,
-      ...(only && { only }),
+  /** Returns false if interrupted. */
+  async run(): Promise<boolean> {
+    const first = this.#first;
+    while (!first.isOver) {
+      if (!(await first.runToNextAnalysis())) return false;
+      if (first.isOver) break;
+      if (!(await this.#confirm(first.listDecided().filter(hasRegressed)))) return false;
+      // Extra runs cannot change the verdict of a gate that has failed.
+      if ([...this.#retests.values()].some(hasRegressed)) first.skipExtraAnalyses();
+    }
+    return (await this.#confirm(first.listDecided())) && this.#retestUnfiltered();
+  }
+
+  combineRounds(): GateEvaluation {
+    const first = this.#first.evaluation;
+    if (this.#later.length === 0) return first;
+    const rounds = [first, ...this.#later.map(({ evaluation }) => evaluation)];
+    const metrics = first.metrics.map((metric) => this.#retests.get(metric.name) ?? metric);
+    const confirmationNotes = metrics.some(needsConfirmation)
+      ? ["differences were confirmed in a second round"]
+      : [];
+    const notes = [...new Set([...rounds.flatMap((round) => round.notes), ...confirmationNotes])];
+    const hasLostRuns = rounds.some((round) => round.hasLostRuns);
+    const verdict = combineVerdicts(metrics, hasLostRuns);
+    const { rules } = rounds.at(-1)!;
+    return { ...first, metrics, notes, verdict, rules, ...(hasLostRuns && { hasLostRuns }) };
+  }
+
+  /** Confirms the differences that have had no second round. Returns false if interrupted. */
+  async #confirm(decided: readonly MetricVerdict[]): Promise<boolean> {
+    const metrics = decided.filter(
+      (each) => needsConfirmation(each) && !this.#retests.has(each.name),
+    );
+    if (metrics.length === 0) return true;
+    const retests = await this.#retest(metrics, { alpha: Math.sqrt(this.#options.rules.alpha) });
+    for (const retest of retests ?? []) {
+      const first = metrics.find(({ name }) => name === retest.name)!;
+      this.#retests.set(retest.name, mergeRounds(first, retest));
+    }
+    return retests !== undefined;
+  }
+
+  /** Tests a metric again if it was slower in the unfiltered runs, but has not regressed. */
+  async #retestUnfiltered(): Promise<boolean> {
+    if (![this.#first, ...this.#later].some(({ hasFiltered }) => hasFiltered)) return true;
+    const { rules } = this.#options;
+    const verdicts = new Map(this.combineRounds().metrics.map((each) => [each.name, each.verdict]));
+    const hidden = this.#first.evaluateUnfiltered().metrics.filter((metric) => {
+      return verdicts.get(metric.name) !== "regressed" && isLikelySlower(metric, rules);
     });
-    if (!canDecide) continue;
-    const decideMetric = (metric: MetricVerdict) => {
-      const decision = decide(metric, rules, analysis !== undefined);
-      if (analysis === undefined || count < maxRuns) return decision;
-      return analysis !== analyses.at(-1) && isSuspect(metric, rules)
-        ? undefined
-        : (decision ?? metric);
-    };
-    const evaluation = decidesEach ? keepDecisions(latest, decided, decideMetric) : latest;
-    if (analysis !== undefined) onAnalysis?.({ round, runs: count, evaluation });
-    if (decidesEach) {
-      undecided = listBenchmarks(evaluation.metrics.filter(({ name }) => !decided.has(name)));
-      if (undecided.size === 0) return evaluation;
-    } else if (count >= maxRuns) return evaluation;
-    else if (canStopEarly(evaluation))
-      return { ...evaluation, metrics: evaluation.metrics.map(markStoppedEarly) };
+    if (hidden.length === 0) return true;
+    const alpha = UNFILTERED_ERROR * rules.alpha;
+    const retests = await this.#retest(hidden, { alpha, isUnfiltered: true });
+    for (const retest of retests ?? []) {
+      if (retest.verdict !== "regressed" && retest.verdict !== "insufficient") continue;
+      const reason = `${retest.reason ?? "slower"} when the other benchmarks run too`;
+      this.#retests.set(retest.name, { ...retest, reason });
+    }
+    return retests !== undefined;
+  }
+
+  /** Runs a second round for some metrics. Returns undefined if interrupted. */
+  async #retest(
+    toConfirm: readonly MetricVerdict[],
+    plan: RoundPlan,
+  ): Promise<readonly MetricVerdict[] | undefined> {
+    const round = new Round(this.#options, { ...plan, toConfirm, template: this.#first.firstPair });
+    while (!round.isOver) {
+      if (!(await round.runToNextAnalysis())) return undefined;
+      if (plan.isUnfiltered || round.listDecided().some(hasRegressed)) round.skipExtraAnalyses();
+    }
+    this.#later.push(round);
+    return round.evaluation.metrics;
   }
 }
 
-/** Whether a metric appears worse by a change that matters, although this is not proven. */
-function isSuspect(metric: MetricVerdict, rules: GateRules): boolean {
-  const { verdict, ratio, isLimitOnly, isByValue } = metric;
-  if (verdict === "regressed" || ratio === undefined || isLimitOnly || isByValue) return false;
-  // Without a direction both sides of the test are an alarm, which leaves no error to spend.
-  if (getMetric(metric.head).better === undefined) return false;
-  return computeRegression(metric, ratio) >= getMinChange(metric, rules);
+function hasRegressed({ verdict }: MetricVerdict): boolean {
+  return verdict === "regressed";
 }
 
-function listBenchmarks(metrics: readonly MetricVerdict[]): Set<string> {
-  return new Set(metrics.map(({ head }) => head.of));
-}
-
-/**
- * Adds the metrics that are now decided to `decided`, and returns the evaluation with all earlier
- * decisions in place. Testing a decided metric again would spend the allowed error twice.
- */
-function keepDecisions(
-  evaluation: GateEvaluation,
-  decided: Map<string, MetricVerdict>,
-  decideMetric: (metric: MetricVerdict) => MetricVerdict | undefined,
-): GateEvaluation {
-  const metrics = evaluation.metrics.map((metric) => {
-    const decision = decided.get(metric.name) ?? decideMetric(metric);
-    if (decision !== undefined) decided.set(metric.name, decision);
-    return decision ?? metric;
-  });
-  const verdict = combineVerdicts(metrics, evaluation.hasLostRuns ?? false);
-  return { ...evaluation, metrics, verdict };
-}
-
-/** Returns undefined if the metric needs more runs. */
-function decide(
-  metric: MetricVerdict,
-  rules: GateRules,
-  isAnalysis: boolean,
-): MetricVerdict | undefined {
-  const { verdict, ratio, runsNeeded } = metric;
-  if (metric.isByValue) return metric;
-  if (verdict === "regressed" || verdict === "improved") return isAnalysis ? metric : undefined;
-  if (metric.isLimitOnly || metric.isNew) return metric;
-  // Among many metrics, a few runs cannot prove a change, but their interval can rule one out.
-  if (verdict === "insufficient" && runsNeeded === undefined) return undefined;
-  const isSmall =
-    ratio === undefined || Math.max(ratio, 1 / ratio) < 1 + getMinChange(metric, rules);
-  if (!isSmall || !rulesOutSlowdown(metric, rules)) return undefined;
-  const { reason: _, runsNeeded: __, ...rest } = metric;
-  return verdict === "unchanged" ? metric : { ...rest, verdict: "unchanged" };
-}
-
-function needsConfirmation({ verdict, violation, head }: MetricVerdict): boolean {
-  // A count over its limit, such as a lost write, is not noise, even if the second round has none.
-  if (violation !== undefined && getMetric(head).count !== undefined) return false;
-  return verdict === "regressed" || verdict === "improved";
-}
-
-function canStopEarly({ metrics, rules }: GateEvaluation): boolean {
-  if (metrics.some(({ verdict }) => verdict === "regressed")) return true;
-  return metrics.every((metric) => {
-    if (metric.verdict === "improved" || metric.isLimitOnly || metric.isNew) return true;
-    // More runs may still reveal a change, however narrow the interval of a few pairs is.
-    if (metric.verdict === "insufficient") return false;
-    return rulesOutSlowdown(metric, rules);
-  });
-}
-
-/**
- * Changes the reason of an inconclusive metric to explain that the round stopped early. A metric
- * that is missing from some runs (`gap`) keeps its reason.
- */
-function markStoppedEarly(metric: MetricVerdict): MetricVerdict {
-  if (metric.verdict !== "insufficient" || metric.gap !== undefined) return metric;
-  const { runsNeeded: _, ...rest } = metric;
-  return { ...rest, reason: "stopped early: another metric regressed" };
+/** Whether a few runs suggest a slowdown that the gate promises to rule out. */
+function isLikelySlower(metric: MetricVerdict, rules: GateRules): boolean {
+  const { verdict, ratio, p, extremeRuns } = metric;
+  if (verdict === "regressed" || (extremeRuns?.count ?? 0) > 1) return true;
+  // Among five pairs, one outlier makes any slowdown insignificant, so a large one needs no test.
+  const factor = p <= LIKELY_ALPHA ? RESOLUTION_FACTOR : 2 * RESOLUTION_FACTOR;
+  return computeRegression(metric, ratio ?? 1) >= factor * getMinChange(metric, rules);
 }
 
 function mergeRounds(first: MetricVerdict, second: MetricVerdict): MetricVerdict {
   if (second.verdict === first.verdict || second.verdict === "insufficient") return second;
+  if (first.extremeRuns !== undefined && second.extremeRuns !== undefined) {
+    return { ...first, verdict: "insufficient" };
+  }
   const conclusion = "so attributed to chance";
   const reason = `${first.verdict} in the first round but not in the second, ${conclusion}`;
   return { ...second, verdict: "unchanged", reason };
+}
+
+function needsConfirmation({ verdict, violation, head }: MetricVerdict): boolean {
+  // A lost write or a maximum over its limit has happened, even if the second round has none.
+  const { count, limitsEachRun } = getMetric(head);
+  if (violation !== undefined && (limitsEachRun || count !== undefined)) return false;
+  return verdict === "regressed" || verdict === "improved";
 }

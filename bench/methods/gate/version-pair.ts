@@ -10,7 +10,7 @@ import path from "node:path";
 import { quoteShellArg } from "../../../reports/text/format.ts";
 import { hasUncommittedChanges, isTracked, listIndexEntries, tryGit } from "./git.ts";
 import { replaceTokens, splitPlainText, splitShellText } from "./path-search.ts";
-import type { Side } from "./trial.ts";
+import type { Side } from "./round.ts";
 import { type ForeignPath, type FoundPath, VersionPaths } from "./version-paths.ts";
 import { type Checkout, findCheckoutRoot, isInside } from "./versions.ts";
 

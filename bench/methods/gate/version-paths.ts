@@ -4,7 +4,7 @@
 import fs from "node:fs";
 import path from "node:path";
 import { expandTokens, listPathEnds, type Token } from "./path-search.ts";
-import type { Side } from "./trial.ts";
+import type { Side } from "./round.ts";
 import { type Checkout, findCheckoutRoot, isInside } from "./versions.ts";
 
 /** A path into another version. */

@@ -3,7 +3,7 @@
 import type { Command } from "commander";
 import { formatRoughly } from "../../../../reports/text/format.ts";
 import type { ExternalCommand } from "../../../methods/gate/external-command.ts";
-import { DECISIVE_RUNS_MIN, type MeasurePair } from "../../../methods/gate/trial.ts";
+import { DECISIVE_RUNS_MIN, type MeasurePair } from "../../../methods/gate/round.ts";
 import { parseDuration } from "../../../spec/numbers.ts";
 import { UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";

@@ -18,14 +18,16 @@ import {
 import { prepareCommand } from "../../../methods/gate/pair-command.ts";
 import { prepareModules } from "../../../methods/gate/pair-modules.ts";
 import {
-  addTimeLimit,
-  createConcurrentMeasurer,
-  createSequentialMeasurer,
   EXTRA_RUNS_FACTOR,
   type InterimAnalysis,
   type MeasurePair,
-  runTrial,
   type Side,
+} from "../../../methods/gate/round.ts";
+import {
+  addTimeLimit,
+  createConcurrentMeasurer,
+  createSequentialMeasurer,
+  runTrial,
 } from "../../../methods/gate/trial.ts";
 import { VersionPair } from "../../../methods/gate/version-pair.ts";
 import {
@@ -55,12 +57,14 @@ import { checkBisectBase, evaluateCommit, isErrorOfCommit } from "./bisect.ts";
 import {
   addGateOutputFlags,
   addGateRuleFlags,
-  checkOutputs,
+  checkFailOn,
   DEFAULT_GATE_ARGS,
   type OutputFlags,
   parseEvaluationOptions,
   type RulesFlags,
+  reportErrors,
   reportGateEvaluation,
+  reportNoVerdict,
   resolveMeasuredArgs,
   writeGithubVerdict,
 } from "./flags.ts";
@@ -138,9 +142,10 @@ export function createGateAbCommand(context: CliContext, done: (exit: Exit) => v
         throw new UsageError("--explain cannot profile another tool: remove it, or --command");
       }
       if (flags.bisect) checkBisectBase(flags.base);
+      checkFailOn(flags);
       await saveCommand(context, command);
       try {
-        done(await compareVersions(context, benchmark, flags));
+        done(await reportErrors(flags, () => compareVersions(context, benchmark, flags)));
       } catch (error) {
         if (!flags.bisect || !isErrorOfCommit(error)) throw error;
         context.warn(toFailure(error).line);
@@ -158,7 +163,6 @@ async function compareVersions(
   benchmark: Benchmark,
   flags: AbFlags,
 ): Promise<Exit> {
-  checkOutputs(flags);
   const { maxRuns, env, evaluationSettings } = parseTrialFlags(flags);
   const baseVersion = findBaseVersion({
     given: flags.base ?? "",
@@ -166,7 +170,9 @@ async function compareVersions(
     env: process.env,
   });
   if (baseVersion === undefined) {
-    context.warn("nothing to compare with: this commit has no parent");
+    const message = "nothing to compare with: this commit has no parent";
+    context.warn(message);
+    reportNoVerdict(flags, "skipped", message);
     writeGithubVerdict("new");
     return Exit.ok;
   }
@@ -202,6 +208,7 @@ async function compareVersions(
   display.clear();
   if (found === undefined) {
     context.warn("interrupted: no verdict");
+    reportNoVerdict(flags, "failure", "the gate was interrupted");
     return Exit.interrupted;
   }
   const evaluation = { ...found, notes: [note, ...notes, ...found.notes] };
@@ -346,8 +353,8 @@ function createPairMeasurer(
     ? createConcurrentMeasurer(sides)
     : createSequentialMeasurer((side) => measureRun(sides[side]));
   if (baseArgs !== undefined) return measure;
-  return async (order, round) => {
-    const pair = await measure(order, round);
+  return async (order, step) => {
+    const pair = await measure(order, step);
     // Base is reported with no metrics and no excluded runs, so all of head's metrics count as new.
     return pair && { ...pair, base: { ...pair.head, leftOut: [], metrics: [] } };
   };
@@ -369,32 +376,31 @@ function withProgress(
   display: ProgressDisplay,
   maxRuns: number,
 ): MeasurePair {
-  const pairsByRound = { 1: 0, 2: 0 };
-  return async (order, round, undecided) => {
-    const prefix = round === 1 ? "" : "second round, ";
+  return async (order, step, undecided) => {
+    const prefix = step.round === 1 ? "" : "second round, ";
     const suffix = undecided
       ? `, ${formatCountWithNoun(undecided.size, "benchmark")} undecided`
       : "";
-    const limit = pairsByRound[round] < maxRuns ? maxRuns : EXTRA_RUNS_FACTOR * maxRuns;
+    const limit = step.runs <= maxRuns ? maxRuns : EXTRA_RUNS_FACTOR * maxRuns;
     const describe = (pairs: number) =>
       `${prefix}${pairs} of at most ${limit} runs per version${suffix}`;
-    if (pairsByRound[round] === 0) display.showStatus(describe(0), 0);
-    const pair = await measure(order, round, undecided);
-    const pairs = ++pairsByRound[round];
-    display.showStep(describe(pairs), pairs / limit);
+    if (step.runs === 1) display.showStatus(describe(0), 0);
+    const pair = await measure(order, step, undecided);
+    display.showStep(describe(step.runs), step.runs / limit);
     return pair;
   };
 }
 
-function formatInterimResult({ runs, evaluation }: InterimAnalysis): string {
+function formatInterimResult({ round, runs, evaluation }: InterimAnalysis): string {
   const compared = sortByImportance(evaluation).filter(({ isNew }) => !isNew);
-  const changes = compared.map(({ name, ratio, verdict }) => {
+  const changes = compared.map(({ name, ratio, verdict, extremeRuns }) => {
+    if (extremeRuns !== undefined) return `${name} far worse in ${extremeRuns.count}`;
     if (ratio === undefined) return `${name} ${verdict}`;
     const percent = (100 * (ratio - 1)).toFixed(1);
     return `${name} ${ratio > 1 ? "+" : ""}${percent} %`;
   });
   return (
-    `after ${runs} runs per version: ` +
+    `${round === 1 ? "" : "second round, "}after ${runs} runs per version: ` +
     (formatFirstNames(changes, evaluation.unpaired ? 3 : undefined) || "all metrics are new")
   );
 }

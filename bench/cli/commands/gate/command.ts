@@ -1,6 +1,5 @@
 // `ringbench gate`: decides in CI whether performance has regressed.
 
-import path from "node:path";
 import { Command } from "commander";
 import { evaluateRunSets } from "../../../methods/gate/evaluation.ts";
 import { alignOutputs } from "../../../methods/gate/external-matching.ts";
@@ -14,13 +13,14 @@ import {
   addFormatFlag,
   addGateOutputFlags,
   addGateRuleFlags,
-  checkOutputs,
+  checkFailOn,
   type FormatFlags,
   type OutputFlags,
   parseEvaluationOptions,
   parseFormat,
   type RulesFlags,
   readRunSet,
+  reportErrors,
   reportGateEvaluation,
 } from "./flags.ts";
 import { createGateHistoryCommand } from "./history.ts";
@@ -62,21 +62,27 @@ function createCompareCommand(context: CliContext, done: (exit: Exit) => void): 
     .argument("<base>", "old version: a result.json, its folder, a baseline, or saved output")
     .argument("[head]", "new version; if omitted, only the limits in --metrics are checked");
   return addGateOutputFlags(addGateRuleFlags(addFormatFlag(command))).action(
-    (base: string, head: string | undefined, flags: RulesFlags & OutputFlags & FormatFlags) => {
-      checkOutputs(flags);
-      checkNotInput([flags.bencherJson, flags.actionJson], [base, head]);
+    async (
+      base: string,
+      head: string | undefined,
+      flags: RulesFlags & OutputFlags & FormatFlags,
+    ) => {
+      checkFailOn(flags);
       const options = parseEvaluationOptions(flags);
       if (head === undefined && !options.wanted?.every(({ limit }) => limit !== undefined)) {
         throw new UsageError(
           'compare requires <head>, unless every metric has a limit, as in --metrics "p99 < 5 ms"',
         );
       }
-      const before = readRunSet(base, parseFormat(flags));
-      const after = head === undefined ? before : readRunSet(head, parseFormat(flags));
-      const evaluation = evaluateRunSets(before, after, options);
+      const format = parseFormat(flags);
+      const evaluation = await reportErrors(flags, () => {
+        const before = readRunSet(base, format);
+        const after = head === undefined ? before : readRunSet(head, format);
+        return evaluateRunSets(before, after, options);
+      });
       const hasNoBase = head === undefined;
       const needsProcesses =
-        isExternalSet(after) && evaluation.metrics.some(({ runsNeeded }) => runsNeeded);
+        isExternalSet(evaluation.head) && evaluation.metrics.some(({ runsNeeded }) => runsNeeded);
       const notes = [
         ...evaluation.notes,
         ...(needsProcesses ? [ONE_PROCESS_NOTE] : []),
@@ -85,13 +91,6 @@ function createCompareCommand(context: CliContext, done: (exit: Exit) => void): 
       done(reportGateEvaluation(context, { ...evaluation, notes, hasNoBase }, flags));
     },
   );
-}
-
-/** An export has the format of an input, so it is easily given the name of one. */
-function checkNotInput(outputs: readonly (string | undefined)[], inputs: typeof outputs): void {
-  const resolved = inputs.map((file) => file && path.resolve(file));
-  const input = outputs.find((file) => file && resolved.includes(path.resolve(file)));
-  if (input !== undefined) throw new UsageError(`${input} is an input; export to another file`);
 }
 
 function createBaselineCommand(context: CliContext): Command {

@@ -7,6 +7,7 @@ import path from "node:path";
 import type { Command } from "commander";
 import { saveFile } from "../../../../engines/storage/save-file.ts";
 import { FORMATS, type Format, readExternalOutput } from "../../../../reports/external/formats.ts";
+import { describeKnownFormat } from "../../../../reports/external/known-formats.ts";
 import { parseResult } from "../../../../reports/index.ts";
 import { ReportError } from "../../../../reports/model/document.ts";
 import type { GateAbDocument, GateDocument, GateVerdict } from "../../../../reports/model/gate.ts";
@@ -17,6 +18,7 @@ import {
   formatGateJunit,
   formatGateMarkdown,
   formatGateText,
+  formatNoVerdict,
   type ReportedEvaluation,
   toGateDocument,
 } from "../../../methods/gate/evaluation-text.ts";
@@ -25,15 +27,13 @@ import { toExternalRunSet } from "../../../methods/gate/external-run-set.ts";
 import { GateError } from "../../../methods/gate/gate-error.ts";
 import {
   explainInvalidMetric,
-  isBaseline,
   type MetricRequest,
-  parseBaseline,
   parseMetricRequest,
-  type RunSet,
-  toRunSet,
-} from "../../../methods/gate/run-set.ts";
+} from "../../../methods/gate/metric-request.ts";
+import { isBaseline, parseBaseline, type RunSet, toRunSet } from "../../../methods/gate/run-set.ts";
+import { toFailure } from "../../../run/failure.ts";
 import { parseNumber } from "../../../spec/numbers.ts";
-import { checkOutputFile, resolveResultFile } from "../../../system/folders.ts";
+import { resolveResultFile } from "../../../system/folders.ts";
 import { readInput } from "../../../system/input-file.ts";
 import { Exit, parseChoice, parseList, UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
@@ -142,7 +142,11 @@ export function readRunSet(given: string, format?: Format): RunSet {
       startedAt: dateFile(file, text),
     });
   } catch (error) {
-    if (!(error instanceof ReportError) || error.code === "REPORT_EXTERNAL") throw error;
+    if (!(error instanceof ReportError)) throw error;
+    if (error.code === "REPORT_EXTERNAL") {
+      // A format that is not read is a wrong file, and not a failed run.
+      throw describeKnownFormat(text, "results") ? new UsageError(error.message) : error;
+    }
     const isDamaged = error.code === "REPORT_SCHEMA" && isResultField(error.field);
     if (isDamaged) throw new GateError("GATE_INCOMPARABLE", `${error.message}; measure it again`);
     const others = `or pass the output of ${FORMATS.join(", ")}`;
@@ -211,14 +215,9 @@ export function addGateOutputFlags(command: Command): Command {
     .option("--json", "print the result as one JSON document");
 }
 
-/** Checks the output files before a long measurement. */
-export function checkOutputs(flags: OutputFlags): void {
-  const { summary, junit, bencherJson, actionJson, failOn } = flags;
+/** Checks the flag before a long measurement. */
+export function checkFailOn({ failOn }: OutputFlags): void {
   parseChoice("verdict for --fail-on", failOn, FAIL_ON_VERDICTS);
-  checkOutputFile("--summary", summary);
-  checkOutputFile("--junit", junit);
-  checkOutputFile("--bencher-json", bencherJson);
-  checkOutputFile("--action-json", actionJson);
 }
 
 /**
@@ -245,6 +244,29 @@ export function reportGateEvaluation(
   writeGithubVerdict(evaluation.verdict);
   const isPassed = evaluation.verdict === "insufficient" && flags.failOn === "regressed";
   return isPassed ? Exit.ok : EXIT_CODES[evaluation.verdict];
+}
+
+/**
+ * Runs a gate, and writes its error to the reports. CI shows those without the log, and would
+ * otherwise show none, or the JUnit file of an earlier run.
+ */
+export async function reportErrors<T>(flags: OutputFlags, run: () => T | Promise<T>): Promise<T> {
+  try {
+    return await run();
+  } catch (error) {
+    reportNoVerdict(flags, "failure", toFailure(error).line);
+    throw error;
+  }
+}
+
+export function reportNoVerdict(
+  flags: OutputFlags,
+  outcome: "failure" | "skipped",
+  message: string,
+): void {
+  const { junit, markdown } = formatNoVerdict(outcome, message);
+  appendSummary(flags, markdown);
+  if (flags.junit !== undefined) saveFile(flags.junit, junit);
 }
 
 /** Does nothing if no summary is requested. */

@@ -12,13 +12,9 @@ import {
   type ChangePointSettings,
 } from "../../../measure/change-points.ts";
 import { GateError } from "../../../methods/gate/gate-error.ts";
+import type { MetricRequest } from "../../../methods/gate/metric-request.ts";
 import { addToHistory, readHistory } from "../../../methods/gate/run-history.ts";
-import {
-  isExternalSet,
-  isSpeedMetric,
-  type MetricRequest,
-  type RunSet,
-} from "../../../methods/gate/run-set.ts";
+import { isExternalSet, isSpeedMetric, type RunSet } from "../../../methods/gate/run-set.ts";
 import {
   findTrends,
   formatTrendHeadline,

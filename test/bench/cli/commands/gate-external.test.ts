@@ -102,6 +102,28 @@ describe("gate ab --command", () => {
     expect([exit, err.match(/running all benchmarks/g)?.length]).toEqual([1, 1]);
   });
 
+  const WITHOUT_PUT = "BenchmarkGet 100 0\n";
+  /** Runs its argument in a version that lacks BenchmarkPut. */
+  const ifCut = (command: string) => `${COMMAND}; grep -q Put results.txt || { ${command}; }`;
+
+  test.each([
+    ["a pipeline", `{ ${ifCut("exit 3")}; } | cat`, "exited with code 3 in a pipeline"],
+    ["an earlier pipeline", `{ ${ifCut("exit 3")}; } | cat; true`, "not report BenchmarkPut"],
+    ["a script", `sh -c '${ifCut("echo panic: nil map >&2")}'`, "it printed: panic: nil map"],
+  ])("does not take a crash in %s for a removed benchmark", async (_, command, message) => {
+    const junit = path.join(dir, "junit.xml");
+    const { exit, err } = await gate(WITHOUT_PUT, "--command", command, "--junit", junit);
+    expect([exit, err]).toEqual([70, expect.stringContaining(message)]);
+    expect(fs.readFileSync(junit, "utf8")).toContain('<failure message="no verdict: ');
+  });
+
+  test("passes a removed benchmark in a pipeline, and skips it in JUnit", async () => {
+    const junit = path.join(dir, "junit.xml");
+    const command = `false | cat; echo "error: no cache $$" >&2; ${COMMAND} | cat`;
+    expect((await gate(WITHOUT_PUT, "--command", command, "--junit", junit)).exit).toBe(0);
+    expect(fs.readFileSync(junit, "utf8")).toMatch(/"BenchmarkPut">\s*<skipped/);
+  });
+
   test("compares allocations by value, including zero", async () => {
     const { exit, out } = await gate("BenchmarkGet 100 1\nBenchmarkPut 200 0\n", "--json");
     expect(exit).toBe(1);
@@ -228,7 +250,7 @@ describe("gate ab --command", () => {
     [["--command", COMMAND, "--together"], "--together is not supported"],
     [["--command", "go", "test"], "put all of --command in quotes"],
     [["--command", " "], "--command is empty"],
-    [["--command", COMMAND, "--format", "jmh"], "unknown format"],
+    [["--command", COMMAND, "--format", "abacus"], "unknown format"],
     [["--result-file", "a"], "no effect without --command"],
   ])("refuses %j", async (flags, message) => {
     const { exit, err } = await cli("gate", "ab", ...flags);

@@ -94,7 +94,7 @@ test("refuses claims, an unknown format, a damaged file, and to replace its inpu
   const file = save("external.csv", text);
   const cases = [
     [[file, "--claims", "claims.json"], "--claims requires a result of ringbench", 64],
-    [[file, "--format", "jmh"], "unknown format", 64],
+    [[file, "--format", "abacus"], "unknown format", 64],
     [[file, "--format", "ycsb"], "has no benchmark in the format of YCSB", 70],
     [[save("cut", text.slice(0, -5))], "line 5: the result is damaged", 70],
     [[save("other", "hello")], "is not JSON", 70],

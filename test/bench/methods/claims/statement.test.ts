@@ -3,7 +3,7 @@
 
 import { expect, test } from "vitest";
 import { parseRequirements } from "../../../../bench/methods/choose/requirements.ts";
-import { parseMetricRequest } from "../../../../bench/methods/gate/run-set.ts";
+import { parseMetricRequest } from "../../../../bench/methods/gate/metric-request.ts";
 import { parseStatement } from "../../../../reports/analysis/statement.ts";
 
 const NS_PER_MS = 1e6;

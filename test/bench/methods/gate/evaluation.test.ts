@@ -5,11 +5,12 @@ import {
   formatGateAnnotations,
   formatGateJunit,
   formatGateMarkdown,
+  formatGateText,
 } from "../../../../bench/methods/gate/evaluation-text.ts";
+import { parseMetricRequest } from "../../../../bench/methods/gate/metric-request.ts";
 import {
   formatBaseline,
   parseBaseline,
-  parseMetricRequest,
   type RunSet,
   toRunSet,
 } from "../../../../bench/methods/gate/run-set.ts";
@@ -333,6 +334,69 @@ test("an evaluation is formatted for CI as Markdown, JUnit XML and annotations",
   const [first] = formatGateAnnotations(evaluation);
   expect(first).toMatch(/^::error title=regressed%3A lsm readrandom opsPerSec::regressed: from /);
   expect(first).toContain("%25");
+});
+
+/** Returns a set whose runs take these times, relative to each other. */
+function makeTimedSet(factors: readonly number[], of = "lsm readrandom"): RunSet {
+  const set = makeRunSet({ seed: 1, runs: factors.length, noise: 0.01 });
+  const metrics = set.metrics.map((runs) => {
+    const power = runs.metricName === "p99" ? 1 : -1;
+    const values = runs.values.map((value, run) => value * factors[run]! ** power);
+    return { ...runs, of, name: `${of} ${runs.metricName}`, values };
+  });
+  return { ...set, metrics };
+}
+
+/** Returns the factors of `runs` runs, of which the first `count` have `factor`. */
+const slowFirst = (count: number, factor: number, runs: number) =>
+  Array.from({ length: runs }, (_, run) => (run < count ? factor : 1));
+
+test.each([
+  ["one extreme run", [0, 1], [1, 20], 20, "unchanged"],
+  ["two extreme runs", [0, 1], [2, 20], 20, "insufficient"],
+  ["a third of the runs extreme", [0, 1], [13, 20], 40, "regressed"],
+  ["extreme runs in base too", [1, 15], [2, 20], 20, "unchanged"],
+  ["extreme runs far beyond a stall of base", [1, 3], [2, 20], 20, "insufficient"],
+  ["two runs that take twice as long", [0, 1], [2, 2], 20, "unchanged"],
+] as const)("head with %s", (_, [baseCount, baseFactor], [count, factor], runs, verdict) => {
+  const base = makeTimedSet(slowFirst(baseCount, baseFactor, runs));
+  const evaluation = evaluate(base, makeTimedSet(slowFirst(count, factor, runs)));
+  expect(evaluation.verdict).toBe(verdict);
+  if (verdict === "unchanged") return;
+  expect(formatGateText(evaluation)).toContain(`${count} of ${runs} runs of head are at least 20`);
+});
+
+test("a noisy row reads inconclusive, and a limit met or violated, with the same verdicts", () => {
+  const factors = [0.8, 1.3, 1, 0.9, 1.2, 1.1, 0.85, 1.25, 0.95, 1.15];
+  const [base, head] = [makeTimedSet(factors), makeTimedSet(factors.map((each) => 1.1 * each))];
+  const passed = evaluate(base, head, "opsPerSec", "p99 < 1 s");
+  expect([passed.verdict, ...passed.metrics.map(({ verdict }) => verdict)]).toEqual(
+    Array(3).fill("unchanged"),
+  );
+  expect(formatGateText(passed)).toMatch(/opsPerSec .* inconclusive\n.* p99 .* met\n/);
+  expect(formatGateMarkdown(passed)).toMatch(/^### ✅ unchanged: .*\| inconclusive \|/s);
+  expect(formatGateJunit(passed)).toContain('tests="2" failures="0" skipped="1"');
+  const failed = formatGateText(evaluate(base, head, "p99 < 1 us"));
+  expect(failed).toMatch(/ p99 .* violated\n.*\nregressed: /s);
+});
+
+test("JUnit and annotations name what was not checked", () => {
+  const join = (...names: string[]): RunSet => {
+    const sets = names.map((name) => makeTimedSet(slowFirst(0, 1, 10), `lsm ${name}`));
+    return { ...sets[0]!, metrics: sets.flatMap(({ metrics }) => metrics) };
+  };
+  const base = join(..."abcdef", "gone");
+  const head = { ...join(..."abcdef"), leftOut: ["lsm a, run 11: it crashed"] };
+  const listSkipped = (...wanted: string[]) => {
+    const junit = formatGateJunit(evaluate(base, head, ...wanted));
+    return Array.from(junit.matchAll(/name="([^"]*)">\s*<skipped/g), ([, name]) => name);
+  };
+  expect(listSkipped()).toEqual(["lsm f", "lsm gone", "unusable runs"]);
+  expect(listSkipped("p99 < 1 s")).toEqual(["lsm gone", "unusable runs"]);
+  expect(listSkipped("a")).toEqual(["unusable runs"]);
+  expect(formatGateAnnotations(evaluate(base, head))).toContain(
+    "::warning title=not checked%3A lsm gone::only base has it",
+  );
 });
 
 test("a remote cluster's conditions name the cache size, as saved baselines do", () => {

@@ -17,13 +17,17 @@ import {
   formatGateText,
   toGateDocument,
 } from "../../../../bench/methods/gate/evaluation-text.ts";
-import { addToHistory, readHistory } from "../../../../bench/methods/gate/run-history.ts";
 import {
   explainInvalidMetric,
+  parseMetricRequest,
+} from "../../../../bench/methods/gate/metric-request.ts";
+import type { Side } from "../../../../bench/methods/gate/round.ts";
+import { addToHistory, readHistory } from "../../../../bench/methods/gate/run-history.ts";
+import {
   formatBaseline,
   isSpeedMetric,
+  mergeRuns,
   parseBaseline,
-  parseMetricRequest,
   type RunSet,
   toRunSet,
 } from "../../../../bench/methods/gate/run-set.ts";
@@ -33,11 +37,7 @@ import {
   getOverallTrendVerdict,
   toTrendChart,
 } from "../../../../bench/methods/gate/trend.ts";
-import {
-  createSequentialMeasurer,
-  runTrial,
-  type Side,
-} from "../../../../bench/methods/gate/trial.ts";
+import { createSequentialMeasurer, runTrial } from "../../../../bench/methods/gate/trial.ts";
 import { METRICS } from "../../../../reports/analysis/metrics.ts";
 import type { Row } from "../../../../reports/model/result.ts";
 import { Random } from "../../../../workloads/random.ts";
@@ -126,6 +126,30 @@ const createReadOnlyOverride = (foundFraction: number) => (): Partial<Row> => {
 
 const base = generateRunSet(1, EAGER);
 
+test("one repeat over a limit on the maximum violates it", async () => {
+  const stall = (run: number) => (run === 2 ? { latencyNs: { ...ROW.latencyNs!, max: 2e9 } } : {});
+  const head = generateRunSet(2, { over: stall });
+  const getVerdict = (set: RunSet) => runGate(base, set, "max < 1 s").verdict;
+  expect([base, head, mergeRuns([head, base])].map(getVerdict)).toEqual([
+    "unchanged",
+    "regressed",
+    "regressed",
+  ]);
+  const once = await runGateAb(
+    (side, count) => ({ over: () => stall(side === "head" ? count : 0) }),
+    "max < 1 s",
+  );
+  expect(once.verdict).toBe("regressed");
+});
+
+test("an interrupted head does not pass with the benchmarks that it finished", () => {
+  const rows = Array.from({ length: 10 }, (_, i) => ({ ...ROW, run: i + 1 }));
+  const complete = makeResult([...rows, ...rows.map((row) => ({ ...row, benchmark: "other" }))]);
+  const getVerdict = (partial: boolean) =>
+    runGate(toRunSet(complete), toRunSet({ ...makeResult(rows), partial })).verdict;
+  expect([getVerdict(false), getVerdict(true)]).toEqual(["unchanged", "insufficient"]);
+});
+
 describe("a benchmark that writes", () => {
   test.each([
     ["postpones compactions", POSTPONING, "unchanged"],
@@ -150,8 +174,11 @@ describe("a benchmark that writes", () => {
   });
 
   test("a head that postpones compactions does not pass just because their time varies", () => {
-    const over = (run: number) => ({ settled: { ms: 1, opsPerSec: run % 3 === 0 ? 5000 : 100 } });
-    expect(runGate(base, generateRunSet(2, { nowMs: 0.1, over })).verdict).toBe("insufficient");
+    const getVerdict = (lowest: number) => {
+      const over = (run: number) => ({ settled: { ms: 1, opsPerSec: run % 3 ? lowest : 5000 } });
+      return runGate(base, generateRunSet(2, { nowMs: 0.1, over })).verdict;
+    };
+    expect([getVerdict(600), getVerdict(100)]).toEqual(["insufficient", "regressed"]);
   });
 
   test("postponed compactions are no gain even when gating opsPerSec; a lower p99 is", () => {

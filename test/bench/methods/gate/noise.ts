@@ -1,8 +1,8 @@
 // Simulates the runs of two versions that are measured alternately, on a machine whose speed drifts
 // and that is occasionally busy with other work.
 
+import type { Side } from "../../../../bench/methods/gate/round.ts";
 import type { RunSet } from "../../../../bench/methods/gate/run-set.ts";
-import type { Side } from "../../../../bench/methods/gate/trial.ts";
 import type { Random } from "../../../../workloads/random.ts";
 
 export interface Noise {

@@ -7,7 +7,8 @@ import fs from "node:fs";
 import { expect, test } from "vitest";
 import { DEFAULT_RULES } from "../../../../bench/methods/gate/comparison.ts";
 import { evaluateRunSets } from "../../../../bench/methods/gate/evaluation.ts";
-import { parseBaseline, parseMetricRequest } from "../../../../bench/methods/gate/run-set.ts";
+import { parseMetricRequest } from "../../../../bench/methods/gate/metric-request.ts";
+import { parseBaseline } from "../../../../bench/methods/gate/run-set.ts";
 
 function evaluateRecording(name: string) {
   const [base, head] = ["base", "head"].map((side) => {

@@ -1,10 +1,10 @@
 import { expect, test } from "vitest";
 import { DEFAULT_RULES } from "../../../../bench/methods/gate/comparison.ts";
 import { evaluateRunSets } from "../../../../bench/methods/gate/evaluation.ts";
+import { parseMetricRequest } from "../../../../bench/methods/gate/metric-request.ts";
 import {
   formatBaseline,
   parseBaseline,
-  parseMetricRequest,
   type RunSet,
   toRunSet,
 } from "../../../../bench/methods/gate/run-set.ts";

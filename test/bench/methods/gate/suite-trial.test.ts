@@ -20,10 +20,24 @@ interface Suite {
   readonly slowdowns: Readonly<Record<number, number>>;
   /** The fraction of runs that take up to twice as long. */
   readonly outliers?: number;
+  /** Returns a further factor for one run of a benchmark. */
+  readonly plant?: (run: PlantedRun) => number;
+}
+
+interface PlantedRun {
+  readonly index: number;
+  readonly isHead: boolean;
+  readonly isFiltered: boolean;
+  /** Counts the processes of this side from 1. */
+  readonly process: number;
+  readonly random: Random;
 }
 
 /** Half of the variance is a drift of the machine, which all benchmarks of a process share. */
-async function simulate({ count, variation, slowdowns, outliers = 0.03 }: Suite, seed: number) {
+async function simulate(suite: Suite, seed: number) {
+  const { count, variation, slowdowns, outliers = 0.03, plant } = suite;
+  const processes = { base: 0, head: 0 };
+  const analyses: string[] = [];
   const random = new Random(seed);
   const draw = () => variation * Math.SQRT1_2 * drawBoxMullerNormal(() => random.nextDouble());
   const names = Array.from({ length: count }, (_, index) => `Benchmark${index}`);
@@ -31,21 +45,29 @@ async function simulate({ count, variation, slowdowns, outliers = 0.03 }: Suite,
   let benchmarkRuns = 0;
   const measure = createSequentialMeasurer(async (side, undecided) => {
     drift = 0.95 * drift + Math.sqrt(1 - 0.95 ** 2) * draw();
+    const isFiltered = (undecided?.size ?? count) < count;
+    const run = { isHead: side === "head", isFiltered, process: ++processes[side], random };
     const runs = names.flatMap((name, index) => {
       if (undecided?.has(name) === false) return [];
       const outlier = random.nextDouble() < outliers ? 1 + random.nextDouble() : 1;
       const slowdown = side === "head" ? (slowdowns[index] ?? 1) : 1;
-      const time = 100 * slowdown * outlier * Math.exp(drift + draw());
+      const planted = plant?.({ ...run, index }) ?? 1;
+      const time = 100 * planted * slowdown * outlier * Math.exp(drift + draw());
       return { name, process: 0, values: { time, allocations: 2 } };
     });
     benchmarkRuns += runs.length;
     return toExternalRunSet({ runs, format: "go", tool: "Go" }, { title: side, startedAt: "" });
   });
   const options = { rules: DEFAULT_RULES, wanted: undefined, allowDifferent: false, maxRuns: 20 };
-  const evaluation = (await runTrial({ ...options, measure, decidesEach: true }))!;
+  const evaluation = (await runTrial({
+    ...options,
+    measure,
+    decidesEach: true,
+    onAnalysis: ({ round, runs }) => analyses.push(`${round}:${runs}`),
+  }))!;
   const regressed = evaluation.metrics.filter(({ verdict }) => verdict === "regressed");
   const runsPerBenchmark = benchmarkRuns / count;
-  return { evaluation, regressed: regressed.map(({ name }) => name), runsPerBenchmark };
+  return { evaluation, regressed: regressed.map(({ name }) => name), runsPerBenchmark, analyses };
 }
 
 describe("200 benchmarks with 5 % noise", { timeout: 3_600_000 }, () => {
@@ -82,6 +104,47 @@ describe("200 benchmarks with 5 % noise", { timeout: 3_600_000 }, () => {
   });
 });
 
+describe("slowdowns that some runs hide", { timeout: 3_600_000 }, () => {
+  const gates = isNightly ? 500 : 20;
+
+  async function countVerdicts(label: string, count: number, plant: NonNullable<Suite["plant"]>) {
+    const counts = { regressed: 0, insufficient: 0, passed: 0 };
+    for (let seed = 0; seed < gates; seed++) {
+      const suite = { count, variation: 0.05, slowdowns: {}, plant };
+      const { verdict } = (await simulate(suite, seed)).evaluation;
+      counts[verdict === "regressed" || verdict === "insufficient" ? verdict : "passed"]++;
+    }
+    if (isNightly) console.log(label, JSON.stringify(counts));
+    return counts;
+  }
+
+  test.each([
+    [20, 3],
+    [5, 5],
+    [3, 2],
+  ])("a factor of %i in one of %i processes fails", async (factor, period) => {
+    const { passed } = await countVerdicts(`${factor} in ${period}`, 10, (run) =>
+      run.isHead && run.index === 7 && run.process % period === 0 ? factor : 1,
+    );
+    expect(passed).toBeLessThanOrEqual(0.05 * gates);
+  });
+
+  test("a machine that stalls both versions raises few alarms", async () => {
+    const { regressed, insufficient } = await countVerdicts("stalls", 10, ({ random }) =>
+      random.nextDouble() < 0.02 ? 5 : 1,
+    );
+    expect(regressed).toBeLessThanOrEqual(0.01 * gates);
+    expect(insufficient).toBeLessThanOrEqual(0.05 * gates);
+  });
+
+  test.each([1.3, 5])("a factor of %f that the filter removes is found", async (factor) => {
+    const { regressed } = await countVerdicts(`${factor} unfiltered`, 10, (run) =>
+      run.isHead && run.index === 7 && !run.isFiltered ? factor : 1,
+    );
+    expect(regressed).toBeGreaterThanOrEqual(0.9 * gates);
+  });
+});
+
 describe("deciding each metric", () => {
   const quiet = { variation: 0.005, outliers: 0 };
 
@@ -107,6 +170,17 @@ describe("deciding each metric", () => {
       "Benchmark3 time",
     );
     expect(evaluation.unpaired).toEqual({ added: [], removed: [] });
+  });
+
+  test("a clear regression is confirmed at once, and ends the extra runs of others", async () => {
+    // Benchmark 1 appears 10 % slower, but varies too much for a verdict.
+    const plant = ({ index, isHead, process }: PlantedRun) =>
+      index === 1 ? (isHead ? 1.1 : 1) * 1.2 ** (process % 4) : 1;
+    const suite = { ...quiet, count: 2, plant };
+    expect((await simulate({ ...suite, slowdowns: {} }, 1)).analyses).toContain("1:40");
+    const { analyses, regressed } = await simulate({ ...suite, slowdowns: { 0: 2 } }, 1);
+    expect(regressed).toEqual(["Benchmark0 time"]);
+    expect(analyses).toEqual(["1:8", "2:8", "1:12", "1:16", "1:20"]);
   });
 
   test("in heavy noise, only a benchmark that appears slower gets extra runs", async () => {

@@ -6,11 +6,8 @@
 
 import { describe, expect, test } from "vitest";
 import { DEFAULT_RULES } from "../../../../bench/methods/gate/comparison.ts";
-import {
-  createSequentialMeasurer,
-  type InterimAnalysis,
-  runTrial,
-} from "../../../../bench/methods/gate/trial.ts";
+import type { InterimAnalysis } from "../../../../bench/methods/gate/round.ts";
+import { createSequentialMeasurer, runTrial } from "../../../../bench/methods/gate/trial.ts";
 import type { GateVerdict } from "../../../../reports/model/gate.ts";
 import { Random } from "../../../../workloads/random.ts";
 import { createNoisyRuns, type Noise } from "./noise.ts";

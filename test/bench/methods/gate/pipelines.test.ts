@@ -1,0 +1,54 @@
+// Runs shell commands whose pipelines are watched, and compares them with the plain commands.
+
+import { spawnSync } from "node:child_process";
+import path from "node:path";
+import { expect, test } from "vitest";
+import { watchPipelines } from "../../../../bench/methods/gate/pipelines.ts";
+import { newDir } from "../../cli/new-dir.ts";
+
+function run(command: string) {
+  const cwd = newDir();
+  const watched = watchPipelines(command, path.join(cwd, "it's a file"));
+  const [plain, result] = [command, watched.command].map((text) => {
+    const { status, stdout } = spawnSync("sh", ["-c", text], { cwd, encoding: "utf8" });
+    return { status, stdout };
+  });
+  expect(result).toEqual(plain);
+  return watched.readFailures();
+}
+
+test.each([
+  ["sh -c 'echo a; exit 3' | cat", "sh -c 'echo a; exit 3'"],
+  ["cd . && A=1 sh -c 'exit 3' 2>&1 | cat | tee log # a | b", "A=1 sh -c 'exit 3' 2>&1"],
+  ["echo a |\n sh -c 'cat; exit 3' | cat\n", "sh -c 'cat; exit 3'"],
+  ["(echo 'a|b'; exit 3) | cat", "(echo 'a|b'; exit 3)"],
+  ['{ echo "$(echo a)"; exit 3; }|cat', '{ echo "$(echo a)"; exit 3; }'],
+  ["for i in done 2; do exit 3; done | cat", "for i in done 2; do exit 3; done"],
+  ["for i in 1; do (exit 3) | cat; done", "(exit 3)"],
+  ["if true; then exit 3 | cat; fi", "exit 3"],
+  ["set -e; { (exit 3); echo not reached; } | cat", "{ (exit 3); echo not reached; }"],
+  ["exec sh -c 'exit 3' | cat", "exec sh -c 'exit 3'"],
+])("finds the failure in %j", (command, text) => {
+  expect(run(command)).toEqual([{ text, code: 3, isLast: true }]);
+});
+
+test("knows that a command does not end with its pipeline", () => {
+  expect(run("false | cat; echo a")).toEqual([{ text: "false", code: 1, isLast: false }]);
+});
+
+test.each([
+  "echo a | tee log",
+  "yes | sed 2q",
+  "(echo a; exit 1) | head -n 1",
+  "echo a | grep b | cat",
+  "{ false || true; } | cat",
+  "false || echo a",
+  "echo $((1 | 2)) a\\|b >| log",
+  "echo $(false | cat)",
+  "case a in a|b) echo a;; esac",
+  "f() { echo a; }; f | cat",
+  "cat <<END\na | b\nEND",
+  "echo 'a | cat",
+])("finds no failure in %j, and does not change what it does", (command) => {
+  expect(run(command)).toEqual([]);
+});
