@@ -104,7 +104,9 @@ export function createChildError(
   for (const text of [result.out, result.err]) {
     for (const line of listLastLines(text, FAILURE_LINES_SHOWN)) show(line);
   }
-  return new GateError("GATE_RUN", `${problem}: ${formatLastLines(result)}`, side);
+  // After a success, the problem ends in advice, which the output must not seem to continue.
+  const separator = result.code === 0 ? "; its last lines: " : ": ";
+  return new GateError("GATE_RUN", `${problem}${separator}${formatLastLines(result)}`, side);
 }
 
 export function formatLastLines({ out, err }: ChildResult): string {

@@ -17,7 +17,7 @@ import {
   signedRank,
 } from "./rank-tests.ts";
 import {
-  findHighest,
+  findWorst,
   formatGateValue,
   getMetric,
   isWorse,
@@ -92,7 +92,8 @@ export interface MetricVerdict extends MetricPair {
  *  6. The runs vary so much that twice or half the time is not ruled out.
  *
  * These tests ignore a minority of runs. If several runs of head are extreme (extreme-runs.ts), the
- * metric has regressed when their number is significant, and is insufficient otherwise.
+ * metric has regressed when their number is significant. It is insufficient when that is likely,
+ * or when base has no such runs.
  *
  * A count of another tool that is the same in every run, such as allocations, is compared by value.
  *
@@ -102,8 +103,13 @@ export interface MetricVerdict extends MetricPair {
  * of `alpha`.
  *
  * @param pairs the metrics, which must be selected without looking at their values
+ * @param allBase all metrics of base, including those that are not compared
  */
-export function compareMetrics(pairs: readonly MetricPair[], rules: GateRules): MetricVerdict[] {
+export function compareMetrics(
+  pairs: readonly MetricPair[],
+  rules: GateRules,
+  allBase: readonly MetricRuns[] = pairs.map(({ base }) => base),
+): MetricVerdict[] {
   const test = rules.isPaired ? PAIRED : UNPAIRED;
   /** A paired test needs a partner for every run. */
   const isComparable = ({ base, head, gap }: MetricPair) =>
@@ -133,7 +139,7 @@ export function compareMetrics(pairs: readonly MetricPair[], rules: GateRules): 
       ...(tested.get(pair) ?? { p: 1, adjustedP: 1 }),
     };
     const decide = ({ length }: readonly MetricPair[]) =>
-      checkExtremeRuns(statistics, decideVerdict(statistics, rules, length), rules.alpha / length);
+      checkExtremeRuns(statistics, decideVerdict(statistics, rules, length), length, allBase);
     const outcome =
       checkLimits(statistics) ??
       compareByValue(statistics, rules) ??
@@ -250,7 +256,8 @@ export function listUnresolved({
 
 export function isUnresolved(metric: MetricVerdict, rules: GateRules): boolean {
   const isTested = !(metric.isLimitOnly || metric.isByValue);
-  return metric.verdict === "unchanged" && isTested && !rulesOutSlowdown(metric, rules);
+  const isOpen = metric.extremeRuns !== undefined || !rulesOutSlowdown(metric, rules);
+  return metric.verdict === "unchanged" && isTested && isOpen;
 }
 
 type MetricStatistics = Omit<MetricVerdict, "verdict">;
@@ -265,7 +272,7 @@ function checkLimits({
 }: MetricStatistics): MetricOutcome | undefined {
   if (limits.length === 0 || head.values.length === 0) return undefined;
   const { count, limitsEachRun } = getMetric(head);
-  const value = limitsEachRun ? findHighest(head) : summarizeRuns(head)!;
+  const value = (limitsEachRun ? findWorst(head) : summarizeRuns(head))!;
   const statistic = limitsEachRun || count !== undefined ? "the worst run" : "the median";
   const describe = (limit: Limit) => `the limit of ${formatGateValue(head.unit, limit.value)}`;
   const violated = limits.find((limit) => {
@@ -404,21 +411,25 @@ function decideVerdict(
 /**
  * Corrects the outcome of the rank test if head has extreme runs.
  *
- * @param alpha the allowed error for this metric alone
+ * @param metrics number of compared metrics
  */
 function checkExtremeRuns(
-  { base, head }: MetricStatistics,
+  { base, head, alpha }: MetricStatistics,
   outcome: MetricOutcome,
-  alpha: number,
+  metrics: number,
+  allBase: readonly MetricRuns[],
 ): MetricOutcome {
-  const extremeRuns = outcome.verdict === "regressed" ? undefined : findExtremeRuns(base, head);
+  const extremeRuns =
+    outcome.verdict === "regressed" ? undefined : findExtremeRuns(base, head, allBase);
   if (extremeRuns === undefined) return outcome;
+  const { count, p, isHeadAlone } = extremeRuns;
   const reason = describeExtremeRuns(extremeRuns, head.values.length);
-  if (extremeRuns.count === 1) return { reason, ...outcome, extremeRuns };
-  if (extremeRuns.p <= alpha) return { verdict: "regressed", reason, extremeRuns };
+  if (p * metrics <= alpha) return { verdict: "regressed", reason, extremeRuns };
+  const isLikely = p * metrics <= LIKELY_ALPHA;
+  if (!isLikely && (count === 1 || !isHeadAlone)) return { reason, ...outcome, extremeRuns };
   // A few extreme values of p99 are common, and must not block a verdict on the throughput.
   const wasBlocking = outcome.verdict === "insufficient" && !outcome.isTooNoisy;
-  const isTooNoisy = !wasBlocking && extremeRuns.p > LIKELY_ALPHA;
+  const isTooNoisy = !wasBlocking && p > LIKELY_ALPHA;
   return {
     verdict: "insufficient",
     reason: `${reason}; more runs would show whether head or the machine is the cause`,

@@ -1,5 +1,8 @@
 // Finds a benchmark that crashed although its command succeeded, as in a pipeline. Its remaining
 // benchmarks would otherwise look as if they had been removed on purpose.
+//
+// A command may also have parts that fail as a matter of course, such as a linter or a cleanup.
+// Those fail in the first run of both versions alike.
 
 import { stripVTControlCharacters } from "node:util";
 import { toShortLine } from "../../../reports/model/document.ts";
@@ -7,55 +10,60 @@ import { formatFirstNames } from "../../../reports/text/format.ts";
 import type { ChildResult } from "./child.ts";
 import type { PipelineFailure } from "./pipelines.ts";
 
-/** What the runtimes of Go, Rust, Java, Python, Node and C++, and shells, print about a crash. */
+/** What Go, Rust, JMH, Python, Node, C++ and shells print about a crash. */
 const CRASH_LINE = new RegExp(
   [
     /^(?:panic: |fatal error: |FAIL\b|--- FAIL|exit status \d|signal: )/,
-    /\bpanicked at |^error(?:\[\w+\])?: /,
-    /^Exception in thread |^<failure>|^Traceback \(most recent |^(?:\w*Error|FATAL ERROR)\b.*: /,
+    /\bpanicked at |^error: (?:bench failed|could not compile)/,
+    /^Exception in thread |<failure>$|^<forked VM failed|^<failed to invoke the VM/,
+    /^Traceback \(most recent |^(?:\w*Error(?: \[\w+\])?|FATAL ERROR): /,
     /^terminate called |\bAssertion .* failed|\bAddressSanitizer\b/,
-    /\b(?:Segmentation fault|Bus error|Illegal instruction|Aborted|Killed|Terminated)\b/,
-    /: (?:command )?not found$|: No such file or directory$|: Permission denied$/,
+    /\b(?:Segmentation fault|Bus error|Illegal instruction|Aborted|Killed)(?: \(core| {2}|$)/,
+    /^\S+: (?:line )?\d+: .*(?:not found|No such file(?: or directory)?|Permission denied)$/,
   ]
     .map(({ source }) => source)
     .join("|"),
 );
 
-/** Describes each sign that a part of a successful command failed. */
-export function listFailureSigns(
-  { out, err }: ChildResult,
-  failures: readonly PipelineFailure[],
-): string[] {
+/** What one run of a successful command showed. */
+export interface CommandRun {
+  readonly names: readonly string[];
+  readonly failures: readonly PipelineFailure[];
+  readonly crashLines: readonly string[];
+}
+
+export function listCrashLines({ out, err }: ChildResult): string[] {
   const lines = stripVTControlCharacters(`${err}\n${out}`).split(/[\r\n]+/);
-  return [
-    ...failures.map(describePipelineFailure),
-    ...lines.flatMap((line) => {
-      // A JSON document may be one line of megabytes.
-      return CRASH_LINE.test(line.slice(0, 1000)) ? `it printed: ${toShortLine(line.trim())}` : [];
-    }),
-  ];
+  // A JSON document may be one line of megabytes.
+  const found = lines.filter((line) => CRASH_LINE.test(line.slice(0, 1000)));
+  return found.map((line) => toShortLine(line.trim()));
 }
 
 export function describePipelineFailure({ text, code }: PipelineFailure): string {
-  return `"${toShortLine(text)}" exited with code ${code} in a pipeline`;
+  const advice = "if that is expected, write `{ COMMAND || true; } | ...`";
+  return `"${toShortLine(text)}" exited with code ${code} in a pipeline (${advice})`;
 }
 
-interface FirstRun {
-  readonly names: readonly string[];
-  readonly signs: readonly string[];
+/** Describes a failure in a pipeline that the other run did not have, if there is one. */
+export function explainNewFailure(run: CommandRun, other: CommandRun): string | undefined {
+  const failure = run.failures.find(
+    ({ index, code }) => !other.failures.some((each) => each.index === index && each.code === code),
+  );
+  return failure && describePipelineFailure(failure);
 }
 
 /**
- * Explains why a version counts as crashed: it lacks benchmarks of the other version, and shows a
- * sign of a failure that the other does not. Returns undefined otherwise.
+ * Explains why a version counts as crashed: it lacks benchmarks of the other version, and only it
+ * has printed a crash. Returns undefined otherwise.
  */
-export function explainCrash(run: FirstRun, other: FirstRun): string | undefined {
+export function explainCrash(run: CommandRun, other: CommandRun): string | undefined {
   const reported = new Set(run.names);
   const missing = [...new Set(other.names)].filter((name) => !reported.has(name));
-  const shared = new Set(other.signs.map(removeNumbers));
-  const sign = run.signs.find((text) => !shared.has(removeNumbers(text)));
-  if (missing.length === 0 || sign === undefined) return undefined;
-  return `it does not report ${formatFirstNames(missing)}, and ${sign}`;
+  const shared = new Set(other.crashLines.map(removeNumbers));
+  const line = run.crashLines.find((text) => !shared.has(removeNumbers(text)));
+  if (missing.length === 0 || line === undefined) return undefined;
+  const advice = "fix this failure, which the exit code of --command hides";
+  return `it does not report ${formatFirstNames(missing)}, and it printed: ${line}; ${advice}`;
 }
 
 /** A message that both versions print may contain a time or a process id. */

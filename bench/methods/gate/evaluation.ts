@@ -109,7 +109,7 @@ export function evaluateRunSets(
     );
   }
   const { rules } = options;
-  const metrics = compareMetrics(pairs, rules).map((metric) =>
+  const metrics = compareMetrics(pairs, rules, base.metrics).map((metric) =>
     correctForWorkDone(metric, [base, head], rules),
   );
   const hasLostRuns = head.leftOut.length > base.leftOut.length;

@@ -16,7 +16,13 @@ import { DataDir } from "../../system/data-dir.ts";
 import { readInput } from "../../system/input-file.ts";
 import { UsageError } from "../../system/usage.ts";
 import { type ChildResult, createChildError, runChild } from "./child.ts";
-import { describePipelineFailure, explainCrash, listFailureSigns } from "./crashes.ts";
+import {
+  type CommandRun,
+  describePipelineFailure,
+  explainCrash,
+  explainNewFailure,
+  listCrashLines,
+} from "./crashes.ts";
 import { toExternalRunSet } from "./external-run-set.ts";
 import { GateError } from "./gate-error.ts";
 import { type PipelineFailure, watchPipelines } from "./pipelines.ts";
@@ -43,10 +49,7 @@ interface MeasurerOptions extends ExternalCommand {
 
 type Environment = Readonly<Record<string, string>>;
 
-interface CommandOutput extends ExternalOutput {
-  /** Describes what suggests that a part of the command failed. */
-  readonly signs: readonly string[];
-}
+type CommandOutput = ExternalOutput & CommandRun;
 
 /**
  * Returns a function that measures a pair, with only the undecided benchmarks if the tool's filter
@@ -68,6 +71,7 @@ export function createExternalMeasurer(options: MeasurerOptions): MeasurePair {
       firstOutputs.set(side, output);
       if (firstOutputs.size === 2) checkNoCrash(firstOutputs, options.warn);
     }
+    rejectCrash(side, explainNewFailure(output, firstOutputs.get(side)!));
     checkComplete(side, firstOutputs.get(side)!, output, wanted);
     return toExternalRunSet(output, { title: side, startedAt: "" });
   };
@@ -89,25 +93,23 @@ export function createExternalMeasurer(options: MeasurerOptions): MeasurePair {
   };
 }
 
-/** Later runs must report the same benchmarks as the first, so only the first pair is checked. */
+/** Checks the first pair. Later runs must resemble the first of their version. */
 function checkNoCrash(
   outputs: ReadonlyMap<Side, CommandOutput>,
   warn: (line: string) => void,
 ): void {
-  const describe = (side: Side) => {
-    const { runs, signs } = outputs.get(side)!;
-    return { names: runs.map(({ name }) => name), signs };
-  };
-  const runs = { base: describe("base"), head: describe("head") };
-  for (const side of ["head", "base"] as const) {
-    const crash = explainCrash(runs[side], runs[side === "head" ? "base" : "head"]);
-    if (crash !== undefined) {
-      const advice = "fix this failure, which the exit code of --command hides";
-      throw new GateError("GATE_RUN", `cannot measure ${side}: ${crash}; ${advice}`, side);
-    }
-    const [sign] = runs[side].signs;
+  const [base, head] = [outputs.get("base")!, outputs.get("head")!];
+  rejectCrash("head", explainNewFailure(head, base) ?? explainCrash(head, base));
+  rejectCrash("base", explainNewFailure(base, head) ?? explainCrash(base, head));
+  for (const [side, { failures, crashLines }] of outputs) {
+    const [sign] = [...crashLines, ...failures.map(describePipelineFailure)];
     if (sign !== undefined) warn(`a part of the command may have failed in ${side}: ${sign}`);
   }
+}
+
+function rejectCrash(side: Side, problem: string | undefined): void {
+  if (problem === undefined) return;
+  throw new GateError("GATE_RUN", `cannot measure ${side}: ${problem}`, side);
 }
 
 /** Different benchmarks under one name would hide each other's changes. */
@@ -185,9 +187,14 @@ async function runCommand(
     const failures = watched.readFailures();
     const failure = describeFailure(result, failures, timeoutMs);
     const output = failure ?? readOutput(result, file, format);
-    if (typeof output !== "string") return { ...output, signs: listFailureSigns(result, failures) };
+    const crashLines = listCrashLines(result);
+    if (typeof output !== "string") {
+      return { ...output, names: output.runs.map(({ name }) => name), failures, crashLines };
+    }
     const advice = failure ? undefined : TOOL_ADVICE.find(([pattern]) => pattern.test(command));
-    const problem = `cannot measure ${side}: ${output}${advice ? ` (${advice[1]})` : ""}`;
+    // The last lines of a crash are its stack, and not its cause.
+    const detail = failure ? crashLines[0] : advice?.[1];
+    const problem = `cannot measure ${side}: ${output}${detail ? ` (${detail})` : ""}`;
     // The failure of a filtered run is not final, so its output would only distract.
     const show = filter === undefined ? warn : () => {};
     throw createChildError(problem, result, side, show);
@@ -218,10 +225,9 @@ function describeFailure(
   if (stoppedFor === "output") return "the command printed too much; use --result-file";
   if (code < 0) return "the command was killed";
   if (code > 0) return `the command exited with code ${code}`;
-  // An earlier pipeline may only clean up, as `pgrep server | xargs kill` does.
-  const failure = failures.find(({ isLast }) => isLast);
-  const advice = "if that is expected, write `{ COMMAND || true; } | ...`";
-  return failure && `${describePipelineFailure(failure)} (${advice})`;
+  // A code above 128 reports a signal, which no linter or cleanup ends with.
+  const failure = failures.find(({ isLast, code }) => isLast || code > 128);
+  return failure && describePipelineFailure(failure);
 }
 
 /** Returns a description of the problem if there is no usable output. */

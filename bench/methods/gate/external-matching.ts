@@ -95,7 +95,7 @@ function rename(runs: MetricRuns, name: string, conditions: readonly string[]): 
 }
 
 function markUnknown(runs: MetricRuns, problem: string): MetricRuns {
-  return { ...runs, values: [], problem };
+  return { ...runs, values: [], worstRepeats: [], problem };
 }
 
 /** If only one side ends with a trailer, the benchmarks that the other lacks may have crashed. */

@@ -8,6 +8,7 @@ import {
   createMetricLabels,
   FORMAT_SETTING,
   FOUND_READS,
+  findWorst,
   getMetric,
   getOutputFormat,
   listMetrics,
@@ -60,7 +61,15 @@ function readBenchmark(name: string, runs: readonly ExternalRun[]): MetricRuns[]
         (all) => summarizeRuns({ metricName: metric.name, values: all }) ?? [],
       );
       const varies = printed.some((all) => all.some((value) => value !== all[0]));
-      return { ...createMetricLabels(name, metric), conditions, values, ...(varies && { varies }) };
+      const worstRepeats = printed.flatMap(
+        (all) => findWorst({ metricName: metric.name, values: all }) ?? [],
+      );
+      return {
+        ...createMetricLabels(name, metric),
+        conditions,
+        values,
+        ...(varies && { varies, worstRepeats }),
+      };
     });
 }
 

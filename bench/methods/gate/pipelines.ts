@@ -8,6 +8,8 @@ import fs from "node:fs";
 import { quoteShellArg } from "../../../reports/text/format.ts";
 
 export interface PipelineFailure {
+  /** The position of the command among those that are watched. A filter does not change it. */
+  readonly index: number;
   /** The command that failed. */
   readonly text: string;
   readonly code: number;
@@ -30,9 +32,10 @@ interface Stage {
 
 /** The status of a command that wrote to a pipe whose reader had seen enough. */
 const SIGPIPE_CODE = 141;
-/** These commands answer a question with the status 1. */
-const PREDICATE = /^(?:[efz]?grep|rg|diff|cmp)\s/;
-/** A command before `head` may report the closed pipe as an error of its own. */
+/** These programs measure nothing, and fail when they merely find nothing. */
+const UTILITIES = "[efz]?grep|rg|diff|cmp|ls|cat|find|pgrep|pidof|ps|lsof|which|command -v|du|rm";
+const UTILITY = new RegExp(`^(?:\\w+=\\S* +)*(?:\\S*/)?(?:${UTILITIES})(?:\\s|$)`);
+/** A command before `head` may report the closed pipe as an error of its own, with code 1. */
 const EARLY_READER = /^\|\s*head\b/;
 
 /**
@@ -41,7 +44,9 @@ const EARLY_READER = /^\|\s*head\b/;
  * @param statusFile a file that does not exist yet, and that the command may create
  */
 export function watchPipelines(command: string, statusFile: string): WatchedCommand {
-  const stages = findStages(command).filter(({ end }) => !EARLY_READER.test(command.slice(end)));
+  const stages = findStages(command).filter(
+    ({ start, end }) => !UTILITY.test(command.slice(start, end)),
+  );
   // The trap also runs after `set -e`, and the inner subshell leaves the stage its own traps.
   const insertions = stages.flatMap(({ start, end }, index) => {
     const record = quoteShellArg(`echo ${index} $? >>${quoteShellArg(statusFile)}`);
@@ -61,8 +66,9 @@ export function watchPipelines(command: string, statusFile: string): WatchedComm
       return [...lines.matchAll(/^(\d+) (\d+)$/gm)].flatMap(([, index, status]) => {
         const { start, end, isLast } = stages[Number(index)]!;
         const [text, code] = [command.slice(start, end).trim(), Number(status)];
-        const isExpected = code === SIGPIPE_CODE || (code === 1 && PREDICATE.test(text));
-        return code === 0 || isExpected ? [] : { text, code, isLast };
+        const isExpected =
+          code === SIGPIPE_CODE || (code === 1 && EARLY_READER.test(command.slice(end)));
+        return code === 0 || isExpected ? [] : { index: Number(index), text, code, isLast };
       });
     },
   };
@@ -72,18 +78,19 @@ const QUOTED = /'[^']*'|"(?:[^"\\]|\\[\s\S])*"|`[^`]*`|\\[\s\S]/.source;
 /** A word includes redirections. */
 const WORD = `(?:${QUOTED}|${/\$\{[^}]*\}|[<>]&|>\||[^\s|&;()'"`]/.source})+`;
 /** Matches blanks, a comment, an operator, or a word. */
-const TOKEN = new RegExp(`${/(?:[ \t]|\\\n)+|#.*|&&|\|\||[|&;\n()]/.source}|${WORD}`, "y");
+const TOKEN = new RegExp(`${/(?:[ \t]|\\\n)+|#.*|\(\s*\)|&&|\|\||[|&;\n()]/.source}|${WORD}`, "y");
 const SEPARATORS = ["&&", "||", "&", ";", "\n"];
 const OPENING_WORDS = ["{", "if", "for", "while", "until"];
 const CLOSING_WORDS = ["}", "fi", "done"];
 /** A command follows each of these reserved words. */
 const LEADING_WORDS = ["then", "else", "elif", "do", "!"];
 
-/** Returns no stages for a command with `case`, a function or a here-document. */
+/** Returns no stages for a command with `case` or a here-document. */
 function findStages(command: string): Stage[] {
   const stages: Stage[] = [];
   /** For each open compound command, where the command that contains it began. */
   const outer: { readonly start: number; readonly isSubstitution: boolean }[] = [];
+  const isInSubstitution = () => outer.some(({ isSubstitution }) => isSubstitution);
   let start: number | undefined;
   let isAfterPipe = false;
   for (let at = 0; at < command.length; at = TOKEN.lastIndex) {
@@ -93,18 +100,18 @@ function findStages(command: string): Stage[] {
     const reserved = start === undefined ? token : "";
     if (reserved === "case") return [];
     if (/^(?:[ \t#]|\\\n)/.test(token) || LEADING_WORDS.includes(reserved)) continue;
-    if (SEPARATORS.includes(token)) start = undefined;
+    // The body of a function follows its empty parentheses.
+    if (SEPARATORS.includes(token) || /^\(\s*\)$/.test(token)) start = undefined;
     else if (token === "|") {
       if (start === undefined) return [];
       // A substitution, as in `bench $(ls | wc -l)`, only computes an argument.
-      if (!outer.some(({ isSubstitution }) => isSubstitution))
-        stages.push({ start, end: at, isLast: true });
+      if (!isInSubstitution()) stages.push({ start, end: at, isLast: true });
       [start, isAfterPipe] = [undefined, true];
     } else if (token === ")" || CLOSING_WORDS.includes(reserved)) {
       start = outer.pop()?.start;
       if (start === undefined) return [];
     } else {
-      const beginsPipeline = start === undefined && !isAfterPipe && outer.length === 0;
+      const beginsPipeline = start === undefined && !isAfterPipe && !isInSubstitution();
       if (beginsPipeline) for (const stage of stages) stage.isLast = false;
       start ??= at;
       isAfterPipe = false;

@@ -232,7 +232,11 @@ export class Round {
 }
 
 function removeRuns(set: RunSet): RunSet {
-  return { ...set, leftOut: [], metrics: set.metrics.map((runs) => ({ ...runs, values: [] })) };
+  return {
+    ...set,
+    leftOut: [],
+    metrics: set.metrics.map((runs) => ({ ...runs, values: [], worstRepeats: [] })),
+  };
 }
 
 /** Whether a metric appears worse by a change that matters, although this is not proven. */

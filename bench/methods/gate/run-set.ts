@@ -91,8 +91,8 @@ export interface MetricRuns {
   readonly problem?: string;
   /** Whether another tool printed different values within one run. Not stored in baselines. */
   readonly varies?: true;
-  /** The highest value before the repeats of a run were summarized. Not stored in baselines. */
-  readonly highest?: number;
+  /** For each run, the worst of the repeats that its value summarizes. Not stored in baselines. */
+  readonly worstRepeats?: readonly number[];
 }
 
 /**
@@ -200,8 +200,12 @@ export function summarizeRuns(runs: Pick<MetricRuns, "metricName" | "values">): 
   return computeSpread(runs.values)?.[getMetric(runs).count === undefined ? "median" : "max"];
 }
 
-export function findHighest({ values, highest }: MetricRuns): number {
-  return highest ?? Math.max(...values);
+/** Returns the worst value of any repeat: the highest, unless higher is better. */
+export function findWorst(
+  runs: Pick<MetricRuns, "metricName" | "values" | "worstRepeats">,
+): number | undefined {
+  const spread = computeSpread(runs.worstRepeats ?? runs.values);
+  return spread?.[getMetric(runs).better === "higher" ? "min" : "max"];
 }
 
 /** Extracts all metrics of a result by store and benchmark, the most important first. */
@@ -260,14 +264,8 @@ export function mergeRuns(sets: readonly RunSet[]): RunSet {
     const values = all.flatMap((runs) => summarizeRuns(runs) ?? []);
     const { problem } = all.find((runs) => runs.problem !== undefined) ?? {};
     const failed = combineFailureCounting(all.map(({ failed = "none" }) => failed));
-    const highest = getMetric(all[0]!).limitsEachRun && Math.max(...all.map(findHighest));
-    return {
-      ...all[0]!,
-      values,
-      ...failed,
-      ...(problem && { problem }),
-      ...(highest && { highest }),
-    };
+    const worstRepeats = all.flatMap((runs) => findWorst(runs) ?? []);
+    return { ...all[0]!, values, worstRepeats, ...failed, ...(problem && { problem }) };
   });
   return { ...sets[0]!, leftOut: sets.flatMap(({ leftOut }) => leftOut), metrics };
 }

@@ -207,7 +207,9 @@ function hasRegressed({ verdict }: MetricVerdict): boolean {
 /** Whether a few runs suggest a slowdown that the gate promises to rule out. */
 function isLikelySlower(metric: MetricVerdict, rules: GateRules): boolean {
   const { verdict, ratio, p, extremeRuns } = metric;
-  if (verdict === "regressed" || (extremeRuns?.count ?? 0) > 1) return true;
+  // One run that takes twice as long is common on any machine.
+  const isRepeatedOrLarge = extremeRuns?.isHeadAlone && extremeRuns.count * extremeRuns.factor >= 4;
+  if (verdict === "regressed" || isRepeatedOrLarge) return true;
   // Among five pairs, one outlier makes any slowdown insignificant, so a large one needs no test.
   const factor = p <= LIKELY_ALPHA ? RESOLUTION_FACTOR : 2 * RESOLUTION_FACTOR;
   return computeRegression(metric, ratio ?? 1) >= factor * getMinChange(metric, rules);

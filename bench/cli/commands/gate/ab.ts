@@ -107,7 +107,7 @@ export function createGateAbCommand(context: CliContext, done: (exit: Exit) => v
     .option("--head <version>", "new version", ".")
     .option(
       "--runs <n>",
-      "maximum number of runs per version and round; with --command, a benchmark that appears " +
+      "maximum number of runs per version and round, at least 6; with --command, a benchmark that appears " +
         "slower gets up to three times as many",
       "20",
     )
@@ -143,9 +143,12 @@ export function createGateAbCommand(context: CliContext, done: (exit: Exit) => v
       }
       if (flags.bisect) checkBisectBase(flags.base);
       checkFailOn(flags);
+      const trialFlags = parseTrialFlags(flags);
       await saveCommand(context, command);
       try {
-        done(await reportErrors(flags, () => compareVersions(context, benchmark, flags)));
+        done(
+          await reportErrors(flags, () => compareVersions(context, benchmark, flags, trialFlags)),
+        );
       } catch (error) {
         if (!flags.bisect || !isErrorOfCommit(error)) throw error;
         context.warn(toFailure(error).line);
@@ -162,8 +165,8 @@ async function compareVersions(
   context: CliContext,
   benchmark: Benchmark,
   flags: AbFlags,
+  { maxRuns, env, evaluationSettings }: ReturnType<typeof parseTrialFlags>,
 ): Promise<Exit> {
-  const { maxRuns, env, evaluationSettings } = parseTrialFlags(flags);
   const baseVersion = findBaseVersion({
     given: flags.base ?? "",
     head: flags.head,

@@ -108,7 +108,9 @@ describe("gate ab --command", () => {
 
   test.each([
     ["a pipeline", `{ ${ifCut("exit 3")}; } | cat`, "exited with code 3 in a pipeline"],
-    ["an earlier pipeline", `{ ${ifCut("exit 3")}; } | cat; true`, "not report BenchmarkPut"],
+    ["an earlier pipeline", `{ ${ifCut("exit 3")}; } | cat; true`, "exited with code 3"],
+    ["a later run", `{ ${COMMAND}; [ $(wc -l <$CALLS) != 4 ]; } | cat; true`, "exited with code 1"],
+    ["JMH", `sh -c '${ifCut('echo "Iteration   1: <failure>"')}'`, "not report BenchmarkPut"],
     ["a script", `sh -c '${ifCut("echo panic: nil map >&2")}'`, "it printed: panic: nil map"],
   ])("does not take a crash in %s for a removed benchmark", async (_, command, message) => {
     const junit = path.join(dir, "junit.xml");
@@ -119,7 +121,7 @@ describe("gate ab --command", () => {
 
   test("passes a removed benchmark in a pipeline, and skips it in JUnit", async () => {
     const junit = path.join(dir, "junit.xml");
-    const command = `false | cat; echo "error: no cache $$" >&2; ${COMMAND} | cat`;
+    const command = `false | cat; echo "Error: no cache $$" >&2; ${ifCut("echo Error rate: 0")} | cat`;
     expect((await gate(WITHOUT_PUT, "--command", command, "--junit", junit)).exit).toBe(0);
     expect(fs.readFileSync(junit, "utf8")).toMatch(/"BenchmarkPut">\s*<skipped/);
   });

@@ -10,6 +10,7 @@ import {
 import { parseMetricRequest } from "../../../../bench/methods/gate/metric-request.ts";
 import {
   formatBaseline,
+  mergeRuns,
   parseBaseline,
   type RunSet,
   toRunSet,
@@ -357,13 +358,35 @@ test.each([
   ["a third of the runs extreme", [0, 1], [13, 20], 40, "regressed"],
   ["extreme runs in base too", [1, 15], [2, 20], 20, "unchanged"],
   ["extreme runs far beyond a stall of base", [1, 3], [2, 20], 20, "insufficient"],
+  ["many extreme runs after a cold run of base", [1, 15], [13, 20], 40, "regressed"],
   ["two runs that take twice as long", [0, 1], [2, 2], 20, "unchanged"],
 ] as const)("head with %s", (_, [baseCount, baseFactor], [count, factor], runs, verdict) => {
   const base = makeTimedSet(slowFirst(baseCount, baseFactor, runs));
   const evaluation = evaluate(base, makeTimedSet(slowFirst(count, factor, runs)));
   expect(evaluation.verdict).toBe(verdict);
   if (verdict === "unchanged") return;
-  expect(formatGateText(evaluation)).toContain(`${count} of ${runs} runs of head are at least 20`);
+  expect(formatGateText(evaluation)).toContain(`${count} of ${runs} runs of head are about 20`);
+});
+
+test("a few extreme runs are inconclusive if another benchmark of base stalls as much", () => {
+  const join = (own: readonly number[], other: readonly number[]): RunSet => {
+    const set = makeTimedSet(own);
+    return { ...set, metrics: [...set.metrics, ...makeTimedSet(other, "lsm other").metrics] };
+  };
+  const steady = slowFirst(0, 1, 20);
+  const head = join(slowFirst(3, 8, 20), steady);
+  expect(evaluate(join(steady, steady), head).verdict).toBe("insufficient");
+  const evaluation = evaluate(join(steady, slowFirst(1, 8, 20)), head);
+  expect(evaluation.verdict).toBe("unchanged");
+  expect(formatGateText(evaluation)).toMatch(/readrandom opsPerSec .* inconclusive\n/);
+});
+
+test("an extreme repeat in every run of head is a regression, unless base has one too", () => {
+  const repeat = (factors: readonly number[]) =>
+    mergeRuns(Array.from({ length: 10 }, () => makeTimedSet(factors)));
+  const [steady, stalling] = [repeat([1, 1, 1]), repeat([20, 1, 1])];
+  expect(evaluate(steady, stalling).verdict).toBe("regressed");
+  expect(evaluate(stalling, stalling).verdict).toBe("unchanged");
 });
 
 test("a noisy row reads inconclusive, and a limit met or violated, with the same verdicts", () => {

@@ -27,20 +27,27 @@ test.each([
   ["for i in 1; do (exit 3) | cat; done", "(exit 3)"],
   ["if true; then exit 3 | cat; fi", "exit 3"],
   ["set -e; { (exit 3); echo not reached; } | cat", "{ (exit 3); echo not reached; }"],
+  ["f() { return 3; }; f | cat", "f"],
+  ["(exit 3) | head -n 100", "(exit 3)"],
   ["exec sh -c 'exit 3' | cat", "exec sh -c 'exit 3'"],
 ])("finds the failure in %j", (command, text) => {
-  expect(run(command)).toEqual([{ text, code: 3, isLast: true }]);
+  expect(run(command)).toMatchObject([{ text, code: 3, isLast: true }]);
 });
 
-test("knows that a command does not end with its pipeline", () => {
-  expect(run("false | cat; echo a")).toEqual([{ text: "false", code: 1, isLast: false }]);
-});
+test.each(["false | cat; echo a", "(false | cat; echo a)", "if false | cat; then echo a; fi"])(
+  "knows that %j does not end with its pipeline",
+  (command) => {
+    expect(run(command)).toEqual([{ index: 0, text: "false", code: 1, isLast: false }]);
+  },
+);
 
 test.each([
   "echo a | tee log",
   "yes | sed 2q",
   "(echo a; exit 1) | head -n 1",
   "echo a | grep b | cat",
+  "echo a | LC_ALL=C grep b | cat",
+  "ls *.tmp 2>/dev/null | cat",
   "{ false || true; } | cat",
   "false || echo a",
   "echo $((1 | 2)) a\\|b >| log",

@@ -105,7 +105,7 @@ describe("200 benchmarks with 5 % noise", { timeout: 3_600_000 }, () => {
 });
 
 describe("slowdowns that some runs hide", { timeout: 3_600_000 }, () => {
-  const gates = isNightly ? 500 : 20;
+  const gates = isNightly ? 300 : 10;
 
   async function countVerdicts(label: string, count: number, plant: NonNullable<Suite["plant"]>) {
     const counts = { regressed: 0, insufficient: 0, passed: 0 };
@@ -130,11 +130,17 @@ describe("slowdowns that some runs hide", { timeout: 3_600_000 }, () => {
   });
 
   test("a machine that stalls both versions raises few alarms", async () => {
-    const { regressed, insufficient } = await countVerdicts("stalls", 10, ({ random }) =>
-      random.nextDouble() < 0.02 ? 5 : 1,
+    const { regressed, insufficient } = await countVerdicts("stalls", 20, ({ random }) =>
+      random.nextDouble() < 0.02 ? 8 : 1,
     );
-    expect(regressed).toBeLessThanOrEqual(0.01 * gates);
-    expect(insufficient).toBeLessThanOrEqual(0.05 * gates);
+    expect(regressed + insufficient).toBeLessThanOrEqual(0.01 * gates);
+  });
+
+  test("a factor of 20 in one of 4 processes fails although the filter removes it", async () => {
+    const { passed } = await countVerdicts("20 in 4 unfiltered", 10, (run) =>
+      run.isHead && run.index === 7 && !run.isFiltered && run.process % 4 === 0 ? 20 : 1,
+    );
+    expect(passed).toBeLessThanOrEqual(0.05 * gates);
   });
 
   test.each([1.3, 5])("a factor of %f that the filter removes is found", async (factor) => {
