@@ -1,13 +1,13 @@
-import { spawn, spawnSync } from "node:child_process";
+import childProcess, { spawn } from "node:child_process";
 import { EventEmitter } from "node:events";
+import { syncBuiltinESMExports } from "node:module";
 import { afterEach, expect, test, vi } from "vitest";
 import { enableMemoryLimits } from "../../../bench/cli/memory-limits.ts";
 import { fakeCgroups } from "../system/fake-cgroups.ts";
 
-vi.mock("node:child_process", () => ({ spawn: vi.fn(), spawnSync: vi.fn() }));
-
 afterEach(() => {
-  vi.resetAllMocks();
+  vi.restoreAllMocks();
+  syncBuiltinESMExports();
   vi.unstubAllEnvs();
 });
 
@@ -26,12 +26,14 @@ interface Machine {
 }
 
 function fakeMachine({ group, members, hasSystemd = false, files, readOnly }: Machine): string[] {
-  vi.mocked(spawnSync).mockReturnValue({ status: hasSystemd ? 0 : 1 } as never);
-  vi.mocked(spawn).mockImplementation(() => {
+  vi.spyOn(childProcess, "spawnSync").mockReturnValue({ status: hasSystemd ? 0 : 1 } as never);
+  vi.spyOn(childProcess, "spawn").mockImplementation(() => {
     const child = new EventEmitter();
     queueMicrotask(() => child.emit("exit", 0));
     return child as never;
   });
+  // Test files share a process, so the code under test may have imported these functions already.
+  syncBuiltinESMExports();
   const dir = `/sys/fs/cgroup${group}`.replace(/\/(?:ringbench-runner)?$/, "");
   const statuses = Object.entries(PARENTS).map(([pid, parent]) => {
     return [`/proc/${pid}/status`, `PPid:\t${parent}\n`];
