@@ -107,8 +107,8 @@ export function createGateAbCommand(context: CliContext, done: (exit: Exit) => v
     .option("--head <version>", "new version", ".")
     .option(
       "--runs <n>",
-      "maximum number of runs per version and round, at least 6; with --command, a benchmark that appears " +
-        "slower gets up to three times as many",
+      "maximum number of runs per version and round, at least 6; with --command, a benchmark " +
+        "that appears slower gets up to three times as many",
       "20",
     )
     .option("--together", "run both concurrently on one core, for noisy machines (Linux only)")

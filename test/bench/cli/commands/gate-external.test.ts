@@ -121,7 +121,8 @@ describe("gate ab --command", () => {
 
   test("passes a removed benchmark in a pipeline, and skips it in JUnit", async () => {
     const junit = path.join(dir, "junit.xml");
-    const command = `false | cat; echo "Error: no cache $$" >&2; ${ifCut("echo Error rate: 0")} | cat`;
+    const harmless = 'false | cat; echo "Error: no cache $$" >&2';
+    const command = `${harmless}; ${ifCut("echo Error rate: 0")} | cat`;
     expect((await gate(WITHOUT_PUT, "--command", command, "--junit", junit)).exit).toBe(0);
     expect(fs.readFileSync(junit, "utf8")).toMatch(/"BenchmarkPut">\s*<skipped/);
   });
