@@ -17,9 +17,11 @@ const readUnpadded: ReadFraction = (integer, digits) =>
   digits > 6 ? readDecimals(integer, digits) : integer;
 const readSuffixed: ReadFraction = (integer) => Math.floor(integer / 10);
 
-const STAMP = /^[^"\n]{0,300}?(?<!\d)(\d+)\.(\d+) \[(\S+)/gm;
+const STAMP = /^[^"\n]{0,300}(?<!\d)(\d+)\.(\d+) \[(\S+)/gm;
 /** So many different endings do not all have a 6 as their last digit by chance. */
 const SUFFIXED_ENDINGS_MIN = 8;
+/** Among so many times, some have a zero as their last digit, unless it is trimmed. */
+const BUSY_STAMPS_MIN = 100;
 
 /** @param head the first lines of the capture */
 export function detectClock(head: string): ReadFraction {
@@ -35,6 +37,9 @@ export function detectClock(head: string): ReadFraction {
     if (hasSeven || endings.size >= SUFFIXED_ENDINGS_MIN) return readSuffixed;
   }
   if (stamps.some(({ database }) => !/^\d/.test(database))) return readUnpadded;
+  // The first lines of a busy capture may all lie in a part of a second that needs no padding.
+  const isBusy = stamps.length >= BUSY_STAMPS_MIN && fractions.every(({ length }) => length >= 5);
+  if (isBusy && fractions.some((fraction) => fraction.endsWith("0"))) return readUnpadded;
   const countReversals = (read: ReadFraction) => {
     const timesUs = stamps.map(({ seconds, fraction }) => {
       return seconds * SECOND_US + read(Number(fraction), fraction.length);

@@ -114,10 +114,14 @@ export class MonitorLine {
     return parseDigits(this.bytes, start, end);
   }
 
-  /** Reads the first time that " [" follows. Returns the position after that, or else -1. */
+  /**
+   * Reads the last time that " [" follows, since a prefix may have its own: "10:00:00.123 [INFO]".
+   * Returns the position after that, or else -1.
+   */
   #parseTime(bytes: Buffer, start: number, end: number): number {
     // A quote before the time means that a line lost its end, and `#` starts a comment.
     if (bytes[start] === HASH) return -1;
+    let after = -1;
     for (let at = start; at < end && bytes[at] !== QUOTE; at++) {
       if (bytes[at] !== OPEN || bytes[at - 1] !== SPACE) continue;
       const fractionStart = findDigitsBefore(bytes, start, at - 1);
@@ -125,14 +129,16 @@ export class MonitorLine {
       if (!hasPoint) continue;
       const secondsStart = findDigitsBefore(bytes, start, fractionStart - 1);
       const fraction = parseDigits(bytes, fractionStart, at - 1);
-      this.timeUs =
+      const timeUs =
         parseDigits(bytes, secondsStart, fractionStart - 1) * SECOND_US +
         this.#readFraction(fraction, at - 1 - fractionStart);
       // The last part of an address or a version in the prefix is not a time.
       const isPart = secondsStart > start && bytes[secondsStart - 1] === POINT;
-      if (Number.isSafeInteger(this.timeUs) && !isPart) return at + 1;
+      if (!Number.isSafeInteger(timeUs) || isPart) continue;
+      this.timeUs = timeUs;
+      after = at + 1;
     }
-    return -1;
+    return after;
   }
 
   #parseDatabase(bytes: Buffer, start: number, end: number): number {

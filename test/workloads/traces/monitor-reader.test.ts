@@ -87,6 +87,7 @@ describe("a capture from another source", () => {
   test.each([
     ...["[ proxy1 ] ", "redis-1  | ", "monitor.log:", "10.0.0.1 [main] ", "[pod/redis-0/redis] "],
     ...["2025-06-15T15:06:40.500000001Z stdout F ", "Jun 15 15:06:40 host redis-cli[7]: "],
+    ...["2026-01-05 10:00:00.123 [INFO] ", "[  12.345] app 1.2 [pool-1 thread-2] [INFO] "],
   ])("may have the prefix %j", (prefix) => {
     const text = formatCapture(["SET a 1", "GET a"]).replace(/^(?=.)/gm, prefix);
     const trace = parse(`${text}${prefix}OK\n`);
@@ -104,6 +105,18 @@ describe("a capture from another source", () => {
   ])("has the times of %s", (_, database, times, lastUs) => {
     const trace = read(times.map((time) => `${time} [${database} 127.0.0.1:1]`));
     expect(trace.timesUs?.at(-1)).toBe(lastUs);
+  });
+
+  test.each([
+    ["six digits", "", 100_000, 200],
+    ["five digits", "", 10_000, 50],
+    ["six digits and a prefix", "10:00:00.012 [INFO] ", 100_000, 200],
+  ])("may lack leading zeros after many times with %s", (_, prefix, startUs, stepUs) => {
+    const starts = Array.from({ length: 5000 }, (_, i) => {
+      const us = startUs + i * stepUs;
+      return `${prefix}${START_SECONDS + Math.floor(us / 1e6)}.${us % 1e6} [0 127.0.0.1:1]`;
+    });
+    expect(read(starts).timesUs?.at(-1)).toBe(4999 * stepUs);
   });
 
   test("keeps the keys of namespaces apart, and may lack the database", () => {
