@@ -58,6 +58,7 @@ export async function runBenchmark<Details>(
   method: Method<Details>,
   context: BenchContext,
 ): Promise<Outcome<Details>> {
+  await removeEarlierVerdicts(context.out);
   const resources = new AsyncDisposableStack();
   const trials: MeasuredTrial[] = [];
   const onTrial = context.explain && ((trial: MeasuredTrial) => void trials.push(trial));
@@ -76,6 +77,13 @@ export async function runBenchmark<Details>(
   } catch (error) {
     return { ...outcome, failures: [...outcome.failures, error] };
   }
+}
+
+/** If a benchmark is refused or killed, CI must not show the verdicts of an earlier one. */
+export async function removeEarlierVerdicts(out: string | undefined): Promise<void> {
+  if (out === undefined || !nodeFileSystem.existsSync(path.join(out, "claims.xml"))) return;
+  const { removeClaimFiles } = await import("../../reports/files/write.ts");
+  removeClaimFiles(out);
 }
 
 /**
@@ -218,14 +226,8 @@ async function openOutputFolder(
   session: Session,
   origin: JournalSession,
 ): Promise<Resume | undefined> {
-  const { out } = session;
   const resume = Resume.open(benchmark, session, origin);
   if (resume !== undefined) await checkJournalVersions(resume.journal, benchmark, session);
-  // If this benchmark ends without a report, CI must not show the verdicts of an earlier one.
-  if (out !== undefined && nodeFileSystem.existsSync(path.join(out, "claims.xml"))) {
-    const { removeClaimFiles } = await import("../../reports/files/write.ts");
-    removeClaimFiles(out);
-  }
   return resume;
 }
 

@@ -25,7 +25,7 @@ import { parseShard } from "../../../plan/blocks.ts";
 import { applyEngineDefaults, findChangedDefaults } from "../../../plan/engine-defaults.ts";
 import type { Session } from "../../../run/benchmark.ts";
 import type { ExecuteRun } from "../../../run/execute-run.ts";
-import type { Outcome } from "../../../run/lifecycle.ts";
+import { type Outcome, removeEarlierVerdicts } from "../../../run/lifecycle.ts";
 import { checkRepeatFolder } from "../../../run/row-origins.ts";
 import { experimentJsonSchema } from "../../../spec/experiment-file.ts";
 import {
@@ -151,6 +151,9 @@ async function dispatch(
     return runPublished(context, flags, command);
   }
   const out = chooseOutFolder(flags);
+  // The file may be refused before its benchmark starts. A result that is the input stays complete.
+  const isInput = [out, path.join(out, "result.json")].some((own) => !path.relative(own, file));
+  if (flags.dryRun !== true && !isInput) await removeEarlierVerdicts(out);
   const earlier = prepareRerun(context, file, { ...flags, out });
   if (earlier !== undefined && isCommandResult(earlier)) {
     const text = JSON.stringify(earlier.experiment);

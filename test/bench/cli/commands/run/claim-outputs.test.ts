@@ -91,6 +91,29 @@ describe("the verdicts of an earlier run in the folder", () => {
     expect(seen).toEqual([[], []]);
   });
 
+  test.each([
+    ["an experiment with other settings", `${STUDY.replace("20", "30")}\n${CLAIM}`, []],
+    ["an invalid file", "engine: [", []],
+    ["a merge without its shard", `${STUDY}\n${CLAIM}`, ["--merge", "missing"]],
+  ])("are gone after the refusal of %s, but not after a dry run", async (_, text, args) => {
+    const { out, run, read } = createStudy();
+    await run(`${STUDY}\n${CLAIM}`);
+    const result = read("result.json");
+    await run(text, [...args, "--out", out, "--dry-run"]);
+    expect(listClaimFiles(out)).toHaveLength(2);
+    expect((await run(text, [...args, "--out", out])).exit).toBe(64);
+    expect([listClaimFiles(out), read("result.json")]).toEqual([[], result]);
+  });
+
+  test("stay if their own result is the input of a refused run", async () => {
+    const { out, run } = createStudy();
+    await run(`${STUDY}\n${CLAIM}`);
+    for (const input of [out, path.join(out, "result.json")]) {
+      expect((await cli("run", input, "--out", out)).exit).toBe(64);
+    }
+    expect(listClaimFiles(out)).toHaveLength(2);
+  });
+
   test("are removed by a report without claims, which keeps the user's own files", async () => {
     const { dir, out, run, read } = createStudy();
     const other = path.join(dir, "other");
