@@ -12,7 +12,7 @@ import { type EventCount, type Metric, readSamples } from "../../../reports/anal
 import { type Noise, poolNoise, type Samples } from "../../../reports/analysis/noise.ts";
 import { findProblem } from "../../../reports/analysis/validity.ts";
 import { type ClaimCase, type ClaimVerdict, UNBOUNDED } from "../../../reports/model/claims.ts";
-import { formatCount } from "../../../reports/text/format.ts";
+import { formatCount, formatDigits } from "../../../reports/text/format.ts";
 import { computeWilsonInterval } from "../../staleness/confidence.ts";
 import type { Cell } from "./cells.ts";
 import type { Check, Region } from "./checks.ts";
@@ -68,18 +68,26 @@ export class ClaimChecker {
       return { verdict, measured: 1, interval: [1, 1], reason: "both are always 0", slack: 0 };
     }
     const estimate = other === undefined ? this.#estimateValue(check) : this.#estimateRatio(check);
-    const { interval, note } = estimate;
+    const { note } = estimate;
+    let { interval } = estimate;
     const measured = Math.min(estimate.measured, UNBOUNDED);
     if (interval === undefined) {
       const unit = isSimulated(cell) ? "seed" : "run";
       const reason = `a single ${unit} cannot show the noise; add repeats`;
       return { ...createUndecided(reason), ...(Number.isFinite(measured) && { measured }) };
     }
+    const worst = findContraryWorstRatio(check, interval);
+    if (worst !== undefined)
+      interval = [Math.min(interval[0], worst), Math.max(interval[1], worst)];
     const verdict = decide(interval, region, allowed);
+    const explainUndecided = () =>
+      worst === undefined
+        ? this.#describeRunsNeeded(check, measured)
+        : `typical runs support it, but the worst runs have a ratio of ${formatDigits(worst)}`;
     const notes = [
       ...(check.with === undefined ? [] : [`compared with ${check.with}`]),
       ...(note === undefined ? [] : [note]),
-      ...(verdict === "undecided" ? [this.#describeRunsNeeded(check, measured)] : []),
+      ...(verdict === "undecided" ? [explainUndecided()] : []),
     ];
     return {
       verdict,
@@ -190,6 +198,23 @@ export class ClaimChecker {
     this.#noises.set(metric.name, noise);
     return noise;
   }
+}
+
+/**
+ * Returns the ratio of the worst runs, if it contradicts a comparison of maxima that would hold.
+ * That leaves the claim undecided: one run of each side cannot show which has the longer stalls.
+ */
+function findContraryWorstRatio(check: Check, interval: Interval): number | undefined {
+  const { metric, other, region, allowed = region } = check;
+  if (other === undefined || decide(interval, region, allowed) !== "holds") return undefined;
+  if (!isMaximum(metric) || !isMaximum(other.metric)) return undefined;
+  const ratio = Math.max(...readValues(check)) / Math.max(...readValues(other));
+  return decide([ratio, ratio], region, region) === "holds" ? undefined : ratio;
+}
+
+/** Whether the metric is the maximum of a run, such as its slowest operation. */
+export function isMaximum(metric: Metric | undefined): boolean {
+  return metric?.limitsEachRun === true && metric.count === undefined;
 }
 
 /** Returns the reason why a cell's runs cannot be used for a metric, or undefined. */

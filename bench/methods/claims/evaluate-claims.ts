@@ -10,15 +10,17 @@ import {
   DEFAULT_ERROR_RATE,
   METHOD_VERSION,
 } from "../../../reports/analysis/compare.ts";
-import {
-  type Metric,
-  OPS_PER_SEC,
-  SETTLED_OPS_PER_SEC,
-} from "../../../reports/analysis/metrics.ts";
+import { OPS_PER_SEC, SETTLED_OPS_PER_SEC } from "../../../reports/analysis/metrics.ts";
 import type { ClaimVerdict, EvaluatedClaim } from "../../../reports/model/claims.ts";
 import { describeCase } from "../../../reports/text/claim-text.ts";
 import { type Cell, sortCells } from "./cells.ts";
-import { ClaimChecker, createUndecided, NOT_PREDICTED, type Outcome } from "./checker.ts";
+import {
+  ClaimChecker,
+  createUndecided,
+  isMaximum,
+  NOT_PREDICTED,
+  type Outcome,
+} from "./checker.ts";
 import { type Case, listCases } from "./checks.ts";
 import { type Claim, parseClaim } from "./claim.ts";
 
@@ -30,11 +32,6 @@ export type GivenClaim = Pick<EvaluatedClaim, "claim" | "published" | "source" |
   /** Set to check the verdict of an earlier release, which limited the median of a maximum. */
   readonly limitsMedian?: true;
 };
-
-/** Whether the metric is the maximum of a run, such as its slowest operation. */
-export function isMaximum(metric: Metric | undefined): boolean {
-  return metric?.limitsEachRun === true && metric.count === undefined;
-}
 
 /** Evaluates the claims. Throws ClaimError if a claim is invalid for these cells. */
 export function evaluateClaims(

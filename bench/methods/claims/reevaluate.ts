@@ -11,8 +11,9 @@ import {
 } from "../../../reports/model/claims.ts";
 import type { Result, Row } from "../../../reports/model/result.ts";
 import { type Cell, groupIntoCells } from "./cells.ts";
+import { isMaximum } from "./checker.ts";
 import { ClaimError, parseClaim } from "./claim.ts";
-import { evaluateClaims, type GivenClaim, isMaximum } from "./evaluate-claims.ts";
+import { evaluateClaims, type GivenClaim } from "./evaluate-claims.ts";
 import { createAgreementClaims, deriveClaims, findAgreement } from "./repeated.ts";
 
 /** Checks whether the rows of a rerun reproduce the findings of the original result. */

@@ -72,3 +72,27 @@ test("the verdict of an earlier release is still valid, and reports correct it",
     { ...current, warning: 'the stored verdict, from an earlier method, was "holds"' },
   ]);
 });
+
+test.each([
+  "engine=once max < engine=steady",
+  "engine=steady max > 2x engine=once",
+  "engine=once memory < engine=steady",
+  "engine=once max is lowest over engine",
+])("%s does not hold if the worst runs contradict it", (claim) => {
+  const compare = (worst: number) => {
+    const once = [...STEADY, ...STEADY, ...STEADY, worst];
+    const steady = once.map((_, i) => 1000 + (i % 3));
+    const rows = Object.entries({ once, steady }).flatMap(([engine, values]) =>
+      createRows(values).map((row) => ({ ...row, engine })),
+    );
+    return { rows, evaluated: evaluateClaims([{ claim }], groupIntoCells(rows))[0]! };
+  };
+  expect(compare(400).evaluated.verdict).toBe("holds");
+  const { rows, evaluated } = compare(2000);
+  expect(evaluated).toMatchObject({
+    verdict: "undecided",
+    reason: expect.stringContaining("the worst runs"),
+  });
+  const { limitsEachRun: _, ...earlier } = { ...evaluated, verdict: "holds" as const };
+  expect(findClaimContradictions(makeResult(rows, { claims: [earlier] }))).toEqual([]);
+});
