@@ -2,13 +2,12 @@
 //
 // Invariants:
 //  I1. A result is identified by its start time, commit, machine and configuration. Adding it again
-//      has no effect.
+//      has no effect. A copy changes the time of another tool's output, so its content and its name
+//      identify it too.
 //  I2. A damaged file, or a file that is not a history, is rejected and left unchanged.
 //  I3. Several results are added atomically. Concurrent writers wait.
-//  I4. Results of ringbench are ordered by their start time. The output of another tool is dated
-//      only by its file, whose time a copy or a download changes, so it follows everything that the
-//      history had when it was added.
 
+import path from "node:path";
 import { DatabaseSync } from "node:sqlite";
 import { GateError } from "./gate-error.ts";
 import { findStoredMetric, isExternalSet, isSpeedMetric, type RunSet } from "./run-set.ts";
@@ -41,14 +40,10 @@ const METRIC_COLUMNS = `(
  */
 const OTHER_METRICS = "other_metrics";
 
-/**
- * The table for the outputs of other tools. `follows` replaces the start time in the order of
- * results (I4). Outputs that earlier releases added are not in it, and so keep their order.
- */
+/** The paths of the outputs of other tools. Outputs that earlier releases added are not in it. */
 const SAVED_OUTPUTS = `saved_outputs (
     id INTEGER PRIMARY KEY REFERENCES results (id),
-    file_name TEXT NOT NULL,
-    follows TEXT NOT NULL
+    file TEXT NOT NULL
   ) STRICT`;
 
 const TABLES = `
@@ -69,8 +64,8 @@ export interface StoredMetric {
   readonly startedAt: string;
   /** Empty when the result has no commit. */
   readonly commit: string;
-  /** The name of the file, for the output of another tool. */
-  readonly fileName?: string | null;
+  /** Set for the output of another tool. `id` grows in the order of adding. */
+  readonly output?: { readonly id: number; readonly file: string };
   /** JSON with sorted keys, so that equal machines have equal texts. */
   readonly machine: string;
   readonly configuration: string;
@@ -82,8 +77,11 @@ export interface StoredMetric {
   readonly runs: readonly number[];
 }
 
+/** `file` is the path of another tool's output. Default: the title. */
+type AddedSet = RunSet & { readonly file?: string };
+
 /** Creates the file if necessary. Returns the number of new results (I1). */
-export function addToHistory(file: string, sets: readonly RunSet[]): number {
+export function addToHistory(file: string, sets: readonly AddedSet[]): number {
   return withDatabase(file, { readOnly: false }, (database) => {
     return runInTransaction(database, () => {
       if (readPragma(database, "schema_version") === 0) database.exec(TABLES);
@@ -95,36 +93,41 @@ export function addToHistory(file: string, sets: readonly RunSet[]): number {
   });
 }
 
-/** Returns all metrics, in the order of their results (I4), then by their position in it. */
+/** Returns all metrics, ordered by the start time of their result, then by their position in it. */
 export function readHistory(file: string): StoredMetric[] {
   return withDatabase(file, { readOnly: true }, (database) => {
     checkHistoryFile(file, database);
     const hasOtherMetrics = readPragma(database, `table_list(${OTHER_METRICS})`) !== undefined;
     const unionClause = hasOtherMetrics ? `UNION ALL SELECT * FROM ${OTHER_METRICS}` : "";
     const hasSavedOutputs = readPragma(database, "table_list(saved_outputs)") !== undefined;
-    const outputs = hasSavedOutputs
-      ? "saved_outputs"
-      : "(SELECT NULL AS id, NULL AS file_name, NULL AS follows)";
+    const outputs = hasSavedOutputs ? "saved_outputs" : "(SELECT NULL AS id, NULL AS file)";
     const select = `
       SELECT started_at AS startedAt, commit_id AS "commit", machine, configuration, conditions,
-        subject, figure AS metricName, runs, file_name AS fileName
+        subject, figure AS metricName, runs, result AS id, file
       FROM (SELECT * FROM metrics ${unionClause}) JOIN results ON results.id = result
         LEFT JOIN ${outputs} AS outputs ON outputs.id = result
-      ORDER BY coalesce(follows, started_at), results.id, position`;
+      ORDER BY started_at, results.id, position`;
     const rows = database.prepare(select).all() as unknown as (Omit<StoredMetric, "runs"> & {
       readonly runs: string;
+      readonly id: number;
+      readonly file: string | null;
     })[];
     const metricNames = [...new Set(rows.map(({ metricName }) => metricName))];
     const known = new Set(metricNames.filter(findStoredMetric));
     return rows
       .filter(({ metricName }) => known.has(metricName))
-      .map((row) => ({ ...row, runs: JSON.parse(row.runs) as number[] }));
+      .map(({ id, file, ...row }) => ({
+        ...row,
+        runs: JSON.parse(row.runs) as number[],
+        ...(file !== null && { output: { id, file } }),
+      }));
   });
 }
 
 /** Returns whether the result is new. */
-function insert(database: DatabaseSync, set: RunSet): boolean {
-  const { startedAt, commit = "", machine, configuration } = set;
+function insert(database: DatabaseSync, set: AddedSet): boolean {
+  const { startedAt, commit = "", machine, configuration, file = set.title } = set;
+  if (isExternalSet(set) && isCopy(database, set)) return false;
   const { changes, lastInsertRowid } = database
     .prepare(
       `INSERT OR IGNORE INTO results (started_at, commit_id, machine, configuration)
@@ -133,13 +136,7 @@ function insert(database: DatabaseSync, set: RunSet): boolean {
     .run(startedAt, commit, toSortedJson(machine), toSortedJson(configuration));
   if (Number(changes) === 0) return false;
   if (isExternalSet(set)) {
-    database
-      .prepare(
-        `INSERT INTO saved_outputs
-          SELECT :id, :title, coalesce(max(coalesce(follows, started_at)), '')
-          FROM results LEFT JOIN saved_outputs USING (id) WHERE id <> :id`,
-      )
-      .run({ id: lastInsertRowid, title: set.title });
+    database.prepare("INSERT INTO saved_outputs VALUES (?, ?)").run(lastInsertRowid, file);
   }
   const [insertSpeed, insertOther] = ["metrics", OTHER_METRICS].map((table) => {
     return database.prepare(`INSERT INTO ${table} VALUES (?, ?, ?, ?, ?, ?)`);
@@ -163,6 +160,29 @@ function insert(database: DatabaseSync, set: RunSet): boolean {
     );
   }
   return true;
+}
+
+/**
+ * Whether the history has this output with another time (I1). Its time ends in a hash of the
+ * content, which is too short to be unique, so the values are compared too. Earlier releases did
+ * not store the name.
+ */
+function isCopy(database: DatabaseSync, { startedAt, commit = "", title, metrics }: RunSet) {
+  const candidates = database
+    .prepare(
+      `SELECT id, file FROM results LEFT JOIN saved_outputs USING (id)
+        WHERE commit_id = ? AND substr(started_at, -7) = substr(?, -7)`,
+    )
+    .all(commit, startedAt) as { id: number; file: string | null }[];
+  const texts = new Set(metrics.map(({ values }) => JSON.stringify(values)));
+  const selectRuns = database.prepare(
+    `SELECT runs FROM metrics WHERE result = :id
+      UNION ALL SELECT runs FROM ${OTHER_METRICS} WHERE result = :id`,
+  );
+  return candidates.some(({ id, file }) => {
+    if (file !== null && path.basename(file) !== title) return false;
+    return selectRuns.all({ id }).every(({ runs }) => texts.has(runs as string));
+  });
 }
 
 /** Throws GateError when the file is damaged or not a history (I2). */

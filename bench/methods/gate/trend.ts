@@ -5,6 +5,7 @@
 // which varies more between jobs than between runs, so a test that treated runs as independent
 // would find a change in every job.
 
+import path from "node:path";
 import {
   type MetricUnit,
   OPS_PER_SEC,
@@ -23,6 +24,7 @@ import {
 import { listExternalDefaults } from "./external-run-set.ts";
 import { type AlignedMetric, alignHistory } from "./external-series.ts";
 import { GateError } from "./gate-error.ts";
+import { orderHistory } from "./history-order.ts";
 import type { MetricRequest } from "./metric-request.ts";
 import type { StoredMetric } from "./run-history.ts";
 import {
@@ -79,6 +81,8 @@ export interface Trend {
   readonly isBlocking?: true;
   /** Whether the metric was due for a verdict and has none. The first note gives the reason. */
   readonly isUnchecked?: true;
+  /** Those of the notes that contradict the verdict, and so belong in the headline. */
+  readonly doubts?: readonly string[];
 }
 
 interface TrendOptions {
@@ -101,6 +105,43 @@ type Series = ReadonlyMap<string, readonly AlignedMetric[]>;
  * @throws GateError GATE_METRIC when no result has a requested metric
  */
 export function findTrends(stored: readonly StoredMetric[], options: TrendOptions): Trend[] {
+  const { metrics, others, isSettled } = orderHistory(stored);
+  const rivals = others.map((other) => ({ ...other, trends: listTrends(other.metrics, options) }));
+  const trends = listTrends(metrics, options).map((trend, _, all) => {
+    if (!isPassing(trend)) return trend;
+    const count = (list: readonly Trend[], verdict: TrendVerdict) =>
+      list.filter((each) => each.isCurrent && each.name === trend.name && each.verdict === verdict)
+        .length;
+    const worse = rivals.find(({ trends }) => count(trends, "regressed") > count(all, "regressed"));
+    const rival =
+      worse ?? rivals.find(({ trends }) => count(trends, "improved") < count(all, "improved"));
+    if (rival === undefined) return trend;
+    const outcome = worse ? "regressed" : "did not improve";
+    const problem = `it ${outcome} in the order of ${rival.evidence}`;
+    const doubt = `the files may be out of order, and ${problem}`;
+    return worse && !isSettled
+      ? withholdVerdict(trend, `${doubt}; ${ORDER_ADVICE}`)
+      : addDoubt(trend, doubt);
+  });
+  return markUnchecked(trends, metrics, options.recent);
+}
+
+const ORDER_ADVICE =
+  "give the files their true times (touch -d), and add them to a new history, oldest first";
+
+function isPassing({ isCurrent, verdict }: Trend): boolean {
+  return isCurrent && (verdict === "unchanged" || verdict === "improved");
+}
+
+function withholdVerdict(trend: Trend, reason: string): Trend {
+  return { ...trend, verdict: "insufficient", notes: [reason, ...trend.notes], isBlocking: true };
+}
+
+function addDoubt(trend: Trend, doubt: string): Trend {
+  return { ...trend, notes: [...trend.notes, doubt], doubts: [...(trend.doubts ?? []), doubt] };
+}
+
+function listTrends(stored: readonly StoredMetric[], options: TrendOptions): Trend[] {
   const metrics = alignHistory(stored);
   const newest = metrics.at(-1);
   if (newest === undefined) return [];
@@ -143,8 +184,7 @@ export function findTrends(stored: readonly StoredMetric[], options: TrendOption
       return { ...trend, notes, ...(isUnmet && { isBlocking: true as const }) };
     });
   });
-  trends.sort((a, b) => Number(b.isCurrent) - Number(a.isCurrent));
-  return markUnchecked(trends, metrics, options.recent);
+  return trends.sort((a, b) => Number(b.isCurrent) - Number(a.isCurrent));
 }
 
 const VANISHED = "missing from the newest result";
@@ -270,9 +310,10 @@ function computeTrend(
   const metric = getMetric({ metricName });
   const { unit } = metric;
   // The name of a file identifies its result only if no other result has that name.
-  const fileNames = metrics.flatMap(({ fileName }) => fileName ?? []);
+  const fileNames = metrics.flatMap(({ output }) => (output ? path.basename(output.file) : []));
   const isNameReused = new Set(fileNames).size < fileNames.length;
-  const points = metrics.map(({ startedAt, commit, fileName, runs }) => {
+  const points = metrics.map(({ startedAt, commit, output, runs }) => {
+    const fileName = output && path.basename(output.file);
     const label = commit.slice(0, 8) || (!isNameReused && fileName) || formatInstant(startedAt);
     return { startedAt, commit, label, value: summarizeRuns({ metricName, values: runs })! };
   });
@@ -375,11 +416,20 @@ export function formatTrendHeadline(trends: readonly Trend[]): string {
   const headline = cause
     ? `${verdict}: ${cause.name}: ${cause.notes[0]}`
     : formatVerdict(verdict, trends);
-  const unchecked = trends.filter((trend) => trend.isUnchecked && trend !== cause);
-  const groups = [...Map.groupBy(unchecked, ({ notes }) => notes[0])].map(([reason, all]) => {
-    return `${formatNames([...new Set(all.map(({ name }) => name))])} (${reason})`;
-  });
-  return groups.length === 0 ? headline : `${headline}; not checked: ${groups.join("; ")}`;
+  const formatGroups = (label: string, listReasons: (trend: Trend) => readonly string[]) => {
+    const pairs = trends
+      .filter((trend) => trend !== cause)
+      .flatMap((trend) => listReasons(trend).map((reason) => ({ reason, name: trend.name })));
+    const groups = [...Map.groupBy(pairs, ({ reason }) => reason)].map(([reason, all]) => {
+      return `${formatNames([...new Set(all.map(({ name }) => name))])} (${reason})`;
+    });
+    return groups.length === 0 ? [] : [`${label}: ${groups.join("; ")}`];
+  };
+  return [
+    headline,
+    ...formatGroups("in doubt", ({ doubts = [] }) => doubts),
+    ...formatGroups("not checked", ({ isUnchecked, notes }) => (isUnchecked ? [notes[0]!] : [])),
+  ].join("; ");
 }
 
 function formatVerdict(verdict: TrendVerdict, trends: readonly Trend[]): string {

@@ -14,7 +14,7 @@ import {
 import { GateError } from "../../../methods/gate/gate-error.ts";
 import type { MetricRequest } from "../../../methods/gate/metric-request.ts";
 import { addToHistory, readHistory } from "../../../methods/gate/run-history.ts";
-import { isExternalSet, isSpeedMetric, type RunSet } from "../../../methods/gate/run-set.ts";
+import { isSpeedMetric, type RunSet } from "../../../methods/gate/run-set.ts";
 import {
   findTrends,
   formatTrendHeadline,
@@ -132,31 +132,13 @@ function addResults(
     const set = readRunSet(given, parseFormat(flags));
     checkRuns(given, set);
     for (const run of set.leftOut) context.warn(`${given}: left out ${run}`);
-    return commit === undefined ? set : { ...set, commit };
+    return { ...set, file: given, ...(commit !== undefined && { commit }) };
   });
   const added = addToHistory(db, sets);
-  if (added > 0) warnIfOutOfOrder(context, results, sets);
   const known = sets.length - added;
   const duplicatesNote = known === 0 ? "" : `, ${known} already present`;
   const document: GateHistoryDocument = { added, known };
   context.out(json ? `${JSON.stringify(document)}\n` : `added ${added}${duplicatesNote}\n`);
-}
-
-/** A shell sorts `night-10.txt` before `night-2.txt`, which only the times of the files reveal. */
-function warnIfOutOfOrder(
-  { warn }: CliContext,
-  results: readonly string[],
-  sets: readonly RunSet[],
-): void {
-  const outputs = results
-    .map((given, i) => ({ given, timeMs: Date.parse(sets[i]!.startedAt) }))
-    .filter((_, i) => isExternalSet(sets[i]!));
-  const index = outputs.findIndex(({ timeMs }, i) => i > 0 && timeMs < outputs[i - 1]!.timeMs);
-  if (index === -1) return;
-  warn(
-    `${outputs[index]!.given} is older than ${outputs[index - 1]!.given}, but was added after ` +
-      "it; if the times of the files are right, add them to a new history, oldest first",
-  );
 }
 
 /** Throws GateError for a result without usable runs. `leftOut` describes each excluded run. */

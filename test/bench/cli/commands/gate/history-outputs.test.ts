@@ -28,36 +28,92 @@ function saveNights(getTime: (night: number) => number, listNames = (_: number) 
   return { dir, db, files, history };
 }
 
+const DAY = 86_400;
+/** The times that a copy leaves, in an order that is unrelated to the nights. */
+const shuffle = (gap: number) => (night: number) => 1000 + ((night * 7) % 16) * gap;
+const REGRESSED = [1, expect.stringMatching(/worse between night-11.txt .*night-12.txt/)];
+
 describe("the order of saved outputs", () => {
   test.each([
-    ["equal", () => 1000],
-    ["reversed", (night: number) => 1000 - night],
-  ])("is the order in which they were added, with %s modification times", async (_, getTime) => {
+    ["are equal", () => 1000],
+    ["come from a copy", shuffle(0.001)],
+    ["come from a download", shuffle(0.4)],
+  ])("is that of adding if their times %s", async (_, getTime) => {
     const { files, history } = saveNights(getTime);
     await history("--add", ...files.slice(0, 10));
     for (const file of files.slice(10)) await history("--add", file);
-    expect((await history("--add", files[0]!)).out).toBe("added 0, 1 already present\n");
     const { exit, out } = await history();
-    expect([exit, out]).toEqual([1, expect.stringMatching(/between night-11.txt .*night-12.txt/)]);
+    expect([exit, out]).toEqual(REGRESSED);
   });
 
-  test("gets a warning if the times contradict it, as when a shell sorts 10 before 2", async () => {
-    const { files, history } = saveNights((night) => night);
-    const { err } = await history("--add", ...files.toSorted());
-    expect(err).toMatch(/night-2.txt is older than .*night-16.txt/);
-    expect((await history("--add", ...files)).err).toBe("");
+  describe.each([DAY, 0.03])("is that of times that are %d s apart", (gap) => {
+    test.each<[string, (files: string[]) => string[][]]>([
+      ["a glob", (files) => [files.toSorted()]],
+      ["a loop", (files) => files.toSorted().map((file) => [file])],
+      ["older nights that come later", (files) => [files.slice(11), files.slice(0, 11)]],
+    ])("after %s", async (_, split) => {
+      const { files, history } = saveNights((night) => night * gap);
+      for (const batch of split(files)) await history("--add", ...batch);
+      const { exit, out } = await history();
+      expect([exit, out]).toEqual(REGRESSED);
+    });
+  });
+
+  test("prevents a pass if only the names show that a glob hides a regression", async () => {
+    const { files, history } = saveNights(() => 1000);
+    await history("--add", ...files.toSorted());
+    const { exit, out } = await history();
+    expect([exit, out]).toEqual([2, expect.stringMatching(/insufficient: .*regressed .*names/)]);
+  });
+
+  test("takes the numbers from folders if the files have one name", async () => {
+    const { dir, files, history } = saveNights(() => 1000);
+    const moved = files.map((file, i) => {
+      const target = path.join(dir, `run-${i + 1}`, "out.txt");
+      fs.cpSync(file, target, { preserveTimestamps: true });
+      return target;
+    });
+    await history("--add", ...moved.toSorted());
+    expect((await history()).exit).toBe(2);
+  });
+
+  test("prevents a pass if the times contradict both the names and the adding", async () => {
+    const { files, history } = saveNights((night) => (100 - night) * DAY);
+    await history("--add", ...files);
+    expect((await history()).exit).toBe(2);
+  });
+
+  test("is only mentioned if the times and the names contradict the adding", async () => {
+    const { files, history } = saveNights((night) => night * DAY);
+    await history("--add", ...files.slice(11, 12), ...files.slice(0, 11));
+    await history("--add", ...files.slice(12));
+    const { exit, out } = await history("--recent", "4");
+    expect([exit, out]).toEqual([0, expect.stringMatching(/\nunchanged: .*regressed .*adding/)]);
   });
 
   test("stays that of their times for outputs that an earlier release added", async () => {
-    const { db, files, history } = saveNights((night) => (night > 13 ? 0 : night));
+    const { db, files, history } = saveNights((night) => night * 0.01);
     await history("--add", ...files.slice(0, 13).reverse());
     using database = new DatabaseSync(db);
     database.exec("DROP TABLE IF EXISTS saved_outputs");
     expect((await history()).exit).toBe(0);
-    await history("--add", ...files.slice(13));
+    fs.utimesSync(files[0]!, DAY, DAY);
+    expect((await history("--add", ...files)).out).toBe("added 3, 13 already present\n");
     const { metrics } = JSON.parse((await history("--json")).out);
     expect(metrics[0].changePoints).toMatchObject([{ index: 11, verdict: "regressed" }]);
   });
+});
+
+test("a copy of an output is a duplicate, unless its name or its commit differs", async () => {
+  const { dir, files, history } = saveNights((night) => night * DAY);
+  await history("--add", ...files);
+  const copy = (name: string) => {
+    fs.cpSync(files[0]!, path.join(dir, "copy", name));
+    return path.join(dir, "copy", name);
+  };
+  expect((await history("--add", copy("night-1.txt"))).out).toBe("added 0, 1 already present\n");
+  expect((await history("--add", copy("night-1.txt"), "--commit", "abc")).out).toBe("added 1\n");
+  expect((await history("--add", copy("night-17.txt"))).out).toBe("added 1\n");
 });
 
 describe("what a history did not check", () => {
