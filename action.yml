@@ -1,5 +1,6 @@
 # A GitHub action that benchmarks a change and its base commit on the same machine, and fails the
 # job if the change is slower. See docs/guides/gate.md.
+# Give actions/checkout `submodules: recursive`: a submodule that is empty in head stays so in base.
 name: ringbench gate
 description: Fails when a change makes a key-value store slower, with a low rate of wrong verdicts.
 inputs:

@@ -8,6 +8,7 @@ import path from "node:path";
 import { quoteShellArg } from "../../../../reports/text/format.ts";
 import { findCriterionBenchmarks } from "./criterion.ts";
 import type { FoundBenchmarks, Repository } from "./repository.ts";
+import { renderStarterTemplate } from "./starter.ts";
 
 /** Returns the benchmarks of each tool that the repository uses, with the preferred tool first. */
 export function findBenchmarks(repository: Repository): FoundBenchmarks[] {
@@ -31,14 +32,15 @@ function findGo(repository: Repository): FoundBenchmarks | undefined {
     return /^func Benchmark(?!\p{Ll})/mu.test(read(file)) && findAbove(files, file, "go.mod");
   });
   if (found.length === 0) return undefined;
-  const modules = [...new Set(found.map((file) => findAbove(files, file, "go.mod")!))].sort();
   const formatCalls = (flags: string) =>
-    modules.map((dir) => `${formatGoTest(dir, repository)} ${flags} ./...`).join(" && ");
+    'sh -c "$GO_MODULES" | while read -r work dir; do ' +
+    `GOWORK=$work go test -C "$dir" ${flags} ./... || exit; done`;
   return {
     description: `Go benchmarks in ${describeFiles(found)}`,
     toolchain: "go",
-    build: formatCalls("-run '^$'"),
-    command: formatCalls("-run '^$' -bench . -benchmem -benchtime 150ms"),
+    definitions: renderStarterTemplate("gate-go-modules.sh"),
+    build: formatCalls('-run "^$"'),
+    command: formatCalls('-run "^$" -bench . -benchmem -benchtime 150ms'),
     format: "go",
     notes: [],
   };
@@ -49,19 +51,6 @@ function findAbove(files: readonly string[], file: string, name: string): string
   const dir = path.posix.dirname(file);
   if (files.includes(path.posix.join(dir, name))) return dir;
   return dir === "." ? undefined : findAbove(files, dir, name);
-}
-
-/** Go refuses a module that the nearest go.work does not list (https://go.dev/ref/mod#workspaces). */
-function formatGoTest(moduleDir: string, { files, read }: Repository): string {
-  const call = moduleDir === "." ? "go test" : `go test -C ${quoteShellArg(moduleDir)}`;
-  const workspace = findAbove(files, `${moduleDir}/go.mod`, "go.work");
-  if (workspace === undefined) return call;
-  const text = read(`${workspace}/go.work`).replaceAll(/\/\/.*/g, "");
-  const isListed = [...text.matchAll(/^\s*use\b\s*(?:\(([^)]*)\)|(.*))/gm)]
-    .flatMap(([, block, line]) => (block ?? line!).split("\n"))
-    .map((entry) => entry.trim().replaceAll(/["`]/g, ""))
-    .some((dir) => dir !== "" && path.posix.join(workspace, dir, ".") === moduleDir);
-  return isListed ? call : `GOWORK=off ${call}`;
 }
 
 /** Every version has this folder after its build, and git ignores it. */

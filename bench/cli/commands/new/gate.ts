@@ -173,6 +173,7 @@ function planGate(repository: Repository, flags: GateStarterFlags, type: ModuleT
 }
 
 interface BenchmarkGateOptions extends Pick<GatePlan, "toolchains" | "notes"> {
+  readonly definitions?: string;
   readonly command: string;
   readonly build?: string | undefined;
   readonly format?: Format | undefined;
@@ -187,6 +188,7 @@ function planBenchmarkGate(repository: Repository, options: BenchmarkGateOptions
     ...["--fail-on", "regressed"],
   ];
   const script = renderStarterTemplate("gate-benchmark.sh", {
+    definitions: options.definitions ?? "",
     build: quoteEditable((options.build ?? inferBuildCommand(repository)) || "true"),
     command: quoteEditable(command),
     flags: flags.map(quoteShellArg).join(" "),

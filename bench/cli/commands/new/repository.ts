@@ -37,6 +37,8 @@ export interface FoundBenchmarks {
   /** Completes the sentence "Found ...". */
   readonly description: string;
   readonly toolchain: Toolchain;
+  /** Lines of shell that export the variables which the commands use. */
+  readonly definitions?: string;
   /** Undefined if the build follows from package.json. */
   readonly build?: string;
   /** Plain invocations, to which the gate can append the tool's filter. */

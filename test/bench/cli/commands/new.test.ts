@@ -208,8 +208,8 @@ describe("new gate for a project's own benchmark", () => {
     const { dir, out, args, searchPath, setup } = await generate(GO);
     expect(out).toContain("Found Go benchmarks in kv/a_test.go.");
     expect(args).toEqual([
-      ...["gate", "ab", "--build", "go test -run '^$' ./..."],
-      ...["--command", "go test -run '^$' -bench . -benchmem -benchtime 150ms ./..."],
+      ...["gate", "ab", "--build", expect.stringContaining('-run "^$" ./...')],
+      ...["--command", expect.stringContaining("-bench . -benchmem -benchtime 150ms ./...")],
       ...["--format", "go", "--fail-on", "regressed", "--runs", "6"],
     ]);
     expect(searchPath).toBe("/my tools:/usr/bin:/bin");
@@ -225,25 +225,28 @@ describe("new gate for a project's own benchmark", () => {
 
   const goModule = (dir: string) => ({ [`${dir}/go.mod`]: "", [`${dir}/a_test.go`]: GO_BENCHMARK });
   test.each([
-    [{ ...GO, ...goModule("v2"), "tools/go.mod": "" }, ["go test", "go test -C v2"], "go.mod"],
-    [goModule("my server"), ["go test -C 'my server'"], "my server/go.mod"],
-    [
-      {
-        "go.work": 'go 1.22\nuse ./a\nuse (\n\t"./b/c/" // a comment\n\t// ./old\n)\n',
-        ...{ ...goModule("a"), ...goModule("b/c"), ...goModule("old") },
-      },
-      ["go test -C a", "go test -C b/c", "GOWORK=off go test -C old"],
-      "go.work",
-    ],
-  ])("runs each Go module with benchmarks: %j", async (files, calls, versionFile) => {
-    const { flag, setup } = await generate(files);
-    expect(flag("--build")).toBe(calls.map((call) => `${call} -run '^$' ./...`).join(" && "));
-    expect(
-      flag("--command")!
-        .split(" && ")
-        .map((call) => call.split(" -run")[0]),
-    ).toEqual(calls);
-    expect(setup[0].with).toEqual({ "go-version-file": versionFile });
+    [{ ...GO, ...goModule("v2"), "tools/go.mod": "" }, ["auto .", "auto ./v2"], "go.mod"],
+    [{ ...goModule("my server"), ...goModule("x/_old") }, ["auto ./my server"], "my server/go.mod"],
+    [{ "go.work": "", ...goModule("a"), ...goModule("old") }, ["auto ./a", "off ./old"], "go.work"],
+  ])("runs each Go module with benchmarks, also a later one: %j", async (files, calls, goFile) => {
+    const { dir, setup } = await generate(files);
+    const stubs = {
+      // The workspace of this Go lists every module but `old`.
+      go: '#!/bin/sh\nif [ $1 = list ]; then pwd | grep -v old$; else echo "$GOWORK $3"; fi',
+      "perf-gate/node_modules/.bin/ringbench": '#!/bin/sh\nsh -c "$4" && sh -c "$6"',
+    };
+    writeFiles(dir, { ...stubs, ...goModule("z") });
+    fs.chmodSync(path.join(dir, "go"), 0o755);
+    const script = "rm -r .git; git init -q; PATH=$PWD:$PATH GOWORK= sh perf-gate/gate.sh";
+    expect(execFileSync("sh", ["-ec", script], { cwd: dir, encoding: "utf8" })).toBe(
+      `${calls.join("\n")}\nauto ./z\n`.repeat(2),
+    );
+    expect(setup[0].with).toEqual({ "go-version-file": goFile });
+  });
+
+  test("the workflow checks out submodules", async () => {
+    const workflow = read((await generate(GO)).dir, ".github/workflows/perf-gate.yml");
+    expect(parse(workflow).jobs.gate.steps[0].with.submodules).toBe("recursive");
   });
 
   test("the workflow compares only the change that adds the gate with itself", async () => {

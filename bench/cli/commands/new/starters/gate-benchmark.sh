@@ -3,7 +3,7 @@
 set -e
 cd "$(dirname "$0")/.."
 
-# The build command, run in the root folder of each version. `true` does nothing.
+{{definitions}}# The build command, run in the root folder of each version. `true` does nothing.
 build={{build}}
 # The benchmark, run there many times per version. If it is one plain call of `go test`,
 # `cargo bench` or `vitest bench`, the gate appends a filter to repeat only undecided benchmarks.

@@ -10,6 +10,7 @@ jobs:
         with:
           # Fetch the full history, because the gate needs the base commit.
           fetch-depth: 0
+          submodules: recursive
       # {{setup}}
       - run: npm ci
         working-directory: perf-gate
