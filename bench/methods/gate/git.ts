@@ -67,6 +67,10 @@ export function isTracked(file: string): boolean {
   return Boolean(tryGit("-C", dir, "--literal-pathspecs", "ls-files", "--", name));
 }
 
+export function isIgnored(file: string): boolean {
+  return tryGit("-C", path.dirname(file), "check-ignore", "--quiet", file) !== undefined;
+}
+
 /** The modes by which the index marks entries that are not files (gitformat-index(5)). */
 const MODES = { link: "120000", submodule: "160000" } as const;
 

@@ -2,19 +2,23 @@
 //
 //  1. Build head, and then base.
 //  2. Replace each path into another version with a variable, which has a value for each side.
-//  3. If both still share a file that could be the measured code, run the command once in an empty
-//     folder. A script that measures its working directory fails there. One that succeeds would
-//     report the same for both versions, so the gate refuses it.
+//  3. If both still share a file that could be the measured code, run the command once in a folder
+//     without the version's code. A script that measures its working directory fails there. One
+//     that succeeds would report the same for both versions, so the gate refuses it.
 
 import fs from "node:fs";
 import path from "node:path";
+import { saveDerivedFile } from "../../../engines/storage/save-file.ts";
 import { formatFirstNames, quoteShellArg } from "../../../reports/text/format.ts";
 import { createExternalMeasurer, type ExternalCommand, isolateCargo } from "./external-command.ts";
 import { GateError } from "./gate-error.ts";
+import { isIgnored, isTracked } from "./git.ts";
+import { findPinnedScripts, isCode, listCommonData } from "./pair-files.ts";
 import { expandTokens, type Replacement, replaceTokens, splitShellText } from "./path-search.ts";
 import type { Side } from "./round.ts";
 import { type Environment, readStamp, type VersionPair, watchFiles } from "./version-pair.ts";
 import { resolveLinks } from "./version-paths.ts";
+import { isInside } from "./versions.ts";
 
 const SIDES = ["base", "head"] as const;
 
@@ -40,23 +44,38 @@ export async function prepareCommand(
   pair.noteIfIdentical();
   // The variables apply to the build too, or a tool would rebuild at its first run.
   await pair.build("head", getCargoEnv("head"));
-  const listOverwritten = watchFiles(pair.searchCommand("head", given.command).map((p) => p.file));
+  const listOverwritten = watchFiles([
+    ...pair.searchCommand("head", given.command).map(({ file }) => file),
+    ...listPrograms(given.command, pair.options.env.head),
+  ]);
   await pair.build("base", getCargoEnv("base"));
-  if (pair.paths.dirs.base !== pair.paths.dirs.head) {
-    for (const file of listOverwritten()) pair.borrowed.base.add(file);
-  }
+  const overwritten = pair.paths.dirs.base === pair.paths.dirs.head ? [] : listOverwritten();
+  for (const file of overwritten) pair.borrow("base", file, `both builds write to ${file}`);
   const { command, variables } = redirectCommand(pair, given);
   const prepare = (side: Side) => {
     const env = { ...pair.createEnvironment(side, getCargoEnv(side)), ...variables[side] };
-    borrowPrograms(pair, side, command, env.PATH ?? process.env.PATH ?? "");
+    for (const file of listPrograms(command, env)) {
+      if (pair.paths.findForeign(side, file)) pair.borrowed[side].add(file);
+    }
     return { dir: pair.checkouts[side].dir, env };
   };
   const resultFile = given.resultFile && redirectResultFile(pair, given.resultFile);
   const versions = { base: prepare("base"), head: prepare("head") };
   const prepared = { ...given, command, resultFile, versions };
-  // With different variables, one program may well measure two things.
-  if (pair.hasSameEnvironment) {
-    for (const side of SIDES) await checkOwnCode(pair, side, prepared, tempDir);
+  for (const side of SIDES) {
+    const scripts = findPinnedScripts(pair, side, given.command);
+    if (pair.borrowed[side].size === 0) continue;
+    // No variable can tell the versions apart if one build has replaced the other.
+    if (overwritten.length === 0 && pair.comparesVariables) continue;
+    const isBuilt = overwritten.length > 0 || [...pair.borrowed[side]].some(isIgnored);
+    // A new script may be a mere driver, to which a file that looks like data is the measured code.
+    const inputs = isBuilt
+      ? [pair.paths.dirs[side]]
+      : pair.searchCommand(side, given.command).map(({ file }) => file);
+    const dir = path.join(tempDir, `probe-${side}`);
+    fillProbeFolder(pair, side, dir, { inputs, scripts });
+    await checkOwnCode(pair, side, prepared, dir);
+    await checkBuildStep(pair, side, given.command, prepared);
   }
   return prepared;
 }
@@ -67,24 +86,37 @@ function redirectCommand(pair: VersionPair, { command, resultFile }: ExternalCom
   const absent = resultFile && resolveLinks(path.resolve(pair.paths.dirs.head, resultFile));
   const found = SIDES.map((side) => pair.searchCommand(side, command, absent));
   const spans = found.flat().filter(({ foreign }) => foreign !== undefined);
+  // A log holds no code, so both versions write to the one that the user named.
+  const outputs = spans.flatMap(({ word, isOutput }) => {
+    return isOutput && fs.existsSync(path.dirname(word)) && resolveLinks(word) !== absent
+      ? word
+      : [];
+  });
   const variables: Record<Side, Record<string, string>> = { base: {}, head: {} };
   const replacements: Replacement[] = [];
-  for (const { first, end } of spans.sort((a, b) => a.first - b.first)) {
+  for (const { first, end, word, file: shown } of spans.sort((a, b) => a.first - b.first)) {
     if (first < (replacements.at(-1)?.end ?? 0)) continue;
+    const span = tokens.slice(first, end);
+    const values = SIDES.map((side, index) => {
+      const own = found[index]!.find((p) => p.first === first && p.end === end);
+      const env = { ...process.env, ...pair.options.env[side], PWD: pair.paths.dirs[side] };
+      const text = own?.text ?? expandTokens(span, env);
+      const isChosen = own?.foreign && !outputs.includes(word);
+      const chosen = isChosen ? pair.choose(side, own.foreign) : (own?.file ?? text);
+      // A final slash matters to cp and rsync.
+      return text.endsWith("/") ? path.join(chosen, "/") : chosen;
+    });
+    // A path that already leads both versions to their files stays as it is.
+    const literal = expandTokens(span, {});
+    const isLiteral = path.isAbsolute(literal) && span.every(({ variable }) => !variable);
+    if (isLiteral && values.every((v) => resolveLinks(v) === resolveLinks(literal))) continue;
+    if (/<<.*\n/.test(command.slice(0, span[0]!.start))) {
+      const problem = `--command has a here-document, and the path ${shown} of one version`;
+      throw new GateError("GATE_VERSION", `${problem}; write a path relative to the version`);
+    }
     const name = `RINGBENCH_PATH_${replacements.length + 1}`;
     replacements.push({ first, end, text: `"$${name}"` });
-    for (const [index, side] of SIDES.entries()) {
-      const { foreign, file } = found[index]!.find((p) => p.first === first && p.end === end) ?? {};
-      const env = { ...process.env, ...pair.options.env[side], PWD: pair.paths.dirs[side] };
-      const text = expandTokens(tokens.slice(first, end), env);
-      const chosen = foreign ? pair.choose(side, foreign) : (file ?? text);
-      // A final slash matters to cp and rsync.
-      variables[side][name] = text.endsWith("/") ? path.join(chosen, "/") : chosen;
-    }
-  }
-  if (replacements.length > 0 && command.includes("<<")) {
-    const problem = `--command has a here-document, and the path ${spans[0]!.file} of one version`;
-    throw new GateError("GATE_VERSION", `${problem}; write a path relative to the version`);
+    for (const [index, side] of SIDES.entries()) variables[side][name] = values[index]!;
   }
   return { command: replaceTokens(command, tokens, replacements), variables };
 }
@@ -104,13 +136,70 @@ function redirectResultFile(pair: VersionPair, resultFile: string): string {
   return resultFile;
 }
 
-/** A word of the command may be a program of another version that the PATH leads to. */
-function borrowPrograms(pair: VersionPair, side: Side, command: string, searchPath: string): void {
+/** Lists the programs that the words of a command might find on the PATH. */
+function listPrograms(command: string, env: Environment): string[] {
+  const searchPath = env.PATH ?? process.env.PATH ?? "";
   const dirs = searchPath.split(path.delimiter).filter((dir) => path.isAbsolute(dir));
-  for (const word of new Set(command.match(/[\w.+-]+/g))) {
-    const file = dirs.map((dir) => path.join(dir, word)).find((name) => readStamp(name));
-    if (file !== undefined && pair.paths.findForeign(side, file)) pair.borrowed[side].add(file);
-  }
+  return [...new Set(command.match(/[\w.+-]+/g))].flatMap(
+    (word) => dirs.map((dir) => path.join(dir, word)).find((name) => readStamp(name)) ?? [],
+  );
+}
+
+/**
+ * Gives the command what it needs besides the measured code, since a failure for lack of that would
+ * prove nothing: the unchanged data among `inputs`, and the scripts that lead to another version.
+ */
+function fillProbeFolder(
+  pair: VersionPair,
+  side: Side,
+  dir: string,
+  { inputs, scripts }: Record<"inputs" | "scripts", readonly string[]>,
+): void {
+  const own = pair.paths.dirs[side];
+  const listNames = (files: readonly string[]) =>
+    files.filter((file) => isInside(own, file)).map((file) => path.relative(own, file));
+  const add = (names: readonly string[], create: (from: string, to: string) => void) => {
+    for (const name of new Set(names)) {
+      fs.mkdirSync(path.dirname(path.join(dir, name)), { recursive: true });
+      create(path.join(own, name), path.join(dir, name));
+    }
+  };
+  fs.mkdirSync(dir);
+  const data = listNames(inputs).flatMap((name) => listCommonData(pair, name));
+  add(data, fs.symlinkSync);
+  // A script could follow a link back to its version.
+  add(listNames(scripts), (from, to) => {
+    saveDerivedFile(to, fs.readFileSync(from));
+    fs.chmodSync(to, fs.statSync(from).mode);
+  });
+}
+
+/**
+ * In `make && /head/build/bench`, the first step fails without the code, but the second still
+ * measures head. It shows in that a real run creates the counterpart of the shared program.
+ */
+async function checkBuildStep(
+  pair: VersionPair,
+  side: Side,
+  command: string,
+  prepared: PreparedCommand,
+): Promise<void> {
+  if (!/&&|;|\n./.test(command)) return;
+  const programs = pair.searchCommand(side, command).flatMap(({ foreign }) => {
+    if (foreign === undefined || foreign.hasCounterpart) return [];
+    return isCode(foreign.source) && !isTracked(foreign.source) ? foreign : [];
+  });
+  if (programs.length === 0) return;
+  const { signal, warn } = pair.options;
+  const measure = createExternalMeasurer({ ...prepared, signal, warn });
+  await measure(SIDES, { round: 1, runs: 1 });
+  const built = programs.find(({ source }) => pair.paths.findForeign(side, source)?.hasCounterpart);
+  if (built === undefined) return;
+  throw new GateError(
+    "GATE_VERSION",
+    `both versions would measure ${built.source}, although --command creates that file in ` +
+      `${side} too; name it by a relative path, or move the step that creates it to --build`,
+  );
 }
 
 /** A script that ignores errors may print a result although it has found nothing to measure. */
@@ -120,11 +209,9 @@ async function checkOwnCode(
   pair: VersionPair,
   side: Side,
   prepared: PreparedCommand,
-  tempDir: string,
+  dir: string,
 ): Promise<void> {
-  if (pair.borrowed[side].size === 0) return;
-  const [dir, log] = [path.join(tempDir, `empty-${side}`), path.join(tempDir, `${side}.log`)];
-  fs.mkdirSync(dir);
+  const log = `${dir}.log`;
   const empty = (text: string) =>
     pair.paths.listOwnRoots(side).reduce((result, root) => result.split(root).join(dir), text);
   const entries = Object.entries(prepared.versions[side].env);
@@ -134,7 +221,7 @@ async function checkOwnCode(
   // npx would otherwise download the program that it misses (npm-exec(1)).
   const version = { dir, env: { ...env, LC_ALL: "C", npm_config_yes: "false" } };
   const shared = formatFirstNames([...pair.borrowed[side]]);
-  pair.options.warn(`checking in an empty folder that ${shared} is not the measured code`);
+  pair.options.warn(`checking in a folder without code that ${shared} is not the measured code`);
   const measure = createExternalMeasurer({
     ...prepared,
     command: `exec 2>>${quoteShellArg(log)}\n${prepared.command}`,
@@ -151,8 +238,8 @@ async function checkOwnCode(
   if (MISSING_FILE.test(fs.readFileSync(log, "utf8"))) return;
   throw new GateError(
     "GATE_VERSION",
-    `both versions would measure ${shared}, since --command succeeds even in an empty folder; ` +
-      "make it measure its working directory, or let --build create that file in each version, " +
-      "and name it by a relative path",
+    `both versions would measure ${shared}, since --command succeeds without the code of ` +
+      `${side}; make it measure its working directory, or let --build create that file in each ` +
+      "version, and name it by a relative path; to compare only variables, use --base .",
   );
 }

@@ -143,7 +143,7 @@ function redirectModules(pair: VersionPair, original: string): string {
  */
 async function checkSharedModules(pair: VersionPair, tempDir: string): Promise<void> {
   const files = new Set([...pair.borrowed.base, ...pair.borrowed.head]);
-  if (!pair.hasSameEnvironment) return;
+  if (pair.comparesVariables) return;
   for (const file of files) {
     if (!MODULE_FILE.test(file)) continue;
     const dir = fs.mkdtempSync(path.join(tempDir, "empty-"));

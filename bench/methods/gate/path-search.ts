@@ -67,6 +67,15 @@ export function expandTokens(tokens: readonly Token[], env: NodeJS.ProcessEnv): 
     .join("");
 }
 
+/** Returns the name and the value if a word of the form NAME=value begins at `first`. */
+export function readAssignment(tokens: readonly Token[], first: number, env: NodeJS.ProcessEnv) {
+  if (tokens[first - 1]?.isSeparator === false) return undefined;
+  let end = first;
+  while (tokens[end]?.isSeparator === false) end++;
+  const [, name, value] = /^(\w+)=(.*)/s.exec(expandTokens(tokens.slice(first, end), env)) ?? [];
+  return name === undefined ? undefined : { name, value };
+}
+
 /** Bounds the work for long lists; few names have as many spaces and commas. */
 const DELIMITERS_IN_PATH_MAX = 8;
 

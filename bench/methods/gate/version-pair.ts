@@ -57,11 +57,26 @@ export class VersionPair {
     return [...this.#notes];
   }
 
-  get hasSameEnvironment(): boolean {
+  get #hasSameEnvironment(): boolean {
     const [base, head] = [this.options.env.base, this.options.env.head].map((env) =>
       JSON.stringify(Object.entries(env).sort()),
     );
     return base === head;
+  }
+
+  /**
+   * Whether the variables tell the versions apart, so that one program may measure both: the code
+   * is the same, or a variable leads to other files. Any other variable may be a mere label.
+   */
+  get comparesVariables(): boolean {
+    if (this.#hasSameEnvironment) return false;
+    const [base, head] = (["base", "head"] as const).map((side) => {
+      const found = Object.values(this.options.env[side]).flatMap((t) => this.searchText(side, t));
+      // A plain word may be the name of a folder by chance.
+      const paths = found.filter(({ text, isComplete }) => isComplete && /[./]/.test(text));
+      return JSON.stringify(paths.map(({ text }) => text).sort());
+    });
+    return base !== head || this.paths.dirs.base === this.paths.dirs.head || this.#isSameCommit();
   }
 
   searchCommand(side: Side, command: string, absent?: string): FoundPath[] {
@@ -111,6 +126,12 @@ export class VersionPair {
     return this.#useSource(side, foreign);
   }
 
+  /** Records a path that might hold the measured code, and that does not belong to the side. */
+  borrow(side: Side, file: string, note: string): void {
+    this.borrowed[side].add(file);
+    this.#addNote(note);
+  }
+
   useCounterpart(side: Side, { source, counterpart }: ForeignPath): string {
     const own = path.relative(this.paths.dirs[side], counterpart) || "folder";
     this.#addNote(`${side} uses its own ${own} in place of ${source}, which is in another version`);
@@ -123,14 +144,15 @@ export class VersionPair {
     if (base !== head && isInside(head, base) && isInside(findCheckoutRoot(base), head)) {
       this.#addNote("base is a folder of head, so a tool that looks for the root may measure head");
     }
-    if (!this.hasSameEnvironment) return;
+    if (!this.#hasSameEnvironment) return;
     if (base === head) this.#addNote("base and head are one folder, which is compared with itself");
-    else if (this.checkouts.base.worktree && this.#isSameCommit()) {
+    else if (this.#isSameCommit()) {
       this.#addNote("base and head are the same commit, and no tracked file differs");
     }
   }
 
   #isSameCommit(): boolean {
+    if (!this.checkouts.base.worktree) return false;
     const dirs = Object.values(this.paths.dirs);
     const [base, head] = dirs.map((dir) => tryGit("-C", dir, "rev-parse", "HEAD", "--show-prefix"));
     return base === head && !hasUncommittedChanges(this.paths.dirs.head);

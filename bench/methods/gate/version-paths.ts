@@ -3,7 +3,7 @@
 
 import fs from "node:fs";
 import path from "node:path";
-import { expandTokens, listPathEnds, type Token } from "./path-search.ts";
+import { expandTokens, listPathEnds, readAssignment, type Token } from "./path-search.ts";
 import type { Side } from "./round.ts";
 import { type Checkout, findCheckoutRoot, isInside } from "./versions.ts";
 
@@ -23,8 +23,16 @@ export interface FoundPath {
   readonly file: string;
   /** False if more follows that does not exist, such as a pattern or a file yet to be written. */
   readonly isComplete: boolean;
+  /** The absolute path with the rest of its word. */
+  readonly word: string;
+  /** Whether it follows `>`, `>>` or `tee`. */
+  readonly isOutput: boolean;
   readonly foreign: ForeignPath | undefined;
+  /** The text of the tokens, with the values of their variables. */
+  readonly text: string;
 }
+
+const BEFORE_OUTPUT = /(?:(?<![=-])>\s*|\btee\s+(?:-\S+\s+)*)$/;
 
 type Location = Pick<Checkout, "dir" | "worktree">;
 
@@ -81,23 +89,29 @@ export class VersionPaths {
    * @param absent a file that is taken not to exist
    */
   search(side: Side, tokens: readonly Token[], env: NodeJS.ProcessEnv, absent = ""): FoundPath[] {
+    const variables = { ...env };
     const found: FoundPath[] = [];
     let cwd = this.dirs[side];
     for (let first = 0; first < tokens.length; first++) {
+      variables.PWD = cwd;
+      const assignment = readAssignment(tokens, first, variables);
+      if (assignment) variables[assignment.name] = assignment.value;
       const ends = listPathEnds(tokens, first);
       for (let end = ends.at(-1) ?? first; end > first; end--) {
         const isComplete = ends.includes(end);
         if (!isComplete && tokens[end]!.text !== "/") continue;
-        const text = expandTokens(tokens.slice(first, end), { ...env, PWD: cwd });
+        const text = expandTokens(tokens.slice(first, end), variables);
         const file = this.#resolve(side, cwd, text);
         if (file === undefined || resolveLinks(file) === absent) continue;
-        const before = expandTokens(tokens.slice(Math.max(0, first - 4), first), env);
+        const before = expandTokens(tokens.slice(Math.max(0, first - 20), first), {});
         if (/(?:^|\W)cd $/.test(before)) cwd = file;
         // A plain word is more likely a subcommand than a link of the same name.
         const isPlainWord = isComplete && !/[./]/.test(text);
         const foreign = isPlainWord ? undefined : this.findForeign(side, file);
         if (foreign?.hasCounterpart && cwd === file) cwd = foreign.counterpart;
-        found.push({ first, end, file, isComplete, foreign });
+        const rest = expandTokens(tokens.slice(end, ends.at(-1)), variables);
+        const isOutput = BEFORE_OUTPUT.test(before);
+        found.push({ first, end, file, isComplete, word: file + rest, isOutput, foreign, text });
         first = end;
         break;
       }

@@ -15,6 +15,13 @@ const ENGINE = fs.readFileSync("docs/examples/tiny-engine.ts", "utf8");
 function enterSlowHead(): (text: string) => string {
   const files = { "out.json": formatTime(100), "bench.sh": OWN_FOLDER_SCRIPT, "sub/a": "" };
   const top = enterRepository({ ...files, "mine.ts": ENGINE, "work.ts": "" });
+  writeFiles({
+    ".gitignore": "dist",
+    "outer.sh": "sh pinned.sh",
+    "pinned.sh": `sh "${process.cwd()}/bench.sh"`,
+    "logging.sh": `cd "${process.cwd()}" && cd - >/dev/null && cat out.json`,
+  });
+  fs.chmodSync("sub/a", 0o644);
   runShell('ln -s "$PWD/out.json" link.json; git add .; git commit -qm link');
   runShell('git clone -q . ../old; ln -s "$PWD" ../link');
   writeFiles({
@@ -23,13 +30,16 @@ function enterSlowHead(): (text: string) => string {
     "lax-driver.sh": `cat out.json || echo '${formatTime(1)}'`,
     "new.sh": OWN_FOLDER_SCRIPT,
     "new.ts": ENGINE,
+    "../bin/out.json": "",
     "tools/my-bench": `#!/bin/sh\necho '${formatTime(300)}'`,
+    "dist/bench.sh": `cat sub/a && echo '${formatTime(300)}'`,
+    "../wrapper.sh": `cd "${process.cwd()}" && cat out.json`,
     "../shared.sh": "cat out.json",
     "../workspace.sh": 'cat "$WORKSPACE/out.json"',
   });
   vi.stubEnv("HOME", top);
   vi.stubEnv("WORKSPACE", process.cwd());
-  vi.stubEnv("PATH", `${process.cwd()}/tools:${process.env.PATH}`);
+  vi.stubEnv("PATH", `${process.cwd()}/tools:${top}/bin:${process.env.PATH}`);
   return (text) => text.replaceAll("TOP", top);
 }
 
@@ -59,6 +69,21 @@ describe("gate ab --command", () => {
     ["cp out.json TOP/link/tools/result", "--result-file", "TOP/link/tools/result"],
     ["cp out.json TOP/result", "--result-file", "TOP/result"],
     ["sh TOP/shared.sh"],
+    ["D=TOP; cat $D/link/out.json"],
+    ['export D="TOP" E=link; cat "$D/$E/out.json"'],
+    ["sh logging.sh"],
+    ["cat out.json TOP/link/sub/a - <<EOF\nEOF"],
+    ["ls TOP/link/tools >&2; xargs ls >&2 <<EOF\nTOP/link/tools\nEOF\ncat out.json"],
+    ["cat out.json >TOP/link/log; cat TOP/link/log"],
+    ["cat out.json >TOP/link/result", "--result-file", "TOP/link/result"],
+    ["cp out.json built && cat TOP/link/built"],
+    [
+      'ls TOP/link/tools >&2; cat "$F"',
+      "--base-env",
+      "F=TOP/old/out.json",
+      "--head-env",
+      "F=out.json",
+    ],
     ['sh "$WORKSPACE/driver.sh"'],
     ["sh TOP/link/lax-driver.sh"],
     [
@@ -86,6 +111,14 @@ describe("gate ab --command", () => {
   test.each([
     ["TOP/link/new.sh"],
     ["my-bench"],
+    ["TOP/link/new.sh <sub/a"],
+    ["sh TOP/link/dist/bench.sh"],
+    ["TOP/link/new.sh", "--base-env", "LABEL=base", "--head-env", "LABEL=head"],
+    ["bench.sh", "--build", "cp bench.sh out.json TOP/bin"],
+    ["sh TOP/wrapper.sh"],
+    ["sh pinned.sh"],
+    ["mkdir -p dist && cp bench.sh out.json dist && sh TOP/link/dist/bench.sh"],
+    ["sh outer.sh"],
     ['"$SCRIPT"', ...bothEnv("SCRIPT=TOP/link/new.sh")],
     ["cat TOP/built", "--build", "cp out.json TOP/built"],
   ])("refuses %s, which is the same code for both", async (command, ...flags) => {
@@ -95,6 +128,26 @@ describe("gate ab --command", () => {
       err: expect.stringContaining("GATE_VERSION: both versions would measure"),
     });
   });
+
+  test.each(["sh TOP/link/driver.sh", "sh bench.sh TOP/link/dist"])(
+    "passes %s if the change does not touch what it measures",
+    async (command) => {
+      const expand = enterSlowHead();
+      writeFiles({ "out.json": formatTime(100), "sub/a": "changed" });
+      const { exit, err } = await runGate(expand(command));
+      expect(exit, err).toBe(0);
+    },
+  );
+
+  test.each(["| tee -a TOP/link/log", '| tee -a "$WORKSPACE/log"', "; pwd >>TOP/link/log"])(
+    "lets both versions write to one new file with %s",
+    async (rest) => {
+      const expand = enterSlowHead();
+      await runGate(expand(`echo >>TOP/runs; cat out.json ${rest}`));
+      const countLines = (file: string) => fs.readFileSync(file, "utf8").split("\n").length;
+      expect(countLines("log")).toBeGreaterThanOrEqual(countLines("../runs"));
+    },
+  );
 
   test("says when a folder is compared with itself", async () => {
     enterSlowHead();
