@@ -17,8 +17,16 @@ export function resolveResultFile(given: string): string {
   // For a missing file, the reader reports the error.
   if (!fs.statSync(given, { throwIfNoEntry: false })?.isDirectory()) return given;
   const file = path.join(given, "result.json");
-  if (!fs.existsSync(file)) throw new UsageError(`cannot find result.json in ${given}`);
-  return file;
+  if (fs.existsSync(file)) return file;
+  throw new UsageError(`cannot find result.json in ${given}${suggestJoining(given)}`);
+}
+
+/** Other tools write one file for each process, and ringbench reads them from a single file. */
+function suggestJoining(dir: string): string {
+  const extension = ["json", "txt"].find((each) => fs.globSync(`*.${each}`, { cwd: dir }).length);
+  if (extension === undefined) return "";
+  const command = `cat ${quoteShellArg(path.join(dir, "/"))}*.${extension} > joined.out`;
+  return `; if its files are the output of another tool, join them and pass that file: ${command}`;
 }
 
 /**

@@ -24,16 +24,41 @@ const GENERAL_ADVICE: Readonly<Record<FileUse, string>> = {
   intervalLog: "pass the log of a HistogramLogWriter (.hlog)",
 };
 
-/** @param nanoseconds a jq expression for the time of one element of `list` */
-function convertWithJq(list: string, name: string, nanoseconds: string): string {
-  const filter = `${list}[] | {(${name}): {latency: {value: (${nanoseconds})}}}`;
-  return `convert that with: jq '${filter}' FILE`;
+/** `gate ab` reads what its command prints, so there a conversion becomes a part of the command. */
+const CONVERT_OUTPUT =
+  "convert the output, saved as FILE (in gate ab, omit FILE and pipe into this in --command), with";
+const CONVERT_FILE = "convert that file (in gate ab, append this to --command after &&) with";
+
+/**
+ * @param nanoseconds a jq expression for the time of one element of `list`
+ * @param check a filter for each element, from `failIf`
+ */
+function convertWithJq(list: string, name: string, nanoseconds: string, check = ""): string {
+  const filter = `${list}[] | ${check}{(${name}): {latency: {value: (${nanoseconds})}}}`;
+  return `${CONVERT_FILE}: jq '${filter}' FILE`;
 }
 
-/** @param rules an awk program that ends in the pattern of the lines with a result */
-function convertWithAwk(rules: string, name: string, value: string, measure = "throughput") {
-  const print = String.raw`printf "{\"%s\":{\"${measure}\":{\"value\":%f}}}\n", ${name}, ${value}`;
-  return `convert it with: awk '${rules} {${print}}' FILE`;
+function failIf(condition: string): string {
+  return `if ${condition} then error("the benchmark had errors") else . end | `;
+}
+
+/**
+ * The program prints no result if an operation failed, since failures are often faster.
+ *
+ * @param failure the awk pattern of a line that reports a failure
+ * @param rules an awk program that ends in the pattern of the lines with a result
+ */
+function convertWithAwk(
+  failure: string,
+  rules: string,
+  name: string,
+  value: string,
+  measure = "throughput",
+) {
+  const check = `${failure} {print "failed: " $0 > "/dev/stderr"; failed = 1; exit 1}`;
+  const json = String.raw`sprintf("{\"%s\":{\"${measure}\":{\"value\":%f}}}\n", ${name}, ${value})`;
+  const end = 'END {if (!failed) printf "%s", out}';
+  return `${CONVERT_OUTPUT}: awk '${check} ${rules} {out = out ${json}} ${end}' FILE`;
 }
 
 /** The arguments are the numbers of the columns, which hold microseconds. */
@@ -53,7 +78,7 @@ const HARNESSES: readonly KnownFormat[] = [
     name: "the output of go test -json",
     pattern: /^\{(?:"Time":"[^"\n]*",)?(?:"ImportPath":"[^"\n]*",)?"Action":"/m,
     mistakenFor: "go",
-    results: "run go test without -json, or convert it with: jq -j '.Output // empty' FILE",
+    results: `run go test without -json, or ${CONVERT_OUTPUT}: jq -j '.Output // empty' FILE`,
   },
   {
     // The table and the CSV of the current version, and the table of the version before 2023.
@@ -82,7 +107,9 @@ const HARNESSES: readonly KnownFormat[] = [
   {
     name: "the output of hyperfine",
     pattern: /Time \((?:mean ± σ|abs ≡)\):|"exit_codes"\s*:|^command,mean,stddev,|\| Mean \[.?s\]/m,
-    results: `use --export-json FILE, and ${convertWithJq(".results", ".command", ".mean * 1e9")}`,
+    results:
+      "use --export-json FILE, and " +
+      convertWithJq(".results", ".command", ".mean * 1e9", failIf("any(.exit_codes[]?; . != 0)")),
   },
   {
     name: "the output of pytest-benchmark",
@@ -96,7 +123,7 @@ const HARNESSES: readonly KnownFormat[] = [
     pattern:
       /"HostEnvironmentInfo"\s*:|^BenchmarkDotNet[ =]v\d|^Method[,;]Job[,;]|^\| +Method +\|/m,
     results:
-      "run it with --exporters json, and " +
+      "run it with --exporters json, which writes FILE, and " +
       convertWithJq(".Benchmarks", ".FullName", ".Statistics.Mean"),
   },
   {
@@ -105,6 +132,7 @@ const HARNESSES: readonly KnownFormat[] = [
     results:
       "use --reporter xml, and " +
       convertWithAwk(
+        '/<failed |success="false"/',
         'BEGIN {FS = "\\""} /<BenchmarkResults/ {name = $2} /<mean /',
         "name",
         "$2",
@@ -115,7 +143,7 @@ const HARNESSES: readonly KnownFormat[] = [
     name: "the output of nanobench",
     pattern: /\/s \| +err% \||"median\(elapsed\)"\s*:/,
     results:
-      "render ankerl::nanobench::templates::json() to a file, and " +
+      "render ankerl::nanobench::templates::json() to FILE, and " +
       convertWithJq(".results", ".name", '."median(elapsed)" * 1e9'),
   },
   { name: "the output of divan", pattern: /\bfastest +│ slowest +│ median/ },
@@ -127,7 +155,8 @@ const LOAD_GENERATORS: readonly KnownFormat[] = [
     name: "the output of go-ycsb",
     pattern: /^\w+ +- Takes\(s\): [\d.]+, Count: \d+, +OPS: /m,
     results: convertWithAwk(
-      "!/Takes/ {done = 0} /^Run finished/ {done = 1} done && /OPS:/ && !/_ERROR/",
+      "/_ERROR .*OPS:/",
+      "!/Takes/ {done = 0} /^Run finished/ {done = 1} done && /OPS:/",
       "$1",
       "$8",
     ),
@@ -136,31 +165,37 @@ const LOAD_GENERATORS: readonly KnownFormat[] = [
     name: "the output of memtier_benchmark",
     pattern: /^Type +Ops\/sec +(?:Hits\/sec|Avg\. Latency)|"ALL STATS"\s*:/m,
     results:
-      "use --json-out-file FILE, and convert that with: " +
-      `jq '{memtier: {throughput: {value: ."ALL STATS".Totals."Ops/sec"}}}' FILE`,
+      "it counts error responses as operations, so check its standard error for them; " +
+      `use --json-out-file FILE, and ${CONVERT_FILE}: jq '."ALL STATS".Totals | ` +
+      failIf('."Connection Errors" > 0') +
+      `{memtier: {throughput: {value: ."Ops/sec"}}}' FILE`,
   },
   {
     name: "the output of redis-benchmark",
     pattern: /^"test","rps"|\d requests per second|\d requests completed in \d/m,
-    results: `use --csv, and ${convertWithAwk('BEGIN {FS = "\\""} $4 ~ /^[0-9]/', "$2", "$4")}`,
+    results:
+      "use --csv, and " +
+      convertWithAwk("/Error from server/", 'BEGIN {FS = "\\""} $4 ~ /^[0-9]/', "$2", "$4"),
   },
   {
     name: "the output of wrk or wrk2",
     pattern: /^ *Thread Stats +Avg +Stdev/m,
-    results: convertWithAwk("/^Requests.sec:/", '"wrk"', "$2"),
+    results: convertWithAwk("/Socket errors:|Non-2xx or 3xx/", "/^Requests.sec:/", '"wrk"', "$2"),
     intervalLog: READ_PERCENTILES,
   },
   {
     name: "the output of fio",
     pattern: /^Run status group \d+ \(all jobs\)|"fio version"\s*:|^\d;fio-\d/m,
     results:
-      "use --group_reporting --output-format=json, and convert that with: " +
-      "jq '.jobs[] | {(.jobname): {throughput: {value: (.read.iops + .write.iops)}}}' FILE",
+      `use --group_reporting --output-format=json --output=FILE, and ${CONVERT_FILE}: ` +
+      `jq '.jobs[] | ${failIf(".error > 0 or .total_err > 0")}` +
+      "{(.jobname): {throughput: {value: (.read.iops + .write.iops)}}}' FILE",
   },
   {
     name: "the output of sysbench",
     pattern: /^sysbench \d+\.\d|^Threads fairness:/m,
     results: convertWithAwk(
+      "/^FATAL:|ignored errors: +[1-9]/",
       "/total time:|time elapsed:/ {seconds = $3} /total number of events:/",
       '"sysbench"',
       "$5 / seconds",
@@ -170,12 +205,22 @@ const LOAD_GENERATORS: readonly KnownFormat[] = [
     // Before version 14 it prints a second rate, which includes the time to connect.
     name: "the output of pgbench",
     pattern: /^number of transactions actually processed: |^tps = \d/m,
-    results: convertWithAwk("/^tps = / && !/including connections/", '"pgbench"', "$3"),
+    results: convertWithAwk(
+      "/failed transactions: [1-9]|Run was aborted/",
+      "/^tps = / && !/including connections/",
+      '"pgbench"',
+      "$3",
+    ),
   },
   {
     name: "the output of cassandra-stress",
     pattern: /^[Oo]p rate +: |^type,? +total ops, +op\/s,/m,
-    results: convertWithAwk('{gsub(/,/, "")} /^[Oo]p rate/', '"stress"', "$4"),
+    results: convertWithAwk(
+      "/^Total errors +: +[1-9]/",
+      '{gsub(/,/, "")} /^[Oo]p rate/',
+      '"stress"',
+      "$4",
+    ),
   },
 ];
 
@@ -236,7 +281,7 @@ const TRACES: readonly KnownFormat[] = [
     name: "a log of Docker's json-file driver",
     pattern: /^\{"log":"/,
     trace: "unwrap it with: jq -j .log FILE",
-    results: "unwrap it with: jq -j .log FILE",
+    results: `${CONVERT_OUTPUT}: jq -j .log FILE`,
   },
   { name: "an append-only file of Redis", pattern: /^\*\d+\n\$\d+\n[A-Za-z]+\n/ },
 ];

@@ -29,7 +29,7 @@ function followAdvice(text: string, read: (file: string) => unknown): string {
     read(file);
   } catch (error) {
     const command = /: ((?:awk|jq|\(echo) .*)$/.exec((error as Error).message)![1]!;
-    return execFileSync("sh", ["-c", command], { cwd: dir, encoding: "utf8" });
+    return execFileSync("sh", ["-c", command], { cwd: dir, encoding: "utf8", stdio: "pipe" });
   }
   throw new Error("the file was not refused");
 }
@@ -95,6 +95,33 @@ describe("the refusal of results", () => {
     expect(() => readExternalOutput(text, "out", "jmh")).toThrow(name);
   });
 
+  test.each([
+    "Thread Stats Avg Stdev\n  Non-2xx or 3xx responses: 7\nRequests/sec: 9\n",
+    "Thread Stats Avg Stdev\n  Socket errors: connect 0, read 2\nRequests/sec: 9\n",
+    `Run finished\n${GO_YCSB(9)}${GO_YCSB(9).replace("READ", "READ_ERROR")}`,
+    "Op rate   : 9 op/s\nTotal errors   : 1,200 [READ: 1,200]\n",
+    "number of failed transactions: 5 (0.5%)\ntps = 9.0\n",
+    " ignored errors:  3\n total time: 2s\n total number of events: 9\nThreads fairness:\n",
+    '<BenchmarkResults name="a">\n<mean value="9"/>\n<OverallResult success="false"/>\n',
+    ...(hasJq
+      ? [
+          '{"results":[{"command":"a","mean":1,"exit_codes":[0,1]}]}',
+          '{"fio version":"3","jobs":[{"jobname":"a","error":5}]}',
+          '{"ALL STATS":{"Totals":{"Ops/sec":9,"Connection Errors":2}}}',
+        ]
+      : []),
+  ])("has a conversion that fails for %j", (text) => {
+    expect(() => followAdvice(text, () => readExternalOutput(text, "out"))).toThrow(
+      expect.objectContaining({ stdout: "", stderr: expect.stringMatching(/failed|had errors/) }),
+    );
+  });
+
+  test("suggests joining the files of a folder", async () => {
+    const folder = fs.mkdtempSync(path.join(dir, "runs-"));
+    fs.writeFileSync(path.join(folder, "1.json"), "{}");
+    expect((await cli("gate", "compare", folder, folder)).err).toContain(`cat ${folder}/*.json`);
+  });
+
   test("keeps the error of a reader that recognises the text", () => {
     const text = '# JMH version: 1.37\n[{"jmhVersion": "1.37",';
     expect(() => readExternalOutput(text, "out")).toThrow("truncated");
@@ -153,6 +180,7 @@ test.each([
   ]) {
     const { exit, err } = await cli(...args);
     expect([args[0], exit === 0, err]).toEqual([args[0], false, expect.stringContaining(name)]);
+    if (args[0] === "report" || args[0] === "gate") expect(exit).toBe(64);
   }
 });
 

@@ -6,8 +6,10 @@ import path from "node:path";
 import type { Command } from "commander";
 import { saveDerivedFile } from "../../../../engines/storage/save-file.ts";
 import { type Format, readExternalOutput } from "../../../../reports/external/formats.ts";
+import { describeKnownFormat } from "../../../../reports/external/known-formats.ts";
 import { type OutputSummary, summarizeOutput } from "../../../../reports/external/summary.ts";
 import { formatExternalCsv } from "../../../../reports/files/external-csv.ts";
+import { ReportError } from "../../../../reports/model/document.ts";
 import type { ExternalPaths } from "../../../../reports/model/written-files.ts";
 import { renderExternalPage } from "../../../../reports/page/external-page.ts";
 import { FILE_KINDS } from "../../../system/file-kinds.ts";
@@ -25,8 +27,14 @@ export function summarizeIfExternal(
   format: Format | undefined,
 ): OutputSummary | undefined {
   if (text.trimStart().startsWith("{") && /"schemaVersion"\s*:/.test(text)) return undefined;
-  const output = readExternalOutput(text, file, format);
-  return output && summarizeOutput(output, file);
+  try {
+    const output = readExternalOutput(text, file, format);
+    return output && summarizeOutput(output, file);
+  } catch (error) {
+    // A format that is not read is a wrong file, and not a failed run.
+    const isUnread = error instanceof ReportError && describeKnownFormat(text, "results");
+    throw isUnread ? new UsageError(error.message) : error;
+  }
 }
 
 /**
