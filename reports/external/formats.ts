@@ -10,7 +10,8 @@ import { GOOGLE_BENCHMARK } from "./google-benchmark.ts";
 import { identifyRuns } from "./identity.ts";
 import { JMH } from "./jmh.ts";
 import { describeKnownFormat } from "./known-formats.ts";
-import type { ExternalResults, Reader } from "./reader.ts";
+import { applySettings, findSettings } from "./labels.ts";
+import type { ExternalResults, ExternalRun, Reader } from "./reader.ts";
 import { TINYBENCH } from "./tinybench.ts";
 import { VITEST } from "./vitest.ts";
 import { YCSB } from "./ycsb.ts";
@@ -34,6 +35,8 @@ export interface ExternalOutput extends ExternalResults {
   readonly format: Format;
   /** The tool's name in messages and reports. */
   readonly tool: string;
+  /** The runs as they were read, if any has labels. Further outputs may show which are settings. */
+  readonly labelledRuns?: readonly ExternalRun[];
 }
 
 /**
@@ -63,8 +66,11 @@ export function readExternalOutput(
   const { title, read, recognizes } = READERS[found];
   try {
     const results = read(text, source);
-    const runs = identifyRuns(results.runs);
-    if (runs.length > 0) return { ...results, runs, format: found, tool: title };
+    const runs = identifyRuns(applySettings(results.runs, findSettings(results.runs)));
+    const labelled = results.runs.some(({ labels }) => labels?.size) && {
+      labelledRuns: results.runs,
+    };
+    if (runs.length > 0) return { ...results, runs, ...labelled, format: found, tool: title };
     const problem = `${source} has no benchmark in the format of ${title}`;
     throw new ReportError("REPORT_EXTERNAL", problem);
   } catch (error) {

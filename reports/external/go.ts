@@ -14,7 +14,7 @@ import {
   nameCustomMetric,
   TIME,
 } from "../analysis/external-metrics.ts";
-import { addConditions, type LabelledRun } from "./go-labels.ts";
+import { applySettings, findSettings } from "./labels.ts";
 import {
   createLineError,
   type ExternalResults,
@@ -52,7 +52,8 @@ const CRASH =
   /^exit status \d+$|^signal: (?:killed|terminated|interrupt|abort|segm|bus)|^SIG[A-Z]+: /;
 const TRAILER = /^PASS$|^ok\s+\S+\s+(?:[\d.]+s|\(cached\))/;
 const CONFIGURATION = /^(goos|goarch|pkg|cpu):(?:\s|$)/;
-const LABEL = /^(\p{Ll}[^\s\p{Lu}:=]*):(?:[ \t](.*))?$/u;
+/** The proposal allows no capitals in a key, but programs also print `valueSize: 10`. */
+const LABEL = /^(\p{Ll}[^\s:=]*):(?:[ \t](.*))?$/u;
 const JSON_EVENT = /^\{(?:"Time":"[^"\n]*",)?"Action":"/m;
 const SIGNATURE =
   /^goarch: |^(?:FAIL|ok {2})\t|^Benchmark(?!\p{Ll})\S*(?: *\t|[ \t]+\d+[ \t]+\d)/mu;
@@ -66,7 +67,7 @@ export const GO: Reader = {
 class GoOutput {
   readonly #lines: readonly string[];
   readonly #source: string;
-  readonly #runs: (LabelledRun & { readonly index: number })[] = [];
+  readonly #runs: { readonly run: ExternalRun; readonly index: number }[] = [];
   readonly #hasTrailer: boolean;
   readonly #directions = new Map<string, Direction>();
   readonly #configuration = new Map<string, string>();
@@ -121,7 +122,7 @@ class GoOutput {
       this.#refuse("the output of go test ends here, without PASS or ok", last);
     }
     const hasMachine = Object.keys(this.#machine).length > 0;
-    const runs = addConditions(this.#runs);
+    const runs = this.#runs.map(({ run }) => run);
     if (!this.#hasTrailer && this.#headers > 1) this.#requireEqualEnds(runs);
     return {
       runs,
@@ -137,7 +138,8 @@ class GoOutput {
   }
 
   /** Refuses a process that has only the first benchmarks of another one. */
-  #requireEqualEnds(runs: readonly ExternalRun[]): void {
+  #requireEqualEnds(labelled: readonly ExternalRun[]): void {
+    const runs = applySettings(labelled, findSettings(labelled));
     const processes = [...Map.groupBy(runs.entries(), ([, run]) => run.process).values()];
     const lists = processes.map((entries) => {
       const names = entries.map(([, { name, conditions = [] }]) => `${name} ${conditions}\n`);
@@ -258,7 +260,10 @@ class GoOutput {
     this.#firstLabels ??= this.#labels;
     this.#newLabels.clear();
     const run = { name, filterName: printed, process: this.#process, values };
-    this.#runs.push({ run, labels: this.#labels, index: this.#index });
+    this.#runs.push({
+      run: { ...run, ...(this.#labels.size > 0 && { labels: this.#labels }) },
+      index: this.#index,
+    });
   }
 
   #convert(measurements: readonly Measurement[]): Record<string, number> {

@@ -24,10 +24,12 @@ const READER = createRepeatingReader({
   readDocument: (value, refuse) => {
     const { context, benchmarks } = parseOrRefuse(documentSchema, value, refuse);
     const groups = Map.groupBy(benchmarks.map(identifyEntry), ({ name }) => name);
+    const labels = readLabels(context ?? {});
+    const found = [...groups].flatMap(([name, entries]) =>
+      readBenchmark(name, entries, (why) => refuse(`${JSON.stringify(name)}: ${why}`)),
+    );
     return {
-      benchmarks: [...groups].flatMap(([name, entries]) =>
-        readBenchmark(name, entries, (why) => refuse(`${JSON.stringify(name)}: ${why}`)),
-      ),
+      benchmarks: found.map((benchmark) => ({ ...benchmark, labels })),
       // The clock rate and the host name vary between the jobs of one pool of machines.
       machine: { cores: context?.num_cpus?.toString() },
     };
@@ -69,9 +71,21 @@ const entrySchema = z.looseObject({
 });
 
 const documentSchema = z.object({
-  context: z.object({ num_cpus: z.number().optional() }).optional(),
+  context: z.looseObject({ num_cpus: z.number().optional() }).optional(),
   benchmarks: z.array(entrySchema),
 });
+
+/** The texts that the reporter adds to every context, apart from the executable. */
+const STANDARD_CONTEXT = /^(?:date|host_name|library_version|library_build_type)$/;
+
+/** Reads the executable, and the texts of `--benchmark_context` and AddCustomContext. */
+function readLabels(context: Readonly<Record<string, unknown>>): Map<string, string> {
+  return new Map(
+    Object.entries(context).flatMap(([key, value]) =>
+      typeof value === "string" && !STANDARD_CONTEXT.test(key) ? [[key, value]] : [],
+    ),
+  );
+}
 
 interface Entry {
   readonly name: string;

@@ -87,7 +87,14 @@ function readBenchmark(entry: Entry, refuseDocument: Refuse): RepeatedBenchmark 
   const processes = indexes.map((fork) => [
     { ...readPrimary(entry, fork, refuse), ...readSecondaries(entry, fork) },
   ]);
-  return { name, filterName: benchmark, conditions: listConditions(entry), processes };
+  const [conditions, labels] = [listConditions(entry), readProperties(entry)];
+  return { name, filterName: benchmark, conditions, labels, processes };
+}
+
+/** Reads the system properties, `-Dengine=log`. As in Java, the last value of a key applies. */
+function readProperties({ jvmArgs }: Entry): Map<string, string> {
+  const matches = jvmArgs.map((argument) => /^-D([^=]+)(?:=(.*))?$/.exec(argument));
+  return new Map(matches.flatMap((match) => (match ? [[match[1]!, match[2] || "set"]] : [])));
 }
 
 function listConditions({ threads, measurementBatchSize, jvmArgs }: Entry): string[] {

@@ -13,12 +13,16 @@ export interface ExternalRun {
   readonly filterName?: string;
   /** Counts from 0. It rises where a file continues with the output of another process. */
   readonly process: number;
+  /** The index of its JSON document, if `process` counts the processes of each benchmark. */
+  readonly document?: number;
   /**
    * Finite values by metric, in the metric's unit. The keys are names that `findAnyMetric` knows.
    */
   readonly values: Readonly<Record<string, number>>;
   /** Settings that must be equal in a comparison: `Entries: 1000`. See conditions.ts. */
   readonly conditions?: readonly string[];
+  /** What may be settings or logs. labels.ts replaces them with conditions. */
+  readonly labels?: ReadonlyMap<string, string>;
   /** The fraction of reads that found their record, if the tool reports it. */
   readonly foundReads?: number;
   /** Why the values cannot be trusted, such as `12 operations failed`. */
@@ -32,6 +36,13 @@ export interface ExternalResults {
   readonly machine?: Readonly<Record<string, string>>;
   /** Whether the format has an optional last line, such as `PASS`, and the output lacks it. */
   readonly lacksTrailer?: true;
+  /** Includes the documents without a result. Present if the runs have a `document`. */
+  readonly documentCount?: number;
+}
+
+/** Returns a number that the results of one start of the tool share. */
+export function getInvocation({ document, process }: ExternalRun): number {
+  return document ?? process;
 }
 
 export interface Reader {

@@ -26,6 +26,7 @@ export function createRepeatingReader(format: RepeatingFormat): Reader {
       const machine: Record<string, string> = {};
       // The documents of a file may hold different benchmarks, so each counts its own processes.
       const processCounts = new Map<string, number>();
+      let documentCount = 0;
       const readDocument = (value: unknown, refuse: Refuse) => {
         const document = format.readDocument(value, refuse);
         for (const [key, property] of Object.entries(document.machine)) {
@@ -37,14 +38,17 @@ export function createRepeatingReader(format: RepeatingFormat): Reader {
           const identity = JSON.stringify([benchmark.name, benchmark.conditions]);
           let process = processCounts.get(identity) ?? 0;
           for (const repetitions of processes) {
-            for (const values of repetitions) runs.push({ ...benchmark, process, values });
+            for (const values of repetitions) {
+              runs.push({ ...benchmark, process, document: documentCount, values });
+            }
             processCounts.set(identity, ++process);
           }
         }
+        documentCount++;
         return [];
       };
       createJsonReader({ title, matches, readDocument }).read(text, source);
-      return { runs, ...(Object.keys(machine).length > 0 && { machine }) };
+      return { runs, documentCount, ...(Object.keys(machine).length > 0 && { machine }) };
     },
   };
 }

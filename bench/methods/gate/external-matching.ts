@@ -5,11 +5,18 @@
 // conditions are compatible, and neither has another such partner. Where that leaves a doubt, the
 // benchmark cannot pass.
 
-import { P99 } from "../../../reports/analysis/metrics.ts";
-import { areCompatible, listConflicts } from "../../../reports/external/conditions.ts";
+import { OPS_PER_SEC, P99 } from "../../../reports/analysis/metrics.ts";
+import {
+  areCompatible,
+  listConflicts,
+  parseConditions,
+} from "../../../reports/external/conditions.ts";
 import { removeOperation } from "../../../reports/external/db-bench.ts";
 import { identifyBenchmarks, removeLabels } from "../../../reports/external/identity.ts";
+import { findSettings } from "../../../reports/external/labels.ts";
+import { getInvocation } from "../../../reports/external/reader.ts";
 import { formatFirstNames } from "../../../reports/text/format.ts";
+import { relabelRunSet } from "./external-run-set.ts";
 import { GateError } from "./gate-error.ts";
 import {
   createMetricLabels,
@@ -19,6 +26,7 @@ import {
   isExternalSet,
   type MetricRuns,
   type RunSet,
+  summarizeRuns,
 } from "./run-set.ts";
 
 /** One benchmark of a set. */
@@ -42,9 +50,25 @@ export function alignBase(base: RunSet, head: RunSet): RunSet {
   const matched = [...before].flatMap(([name, variants]) =>
     matchVariants(variants, after.get(name) ?? []),
   );
-  const aligned = { ...base, metrics: matched };
+  const unrecorded = new Set(
+    [...before].flatMap(([name, variants]) => listUnrecordedKeys(variants, after.get(name) ?? [])),
+  );
+  const assumptions = [...(base.assumptions ?? [])];
+  if (unrecorded.size > 0) {
+    const keys = formatFirstNames([...unrecorded]);
+    assumptions.push(`base does not record ${keys}, so the verdicts assume the values of head`);
+  }
+  const aligned = { ...base, metrics: matched, assumptions };
   checkNotCutOff(aligned, head);
-  return getOutputFormat(head) === "db_bench" ? markOldDbBench(aligned, head) : aligned;
+  if (getOutputFormat(head) === "ycsb" && unrecorded.has("mix")) return markOldYcsb(aligned, head);
+  return getOutputFormat(head) === "db_bench" ? markOldDbBench(aligned, head, unrecorded) : aligned;
+}
+
+function listUnrecordedKeys(base: readonly Variant[], head: readonly Variant[]): string[] {
+  const listKeys = (all: readonly Variant[]) =>
+    all.flatMap(({ conditions }) => [...parseConditions(conditions).keys()]);
+  const known = new Set(listKeys(base));
+  return listKeys(head).filter((key) => !known.has(key));
 }
 
 function listVariants({ metrics }: RunSet): Variant[] {
@@ -112,8 +136,8 @@ function checkNotCutOff(base: RunSet, head: RunSet): void {
   );
 }
 
-/** Earlier releases pooled the histograms of a benchmark, and did not read `found:N`. */
-function markOldDbBench(base: RunSet, head: RunSet): RunSet {
+/** Earlier releases pooled the histograms of a benchmark, and read no `found:N` or threads. */
+function markOldDbBench(base: RunSet, head: RunSet, unrecorded: ReadonlySet<string>): RunSet {
   const known = new Map(listVariants(base).map((variant) => [variant.name, variant]));
   const [basePooled, headPooled] = [
     listPooledHistograms(base, head),
@@ -127,12 +151,58 @@ function markOldDbBench(base: RunSet, head: RunSet): RunSet {
       problem = `only one version has a histogram for each operation; ${MEASURE_AGAIN}`;
     } else if (own && !findValues(own, FOUND_READS.name) && findsNothing(variant)) {
       problem = `no read of head found its record, and base did not count them; ${MEASURE_AGAIN}`;
+    } else if (own && unrecorded.has("threads")) {
+      problem = describeOtherThreads(own, variant);
     }
     if (problem === undefined) continue;
     const metrics = variant.metrics.map((runs) => markUnknown(runs, problem));
     known.set(variant.name, { ...variant, metrics });
   }
   return { ...base, metrics: [...known.values()].flatMap(({ metrics }) => metrics) };
+}
+
+/** Stored rates and means show other work only if they disagree by more than this factor. */
+const OTHER_WORK_FACTOR = 1.25;
+
+/** By Little's law, the rate times the mean latency is the number of running threads. */
+function describeOtherThreads(base: Variant, head: Variant): string | undefined {
+  const [before, after] = [base, head].map(
+    (variant) => (findMedian(variant, OPS_PER_SEC.name) * findMedian(variant, "mean")) / 1e9,
+  ) as [number, number];
+  const [from, to] = [before, after].map(Math.round);
+  if (!(Math.max(before / after, after / before) > OTHER_WORK_FACTOR) || from === to)
+    return undefined;
+  return `the rates and means imply threads: ${from} in base, ${to} in head; ${MEASURE_AGAIN}`;
+}
+
+/** Earlier releases did not store YCSB's mix, but its operations and their means may reveal it. */
+function markOldYcsb(base: RunSet, head: RunSet): RunSet {
+  const [before, after] = [base, head].map((set) => {
+    const variants = listVariants(set).filter(({ name }) => !/^(?:load |Intended-)/.test(name));
+    return new Map(variants.map((variant) => [variant.name, variant]));
+  }) as [Map<string, Variant>, Map<string, Variant>];
+  if (!before.has("OVERALL") || !after.has("OVERALL")) return base;
+  const divide = (name: string, metric: string) =>
+    findMedian(after.get(name)!, metric) / findMedian(before.get(name)!, metric);
+  const operations = [...new Set([...before.keys(), ...after.keys()])].filter(
+    (name) => name !== "OVERALL",
+  );
+  const oneSided = operations.filter((name) => before.has(name) !== after.has(name));
+  let problem = `only one version has ${formatFirstNames(oneSided)}, so the mix differs`;
+  if (oneSided.length === 0) {
+    const speedup = Math.max(1, ...operations.map((name) => 1 / divide(name, "mean")));
+    if (!(divide("OVERALL", OPS_PER_SEC.name) > OTHER_WORK_FACTOR * speedup)) return base;
+    problem = "the rate rose more than any operation sped up, so the mix or the threads may differ";
+  }
+  const metrics = base.metrics.map((runs) =>
+    runs.of === "OVERALL" ? markUnknown(runs, `${problem}; ${MEASURE_AGAIN}`) : runs,
+  );
+  return { ...base, metrics };
+}
+
+/** Returns NaN if the benchmark has no such values. */
+function findMedian(variant: Variant, metricName: string): number {
+  return summarizeRuns({ metricName, values: findValues(variant, metricName) ?? [] }) ?? Number.NaN;
 }
 
 /** Lists the benchmarks that have one histogram in `set`, and one for each operation in `other`. */
@@ -152,8 +222,16 @@ function findsNothing(variant: Variant): boolean {
 }
 
 /** Names the benchmarks of several outputs as if these were one, so that they can be merged. */
-export function alignOutputs(sets: readonly RunSet[]): readonly RunSet[] {
-  if (!sets.every(isExternalSet)) return sets;
+export function alignOutputs(given: readonly RunSet[]): readonly RunSet[] {
+  if (!given.every(isExternalSet)) return given;
+  // Each process gets a number that no other output has.
+  const labelled = given.flatMap(({ output }, index) =>
+    (output?.labelledRuns ?? []).map((run) => {
+      return { ...run, document: getInvocation(run) * given.length + index };
+    }),
+  );
+  const settings = findSettings(labelled);
+  const sets = given.map((set) => relabelRunSet(set, settings, labelled));
   const all = sets.flatMap(({ metrics }) => metrics);
   const identities = identifyBenchmarks(
     all.map(({ of, conditions }) => ({ name: removeLabels({ name: of, conditions }), conditions })),

@@ -3,6 +3,14 @@
 import { isExternalCost, TIME } from "../../../reports/analysis/external-metrics.ts";
 import { OPS_PER_SEC, P99 } from "../../../reports/analysis/metrics.ts";
 import type { ExternalOutput } from "../../../reports/external/formats.ts";
+import { identifyRuns } from "../../../reports/external/identity.ts";
+import {
+  applySettings,
+  findSettings,
+  listPooledKeys,
+  type SettingKeys,
+} from "../../../reports/external/labels.ts";
+import { listMissingRuns } from "../../../reports/external/missing-runs.ts";
 import type { ExternalRun } from "../../../reports/external/reader.ts";
 import {
   createMetricLabels,
@@ -27,9 +35,10 @@ export function describeSource(set: RunSet): string {
  * a code layout and a moment, so they vary less than processes do, and would cause false alarms.
  */
 export function toExternalRunSet(
-  { runs, format, machine = {}, lacksTrailer }: ExternalOutput,
+  output: ExternalOutput,
   metadata: Pick<RunSet, "title" | "startedAt">,
 ): RunSet {
+  const { runs, format, machine = {}, lacksTrailer, labelledRuns } = output;
   const benchmarks = [...Map.groupBy(runs, ({ name }) => name)];
   const metrics = benchmarks.flatMap(([name, all]) => readBenchmark(name, all));
   const leftOut = runs.flatMap(({ name, process, problem }) =>
@@ -41,9 +50,41 @@ export function toExternalRunSet(
     machine,
     configuration,
     ...(lacksTrailer && { lacksTrailer }),
-    leftOut,
+    leftOut: [...leftOut, ...listMissingRuns(output)],
     metrics,
+    ...(labelledRuns && {
+      output,
+      assumptions: describePooledKeys(labelledRuns, findSettings(labelledRuns)),
+    }),
   };
+}
+
+/**
+ * Identifies the benchmarks of a set again, with settings that several outputs have shown.
+ *
+ * @param evidence the labelled runs of those outputs
+ * @param first see `applySettings`
+ */
+export function relabelRunSet(
+  set: RunSet,
+  settings: SettingKeys,
+  evidence: readonly ExternalRun[],
+  first?: readonly ExternalRun[],
+): RunSet {
+  if (set.output === undefined) return set;
+  const { labelledRuns = [], ...output } = set.output;
+  const runs = identifyRuns(applySettings(labelledRuns, settings, first));
+  const { title, startedAt } = set;
+  const relabelled = toExternalRunSet({ ...output, runs }, { title, startedAt });
+  return { ...relabelled, assumptions: describePooledKeys(evidence, settings) };
+}
+
+function describePooledKeys(runs: readonly ExternalRun[], settings: SettingKeys): string[] {
+  return listPooledKeys(runs, settings).map(
+    (key) =>
+      `results with different values of "${key}" are pooled, because these do not repeat as a ` +
+      "setting would; if it is one, put it in the benchmark's name",
+  );
 }
 
 function readBenchmark(name: string, runs: readonly ExternalRun[]): MetricRuns[] {

@@ -21,6 +21,7 @@ import {
 } from "../../../reports/analysis/metrics.ts";
 import { computeFoundKeyFraction, hasSteps } from "../../../reports/analysis/steps.ts";
 import { findRowProblems, type RowProblem } from "../../../reports/analysis/validity.ts";
+import type { ExternalOutput } from "../../../reports/external/formats.ts";
 import {
   BASELINE_KIND,
   BASELINE_VERSION,
@@ -54,6 +55,10 @@ export interface RunSet {
   /** Describes each excluded run, such as `lsm workloada, run 3: 5 operations failed`. */
   readonly leftOut: readonly string[];
   readonly metrics: readonly MetricRuns[];
+  /** What a comparison assumes about the conditions, one per line. Not stored in baselines. */
+  readonly assumptions?: readonly string[];
+  /** The output of another tool, if it has labels. Not stored in baselines. */
+  readonly output?: ExternalOutput;
 }
 
 /** This setting marks a set as external, also in baselines and histories. */
@@ -131,14 +136,16 @@ export const FOUND_READS: Metric = {
 
 /** The margin is wide because the fraction may depend on the speed, as with a concurrent writer. */
 const FOUND_DIFFERENCE_MAX = 0.2;
-/** From this fraction on, it is no chance if the other version finds nothing. */
+/** From this fraction on, it is no chance if the other version finds only a small part of it. */
 const FOUND_MIN = 0.01;
+const FOUND_FACTOR_MAX = 3;
 
 /** Explains why versions with these values of `FOUND_READS` are not comparable, if they are not. */
 export function describeWorkDifference(before?: number, after?: number): string | undefined {
   if (before === undefined || after === undefined) return undefined;
-  const findsNothing = after === 0 && before >= FOUND_MIN;
-  if (Math.abs(after - before) <= FOUND_DIFFERENCE_MAX && !findsNothing) return undefined;
+  const [lower, higher] = [Math.min(before, after), Math.max(before, after)];
+  const isFarApart = higher >= FOUND_MIN && higher > FOUND_FACTOR_MAX * lower;
+  if (Math.abs(after - before) <= FOUND_DIFFERENCE_MAX && !isFarApart) return undefined;
   const [beforePercent, afterPercent] = [before, after].map((fraction) =>
     Math.round(100 * fraction),
   );
@@ -402,7 +409,8 @@ export function isBaseline(value: unknown): boolean {
  * is small enough to commit. Fields may be added to the format; any other change requires a new
  * version. In each group, `figures` holds the speed metrics and `metrics` holds the rest.
  */
-export function formatBaseline({ metrics, ...metadata }: RunSet): string {
+export function formatBaseline(set: RunSet): string {
+  const { metrics, assumptions: _, output: __, ...metadata } = set;
   const groups = Object.entries(Object.groupBy(metrics, ({ of }) => of)).map(([of, group]) => {
     const [{ conditions, failed = "none" }] = group as [MetricRuns];
     const list = (isSpeedGroup: boolean) => {

@@ -86,7 +86,8 @@ export function selectGateMetrics(
   if (isExternalSet(head)) {
     const { pairs, notes } = selectExternalMetrics(base, head, wanted);
     const all = [...pairs.map(markUnmatched), ...listUnallowedErrors(base, head, pairs)];
-    return { pairs: pairs.length === 0 ? [] : all, notes };
+    const assumptions = new Set([base, head].flatMap((set) => set.assumptions ?? []));
+    return { pairs: pairs.length === 0 ? [] : all, notes: [...notes, ...assumptions] };
   }
   const [baseSubjects, headSubjects] = [listSubjects(base), listSubjects(head)];
   const sharedSubjects = baseSubjects.filter((subject) => headSubjects.includes(subject));

@@ -1,6 +1,7 @@
 import { readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
 import { findAnyMetric } from "../../../reports/analysis/external-metrics.ts";
+import { readExternalOutput } from "../../../reports/external/formats.ts";
 import { GO } from "../../../reports/external/go.ts";
 import { fuzz } from "../../support/fuzz.ts";
 
@@ -55,7 +56,10 @@ describe("the reader of Go", () => {
 
   it("takes any label that changes within a process as a condition, but no log", () => {
     const listConditions = (text: string) =>
-      read(`${HEADER}${text}PASS\n`).runs.map((run) => run.conditions?.join());
+      readExternalOutput(`${HEADER}${text}PASS\n`, "out")!.runs.map((run) =>
+        run.conditions?.join(),
+      );
+    expect(listConditions(`workdir: a\nkeys: 4096\nloaded: 4711\n${LINE}`)).toEqual(["keys: 4096"]);
     expect(listConditions(`file: a/b\n${LINE}file: a/c\n${LINE}`)).toEqual([
       "file: a/b",
       "file: a/c",

@@ -162,7 +162,118 @@ describe("variants of a benchmark", () => {
   });
 });
 
+const labelled = (label: string, ns: number) =>
+  go(`${HEADER}${label}\nBenchmarkGet {${ns}}\nPASS\n`);
+
+function jmh(times: Record<string, number>, ...jvmArgs: string[]): Process {
+  return (noise) => {
+    const entries = Object.entries(times).map(([benchmark, ns]) => {
+      const primaryMetric = { score: ns, scoreUnit: "ns/op", rawData: [[ns * noise]] };
+      return { benchmark, mode: "avgt", jvmArgs, primaryMetric };
+    });
+    return `${JSON.stringify(entries)}\n`;
+  };
+}
+
+function google(ns: number, context: object, skipped = false): Process {
+  return (noise) => {
+    const benchmarks = [{ name: "get", real_time: ns * noise, cpu_time: ns, skipped }];
+    return `${JSON.stringify({ context, benchmarks })}\n`;
+  };
+}
+
+describe("a label", () => {
+  test.each<[string, (value: string, ns: number, side: string) => Process, string[]]>([
+    ["size", (value, ns) => labelled(`size: ${value}`, ns), ["3071", "3072", "3073"]],
+    ["valueSize", (value, ns) => labelled(`valueSize: ${value}`, ns), ["1", "2", "3"]],
+    ["sync-time", (value, ns) => labelled(`sync-time: ${value}`, ns), ["0", "10ms", "100ms"]],
+    [
+      "engine",
+      (value, ns, side) => jmh({ get: ns }, `-Dengine=${value}`, `-Dout=/${side}`),
+      [..."abc"],
+    ],
+    ["engine", (engine, ns, side) => google(ns, { engine, git_sha: side }), [..."abc"]],
+    [
+      "executable",
+      (value, ns, side) => google(ns, { executable: `${side}/${value}/x` }),
+      [..."abc"],
+    ],
+  ])("that repeats separates variants: %s", async (key, format, values) => {
+    const sweep = (side: string, last: number) =>
+      [100, 200, last].map((ns, index) => format(values[index]!, ns, side));
+    const base = save(...sweep("base", 600));
+    expect((await compare(base, save(...sweep("head", 600))))[0]).toBe(0);
+    const inBlocks = sweep("head", 900).map((each) => fs.readFileSync(save(each), "utf8"));
+    expect(await compare(base, write(inBlocks.join("")))).toEqual(
+      result(1, new RegExp(`regressed: .*${key}=${values[2]}`)),
+    );
+  });
+
+  test("that differs between the versions is refused, unless it names them", async () => {
+    const [large, small] = [labelled("keys: 1000000000", 200), labelled("keys: 1000", 100)];
+    expect(await compare(save(large), save(small))).toEqual(result(2, /keys: 1000 in head/));
+    const [base, head] = ["old", "new"].map((executable) => save(google(100, { executable })));
+    expect((await compare(base!, head!))[0]).toBe(0);
+  });
+
+  test("that varies is a log line, and a note names it", async () => {
+    const logged =
+      (digits: string, ns: number): Process =>
+      (noise, index) =>
+        labelled(`compactions: ${digits[index]}`, ns)(noise, index);
+    const [base, head] = [save(logged("3141522353", 100)), save(logged("0010110100", 300))];
+    expect(await compare(base, head)).toEqual(result(1, /values of "compactions" are pooled/));
+  });
+
+  test("is recognised across the files of a baseline", async () => {
+    const files = [7, 8, 7, 8].map((size) => write(labelled(`size: ${size}`, 100)(1, 0)));
+    const { groups } = JSON.parse((await cli("gate", "baseline", ...files)).out);
+    expect(groups).toMatchObject([7, 8].map((size) => ({ of: `p BenchmarkGet size=${size}` })));
+  });
+});
+
+describe("a benchmark that some processes lack", () => {
+  const get = `${HEADER}BenchmarkGet {100}\n`;
+
+  test.each([
+    [jmh({ get: 100, put: 100 }), jmh({ get: 100 })],
+    [google(100, {}), google(100, {}, true)],
+    [go(`${get}BenchmarkPut {100}\nPASS\n`), go(`${get}PASS\n`)],
+  ])("prevents a pass in case %#", async (complete, partial) => {
+    const mixed = save((noise, index) => (index % 3 ? complete : partial)(noise, index));
+    expect(await compare(save(complete), mixed)).toEqual(result(2, /run 10: missing or skipped/));
+    expect((await compare(mixed, save(complete)))[0]).toBe(0);
+  });
+
+  test.each([
+    [jmh({ get: 100, a: 100 }), jmh({ get: 100, b: 100 })],
+    [go(`${get}PASS\n`), go(`${get.replace("pkg: p", "pkg: q")}PASS\n`)],
+  ])("may belong to another program in case %#", async (first, second) => {
+    const parts = [first, first, second].map((each) => fs.readFileSync(save(each), "utf8"));
+    expect((await compare(save(first, second), write(parts.join(""))))[0]).toBe(0);
+  });
+});
+
+test("a store that finds far fewer keys is not improved", async () => {
+  const [base, head] = [15_000, 1].map((found) =>
+    save(dbBench(found > 1 ? 4 : 2, { message: `(${found} of 100000 found)` })),
+  );
+  expect(await compare(base!, head!)).toEqual(result(2, /0 % of the reads found/));
+});
+
 describe("a baseline of an earlier release", () => {
+  test("does not pass other threads, and names what it does not record", async () => {
+    const old = await saveOldBaseline(save(dbBench(2)));
+    expect(await compare(old, save(dbBench(2, { threads: 4 })))).toEqual(result(2, /4 in head/));
+    expect(await compare(old, save(dbBench(1)))).toEqual(result(0, /does not record threads/));
+  });
+
+  test("does not pass a rate that YCSB's latencies cannot explain", async () => {
+    const old = await saveOldBaseline(save(ycsb(1000, 0.5)));
+    expect(await compare(old, save(ycsb(2500, 0.95)))).toEqual(result(2, /the mix or the threads/));
+    expect(await compare(old, save(ycsb(1000, 0.5)))).toEqual(result(0, /does not record mix/));
+  });
+
   test("matches a benchmark with one variant, and none of several", async () => {
     const old = await saveOldBaseline(save(dbBench(2)));
     expect((await compare(old, save(dbBench(2))))[0]).toBe(0);
@@ -200,8 +311,8 @@ describe("a history", () => {
 
   test("continues a series whose mix varies, or which gains a condition or a variant", async () => {
     expect((await query(...times(10, ycsb(1000, 0.5)), ...times(5, ycsb(500, 0.5))))[0]).toBe(1);
-    const labelled = go(`engine: log\n${HEADER}BenchmarkGet-8 {200}\nPASS\n`);
-    expect((await query(...times(10, plain), ...times(5, labelled)))[0]).toBe(1);
+    const withEngine = go(`engine: log\n${HEADER}BenchmarkGet-8 {200}\nPASS\n`);
+    expect((await query(...times(10, plain), ...times(5, withEngine)))[0]).toBe(1);
     const split = times(5, dbBench(4), dbBench(2, { size: 400 }));
     expect((await query(...times(10, dbBench(2)), ...split))[0]).toBe(1);
   });
