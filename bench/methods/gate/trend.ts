@@ -23,6 +23,7 @@ import {
 } from "../../measure/change-points.ts";
 import { listExternalDefaults } from "./external-run-set.ts";
 import { type AlignedMetric, alignHistory } from "./external-series.ts";
+import { findExtremeRuns } from "./extreme-runs.ts";
 import { GateError } from "./gate-error.ts";
 import { orderHistory } from "./history-order.ts";
 import type { MetricRequest } from "./metric-request.ts";
@@ -285,7 +286,12 @@ function analyzeMetric(
     getFoundFraction(trend.points.at(-1)!),
   );
   if (workDifference !== undefined) {
-    return { ...trend, verdict: "insufficient", notes: [workDifference], isBlocking: true };
+    return {
+      ...trend,
+      verdict: "insufficient",
+      notes: [workDifference, ...trend.notes],
+      isBlocking: true,
+    };
   }
   if (kind === "cost" || find(OPS_PER_SEC.name)?.verdict !== "improved") return trend;
   const { verdict = "insufficient" } = find(SETTLED_OPS_PER_SEC.name) ?? {};
@@ -293,7 +299,7 @@ function analyzeMetric(
   const notes = [
     "the improvement is ignored, because it is not significant when compactions are included",
   ];
-  return { ...trend, verdict: "unchanged", notes };
+  return { ...trend, verdict: "unchanged", notes: [...notes, ...trend.notes] };
 }
 
 function isSameCommit(metric: StoredMetric, newest: StoredMetric): boolean {
@@ -336,7 +342,7 @@ function computeTrend(
   const newest = changes.at(-1);
   const isRecent = newest !== undefined && newest.index >= points.length - recent;
   const status = isRecent ? (newest.isRegression ? "regressed" : "improved") : "unchanged";
-  return {
+  const trend: Trend = {
     name: formatTrendName(metrics[0]!),
     unit,
     machine,
@@ -349,6 +355,38 @@ function computeTrend(
     notes: [],
     verdict: points.length < RESULTS_MIN ? "insufficient" : status,
   };
+  const doubt = isPassing(trend) ? describeExtremeResults(trend, metricName, recent) : undefined;
+  return doubt === undefined ? trend : addDoubt(trend, doubt);
+}
+
+/**
+ * Names the recent results that are far worse than their level, but too scattered to be a change.
+ * The best third of the level is the reference, because such results may be frequent in all of it.
+ */
+function describeExtremeResults(
+  { name, unit, points, changes }: Trend,
+  metricName: string,
+  recent: number,
+): string | undefined {
+  const level = points.slice(changes.at(-1)?.index);
+  if (level.some(({ value }) => value <= 0)) return undefined;
+  const sign = getMetric({ metricName }).better === "lower" ? 1 : -1;
+  const sortBestFirst = (all: TrendPoint[]) => all.toSorted((a, b) => sign * (a.value - b.value));
+  const toRuns = (all: TrendPoint[]) => {
+    const values = all.map(({ value }) => value);
+    return { name, of: name, metricName, unit, conditions: [], values };
+  };
+  const best = sortBestFirst(level).slice(0, Math.ceil(level.length / 3));
+  const latest = level.slice(-recent);
+  const count = findExtremeRuns(toRuns(best), toRuns(latest))?.count;
+  if (count === undefined) return undefined;
+  const extreme = sortBestFirst(latest).slice(-count);
+  const names = latest
+    .filter((point) => extreme.includes(point))
+    .map(({ label, value }) => `${label} (${formatGateValue(unit, value)})`);
+  const usual = formatGateValue(unit, summarizeRuns(toRuns(best))!);
+  const subject = `${count} of the last ${latest.length} results ${count === 1 ? "is" : "are"}`;
+  return `${subject} far worse than the usual ${usual}: ${names.join(", ")}`;
 }
 
 function formatTrendName({ subject, metricName }: StoredMetric): string {

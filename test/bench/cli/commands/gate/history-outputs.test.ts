@@ -147,3 +147,23 @@ describe("what a history did not check", () => {
     expect((await cli("gate", "history", "--series", file)).out).toMatch(/^not checked/);
   });
 });
+
+test.each([
+  [[], ""],
+  [[2, 4], ""],
+  [[10, 13, 16], "night-10.txt (10.0 µs), night-13.txt (10.0 µs), night-16.txt (10.0 µs)"],
+  [[1, 4, 7, 10, 13, 16], "night-7.txt (10.0 µs), night-10.txt (10.0 µs), night-13.txt"],
+])("the last line names those of the stalled nights %j that are recent", async (stalled, names) => {
+  const { files, history } = saveNights(
+    () => 1000,
+    () => ["Get"],
+  );
+  for (const night of stalled) {
+    fs.writeFileSync(files[night - 1]!, `BenchmarkGet-8\t1000\t${10_000 + night} ns/op\n`);
+    fs.utimesSync(files[night - 1]!, 1000, 1000);
+  }
+  await history("--add", ...files);
+  const headline = (await history()).out.split("\n").at(-2)!.normalize("NFKC");
+  expect(headline.includes("in doubt"), headline).toBe(names !== "");
+  expect(headline).toContain(names.normalize("NFKC"));
+});
