@@ -113,6 +113,7 @@ export async function createClusterFolder(
   const centres = Object.entries(nodeCounts).flatMap(([dc, count]) =>
     Array<string>(count).fill(dc),
   );
+  for (const i of centres.keys()) checkNewNodeFolder(dir, `n${i + 1}`);
   const count = centres.length * (delayMs > 0 ? 2 : 1);
   const ports = await (isPortFixed ? requirePortRange(port, count) : findFreePorts(port, count));
   const placed = centres.map((dc, i): NodeEntry => {
@@ -128,6 +129,15 @@ export async function createClusterFolder(
   }
   // This file is written last, since its presence marks the folder as a cluster.
   writeNodes(dir, placed);
+}
+
+/** A node overwrites files in its folder, and the folder is removed together with the node. */
+function checkNewNodeFolder(dir: string, id: string): void {
+  const folder = path.join(dir, id);
+  if (!fs.existsSync(folder)) return;
+  if (fs.statSync(folder).isDirectory() && fs.readdirSync(folder).length === 0) return;
+  const problem = `${folder} is not empty, and belongs to no node in ${NODE_LIST_NAME}`;
+  throw new ClusterError("CLUSTER_SETTINGS", `${problem}: move it away, or use another folder`);
 }
 
 /** A unique name prevents confusion with another cluster that used the same addresses. */
@@ -502,6 +512,7 @@ export async function addNodes(
   parent: NodeStartOptions,
 ): Promise<readonly RingNode[]> {
   const nodes = readNodeList(dir);
+  for (let i = 0; i < count; i++) checkNewNodeFolder(dir, getNewNodeName(nodes, i));
   const highest = Math.max(
     ...nodes.map(({ address, behind }) => behind?.port ?? parsePort(address)),
   );
