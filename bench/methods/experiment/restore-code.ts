@@ -100,17 +100,36 @@ function writeCopy(files: readonly UserModule[], out: string): string {
   // The hashes in the result are untrusted text, so they are recomputed before use in a path.
   const hashes = files.map(({ code, sha256 }) => ({ sha256: computeSha256(code ?? sha256) }));
   const dir = path.join(out, "code", combineHashes(hashes).slice(0, 8));
-  // Removed first, because an existing symbolic link could redirect writes outside the folder.
-  fs.rmSync(dir, { recursive: true, force: true });
   const copies = toRelativePaths(files.map((userModule) => toModulePath(userModule.path))).map(
     (to) => path.join(dir, to),
   );
-  for (const [i, { path: file, code }] of files.entries()) {
-    makeFolders(path.dirname(copies[i]!));
-    saveFile(copies[i]!, code ?? fs.readFileSync(toModulePath(file)));
+  const contents = files.map(({ path: file, code }) => {
+    return code === undefined ? fs.readFileSync(toModulePath(file)) : Buffer.from(code);
+  });
+  for (const [i, copy] of copies.entries()) checkCopy(copy, contents[i]!, dir);
+  for (const [i, copy] of copies.entries()) {
+    makeFolders(path.dirname(copy));
+    if (!fs.existsSync(copy)) saveFile(copy, contents[i]!);
   }
   // An absolute path would put the user's home folder into the new result.
   return asSpecifier(copies[0]!);
+}
+
+/** Throws UsageError if an earlier copy was edited, or a link would lead a write out of `dir`. */
+function checkCopy(copy: string, content: Buffer, dir: string): void {
+  const advice = "move it away, or choose another --out";
+  for (let part = copy; part.startsWith(dir); part = path.dirname(part)) {
+    if (fs.lstatSync(part, { throwIfNoEntry: false })?.isSymbolicLink())
+      throw new UsageError(`cannot restore the code: ${part} is a symbolic link; ${advice}`);
+  }
+  const stats = fs.statSync(copy, { throwIfNoEntry: false });
+  if (stats === undefined || (stats.isFile() && content.equals(fs.readFileSync(copy)))) return;
+  throw new UsageError(`${copy} differs from the code that the result recorded; ${advice}`);
+}
+
+/** Whether the path of a module is that of a copy which a rerun has written. */
+export function isRestoredModule(file: string): boolean {
+  return /(?:^|\/)code\/[0-9a-f]{8}\//.test(file);
 }
 
 /**
