@@ -138,7 +138,8 @@ export function asSpecifier(file: string): string {
   return path.isAbsolute(file) || file.startsWith("../") ? file : `./${file}`;
 }
 
-const BINARY = /\.(?:node|wasm)$/;
+/** The names of the modules that a result never embeds. */
+export const BINARY = /\.(?:node|wasm)$/;
 
 function findSpecifiers(file: string, code: string): string[] {
   if (file.endsWith(".json")) return [];

@@ -10,6 +10,9 @@
 // The pages, tables and downloads of a site are all built from the stored result.
 
 import type { Result } from "../../reports/model/result.ts";
+import { isRestoredModule } from "../methods/experiment/restore-code.ts";
+import { BINARY } from "../plan/user-modules.ts";
+import { UsageError } from "../system/usage.ts";
 import { isPublicCodeCommit } from "./public-code-commits.ts";
 import type { Site } from "./site.ts";
 
@@ -27,6 +30,16 @@ export function listCodePaths(result: Result): string[] {
   return listEmbeddedModules(result).map(({ path }) => path);
 }
 
+/** Throws UsageError if the result names source files, but contains none of them. */
+export function requireCode(file: string, result: Result): void {
+  const sources = (result.modules ?? []).filter(({ path }) => !BINARY.test(path));
+  if (sources.length === 0 || listCodePaths(result).length > 0) return;
+  throw new UsageError(
+    `${file} does not contain the code of ${sources.map(({ path }) => path).join(", ")}, so ` +
+      "nothing was published; measure with --with-code, or publish without that flag",
+  );
+}
+
 /** Returns the result as the site may have it, and a message that says what became of its code. */
 export function selectCode(
   result: Result,
@@ -35,7 +48,7 @@ export function selectCode(
 ): { readonly result: Result; readonly message?: string } {
   const paths = listCodePaths(result).join(", ");
   if (paths === "") {
-    if (withCode) return { result, message: "it contains no code files; measure with --with-code" };
+    if (withCode) return { result, message: "it contains no code files to show" };
     const omitted = omitCode(result);
     if (JSON.stringify(omitted) === JSON.stringify(result)) return { result };
     const message = "the site omits the source lines that its errors quote; --with-code keeps them";
@@ -52,20 +65,30 @@ export function selectCode(
 
 /** Returns the reason to doubt that the author expects the code on a site, if there is one. */
 function findDoubt(result: Result, site: Site): string | undefined {
-  const { repeats, command, environment } = result;
+  const { repeats, command } = result;
   const modules = listEmbeddedModules(result);
   // A repeat takes the flags of its original, so it says nothing new about the author's intent.
-  if (repeats !== undefined && !command.includes("--with-code")) {
-    const original = site.listAddresses().includes(repeats) ? site.read(repeats) : undefined;
+  // Neither does a command that was saved from a repeat, whose modules are the restored copies.
+  const isInherited = repeats !== undefined || modules.some(({ path }) => isRestoredModule(path));
+  if (isInherited && !command.includes("--with-code")) {
+    const address = site.listAddresses().find((each) => each === repeats);
+    const original = address === undefined ? undefined : site.read(address);
     const shown = original?.result.modules?.map(({ code }) => code) ?? [];
     return modules.every(({ code }) => shown.includes(code))
       ? undefined
-      : "it repeats a result whose code is not on the site";
+      : repeats === undefined
+        ? "it took that code from another result"
+        : "it repeats a result whose code is not on the site";
   }
-  return modules.every(({ isPublic }) => isPublic) ||
-    isPublicCodeCommit(environment.gitCommit ?? "")
+  return isCodePublic(result)
     ? undefined
     : "it may come from a release that promised to remove code";
+}
+
+/** Whether the release that embedded the code announced that `publish` shows it. */
+export function isCodePublic(result: Result): boolean {
+  const isMarked = listEmbeddedModules(result).every(({ isPublic }) => isPublic);
+  return isMarked || isPublicCodeCommit(result.environment.gitCommit ?? "");
 }
 
 /** Node's `assert.ok` appends its own call, as read from the source file, to this message. */

@@ -145,10 +145,12 @@ export class Site {
   /**
    * Returns the notices by address. Throws ReportError if a notice is corrupt or refers to a
    * missing result.
+   *
+   * @param incoming the addresses of results that are about to be added
    */
-  readNotices(): Map<string, Notice> {
+  readNotices(incoming: readonly string[] = []): Map<string, Notice> {
     const names = this.#listDataFiles().filter((name) => name.endsWith(NOTICE));
-    const known = new Set(this.listAddresses());
+    const known = new Set([...this.listAddresses(), ...incoming]);
     return new Map(
       names.map((name) => {
         const [address, file] = [path.basename(name, NOTICE), `data/${name}`];
@@ -160,6 +162,21 @@ export class Site {
         ]);
       }),
     );
+  }
+
+  /**
+   * Throws ReportError if a file in data/ would make a build fail. Does not write anything.
+   *
+   * @param incoming the addresses of results that are about to be added
+   */
+  validate(incoming: readonly string[]): void {
+    const cache = this.#readBuilt();
+    const built = cache?.by === this.#computeBuildKey() ? cache.results : {};
+    for (const address of this.listAddresses()) {
+      const isBuilt = built[address]?.stamp.startsWith(`${this.#stampFile(address)} `);
+      if (!isBuilt) this.#readValidated(address);
+    }
+    this.readNotices(incoming);
   }
 
   /**
@@ -212,23 +229,18 @@ export class Site {
    * @param isFullRebuild ignores the build cache, and reads every result again
    */
   build(isFullRebuild: boolean, onProgress: (done: number, all: number) => void): number {
-    const by = hashJsonValue([
-      getRingbenchVersion(),
-      METHOD_VERSION,
-      LAYOUT_VERSION,
-      this.settings,
-    ]);
+    const by = this.#computeBuildKey();
     const found = isFullRebuild ? undefined : this.#readBuilt();
     const before = found?.by === by ? found : undefined;
     const built: BuildCache = { by, results: {}, pages: {} };
     const fresh = new Map<string, Published>();
     const addresses = this.listAddresses();
     for (const [i, address] of addresses.entries()) {
-      const { size, mtimeMs, ctimeMs } = fs.statSync(this.getResultFile(address));
+      const fileStamp = this.#stampFile(address);
       // A repeat (a result that reproduces another) may be published before its original, so the
       // stamp records whether the original is on the site.
       const makeStamp = ({ repeats }: Summary) => {
-        return `${size} ${mtimeMs} ${ctimeMs} ${addresses.includes(repeats?.address ?? "")}`;
+        return `${fileStamp} ${addresses.includes(repeats?.address ?? "")}`;
       };
       const known = before?.results[address];
       const isCurrent = known !== undefined && known.stamp === makeStamp(known.summary);
@@ -273,6 +285,15 @@ export class Site {
     this.#removeStalePages(built);
     this.#write(BUILD_CACHE, JSON.stringify(built));
     return all.length;
+  }
+
+  #computeBuildKey(): string {
+    return hashJsonValue([getRingbenchVersion(), METHOD_VERSION, LAYOUT_VERSION, this.settings]);
+  }
+
+  #stampFile(address: string): string {
+    const { size, mtimeMs, ctimeMs } = fs.statSync(this.getResultFile(address));
+    return `${size} ${mtimeMs} ${ctimeMs}`;
   }
 
   #readValidated(address: string): Published {

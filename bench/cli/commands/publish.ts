@@ -22,7 +22,7 @@ import {
   isSameRun,
   readContribution,
 } from "../../publish/check.ts";
-import { type CodeFlags, listCodePaths, selectCode } from "../../publish/code.ts";
+import { type CodeFlags, listCodePaths, requireCode, selectCode } from "../../publish/code.ts";
 import { createInvalidResultError, Site } from "../../publish/site.ts";
 import { findResultGaps } from "../../publish/validate-result.ts";
 import { checkFolder, resolveResultFile } from "../../system/folders.ts";
@@ -175,6 +175,9 @@ function publish(context: CliContext, files: readonly string[], flags: PublishFl
     files.length === 0 || supersededName !== undefined ? openExistingSite(to) : new Site(to);
   // Nothing is written until all results are accepted.
   const added = acceptResults(context, files, site, flags);
+  // A failed build must not leave a result or a notice behind.
+  if (files.length > 0 || supersededName !== undefined)
+    site.validate(added.map(({ address }) => address));
   return site.update(() => writeSite(context, site, added, flags));
 }
 
@@ -247,6 +250,14 @@ function warnOfPublishedCode({ warn }: CliContext, site: Site, address: string):
   );
 }
 
+function warnOfMissingCode({ warn }: CliContext, site: Site, address: string): void {
+  if (listSiteCodePaths(site, address).length > 0) return;
+  warn(
+    `the site lacks the code of this result; to add it, delete ${site.getResultFile(address)}, ` +
+      "and publish the result again with --with-code",
+  );
+}
+
 /**
  * Validates the results to publish. Throws ReportError for a result that is not sound, and
  * UsageError for an unknown store.
@@ -276,10 +287,13 @@ function acceptResults(
     if (result.partial && flags.corrects !== undefined) {
       throw new UsageError(`--corrects requires a complete result, but ${file} was interrupted`);
     }
+    if (flags.withCode) requireCode(file, result);
     const hasCode = listCodePaths(result).length > 0;
     if (first !== contribution || site.read(address) !== undefined) {
       warn(`${file} is already published as ${address}: leaving it unchanged`);
       warnOfPublishedCode(context, site, address);
+      if (first === contribution && hasCode && !flags.withoutCode)
+        warnOfMissingCode(context, site, address);
       return { address, hasCode };
     }
     const publisher = contribution.publisher ?? {

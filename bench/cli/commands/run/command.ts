@@ -23,10 +23,11 @@ import { restoreCode } from "../../../methods/experiment/restore-code.ts";
 import { listRunAdvice } from "../../../methods/quorum/run-advice.ts";
 import { parseShard } from "../../../plan/blocks.ts";
 import { applyEngineDefaults, findChangedDefaults } from "../../../plan/engine-defaults.ts";
+import { isCodePublic, listCodePaths } from "../../../publish/code.ts";
 import type { Session } from "../../../run/benchmark.ts";
 import type { ExecuteRun } from "../../../run/execute-run.ts";
 import { type Outcome, removeEarlierVerdicts } from "../../../run/lifecycle.ts";
-import { checkRepeatFolder } from "../../../run/row-origins.ts";
+import { checkRepeatFolder, readSavedResult } from "../../../run/row-origins.ts";
 import { experimentJsonSchema } from "../../../spec/experiment-file.ts";
 import {
   formatPresetList,
@@ -235,7 +236,7 @@ async function run(
         keep: flags.keep,
         shard,
         allowCommands: flags.allowCommands,
-        withCode: flags.withCode,
+        withCode: flags.withCode ?? shouldKeepCode(session, out),
         connect: async (plan) => {
           histories?.check(plan.runs);
           return connectLoadSource(flags, plan);
@@ -283,6 +284,19 @@ function print(
   const allowed = merged.hasCommands ? ["--allow-commands"] : [];
   printMissingShards(context, merged, [...listPlanArgs(file, flags), ...allowed]);
   return exit;
+}
+
+/** Whether the result that this command resumes has code, which its successor must embed too. */
+function shouldKeepCode({ warn }: Session, out: string): boolean {
+  const saved = readSavedResult(out);
+  if (saved === undefined || listCodePaths(saved).length === 0) return false;
+  if (isCodePublic(saved)) return true;
+  // Embedding it again would allow `publish` to show what an early release promised to remove.
+  warn(
+    `the new result in ${out} omits the code that an earlier release embedded; ` +
+      "to keep it, add --with-code, which also lets publish show it",
+  );
+  return false;
 }
 
 /** Returns the arguments that determine the plan, which all shards and their merge share. */
