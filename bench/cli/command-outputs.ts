@@ -29,6 +29,9 @@ export async function guardCommandOutputs(
     else if (role?.type === "saved command") {
       const { SAVED_COMMAND_KIND: kind } = await import("./flags/saved-command.ts");
       outputs.push({ label, file: given, kind, updates: command.args[0] });
+    } else if (role?.type === "summary") {
+      const { SUMMARY_KIND: kind } = await import("../system/summary-kind.ts");
+      outputs.push({ label, file: given, kind });
     }
   }
   if (outputs.length > 0) guardOutputs(outputs, inputs);

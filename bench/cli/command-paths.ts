@@ -27,6 +27,8 @@ type PathRole =
   | { readonly type: "file"; readonly kind: FileKind | undefined }
   /** A file for the command itself, which may update the file that the command came from. */
   | { readonly type: "saved command" }
+  /** A file that gets Markdown appended. Its kind is loaded on demand, as it needs all readers. */
+  | { readonly type: "summary" }
   | {
       readonly type: "folder";
       readonly listEntries: (flags: OptionValues) => readonly FolderEntry[];
@@ -70,8 +72,8 @@ export function listRunEntries({ histories }: OptionValues): readonly FolderEntr
 const SHARED_ROLES: PathRoles = {
   "--action-json": declareFile(FILE_KINDS.actionJson),
   "--bencher-json": declareFile(FILE_KINDS.bencherJson),
-  "--junit": declareFile(FILE_KINDS.junit),
-  "--summary": declareFile(FILE_KINDS.markdown),
+  "--junit": declareFile(FILE_KINDS.gateJunit),
+  "--summary": { type: "summary" },
   "--save": { type: "saved command" },
   "--dir": MANAGED,
   "--keep": MANAGED,
@@ -130,7 +132,7 @@ const COMMAND_ROLES: Readonly<Record<string, PathRoles>> = {
   "gate history": {
     "--add": RESULT,
     "--series": INPUT,
-    "--db": UPDATED,
+    "--db": declareFile(FILE_KINDS.gateHistory),
     "--out": declareFolder({ name: "trends.html", kind: FILE_KINDS.page }),
   },
   "gate baseline": { "<result>": RESULT },

@@ -3,9 +3,13 @@
 // A pattern must also match what every earlier release wrote, so it names only the start of a
 // format. Source code, traces and other inputs are protected because they match no pattern.
 
+import fs from "node:fs";
+
 export interface FileKind {
   /** Completes the sentence "The file is not ...". */
   readonly name: string;
+  /** Set if the command may only read the file, and checks the access itself. */
+  readonly mayBeReadOnly?: true;
   /** @param start the first 64 KiB of the file as UTF-8, without leading white space; not empty */
   matches(start: string, file: string): boolean;
 }
@@ -17,15 +21,12 @@ function defineKind(name: string, ...patterns: readonly RegExp[]): FileKind {
 
 const JOURNAL_START = '{"experiment":';
 
-/** The extensions of source code, settings and data, which Markdown at their end would damage. */
-const STRUCTURED_NAME =
-  /\.(?:[cm]?[jt]sx?|go|rs|py|java|c|cc|cpp|h|sh|jsonl?|ya?ml|toml|xml|[ct]sv|properties|pem)$/i;
-
-/** The starts of JSON, XML, a web page, a script, CSV, and the output of MONITOR, Go and YCSB. */
-const STRUCTURED_STARTS = [
-  /^(?:\[?\s*\{\s*"|<\?xml|<!doctype|#!|\w+(?:,\w+)+\r?\n)/i,
-  /^(?:(?:OK\s+)?[\d.]+ \[\d|goos: |Benchmark\S+\s+\d+\s+[\d.]+ ns|\[OVERALL\])/,
-];
+/** Matches a report that has this suite, and no other. */
+function defineJunitKind(suite: string): FileKind {
+  const start = String.raw`^(?:<\?xml[^>]*>\s*)?(?:<testsuites[^>]*>\s*)?`;
+  const pattern = new RegExp(`${start}<testsuite name="${suite}"(?!.*<testsuite )`, "s");
+  return defineKind(`a JUnit report of ${suite}`, pattern);
+}
 
 export const FILE_KINDS = {
   result: defineKind(
@@ -46,7 +47,15 @@ export const FILE_KINDS = {
     /^(?:result,engine,benchmark|(?:setting,)?result,kind,startedAt|file,tool,benchmark),/,
   ),
   claims: defineKind("a table of claims", /^\| claim +\| verdict +\|/),
-  junit: defineKind("a JUnit report", /^(?:<\?xml[^>]*>\s*)?<testsuites?[\s/>]/),
+  gateJunit: defineJunitKind("ringbench gate"),
+  claimsJunit: defineJunitKind("ringbench claims"),
+  copyMark: defineKind("the mark of a copied result", /^ringbench report copied /),
+  gateHistory: {
+    name: "a ringbench history",
+    mayBeReadOnly: true,
+    // SQLite refuses any other file itself, but takes a file of one byte for an empty database.
+    matches: (_, file) => fs.statSync(file).size > 1,
+  },
   intervalLog: defineKind("a histogram log of ringbench", /^#(?:ringbench|\[Logging for): /),
   percentiles: defineKind("a percentile distribution", /^Value +Percentile +TotalCount /),
   profile: defineKind("a CPU profile", /^\{/, /"callFrame":/),
@@ -68,23 +77,17 @@ export const FILE_KINDS = {
   ),
   bencherJson: defineKind(
     "an export for Bencher",
-    /^\{\s*(?:\}\s*$|"(?:[^"\\]|\\.)*":\s*\{\s*(?:\}|"[^"]*":\s*\{\s*"value":))/,
+    /^\{\s*(?:\}\s*$|"(?:[^"\\]|\\.)*":\s*\{\s*"[^"]*":\s*\{\s*"value":[^,]*,\s*"lower_value":)/,
   ),
   actionJson: defineKind(
     "an export for github-action-benchmark",
-    /^\[\s*(?:\]\s*$|\{\s*"name":(?=[\s\S]*"unit":)(?=[\s\S]*"value":))/,
+    /^\[\s*(?:\]\s*$|\{\s*"name":(?=[\s\S]*"extra":\s*"\d+ runs?"))/,
   ),
   ycsbExport: defineKind("an export of YCSB", /^(?:\[OVERALL\], |\[?\s*\{\s*"metric"\s*:)/),
-  privateKey: defineKind("a private key", /^-----BEGIN [A-Z ]*PRIVATE KEY-----/),
-  // A summary is appended to the user's own text, so here the other kinds are the ones listed.
-  markdown: {
-    name: "Markdown",
-    matches: (start, file) =>
-      start.startsWith("### ") ||
-      !(
-        start.includes("\0") ||
-        STRUCTURED_NAME.test(file) ||
-        STRUCTURED_STARTS.some((pattern) => pattern.test(start))
-      ),
-  },
+  // Ours are P-256 keys in PKCS #8, whose encoding has this fixed start. They end without the line
+  // break that OpenSSL writes, which is all that distinguishes them from its P-256 keys.
+  privateKey: defineKind(
+    "a private key that ringbench created",
+    /^-----BEGIN PRIVATE KEY-----\nMIGHAgEAMBMGByqGSM49AgEGCCqGSM49AwEH[^-]*-----END [A-Z ]*-----$/,
+  ),
 } as const satisfies Record<string, FileKind>;

@@ -103,16 +103,17 @@ function findFolderAt(realPath: string, folders: readonly OutputFolder[]): Outpu
 function checkContent(target: Target, folders: readonly OutputFolder[]): void {
   const { file, kind, dir } = target;
   if (kind === undefined) return;
+  const checksAccess = dir === undefined && !kind.mayBeReadOnly;
   try {
     if (stat(file) === undefined) {
-      if (dir === undefined) checkNewFile(target, folders);
+      if (checksAccess) checkNewFile(target, folders);
       return;
     }
     const start = readStart(file).trimStart();
     if (start !== "" && !kind.matches(start, file)) {
       throw createRefusal(target, `it exists, and is not ${kind.name}`, ", or move that file away");
     }
-    if (dir === undefined) fs.accessSync(file, fs.constants.W_OK);
+    if (checksAccess) fs.accessSync(file, fs.constants.W_OK);
   } catch (error) {
     const { code, syscall } = error as NodeJS.ErrnoException;
     if (syscall === undefined) throw error;
@@ -126,7 +127,11 @@ function checkNewFile(target: Target, folders: readonly OutputFolder[]): void {
   const parent = path.dirname(resolvePath(file));
   if (stat(parent)?.isDirectory()) fs.accessSync(parent, fs.constants.W_OK);
   else if (!folders.some(({ dir }) => resolvePath(dir) === parent))
-    throw createRefusal(target, `the directory ${parent} does not exist`);
+    throw createRefusal(
+      target,
+      `the directory ${parent} does not exist`,
+      ", or create that directory",
+    );
 }
 
 function createRefusal({ label, file, dir }: Target, problem: string, otherFix = ""): UsageError {

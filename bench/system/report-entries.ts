@@ -19,7 +19,7 @@ export const DERIVED_ENTRIES: readonly FolderEntry[] = [
 
 const CLAIM_ENTRIES: readonly FolderEntry[] = [
   { name: "claims.md", kind: FILE_KINDS.claims },
-  { name: "claims.xml", kind: FILE_KINDS.junit },
+  { name: "claims.xml", kind: FILE_KINDS.claimsJunit },
 ];
 
 export function listDerivedEntries(results: readonly Pick<Result, "claims">[]): FolderEntry[] {

@@ -252,7 +252,7 @@ describe("engines", () => {
   });
 });
 
-test("report warns when it replaces a different result", async () => {
+test("report warns when it replaces its copy of a different result", async () => {
   const [a, b] = ["a", "b"].map((name) => path.join(dir, "results", name)) as [string, string];
   for (const out of [a, b]) {
     const args = ["--engines", "null", "--records", "200", "--benchmarks", "fillseq"];
@@ -263,10 +263,13 @@ test("report warns when it replaces a different result", async () => {
   const comparison = await fakeCli("report", a, b, "--out", b);
   expect(comparison).toMatchObject({ exit: 0, err: expect.stringContaining("report is replaced") });
   expect(readResultText(b)).toBe(before);
-  const other = await fakeCli("report", a, "--out", b);
+  expect(await fakeCli("report", a, "--out", b)).toMatchObject({ exit: 64 });
+  const copy = path.join(dir, "results", "copy");
+  await fakeCli("report", b, "--out", copy);
+  const other = await fakeCli("report", a, "--out", copy);
   expect(other).toMatchObject({ exit: 0, err: expect.stringContaining("another result") });
-  expect(readResultText(b)).toBe(readResultText(a));
-  expect(await fakeCli("report", a, "--out", b)).toMatchObject({ exit: 0, err: "" });
+  expect(readResultText(copy)).toBe(readResultText(a));
+  expect(await fakeCli("report", a, "--out", copy)).toMatchObject({ exit: 0, err: "" });
 });
 
 describe("generate and hlog", () => {

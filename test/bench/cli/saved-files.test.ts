@@ -36,14 +36,15 @@ beforeAll(async () => {
     fs.writeFileSync(resolvePath(name, "result.json"), `${JSON.stringify(result)}\n`);
     expect((await cli("report", resolvePath(name))).exit).toBe(0);
   }
+  expect((await cli("report", resolvePath("two"), "--out", resolvePath("copy"))).exit).toBe(0);
   fs.writeFileSync(resolvePath("question.yaml"), "choose:\n  reads: 80%\n");
-  fs.writeFileSync(resolvePath("junit.xml"), "<testsuites/>\n");
+  fs.writeFileSync(resolvePath("junit.xml"), '<testsuite name="ringbench gate"/>\n');
 });
 afterAll(() => fs.rmSync(dir, { recursive: true, force: true }));
 
 const COMMANDS = {
   "rebuilding a report": ["report", "one"],
-  "overwriting another report": ["report", "one", "--out", "two"],
+  "overwriting another report": ["report", "one", "--out", "copy"],
   "saving the options of choose": [
     "choose",
     "question.yaml",
@@ -105,7 +106,8 @@ test("a large result, whose histograms are decoded in a worker, gets the same re
   const small = await buildReport("small", "");
   expect(small.exit).toBe(0);
   const large = await buildReport("large", "x".repeat(10e6));
-  expect({ ...large.out, "result.json": "" }).toEqual({ ...small.out, "result.json": "" });
+  const copies = { "result.json": "", ".copied-result": "" };
+  expect({ ...large.out, ...copies }).toEqual({ ...small.out, ...copies });
 
   result.rows[1]!.intervals.at(-1)!.serviceHistograms!.READ = "HIST";
   const damaged = await buildReport("damaged", "x".repeat(10e6));

@@ -23,6 +23,7 @@ import { type Exit, parseChoice, UsageError } from "../../../system/usage.ts";
 import { guardCommandOutputs } from "../../command-outputs.ts";
 import type { CliContext } from "../../context.ts";
 import { computeClaimsExitCode, formatClaimsTable } from "../../terminal/claims-text.ts";
+import { COPY_MARK_ENTRY, isCopy, markCopy, refuseOtherResult } from "./copied-result.ts";
 import { chooseExternalPaths, summarizeIfExternal, writeExternalReport } from "./external.ts";
 import type { HistogramsTask } from "./histograms-thread.ts";
 
@@ -140,17 +141,24 @@ async function reportResults(
     // The source is never overwritten: it may be the only copy, or have been reformatted by hand.
     return { name, kind: FILE_KINDS.result, isSource: isSameFile(path.join(out, name), files[i]!) };
   });
+  // A benchmark writes no result-N.json, so only the name of a single result needs a mark.
+  const single =
+    files.length === 1 && !copies[0]!.isSource ? path.join(out, copies[0]!.name) : undefined;
   const entries = [
+    ...(single === undefined ? [] : [COPY_MARK_ENTRY]),
     ...copies.filter(({ isSource }) => !isSource),
     ...(isFaults ? [PAGE_ENTRY] : listDerivedEntries(documents as Result[])),
   ];
   await guardCommandOutputs(command, [{ label: "--out", dir: out, entries }]);
+  const isMeasured = single !== undefined && fs.existsSync(single) && !isCopy(single);
+  if (isMeasured) refuseOtherResult(single, parsed[0]!);
   if (flags.out !== undefined || !copies[0]!.isSource)
     warnIfReplacing(context, out, documents, texts[0]!);
   const labels = inputs.map(({ given }) => path.basename(path.resolve(given)));
   const paths = await writeDocuments(out, documents, texts, labels, (file, text) => {
     const isSource = copies.some(({ name, isSource }) => isSource && name === path.basename(file));
     if (!isSource) saveFile(file, text);
+    if (single !== undefined && !isMeasured) markCopy(single, texts[0]!);
   });
   for (const result of documents) {
     if (claims === undefined || result.kind === "faults") continue;

@@ -117,7 +117,10 @@ describe("the verdicts of an earlier run in the folder", () => {
   test("are removed by a report without claims, which keeps the user's own files", async () => {
     const { dir, out, run, read } = createStudy();
     const other = path.join(dir, "other");
-    await run(`${STUDY}\n${CLAIM}`);
+    const first = path.join(dir, "first");
+    await run(`${STUDY}\n${CLAIM}`, ["--out", first]);
+    await cli("report", first, "--out", out);
+    expect(listClaimFiles(out)).toEqual(["claims.md", "claims.xml"]);
     await run(STUDY, ["--out", other]);
     fs.writeFileSync(path.join(out, "claims.xml"), "<testsuites/>");
     await cli("report", other, "--out", out);

@@ -1,0 +1,73 @@
+// Distinguishes the result.json that `report` copied into a folder from one that was measured
+// there. A copy has the bytes of its original, so `report` records the hash of what it wrote.
+
+import fs from "node:fs";
+import path from "node:path";
+import { isDeepStrictEqual } from "node:util";
+import { saveFile } from "../../../../engines/storage/save-file.ts";
+import { ReportError } from "../../../../reports/model/document.ts";
+import { parseDocument } from "../../../../reports/model/fault-result.ts";
+import { FILE_KINDS } from "../../../system/file-kinds.ts";
+import { readInput } from "../../../system/input-file.ts";
+import { type FolderEntry, isSameFile } from "../../../system/outputs.ts";
+import { computeSha256 } from "../../../system/package-info.ts";
+import { UsageError } from "../../../system/usage.ts";
+
+export const COPY_MARK_ENTRY: FolderEntry = { name: ".copied-result", kind: FILE_KINDS.copyMark };
+
+export function markCopy(file: string, text: string): void {
+  saveFile(getMarkFile(file), formatMark(text));
+}
+
+/** Whether `report` wrote this file, or the original is still where it was measured. */
+export function isCopy(file: string): boolean {
+  const text = readInput(file);
+  const mark = getMarkFile(file);
+  if (fs.existsSync(mark) && readInput(mark) === formatMark(text)) return true;
+  // Earlier releases wrote no mark.
+  const result = readDocument(file);
+  return listMeasuringFolders(text)
+    .map((dir) => path.join(dir, path.basename(file)))
+    .some((original) => !isSameFile(original, file) && hasMeasurement(original, result));
+}
+
+/** Throws UsageError unless the file has the measurement of `result`. */
+export function refuseOtherResult(file: string, result: object): void {
+  if (hasMeasurement(file, result)) return;
+  throw new UsageError(
+    `cannot write ${file}: it is another result, and may be the only copy; ` +
+      "choose another directory with --out, or move that file away",
+  );
+}
+
+/** Returns the `--out` of the result's command, or else the folders that it may have chosen. */
+function listMeasuringFolders(text: string): string[] {
+  const out = /"--out(?:",\s*"|=)([^"]+)"/.exec(text)?.[1];
+  return out === undefined ? fs.globSync("results/*") : [out];
+}
+
+function getMarkFile(file: string): string {
+  return path.join(path.dirname(file), COPY_MARK_ENTRY.name);
+}
+
+function formatMark(text: string): string {
+  return `ringbench report copied ${computeSha256(text)}\n`;
+}
+
+/** The claims may differ, since `report --claims` replaces them in its copy. */
+function hasMeasurement(file: string, result: object | undefined): boolean {
+  const found = result && readDocument(file);
+  return (
+    found !== undefined && isDeepStrictEqual({ ...found, claims: [] }, { ...result, claims: [] })
+  );
+}
+
+/** Returns undefined if the file is missing or damaged. */
+function readDocument(file: string): object | undefined {
+  try {
+    return fs.existsSync(file) ? parseDocument(readInput(file), file) : undefined;
+  } catch (error) {
+    if (error instanceof ReportError) return undefined;
+    throw error;
+  }
+}
