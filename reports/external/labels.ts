@@ -58,6 +58,32 @@ export function findSettings(runs: readonly ExternalRun[]): SettingKeys {
 }
 
 /**
+ * Finds the settings of a command that was repeated.
+ *
+ * @param versions for each version, the results of each time that the command ran
+ */
+export function findRepeatedSettings(
+  versions: readonly (readonly (readonly ExternalRun[])[])[],
+): SettingKeys[] {
+  const varying = new Set<string>();
+  for (const outputs of versions) {
+    const byName = outputs.map((runs) => Map.groupBy(runs, ({ name }) => name));
+    for (const [name, keys] of selectKeys(outputs.flat(), () => true)) {
+      for (const key of keys) {
+        const texts = byName.map((runs) => formatValues(key, runs.get(name) ?? []));
+        if (new Set(texts).size > 1) varying.add(key);
+      }
+    }
+  }
+  return versions.map(([first = []]) =>
+    selectKeys(first, (key, all) => {
+      const [value, second] = new Set(listValues(key, all));
+      return !varying.has(key) && (second !== undefined || !describesVersion(key, value!));
+    }),
+  );
+}
+
+/**
  * Replaces the labels of the runs with conditions.
  *
  * @param first an earlier output of the same command. If a label has since proved to vary, its

@@ -166,7 +166,7 @@ function formatHeadline(evaluation: ReportedEvaluation): string {
     return `${[first!.name, describeOutcome(first!)].join(" ").trim()}${more}`;
   });
   const list = formatFirstNames(names, unpaired ? HEADLINE_NAMES_MAX : names.length);
-  return `${verdict}: ${list}${rest}`;
+  return `${verdict}: ${list || "head has more unusable runs than base"}${rest}`;
 }
 
 /** Names the metrics whose interval stayed wide. */

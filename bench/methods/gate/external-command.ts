@@ -23,7 +23,7 @@ import {
   explainNewFailure,
   listCrashLines,
 } from "./crashes.ts";
-import { toExternalRunSet } from "./external-run-set.ts";
+import { listPlainRuns, toExternalRunSet } from "./external-run-set.ts";
 import { GateError } from "./gate-error.ts";
 import { type PipelineFailure, watchPipelines } from "./pipelines.ts";
 import type { MeasurePair, Side } from "./round.ts";
@@ -130,7 +130,7 @@ function createFilter(
   firstOutputs: ReadonlyMap<Side, ExternalOutput>,
   undecided: ReadonlySet<string>,
 ): FilteredCommand | undefined {
-  const runs = [...firstOutputs.values()].flatMap((output) => output.runs);
+  const runs = [...firstOutputs.values()].flatMap(listPlainRuns);
   const wanted = runs.filter(({ name }) => undecided.has(name));
   if (wanted.length === runs.length) return undefined;
   const names = new Set(wanted.map(({ name, filterName }) => filterName ?? name));
@@ -144,9 +144,15 @@ function checkComplete(
   output: ExternalOutput,
   wanted: ReadonlySet<string> | undefined,
 ): void {
-  const [before, now] = [first, output].map(({ runs }) => new Set(runs.map(({ name }) => name)));
-  const missing = [...before!].filter((name) => !now!.has(name) && (wanted?.has(name) ?? true));
-  const varying = [...missing, ...[...now!].filter((name) => !before!.has(name))];
+  const [before, now] = [first, output].map((each) =>
+    Map.groupBy(listPlainRuns(each), ({ name }) => name),
+  );
+  const varying = [...new Set([...before!.keys(), ...now!.keys()])].filter((name) => {
+    if (!now!.has(name)) return wanted?.has(name) ?? true;
+    // The results of one name may be variants that only their labels distinguish.
+    const lacksVariant = first.labelledRuns && now!.get(name)!.length !== before!.get(name)?.length;
+    return !before!.has(name) || lacksVariant;
+  });
   if (varying.length === 0) return;
   const problem = `only some runs of ${side} report ${formatFirstNames(varying)}`;
   const advice = "every run must report the same benchmarks, under the same names";

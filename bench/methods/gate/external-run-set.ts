@@ -79,6 +79,11 @@ export function relabelRunSet(
   return { ...relabelled, assumptions: describePooledKeys(evidence, settings) };
 }
 
+/** Returns the runs under names that do not depend on which labels are settings. */
+export function listPlainRuns({ runs, labelledRuns }: ExternalOutput): readonly ExternalRun[] {
+  return labelledRuns ? identifyRuns(applySettings(labelledRuns, new Map())) : runs;
+}
+
 function describePooledKeys(runs: readonly ExternalRun[], settings: SettingKeys): string[] {
   return listPooledKeys(runs, settings).map(
     (key) =>

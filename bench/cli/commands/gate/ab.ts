@@ -15,6 +15,7 @@ import {
   type ExternalCommand,
   findCheckoutParent,
 } from "../../../methods/gate/external-command.ts";
+import { settleLabels } from "../../../methods/gate/external-settings.ts";
 import { prepareCommand } from "../../../methods/gate/pair-command.ts";
 import { prepareModules } from "../../../methods/gate/pair-modules.ts";
 import {
@@ -304,7 +305,8 @@ async function prepareExternal(command: ExternalCommand, setup: Setup): Promise<
     ? [`one version ran in ${parent.dir}, whose file system may have another speed`]
     : [];
   notes.push(...pair.notes);
-  return { measure: withEstimate(measure, setup.maxRuns, setup), decidesEach: true, notes };
+  const settled = settleLabels(withEstimate(measure, setup.maxRuns, setup));
+  return { measure: settled, decidesEach: true, notes };
 }
 
 function parseTrialFlags(flags: AbFlags) {

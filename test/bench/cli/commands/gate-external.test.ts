@@ -84,6 +84,26 @@ describe("gate ab --command", () => {
     expect(new Set(args.slice(10))).toEqual(new Set(["test -bench . -bench ^BenchmarkPut$"]));
   });
 
+  test("separates sizes that repeat in every run, although they look like counts", async () => {
+    const part = (size: number, edit: string) => `echo size: ${size}; ${COMMAND} | sed ${edit};`;
+    const command = part(3071, "s/26/20/") + part(3072, "s/26/20/") + part(3073, "s/x/x/");
+    const { exit, out } = await gate("BenchmarkPut 260 3\n", "--command", command);
+    expect([exit, out]).toEqual([1, expect.stringMatching(/regressed: BenchmarkPut size=3073/)]);
+  });
+
+  test("does not compare versions whose settings differ", async () => {
+    const command = `echo size: $(wc -c < results.txt); ${COMMAND}`;
+    const { exit, err } = await gate("BenchmarkGet 50 0\n", "--command", command);
+    expect([exit, err]).toEqual([2, expect.stringMatching(/size: \d+ in base, size: 18 in head/)]);
+  });
+
+  test("pools the repetitions that a varying log line precedes", async () => {
+    const log = `echo merges: $(($(cat "$CALLS" | wc -l) % 7))`;
+    const command = `touch "$CALLS"; for i in 1 2; do ${log}; ${COMMAND}; done`;
+    const { exit, out } = await gate(BASE, "--command", command);
+    expect([exit, out]).toEqual([0, expect.stringContaining('values of "merges" are pooled')]);
+  });
+
   test("keeps the variants of a benchmark apart, also in filtered runs", async () => {
     const command = `echo engine: hash; ${COMMAND} | sed s/26/20/; echo engine: log; ${COMMAND}`;
     const head = "BenchmarkGet 100 0\nBenchmarkPut 260 3\n";
