@@ -31,6 +31,8 @@ const EVIDENT_PROCESSES_MIN = 8;
 /** A value with this many processes can be compared on its own, whatever their order. */
 const OWN_PROCESSES_MIN = 6;
 const BLOCK_PROCESSES_MIN = 3;
+/** People may try a few values of a setting in the first commits of a history. */
+const LOG_CHANGES_MIN = 4;
 /** The values of a sweep are round, or at least this factor apart. */
 const SWEEP_STEP_MIN = 1.25;
 /** People choose any count up to this one, and mostly round numbers above it. */
@@ -120,6 +122,16 @@ export function listPooledKeys(runs: readonly ExternalRun[], settings: SettingKe
     return !isSetting && values.length > 1 && !values.every((value) => LOG_TEXT.test(value));
   });
   return [...new Set([...pooled.values()].flat())];
+}
+
+/**
+ * Whether a label is a log line, since most commits change it, and not in turn.
+ *
+ * @param texts its values in each commit of a history
+ */
+export function changesErratically(texts: readonly string[]): boolean {
+  const changes = removeRepeats(texts).length - 1;
+  return changes >= LOG_CHANGES_MIN && 2 * changes > texts.length && !isRegular(texts);
 }
 
 function selectKeys(

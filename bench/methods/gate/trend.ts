@@ -25,6 +25,7 @@ import { listExternalDefaults } from "./external-run-set.ts";
 import { type AlignedMetric, alignHistory } from "./external-series.ts";
 import { findExtremeRuns } from "./extreme-runs.ts";
 import { GateError } from "./gate-error.ts";
+import { removeLogLabels } from "./history-labels.ts";
 import { orderHistory } from "./history-order.ts";
 import type { MetricRequest } from "./metric-request.ts";
 import type { StoredMetric } from "./run-history.ts";
@@ -143,7 +144,7 @@ function addDoubt(trend: Trend, doubt: string): Trend {
 }
 
 function listTrends(stored: readonly StoredMetric[], options: TrendOptions): Trend[] {
-  const metrics = alignHistory(stored);
+  const metrics = alignHistory(removeLogLabels(stored));
   const newest = metrics.at(-1);
   if (newest === undefined) return [];
   const subjects = [...new Set(metrics.map(({ subject }) => subject))];

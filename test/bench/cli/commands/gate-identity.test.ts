@@ -317,6 +317,16 @@ describe("a history", () => {
     expect((await query(...times(10, dbBench(2)), ...split))[0]).toBe(1);
   });
 
+  test("continues a series whose log lines change with every commit", async () => {
+    const commits = Array.from({ length: 15 }, (_, index) => {
+      const lines = [1, 2].map(
+        (n) => `merges: ${n + index}\nBenchmarkGet {${index < 10 ? 100 : 200}}\n`,
+      );
+      return [go(`${HEADER}session: ${"x".repeat(index + 1)}\n${lines.join("")}PASS\n`)];
+    });
+    expect(await query(...commits)).toEqual(result(1, /regressed: p BenchmarkGet time/));
+  });
+
   test("does not pass while earlier results may be those of any variant", async () => {
     const other = go(`${HEADER}BenchmarkPut-8 {100}\nPASS\n`);
     expect(await query(...times(10, plain, other), [engines(600), other])).toEqual(
