@@ -13,7 +13,7 @@ export interface PipelineFailure {
   /** The command that failed. */
   readonly text: string;
   readonly code: number;
-  /** Whether it is in the last pipeline, whose status is that of the entire command. */
+  /** Whether its pipeline decides the status of the command: only `&&` may follow it. */
   readonly isLast: boolean;
 }
 
@@ -92,7 +92,8 @@ function findStages(command: string): Stage[] {
   const outer: { readonly start: number; readonly isSubstitution: boolean }[] = [];
   const isInSubstitution = () => outer.some(({ isSubstitution }) => isSubstitution);
   let start: number | undefined;
-  let isAfterPipe = false;
+  /** Whether the next command continues a pipeline, or a list with `&&`. */
+  let isContinued = false;
   for (let at = 0; at < command.length; at = TOKEN.lastIndex) {
     TOKEN.lastIndex = at;
     const token = TOKEN.exec(command)?.[0];
@@ -101,20 +102,22 @@ function findStages(command: string): Stage[] {
     if (reserved === "case") return [];
     if (/^(?:[ \t#]|\\\n)/.test(token) || LEADING_WORDS.includes(reserved)) continue;
     // The body of a function follows its empty parentheses.
-    if (SEPARATORS.includes(token) || /^\(\s*\)$/.test(token)) start = undefined;
-    else if (token === "|") {
+    if (SEPARATORS.includes(token) || /^\(\s*\)$/.test(token)) {
+      start = undefined;
+      isContinued ||= token === "&&";
+    } else if (token === "|") {
       if (start === undefined) return [];
       // A substitution, as in `bench $(ls | wc -l)`, only computes an argument.
       if (!isInSubstitution()) stages.push({ start, end: at, isLast: true });
-      [start, isAfterPipe] = [undefined, true];
+      [start, isContinued] = [undefined, true];
     } else if (token === ")" || CLOSING_WORDS.includes(reserved)) {
       start = outer.pop()?.start;
       if (start === undefined) return [];
     } else {
-      const beginsPipeline = start === undefined && !isAfterPipe && !isInSubstitution();
-      if (beginsPipeline) for (const stage of stages) stage.isLast = false;
+      const beginsList = start === undefined && !isContinued && !isInSubstitution();
+      if (beginsList) for (const stage of stages) stage.isLast = false;
       start ??= at;
-      isAfterPipe = false;
+      isContinued = false;
       if (token !== "(" && !OPENING_WORDS.includes(reserved)) continue;
       outer.push({ start, isSubstitution: command[at - 1] === "$" });
       start = undefined;

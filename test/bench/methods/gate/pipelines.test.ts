@@ -29,6 +29,7 @@ test.each([
   ["set -e; { (exit 3); echo not reached; } | cat", "{ (exit 3); echo not reached; }"],
   ["f() { return 3; }; f | cat", "f"],
   ["(exit 3) | head -n 100", "(exit 3)"],
+  ["(exit 3) | tee log &&\n rm log", "(exit 3)"],
   ["exec sh -c 'exit 3' | cat", "exec sh -c 'exit 3'"],
 ])("finds the failure in %j", (command, text) => {
   expect(run(command)).toMatchObject([{ text, code: 3, isLast: true }]);
