@@ -46,6 +46,8 @@ test("restored imports stay in the output folder, despite `..` paths and symlink
   const copy = restore().experiment.engine as string;
   fs.rmSync(path.dirname(copy), { recursive: true });
   fs.symlinkSync(outside, path.dirname(copy));
+  expect(restore).toThrow("is a symbolic link");
+  fs.unlinkSync(path.dirname(copy));
   restore();
   expect(fs.readFileSync(path.join(copy, "../../up.mjs"), "utf8")).toBe("../up.mjs");
   expect(fs.readdirSync(outside)).toEqual([]);
