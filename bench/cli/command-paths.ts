@@ -90,7 +90,7 @@ const SHARED_ROLES: PathRoles = {
   "-P": INPUT,
 };
 
-/** By the command's full name, and then by flag or `<argument>`. */
+/** The roles are keyed by the command's full name, and then by flag or `<argument>`. */
 const COMMAND_ROLES: Readonly<Record<string, PathRoles>> = {
   start: { "--out": declareFolder(...BENCHMARK_ENTRIES) },
   choose: { "<file>": INPUT, "--out": declareFolder(...BENCHMARK_ENTRIES) },

@@ -78,7 +78,7 @@ export function guardOutputs(outputs: readonly Output[], inputs: readonly string
   for (const target of written.values()) checkContent(target, folders);
 }
 
-/** Of the names that a pattern allows, only those of existing files and other outputs matter. */
+/** Expands a pattern only to the names of existing files and of other outputs. */
 function listTargets(
   { label, dir, entries }: OutputFolder,
   others: readonly OutputFile[],

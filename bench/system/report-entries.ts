@@ -9,7 +9,7 @@ const TABLES = ["rows.csv", "medians.csv", "intervals.csv", "events.csv", "sampl
 
 export const PAGE_ENTRY: FolderEntry = { name: "report.html", kind: FILE_KINDS.page };
 
-/** What reports/files/write.ts derives from any results. */
+/** The files that reports/files/write.ts derives from any results. */
 export const DERIVED_ENTRIES: readonly FolderEntry[] = [
   PAGE_ENTRY,
   ...TABLES.map((name) => ({ name, kind: FILE_KINDS.table })),
@@ -27,7 +27,7 @@ export function listDerivedEntries(results: readonly Pick<Result, "claims">[]): 
   return [...DERIVED_ENTRIES, ...(hasClaims ? CLAIM_ENTRIES : [])];
 }
 
-/** What a benchmark may write; whether it has claims or profiles is known only at its end. */
+/** A benchmark may write all of these, since its claims and profiles are known only at its end. */
 export const BENCHMARK_ENTRIES: readonly FolderEntry[] = [
   // A benchmark also refuses a result of ringbench, unless it resumes that one.
   { name: "result.json", kind: FILE_KINDS.result },

@@ -10,7 +10,7 @@ import { formatFirstNames } from "../../../reports/text/format.ts";
 import type { ChildResult } from "./child.ts";
 import type { PipelineFailure } from "./pipelines.ts";
 
-/** What Go, Rust, JMH, Python, Node, C++ and shells print about a crash. */
+/** Matches the lines with which Go, Rust, JMH, Python, Node, C++ and shells report a crash. */
 const CRASH_LINE = new RegExp(
   [
     /^(?:panic: |fatal error: |FAIL\b|--- FAIL|exit status \d|signal: )/,
@@ -25,7 +25,7 @@ const CRASH_LINE = new RegExp(
     .join("|"),
 );
 
-/** What one run of a successful command showed. */
+/** The benchmarks and the signs of failure in one run of a command that exited with 0. */
 export interface CommandRun {
   readonly names: readonly string[];
   readonly failures: readonly PipelineFailure[];

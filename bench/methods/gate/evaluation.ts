@@ -42,7 +42,7 @@ export interface GateEvaluation {
   readonly differences: readonly string[];
   /** Notes on the runs and metrics that were excluded from the verdict, one per line. */
   readonly notes: readonly string[];
-  /** What has no verdict in `metrics`, for the outputs that do not show the notes. */
+  /** The benchmarks and metrics without a verdict, for outputs that do not show the notes. */
   readonly unchecked: readonly UncheckedItem[];
   readonly rules: GateRules;
   /** Whether head has more unusable runs than base, in which case it cannot pass. */

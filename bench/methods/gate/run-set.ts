@@ -55,7 +55,7 @@ export interface RunSet {
   /** Describes each excluded run, such as `lsm workloada, run 3: 5 operations failed`. */
   readonly leftOut: readonly string[];
   readonly metrics: readonly MetricRuns[];
-  /** What a comparison assumes about the conditions, one per line. Not stored in baselines. */
+  /** The assumptions about the conditions, one per line. Not stored in baselines. */
   readonly assumptions?: readonly string[];
   /** The output of another tool, if it has labels. Not stored in baselines. */
   readonly output?: ExternalOutput;

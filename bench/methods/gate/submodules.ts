@@ -20,7 +20,7 @@ interface SubmoduleContext {
   readonly onStep: (text: string) => void;
 }
 
-/** Where the user keeps the repository of which a checkout is another version. */
+/** The user's own copy of the repository, of which a checkout is another version. */
 interface Original {
   /** The user's checkout. It may be missing, if the user's commit has no such submodule. */
   readonly dir: string;

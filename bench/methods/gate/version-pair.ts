@@ -52,7 +52,7 @@ export class VersionPair {
     this.#buildInputs = new Map(sources.map((file) => [file, readStamp(file)]));
   }
 
-  /** What every report of the gate must say about the versions. */
+  /** The notes on the versions, which belong in every report of the gate. */
   get notes(): string[] {
     return [...this.#notes];
   }
