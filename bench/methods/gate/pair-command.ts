@@ -165,10 +165,15 @@ function fillProbeFolder(
     }
   };
   fs.mkdirSync(dir);
+  const copied = listNames(scripts);
   const data = listNames(inputs).flatMap((name) => listCommonData(pair, name));
-  add(data, fs.symlinkSync);
+  // A Makefile counts as data too, and its copy must not be written through a link.
+  add(
+    data.filter((name) => !copied.includes(name)),
+    fs.symlinkSync,
+  );
   // A script could follow a link back to its version.
-  add(listNames(scripts), (from, to) => {
+  add(copied, (from, to) => {
     saveDerivedFile(to, fs.readFileSync(from));
     fs.chmodSync(to, fs.statSync(from).mode);
   });

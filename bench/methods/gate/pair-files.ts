@@ -17,6 +17,12 @@ const SCRIPT_BYTES_MAX = 64 * 1024;
 /** Larger files are compared by their size alone. */
 const COMPARED_BYTES_MAX = 16e6;
 const UNVISITED_FOLDERS = [".git", "node_modules"];
+/** These programs read their commands from a file that the command line does not name. */
+const TASK_FILES: readonly (readonly [program: RegExp, names: readonly string[]])[] = [
+  [/\bg?make\b/, ["GNUmakefile", "makefile", "Makefile"]],
+  [/\b(?:npm|pnpm|yarn|bun)\b/, ["package.json"]],
+  [/\bjust\b/, ["justfile", "Justfile"]],
+];
 
 /** Whether a regular file has the name of source code, or is a program. */
 export function isCode(file: string): boolean {
@@ -68,9 +74,14 @@ export function findPinnedScripts(
 ): string[] {
   const mayBeMeasured = ({ source, counterpart, hasCounterpart }: ForeignPath) =>
     isCode(source) || (hasCounterpart && !isSameFile(source, counterpart));
-  return pair.searchCommand(side, command).flatMap(({ file, foreign }) => {
-    const script = foreign?.hasCounterpart ? foreign.counterpart : file;
-    if (visited.has(script) || !isCode(script)) return [];
+  const named = pair
+    .searchCommand(side, command)
+    .map(({ file, foreign }) => (foreign?.hasCounterpart ? foreign.counterpart : file));
+  const taskFiles = TASK_FILES.filter(([program]) => program.test(command)).flatMap(([, names]) =>
+    names.map((name) => path.join(pair.paths.dirs[side], name)),
+  );
+  return [...named.filter(isCode), ...taskFiles].flatMap((script) => {
+    if (visited.has(script)) return [];
     visited.add(script);
     const bytes = readSmallFile(script, SCRIPT_BYTES_MAX);
     if (bytes === undefined || bytes.includes("\0")) return [];

@@ -19,6 +19,8 @@ function enterSlowHead(): (text: string) => string {
     ".gitignore": "dist",
     "outer.sh": "sh pinned.sh",
     "pinned.sh": `sh "${process.cwd()}/bench.sh"`,
+    Makefile: `pinned:\n\t@sh "${process.cwd()}/bench.sh"\nown:\n\t@sh bench.sh\n`,
+    "package.json": JSON.stringify({ scripts: { pinned: `sh '${process.cwd()}/bench.sh'` } }),
     "logging.sh": `cd "${process.cwd()}" && cd - >/dev/null && cat out.json`,
   });
   fs.chmodSync("sub/a", 0o644);
@@ -72,6 +74,7 @@ describe("gate ab --command", () => {
     ["D=TOP; cat $D/link/out.json"],
     ['export D="TOP" E=link; cat "$D/$E/out.json"'],
     ["sh logging.sh"],
+    ["make own"],
     ["cat out.json TOP/link/sub/a - <<EOF\nEOF"],
     ["ls TOP/link/tools >&2; xargs ls >&2 <<EOF\nTOP/link/tools\nEOF\ncat out.json"],
     ["cat out.json >TOP/link/log; cat TOP/link/log"],
@@ -119,6 +122,8 @@ describe("gate ab --command", () => {
     ["sh pinned.sh"],
     ["mkdir -p dist && cp bench.sh out.json dist && sh TOP/link/dist/bench.sh"],
     ["sh outer.sh"],
+    ["make pinned"],
+    ["npm run -s pinned"],
     ['"$SCRIPT"', ...bothEnv("SCRIPT=TOP/link/new.sh")],
     ["cat TOP/built", "--build", "cp out.json TOP/built"],
   ])("refuses %s, which is the same code for both", async (command, ...flags) => {
