@@ -27,8 +27,11 @@ import { Random } from "../workloads/random.ts";
 
 const WARMUP_REQUESTS = 20;
 const COUNTED_REQUESTS = 10;
-/** The search for a free port starts here; concurrent runs start at different ports. */
-const FIRST_PORT = 20_000 + (process.pid % 20_000);
+/**
+ * The search for a free port starts here, below the ports that the system gives to outgoing
+ * connections. Concurrent runs start at different ports.
+ */
+const FIRST_PORT = 20_000 + (process.pid % 10_000);
 const ROOT = path.join(import.meta.dirname, "..");
 const COUNTED_FOLDERS = /^(cluster|engines)\//;
 

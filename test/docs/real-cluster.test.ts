@@ -6,7 +6,7 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { findUnusedPort } from "../support/free-port.ts";
+import { reservePort } from "../support/free-port.ts";
 import { runProgram } from "../support/run-program.ts";
 import { readText } from "../tidy/checkout.ts";
 
@@ -33,16 +33,16 @@ test("the page's certificates, settings and commands start a cluster with TLS", 
     fs.rmSync(dir, { recursive: true });
   });
   let page = readText("docs/cluster/real-cluster.md").split("## Several machines")[1]!;
-  const addresses = new Set<string>();
-  while (addresses.size < IDS.length) addresses.add(`127.0.0.1:${await findUnusedPort()}`);
-  for (const [i, address] of [...addresses].entries()) {
+  const addresses: string[] = [];
+  while (addresses.length < IDS.length) addresses.push(`127.0.0.1:${await reservePort()}`);
+  for (const [i, address] of addresses.entries()) {
     page = page.replaceAll(`10.0.0.${i + 1}:7101`, address);
   }
   const settings = /```yaml\n(.*?)```/s.exec(page)![1]!;
   for (const [i, id] of IDS.entries()) {
     const own = settings
       .replace(/^(id|tls): .*/gm, (line) => line.replaceAll("n1", id))
-      .replace(/^listen: .*/m, `listen: ${[...addresses][i]}`)
+      .replace(/^listen: .*/m, `listen: ${addresses[i]}`)
       .replace(/^dir: .*/m, `dir: data/${id}`);
     fs.writeFileSync(path.join(dir, `${id}.yaml`), own);
   }

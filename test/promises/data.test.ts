@@ -8,10 +8,10 @@ import path from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { captureEnvironment } from "../../bench/doctor/environment.ts";
-import { findFreePorts } from "../../bench/faults/free-ports.ts";
 import { EngineError } from "../../engines/errors.ts";
 import { openEngine } from "../../engines/public.ts";
 import { cli } from "../bench/cli/run-cli.ts";
+import { reservePort } from "../support/free-port.ts";
 import { startProgram } from "./program.ts";
 import { getExpectedRecords } from "./records.ts";
 import { listArchiveEntries, RELEASES, unpackRelease } from "./releases.ts";
@@ -172,7 +172,7 @@ async function adoptJournal(out: string): Promise<void> {
 
 async function expectServed(dir: string): Promise<void> {
   // Replace the recorded ports with free ones.
-  const ports = await findFreePorts(20_000 + (process.pid % 20_000), 3);
+  const ports = [await reservePort(), await reservePort(), await reservePort()];
   for (const name of ["cluster.json", "n1/node.yaml", "n2/node.yaml", "n3/node.yaml"]) {
     const file = path.join(dir, name);
     const text = fs.readFileSync(file, "utf8");

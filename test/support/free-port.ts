@@ -30,21 +30,27 @@ export async function reservePortRange(): Promise<PortRange> {
     if (!isMarked) continue;
     const release = () => new Promise<void>((resolve) => void server.close(() => resolve()));
     // The nodes of a killed test process may still be running.
-    const ports = Array.from({ length: perRange - 1 }, (_, i) => mark + 1 + i);
+    const ports = listPorts(mark + 1);
     if ((await findPortsInUse(ports)).length === 0) return { first: mark + 1, release };
     await release();
   }
   throw new Error(`no range of ports between ${from} and ${to} is free`);
 }
 
-/** Returns a port without a listener, by opening an ephemeral port and closing it again. */
-export function findUnusedPort(): Promise<number> {
-  return new Promise((resolve) => {
-    const server = net.createServer().listen(0, "127.0.0.1", () => {
-      const { port } = server.address() as net.AddressInfo;
-      server.close(() => resolve(port));
-    });
-  });
+/** The ports of this process's ranges that `reservePort` has not returned yet. */
+const sparePorts: number[] = [];
+
+/**
+ * Returns a port without a listener, which stays reserved until this process exits. A port from
+ * `listen(0)` is no substitute: once it is closed, the system may give it to any other socket.
+ */
+export async function reservePort(): Promise<number> {
+  if (sparePorts.length === 0) sparePorts.push(...listPorts((await reservePortRange()).first));
+  return sparePorts.shift()!;
+}
+
+function listPorts(first: number): number[] {
+  return Array.from({ length: RESERVED_PORTS.perRange - 1 }, (_, i) => first + i);
 }
 
 /** Returns whether a server accepts connections on the port. */

@@ -305,7 +305,7 @@ export const BANS: readonly Ban[] = [
         path: "test/bench/stores/served/postgres.test.ts",
         reason: "trusts the certificate of its test server",
       },
-      { path: "test/support/free-port.ts", reason: "finds an unused port" },
+      { path: "test/support/free-port.ts", reason: "reserves ports" },
       GUARD,
     ],
   },

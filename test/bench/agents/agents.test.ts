@@ -19,10 +19,9 @@ import { systemClock } from "../../../engines/storage/machine.ts";
 import { decodeBase64 } from "../../../reports/hdr/codec.ts";
 import { resultSchema } from "../../../reports/model/result.ts";
 import { clusterUp, stopAllClusters } from "../../support/cluster.ts";
-import { findUnusedPort } from "../../support/free-port.ts";
+import { reservePort } from "../../support/free-port.ts";
 import { cli } from "../cli/run-cli.ts";
 
-const ANY_LOCAL_PORT = "127.0.0.1:0";
 let dir: string;
 let node: string;
 const agents: Agent[] = [];
@@ -30,7 +29,8 @@ const agents: Agent[] = [];
 const startAgent = async (
   overrides: Partial<Parameters<typeof Agent.start>[0]> = {},
 ): Promise<Agent> => {
-  const agent = await Agent.start({ listen: ANY_LOCAL_PORT, credentials: {}, ...overrides });
+  const listen = `127.0.0.1:${await reservePort()}`;
+  const agent = await Agent.start({ listen, credentials: {}, ...overrides });
   agents.push(agent);
   return agent;
 };
@@ -181,7 +181,7 @@ test("a run and its faults begin only when all agents are ready", async () => {
       end.abort();
     },
   };
-  const unreachable = { ...destination, addresses: [`127.0.0.1:${await findUnusedPort()}`] };
+  const unreachable = { ...destination, addresses: [`127.0.0.1:${await reservePort()}`] };
   await expect(agentPool.run(watched as never, shared, unreachable)).rejects.toThrow();
   expect(events).toEqual([]);
   await agentPool.run(watched as never, shared, destination);

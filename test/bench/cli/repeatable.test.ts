@@ -7,7 +7,7 @@ import path from "node:path";
 import { afterAll, expect, test } from "vitest";
 import type { Result } from "../../../reports/model/result.ts";
 import { writeEngineVariant } from "../../support/changed-engine.ts";
-import { findUnusedPort } from "../../support/free-port.ts";
+import { reservePort } from "../../support/free-port.ts";
 import { cli, fakeCli, inProcessCli } from "./run-cli.ts";
 
 const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-repeatable-"));
@@ -94,7 +94,7 @@ test("a rerun needs permission for code and commands, and ignores stored address
 
   const plain = { engines: "memory" };
   // Nothing listens on this port, so no server is contacted even if the check fails.
-  const address = `127.0.0.1:${await findUnusedPort()}`;
+  const address = `127.0.0.1:${await reservePort()}`;
   for (const [flags, reason] of [
     [{ engines: ["memory", "./hidden.mjs"] }, "would execute ./hidden.mjs; use --allow-code"],
     [{ engines: "memory,./hidden.mjs" }, "would execute ./hidden.mjs; use --allow-code"],
@@ -154,7 +154,7 @@ test("an old result without an experiment cannot be rerun", async () => {
 });
 
 test("a rerun of an experiment does not connect to the address in its result", async () => {
-  const address = `127.0.0.1:${await findUnusedPort()}`;
+  const address = `127.0.0.1:${await reservePort()}`;
   const experiment = { workload: "workloada", store: `redis://${address}` };
   const file = path.join(dir, "store.json");
   const result = { ...readResult(path.join(dir, "quorum")), experiment };

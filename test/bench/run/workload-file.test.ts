@@ -8,7 +8,7 @@ import { fileURLToPath } from "node:url";
 import { afterAll, describe, expect, test } from "vitest";
 import type { Result } from "../../../reports/model/result.ts";
 import { hasProgram } from "../../skips/skips.ts";
-import { findUnusedPort } from "../../support/free-port.ts";
+import { reservePort } from "../../support/free-port.ts";
 import { startServer, stopServers } from "../../support/server-process.ts";
 import { cli } from "../cli/run-cli.ts";
 
@@ -154,7 +154,7 @@ describe.skipIf(!hasProgram(process.env, ["redis-server"]))("on Redis (needs red
     expectSelfCheckToPass({ target: "store", engine: undefined, store: { start: "redis" } }));
 
   test("an endless loop leaves no records in a running server", async () => {
-    const port = String(await findUnusedPort());
+    const port = String(await reservePort());
     const flags = ["--bind", "127.0.0.1", "--port", port, "--save", "", "--dir", dir];
     await startServer("redis-server", flags, Number(port));
     const store = { address: `redis://127.0.0.1:${port}` };
@@ -164,7 +164,7 @@ describe.skipIf(!hasProgram(process.env, ["redis-server"]))("on Redis (needs red
   });
 });
 
-const unusedAddress = `127.0.0.1:${await findUnusedPort()}`;
+const unusedAddress = `127.0.0.1:${await reservePort()}`;
 
 describe("is refused before anything runs", () => {
   test.each([

@@ -5,6 +5,7 @@ import { systemTimer, type Timer } from "../../../bench/measure/timer.ts";
 import { waitForClusterReady } from "../../../bench/stores/cluster-ready.ts";
 import { Access } from "../../../cluster/transport/grpc/access.ts";
 import { GrpcServer } from "../../../cluster/transport/grpc/server.ts";
+import { reservePort } from "../../support/free-port.ts";
 
 /** A timer that fires on the next event-loop tick, whatever the delay. */
 const timer: Timer = {
@@ -38,6 +39,7 @@ async function startFakeNode(node: string, ...statuses: NodeStatus[]) {
     onRefused: () => {},
   });
   servers.push(server);
+  const listen = `127.0.0.1:${await reservePort()}`;
   let requests = 0;
   server.serve("Admin", {
     status: (_: unknown, done: (error: null, response: object) => void) => {
@@ -46,7 +48,7 @@ async function startFakeNode(node: string, ...statuses: NodeStatus[]) {
   });
   return {
     id: node,
-    address: `127.0.0.1:${await server.listen("127.0.0.1:0")}`,
+    address: `127.0.0.1:${await server.listen(listen)}`,
     countRequests: () => requests,
   };
 }

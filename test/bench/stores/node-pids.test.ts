@@ -8,7 +8,7 @@ import path from "node:path";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { findNodePid, stopAll } from "../../../bench/stores/process-cluster.ts";
 import { hasProgram } from "../../skips/skips.ts";
-import { findUnusedPort } from "../../support/free-port.ts";
+import { reservePort } from "../../support/free-port.ts";
 import { cli } from "../cli/run-cli.ts";
 
 let dir = "";
@@ -18,7 +18,7 @@ beforeEach(async () => {
   // `ps` does not print non-ASCII letters or spaces unambiguously, so the path has both.
   dir = path.join(fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-pids-")), "mäßig groß");
   for (const id of ["n1", "n2"]) fs.mkdirSync(path.join(dir, id), { recursive: true });
-  const nodes = [{ id: "n1", address: `127.0.0.1:${await findUnusedPort()}` }];
+  const nodes = [{ id: "n1", address: `127.0.0.1:${await reservePort()}` }];
   fs.writeFileSync(path.join(dir, "cluster.json"), JSON.stringify({ nodes }));
 });
 

@@ -11,7 +11,7 @@ import path from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { parseResult, type Row } from "../../../reports/model/result.ts";
 import { findPostgresFolder, hasProgram } from "../../skips/skips.ts";
-import { findUnusedPort } from "../../support/free-port.ts";
+import { reservePort } from "../../support/free-port.ts";
 import { startServer, stopServers } from "../../support/server-process.ts";
 import { cli } from "../cli/run-cli.ts";
 
@@ -94,7 +94,7 @@ faults:
     });
 
     test("--store runs a file's engine workload against the given store instead", async () => {
-      const port = await findUnusedPort();
+      const port = await reservePort();
       const serverDir = fs.mkdtempSync(path.join(dir, "server-"));
       const baseArgs = ["--bind", "127.0.0.1", "--save", "", "--dir", serverDir];
       await startServer("redis-server", ["--port", `${port}`, ...baseArgs], port);
@@ -210,7 +210,7 @@ workload:
     });
 
     test("no output contains the store's password, and the run leaves no records", async () => {
-      const port = await findUnusedPort();
+      const port = await reservePort();
       const baseArgs = [
         "--bind",
         "127.0.0.1",
@@ -235,7 +235,7 @@ workload: {name: workloada, records: 20, operations: 200, value: 20}
     });
 
     test("writes that a command fault erases from an external store count as lost", async () => {
-      const port = await findUnusedPort();
+      const port = await reservePort();
       const baseArgs = ["--bind", "127.0.0.1", "--save", "", "--dir", dir];
       await startServer("redis-server", ["--port", `${port}`, ...baseArgs], port);
       const script = path.join(dir, "flush.mjs");
@@ -310,7 +310,7 @@ faults:
 test("an unusable store address fails the run before anything is loaded or saved", async () => {
   const file = path.join(dir, "wrong.yaml");
   const out = path.join(dir, "wrong");
-  const closedAddress = `127.0.0.1:${await findUnusedPort()}`;
+  const closedAddress = `127.0.0.1:${await reservePort()}`;
   for (const [address, code] of [
     [`redis//:hunter2@${closedAddress}`, "STORE_ADDRESS"],
     [`redis://:hunter2@${closedAddress}`, "STORE_UNREACHABLE"],

@@ -17,6 +17,7 @@ import { AdminClient } from "../../../cluster/transport/grpc/admin-client.ts";
 import { connect } from "../../../cluster/transport/grpc/connect.ts";
 import { PROTO } from "../../../cluster/transport/grpc/definition.ts";
 import { wallClockMs } from "../../../engines/storage/machine.ts";
+import { reservePort } from "../../support/free-port.ts";
 import { createClientRuntime, startSingleNode } from "./single-node.ts";
 
 const KEY = new TextEncoder().encode("k");
@@ -36,7 +37,7 @@ function start(cluster: string, listen: string): Promise<NodeProcess> {
 
 beforeAll(async () => {
   dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-names-"));
-  node = await start("amber", "127.0.0.1:0");
+  node = await start("amber", `127.0.0.1:${await reservePort()}`);
 });
 
 afterAll(async () => {

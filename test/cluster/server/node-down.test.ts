@@ -7,6 +7,7 @@ import { readNodeList } from "../../../bench/stores/process-cluster.ts";
 import { connect } from "../../../cluster/transport/grpc/connect.ts";
 import { newDir } from "../../bench/cli/new-dir.ts";
 import { startProgram } from "../../promises/program.ts";
+import { reservePortRange } from "../../support/free-port.ts";
 import { runProgram } from "../../support/run-program.ts";
 import { createClientRuntime } from "./single-node.ts";
 
@@ -16,10 +17,13 @@ const SHARES_WITHOUT_N2 = { n1: 150, n3: 150 };
 
 test("a frozen or killed node gets no requests, and its share again when it returns", async () => {
   const dir = newDir();
-  const cluster = await startProgram(dir, "cluster", "up", "--engine", "memory", "--dir", ".");
+  const ports = await reservePortRange();
+  const flags = ["--engine", "memory", "--dir", ".", "--port", String(ports.first)];
+  const cluster = await startProgram(dir, "cluster", "up", ...flags);
   onTestFinished(async () => {
     runProgram(dir, "cluster", "down", "--dir", ".");
     await cluster.end();
+    await ports.release();
   });
   const addresses = readNodeList(dir).map(({ address }) => address);
   const options = { addresses, attemptTimeoutMs: 3000, timeoutMs: 30_000 };

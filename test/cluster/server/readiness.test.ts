@@ -9,7 +9,7 @@ import { afterEach, beforeEach, expect, test } from "vitest";
 import { createAuthority, signCredential } from "../../../cluster/server/certificates.ts";
 import type { NodeProcess } from "../../../cluster/server/node-process.ts";
 import { cli, runCliWithListener } from "../../bench/cli/run-cli.ts";
-import { findUnusedPort } from "../../support/free-port.ts";
+import { reservePort } from "../../support/free-port.ts";
 import { startSingleNode } from "./single-node.ts";
 
 let dir = "";
@@ -34,7 +34,7 @@ async function start(id: string, settings: object, signal?: AbortSignal): Promis
   return node;
 }
 
-const findAddress = async () => `127.0.0.1:${await findUnusedPort()}`;
+const findAddress = async () => `127.0.0.1:${await reservePort()}`;
 
 async function probe(address: string, route = "/ready"): Promise<string> {
   const response = await fetch(`http://${address}${route}`);

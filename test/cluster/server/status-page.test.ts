@@ -8,7 +8,7 @@ import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import type { NodeProcess } from "../../../cluster/server/node-process.ts";
 import { connect } from "../../../cluster/transport/grpc/connect.ts";
 import { findChromium, openChromium } from "../../reports/page/browser.ts";
-import { findUnusedPort } from "../../support/free-port.ts";
+import { reservePort } from "../../support/free-port.ts";
 import { createClientRuntime, startSingleNode } from "./single-node.ts";
 
 const executable = findChromium();
@@ -19,7 +19,7 @@ let url = "";
 
 beforeAll(async () => {
   dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-page-"));
-  const http = `127.0.0.1:${await findUnusedPort()}`;
+  const http = `127.0.0.1:${await reservePort()}`;
   url = `http://${http}`;
   node = await startSingleNode(path.join(dir, "data"), { http });
   const { client, close } = await connect(createClientRuntime("writer"), {
@@ -58,7 +58,7 @@ test("the page is served when the program's path contains a space", async () => 
     fs.cpSync(name, path.join(home, name), { recursive: true });
   }
   fs.symlinkSync(path.resolve("node_modules"), path.join(home, "node_modules"));
-  const http = `127.0.0.1:${await findUnusedPort()}`;
+  const http = `127.0.0.1:${await reservePort()}`;
   const config = path.join(home, "n1.json");
   const settings = {
     id: "n1",

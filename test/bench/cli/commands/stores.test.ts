@@ -6,7 +6,7 @@ import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { sendRedisCommand } from "../../../../bench/stores/served/local-redis.ts";
 import { redisKind } from "../../../../bench/stores/served/redis.ts";
 import { hasProgram } from "../../../skips/skips.ts";
-import { findUnusedPort, isPortOpen, watchListener } from "../../../support/free-port.ts";
+import { isPortOpen, reservePort, watchListener } from "../../../support/free-port.ts";
 import { cli } from "../run-cli.ts";
 
 const MAIN = path.resolve("bench/cli/main.ts");
@@ -239,7 +239,7 @@ test("stores rejects invalid arguments with exit code 64", async () => {
   });
   const unknown = await cli("stores", "up", "oracle", "--dir", dir);
   expect(unknown).toMatchObject({ exit: 64, err: expect.stringContaining("unknown store") });
-  const address = `redis://127.0.0.1:${await findUnusedPort()}`;
+  const address = `redis://127.0.0.1:${await reservePort()}`;
   const wildcard = await cli("stores", "clear", "--store", address, "--space", "*");
   expect(wildcard).toMatchObject({
     exit: 64,

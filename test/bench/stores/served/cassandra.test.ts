@@ -2,7 +2,7 @@ import { Client, policies } from "cassandra-driver";
 import { describe, expect, test } from "vitest";
 import { cassandraKind } from "../../../../bench/stores/served/cassandra.ts";
 import type { StoreUse } from "../../../../bench/stores/served/served-store.ts";
-import { findUnusedPort } from "../../../support/free-port.ts";
+import { reservePort } from "../../../support/free-port.ts";
 import { defineStoreTests } from "./store-cases.ts";
 
 /** The default connection options: the key space, and the read and write consistency levels. */
@@ -28,7 +28,7 @@ describe("without a node", () => {
   });
 
   test("an unreachable address gives a one-line error without the password", async () => {
-    const port = await findUnusedPort();
+    const port = await reservePort();
     await expect(connect(`cassandra://me:secret@127.0.0.1:${port}`)).rejects.toMatchObject({
       code: "STORE_UNREACHABLE",
       message: expect.stringMatching(/^127\.0\.0\.1:\d+: cannot connect;/),

@@ -7,7 +7,7 @@ import { etcdKind } from "../../../../bench/stores/served/etcd.ts";
 import type { StoreUse } from "../../../../bench/stores/served/served-store.ts";
 import { parseStoreAddress } from "../../../../bench/stores/served/store-kinds.ts";
 import { hasProgram } from "../../../skips/skips.ts";
-import { findUnusedPort } from "../../../support/free-port.ts";
+import { reservePort } from "../../../support/free-port.ts";
 import { startServer, stopServers } from "../../../support/server-process.ts";
 import { defineStoreTests } from "./store-cases.ts";
 
@@ -31,7 +31,7 @@ describe.skipIf(!hasProgram(process.env, ["etcd"]))("the etcd store (needs etcd)
 
   /** Starts a new etcd server, and resolves to its port. */
   const start = async (scheme: "http" | "https", ...more: string[]): Promise<number> => {
-    const [port, peerPort] = [await findUnusedPort(), await findUnusedPort()];
+    const [port, peerPort] = [await reservePort(), await reservePort()];
     const url = `${scheme}://127.0.0.1:${port}`;
     const clientUrls = ["--listen-client-urls", url, "--advertise-client-urls", url];
     const peers = ["--listen-peer-urls", `http://127.0.0.1:${peerPort}`];
@@ -81,7 +81,7 @@ describe.skipIf(!hasProgram(process.env, ["etcd"]))("the etcd store (needs etcd)
   });
 
   test("an unreachable address and an untrusted certificate give one-line errors", async () => {
-    await expect(connect({}, `etcd://127.0.0.1:${await findUnusedPort()}`)).rejects.toMatchObject({
+    await expect(connect({}, `etcd://127.0.0.1:${await reservePort()}`)).rejects.toMatchObject({
       code: "STORE_UNREACHABLE",
       message: expect.stringMatching(/^127\.0\.0\.1:\d+: No connection established; check .*$/),
     });

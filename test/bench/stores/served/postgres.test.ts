@@ -10,7 +10,7 @@ import type { ServedStore, StoreUse } from "../../../../bench/stores/served/serv
 import { createAuthority, signCredential } from "../../../../cluster/server/certificates.ts";
 import { wallClockMs } from "../../../../engines/storage/machine.ts";
 import { findPostgresFolder } from "../../../skips/skips.ts";
-import { findUnusedPort } from "../../../support/free-port.ts";
+import { reservePort } from "../../../support/free-port.ts";
 import { startServer, stopServers } from "../../../support/server-process.ts";
 import { defineStoreTests } from "./store-cases.ts";
 
@@ -96,7 +96,7 @@ describe.skipIf(findPostgresFolder() === undefined)(
       const subject = { name: "server", role: "node", hosts: ["127.0.0.1"] };
       const { cert, key } = await signCredential(issuer, subject, wallClockMs(), 1);
       const files = [`ssl_cert_file=${write("cert", cert)}`, `ssl_key_file=${write("key", key)}`];
-      port = await findUnusedPort();
+      port = await reservePort();
       await serve("primary", port, ...["ssl=on", ...files].flatMap((setting) => ["-c", setting]));
       await waitForStore(() => true);
     });
@@ -203,7 +203,7 @@ describe.skipIf(findPostgresFolder() === undefined)(
     });
 
     test("a failed connection gives a one-line reason without the password", async () => {
-      const closedPort = await findUnusedPort();
+      const closedPort = await reservePort();
       const cases: [string, string, RegExp][] = [
         [
           formatAddress(closedPort),
@@ -322,7 +322,7 @@ describe.skipIf(findPostgresFolder() === undefined)(
     test("a synchronous standby receives every write, and rejects direct writes", async () => {
       const login = ["-h", "127.0.0.1", "-p", `${port}`, "-U", "me"];
       run("pg_basebackup", ...login, "-D", join(dir, "standby"), "-R", "-c", "fast", "--no-sync");
-      const standby = await findUnusedPort();
+      const standby = await reservePort();
       await serve("standby", standby);
       await waitForStore(({ copies }) => copies === 2);
       await runSql("ALTER SYSTEM SET synchronous_standby_names = '*'", RELOAD);

@@ -10,7 +10,7 @@ import { redisClusterKind } from "../../../../bench/stores/served/redis-cluster.
 import type { StoreUse } from "../../../../bench/stores/served/served-store.ts";
 import { systemClock } from "../../../../engines/storage/machine.ts";
 import { hasProgram } from "../../../skips/skips.ts";
-import { findUnusedPort } from "../../../support/free-port.ts";
+import { reservePort } from "../../../support/free-port.ts";
 import { startServer, stopServers } from "../../../support/server-process.ts";
 import { defineStoreTests } from "./store-cases.ts";
 
@@ -209,7 +209,7 @@ describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
     });
 
     test("an address with the wrong scheme suggests redis:// or redis-cluster://", async () => {
-      const standalonePort = await findUnusedPort();
+      const standalonePort = await reservePort();
       const baseArgs = [
         "--bind",
         "127.0.0.1",
@@ -230,15 +230,15 @@ describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
         code: "STORE_ADDRESS",
         message: `127.0.0.1:${port} is part of a Redis Cluster; use redis-cluster://127.0.0.1:${port}`,
       });
-      await expect(connect({}, await findUnusedPort())).rejects.toMatchObject({
+      await expect(connect({}, await reservePort())).rejects.toMatchObject({
         code: "STORE_UNREACHABLE",
       });
     });
 
     test("a cluster with unassigned hash slots is rejected", async () => {
-      const standalonePort = await findUnusedPort();
+      const standalonePort = await reservePort();
       const home = fs.mkdtempSync(path.join(dir, "alone-"));
-      const cluster = ["--cluster-enabled", "yes", "--cluster-port", `${await findUnusedPort()}`];
+      const cluster = ["--cluster-enabled", "yes", "--cluster-port", `${await reservePort()}`];
       const baseArgs = [
         "--bind",
         "127.0.0.1",

@@ -5,7 +5,7 @@ import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { redisKind } from "../../../../bench/stores/served/redis.ts";
 import type { StoreUse } from "../../../../bench/stores/served/served-store.ts";
 import { hasProgram } from "../../../skips/skips.ts";
-import { findUnusedPort } from "../../../support/free-port.ts";
+import { reservePort } from "../../../support/free-port.ts";
 import { startServer, stopServers } from "../../../support/server-process.ts";
 import { defineStoreTests } from "./store-cases.ts";
 
@@ -45,7 +45,7 @@ describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
     };
 
     beforeAll(async () => {
-      port = await findUnusedPort();
+      port = await reservePort();
       await start(port);
     });
 
@@ -60,7 +60,7 @@ describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
 
     describe("with a replica", () => {
       beforeAll(async () => {
-        replicaPort = await findUnusedPort();
+        replicaPort = await reservePort();
         await start(replicaPort, "--replicaof", `127.0.0.1 ${port}`);
         for (let copies = 1; copies < 2; ) {
           const store = await connect();
@@ -96,7 +96,7 @@ describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
     ])(
       "appendonly %s, appendfsync %s, no-appendfsync-on-rewrite %s: %s",
       async (appendOnly, sync, noSyncOnRewrite, durability, log) => {
-        const serverPort = await findUnusedPort();
+        const serverPort = await reservePort();
         const settings = ["--appendfsync", sync, "--no-appendfsync-on-rewrite", noSyncOnRewrite];
         await start(serverPort, "--appendonly", appendOnly, ...settings);
         const store = await connect({}, serverPort);
@@ -133,7 +133,7 @@ describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
     });
 
     test("an unreachable address and a wrong password give one-line errors", async () => {
-      const closedPort = await findUnusedPort();
+      const closedPort = await reservePort();
       await expect(connect({}, closedPort)).rejects.toMatchObject({
         code: "STORE_UNREACHABLE",
         message: expect.stringMatching(
@@ -147,7 +147,7 @@ describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
     });
 
     test("a missing password or a TLS mismatch gives an error with advice", async () => {
-      const serverPort = await findUnusedPort();
+      const serverPort = await reservePort();
       await start(serverPort, "--requirepass", "secret");
       await expect(connect({}, serverPort)).rejects.toMatchObject({
         code: "STORE_PASSWORD",

@@ -12,7 +12,7 @@ import { GrpcServer } from "../../../../cluster/transport/grpc/server.ts";
 import { Kind } from "../../../../cluster/wire/message.ts";
 import { systemClock } from "../../../../engines/storage/machine.ts";
 import { Random } from "../../../../workloads/random.ts";
-import { findUnusedPort } from "../../../support/free-port.ts";
+import { reservePort } from "../../../support/free-port.ts";
 
 interface Endpoint {
   readonly network: GrpcNetwork;
@@ -168,7 +168,7 @@ describe("nodes connected by gRPC streams", () => {
   });
 
   test("reconnect after one of them restarts", async () => {
-    const [a, b] = [await open("a"), await open("b")];
+    const [a, b] = [await open("a"), await open("b", "c", `127.0.0.1:${await reservePort()}`)];
     await b.network.connect(a.address);
     b.close();
     const restarted = await open("b", "c", b.address);
@@ -208,7 +208,7 @@ describe("nodes connected by gRPC streams", () => {
 
   test("fail to connect to a closed port, or to listen on one that is in use", async () => {
     const a = await open("a");
-    await expect(a.network.connect(`127.0.0.1:${await findUnusedPort()}`)).rejects.toMatchObject({
+    await expect(a.network.connect(`127.0.0.1:${await reservePort()}`)).rejects.toMatchObject({
       code: "CLUSTER_UNAVAILABLE",
     });
     await expect(open("b", "c", a.address)).rejects.toMatchObject({ code: "CLUSTER_SETTINGS" });

@@ -18,14 +18,14 @@ import { LOCAL_KINDS } from "../../../../../bench/stores/served/start-local.ts";
 import { systemClock } from "../../../../../engines/storage/machine.ts";
 import type { Row } from "../../../../../reports/model/result.ts";
 import { hasProgram } from "../../../../skips/skips.ts";
-import { findUnusedPort } from "../../../../support/free-port.ts";
+import { reservePort } from "../../../../support/free-port.ts";
 import { createHost } from "../../../../support/side-by-side.ts";
 import { cli } from "../../run-cli.ts";
 
 const context = { program: "ringbench", warn: () => {} } as unknown as CliContext;
 
 test("--cold is rejected for a database server", async () => {
-  const address = `redis://127.0.0.1:${await findUnusedPort()}`;
+  const address = `redis://127.0.0.1:${await reservePort()}`;
   const { exit, err } = await cli("choose", "--store", address, "--cold");
   expect({ exit, err }).toEqual({
     exit: 64,

@@ -44,26 +44,26 @@ async function closeServers(): Promise<void> {
   for (const server of servers.splice(0)) await new Promise((resolve) => server.close(resolve));
 }
 
-/** Listens on the port and returns its number, or undefined if the port is already in use. */
-function listen(port: number): Promise<number | undefined> {
+/** Listens on the port, unless another process does, which serves the tests equally well. */
+function occupyPort(port: number): Promise<void> {
   return new Promise((resolve) => {
-    const server = net.createServer().once("error", () => resolve(undefined));
+    const server = net.createServer().once("error", () => resolve());
     server.listen(port, HOST, () => {
       servers.push(server);
-      resolve((server.address() as net.AddressInfo).port);
+      resolve();
     });
   });
 }
 
-/** Occupies a port whose predecessor (port - 1) is free, and returns the occupied port. */
-async function occupyPort(): Promise<number> {
-  for (;;) {
-    const port = await listen(0);
-    const before = await listen(port! - 1);
-    if (before === undefined) continue;
-    await new Promise((resolve) => servers.pop()!.close(resolve));
-    return port!;
-  }
+/** Compares fields of a command's result, and shows its error output if they differ. */
+function expectResult(result: { readonly err: string }, expected: object): void {
+  expect(result, result.err).toMatchObject(expected);
+}
+
+async function startCluster(folder: string, ...args: string[]): Promise<ProcessCluster> {
+  const cluster = await clusterUp(folder, ...args);
+  expectResult(cluster, { exit: undefined });
+  return cluster;
 }
 
 function listPorts({ nodes }: Pick<ProcessCluster, "nodes">): number[] {
@@ -86,21 +86,22 @@ async function upInChildProcess(folder: string, ...args: string[]) {
 
 describe("port selection", () => {
   test("fails and names the busy port if a port requested by --port is in use", async () => {
-    const taken = await occupyPort();
+    const taken = (await reserveClusterPorts()) + 1;
+    await occupyPort(taken);
     const { exit, err } = await clusterUp(dirA, "--nodes", "2", "--port", String(taken - 1));
-    expect(exit).toBe(64);
+    expect(exit, err).toBe(64);
     expect(err).toContain(`in use: ${taken};`);
     expect(fs.existsSync(dirA)).toBe(false);
   });
 
   test("uses the next free ports by default, even if two clusters start at once", async () => {
-    // If this fails, another process holds the port, which serves the test equally well.
-    await listen(7101);
+    await occupyPort(7101);
     const [inProcess, inChild] = await Promise.all([
       clusterUpUnreserved(dirA, "--nodes", "2"),
       upInChildProcess(dirB, "--nodes", "2"),
     ]);
     const ports = listPorts(inProcess);
+    expectResult(inProcess, { exit: undefined });
     expect(Math.min(...ports)).toBeGreaterThan(7101);
     expect(inProcess.err).toContain(
       `some ports from 7101 upwards are in use: using ports ${ports.join(", ")}`,
@@ -114,22 +115,21 @@ describe("port selection", () => {
   });
 
   test("a test's cluster restarts, even if other clusters started while it was down", async () => {
-    const { address } = await clusterUp(dirA, "--nodes", "1");
+    const { address } = await startCluster(dirA, "--nodes", "1");
     await clusterDown(dirA);
     for (const other of [
       await clusterUpUnreserved(dirB, "--nodes", "1"),
       await clusterUp(path.join(dir, "c"), "--nodes", "1"),
     ]) {
-      expect(other.exit, other.err).toBeUndefined();
+      expectResult(other, { exit: undefined });
     }
-    const again = await clusterUp(dirA);
-    expect(again, again.err).toMatchObject({ exit: undefined, address });
+    expectResult(await clusterUp(dirA), { exit: undefined, address });
   });
 });
 
 test("--dc alone sets the number of nodes, and each node keeps the delay of --wan", async () => {
-  const { nodes } = await clusterUp(dirA, "--dc", "eu:1,us:1", "--wan", "5ms");
-  expect(nodes).toMatchObject([{ dc: "eu" }, { dc: "us" }]);
+  const { nodes, err } = await clusterUp(dirA, "--dc", "eu:1,us:1", "--wan", "5ms");
+  expect(nodes, err).toMatchObject([{ dc: "eu" }, { dc: "us" }]);
   for (const { id } of nodes) {
     expect(fs.readFileSync(path.join(dirA, id, "node.yaml"), "utf8")).toMatch(/^wanMs: 5$/m);
   }
@@ -146,9 +146,9 @@ test("cluster up rejects the folder of a store, and leaves it unchanged", async 
 });
 
 test("a failed cluster up leaves no settings behind that would affect a retry", async () => {
-  const port = ["--port", String((await occupyPort()) - 1)];
+  const port = ["--port", String(await reserveClusterPorts())];
   const unknown = await clusterUp(dirA, "--nodes", "1", "--engine", "lsmm", ...port);
-  expect(unknown).toMatchObject({
+  expectResult(unknown, {
     exit: 64,
     err: expect.stringContaining('unknown engine "lsmm"'),
   });
@@ -159,19 +159,19 @@ test("a failed cluster up leaves no settings behind that would affect a retry", 
   const changes = '{ open: async () => { throw new Error("the store does not open"); } }';
   const broken = ["--engine", writeEngineVariant(path.dirname(dirA), "broken", changes)];
   const { exit, err } = await clusterUp(dirA, "--nodes", "1", ...broken, ...port);
-  expect(exit).toBe(70);
+  expect(exit, err).toBe(70);
   expect(err).toContain("the store does not open");
   expect(fs.readdirSync(dirA)).toEqual([]);
-  expect((await clusterUp(dirA, "--nodes", "1", ...port)).exit).toBeUndefined();
+  expectResult(await clusterUp(dirA, "--nodes", "1", ...port), { exit: undefined });
 });
 
 test("a cluster folder works with a relative path, and keeps its data when moved", async () => {
   const spaced = path.relative("", `${dirA} of mine`);
-  const { address } = await clusterUp(spaced, "--nodes", "1", "--engine", "lsm");
-  expect(await cli("put", "k", "kept", "--cluster", address)).toMatchObject({ exit: 0 });
+  const { address } = await startCluster(spaced, "--nodes", "1", "--engine", "lsm");
+  expectResult(await cli("put", "k", "kept", "--cluster", address), { exit: 0 });
   // The suggested command quotes the folder name for the shell.
   const { exit, err } = await clusterUp(spaced);
-  expect(exit).toBe(64);
+  expect(exit, err).toBe(64);
   const suggestedCommand = /stop them with `ringbench (cluster down --dir .*)`/.exec(err)![1];
   const args = execFileSync("sh", ["-c", `printf '%s\\n' ${suggestedCommand}`], {
     encoding: "utf8",
@@ -179,13 +179,13 @@ test("a cluster folder works with a relative path, and keeps its data when moved
   expect(args).toBe(`cluster\ndown\n--dir\n${spaced}\n`);
   await clusterDown(spaced);
   fs.renameSync(spaced, dirB);
-  expect(await clusterUp(dirB)).toMatchObject({ address });
-  expect(await cli("get", "k", "--cluster", address)).toMatchObject({ out: "kept\n" });
+  expectResult(await clusterUp(dirB), { address });
+  expectResult(await cli("get", "k", "--cluster", address), { out: "kept\n" });
   expect(fs.existsSync(spaced)).toBe(false);
 });
 
 test("a folder created before clusters had unique names still starts", async () => {
-  const port = (await occupyPort()) - 1;
+  const port = await reserveClusterPorts();
   const address = `${HOST}:${port}`;
   const nodes = [{ id: "n1", address, dc: "dc1" }];
   const settings = {
@@ -203,16 +203,16 @@ test("a folder created before clusters had unique names still starts", async () 
   fs.mkdirSync(path.join(dirA, "n1"), { recursive: true });
   fs.writeFileSync(path.join(dirA, "n1", "node.yaml"), JSON.stringify(settings));
   fs.writeFileSync(path.join(dirA, "cluster.json"), JSON.stringify({ nodes }));
-  expect((await clusterUp(dirA)).address).toBe(`ringbench@${address}`);
-  expect(await cli("put", "k", "v", "--cluster", address)).toMatchObject({ exit: 0 });
+  expectResult(await clusterUp(dirA), { address: `ringbench@${address}` });
+  expectResult(await cli("put", "k", "v", "--cluster", address), { exit: 0 });
 });
 
 test("a cluster that reuses another cluster's address rejects that cluster's clients", async () => {
   const port = await reserveClusterPorts();
-  const first = await clusterUp(dirA, "--nodes", "1", "--port", String(port));
-  expect(await cli("put", "k", "of a", "--cluster", first.address)).toMatchObject({ exit: 0 });
+  const first = await startCluster(dirA, "--nodes", "1", "--port", String(port));
+  expectResult(await cli("put", "k", "of a", "--cluster", first.address), { exit: 0 });
   await clusterDown(dirA);
-  const second = await clusterUp(dirB, "--nodes", "1", "--port", String(port));
+  const second = await startCluster(dirB, "--nodes", "1", "--port", String(port));
   const [firstName, secondName] = [first, second].map(({ address }) => address.split("@")[0]!);
   expect(secondName).not.toBe(firstName);
   for (const args of [
@@ -221,20 +221,20 @@ test("a cluster that reuses another cluster's address rejects that cluster's cli
     ["cluster", "status"],
   ]) {
     const { exit, err } = await cli(...args, "--cluster", first.address);
-    expect(exit).toBe(70);
+    expect(exit, err).toBe(70);
     expect(err).toMatch(/^ringbench: CLUSTER_REFUSED: /);
     expect(err).toContain(`this address belongs to cluster ${secondName}, not ${firstName}: `);
   }
   // An address without a cluster name reaches whichever cluster listens there.
-  expect(await cli("get", "k", "--cluster", `${HOST}:${port}`)).toMatchObject({ exit: 1, out: "" });
-  expect(await cli("put", "k", "of b", "--cluster", second.address)).toMatchObject({ exit: 0 });
+  expectResult(await cli("get", "k", "--cluster", `${HOST}:${port}`), { exit: 1, out: "" });
+  expectResult(await cli("put", "k", "of b", "--cluster", second.address), { exit: 0 });
   // The first cluster reports that its port is in use, and keeps its name on another port.
   const { exit, err } = await clusterUp(dirA);
-  expect(exit).toBe(64);
+  expect(exit, err).toBe(64);
   expect(err).toContain(`are in use: ${port} (n1);`);
-  const other = (await occupyPort()) - 1;
+  const other = await reserveClusterPorts();
   const moved = await clusterUp(dirA, "--port", String(other));
-  expect(moved.address).toBe(`${firstName}@${HOST}:${other}`);
+  expectResult(moved, { address: `${firstName}@${HOST}:${other}` });
   expect(listPorts(moved)).toEqual([other]);
-  expect(await cli("get", "k", "--cluster", moved.address)).toMatchObject({ out: "of a\n" });
+  expectResult(await cli("get", "k", "--cluster", moved.address), { out: "of a\n" });
 });

@@ -26,9 +26,7 @@ let cluster: ProcessCluster;
 
 beforeAll(async () => {
   dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-cluster-"));
-  // Uses a fixed port. Other tests use the first free ports from the default, and could otherwise
-  // take the port of a node that is killed here.
-  cluster = await clusterUp(dir, "--nodes", "3", "--port", "7641");
+  cluster = await clusterUp(dir, "--nodes", "3");
   expect(cluster.exit, cluster.err).toBeUndefined();
 });
 

@@ -5,6 +5,7 @@ import os from "node:os";
 import path from "node:path";
 import { afterAll, expect, test } from "vitest";
 import { startSingleNode } from "../../../../cluster/server/single-node.ts";
+import { reservePort } from "../../../../support/free-port.ts";
 import { cli } from "../../run-cli.ts";
 
 const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-running-"));
@@ -23,11 +24,9 @@ test("on processes, a request that needs another data centre crosses the link tw
 });
 
 test("a node that is down is named before the load, and in the rows and the report", async () => {
-  const gone = await startSingleNode(path.join(dir, "gone"), {});
-  await gone.stop();
   const nodes = [
     { id: "n1", address: "127.0.0.1:1" },
-    { id: "n2", address: gone.address, dc: "us" },
+    { id: "n2", address: `127.0.0.1:${await reservePort()}`, dc: "us" },
   ];
   const node = await startSingleNode(path.join(dir, "n1"), { nodes, wanMs: 5 });
   const report = path.join(dir, "report");

@@ -16,7 +16,7 @@ import {
   writeSingleThreadedEngine,
 } from "../../../../support/changed-engine.ts";
 import { clusterUp, stopAllClusters } from "../../../../support/cluster.ts";
-import { findUnusedPort } from "../../../../support/free-port.ts";
+import { reservePort } from "../../../../support/free-port.ts";
 import { startServer, stopServers } from "../../../../support/server-process.ts";
 import { cli } from "../../run-cli.ts";
 
@@ -129,7 +129,7 @@ test.each([
 ])("ycsb run %s is rejected before a store is opened", async (args, reason) => {
   fs.writeFileSync(path.join(dir, "hist.txt"), "BlockSize\t10\n0\t1\n");
   const histogram = ["-p", `fieldlengthhistogram=${path.join(dir, "hist.txt")}`];
-  const address = `127.0.0.1:${await findUnusedPort()}`;
+  const address = `127.0.0.1:${await reservePort()}`;
   const flags = args
     .replace("ADDRESS", address)
     .replace("DIR", path.join(dir, "absent"))
@@ -170,7 +170,7 @@ describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
     afterAll(stopServers);
 
     test("several processes generate the load on a database", async () => {
-      const port = await findUnusedPort();
+      const port = await reservePort();
       const serverArgs = ["--bind", "127.0.0.1", "--save", "", "--dir", dir];
       await startServer("redis-server", ["--port", `${port}`, ...serverArgs], port);
       const args = ["--store", `redis://127.0.0.1:${port}`, "--preset", "workloadb", ...SIZES];

@@ -6,7 +6,7 @@ import os from "node:os";
 import path from "node:path";
 import { afterAll, expect, test } from "vitest";
 import { resultSchema } from "../../../../../reports/model/result.ts";
-import { findUnusedPort } from "../../../../support/free-port.ts";
+import { reservePort } from "../../../../support/free-port.ts";
 import { cli } from "../../run-cli.ts";
 
 const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-ycsb-lists-"));
@@ -77,7 +77,7 @@ test.each([
 });
 
 test("a list of durabilities is rejected for a database that is already running", async () => {
-  const store = ["--store", `redis://127.0.0.1:${await findUnusedPort()}`, "--preset", "workloadb"];
+  const store = ["--store", `redis://127.0.0.1:${await reservePort()}`, "--preset", "workloadb"];
   const outcome = await cli("ycsb", "run", ...store, "--durability", "os,group");
   expect(outcome).toMatchObject({
     exit: 64,
