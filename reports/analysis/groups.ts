@@ -184,11 +184,33 @@ function toSet(
     id: `set-${index + 1}`,
     title: [row.benchmark, ...labels].join(" · "),
     benchmark: row.benchmark,
-    conditions: conditions.filter((text) => text !== "").join(" · "),
+    conditions: formatConditions(conditions, groups),
     open: row.loop.kind === "open",
     machine: getMachineKey(environment),
     groups,
   };
+}
+
+/** Joins conditions for display, with the size that the values really had. */
+export function formatConditions(conditions: readonly string[], groups: readonly Group[]): string {
+  const size = formatValueSize(groups.flatMap(({ rows }) => rows));
+  const shown = conditions.map((text) => {
+    return text.startsWith("values of ") ? size && `values of ${size}` : text;
+  });
+  return shown.filter(Boolean).join(" · ");
+}
+
+/**
+ * Formats the size of the values in rows of one workload. Returns undefined for a workload file
+ * whose rows do not record it.
+ */
+export function formatValueSize(rows: readonly Row[]): string | undefined {
+  const { valueBytes, benchmark, storeCalls } = rows[0]!;
+  const mean = computeSpread(rows.map(({ meanValueBytes }) => meanValueBytes))?.median;
+  if (mean === valueBytes) return formatBytes(mean);
+  if (mean !== undefined) return `${formatBytes(Math.round(mean))} on average`;
+  if (storeCalls !== undefined) return undefined;
+  return `${benchmark === "trace" ? "up to " : ""}${formatBytes(valueBytes)}`;
 }
 
 /**

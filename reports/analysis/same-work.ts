@@ -16,6 +16,7 @@ import type { Verdict } from "./compare.ts";
 import { describeRunsNeeded, EQUIVALENT, formatInterval } from "./comparison-text.ts";
 import {
   type ComparisonSet,
+  formatConditions,
   formatRowTarget,
   type Group,
   getConditionsKey,
@@ -136,12 +137,12 @@ function mergeByWorkload(sets: readonly ComparisonSet[]): ComparisonSet[] {
     );
     const [first] = sameWorkload as [ComparisonSet];
     const title = [first.benchmark, ...distinguishing.filter((text) => text !== "")].join(" · ");
-    const conditionsText = ownConditions.filter((text) => text !== "").join(" · ");
+    const groups = sameWorkload.flatMap((set) => set.groups);
     return {
       ...first,
       title,
-      conditions: conditionsText,
-      groups: disambiguateNames(sameWorkload.flatMap(({ groups }) => groups)),
+      conditions: formatConditions(ownConditions, groups),
+      groups: disambiguateNames(groups),
     };
   });
 }

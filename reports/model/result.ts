@@ -241,7 +241,13 @@ const rowSchema = z.object({
    */
   succeeded: z.int().nonnegative().optional(),
   concurrency: z.int().positive(),
+  /** The size of a value. For a trace it is the largest, and for a workload file the default. */
   valueBytes: z.int().nonnegative(),
+  /**
+   * The mean size of a trace's records, or of the values that the steps of a workload file read and
+   * wrote. Absent for other workloads, and in rows from earlier releases.
+   */
+  meanValueBytes: z.number().nonnegative().optional(),
   /** Further workload and load settings, keyed by their names in experiment files. */
   conditions: z.record(z.string(), z.union([z.string(), z.number(), z.boolean()])).optional(),
   /** Whether writes waited until no compaction was pending; absent if they did not. */

@@ -1,7 +1,12 @@
 // Renders the methodology section: the settings that the user gave, the command, all settings, the
 // machine, and a glossary.
 
-import { computeSpread, getKnownCacheBytes } from "../analysis/groups.ts";
+import {
+  computeSpread,
+  formatValueSize,
+  getConditionsKey,
+  getKnownCacheBytes,
+} from "../analysis/groups.ts";
 import { RANKING_RUNS_MIN } from "../analysis/verdict.ts";
 import { listResumeTimes } from "../model/published.ts";
 import type { Environment, Result, Row } from "../model/result.ts";
@@ -80,10 +85,10 @@ function usesSettingsFile(given: Settings): boolean {
   return ["run", "choose", "P"].some((name) => given.has(name));
 }
 
-const RUN_SETTINGS: Readonly<Record<string, (row: Row) => string | undefined>> = {
+const RUN_SETTINGS: Readonly<Record<string, (row: Row, same: Row[]) => string | undefined>> = {
   workload: ({ benchmark }) => benchmark,
   records: ({ records }) => formatCount(records),
-  value: ({ valueBytes }) => formatBytes(valueBytes),
+  value: (_, same) => formatValueSize(same),
   durability: ({ durability }) => durability,
   cache: (row) =>
     getKnownCacheBytes(row) === undefined ? undefined : formatBytes(getKnownCacheBytes(row)),
@@ -98,9 +103,10 @@ const RUN_SETTINGS: Readonly<Record<string, (row: Row) => string | undefined>> =
  */
 function collectRunSettings(rows: readonly Row[]): Settings {
   if (rows.length === 0) return new Map();
+  const sets = [...Map.groupBy(rows, getConditionsKey).values()];
   const settings = new Map(
     Object.entries(RUN_SETTINGS).flatMap(([name, read]) => {
-      const values = [...new Set(rows.flatMap((row) => read(row) ?? []))];
+      const values = [...new Set(sets.flatMap((same) => read(same[0]!, same) ?? []))];
       return values.length === 0 ? [] : [[name, values.join(", ")] as const];
     }),
   );
