@@ -1,10 +1,14 @@
 // Checks that a result's engine recommendation (a `Choice`, stored by the `choose` command) follows
 // from the result's rows. `choice.starts` is the number of trials per engine, and `choice.answer`
-// names the recommended engines. The "settled" rate includes the time to finish deferred syncs and
-// compactions.
+// names the recommended engines.
 
+import {
+  computeStoredRate,
+  isBasedOn,
+  listChoiceTrials,
+} from "../../reports/analysis/choice-metrics.ts";
 import { METHOD_VERSION } from "../../reports/analysis/compare.ts";
-import { SETTLED_OPS_PER_SEC } from "../../reports/analysis/metrics.ts";
+import { CHOICE_OPS_PER_SEC } from "../../reports/analysis/metrics.ts";
 import { geometricMean } from "../../reports/analysis/ranking.ts";
 import { findProblem } from "../../reports/analysis/validity.ts";
 import type { Choice } from "../../reports/model/choice.ts";
@@ -13,7 +17,6 @@ import type { Row } from "../../reports/model/result.ts";
 import { formatDigits } from "../../reports/text/format.ts";
 import { buildAnswer } from "../methods/choose/answer.ts";
 import { orderEngines } from "../methods/choose/ordering.ts";
-import { getSettledRate } from "../methods/choose/trial-metrics.ts";
 import { orderByMethod1 } from "./method-1/ordering.ts";
 
 /** Relative tolerance: published values are rounded to five significant digits. */
@@ -26,10 +29,7 @@ export function findChoiceContradictions(
   choice: Choice,
   rows: readonly Row[],
 ): string[] {
-  const choiceRows = rows.filter((row) => {
-    return row.benchmark === name && (!row.cluster || row.target === "store");
-  });
-  return findContradictions(choice, choiceRows).map(
+  return findContradictions(choice, listChoiceTrials(rows, name)).map(
     (text) => `the recommendation for ${name}: ${text}`,
   );
 }
@@ -44,18 +44,21 @@ function findContradictions(choice: Choice, rows: readonly Row[]): string[] {
   }
   const byEngine = Map.groupBy(rows, ({ engine }) => engine);
   const measured = choice.rows.filter(({ opsPerSec }) => opsPerSec !== undefined);
+  const getTrials = (engine: string) => byEngine.get(engine) ?? [];
+  const readRate = (row: Row) => CHOICE_OPS_PER_SEC.read(row) ?? 0;
   const samples: Rates = new Map(
-    measured.map(({ engine }) => [engine, byEngine.get(engine)?.map(getSettledRate) ?? []]),
+    measured.map(({ engine }) => [engine, getTrials(engine).map(readRate)]),
   );
-  const found = measured.flatMap(({ engine, opsPerSec }) => {
+  const found = measured.flatMap((row) => {
+    const { engine, opsPerSec } = row;
     const rates = samples.get(engine)!;
     if (rates.length !== choice.starts || rates.length < 2) {
       return [`${engine} has ${rates.length} rows for ${choice.starts} trials`];
     }
-    const problem = method > 1 && findProblem(byEngine.get(engine)!, SETTLED_OPS_PER_SEC);
+    const problem = method > 1 && findProblem(getTrials(engine), CHOICE_OPS_PER_SEC);
     if (problem) return [`${engine} is ranked, but its rows cannot be used: ${problem.reason}`];
-    if (Math.abs(opsPerSec! / geometricMean(rates) - 1) <= ROUNDING) return [];
-    const expectedRate = Math.round(geometricMean(rates));
+    if (isBasedOn(choice, row, getTrials(engine))) return [];
+    const expectedRate = Math.round(computeStoredRate(choice, getTrials(engine)));
     return [
       `${engine} is listed with ${opsPerSec} operations per ` +
         `second, but its rows give ${expectedRate}`,

@@ -1,8 +1,90 @@
-// Defines the metric columns of the tables in which `choose` compares engines.
+// Defines the metrics of the tables in which `choose` compares engines: their values and columns.
 
-import type { ChoiceRow } from "../model/choice.ts";
+import type { Choice, ChoiceRow } from "../model/choice.ts";
+import type { Result, Row } from "../model/result.ts";
 import { formatRate } from "../text/format.ts";
-import { findMetric, formatMetric, type Metric } from "./metrics.ts";
+import {
+  CHOICE_OPS_PER_SEC,
+  findMetric,
+  formatMetric,
+  type Metric,
+  readMedian,
+  readSamples,
+} from "./metrics.ts";
+import { geometricMean } from "./ranking.ts";
+
+/** Returns the medians of the runs of one store, as the fields of a `ChoiceRow`. */
+export function summarizeRuns(rows: readonly Row[]): Omit<ChoiceRow, "engine"> {
+  const median = (name: string) => readMedian(rows, findMetric(name)!);
+  return {
+    opsPerSec: readMedian(rows, CHOICE_OPS_PER_SEC),
+    opsPerSecBusy: median("opsPerSec"),
+    readP99Ns: median("readP99"),
+    writeP99Ns: median("writeP99"),
+    cpuNsPerOperation: median("cpu"),
+    peakMemoryBytes: median("memory"),
+    peakSharedBytes: readMedian(rows, { read: ({ costs }) => costs?.peakSharedBytes }),
+    deviceBytesReadPerOperation: median("deviceBytesReadPerOperation"),
+    writeAmplification: median("deviceWriteAmplification"),
+    diskBytes: median("disk"),
+    reopenMs: readMedian(rows, { read: ({ reopenMs }) => reopenMs }),
+  };
+}
+
+/** Returns the rows of a result that the choice for a workload is based on. */
+export function listChoiceTrials(rows: readonly Row[], workload: string): Row[] {
+  return rows.filter(({ benchmark, cluster, target }) => {
+    return benchmark === workload && (!cluster || target === "store");
+  });
+}
+
+/** Returns the throughput that a choice must have stored for an engine with these trials. */
+export function computeStoredRate({ aggregation }: Choice, trials: readonly Row[]): number {
+  if (aggregation === "median") return readMedian(trials, CHOICE_OPS_PER_SEC) ?? Number.NaN;
+  return geometricMean([...readSamples(trials, CHOICE_OPS_PER_SEC).values()]);
+}
+
+/** Whether the stored throughput follows from these trials. Published values have five digits. */
+export function isBasedOn(choice: Choice, row: ChoiceRow, trials: readonly Row[]): boolean {
+  return Math.abs(computeStoredRate(choice, trials) / (row.opsPerSec ?? 0) - 1) <= 1e-3;
+}
+
+/**
+ * Replaces the values in the choices of earlier releases with the medians that the rest of a page
+ * shows. The verdicts stay as they were stored.
+ */
+export function withMedianChoices(result: Result): Result {
+  if (result.choices === undefined) return result;
+  const choices = Object.entries(result.choices).map(([workload, choice]) => {
+    return [workload, convertToMedians(choice, listChoiceTrials(result.rows, workload))];
+  });
+  return { ...result, choices: Object.fromEntries(choices) };
+}
+
+function convertToMedians(choice: Choice, trials: readonly Row[]): Choice {
+  const getTrials = ({ engine }: ChoiceRow) => trials.filter((row) => row.engine === engine);
+  const measured = choice.rows.filter(({ opsPerSec }) => opsPerSec !== undefined);
+  const hasTrials = measured.every((row) => isBasedOn(choice, row, getTrials(row)));
+  if (choice.aggregation === "median" || !hasTrials) return choice;
+  const rows = choice.rows.map((row) => {
+    return measured.includes(row) ? { ...row, ...summarizeRuns(getTrials(row)) } : row;
+  });
+  const findRow = (name?: string) => rows.find(({ engine }) => engine === name);
+  // The only rate that an answer names is that of its first engine.
+  const rate = formatRate(findRow(choice.answer.engines[0])?.opsPerSec);
+  const text = choice.answer.text.replace(/\d[\d.]*(?:\s[kMG])?(?= operations\/s)/, rate);
+  // The points under the first memory limit come from the same trials.
+  const curve = choice.curve?.map((point, _, [first]) => {
+    const row = point.memoryBytes === first!.memoryBytes ? findRow(point.engine) : undefined;
+    const { opsPerSecBusy: opsPerSec, deviceBytesReadPerOperation: deviceBytesRead } = row ?? {};
+    return {
+      ...point,
+      ...(opsPerSec && { opsPerSec }),
+      ...(deviceBytesRead && { deviceBytesRead }),
+    };
+  });
+  return { ...choice, aggregation: "median", answer: { ...choice.answer, text }, rows, curve };
+}
 
 export interface ChoiceColumn {
   /** The title, split into lines to keep the column narrow. */
@@ -53,10 +135,12 @@ const COLUMNS: readonly ChoiceColumn[] = [
   defineColumn("reopen", ({ reopenMs }) => (reopenMs === undefined ? undefined : reopenMs * 1e6)),
 ];
 
-function readPerOperation({ deviceBytesRead, operations = 0 }: ChoiceRow): number | undefined {
-  return deviceBytesRead === undefined || operations === 0
-    ? undefined
-    : deviceBytesRead / operations;
+function readPerOperation(row: ChoiceRow): number | undefined {
+  const { deviceBytesReadPerOperation, deviceBytesRead, operations } = row;
+  // Earlier releases stored only the totals.
+  const pooled =
+    operations && deviceBytesRead !== undefined ? deviceBytesRead / operations : undefined;
+  return deviceBytesReadPerOperation ?? pooled;
 }
 
 /**

@@ -12,6 +12,7 @@ import {
 import type { Direction } from "./compare.ts";
 import { COMPUTATIONS, type ComputedUnit } from "./computed.ts";
 import { computeCostMetrics } from "./costs.ts";
+import { computeSpread } from "./groups.ts";
 import {
   computeOperationRate,
   getRowClock,
@@ -123,6 +124,15 @@ export const SETTLED_OPS_PER_SEC = define({
   kind: "rate",
   read: (row) => (hasWrites(row) ? getSettledRate(row) : OPS_PER_SEC.read(row)),
 });
+
+/**
+ * The rate by which `choose` and `start` rank. They also rank servers, whose compactions cannot be
+ * awaited, so that their plain throughput counts.
+ */
+export const CHOICE_OPS_PER_SEC: Metric = {
+  ...SETTLED_OPS_PER_SEC,
+  read: (row) => SETTLED_OPS_PER_SEC.read(row) ?? OPS_PER_SEC.read(row),
+};
 
 function defineLatency(name: keyof Latency, label: string = name, ...aliases: string[]): Metric {
   const read = (row: Row) => (isAllFailed(row) ? undefined : row.latencyNs?.[name]);
@@ -445,6 +455,11 @@ export function readSamples(rows: readonly Row[], metric: Metric): Samples {
     samples.set(repeat, value);
   }
   return samples;
+}
+
+/** Returns the value that every table and chart shows for repeated runs: their median. */
+export function readMedian(rows: readonly Row[], metric: Pick<Metric, "read">): number | undefined {
+  return computeSpread(rows.map(metric.read))?.median;
 }
 
 const FORMATS: Readonly<Record<MetricUnit, (value: number) => string>> = {

@@ -21,7 +21,14 @@ import {
   measuresHarness,
   type Spread,
 } from "./groups.ts";
-import { type Metric, OPS_PER_SEC, P99, readSamples, SETTLED_OPS_PER_SEC } from "./metrics.ts";
+import {
+  CHOICE_OPS_PER_SEC,
+  type Metric,
+  OPS_PER_SEC,
+  P99,
+  readSamples,
+  SETTLED_OPS_PER_SEC,
+} from "./metrics.ts";
 import { findGroupProblem } from "./problems.ts";
 import { type Ranking, rank } from "./ranking.ts";
 
@@ -55,11 +62,16 @@ export interface SetVerdict {
 
 type RankingInput = Pick<ComparisonSet, "open" | "groups">;
 
-/** Chooses the metric to rank by (step 1 above). Unrankable stores do not affect the choice. */
-export function chooseRankingMetric({ open, groups }: RankingInput): Metric {
+/**
+ * Chooses the metric to rank by (step 1 above). Unrankable stores do not affect the choice.
+ *
+ * @param hasChoice whether `choose` or `start` has ranked the set
+ */
+export function chooseRankingMetric({ open, groups }: RankingInput, hasChoice = false): Metric {
   if (open) return P99;
   const usable = groups.filter((group) => findExclusionReason(group, OPS_PER_SEC) === undefined);
   const rows = (usable.length > 0 ? usable : groups).flatMap((group) => group.rows);
+  if (hasChoice && rows.some(({ settled }) => settled)) return CHOICE_OPS_PER_SEC;
   const hasSettledRates = rows.every((row) => SETTLED_OPS_PER_SEC.read(row) !== undefined);
   return hasSettledRates && rows.some(({ settled }) => settled) ? SETTLED_OPS_PER_SEC : OPS_PER_SEC;
 }

@@ -23,7 +23,10 @@ export const trialsNeededSchema = z.object({
   secondsNeeded: z.number().positive().optional(),
 });
 
-/** `ahead` had the higher throughput in these trials, but possibly by chance. */
+/**
+ * `ahead` had the better value in these trials, but possibly by chance. The ratio compares the two
+ * trial by trial, so it may be below 1.
+ */
 const inconclusiveSchema = z.object({
   ahead: z.string(),
   behind: z.string(),
@@ -47,6 +50,7 @@ const evaluatedRequirementSchema = z.object({
   ...trialsNeededSchema.shape,
 });
 
+/** Metrics are medians over the trials, unless `aggregation` is absent from the choice. */
 export const choiceRowSchema = z.object({
   engine: z.string(),
   /**
@@ -69,11 +73,13 @@ export const choiceRowSchema = z.object({
   /** Peak anonymous memory. File-backed pages and shared memory are in `peakSharedBytes`. */
   peakMemoryBytes: z.number().optional(),
   peakSharedBytes: z.number().optional(),
+  /** These two are totals over all trials. */
   deviceBytesRead: z.number().optional(),
   deviceBytesWritten: z.number().optional(),
+  deviceBytesReadPerOperation: z.number().optional(),
   /** Bytes written to the device per byte of user data written. */
   writeAmplification: z.number().optional(),
-  /** The size of the data directory after the last trial. */
+  /** The size of the data directory after a trial. */
   diskBytes: z.number().optional(),
   /** Time to open after `kill -9`. */
   reopenMs: z.number().optional(),
@@ -102,7 +108,10 @@ const pointSchema = z.object({
   memoryBytes: z.number().positive(),
   /** The data size divided by the memory limit. */
   dataPerMemory: z.number().positive(),
+  /** The throughput without compactions. */
   opsPerSec: z.number(),
+  /** The throughput with them, like `opsPerSec` of a row. Absent in results of earlier releases. */
+  settledOpsPerSec: z.number().optional(),
   /** Bytes read from the device per operation, if the operating system reports them. */
   deviceBytesRead: z.number().optional(),
 });
@@ -171,6 +180,11 @@ export const choiceSchema = z.object({
   inconclusive: z.array(inconclusiveSchema).optional(),
   /** The version of the method that ordered the pairs; absent for version 1. */
   method: z.int().positive().optional(),
+  /**
+   * How the trials of an engine were reduced to one value. Earlier releases, which omit this field,
+   * took the geometric mean of rates, the highest memory, the last size, and pooled the rest.
+   */
+  aggregation: z.literal("median").optional(),
   /** The overhead of the benchmark harness itself, measured with the `null` engine. */
   harness: choiceRowSchema.optional(),
   /** The number of trials of each engine. */

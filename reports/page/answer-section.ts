@@ -3,7 +3,7 @@
 // engine recommendation that the `choose` or `start` command stored in the result.
 
 import { type ComparisonSet, computeSpread } from "../analysis/groups.ts";
-import { OPS_PER_SEC, P99, SETTLED_OPS_PER_SEC } from "../analysis/metrics.ts";
+import { OPS_PER_SEC, SETTLED_OPS_PER_SEC } from "../analysis/metrics.ts";
 import {
   findDoubtfulLeads,
   formatOverallVerdict,
@@ -189,9 +189,9 @@ function renderChartPanel(chart: BarChart): Markup {
 }
 
 /** Charts the ranking metric with its range over the runs; empty if no store has a value. */
-function createRankingChart({ entries, rankedBy, includesCompactions }: Leaderboard): BarChart[] {
+function createRankingChart(board: Leaderboard): BarChart[] {
+  const { entries, rankedBy, metric, includesCompactions } = board;
   const rate = includesCompactions ? SETTLED_OPS_PER_SEC : OPS_PER_SEC;
-  const metric = rankedBy === "p99" ? P99 : rate;
   const bars = entries.flatMap((entry): Bar[] => {
     const { label, subject, group, problem, isHarness } = entry;
     const value = entry[rankedBy]?.value;

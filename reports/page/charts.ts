@@ -11,7 +11,7 @@ import {
   listHistogramOperations,
   mergeOperationHistograms,
 } from "../analysis/latencies.ts";
-import { type Metric, SETTLED_OPS_PER_SEC } from "../analysis/metrics.ts";
+import { type Metric, OPS_PER_SEC } from "../analysis/metrics.ts";
 import { findGroupProblem } from "../analysis/problems.ts";
 import { chooseRankingMetric } from "../analysis/verdict.ts";
 import type { Histogram } from "../hdr/histogram.ts";
@@ -58,12 +58,12 @@ function computePercentilePoints(
  * The null engine, which measures only the harness, is omitted if there are stores, since its bar
  * would dwarf theirs.
  */
-export function createRankingBarChart(set: ComparisonSet): BarChart | undefined {
-  const metric = chooseRankingMetric(set);
+export function createRankingBarChart(set: ComparisonSet, hasChoice = false): BarChart | undefined {
+  const metric = chooseRankingMetric(set, hasChoice);
   const chart = createMetricBarChart(set, metric);
   if (chart === undefined) return undefined;
   if (set.open) return { ...chart, title: "Response time, p99", axis: "response time, p99" };
-  const compactionsSuffix = metric === SETTLED_OPS_PER_SEC ? ", compactions included" : "";
+  const compactionsSuffix = metric === OPS_PER_SEC ? "" : ", compactions included";
   return {
     ...chart,
     title: `Throughput${compactionsSuffix}`,

@@ -32,7 +32,7 @@ export function renderMemorySections(
   const caption =
     "The memory limit covers the engine and the page cache for its files. " +
     "Where nothing was read from the device, disk performance was not " +
-    "measured. Write throughput includes compactions.";
+    "measured.";
   const sections = charts.map((chart) => html`<section>${renderChart(chart, caption)}</section>`);
   const growthSections = Object.entries(choices).map(([name, choice]) => {
     return renderGrowthSection(choice, Object.keys(choices).length === 1 ? "" : `, ${name}`);
@@ -64,13 +64,16 @@ function createMemoryChart(
   const toSingleRunSpread = (value: number | undefined) => {
     return value === undefined ? undefined : { median: value, min: value, max: value, count: 1 };
   };
+  // Earlier releases recorded only the rate without compactions.
+  const isSettled = curve.every(({ settledOpsPerSec }) => settledOpsPerSec !== undefined);
+  const scope = isSettled ? "compactions included" : "without compactions";
   return createSweepChart({
     id,
     title: `By memory limit${title}`,
     setting: "memoryBytes",
     initial: 0,
     metrics: [
-      { name: "Operations per second", unit: "rate" },
+      { name: `Operations per second, ${scope}`, unit: "rate" },
       { name: "Device reads per operation", unit: "bytes" },
     ],
     lines: [...Map.groupBy(curve, ({ engine }) => engine)].map(([engine, enginePoints]) => ({
@@ -78,10 +81,11 @@ function createMemoryChart(
       slot: subjects.find(({ name }) => name === engine)?.slot ?? -1,
       points: enginePoints
         .toSorted((a, b) => a.memoryBytes - b.memoryBytes)
-        .map(({ memoryBytes, opsPerSec, deviceBytesRead }) => {
+        .map(({ memoryBytes, opsPerSec, settledOpsPerSec, deviceBytesRead }) => {
+          const rate = isSettled ? settledOpsPerSec : opsPerSec;
           return {
             x: memoryBytes,
-            metrics: [toSingleRunSpread(opsPerSec), toSingleRunSpread(deviceBytesRead)],
+            metrics: [toSingleRunSpread(rate), toSingleRunSpread(deviceBytesRead)],
           };
         }),
     })),

@@ -6,6 +6,7 @@
 //     run in virtual time.
 //  3. The methodology.
 
+import { withMedianChoices } from "../analysis/choice-metrics.ts";
 import { omitComputedRows } from "../analysis/computed.ts";
 import { describeCoreScaling } from "../analysis/cores.ts";
 import {
@@ -96,7 +97,7 @@ export function createMetricCharts(result: Result, metric: Metric): readonly Cha
 /** Rows that were calculated from a model, rather than measured, get a separate section. */
 function buildReportParts(all: readonly Result[], options: ReportOptions) {
   const labels = labelResults(all, options.labels);
-  const results = all.map(omitComputedRows);
+  const results = all.map(omitComputedRows).map(withMedianChoices);
   const isMeasured = results.some(({ rows }) => rows.length > 0);
   const subjects = shortenStoreNames(listReportSubjects(results, labels));
   const sets = buildComparisonSets(results, subjects);

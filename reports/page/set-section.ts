@@ -104,7 +104,7 @@ export function renderSetSection(
   const addOptionalChart = (make: () => ChartSpec | undefined, caption: string) =>
     detail.charts === "all" ? addChart(make(), caption) : undefined;
   const chartMarkup = detail.charts !== "none" && [
-    addChart(createRankingBarChart(set), formatBarsCaption(set)),
+    addChart(createRankingBarChart(set, choice !== undefined), formatBarsCaption(set)),
     addChart(createPercentileChart(markProblems(set, P99), floorNs), formatPercentilesCaption(set)),
     addOptionalChart(
       () => createThroughputChart(markedForThroughput),

@@ -60,7 +60,7 @@ function chooseMetrics(sets: readonly ComparisonSet[], claims: readonly Evaluate
   // A statistic of an engine is a new object each time that it is looked up.
   const metrics = [...new Map(claimed.map((metric) => [metric.name, metric])).values()];
   if (metrics.some(({ kind }) => kind !== "rate" && kind !== "latency")) return metrics;
-  const rankedBy = new Set(sets.map(chooseRankingMetric));
+  const rankedBy = new Set(sets.map((set) => chooseRankingMetric(set)));
   const isSettled = rankedBy.size === 1 && rankedBy.has(SETTLED_OPS_PER_SEC);
   const speed = [isSettled ? SETTLED_OPS_PER_SEC : OPS_PER_SEC, P99];
   // In an open loop the load is given, so latency is the outcome.

@@ -7,6 +7,7 @@
 
 import { getResultAddress } from "../analysis/address.ts";
 import { AGREEMENT_CLAIM } from "../analysis/agreement.ts";
+import { withMedianChoices } from "../analysis/choice-metrics.ts";
 import { computeRerunVerdict } from "../analysis/claim-verdicts.ts";
 import { describeRatio, describeRunsNeeded, EQUIVALENT } from "../analysis/comparison-text.ts";
 import {
@@ -20,6 +21,7 @@ import {
   measuresHarness,
   type Spread,
 } from "../analysis/groups.ts";
+import { type Metric, P99, readMedian } from "../analysis/metrics.ts";
 import { findGroupProblem } from "../analysis/problems.ts";
 import { fingerprintRows } from "../analysis/provenance.ts";
 import { listWorkloadModules } from "../analysis/steps.ts";
@@ -28,7 +30,6 @@ import {
   computeSetVerdict,
   listContenders,
   type SetVerdict,
-  summarizeRankingMetric,
 } from "../analysis/verdict.ts";
 import { formatCsv } from "../files/csv-text.ts";
 import type { Outcome } from "../model/agreement.ts";
@@ -160,7 +161,7 @@ const NON_WORKLOAD_SETTINGS = new Set([
 ]);
 
 export function buildRanking(result: Result, set: ComparisonSet): QuestionRanking {
-  const { config, environment, choices = {} } = result;
+  const { config, environment, choices = {} } = withMedianChoices(result);
   const row = set.groups[0]!.rows[0]!;
   const workloadSettings = Object.entries(config).filter(
     ([name]) => !NON_WORKLOAD_SETTINGS.has(name),
@@ -179,22 +180,14 @@ export function buildRanking(result: Result, set: ComparisonSet): QuestionRankin
     return failure !== undefined || groups.some(({ subject }) => subject.engine === engine);
   });
   const verdict = computeSetVerdict(set);
-  const { metric } = verdict;
   // An earlier release may have based its choice on runs that the current checks reject.
-  const isUsable = groups.every((group) => findGroupProblem(group, metric) === undefined);
+  const isUsable = groups.every((group) => findGroupProblem(group, verdict.metric) === undefined);
   const usesChoice = isUsable && coversChoice;
+  const metric = chooseRankingMetric(set, usesChoice);
   const rankedNames = usesChoice
     ? []
     : verdict.places.flat().map(({ group }) => formatStoreName(group));
-  const stores = groups.flatMap((group) => {
-    // A choice ranks by the geometric mean.
-    const chosen = usesChoice
-      ? choice!.rows.find(({ engine }) => engine === group.subject.engine)
-      : undefined;
-    return buildRankedStore(verdict, group, environment).map((store) => {
-      return { ...store, median: chosen?.opsPerSec ?? store.median };
-    });
-  });
+  const stores = groups.flatMap((group) => buildRankedStore(metric, group, environment));
   const traffic = typeof config.traffic === "string" ? config.traffic : undefined;
   return {
     question: hashJsonValue(key).slice(0, 12),
@@ -222,20 +215,16 @@ export function buildRanking(result: Result, set: ComparisonSet): QuestionRankin
  * Returns the requested data size (keys and values) if it is plausible for the row, otherwise the
  * total size of the values.
  */
-function computeDataBytes({ records, valueBytes }: Row, requestedBytes: number): number {
-  const bytes = records * valueBytes;
+function computeDataBytes(row: Row, requestedBytes: number): number {
+  const bytes = row.records * (row.meanValueBytes ?? row.valueBytes);
   return requestedBytes >= bytes && requestedBytes <= 2 * bytes ? requestedBytes : bytes;
 }
 
-function buildRankedStore(
-  { set, metric }: SetVerdict,
-  group: Group,
-  environment: Environment,
-): RankedStore[] {
-  const values = summarizeRankingMetric(set, group);
+function buildRankedStore(metric: Metric, group: Group, environment: Environment): RankedStore[] {
+  const values = computeSpread(group.rows.map(metric.read));
   if (values === undefined) return [];
   const store = markExternal(group.subject.engine.split(/[ #]/)[0]!, group.rows);
-  const p99Ns = computeSpread(group.rows.map(({ latencyNs }) => latencyNs?.p99))?.median;
+  const p99Ns = readMedian(group.rows, P99);
   const version = formatVersion(group, environment);
   const committedAt = version === group.engineVersion ? undefined : environment.gitCommittedAt;
   const problem = findGroupProblem(group, metric)?.reason;

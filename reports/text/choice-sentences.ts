@@ -230,6 +230,12 @@ function describeInconclusiveComparison(
   );
 }
 
+/** Tables show medians, which may be within a limit that a single trial has violated. */
+function describeMiss(text: string, requirements: readonly EvaluatedRequirement[]): string {
+  const range = requirements.find(({ wish }) => wish === text)?.range;
+  return `does not meet ${text}${range === undefined ? "" : `: measured ${range}`}`;
+}
+
 function describeUndecidedRequirement({ wish, range, problem }: EvaluatedRequirement): string {
   if (problem !== undefined) return `may or may not meet ${wish}: ${problem}`;
   return range === undefined
@@ -252,7 +258,7 @@ export function listChoiceReasons(choice: Choice): string[] {
       ...(failure === undefined
         ? []
         : [`${row.notMeasured ? "not measured" : "excluded"}: ${failure}`]),
-      ...misses.map((text) => `does not meet ${text}`),
+      ...misses.map((text) => describeMiss(text, wishes)),
       ...wishes.filter(({ verdict }) => verdict === "undecided").map(describeUndecidedRequirement),
       ...(pair === undefined ? [] : [describeLead(pair, rows)]),
       ...(isUndecidedAgainstBest ? [describeInconclusiveComparison(choice, engine, best!)] : []),

@@ -28,7 +28,12 @@ export function buildAnswer(
 ): Choice["answer"] {
   const eligible = rows.filter(meetsAllRequirements);
   const undecidedRows = rows.filter(mayMeetRequirements);
-  const [best, ...others] = eligible.map(({ engine }) => engine);
+  const names = eligible.map(({ engine }) => engine);
+  // Engines are compared trial by trial, so the one with the best median may still have lost.
+  const best = names.find((name) => {
+    return !ordering.pairs.some(({ faster, slower }) => slower === name && names.includes(faster));
+  });
+  const others = names.filter((name) => name !== best);
   const limits = requirements.map(({ text }) => text);
   const missing = listNotMeasured(rows);
   const measured = rows.filter(({ failure }) => failure === undefined);
@@ -50,7 +55,7 @@ export function buildAnswer(
   const contenders = findRivalEngines({ rows, ...ordering }, best).map((name) =>
     formatEngineLabel(name, rows),
   );
-  const rate = `${formatRate(eligible[0]!.opsPerSec)} operations/s`;
+  const rate = `${formatRate(eligible[names.indexOf(best)]!.opsPerSec)} operations/s`;
   // A faster engine may have exceeded a limit.
   const led = rows[0]!.engine === best ? "led" : "led among the engines that meet the limits,";
   if (rows.length === 1) {
@@ -67,7 +72,7 @@ export function buildAnswer(
         `${joinWithConjunction(contenders)} may be as fast: ` +
         `${explainRivals([{ answer: { engines, text: "" }, rows, ...ordering }])}.`,
     ...(equal.length === 0 ? [] : [`${joinWithConjunction(labels)} are equally fast.`]),
-    ...describeLead(eligible, ordering),
+    ...describeLead(best, eligible, ordering),
     ...(limits.length === 0
       ? []
       : [
@@ -126,10 +131,9 @@ function describeFasterUndecided(rows: ChoiceRow[], best: string): string[] {
 }
 
 /** Describes the best engine's lead over the next slower engine that offers the same guarantees. */
-function describeLead(eligible: readonly ChoiceRow[], { pairs }: Ordering): string[] {
-  const [best, ...others] = eligible.map(({ engine }) => engine);
+function describeLead(best: string, eligible: readonly ChoiceRow[], { pairs }: Ordering): string[] {
   const known = pairs.filter((pair) => pair.faster === best && hasSameDurability(pair, eligible));
-  const [next] = others.flatMap((name) => known.filter(({ slower }) => slower === name));
+  const [next] = eligible.flatMap(({ engine }) => known.filter(({ slower }) => slower === engine));
   if (next === undefined) return [];
   const [faster, slower] = [
     formatEngineLabel(next.faster, eligible),

@@ -2,12 +2,16 @@
 // answer. Some fields have historical names: `starts` are the trials (engine processes), `wishes`
 // the user's evaluated requirements, and `misses` the requirements that an engine fails.
 
-import { computeSpread } from "../../../reports/analysis/groups.ts";
-import { DISK_BYTES, mergeP99, SETTLED_OPS_PER_SEC } from "../../../reports/analysis/metrics.ts";
+import { summarizeRuns } from "../../../reports/analysis/choice-metrics.ts";
+import { CHOICE_OPS_PER_SEC, readSamples } from "../../../reports/analysis/metrics.ts";
 import type { Samples } from "../../../reports/analysis/noise.ts";
-import { geometricMean } from "../../../reports/analysis/ranking.ts";
 import { findProblem } from "../../../reports/analysis/validity.ts";
-import { CHOICE_ERROR_RATE, type Choice, type ChoiceRow } from "../../../reports/model/choice.ts";
+import {
+  CHOICE_ERROR_RATE,
+  type Choice,
+  type ChoiceRow,
+  type CurvePoint,
+} from "../../../reports/model/choice.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { sum } from "../../agents/merge-generators.ts";
 import { mergeCosts } from "../../measure/costs.ts";
@@ -16,7 +20,6 @@ import { buildAnswer } from "./answer.ts";
 import { orderEngines } from "./ordering.ts";
 import type { Requirement } from "./requirements.ts";
 import { checkTrialSteadiness } from "./steady.ts";
-import { getSettledRate } from "./trial-metrics.ts";
 import type { EngineRecord, TrialSample } from "./trials.ts";
 
 interface ChoiceOptions {
@@ -63,6 +66,7 @@ export function buildChoice(all: readonly EngineRecord[], options: ChoiceOptions
     answer: buildAnswer(sorted, ordering, requirements),
     rows: sorted,
     ...ordering,
+    aggregation: "median",
     ...(harness === undefined ? {} : { harness: buildChoiceRow(harness, workload) }),
     starts: Math.max(0, ...records.map(({ starts: trialRows }) => trialRows.length)),
   };
@@ -89,7 +93,7 @@ export function collectRateSamples(
   const samples = usable.map(({ engine, starts }) => {
     return [
       engine.name,
-      new Map(getWorkloadRows(starts, workload).map(getSettledRate).entries()),
+      readSamples(getWorkloadRows(starts, workload), CHOICE_OPS_PER_SEC),
     ] as const;
   });
   return new Map(samples);
@@ -108,10 +112,10 @@ function findExclusionReason(
   if (starts.length === 0) return "no trial was run";
   if (!starts[0]!.rows.has(workload)) return "the engine does not support scans";
   const rows = getWorkloadRows(starts, workload);
-  const problem = findProblem(rows, SETTLED_OPS_PER_SEC);
+  const problem = findProblem(rows, CHOICE_OPS_PER_SEC);
   if (problem === undefined) {
     // A rate of zero cannot be compared as a ratio.
-    return rows.every((row) => getSettledRate(row) > 0)
+    return rows.every((row) => (CHOICE_OPS_PER_SEC.read(row) ?? 0) > 0)
       ? undefined
       : "a trial completed no operations";
   }
@@ -128,38 +132,34 @@ export function buildChoiceRow(record: EngineRecord, workload: string): ChoiceRo
     return { ...name, failure, ...(record.notMeasured && { notMeasured: true }) };
   }
   const rows = getWorkloadRows(starts, workload);
-  const operations = sum(rows.map((row) => row.operations));
-  const costs: Partial<NonNullable<Row["costs"]>> = mergeCosts(
+  const { deviceBytesRead, deviceBytesWritten } = mergeCosts(
     rows.flatMap((row) => row.costs ?? []),
   );
-  const { cpuNs, peakAnonymousBytes, peakSharedBytes, deviceBytesRead, deviceBytesWritten } = costs;
-  const { userBytesWritten = 0 } = costs;
   const { changing, hasEnoughData } = checkTrialSteadiness(starts, workload);
   return omitUndefined({
     ...name,
     address: address === undefined ? undefined : redactPasswords(address),
-    operations,
-    // `opsPerSec` includes the time to finish pending compactions; `opsPerSecBusy` excludes it.
-    opsPerSec: geometricMean(rows.map(getSettledRate)),
-    opsPerSecBusy: geometricMean(rows.map(({ opsPerSec }) => opsPerSec)),
-    readP99Ns: mergeP99(rows, "reads"),
-    writeP99Ns: mergeP99(rows, "writes"),
-    cpuNsPerOperation: cpuNs === undefined ? undefined : cpuNs / operations,
-    peakMemoryBytes: peakAnonymousBytes,
-    peakSharedBytes,
+    operations: sum(rows.map((row) => row.operations)),
+    ...summarizeRuns(rows),
     deviceBytesRead,
     deviceBytesWritten,
-    writeAmplification:
-      deviceBytesWritten === undefined || userBytesWritten === 0
-        ? undefined
-        : deviceBytesWritten / userBytesWritten,
-    diskBytes: DISK_BYTES.read(rows.at(-1)!),
     durability: rows.at(-1)!.stats.durability as string | undefined,
-    reopenMs: computeSpread(rows.map(({ reopenMs }) => reopenMs))?.median,
     compactionLeftBytes: Math.max(...rows.map((row) => row.compactionLeftBytes ?? 0)) || undefined,
     steady: hasEnoughData ? changing.length === 0 : undefined,
     unsteady: changing.length === 0 ? undefined : [...changing],
   });
+}
+
+/** Returns the point of the memory curve for an engine's row; none if it has no values. */
+export function toCurvePoints(
+  row: ChoiceRow,
+  dataBytes: number,
+  memoryBytes: number,
+): CurvePoint[] {
+  const { engine, opsPerSec, opsPerSecBusy, deviceBytesReadPerOperation: deviceBytesRead } = row;
+  if (opsPerSecBusy === undefined) return [];
+  const point = { engine, memoryBytes, dataPerMemory: dataBytes / memoryBytes };
+  return [{ ...point, opsPerSec: opsPerSecBusy, settledOpsPerSec: opsPerSec, deviceBytesRead }];
 }
 
 function omitUndefined(row: { [Key in keyof ChoiceRow]: ChoiceRow[Key] | undefined }): ChoiceRow {

@@ -10,7 +10,7 @@ import { DataDir } from "../../system/data-dir.ts";
 import { formatMegabytes } from "../../system/quantity.ts";
 import { UsageError } from "../../system/usage.ts";
 import type { AnsweredQuestion, Cuts, PreparedQuestion } from "./answers.ts";
-import { buildChoice, isConclusive } from "./choice.ts";
+import { buildChoice, isConclusive, toCurvePoints } from "./choice.ts";
 import { ROUNDS_MIN } from "./estimate.ts";
 import { CURVE_CUT, GROWTH_CUT, listOmissions } from "./format-timing.ts";
 import { listTrialRows, measureGrowth } from "./growth.ts";
@@ -200,11 +200,5 @@ export async function checkMemoryBounds(
 function listPoints({ rows }: Choice, { bounds, dataBytes }: QuestionSettings): CurvePoint[] {
   const { memoryBytes } = bounds[0]!;
   const limited = rows.filter(({ address }) => address === undefined);
-  return limited.flatMap(({ engine, opsPerSecBusy: opsPerSec, deviceBytesRead, operations }) => {
-    if (opsPerSec === undefined || operations === undefined) return [];
-    const read =
-      deviceBytesRead === undefined ? {} : { deviceBytesRead: deviceBytesRead / operations };
-    const point = { engine, memoryBytes, dataPerMemory: dataBytes / memoryBytes };
-    return [{ ...point, opsPerSec, ...read }];
-  });
+  return limited.flatMap((row) => toCurvePoints(row, dataBytes, memoryBytes));
 }

@@ -113,11 +113,11 @@ function formatMemoryCurve({ curve = [], rows }: Choice): TextLine[] {
     formatEngineLabel(engine, rows),
     ...sizes.map((size) => {
       const point = points.find(({ memoryBytes }) => memoryBytes === size);
-      return point === undefined ? ABSENT : formatRate(point.opsPerSec);
+      return point === undefined ? ABSENT : formatRate(point.settledOpsPerSec);
     }),
   ]);
   const note =
-    "Operations/s excluding compactions. The recommendation applies to the first memory " +
+    "Operations/s including compactions. The recommendation applies to the first memory " +
     "limit; the other columns are rough estimates from two trials each.";
   return ["", ...formatTable({ head: ["Memory", ...sizes.map(formatBytes)], rows: lines }), note];
 }

@@ -23,8 +23,8 @@ export function estimateGrowth(smaller: SizedRows, full: SizedRows): Growth | un
       const slope = (to.value - from.value) / gibs;
       const middle = (to.middle - from.middle) / gibs;
       const margin = Math.hypot(from.margin, to.margin) / gibs;
-      // Widen the range to include the slope, because the aggregate value may be the maximum of the
-      // trials (as for memory) or the last one rather than their mean.
+      // Widen the range to include the slope, because the values are medians, and the interval is
+      // that of the mean.
       const range = [Math.min(middle - margin, slope), Math.max(middle + margin, slope)];
       // These metrics cannot shrink with more data, so a negative slope is noise.
       return [{ name, slope: Math.max(0, slope), range }];

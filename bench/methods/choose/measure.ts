@@ -1,9 +1,8 @@
 // Decides how long `choose` measures the engines, and when it can stop early.
 
 import type { CurvePoint } from "../../../reports/model/choice.ts";
-import { sum } from "../../agents/merge-generators.ts";
-import { mergeCosts } from "../../measure/costs.ts";
 import { type StoppingRule, stopAfter } from "../../run/scheduler.ts";
+import { buildChoiceRow, toCurvePoints } from "./choice.ts";
 import type { Deadline } from "./deadline.ts";
 import { countRounds, estimateTrialMs, ROUNDS_MIN, type TrialShape } from "./estimate.ts";
 import { type EngineRecord, listRemaining, SideBySide, type SideBySideOptions } from "./trials.ts";
@@ -146,18 +145,10 @@ export async function measureCurve(
   const points: CurvePoint[] = [];
   // The limits are in descending order, because an engine that exceeds one is dropped.
   for (const bound of bounds) {
-    const { memoryBytes } = bound;
-    for (const [engine, samples] of await run.runWithMemoryLimit(bound, CURVE_ROUNDS, deadline)) {
-      const rows = samples.map((sample) => sample.rows.get(workload)!);
-      const { deviceBytesRead } = mergeCosts(rows.flatMap(({ costs }) => costs ?? []));
-      const operations = sum(rows.map((row) => row.operations));
-      points.push({
-        engine,
-        memoryBytes,
-        dataPerMemory: dataBytes / memoryBytes,
-        opsPerSec: sum(rows.map((row) => row.opsPerSec)) / rows.length,
-        ...(deviceBytesRead === undefined ? {} : { deviceBytesRead: deviceBytesRead / operations }),
-      });
+    for (const [name, trials] of await run.runWithMemoryLimit(bound, CURVE_ROUNDS, deadline)) {
+      const { engine } = run.records.find((record) => record.engine.name === name)!;
+      const row = buildChoiceRow({ engine, starts: [...trials] }, workload);
+      points.push(...toCurvePoints(row, dataBytes, bound.memoryBytes));
     }
   }
   return points;

@@ -6,8 +6,9 @@ import {
   METHOD_VERSION,
   RUNS_NEEDED_MAX,
 } from "../../../reports/analysis/compare.ts";
+import { computeSpread } from "../../../reports/analysis/groups.ts";
 import type { Samples } from "../../../reports/analysis/noise.ts";
-import { geometricMean, rank } from "../../../reports/analysis/ranking.ts";
+import { rank } from "../../../reports/analysis/ranking.ts";
 import type {
   Choice,
   InconclusivePair,
@@ -34,7 +35,7 @@ export function orderEngines(
 ): Ordering {
   const ranking = rank(rates, { errorRate });
   const names = [...rates.keys()];
-  const meanRate = (name: string) => geometricMean([...rates.get(name)!.values()]);
+  const getMedian = (name: string) => computeSpread([...rates.get(name)!.values()])!.median;
   const pairs: OrderedPair[] = [];
   const equal: [string, string][] = [];
   const undecided: [string, string][] = [];
@@ -42,10 +43,12 @@ export function orderEngines(
   for (const [i, first] of names.entries()) {
     for (const second of names.slice(i + 1)) {
       const [ahead, behind] =
-        meanRate(first) >= meanRate(second) ? [first, second] : [second, first];
+        getMedian(first) >= getMedian(second) ? [first, second] : [second, first];
       const comparison = ranking.compare(ahead, behind);
       const lead = toLead(comparison);
       if (comparison.verdict === "better") pairs.push({ faster: ahead, slower: behind, ...lead });
+      else if (comparison.verdict === "worse")
+        pairs.push({ faster: behind, slower: ahead, ...toLead(ranking.compare(behind, ahead)) });
       else if (comparison.verdict === "equivalent") equal.push([first, second]);
       else {
         undecided.push([first, second]);

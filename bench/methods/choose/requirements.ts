@@ -11,6 +11,7 @@ import {
   estimateInterval,
 } from "../../../reports/analysis/compare.ts";
 import {
+  CHOICE_OPS_PER_SEC,
   DISK_BYTES,
   findMetric,
   formatMetric,
@@ -20,8 +21,8 @@ import {
   OPS_PER_SEC,
   PEAK_MEMORY,
   REOPEN,
+  readMedian,
   readSamples,
-  SETTLED_OPS_PER_SEC,
 } from "../../../reports/analysis/metrics.ts";
 import { areAllPositive, computeSampleVariance } from "../../../reports/analysis/noise.ts";
 import { geometricMean } from "../../../reports/analysis/ranking.ts";
@@ -31,7 +32,6 @@ import type { EvaluatedRequirement } from "../../../reports/model/choice.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { explainBareShare, parseMetricValue } from "../claims/values.ts";
 import { toTrialsNeeded } from "./ordering.ts";
-import { getSettledRate } from "./trial-metrics.ts";
 
 export interface Requirement {
   /** The limit as the user wrote it. */
@@ -48,8 +48,8 @@ export interface Requirement {
 }
 
 interface LimitedMetric extends Metric {
-  /** Returns the aggregate over all trials that the answer displays, if that is not an average. */
-  readShown?(rows: readonly Row[]): number | undefined;
+  /** Returns a further value that must be within the limit, because a median would hide it. */
+  readStrict?(rows: readonly Row[]): number | undefined;
 }
 
 /** Parses a list of requirements, or returns an error message for the first invalid one. */
@@ -115,14 +115,14 @@ const P99_KINDS = new Map<string, "reads" | "writes">([
 /** Finds a metric by name. In `--need`, short names refer to the columns of the answer's table. */
 function findLimitedMetric(subject: string): LimitedMetric | undefined {
   const name = subject.toLowerCase().replace(/\s+/g, " ");
-  if (OPS_PER_SEC.aliases.includes(name)) return { ...SETTLED_OPS_PER_SEC, read: getSettledRate };
+  if (OPS_PER_SEC.aliases.includes(name)) return CHOICE_OPS_PER_SEC;
   const kind = P99_KINDS.get(name.replace(" ", ""));
   const metric = findMetric(kind ? name.replace(" ", "") : subject);
-  if (kind !== undefined) return { ...metric!, readShown: (rows) => mergeP99(rows, kind) };
-  if (metric === DISK_BYTES) return { ...metric, readShown: (rows) => metric.read(rows.at(-1)!) };
+  if (kind !== undefined) return { ...metric!, readStrict: (rows) => mergeP99(rows, kind) };
+  if (metric === DISK_BYTES) return { ...metric, readStrict: (rows) => metric.read(rows.at(-1)!) };
   const countsEvents = metric?.count !== undefined && metric.unit === "count";
   if (metric === undefined || (metric !== PEAK_MEMORY && !countsEvents)) return metric;
-  return { ...metric, readShown: (rows) => Math.max(...readSamples(rows, metric).values()) };
+  return { ...metric, readStrict: (rows) => Math.max(...readSamples(rows, metric).values()) };
 }
 
 interface Limit {
@@ -146,11 +146,14 @@ function checkLimit(rows: readonly Row[], options: Limit): Omit<EvaluatedRequire
   const isViolated = metric.limitsEachRun && sign === "<" && highest > limit;
   if (samples.size < 2 && !isViolated) return { verdict: "undecided" };
   // A single event violates a limit of zero, so no confidence interval is used for it.
-  const [low, high] = limit === 0 || isViolated ? [highest, highest] : estimateInterval(samples);
+  const isDecisive = limit === 0 || isViolated;
+  const [low, high] = isDecisive ? [highest, highest] : estimateInterval(samples);
   // Include the displayed value, so that a limit is never reported as met next to a value that
   // violates it.
-  const shown = metric.readShown?.(rows) ?? low;
-  const ends = [Math.min(low, shown), Math.max(high, shown)] as const;
+  const values = [readMedian(rows, metric)!, metric.readStrict?.(rows) ?? low];
+  const ends = isDecisive
+    ? ([highest, highest] as const)
+    : ([Math.min(low, ...values), Math.max(high, ...values)] as const);
   const endsWithinLimit = ends.filter((end) => (sign === "<" ? end <= limit : end >= limit)).length;
   // For compatibility, `interval` gives the reopen time in milliseconds, like `reopenMs`.
   const scale = metric === REOPEN ? 1e6 : 1;

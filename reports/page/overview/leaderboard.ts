@@ -2,36 +2,33 @@
 // presents a verdict, which comes from the recommendation that `choose` or `start` stored in the
 // result (a "choice"), or else from the comparison of the runs.
 
+import { isBasedOn, summarizeRuns } from "../../analysis/choice-metrics.ts";
 import { DEFAULT_ERROR_RATE, estimateInterval, type Interval } from "../../analysis/compare.ts";
 import { describeRunsNeeded } from "../../analysis/comparison-text.ts";
-import { computeCostMetrics } from "../../analysis/costs.ts";
 import {
   type ComparisonSet,
-  computeSpread,
   type Group,
   measuresHarness,
   type Subject,
 } from "../../analysis/groups.ts";
-import { getRowRate } from "../../analysis/latencies.ts";
 import {
-  DISK_BYTES,
+  CHOICE_OPS_PER_SEC,
   findMetric,
   type Metric,
-  mergeP99,
   OPS_PER_SEC,
   P99,
+  readMedian,
   readSamples,
   SETTLED_OPS_PER_SEC,
 } from "../../analysis/metrics.ts";
 import { poolNoise } from "../../analysis/noise.ts";
 import { findGroupProblem } from "../../analysis/problems.ts";
-import { geometricMean } from "../../analysis/ranking.ts";
 import type { SetVerdict } from "../../analysis/verdict.ts";
 import { CHOICE_ERROR_RATE, type Choice, type ChoiceRow } from "../../model/choice.ts";
-import type { Row } from "../../model/result.ts";
 import {
   explainRivals,
   findFasterUndecided,
+  findInconclusivePairs,
   findRivalEngines,
   formatEngineLabel,
   mayMeetRequirements,
@@ -69,7 +66,7 @@ export interface Entry {
 export interface Lead {
   /**
    * `tie`: the leader is equivalent to its peers. `inconclusive`: its peers may be as good. `mixed`
-   * is also inconclusive, and the leader is ahead run by run, but a peer has a better median.
+   * is also inconclusive, and one store is ahead run by run, but another has the better median.
    */
   readonly outcome: "win" | "tie" | "inconclusive" | "mixed";
   /** Whether the lead is inconclusive only because so many comparisons were made. */
@@ -99,6 +96,8 @@ export interface Leaderboard {
   /** Absent if every store failed. */
   readonly set: ComparisonSet | undefined;
   readonly rankedBy: "rate" | "p99";
+  /** The metric that ranks the stores. */
+  readonly metric: Metric;
   readonly includesCompactions: boolean;
   /** Best first; then the stores that are not ranked; then the harness. */
   readonly entries: readonly Entry[];
@@ -126,7 +125,7 @@ export function buildVerdictLeaderboard(verdict: SetVerdict, isDoubtful: boolean
       rate,
       p50: estimate(set, group, P50),
       p99: estimate(set, group, P99),
-      metrics: { ...summarizeRows(group), opsPerSec: rate?.value },
+      metrics: { engine: group.subject.name, ...summarizeRuns(group.rows), opsPerSec: rate?.value },
       problem: isHarness ? undefined : findGroupProblem(group, metric),
     };
   });
@@ -143,6 +142,7 @@ export function buildVerdictLeaderboard(verdict: SetVerdict, isDoubtful: boolean
     name: nameWorkload(set),
     set,
     rankedBy,
+    metric,
     includesCompactions: metric === SETTLED_OPS_PER_SEC,
     entries: sorted.map((entry) => ({ ...entry, mark: markEntry(entry) })),
     lead,
@@ -190,21 +190,6 @@ function findVerdictLead(
   };
 }
 
-/** Returns the medians of a group's rows for the columns of `listChoiceColumns`. */
-function summarizeRows({ subject, rows }: Group): ChoiceRow {
-  const median = (read: (row: Row) => number | undefined) => computeSpread(rows.map(read))?.median;
-  return {
-    engine: subject.name,
-    opsPerSecBusy: median(getRowRate),
-    readP99Ns: median((row) => mergeP99([row], "reads")),
-    writeP99Ns: median((row) => mergeP99([row], "writes")),
-    peakMemoryBytes: median((row) => computeCostMetrics(row).peakAnonymousBytes),
-    cpuNsPerOperation: median((row) => computeCostMetrics(row).cpuNsPerOperation),
-    writeAmplification: median((row) => computeCostMetrics(row).deviceWriteAmplification),
-    diskBytes: median(DISK_BYTES.read),
-  };
-}
-
 // From a stored recommendation
 
 /**
@@ -223,7 +208,7 @@ export function buildChoiceLeaderboard(
     const group = set && findGroup(set, row.engine);
     const read = (metric: Metric) => set && group && estimate(set, group, metric);
     const suffix = formatEngineLabel(row.engine, rows).slice(row.engine.length);
-    const interval = group && read(chooseRateMetric(group))?.interval;
+    const interval = read(CHOICE_OPS_PER_SEC)?.interval;
     return {
       label: `${group?.subject.name ?? row.engine}${suffix}`,
       subject: group?.subject,
@@ -241,6 +226,7 @@ export function buildChoiceLeaderboard(
     name: set === undefined ? { description: "", label: labelWorkload(title) } : nameWorkload(set),
     set,
     rankedBy: "rate",
+    metric: CHOICE_OPS_PER_SEC,
     includesCompactions: entries.some(({ group }) => group?.rows.some(({ settled }) => settled)),
     entries,
     lead: hasVerdict ? findChoiceLead(choice, entries) : undefined,
@@ -253,19 +239,9 @@ function findGroup({ groups }: ComparisonSet, engine: string): Group | undefined
   return named ?? groups.find(({ subject }) => subject.engine === engine);
 }
 
-/** The compactions of a server cannot be awaited, so a choice uses its plain throughput. */
-function chooseRateMetric({ rows }: Group): Metric {
-  return rows.every(({ settled }) => settled) ? SETTLED_OPS_PER_SEC : OPS_PER_SEC;
-}
-
 /** A choice does not record the set that it summarises, but its throughputs identify it. */
-function isBasisOfChoice(set: ComparisonSet, { rows }: Choice): boolean {
-  return rows.some(({ engine, opsPerSec = 0 }) => {
-    const group = findGroup(set, engine);
-    if (group === undefined) return false;
-    const mean = geometricMean([...readSamples(group.rows, chooseRateMetric(group)).values()]);
-    return Math.abs(mean / opsPerSec - 1) < 1e-6;
-  });
+function isBasisOfChoice(set: ComparisonSet, choice: Choice): boolean {
+  return choice.rows.some((row) => isBasedOn(choice, row, findGroup(set, row.engine)?.rows ?? []));
 }
 
 function markChoiceRow(choice: Choice, row: ChoiceRow): Mark | undefined {
@@ -282,7 +258,12 @@ function markChoiceRow(choice: Choice, row: ChoiceRow): Mark | undefined {
 function findChoiceOutcome(choice: Choice): Lead["outcome"] {
   const [best, ...equivalent] = choice.answer.engines;
   const rivals = [...findRivalEngines(choice, best), ...findFasterUndecided(choice.rows, best)];
-  if (rivals.length > 0) return "inconclusive";
+  const getRate = (name?: string) =>
+    choice.rows.find(({ engine }) => engine === name)?.opsPerSec ?? 0;
+  const isMixed =
+    findInconclusivePairs(choice, best).some(({ ratio }) => ratio < 1) ||
+    findRivalEngines(choice, best).some((rival) => getRate(rival) > getRate(best));
+  if (rivals.length > 0) return isMixed ? "mixed" : "inconclusive";
   return equivalent.length > 0 ? "tie" : "win";
 }
 
@@ -330,7 +311,7 @@ function findChoiceMargin(choice: Choice, best: string, entry: Entry): Margin | 
 /** Returns the median of a metric over the runs, with the interval that limits are checked by. */
 function estimate(set: ComparisonSet, group: Group, metric: Metric): Estimate | undefined {
   const samples = readSamples(group.rows, metric);
-  const value = computeSpread([...samples.values()])?.median;
+  const value = readMedian(group.rows, metric);
   if (value === undefined) return undefined;
   if (samples.size < 2 || findGroupProblem(group, metric) !== undefined) return { value };
   const usable = set.groups.filter((each) => findGroupProblem(each, metric) === undefined);

@@ -32,7 +32,9 @@ test("the memory-limit chart offers throughput and device reads as views", () =>
   ];
   const { markup, charts } = renderMemorySections([], { mix: { ...CHOICE, curve } });
   const [{ choices, series }] = charts as [(typeof charts)[number]];
-  expect(choices[0]!.options).toEqual([...["Operations per second", "Device reads per operation"]]);
+  expect(choices[0]!.options).toEqual([
+    ...["Operations per second, without compactions", "Device reads per operation"],
+  ]);
   expect(series.map(({ label, points }) => [label, points])).toEqual([
     ...[["lsm", [5e8, 10, 2e9, 100]] as const, ["lmdb", [5e8, 20]] as const],
     ...[["lsm", [5e8, 4096, 2e9, 0]] as const, ["lmdb", [5e8, 8192]] as const],

@@ -82,7 +82,7 @@ test("recommends the fastest engine, and states its lead", () => {
     CHOICE_OPTIONS,
   );
   const text = expect.stringMatching(
-    "^Recommended: fast \\(200 operations/s\\)\\. " +
+    "^Recommended: fast \\(201 operations/s\\)\\. " +
       "fast was 2\\.00 times as fast as slow \\(1\\.9\\d to 2\\.0\\d\\)\\.$",
   );
   expect(answer).toEqual({ engines: ["fast"], text });
@@ -90,7 +90,7 @@ test("recommends the fastest engine, and states its lead", () => {
 });
 
 test("a single engine is not recommended, since nothing was compared", () => {
-  const text = "slow reached 100 operations/s. No other engine was measured.";
+  const text = "slow reached 101 operations/s. No other engine was measured.";
   expect(buildChoice([SLOW], CHOICE_OPTIONS).answer).toEqual({ engines: ["slow"], text });
 });
 
@@ -102,12 +102,12 @@ test("if another engine may be as fast, the leader is named but not recommended"
     CHOICE_OPTIONS,
   );
   expect(undecided).toEqual([["shaky", "wild"]]);
-  expect(answer.text).toMatch(/^wild led with 203 operations\/s, but shaky may be as fast: /);
+  expect(answer.text).toMatch(/^wild led with 215 operations\/s, but shaky may be as fast: /);
   const requirements = parseRequirements("operations < 600") as readonly Requirement[];
   const all = [shaky, wild, createRecord("over", [900, 900, 900, 900])];
   expect(buildChoice(all, { ...CHOICE_OPTIONS, requirements }).answer.text).toMatch(
     new RegExp(
-      "^wild led among the engines that meet the limits, with 203 operations/s, " +
+      "^wild led among the engines that meet the limits, with 215 operations/s, " +
         "but shaky may be as fast: ",
     ),
   );
@@ -127,7 +127,7 @@ test("an engine at another durability is labelled with it, and gets no ratio", (
   );
   expect(ahead.answer).toEqual({
     engines: ["safe"],
-    text: "Recommended: safe (group) (200 operations/s).",
+    text: "Recommended: safe (group) (201 operations/s).",
   });
   expect(toPlainText(formatChoice(ahead))).toMatch(/^slow: slower than safe \(group\)$/m);
 });
@@ -204,7 +204,7 @@ test("the recommended engine meets the user's limits", () => {
   const { answer, rows } = buildChoice([SLOW, fast], { ...CHOICE_OPTIONS, requirements });
   expect(answer).toEqual({
     engines: ["slow"],
-    text: "Recommended: slow (100 operations/s). slow meets reopen < 1 s and operations < 150.",
+    text: "Recommended: slow (101 operations/s). slow meets reopen < 1 s and operations < 150.",
   });
   const twins = [SLOW, { ...SLOW, engine: { ...SLOW.engine, name: "twin" } }];
   const both = buildChoice(twins, { ...CHOICE_OPTIONS, requirements }).answer.text;
@@ -217,6 +217,8 @@ test("the recommended engine meets the user's limits", () => {
     "No engine could be measured.",
   );
   expect(rows[0]).toMatchObject({ engine: "fast", misses: ["operations < 150"] });
+  const text = toPlainText(formatChoice(buildChoice([fast], { ...CHOICE_OPTIONS, requirements })));
+  expect(text).toMatch(/^fast: does not meet operations < 150: measured 200\/s to 201\/s$/m);
 });
 
 test("an engine that may or may not meet a limit is neither recommended nor rejected", () => {

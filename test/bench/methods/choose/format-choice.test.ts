@@ -92,7 +92,13 @@ test("the note that the memory engine persists data appears only if it is recomm
 
 test("several memory sizes get their own table", () => {
   const createPoint = (engine: string, memoryBytes: number, opsPerSec: number) => {
-    return { engine, memoryBytes, dataPerMemory: 1, opsPerSec };
+    return {
+      engine,
+      memoryBytes,
+      dataPerMemory: 1,
+      opsPerSec: 2 * opsPerSec,
+      settledOpsPerSec: opsPerSec,
+    };
   };
   const curve = [
     createPoint("lsm", 2048, 90),
