@@ -234,6 +234,8 @@ export const BANS: readonly Ban[] = [
       },
       { path: "bench/stores/served/cassandra-programs.ts", reason: "finds or downloads Cassandra" },
       { path: "bench/stores/cluster-folder.ts", reason: "inspects the folder that the user names" },
+      { path: "bench/stores/cluster-problems.ts", reason: "inspects a folder for damage" },
+      { path: "bench/stores/repair-cluster.ts", reason: "copies a damaged folder" },
       RUNNER,
       MICRO_THREADS,
       GUARD,
@@ -259,7 +261,7 @@ export const BANS: readonly Ban[] = [
         reason: "writes in place if there is no alternative",
       },
       {
-        path: "bench/cli/commands/repair/cluster.ts",
+        path: "bench/stores/repair-cluster.ts",
         reason: "writes to a folder that it has just created",
       },
       { path: "bench/cli/commands/sim/thread.ts", reason: "writes new files only" },

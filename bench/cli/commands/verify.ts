@@ -11,11 +11,15 @@ import type { VerifyDocument } from "../../../reports/model/verify.ts";
 import { formatBytes, formatCount } from "../../../reports/text/format.ts";
 import { readFolderMarker } from "../../stores/cluster-folder.ts";
 import { CLUSTER_FORMAT } from "../../stores/cluster-mark.ts";
+import {
+  findClusterProblems,
+  isClusterFolder,
+  listStoreFolders,
+} from "../../stores/cluster-problems.ts";
 import { checkReadable } from "../../system/folders.ts";
 import { Exit, UsageError } from "../../system/usage.ts";
 import type { CliContext } from "../context.ts";
 import { ProgressDisplay } from "../terminal/progress-display.ts";
-import { findClusterProblems, isClusterFolder, listStoreFolders } from "./cluster/problems.ts";
 
 const EXAMPLE = `
 Examples:

@@ -1,12 +1,9 @@
 // The part of `gate ab` that measures the benchmark of another tool, which `--command` names.
 
 import type { Command } from "commander";
-import { formatRoughly } from "../../../../reports/text/format.ts";
 import type { ExternalCommand } from "../../../methods/gate/external-command.ts";
-import { DECISIVE_RUNS_MIN, type MeasurePair } from "../../../methods/gate/round.ts";
 import { parseDuration } from "../../../spec/numbers.ts";
 import { UsageError } from "../../../system/usage.ts";
-import type { CliContext } from "../../context.ts";
 import { addFormatFlag, type FormatFlags, parseFormat } from "./flags.ts";
 
 export interface ExternalFlags extends FormatFlags {
@@ -56,33 +53,4 @@ export function parseExternalCommand(
   }
   const timeoutMs = parseDuration("--timeout", timeout ?? DEFAULT_TIMEOUT, { min: 1 });
   return { command, format: parseFormat(flags), resultFile, timeoutMs };
-}
-
-/** Above this duration, the estimate comes with advice. */
-const LONG_GATE_MS = 30 * 60_000;
-
-/** Wraps `measure` so that it prints the expected duration after the first pair. */
-export function withEstimate(
-  measure: MeasurePair,
-  maxRuns: number,
-  { clock, warn }: Pick<CliContext, "clock" | "warn">,
-): MeasurePair {
-  let isFirst = true;
-  return async (...args) => {
-    const startNs = clock.now();
-    const pair = await measure(...args);
-    if (!isFirst || pair === undefined) return pair;
-    isFirst = false;
-    const pairMs = (clock.now() - startNs) / 1e6;
-    const [least, most] = [DECISIVE_RUNS_MIN, maxRuns].map((runs) => formatRoughly(runs * pairMs));
-    const count = new Set(pair.head.metrics.map(({ of }) => of)).size;
-    warn(
-      `${count === 1 ? "1 benchmark" : `${count} benchmarks`}; expected duration: ` +
-        `${least === most ? most : `${least} to ${most}`}, and longer if some seem to differ`,
-    );
-    if (maxRuns * pairMs > LONG_GATE_MS) {
-      warn("many short runs decide sooner than a few long ones: measure each for about 0.3 s");
-    }
-    return pair;
-  };
 }

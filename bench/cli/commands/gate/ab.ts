@@ -1,46 +1,22 @@
 // `ringbench gate ab`: measures two versions, the old ("base") and the new ("head"), alternately on
 // one machine until the result is conclusive.
 
-import path from "node:path";
 import { Command } from "commander";
 import type { GateAbDocument, GateExplanation } from "../../../../reports/model/gate.ts";
 import { formatCountWithNoun, formatFirstNames } from "../../../../reports/text/format.ts";
 import { findBaseVersion } from "../../../methods/gate/base-version.ts";
 import type { GateEvaluation } from "../../../methods/gate/evaluation.ts";
 import { sortByImportance } from "../../../methods/gate/evaluation-text.ts";
-import type { ExplanationOptions } from "../../../methods/gate/explanation.ts";
 import { formatExplanationText } from "../../../methods/gate/explanation-text.ts";
-import {
-  createExternalMeasurer,
-  type ExternalCommand,
-  findCheckoutParent,
-} from "../../../methods/gate/external-command.ts";
-import { settleLabels } from "../../../methods/gate/external-settings.ts";
-import { prepareCommand } from "../../../methods/gate/pair-command.ts";
-import { prepareModules } from "../../../methods/gate/pair-modules.ts";
+import { type Benchmark, prepareTrial } from "../../../methods/gate/prepare-trial.ts";
 import {
   EXTRA_RUNS_FACTOR,
   type InterimAnalysis,
   type MeasurePair,
-  type Side,
 } from "../../../methods/gate/round.ts";
-import {
-  addTimeLimit,
-  createConcurrentMeasurer,
-  createSequentialMeasurer,
-  runTrial,
-} from "../../../methods/gate/trial.ts";
-import { VersionPair } from "../../../methods/gate/version-pair.ts";
-import {
-  Checkout,
-  findCheckoutRoot,
-  findRingbenchEntry,
-  type MeasuredRunOptions,
-  measureRun,
-} from "../../../methods/gate/versions.ts";
+import { runTrial } from "../../../methods/gate/trial.ts";
 import { toFailure } from "../../../run/failure.ts";
 import { parseCount } from "../../../spec/numbers.ts";
-import { DataDir } from "../../../system/data-dir.ts";
 import { Exit, UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
 import { saveCommand } from "../../flags/save-command.ts";
@@ -48,12 +24,7 @@ import { collect } from "../../flags/spec-flags.ts";
 import { Interrupt } from "../../terminal/interrupt.ts";
 import { ProgressDisplay } from "../../terminal/progress-display.ts";
 import { appendExplanationSummary, explainEvaluation } from "./ab-explanation.ts";
-import {
-  addExternalFlags,
-  type ExternalFlags,
-  parseExternalCommand,
-  withEstimate,
-} from "./ab-external.ts";
+import { addExternalFlags, type ExternalFlags, parseExternalCommand } from "./ab-external.ts";
 import { checkBisectBase, evaluateCommit, isErrorOfCommit } from "./bisect.ts";
 import {
   addGateOutputFlags,
@@ -159,9 +130,6 @@ export function createGateAbCommand(context: CliContext, done: (exit: Exit) => v
     });
 }
 
-/** The measured command is one of ringbench, or that of another tool. */
-type Benchmark = { readonly args: readonly string[] } | ExternalCommand;
-
 async function compareVersions(
   context: CliContext,
   benchmark: Benchmark,
@@ -199,9 +167,7 @@ async function compareVersions(
     warn: display.warn,
     signal: interrupt.signal,
   };
-  const { notes, profiled, ...trial } = await ("args" in benchmark
-    ? prepareRingbench(benchmark.args, setup)
-    : prepareExternal(benchmark, setup));
+  const { notes, profiled, ...trial } = await prepareTrial(benchmark, setup);
   const found = await runTrial({
     ...evaluationSettings,
     ...trial,
@@ -248,67 +214,6 @@ async function report(
   return exit;
 }
 
-interface Setup extends Pick<AbFlags, "build" | "together">, Pick<CliContext, "clock" | "warn"> {
-  /** The folder or commit of each side. */
-  readonly versions: Readonly<Record<Side, string>>;
-  readonly env: MeasureOptions["env"];
-  readonly maxRuns: number;
-  /** Owns the checkouts. */
-  readonly resources: DisposableStack;
-  readonly signal: AbortSignal;
-}
-
-interface PreparedTrial {
-  readonly measure: MeasurePair;
-  /** How to run the versions for a profile; undefined if one of them cannot be profiled. */
-  readonly profiled?: ExplanationOptions["versions"] | undefined;
-  readonly allowNew?: true;
-  readonly decidesEach?: true;
-  readonly notes: readonly string[];
-}
-
-/** A commit is checked out in a temporary folder under `parent`. */
-function createPair(parent: string, setup: Setup) {
-  const { versions, resources, warn } = setup;
-  const tempDir = resources.adopt(new DataDir(parent), (dir) => dir.close()).path;
-  const create = (side: Side): Checkout => {
-    const options = { given: versions[side], side, parent: tempDir, onStep: warn };
-    return resources.adopt(new Checkout(options), (checkout) => checkout.close());
-  };
-  return { pair: new VersionPair({ head: create("head"), base: create("base") }, setup), tempDir };
-}
-
-async function prepareRingbench(given: readonly string[], setup: Setup): Promise<PreparedTrial> {
-  const { pair, tempDir } = createPair(path.resolve("results"), setup);
-  const { args, baseArgs, hasNewEngine } = await prepareModules(pair, given, tempDir);
-  if (hasNewEngine)
-    setup.warn("an engine does not exist in the base version: treating that engine as new");
-  const env = { base: pair.createEnvironment("base"), head: pair.createEnvironment("head") };
-  const options = { ...setup, args, baseArgs, env };
-  const sides = createRunOptions(pair.checkouts, options);
-  const measure = createPairMeasurer(sides, options);
-  // The profiled runs must do the same work as the measured ones.
-  const toProfiled = (side: Side) =>
-    setup.together ? { ...sides[side], args: addTimeLimit(sides[side].args) } : sides[side];
-  const profiled = baseArgs && { base: toProfiled("base"), head: toProfiled("head") };
-  return { measure, profiled, notes: pair.notes, ...(hasNewEngine && { allowNew: true }) };
-}
-
-async function prepareExternal(command: ExternalCommand, setup: Setup): Promise<PreparedTrial> {
-  const parent = findCheckoutParent(findCheckoutRoot(process.cwd()));
-  const { pair, tempDir } = createPair(parent.dir, setup);
-  const prepared = await prepareCommand(pair, command, tempDir);
-  const measure = createExternalMeasurer({ ...setup, ...prepared });
-  const { base, head } = pair.checkouts;
-  const isUnequal = !parent.isSameDevice && !base.worktree !== !head.worktree;
-  const notes = isUnequal
-    ? [`one version ran in ${parent.dir}, whose file system may have another speed`]
-    : [];
-  notes.push(...pair.notes);
-  const settled = settleLabels(withEstimate(measure, setup.maxRuns, setup));
-  return { measure: settled, decidesEach: true, notes };
-}
-
 function parseTrialFlags(flags: AbFlags) {
   const maxRuns = parseCount("--runs", flags.runs, { min: 6, max: 1000 });
   const env = {
@@ -319,50 +224,6 @@ function parseTrialFlags(flags: AbFlags) {
   const rules = { ...options.rules, ...(flags.together && { isPaired: flags.together }) };
   const evaluationSettings = { ...options, rules };
   return { maxRuns, env, evaluationSettings };
-}
-
-interface MeasureOptions {
-  readonly args: readonly string[];
-  /** Arguments for base, restricted to the engines that exist in base; undefined if none does. */
-  readonly baseArgs: readonly string[] | undefined;
-  readonly env: Readonly<Record<Side, Readonly<Record<string, string>>>>;
-  readonly signal: AbortSignal;
-  readonly together?: true;
-}
-
-type RunOptions = Readonly<Record<Side, MeasuredRunOptions>>;
-
-function createRunOptions(
-  versions: Readonly<Record<Side, Checkout>>,
-  options: MeasureOptions,
-): RunOptions {
-  const { args, baseArgs, env, signal } = options;
-  const programs = [versions.base, versions.head].map(({ dir }) => findRingbenchEntry(dir));
-  const hasOwnProgram = programs.every((program) => program !== undefined);
-  const create = (side: Side) => {
-    const { dir } = versions[side];
-    const program = hasOwnProgram ? findRingbenchEntry(dir) : undefined;
-    return { dir, program, args, env: env[side], signal, side };
-  };
-  // If base has none of the engines, a second copy of head runs in its place, so that head is
-  // measured under the same machine load as in later comparisons.
-  const base = baseArgs === undefined ? create("head") : { ...create("base"), args: baseArgs };
-  return { base, head: create("head") };
-}
-
-function createPairMeasurer(
-  sides: RunOptions,
-  { baseArgs, together }: MeasureOptions,
-): MeasurePair {
-  const measure = together
-    ? createConcurrentMeasurer(sides)
-    : createSequentialMeasurer((side) => measureRun(sides[side]));
-  if (baseArgs !== undefined) return measure;
-  return async (order, step) => {
-    const pair = await measure(order, step);
-    // Base is reported with no metrics and no excluded runs, so all of head's metrics count as new.
-    return pair && { ...pair, base: { ...pair.head, leftOut: [], metrics: [] } };
-  };
 }
 
 function parseEnv(flag: string, pairs: readonly string[]): Record<string, string> {

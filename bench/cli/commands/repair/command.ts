@@ -14,14 +14,13 @@ import type { KeyList, Loss } from "../../../../engines/verify/losses.ts";
 import { type RepairedStore, repairStore } from "../../../../engines/verify/repair-store.ts";
 import type { RepairDocument } from "../../../../reports/model/repair.ts";
 import { formatBytes, formatCount, quoteShellArg } from "../../../../reports/text/format.ts";
+import { hasLoss, type RepairedCluster, repairFolder } from "../../../stores/repair-cluster.ts";
 import { DataDir } from "../../../system/data-dir.ts";
 import { checkReadable, warnAboutLeftovers } from "../../../system/folders.ts";
 import { Exit, parseChoice, UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
 import { Interrupt } from "../../terminal/interrupt.ts";
 import { ProgressDisplay } from "../../terminal/progress-display.ts";
-import { isClusterFolder } from "../cluster/problems.ts";
-import { hasLoss, listCompletenessFiles, type RepairedCluster, repairCluster } from "./cluster.ts";
 
 const EXAMPLE = `
 Examples:
@@ -76,7 +75,13 @@ async function repair(
     const onRead = showBytesRead(dir, display);
     const repairOne = (options: Parameters<typeof repairStore>[0]): Promise<RepairedStore> =>
       repairStore({ ...options, onRead, signal });
-    const found = await repairFolder(dir, temporary, out, flags.engine, repairOne);
+    const found = await repairFolder({
+      dir,
+      out: temporary,
+      target: out,
+      engine: flags.engine,
+      repair: repairOne,
+    });
     const document = buildDocument(dir, out, found);
     if (document.saved !== "nothing") {
       signal.throwIfAborted();
@@ -132,26 +137,6 @@ function showBytesRead(dir: string, display: ProgressDisplay): (bytes: number) =
       `read ${formatBytes(bytesRead)}; the folder holds ${formatBytes(totalBytes)}`,
     );
   };
-}
-
-async function repairFolder(
-  dir: string,
-  out: string,
-  target: string,
-  engine: string | undefined,
-  repairOne: typeof repairStore,
-): Promise<RepairedCluster> {
-  if (isClusterFolder(dir)) {
-    return await repairCluster({ dir, out, target, engine, repair: repairOne });
-  }
-  const store = await repairOne({ dir, out, ...(engine === undefined ? {} : { engine }) });
-  const [completenessFile] = hasLoss(store)
-    ? listCompletenessFiles(path.dirname(path.resolve(dir)))
-    : [];
-  const message =
-    "this file still marks the damaged store as intact: repair the node's folder instead";
-  const notes = completenessFile === undefined ? [] : [{ file: completenessFile, message }];
-  return { stores: [{ dir, store }], problems: [], notes };
 }
 
 /**

@@ -5,13 +5,13 @@ import path from "node:path";
 import {
   isOwnershipFileIntact,
   OWNERSHIP_FILE_NAME,
-} from "../../../../cluster/ownership/ownership-file.ts";
-import { decodeRing } from "../../../../cluster/ring/ring.ts";
-import { MARKER_NAME } from "../../../../engines/storage/folder.ts";
-import { MANIFEST_NAME } from "../../../../engines/storage/manifest.ts";
-import type { FolderProblem } from "../../../../engines/verify/verify-folder.ts";
-import { readFolderMarker } from "../../../stores/cluster-folder.ts";
-import { parseClusterMark, RING_NAME } from "../../../stores/cluster-mark.ts";
+} from "../../cluster/ownership/ownership-file.ts";
+import { decodeRing } from "../../cluster/ring/ring.ts";
+import { MARKER_NAME } from "../../engines/storage/folder.ts";
+import { MANIFEST_NAME } from "../../engines/storage/manifest.ts";
+import type { FolderProblem } from "../../engines/verify/verify-folder.ts";
+import { readFolderMarker } from "./cluster-folder.ts";
+import { parseClusterMark, RING_NAME } from "./cluster-mark.ts";
 import {
   isCluster,
   NODE_LIST_NAME,
@@ -19,7 +19,7 @@ import {
   readSettings,
   reconstructNodeList,
   SETTINGS_NAME,
-} from "../../../stores/process-cluster.ts";
+} from "./process-cluster.ts";
 
 /**
  * Lists all store folders under a cluster's folder. Manifests count too, because a store may have

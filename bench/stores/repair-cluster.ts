@@ -15,19 +15,19 @@
 
 import fs from "node:fs";
 import path from "node:path";
-import { nodeFileSystem } from "../../../../engines/storage/machine.ts";
-import type { RepairedStore } from "../../../../engines/verify/repair-store.ts";
-import type { FolderNote, FolderProblem } from "../../../../engines/verify/verify-folder.ts";
-import { readFolderMarker } from "../../../stores/cluster-folder.ts";
-import { parseClusterMark } from "../../../stores/cluster-mark.ts";
+import { nodeFileSystem } from "../../engines/storage/machine.ts";
+import type { RepairedStore } from "../../engines/verify/repair-store.ts";
+import type { FolderNote, FolderProblem } from "../../engines/verify/verify-folder.ts";
+import { readFolderMarker } from "./cluster-folder.ts";
+import { parseClusterMark } from "./cluster-mark.ts";
+import { checkOwnershipFiles, findClusterProblems, isClusterFolder } from "./cluster-problems.ts";
 import {
   NODE_LIST_NAME,
   readSettings,
   reconstructNodeList,
   SETTINGS_NAME,
   writeNodes,
-} from "../../../stores/process-cluster.ts";
-import { checkOwnershipFiles, findClusterProblems } from "../cluster/problems.ts";
+} from "./process-cluster.ts";
 
 const STORE_FILE = /^(?:ENGINE|MANIFEST|\d{6,10}\.(?:log|snap|sst))$/;
 const SKIPPED_FILE = /^LOCK|\.tmp$/;
@@ -60,7 +60,7 @@ interface StoreTask {
   /** The engine to assume if the store's marker file and data files do not identify it. */
   readonly engine?: string;
   /** Whether to omit values that a lost write may have overwritten or deleted. */
-  readonly omitsOlder: boolean;
+  readonly omitsOlder?: boolean;
 }
 
 interface ClusterTask {
@@ -72,7 +72,21 @@ interface ClusterTask {
   readonly repair: (task: StoreTask) => Promise<RepairedStore>;
 }
 
-export async function repairCluster(task: ClusterTask): Promise<RepairedCluster> {
+/** Repairs the folder of a cluster, of a node, or of a single store. */
+export async function repairFolder(task: ClusterTask): Promise<RepairedCluster> {
+  const { dir, out, engine } = task;
+  if (isClusterFolder(dir)) return await repairCluster(task);
+  const store = await task.repair({ dir, out, ...(engine === undefined ? {} : { engine }) });
+  const [completenessFile] = hasLoss(store)
+    ? listCompletenessFiles(path.dirname(path.resolve(dir)))
+    : [];
+  const message =
+    "this file still marks the damaged store as intact: repair the node's folder instead";
+  const notes = completenessFile === undefined ? [] : [{ file: completenessFile, message }];
+  return { stores: [{ dir, store }], problems: [], notes };
+}
+
+async function repairCluster(task: ClusterTask): Promise<RepairedCluster> {
   const stores: ClusterStore[] = [];
   const notes: FolderNote[] = [];
   const marker = readFolderMarker(task.dir);
@@ -122,7 +136,7 @@ export function hasLoss({ losses, older, suspects }: RepairedStore): boolean {
 }
 
 /** Lists the node's files in `folder` that assume that its store has lost no data. */
-export function listCompletenessFiles(folder: string): string[] {
+function listCompletenessFiles(folder: string): string[] {
   const files = [...COMPLETENESS_FILES, VOTER].map((name) => path.join(folder, name));
   return files.filter((file) => fs.existsSync(file));
 }

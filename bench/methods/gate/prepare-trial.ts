@@ -1,0 +1,168 @@
+// Checks out and builds the two versions of a trial, and creates the function that measures them.
+
+import path from "node:path";
+import type { Clock } from "../../../engines/storage/machine.ts";
+import { formatRoughly } from "../../../reports/text/format.ts";
+import { DataDir } from "../../system/data-dir.ts";
+import type { ExplanationOptions } from "./explanation.ts";
+import {
+  createExternalMeasurer,
+  type ExternalCommand,
+  findCheckoutParent,
+} from "./external-command.ts";
+import { settleLabels } from "./external-settings.ts";
+import { prepareCommand } from "./pair-command.ts";
+import { prepareModules } from "./pair-modules.ts";
+import { DECISIVE_RUNS_MIN, type MeasurePair, type Side } from "./round.ts";
+import { addTimeLimit, createConcurrentMeasurer, createSequentialMeasurer } from "./trial.ts";
+import { VersionPair } from "./version-pair.ts";
+import {
+  Checkout,
+  findCheckoutRoot,
+  findRingbenchEntry,
+  type MeasuredRunOptions,
+  measureRun,
+} from "./versions.ts";
+
+/** The measured command is one of ringbench, or that of another tool. */
+export type Benchmark = { readonly args: readonly string[] } | ExternalCommand;
+
+interface Setup {
+  /** The folder or commit of each side. */
+  readonly versions: Readonly<Record<Side, string>>;
+  readonly env: MeasureOptions["env"];
+  readonly build?: string;
+  readonly together?: true;
+  readonly maxRuns: number;
+  readonly clock: Clock;
+  readonly warn: (line: string) => void;
+  /** Owns the checkouts. */
+  readonly resources: DisposableStack;
+  readonly signal: AbortSignal;
+}
+
+interface PreparedTrial {
+  readonly measure: MeasurePair;
+  /** How to run the versions for a profile; undefined if one of them cannot be profiled. */
+  readonly profiled?: ExplanationOptions["versions"] | undefined;
+  readonly allowNew?: true;
+  readonly decidesEach?: true;
+  readonly notes: readonly string[];
+}
+
+export function prepareTrial(benchmark: Benchmark, setup: Setup): Promise<PreparedTrial> {
+  return "args" in benchmark
+    ? prepareRingbench(benchmark.args, setup)
+    : prepareExternal(benchmark, setup);
+}
+
+/** A commit is checked out in a temporary folder under `parent`. */
+function createPair(parent: string, setup: Setup) {
+  const { versions, resources, warn } = setup;
+  const tempDir = resources.adopt(new DataDir(parent), (dir) => dir.close()).path;
+  const create = (side: Side): Checkout => {
+    const options = { given: versions[side], side, parent: tempDir, onStep: warn };
+    return resources.adopt(new Checkout(options), (checkout) => checkout.close());
+  };
+  return { pair: new VersionPair({ head: create("head"), base: create("base") }, setup), tempDir };
+}
+
+async function prepareRingbench(given: readonly string[], setup: Setup): Promise<PreparedTrial> {
+  const { pair, tempDir } = createPair(path.resolve("results"), setup);
+  const { args, baseArgs, hasNewEngine } = await prepareModules(pair, given, tempDir);
+  if (hasNewEngine)
+    setup.warn("an engine does not exist in the base version: treating that engine as new");
+  const env = { base: pair.createEnvironment("base"), head: pair.createEnvironment("head") };
+  const options = { ...setup, args, baseArgs, env };
+  const sides = createRunOptions(pair.checkouts, options);
+  const measure = createPairMeasurer(sides, options);
+  // The profiled runs must do the same work as the measured ones.
+  const toProfiled = (side: Side) =>
+    setup.together ? { ...sides[side], args: addTimeLimit(sides[side].args) } : sides[side];
+  const profiled = baseArgs && { base: toProfiled("base"), head: toProfiled("head") };
+  return { measure, profiled, notes: pair.notes, ...(hasNewEngine && { allowNew: true }) };
+}
+
+async function prepareExternal(command: ExternalCommand, setup: Setup): Promise<PreparedTrial> {
+  const parent = findCheckoutParent(findCheckoutRoot(process.cwd()));
+  const { pair, tempDir } = createPair(parent.dir, setup);
+  const prepared = await prepareCommand(pair, command, tempDir);
+  const measure = createExternalMeasurer({ ...setup, ...prepared });
+  const { base, head } = pair.checkouts;
+  const isUnequal = !parent.isSameDevice && !base.worktree !== !head.worktree;
+  const notes = isUnequal
+    ? [`one version ran in ${parent.dir}, whose file system may have another speed`]
+    : [];
+  notes.push(...pair.notes);
+  const settled = settleLabels(withEstimate(measure, setup));
+  return { measure: settled, decidesEach: true, notes };
+}
+
+interface MeasureOptions {
+  readonly args: readonly string[];
+  /** Arguments for base, restricted to the engines that exist in base; undefined if none does. */
+  readonly baseArgs: readonly string[] | undefined;
+  readonly env: Readonly<Record<Side, Readonly<Record<string, string>>>>;
+  readonly signal: AbortSignal;
+  readonly together?: true;
+}
+
+type RunOptions = Readonly<Record<Side, MeasuredRunOptions>>;
+
+function createRunOptions(
+  versions: Readonly<Record<Side, Checkout>>,
+  options: MeasureOptions,
+): RunOptions {
+  const { args, baseArgs, env, signal } = options;
+  const programs = [versions.base, versions.head].map(({ dir }) => findRingbenchEntry(dir));
+  const hasOwnProgram = programs.every((program) => program !== undefined);
+  const create = (side: Side) => {
+    const { dir } = versions[side];
+    const program = hasOwnProgram ? findRingbenchEntry(dir) : undefined;
+    return { dir, program, args, env: env[side], signal, side };
+  };
+  // If base has none of the engines, a second copy of head runs in its place, so that head is
+  // measured under the same machine load as in later comparisons.
+  const base = baseArgs === undefined ? create("head") : { ...create("base"), args: baseArgs };
+  return { base, head: create("head") };
+}
+
+function createPairMeasurer(
+  sides: RunOptions,
+  { baseArgs, together }: MeasureOptions,
+): MeasurePair {
+  const measure = together
+    ? createConcurrentMeasurer(sides)
+    : createSequentialMeasurer((side) => measureRun(sides[side]));
+  if (baseArgs !== undefined) return measure;
+  return async (order, step) => {
+    const pair = await measure(order, step);
+    // Base is reported with no metrics and no excluded runs, so all of head's metrics count as new.
+    return pair && { ...pair, base: { ...pair.head, leftOut: [], metrics: [] } };
+  };
+}
+
+/** Above this duration, the estimate comes with advice. */
+const LONG_GATE_MS = 30 * 60_000;
+
+/** Wraps `measure` so that it prints the expected duration after the first pair. */
+function withEstimate(measure: MeasurePair, { maxRuns, clock, warn }: Setup): MeasurePair {
+  let isFirst = true;
+  return async (...args) => {
+    const startNs = clock.now();
+    const pair = await measure(...args);
+    if (!isFirst || pair === undefined) return pair;
+    isFirst = false;
+    const pairMs = (clock.now() - startNs) / 1e6;
+    const [least, most] = [DECISIVE_RUNS_MIN, maxRuns].map((runs) => formatRoughly(runs * pairMs));
+    const count = new Set(pair.head.metrics.map(({ of }) => of)).size;
+    warn(
+      `${count === 1 ? "1 benchmark" : `${count} benchmarks`}; expected duration: ` +
+        `${least === most ? most : `${least} to ${most}`}, and longer if some seem to differ`,
+    );
+    if (maxRuns * pairMs > LONG_GATE_MS) {
+      warn("many short runs decide sooner than a few long ones: measure each for about 0.3 s");
+    }
+    return pair;
+  };
+}
