@@ -231,12 +231,9 @@ function parseBound(text: string, metric: Metric, cells: readonly Cell[]): Bound
 /** Returns undefined for a text that does not begin with a number, such as `./mine.ts`. */
 function parseNumber(text: string, metric: Metric): number | undefined {
   if (!/^\.?\d/.test(text)) return undefined;
-  const value = parseMetricValue(text, metric);
+  const value = parseMetricValue(text, metric, "; for a ratio, append x, such as 1.5x");
   if (typeof value === "number") return value;
-  const advice = value.includes("is not a valid value")
-    ? "; for a ratio, append x, such as 1.5x"
-    : "";
-  throw new ClaimError(`${value}${advice}`);
+  throw new ClaimError(value);
 }
 
 function parseTolerance(text: string, metric: Metric): Tolerance {

@@ -24,11 +24,12 @@ const UNITS: Readonly<Record<MetricUnit, Units>> = {
 
 /**
  * Parses `5 ms`, `50k/s`, `500 MB` or `2 %` into the unit of the metric. Returns an error message
- * if the text is not a valid value.
+ * if the text is not a valid value; `unitAdvice` ends it, unless a separator is at fault.
  */
 export function parseMetricValue(
   text: string,
   { name, unit }: { readonly name: string; readonly unit: MetricUnit },
+  unitAdvice = "",
 ): number | string {
   const isPercent = unit === "share" && text.endsWith("%");
   // Accept both the Greek letter mu and the micro sign.
@@ -38,9 +39,8 @@ export function parseMetricValue(
   if (!Number.isNaN(value)) return isPercent ? value / 100 : value;
   const known = unit === "share" ? "%" : Object.keys(UNITS[unit]).filter(Boolean).join(", ");
   const separatorError = explainSeparators(plain, UNITS[unit], false);
-  return (
-    separatorError ?? `${text} is not a valid value for ${name}; the supported units are ${known}`
-  );
+  const advice = `the supported units are ${known}${unitAdvice}`;
+  return separatorError ?? `${text} is not a valid value for ${name}; ${advice}`;
 }
 
 /** Returns a warning for a limit such as `staleReads < 1`, whose author probably means 1 %. */

@@ -1,20 +1,19 @@
 import net from "node:net";
 import { afterEach, describe, expect, test } from "vitest";
 import { TcpProxy } from "../../../bench/faults/tcp-proxy.ts";
-import { systemTimer } from "../../../bench/measure/timer.ts";
-import { systemClock } from "../../../engines/storage/machine.ts";
+import { systemTimer, type Timer } from "../../../bench/measure/timer.ts";
+import { type Clock, systemClock } from "../../../engines/storage/machine.ts";
 import { Random } from "../../../workloads/random.ts";
 
 const cleanups: (() => unknown)[] = [];
 
 /** Starts an echo server behind a proxy, and connects to the proxy. */
-async function connectThroughProxy() {
+async function connectThroughProxy(clock: Clock = systemClock, timer: Timer = systemTimer) {
   const echo = net.createServer((socket) => socket.pipe(socket).on("error", () => {}));
   await new Promise<void>((resolve) => echo.listen(0, "127.0.0.1", resolve));
   const { port } = echo.address() as net.AddressInfo;
   const target = { host: "127.0.0.1", port };
-  const world = { clock: systemClock, timer: systemTimer, random: new Random(1) };
-  const proxy = await TcpProxy.open({ target, ...world });
+  const proxy = await TcpProxy.open({ target, clock, timer, random: new Random(1) });
   const socket = net.connect(proxy.port, "127.0.0.1");
   await new Promise<void>((resolve) => socket.once("connect", resolve));
   cleanups.push(
@@ -63,13 +62,22 @@ describe("TcpProxy", () => {
   });
 
   test("applies its delay in both directions", async () => {
-    const { proxy, socket } = await connectThroughProxy();
+    let nowNs = 0;
+    // This clock advances only when a timer of the proxy fires.
+    const after: Timer["after"] = (delayNs, callback) =>
+      systemTimer.after(0, () => {
+        nowNs += delayNs;
+        callback();
+      });
+    const { proxy, socket } = await connectThroughProxy(
+      { now: () => nowNs },
+      { ...systemTimer, after },
+    );
     proxy.set({ delayMs: 40 });
-    const beganNs = systemClock.now();
     const received = receive(socket, 1);
     socket.write("x");
     await received;
-    expect(systemClock.now() - beganNs).toBeGreaterThanOrEqual(80e6);
+    expect(nowNs).toBe(80e6);
   });
 
   test("forwards nothing while cut, and resumes without loss once healed", async () => {
