@@ -1,23 +1,22 @@
 // Lint rules as a test. Each rule is a pure function in test/tidy/, tested there on deliberate
 // violations; here the rules are applied to the checkout. A failure lists `file:line: what is
-// wrong: what to do instead`.
+// wrong: what to do instead`. Biome checks the rules for which it has an equivalent (biome.json).
 
 import { describe, expect, test } from "vitest";
 import { checkSkipNames } from "./skips/skips.ts";
-import { BANS, DEFAULT_EXPORT_FILES, TEST_ONLY_EXPORT_FILES } from "./tidy/bans.ts";
+import { BANS, TEST_ONLY_EXPORT_FILES } from "./tidy/bans.ts";
 import { findEntryFiles, readCheckout, readText } from "./tidy/checkout.ts";
 import { checkExports } from "./tidy/export-rules.ts";
 import { checkHost, HOST_EXEMPTIONS } from "./tidy/host-rules.ts";
 import {
   checkDirections,
   checkFolderCycles,
-  checkImportCycles,
   checkOptional,
-  checkPackages,
   checkUnreachable,
+  checkUnusedPackages,
   type Manifest,
 } from "./tidy/import-rules.ts";
-import { checkBans, checkSyntax } from "./tidy/name-rules.ts";
+import { checkBans } from "./tidy/name-rules.ts";
 import { parseSourceFiles } from "./tidy/parse-source-files.ts";
 import { listProblems, type Problem } from "./tidy/problem.ts";
 import { checkSizes } from "./tidy/size-rules.ts";
@@ -57,10 +56,6 @@ describe("the checkout is tidy", () => {
     expectNone(checkSizes(parsedFiles));
   });
 
-  test("no enum, namespace, default export or export *", () => {
-    expectNone(checkSyntax(parsedFiles, DEFAULT_EXPORT_FILES));
-  });
-
   test("no identifier or file name contains a word banned by vocabulary-rules.ts", () => {
     expectNone(checkVocabulary(parsedFiles, KEPT_NAMES));
   });
@@ -73,8 +68,7 @@ describe("the checkout is tidy", () => {
     expectNone(checkDirections(parsedFiles));
   });
 
-  test("no import cycles", () => {
-    expectNone(checkImportCycles(parsedFiles));
+  test("no import cycles between the folders of bench/", () => {
     expectNone(checkFolderCycles(parsedFiles));
   });
 
@@ -113,8 +107,8 @@ describe("the checkout is tidy", () => {
     );
   });
 
-  test("packages are declared where they are used, and used where they are declared", () => {
-    expectNone(checkPackages(parsedFiles, manifest));
+  test("every declared package is used", () => {
+    expectNone(checkUnusedPackages(parsedFiles, manifest));
   });
 
   test("optional native engines are imported dynamically, in engines/native/", () => {

@@ -8,6 +8,7 @@
 // Invariant: no data in the WebAssembly memory outlives a call, except its result.
 
 import { createRequire } from "node:module";
+import type * as lz4Napi from "lz4-napi";
 import { decodeLz4 } from "./plain-lz4.ts";
 import { copyBytes } from "./record.ts";
 import {
@@ -50,7 +51,7 @@ import {
 
 // If its optional binary is missing, an `import` of this CommonJS package also causes an unhandled
 // rejection, which ends the process before the registry can explain the error.
-const { compressSync }: typeof import("lz4-napi") = createRequire(import.meta.url)("lz4-napi");
+const { compressSync }: typeof lz4Napi = createRequire(import.meta.url)("lz4-napi");
 
 interface Lz4 {
   readonly memory: { readonly buffer: ArrayBuffer; grow(pages: number): void };

@@ -6,6 +6,7 @@ import { createRequire, isBuiltin } from "node:module";
 import path from "node:path";
 import { performance } from "node:perf_hooks";
 import type { DatabaseSync as Database } from "node:sqlite";
+import type * as nativeExtensions from "fs-native-extensions";
 import { EngineError, ignoreIoErrors, ioError } from "../errors.ts";
 import { startWriteback } from "./c-library.ts";
 import {
@@ -370,7 +371,7 @@ let tryLock: TryLock | null | undefined;
 function loadTryLock(): TryLock | null {
   try {
     const require = createRequire(import.meta.url);
-    const native = require("fs-native-extensions") as typeof import("fs-native-extensions");
+    const native = require("fs-native-extensions") as typeof nativeExtensions;
     // macOS keeps flock and POSIX locks in one list for each file, where they exclude each other.
     if (process.platform === "darwin") return (fd) => native.tryLock(fd);
     return (fd) => native.tryLock(fd, PENDING_BYTE, LOCK_BYTES);

@@ -480,9 +480,6 @@ export const BANS: readonly Ban[] = [
   },
 ];
 
-/** Files that a tool requires to have a default export. */
-export const DEFAULT_EXPORT_FILES = ["vitest.config.ts"];
-
 /**
  * Files that may have exports which only tests import: they either exist for tests, or contain a
  * component that is tested in isolation.

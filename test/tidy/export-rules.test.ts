@@ -40,7 +40,6 @@ test.each([
   'import("./a.ts").then(({ x, y }) => x + y);\n',
   'const w = new URL("./a.ts", import.meta.url);\n',
   'const w = new URL(built ? "./a.ts" : "./a.js", import.meta.url);\n',
-  'import { x } from "./a.ts";\ntype Y = typeof import("./a.ts").y;\n',
 ])("%s uses both exports", (main) => {
   expect(check({ "main.ts": main, "a.ts": twoExports })).toEqual([]);
 });

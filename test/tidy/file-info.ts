@@ -7,7 +7,7 @@
 /**
  * `static` and `export` are top-level statements. `url` is `new URL("./x.ts", import.meta.url)`.
  */
-export type ImportKind = "static" | "export" | "dynamic" | "url" | "type";
+export type ImportKind = "static" | "export" | "dynamic" | "url";
 
 export interface ImportInfo {
   readonly specifier: string;
@@ -47,12 +47,6 @@ export interface GlobalUse {
   readonly line: number;
 }
 
-/** A language construct that is banned everywhere. */
-export interface BannedSyntax {
-  readonly what: "enum" | "namespace" | "default export" | "export *";
-  readonly line: number;
-}
-
 /** A test or a `describe` that may be skipped. */
 export interface SkippableTest {
   readonly line: number;
@@ -76,7 +70,6 @@ export interface SourceFileInfo {
   readonly functions: readonly FunctionInfo[];
   readonly names: readonly GlobalUse[];
   readonly declarations: readonly DeclarationInfo[];
-  readonly syntax: readonly BannedSyntax[];
   readonly skips: readonly SkippableTest[];
   /**
    * Every string literal, used to find packages that are referenced by name rather than imported.

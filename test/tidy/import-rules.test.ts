@@ -2,10 +2,9 @@ import { describe, expect, test } from "vitest";
 import {
   checkDirections,
   checkFolderCycles,
-  checkImportCycles,
   checkOptional,
-  checkPackages,
   checkUnreachable,
+  checkUnusedPackages,
   parsePackageName,
 } from "./import-rules.ts";
 import { listProblemLocations, parseTestFiles } from "./rule-test-helpers.ts";
@@ -21,7 +20,6 @@ describe("checkDirections", () => {
     ["reports/a.ts", 'export { b } from "../bench/b.ts";'],
     ["cluster/a.ts", 'const b = await import("../workloads/b.ts");'],
     ["cluster/a.ts", 'const b = new URL("../bench/b.ts", import.meta.url);'],
-    ["engines/a.ts", 'type B = import("../cluster/b.ts").B;'],
     ["bench/a.ts", 'import { b } from "../test/b.ts";'],
     ["bench/a.ts", 'import "../scripts/b.ts";'],
   ];
@@ -68,36 +66,12 @@ test("checkFolderCycles finds a cycle between folders of bench/ whose files form
   expect(listProblemLocations(checkFolderCycles(parseTestFiles(files)))).toEqual([
     "bench/plan/c.ts:2",
   ]);
-  const acyclic = { ...files, "bench/plan/c.ts": 'import "./b.ts";\n' };
+  const worker = 'new URL("../run/d.ts", import.meta.url);\n';
+  const acyclic = { ...files, "bench/plan/c.ts": `import "./b.ts";\n${worker}` };
   expect(checkFolderCycles(parseTestFiles(acyclic))).toEqual([]);
 });
 
-describe("checkImportCycles", () => {
-  const check = (files: Record<string, string>) => checkImportCycles(parseTestFiles(files));
-
-  test("reports a cycle of three files once, even if it includes type-only imports", () => {
-    const found = check({
-      "bench/a.ts": 'import { b } from "./b.ts";\n',
-      "bench/b.ts": 'import { d } from "./d.ts";\nimport type { C } from "./c.ts";\n',
-      "bench/c.ts": 'type A = import("./a.ts").A;\n',
-      "bench/d.ts": "",
-    });
-    expect(listProblemLocations(found)).toEqual(["bench/c.ts:1"]);
-    expect(found[0]!.message).toContain("bench/a.ts -> bench/b.ts -> bench/c.ts -> bench/a.ts");
-  });
-
-  test("does not report a diamond of imports, or the URL of a worker, as a cycle", () => {
-    const found = check({
-      "bench/a.ts": 'import { b } from "./b.ts";\nimport { c } from "./c.ts";\n',
-      "bench/b.ts": 'import { d } from "./d.ts";\n',
-      "bench/c.ts": 'import { d } from "./d.ts";\n',
-      "bench/d.ts": 'const worker = new URL("./a.ts", import.meta.url);\n',
-    });
-    expect(found).toEqual([]);
-  });
-});
-
-describe("checkPackages", () => {
+describe("checkUnusedPackages", () => {
   const manifest = {
     name: "me",
     dependencies: { zod: "1" },
@@ -113,7 +87,7 @@ describe("checkPackages", () => {
     "bench/micro/c.ts": 'import { Bench } from "bench";\nimport fs from "node:fs";\n',
   };
   const check = (extraFiles: Record<string, string>, overrides: object = manifest) =>
-    checkPackages(parseTestFiles({ ...baseFiles, ...extraFiles }), {
+    checkUnusedPackages(parseTestFiles({ ...baseFiles, ...extraFiles }), {
       ...manifest,
       ...overrides,
     }).map((p) => p.message);
@@ -127,19 +101,6 @@ describe("checkPackages", () => {
   test("a package named in a string counts as used", () => {
     const named = { "engines/a.ts": 'import.meta.resolve("zod/dist/zod.js");\n' };
     expect(check(named)).toEqual([]);
-  });
-
-  test("reports an import of an undeclared package", () => {
-    expect(check({ "test/a.ts": 'import "left-pad";\n' })[0]).toContain(
-      "left-pad is not declared as a dependency",
-    );
-  });
-
-  test("shipped code may not import a development package", () => {
-    expect(check({ "engines/c.ts": 'import "bench";\n' })[0]).toContain(
-      "bench is not declared as a dependency",
-    );
-    expect(check({ "engines/c.ts": 'import type { B } from "bench";\n' })).toEqual([]);
   });
 
   test("reports an unused dependency, even if tests use it", () => {

@@ -33,6 +33,7 @@ export function parsePackageName(specifier: string): string | undefined {
     .join("/");
 }
 
+/** Unlike Biome's noRestrictedImports, this rule also follows the URLs of workers. */
 export function checkDirections(sources: readonly SourceFileInfo[]): Problem[] {
   return sources.flatMap(({ path, imports }) => {
     const from = path.split("/")[0] ?? "";
@@ -53,30 +54,13 @@ export function checkDirections(sources: readonly SourceFileInfo[]): Problem[] {
 }
 
 /**
- * Finds import cycles between files, whether direct or transitive, including type-only imports. No
- * file in a cycle can be understood before the others. The URLs of workers and child processes
- * (`new URL`) do not count as imports.
+ * Finds import cycles between the direct children (folders or files) of bench/ and bench/methods/,
+ * and reports each once. Biome finds only cycles between files. Type-only imports count, but the
+ * URLs of workers and child processes (`new URL`) do not.
  */
-export function checkImportCycles(sources: readonly SourceFileInfo[]): Problem[] {
-  return findCycles(sources, (path) => path);
-}
-
-/**
- * Finds import cycles between the direct children (folders or files) of bench/ and bench/methods/.
- */
-export function checkFolderCycles(sources: readonly SourceFileInfo[]): Problem[] {
-  const inBench = sources.filter(({ path }) => path.startsWith("bench/"));
-  return findCycles(inBench, (path) => /^bench\/(?:methods\/)?[^/]+/.exec(path)![0]);
-}
-
-/**
- * Reports each cycle once, at one of its imports. `toNode` maps a path to its node in the import
- * graph: the file itself, or its folder.
- */
-function findCycles(
-  sources: readonly SourceFileInfo[],
-  toNode: (path: string) => string,
-): Problem[] {
+export function checkFolderCycles(files: readonly SourceFileInfo[]): Problem[] {
+  const sources = files.filter(({ path }) => path.startsWith("bench/"));
+  const toNode = (path: string) => /^bench\/(?:methods\/)?[^/]+/.exec(path)![0];
   const knownPaths = new Set(sources.map(({ path }) => path));
   const edges = new Map<string, { readonly to: string; readonly at: Omit<Problem, "message"> }[]>();
   for (const { path, imports } of sources) {
@@ -86,8 +70,7 @@ function findCycles(
       const target = kind === "url" ? undefined : resolveImport(path, specifier);
       if (target === undefined || !knownPaths.has(target)) continue;
       const to = toNode(target);
-      // A file that imports itself is a cycle too.
-      if (to !== toNode(path) || target === path) outgoing.push({ to, at: { path, line } });
+      if (to !== toNode(path)) outgoing.push({ to, at: { path, line } });
     }
   }
   const problems: Problem[] = [];
@@ -151,23 +134,18 @@ const COMMANDS: Readonly<Record<string, string>> = {
   node: "node",
 };
 
-/** Checks that every imported package is declared, and that every declared package is used. */
-export function checkPackages(sources: readonly SourceFileInfo[], manifest: Manifest): Problem[] {
+/** Checks that every declared package is used. Biome checks the reverse. */
+export function checkUnusedPackages(
+  sources: readonly SourceFileInfo[],
+  manifest: Manifest,
+): Problem[] {
   const { dependencies, optionalDependencies, peerDependencies } = manifest;
   const shippedNames = { ...dependencies, ...optionalDependencies, ...peerDependencies };
-  const allNames = { ...shippedNames, ...manifest.devDependencies, [manifest.name]: "" };
+  const allNames = { ...shippedNames, ...manifest.devDependencies };
   const problems: Problem[] = [];
   const used = { shipped: new Set<string>(), anywhere: new Set<string>() };
   for (const file of sources) {
     const shipped = !NOT_SHIPPED.some((folder) => file.path.startsWith(folder));
-    for (const { specifier, line, typeOnly } of file.imports) {
-      const name = parsePackageName(specifier);
-      if (name === undefined) continue;
-      const declared = shipped && !typeOnly ? { ...shippedNames, [manifest.name]: "" } : allNames;
-      if (name in declared) continue;
-      const message = `${name} is not declared as a dependency; add it to package.json`;
-      problems.push({ path: file.path, line, message });
-    }
     for (const name of findReferencedPackages(file, Object.keys(allNames))) {
       used.anywhere.add(name);
       if (shipped) used.shipped.add(name);
@@ -175,7 +153,6 @@ export function checkPackages(sources: readonly SourceFileInfo[], manifest: Mani
   }
   const scripts = Object.values(manifest.scripts ?? {}).join(" ; ");
   for (const name of Object.keys(allNames)) {
-    if (name === manifest.name) continue;
     const command = COMMANDS[name];
     const isUsed =
       (name in shippedNames ? used.shipped : used.anywhere).has(name) ||

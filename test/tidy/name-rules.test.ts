@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { BANS } from "./bans.ts";
-import { type Ban, checkBans, checkSyntax, isPathInScope } from "./name-rules.ts";
+import { type Ban, checkBans, isPathInScope } from "./name-rules.ts";
 import { listProblemLocations, parseTestFiles } from "./rule-test-helpers.ts";
 
 /** The real bans without their exemptions, which are tested separately. */
@@ -107,35 +107,5 @@ describe("checkBans", () => {
     expect(isPathInScope("engines/storage/", "engines/iota.ts")).toBe(false);
     expect(isPathInScope("bench/measure/clock.ts", "bench/measure/clock.ts")).toBe(true);
     expect(isPathInScope("bench/measure/clock.ts", "bench/clock.tsx")).toBe(false);
-  });
-});
-
-describe("checkSyntax", () => {
-  const check = (text: string) =>
-    listProblemLocations(checkSyntax(parseTestFiles({ "a.ts": text }), ["b.ts"]));
-
-  const bad = [
-    "enum A { B }",
-    "export const enum A { B }",
-    "declare enum A { B }",
-    "namespace A { export const b = 1 }",
-    "declare module A { const b: 1 }",
-    "export default 1;",
-    "export default function f() {}",
-    "export default class A {}",
-    "const a = 1; export { a as default };",
-    'export * from "./b.ts";',
-  ];
-  test.each(bad)("reports %s", (line) => {
-    expect(check(`let x;\n${line}\n`)).toEqual(["a.ts:2"]);
-  });
-
-  test("allows the same keywords in strings, comments, switch cases and property names", () => {
-    const text = 'const a = "enum A {}"; // namespace B\nswitch (a) { default: }\n';
-    expect(check(`${text}export const b = { default: 1, enum: 2 };\n`)).toEqual([]);
-  });
-
-  test("allows a default export in a file whose tool requires one", () => {
-    expect(checkSyntax(parseTestFiles({ "b.ts": "export default 1;\n" }), ["b.ts"])).toEqual([]);
   });
 });

@@ -1,5 +1,6 @@
 // Checks the bans on globals and modules that access the outside world. Each may be used only in
-// the files that bans.ts exempts.
+// the files that bans.ts exempts. Biome's noRestrictedImports and noRestrictedGlobals cannot ban
+// a member such as `Date.now`, and do not report an exemption that is no longer needed.
 
 import type { SourceFileInfo } from "./file-info.ts";
 import type { Problem } from "./problem.ts";
@@ -76,29 +77,4 @@ function findBannedUses(file: SourceFileInfo, ban: Ban): Use[] {
     }
   }
   return uses;
-}
-
-/**
- * Checks for constructs that are banned everywhere. `defaultExportFiles` lists the files that a
- * tool requires to have a default export.
- */
-export function checkSyntax(
-  files: readonly SourceFileInfo[],
-  defaultExportFiles: readonly string[],
-): Problem[] {
-  const alternatives = {
-    enum: "a const object and a union of its values",
-    namespace: "a module",
-    "default export": "a named export",
-    "export *": "a list of the exported names",
-  } as const;
-  return files.flatMap(({ path, syntax }) =>
-    syntax
-      .filter(({ what }) => what !== "default export" || !defaultExportFiles.includes(path))
-      .map(({ what, line }) => ({
-        path,
-        line,
-        message: `${what} is not allowed; use ${alternatives[what]} instead`,
-      })),
-  );
 }

@@ -1,36 +1,17 @@
 // Parses TypeScript files, and extracts the information that the tidy rules need.
 
-import type { Node, SourceFile } from "typescript/unstable/ast";
-import { SyntaxKind } from "typescript/unstable/ast";
+import type { SourceFile } from "typescript/unstable/ast";
 import * as is from "typescript/unstable/ast/is";
 import { createVirtualFileSystem, type FileSystem } from "typescript/unstable/fs";
 import { API } from "typescript/unstable/sync";
-import type { BannedSyntax, SourceFileInfo } from "./file-info.ts";
+import type { SourceFileInfo } from "./file-info.ts";
 import { readDeclarations } from "./read-declarations.ts";
 import { readExports } from "./read-exports.ts";
 import { readFunctions } from "./read-functions.ts";
 import { readImports } from "./read-imports.ts";
 import { readNames } from "./read-names.ts";
 import { readSkips } from "./read-skips.ts";
-import { getNodeLine, walk } from "./tree.ts";
-
-function readSyntax(file: SourceFile): BannedSyntax[] {
-  const found: BannedSyntax[] = [];
-  const add = (what: BannedSyntax["what"], node: Node) =>
-    void found.push({ what, line: getNodeLine(file, node) });
-  walk(file, (node) => {
-    if (is.isEnumDeclaration(node)) add("enum", node);
-    if (is.isModuleDeclaration(node)) add("namespace", node);
-    if (is.isExportAssignment(node)) add("default export", node);
-    if (node.kind === SyntaxKind.DefaultKeyword && !is.isDefaultClause(node.parent)) {
-      add("default export", node.parent);
-    }
-    if (is.isExportSpecifier(node) && node.name.text === "default") add("default export", node);
-    if (is.isExportDeclaration(node) && !node.exportClause) add("export *", node);
-    return undefined;
-  });
-  return found;
-}
+import { walk } from "./tree.ts";
 
 function readStrings(file: SourceFile): Set<string> {
   const strings = new Set<string>();
@@ -90,7 +71,6 @@ export function parseSourceFiles(texts: ReadonlyMap<string, string>): SourceFile
         functions: readFunctions(file),
         names: readNames(file),
         declarations: readDeclarations(file),
-        syntax: readSyntax(file),
         skips: readSkips(file),
         strings: readStrings(file),
       };

@@ -16,8 +16,7 @@ export function readImports(file: SourceFile): ImportInfo[] {
     if (imported !== undefined) found.push(imported);
   }
   walk(file, (node) => {
-    const imported =
-      readTypeImport(file, node) ?? readDynamicImport(file, node) ?? readModuleUrl(file, node);
+    const imported = readDynamicImport(file, node) ?? readModuleUrl(file, node);
     if (imported !== undefined) found.push(imported);
     return undefined;
   });
@@ -73,16 +72,6 @@ function findUsedMembers(file: SourceFile, namespace: string): readonly string[]
     return undefined;
   });
   return [...names];
-}
-
-function readTypeImport(file: SourceFile, node: Node): ImportInfo | undefined {
-  if (!is.isImportTypeNode(node) || !is.isLiteralTypeNode(node.argument)) return undefined;
-  if (!is.isStringLiteral(node.argument.literal)) return undefined;
-  const specifier = node.argument.literal.text;
-  let first: Node | undefined = node.qualifier;
-  while (first !== undefined && is.isQualifiedName(first)) first = first.left;
-  const names = first !== undefined && is.isIdentifier(first) ? [first.text] : [];
-  return { specifier, kind: "type", typeOnly: true, line: getNodeLine(file, node), names };
 }
 
 function readDynamicImport(file: SourceFile, node: Node): ImportInfo | undefined {

@@ -1,4 +1,6 @@
 // Limits on the length of files and functions, which keep each focused on one topic or step.
+// Biome's rules on length are weaker: they miss the lines of some comments, of templates and of
+// parameters. They also cannot exempt `describe`.
 
 import type { SourceFileInfo } from "./file-info.ts";
 import type { Problem } from "./problem.ts";

@@ -10,6 +10,7 @@
 //
 // Durability depends on the nodes' configuration (cassandra-log.ts).
 
+import type * as cassandraDriver from "cassandra-driver";
 import type { Client, ClientOptions, Host, QueryOptions } from "cassandra-driver";
 import type { Found, StoreClient } from "../../measure/store-client.ts";
 import { STORE_ERRORS, StoreError } from "../../system/store-error.ts";
@@ -51,7 +52,7 @@ const REQUESTS_MAX = 32_000;
 const REPLICAS_MAX = 3;
 const OWNER_COMMENT = "made by ringbench";
 
-type CassandraDriver = typeof import("cassandra-driver");
+type CassandraDriver = typeof cassandraDriver;
 
 export const cassandraKind: ServedKind = {
   name: "cassandra",

@@ -4,6 +4,7 @@
 // connections share one such search, which is repeated when the primary is lost. This is how
 // clients follow a failover.
 
+import type * as pgDriver from "pg";
 import type { Client } from "pg";
 import { wallClockMs } from "../../../engines/storage/machine.ts";
 import { StoreError, type StoreErrorCode } from "../../system/store-error.ts";
@@ -46,7 +47,7 @@ export class Servers {
   #search: Promise<Server> | undefined;
   #nextSearchAtMs = 0;
 
-  constructor(driver: Pick<typeof import("pg"), "Client">, address: URL, write: string) {
+  constructor(driver: Pick<typeof pgDriver, "Client">, address: URL, write: string) {
     const { name, password, database } = parseLogin(address);
     const binding = address.searchParams.get("channel_binding");
     this.#requiresChannelBinding = binding === "require";

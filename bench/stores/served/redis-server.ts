@@ -1,6 +1,7 @@
 // Code shared by the adapters for a single Redis server and for Redis Cluster: consistency levels,
 // connections, errors, server information, and the names of the keys that ringbench writes.
 
+import type * as redisDriver from "redis";
 import type { RedisClientType } from "redis";
 import type { StorePromise } from "../../../reports/model/result.ts";
 import type { Found } from "../../measure/store-client.ts";
@@ -10,7 +11,7 @@ import { deriveRedisDurability, identifyProduct } from "./redis-log.ts";
 import type { SpaceOwner, StoreUse } from "./served-store.ts";
 import type { ServerLog } from "./server-log.ts";
 
-export type RedisDriver = typeof import("redis");
+export type RedisDriver = typeof redisDriver;
 
 const PORT = 6379;
 const CONNECT_TIMEOUT_MS = 5000;
