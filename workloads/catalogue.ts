@@ -16,7 +16,7 @@ import { LARGE_VALUES, QUEUE, TIME_SERIES, WRITE_READ } from "./patterns/steady.
 import { TRACE, TraceWorkload } from "./patterns/trace.ts";
 import { integerProperty, numberProperty, PropertyReader } from "./properties.ts";
 import type { OperationTrace } from "./traces/operation-trace.ts";
-import type { Workload } from "./workload.ts";
+import { OperationKind, type Workload } from "./workload.ts";
 import { resolveProperties } from "./ycsb/core-settings.ts";
 import { CoreWorkload } from "./ycsb/core-workload.ts";
 import { findPreset, PRESETS, toPresetOverrides } from "./ycsb/presets.ts";
@@ -85,6 +85,18 @@ export function createWorkloadByName(name: string, options: WorkloadOptions): Wo
   }
   const names = [...PRESETS, ...PATTERNS].map((each) => each.name);
   throw new WorkloadError("WORKLOAD_UNKNOWN", describeUnknownName("workload", name, names));
+}
+
+/**
+ * Returns whether every part of the workload is the same kind of work, so that stores can be
+ * compared although they did different numbers of operations in the same time. That is not so for
+ * fills, full scans, compactions, deletes, traces, and patterns that change during a run.
+ */
+export function isSteadyWorkload(name: string): boolean {
+  if ([TRACE, HOTSPOT_SHIFT, DIURNAL, FLASH_CROWD].some((each) => each.name === name)) return false;
+  if (!DB_BENCHMARK_NAMES.some((each) => each === name)) return true;
+  const { shape, store, kind } = findDbBenchmark(name);
+  return shape === "operations" && store === "filled" && kind !== OperationKind.delete;
 }
 
 /**

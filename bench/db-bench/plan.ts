@@ -13,6 +13,7 @@
 // 4. After writes, db_bench waits for the resulting compactions to finish, as our engines do.
 
 import { DEFAULT_COMPRESSION_RATIO } from "../../workloads/buffers.ts";
+import { isSteadyWorkload } from "../../workloads/catalogue.ts";
 import { type DbBenchmark, findDbBenchmark } from "../../workloads/db-bench/benchmarks.ts";
 import {
   MIXGRAPH_KEY_DISTRIBUTION,
@@ -42,6 +43,8 @@ export interface PlannedBenchmark {
   readonly threads: number;
   /** Whether the benchmark is followed by a wait for its compactions to finish. */
   readonly waitsForCompactions: boolean;
+  /** Present if the benchmark is to end by time. */
+  readonly durationSeconds?: number | undefined;
 }
 
 /** One invocation of db_bench. */
@@ -54,8 +57,11 @@ export interface PlannedProcess {
 
 type PlanSettings = Pick<
   SuiteSettings,
-  "benchmarks" | "workload" | "durability" | "clients" | "latency" | "seed" | "writerOpsPerSec"
+  | ("benchmarks" | "workload" | "durability" | "clients" | "latency" | "seed")
+  | ("writerOpsPerSec" | "timedWarmupOperations")
 > & {
+  /** Default: false. */
+  readonly acceptsDuration?: boolean;
   /** The fixed rate of the measured operations. Default: full speed. */
   readonly ratePerSec?: number | undefined;
 };
@@ -99,11 +105,13 @@ export function planDbBench(
       add(fill, [`--num=${settings.workload.records}`, "--threads=1"], true);
     }
     const threads = countThreads(benchmark, settings);
-    const specificFlags = buildBenchmarkFlags(benchmark, settings, threads);
+    const durationSeconds = planDuration(benchmark, settings);
+    const specificFlags = buildBenchmarkFlags(benchmark, settings, threads, durationSeconds);
     const nativeName = NATIVE_NAMES[benchmark.name] ?? benchmark.name;
     const waitsForCompactions =
       mayLeaveCompactions(benchmark) && benchmarks[i + 1]?.unsettled !== true;
-    add({ benchmark, nativeName, threads, waitsForCompactions }, specificFlags, needsEmptyStore);
+    const planned = { benchmark, nativeName, threads, waitsForCompactions, durationSeconds };
+    add(planned, specificFlags, needsEmptyStore);
     // A fill with a `divisor` above 1 writes only that fraction (1 / divisor) of the keys.
     filled = !needsEmptyStore || benchmark.divisor === 1;
   }
@@ -119,6 +127,22 @@ export function planDbBench(
       ...common,
     ],
   }));
+}
+
+/** The speed of a thread that is assumed in order to predict which limit comes first. */
+const ASSUMED_OPS_PER_SEC = 1e6;
+
+/**
+ * Returns the value of `--duration`, which is in whole seconds and replaces the count (class
+ * Duration in RocksDB's tools/db_bench_tool.cc). So of two limits, only one can be passed. All
+ * steady benchmarks honour the flag, but so do the random fills, which must not get it.
+ */
+function planDuration({ name }: DbBenchmark, settings: PlanSettings): number | undefined {
+  const { workload, clients, ratePerSec = clients * ASSUMED_OPS_PER_SEC } = settings;
+  const { seconds, operations } = workload;
+  if (seconds === undefined || !settings.acceptsDuration || !isSteadyWorkload(name)) return;
+  const isTimed = settings.timedWarmupOperations !== undefined;
+  return isTimed || operations > seconds * ratePerSec ? Math.ceil(seconds) : undefined;
 }
 
 const NATIVE_NAMES: Readonly<Record<string, string>> = { readafterwrites: "readrandom" };
@@ -199,6 +223,7 @@ function buildBenchmarkFlags(
   benchmark: DbBenchmark,
   settings: PlanSettings,
   threads: number,
+  durationSeconds: number | undefined,
 ): string[] {
   const { divisor, synced } = benchmark;
   const total = settings.workload.operations / divisor;
@@ -211,7 +236,13 @@ function buildBenchmarkFlags(
   // Benchmarks that are never paced ignore this flag. The untimed fill does not get it.
   if (settings.ratePerSec !== undefined) flags.push(`${RATE_FLAG}=${settings.ratePerSec}`);
   if (!synced && settings.durability === "memory") flags.push("--disable_wal=1");
-  if (settings.durability === "sync" || settings.durability === "group") flags.push("--sync=1");
+  const isSynced = settings.durability === "sync" || settings.durability === "group";
+  if (isSynced) flags.push("--sync=1");
+  if (durationSeconds !== undefined) {
+    flags.push(`--duration=${durationSeconds}`);
+    // By default the clock is read every 1000 operations, which would then take seconds.
+    if (isSynced || settings.ratePerSec) flags.push("--ops_between_duration_checks=1");
+  }
   if (benchmark.hasConcurrentWriter && settings.writerOpsPerSec !== undefined) {
     const bytes = settings.writerOpsPerSec * (NATIVE_KEY_BYTES + settings.workload.valueBytes);
     flags.push(`--benchmark_write_rate_limit=${Math.max(1, Math.round(bytes))}`);

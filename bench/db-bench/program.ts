@@ -18,6 +18,8 @@ export interface BenchmarkProgram {
   readonly notes: readonly string[];
   /** Whether its `--version` says that it can run at a fixed rate (pacing.ts). */
   readonly canPace: boolean;
+  /** Whether the program may be given `--duration`. */
+  readonly acceptsDuration: boolean;
 }
 
 export const DB_BENCH = "db_bench";
@@ -28,7 +30,8 @@ export function findDbBench(): BenchmarkProgram | undefined {
   if (error !== undefined) return undefined;
   const version = /version (\S+)/.exec(`${stdout}\n${stderr}`)?.[1] ?? "of unknown version";
   const notes = ["the reported cache size does not include db_bench's 64 MB memtables"];
-  return { name: DB_BENCH, version: `RocksDB ${version}`, argv: [DB_BENCH], notes, canPace: false };
+  const supports = { canPace: false, acceptsDuration: true };
+  return { name: DB_BENCH, version: `RocksDB ${version}`, argv: [DB_BENCH], notes, ...supports };
 }
 
 /** Returns db_bench's default block cache size, parsed from its help; undefined if not listed. */
@@ -62,8 +65,18 @@ export function findRival(command: string): BenchmarkProgram | string {
   if (status === 127 || status === 126) return `cannot be started (${firstLine}); check its path`;
   const match = /^(\w[\w .()+-]*?) version (\S.*)$/m.exec(stdout);
   if (status === 0 && match !== null) {
-    const canPace = /^Supports:(.*)$/m.exec(stdout)?.[1]?.split(" ").includes(RATE_FLAG) ?? false;
-    return { name: match[1]!, version: match[2]!.trim(), argv, notes: [], canPace };
+    const flags = /^Supports:(.*)$/m.exec(stdout)?.[1]?.split(" ");
+    const canPace = flags?.includes(RATE_FLAG) ?? false;
+    // Earlier builds of the included rivals list only the rate, and exit on an unknown flag.
+    const acceptsDuration = flags?.includes("--duration") ?? true;
+    return {
+      name: match[1]!,
+      version: match[2]!.trim(),
+      argv,
+      notes: [],
+      canPace,
+      acceptsDuration,
+    };
   }
   const advice =
     'a program passed with --rival must print "NAME version VERSION", as db_bench does';

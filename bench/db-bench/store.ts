@@ -29,6 +29,9 @@ import { type PlannedBenchmark, type PlannedProcess, planDbBench } from "./plan.
 import { type BenchmarkProgram, DB_BENCH, runProgram } from "./program.ts";
 import { buildNativeRow } from "./row.ts";
 
+/** A program may start its own timer a little after that of the limit. */
+const DURATION_FRACTION_MIN = 0.9;
+
 interface DbBenchStoreOptions {
   /** Engine name for the rows. */
   readonly name: string;
@@ -79,7 +82,8 @@ export class DbBenchStore implements ExternalStore {
     const ratePerSec = offer.kind === "open" ? offer.ratePerSec : undefined;
     const group = memoryBytes === undefined ? undefined : new MemoryGroup(memoryBytes);
     try {
-      for (const planned of planDbBench({ ...settings, ratePerSec }, dir, cacheBytes)) {
+      const requested = { ...settings, ratePerSec, acceptsDuration: store.program.acceptsDuration };
+      for (const planned of planDbBench(requested, dir, cacheBytes)) {
         if (run.signal.aborted) return;
         // Engines do not start a benchmark with the dirty pages of the previous one either.
         if (planned.usesExisting) syncFiles(dir);
@@ -181,13 +185,14 @@ class Invocation {
   #beginBenchmark(): DbBenchProgress {
     const current = this.#current;
     if (current === undefined) return new DbBenchProgress(0, 0);
-    const { benchmark, threads } = current;
+    const { benchmark, threads, durationSeconds } = current;
     const label = benchmark === undefined ? "fill" : benchmark.name;
     this.#options.run.progress.begin(
       `${this.#options.store.name} ${label}`,
       benchmark !== undefined,
     );
-    return new DbBenchProgress(threads, this.#options.settings.workload.operations);
+    const { operations } = this.#options.settings.workload;
+    return new DbBenchProgress(threads, durationSeconds === undefined ? operations : 0);
   }
 
   #handleReport(report: NativeReport): void {
@@ -224,8 +229,11 @@ class Invocation {
   }
 
   #buildRow(report: NativeReport): Row {
-    const { benchmark, threads } = this.#current!;
-    const { workload, durability, memoryBytes } = this.#options.settings;
+    const { benchmark, threads, durationSeconds } = this.#current!;
+    const { workload, durability, memoryBytes, timedWarmupOperations } = this.#options.settings;
+    // A program that ignores `--duration` runs its count instead.
+    const endedByTime = report.seconds >= DURATION_FRACTION_MIN * (durationSeconds ?? Number.NaN);
+    const isCutShort = timedWarmupOperations === undefined && endedByTime;
     const { records, valueBytes, conditions } = workload;
     const { name, program, cacheBytes } = this.#options.store;
     // The pacer's histograms replace db_bench's coarse ones.
@@ -244,13 +252,15 @@ class Invocation {
         threads,
         disk: measureDirectory(this.#options.dir),
         intervals: this.#progressParser.finishIntervals(report.operations, report.seconds),
-        notes: this.#buildNotes(threads),
+        notes: this.#buildNotes(threads, endedByTime),
       },
     );
     // A row is compared only with rows that have the same conditions.
     return {
       ...row,
       ...stampMeasuredAt(),
+      ...(endedByTime && { endedByTime }),
+      ...(isCutShort && { cutShortOf: workload.operations }),
       ...(conditions && { conditions }),
       ...(memoryBytes !== undefined && { memoryBytes }),
     };
@@ -262,13 +272,16 @@ class Invocation {
     return toPacedRow(row, pacing, offer.ratePerSec, latency);
   }
 
-  #buildNotes(threads: number): string[] {
+  #buildNotes(threads: number, endedByTime: boolean): string[] {
     const { program } = this.#options.store;
     const { settings } = this.#output;
     const notes = [...program.notes];
     if (settings.length > 0) notes.push(`reported settings: ${settings.join("; ")}`);
-    if (this.#options.settings.workload.seconds !== undefined)
+    const { seconds } = this.#options.settings.workload;
+    if (seconds !== undefined && !endedByTime)
       notes.push("the time limit does not apply to this program");
+    else if (endedByTime && !Number.isInteger(seconds))
+      notes.push("the time limit was rounded up to whole seconds");
     if (threads > 1) notes.push(`${threads} operating system threads`);
     return [...notes, ...this.warnings];
   }

@@ -202,7 +202,10 @@ interface WorkloadSettings {
    * reopened first. Requires Linux.
    */
   readonly cold?: OneOrMore<boolean> | undefined;
-  /** Time limit for the measured phase, such as 30s. */
+  /**
+   * Duration of the measured phase, such as 30s. Workloads that are not steady, such as fills, are
+   * not ranked if it cuts their operations short.
+   */
   readonly time?: OneOrMore<string> | undefined;
   /** Size of a value, such as 1KiB. Default: 1,000. */
   readonly value?: OneOrMore<number | string> | undefined;

@@ -4,7 +4,7 @@
 // 2. The store is warmed up: in closed loop with separate operations, in open loop with the first
 //    part of the schedule, whose backlog carries over into the measured part.
 // 3. The measured part ends when every operation has completed, the time limit is reached, or the
-//    user interrupts. The warm-up has the same time limit.
+//    user interrupts. The warm-up has the same time limit, after which a closed loop measures.
 // 4. The recorder aggregates the metrics.
 
 import assert from "node:assert/strict";
@@ -139,7 +139,14 @@ export function runPhase(options: RunOptions<MeasuredStore>): Promise<RunOutcome
   options.onBegin?.();
   options.watch?.begin(options.engine);
   if (options.warmupOperations === 0) options.watch?.beginMeasurement();
-  return new Phase(options).run();
+  return new Phase({ ...options, warmupOperations: fitWarmup(options) }).run();
+}
+
+/** Shortens a warm-up whose schedule would use up the time limit, and leave nothing to measure. */
+function fitWarmup({ offer, maxSeconds, warmupOperations }: RunOptions<MeasuredStore>): number {
+  const isFixed = offer.kind === "open" && !offer.change && offer.speed === undefined;
+  const due = isFixed && maxSeconds ? offer.ratePerSec * maxSeconds : Number.POSITIVE_INFINITY;
+  return warmupOperations < due ? warmupOperations : Math.ceil(due / 10);
 }
 
 /** Creates the target that drives the store. */
@@ -261,9 +268,11 @@ class Phase {
       );
       this.#warmupFinished = this.#loop!.finished;
       this.#loop = undefined;
+      if (this.#timeIsUp) this.#notes.push("the warm-up was ended by the time limit");
     }
     await this.#options.warmupFinished?.();
     if (isWarmingUp) this.#recorder.beginMeasurement(this.#options.clock.now());
+    if (isWarmingUp) this.#timeIsUp = false;
     if (this.#isOver()) return;
     const { take } = this.#options;
     await this.#drive(new ClosedLoop({ ...this.#createLoopOptions(this.#quotas), take }));

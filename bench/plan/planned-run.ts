@@ -39,8 +39,12 @@ export interface RunWorkload {
   readonly core?: SharedCoreWorkload;
   /**
    * For a db_bench benchmark: the optional background writer that overwrites keys during the run.
+   * With `isSparse`, a store that has to be loaded gets as many records as `fillrandom` leaves.
    */
-  readonly dbBench?: { readonly writer?: { readonly seed: number; readonly opsPerSec?: number } };
+  readonly dbBench?: {
+    readonly writer?: { readonly seed: number; readonly opsPerSec?: number };
+    readonly isSparse?: boolean;
+  };
 }
 
 /**

@@ -35,6 +35,9 @@ export const dbBenchSuite: Suite = {
       seed: deriveSeed(settings, position + benchmarks.length),
       ...(opsPerSec === undefined ? {} : { opsPerSec }),
     };
+    // A store whose fill was cut short is loaded, and must then find as many keys as the others.
+    const fill = benchmarks.slice(0, position).findLast((each) => each.startsWith("fill"));
+    const isSparse = settings.timedWarmupOperations !== undefined && fill === "fillrandom";
     return {
       seed,
       durability: benchmark.synced ? "sync" : durability,
@@ -47,7 +50,10 @@ export const dbBenchSuite: Suite = {
         ...sizes,
         name,
         warmupOperations: isWarmedUp(benchmark) ? workload.warmupOperations : 0,
-        dbBench: benchmark.hasConcurrentWriter ? { writer } : {},
+        dbBench: {
+          ...(benchmark.hasConcurrentWriter && { writer }),
+          ...(isSparse && { isSparse }),
+        },
       },
       notes: listNotes(benchmark, { ...sizes, durability }),
     };

@@ -78,8 +78,12 @@ export function estimatePhases(
       ? Math.min(requested, seconds * Math.min(offered, clients * VIRTUAL_OPS_PER_CLIENT)) /
         clientOpsPerSec
       : Math.min(seconds, requested / Math.min(clientOpsPerSec, offered));
+  // The warm-up has a time limit of its own.
+  const isTimed = target !== "sim" && measured === seconds;
+  const warmup = isTimed ? warmupOperations / Math.min(clientOpsPerSec, offered) : 0;
   const loaded = isLoaded || finds === "empty" ? 0 : records / clientOpsPerSec;
-  return { loadMs: (isLoaded ? 0 : startMs) + 1000 * loaded, measureMs: 1000 * measured };
+  const measureMs = 1000 * (measured + Math.min(seconds, warmup));
+  return { loadMs: (isLoaded ? 0 : startMs) + 1000 * loaded, measureMs };
 }
 
 /** Fixed cost of a `computed` run, which calculates a metric of an algorithm without any store. */
@@ -180,9 +184,7 @@ async function runProbe(
 }
 
 function computeRate({ workload }: PlannedRun, row: Row): number | undefined {
-  const { operations, opsPerSec, warmup, perOperation, latencyNs } = row;
-  // A slow engine may use up the probe's time during the warm-up.
-  const rate = operations > 0 ? opsPerSec : (1000 * warmup.operations) / warmup.ms;
+  const { opsPerSec: rate, perOperation, latencyNs } = row;
   if (!(rate > 0)) return undefined;
   if (workload.dbBench === undefined || latencyNs === undefined) return rate;
   const { kind } = findDbBenchmark(workload.name);

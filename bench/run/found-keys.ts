@@ -3,7 +3,8 @@
 // so its speed is not comparable.
 //
 //  1. The rows of a benchmark are compared by the number of keys that their reads found or their
-//     scans visited. Rows with concurrent writes, an early end or errors are not compared.
+//     scans visited. Rows with concurrent writes, an early end or errors are not compared. If
+//     a run ended by time, the counts are scaled to the same number of operations.
 //  2. A row is marked unless it agrees with more than half of the rows. If there are only two
 //     stores and they differ, both are marked, because either could be wrong.
 
@@ -19,6 +20,8 @@ const RELATIVE_DIFFERENCE_MAX = 0.01;
  */
 const NOISE_FACTOR = 3;
 
+const TIMED_WRITES_ADVICE = "; timed writes add keys that fillrandom left out, so use fillseq";
+
 const READS: readonly string[] = [
   OPERATION_NAMES[OperationKind.read],
   OPERATION_NAMES[OperationKind.scan],
@@ -27,28 +30,35 @@ const READS: readonly string[] = [
 /** @param rows the rows of the db_bench suite. */
 export function markFoundKeys(rows: readonly Row[]): Row[] {
   const found = new Map(rows.map((row) => [row, countFoundKeys(row)]));
+  const isSparse = rows.some(({ benchmark }) => benchmark === "fillrandom");
+  const advice = isSparse && rows.some(mayAddKeys) ? TIMED_WRITES_ADVICE : "";
   return rows.map((row) => {
     const foundCount = found.get(row);
     if (foundCount === undefined) return row;
     const peers = rows.filter((each) => {
       return each.benchmark === row.benchmark && found.get(each) !== undefined;
     });
-    const margin = Math.max(
-      RELATIVE_DIFFERENCE_MAX,
-      NOISE_FACTOR / Math.sqrt(Math.min(row.records, row.operations)),
-    );
     const differing = peers
-      .map((each) => found.get(each)!)
-      .filter((keys) => Math.abs(keys - foundCount) > margin * Math.max(keys, foundCount))
-      .sort((a, b) => a - b);
+      .map((peer) => {
+        const samples = Math.min(row.records, row.operations, peer.operations);
+        const margin = Math.max(RELATIVE_DIFFERENCE_MAX, NOISE_FACTOR / Math.sqrt(samples));
+        const scale = row.endedByTime || peer.endedByTime ? row.operations / peer.operations : 1;
+        return { keys: Math.round(found.get(peer)! * scale), margin };
+      })
+      .filter(
+        ({ keys, margin }) => Math.abs(keys - foundCount) > margin * Math.max(keys, foundCount),
+      )
+      .sort((a, b) => a.keys - b.keys);
     if (2 * differing.length < peers.length) return row;
-    const typical = formatCount(differing[differing.length >> 1]!);
-    return {
-      ...row,
-      incomparable:
-        `it found ${formatCount(foundCount)} keys, whereas ` + `other stores found ${typical}`,
-    };
+    const typical = formatCount(differing[differing.length >> 1]!.keys);
+    const scaled = peers.some(({ endedByTime }) => endedByTime) ? " in as many operations" : "";
+    const others = `other stores found ${typical}${scaled}${advice}`;
+    return { ...row, incomparable: `it found ${formatCount(foundCount)} keys, whereas ${others}` };
   });
+}
+
+function mayAddKeys({ benchmark, endedByTime }: Row): boolean {
+  return endedByTime === true && /^(?:overwrite|readwhilewriting|mixgraph)/.test(benchmark);
 }
 
 function countFoundKeys(row: Row): number | undefined {
@@ -58,8 +68,8 @@ function countFoundKeys(row: Row): number | undefined {
   if (!isReading || order === "mixgraph" || hasConcurrentWriter) return undefined;
   // The `null` engine reports every read as found.
   if (row.engine === "null" || row.partial || row.errors > 0) return undefined;
-  // A time limit ended the run early.
-  if (row.cutShortOf !== undefined) return undefined;
+  // A time limit ended a full scan early.
+  if (row.cutShortOf !== undefined && !row.endedByTime) return undefined;
   return row.perOperation
     .filter(({ operation }) => READS.includes(operation))
     .reduce((sum, { returns }) => sum + (returns.OK ?? 0), 0);

@@ -11,7 +11,7 @@ import { removeFolders } from "../system/resources.ts";
 import { UsageError } from "../system/usage.ts";
 import { toRedactedJson } from "../system/without-passwords.ts";
 import type { Benchmark, Session } from "./benchmark.ts";
-import { Journal, type JournalPlan } from "./journal.ts";
+import { JOURNAL_NAME, Journal, type JournalPlan } from "./journal.ts";
 import type { JournalSession } from "./journal-entry.ts";
 import {
   checkResume,
@@ -23,6 +23,21 @@ import {
 /** Throws UsageError unless the directory can take a new result or has a journal to resume from. */
 export function checkResumableFolder(out: string | undefined): void {
   if (out === undefined || !Journal.isIn(nodeFileSystem, out)) checkReportFolder(out);
+}
+
+/** Returns the spec of the temporary journal in a directory, if there is one to resume. */
+export function readJournalSpec(out: string | undefined): object | undefined {
+  if (out === undefined || !Journal.isIn(nodeFileSystem, out)) return undefined;
+  const bytes = nodeFileSystem.readFileSync(path.join(out, JOURNAL_NAME));
+  const lines = new TextDecoder().decode(bytes).split("\n").slice(0, -1);
+  // A journal without rows and without a result is replaced.
+  if (lines.length < (nodeFileSystem.existsSync(path.join(out, "result.json")) ? 1 : 2)) return;
+  try {
+    return JSON.parse(lines[0]!).spec;
+  } catch {
+    // `Journal.open` reports the damage.
+    return undefined;
+  }
 }
 
 /** Returns whether the benchmark may replace the saved result; true if there is no saved result. */

@@ -3,6 +3,7 @@ import { engineNames } from "../../engines/registry.ts";
 import { formatRowFault } from "../../reports/analysis/groups.ts";
 import type { Row, Staleness } from "../../reports/model/result.ts";
 import { UNCHECKED_NOTE } from "../../reports/text/warnings.ts";
+import { isSteadyWorkload } from "../../workloads/catalogue.ts";
 import { TraceWorkload } from "../../workloads/patterns/trace.ts";
 import type { Workload } from "../../workloads/workload.ts";
 import { computeAvailability, makeRow, type Settling, stampMeasuredAt } from "../measure/result.ts";
@@ -97,6 +98,7 @@ export function buildRunRow(
   );
   const full = {
     ...row,
+    ...(isEndedByTime(run, row) && { endedByTime: true }),
     target,
     engineSettings,
     ...(!isVirtual(run) && stampMeasuredAt()),
@@ -112,6 +114,12 @@ export function buildRunRow(
   } as Row;
   const isModelled = run.waitForCompactions === true && run.engine === "lsm";
   return isModelled ? { ...full, model: predictTree(full, isUniform(run)) } : full;
+}
+
+function isEndedByTime({ workload, isLoad }: PlannedRun, row: Row): boolean {
+  const isTimeUp = workload.operations === 0 || row.cutShortOf !== undefined;
+  const isMeasured = row.operations > 0 && !row.partial && !isLoad;
+  return isTimeUp && isMeasured && isSteadyWorkload(workload.name);
 }
 
 /** Whether all keys are written equally often. */

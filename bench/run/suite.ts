@@ -17,6 +17,7 @@ import {
 import { findBatchProblem, findDurabilityProblem } from "../plan/engine-limits.ts";
 import { deduplicateRuns, type Factors } from "../plan/plan.ts";
 import type { PlannedRun, PlannedTrial } from "../plan/planned-run.ts";
+import { resolveLimits, type TimedSettings } from "../plan/timed-runs.ts";
 import type { PartSettings } from "../spec/table.ts";
 import type { TargetKind } from "../spec/targets.ts";
 import type { MeasuredCluster } from "../stores/measured-cluster.ts";
@@ -26,7 +27,7 @@ import { toSharedWorkload } from "../targets/run-target.ts";
 import type { RunObserver } from "./run-observer.ts";
 
 /** A store's settings, and the settings shared by all benchmarks that run on it. */
-export interface SuiteSettings extends RunSettings {
+export interface SuiteSettings extends TimedSettings {
   readonly benchmarks: readonly string[];
   readonly seed: number;
   /** Rate of the concurrent writer in `readwhilewriting`; the default is unlimited. */
@@ -109,20 +110,23 @@ export interface Suite {
  */
 export function planSuite(suite: Suite, settings: SuiteSettings, repeat: number): PlannedTrial {
   const planRuns = (requested: SuiteSettings): PlannedRun[] => {
-    const { benchmarks, writerOpsPerSec: _, factors: __, ...run } = requested;
-    return benchmarks.map((_name, index) => {
+    const { benchmarks, writerOpsPerSec: _, factors: __, ...common } = requested;
+    const { timedWarmupOperations: ___, ...run } = common;
+    return benchmarks.map((name, index) => {
+      const planned = suite.plan(resolveLimits(requested, name), index);
       // `isJudged: false` turns off the checks for stale reads and lost writes.
-      return { ...run, index, repeat, isJudged: false, ...suite.plan(requested, index) };
+      return { ...run, index, repeat, isJudged: false, ...planned };
     });
   };
   const runs = planRuns(settings).map((run) => {
     const example = getSampleWorkload(settings, run);
     return { notes: example instanceof CoreWorkload ? listCoreWorkloadNotes(example) : [], ...run };
   });
-  const { cold, workload, ...others } = settings;
+  const { cold, workload, timedWarmupOperations, ...others } = settings;
+  const warmup = timedWarmupOperations ?? workload.warmupOperations;
   // A cold run also gets a rehearsal (unmeasured runs on a small store), because that warms up only
   // V8's compiled code and not the measured store.
-  const operations = cold ? computeDefaultWarmup(workload.operations) : workload.warmupOperations;
+  const operations = cold ? computeDefaultWarmup(workload.operations) : warmup;
   if (settings.target !== "engine") return { runs };
   if (getReplaySpeed(settings.offer) !== undefined) {
     return { runs, rehearsal: runs.flatMap((run) => planReplayRehearsal(settings, run)) };

@@ -198,7 +198,9 @@ const workload = settings({
   }),
   time: setting(oneOrMore(duration({ min: 1, max: 7 * 86_400_000 })).exactOptional(), {
     flag: "--time <time>",
-    text: "Time limit for the measured phase, such as 30s.",
+    text:
+      "Duration of the measured phase, such as 30s. Workloads that are not steady, such as " +
+      "fills, are not ranked if it cuts their operations short.",
     older: ["--max-time"],
     legacyUnit: "s",
   }),

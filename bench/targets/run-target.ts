@@ -175,7 +175,8 @@ export function toSharedWorkload(
   if (workload.dbBench !== undefined) {
     // The inserts of a db_bench benchmark may overwrite existing records, so `changes` is ignored.
     const { records } = workload;
-    return { dbBench: { benchmark: name, records, operations, seed, ...values } };
+    const sparse = workload.dbBench.isSparse && { isSparse: true };
+    return { dbBench: { benchmark: name, records, operations, seed, ...values, ...sparse } };
   }
   const { records, properties } = applyRecordChanges(workload, changes);
   // The warm-up also inserts records, so the key generators must be sized to include it.

@@ -50,9 +50,9 @@ export function findRowProblems(row: Row, metric: Metric): RowProblem[] {
   if (row.errors > 0) add(...describeErrors(row, metric));
   const incomparableReason = row.incomparable ?? findMissedReads(row);
   add("not comparable", incomparableReason && `not comparable: ${incomparableReason}`);
-  // `cutShortOf` is set if the time limit ended the run early. Such a run did less work than the
-  // other runs, and on a smaller store if the workload inserts records.
-  add("time limit", row.cutShortOf !== undefined && "ended by the time limit");
+  // `cutShortOf` is set if the time limit ended the run early. Unless its workload is steady, such
+  // a run did other work than the other runs, as does a fill on a smaller store.
+  add("time limit", row.cutShortOf !== undefined && !row.endedByTime && "ended by the time limit");
   const isBeforeCompaction = metric.needsCompacted && !isMeasuredAfterCompactions(row, metric);
   add(
     "compactions behind",

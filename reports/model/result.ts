@@ -371,6 +371,8 @@ const rowSchema = z.object({
   partial: z.boolean(),
   /** Requested number of operations, if a time limit ended the run before that. */
   cutShortOf: z.int().positive().optional(),
+  /** Whether a steady workload lasted its time. The run is then usable despite `cutShortOf`. */
+  endedByTime: z.boolean().optional(),
   /** Notes on the store's behaviour, for example that updating a field is a read-modify-write. */
   notes: z.array(z.string()),
   perOperation: z.array(operationSchema),

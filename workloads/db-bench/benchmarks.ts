@@ -158,9 +158,9 @@ export function findDbBenchmark(name: string): DbBenchmark {
 
 /**
  * Returns the number of operations to run for a requested number. As in db_bench, some benchmarks
- * run fewer.
+ * run fewer. 0 means until a time limit.
  */
 export function countDbBenchOperations(benchmark: DbBenchmark, operations: number): number {
   if (benchmark.shape === "compaction") return 1;
-  return Math.max(1, Math.floor(operations / benchmark.divisor));
+  return operations === 0 ? 0 : Math.max(1, Math.floor(operations / benchmark.divisor));
 }

@@ -36,6 +36,8 @@ export interface DbBenchOptions {
   readonly keyBytes?: number;
   /** Approximate ratio to which values compress, 0 to 1; the default is 0.5. */
   readonly compressionRatio?: number;
+  /** Whether the load phase inserts only as many records as `fillrandom` leaves. Default: false. */
+  readonly isSparse?: boolean;
 }
 
 export class DbBenchWorkload implements Workload {
@@ -53,6 +55,7 @@ export class DbBenchWorkload implements Workload {
   readonly fieldCount = 1;
   /** This workload does not verify the values that it reads. */
   readonly check = undefined;
+  private readonly loadedCount: number;
   private readonly random: Random;
   private readonly keyBytes: number;
   private readonly makeValues: () => Values;
@@ -67,6 +70,7 @@ export class DbBenchWorkload implements Workload {
     this.benchmark = findDbBenchmark(options.benchmark);
     this.name = this.benchmark.name;
     this.recordCount = records;
+    this.loadedCount = Math.ceil(records * (options.isSparse ? 1 - 1 / Math.E : 1));
     this.operationCount = operations;
     this.keyCount = Math.max(1, Math.floor(records / this.benchmark.divisor));
     this.seed = seed;
@@ -105,7 +109,7 @@ export class DbBenchWorkload implements Workload {
   }
 
   loadCount(index: number, count: number): number {
-    return Math.max(0, Math.ceil((this.recordCount - index) / count));
+    return Math.max(0, Math.ceil((this.loadedCount - index) / count));
   }
 
   /** Inserts every record once in scattered order, since some stores load sorted keys faster. */

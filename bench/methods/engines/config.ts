@@ -2,6 +2,7 @@
 
 import { measureCompression } from "../../../workloads/compression.ts";
 import { getReplaySpeed } from "../../measure/load-model.ts";
+import { describeTimedBenchmarks } from "../../plan/timed-runs.ts";
 import {
   buildClusterConfig,
   buildCompressionConfig,
@@ -68,13 +69,11 @@ const OMITTED_FIELDS: ReadonlySet<string> = new Set([
   ...["name", "warmupOperations", "conditions"],
 ]);
 
-function describeSettings({
-  workload,
-  offer,
-  ...settings
-}: SuiteSettings): Record<string, unknown> {
+function describeSettings(given: SuiteSettings): Record<string, unknown> {
+  const { workload, offer, ...settings } = given;
   const { seconds: maxSeconds = "none", properties, ...sizes } = workload;
   const propertiesField = Object.keys(properties).length === 0 ? {} : { properties };
   const all = { ...sizes, ...settings, ...propertiesField, maxSeconds, loop: offer };
+  Object.assign(all, describeTimedBenchmarks(given));
   return Object.fromEntries(Object.entries(all).filter(([name]) => !OMITTED_FIELDS.has(name)));
 }

@@ -6,12 +6,14 @@ import type { Row } from "../../../reports/model/result.ts";
 import { findDbBenchmark } from "../../../workloads/db-bench/benchmarks.ts";
 import type { BenchmarkProgram } from "../../db-bench/program.ts";
 import { getLatencyBuckets } from "../../measure/latency-buckets.ts";
+import { limitByTime } from "../../plan/timed-runs.ts";
 import { fitToTrace, withModelDraw } from "../../plan/trace-timing.ts";
 import { hashCode } from "../../plan/user-modules.ts";
 import type { Benchmark, Session } from "../../run/benchmark.ts";
 import { checkColdCacheSupport } from "../../run/cold.ts";
 import { dbBenchSuite } from "../../run/db-bench-suite.ts";
 import { createExecutor, createRunExecutor } from "../../run/executor.ts";
+import { isLimitedByTime } from "../../run/former-limits.ts";
 import { openKeptStores, resolveDataFolder } from "../../run/kept-folder.ts";
 import { checkMemoryLimits } from "../../run/memory-limits.ts";
 import { checkResumableFolder } from "../../run/resume.ts";
@@ -54,9 +56,10 @@ export async function prepareEngines(
   const spec = withTraceDefaults(given);
   const request = parseSuiteRequest(spec);
   const { suite, common } = request;
+  const isTimed = isLimitedByTime(request.part, common.benchmarks, session);
   await loadWorkloadFiles(common.benchmarks);
   const { part, asked, contenders, skipped, programs, served, dataParent } = await openStores(
-    request,
+    { ...request, isTimed },
     options,
     session,
   );
@@ -66,8 +69,9 @@ export async function prepareEngines(
   const engineRuns = asked.filter(({ engine }) => part.engine.some(({ name }) => name === engine));
   const recorded = ENGINES_FIELDS.record(spec, {
     targets: engineRuns.map(({ target }) => target),
-    derived: deriveDefaults(part),
+    derived: { ...deriveDefaults(part), ...(isTimed && { operations: undefined }) },
   });
+  const inputs = identifyInputs(asked, programs);
   return {
     dataParent,
     spec: recorded,
@@ -75,7 +79,7 @@ export async function prepareEngines(
     externalStores: [...programs, ...served],
     withCode: request.spec.withCode,
     plan: { runs: rounds.flat().flatMap(({ planned }) => planned), leftOut },
-    journal: { spec: { ...recorded, inputs: identifyInputs(asked, programs) } },
+    journal: { spec: { ...recorded, inputs, ...(isTimed && { isTimed }) } },
     describe: (scheduler) => describePlan(rounds, scheduler),
     async measure(scheduler) {
       const comparison = { suite, contenders, rounds, dataParent };
@@ -108,7 +112,11 @@ export async function prepareEngines(
  * part. In the return value, `part` holds the settings in the form of one part of an experiment
  * file, and `asked` has one entry per requested combination of store and settings.
  */
-async function openStores(request: SuiteRequest, options: EnginesOptions, session: Session) {
+async function openStores(
+  request: SuiteRequest & { readonly isTimed: boolean },
+  options: EnginesOptions,
+  session: Session,
+) {
   const { spec, suite, clusters, common } = request;
   const { isDryRun, timer } = session;
   if (options.keep !== undefined) checkKeepOption(request);
@@ -126,7 +134,9 @@ async function openStores(request: SuiteRequest, options: EnginesOptions, sessio
   const execute = createExecutor(session, { dataParent, seed: common.seed, stores });
   const served = await connectServedStores(session, getStoreAddressFlags(part), { suite, execute });
   const externalStores = [...native.stores, ...served];
-  const asked = listSuiteRuns(part, clusters, externalStores).map((run) => {
+  const asked = listSuiteRuns(part, clusters, externalStores).map((counted) => {
+    const hasWarmup = part.workload[0]!.warmup !== undefined;
+    const run = request.isTimed ? limitByTime(counted, hasWarmup) : counted;
     if (spec.speed === undefined) return { ...withModelDraw(run), ...common };
     return { ...fitToTrace(run, getSuiteTrace(common.benchmarks, spec.trace!)), ...common };
   });

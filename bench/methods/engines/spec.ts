@@ -81,7 +81,9 @@ const SETTINGS: AcceptedSettings = {
   workload: LIST,
   load: LIST,
   "workload.records": { default: "1000000" },
-  "workload.operations": { defaultDescription: "the number of records, or the whole trace" },
+  "workload.operations": {
+    defaultDescription: "the number of records, the whole trace, or as many as fit in --time",
+  },
   // A file name may contain a comma.
   "workload.trace": { isList: false },
   "workload.value": { defaultDescription: "1000, or 100 in suite db_bench" },

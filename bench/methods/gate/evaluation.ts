@@ -101,7 +101,10 @@ export function evaluateRunSets(
     const remedy = setDifferences.every((text) => text.startsWith(WORKLOAD_FILE_SETTING))
       ? "the work may differ, so measure both with the same workload file"
       : "measure both the same way on one machine (as `gate ab` does)";
-    const advice = `${remedy}, or use --allow-different`;
+    const limit = pairs.some((pair) => isCounted(pair.base) !== isCounted(pair.head))
+      ? "only one had a limit on operations, so give both the same --operations"
+      : undefined;
+    const advice = `${limit ?? remedy}, or use --allow-different`;
     throw new GateError(
       "GATE_INCOMPARABLE",
       "the base and head versions were measured under different conditions: " +
@@ -259,6 +262,11 @@ function listDifferences(base: RunSet, head: RunSet, pairs: readonly MetricPair[
     ...listChangedFailureCounting(base, head),
   ]);
   return [...new Set([...machine, ...configuration, ...conditions])];
+}
+
+/** In earlier releases, `engines --time` also had a limit on operations. */
+function isCounted({ conditions }: MetricRuns): boolean {
+  return conditions.some((text) => /^\d+ operations$/.test(text));
 }
 
 function listChangedValues(

@@ -352,6 +352,9 @@ function findExclusion(row: Row, metric: Metric): RowProblem | undefined {
  * It is one of the conditions, because warm-up effects weigh more in short runs.
  */
 function formatOperations({ rows }: Group): string {
+  // Without a requested number, the count is an outcome that chance decides. Only in virtual time
+  // is it the same again, and baselines have it.
+  if (rows.some((row) => row.endedByTime && !row.cutShortOf && row.target !== "sim")) return "";
   const requested = new Set(rows.map((row) => row.cutShortOf ?? row.operations));
   return requested.size === 1 ? `${[...requested][0]} operations` : "";
 }

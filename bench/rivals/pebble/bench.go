@@ -146,8 +146,9 @@ func (b *benchRun) run(benchmark string) error {
 func (b *benchRun) put(benchmark string, count int64, keyNumber func(index int64) int64) error {
 	key := newKey(b.keySize)
 	st := startPacedStats(b.settings)
-	for index := range count {
-		setKey(key, keyNumber(index))
+	isSteady := benchmark == "overwrite"
+	for isSteady && !st.isDone(count, b.settings) || !isSteady && st.operations < count {
+		setKey(key, keyNumber(st.operations))
 		value := b.values.next()
 		st.waitUntilDue()
 		if err := b.db.Set(key, value, pebble.Sync); err != nil {
@@ -210,7 +211,7 @@ func (b *benchRun) get(benchmark string, extra int) error {
 	if err != nil {
 		return err
 	}
-	for range b.reads {
+	for !st.isDone(b.reads, b.settings) {
 		setKey(key, b.random.below(b.num))
 		st.waitUntilDue()
 		// The prefix is the entire key.
@@ -220,7 +221,7 @@ func (b *benchRun) get(benchmark string, extra int) error {
 		}
 		st.finishOps(1)
 	}
-	st.print(benchmark, "read", fmt.Sprintf(" (%d of %d found)", hits, b.reads))
+	st.print(benchmark, "read", fmt.Sprintf(" (%d of %d found)", hits, st.operations))
 	return records.Close()
 }
 
@@ -247,7 +248,7 @@ func (b *benchRun) seek(benchmark string) error {
 	key := newKey(b.keySize)
 	hits := 0
 	st := startPacedStats(b.settings)
-	for range b.reads {
+	for !st.isDone(b.reads, b.settings) {
 		setKey(key, b.random.below(b.num))
 		st.waitUntilDue()
 		records, err := b.db.NewIter(nil)
@@ -270,7 +271,7 @@ func (b *benchRun) seek(benchmark string) error {
 		}
 		st.finishOps(1)
 	}
-	st.print(benchmark, "seek", fmt.Sprintf(" (%d of %d found)", hits, b.reads))
+	st.print(benchmark, "seek", fmt.Sprintf(" (%d of %d found)", hits, st.operations))
 	return nil
 }
 

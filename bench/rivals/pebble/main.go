@@ -36,6 +36,9 @@ type settings struct {
 	seekNexts        int64
 	histogram        bool
 	tickSeconds      int
+	// Seconds that overwrites, gets and seeks run for, instead of their number; 0 for no limit.
+	duration         int64
+	opsBetweenChecks int64
 	// Fixed rate of puts, gets, seeks and deletes; 0 for none. db_bench does not have this flag.
 	opsPerSec float64
 }
@@ -56,6 +59,8 @@ func run() error {
 	flag.Int64Var(&s.reads, "reads", -1, "")
 	flag.Int64Var(&s.writes, "writes", -1, "")
 	flag.Int64Var(&s.deletes, "deletes", -1, "")
+	flag.Int64Var(&s.duration, "duration", 0, "seconds")
+	flag.Int64Var(&s.opsBetweenChecks, "ops_between_duration_checks", 1000, "")
 	flag.IntVar(&s.keySize, "key_size", 16, "")
 	flag.IntVar(&s.valueSize, "value_size", 100, "")
 	flag.Int64Var(&s.cacheSize, "cache_size", 32<<20, "")
@@ -77,7 +82,7 @@ func run() error {
 	flag.Parse()
 	if *version {
 		fmt.Printf("%s version %s\n", name, pebbleVersion())
-		fmt.Println("Supports: --ops_per_sec")
+		fmt.Println("Supports: --ops_per_sec --duration")
 		return nil
 	}
 	if *threads != 1 || *disableWal {
@@ -87,6 +92,7 @@ func run() error {
 		return fmt.Errorf("--ops_per_sec must be a finite number of at least 0, got %g", s.opsPerSec)
 	}
 	s.num = max(s.num, 1)
+	s.opsBetweenChecks = max(s.opsBetweenChecks, 1)
 	s.keySize = max(s.keySize, 8)
 	for _, count := range []*int64{&s.reads, &s.writes, &s.deletes} {
 		if *count < 0 {

@@ -50,6 +50,16 @@ func (st *stats) waitUntilDue() {
 	}
 }
 
+// isDone reports whether the benchmark has done `count` operations or, with --duration, lasted
+// that long.
+func (st *stats) isDone(count int64, s *settings) bool {
+	if s.duration <= 0 {
+		return st.operations >= count
+	}
+	return st.operations%s.opsBetweenChecks == 0 &&
+		time.Since(st.start) >= time.Duration(s.duration)*time.Second
+}
+
 // finishOps records a completed call to the store, which counts as the given number of operations.
 func (st *stats) finishOps(operations int64) {
 	if st.pacer != nil {

@@ -167,3 +167,17 @@ test("handles few records, disabled latencies, a writer rate limit and seed 0", 
   // With 0, db_bench would use the current time.
   expect(first!.flags.get("seed")).toBe("1");
 });
+
+test("only steady benchmarks get --duration, and only if the time is their first limit", () => {
+  const workload = { ...WORKLOAD, seconds: 1.5 };
+  const benchmarks = ["fillrandom", "readrandom", "overwrite", "deleterandom"];
+  const listDurations = (change: Parameters<typeof planProcesses>[0]) =>
+    planProcesses({ benchmarks, workload, acceptsDuration: true, ...change }).flatMap(
+      ({ names, flags }) => names.map(() => flags.get("duration") ?? "-"),
+    );
+  expect(listDurations({ timedWarmupOperations: 0 }).join("")).toBe("-22-");
+  expect(listDurations({ workload: { ...workload, operations: 1e9 } }).join("")).toBe("-22-");
+  expect(listDurations({ ratePerSec: 1000 }).join("")).toBe("-22-");
+  expect(listDurations({}).join("")).toBe("----");
+  expect(listDurations({ timedWarmupOperations: 0, acceptsDuration: false }).join("")).toBe("----");
+});

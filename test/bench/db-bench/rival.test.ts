@@ -175,6 +175,14 @@ describe.skipIf(builtRivals.length === 0)(
       "fillsync,fillbatch,fillseq,fillrandom,overwrite,readafterwrites,readrandom,readmissing," +
       "readseq,readreverse,seekrandom,deleterandom";
 
+    test("each rival runs the steady benchmarks, but no fill, for their time", async () => {
+      const benchmarks = "fillseq,overwrite,readmissing,seekrandom";
+      const { rows } = await compare(builtRivals, "--benchmarks", benchmarks, "--time", "1s");
+      for (const { engine, benchmark, endedByTime = false } of rows) {
+        expect(endedByTime, `${engine} ${benchmark}`).toBe(benchmark !== "fillseq");
+      }
+    });
+
     test("each rival finds the same keys as the engines, and returns as many bytes", async () => {
       const result = await compare(builtRivals, "--benchmarks", BENCHMARKS);
       const names = [...new Set(result.rows.map(({ engine }) => engine))];

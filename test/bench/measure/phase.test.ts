@@ -257,18 +257,36 @@ describe("a phase", () => {
     expect(run.intervals.length).toBeGreaterThanOrEqual(2);
   });
 
-  test.each([400, 1900])("starts its time limit after a warm-up of %i ms", async (warmupMs) => {
+  test.each([400, 1900, 9000])(
+    "starts its time limit after a warm-up of %i ms",
+    async (warmupMs) => {
+      const time = new VirtualTime();
+      const overrides = {
+        workload: createCoreWorkload("c"),
+        engine: createSlowEngine(time),
+        maxSeconds: 2,
+        operations: 0,
+      };
+      const options = { ...overrides, warmupOperations: warmupMs };
+      const run = await time.runUntil(runPhase(createRunOptions(time, options)));
+      expect(run.operations).toBeGreaterThan(1950);
+      expect(run.operations).toBeLessThan(2150);
+    },
+  );
+
+  test("shortens a warm-up whose schedule is longer than the time limit", async () => {
     const time = new VirtualTime();
     const overrides = {
       workload: createCoreWorkload("c"),
       engine: createSlowEngine(time),
+      offer: { kind: "open", arrivals: "constant", schedule: "shared", ratePerSec: 100 } as const,
       maxSeconds: 2,
-      operations: 0,
+      operations: 1e9,
+      warmupOperations: 20_000,
     };
-    const options = { ...overrides, warmupOperations: warmupMs };
-    const run = await time.runUntil(runPhase(createRunOptions(time, options)));
-    expect(run.operations).toBeGreaterThan(1950);
-    expect(run.operations).toBeLessThan(2150);
+    const run = await time.runUntil(runPhase(createRunOptions(time, overrides)));
+    expect(run.warmup.operations).toBe(20);
+    expect(run.operations).toBeGreaterThan(190);
   });
 
   test("reports when the time limit cut its operations short", async () => {

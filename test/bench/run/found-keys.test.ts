@@ -69,3 +69,11 @@ test("chance differences in small runs, and rows that cannot be compared, are no
   ).toEqual([]);
   expect(listMarkedEngines("readwhilewriting", [a, { engine: "b", hits: 900_000 }])).toEqual([]);
 });
+
+test("runs that ended by time are compared by the fraction of keys that they found", () => {
+  const timed = (engine: string, hits: number, operations: number) => {
+    return { engine, hits, over: { operations, endedByTime: true, cutShortOf: 1e9 } };
+  };
+  const rows = [timed("a", 632_000, 1e6), timed("b", 63_000, 1e5), timed("c", 632_000, 632_000)];
+  expect(listMarkedEngines("readrandom", rows)).toEqual(["c"]);
+});

@@ -157,8 +157,13 @@ impl Bench<'_> {
     ) -> Result<()> {
         let mut key = new_key(self.flags.key_size);
         let step = scattering_step(keys);
+        let is_steady = name == "overwrite";
         let mut stats = self.begin_paced();
-        for i in 0..count {
+        for i in 0.. {
+            let is_done = if is_steady { stats.is_done(count, self.flags) } else { i == count };
+            if is_done {
+                break;
+            }
             let number = match order {
                 Order::Ascending => i % keys,
                 Order::Random => self.random.below(keys),
@@ -211,7 +216,7 @@ impl Bench<'_> {
         let mut key = new_key(self.flags.key_size + extra);
         let mut hits = 0;
         let mut stats = self.begin_paced();
-        for _ in 0..self.reads() {
+        while !stats.is_done(self.reads(), self.flags) {
             set_key(&mut key, self.random.below(self.flags.num));
             stats.wait_until_due();
             let (copy, bytes) = (&mut self.copy, &mut stats.bytes);
@@ -248,7 +253,7 @@ impl Bench<'_> {
         let mut key = new_key(self.flags.key_size);
         let mut hits = 0;
         let mut stats = self.begin_paced();
-        for _ in 0..self.reads() {
+        while !stats.is_done(self.reads(), self.flags) {
             set_key(&mut key, self.random.below(self.flags.num));
             stats.wait_until_due();
             let (copy, bytes) = (&mut self.copy, &mut stats.bytes);

@@ -13,6 +13,9 @@ pub struct Flags {
     pub reads: Option<u64>,
     pub writes: Option<u64>,
     pub deletes: Option<u64>,
+    /// Seconds that overwrites, gets and seeks run for, instead of their number; 0 for no limit.
+    pub duration: u64,
+    pub ops_between_duration_checks: u64,
     /// Sizes in bytes.
     pub key_size: usize,
     pub value_size: usize,
@@ -60,6 +63,8 @@ impl Flags {
             reads: None,
             writes: None,
             deletes: None,
+            duration: 0,
+            ops_between_duration_checks: 1000,
             key_size: 16,
             value_size: 100,
             cache_size: 32 << 20,
@@ -89,6 +94,10 @@ impl Flags {
             "reads" => self.reads = Some(number(name, value)?),
             "writes" => self.writes = Some(number(name, value)?),
             "deletes" => self.deletes = Some(number(name, value)?),
+            "duration" => self.duration = number(name, value)?,
+            "ops_between_duration_checks" => {
+                self.ops_between_duration_checks = number::<u64>(name, value)?.max(1);
+            }
             "key_size" => self.key_size = number::<usize>(name, value)?.max(8),
             "value_size" => self.value_size = number(name, value)?,
             "cache_size" => self.cache_size = number(name, value)?,

@@ -30,7 +30,7 @@ fn run() -> Result<()> {
     let kind = find_kind(&flags.engine)?;
     if !version_flags.is_empty() {
         println!("{} version {}", kind.name, kind.version);
-        println!("Supports: --ops_per_sec");
+        println!("Supports: --ops_per_sec --duration");
         return Ok(());
     }
     if flags.enable_blob_files && !kind.name.starts_with("rocksdb") {

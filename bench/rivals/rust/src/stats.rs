@@ -1,5 +1,6 @@
 //! Times the operations of a benchmark, and prints the results in db_bench's format.
 
+use crate::flags::Flags;
 use crate::pacer::Pacer;
 use std::io::Write;
 use std::time::{Duration, Instant};
@@ -50,6 +51,15 @@ impl Stats {
         if let Some(pacer) = &mut self.pacer {
             pacer.wait_until_due();
         }
+    }
+
+    /// Whether the benchmark has done `count` operations or, with `--duration`, lasted that long.
+    pub fn is_done(&self, count: u64, flags: &Flags) -> bool {
+        if flags.duration == 0 {
+            return self.operations >= count;
+        }
+        self.operations % flags.ops_between_duration_checks == 0
+            && self.start.elapsed().as_secs() >= flags.duration
     }
 
     /// Subtracts idle time from the elapsed time.

@@ -1,0 +1,22 @@
+// In earlier releases, `engines --time` always had a number of operations too, by default that of
+// the records. A benchmark that resumes or repeats one of theirs must do the same work.
+
+import { isSteadyWorkload } from "../../workloads/catalogue.ts";
+import type { CommandSettings } from "../spec/table.ts";
+import type { Session } from "./benchmark.ts";
+import { readJournalSpec } from "./resume.ts";
+
+/** Returns whether time alone limits some of the benchmarks. */
+export function isLimitedByTime(
+  { workload: [workload] }: CommandSettings,
+  benchmarks: readonly string[],
+  { out, earlier, warn }: Pick<Session, "out" | "earlier" | "warn">,
+): boolean {
+  if (workload!.time === undefined || workload!.operations !== undefined) return false;
+  if (!benchmarks.some(isSteadyWorkload)) return false;
+  if (earlier !== undefined) return "timedBenchmarks" in earlier.config;
+  const begun = readJournalSpec(out);
+  if (begun === undefined || "isTimed" in begun) return true;
+  warn(`the runs in ${out} were begun with a limit on operations, which therefore still applies`);
+  return false;
+}
