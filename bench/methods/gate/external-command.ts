@@ -164,7 +164,7 @@ function checkComplete(
  *
  * @throws GateError GATE_RUN if the command fails, takes too long, or reports no benchmark
  */
-async function runCommand(
+export async function runCommand(
   options: MeasurerOptions,
   side: Side,
   filter: FilteredCommand | undefined,

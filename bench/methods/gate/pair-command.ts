@@ -2,18 +2,17 @@
 //
 //  1. Build head, and then base.
 //  2. Replace each path into another version with a variable, which has a value for each side.
-//  3. If both still share a file that could be the measured code, run the command once in a folder
-//     without the version's code. A script that measures its working directory fails there. One
-//     that succeeds would report the same for both versions, so the gate refuses it.
+//  3. If both still share a file that could be the measured code, probe the command without the
+//     version's code (pair-probe.ts).
 
 import fs from "node:fs";
 import path from "node:path";
 import { saveDerivedFile } from "../../../engines/storage/save-file.ts";
-import { formatFirstNames, quoteShellArg } from "../../../reports/text/format.ts";
 import { createExternalMeasurer, type ExternalCommand, isolateCargo } from "./external-command.ts";
 import { GateError } from "./gate-error.ts";
 import { isIgnored, isTracked } from "./git.ts";
 import { findPinnedScripts, isCode, listCommonData } from "./pair-files.ts";
+import { type PreparedCommand, probeCommand, probeSteps, searchStep } from "./pair-probe.ts";
 import { expandTokens, type Replacement, replaceTokens, splitShellText } from "./path-search.ts";
 import type { Side } from "./round.ts";
 import { type Environment, readStamp, type VersionPair, watchFiles } from "./version-pair.ts";
@@ -21,10 +20,6 @@ import { resolveLinks } from "./version-paths.ts";
 import { isInside } from "./versions.ts";
 
 const SIDES = ["base", "head"] as const;
-
-interface PreparedCommand extends ExternalCommand {
-  readonly versions: Readonly<Record<Side, { readonly dir: string; readonly env: Environment }>>;
-}
 
 /**
  * @param tempDir a folder outside both versions
@@ -74,8 +69,15 @@ export async function prepareCommand(
       : pair.searchCommand(side, given.command).map(({ file }) => file);
     const dir = path.join(tempDir, `probe-${side}`);
     fillProbeFolder(pair, side, dir, { inputs, scripts });
-    await checkOwnCode(pair, side, prepared, dir);
+    const probe = { pair, side, prepared, dir };
+    await probeCommand(probe);
     await checkBuildStep(pair, side, given.command, prepared);
+    await probeSteps(probe, (step) => {
+      const named = searchStep(probe, step).map(({ file, foreign }) => foreign?.source ?? file);
+      const files = [...named, ...listPrograms(step, versions[side].env)];
+      const namesShared = files.some((file) => pair.borrowed[side].has(file));
+      return namesShared || findPinnedScripts(pair, side, step).length > 0;
+    });
   }
   return prepared;
 }
@@ -204,47 +206,5 @@ async function checkBuildStep(
     "GATE_VERSION",
     `both versions would measure ${built.source}, although --command creates that file in ` +
       `${side} too; name it by a relative path, or move the step that creates it to --build`,
-  );
-}
-
-/** A script that ignores errors may print a result although it has found nothing to measure. */
-const MISSING_FILE = /no such file|not found|cannot open|ENOENT/i;
-
-async function checkOwnCode(
-  pair: VersionPair,
-  side: Side,
-  prepared: PreparedCommand,
-  dir: string,
-): Promise<void> {
-  const log = `${dir}.log`;
-  const empty = (text: string) =>
-    pair.paths.listOwnRoots(side).reduce((result, root) => result.split(root).join(dir), text);
-  const entries = Object.entries(prepared.versions[side].env);
-  const env = Object.fromEntries(
-    entries.map(([name, text]) => [name, pair.borrowed[side].has(text) ? text : empty(text)]),
-  );
-  // npx would otherwise download the program that it misses (npm-exec(1)).
-  const version = { dir, env: { ...env, LC_ALL: "C", npm_config_yes: "false" } };
-  const shared = formatFirstNames([...pair.borrowed[side]]);
-  pair.options.warn(`checking in a folder without code that ${shared} is not the measured code`);
-  const measure = createExternalMeasurer({
-    ...prepared,
-    command: `exec 2>>${quoteShellArg(log)}\n${prepared.command}`,
-    versions: { base: version, head: version },
-    signal: pair.options.signal,
-    warn: () => {},
-  });
-  try {
-    if ((await measure(SIDES, { round: 1, runs: 1 })) === undefined) return;
-  } catch (error) {
-    if (error instanceof GateError) return;
-    throw error;
-  }
-  if (MISSING_FILE.test(fs.readFileSync(log, "utf8"))) return;
-  throw new GateError(
-    "GATE_VERSION",
-    `both versions would measure ${shared}, since --command succeeds without the code of ` +
-      `${side}; make it measure its working directory, or let --build create that file in each ` +
-      "version, and name it by a relative path; to compare only variables, use --base .",
   );
 }
