@@ -2,8 +2,8 @@
 // tools/db_bench_tool.cc in facebook/rocksdb, as version 7.8 prints them. They count the operations
 // of one thread, whereas the totals before them count those of all threads.
 
-import { describeMix } from "./conditions.ts";
-import type { ResultLine } from "./db-bench-lines.ts";
+import { describeMix, parseConditions } from "./conditions.ts";
+import type { NativeHistogram, ResultLine } from "./db-bench-lines.ts";
 import type { ExternalRun } from "./reader.ts";
 
 /** The operations that a message counts, as in `( reads:90 writes:10 total:100 found:90)`. */
@@ -53,15 +53,52 @@ function estimateThreads({ meanNs, opsPerSec = 0 }: ResultLine): number {
   return Math.max(1, Math.ceil((opsPerSec * meanNs) / 1e9 - ROUNDING_THREADS));
 }
 
+/** In these benchmarks, each thread of LevelDB writes the entries that the header describes. */
+const PLAIN_WRITE = /^(?:fillseq|fillrandom|fillbatch|overwrite)$/;
+
 /**
- * Returns the condition for `--threads`, which db_bench does not print. There is none for LevelDB,
- * which prints neither a total nor a rate.
+ * Returns the threads of LevelDB if the benchmark reveals them. It prints neither a total nor a
+ * rate of operations. But its histogram counts those of all threads, and its MB/s refer to the
+ * elapsed time, whereas micros/op add up the times of the threads (`Stats::Report` and `DoWrite` in
+ * benchmarks/db_bench.cc of google/leveldb).
+ */
+export function inferLevelDbThreads(
+  line: ResultLine,
+  histograms: readonly NativeHistogram[],
+  conditions: readonly string[] = [],
+): number | undefined {
+  const { name, opsPerSec, bytesPerSec = Number.NaN } = line;
+  if (opsPerSec !== undefined || !PLAIN_WRITE.test(name)) return undefined;
+  const header = parseConditions(conditions);
+  const readNumber = (key: string) => Number.parseInt(header.get(key) ?? "", 10);
+  const counted = (histograms[0]?.count ?? 0) / readNumber("Entries");
+  if (counted > 0 && Number.isInteger(counted)) return counted;
+  // The MB/s have one decimal, and their rounding must not add a thread.
+  const rate = (bytesPerSec - 0.05 * 2 ** 20) / (readNumber("Keys") + readNumber("Values"));
+  return Number.isFinite(rate) ? estimateThreads({ ...line, opsPerSec: rate }) : undefined;
+}
+
+/** Returns the assumption that a comparison under these conditions rests on, if there is one. */
+export function describeUnknownThreads(conditions: readonly string[] = []): string[] {
+  if (conditions.some((condition) => condition.startsWith("threads: "))) return [];
+  return [
+    "the output does not show the number of threads, so the verdicts assume that it is the same " +
+      "in all runs; LevelDB reveals it only with a write such as fillseq in --benchmarks",
+  ];
+}
+
+/**
+ * Returns the condition for `--threads`, which db_bench does not print.
  *
- * @param known the exact number for this benchmark, or else for another one of its process
+ * @param known the number for this benchmark, or else for another one of its process
  */
 export function describeThreads(line: ResultLine, known: number | undefined): string[] {
-  if (line.opsPerSec === undefined) return [];
+  if (line.opsPerSec === undefined) return known === undefined ? [] : [formatEstimate(known)];
   const estimate = estimateThreads(line);
   if (known !== undefined && known >= estimate) return [`threads: ${known}`];
-  return [`threads: ${estimate < UNCERTAIN_THREADS_MIN ? "" : "about "}${estimate}`];
+  return [formatEstimate(estimate)];
+}
+
+function formatEstimate(threads: number): string {
+  return `threads: ${threads < UNCERTAIN_THREADS_MIN ? "" : "about "}${threads}`;
 }

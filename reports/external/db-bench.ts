@@ -17,7 +17,7 @@ import {
   type ResultLine,
   readHistogramLine,
 } from "./db-bench-lines.ts";
-import { describeThreads, readWork } from "./db-bench-work.ts";
+import { describeThreads, inferLevelDbThreads, readWork } from "./db-bench-work.ts";
 import {
   createLineError,
   type ExternalResults,
@@ -87,10 +87,18 @@ class DbBenchReader {
   read(): ExternalResults {
     for (const [index, text] of this.#lines.entries()) this.#readLine(text, index);
     this.#checkComplete();
+    for (const { run, line, histograms } of this.#measurements) {
+      this.#recordThreads(run.process, inferLevelDbThreads(line, histograms, run.conditions));
+    }
     const runs = this.#measurements
       .filter(({ isWarmup }) => !isWarmup)
       .flatMap((measurement) => toRuns(this.#addThreads(measurement)));
     return { runs, ...(this.#cpu === undefined ? {} : { machine: { cpu: this.#cpu } }) };
+  }
+
+  #recordThreads(process: number, threads: number | undefined): void {
+    const known = this.#threadsByProcess;
+    if (threads !== undefined) known[process] = Math.max(threads, known[process] ?? 1);
   }
 
   #addThreads(measurement: Measurement): Measurement {
@@ -153,8 +161,7 @@ class DbBenchReader {
     this.#isRepeating = !isWarmup && this.#repeatsLeft > 0;
     if (!isWarmup && !this.#isRepeating) this.#announcedAt = undefined;
     const { mix, threads, ...found } = readWork(line, this.#entries);
-    const known = this.#threadsByProcess;
-    if (threads !== undefined) known[this.#process] = Math.max(threads, known[this.#process] ?? 1);
+    this.#recordThreads(this.#process, threads);
     const run = {
       name: occurrence > 1 ? `${line.name} #${occurrence}` : line.name,
       ...(occurrence > 1 ? { filterName: line.name } : {}),

@@ -125,6 +125,19 @@ export function listPooledKeys(runs: readonly ExternalRun[], settings: SettingKe
 }
 
 /**
+ * Formats as conditions the labels that are no settings, but that other results may yet show to be
+ * ones. A label with several values lists them all.
+ */
+export function listUncertainLabels(runs: readonly ExternalRun[], settingKeys: readonly string[]) {
+  const keys = [...selectKeys(runs, (key) => !settingKeys.includes(key)).values()].flat();
+  return keys.flatMap((key) => {
+    const values = [...new Set(listValues(key, runs))].sort();
+    const isVersion = values.every((value) => value === "" || describesVersion(key, value));
+    return isVersion ? [] : formatCondition(key, values.join(" + "));
+  });
+}
+
+/**
  * Whether a label is a log line, since most commits change it, and not in turn.
  *
  * @param texts its values in each commit of a history

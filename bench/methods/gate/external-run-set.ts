@@ -2,12 +2,14 @@
 
 import { isExternalCost, TIME } from "../../../reports/analysis/external-metrics.ts";
 import { OPS_PER_SEC, P99 } from "../../../reports/analysis/metrics.ts";
+import { describeUnknownThreads } from "../../../reports/external/db-bench-work.ts";
 import type { ExternalOutput } from "../../../reports/external/formats.ts";
 import { identifyRuns } from "../../../reports/external/identity.ts";
 import {
   applySettings,
   findSettings,
   listPooledKeys,
+  listUncertainLabels,
   type SettingKeys,
 } from "../../../reports/external/labels.ts";
 import { listMissingRuns } from "../../../reports/external/missing-runs.ts";
@@ -28,6 +30,15 @@ import {
 export function describeSource(set: RunSet): string {
   const format = getOutputFormat(set);
   return format === undefined ? "a result of ringbench" : `output in the format ${format}`;
+}
+
+/** No format records the benchmarks that were meant to run, so only the user can tell. */
+export function describeHiddenCrash(set: RunSet): string {
+  const hint =
+    getOutputFormat(set) === "jmh"
+      ? "run JMH with -foe true, since it otherwise omits a benchmark that throws"
+      : "check that the command does not hide a failure";
+  return `a crash looks the same as a removal; ${hint}`;
 }
 
 /**
@@ -52,6 +63,9 @@ export function toExternalRunSet(
     ...(lacksTrailer && { lacksTrailer }),
     leftOut: [...leftOut, ...listMissingRuns(output)],
     metrics,
+    ...(format === "db_bench" && {
+      assumptions: [...new Set(runs.flatMap((run) => describeUnknownThreads(run.conditions)))],
+    }),
     ...(labelledRuns && {
       output,
       assumptions: describePooledKeys(labelledRuns, findSettings(labelledRuns)),
@@ -82,6 +96,23 @@ export function relabelRunSet(
 /** Returns the runs under names that do not depend on which labels are settings. */
 export function listPlainRuns({ runs, labelledRuns }: ExternalOutput): readonly ExternalRun[] {
   return labelledRuns ? identifyRuns(applySettings(labelledRuns, new Map())) : runs;
+}
+
+/** Marks the conditions in a history that separate no series. Histories store this text. */
+export const UNCERTAIN_PREFIX = "uncertain ";
+
+/** Adds the labels that may be settings to the conditions, so that a history sees them change. */
+export function addUncertainLabels<T extends RunSet>(set: T): T {
+  const { runs = [], labelledRuns = [] } = set.output ?? {};
+  const settings = findSettings(labelledRuns);
+  const variants = Map.groupBy(labelledRuns, (_, index) => runs[index]!.name);
+  const metrics = set.metrics.map((metric) => {
+    const all = variants.get(metric.of);
+    const labels = all ? listUncertainLabels(all, settings.get(all[0]!.name) ?? []) : [];
+    const added = labels.map((label) => UNCERTAIN_PREFIX + label);
+    return { ...metric, conditions: [...metric.conditions, ...added] };
+  });
+  return { ...set, metrics };
 }
 
 function describePooledKeys(runs: readonly ExternalRun[], settings: SettingKeys): string[] {

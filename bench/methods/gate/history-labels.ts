@@ -2,19 +2,23 @@
 //
 // A result of one process cannot show that, so it may store them as conditions. Each of their
 // values would then start a series that is too short for a verdict.
+//
+// Nor can one process show that a number such as `keys: 12345` is a setting. Such a label separates
+// no series, so that a logged count hides no regression, but its changes qualify the verdict.
 
+import { parseConditions } from "../../../reports/external/conditions.ts";
 import { removeLabels } from "../../../reports/external/identity.ts";
 import { changesErratically } from "../../../reports/external/labels.ts";
+import { UNCERTAIN_PREFIX } from "./external-run-set.ts";
 import type { StoredMetric } from "./run-history.ts";
 import { FORMAT_SETTING } from "./run-set.ts";
 
 const LABELLED_FORMATS: readonly unknown[] = ["go", "jmh", "google-benchmark"];
 
 /** Keeps the order. The variants that only such labels separated in a result become one metric. */
-export function removeLogLabels(metrics: readonly StoredMetric[]): StoredMetric[] {
-  const labelled = metrics.filter(({ configuration }) =>
-    LABELLED_FORMATS.includes(JSON.parse(configuration)[FORMAT_SETTING]),
-  );
+export function removeLogLabels(stored: readonly StoredMetric[]): StoredMetric[] {
+  const metrics = stored.map(separateLabels);
+  const labelled = metrics.filter(({ labels }) => labels !== undefined);
   const families = Map.groupBy(labelled, (metric) => {
     const name = removeLabels({ name: metric.subject, conditions: listConditions(metric) });
     return JSON.stringify([metric.machine, metric.configuration, name]);
@@ -34,6 +38,34 @@ export function removeLogLabels(metrics: readonly StoredMetric[]): StoredMetric[
     }
   }
   return metrics.flatMap((metric) => replaced.get(metric) ?? metric);
+}
+
+export interface LabelChange {
+  readonly key: string;
+  /** The value in each result of the series, or undefined where it is not recorded. */
+  readonly values: readonly (string | undefined)[];
+  /** Whether it changes as often as a log line. */
+  readonly isErratic: boolean;
+}
+
+/** Lists the labels that have several values in a series, from the result with index `first` on. */
+export function listLabelChanges(series: readonly StoredMetric[], first: number): LabelChange[] {
+  const keys = new Set(series.flatMap(({ labels }) => [...(labels?.keys() ?? [])]));
+  return [...keys].flatMap((key) => {
+    const values = series.map(({ labels }) => labels?.get(key));
+    const listKnown = (from: number) => values.slice(from).flatMap((value) => value ?? []);
+    if (new Set(listKnown(first)).size < 2) return [];
+    return { key, values, isErratic: changesErratically(listKnown(0)) };
+  });
+}
+
+function separateLabels(metric: StoredMetric): StoredMetric {
+  if (!LABELLED_FORMATS.includes(JSON.parse(metric.configuration)[FORMAT_SETTING])) return metric;
+  const all = listConditions(metric);
+  const isUncertain = (text: string) => text.startsWith(UNCERTAIN_PREFIX);
+  const texts = all.map((text) => (isUncertain(text) ? text.slice(UNCERTAIN_PREFIX.length) : text));
+  const conditions = JSON.stringify(all.filter((text) => !isUncertain(text)));
+  return { ...metric, conditions, labels: parseConditions(texts) };
 }
 
 function listConditions({ conditions }: StoredMetric): string[] {

@@ -9,6 +9,7 @@
 
 import path from "node:path";
 import { DatabaseSync } from "node:sqlite";
+import { addUncertainLabels } from "./external-run-set.ts";
 import { GateError } from "./gate-error.ts";
 import { findStoredMetric, isExternalSet, isSpeedMetric, type RunSet } from "./run-set.ts";
 
@@ -75,6 +76,8 @@ export interface StoredMetric {
   /** Stored in the column `figure`. */
   readonly metricName: string;
   readonly runs: readonly number[];
+  /** The stored conditions and labels by key. Only history-labels.ts sets and reads them. */
+  readonly labels?: ReadonlyMap<string, string>;
 }
 
 /** `file` is the path of another tool's output. Default: the title. */
@@ -88,7 +91,7 @@ export function addToHistory(file: string, sets: readonly AddedSet[]): number {
       checkHistoryFile(file, database);
       database.exec(`CREATE TABLE IF NOT EXISTS ${OTHER_METRICS} ${METRIC_COLUMNS}`);
       database.exec(`CREATE TABLE IF NOT EXISTS ${SAVED_OUTPUTS}`);
-      return sets.filter((set) => insert(database, set)).length;
+      return sets.filter((set) => insert(database, addUncertainLabels(set))).length;
     });
   });
 }

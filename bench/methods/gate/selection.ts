@@ -7,7 +7,7 @@ import { TIME } from "../../../reports/analysis/external-metrics.ts";
 import { findMetric, OPS_PER_SEC, SETTLED_OPS_PER_SEC } from "../../../reports/analysis/metrics.ts";
 import { formatFirstNames } from "../../../reports/text/format.ts";
 import { explainStepMetric } from "../claims/step-names.ts";
-import { listExternalDefaults } from "./external-run-set.ts";
+import { describeHiddenCrash, listExternalDefaults } from "./external-run-set.ts";
 import { GateError } from "./gate-error.ts";
 import { findMetricToken, type Limit, type MetricRequest } from "./metric-request.ts";
 import {
@@ -87,7 +87,9 @@ export function selectGateMetrics(
     const { pairs, notes } = selectExternalMetrics(base, head, wanted);
     const all = [...pairs.map(markUnmatched), ...listUnallowedErrors(base, head, pairs)];
     const assumptions = new Set([base, head].flatMap((set) => set.assumptions ?? []));
-    return { pairs: pairs.length === 0 ? [] : all, notes: [...notes, ...assumptions] };
+    const removed = formatFirstNames(listUnpairedBenchmarks(base, head).removed);
+    const doubts = removed === "" ? [] : [`head lacks ${removed}: ${describeHiddenCrash(head)}`];
+    return { pairs: pairs.length === 0 ? [] : all, notes: [...doubts, ...notes, ...assumptions] };
   }
   const [baseSubjects, headSubjects] = [listSubjects(base), listSubjects(head)];
   const sharedSubjects = baseSubjects.filter((subject) => headSubjects.includes(subject));

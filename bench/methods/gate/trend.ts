@@ -11,6 +11,7 @@ import {
   OPS_PER_SEC,
   SETTLED_OPS_PER_SEC,
 } from "../../../reports/analysis/metrics.ts";
+import { describeUnknownThreads } from "../../../reports/external/db-bench-work.ts";
 import type { MetricTrend } from "../../../reports/index.ts";
 import type { TrendDocument, TrendVerdict } from "../../../reports/model/gate.ts";
 import { formatCount, formatInstant, formatNames } from "../../../reports/text/format.ts";
@@ -25,12 +26,13 @@ import { listExternalDefaults } from "./external-run-set.ts";
 import { type AlignedMetric, alignHistory } from "./external-series.ts";
 import { findExtremeRuns } from "./extreme-runs.ts";
 import { GateError } from "./gate-error.ts";
-import { removeLogLabels } from "./history-labels.ts";
+import { listLabelChanges, removeLogLabels } from "./history-labels.ts";
 import { orderHistory } from "./history-order.ts";
 import type { MetricRequest } from "./metric-request.ts";
 import type { StoredMetric } from "./run-history.ts";
 import {
   describeWorkDifference,
+  FORMAT_SETTING,
   FOUND_READS,
   formatGateValue,
   getMetric,
@@ -261,7 +263,7 @@ function analyzeMetric(
     const isCurrent = metrics?.some((metric) => isSameCommit(metric, newest)) ?? false;
     return metrics && computeTrend(metrics, isCurrent, options);
   };
-  const trend = find(metricName)!;
+  const trend = checkSameWork(find(metricName)!, series.get(metricName)!, options.recent);
   const { gap } = series.get(metricName)!.at(-1)!;
   if (gap && trend.isCurrent && trend.verdict === "insufficient") {
     return { ...trend, notes: [gap], isBlocking: true };
@@ -301,6 +303,28 @@ function analyzeMetric(
     "the improvement is ignored, because it is not significant when compactions are included",
   ];
   return { ...trend, verdict: "unchanged", notes: [...notes, ...trend.notes] };
+}
+
+/** Qualifies a verdict on results of another tool that may have done different work. */
+function checkSameWork(trend: Trend, metrics: readonly StoredMetric[], recent: number): Trend {
+  const { verdict, points, changes, configuration, conditions } = trend;
+  if (!trend.isCurrent || verdict === "insufficient") return trend;
+  if (JSON.parse(configuration)[FORMAT_SETTING] === "db_bench") {
+    const assumptions = describeUnknownThreads(JSON.parse(conditions));
+    return { ...trend, notes: [...trend.notes, ...assumptions] };
+  }
+  const change = verdict === "unchanged" ? undefined : changes.at(-1);
+  const first = change ? points.indexOf(change.after) : Math.max(0, points.length - recent - 1);
+  const advice = "if it is a setting, put it in the benchmark's name";
+  return listLabelChanges(metrics, first).reduce((result, { key, values, isErratic }) => {
+    const [from, to] = [values[first], change && values[points.indexOf(change.until)]];
+    if (verdict === "improved" && !isErratic && from && to && from !== to) {
+      const problem = `"${key}" changed from ${from} to ${to} with the improvement`;
+      return withholdVerdict(result, `${problem}, so the work may differ; ${advice}`);
+    }
+    if (isErratic && verdict !== "improved") return result;
+    return addDoubt(result, `results with different values of "${key}" are pooled; ${advice}`);
+  }, trend);
 }
 
 function isSameCommit(metric: StoredMetric, newest: StoredMetric): boolean {

@@ -1,7 +1,7 @@
 // Lists what a gate would be expected to check, but has no row for. A test report without these
 // would be green although a benchmark had vanished.
 
-import { listExternalDefaults } from "./external-run-set.ts";
+import { describeHiddenCrash, listExternalDefaults } from "./external-run-set.ts";
 import type { MetricRequest } from "./metric-request.ts";
 import { isExternalSet, type MetricRuns, type RunSet } from "./run-set.ts";
 import { type MetricPair, resolveMetricRequest } from "./selection.ts";
@@ -23,6 +23,7 @@ export function listUnchecked(
   const selectors = wanted?.map((request) => resolveMetricRequest(request, subjects));
   const gatedSubjects = new Set(gated.flatMap((pair) => [pair.base.of, pair.head.of]));
   const gatedNames = new Set(gated.flatMap((pair) => [pair.base.name, pair.head.name]));
+  const doubt = isExternalSet(sets.head) ? `, and ${describeHiddenCrash(sets.head)}` : "";
   return subjects.flatMap((subject): UncheckedItem[] => {
     const metrics = base.get(subject) ?? head.get(subject)!;
     if (gatedSubjects.has(subject)) {
@@ -33,7 +34,7 @@ export function listUnchecked(
         .map(({ name }) => ({ name, reason: "only base reports it" }));
     }
     if (selectors?.every(({ matches }) => !metrics.some(matches))) return [];
-    if (!head.has(subject)) return [{ name: subject, reason: "only base has it" }];
+    if (!head.has(subject)) return [{ name: subject, reason: `only base has it${doubt}` }];
     if (!base.has(subject)) return [{ name: subject, reason: "only head has it" }];
     return [{ name: subject, reason: "it is not gated by default; select it with --metrics" }];
   });

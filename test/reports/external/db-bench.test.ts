@@ -56,6 +56,15 @@ test.each([
   expect(run!.conditions).toContain(`threads: ${threads}`);
 });
 
+test("counts the threads of LevelDB in the histogram of a write, if some ended early", () => {
+  const [run] = read(
+    "Keys: 16 bytes each\nValues: 100 bytes each\nEntries: 100\n" +
+      "overwrite : 2.500 micros/op; 110.0 MB/s\nMicroseconds per op:\n" +
+      "Count: 400  Average: 2.5\nMin: 2.0  Median: 2.5  Max: 2.9\n[ 2, 3 ) 400 100%\n",
+  );
+  expect(run!.conditions).toContain("threads: 4");
+});
+
 test("numbers a benchmark that occurs again, and starts again at the next header", () => {
   const reads = read(PLAIN + PLAIN).filter(({ name }) => name.startsWith("readrandom"));
   expect(reads.map(({ name, process }) => [name, process])).toEqual([

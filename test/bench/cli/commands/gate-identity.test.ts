@@ -45,6 +45,15 @@ function dbBench(us: number, { size = 100, threads = 1, message = "", more = "" 
     `ops/sec ${(us * noise) / 10} seconds ${threads * 1e5} operations; ${message}\n`;
 }
 
+/** Without `threads`, the process only reads. */
+function levelDb(us: number, threads?: number): Process {
+  const megabytes = (((threads ?? 0) * 0.97 * 116e6) / 2 ** 20 / 5).toFixed(1);
+  return (noise) =>
+    "Keys: 16 bytes each\nValues: 100 bytes each\nEntries: 100000\n" +
+    (threads ? `fillseq : 5.000 micros/op; ${megabytes} MB/s\n` : "") +
+    `readrandom : ${(us * noise).toFixed(3)} micros/op; (100000 of 100000 found)\n`;
+}
+
 const withHistograms = (writeUs: number) =>
   dbBench(50, {
     message: `\n${formatHistogram("read", 99_900, 50)}${formatHistogram("write", 100, writeUs)}`,
@@ -109,6 +118,16 @@ describe("variants of a benchmark", () => {
     expect((await compare(save(one), save(four), "--allow-different"))[0]).toBe(0);
     const changed = save(one, dbBench(2, { threads: 8 }));
     expect(await compare(save(one, four), changed)).toEqual(result(2, /base has work threads=4/));
+  });
+
+  test("follow the threads that LevelDB's writes imply, or else state the assumption", async () => {
+    const [one, four] = [levelDb(2, 1), levelDb(6, 4)];
+    expect(await compare(save(four), save(one))).toEqual(result(2, /threads: 4 in base/));
+    const [exit, out] = await compare(save(one, four), save(levelDb(4, 1), four));
+    expect([exit, out]).toEqual(result(1, /regressed: readrandom threads=1 /));
+    expect(out).not.toContain("number of threads");
+    const reads = save(levelDb(2));
+    expect(await compare(reads, reads)).toEqual(result(0, /does not show the number of threads/));
   });
 
   test("match a benchmark that has no other variant", async () => {
@@ -254,6 +273,19 @@ describe("a benchmark that some processes lack", () => {
   });
 });
 
+test.each([
+  [jmh({ get: 100, put: 100 }), jmh({ get: 100 }), /put.*crash.*-foe true/],
+  [go("BenchmarkGet {9}\nBenchmarkPut {9}\nPASS\n"), go("BenchmarkGet {9}\nPASS\n"), /Put.*crash/],
+])("every output says that a removed benchmark may have crashed: %#", async (base, head, text) => {
+  const files = [save(base), save(head)];
+  const [summary, junit] = [path.join(dir, "summary.md"), path.join(dir, "junit.xml")];
+  expect(await compare(...files, "--summary", summary, "--junit", junit)).toEqual(result(0, text));
+  const { notes } = JSON.parse((await cli("gate", "compare", ...files, "--json")).out);
+  expect(notes).toContainEqual(expect.stringMatching(text));
+  expect(fs.readFileSync(summary, "utf8")).toMatch(text);
+  expect(fs.readFileSync(junit, "utf8").replaceAll("\n", " ")).toMatch(text);
+});
+
 test("a store that finds far fewer keys is not improved", async () => {
   const [base, head] = [15_000, 1].map((found) =>
     save(dbBench(found > 1 ? 4 : 2, { message: `(${found} of 100000 found)` })),
@@ -325,6 +357,29 @@ describe("a history", () => {
       return [go(`${HEADER}session: ${"x".repeat(index + 1)}\n${lines.join("")}PASS\n`)];
     });
     expect(await query(...commits)).toEqual(result(1, /regressed: p BenchmarkGet time/));
+  });
+
+  test.each([
+    ["12345", "1234", 50, result(2, /insufficient: .*"keys" changed from 12345 to 1234/)],
+    ["4096", "1234", 50, result(2, /insufficient: .*"keys" changed from 4096 to 1234/)],
+    ["12345", "1000", 50, result(2, /insufficient: .*"keys" changed from 12345 to 1000/)],
+    ["12345", "1234", 100, result(0, /unchanged: .*in doubt: .*values of "keys"/)],
+    ["12345", "1234", 200, result(1, /regressed: .*in doubt: .*values of "keys"/)],
+    ["12345", "12345", 50, result(0, /improved: p BenchmarkGet time\n$/)],
+  ])("notices a label that goes from %s to %s, at %i ns", async (from, to, ns, expected) => {
+    const [before, after] = [labelled(`keys: ${from}`, 100), labelled(`keys: ${to}`, ns)];
+    expect(await query(...times(10, before), ...times(5, after))).toEqual(expected);
+  });
+
+  test("names a number that changes with every commit only beside an improvement", async () => {
+    const list = (ns: number) =>
+      Array.from({ length: 15 }, (_, i) => [labelled(`keys: ${901 - i}`, i < 10 ? 100 : ns)]);
+    expect(await query(...list(50))).toEqual(result(0, /improved: .*in doubt: .*of "keys"/));
+    expect(await query(...list(100))).toEqual(result(0, /unchanged: p BenchmarkGet time\n$/));
+  });
+
+  test("states that LevelDB's threads are assumed to be equal", async () => {
+    expect(await query(...times(10, levelDb(2)))).toEqual(result(0, /number of threads/));
   });
 
   test("does not pass while earlier results may be those of any variant", async () => {
