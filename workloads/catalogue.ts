@@ -62,6 +62,16 @@ export const PATTERNS: readonly { readonly name: string; readonly description: s
   TRACE,
 ];
 
+export const WORKLOAD_NAMES: readonly string[] = [...PRESETS, ...PATTERNS].map(({ name }) => name);
+
+/** A name such as `ycsb:orders` is YCSB's core workload with only the given properties. */
+export const CORE_NAME_PREFIX = "ycsb:";
+
+/** Whether `createWorkloadByName` knows the name. */
+export function isCatalogueName(name: string): boolean {
+  return WORKLOAD_NAMES.includes(name) || name.startsWith(CORE_NAME_PREFIX);
+}
+
 /**
  * Creates a workload by name. Its records may be slightly larger than `valueBytes`, because YCSB
  * records have ten fields of equal length.
@@ -70,7 +80,8 @@ export const PATTERNS: readonly { readonly name: string; readonly description: s
  * invalid property, and WORKLOAD_VALUE for a number out of range.
  */
 export function createWorkloadByName(name: string, options: WorkloadOptions): Workload {
-  if (PRESETS.some((preset) => preset.name === name)) return createYcsbWorkload(name, options);
+  if (PRESETS.some((preset) => preset.name === name) || name.startsWith(CORE_NAME_PREFIX))
+    return createYcsbWorkload(name, options);
   const given = collectProperties(options, "compressionratio");
   const kind = KINDS.find((each) => each.name === name);
   if (kind !== undefined) return new PatternWorkload(kind, options, given);
@@ -83,8 +94,8 @@ export function createWorkloadByName(name: string, options: WorkloadOptions): Wo
     const compressionRatio = reader.number("compressionratio");
     return new DbBenchWorkload({ ...options, benchmark: name, keyBytes, compressionRatio });
   }
-  const names = [...PRESETS, ...PATTERNS].map((each) => each.name);
-  throw new WorkloadError("WORKLOAD_UNKNOWN", describeUnknownName("workload", name, names));
+  const message = describeUnknownName("workload", name, WORKLOAD_NAMES);
+  throw new WorkloadError("WORKLOAD_UNKNOWN", message);
 }
 
 /**
@@ -132,12 +143,14 @@ function collectProperties(options: WorkloadOptions, ratioProperty: string): Map
 
 function createYcsbWorkload(name: string, options: WorkloadOptions): CoreWorkload {
   const given = [...collectProperties(options, "ringbench.compressionratio")];
+  const isPreset = !name.startsWith(CORE_NAME_PREFIX);
+  const fields = (!isPreset && Number(options.properties?.fieldcount)) || YCSB_FIELD_COUNT;
   const overrides = [
-    ...toPresetOverrides(findPreset(name)),
+    ...(isPreset ? toPresetOverrides(findPreset(name)) : []),
     `recordcount=${options.records}`,
     `operationcount=${options.operations}`,
     `fieldcount=${YCSB_FIELD_COUNT}`,
-    `fieldlength=${Math.max(1, Math.ceil(options.valueBytes / YCSB_FIELD_COUNT))}`,
+    `fieldlength=${Math.max(1, Math.ceil(options.valueBytes / fields))}`,
     `ringbench.seed=${options.seed}`,
     ...given.map(([property, value]) => `${property}=${value}`),
   ];

@@ -87,6 +87,11 @@ const SHARED_ROLES: PathRoles = {
   "--store": NAMES,
   "--tls": NAMES,
   "--trace": INPUT,
+  "--workload": {
+    type: "input",
+    // YCSB's files have no extension, so any value may be a file.
+    listFiles: (given) => given.split(",").map((name) => name.trim()),
+  },
   "-P": INPUT,
 };
 

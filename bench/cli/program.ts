@@ -245,9 +245,12 @@ function describeParseError(
     case "commander.excessArguments": {
       const extra = command.args[command.registeredArguments.length] ?? "";
       const isBinding = command.parent?.name() === "ycsb" && /^[a-z][\w-]*$/.test(extra);
+      const hint = command.options.some(({ long }) => long === "--workload")
+        ? "if it is a workload, put --workload before it, or "
+        : "";
       const advice = isBinding
         ? explainBinding(extra)
-        : `see \`${formatHelpCommand(command)}\` for usage`;
+        : `${hint}see \`${formatHelpCommand(command)}\` for usage`;
       return `unexpected ${quoteInput(extra)} after ${name}; ${advice}`;
     }
     case "commander.help":
@@ -353,12 +356,20 @@ function normalizeYcsbArgs(argv: readonly string[]): string[] {
 const COMMON_FLAGS: Readonly<Record<string, readonly string[]>> = {
   choose: [
     ...["--reads", "--updates", "--inserts", "--scans", "--value", "--data", "--memory"],
-    ...["--clients", "--durability", "--like", "--trace", "--need", "--engines", "--deadline"],
+    ...["--clients", "--durability", "--workload", "--need", "--engines", "--deadline"],
     ...["--try", "--dry-run", "--save", "--out", "--json"],
   ],
   engines: [
-    ...["--engines", "--suite", "--benchmarks", "--records", "--value", "--durability"],
-    ...["--clients", "--rate", "--repeat", "--trace", "--cache", "--nodes", "--store"],
+    ...[
+      "--engines",
+      "--workload",
+      "--suite",
+      "--benchmarks",
+      "--records",
+      "--value",
+      "--durability",
+    ],
+    ...["--clients", "--rate", "--repeat", "--cache", "--nodes", "--store"],
     ...["--explain", "--dry-run", "--save", "--out", "--json"],
   ],
   "gate ab": [

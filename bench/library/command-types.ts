@@ -5,6 +5,8 @@ import type { OneOrMore } from "./spec-types.ts";
 
 /** The flags of `ringbench choose`, in camel case. */
 export interface ChooseSpec {
+  /** --workload <name,...>: a name, YCSB file, workload file, trace or model */
+  readonly workload?: OneOrMore<string | number> | undefined;
   /** --reads <share>: single-record reads, such as 80% */
   readonly reads?: OneOrMore<string | number> | undefined;
   /** --updates <share>: writes to existing records */
@@ -88,6 +90,11 @@ export interface ChooseSpec {
    * (incompressible) (default: 0.5)
    */
   readonly compressionRatio?: OneOrMore<string | number> | undefined;
+  /**
+   * --property <name=value>: workload properties, using YCSB's names, or the parameters of a
+   * workload file
+   */
+  readonly property?: OneOrMore<string | number> | undefined;
   /** --clients <n>: logical clients (default: 1) */
   readonly clients?: OneOrMore<string | number> | undefined;
   /** --cores <n>: number of load generators that the clients are divided among (default: one) */
@@ -125,7 +132,9 @@ export interface QuorumSpec {
   readonly target?: OneOrMore<string | number> | undefined;
   /** --latency <name|file>: lan, lnkd-ssd, lnkd-disk, ymmr, wan, or a file (default: lnkd-ssd) */
   readonly latency?: OneOrMore<string | number> | undefined;
-  /** --workload <name>: a workload listed by `engines --help --all` (default: write-read) */
+  /**
+   * --workload <name,...>: a name, YCSB file, workload file, trace or model (default: write-read)
+   */
   readonly workload?: OneOrMore<string | number> | undefined;
   /** --engine <name>: storage engine of every node (default: memory) */
   readonly engine?: OneOrMore<string | number> | undefined;

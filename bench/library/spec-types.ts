@@ -183,7 +183,7 @@ interface WorkloadSettings {
   readonly as?: string | undefined;
   /**
    * The operation mix and key distribution: workloada to workloadf, another workload from
-   * docs/reference/workloads.md, or a file such as ./mine.ts (docs/extend/own-workload.md).
+   * docs/reference/workloads.md, or a YCSB file, workload file, trace or model.
    */
   readonly name: OneOrMore<string>;
   /** Records to load before measuring (not timed). Default: 10,000. */

@@ -309,7 +309,7 @@ export function computeAvailability(
  * The operations that write. A read-modify-write needs no entry, because its write is also counted
  * as an UPDATE.
  */
-export const WRITE_OPERATION_NAMES: readonly string[] = ["UPDATE", "INSERT", "DELETE", "EXPIRE"];
+const WRITE_OPERATION_NAMES: readonly string[] = ["UPDATE", "INSERT", "DELETE", "EXPIRE"];
 
 /** Returns the number of operations with these names. */
 export function countRowOperations(
@@ -320,11 +320,15 @@ export function countRowOperations(
   return matching.reduce((sum, { count }) => sum + count, 0);
 }
 
+/** Counts the operations that write, or for a workload file, the calls that do. */
+export function countWrites(row: Pick<Row, "perOperation" | "storeCalls">): number {
+  return countRowOperations(row, WRITE_OPERATION_NAMES) + countStepWrites(row);
+}
+
 function toSettledFields(settling: Settling | undefined, row: Row): Pick<Row, "settled" | "costs"> {
   const { elapsedNs, costs } = row;
   // A concurrent writer's puts are not among the row's operations, so check the written bytes too.
-  const writeCount = countRowOperations(row, WRITE_OPERATION_NAMES) + countStepWrites(row);
-  const wrote = writeCount > 0 || (costs?.userBytesWritten ?? 0) > 0;
+  const wrote = countWrites(row) > 0 || (costs?.userBytesWritten ?? 0) > 0;
   if (settling === undefined || !wrote) return {};
   const ns = settling.syncNs + settling.compactionNs;
   return {

@@ -25,7 +25,7 @@ import { checkCompactions } from "../measure/background-failure.ts";
 import { loadInBatches } from "../measure/load.ts";
 import { type RunOptions, runPhase } from "../measure/phase.ts";
 import { SILENT_PROGRESS } from "../measure/progress.ts";
-import { countRowOperations, WRITE_OPERATION_NAMES } from "../measure/result.ts";
+import { countRowOperations, countWrites } from "../measure/result.ts";
 import {
   type MeasuredOutcome,
   makeWorkload,
@@ -480,7 +480,7 @@ class Execution {
     // Count only consecutive inserts: later runs insert the keys after a gap again.
     activity.inserted += outcome.contiguousInserts ?? countRowOperations(outcome, ["INSERT"]);
     activity.deleted += countRowOperations(outcome, ["DELETE", "EXPIRE"]);
-    activity.writes += countRowOperations(outcome, WRITE_OPERATION_NAMES);
+    activity.writes += countWrites(outcome);
     return outcome;
   }
 

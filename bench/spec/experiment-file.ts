@@ -3,6 +3,7 @@
 import { z } from "zod";
 import type { GivenClaim } from "../methods/claims/evaluate-claims.ts";
 import { readModelSize } from "../system/trace-source.ts";
+import { UsageError } from "../system/usage.ts";
 import { expandDefaults } from "./expand-defaults.ts";
 import { ExperimentError, type Path, type Position } from "./experiment-error.ts";
 import { explainIssues, type SettingProblem } from "./explain.ts";
@@ -10,6 +11,12 @@ import { fileSchema, SAVED_COMMANDS } from "./file.ts";
 import { type PartSettings, partSchema } from "./table.ts";
 import type { TargetKind } from "./targets.ts";
 import { findUnusedSettings, hasEffect } from "./unused-settings.ts";
+import {
+  findWorkloadKind,
+  mergeSizes,
+  resolveWorkload,
+  type WorkloadSource,
+} from "./workload-source.ts";
 import { YamlSource } from "./yaml-source.ts";
 
 type RawSettings = Readonly<Record<string, unknown>>;
@@ -133,7 +140,42 @@ function withModelRecords(entry: unknown): unknown {
   }
 }
 
-function parsePart(given: RawSettings, locator: PartLocator): ExperimentPart {
+/** Replaces each YCSB file, trace and model among the workloads with the settings that it gives. */
+function resolveWorkloadFiles(part: RawSettings, locator: PartLocator): RawSettings {
+  const sources: WorkloadSource[] = [];
+  const isData = (name: unknown) => {
+    return typeof name === "string" && !["name", "code"].includes(findWorkloadKind(name));
+  };
+  const resolveEntry = (entry: unknown) => {
+    const own = (typeof entry === "string" ? { name: entry } : (entry ?? {})) as RawSettings;
+    const names = [own.name].flat();
+    if (!names.some(isData)) return [entry];
+    return names.map((given) => {
+      const source = resolveWorkload(String(given));
+      sources.push(source);
+      const {
+        name,
+        trace,
+        sizes: { clients: _, rate: __, ...sizes },
+      } = source;
+      if (trace !== undefined) return { ...own, name, trace };
+      return { ...sizes, ...own, name, properties: { ...source.properties, ...own.properties! } };
+    });
+  };
+  try {
+    const workload = [part.workload].flat().flatMap(resolveEntry);
+    if (sources.length === 0) return part;
+    // The workloads share the load, which the files set only if the experiment has none.
+    const load = part.load ?? mergeSizes(sources, { records: 0, operations: 0, value: 0, time: 0 });
+    return { ...part, workload, ...(Object.keys(load).length > 0 && { load }) };
+  } catch (error) {
+    if (!(error instanceof UsageError)) throw error;
+    throw createExperimentError(locator, [{ path: ["workload"], message: error.message }]);
+  }
+}
+
+function parsePart(written: RawSettings, locator: PartLocator): ExperimentPart {
+  const given = resolveWorkloadFiles(written, locator);
   const { workload } = given;
   const completed = Array.isArray(workload)
     ? workload.map(withModelRecords)

@@ -13,6 +13,7 @@ import { UsageError } from "../system/usage.ts";
 import type { SkippedEngine } from "./engine-list.ts";
 import { ExperimentError } from "./experiment-error.ts";
 import { type Experiment, parseExperiment } from "./experiment-file.ts";
+import { explainWorkloadArgument } from "./workload-source.ts";
 
 const PRESETS = fileURLToPath(new URL("../presets/", import.meta.url));
 const EXTENSION = ".yaml";
@@ -45,10 +46,8 @@ export function formatPresetList(): string {
 
 /** Reads an experiment's text. A bare name refers to a preset, unless a file has that name. */
 function readExperimentText(given: string): string {
-  if (/\.[cm]?[jt]s$/.test(given) && /\bexports?\b/.test(readInput(given))) {
-    const fix = "to run a workload file, use `ringbench engines --benchmarks FILE`";
-    throw new UsageError(`${given} is code, but an experiment is YAML; ${fix}`);
-  }
+  const advice = explainWorkloadArgument(given, "engines");
+  if (advice !== undefined) throw new UsageError(advice);
   if (fs.statSync(given, { throwIfNoEntry: false })?.isFile()) return readInput(given);
   const presets = [...listPresetNames(), ...listPresetNames(PUBLISHED_PRESETS_DIR)];
   if (presets.includes(given)) return readInput(getPresetPath(given));

@@ -38,6 +38,12 @@ export const WITH_CODE: Field = {
   text: "embed your engines, policies and workloads in the result; publish shows them",
 };
 
+/** workload-source.ts resolves its values. */
+export const WORKLOAD: Field = {
+  flag: "--workload <name,...>",
+  text: "a name, YCSB file, workload file, trace or model",
+};
+
 /** Command-specific changes to one entry of the settings table (table.ts). */
 interface Override {
   readonly default?: string;

@@ -170,8 +170,7 @@ const workload = settings({
   name: setting(oneOrMore(z.string()), {
     text:
       "The operation mix and key distribution: workloada to workloadf, another workload " +
-      "from docs/reference/workloads.md, or a file such as ./mine.ts " +
-      "(docs/extend/own-workload.md).",
+      "from docs/reference/workloads.md, or a YCSB file, workload file, trace or model.",
   }),
   records: setting(oneOrMore(count({ min: 1 })).prefault(10_000), {
     flag: "--records <n>",
@@ -220,7 +219,7 @@ const workload = settings({
       "CSV, Redis MONITOR output or model that the trace workload replays " +
       "(docs/guides/traces.md). The entire file is replayed unless " +
       "`operations` or `time` sets a limit.",
-    targets: ["engine", "process", "processes", "store"],
+    targets: ["engine", "sim", "process", "processes", "store"],
   }),
   properties: setting(properties.prefault({}), {
     flag: "--property <name=value>",
@@ -314,7 +313,7 @@ const load = settings({
       "Replays a trace at its recorded times, with its TTLs: 1 keeps the gaps, 10 is ten times " +
       "as fast. There is no warm-up unless `warmup` is set.",
     default: "timestamps are ignored",
-    targets: ["engine", "process", "processes", "store"],
+    targets: ["engine", "sim", "process", "processes", "store"],
   }),
   waitForCompactions: setting(oneOrMore(z.boolean("expected true or false")).exactOptional(), {
     flag: "--wait-for-compactions",

@@ -35,10 +35,18 @@ const quorumRowSchema = z.object({
   /** How many replicas a read is sent to: `all`, or `r` for only as many as it waits for. */
   fanout: z.string(),
   opsPerSec: z.number(),
+  /**
+   * Present for a workload file. Its steps mix reads and writes, so both latencies are those of
+   * whole steps. Its reads and writes are not checked, so the counts of anomalies are null.
+   */
+  hasSteps: z.literal(true).optional(),
   readLatencyNs: latenciesSchema,
   writeLatencyNs: latenciesSchema,
-  /** The fraction of reads that missed a write acknowledged before they began, from 0 to 1. */
-  staleReadFraction: z.number(),
+  /**
+   * The fraction of reads that missed a write acknowledged before they began, from 0 to 1; null if
+   * no read was checked.
+   */
+  staleReadFraction: z.number().nullable(),
   /** The 95 % confidence interval of that fraction. */
   staleReadInterval: intervalSchema,
   /** Absent without stale reads. */
@@ -92,7 +100,7 @@ const quorumRowSchema = z.object({
    */
   predictedStaleFraction: z.number().nullable(),
   /** Number of writes that were missing at the end although no later write had observed them. */
-  lostUpdates: z.int(),
+  lostUpdates: z.int().nullable(),
   /** The fraction of the time during which requests succeeded, from 0 to 1. */
   availability: z.number(),
   /** The resource usage of the run, with the same fields as in a result; absent in virtual time. */

@@ -87,7 +87,7 @@ function isSet(option: Option): boolean {
 
 function joinSet(option: Option, values: readonly string[]): string {
   // Benchmarks are a sequence that may have duplicates: readrandom, compact, readrandom.
-  if (option.long === "--benchmarks") return values.join(",");
+  if (option.long === "--benchmarks" || option.long === "--workload") return values.join(",");
   const members: string[] = [];
   for (const value of values) {
     const given = value.split(SEPARATOR).map((member) => member.trim());

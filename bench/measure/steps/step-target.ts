@@ -195,7 +195,7 @@ export class StepTarget implements Target {
   }
 }
 
-function createStoreCalls(): StoreCalls {
+export function createStoreCalls(): StoreCalls {
   const keys = { keysRead: 0, keysFound: 0, keysScanned: 0 };
   return { get: 0, getMany: 0, put: 0, delete: 0, batch: 0, scan: 0, ...keys };
 }

@@ -26,6 +26,6 @@ export function readTrialSettings(part: PartSettings): SharedSettings {
  * Returns the workload settings to record in a result, without those that define the operations.
  */
 export function describeWorkloadConfig(workload: ComparedWorkload): Record<string, unknown> {
-  const omitted = ["name", "properties", "trace", "draw", "needsScan", "conditions"];
+  const omitted = ["name", "properties", "trace", "draw", "dbBench", "needsScan", "conditions"];
   return Object.fromEntries(Object.entries(workload).filter(([name]) => !omitted.includes(name)));
 }

@@ -1,5 +1,6 @@
 // Finds the engines that can take part in a comparison on this machine.
 
+import { EngineError } from "../../../engines/errors.ts";
 import { engineNames, loadEngine } from "../../../engines/registry.ts";
 import { createSingleThreadError, supportsThreads } from "../../agents/generators.ts";
 import { probeEngine } from "../../measure/store.ts";
@@ -14,13 +15,14 @@ export interface InstalledEngines {
 interface Conditions {
   readonly run: Pick<TrialSettings, "durability" | "cacheBytes" | "load">;
   readonly dataParent: string;
+  readonly needsAtomicBatch?: boolean;
 }
 
 /** Skips built-in engines that are not installed or do not support these settings. */
 export async function findInstalled(
   context: WarningSink,
   engines: readonly ComparedEngine[],
-  { run, dataParent }: Conditions,
+  { run, dataParent, needsAtomicBatch }: Conditions,
 ): Promise<InstalledEngines> {
   const found: ComparedEngine[] = [];
   const skipped: { engine: string; reason: string }[] = [];
@@ -29,6 +31,10 @@ export async function findInstalled(
     try {
       if (load.cores !== undefined && !supportsThreads(await loadEngine(compared.engine))) {
         throw createSingleThreadError(compared.engine);
+      }
+      if (needsAtomicBatch && !(await loadEngine(compared.engine)).supports.atomicBatch) {
+        const problem = `${compared.engine} lacks the atomic batches that the workload requires`;
+        throw new EngineError("ENGINE_UNSUPPORTED", problem);
       }
       await probeEngine(compared.engine, dataParent, {
         durability,

@@ -126,7 +126,7 @@ function findScalingObstacle({
   requirements,
 }: SizedQuestion): string | undefined {
   if (bounds.length === 0) return "preserves the ratio of data to memory, so it requires --memory";
-  if (workload.trace !== undefined) return "cannot shorten a trace; remove --scale-to or --trace";
+  if (workload.trace !== undefined) return "cannot shorten a trace; remove --scale-to";
   if (servers.length > 0) return "cannot reduce the memory of an external database; remove --store";
   const sizeDependent = requirements.find(({ growsWithData }) => growsWithData);
   return (

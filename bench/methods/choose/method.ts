@@ -39,6 +39,7 @@ import { Timetable } from "./timetable.ts";
 import { chooseQuestionShape, computeLowerBoundMs } from "./timing.ts";
 import { isLocal, planFirstRound, type TrialSettings } from "./trials.ts";
 import { answerByTuning, findProfiles } from "./try.ts";
+import { fitToWorkloadFile } from "./workload-file.ts";
 
 export interface ChooseOptions {
   /** The parent of the temporary folders for data. Default: `results`. */
@@ -80,11 +81,14 @@ export async function prepareChoose(
   const spec = CHOOSE_FIELDS.withDefaults<ChooseSpec>(given);
   const timetable = new Timetable(session, spec.deadline);
   const dataParent = resolveDataFolder(session, options);
-  const questions = listQuestions(given, dataParent);
-  const { notes, bounds, run } = questions[0]!;
+  const questions: Question[] = [];
+  for (const question of listQuestions(given, dataParent)) {
+    questions.push(await fitToWorkloadFile(question, session.signal));
+  }
+  const { bounds, run } = questions[0]!;
   checkReportFolder(session.out);
-  const ambiguities = new Set(questions.flatMap((question) => question.ambiguities));
-  for (const note of [...notes, ...ambiguities]) session.warn(note);
+  const notes = questions.flatMap((question) => [...question.notes, ...question.ambiguities]);
+  for (const note of new Set(notes)) session.warn(note);
   await options.onValid?.();
   if (run.cold) checkColdCacheSupport(dataParent);
   await session.allowMemoryLimits(bounds);
@@ -95,9 +99,9 @@ export async function prepareChoose(
     session,
     prepared.map((question) => question.run.load.cores ?? 1),
   );
-  const engines = prepared.flatMap(({ engines, run: { cacheBytes } }) => {
+  const engines = prepared.flatMap(({ engines, workload, run: { cacheBytes } }) => {
     return engines.filter(isLocal).map(({ engine, settings: engineSettings }) => {
-      return { engine, engineSettings, cacheBytes };
+      return { engine, engineSettings, cacheBytes, workload };
     });
   });
   const rounds = await Promise.all(prepared.map((each) => planFirstRound(toTrialSettings(each))));

@@ -8,7 +8,7 @@ import { DEFAULT_COMPRESSION_RATIO } from "../../../workloads/buffers.ts";
 import { YCSB_THETA } from "../../../workloads/generators/zipfian.ts";
 import { quoteInput } from "../../../workloads/nearest.ts";
 import { TRACE } from "../../../workloads/patterns/trace.ts";
-import { OperationKind } from "../../../workloads/workload.ts";
+import type { OperationKind } from "../../../workloads/workload.ts";
 import { buildTraffic, type Traffic } from "../../plan/traffic.ts";
 import { CACHE_MEMORY_FRACTION } from "../../run/memory-limits.ts";
 import { getStoreAddressFlags, type StoreAddressFlags } from "../../run/store-address.ts";
@@ -16,6 +16,12 @@ import { combineFlags } from "../../spec/combine-lists.ts";
 import { checkEngineFile, parseSettings, parseVariant } from "../../spec/engine-list.ts";
 import type { Spec } from "../../spec/fields.ts";
 import { parseBytes, parseCount, parseNumber, parseTimeIn } from "../../spec/numbers.ts";
+import {
+  mergeSizes,
+  omitFileSizes,
+  parseWorkloadFlag,
+  type WorkloadSource,
+} from "../../spec/workload-source.ts";
 import { openTrace, planDraw, readModelSize } from "../../system/trace-source.ts";
 import { parseChoice, parseList, UsageError } from "../../system/usage.ts";
 import { describeWorkloadConfig, readTrialSettings } from "./config.ts";
@@ -23,6 +29,7 @@ import { type SizedQuestion, scaleQuestion } from "./limits.ts";
 import { parseRequirements } from "./requirements.ts";
 import { CHOOSE_FIELDS, type ChooseSpec } from "./spec.ts";
 import type { ComparedEngine, SideBySideOptions } from "./trials.ts";
+import { createSample, findTraits, measureLoad, selectWorkload } from "./workload.ts";
 
 /** Fields that apply to all questions, and are not expanded even if they contain commas. */
 const UNEXPANDED_FIELDS: ReadonlySet<string> = new Set([
@@ -52,7 +59,10 @@ export interface Question extends QuestionSettings {
 export function listQuestions(given: Spec, dataParent: string): Question[] {
   const complete = CHOOSE_FIELDS.withDefaults<ChooseSpec>(given);
   return combineFlags(complete, isList).map(({ flags: spec, differing: factors }) => {
-    const settings = readQuestion(spec, dataParent);
+    const source = readSource(spec);
+    // The sizes of a YCSB file replace only the defaults.
+    const sizes = source?.kind === "ycsb" ? mergeSizes([source], given) : {};
+    const settings = readQuestion({ ...spec, ...sizes }, source, dataParent);
     const limits = settings.requirements.flatMap(({ warning }) => warning ?? []);
     const question = { ...settings, factors, ambiguities: [...explainBareOnes(spec), ...limits] };
     checkTryOptions(spec, question);
@@ -61,6 +71,19 @@ export function listQuestions(given: Spec, dataParent: string): Question[] {
       ? question
       : scaleQuestion(question, parseBytes("--scale-to", scaleTo, { min: 1 }));
   });
+}
+
+/** Resolves `--workload`, and rejects the flags that describe the traffic in another way. */
+function readSource(spec: ChooseSpec): WorkloadSource | undefined {
+  const { workload, property, like, trace, scanLength, skew, key } = spec;
+  if (workload === undefined) {
+    if (property.length === 0) return undefined;
+    throw new UsageError("--property requires --workload, such as --workload mix");
+  }
+  const others = { ...readPercentages(spec), like, trace, "scan-length": scanLength, skew, key };
+  const [unused] = Object.entries(others).find(([, value]) => value !== undefined) ?? [];
+  if (unused === undefined) return parseWorkloadFlag(workload, property);
+  throw new UsageError(`--workload defines the operations and keys; remove --${unused}`);
 }
 
 /** Throws UsageError if the spec combines `--try` with options that it does not support. */
@@ -86,8 +109,12 @@ function isList(name: string, text: string): boolean {
 
 export interface QuestionSettings extends SizedQuestion {
   readonly traffic: Traffic;
-  /** Notes on how the trace was interpreted; empty without a trace. */
+  /** Notes on how a trace or another file was interpreted. */
   readonly notes: readonly string[];
+  /** The mean size of the loaded values, if the workload determines it. */
+  readonly meanValueBytes?: number;
+  /** Whether engines without atomic batches are skipped. Default: false. */
+  readonly needsAtomicBatch?: boolean;
   /** Compressed size / original size of the values, whether it was given or is the default. */
   readonly compressionRatio: number;
   readonly run: Pick<SideBySideOptions, "durability" | "cacheBytes" | "cold" | "seed" | "load">;
@@ -98,11 +125,16 @@ export interface QuestionSettings extends SizedQuestion {
   readonly hasGrowth: boolean | undefined;
 }
 
-function readQuestion(spec: ChooseSpec, dataParent: string): QuestionSettings {
+function readQuestion(
+  spec: ChooseSpec,
+  source: WorkloadSource | undefined,
+  dataParent: string,
+): QuestionSettings {
   const [store] = spec.store;
+  const trace = source?.trace ?? spec.trace;
   const part = CHOOSE_FIELDS.readSettings(
     { ...spec, store },
-    { workload: { name: spec.trace === undefined ? "mix" : TRACE.name } },
+    { workload: { name: trace === undefined ? "mix" : TRACE.name } },
     // Every setting that applies to an external store also applies to engines.
     store === undefined ? "engine" : "store",
   );
@@ -113,10 +145,13 @@ function readQuestion(spec: ChooseSpec, dataParent: string): QuestionSettings {
     return { memoryBytes, cacheBytes: given ?? Math.floor(memoryBytes * CACHE_MEMORY_FRACTION) };
   });
   const { workload: baseWorkload, ...trialSettings } = readTrialSettings(part);
-  const { traffic, dataBytes, workload, notes } =
-    spec.trace === undefined
-      ? readMix(spec)
-      : readTraceTraffic(spec, spec.trace, trialSettings.load.clients);
+  const { clients } = trialSettings.load;
+  const { dataBytes, workload, ...described } =
+    trace !== undefined
+      ? readTraceTraffic(spec, trace, clients)
+      : source === undefined
+        ? readMix(spec)
+        : readWorkload(spec, source, baseWorkload, clients);
   if (
     (trialSettings.load.cores ?? 1) > 1 &&
     Number(workload.properties.deleteproportion ?? 0) > 0
@@ -130,12 +165,11 @@ function readQuestion(spec: ChooseSpec, dataParent: string): QuestionSettings {
   const requirements = need === "none" ? [] : parseRequirements(need);
   if ("error" in requirements) throw new UsageError(`--need: ${requirements.error}`);
   return {
-    traffic,
+    ...described,
     workload: { ...baseWorkload, ...workload },
     dataBytes,
     bounds,
     requirements,
-    notes,
     compressionRatio: baseWorkload.compressionRatio ?? DEFAULT_COMPRESSION_RATIO,
     run: {
       durability: part.durability[0]!,
@@ -150,30 +184,43 @@ function readQuestion(spec: ChooseSpec, dataParent: string): QuestionSettings {
     }),
     seconds: parseTimeIn("s", "--seconds", spec.seconds, { min: 1, max: 7 * 86_400 }),
     dataParent,
-    hasGrowth: hasGrowth(spec),
+    hasGrowth: hasGrowth(spec, trace),
   };
 }
 
-function hasGrowth({ growth, trace }: ChooseSpec): boolean | undefined {
+function hasGrowth({ growth }: ChooseSpec, trace: string | undefined): boolean | undefined {
   if (growth === undefined) return trace === undefined ? undefined : false;
   if (parseChoice("--growth", growth, ["on", "off"]) === "off") return false;
   if (trace === undefined) return true;
-  throw new UsageError("a trace has a fixed data size; remove --growth or --trace");
+  throw new UsageError("a trace has a fixed data size; remove --growth");
 }
 
 /** The default cache size without `--memory`, the same as in the other commands. */
 const CACHE_BYTES = 32 * 2 ** 20;
 
-type TrafficSettings = Pick<QuestionSettings, "traffic" | "dataBytes" | "workload" | "notes">;
+type TrafficSettings = Pick<
+  QuestionSettings,
+  "traffic" | "dataBytes" | "workload" | "notes" | "meanValueBytes"
+>;
 
 const DEFAULT_SIZES = { key: "16", data: "256MB" };
 
 /** Returns the defaults that depend on other fields, to be recorded in the result. */
 export function deriveDefaults(spec: ChooseSpec) {
-  const { trace, like, memory } = spec;
+  const { trace, like, memory, workload, property } = spec;
+  const cache = memory === undefined && { cache: String(CACHE_BYTES) };
+  if (workload !== undefined) {
+    const sources = parseList("--workload", workload).map((x) => parseWorkloadFlag(x, property));
+    const hasOwnSize = sources.some(({ trace, sizes }) => (trace ?? sizes.records) !== undefined);
+    return {
+      ...cache,
+      ...(!hasOwnSize && { data: DEFAULT_SIZES.data }),
+      ...omitFileSizes(sources),
+    };
+  }
   const hasExplicitMix = KINDS.some((kind) => spec[kind] !== undefined) || like !== undefined;
   return {
-    ...(memory === undefined && { cache: String(CACHE_BYTES) }),
+    ...cache,
     ...(trace === undefined && DEFAULT_SIZES),
     ...(trace === undefined && !hasExplicitMix && { reads: "50%", updates: "50%" }),
   };
@@ -203,13 +250,49 @@ function readMix(spec: ChooseSpec): TrafficSettings {
   return { traffic, dataBytes, workload, notes: [] };
 }
 
+/** The size of a workload file is provisional until `fitToWorkloadFile` has run its load. */
+function readWorkload(
+  spec: ChooseSpec,
+  source: WorkloadSource,
+  baseWorkload: QuestionSettings["workload"],
+  clients: number,
+): TrafficSettings {
+  const { given, kind, sizes, warnings } = source;
+  const valueBytes = parseBytes("--value", spec.value, { min: 1, max: LOGGED_VALUE_BYTES_MAX });
+  const { data = DEFAULT_SIZES.data } = spec;
+  const dataBytes = parseBytes("--data", data, { min: 1 });
+  const ownRecords = spec.data === undefined ? Number(sizes.records) : 0;
+  const records = ownRecords || Math.round(dataBytes / (valueBytes + Number(DEFAULT_SIZES.key)));
+  if (records === 0) {
+    throw new UsageError(`--data ${data} is smaller than one record; add a unit, such as 200MB`);
+  }
+  const workload = { ...baseWorkload, ...selectWorkload(source), valueBytes, records };
+  const traffic = { properties: {}, isWriting: true, text: `the operations of ${given}` };
+  if (kind === "code") return { traffic, dataBytes, workload, notes: [] };
+  const sample = createSample(workload, clients);
+  const { isWriting, needsScan } = findTraits(sample.kinds);
+  const load = measureLoad(sample);
+  const fitted = ownRecords || Math.max(1, Math.round((records * dataBytes) / load.dataBytes));
+  const unused = `${given}: choose ignores operationcount and maxexecutiontime; see --seconds`;
+  return {
+    traffic: { ...traffic, isWriting },
+    dataBytes: ownRecords ? load.dataBytes : dataBytes,
+    meanValueBytes: load.meanValueBytes,
+    workload: { ...workload, records: fitted, needsScan },
+    notes: [...warnings, ...((sizes.operations ?? sizes.time) === undefined ? [] : [unused])],
+  };
+}
+
 /** Reads the traffic from a trace file, which determines the operations, keys and sizes. */
 function readTraceTraffic(spec: ChooseSpec, file: string, clients: number): TrafficSettings {
   const { like, scanLength, skew, key, data } = spec;
   const others = { ...readPercentages(spec), like, "scan-length": scanLength, skew, key, data };
-  const unused = Object.entries(others).find(([, value]) => value !== undefined);
+  const unused = Object.entries({ ...others, property: spec.property[0] }).find(
+    ([, value]) => value !== undefined,
+  );
   if (unused !== undefined) {
-    throw new UsageError(`--trace defines the operations and records; remove --${unused[0]}`);
+    const subject = spec.trace === undefined ? `the trace ${file}` : "--trace";
+    throw new UsageError(`${subject} defines the operations and records; remove --${unused[0]}`);
   }
   const model = readModelSize(file);
   const draw = model && planDraw(file, 0, model.records);
@@ -218,9 +301,7 @@ function readTraceTraffic(spec: ChooseSpec, file: string, clients: number): Traf
   const records = trace.listKeysToLoad(clients).length;
   const valueBytes = parseBytes("--value", spec.value, { min: 1, max: LOGGED_VALUE_BYTES_MAX });
   const dataBytes = trace.countValueBytes(valueBytes);
-  const isWriting = kinds.some(
-    (kind) => kind !== OperationKind.read && kind !== OperationKind.scan,
-  );
+  const { isWriting, needsScan } = findTraits([...new Set(kinds)] as OperationKind[]);
   const text = `the operations of ${path.basename(file)}`;
   return {
     traffic: { properties: {}, isWriting, text },
@@ -232,6 +313,7 @@ function readTraceTraffic(spec: ChooseSpec, file: string, clients: number): Traf
       properties: {},
       records,
       trace: file,
+      needsScan,
       ...(draw && { draw }),
     },
   };
@@ -300,8 +382,13 @@ function readEngines(spec: ChooseSpec): ComparedEngine[] {
   });
 }
 
-export function formatTitle({ traffic, dataBytes, workload }: QuestionSettings): string {
-  const { valueBytes } = workload;
+export function formatTitle(question: QuestionSettings): string {
+  const {
+    traffic,
+    dataBytes,
+    workload,
+    meanValueBytes: valueBytes = workload.valueBytes,
+  } = question;
   return `${traffic.text}, ${formatBytes(dataBytes)} in values of ${formatBytes(valueBytes)}`;
 }
 
@@ -315,6 +402,8 @@ export function describeConfig({
   requirements,
 }: QuestionSettings) {
   const [bound] = bounds;
+  // The text of a mix already describes its properties.
+  const hasOwnProperties = Object.keys(workload.properties).some((x) => !(x in traffic.properties));
   // The load model is omitted because the rows already record it.
   const { load, ...others } = run;
   const { offer: _, ...loadSettings } = load;
@@ -322,6 +411,7 @@ export function describeConfig({
     traffic: traffic.text,
     dataBytes,
     ...describeWorkloadConfig(workload),
+    ...(hasOwnProperties && { properties: workload.properties }),
     ...others,
     ...loadSettings,
     ...(bound === undefined ? {} : { memoryBytes: bound.memoryBytes }),

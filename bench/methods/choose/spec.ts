@@ -2,7 +2,13 @@
 // this file, so it keeps its imports to a minimum.
 
 import { DEFAULT_COMPRESSION_RATIO } from "../../../workloads/buffers.ts";
-import { type AcceptedSettings, type Field, SpecFields, WITH_CODE } from "../../spec/fields.ts";
+import {
+  type AcceptedSettings,
+  type Field,
+  SpecFields,
+  WITH_CODE,
+  WORKLOAD,
+} from "../../spec/fields.ts";
 
 /** The workload and load settings that `choose` and `start` share, excluding sizes and lengths. */
 export const SIDE_BY_SIDE_SETTINGS: AcceptedSettings = {
@@ -21,6 +27,7 @@ export const SIDE_BY_SIDE_SETTINGS: AcceptedSettings = {
 };
 
 const OWN_FIELDS: readonly Field[] = [
+  WORKLOAD,
   { flag: "--reads <share>", text: "single-record reads, such as 80%" },
   { flag: "--updates <share>", text: "writes to existing records" },
   { flag: "--inserts <share>", text: "writes of new records" },
@@ -75,6 +82,7 @@ const OWN_FIELDS: readonly Field[] = [
 
 export const CHOOSE_FIELDS = new SpecFields("choose", OWN_FIELDS, {
   ...SIDE_BY_SIDE_SETTINGS,
+  "workload.properties": {},
   seed: {},
   durability: {},
   store: {},
@@ -86,6 +94,8 @@ export const CHOOSE_FIELDS = new SpecFields("choose", OWN_FIELDS, {
 
 /** A spec with its defaults applied. It lists only the fields that `choose` reads directly. */
 export interface ChooseSpec {
+  readonly workload?: string;
+  readonly property: readonly string[];
   readonly reads?: string;
   readonly updates?: string;
   readonly inserts?: string;

@@ -20,13 +20,7 @@ import type { Capabilities, Durability, EngineOptions } from "../../../engines/e
 import type { Row } from "../../../reports/model/result.ts";
 import { scaleCosts } from "../../measure/costs.ts";
 import type { RunProgress } from "../../measure/progress.ts";
-import {
-  countRowOperations,
-  InvalidRowError,
-  type Settling,
-  WRITE_OPERATION_NAMES,
-  withSettling,
-} from "../../measure/result.ts";
+import { countWrites, InvalidRowError, type Settling, withSettling } from "../../measure/result.ts";
 import type {
   PlannedLoad,
   PlannedRun,
@@ -507,7 +501,7 @@ export function listResultRows(
  * trial. `leftBytes` is the compaction backlog that remained.
  */
 function addDeferredWork(row: Row, { settling, writes, leftBytes }: StoreActivity): Row {
-  const fraction = writes === 0 ? 0 : countRowOperations(row, WRITE_OPERATION_NAMES) / writes;
+  const fraction = writes === 0 ? 0 : countWrites(row) / writes;
   return withSettling(row, settling && scaleSettling(settling, fraction), leftBytes);
 }
 

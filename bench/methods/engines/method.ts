@@ -33,6 +33,7 @@ import { describePlan } from "./plan-text.ts";
 import { connectServedStores } from "./served-stores.ts";
 import { ENGINES_FIELDS, parseSuiteRequest, type SuiteRequest, withTraceDefaults } from "./spec.ts";
 import { compareEngines, planRounds } from "./trials.ts";
+import { expandWorkloadFlag } from "./workload-flag.ts";
 
 export interface EnginesOptions {
   /** The parent of the temporary folders for data. Default: the output folder, or `results`. */
@@ -53,7 +54,7 @@ export async function prepareEngines(
   options: EnginesOptions,
   session: Session,
 ): Promise<Benchmark<EnginesDetails>> {
-  const spec = withTraceDefaults(given);
+  const spec = withTraceDefaults(expandWorkloadFlag(given, session));
   const request = parseSuiteRequest(spec);
   const { suite, common } = request;
   const isTimed = isLimitedByTime(request.part, common.benchmarks, session);

@@ -1,5 +1,6 @@
 // Declares the fields of `engines`, and parses them into the comparison to run.
 
+import { isCatalogueName } from "../../../workloads/catalogue.ts";
 import { TRACE } from "../../../workloads/patterns/trace.ts";
 import { parseClusters } from "../../plan/parse-clusters.ts";
 import { findTimingProblem } from "../../plan/trace-timing.ts";
@@ -14,6 +15,7 @@ import {
   type Spec,
   SpecFields,
   WITH_CODE,
+  WORKLOAD,
 } from "../../spec/fields.ts";
 import { parseRate } from "../../spec/numbers.ts";
 import type { CommandSettings } from "../../spec/table.ts";
@@ -39,6 +41,7 @@ export const SUITE_FIELDS: readonly Field[] = [
     text: "engines to compare, separated by commas",
     default: "hashlog,lsm,memory,leveldb,rocksdb,lmdb,sqlite",
   },
+  WORKLOAD,
   { flag: "--suite <name>", text: [...SUITE_NAMES, FAULTS].join(", "), default: "db_bench" },
   { flag: "--benchmarks <name,...>", text: "benchmarks or workload files (default: the suite's)" },
 ];
@@ -302,6 +305,7 @@ function checkCountFields(spec: EnginesSpec): void {
 }
 
 function checkBenchmark(name: string, suite: Suite): string {
+  if (suite !== dbBenchSuite && isCatalogueName(name)) return name;
   const other = SUITES.find((candidate) => candidate.benchmarks.includes(name));
   if (other === undefined || suite.benchmarks.includes(name))
     return parseChoice("benchmark", name, suite.benchmarks);

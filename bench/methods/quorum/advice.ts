@@ -2,6 +2,7 @@
 // the user's requirements. A "loss" is a failure of replicas or of entire data centres.
 
 import { DEFAULT_MARGIN } from "../../../reports/analysis/compare.ts";
+import { hasSteps } from "../../../reports/analysis/steps.ts";
 import { decodeBase64 } from "../../../reports/hdr/codec.ts";
 import { Histogram } from "../../../reports/hdr/histogram.ts";
 import type { QuorumRow } from "../../../reports/model/quorum.ts";
@@ -22,12 +23,15 @@ const MAJORITY_LEVELS = { read: { level: "QUORUM" }, write: { level: "QUORUM" } 
 
 const READ_OPERATIONS: ReadonlySet<string> = new Set(["READ", "SCAN"]);
 
-/** Summarizes a run on a cluster whose reads were checked. */
+const UNCHECKED_READS = { staleReadFraction: null, staleReadInterval: [0, 1] as [number, number] };
+
+/** Summarizes a run on a cluster. It has no `staleness` if its workload is a file. */
 export function summarizeRun(row: Row, run: PlannedRun): QuorumRow {
   const { cluster, staleness } = row;
   // `withLoss` is the staleness measured while the nodes in `withLoss.of` were partitioned away.
   // `pacedRun` describes a second, slower run (pacing.ts). A fault's `of` lists the nodes it hit.
-  const { predicted, lostUpdates, withLoss, pacedRun } = staleness!;
+  const { predicted, lostUpdates, withLoss, pacedRun } = staleness ?? {};
+  const isSteps = hasSteps(row);
   return {
     n: cluster!.n,
     ...computeGuarantees(row, run),
@@ -36,15 +40,16 @@ export function summarizeRun(row: Row, run: PlannedRun): QuorumRow {
     faults: (row.faults ?? []).map(({ kind, of }) => `${kind} ${of.join("+")}`),
     fanout: cluster!.fanOut ?? "all",
     opsPerSec: row.opsPerSec,
-    readLatencyNs: summarizeLatencies(row, (operation) => READ_OPERATIONS.has(operation)),
-    writeLatencyNs: summarizeLatencies(row, (operation) => !READ_OPERATIONS.has(operation)),
-    ...summarizeStaleReads(staleness!),
+    ...(isSteps && { hasSteps: true }),
+    readLatencyNs: summarizeLatencies(row, (name) => isSteps || READ_OPERATIONS.has(name)),
+    writeLatencyNs: summarizeLatencies(row, (name) => isSteps || !READ_OPERATIONS.has(name)),
+    ...(staleness?.reads ? summarizeStaleReads(staleness) : UNCHECKED_READS),
     ...summarizeCentres(row),
     ...(withLoss && { withLoss: { of: withLoss.of, ...summarizeStaleReads(withLoss) } }),
     ...(pacedRun && { pacedRun }),
-    ...(isFarFromPrediction(staleness!) && { farFromPrediction: true }),
+    ...(staleness && isFarFromPrediction(staleness) && { farFromPrediction: true }),
     predictedStaleFraction: predicted?.staleFraction ?? null,
-    lostUpdates,
+    lostUpdates: lostUpdates ?? null,
     availability: row.availability ?? 1,
     ...(row.costs === undefined ? {} : { costs: row.costs }),
   };
@@ -55,10 +60,7 @@ function summarizeStaleReads({
   staleReads,
   interval,
   behindMs,
-}: Pick<Staleness, "reads" | "staleReads" | "interval" | "behindMs">): Pick<
-  QuorumRow,
-  "staleReadFraction" | "staleReadInterval" | "staleForMs"
-> {
+}: Pick<Staleness, "reads" | "staleReads" | "interval" | "behindMs">) {
   return {
     staleReadFraction: reads === 0 ? 0 : staleReads / reads,
     staleReadInterval: interval,
@@ -119,7 +121,7 @@ function computeGuarantees(
 }
 
 function summarizeCentres({ cluster, staleness }: Row): Pick<QuorumRow, "centres"> {
-  const counts = Object.entries(staleness!.centres ?? {});
+  const counts = Object.entries(staleness?.centres ?? {});
   if (counts.length === 0) return {};
   const centres = counts.map(([dc, { reads, staleReads }]) => {
     const staleReadFraction = reads === 0 ? 0 : staleReads / reads;
@@ -200,7 +202,7 @@ type RequestKind = "reads" | "writes" | "requests";
 export type Shortfall =
   | {
       readonly kind: "p99";
-      readonly of: "reads" | "writes";
+      readonly of: "reads" | "writes" | "steps";
       readonly ns: number;
       readonly atMost?: number;
     }
@@ -212,6 +214,8 @@ export type Shortfall =
       readonly without?: readonly string[];
       /** Present if `fraction` is the prediction, which is worse than the measurement. */
       readonly isPredicted?: true;
+      /** Present if the reads were not checked, so that `fraction` means nothing. */
+      readonly isUnchecked?: true;
     }
   /** `Losses` holds the largest losses that acknowledged writes do survive. */
   | ({ readonly kind: "durable" } & Losses)
@@ -305,7 +309,7 @@ function compareByCost(a: QuorumRow, b: QuorumRow): number {
   return (
     sumLatencies(a, "p50") - sumLatencies(b, "p50") ||
     sumLatencies(a, "p99") - sumLatencies(b, "p99") ||
-    a.staleReadFraction - b.staleReadFraction
+    (a.staleReadFraction ?? 0) - (b.staleReadFraction ?? 0)
   );
 }
 
@@ -313,7 +317,10 @@ function compareByCost(a: QuorumRow, b: QuorumRow): number {
  * Returns the p99 limit for reads or writes: the lower of the specific and the general limit, or
  * infinity if neither is set.
  */
-export function getP99LimitNs(side: "reads" | "writes", requirements: QuorumRequirements): number {
+export function getP99LimitNs(
+  side: "reads" | "writes" | "steps",
+  requirements: QuorumRequirements,
+): number {
   const specificNs = side === "reads" ? requirements.readP99Ns : requirements.writeP99Ns;
   return Math.min(
     specificNs ?? Number.POSITIVE_INFINITY,
@@ -349,9 +356,12 @@ function scoreShortfall(shortfall: Shortfall, requirements: QuorumRequirements):
 }
 
 function findShortfalls(row: QuorumRow, requirements: QuorumRequirements): Shortfall[] {
+  const sides = row.hasSteps ? (["steps"] as const) : (["reads", "writes"] as const);
   return [
-    ...findLatencyShortfalls("reads", row.readLatencyNs, getP99LimitNs("reads", requirements)),
-    ...findLatencyShortfalls("writes", row.writeLatencyNs, getP99LimitNs("writes", requirements)),
+    ...sides.flatMap((side) => {
+      const latencyNs = side === "reads" ? row.readLatencyNs : row.writeLatencyNs;
+      return findLatencyShortfalls(side, latencyNs, getP99LimitNs(side, requirements));
+    }),
     ...findSurvivalShortfalls(row, requirements),
     ...(requirements.durable === true && !isDurable(row, requirements)
       ? [{ kind: "durable", ...getDurableLosses(row) } as const]
@@ -361,7 +371,7 @@ function findShortfalls(row: QuorumRow, requirements: QuorumRequirements): Short
 }
 
 function findLatencyShortfalls(
-  of: "reads" | "writes",
+  of: "reads" | "writes" | "steps",
   { p99: ns, p99Interval: [low, atMost] = [ns, ns] }: QuorumRow["readLatencyNs"],
   limit: number,
 ): Shortfall[] {
@@ -397,7 +407,11 @@ function findSurvivalShortfalls(row: QuorumRow, requirements: QuorumRequirements
 function findStalenessShortfalls(row: QuorumRow, { staleness }: QuorumRequirements): Shortfall[] {
   if (staleness === undefined) return [];
   const isPromised = row.promisesFresh ?? (row.r + row.w > row.n && !row.sloppy);
-  const measurements = [row, ...(row.withLoss === undefined ? [] : [row.withLoss])];
+  const { staleReadFraction } = row;
+  if (staleReadFraction === null) {
+    return isPromised ? [] : [{ kind: "staleness", fraction: 0, atMost: 1, isUnchecked: true }];
+  }
+  const measurements = [{ ...row, staleReadFraction }, ...(row.withLoss ? [row.withLoss] : [])];
   const found = measurements.flatMap((measurement): (Shortfall & { kind: "staleness" })[] => {
     const fraction = measurement.staleReadFraction;
     // The measured fraction may be low by chance, so the upper end of the interval must meet the
@@ -410,11 +424,10 @@ function findStalenessShortfalls(row: QuorumRow, { staleness }: QuorumRequiremen
   const predicted = row.predictedStaleFraction ?? 0;
   if (predicted > Math.max(staleness, row.staleReadInterval[1])) {
     // If prediction and measurement roughly agree, a longer run can still decide.
-    const { staleReadFraction: fraction, farFromPrediction } = row;
     found.push(
-      farFromPrediction
+      row.farFromPrediction
         ? { kind: "staleness", fraction: predicted, isPredicted: true }
-        : { kind: "staleness", fraction, atMost: predicted },
+        : { kind: "staleness", fraction: staleReadFraction, atMost: predicted },
     );
   }
   return found.toSorted((a, b) => b.fraction - a.fraction).slice(0, 1);

@@ -47,7 +47,7 @@ export function composeAnswer(
   const centres = Object.entries(replicas).map(([dc, count]) => `${dc} ${count}`);
   const where = centres.length === 1 ? "" : ` (${centres.join(", ")})`;
   // Only simulated runs have a latency model.
-  const reads = latency === undefined ? "Reads take" : "In virtual time, reads take";
+  const times = `${latency === undefined ? "" : "in virtual time, "}${describeLatencies(row)}.`;
   const rejected = checked.filter(
     (candidate) => candidate.row !== row && candidate.shortfalls.length > 0,
   );
@@ -61,7 +61,7 @@ export function composeAnswer(
       ...warnings,
       `Required: ${describeRequirements(requirements).join("; ")}.`,
       `A read waits for R=${row.r} and a write for W=${row.w} of N=${row.n} replicas${where}.`,
-      `${reads} ${formatLatency(row.readLatencyNs)}, writes ${formatLatency(row.writeLatencyNs)}.`,
+      times[0]!.toUpperCase() + times.slice(1),
       ...describeNearTies(row, nearTies),
       ONE_RUN_NOTE,
       describeFreshness(row, requirements),
@@ -120,11 +120,9 @@ function suggestDurable(
 ): string {
   const { best, nearest } = recommendDurableQuorum(rows, required);
   if (best !== undefined) {
-    const { readLatencyNs, writeLatencyNs } = best;
     return (
-      `The cheapest setting that preserves them is ${formatQuorumName(best)}: reads take ` +
-      `${formatLatency(readLatencyNs)}, writes ${formatLatency(writeLatencyNs)}. Add ` +
-      "--durable to require it."
+      `The cheapest setting that preserves them is ${formatQuorumName(best)}: ` +
+      `${describeLatencies(best)}. Add --durable to require it.`
     );
   }
   if (nearest !== undefined) {
@@ -191,6 +189,11 @@ function describeShortfalls(
   return shortfalls.map((shortfall) => describeShortfall(shortfall, requirements)).join("; ");
 }
 
+function describeLatencies({ hasSteps, readLatencyNs, writeLatencyNs }: QuorumRow): string {
+  if (hasSteps) return `steps take ${formatLatency(readLatencyNs)}`;
+  return `reads take ${formatLatency(readLatencyNs)}, writes ${formatLatency(writeLatencyNs)}`;
+}
+
 function formatLatency({ p50, p99 }: QuorumRow["readLatencyNs"]): string {
   return `${formatNanoseconds(p50)} (p99: ${formatNanoseconds(p99)})`;
 }
@@ -202,6 +205,8 @@ function describeFreshness(row: QuorumRow, requirements: QuorumRequirements): st
     const why = "read and write quorums overlap, so reads see every acknowledged write";
     return `Guaranteed: ${why}${always}.`;
   }
+  const why = "read and write quorums may not overlap";
+  if (row.staleReadFraction === null) return `Fresh reads are not guaranteed, since ${why}.`;
   // `withLoss` is the staleness measured while the nodes in `withLoss.of` were partitioned away.
   const { withLoss } = row;
   const measured = `${describeStaleReads(row)} while all nodes were reachable`;
@@ -211,7 +216,6 @@ function describeFreshness(row: QuorumRow, requirements: QuorumRequirements): st
       : `, and ${describeStaleReads(withLoss)}${describePartition(withLoss.of)}`;
   const lossNote =
     hasLoss && withLoss === undefined ? ". Staleness during the loss was not measured" : "";
-  const why = "read and write quorums may not overlap";
   return (
     `Fresh reads are not guaranteed, since ${why}. Measured: ` +
     `${measured}${duringLoss}${lossNote}.`
@@ -225,7 +229,7 @@ function describeStaleReads({
   if (staleForMs === undefined) return "no read was stale";
   const { p50, max } = staleForMs;
   const age = `by ${formatDuration(p50)} at the median and ${formatDuration(max)} at most`;
-  return `${formatPercent(staleReadFraction)} of the reads were stale (${age})`;
+  return `${formatPercent(staleReadFraction!)} of the reads were stale (${age})`;
 }
 
 function describePartition(names: readonly string[] | undefined): string {
@@ -258,9 +262,11 @@ function describeLoss(nodes: number, centres: number): string {
 
 /** Returns the warnings about the measurement of these runs. */
 export function listWarnings(runs: readonly { run: PlannedRun; row: Row }[]): string[] {
-  return listQuorumWarnings(
+  const warnings = listQuorumWarnings(
     runs.map(({ run, row }) => ({ name: formatQuorumName(summarizeRun(row, run)), row })),
   );
+  const unchecked = "Stale reads and lost updates are not checked in the steps of a workload file.";
+  return runs.some(({ row }) => row.staleness === undefined) ? [unchecked, ...warnings] : warnings;
 }
 
 export function formatQuorumName({ r, w, level, readLevel, writeLevel }: QuorumRow): string {
@@ -289,6 +295,7 @@ export function describeShortfall(shortfall: Shortfall, requirements: QuorumRequ
     );
   }
   if (shortfall.kind === "staleness") {
+    if (shortfall.isUnchecked) return "reads may be stale, since the quorums do not overlap";
     const { fraction, atMost, without } = shortfall;
     const when = shortfall.isPredicted
       ? " according to the prediction"

@@ -12,12 +12,15 @@ import { loadEngine } from "../../../engines/registry.ts";
 import type { QuorumDocument } from "../../../reports/model/quorum.ts";
 import { SIMULATED_ENGINES } from "../../plan/compatibility.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
+import { listTraces } from "../../plan/user-code.ts";
+import { hashInputs } from "../../plan/user-modules.ts";
 import type { Benchmark, Session } from "../../run/benchmark.ts";
 import { checkColdCacheSupport } from "../../run/cold.ts";
 import type { LoadSource } from "../../run/execute-trial.ts";
 import { checkResumableFolder } from "../../run/resume.ts";
 import type { Scheduler } from "../../run/scheduler.ts";
 import type { Spec } from "../../spec/fields.ts";
+import { omitFileSizes } from "../../spec/workload-source.ts";
 import { checkDataFolder } from "../../system/folders.ts";
 import { UsageError } from "../../system/usage.ts";
 import { createDocument } from "./document.ts";
@@ -56,7 +59,9 @@ export async function prepareQuorum(
   session: Session,
 ): Promise<Benchmark<QuorumDetails>> {
   const values = completeSpec(spec);
-  const questions = parseQuestions(values);
+  const questions = await parseQuestions(values);
+  const sources = questions.map((question) => question.source);
+  for (const line of new Set(sources.flatMap(({ warnings }) => warnings))) session.warn(line);
   if (Number(values.staleness) === 1) {
     session.warn(`--staleness ${values.staleness} means 100 % of the reads; write 1%, or 100%`);
   }
@@ -70,16 +75,15 @@ export async function prepareQuorum(
   await session.allowMemoryLimits(representativeRuns);
   await checkEngine(values);
   if (!session.isDryRun) checkResumableFolder(session.out);
-  const isVirtual = target === "sim";
   // A simulation has no data on disk.
-  const dataParent = isVirtual ? process.cwd() : checkDataFolder(session, "--dir", dir);
+  const dataParent = target === "sim" ? process.cwd() : checkDataFolder(session, "--dir", dir);
   if (cold) checkColdCacheSupport(dataParent);
   const sweepOptions = { dataParent, source };
   const planned = await Promise.all(questions.map(planQuestion));
   const recorded = QUORUM_FIELDS.record(spec, {
     targets: [target],
     // Only simulated runs have a latency model.
-    derived: isVirtual ? {} : { latency: undefined },
+    derived: { ...omitFileSizes(sources), ...(target !== "sim" && { latency: undefined }) },
   });
   return {
     dataParent,
@@ -91,7 +95,7 @@ export async function prepareQuorum(
       // The reasons why consistency levels were skipped.
       leftOut: [...new Set(planned.flatMap(({ leftOut }) => leftOut))],
     },
-    journal: { spec: recorded },
+    journal: { spec: { ...recorded, ...identifyTraces(representativeRuns) } },
     describe: (scheduler) => describePlan(planned, scheduler),
     async measure(scheduler) {
       const answers: Findings[] = [];
@@ -118,6 +122,12 @@ export async function prepareQuorum(
       };
     },
   };
+}
+
+/** A resumed run must not mix the rows of two recordings that had the same file name. */
+function identifyTraces(runs: readonly PlannedRun[]) {
+  const traces = hashInputs(runs).filter(({ path }) => listTraces(runs).includes(path));
+  return traces.length === 0 ? {} : { traces };
 }
 
 async function answerQuestion(

@@ -19,7 +19,7 @@ const OPERATIONS_MIN = 2400;
 
 /** Returns the second run, or undefined if the first one was slow and long enough. */
 export function planPacedRun(run: PlannedRun, row: Row): PlannedRun | undefined {
-  const { oneWayMs } = row.staleness!;
+  const { oneWayMs } = row.staleness ?? {};
   if (oneWayMs === undefined) return undefined;
   // `offer` is the load model: a closed loop with a think time, or an open loop.
   const { workload, offer } = run;

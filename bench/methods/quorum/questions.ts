@@ -3,9 +3,8 @@
 
 import type { ConflictMode } from "../../../cluster/keyspace.ts";
 import { LEVELS, type Level } from "../../../cluster/replication/consistency.ts";
-import { createWorkloadByName } from "../../../workloads/catalogue.ts";
 import { DEFAULT_CENTRE } from "../../measure/centres.ts";
-import { type Combination, getSingleCombination, getSingleRun } from "../../plan/combinations.ts";
+import type { Combination } from "../../plan/combinations.ts";
 import { deduplicateRuns, type Factors } from "../../plan/plan.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
 import { combineFlags } from "../../spec/combine-lists.ts";
@@ -17,13 +16,15 @@ import {
   parseNumber,
   parseTimeIn,
 } from "../../spec/numbers.ts";
+import { findWorkloadKind, type WorkloadSource } from "../../spec/workload-source.ts";
 import { LATENCY_MODEL_NAMES } from "../../staleness/latency-model.ts";
 import { type MeasuredCluster, sumCentreCounts } from "../../stores/measured-cluster.ts";
+import { TraceCache } from "../../system/trace-source.ts";
 import { parseChoice, parseList, UsageError } from "../../system/usage.ts";
-import { isWorkloadFile } from "../../system/workload-file.ts";
 import type { QuorumRequirements } from "./advice.ts";
 import { explainImpossibleLevel, type Quorum, sortLevels } from "./pairs.ts";
 import { QUORUM_FIELDS, type QuorumValues } from "./spec.ts";
+import { planWorkload } from "./workload.ts";
 
 const REPLICAS_MAX = 9;
 /** The range of `cluster.wan` in an experiment file, in milliseconds. */
@@ -43,6 +44,7 @@ export interface Question {
   readonly values: QuorumValues;
   /** The settings that distinguish this question from the others; empty if it is the only one. */
   readonly factors: Factors;
+  readonly source: WorkloadSource;
   readonly planRun: (quorum: Quorum) => PlannedRun;
   /** A representative run, for reading the settings that all runs of the question share. */
   readonly run: PlannedRun;
@@ -52,20 +54,25 @@ export interface Question {
   readonly requirements: QuorumRequirements;
 }
 
-/** Returns one question for each combination of field values. Throws UsageError. */
-export function parseQuestions(values: QuorumValues): Question[] {
-  const all = deduplicateRuns(
-    combineFlags(values, isList).map(({ flags: values }) => {
-      const { combination, planRun } = planCombination(values);
-      const run = planRun(R1_W1);
-      const cluster = run.cluster!;
-      const [levels, requirements] = [
-        parseLevels(values, cluster),
-        parseRequirements(values, cluster),
-      ];
-      return { values, combination, planRun, run, cluster, levels, requirements };
-    }),
-  );
+/** Returns one question for each combination of field values. Rejects with UsageError. */
+export async function parseQuestions(values: QuorumValues): Promise<Question[]> {
+  const traces = new TraceCache();
+  const names = new Set(parseList("--workload", values.workload));
+  const hasFiles = names.size > 1 && [...names].some((name) => findWorkloadKind(name) !== "name");
+  const parsing = combineFlags(values, isList).map(async ({ flags: values }) => {
+    const planned = await planCombination(values, traces);
+    const run = planned.planRun(R1_W1);
+    const cluster = run.cluster!;
+    const [levels, requirements] = [
+      parseLevels(values, cluster),
+      parseRequirements(values, cluster),
+    ];
+    // The name of a file stands for all the settings that come from it.
+    const alias = hasFiles && { "workload.as": values.workload };
+    const combination = { ...planned.combination, ...alias };
+    return { ...planned, combination, values, run, cluster, levels, requirements };
+  });
+  const all = deduplicateRuns(await Promise.all(parsing));
   // The number of nodes follows from --n or --dc, so it is not a separate factor.
   return all.map(({ factors: { nodes: _, ...factors }, ...question }) => ({
     ...question,
@@ -88,32 +95,20 @@ const MODELS: ReadonlySet<string> = new Set(LATENCY_MODEL_NAMES);
 const R1_W1: Quorum = { read: { count: 1 }, write: { count: 1 } };
 
 /** Plans the runs of a question, whose fields have one value each. */
-function planCombination(
+async function planCombination(
   values: QuorumValues,
-): Pick<Question, "planRun"> & { readonly combination: Combination } {
+  traces: TraceCache,
+): Promise<Pick<Question, "planRun" | "source"> & { readonly combination: Combination }> {
   const targetSettings = parseTarget(values);
-  const part = QUORUM_FIELDS.readSettings(
-    values,
-    { workload: { name: values.workload } },
-    targetSettings.target,
-  );
-  const baseRun = getSingleRun(part);
-  const workload = { ...baseRun.workload, warmupOperations: 0 };
-  const { seed } = part;
+  const { baseRun, seed, ...planned } = await planWorkload(values, targetSettings.target, traces);
   if (values.dc !== undefined && values.latency === "wan") {
     throw new UsageError(
       "--latency wan already models distant nodes and cannot be " +
         "combined with --dc; use --wan instead",
     );
   }
-  // Rejects an invalid model or workload before the first run.
+  // Rejects an invalid model before the first run.
   loadLatencyModel(values.latency);
-  if (isWorkloadFile(values.workload)) {
-    const problem = "quorum needs the check for stale reads, which a workload file does not have";
-    throw new UsageError(`${problem}; compare the latencies of quorums with \`ringbench run\``);
-  }
-  const { trace: _, ...sizes } = workload;
-  createWorkloadByName(values.workload, { ...sizes, clients: baseRun.clients, seed });
   const n = parseCount("--n", values.n, { min: 1, max: REPLICAS_MAX });
   const nodes = values.dc === undefined ? { [DEFAULT_CENTRE]: n } : parseDataCentres(values.dc);
   const replicas = Object.fromEntries(
@@ -128,7 +123,6 @@ function planCombination(
     seed,
     ...targetSettings,
     engine: values.engine,
-    workload,
     cluster: {
       nodes,
       replicas,
@@ -142,7 +136,7 @@ function planCombination(
       ...(targetSettings.target === "sim" ? { latency: values.latency } : {}),
     },
   });
-  return { planRun, combination: getSingleCombination(part) };
+  return { ...planned, planRun };
 }
 
 /** Returns undefined if R and W are replica counts. Throws UsageError for impossible levels. */

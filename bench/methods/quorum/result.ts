@@ -36,9 +36,10 @@ export function summarizeAnswers(
   };
 }
 
-/** Returns undefined unless every question has an answer. */
+/** Returns undefined unless every question has an answer, and separate reads and writes. */
 function listStoredAdvice(answers: readonly Findings[]): ResultInputs["quorumAdvice"] {
-  if (answers.some(({ answer }) => answer === undefined)) return undefined;
+  if (answers.some(({ answer, question }) => !answer || question.source.kind === "code"))
+    return undefined;
   let firstRow = 0;
   return answers.map(({ question, survey, advice }) => {
     const runs = survey.listRuns();

@@ -162,5 +162,5 @@ function findLead(
  */
 function estimateStaleFraction(row: QuorumRow): number {
   const predicted = row.predictedStaleFraction ?? 0;
-  return predicted > row.staleReadInterval[1] ? predicted : row.staleReadFraction;
+  return predicted > row.staleReadInterval[1] ? predicted : row.staleReadFraction!;
 }

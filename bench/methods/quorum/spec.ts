@@ -1,6 +1,6 @@
 // Declares the fields of `quorum`, and rejects invalid combinations of them.
 
-import { type Spec, SpecFields, WITH_CODE } from "../../spec/fields.ts";
+import { type Spec, SpecFields, WITH_CODE, WORKLOAD } from "../../spec/fields.ts";
 import { LATENCY_MODEL_NAMES } from "../../staleness/latency-model.ts";
 import { UsageError } from "../../system/usage.ts";
 
@@ -33,11 +33,7 @@ export const QUORUM_FIELDS = new SpecFields(
       text: `${LATENCY_MODEL_NAMES.join(", ")}, or a file`,
       default: "lnkd-ssd",
     },
-    {
-      flag: "--workload <name>",
-      text: "a workload listed by `engines --help --all`",
-      default: "write-read",
-    },
+    { ...WORKLOAD, default: "write-read" },
     { flag: "--engine <name>", text: "storage engine of every node", default: "memory" },
     { flag: "--conflicts <mode>", text: "lww, dvv or vector-clock", default: "lww" },
     { flag: "--p99 <ms>", text: "limit for the 99th percentile of reads and writes" },
@@ -82,6 +78,7 @@ export interface QuorumValues {
   readonly target: string;
   readonly latency: string;
   readonly workload: string;
+  readonly property: readonly string[];
   readonly engine: string;
   readonly conflicts: string;
   readonly readLevel?: string;

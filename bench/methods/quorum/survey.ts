@@ -188,7 +188,7 @@ export class QuorumSurvey {
     const { staleness } = this.#options.requirements;
     if (run.target !== "sim" || staleness === undefined) return false;
     const { promisesFresh, staleReadFraction } = summarizeRun(row, run);
-    if (promisesFresh === true || staleReadFraction > staleness) return false;
+    if (promisesFresh || staleReadFraction === null || staleReadFraction > staleness) return false;
     const shortfalls = this.#findShortfalls(run, row);
     return shortfalls.every(({ kind }) => kind !== "survive" && kind !== "surviveCentres");
   }

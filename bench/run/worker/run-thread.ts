@@ -9,6 +9,7 @@ import { executeComputed } from "../../computed/execute-computed.ts";
 import { locateStepError } from "../../measure/steps/step-error.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
 import { loadLatencyModel } from "../../spec/latency-model.ts";
+import { pinTrace } from "../../system/trace-source.ts";
 import { hasWorkloadFile, loadWorkloadFiles } from "../../system/workload-file.ts";
 import { createVirtualTarget } from "../../targets/virtual-target.ts";
 import { executeOnTarget } from "../execute-run.ts";
@@ -24,9 +25,10 @@ export interface VirtualRun {
 serveTasks<VirtualRun, RunNote, Row>(async ({ run, keepsHistory }, { signal, notify }) => {
   if (run.computed !== undefined) return executeComputed(run, createForwardingObserver(notify));
   await loadWorkloadFiles([run.workload.name]);
+  using _trace = pinTrace(run.workload.trace, run.workload.draw);
   const target = await createVirtualTarget(run, loadLatencyModel(run.cluster!.latency));
   const observer = { ...createForwardingObserver(notify, keepsHistory), signal };
-  return executeOnTarget(target, run, observer).catch((error: unknown) => {
+  return await executeOnTarget(target, run, observer).catch((error: unknown) => {
     const isFromStep = error instanceof StrayCallError && hasWorkloadFile(run);
     throw isFromStep ? createStrayStepError(error, run.workload.name) : error;
   });

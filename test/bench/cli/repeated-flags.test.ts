@@ -53,7 +53,7 @@ const SET_FLAGS = [
   ...["--engines", "--benchmarks", "--metrics", "--need", "--profiles", "--db-bench-cache"],
   ...["--cluster", "--agents", "--hosts", "--maker-of", "--only-faults", "--only-operations"],
   ...["quorum --dc", "cluster up --dc", "quorum --read-level", "quorum --write-level"],
-  ...["certs cluster --nodes", "certs cluster --clients"],
+  ...["certs cluster --nodes", "certs cluster --clients", "--workload"],
 ];
 
 const topCommands = await Promise.all(

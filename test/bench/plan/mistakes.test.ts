@@ -114,8 +114,9 @@ test.each<[string[], string]>([
     "1:36: a trace file requires the trace workload; select that workload, or remove this setting",
   ],
   [
-    [SIM, "workload: {name: trace, trace: a.csv}"],
-    "2:25: trace has no effect here; it applies only to target engine, process, processes, store",
+    ["target: remote", "workload: {name: trace, trace: a.csv}", "addresses: [a:1]"],
+    "2:25: trace has no effect here; it applies only to target " +
+      "engine, sim, process, processes, store",
   ],
   [[WORKLOAD_A, "load: 5"], "2:7: expected a mapping of settings, received number"],
   [[WORKLOAD_A, "engine: []"], "2:9: the list is empty; specify at least one value"],

@@ -14,6 +14,7 @@ import {
 import { CHOOSE_FIELDS } from "../../../methods/choose/spec.ts";
 import { listNotMeasuredProfiles, type Tuning } from "../../../methods/choose/tuning.ts";
 import type { Outcome } from "../../../run/lifecycle.ts";
+import { explainWorkloadArgument } from "../../../spec/workload-source.ts";
 import { readInput } from "../../../system/input-file.ts";
 import { Exit, UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
@@ -35,6 +36,8 @@ interface OutputFlags {
 
 /** Reads the `choose` settings saved in a file. Flags on the command line override them. */
 export function readSavedChooseCommand(file: string, command: Command): SavedCommand {
+  const advice = explainWorkloadArgument(file, "choose");
+  if (advice !== undefined) throw new UsageError(advice);
   const saved = SavedCommand.read(file, command);
   if (saved?.commandName === "choose") return saved;
   readInput(file);

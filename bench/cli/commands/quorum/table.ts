@@ -32,9 +32,14 @@ const COST_COLUMNS: readonly Column[] = [
   { name: ["write", "p50"], text: ({ writeLatencyNs }) => formatNanoseconds(writeLatencyNs.p50) },
   { name: ["write", "p99"], text: ({ writeLatencyNs }) => formatNanoseconds(writeLatencyNs.p99) },
 ];
+const STEP_COLUMNS: readonly Column[] = [
+  { ...COST_COLUMNS[0]!, name: "steps/s" },
+  { ...COST_COLUMNS[1]!, name: ["step", "p50"] },
+  { ...COST_COLUMNS[2]!, name: ["step", "p99"] },
+];
 const STALE_READS: Column = {
   name: ["stale", "reads"],
-  text: ({ staleReadFraction }) => formatPercent(staleReadFraction),
+  text: ({ staleReadFraction: fraction }) => (fraction === null ? "–" : formatPercent(fraction)),
 };
 const PREDICTED: Column = {
   name: "predicted",
@@ -42,7 +47,7 @@ const PREDICTED: Column = {
     fraction === null ? "–" : formatPercent(fraction),
 };
 const FAILURE_COLUMNS: readonly Column[] = [
-  { name: ["lost", "updates"], text: ({ lostUpdates }) => `${lostUpdates}` },
+  { name: ["lost", "updates"], text: ({ lostUpdates }) => `${lostUpdates ?? "–"}` },
   { name: "available", text: ({ availability }) => formatPercent(availability) },
 ];
 
@@ -58,6 +63,7 @@ const FRESHNESS_GUARANTEE: Column = {
   name: "fresh reads",
   text: ({ promisesFresh, staleReadFraction }) => {
     if (promisesFresh === true) return "guaranteed";
+    if (staleReadFraction === null) return "not guaranteed";
     return staleReadFraction === 0 ? "if all replicas respond" : "no";
   },
 };
@@ -95,6 +101,7 @@ function selectConsistencyColumns(rows: readonly QuorumRow[]): readonly Column[]
   ];
   const failures = hasFailures(rows) ? FAILURE_COLUMNS : [];
   const [first] = rows;
+  if (first?.hasSteps) return [FRESHNESS_GUARANTEE, ...failures];
   if (first?.readLevel === undefined) return [STALE_READS, PREDICTED, ...observed, ...failures];
   const centres = Object.keys(first.centres ?? {}).map((dc) => ({
     name: `in ${dc}`,
@@ -105,7 +112,7 @@ function selectConsistencyColumns(rows: readonly QuorumRow[]): readonly Column[]
 }
 
 function hasFailures(rows: readonly QuorumRow[]): boolean {
-  return rows.some(({ lostUpdates, availability }) => lostUpdates > 0 || availability < 1);
+  return rows.some(({ lostUpdates, availability }) => (lostUpdates ?? 0) > 0 || availability < 1);
 }
 
 /**
@@ -158,7 +165,9 @@ function formatSettings(
     ]),
   });
   const hasLevels = rows[0]?.readLevel !== undefined;
-  const speed = hasLevels ? [...COST_COLUMNS, FRESHNESS_GUARANTEE] : COST_COLUMNS;
+  const { hasSteps } = rows[0] ?? {};
+  const costs = hasLevels ? [...COST_COLUMNS, FRESHNESS_GUARANTEE] : COST_COLUMNS;
+  const speed = hasSteps ? STEP_COLUMNS : costs;
   const consistency = selectConsistencyColumns(rows);
   const single = buildTable([...speed, ...consistency]);
   const scope = rows.some(({ withLoss }) => withLoss) ? " in the runs without an outage" : "";
@@ -169,6 +178,8 @@ function formatSettings(
       ? lines
       : [...formatTable(buildTable(speed), width), "", ...formatTable(buildTable(consistency))]),
     ...formatLegend([single], { best: "recommended" }),
-    ...(hasFailures(rows) ? [] : [`No operation failed and no update was lost${scope}.`]),
+    ...(hasFailures(rows) || hasSteps
+      ? []
+      : [`No operation failed and no update was lost${scope}.`]),
   ];
 }

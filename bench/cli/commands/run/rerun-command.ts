@@ -15,6 +15,7 @@ import type { ChangedDefaults } from "../../../plan/engine-defaults.ts";
 import { listUserCode } from "../../../plan/user-code.ts";
 import { isLocalStoreName } from "../../../run/started-servers.ts";
 import { parseVariant } from "../../../spec/engine-list.ts";
+import { findWorkloadKind } from "../../../spec/workload-source.ts";
 import { YamlSource } from "../../../spec/yaml-source.ts";
 import { UsageError } from "../../../system/usage.ts";
 import { isWorkloadFile } from "../../../system/workload-file.ts";
@@ -147,14 +148,18 @@ const LOAD_FLAGS = new Set([
  */
 function refusePrograms(
   file: string,
-  { engines, engine, benchmarks, setting, rival = [] }: Flags,
+  { engines, engine, benchmarks, workload, setting, rival = [] }: Flags,
   { allowCode, allowCommands }: Permissions,
 ): void {
   if (allowCode !== true) {
     const variants = splitLists(engines, engine).map(parseVariant);
     const code = variants.flatMap((each) => listUserCode(each.engine, each.settings));
-    const workloads = splitLists(benchmarks).map((name) => name.trim());
-    refuseCode([...code, ...findSettingModules(setting), ...workloads.filter(isWorkloadFile)]);
+    const listNames = (list: unknown) => splitLists(list).map((name) => name.trim());
+    const files = [
+      ...listNames(benchmarks).filter(isWorkloadFile),
+      ...listNames(workload).filter((name) => findWorkloadKind(name) === "code"),
+    ];
+    refuseCode([...code, ...findSettingModules(setting), ...files]);
   }
   const programs = [rival].flat();
   if (programs.length === 0 || allowCommands === true) return;

@@ -1,0 +1,77 @@
+// Prepares the workload of `choose --workload`, unless it is a trace.
+//
+// A store lives through all trials, but each trial is a new process that knows only how many
+// records were inserted and deleted. A workload that needs more to continue is refused, because it
+// would overwrite the keys that it means to insert, and miss those that it means to delete.
+
+import { isCatalogueName } from "../../../workloads/catalogue.ts";
+import { OperationKind, type Workload } from "../../../workloads/workload.ts";
+import { makeWorkload } from "../../measure/shared-workload.ts";
+import { newOperation } from "../../measure/target.ts";
+import type { WorkloadSource } from "../../spec/workload-source.ts";
+import { UsageError } from "../../system/usage.ts";
+import { toSharedWorkload } from "../../targets/run-target.ts";
+import type { ComparedWorkload } from "./trials.ts";
+
+const STEADY_DB_BENCHMARKS = ["readrandom", "readmissing", "seekrandom", "overwrite"];
+const CHANGING_PATTERNS = ["hotspot-shift", "diurnal", "flash-crowd"];
+const POSITIONED_PATTERNS = ["queue", "time-series"];
+
+/** Returns the fields that select the workload in a run. Throws UsageError. */
+export function selectWorkload({ given, kind, name, properties }: WorkloadSource) {
+  const isDbBench = kind === "name" && !isCatalogueName(name);
+  const problem = [
+    CHANGING_PATTERNS.includes(name) && "changes in the course of one long run",
+    POSITIONED_PATTERNS.includes(name) && "would lose its position in the keys after each trial",
+    isDbBench && !STEADY_DB_BENCHMARKS.includes(name) && "depends on the length or order of runs",
+  ].find(Boolean);
+  if (problem) throw createUnsteadyError(given, problem);
+  const [property] = Object.keys(properties);
+  if (isDbBench && property !== undefined) {
+    throw new UsageError(`${name} has no properties; remove --property ${property}`);
+  }
+  const size = ["recordcount", "insertcount"].find((each) => kind === "name" && each in properties);
+  if (size !== undefined) throw new UsageError(`replace --property ${size} with --data`);
+  if (
+    kind === "name" &&
+    Number(properties.deleteproportion) > Number(properties.insertproportion ?? 0)
+  ) {
+    throw new UsageError("more deletes than inserts would empty the store; raise insertproportion");
+  }
+  return { name, properties, ...(isDbBench && { dbBench: {} }) };
+}
+
+export function createUnsteadyError(given: string, problem: string, fix = "use"): UsageError {
+  return new UsageError(
+    `${given} ${problem}, but choose repeats short trials on one store, each in a new process; ` +
+      `${fix} \`ringbench engines --workload ${given} --repeat 3\``,
+  );
+}
+
+const SAMPLED_RECORDS = 1000;
+
+export function createSample(workload: ComparedWorkload, clients: number): Workload {
+  const unlimited = { ...workload, operations: 0, warmupOperations: 0 };
+  return makeWorkload(toSharedWorkload({ workload: unlimited, seed: 1, clients }));
+}
+
+export function findTraits(kinds: readonly OperationKind[]) {
+  const { read, scan } = OperationKind;
+  const isWriting = kinds.some((kind) => kind !== read && kind !== scan);
+  return { isWriting, needsScan: kinds.includes(scan) };
+}
+
+/** Estimates the bytes of the loaded keys and values, and the mean size of a value. */
+export function measureLoad(sample: Workload): { dataBytes: number; meanValueBytes: number } {
+  const stride = Math.ceil(sample.recordCount / SAMPLED_RECORDS);
+  const [client, count] = [sample.loadClient(0, stride), sample.loadCount(0, stride)];
+  const operation = newOperation();
+  let [keyBytes, valueBytes] = [0, 0];
+  for (let i = 0; i < count; i++) {
+    client.next(operation);
+    keyBytes += operation.key.length;
+    valueBytes += operation.value.length;
+  }
+  const dataBytes = Math.round(((keyBytes + valueBytes) * sample.recordCount) / count);
+  return { dataBytes, meanValueBytes: Math.round(valueBytes / count) };
+}

@@ -1,0 +1,81 @@
+// Rewrites `engines --workload` to the fields that select benchmarks: `suite`, `benchmarks`,
+// `trace` and `property`. A result therefore records the content of a YCSB file, not its path.
+
+import { dbBenchSuite } from "../../run/db-bench-suite.ts";
+import { SUITES } from "../../run/suites.ts";
+import type { Spec } from "../../spec/fields.ts";
+import { mergeSizes, parseWorkloadFlag, type WorkloadSource } from "../../spec/workload-source.ts";
+import { parseList, UsageError, type WarningSink } from "../../system/usage.ts";
+
+/** Returns a spec without `workload`. Throws UsageError. */
+export function expandWorkloadFlag({ workload, ...spec }: Spec, sink: WarningSink): Spec {
+  if (workload === undefined) return spec;
+  const older = ["benchmarks", "trace"].find((name) => name in spec);
+  if (older !== undefined) {
+    throw new UsageError(`--workload and --${older} both select workloads; list all in --workload`);
+  }
+  const overrides = (spec.property ?? []) as readonly string[];
+  // A property with the name of a benchmark as its prefix is not one of YCSB's.
+  const values = parseList("--workload", String(workload));
+  const common = overrides.filter((text) => !values.some((name) => text.startsWith(`${name}.`)));
+  const sources = values.map((value) => parseWorkloadFlag(value, common));
+  for (const line of sources.flatMap(({ warnings }) => warnings)) sink.warn(line);
+  checkDistinctNames(sources);
+  const property = sources.flatMap(({ given, kind, name, properties }) => {
+    if (kind !== "ycsb") return [];
+    const specific = overrides.filter((text) => text.startsWith(`${given}.`));
+    const fromFile = Object.entries(properties).map((entry) => `${name}.${entry.join("=")}`);
+    return [...fromFile, ...specific.map((text) => name + text.slice(given.length))];
+  });
+  const isMoved = (text: string) => {
+    return sources.some(({ given, kind }) => kind === "ycsb" && text.startsWith(`${given}.`));
+  };
+  const suite = spec.suite ?? findSuite(sources, spec);
+  const trace = sources.find((source) => source.trace !== undefined)?.trace;
+  return {
+    ...mergeSizes(sources, spec),
+    ...spec,
+    ...(suite !== undefined && { suite }),
+    benchmarks: sources.map(({ name }) => name).join(","),
+    ...(trace !== undefined && { trace }),
+    ...(property.length > 0 && {
+      property: [...property, ...overrides.filter((x) => !isMoved(x))],
+    }),
+  };
+}
+
+/** Throws UsageError for two files that would be the same benchmark. */
+function checkDistinctNames(sources: readonly WorkloadSource[]): void {
+  for (const { given, name, trace } of sources) {
+    const other = sources.find((each) => each.name === name && each.given !== given);
+    if (other === undefined) continue;
+    const files = `${given} and ${other.given}`;
+    throw new UsageError(
+      trace === undefined
+        ? `${files} would have the same name in the result; rename one of them`
+        : `engines replays one trace at a time; run it once for each of ${files}`,
+    );
+  }
+}
+
+/** Returns undefined for the default suite, which also runs workload files on their own. */
+function findSuite(sources: readonly WorkloadSource[], spec: Spec): string | undefined {
+  const [, ycsb, patterns] = SUITES;
+  const others = sources.filter(({ name }) => !dbBenchSuite.benchmarks.includes(name));
+  // mixgraph is the only benchmark of db_bench that is also a pattern.
+  const own = sources.find((each) => !others.includes(each) && each.name !== "mixgraph");
+  if (own !== undefined && others.length > 0) {
+    throw new UsageError(
+      `${own.given} shares its store with the other benchmarks of db_bench, so it cannot run ` +
+        `beside ${others[0]!.given}; run them in separate commands`,
+    );
+  }
+  const needsPattern = ["nodes", "store", "property"].some((name) => name in spec);
+  if (own !== undefined || (others.length === 0 && !needsPattern)) return undefined;
+  const named = sources.filter(({ kind }) => kind !== "code");
+  if (named.length === 0) return undefined;
+  const isYcsb = named.every(
+    ({ kind, name }) => kind === "ycsb" || ycsb!.benchmarks.includes(name),
+  );
+  return (isYcsb ? ycsb : patterns)!.name;
+}

@@ -1,0 +1,82 @@
+// Plans the workload of one question of `quorum`, and refuses those that cannot answer it.
+
+import { isCatalogueName } from "../../../workloads/catalogue.ts";
+import { makeWorkload } from "../../measure/shared-workload.ts";
+import { getSingleCombination, getSingleRun } from "../../plan/combinations.ts";
+import { findBatchProblem } from "../../plan/engine-limits.ts";
+import { withModelDraw } from "../../plan/trace-timing.ts";
+import type { TargetKind } from "../../spec/targets.ts";
+import { mergeSizes, parseWorkloadFlag, type WorkloadSource } from "../../spec/workload-source.ts";
+import type { TraceCache } from "../../system/trace-source.ts";
+import { UsageError } from "../../system/usage.ts";
+import { loadWorkloadFiles } from "../../system/workload-file.ts";
+import { toSharedWorkload } from "../../targets/run-target.ts";
+import { QUORUM_FIELDS, type QuorumValues } from "./spec.ts";
+
+/** Rejects with UsageError or WorkloadError. */
+export async function planWorkload(values: QuorumValues, target: TargetKind, traces: TraceCache) {
+  const source = withTraceSizes(parseWorkloadFlag(values.workload, values.property), traces);
+  checkSource(source, values, target);
+  const { given, name, trace, properties } = source;
+  const { time, rate, ...sizes } = mergeSizes([source], values);
+  const workload = { name, ...(trace !== undefined && { trace }) };
+  const property = Object.entries(properties).map((entry) => entry.join("="));
+  const part = QUORUM_FIELDS.readSettings({ ...sizes, ...values, property }, { workload }, target);
+  const { seed } = part;
+  const run = getSingleRun(part);
+  const loaded = source.kind === "trace" && traces.open(given).listKeysToLoad(run.clients);
+  const records = loaded ? loaded.length : run.workload.records;
+  const baseRun = withModelDraw({
+    ...run,
+    workload: { ...run.workload, records, warmupOperations: 0 },
+  });
+  await loadWorkloadFiles([name]);
+  const sample = makeWorkload(toSharedWorkload({ ...baseRun, seed }), undefined, traces.open);
+  const problem = findBatchProblem({ target }, sample, { atomicBatch: false }, "a cluster");
+  if (problem !== undefined) throw new UsageError(`${problem}, which ${given} requires`);
+  const unused = `${given}: quorum ignores target and maxexecutiontime; --operations ends its runs`;
+  const warnings = [...source.warnings, ...((time ?? rate) === undefined ? [] : [unused])];
+  return {
+    baseRun,
+    seed,
+    source: { ...source, warnings },
+    combination: getSingleCombination(part),
+  };
+}
+
+/** As in the other commands, the whole trace is replayed by default. */
+function withTraceSizes(source: WorkloadSource, traces: TraceCache): WorkloadSource {
+  if (source.kind !== "trace") return source;
+  const { kinds, table } = traces.open(source.given);
+  return { ...source, sizes: { records: String(table.count), operations: String(kinds.length) } };
+}
+
+function checkSource(source: WorkloadSource, values: QuorumValues, target: TargetKind): void {
+  const { given, kind, name, trace } = source;
+  if (kind === "name" && !isCatalogueName(name)) {
+    throw new UsageError(
+      `db_bench's ${name} does not measure reads and writes together, which a choice of R and W ` +
+        "needs; use --workload workloada or mixgraph",
+    );
+  }
+  if (trace !== undefined && target === "remote") {
+    throw new UsageError(
+      "a running cluster keeps the keys of earlier runs, which a trace expects to be absent; " +
+        "use --target sim or processes",
+    );
+  }
+  if (kind === "trace" && "records" in values) {
+    throw new UsageError(`the trace ${given} defines the records; remove --records`);
+  }
+  if (kind !== "code") return;
+  if ((values.readP99 ?? values.writeP99) !== undefined) {
+    const flag = values.readP99 === undefined ? "--write-p99" : "--read-p99";
+    throw new UsageError(`the steps of ${given} are timed as a whole; replace ${flag} with --p99`);
+  }
+  if (Number.parseFloat(values.staleness?.replace(",", ".") ?? "0") > 0) {
+    throw new UsageError(
+      `stale reads cannot be counted in the steps of ${given}; use --staleness 0, which ` +
+        "overlapping quorums guarantee, or a trace as --workload",
+    );
+  }
+}
