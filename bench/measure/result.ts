@@ -49,6 +49,7 @@ export interface ResultInputs {
   readonly experiment?: Result["experiment"];
   readonly engineDefaults?: Result["engineDefaults"];
   readonly modules?: Result["modules"];
+  readonly traces?: Result["traces"];
 }
 
 export function makeResult(inputs: ResultInputs): Result {
@@ -70,6 +71,7 @@ export function makeResult(inputs: ResultInputs): Result {
       : { experiment: JSON.parse(toRedactedJson(inputs.experiment)) }),
     ...(Object.keys(engineDefaults).length > 0 && { engineDefaults }),
     ...(inputs.modules === undefined ? {} : { modules: inputs.modules }),
+    ...(inputs.traces && { traces: inputs.traces }),
     // The config is plain data that may contain store addresses anywhere, so strip passwords from
     // all of it.
     config: JSON.parse(toRedactedJson(inputs.config)),

@@ -49,14 +49,18 @@ export function hashCode(runs: readonly CodeRun[]): CodeFile[] {
  *
  * @param replays the runs whose traces are hashed
  */
-export function hashInputs(runs: readonly CodeRun[], replays = runs): CodeFile[] {
+export function hashInputs(
+  runs: readonly CodeRun[],
+  replays: readonly NamedWorkloads[] = runs,
+): CodeFile[] {
+  return [...hashCode(runs), ...hashFiles(runs.flatMap(listLatencyInputs)), ...hashTraces(replays)];
+}
+
+/** Returns the hashes by which journals, results and the gate identify traces and their models. */
+export function hashTraces(runs: readonly NamedWorkloads[]): CodeFile[] {
   // Reading from a pipe would consume the trace.
-  const traces = listTraces(replays).filter(isFile);
-  return [
-    ...hashCode(runs),
-    ...hashFiles(runs.flatMap(listLatencyInputs)),
-    ...traces.map((file) => ({ path: file, sha256: hashLargeFile(file) })),
-  ];
+  const files = listTraces(runs).filter(isFile);
+  return files.map((file) => ({ path: file, sha256: hashLargeFile(file) }));
 }
 
 function hashLargeFile(file: string): string {

@@ -18,7 +18,7 @@ import { captureEnvironment } from "../doctor/environment.ts";
 import { makeResult, type ResultInputs } from "../measure/result.ts";
 import { collectEngineDefaults } from "../plan/engine-defaults.ts";
 import { listLatencyInputs, listTraces } from "../plan/user-code.ts";
-import { collectModules } from "../plan/user-modules.ts";
+import { collectModules, hashTraces } from "../plan/user-modules.ts";
 import { guardOutputs } from "../system/outputs.ts";
 import { BENCHMARK_ENTRIES, JOURNAL_ENTRIES } from "../system/report-entries.ts";
 import type {
@@ -160,8 +160,8 @@ async function measure<Details>(
     machine: benchmark.journal?.machine,
   };
   const resume = await openOutputFolder(benchmark, session, origin);
-  // The modules are read now, since the user may edit them while the benchmark runs.
-  const modules = collectModules(benchmark.engines, benchmark.withCode === true);
+  // The files are read now, since the user may edit them while the benchmark runs.
+  const inputs = collectInputs(benchmark);
   const journal = resume?.journal;
   const scheduler = createScheduler(benchmark, session, { environment, journal, onState });
 
@@ -174,7 +174,7 @@ async function measure<Details>(
   const measured = await assembleResult(benchmark, measurement, session, {
     argv: context.argv,
     repeats,
-    ...(modules.length > 0 && { modules }),
+    ...inputs,
     ...(measurement.provenance ??
       resume?.computeProvenance(scheduler.rows) ?? { startedAtMs, environment }),
   });
@@ -213,6 +213,12 @@ async function measure<Details>(
   }
 }
 
+function collectInputs({ engines, plan, withCode }: Benchmark<unknown>) {
+  const modules = collectModules(engines, withCode === true);
+  const traces = hashTraces(plan.runs);
+  return { ...(modules.length > 0 && { modules }), ...(traces.length > 0 && { traces }) };
+}
+
 /** The library has no command line that was checked, and only the plan names all inputs. */
 function guardReportFolder(dir: string, { journal, plan: { runs } }: Benchmark<unknown>): void {
   const entries = [...BENCHMARK_ENTRIES, ...(journal === undefined ? [] : JOURNAL_ENTRIES)];
@@ -235,7 +241,7 @@ async function assembleResult(
   { spec, engines }: Benchmark<unknown>,
   measurement: Measurement<unknown>,
   session: Session,
-  provenance: Provenance & Pick<ResultInputs, "argv" | "repeats" | "modules">,
+  provenance: Provenance & Pick<ResultInputs, "argv" | "repeats" | "modules" | "traces">,
 ): Promise<Result> {
   const { environment } = provenance;
   const warnings = new Set([...environment.warnings, ...(measurement.warnings ?? [])]);

@@ -1,9 +1,11 @@
 // Opens the journal in a benchmark's output directory, so that an interrupted benchmark can resume.
 
+import fs from "node:fs";
 import path from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { nodeFileSystem, wallClockMs } from "../../engines/storage/machine.ts";
 import type { Result, Row } from "../../reports/model/result.ts";
+import { listTraces } from "../plan/user-code.ts";
 import { hashInputs } from "../plan/user-modules.ts";
 import { makeFolders } from "../system/data-dir.ts";
 import { checkReportFolder } from "../system/folders.ts";
@@ -40,6 +42,27 @@ export function readJournalSpec(out: string | undefined): object | undefined {
   }
 }
 
+/** Returns the size and modification time of those paths that are files. */
+export function statFiles(paths: readonly string[]) {
+  return paths.filter(fs.existsSync).flatMap((path) => {
+    const stats = fs.statSync(path);
+    return stats.isFile() ? { path, sizeBytes: stats.size, modifiedMs: stats.mtimeMs } : [];
+  });
+}
+
+/**
+ * Earlier releases identified the trace of `engines` by its size and time. Returns the plan in that
+ * form if the directory has such a journal, and otherwise undefined.
+ */
+function toFormerPlan(plan: JournalPlan, traces: readonly string[], out: string) {
+  type Spec = { readonly inputs?: { readonly files?: readonly { readonly path: string }[] } };
+  const [first] = (readJournalSpec(out) as Spec | undefined)?.inputs?.files ?? [];
+  const { inputs }: Spec = plan.spec ?? {};
+  if (first === undefined || inputs?.files === undefined || !traces.includes(first.path)) return;
+  const files = [...statFiles([first.path]), ...inputs.files];
+  return { spec: { ...plan.spec, inputs: { ...inputs, files } } };
+}
+
 /** Returns whether the benchmark may replace the saved result; true if there is no saved result. */
 function isOwnResult(saved: Result | undefined, plan: JournalPlan, spec: object): boolean {
   if (saved === undefined) return true;
@@ -67,7 +90,7 @@ export class Resume {
    * UsageError if the directory has rows that cannot be combined with new ones.
    */
   static open(
-    { journal: plan, engines, spec }: Benchmark<unknown>,
+    { journal: plan, plan: { runs }, engines, spec }: Benchmark<unknown>,
     { out, earlier, defer }: Session,
     session: JournalSession,
   ): Resume | undefined {
@@ -75,8 +98,9 @@ export class Resume {
     checkResumableFolder(out);
     const createdFolders = makeFolders(out);
     defer(() => removeFolders(createdFolders));
-    // A spec identifies its trace itself.
-    const journal = Journal.open(nodeFileSystem, out, plan, hashInputs(engines, plan.runs ?? []));
+    const former = toFormerPlan(plan, listTraces(runs), out);
+    const code = hashInputs(engines, former ? [] : (plan.runs ?? runs));
+    const journal = Journal.open(nodeFileSystem, out, former ?? plan, code);
     if (journal === undefined) {
       throw new UsageError(
         `--out ${out} contains the runs of another experiment or another version; use ` +

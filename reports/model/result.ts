@@ -510,6 +510,8 @@ export const resultSchema = z.object({
     .optional(),
   /** The user-supplied code that the runs used. */
   modules: z.array(moduleSchema).optional(),
+  /** The traces and trace models that the runs replayed, with the hashes of their contents. */
+  traces: z.array(moduleSchema.pick({ path: true, sha256: true })).optional(),
   /** All settings by name, including defaults. */
   config: z.record(z.string(), z.unknown()),
   /** Engines that were requested but produced no rows, with the reason. */

@@ -1,6 +1,5 @@
 // The method of `engines`: compares several stores under the same workload and durability.
 
-import fs from "node:fs";
 import { decodeRowHistogram } from "../../../reports/analysis/latencies.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { findDbBenchmark } from "../../../workloads/db-bench/benchmarks.ts";
@@ -16,7 +15,7 @@ import { createExecutor, createRunExecutor } from "../../run/executor.ts";
 import { isLimitedByTime } from "../../run/former-limits.ts";
 import { openKeptStores, resolveDataFolder } from "../../run/kept-folder.ts";
 import { checkMemoryLimits } from "../../run/memory-limits.ts";
-import { checkResumableFolder } from "../../run/resume.ts";
+import { checkResumableFolder, statFiles } from "../../run/resume.ts";
 import { StartedServers } from "../../run/started-servers.ts";
 import { getStoreAddressFlags } from "../../run/store-address.ts";
 import { getSuiteTrace, listSuiteRuns, type SuiteSettings } from "../../run/suite.ts";
@@ -205,18 +204,13 @@ function deriveDefaults({ workload: [workload] }: CommandSettings) {
 
 /**
  * Fingerprints the external inputs that the spec refers to, so that a resumed run detects changes
- * to them. The journal already does this for engine code. Traces and programs are too large to hash
- * on every invocation, so their size and modification time are used.
+ * to them. The journal already does this for engine code and traces.
  */
 function identifyInputs(asked: readonly SuiteSettings[], programs: readonly BenchmarkProgram[]) {
-  const paths = [asked[0]!.workload.trace ?? [], ...programs.map(({ argv }) => argv)].flat();
   return {
     adapters: hashCode(asked.filter(({ target }) => target === "store")),
     programs: programs.map(({ name, version }) => `${name} ${version}`),
-    files: paths.filter(fs.existsSync).flatMap((path) => {
-      const stats = fs.statSync(path);
-      return stats.isFile() ? { path, sizeBytes: stats.size, modifiedMs: stats.mtimeMs } : [];
-    }),
+    files: statFiles(programs.flatMap(({ argv }) => argv)),
   };
 }
 

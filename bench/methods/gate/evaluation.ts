@@ -32,6 +32,7 @@ import {
   selectGateMetrics,
   type UnpairedBenchmarks,
 } from "./selection.ts";
+import { alignTrace, TRACE_SETTING } from "./traces.ts";
 import { listUnchecked, type UncheckedItem } from "./unchecked.ts";
 import { WORKLOAD_FILE_SETTING } from "./workload-files.ts";
 
@@ -104,7 +105,10 @@ export function evaluateRunSets(
     const limit = pairs.some((pair) => isCounted(pair.base) !== isCounted(pair.head))
       ? "only one had a limit on operations, so give both the same --operations"
       : undefined;
-    const advice = `${limit ?? remedy}, or use --allow-different`;
+    const trace = setDifferences.some((text) => text.startsWith(TRACE_SETTING))
+      ? "replay the same trace in both"
+      : undefined;
+    const advice = `${trace ?? limit ?? remedy}, or use --allow-different`;
     throw new GateError(
       "GATE_INCOMPARABLE",
       "the base and head versions were measured under different conditions: " +
@@ -256,7 +260,8 @@ function describeNoOverlap(base: RunSet, head: RunSet): string {
 /** All differences between two sets other than the code, one per line. */
 function listDifferences(base: RunSet, head: RunSet, pairs: readonly MetricPair[]): string[] {
   const machine = listChangedValues(base.machine, head.machine);
-  const configuration = listChangedValues(base.configuration, head.configuration);
+  const both = [base.configuration, head.configuration];
+  const configuration = listChangedValues(alignTrace(both[0]!, both), alignTrace(both[1]!, both));
   const conditions = pairs.flatMap(({ base, head }) => [
     ...listChangedConditions(base, head),
     ...listChangedFailureCounting(base, head),

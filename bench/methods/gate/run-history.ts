@@ -12,6 +12,7 @@ import { DatabaseSync } from "node:sqlite";
 import { addUncertainLabels } from "./external-run-set.ts";
 import { GateError } from "./gate-error.ts";
 import { findStoredMetric, isExternalSet, isSpeedMetric, type RunSet } from "./run-set.ts";
+import { alignTrace, TRACE_SETTING } from "./traces.ts";
 
 /** The application id in the SQLite header: "ring" in ASCII. */
 const APPLICATION_ID = 0x72696e67;
@@ -117,14 +118,28 @@ export function readHistory(file: string): StoredMetric[] {
     })[];
     const metricNames = [...new Set(rows.map(({ metricName }) => metricName))];
     const known = new Set(metricNames.filter(findStoredMetric));
+    const texts = [...new Set(rows.map(({ configuration }) => configuration))];
+    const configurations = texts.map((text) => JSON.parse(text));
     return rows
       .filter(({ metricName }) => known.has(metricName))
       .map(({ id, file, ...row }) => ({
         ...row,
+        configuration: alignStoredTrace(row, configurations),
         runs: JSON.parse(row.runs) as number[],
         ...(file !== null && { output: { id, file } }),
       }));
   });
+}
+
+/** A trace begins a new series only for the benchmark that replays it. */
+function alignStoredTrace(
+  { subject, configuration }: Pick<StoredMetric, "subject" | "configuration">,
+  all: readonly RunSet["configuration"][],
+): string {
+  if (/ trace\b/.test(subject)) return toSortedJson(alignTrace(JSON.parse(configuration), all));
+  if (!configuration.includes(TRACE_SETTING)) return configuration;
+  const { [TRACE_SETTING]: _, ...others } = JSON.parse(configuration);
+  return toSortedJson(others);
 }
 
 /** Returns whether the result is new. */

@@ -36,6 +36,7 @@ import type { Environment, Result, Row } from "../../../reports/model/result.ts"
 import { ABSENT } from "../../../reports/text/format.ts";
 import { UNCHECKED_NOTE } from "../../../reports/text/warnings.ts";
 import { GateError } from "./gate-error.ts";
+import { listTraceSettings } from "./traces.ts";
 import { listWorkloadFileSettings } from "./workload-files.ts";
 
 export interface RunSet {
@@ -365,6 +366,7 @@ function describeConfiguration(result: Result): Record<string, string> {
     ...CONFIGURATION.map((name) => [name, stringifyValue(config[name])] as const),
     ["workload properties", stringifyValue(getWorkloadProperties(config))] as const,
     ...listWorkloadFileSettings(result),
+    ...listTraceSettings(result),
   ];
   return Object.fromEntries(entries.filter(([, text]) => !UNSET.has(text)));
 }

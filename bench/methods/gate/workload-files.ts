@@ -8,7 +8,7 @@ import type { Result } from "../../../reports/model/result.ts";
 export const WORKLOAD_FILE_SETTING = "workload file ";
 
 /** Enough to tell two versions of a file apart, and short enough for a message. */
-const HASH_DIGITS = 12;
+export const HASH_DIGITS = 12;
 
 /** Returns a setting for each workload file and for each file that it imports. */
 export function listWorkloadFileSettings({ rows, modules }: Result): [string, string][] {
