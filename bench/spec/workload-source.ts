@@ -160,6 +160,8 @@ export function omitFileSizes(sources: readonly WorkloadSource[]): Record<string
 
 /** The properties of YCSB that are settings here. `value` is the product of two properties. */
 const SIZE_PROPERTIES = /^(recordcount|operationcount|fieldlength|threadcount|target|maxexec.*)$/;
+/** These properties have only one valid value here. */
+const IMPLIED = ["workload", "insertcount"];
 /** These properties control YCSB's client and its output, not the operations. */
 const CLIENT_PROPERTIES = /^(export|status|label|measurement|hdrhistogram|spin\.|core_workload_)/;
 
@@ -189,7 +191,7 @@ function readYcsbFile(file: string, overrides: readonly string[]) {
     });
     const ignored = [...all.keys()].filter((name) => CLIENT_PROPERTIES.test(name));
     const kept = [...all].filter(([name]) => {
-      return !SIZE_PROPERTIES.test(name) && !ignored.includes(name) && name !== "insertcount";
+      return !SIZE_PROPERTIES.test(name) && !ignored.includes(name) && !IMPLIED.includes(name);
     });
     const notes = [
       ...warnings.filter((line) => !/^(recordcount|measurementtype)/.test(line)),

@@ -8,6 +8,7 @@ import { DEFAULT_COMPRESSION_RATIO } from "../../../workloads/buffers.ts";
 import { YCSB_THETA } from "../../../workloads/generators/zipfian.ts";
 import { quoteInput } from "../../../workloads/nearest.ts";
 import { TRACE } from "../../../workloads/patterns/trace.ts";
+import { UNKNOWN_SIZE_INDEX } from "../../../workloads/traces/operation-trace.ts";
 import type { OperationKind } from "../../../workloads/workload.ts";
 import { buildTraffic, type Traffic } from "../../plan/traffic.ts";
 import { CACHE_MEMORY_FRACTION } from "../../run/memory-limits.ts";
@@ -302,10 +303,12 @@ function readTraceTraffic(spec: ChooseSpec, file: string, clients: number): Traf
   const valueBytes = parseBytes("--value", spec.value, { min: 1, max: LOGGED_VALUE_BYTES_MAX });
   const dataBytes = trace.countValueBytes(valueBytes);
   const { isWriting, needsScan } = findTraits([...new Set(kinds)] as OperationKind[]);
+  const sizedKeys = trace.firstSizes.filter((index) => index !== UNKNOWN_SIZE_INDEX);
   const text = `the operations of ${path.basename(file)}`;
   return {
     traffic: { properties: {}, isWriting, text },
     dataBytes,
+    meanValueBytes: Math.round(dataBytes / Math.max(1, records, sizedKeys.length)),
     notes,
     workload: {
       name: TRACE.name,

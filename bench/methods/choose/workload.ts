@@ -23,6 +23,7 @@ export function selectWorkload({ given, kind, name, properties }: WorkloadSource
   const problem = [
     CHANGING_PATTERNS.includes(name) && "changes in the course of one long run",
     POSITIONED_PATTERNS.includes(name) && "would lose its position in the keys after each trial",
+    name === "readwhilewriting" && "has a second writer that no trial accounts for",
     isDbBench && !STEADY_DB_BENCHMARKS.includes(name) && "depends on the length or order of runs",
   ].find(Boolean);
   if (problem) throw createUnsteadyError(given, problem);

@@ -1,6 +1,7 @@
 // Rewrites `engines --workload` to the fields that select benchmarks: `suite`, `benchmarks`,
 // `trace` and `property`. A result therefore records the content of a YCSB file, not its path.
 
+import { CORE_NAME_PREFIX } from "../../../workloads/catalogue.ts";
 import { dbBenchSuite } from "../../run/db-bench-suite.ts";
 import { SUITES } from "../../run/suites.ts";
 import type { Spec } from "../../spec/fields.ts";
@@ -15,21 +16,16 @@ export function expandWorkloadFlag({ workload, ...spec }: Spec, sink: WarningSin
     throw new UsageError(`--workload and --${older} both select workloads; list all in --workload`);
   }
   const overrides = (spec.property ?? []) as readonly string[];
-  // A property with the name of a benchmark as its prefix is not one of YCSB's.
   const values = parseList("--workload", String(workload));
-  const common = overrides.filter((text) => !values.some((name) => text.startsWith(`${name}.`)));
+  // A property with the name of a benchmark as its prefix is not one of YCSB's.
+  const prefixes = [CORE_NAME_PREFIX, ...values.map((name) => `${name}.`)];
+  const common = overrides.filter((text) => !prefixes.some((prefix) => text.startsWith(prefix)));
   const sources = values.map((value) => parseWorkloadFlag(value, common));
   for (const line of sources.flatMap(({ warnings }) => warnings)) sink.warn(line);
   checkDistinctNames(sources);
-  const property = sources.flatMap(({ given, kind, name, properties }) => {
-    if (kind !== "ycsb") return [];
-    const specific = overrides.filter((text) => text.startsWith(`${given}.`));
-    const fromFile = Object.entries(properties).map((entry) => `${name}.${entry.join("=")}`);
-    return [...fromFile, ...specific.map((text) => name + text.slice(given.length))];
+  const property = sources.flatMap(({ kind, name, properties }) => {
+    return kind === "ycsb" ? Object.entries(properties).map((x) => `${name}.${x.join("=")}`) : [];
   });
-  const isMoved = (text: string) => {
-    return sources.some(({ given, kind }) => kind === "ycsb" && text.startsWith(`${given}.`));
-  };
   const suite = spec.suite ?? findSuite(sources, spec);
   const trace = sources.find((source) => source.trace !== undefined)?.trace;
   return {
@@ -38,9 +34,7 @@ export function expandWorkloadFlag({ workload, ...spec }: Spec, sink: WarningSin
     ...(suite !== undefined && { suite }),
     benchmarks: sources.map(({ name }) => name).join(","),
     ...(trace !== undefined && { trace }),
-    ...(property.length > 0 && {
-      property: [...property, ...overrides.filter((x) => !isMoved(x))],
-    }),
+    ...(property.length > 0 && { property: [...property, ...overrides] }),
   };
 }
 

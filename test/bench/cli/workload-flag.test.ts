@@ -19,7 +19,7 @@ const operations = Array.from({ length: 300 }, (_, i) => `${i % 3 ? "get" : "set
 const FILES = {
   orders:
     "# YCSB\nrecordcount=300\noperationcount=200\nfieldcount=4\nfieldlength=50\nthreadcount=2\n" +
-    "readproportion=0.7\nupdateproportion=0.3\n",
+    "readproportion=0.7\nupdateproportion=0.3\nworkload=site.ycsb.workloads.CoreWorkload\n",
   "other.properties": "recordcount 400\n",
   split: "recordcount=10\ninsertstart=5\n",
   typo: "readproportoin=1\n",
@@ -79,6 +79,13 @@ describe("engines", () => {
     expect([...new Set(runs.map(({ workload }) => workload.name))]).toEqual(names);
   });
 
+  test("a property with the name of a YCSB file as its prefix applies only to it", async () => {
+    const flags = "--workload workloada,@orders --property ycsb:orders.readproportion=0.1";
+    const runs = await listRuns(`${ENGINES} ${flags}`);
+    const shares = runs.slice(-2).map(({ workload }) => workload.properties.readproportion);
+    expect(shares).toEqual([undefined, "0.1"]);
+  });
+
   test("flags and --property override a YCSB file, and its result repeats without it", async () => {
     const flags = "--workload @orders --threads 3 --property readproportion=0.1";
     const expected = {
@@ -116,6 +123,7 @@ describe("choose", () => {
     await listRuns("run @out --out @again");
     const [model] = parseChooseArgs(toArgs("--workload @model.json"), dir);
     expect(model!.workload).toMatchObject({ name: "trace", draw: { records: 7 } });
+    expect(model!.meanValueBytes).toBe(20);
   });
 
   test("runs a steady benchmark of db_bench", async () => {
@@ -171,6 +179,8 @@ test("an experiment takes the same files", () => {
     { name: ["ycsb:orders"], records: [300], operations: [7], value: [200] },
     { name: ["trace"], trace: [trace] },
   ]);
+  // As a factor, this property would replace the name of the workload in rows.
+  expect(workload[0]!.properties).not.toHaveProperty("workload");
   expect(load[0]!.clients).toEqual([2]);
 });
 
@@ -191,6 +201,7 @@ test.each([
   ["choose --workload @a.csv --data 1MB", "remove --data"],
   ["choose --property skew=1", "requires --workload"],
   ["choose --workload fillseq", "engines --workload fillseq"],
+  ["choose --workload readwhilewriting", "second writer"],
   ["choose --workload queue", "engines --workload queue"],
   ["choose --workload @counter.mjs", "variables of its module"],
   ["choose --workload @sequence.mjs", "keys.sequential"],
