@@ -105,6 +105,14 @@ export interface ChooseSpec {
    */
   readonly thinkTime?: OneOrMore<string | number> | undefined;
   /**
+   * --rate <ops>: operations per second, regardless of how fast the store responds (default: none)
+   */
+  readonly rate?: OneOrMore<string | number> | undefined;
+  /**
+   * --arrivals <law>: arrival process when a rate is set: constant or poisson (default: constant)
+   */
+  readonly arrivals?: OneOrMore<string | number> | undefined;
+  /**
    * --wait-for-compactions: writes wait until no compaction is due, to measure amplification in a
    * steady state
    */

@@ -6,17 +6,21 @@ import {
   computeStoredRate,
   isBasedOn,
   listChoiceTrials,
+  sortChoiceRows,
 } from "../../reports/analysis/choice-metrics.ts";
 import { METHOD_VERSION } from "../../reports/analysis/compare.ts";
-import { CHOICE_OPS_PER_SEC } from "../../reports/analysis/metrics.ts";
+import { P99, readMedian } from "../../reports/analysis/metrics.ts";
 import { geometricMean } from "../../reports/analysis/ranking.ts";
 import { findProblem } from "../../reports/analysis/validity.ts";
-import type { Choice } from "../../reports/model/choice.ts";
+import type { Choice, ChoiceRow } from "../../reports/model/choice.ts";
 import { CHOICE_ERROR_RATE } from "../../reports/model/choice.ts";
 import type { Row } from "../../reports/model/result.ts";
+import { isRanked } from "../../reports/text/choice-sentences.ts";
 import { formatDigits } from "../../reports/text/format.ts";
 import { buildAnswer } from "../methods/choose/answer.ts";
+import { getTrialMetric } from "../methods/choose/choice.ts";
 import { orderEngines } from "../methods/choose/ordering.ts";
+import { findShortfall } from "../methods/choose/sustained.ts";
 import { orderByMethod1 } from "./method-1/ordering.ts";
 
 /** Relative tolerance: published values are rounded to five significant digits. */
@@ -43,9 +47,9 @@ function findContradictions(choice: Choice, rows: readonly Row[]): string[] {
     ];
   }
   const byEngine = Map.groupBy(rows, ({ engine }) => engine);
-  const measured = choice.rows.filter(({ opsPerSec }) => opsPerSec !== undefined);
+  const measured = choice.rows.filter((row) => row.opsPerSec !== undefined && isRanked(row));
   const getTrials = (engine: string) => byEngine.get(engine) ?? [];
-  const readRate = (row: Row) => CHOICE_OPS_PER_SEC.read(row) ?? 0;
+  const readRate = (row: Row) => getTrialMetric(rows).read(row) ?? 0;
   const samples: Rates = new Map(
     measured.map(({ engine }) => [engine, getTrials(engine).map(readRate)]),
   );
@@ -55,8 +59,10 @@ function findContradictions(choice: Choice, rows: readonly Row[]): string[] {
     if (rates.length !== choice.starts || rates.length < 2) {
       return [`${engine} has ${rates.length} rows for ${choice.starts} trials`];
     }
-    const problem = method > 1 && findProblem(getTrials(engine), CHOICE_OPS_PER_SEC);
+    const problem = method > 1 && findProblem(getTrials(engine), getTrialMetric(rows));
     if (problem) return [`${engine} is ranked, but its rows cannot be used: ${problem.reason}`];
+    const atRate = findRateContradiction(choice, row, getTrials(engine));
+    if (atRate !== undefined) return [`${engine} ${atRate}`];
     if (isBasedOn(choice, row, getTrials(engine))) return [];
     const expectedRate = Math.round(computeStoredRate(choice, getTrials(engine)));
     return [
@@ -67,10 +73,35 @@ function findContradictions(choice: Choice, rows: readonly Row[]): string[] {
   return found.length > 0 ? found : findOrderContradictions(choice, samples);
 }
 
-function recomputeOrder({ method = 1 }: Choice, samples: Rates): Pick<Choice, "pairs" | "equal"> {
+/** Checks the rate that an engine is ranked at, and its p99 there. */
+function findRateContradiction(
+  { ratePerSec }: Choice,
+  { p99Ns }: ChoiceRow,
+  trials: readonly Row[],
+): string | undefined {
+  const rates = trials.map(({ loop }) => (loop.kind === "open" ? loop.ratePerSec : 0));
+  const isNear = (a = 0, b = 0) => Math.abs(a - b) <= ROUNDING * b;
+  if (!rates.every((rate) => isNear(ratePerSec, rate))) return "ran at another rate than is stated";
+  if (ratePerSec === undefined) return p99Ns === undefined ? undefined : "has a p99, but no rate";
+  const [shortfall, expected] = [findShortfall(trials), readMedian(trials, P99)];
+  if (shortfall !== undefined) return `is ranked, but did not sustain the rate: ${shortfall}`;
+  return isNear(p99Ns, expected)
+    ? undefined
+    : `is listed with a p99 of ${p99Ns} ns, but its rows give ${expected}`;
+}
+
+function recomputeOrder(
+  { method = 1, ratePerSec }: Choice,
+  samples: Rates,
+): Pick<Choice, "pairs" | "equal"> {
   if (method === 1) return orderByMethod1(samples);
   const byTrial = [...samples].map(([name, rates]) => [name, new Map(rates.entries())] as const);
-  return orderEngines(new Map(byTrial), CHOICE_ERROR_RATE);
+  return orderEngines(
+    new Map(byTrial),
+    CHOICE_ERROR_RATE,
+    undefined,
+    ratePerSec ? "lower" : "higher",
+  );
 }
 
 /**
@@ -100,7 +131,8 @@ function findOrderContradictions(choice: Choice, samples: Rates): string[] {
       : [];
   });
   for (const { ahead, behind, ratio } of choice.inconclusive ?? []) {
-    const [a, b] = [ahead, behind].map((name) => geometricMean(samples.get(name) ?? []));
+    const names = choice.ratePerSec ? [behind, ahead] : [ahead, behind];
+    const [a, b] = names.map((name) => geometricMean(samples.get(name) ?? []));
     if (Math.abs(ratio / (a! / b!) - 1) <= ROUNDING) continue;
     found.push(
       `${ahead} is listed as ${ratio} times as fast as ${behind}, but the rows give ` +
@@ -114,8 +146,8 @@ function findOrderContradictions(choice: Choice, samples: Rates): string[] {
   const count = pairs.length + equal.length + undecided.length;
   const all = (samples.size * (samples.size - 1)) / 2;
   if (count !== all) found.push(`it compares ${count} pairs of stores, expected ${all}`);
-  const sorted = rows.toSorted((a, b) => (b.opsPerSec ?? 0) - (a.opsPerSec ?? 0));
-  const [stored, expected] = [answer, buildAnswer(sorted, choice, [])].map(({ engines }) => {
+  const rebuilt = buildAnswer({ ...choice, rows: sortChoiceRows(rows) }, []);
+  const [stored, expected] = [answer, rebuilt].map(({ engines }) => {
     return engines.join(" or ") || "none";
   });
   return stored === expected

@@ -8,6 +8,7 @@ import {
   findMetric,
   formatMetric,
   type Metric,
+  OPS_PER_SEC,
   readMedian,
   readSamples,
 } from "./metrics.ts";
@@ -31,6 +32,17 @@ export function summarizeRuns(rows: readonly Row[]): Omit<ChoiceRow, "engine"> {
   };
 }
 
+/** Returns the metric of a row's `opsPerSec`. */
+function getRateMetric({ ratePerSec }: Choice): Metric {
+  return ratePerSec === undefined ? CHOICE_OPS_PER_SEC : OPS_PER_SEC;
+}
+
+/** Sorts the rows of a choice: the fastest first, and those that are not ranked last. */
+export function sortChoiceRows(rows: readonly ChoiceRow[]): ChoiceRow[] {
+  const getP99 = ({ p99Ns, shortfall }: ChoiceRow) => (!shortfall && p99Ns) || Number.MAX_VALUE;
+  return rows.toSorted((a, b) => getP99(a) - getP99(b) || (b.opsPerSec ?? 0) - (a.opsPerSec ?? 0));
+}
+
 /** Returns the rows of a result that the choice for a workload is based on. */
 export function listChoiceTrials(rows: readonly Row[], workload: string): Row[] {
   return rows.filter(({ benchmark, cluster, target }) => {
@@ -39,8 +51,9 @@ export function listChoiceTrials(rows: readonly Row[], workload: string): Row[] 
 }
 
 /** Returns the throughput that a choice must have stored for an engine with these trials. */
-export function computeStoredRate({ aggregation }: Choice, trials: readonly Row[]): number {
-  if (aggregation === "median") return readMedian(trials, CHOICE_OPS_PER_SEC) ?? Number.NaN;
+export function computeStoredRate(choice: Choice, trials: readonly Row[]): number {
+  if (choice.aggregation === "median")
+    return readMedian(trials, getRateMetric(choice)) ?? Number.NaN;
   return geometricMean([...readSamples(trials, CHOICE_OPS_PER_SEC).values()]);
 }
 
@@ -112,6 +125,7 @@ function defineColumn(name: string, read: ChoiceColumn["read"]): ChoiceColumn {
 /** The most important columns come first, because a phone screen shows only three or four. */
 const COLUMNS: readonly ChoiceColumn[] = [
   { title: ["Operations/s"], read: (row) => row.opsPerSec, format: formatRate },
+  { ...defineColumn("p99", (row) => row.p99Ns), title: ["Response", "time, p99"] },
   defineColumn("memory", (row) => row.peakMemoryBytes),
   defineColumn("disk", (row) => row.diskBytes),
   defineColumn("readP99", (row) => row.readP99Ns),

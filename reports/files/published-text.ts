@@ -107,8 +107,19 @@ function trimRow(row: Row, names: readonly string[], hasDetails: boolean): Row {
  * lists those that the engine fails.
  */
 function trimChoice({ harness: _, ...choice }: Choice): Choice {
-  const rows = choice.rows.map(({ engine, opsPerSec, durability, misses, wishes, failure }) => {
-    return { engine, opsPerSec, durability, misses, wishes, failure };
+  const rows = choice.rows.map(({ engine, opsPerSec, p99Ns, durability, ...row }) => {
+    const { misses, wishes, shortfall, failure, notMeasured } = row;
+    return {
+      engine,
+      opsPerSec,
+      p99Ns,
+      durability,
+      misses,
+      wishes,
+      shortfall,
+      failure,
+      notMeasured,
+    };
   });
   return JSON.parse(JSON.stringify({ ...choice, rows }, (_name, value) => roundMeasurement(value)));
 }

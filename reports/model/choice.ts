@@ -9,7 +9,7 @@ export const CHOICE_ERROR_RATE = 0.01;
 export const pairSchema = z.object({
   faster: z.string(),
   slower: z.string(),
-  /** How many times faster. */
+  /** How many times faster: the ratio of the throughputs, or the inverse ratio of the p99s. */
   ratio: z.number().positive(),
   /** The confidence interval of the speed-up, in percent. */
   ciPercent: z.tuple([z.number(), z.number()]),
@@ -62,11 +62,15 @@ export const choiceRowSchema = z.object({
   operations: z.number().optional(),
   /**
    * The throughput that engines are ranked by. It includes syncs and, for workloads that write,
-   * compactions.
+   * compactions. At a fixed rate it is the throughput that was reached, without them.
    */
   opsPerSec: z.number().optional(),
   /** The throughput without the work that the engine did after its last operation. */
   opsPerSecBusy: z.number().optional(),
+  /** At a fixed rate: the p99 response time, which engines are then ranked by. */
+  p99Ns: z.number().optional(),
+  /** Present if the engine did not sustain the fixed rate, and is not ranked: what it reached. */
+  shortfall: z.string().optional(),
   readP99Ns: z.number().optional(),
   writeP99Ns: z.number().optional(),
   cpuNsPerOperation: z.number().optional(),
@@ -98,7 +102,10 @@ export const choiceRowSchema = z.object({
   wishes: z.array(evaluatedRequirementSchema).optional(),
   /** Why the engine did not complete the measurement. */
   failure: z.string().optional(),
-  /** The deadline stopped the engine's load. It has a `failure`, but may be the best engine. */
+  /**
+   * The deadline stopped the engine's load, or the load generator was the bottleneck. It has a
+   * `failure`, but may be the best engine.
+   */
   notMeasured: z.literal(true).optional(),
 });
 
@@ -112,6 +119,8 @@ const pointSchema = z.object({
   opsPerSec: z.number(),
   /** The throughput with them, like `opsPerSec` of a row. Absent in results of earlier releases. */
   settledOpsPerSec: z.number().optional(),
+  /** At a fixed rate: the p99 response time; absent if the engine did not sustain the rate. */
+  p99Ns: z.number().optional(),
   /** Bytes read from the device per operation, if the operating system reports them. */
   deviceBytesRead: z.number().optional(),
 });
@@ -168,6 +177,8 @@ export const choiceSchema = z.object({
     engines: z.array(z.string()),
     text: z.string(),
   }),
+  /** The fixed rate of `--rate`. With it, "faster" means a lower p99 response time. */
+  ratePerSec: z.number().positive().optional(),
   /** One row per engine, fastest first. */
   rows: z.array(choiceRowSchema),
   /** Pairs whose order is known. */

@@ -20,6 +20,7 @@ import {
   listRecommendationNotes,
   summariseChoices,
 } from "../text/choice-sentences.ts";
+import { formatRate } from "../text/format.ts";
 import { labelWorkload } from "../text/workload-names.ts";
 import { renderChart } from "./chart-markup.ts";
 import type { Bar, BarChart } from "./chart-spec.ts";
@@ -127,7 +128,9 @@ function listChoiceCaveats(choices: readonly Choice[]): string[] {
   const rows = choices.flatMap((choice) => choice.rows);
   const required = new Set(rows.flatMap(({ wishes = [] }) => wishes.map(({ wish }) => wish)));
   const missing = new Set(listNotMeasured(rows));
+  const rates = new Set(choices.flatMap(({ ratePerSec }) => ratePerSec ?? []).map(formatRate));
   const caveats = [
+    rates.size > 0 && `At a fixed rate of ${joinWithConjunction([...rates], "or")} operations/s.`,
     required.size > 0 && `Required: ${joinWithConjunction([...required])}.`,
     missing.size > 0 && `Not measured: ${joinWithConjunction([...missing])}.`,
     ...choices.flatMap(({ scale, deadline }) => [

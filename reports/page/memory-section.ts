@@ -23,11 +23,11 @@ export function renderMemorySections(
   subjects: readonly Subject[],
   choices: Readonly<Record<string, Choice>> = {},
 ): MemorySection {
-  const charts = Object.entries(choices).flatMap(([name, { curve = [] }], i) => {
+  const charts = Object.entries(choices).flatMap(([name, { curve = [], ratePerSec }], i) => {
     const title = Object.keys(choices).length === 1 ? "" : `, ${name}`;
     return curve.length === 0
       ? []
-      : [createMemoryChart(curve, subjects, `memory${i || ""}`, title)];
+      : [createMemoryChart(curve, subjects, `memory${i || ""}`, title, ratePerSec !== undefined)];
   });
   const caption =
     "The memory limit covers the engine and the page cache for its files. " +
@@ -60,6 +60,7 @@ function createMemoryChart(
   subjects: readonly Subject[],
   id: string,
   title: string,
+  isFixedRate: boolean,
 ): LineChart {
   const toSingleRunSpread = (value: number | undefined) => {
     return value === undefined ? undefined : { median: value, min: value, max: value, count: 1 };
@@ -73,7 +74,9 @@ function createMemoryChart(
     setting: "memoryBytes",
     initial: 0,
     metrics: [
-      { name: `Operations per second, ${scope}`, unit: "rate" },
+      isFixedRate
+        ? { name: "Response time, p99, where the rate was sustained", unit: "nanoseconds" }
+        : { name: `Operations per second, ${scope}`, unit: "rate" },
       { name: "Device reads per operation", unit: "bytes" },
     ],
     lines: [...Map.groupBy(curve, ({ engine }) => engine)].map(([engine, enginePoints]) => ({
@@ -81,11 +84,14 @@ function createMemoryChart(
       slot: subjects.find(({ name }) => name === engine)?.slot ?? -1,
       points: enginePoints
         .toSorted((a, b) => a.memoryBytes - b.memoryBytes)
-        .map(({ memoryBytes, opsPerSec, settledOpsPerSec, deviceBytesRead }) => {
+        .map(({ memoryBytes, opsPerSec, settledOpsPerSec, p99Ns, deviceBytesRead }) => {
           const rate = isSettled ? settledOpsPerSec : opsPerSec;
           return {
             x: memoryBytes,
-            metrics: [toSingleRunSpread(rate), toSingleRunSpread(deviceBytesRead)],
+            metrics: [
+              toSingleRunSpread(isFixedRate ? p99Ns : rate),
+              toSingleRunSpread(deviceBytesRead),
+            ],
           };
         }),
     })),

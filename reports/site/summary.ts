@@ -181,13 +181,22 @@ export function buildRanking(result: Result, set: ComparisonSet): QuestionRankin
   });
   const verdict = computeSetVerdict(set);
   // An earlier release may have based its choice on runs that the current checks reject.
-  const isUsable = groups.every((group) => findGroupProblem(group, verdict.metric) === undefined);
+  // At a fixed rate, only the choice knows which engines have sustained it.
+  const isUsable =
+    set.open || groups.every((group) => findGroupProblem(group, verdict.metric) === undefined);
   const usesChoice = isUsable && coversChoice;
   const metric = chooseRankingMetric(set, usesChoice);
   const rankedNames = usesChoice
     ? []
     : verdict.places.flat().map(({ group }) => formatStoreName(group));
-  const stores = groups.flatMap((group) => buildRankedStore(metric, group, environment));
+  const stores = groups.flatMap((group) => {
+    const { shortfall } = choice?.rows.find(({ engine }) => engine === group.subject.engine) ?? {};
+    const problem = shortfall && `did not sustain the rate: ${shortfall}`;
+    return buildRankedStore(metric, group, environment).map((store) => ({
+      ...store,
+      problem: problem ?? store.problem,
+    }));
+  });
   const traffic = typeof config.traffic === "string" ? config.traffic : undefined;
   return {
     question: hashJsonValue(key).slice(0, 12),

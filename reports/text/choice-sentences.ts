@@ -67,6 +67,9 @@ export function listRecommendationNotes(choices: readonly Choice[]): string[] {
   const [ratio, ...others] = new Set(choices.map(({ compressionRatio }) => compressionRatio));
   return [
     ...new Set(choices.flatMap(({ deadline }) => deadline?.text ?? [])),
+    ...(choices.some(({ ratePerSec }) => ratePerSec !== undefined)
+      ? ["Engines that sustain the rate are ranked by their p99 response time at that rate."]
+      : []),
     // The name of the `memory` engine wrongly suggests that it persists nothing.
     ...(isMemory
       ? ["The memory engine also persists its data to disk; all keys stay in RAM."]
@@ -114,10 +117,23 @@ export function hasSameDurability(
   return findDurabilityOverride(faster, rows) === findDurabilityOverride(slower, rows);
 }
 
-/** Returns whether the engine was measured and was shown to meet every requirement. */
-export function meetsAllRequirements({ failure, misses, wishes = [] }: ChoiceRow): boolean {
-  const isMet = misses === undefined && wishes.every(({ verdict }) => verdict === "kept");
-  return failure === undefined && isMet;
+/** Returns whether the engine has usable results, and sustained the rate if there is one. */
+export function isRanked({
+  failure,
+  shortfall,
+}: Pick<ChoiceRow, "failure" | "shortfall">): boolean {
+  return failure === undefined && shortfall === undefined;
+}
+
+/** Returns whether the engine is ranked and was shown to meet every requirement. */
+export function meetsAllRequirements(row: ChoiceRow): boolean {
+  const { misses, wishes = [] } = row;
+  return isRanked(row) && misses === undefined && wishes.every(({ verdict }) => verdict === "kept");
+}
+
+/** Names what a faster engine had, in the terms of the ranking that this row is part of. */
+export function describeAdvantage({ p99Ns }: ChoiceRow): string {
+  return p99Ns === undefined ? "higher throughput" : "a lower p99";
 }
 
 /**
@@ -125,10 +141,10 @@ export function meetsAllRequirements({ failure, misses, wishes = [] }: ChoiceRow
  * requirement.
  */
 export function mayMeetRequirements(row: ChoiceRow): boolean {
-  return row.failure === undefined && row.misses === undefined && !meetsAllRequirements(row);
+  return isRanked(row) && row.misses === undefined && !meetsAllRequirements(row);
 }
 
-/** Returns the engines that a deadline kept from being measured. */
+/** Returns the engines that a deadline or the load generator kept from being measured. */
 export function listNotMeasured(rows: readonly ChoiceRow[]): string[] {
   return rows.filter(({ notMeasured }) => notMeasured).map(({ engine }) => engine);
 }
@@ -202,10 +218,12 @@ function toSpeedup(percent: number): number {
 }
 
 /** Describes a lead, omitting the factor if the two engines ran at different durability levels. */
-function describeLead(pair: OrderedPair, rows: readonly ChoiceRow[]): string {
+function describeLead(pair: OrderedPair, { rows, ratePerSec }: Choice): string {
   const faster = formatEngineLabel(pair.faster, rows);
   if (!hasSameDurability(pair, rows)) return `slower than ${faster}`;
-  return `${faster} was ${formatDigits(pair.ratio)} times as fast (${formatSpeedupRange(pair)})`;
+  const [ratio, range] = [formatDigits(pair.ratio), formatSpeedupRange(pair)];
+  if (ratePerSec !== undefined) return `its p99 was ${ratio} times that of ${faster} (${range})`;
+  return `${faster} was ${ratio} times as fast (${range})`;
 }
 
 /**
@@ -213,7 +231,7 @@ function describeLead(pair: OrderedPair, rows: readonly ChoiceRow[]): string {
  * for such a pair.
  */
 function describeInconclusiveComparison(
-  { rows, inconclusive }: Choice,
+  { rows, inconclusive, ratePerSec }: Choice,
   engine: string,
   best: string,
 ): string {
@@ -226,7 +244,7 @@ function describeInconclusiveComparison(
     return text;
   return (
     `${text}, which was ${formatDigits(pair.ratio)} times as ` +
-    `fast (${formatSpeedupRange(pair)})`
+    `fast${ratePerSec ? " by p99" : ""} (${formatSpeedupRange(pair)})`
   );
 }
 
@@ -258,9 +276,10 @@ export function listChoiceReasons(choice: Choice): string[] {
       ...(failure === undefined
         ? []
         : [`${row.notMeasured ? "not measured" : "excluded"}: ${failure}`]),
+      ...(row.shortfall === undefined ? [] : [`does not sustain the rate: ${row.shortfall}`]),
       ...misses.map((text) => describeMiss(text, wishes)),
       ...wishes.filter(({ verdict }) => verdict === "undecided").map(describeUndecidedRequirement),
-      ...(pair === undefined ? [] : [describeLead(pair, rows)]),
+      ...(pair === undefined ? [] : [describeLead(pair, choice)]),
       ...(isUndecidedAgainstBest ? [describeInconclusiveComparison(choice, engine, best!)] : []),
       ...(address === undefined
         ? []

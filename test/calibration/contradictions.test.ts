@@ -44,10 +44,10 @@ function generateCase(random: Random) {
     drift: pick([0, 0.2]),
     isOpen: pick([false, false, true]),
   };
-  return { stores, result: generateResult(random, stores, design), isOpen: design.isOpen };
+  return { stores, result: generateResult(random, stores, design) };
 }
 
-function queryAllOutputs(result: Result, isOpen: boolean): Record<string, Answer> {
+function queryAllOutputs(result: Result): Record<string, Answer> {
   const published = toPublishedResult(result);
   return {
     report: queryReport(result),
@@ -55,8 +55,7 @@ function queryAllOutputs(result: Result, isOpen: boolean): Record<string, Answer
     "run RESULT": queryRepeat(result),
     site: querySite(published),
     "report of the published result": queryReport(published),
-    // `choose` does not support open-loop load.
-    ...(!isOpen && { choose: queryChoose(result) }),
+    choose: queryChoose(result),
   };
 }
 
@@ -92,8 +91,8 @@ test(`no two outputs contradict each other on ${RESULTS} generated results`, () 
   const problems: string[] = [];
   let [leads, defects] = [0, 0];
   for (let seed = 1; seed <= RESULTS; seed++) {
-    const { stores, result, isOpen } = generateCase(new Random(seed));
-    const answers = Object.entries(queryAllOutputs(result, isOpen));
+    const { stores, result } = generateCase(new Random(seed));
+    const answers = Object.entries(queryAllOutputs(result));
     const defective = stores.flatMap(({ defect }, i) => (defect ? [nameStore(i)] : []));
     defects += defective.length;
     for (const [name, answer] of answers) {

@@ -145,7 +145,13 @@ export function queryChoose(result: Result): Answer {
     const starts = rows.map((row) => ({ rows: new Map([[WORKLOAD, row]]) }));
     return { engine: { name, engine: name, settings: {} }, starts };
   });
-  const { pairs, rows } = buildChoice(records, { workload: WORKLOAD, errorFraction: 0.8 });
+  const { loop } = result.rows[0]!;
+  const ratePerSec = loop.kind === "open" ? loop.ratePerSec : undefined;
+  const { pairs, rows } = buildChoice(records, {
+    workload: WORKLOAD,
+    ratePerSec,
+    errorFraction: 0.8,
+  });
   return {
     leads: pairs.map(({ faster, slower, ratio }) => makeLead(faster, slower, true, ratio)),
     used: rows.flatMap(({ engine, failure }) => (failure === undefined ? [engine] : [])),

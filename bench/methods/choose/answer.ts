@@ -3,6 +3,7 @@
 
 import type { Choice, ChoiceRow, EvaluatedRequirement } from "../../../reports/model/choice.ts";
 import {
+  describeAdvantage,
   describeNotMeasured,
   describeTrialsNeeded,
   explainRivals,
@@ -11,53 +12,62 @@ import {
   formatEngineLabel,
   formatSpeedupRange,
   hasSameDurability,
+  isRanked,
   joinWithConjunction,
   listNotMeasured,
   mayMeetRequirements,
   meetsAllRequirements,
 } from "../../../reports/text/choice-sentences.ts";
-import { formatDigits, formatRate } from "../../../reports/text/format.ts";
+import { formatDigits, formatNanoseconds, formatRate } from "../../../reports/text/format.ts";
 import type { Ordering } from "./ordering.ts";
 import type { Requirement } from "./requirements.ts";
 
-/** @param rows one row per engine, sorted with the fastest first */
+type RankedRows = Ordering & Pick<Choice, "rows" | "ratePerSec">;
+
+/** @param ranked has one row per engine, sorted with the fastest first */
 export function buildAnswer(
-  rows: ChoiceRow[],
-  ordering: Ordering,
+  ranked: RankedRows,
   requirements: readonly Requirement[],
 ): Choice["answer"] {
+  const { rows, ratePerSec } = ranked;
   const eligible = rows.filter(meetsAllRequirements);
   const undecidedRows = rows.filter(mayMeetRequirements);
   const names = eligible.map(({ engine }) => engine);
   // Engines are compared trial by trial, so the one with the best median may still have lost.
   const best = names.find((name) => {
-    return !ordering.pairs.some(({ faster, slower }) => slower === name && names.includes(faster));
+    return !ranked.pairs.some(({ faster, slower }) => slower === name && names.includes(faster));
   });
   const others = names.filter((name) => name !== best);
   const limits = requirements.map(({ text }) => text);
   const missing = listNotMeasured(rows);
   const measured = rows.filter(({ failure }) => failure === undefined);
   if (missing.length > 0 && (best === undefined || measured.length === 1)) {
+    const goal = ratePerSec === undefined ? "work" : "sustain the rate";
     const rest =
       best === undefined
-        ? `and no other engine was shown to ${limits.length > 0 ? "meet the limits" : "work"}`
+        ? `and no other engine was shown to ${limits.length > 0 ? "meet the limits" : goal}`
         : `so ${best} could not be compared with any engine`;
     return { engines: [], text: `Inconclusive: ${describeNotMeasured(missing)}, ${rest}.` };
   }
   if (best === undefined) {
-    return { engines: [], text: describeNoRecommendation(rows, undecidedRows, limits) };
+    return { engines: [], text: describeNoRecommendation(ranked, undecidedRows, limits) };
   }
   const equal = others.filter((name) => {
-    return ordering.equal.some((pair) => pair.includes(best) && pair.includes(name));
+    return ranked.equal.some((pair) => pair.includes(best) && pair.includes(name));
   });
   const engines = [best, ...equal];
   const labels = engines.map((name) => formatEngineLabel(name, rows));
-  const contenders = findRivalEngines({ rows, ...ordering }, best).map((name) =>
-    formatEngineLabel(name, rows),
-  );
-  const rate = `${formatRate(eligible[names.indexOf(best)]!.opsPerSec)} operations/s`;
+  const contenders = findRivalEngines(ranked, best).map((name) => formatEngineLabel(name, rows));
+  const { opsPerSec, p99Ns } = eligible[names.indexOf(best)]!;
+  const offered = `${formatRate(ratePerSec ?? opsPerSec)} operations/s`;
+  const rate = ratePerSec
+    ? `a p99 response time of ${formatNanoseconds(p99Ns)} at ${offered}`
+    : offered;
   // A faster engine may have exceeded a limit.
-  const led = rows[0]!.engine === best ? "led" : "led among the engines that meet the limits,";
+  const led =
+    rows[0]!.engine === best || limits.length === 0
+      ? "led"
+      : "led among the engines that meet the limits,";
   if (rows.length === 1) {
     const limitsClause = limits.length === 0 ? "" : ` and meets ${joinWithConjunction(limits)}`;
     return {
@@ -70,9 +80,9 @@ export function buildAnswer(
       ? `Recommended: ${joinWithConjunction(labels, "or")} (${rate}).`
       : `${joinWithConjunction(labels)} ${led} with ${rate}, but ` +
         `${joinWithConjunction(contenders)} may be as fast: ` +
-        `${explainRivals([{ answer: { engines, text: "" }, rows, ...ordering }])}.`,
+        `${explainRivals([{ answer: { engines, text: "" }, ...ranked }])}.`,
     ...(equal.length === 0 ? [] : [`${joinWithConjunction(labels)} are equally fast.`]),
-    ...describeLead(best, eligible, ordering),
+    ...describeLead(best, eligible, ranked),
     ...(limits.length === 0
       ? []
       : [
@@ -80,17 +90,27 @@ export function buildAnswer(
             `${joinWithConjunction(limits)}.`,
         ]),
     ...describeFasterUndecided(rows, best),
+    ...describeUnsustained(rows),
   ];
   return { engines, text: sentences.join(" ") };
 }
 
+function describeUnsustained(rows: readonly ChoiceRow[]): string[] {
+  const names = rows.flatMap(({ engine, shortfall }) => (shortfall === undefined ? [] : engine));
+  return names.length === 0 ? [] : [`${joinWithConjunction(names)} did not sustain the rate.`];
+}
+
 function describeNoRecommendation(
-  rows: readonly ChoiceRow[],
+  { rows, ratePerSec }: RankedRows,
   undecidedRows: readonly ChoiceRow[],
   limits: readonly string[],
 ): string {
   if (rows.every(({ failure }) => failure !== undefined)) return "No engine could be measured.";
-  if (undecidedRows.length === 0) return `No engine meets ${joinWithConjunction(limits)}.`;
+  const offered = `${formatRate(ratePerSec)} operations/s`;
+  if (!rows.some(isRanked))
+    return `No engine sustains ${offered}. Try a lower --rate, or more --clients.`;
+  if (undecidedRows.length === 0)
+    return `No engine meets ${joinWithConjunction(limits)}${ratePerSec ? ` at ${offered}` : ""}.`;
   const names = joinWithConjunction(
     undecidedRows.map(({ engine }) => formatEngineLabel(engine, rows)),
   );
@@ -126,12 +146,17 @@ function describeFasterUndecided(rows: ChoiceRow[], best: string): string[] {
     requirements.filter(isUndecided),
   );
   return [
-    `${names} had higher throughput and may also meet the limits: ${describeUndecided(undecided)}.`,
+    `${names} had ${describeAdvantage(faster[0]!)} and may also meet the limits: ` +
+      `${describeUndecided(undecided)}.`,
   ];
 }
 
 /** Describes the best engine's lead over the next slower engine that offers the same guarantees. */
-function describeLead(best: string, eligible: readonly ChoiceRow[], { pairs }: Ordering): string[] {
+function describeLead(
+  best: string,
+  eligible: readonly ChoiceRow[],
+  { pairs, ratePerSec }: RankedRows,
+): string[] {
   const known = pairs.filter((pair) => pair.faster === best && hasSameDurability(pair, eligible));
   const [next] = eligible.flatMap(({ engine }) => known.filter(({ slower }) => slower === engine));
   if (next === undefined) return [];
@@ -139,8 +164,9 @@ function describeLead(best: string, eligible: readonly ChoiceRow[], { pairs }: O
     formatEngineLabel(next.faster, eligible),
     formatEngineLabel(next.slower, eligible),
   ];
-  return [
-    `${faster} was ${formatDigits(next.ratio)} times as fast as ${slower} ` +
-      `(${formatSpeedupRange(next)}).`,
-  ];
+  const times = `${formatDigits(next.ratio)} times`;
+  const lead = ratePerSec
+    ? `The p99 of ${slower} was ${times} that of ${faster}`
+    : `${faster} was ${times} as fast as ${slower}`;
+  return [`${lead} (${formatSpeedupRange(next)}).`];
 }

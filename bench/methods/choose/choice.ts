@@ -2,8 +2,15 @@
 // answer. Some fields have historical names: `starts` are the trials (engine processes), `wishes`
 // the user's evaluated requirements, and `misses` the requirements that an engine fails.
 
-import { summarizeRuns } from "../../../reports/analysis/choice-metrics.ts";
-import { CHOICE_OPS_PER_SEC, readSamples } from "../../../reports/analysis/metrics.ts";
+import { sortChoiceRows, summarizeRuns } from "../../../reports/analysis/choice-metrics.ts";
+import {
+  CHOICE_OPS_PER_SEC,
+  type Metric,
+  P99,
+  PEAK_MEMORY,
+  readMedian,
+  readSamples,
+} from "../../../reports/analysis/metrics.ts";
 import type { Samples } from "../../../reports/analysis/noise.ts";
 import { findProblem } from "../../../reports/analysis/validity.ts";
 import {
@@ -13,6 +20,7 @@ import {
   type CurvePoint,
 } from "../../../reports/model/choice.ts";
 import type { Row } from "../../../reports/model/result.ts";
+import { isRanked } from "../../../reports/text/choice-sentences.ts";
 import { sum } from "../../agents/merge-generators.ts";
 import { mergeCosts } from "../../measure/costs.ts";
 import { redactPasswords } from "../../system/without-passwords.ts";
@@ -20,11 +28,14 @@ import { buildAnswer } from "./answer.ts";
 import { orderEngines } from "./ordering.ts";
 import type { Requirement } from "./requirements.ts";
 import { checkTrialSteadiness } from "./steady.ts";
+import { findShortfall } from "./sustained.ts";
 import type { EngineRecord, TrialSample } from "./trials.ts";
 
 interface ChoiceOptions {
   /** The workload that the choice is for. */
   readonly workload: string;
+  /** The fixed rate of the trials, at which engines are ranked by p99. Default: a closed loop. */
+  readonly ratePerSec?: number | undefined;
   readonly requirements?: readonly Requirement[];
   /** The trials of the no-op engine, which measure the overhead of the harness. */
   readonly harness?: EngineRecord | undefined;
@@ -41,12 +52,12 @@ interface ChoiceOptions {
  * @param all the engine records, with at least two trials for each engine that has not failed
  */
 export function buildChoice(all: readonly EngineRecord[], options: ChoiceOptions): Choice {
-  const { workload, requirements = [], errorFraction = 1, roundSeconds } = options;
+  const { workload, ratePerSec, requirements = [], errorFraction = 1, roundSeconds } = options;
   const records = all.filter(isPersistent);
   const harness = options.harness ?? all.find((record) => !isPersistent(record));
   const rows = records.map((record) => {
     const row = buildChoiceRow(record, workload);
-    if (row.failure !== undefined || requirements.length === 0) return row;
+    if (!isRanked(row) || requirements.length === 0) return row;
     const trialRows = getWorkloadRows(record.starts, workload);
     const evaluated = requirements.map((requirement) =>
       requirement.evaluate(trialRows, roundSeconds),
@@ -60,10 +71,12 @@ export function buildChoice(all: readonly EngineRecord[], options: ChoiceOptions
     collectRateSamples(records, workload),
     CHOICE_ERROR_RATE * errorFraction,
     roundSeconds,
+    ratePerSec === undefined ? "higher" : "lower",
   );
-  const sorted = rows.toSorted((a, b) => (b.opsPerSec ?? 0) - (a.opsPerSec ?? 0));
+  const sorted = sortChoiceRows(rows);
   return {
-    answer: buildAnswer(sorted, ordering, requirements),
+    answer: buildAnswer({ rows: sorted, ratePerSec, ...ordering }, requirements),
+    ...(ratePerSec !== undefined && { ratePerSec }),
     rows: sorted,
     ...ordering,
     aggregation: "median",
@@ -74,8 +87,8 @@ export function buildChoice(all: readonly EngineRecord[], options: ChoiceOptions
 
 /** Whether measuring longer would change nothing: all verdicts are decided and metrics steady. */
 export function isConclusive({ undecided, rows }: Choice): boolean {
-  const isFinal = ({ steady, wishes = [] }: ChoiceRow) =>
-    steady !== false &&
+  const isFinal = ({ steady, shortfall, wishes = [] }: ChoiceRow) =>
+    (steady !== false || shortfall !== undefined) &&
     wishes.every(({ verdict, interval }) => verdict !== "undecided" || !interval);
   return undecided.length === 0 && rows.every(isFinal);
 }
@@ -84,17 +97,20 @@ function isPersistent({ supports }: EngineRecord): boolean {
   return supports?.persistent !== false;
 }
 
-/** Returns the throughput of each trial, by engine name, for the engines with usable results. */
+/** Returns the metric that ranks an engine with these trials. */
+export function getTrialMetric(trials: readonly Row[]): Metric {
+  return trials[0]?.loop.kind === "open" ? P99 : CHOICE_OPS_PER_SEC;
+}
+
+/** Returns the throughput or p99 of each trial, by engine name, for the engines that are ranked. */
 export function collectRateSamples(
   records: readonly EngineRecord[],
   workload: string,
 ): ReadonlyMap<string, Samples> {
-  const usable = records.filter((record) => findExclusionReason(record, workload) === undefined);
-  const samples = usable.map(({ engine, starts }) => {
-    return [
-      engine.name,
-      readSamples(getWorkloadRows(starts, workload), CHOICE_OPS_PER_SEC),
-    ] as const;
+  const samples = records.flatMap((record) => {
+    if (!isRanked(checkRecord(record, workload))) return [];
+    const rows = getWorkloadRows(record.starts, workload);
+    return [[record.engine.name, readSamples(rows, getTrialMetric(rows))] as const];
   });
   return new Map(samples);
 }
@@ -103,44 +119,58 @@ function getWorkloadRows(trials: readonly TrialSample[], workload: string): Row[
   return trials.map(({ rows }) => rows.get(workload)!);
 }
 
-/** Returns the reason why an engine has no usable results for a workload, or undefined. */
-function findExclusionReason(
-  { starts, failure }: EngineRecord,
+/** Returns the reason why an engine is not ranked for a workload, or an empty object. */
+function checkRecord(
+  { starts, failure, notMeasured }: EngineRecord,
   workload: string,
-): string | undefined {
-  if (failure !== undefined) return failure;
-  if (starts.length === 0) return "no trial was run";
-  if (!starts[0]!.rows.has(workload)) return "the engine does not support scans";
+): Pick<ChoiceRow, "failure" | "notMeasured" | "shortfall"> {
+  if (failure !== undefined) return { failure, ...(notMeasured && { notMeasured }) };
+  if (starts.length === 0) return { failure: "no trial was run" };
+  if (!starts[0]!.rows.has(workload)) return { failure: "the engine does not support scans" };
   const rows = getWorkloadRows(starts, workload);
-  const problem = findProblem(rows, CHOICE_OPS_PER_SEC);
-  if (problem === undefined) {
-    // A rate of zero cannot be compared as a ratio.
-    return rows.every((row) => (CHOICE_OPS_PER_SEC.read(row) ?? 0) > 0)
-      ? undefined
-      : "a trial completed no operations";
+  const metric = getTrialMetric(rows);
+  // A late load generator invalidates speeds but not costs, and is not the engine's fault.
+  const problem = findProblem(rows, metric === P99 ? PEAK_MEMORY : metric);
+  if (problem !== undefined) {
+    const [sample] = problem.kind === "errors" ? rows.flatMap((row) => row.errorSamples ?? []) : [];
+    return { failure: sample ? `${problem.reason}: ${sample}` : problem.reason };
   }
-  const [sample] = rows.flatMap(({ errorSamples = [] }) => errorSamples);
-  return problem.kind === "errors" && sample ? `${problem.reason}: ${sample}` : problem.reason;
+  // A rate of zero cannot be compared as a ratio.
+  if (!rows.every((row) => metric.read(row))) return { failure: "a trial completed no operations" };
+  const shortfall = findShortfall(rows);
+  if (shortfall !== undefined) return { shortfall };
+  const invalid = findProblem(rows, metric);
+  if (invalid === undefined) return {};
+  return {
+    failure: `${invalid.reason}; use a quieter machine or a lower --rate`,
+    notMeasured: true,
+  };
 }
 
 export function buildChoiceRow(record: EngineRecord, workload: string): ChoiceRow {
   const { engine, starts } = record;
   const { address } = engine.server?.store ?? {};
   const name = { engine: engine.name };
-  const failure = findExclusionReason(record, workload);
-  if (failure !== undefined) {
-    return { ...name, failure, ...(record.notMeasured && { notMeasured: true }) };
-  }
+  const exclusion = checkRecord(record, workload);
+  if (exclusion.failure !== undefined) return { ...name, ...exclusion };
   const rows = getWorkloadRows(starts, workload);
   const { deviceBytesRead, deviceBytesWritten } = mergeCosts(
     rows.flatMap((row) => row.costs ?? []),
   );
+  const medians = summarizeRuns(rows);
   const { changing, hasEnoughData } = checkTrialSteadiness(starts, workload);
   return omitUndefined({
     ...name,
     address: address === undefined ? undefined : redactPasswords(address),
     operations: sum(rows.map((row) => row.operations)),
-    ...summarizeRuns(rows),
+    ...medians,
+    ...exclusion,
+    // The load generator spins while it waits, so the processor time is not that of the engine.
+    ...(getTrialMetric(rows) === P99 && {
+      opsPerSec: medians.opsPerSecBusy,
+      p99Ns: readMedian(rows, P99),
+      cpuNsPerOperation: undefined,
+    }),
     deviceBytesRead,
     deviceBytesWritten,
     durability: rows.at(-1)!.stats.durability as string | undefined,
@@ -159,7 +189,11 @@ export function toCurvePoints(
   const { engine, opsPerSec, opsPerSecBusy, deviceBytesReadPerOperation: deviceBytesRead } = row;
   if (opsPerSecBusy === undefined) return [];
   const point = { engine, memoryBytes, dataPerMemory: dataBytes / memoryBytes };
-  return [{ ...point, opsPerSec: opsPerSecBusy, settledOpsPerSec: opsPerSec, deviceBytesRead }];
+  const speed =
+    row.p99Ns === undefined
+      ? { settledOpsPerSec: opsPerSec }
+      : isRanked(row) && { p99Ns: row.p99Ns };
+  return [{ ...point, opsPerSec: opsPerSecBusy, ...speed, deviceBytesRead }];
 }
 
 function omitUndefined(row: { [Key in keyof ChoiceRow]: ChoiceRow[Key] | undefined }): ChoiceRow {

@@ -4,7 +4,7 @@
 
 import type { Choice, ChoiceRow, CurvePoint } from "../../../reports/model/choice.ts";
 import { describeScaleDown } from "../../../reports/text/choice-growth.ts";
-import { describeNotMeasured, listNotMeasured } from "../../../reports/text/choice-sentences.ts";
+import { describeNotMeasured } from "../../../reports/text/choice-sentences.ts";
 import { checkMemoryLimit } from "../../run/memory-limits.ts";
 import { DataDir } from "../../system/data-dir.ts";
 import { formatMegabytes } from "../../system/quantity.ts";
@@ -21,10 +21,11 @@ import {
   measureHarness,
   measureUntilDecided,
 } from "./measure.ts";
-import type { QuestionSettings } from "./questions.ts";
+import { getFixedRate, type QuestionSettings } from "./questions.ts";
 import type { ChooseSpec } from "./spec.ts";
 import { ANSWER_ROUNDS_MIN, estimateStages, hasCurve, hasGrowth } from "./timing.ts";
 import {
+  type EngineRecord,
   isLocal,
   listRemaining,
   listResultRows,
@@ -89,6 +90,7 @@ async function measureAnswer(
   const { seconds, requirements } = question;
   const { harnessMs, curveMs, growthMs } = estimateStages(question);
   const workload = question.workload.name;
+  const ratePerSec = getFixedRate(question);
   const { session } = options;
   const run = new SideBySide(options);
   const { records } = run;
@@ -97,7 +99,7 @@ async function measureAnswer(
       seconds,
       reservedMs: harnessMs + curveMs + growthMs,
       isDecided: (all, errorFraction) =>
-        isConclusive(buildChoice(all, { workload, requirements, errorFraction })),
+        isConclusive(buildChoice(all, { workload, ratePerSec, requirements, errorFraction })),
     });
     const remaining = listRemaining(records);
     const hasTooFewTrials =
@@ -110,18 +112,19 @@ async function measureAnswer(
     }
     if (hasTooFewTrials && run.deadline?.hasCut) return undefined;
     const harness = await measureHarness(options);
-    const longest = chooseShape(question.traffic.isWriting, Number.POSITIVE_INFINITY);
+    const longest = chooseShape(question.traffic.isWriting, Number.POSITIVE_INFINITY, ratePerSec);
     const longestRoundSeconds = estimateLongestRoundSeconds(measured, options, longest);
     const { errorFraction } = measured;
     const choice = buildChoice(records, {
       workload,
+      ratePerSec,
       requirements,
       harness,
       errorFraction,
       roundSeconds: longestRoundSeconds,
     });
     const { curve, isCut } = await measureOtherLimits(run, question, options);
-    const cuts = listCuts(choice, measured.isShortened && !session.signal.aborted);
+    const cuts = listCuts(choice, records, measured.isShortened && !session.signal.aborted);
     const clauses = [...cuts.clauses, ...(isCut ? [CURVE_CUT] : []), ...listOmissions(question)];
     const points = curve.length === 0 ? {} : { curve: [...listPoints(choice, question), ...curve] };
     return {
@@ -140,8 +143,12 @@ async function measureAnswer(
 }
 
 /** Lists what the deadline has cut from the comparison itself. */
-function listCuts({ rows, starts: trials }: Choice, isShortened: boolean): Cuts {
-  const missing = listNotMeasured(rows);
+function listCuts(
+  { starts: trials }: Choice,
+  records: readonly EngineRecord[],
+  isShortened: boolean,
+): Cuts {
+  const missing = records.flatMap(({ engine, notMeasured }) => (notMeasured ? engine.name : []));
   const clauses = [
     ...(missing.length === 0 ? [] : [describeNotMeasured(missing)]),
     ...(isShortened ? [`the trials ended after ${trials} rounds`] : []),

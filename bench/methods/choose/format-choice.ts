@@ -2,6 +2,7 @@
 // engine, and the reason why each other engine was not recommended.
 
 import { type ChoiceColumn, listChoiceColumns } from "../../../reports/analysis/choice-metrics.ts";
+import { P99 } from "../../../reports/analysis/metrics.ts";
 import type { Choice, ChoiceRow } from "../../../reports/model/choice.ts";
 import { buildGrowthTable } from "../../../reports/text/choice-growth.ts";
 import {
@@ -38,12 +39,13 @@ export function formatChoice(choice: Choice, width?: number): TextLine[] {
   const costs = others.filter(({ metric }) => metric?.kind === "cost");
   const speeds =
     rate === undefined ? [] : [rate, ...others.filter((each) => !costs.includes(each))];
+  const ranking = speeds.find(({ metric }) => metric === P99) ?? rate;
   const buildTable = (columns: readonly ChoiceColumn[]): Table => ({
     head: ["Engine", ...columns.map(({ title }) => title)],
     rows: all.map((row) => [
       formatEngineLabel(row.engine, all),
       ...columns.map((column) => {
-        if (column === rate) return buildRateCell(choice, row);
+        if (column === ranking) return buildRankingCell(choice, row);
         const value = column.read(row);
         return value === undefined ? ABSENT : column.format(value);
       }),
@@ -74,10 +76,11 @@ export function formatChoice(choice: Choice, width?: number): TextLine[] {
 }
 
 /** The row of the harness is not among the rows of the choice, and gets neither mark nor bar. */
-function buildRateCell(choice: Choice, row: ChoiceRow): ValueCell {
-  const text = formatRate(row.opsPerSec);
-  if (!choice.rows.includes(row) || row.notMeasured) return { text };
-  return { text, bar: row.opsPerSec, mark: chooseMark(choice, row.engine) };
+function buildRankingCell(choice: Choice, row: ChoiceRow): ValueCell {
+  const { p99Ns, opsPerSec } = row;
+  const text = p99Ns === undefined ? formatRate(opsPerSec) : formatNanoseconds(p99Ns);
+  if (!choice.rows.includes(row) || row.notMeasured || row.shortfall) return { text };
+  return { text, bar: p99Ns ?? opsPerSec, mark: chooseMark(choice, row.engine) };
 }
 
 /** As in the answer, an engine is recommended only if no other engine may be as fast. */
@@ -97,15 +100,16 @@ function describeMarks(choices: readonly Choice[]): Record<Mark, string> {
   // `wishes` are the user's requirements, which a faster engine may have failed.
   const hasLimits = choices.some(({ rows }) => rows.some(({ wishes }) => wishes !== undefined));
   const scope = hasLimits ? " within the limits" : "";
+  const top = choices[0]?.ratePerSec === undefined ? "highest" : "lowest p99";
   return {
     best: `best${scope}, or equivalent to it`,
-    ahead: `highest${scope} in these runs (not a verdict)`,
+    ahead: `${top}${scope} in these runs (not a verdict)`,
     rival: "may be as fast",
   };
 }
 
 /** Formats throughput by engine and memory limit. The answer applies to the first limit. */
-function formatMemoryCurve({ curve = [], rows }: Choice): TextLine[] {
+function formatMemoryCurve({ curve = [], rows, ratePerSec }: Choice): TextLine[] {
   if (curve.length === 0) return [];
   const engines = Map.groupBy(curve, ({ engine }) => engine);
   const sizes = [...new Set(curve.map(({ memoryBytes }) => memoryBytes))];
@@ -113,11 +117,14 @@ function formatMemoryCurve({ curve = [], rows }: Choice): TextLine[] {
     formatEngineLabel(engine, rows),
     ...sizes.map((size) => {
       const point = points.find(({ memoryBytes }) => memoryBytes === size);
-      return point === undefined ? ABSENT : formatRate(point.settledOpsPerSec);
+      return ratePerSec ? formatNanoseconds(point?.p99Ns) : formatRate(point?.settledOpsPerSec);
     }),
   ]);
+  const shown = ratePerSec
+    ? "The p99 response time, where the rate was sustained"
+    : "Operations/s including compactions";
   const note =
-    "Operations/s including compactions. The recommendation applies to the first memory " +
+    `${shown}. The recommendation applies to the first memory ` +
     "limit; the other columns are rough estimates from two trials each.";
   return ["", ...formatTable({ head: ["Memory", ...sizes.map(formatBytes)], rows: lines }), note];
 }
@@ -171,7 +178,7 @@ function buildWorkloadTable(choice: Choice): Table {
     head: ["engine", "ops/s", ...latencies.map(({ title }) => title)],
     rows: rows.map((row, i) => [
       formatEngineLabel(row.engine, rows),
-      buildRateCell(choice, row),
+      buildRankingCell(choice, row),
       ...latencies.map(({ values }) => formatNanoseconds(values[i])),
     ]),
   };

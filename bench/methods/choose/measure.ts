@@ -11,18 +11,25 @@ const WARMUP_SECONDS = { min: 0.1, max: 0.5 };
 const READING_SECONDS = { min: 0.2, max: 1.2 };
 /** Write trials run longer, to amortise the sync and the compactions that follow the writes. */
 const WRITING_SECONDS = 2;
+/** With fewer operations in a trial, its p99 is merely the slowest one or two. */
+const P99_OPERATIONS_MIN = 300;
 
 /**
  * Chooses how long a trial warms up and measures.
  *
  * @param seconds the time budget for one trial of one engine; only read-only trials are shortened
+ * @param ratePerSec the fixed rate, if there is one
  */
-export function chooseShape(isWriting: boolean, seconds: number): TrialShape {
+export function chooseShape(isWriting: boolean, seconds: number, ratePerSec?: number): TrialShape {
   const fraction = Math.min(1, seconds / 2);
   const reading = Math.max(READING_SECONDS.min, fraction * READING_SECONDS.max);
+  const warmupSeconds = Math.max(WARMUP_SECONDS.min, fraction * WARMUP_SECONDS.max);
+  if (ratePerSec === undefined)
+    return { warmupSeconds, seconds: isWriting ? WRITING_SECONDS : reading };
+  // Code that is still being compiled would determine the p99.
   return {
-    warmupSeconds: Math.max(WARMUP_SECONDS.min, fraction * WARMUP_SECONDS.max),
-    seconds: isWriting ? WRITING_SECONDS : reading,
+    warmupSeconds: WARMUP_SECONDS.max,
+    seconds: Math.max(WRITING_SECONDS, P99_OPERATIONS_MIN / ratePerSec),
   };
 }
 

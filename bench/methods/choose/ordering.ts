@@ -3,6 +3,7 @@
 
 import {
   type Comparison,
+  type Direction,
   METHOD_VERSION,
   RUNS_NEEDED_MAX,
 } from "../../../reports/analysis/compare.ts";
@@ -24,7 +25,7 @@ export type Lead = Pick<OrderedPair, "ratio" | "ciPercent">;
 /**
  * Compares every pair of engines.
  *
- * @param rates positive rates by engine, with at least two trials in common
+ * @param rates positive rates or latencies by engine, with at least two trials in common
  * @param errorRate the probability that any of the pairs is ordered wrongly
  * @param roundSeconds how much of `--seconds` one more round of trials takes, if known
  */
@@ -32,8 +33,12 @@ export function orderEngines(
   rates: ReadonlyMap<string, Samples>,
   errorRate: number,
   roundSeconds?: number,
+  better: Direction = "higher",
 ): Ordering {
-  const ranking = rank(rates, { errorRate });
+  const ranking = rank(rates, { errorRate, better });
+  const isHigher = better === "higher";
+  const computeLead = (a: string, b: string) =>
+    toLead(isHigher ? ranking.compare(a, b) : ranking.compare(b, a));
   const names = [...rates.keys()];
   const getMedian = (name: string) => computeSpread([...rates.get(name)!.values()])!.median;
   const pairs: OrderedPair[] = [];
@@ -43,12 +48,12 @@ export function orderEngines(
   for (const [i, first] of names.entries()) {
     for (const second of names.slice(i + 1)) {
       const [ahead, behind] =
-        getMedian(first) >= getMedian(second) ? [first, second] : [second, first];
+        getMedian(first) >= getMedian(second) === isHigher ? [first, second] : [second, first];
       const comparison = ranking.compare(ahead, behind);
-      const lead = toLead(comparison);
+      const lead = computeLead(ahead, behind);
       if (comparison.verdict === "better") pairs.push({ faster: ahead, slower: behind, ...lead });
       else if (comparison.verdict === "worse")
-        pairs.push({ faster: behind, slower: ahead, ...toLead(ranking.compare(behind, ahead)) });
+        pairs.push({ faster: behind, slower: ahead, ...computeLead(behind, ahead) });
       else if (comparison.verdict === "equivalent") equal.push([first, second]);
       else {
         undecided.push([first, second]);

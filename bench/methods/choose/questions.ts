@@ -67,6 +67,7 @@ export function listQuestions(given: Spec, dataParent: string): Question[] {
     const limits = settings.requirements.flatMap(({ warning }) => warning ?? []);
     const question = { ...settings, factors, ambiguities: [...explainBareOnes(spec), ...limits] };
     checkTryOptions(spec, question);
+    checkRateOptions(spec, question);
     const { scaleTo } = spec;
     return scaleTo === undefined
       ? question
@@ -100,6 +101,33 @@ function checkTryOptions(spec: ChooseSpec, { engines, servers, bounds }: Questio
   if (bounds.length > 1) throw new UsageError("--try supports only one --memory value");
   if (spec.growth === "on")
     throw new UsageError("--try measures only one data size; remove --growth");
+}
+
+/** Returns the rate of `--rate`, or undefined for a closed loop. */
+export function getFixedRate({ run: { load } }: QuestionSettings): number | undefined {
+  return load.offer.kind === "open" ? load.offer.ratePerSec : undefined;
+}
+
+/** Throws UsageError if the spec combines `--rate` with options that it does not support. */
+function checkRateOptions(spec: ChooseSpec, { run, requirements }: QuestionSettings): void {
+  if (run.load.offer.kind === "closed") {
+    if (spec.arrivals === "poisson") throw new UsageError("--arrivals requires --rate");
+    return;
+  }
+  if (spec.try)
+    throw new UsageError(
+      "--try ranks profiles by throughput, which --rate fixes; tune without --rate, and then " +
+        "compare the saved settings with `choose FILE --rate`",
+    );
+  for (const { text, metric } of requirements) {
+    if (metric.kind === "rate")
+      throw new UsageError(`--rate fixes the throughput; remove "${text}" from --need`);
+    if (metric.name !== "cpuNs") continue;
+    throw new UsageError(
+      "with --rate, the load generator spins in the engine's process, so the engine's own " +
+        `processor time is unknown; remove "${text}" from --need`,
+    );
+  }
 }
 
 function isList(name: string, text: string): boolean {

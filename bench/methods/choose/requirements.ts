@@ -36,6 +36,7 @@ import { toTrialsNeeded } from "./ordering.ts";
 export interface Requirement {
   /** The limit as the user wrote it. */
   readonly text: string;
+  readonly metric: Metric;
   /** Whether the metric depends on the data size, so that a scaled-down store cannot check it. */
   readonly growsWithData: boolean;
   /** Explains how an ambiguous limit was interpreted. */
@@ -95,6 +96,7 @@ function parseRequirement(text: string): Requirement | string {
   const isSize = [PEAK_MEMORY.name, DISK_BYTES.name, REOPEN.name].includes(metric.name);
   return {
     text,
+    metric,
     warning: explainBareShare(bound, metric),
     growsWithData: isSize || (metric.better === undefined && metric.unit === "bytes"),
     evaluate: (rows, roundSeconds) => {

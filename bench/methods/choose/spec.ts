@@ -89,6 +89,8 @@ export const CHOOSE_FIELDS = new SpecFields("choose", OWN_FIELDS, {
   "workload.compressionRatio": { defaultDescription: String(DEFAULT_COMPRESSION_RATIO) },
   cache: { defaultDescription: "a quarter of --memory, or 32MiB" },
   "load.clients": { default: "1" },
+  "load.rate": {},
+  "load.arrivals": {},
   memory: { isList: true },
 });
 
@@ -109,6 +111,7 @@ export interface ChooseSpec {
   readonly trace?: string;
   readonly data?: string;
   readonly need?: string;
+  readonly arrivals?: string;
   readonly engines: string;
   readonly try?: true;
   readonly profiles?: string;

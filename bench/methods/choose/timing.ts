@@ -14,6 +14,7 @@ import {
 } from "./estimate.ts";
 import { GROWTH_DATA_BYTES_MIN, GROWTH_ROUNDS, SMALLER_STORE_FRACTION } from "./growth.ts";
 import { CURVE_ROUNDS, chooseShape } from "./measure.ts";
+import { getFixedRate } from "./questions.ts";
 import { isLocal } from "./trials.ts";
 import { PROOF_ROUNDS_MIN, SCREENING_TIME_FRACTION } from "./tuning.ts";
 
@@ -43,6 +44,7 @@ export function chooseQuestionShape(question: PreparedQuestion): TrialShape {
   return chooseShape(
     traffic.isWriting,
     profiles ? Math.max(TUNING_TRIAL_SECONDS_MIN, SCREENING_TIME_FRACTION * seconds) : seconds,
+    getFixedRate(question),
   );
 }
 

@@ -2,7 +2,7 @@
 // presents a verdict, which comes from the recommendation that `choose` or `start` stored in the
 // result (a "choice"), or else from the comparison of the runs.
 
-import { isBasedOn, summarizeRuns } from "../../analysis/choice-metrics.ts";
+import { isBasedOn, sortChoiceRows, summarizeRuns } from "../../analysis/choice-metrics.ts";
 import { DEFAULT_ERROR_RATE, estimateInterval, type Interval } from "../../analysis/compare.ts";
 import { describeRunsNeeded } from "../../analysis/comparison-text.ts";
 import {
@@ -203,12 +203,14 @@ export function buildChoiceLeaderboard(
   hasVerdict: boolean,
 ): Leaderboard {
   const set = sets.length === 1 ? sets[0] : sets.find((each) => isBasisOfChoice(each, choice));
+  const isOpen = choice.ratePerSec !== undefined;
+  const rankedBy = isOpen ? "p99" : "rate";
   const rows = choice.harness === undefined ? choice.rows : [...choice.rows, choice.harness];
   const measured = rows.map((row): Entry => {
     const group = set && findGroup(set, row.engine);
     const read = (metric: Metric) => set && group && estimate(set, group, metric);
     const suffix = formatEngineLabel(row.engine, rows).slice(row.engine.length);
-    const interval = read(CHOICE_OPS_PER_SEC)?.interval;
+    const interval = read(isOpen ? OPS_PER_SEC : CHOICE_OPS_PER_SEC)?.interval;
     return {
       label: `${group?.subject.name ?? row.engine}${suffix}`,
       subject: group?.subject,
@@ -217,17 +219,23 @@ export function buildChoiceLeaderboard(
       isHarness: row === choice.harness,
       rate: row.opsPerSec === undefined ? undefined : { value: row.opsPerSec, interval },
       p50: read(P50),
-      p99: read(P99),
+      p99: read(P99) ?? (row.p99Ns === undefined ? undefined : { value: row.p99Ns }),
       metrics: row,
+      problem: row.shortfall
+        ? { kind: "not comparable", reason: "did not sustain the rate" }
+        : group && isOpen
+          ? findGroupProblem(group, P99)
+          : undefined,
     };
   });
-  const entries = sortEntries(measured, "rate");
+  const entries = sortEntries(measured, rankedBy);
   return {
     name: set === undefined ? { description: "", label: labelWorkload(title) } : nameWorkload(set),
     set,
-    rankedBy: "rate",
-    metric: CHOICE_OPS_PER_SEC,
-    includesCompactions: entries.some(({ group }) => group?.rows.some(({ settled }) => settled)),
+    rankedBy,
+    metric: isOpen ? P99 : CHOICE_OPS_PER_SEC,
+    includesCompactions:
+      !isOpen && entries.some(({ group }) => group?.rows.some(({ settled }) => settled)),
     entries,
     lead: hasVerdict ? findChoiceLead(choice, entries) : undefined,
   };
@@ -248,7 +256,7 @@ function markChoiceRow(choice: Choice, row: ChoiceRow): Mark | undefined {
   const { engine, misses, failure } = row;
   const [best = "", ...equivalent] = choice.answer.engines;
   if (failure !== undefined) return undefined;
-  if (misses !== undefined) return "ruled out";
+  if (misses !== undefined || row.shortfall !== undefined) return "ruled out";
   if (mayMeetRequirements(row)) return "undecided";
   if (engine === best) return LEADER_MARKS[findChoiceOutcome(choice)];
   if (equivalent.includes(engine)) return "as fast";
@@ -258,11 +266,10 @@ function markChoiceRow(choice: Choice, row: ChoiceRow): Mark | undefined {
 function findChoiceOutcome(choice: Choice): Lead["outcome"] {
   const [best, ...equivalent] = choice.answer.engines;
   const rivals = [...findRivalEngines(choice, best), ...findFasterUndecided(choice.rows, best)];
-  const getRate = (name?: string) =>
-    choice.rows.find(({ engine }) => engine === name)?.opsPerSec ?? 0;
+  const sorted = sortChoiceRows(choice.rows).map(({ engine }) => engine);
   const isMixed =
     findInconclusivePairs(choice, best).some(({ ratio }) => ratio < 1) ||
-    findRivalEngines(choice, best).some((rival) => getRate(rival) > getRate(best));
+    findRivalEngines(choice, best).some((rival) => sorted.indexOf(rival) < sorted.indexOf(best!));
   if (rivals.length > 0) return isMixed ? "mixed" : "inconclusive";
   return equivalent.length > 0 ? "tie" : "win";
 }

@@ -4,7 +4,7 @@
 import { EQUIVALENT, formatInterval } from "../../analysis/comparison-text.ts";
 import { P99 } from "../../analysis/metrics.ts";
 import { findGroupProblem } from "../../analysis/problems.ts";
-import { joinWithConjunction } from "../../text/choice-sentences.ts";
+import { describeAdvantage, joinWithConjunction } from "../../text/choice-sentences.ts";
 import {
   ABSENT,
   formatCountWithNoun,
@@ -75,7 +75,8 @@ function stateLead(board: Leaderboard, lead: Lead): string {
   if (fasterUndecided.length > 0) {
     return (
       `No clear winner: ${leader.label} meets the requirements, but ` +
-      `${formatNames(fasterUndecided)} had higher throughput and may meet them too.`
+      `${formatNames(fasterUndecided)} had ${describeAdvantage(leader.metrics)} ` +
+      "and may meet them too."
     );
   }
   if (outcome === "mixed") {

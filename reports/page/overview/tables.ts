@@ -7,6 +7,7 @@ import {
   listChoiceColumns,
 } from "../../analysis/choice-metrics.ts";
 import { formatInterval } from "../../analysis/comparison-text.ts";
+import { P99 } from "../../analysis/metrics.ts";
 import { SPEED_METRICS } from "../../analysis/problems.ts";
 import { joinWithConjunction } from "../../text/choice-sentences.ts";
 import { ABSENT, formatDigits, formatNanoseconds, formatRate } from "../../text/format.ts";
@@ -21,7 +22,7 @@ const MARKS: Readonly<Record<Mark, string>> = {
   led: "ahead in these runs, but its lead is inconclusive",
   "as fast": "equivalent to the best (within 5 %)",
   undecided: "more runs are needed to decide whether it is the best",
-  "ruled out": "does not meet a requirement",
+  "ruled out": "does not meet a requirement, or does not sustain the rate",
 };
 
 /** More cards than this would bury the rest of the report, so the others are collapsed. */
@@ -169,6 +170,7 @@ function listOtherColumns(entries: readonly Entry[], isRequired: boolean): Choic
   const rows = entries.map(({ metrics }) => metrics);
   return listChoiceColumns(rows)
     .slice(1)
+    .filter(({ metric }) => metric !== P99)
     .filter((column) => hasRequirementOnColumn(column, rows) === isRequired);
 }
 

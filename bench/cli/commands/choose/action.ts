@@ -95,7 +95,7 @@ function computeExitCode(answered: AnsweredQuestion): Exit {
   if (answer.engines.length > 0) return Exit.ok;
   if (rows.some(({ notMeasured }) => notMeasured)) return Exit.inconclusive;
   const hasUnmetRequirements =
-    rows.some(({ misses }) => misses !== undefined) && !rows.some(mayMeetRequirements);
+    rows.some(({ misses, shortfall }) => misses ?? shortfall) && !rows.some(mayMeetRequirements);
   return hasUnmetRequirements ? Exit.bad : Exit.inconclusive;
 }
 

@@ -15,11 +15,13 @@ Examples:
   $ ringbench choose --reads 80% --value 400 --data 2GB --clients 16 --deadline 10min
   $ ringbench choose --workload workloada --engines lsm,rocksdb --seconds 60
   $ ringbench choose --reads 95% --need "read p99 < 1 ms, memory < 500 MB" --json
+  $ ringbench choose --reads 90% --rate 20k --clients 16
   $ ringbench choose --value 400,4KiB --clients 1,16
   $ ringbench choose --engines "lsm,lsm compaction=tiered,rocksdb memtableBytes=64MiB"
   $ ringbench choose --engines lsm --try --reads 20% --data 100MB
 
 Lists of values, such as 400,4KiB, produce one recommendation for each combination.
+With --rate, the engines that sustain it are ranked by p99 response time.
 Unassigned operations are reads, or updates if --reads is given. The default mix is 50% of each.
 --need takes operations, read p99, write p99, cpu, memory, disk, open or any metric, and < or >.`;
 

@@ -59,7 +59,7 @@ async function suggestTuning(
   { asked, choice }: AnsweredQuestion,
 ): Promise<NextStep | undefined> {
   const leader = asked.engines.find(({ name }) => name === choice.answer.engines[0]);
-  if (leader === undefined || leader.server !== undefined) return undefined;
+  if (leader === undefined || leader.server !== undefined || choice.ratePerSec) return undefined;
   try {
     await findProfiles({ ...asked, engines: [leader] }, {});
   } catch (error) {
