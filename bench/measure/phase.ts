@@ -129,6 +129,8 @@ export interface RunOutcome extends Recording {
   readonly watched?: WatchedFields | undefined;
   /** Present for a workload file. */
   readonly storeCalls?: StoreCalls | undefined;
+  /** Present for a trace or a workload file. */
+  readonly meanValueBytes?: number | undefined;
 }
 
 /**
@@ -396,6 +398,8 @@ class Phase {
     const loop = this.#createLoopResult(recording);
     const failure = this.#target.fatal;
     const unfinished = this.#total === 0 || recording.operations < this.#total;
+    const { workload } = this.#options;
+    const { meanValueBytes } = workload instanceof TraceWorkload ? workload : this.#target;
     return {
       ...recording,
       ...this.#stopwatch.check(recording),
@@ -406,6 +410,7 @@ class Phase {
       notes: [...this.#notes, ...(this.#target.notes?.() ?? [])],
       watched,
       ...(this.#target.storeCalls && { storeCalls: { ...this.#target.storeCalls } }),
+      ...(meanValueBytes !== undefined && { meanValueBytes }),
     };
   }
 

@@ -205,6 +205,7 @@ export function makeRow(
     succeeded,
     concurrency: inputs.concurrency,
     valueBytes: inputs.valueBytes,
+    ...(outcome.meanValueBytes !== undefined && { meanValueBytes: outcome.meanValueBytes }),
     cacheBytes: inputs.cacheBytes,
     ...(inputs.module.cluster === undefined ? {} : { cluster: inputs.module.cluster }),
     loop,

@@ -75,6 +75,8 @@ export interface Target {
   readonly fatal: unknown;
   /** The calls that the steps of a workload file have made since the warm-up. */
   readonly storeCalls?: StoreCalls;
+  /** The mean size of the values that those calls have read and written, if there were any. */
+  readonly meanValueBytes?: number | undefined;
   /** Called at the end of the warm-up, if there is one. */
   onMeasurement?(): void;
   /** Settles like the load loop, or earlier if an operation does not end and must be abandoned. */

@@ -70,6 +70,7 @@ export class TraceWorkload implements Workload {
   readonly kinds: readonly OperationKind[];
   readonly dataSet = TRACE.name;
   readonly recordBytesMax: number;
+  readonly meanValueBytes: number;
   readonly fieldCount = 1;
   /** This workload does not verify the values that it reads. */
   readonly check = undefined;
@@ -128,6 +129,7 @@ export class TraceWorkload implements Workload {
     const isUnknown = trace.loaded.some((key) => trace.firstSizes[key] === UNKNOWN_SIZE_INDEX);
     const sizes = [isUnknown ? valueBytes : 0, ...trace.sizes.slice(UNKNOWN_SIZE_INDEX + 1)];
     this.recordBytesMax = sizes.reduce((largest, size) => Math.max(largest, size), 0);
+    this.meanValueBytes = trace.computeMeanValueBytes(valueBytes);
     this.makeValues = () => {
       const random = new Random(seed).split("values");
       const ratio = reader.number("compressionratio");

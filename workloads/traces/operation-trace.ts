@@ -174,6 +174,13 @@ export class OperationTrace {
     return written + unknown.length * unknownSizeBytes;
   }
 
+  /** Returns the mean size of the values that `countValueBytes` counts, or 0 if there are none. */
+  computeMeanValueBytes(unknownSizeBytes: number): number {
+    const known = this.firstSizes.reduce((n, index) => n + Number(index !== UNKNOWN_SIZE_INDEX), 0);
+    const unknown = this.loaded.filter((key) => this.firstSizes[key] === UNKNOWN_SIZE_INDEX);
+    return this.countValueBytes(unknownSizeBytes) / (known + unknown.length || 1);
+  }
+
   /**
    * Appends an operation. Throws WORKLOAD_VALUE above TRACE_OPERATIONS_MAX.
    *

@@ -13,6 +13,8 @@ interface StepStoreOptions {
   readonly backend: StepBackend;
   /** Shared by all clients. */
   readonly calls: StoreCalls;
+  /** Counts the values that all clients read and write. Default: a counter of its own. */
+  readonly values?: { count: number; bytes: number };
   /** Throws unless the workload has declared that it scans. */
   readonly checkScan: () => void;
   /** Called with each error of the backend. */
@@ -133,7 +135,17 @@ export class StepStore {
   };
 }
 
-function createMethods({ backend, calls }: StepStoreOptions) {
+function createMethods({ backend, calls, values = { count: 0, bytes: 0 } }: StepStoreOptions) {
+  const countValue = (value: Uint8Array): Uint8Array => {
+    values.count++;
+    values.bytes += value.length;
+    return value;
+  };
+  const put = (key: Uint8Array, value: Uint8Array) => backend.put(key, countValue(value));
+  const batch = (writes: readonly KeyWrite[]) => {
+    for (const { value } of writes) if (value !== undefined) countValue(value);
+    return backend.batch(writes);
+  };
   const define = <First, Second, Result>(
     name: keyof Store,
     send: (first: First, second: Second) => MaybePromise<Result>,
@@ -149,19 +161,22 @@ function createMethods({ backend, calls }: StepStoreOptions) {
     calls.keysRead++;
     if (value === undefined) return undefined;
     calls.keysFound++;
-    return toBuffer(value);
+    return toBuffer(countValue(value));
   };
   const finishScan = (entries: Entry[]): Entry[] => {
     calls.keysScanned += entries.length;
-    return entries.map(({ key, value }) => ({ key: toBuffer(key), value: toBuffer(value) }));
+    return entries.map(({ key, value }) => ({
+      key: toBuffer(key),
+      value: toBuffer(countValue(value)),
+    }));
   };
   const finishWrite = (): void => {};
   return {
     get: define("get", backend.get, finishRead),
-    getMany: define("getMany", backend.getMany, (values) => values.map(finishRead)),
-    put: define("put", backend.put, finishWrite),
+    getMany: define("getMany", backend.getMany, (found) => found.map(finishRead)),
+    put: define("put", put, finishWrite),
     delete: define("delete", backend.delete, finishWrite),
-    batch: define("batch", backend.batch, finishWrite),
+    batch: define("batch", batch, finishWrite),
     scan: define("scan", backend.scan, finishScan),
   };
 }

@@ -45,6 +45,7 @@ export class StepTarget implements Target {
   readonly isElsewhere: boolean;
   readonly finishFromKind = Number.MAX_SAFE_INTEGER;
   readonly storeCalls = createStoreCalls();
+  readonly #values = { count: 0, bytes: 0 };
   readonly #workload: StepWorkload;
   readonly #options: TargetOptions;
   readonly #driver: StepDriver;
@@ -113,6 +114,12 @@ export class StepTarget implements Target {
 
   onMeasurement(): void {
     Object.assign(this.storeCalls, createStoreCalls());
+    Object.assign(this.#values, { count: 0, bytes: 0 });
+  }
+
+  get meanValueBytes(): number | undefined {
+    const { count, bytes } = this.#values;
+    return count === 0 ? undefined : bytes / count;
   }
 
   notes(): readonly string[] {
@@ -164,6 +171,7 @@ export class StepTarget implements Target {
         this.fatal ??= createLateCallError(this.#workload.name);
       },
       calls: this.storeCalls,
+      values: this.#values,
       checkScan: () => this.#checkScan(),
       onError: (error) => {
         client.failure ??= { error, isFromStore: true };

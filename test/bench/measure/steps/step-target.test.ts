@@ -70,6 +70,19 @@ test.each([
   expect(outcome.notes).toEqual(["workload file: no read found its key"]);
 });
 
+test("the outcome has the mean size of the values that the steps have written", async () => {
+  const time = new VirtualTime();
+  const write: Workload["steps"][string] = {
+    async run(store) {
+      await store.put("a", "1234567");
+      await store.batch([{ type: "put", key: "b", value: "123" }]);
+    },
+  };
+  const engine = { ...createSlowEngine(time), batch: () => {} };
+  const outcome = await run(time, { steps: { write } }, { engine });
+  expect(outcome.meanValueBytes).toBe(5);
+});
+
 test("a call that the step does not await is part of its latency", async () => {
   const time = new VirtualTime();
   const steps: Workload["steps"] = { write: { run: async (store) => void store.put("a", "b") } };
