@@ -2,6 +2,7 @@ import { expect, test } from "vitest";
 import { buildChoice } from "../../../bench/methods/choose/choice.ts";
 import { findChoiceContradictions } from "../../../bench/publish/validate-choice.ts";
 import { METHOD_VERSION } from "../../../reports/analysis/compare.ts";
+import { geometricMean } from "../../../reports/analysis/ranking.ts";
 import type { Choice } from "../../../reports/model/choice.ts";
 import { makeRow } from "../../reports/fixture.ts";
 
@@ -29,7 +30,10 @@ const CURRENT = buildChoice(RECORDS, { workload: "mix" });
 /** The choice that the last release without the `method` field produced from these rates. */
 const OLD: Choice = {
   answer: { engines: ["wild"], text: "" },
-  rows: CURRENT.rows,
+  rows: Object.entries(RATES).map(([engine, rates]) => ({
+    engine,
+    opsPerSec: geometricMean(rates),
+  })),
   starts: 4,
   pairs: [
     { faster: "wild", slower: "b", ratio: 1.3163, ciPercent: [6.7055, 62.369] },
