@@ -5,6 +5,7 @@
 // settings on freshly loaded stores (`proof`).
 
 import type { EngineProfile } from "../../../engines/engine.ts";
+import { readMedian } from "../../../reports/analysis/metrics.ts";
 import { findMissedReads } from "../../../reports/analysis/validity.ts";
 import type { Choice } from "../../../reports/model/choice.ts";
 import type { ChooseDocument, TuningDocument } from "../../../reports/model/choose.ts";
@@ -101,10 +102,11 @@ export function describeResult(
   const factors = Object.keys(first.asked.factors);
   const named = answers.flatMap(listWorkloads);
   const reasons = answers.flatMap(({ asked }) => asked.skipped);
+  const meanValueBytes = readMedian(first.rows, { read: (row) => row.meanValueBytes });
   return {
     title:
       factors.length === 0
-        ? formatTitle(first.asked)
+        ? formatTitle({ ...first.asked, ...(meanValueBytes && { meanValueBytes }) })
         : `Engines by ${joinWithConjunction(factors)}`,
     config: mergeConfigs(answers.map(({ asked }) => describeConfig(asked))),
     skipped: reasons.filter(({ engine }, i) => {

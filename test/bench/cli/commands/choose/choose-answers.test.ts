@@ -55,6 +55,13 @@ function createAnsweredQuestion(value: string, overrides: Partial<Choice>): Answ
   };
 }
 
+test("the title has the measured size of the values, not the default of --value", () => {
+  const rows = [makeRow({ intervals: 2, over: { meanValueBytes: 40 } })];
+  const answered = createAnsweredQuestion("400", {});
+  const asked = { ...answered.asked, factors: {} };
+  expect(describeResult([{ ...answered, asked, rows }]).title).toMatch(/in values of 40.B$/);
+});
+
 test("a row whose reads found no records stays unusable after it is renamed", () => {
   const row = makeRow({ benchmark: "mix", intervals: 2, operations: ["READ"] });
   const perOperation = row.perOperation.map((each) => {
