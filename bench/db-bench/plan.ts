@@ -12,6 +12,7 @@
 //    them.
 // 4. After writes, db_bench waits for the resulting compactions to finish, as our engines do.
 
+import type { Durability } from "../../engines/engine.ts";
 import { DEFAULT_COMPRESSION_RATIO } from "../../workloads/buffers.ts";
 import { isSteadyWorkload } from "../../workloads/catalogue.ts";
 import { type DbBenchmark, findDbBenchmark } from "../../workloads/db-bench/benchmarks.ts";
@@ -23,7 +24,6 @@ import {
   MIXGRAPH_VALUE_DISTRIBUTION,
 } from "../../workloads/db-bench/mixgraph.ts";
 import { OperationKind } from "../../workloads/workload.ts";
-import type { SuiteSettings } from "../run/suite.ts";
 import { RATE_FLAG } from "./pacing.ts";
 
 /** Size of keys in bytes, as in our suite. */
@@ -55,16 +55,27 @@ export interface PlannedProcess {
   readonly usesExisting: boolean;
 }
 
-type PlanSettings = Pick<
-  SuiteSettings,
-  | ("benchmarks" | "workload" | "durability" | "clients" | "latency" | "seed")
-  | ("writerOpsPerSec" | "timedWarmupOperations")
-> & {
+interface PlanSettings {
+  readonly benchmarks: readonly string[];
+  readonly workload: {
+    readonly records: number;
+    readonly operations: number;
+    readonly seconds?: number;
+    readonly valueBytes: number;
+    readonly compressionRatio?: number;
+  };
+  readonly durability: Durability;
+  readonly clients: number;
+  readonly latency?: boolean;
+  readonly seed: number;
+  readonly writerOpsPerSec?: number;
+  /** Whether time alone limits the steady benchmarks. Default: false. */
+  readonly isTimed?: boolean;
   /** Default: false. */
   readonly acceptsDuration?: boolean;
   /** The fixed rate of the measured operations. Default: full speed. */
   readonly ratePerSec?: number | undefined;
-};
+}
 
 /**
  * @param dir the data folder of all processes.
@@ -141,8 +152,7 @@ function planDuration({ name }: DbBenchmark, settings: PlanSettings): number | u
   const { workload, clients, ratePerSec = clients * ASSUMED_OPS_PER_SEC } = settings;
   const { seconds, operations } = workload;
   if (seconds === undefined || !settings.acceptsDuration || !isSteadyWorkload(name)) return;
-  const isTimed = settings.timedWarmupOperations !== undefined;
-  return isTimed || operations > seconds * ratePerSec ? Math.ceil(seconds) : undefined;
+  return settings.isTimed || operations > seconds * ratePerSec ? Math.ceil(seconds) : undefined;
 }
 
 const NATIVE_NAMES: Readonly<Record<string, string>> = { readafterwrites: "readrandom" };

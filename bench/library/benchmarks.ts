@@ -25,7 +25,7 @@ export interface BenchOptions {
 export interface RunOptions extends BenchOptions {
   /** A folder in which loaded stores are kept, so that later benchmarks can skip the load. */
   readonly keep?: string | undefined;
-  /** Whether faults of the kind `command` may run. Default: false. */
+  /** Whether rivals, and faults of the kind `command`, may run. Default: false. */
   readonly allowCommands?: boolean | undefined;
 }
 

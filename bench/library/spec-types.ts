@@ -70,6 +70,18 @@ interface EngineSettings {
   readonly [setting: string]: OneOrMore<string | number | boolean> | undefined;
 }
 
+interface RivalSettings {
+  /** Name of the entry in results, claims and charts. */
+  readonly as?: string | undefined;
+  /**
+   * A program that accepts db_bench's flags, compared with the engines (docs/guides/rivals.md).
+   * Any but `db_bench` requires --allow-commands.
+   */
+  readonly command: string;
+  /** Size of the program's cache, or `default` for db_bench's own. Default: `cache`. */
+  readonly cache?: string | number | undefined;
+}
+
 interface ClusterSettings {
   /** Name of the entry in results, claims and charts. */
   readonly as?: string | undefined;
@@ -182,15 +194,20 @@ interface WorkloadSettings {
   /** Name of the entry in results, claims and charts. */
   readonly as?: string | undefined;
   /**
-   * The operation mix and key distribution: workloada to workloadf, another workload from
+   * The operation mix and key distribution: workloada, readrandom or another workload from
    * docs/reference/workloads.md, or a YCSB file, workload file, trace or model.
    */
   readonly name: OneOrMore<string>;
+  /**
+   * Runs the workloads in `name` one after another on one store, instead of each on its own. Stale
+   * reads and lost writes are then not checked.
+   */
+  readonly sequence?: boolean | undefined;
   /** Records to load before measuring (not timed). Default: 10,000. */
   readonly records?: OneOrMore<number | string> | undefined;
   /**
    * Operations to measure. If `time` is also set, the run ends at whichever limit comes first.
-   * Default: 100,000; with `time` alone there is no limit.
+   * Default: 100,000; `records` for db_bench and in a sequence; no limit with `time` alone.
    */
   readonly operations?: OneOrMore<number | string> | undefined;
   /**
@@ -281,6 +298,10 @@ interface LoadSettings {
   readonly speed?: OneOrMore<number | string> | undefined;
   /** Writes wait until no compaction is due, to measure amplification in a steady state. */
   readonly waitForCompactions?: OneOrMore<boolean> | undefined;
+  /** Puts per second of the extra client in readwhilewriting. Default: unlimited. */
+  readonly writeRate?: OneOrMore<number | string> | undefined;
+  /** With false, only throughput is measured, which saves reading the clock. Default: true. */
+  readonly recordLatency?: OneOrMore<boolean> | undefined;
   /**
    * Finds the highest rate within a latency limit: {p99: 10ms}, or p50, p95, p999. `from` (1000)
    * is tried first; `tries` (12) limits the runs.
@@ -387,6 +408,8 @@ interface PartsSettings {
    * 8MiB]}. Default: lsm.
    */
   readonly engine?: OneOrMore<string | EngineSettings> | undefined;
+  /** External programs that run the benchmarks of db_bench. */
+  readonly rival?: OneOrMore<string | RivalSettings> | undefined;
   /** Durability of an acknowledged write on each replica: memory, os, group, sync. Default: os. */
   readonly durability?: OneOrMore<"memory" | "os" | "group" | "sync"> | undefined;
   /** Memory for caches and write buffers, shared by all nodes. Default: 32MiB. */

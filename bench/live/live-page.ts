@@ -6,7 +6,7 @@ import type { AddressInfo } from "node:net";
 import type { Row } from "../../reports/model/result.ts";
 import type { RunProgress } from "../measure/progress.ts";
 import type { PlannedRun } from "../plan/planned-run.ts";
-import type { ExecuteRun } from "../run/execute-run.ts";
+import type { TrialExecutor } from "../run/execute-run.ts";
 import { planEvenRing } from "../stores/measured-cluster.ts";
 
 const HOST = "127.0.0.1";
@@ -79,27 +79,36 @@ export class LiveExperiment {
   }
 
   /** Wraps `execute` to observe its runs. */
-  observe(execute: ExecuteRun): ExecuteRun {
-    return async (run, options) => {
-      const current: ActiveRun = {
-        label: run.workload.name,
-        finished: 0,
-        total: 0,
-        opsPerSec: 0,
-        rates: [],
-        ...(run.cluster === undefined ? {} : { ring: listRingRanges(run.cluster) }),
-      };
-      this.#current.add(current);
-      try {
-        const progress = trackProgress(current, options.progress);
-        const row = await execute(run, { ...options, progress });
-        this.#rows.push(summariseRow(row));
-        return row;
-      } finally {
-        this.#current.delete(current);
-        this.#ended++;
-      }
+  observe(execute: TrialExecutor): TrialExecutor {
+    return (trial, observer) => this.#observeTrial(trial, observer, execute);
+  }
+
+  async *#observeTrial(
+    ...[trial, observer, execute]: [...Parameters<TrialExecutor>, TrialExecutor]
+  ): ReturnType<TrialExecutor> {
+    const [{ workload, cluster }] = trial.runs as [PlannedRun];
+    const current: ActiveRun = {
+      label: workload.name,
+      finished: 0,
+      total: 0,
+      opsPerSec: 0,
+      rates: [],
+      ...(cluster === undefined ? {} : { ring: listRingRanges(cluster) }),
     };
+    this.#current.add(current);
+    let remaining = trial.runs.length;
+    try {
+      const progress = trackProgress(current, observer.progress);
+      for await (const row of execute(trial, { ...observer, progress })) {
+        if (row.skipped === undefined) this.#rows.push(summariseRow(row));
+        remaining--;
+        this.#ended++;
+        yield row;
+      }
+    } finally {
+      this.#current.delete(current);
+      this.#ended += remaining;
+    }
   }
 
   /** Serialises the state for the page. */

@@ -30,6 +30,7 @@ export interface ResultInputs {
   /** The command-line arguments. */
   readonly argv: readonly string[];
   readonly seed: number;
+  readonly protocols?: Result["protocols"];
   readonly environment: Environment;
   readonly config: Readonly<Record<string, unknown>>;
   readonly skipped: readonly { readonly engine: string; readonly reason: string }[];
@@ -65,6 +66,7 @@ export function makeResult(inputs: ResultInputs): Result {
     partial: inputs.partial,
     command: ["ringbench", ...inputs.argv.map(redactPasswords)],
     seed: inputs.seed,
+    ...(inputs.protocols && { protocols: inputs.protocols }),
     environment: inputs.environment,
     ...(inputs.experiment === undefined
       ? {}

@@ -7,9 +7,14 @@
 
 import type { Consistency } from "../../cluster/replication/consistency.ts";
 import { COMPUTATIONS } from "../../reports/analysis/computed.ts";
-import { getDefaultCompressionRatio } from "../../workloads/catalogue.ts";
+import { getDefaultCompressionRatio, isSteadyWorkload } from "../../workloads/catalogue.ts";
+import { isDbBenchmark } from "../../workloads/db-bench/benchmarks.ts";
 import { DEFAULT_CENTRE } from "../measure/centres.ts";
-import { createClosedLoadModel, type LoadModel } from "../measure/load-model.ts";
+import {
+  computeOfferedRate,
+  createClosedLoadModel,
+  type LoadModel,
+} from "../measure/load-model.ts";
 import type { Computation } from "../spec/computed.ts";
 import type { Path } from "../spec/experiment-error.ts";
 import type { OneOfEach } from "../spec/kinds.ts";
@@ -22,10 +27,12 @@ import { parseEngineSetting } from "../system/quantity.ts";
 import type {
   Conditions,
   PlannedLoad,
+  PlannedRival,
   PlannedRun,
   PlannedStore,
   RunFault,
   RunWorkload,
+  SequencePosition,
 } from "./planned-run.ts";
 
 type Groups = PartSettings;
@@ -52,10 +59,13 @@ export interface Combination extends EntryNames {
   readonly durability: Groups["durability"][number];
   readonly cache: number;
   readonly memory?: number;
-  readonly workload: OneOfEach<Omit<WorkloadLists, "properties">>;
+  readonly workload: OneOfEach<Omit<WorkloadLists, "properties" | "sequence">>;
+  /** Present if the workload is one of several that run on one store. */
+  readonly sequence?: SequencePosition;
   readonly properties: Readonly<Record<string, string | number | boolean>>;
   readonly load: OneOfEach<Omit<LoadLists, "highest">> & Pick<LoadLists, "highest">;
   readonly store?: PlannedStore;
+  readonly rival?: PlannedRival;
   /**
    * For target `computed`: the algorithm to evaluate, without a store. If present, all other fields
    * are ignored.
@@ -188,11 +198,14 @@ function expandEngine(
 }
 
 function expandWorkload(
-  { properties, ...lists }: WorkloadLists,
+  { properties, sequence, ...lists }: WorkloadLists,
   path: Path,
 ): SettingChoice<object>[] {
-  const plain = combine(lists, path).map(({ value, paths }) => {
-    return { value: { workload: value }, paths };
+  // A sequence is a single choice, which its first workload stands for until it is expanded.
+  const name = sequence ? lists.name.slice(0, 1) : lists.name;
+  const first = sequence && { sequence: { workloads: lists.name, position: 0 } };
+  const plain = combine({ ...lists, name }, path).map(({ value, paths }) => {
+    return { value: { workload: value, ...first }, paths };
   });
   const propertyChoices = combine(properties, [...path, "properties"]).map(({ value, paths }) => {
     return { value: { properties: value }, paths };
@@ -220,7 +233,7 @@ const DEFAULT_SLOW_FACTOR = 10;
 const QUORUM: Consistency = { level: "QUORUM" };
 
 export function makeRun(combination: Combination, addresses: readonly string[] | undefined) {
-  const { target, durability, cache, memory, load, store, computed } = combination;
+  const { target, durability, cache, memory, load, store, rival, sequence, computed } = combination;
   if (computed !== undefined) return makeComputedRun(computed);
   const engine = store === undefined ? combination.engine : getStoreName(store);
   const as = store === undefined ? combination.as : combination["store.as"];
@@ -233,11 +246,14 @@ export function makeRun(combination: Combination, addresses: readonly string[] |
     // A running cluster has its own settings.
     engineSettings: target === "remote" || store ? {} : parseEngineSettings(combination),
     ...(store && { store }),
+    ...(rival && { rival }),
     durability,
     cacheBytes: cache,
     ...(memory !== undefined && { memoryBytes: memory }),
     ...(cluster === undefined ? {} : { cluster }),
     workload: buildWorkload(combination),
+    // The checks for stale reads and lost writes must see the load, which later workloads lack.
+    ...(sequence && { sequence, isJudged: false }),
     ...buildLoad(load, target),
     ...(isCold(combination) && { cold: true }),
     faults: (combination.faults?.timeline ?? []).map(buildFault),
@@ -360,18 +376,32 @@ function expandPerDataCentre(
 const WARMUP_FRACTION = 0.05;
 const WARMUP_OPERATIONS_MAX = 20_000;
 
-export function computeDefaultWarmup(operations: number): number {
+function computeDefaultWarmup(operations: number): number {
   return Math.min(WARMUP_OPERATIONS_MAX, Math.floor(operations * WARMUP_FRACTION));
 }
 
+/** Returns the operations to measure, 0 for as many as fit into the time, and to warm up. */
+function findDefaultLengths({ target, workload, load, sequence }: Combination) {
+  const { name, records, time } = workload;
+  // As in db_bench, a fill writes each record once, and only steady workloads run for a time.
+  const isLikeDbBench = sequence !== undefined || (isDbBenchmark(name) && name !== "mixgraph");
+  const isTimed = time !== undefined && (!isLikeDbBench || isSteadyWorkload(name));
+  const count = isLikeDbBench ? records : DEFAULT_OPERATIONS;
+  const operations = workload.operations ?? (isTimed ? 0 : count);
+  // The start of a trace that is replayed in time is as much a part of it as the rest.
+  if (load.speed !== undefined) return { operations, warmup: 0 };
+  if (operations > 0 || !isLikeDbBench)
+    return { operations, warmup: computeDefaultWarmup(operations) };
+  // A closed loop without think time offers an infinite rate, and so gets the longest warm-up.
+  const ratePerSec = computeOfferedRate(buildLoad(load, target).offer, load.clients);
+  return { operations, warmup: computeDefaultWarmup((ratePerSec * time!) / 1000) };
+}
+
 function buildWorkload(combination: Combination): RunWorkload {
-  const { target, workload, properties, load } = combination;
+  const { target, workload, properties } = combination;
   const { name, records, time, value, warmup, cold: _, ...others } = workload;
-  const {
-    operations = time === undefined ? DEFAULT_OPERATIONS : 0,
-    compressionRatio,
-    ...more
-  } = others;
+  const defaults = findDefaultLengths(combination);
+  const { operations = defaults.operations, compressionRatio, ...more } = others;
   // Omit a ratio that equals the default, so that the run counts as identical to one without a
   // ratio when a benchmark is resumed, a loaded store is reused, or results are compared.
   const isDefault =
@@ -381,13 +411,11 @@ function buildWorkload(combination: Combination): RunWorkload {
     ...(!isDefault && { compressionRatio }),
   });
   const { trace: __, ...conditions } = applicable;
-  // The start of a trace that is replayed in time is as much a part of it as the rest.
-  const defaultWarmup = load.speed === undefined ? computeDefaultWarmup(operations) : 0;
   return {
     name,
     records,
     operations,
-    warmupOperations: isCold(combination) ? 0 : (warmup ?? defaultWarmup),
+    warmupOperations: isCold(combination) ? 0 : (warmup ?? defaults.warmup),
     ...(time === undefined ? {} : { seconds: time / 1000 }),
     valueBytes: value,
     properties: Object.fromEntries(Object.entries(properties).map(([key, v]) => [key, String(v)])),
@@ -431,14 +459,17 @@ export function getSingleCombination(part: PartSettings): Combination {
 
 /** In the result, `offer` is the load model: a closed loop, or an open loop with its rate. */
 function buildLoad(
-  { rate, arrivals, highest, thinkTime, speed, ...others }: Combination["load"],
+  { rate, arrivals, highest, thinkTime, speed, ...rest }: Combination["load"],
   target: TargetKind,
 ): PlannedLoad {
+  const { writeRate, recordLatency, ...others } = rest;
   const applicable = keepApplicable(target, "load", others);
   const { clients: _, cores: __, waitForCompactions: ___, ...conditions } = applicable;
   return {
     ...applicable,
     ...toConditionsField(conditions),
+    ...(writeRate !== undefined && { writerOpsPerSec: writeRate }),
+    ...(recordLatency !== undefined && { latency: recordLatency }),
     offer: buildLoadModel({ rate, arrivals, highest, thinkTime, speed }),
   };
 }

@@ -5,21 +5,15 @@ import { ClusterError } from "../../cluster/errors.ts";
 import { computeNodeKeyBytesMax, findMissingNodeCapability } from "../../cluster/node-engine.ts";
 import { PARTITIONS_MAX } from "../../cluster/ring/fixed-partitions.ts";
 import type { Capabilities } from "../../engines/engine.ts";
-import { EngineError } from "../../engines/errors.ts";
-import { createWorkloadByName } from "../../workloads/catalogue.ts";
+import { findDbBenchmark, isDbBenchmark } from "../../workloads/db-bench/benchmarks.ts";
 import { WorkloadError } from "../../workloads/errors.ts";
 import { describeUnknownName, quoteInput, suggestNames } from "../../workloads/nearest.ts";
-import { hasTtls, TRACE } from "../../workloads/patterns/trace.ts";
-import type { OperationTrace } from "../../workloads/traces/operation-trace.ts";
 import { OperationKind, type Workload } from "../../workloads/workload.ts";
 import { supportsThreads } from "../agents/generators.ts";
-import { getReplaySpeed } from "../measure/load-model.ts";
-import { probeEngine } from "../measure/store.ts";
 import { findUnmetRequirement, getWorkloadRequirements } from "../measure/workload-requirements.ts";
 import type { Computation } from "../spec/computed.ts";
 import type { Path } from "../spec/experiment-error.ts";
 import type { TargetKind } from "../spec/targets.ts";
-import { hasEffect } from "../spec/unused-settings.ts";
 import { LATENCY_MODEL_NAMES } from "../staleness/latency-model.ts";
 import {
   checkQuorums,
@@ -33,15 +27,9 @@ import {
   type LocalKind,
   normaliseServerCounts,
 } from "../stores/served/start-local.ts";
-import { readModelSize, TraceCache } from "../system/trace-source.ts";
-import { UsageError } from "../system/usage.ts";
-import {
-  createFileWorkload,
-  hasWorkloadFile,
-  isWorkloadFile,
-  loadWorkloadFiles,
-} from "../system/workload-file.ts";
+import { hasWorkloadFile, loadWorkloadFiles } from "../system/workload-file.ts";
 import type { Combination, RunSettings } from "./combinations.ts";
+import { isDbBenchRun } from "./db-bench-runs.ts";
 import {
   findBatchProblem,
   findColdStartProblem,
@@ -51,35 +39,29 @@ import {
   listSizeRequirements,
 } from "./engine-limits.ts";
 import type { RunFault } from "./planned-run.ts";
-import { findTimingProblem, fitToTrace, withModelDraw } from "./trace-timing.ts";
-
-/** A reason why a combination of settings cannot run. */
-export interface Incompatibility {
-  readonly reason: string;
-  /** The cause: the name of a setting, or the path of a value in the file. */
-  readonly at: string | Path;
-  /** A more precise path, inside `at`, at which to report the error. */
-  readonly within?: Path;
-  /**
-   * Other settings that conflict with `at`. If the value of `at` works in another combination and
-   * one of these never does, the error is reported at that setting instead.
-   */
-  readonly conflictsWith?: readonly string[];
-  /** An alternative cause, which is reported if the file does not set `at` explicitly. */
-  readonly alternativeCause?: string;
-}
+import { checkRival } from "./rivals.ts";
+import type { Incompatibility, SettingsValidator } from "./settings-validator.ts";
 
 /** Engines that can run on a simulated disk. */
 export const SIMULATED_ENGINES: readonly string[] = ["hashlog", "lsm", "memory"];
 
-/** Resolves to undefined when the settings are compatible. */
+/**
+ * Resolves to undefined when the settings are compatible.
+ *
+ * @param stores the capabilities of the engines by name, and of known databases by address
+ */
 export async function findIncompatibility(
   run: RunSettings,
-  { faults }: Combination,
-  supports: Capabilities,
+  { faults, engine, load }: Combination,
+  stores: ReadonlyMap<string, Capabilities>,
   validator: SettingsValidator,
 ): Promise<Incompatibility | undefined> {
   if (run.computed !== undefined) return checkComputation(run.computed);
+  const misuse = checkSequence(run, load.highest !== undefined) ?? checkDbBench(run);
+  if (misuse !== undefined) return misuse;
+  if (run.rival !== undefined) return checkRival(run, load.highest !== undefined);
+  const supports = stores.get(engine)!;
+  const server = stores.get(run.store?.address ?? "");
   return (
     (await checkWorkloadFile(run)) ??
     checkWorkload(run, supports, validator) ??
@@ -88,8 +70,38 @@ export async function findIncompatibility(
     checkStore(run) ??
     (run.cluster === undefined ? undefined : checkCluster(run.cluster, run)) ??
     (faults === undefined ? undefined : checkFaults(run, faults.path)) ??
-    (await validator.openEngine(run))
+    (await validator.openEngine(run)) ??
+    checkOperations(run, validator.makeWorkload(run) as Workload, server ?? supports, !!server)
   );
+}
+
+function checkSequence(
+  { sequence, target, faults }: RunSettings,
+  isRateSearched: boolean,
+): Incompatibility | undefined {
+  if (sequence === undefined) return undefined;
+  const refuse = (reason: string) => ({ reason: `a sequence ${reason}`, at: "name" });
+  if (target === "sim") return refuse("cannot run in virtual time; use target process");
+  if (faults.length > 0) return refuse("is not checked for lost writes; remove it, or the faults");
+  if (isRateSearched) return refuse("has no single highest rate; remove it, or `highest`");
+  const [own, other] = [true, false].map((isOwn) => {
+    return sequence.workloads.find((name) => isDbBenchmark(name) === isOwn && name !== "mixgraph");
+  });
+  if (own === undefined || other === undefined) return undefined;
+  return refuse(`cannot have both ${own} and ${other}, because db_bench has its own keys`);
+}
+
+function checkDbBench(run: RunSettings): Incompatibility | undefined {
+  const { workload, target } = run;
+  const { name, properties } = workload;
+  if (!isDbBenchRun(run)) return undefined;
+  if (target !== "engine") {
+    const fix = `on target ${target}, use a workload such as workloadc or mix`;
+    return { reason: `${name} is a benchmark of db_bench for single engines; ${fix}`, at: "name" };
+  }
+  const [property] = Object.keys(properties);
+  if (property === undefined) return undefined;
+  return { reason: `${name} has no properties; remove ${property}`, at: property };
 }
 
 function checkComputation(computed: Computation): Incompatibility | undefined {
@@ -203,7 +215,7 @@ async function checkWorkloadFile(run: RunSettings): Promise<Incompatibility | un
     return undefined;
   } catch (error) {
     if (!(error instanceof WorkloadError)) throw error;
-    return { reason: error.message, at: "name" };
+    return { reason: error.message, at: "name", error };
   }
 }
 
@@ -229,25 +241,36 @@ function checkWorkload(
     target === "store"
       ? undefined
       : findUnmetRequirement(getWorkloadRequirements(created), capabilities);
-  if (missing !== undefined) {
-    return {
-      reason: `${engine}: ${missing.reason}`,
-      at: missing.property,
-      alternativeCause: "name",
-    };
-  }
+  if (missing === undefined) return undefined;
+  return { reason: `${engine}: ${missing.reason}`, at: missing.property, alternativeCause: "name" };
+}
+
+/** @param isServer whether `supports` is that of the run's database, which is otherwise unknown */
+function checkOperations(
+  run: RunSettings,
+  created: Workload,
+  supports: Capabilities,
+  isServer: boolean,
+): Incompatibility | undefined {
+  const { engine, workload, cluster, target } = run;
+  const { name } = workload;
+  const refuse = (reason: string) => ({ reason, at: "name", isWorkloadUnsupported: true });
   const store = cluster === undefined ? engine : `a cluster of ${engine} (target ${target})`;
   const batchProblem = findBatchProblem(run, created, supports, store);
-  if (batchProblem !== undefined) {
-    return { reason: `${batchProblem}, which ${workload.name} requires`, at: "name" };
+  if (batchProblem !== undefined) return refuse(`${batchProblem}, which ${name} requires`);
+  const { shape, synced } = isDbBenchmark(name) ? findDbBenchmark(name) : {};
+  if (shape === "compaction" && !supports.compact) {
+    return refuse(`${name} requires compaction, which ${engine} does not support`);
   }
-  const canScan = !isLinearizable && (supports.scan || target === "remote" || target === "store");
+  if (synced && !supports.durability.includes("sync")) {
+    return refuse(`${name} requires durability sync, which ${engine} does not support`);
+  }
+  const isLinearizable = cluster?.conflicts === "linearizable";
+  const isUnknown = target === "remote" || (target === "store" && !isServer);
+  const canScan = !isLinearizable && (supports.scan || isUnknown);
   if (canScan || !created.kinds.includes(OperationKind.scan)) return undefined;
   const subject = isLinearizable ? "a linearizable keyspace" : engine;
-  return {
-    reason: `${workload.name} requires scans, which ${subject} does not support`,
-    at: "name",
-  };
+  return refuse(`${name} requires scans, which ${subject} does not support`);
 }
 
 function checkCluster(
@@ -398,164 +421,4 @@ function checkFaultTargets(
   if (unknown === undefined) return;
   const label = kind === "dc-loss" ? "data centre" : "node";
   return `unknown ${label} ${quoteInput(unknown)}; ${suggestNames(unknown, known)}`;
-}
-
-/**
- * Caps the records during validation, since the setup time of some key distributions grows with the
- * record count. The cap does not affect which errors are found.
- */
-const VALIDATION_RECORDS_MAX = 100_000;
-
-type WorkloadCheck = Incompatibility | Workload;
-type EngineCheck = Promise<Incompatibility | undefined>;
-
-/**
- * Validates settings by creating each workload once and opening each engine once with the settings
- * of its run, since only workloads and engines can validate their own settings. Results are cached,
- * because creating a workload takes 100 ms.
- */
-export class SettingsValidator {
-  readonly #dataParent: string;
-  readonly #workloads = new Map<string, WorkloadCheck>();
-  readonly #engines = new Map<string, EngineCheck>();
-  readonly #traces = new TraceCache();
-  readonly #traceProblems = new Map<string, Incompatibility>();
-
-  /** @param dataParent parent of a temporary folder for the engines' data. */
-  constructor(dataParent: string) {
-    this.#dataParent = dataParent;
-  }
-
-  /** Derives the record and operation counts from the trace, if the workload replays one. */
-  readTrace(combination: Combination): {
-    combination: Combination;
-    incompatibility?: Incompatibility;
-  } {
-    const { trace: file, ...workload } = combination.workload;
-    const { speed, clients } = combination.load;
-    if (workload.name !== TRACE.name) {
-      const reason = `speed requires a trace; use a rate for ${workload.name}`;
-      return {
-        combination: { ...combination, workload },
-        ...(speed !== undefined && { incompatibility: { reason, at: "speed" } }),
-      };
-    }
-    if (file === undefined) {
-      const reason = "the trace workload requires a file: {name: trace, trace: operations.csv}";
-      return { combination, incompatibility: { reason, at: "name" } };
-    }
-    if (!hasEffect("workload.trace", combination.target)) {
-      const reason = `target ${combination.target} cannot replay a trace`;
-      return { combination, incompatibility: { reason, at: "trace" } };
-    }
-    const trace = this.#tryTrace(file);
-    if ("reason" in trace) return { combination, incompatibility: trace };
-    const reason = speed === undefined ? undefined : findTimingProblem(trace, file);
-    if (reason !== undefined) return { combination, incompatibility: { reason, at: "speed" } };
-    const { operations = workload.time === undefined ? trace.kinds.length : undefined } = workload;
-    // With a model, `records` bounds the key space.
-    const isModel = readModelSize(file) !== undefined;
-    const records = isModel ? workload.records : trace.listKeysToLoad(clients).length;
-    const numbers = { records, ...(operations && { operations }) };
-    return { combination: { ...combination, workload: { ...workload, ...numbers, trace: file } } };
-  }
-
-  /** Completes a run of a model, or of a trace in time. `readTrace` must have accepted it. */
-  fitToTrace(run: RunSettings): RunSettings {
-    if (run.workload.trace === undefined) return run;
-    if (getReplaySpeed(run.offer) === undefined) return withModelDraw(run);
-    const trace = this.#traces.open(run.workload.trace);
-    const fitted = fitToTrace(run, trace);
-    if (run.target !== "store" || !hasTtls(trace)) return fitted;
-    // The checks would take a record that the store has expired for a lost write.
-    const note = "trace: stale reads and lost writes are not checked, because records expire";
-    return { ...fitted, isJudged: false, notes: [note] };
-  }
-
-  makeWorkload({ workload, clients, cores = 1 }: RunSettings): WorkloadCheck {
-    // The remaining sizes are valid for every workload, so they are not part of the cache key.
-    const { name, properties, compressionRatio, records, trace: file = "" } = workload;
-    const key = JSON.stringify([
-      name,
-      properties,
-      compressionRatio,
-      clients > records,
-      cores > 1,
-      file,
-    ]);
-    const trace = file === "" ? undefined : this.#traces.open(file);
-    const known = this.#workloads.get(key) ?? tryWorkload(workload, clients, cores, trace);
-    this.#workloads.set(key, known);
-    return known;
-  }
-
-  /** Resolves to an incompatibility if the engine rejects its settings; rethrows other errors. */
-  async openEngine(run: RunSettings): EngineCheck {
-    const { engine, engineSettings, durability, cacheBytes, cluster } = run;
-    if (Object.keys(engineSettings).length === 0) return;
-    const nodes = cluster === undefined ? 1 : sumCentreCounts(cluster.nodes);
-    const options = { durability, cacheBytes: Math.floor(cacheBytes / nodes) };
-    const key = JSON.stringify([engine, engineSettings, options]);
-    const known = this.#engines.get(key) ?? this.#open(engine, engineSettings, options);
-    this.#engines.set(key, known);
-    return known;
-  }
-
-  #tryTrace(file: string): OperationTrace | Incompatibility {
-    try {
-      return this.#traceProblems.get(file) ?? this.#traces.open(file);
-    } catch (error) {
-      if (!(error instanceof UsageError)) throw error;
-      this.#traceProblems.set(file, { reason: error.message, at: "trace" });
-      return this.#traceProblems.get(file)!;
-    }
-  }
-
-  async #open(
-    name: string,
-    settings: RunSettings["engineSettings"],
-    options: Pick<RunSettings, "durability" | "cacheBytes">,
-  ): EngineCheck {
-    try {
-      await probeEngine(name, this.#dataParent, { ...options, settings });
-      return undefined;
-    } catch (error) {
-      if (!(error instanceof EngineError) || error.code !== "ENGINE_OPTION") throw error;
-      // The first setting that the message names is the cause. Any further settings either conflict
-      // with it or are part of the advice.
-      const tokens = error.message.split(/\W+/);
-      const [at = "engine", ...conflictsWith] = tokens.filter((token) =>
-        Object.hasOwn(settings, token),
-      );
-      return { reason: error.message, at, conflictsWith };
-    }
-  }
-}
-
-function tryWorkload(
-  workload: RunSettings["workload"],
-  clients: number,
-  cores: number,
-  trace: OperationTrace | undefined,
-): WorkloadCheck {
-  const { name, records, operations, warmupOperations, valueBytes, properties } = workload;
-  const create = isWorkloadFile(name) ? createFileWorkload : createWorkloadByName;
-  try {
-    return create(name, {
-      records: Math.min(records, VALIDATION_RECORDS_MAX),
-      operations: operations + warmupOperations,
-      valueBytes,
-      properties,
-      clients,
-      seed: 1,
-      // The workload is created for the first of `cores` load generators.
-      lane: { index: 0, count: cores },
-      trace,
-      compressionRatio: workload.compressionRatio,
-    });
-  } catch (error) {
-    if (!(error instanceof WorkloadError)) throw error;
-    const at = error.code === "WORKLOAD_VALUE" ? "records" : (error.property ?? "name");
-    return { reason: error.message, at };
-  }
 }

@@ -14,11 +14,11 @@ type RawSettings = Readonly<Record<string, unknown>>;
 
 /** The fields of a run that describe its engine. */
 export type EngineRun = Pick<PlannedRun, "engine" | "cacheBytes"> &
-  Partial<Pick<PlannedRun, "engineSettings" | "target" | "store" | "cluster">>;
+  Partial<Pick<PlannedRun, "engineSettings" | "target" | "store" | "cluster" | "rival">>;
 
 /** Whether ringbench opens the engine itself. */
-export function isLocallyOpened({ store, target }: Pick<EngineRun, "store" | "target">): boolean {
-  return store === undefined && target !== "remote";
+export function isLocallyOpened({ store, target, rival }: Omit<EngineRun, "cacheBytes">): boolean {
+  return store === undefined && rival === undefined && target !== "remote";
 }
 
 /** Returns the default settings of each built-in engine that the runs use. */

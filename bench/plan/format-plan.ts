@@ -9,8 +9,9 @@ import {
 } from "../../reports/text/format.ts";
 import { toSingleLine } from "../../reports/text/plain-text.ts";
 import type { RunProgress } from "../measure/progress.ts";
+import type { Factors } from "./factors.ts";
 import { listMixWarnings } from "./mix-warnings.ts";
-import type { ExperimentPlan, ExperimentRun, Factors } from "./plan.ts";
+import type { ExperimentPlan, ExperimentRun } from "./plan.ts";
 
 const RUNS_SHOWN = 200;
 const VALUES_SHOWN = 12;
@@ -50,7 +51,7 @@ export function withFactors(
  * @param remainingMs the estimated duration of those runs
  */
 export function formatPlanSummary(
-  { runs, leftOut }: ExperimentPlan,
+  { runs, leftOut }: Pick<ExperimentPlan, "runs" | "leftOut">,
   remaining: readonly ExperimentRun[],
   remainingMs: number,
 ): string[] {

@@ -10,6 +10,7 @@ import {
   REQUEST_FIELDS,
 } from "../spec/cluster-fields.ts";
 import { SpecFields } from "../spec/fields.ts";
+import type { PartSettings } from "../spec/table.ts";
 import {
   checkQuorums,
   createMeasuredKeyspace,
@@ -74,17 +75,20 @@ export function parseRemoteCluster(
   return cluster;
 }
 
-/** R and W lists are paired: `--r 1,2 --w 3,2` means R 1 with W 3, and R 2 with W 2. */
 function listClusters(spec: ClusterSpec): MeasuredCluster[] {
+  const all = listCombinations({ value: "process", paths: [] }, readClusterSettings(spec));
+  return all.map(({ value }) => makeRun(value, undefined).cluster!);
+}
+
+/** R and W lists are paired: `--r 1,2 --w 3,2` means R 1 with W 3, and R 2 with W 2. */
+export function readClusterSettings(spec: ClusterSpec): PartSettings {
   const part = FIELDS.readSettings(spec, { workload: { name: "any" } });
   const { r = [], w = [], ...others } = part.consistency[0]!;
   if (r.length !== w.length) {
     throw new UsageError(`--r ${r} and --w ${w} must list the same number of values`);
   }
   const pairs = r.map((read, i) => ({ ...others, r: [read], w: [w[i]!] }));
-  const consistency = pairs.length === 0 ? [others] : pairs;
-  const all = listCombinations({ value: "process", paths: [] }, { ...part, consistency });
-  return all.map(({ value }) => makeRun(value, undefined).cluster!);
+  return { ...part, consistency: pairs.length === 0 ? [others] : pairs };
 }
 
 function checkRequestSettings(

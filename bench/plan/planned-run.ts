@@ -3,6 +3,7 @@
 // of each other.
 
 import type { Durability, EngineOptions } from "../../engines/engine.ts";
+import type { BenchmarkProgram } from "../db-bench/program.ts";
 import type { LoadModel } from "../measure/load-model.ts";
 import type { SharedCoreWorkload } from "../measure/shared-workload.ts";
 import type { Computation } from "../spec/computed.ts";
@@ -38,10 +39,12 @@ export interface RunWorkload {
   /** The raw properties of a YCSB core workload. If present, they override the other fields. */
   readonly core?: SharedCoreWorkload;
   /**
-   * For a db_bench benchmark: the optional background writer that overwrites keys during the run.
-   * With `isSparse`, a store that has to be loaded gets as many records as `fillrandom` leaves.
+   * For a db_bench benchmark: the seed of its keys, and the optional background writer that
+   * overwrites keys during the run. With `isSparse`, a store that has to be loaded gets as many
+   * records as `fillrandom` leaves.
    */
   readonly dbBench?: {
+    readonly seed: number;
     readonly writer?: { readonly seed: number; readonly opsPerSec?: number };
     readonly isSparse?: boolean;
   };
@@ -102,6 +105,20 @@ export interface PlannedStore {
   readonly space?: string;
 }
 
+/** An external program that runs the benchmarks of db_bench on a store of its own. */
+export interface PlannedRival {
+  readonly program: BenchmarkProgram;
+  /** The size of its cache. Default: that of the run. */
+  readonly cacheBytes?: number;
+}
+
+/** The place of a run among the workloads that run one after another on one store. */
+export interface SequencePosition {
+  readonly workloads: readonly string[];
+  /** 0-based. */
+  readonly position: number;
+}
+
 /** The load that clients put on the store: the resolved form of the `load` settings. */
 export interface PlannedLoad {
   readonly clients: number;
@@ -111,6 +128,10 @@ export interface PlannedLoad {
   readonly offer: LoadModel;
   /** Whether writes to an engine wait until no compaction is due. Default: false. */
   readonly waitForCompactions?: boolean;
+  /** Rate of the concurrent writer in `readwhilewriting`; the default is unlimited. */
+  readonly writerOpsPerSec?: number;
+  /** Whether latencies are measured. Default: true. */
+  readonly latency?: boolean;
   readonly conditions?: Conditions;
 }
 
@@ -128,6 +149,8 @@ export interface PlannedRun extends PlannedLoad {
   /** The alias of the engine's entry in an experiment file, used to label the row. */
   readonly as?: string;
   readonly store?: PlannedStore;
+  /** Present if `engine` names an external program. */
+  readonly rival?: PlannedRival;
   /**
    * For target `computed`: the algorithm to evaluate without a store. The other fields are then
    * placeholders.
@@ -145,9 +168,15 @@ export interface PlannedRun extends PlannedLoad {
   /** Absent for a single engine. */
   readonly cluster?: MeasuredCluster;
   readonly workload: RunWorkload;
+  readonly sequence?: SequencePosition;
   readonly faults: readonly RunFault[];
   /** The state in which the run expects to find the store. Default: filled. */
   readonly finds?: InitialStoreState;
+  /**
+   * Whether the store outlives the trial, which ends with `kill -9`. Background work after the runs
+   * is then not attributed to any row, since it may stem from several trials. Default: false.
+   */
+  readonly isAged?: boolean;
   /** Whether the run measures loading the records instead of the workload's operations. */
   readonly isLoad?: boolean;
   /** The retry policy for inserts when `isLoad` is set. Default: no retries. */
@@ -160,8 +189,6 @@ export interface PlannedRun extends PlannedLoad {
   readonly isUnsettled?: boolean;
   /** Whether the run starts on a reopened store with nothing in the page cache. Default: false. */
   readonly cold?: boolean;
-  /** Whether latencies are measured. Default: true. */
-  readonly latency?: boolean;
   /** Whether to check for stale reads and lost writes, which takes time. Default: true. */
   readonly isJudged?: boolean;
   /** Present if the run is profiled, in which case its row is not a measurement. */
@@ -195,10 +222,4 @@ export interface PlannedTrial {
   readonly rehearsal?: readonly PlannedRun[];
   /** Default: a temporary folder that is removed after the trial, so its data need not persist. */
   readonly kept?: KeptFolder;
-  /**
-   * Whether this is one of several trials on a kept folder, each of which ends with `kill -9`.
-   * Background work after the runs is then not attributed to any row, since it may stem from
-   * several trials. Default: false.
-   */
-  readonly isSample?: boolean;
 }

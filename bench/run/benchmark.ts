@@ -88,9 +88,10 @@ export type Provenance = Pick<
 >;
 
 type MeasuredFields = "kind" | "title" | "seed" | "config" | "skipped" | "rows" | "partial";
+type AnswerFields = "choices" | "answer" | "quorumAdvice" | "claims";
 
 export interface Measurement<Details>
-  extends Pick<ResultInputs, MeasuredFields | "choices" | "answer" | "quorumAdvice" | "claims"> {
+  extends Pick<ResultInputs, MeasuredFields | AnswerFields | "protocols"> {
   /** Warnings in addition to those about the machine. */
   readonly warnings?: readonly string[];
   /** Present if the rows were measured elsewhere, and only read by this benchmark. */

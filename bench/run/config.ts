@@ -3,7 +3,6 @@
 
 import { formatBytes } from "../../reports/text/format.ts";
 import type { CompressionRatios } from "../../workloads/compression.ts";
-import type { ComparedStore } from "./suite.ts";
 
 /** Merges several sets of settings. A setting whose value varies becomes a list of its values. */
 export function mergeConfigs(all: readonly Record<string, unknown>[]): Record<string, unknown> {
@@ -18,16 +17,6 @@ export function mergeConfigs(all: readonly Record<string, unknown>[]): Record<st
 
 export function unwrapSingle(values: readonly unknown[]): unknown {
   return values.length === 1 ? values[0] : values;
-}
-
-/** Returns the cluster settings by store name; empty if there are no clusters. */
-export function buildClusterConfig(
-  stores: readonly Pick<ComparedStore, "name" | "cluster">[],
-): Record<string, unknown> {
-  const clusters = stores.flatMap(({ name, cluster }) => {
-    return cluster === undefined ? [] : [[name, cluster] as const];
-  });
-  return clusters.length === 0 ? {} : { cluster: Object.fromEntries(clusters) };
 }
 
 /** Ratios are compressed size / original size. */

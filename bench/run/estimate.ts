@@ -38,7 +38,7 @@ const TARGET_SPEEDS: Readonly<Record<Exclude<TargetKind, "computed">, TargetSpee
 const VIRTUAL_OPS_PER_CLIENT = 300;
 
 export interface EstimatedRun extends PlannedRun, Pick<ExperimentRun, "search"> {
-  /** Whether an earlier run of the same trial has loaded the store. */
+  /** Whether the store is already loaded. Default: in a sequence, after its first run. */
   readonly isLoaded?: boolean;
 }
 
@@ -64,7 +64,10 @@ export function estimatePhases(
   rate: number | undefined,
 ): { readonly loadMs: number; readonly measureMs: number } {
   // `offer` is the load model, and `finds` is the state that the store must be in at the start.
-  const { target, workload, offer, cluster, clients, finds, isLoaded = false } = run;
+  const { target, workload, offer, cluster, clients, finds } = run;
+  const isLoaded = isAlreadyLoaded(run);
+  // The speed of another program is unknown.
+  if (run.rival !== undefined) return { loadMs: 0, measureMs: 0 };
   if (target === "computed") return { loadMs: 0, measureMs: estimateComputationMs(run.computed!) };
   const { opsPerSec, startMs } = TARGET_SPEEDS[target];
   const { records, operations, warmupOperations, seconds = Number.POSITIVE_INFINITY } = workload;
@@ -84,6 +87,10 @@ export function estimatePhases(
   const loaded = isLoaded || finds === "empty" ? 0 : records / clientOpsPerSec;
   const measureMs = 1000 * (measured + Math.min(seconds, warmup));
   return { loadMs: (isLoaded ? 0 : startMs) + 1000 * loaded, measureMs };
+}
+
+function isAlreadyLoaded({ isLoaded, sequence }: EstimatedRun): boolean {
+  return isLoaded ?? (sequence !== undefined && sequence.position > 0);
 }
 
 /** Fixed cost of a `computed` run, which calculates a metric of an algorithm without any store. */
@@ -137,9 +144,10 @@ export async function probeEngineRates(
   const rows = new Map<string, Row | undefined>();
   const rowsByEngine = new Map<string, Row | undefined>();
   if (estimatePlanMs(runs, 1, () => undefined) < PROBE_THRESHOLD_MS) return () => undefined;
-  const engines = runs.filter(({ target, isLoaded, workload }) => {
+  const engines = runs.filter((run) => {
+    if (run.target !== "engine" || run.rival !== undefined) return false;
     // The db_bench benchmarks share one probe per durability level.
-    return target === "engine" && (!isLoaded || workload.dbBench !== undefined);
+    return !isAlreadyLoaded(run) || run.workload.dbBench !== undefined;
   });
   if (engines.length > 0) options.onBegin?.();
   for (const run of engines) {

@@ -122,7 +122,7 @@ export async function* executeRealTimeTrial(
 }
 
 async function* executeRuns(
-  { runs, kept, isSample = false }: PlannedTrial,
+  { runs, kept }: PlannedTrial,
   observer: RunObserver,
   { clock, timer, dataParent, allowsCommands = false, ...loadSource }: RealTimeEnvironment,
 ): AsyncGenerator<Row, void, undefined> {
@@ -135,7 +135,7 @@ async function* executeRuns(
   try {
     for (let remaining = runs; remaining.length > 0; ) {
       const run = remaining[0]!;
-      if (folder !== undefined) markStoreOpen(folder, isSample);
+      if (folder !== undefined) markStoreOpen(folder, run.isAged === true);
       const kind = run.target;
       assert(
         kind !== "sim" && kind !== "computed",
@@ -144,7 +144,6 @@ async function* executeRuns(
       const parts = {
         run,
         kept: folder,
-        isSample,
         clock,
         timer,
         dataDir,
@@ -160,12 +159,11 @@ async function* executeRuns(
         mayRun: allowsCommands,
         warn,
       });
-      const storeOptions = { kept: folder, isSample };
       const completedCount = yield* executeOnSameDataSet(
         target,
         remaining,
         { ...observer, watch },
-        storeOptions,
+        folder,
       );
       if (folder !== undefined) markStoreClosed(folder);
       remaining = signal.aborted ? [] : remaining.slice(completedCount);
@@ -203,11 +201,11 @@ export async function* executeOnSameDataSet(
   target: RunTarget,
   runs: readonly PlannedRun[],
   observer: RunObserver,
-  { kept, isSample = false }: Partial<Omit<StoreState, "activity">> = {},
+  kept?: KeptFolder,
 ): AsyncGenerator<Row, number, undefined> {
   const changes = kept?.changes ?? { inserted: 0, deleted: 0 };
   const activity = { ...changes, openMs: 0, writes: 0, leftBytes: 0 };
-  const storeState = { activity, kept, isSample };
+  const storeState = { activity, kept };
   try {
     let heldRecords: string | undefined;
     for (const [i, run] of runs.entries()) {
@@ -246,8 +244,6 @@ export function stripPlanFields({
 interface StoreState {
   readonly activity: { -readonly [Key in keyof StoreActivity]: StoreActivity[Key] };
   readonly kept: KeptFolder | undefined;
-  /** Whether this is one of several trials on a kept store, each of which ends with `kill -9`. */
-  readonly isSample: boolean;
   /** Bytes of keys and values that were loaded; absent if an earlier trial loaded them. */
   loadedBytes?: number;
 }
@@ -369,8 +365,8 @@ class Execution {
     const unreadField = unread === 0 ? {} : { unread };
     const staleness = checked && { ...this.#computeStaleness(checked), ...unreadField };
     const settled = { settling, leftBytes: before?.leftBytes };
-    if (this.#storeState.isSample) this.#reportActivity(settled);
-    const metadata = { statsBefore, staleness, ...(this.#storeState.isSample ? {} : settled) };
+    if (this.#run.isAged) this.#reportActivity(settled);
+    const metadata = { statsBefore, staleness, ...(this.#run.isAged ? {} : settled) };
     const row = buildRunRow(this.#createRowContext(), store, outcome, metadata, unread);
     progress.end(row);
     return row;
@@ -511,7 +507,7 @@ class Execution {
         this.#run.workload.dbBench === undefined &&
         !kinds.includes(OperationKind.delete) &&
         !(this.#workload instanceof TraceWorkload && this.#workload.expectsMisses) &&
-        !this.#storeState.isSample,
+        !this.#run.isAged,
       onProgress: progress.update.bind(progress),
       onMeasurement: () => this.#target.checked?.oracle.reset(),
       ...(watch && { watch }),

@@ -2,8 +2,10 @@
 
 import type { Row } from "../../reports/model/result.ts";
 import { Random } from "../../workloads/random.ts";
-import type { PlannedRun, PlannedTrial } from "../plan/planned-run.ts";
+import type { PlannedTrial } from "../plan/planned-run.ts";
+import { planColdRehearsal } from "../plan/protocol.ts";
 import type { MemoryGroup } from "../system/memory-group.ts";
+import { executeRivalTrial } from "../targets/rival-target.ts";
 import type { HostContext } from "./context.ts";
 import { awaitSingleRow, type ExecuteRun, type TrialExecutor } from "./execute-run.ts";
 import { executeTrial, type LoadSource } from "./execute-trial.ts";
@@ -48,10 +50,10 @@ export function createExecutor(context: HostContext, options: ExecutorOptions): 
     return stores.executeOnKeptStore(trial, { seed, notify }, executeOne);
   };
   const { onTrial } = context;
-  if (onTrial === undefined) return executeAny;
   return async function* (trial, observer) {
+    if (trial.runs[0]!.rival) return yield* executeRivalTrial(trial, observer, options.dataParent);
     const rows: Row[] = [];
-    onTrial({ trial, source: options.source, rows });
+    onTrial?.({ trial, source: options.source, rows });
     for await (const row of executeAny(trial, observer)) {
       rows.push(row);
       yield row;
@@ -63,19 +65,7 @@ export function createExecutor(context: HostContext, options: ExecutorOptions): 
 export function createRunExecutor(context: HostContext, options: ExecutorOptions): ExecuteRun {
   const execute = createExecutor(context, options);
   return (run, observer) => {
-    const rehearsal = run.cold ? [planRehearsal(run)] : [];
+    const rehearsal = run.cold ? [planColdRehearsal(run)] : [];
     return awaitSingleRow(execute({ runs: [run], rehearsal }, observer));
   };
-}
-
-const REHEARSED_OPERATIONS_MAX = 20_000;
-
-/**
- * Plans a small unmeasured run, because a cold run has no warm-up but V8 still has to compile the
- * code.
- */
-function planRehearsal({ cold: _, ...run }: PlannedRun): PlannedRun {
-  const count = Math.min(run.workload.records, REHEARSED_OPERATIONS_MAX);
-  const workload = { ...run.workload, records: count, operations: count, seconds: 0.2 };
-  return { ...run, clients: Math.min(run.clients, count), workload };
 }

@@ -36,6 +36,7 @@ import { RESULT_SCHEMA_VERSION } from "../../reports/model/document.ts";
 import type { Row } from "../../reports/model/result.ts";
 import { listBlocks, type Shard } from "../plan/blocks.ts";
 import type { ExperimentRun } from "../plan/plan.ts";
+import type { SeedRule } from "../plan/protocol.ts";
 import { type CodeFile, listCodeHashes, listTraces } from "../plan/user-code.ts";
 import { getRingbenchVersion } from "../system/package-info.ts";
 import { toRedactedJson } from "../system/without-passwords.ts";
@@ -45,8 +46,8 @@ import type { JournalEntry, JournalSession, Origin } from "./journal-entry.ts";
 export const JOURNAL_NAME = "runs.jsonl";
 const NEWLINE = 10;
 
-/** The index of a run in an experiment's plan or, in a journal with a spec, the name of a trial. */
-export type TrialKey = number | string;
+/** The indexes of a trial's runs in an experiment's plan or, in a journal with a spec, its name. */
+export type TrialKey = readonly number[] | string;
 
 /** Identifies the benchmark that a journal belongs to. */
 export type JournalPlan = (
@@ -57,12 +58,14 @@ export type JournalPlan = (
   readonly shard?: Shard & { readonly build: string };
   /** For a shard: the hash of this machine's name. */
   readonly machine?: string;
+  /** Earlier releases had other rules, and did not record them. Their plans must stay the same. */
+  readonly seeds?: SeedRule;
 };
 
 export class Journal {
   readonly #file: File;
   readonly #lock: FolderLock;
-  readonly #rows = new Map<TrialKey, readonly Row[]>();
+  readonly #rows = new Map<number | string, readonly Row[]>();
   readonly #origins = new Map<Row, Origin | undefined>();
   /** The runs that a shard has recorded, in order. Undefined unless this is a shard's journal. */
   #shard: { readonly runs: readonly ExperimentRun[]; readonly entries: JournalEntry[] } | undefined;
@@ -93,7 +96,7 @@ export class Journal {
   static open(
     fileSystem: FileSystem,
     dir: string,
-    { runs = [], spec, shard }: JournalPlan,
+    { runs = [], spec, shard, seeds }: JournalPlan,
     code: readonly CodeFile[] = [],
   ): Journal | undefined {
     const name = path.join(dir, JOURNAL_NAME);
@@ -104,7 +107,9 @@ export class Journal {
       const text = isNew ? new Uint8Array() : fileSystem.readFileSync(name);
       const origin = { ringbench: getRingbenchVersion(), schemaVersion: RESULT_SCHEMA_VERSION };
       const files = code.length > 0 && { code };
-      const plan = toRedactedJson({ experiment: 1, ...origin, ...files, runs, spec, shard });
+      const rule = seeds === "per-repeat" && { seeds };
+      const header = { experiment: 1, ...origin, ...rule, ...files };
+      const plan = toRedactedJson({ ...header, runs, spec, shard });
       const lines = splitLines(text);
       // A command that was killed before its first row must not block the directory. A command that
       // left a partial result does block it, so that no other command overwrites that result.
@@ -130,13 +135,15 @@ export class Journal {
 
   /** Returns the rows of a trial if it completed and need not run again. */
   find(key: TrialKey): readonly Row[] | undefined {
-    const rows = this.#rows.get(key);
-    return rows?.every(isCompleteRow) ? rows : undefined;
+    const found = [key].flat().map((each) => this.#rows.get(each));
+    return found.every((rows) => rows?.every(isCompleteRow))
+      ? (found as Row[][]).flat()
+      : undefined;
   }
 
   /** Returns the rows of all completed trials. */
   listRows(): Row[] {
-    return [...this.#rows.keys()].flatMap((key) => this.find(key) ?? []);
+    return [...this.#rows.values()].filter((rows) => rows.every(isCompleteRow)).flat();
   }
 
   /**
@@ -171,19 +178,22 @@ export class Journal {
   add(key: TrialKey, rows: readonly Row[]): void {
     const { session, nowMs } = this.#current ?? {};
     const at = nowMs && new Date(nowMs()).toISOString();
+    const entries =
+      typeof key === "string" ? [] : key.map((index, i) => ({ index, row: rows[i]! }));
     try {
       if (this.#unwrittenPlan !== undefined) this.#write(this.#unwrittenPlan);
       this.#unwrittenPlan = undefined;
       const isFirst = session !== this.#writtenSession;
       const origin = { at, ...(isFirst && { session }) };
-      const isIndex = typeof key === "number";
-      const line = isIndex ? { index: key, ...origin, row: rows[0] } : { key, ...origin, rows };
-      this.#write(toRedactedJson(line));
+      const lines = entries.map(({ index, row }, i) => ({ index, ...(i ? { at } : origin), row }));
+      const all = typeof key === "string" ? [{ key, ...origin, rows }] : lines;
+      this.#write(all.map((line) => toRedactedJson(line)).join("\n"));
       this.#writtenSession = session;
     } catch (error) {
       throw ioError(error, `cannot write a run to the journal ${this.#file.path}`, this.#file.path);
     }
-    this.#rows.set(key, rows);
+    if (typeof key === "string") this.#rows.set(key, rows);
+    for (const { index, row } of entries) this.#rows.set(index, [row]);
     if (session && at) for (const row of rows) this.#origins.set(row, { session, at });
   }
 

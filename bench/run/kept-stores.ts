@@ -26,10 +26,10 @@ import type { KeptFolder, PlannedRun, PlannedTrial } from "../plan/planned-run.t
 import { combineHashes, hashCode } from "../plan/user-modules.ts";
 import { loadMeasuredEngine } from "../stores/measured-engine.ts";
 import { makeFolders } from "../system/data-dir.ts";
+import { measureDiskUsage, syncFiles } from "../system/data-files.ts";
 import { UsageError } from "../system/usage.ts";
 import { hasWorkloadFile } from "../system/workload-file.ts";
 import { toSharedWorkload, withSettings } from "../targets/run-target.ts";
-import { measureDiskUsage, syncFiles } from "./data-files.ts";
 
 /** The file that marks the directory as created by ringbench. */
 const MARKER_FILE = "ringbench-stores";

@@ -21,7 +21,7 @@ export async function checkMemoryLimits(
   const engines = runs.filter(({ target }) => target === "engine");
   const [tightest] = engines.toSorted((a, b) => spareBytes(a) - spareBytes(b));
   if (tightest?.memoryBytes === undefined) return;
-  const { memoryBytes, cold: _, finds: __, isLoad: ___, workload, ...run } = tightest;
+  const { memoryBytes, cold: _, finds: __, isLoad: ___, rival: ____, workload, ...run } = tightest;
   const { valueBytes } = workload;
   const records = Math.min(workload.records, PROBE_RECORDS);
   // Measure the memory of the harness alone, with the `null` engine, which stores nothing.

@@ -5,6 +5,7 @@ import path from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { nodeFileSystem, wallClockMs } from "../../engines/storage/machine.ts";
 import type { Result, Row } from "../../reports/model/result.ts";
+import type { SeedRule } from "../plan/protocol.ts";
 import { listTraces } from "../plan/user-code.ts";
 import { hashInputs } from "../plan/user-modules.ts";
 import { makeFolders } from "../system/data-dir.ts";
@@ -27,15 +28,16 @@ export function checkResumableFolder(out: string | undefined): void {
   if (out === undefined || !Journal.isIn(nodeFileSystem, out)) checkReportFolder(out);
 }
 
-/** Returns the spec of the temporary journal in a directory, if there is one to resume. */
-export function readJournalSpec(out: string | undefined): object | undefined {
+/** Returns the first line of the journal that a command would resume in this directory, if any. */
+export function readJournalPlan(out: string | undefined): Partial<JournalPlan> | undefined {
   if (out === undefined || !Journal.isIn(nodeFileSystem, out)) return undefined;
   const bytes = nodeFileSystem.readFileSync(path.join(out, JOURNAL_NAME));
-  const lines = new TextDecoder().decode(bytes).split("\n").slice(0, -1);
-  // A journal without rows and without a result is replaced.
-  if (lines.length < (nodeFileSystem.existsSync(path.join(out, "result.json")) ? 1 : 2)) return;
+  const [first = "", ...rows] = new TextDecoder().decode(bytes).split("\n").slice(0, -1);
   try {
-    return JSON.parse(lines[0]!).spec;
+    const plan: Partial<JournalPlan> = JSON.parse(first);
+    // A temporary journal without rows and without a result is replaced.
+    const isBlank = rows.length === 0 && !nodeFileSystem.existsSync(path.join(out, "result.json"));
+    return isBlank && plan.spec !== undefined ? undefined : plan;
   } catch {
     // `Journal.open` reports the damage.
     return undefined;
@@ -56,11 +58,23 @@ export function statFiles(paths: readonly string[]) {
  */
 function toFormerPlan(plan: JournalPlan, traces: readonly string[], out: string) {
   type Spec = { readonly inputs?: { readonly files?: readonly { readonly path: string }[] } };
-  const [first] = (readJournalSpec(out) as Spec | undefined)?.inputs?.files ?? [];
+  const [first] = (readJournalPlan(out)?.spec as Spec | undefined)?.inputs?.files ?? [];
   const { inputs }: Spec = plan.spec ?? {};
   if (first === undefined || inputs?.files === undefined || !traces.includes(first.path)) return;
   const files = [...statFiles([first.path]), ...inputs.files];
-  return { spec: { ...plan.spec, inputs: { ...inputs, files } } };
+  return { ...plan, runs: undefined, spec: { ...plan.spec, inputs: { ...inputs, files } } };
+}
+
+/**
+ * Returns the rule for the seeds. A result is repeated, and a journal resumed, with its own seeds.
+ *
+ * @param former the rule of this command before results recorded their protocols
+ */
+export function findSeedRule({ earlier, out }: Session, former: SeedRule): SeedRule {
+  const begun = readJournalPlan(out);
+  if (begun !== undefined) return begun.seeds ?? former;
+  const isFormer = earlier && !earlier.protocols?.some(({ seeds }) => seeds === "per-repeat");
+  return isFormer ? former : "per-repeat";
 }
 
 /** Returns whether the benchmark may replace the saved result; true if there is no saved result. */

@@ -25,7 +25,7 @@ export interface RunObserver {
    */
   readonly settle?: Settle;
   /**
-   * Called after each run of a sample trial (see `isSample` in `PlannedTrial`). The engine's
+   * Called after each run on an aged store (see `isAged` in `PlannedRun`). The engine's
    * background work after the run is reported only here and not in a row, because several runs may
    * have caused it.
    */

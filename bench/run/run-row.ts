@@ -29,8 +29,6 @@ export interface RowContext {
   /** The state that the runs on this store share; see `StoreState` in execute-run.ts. */
   readonly storeState: {
     readonly activity: RecordChanges;
-    /** Whether the store is reused by several trials, so flushed data must survive a power loss. */
-    readonly isSample: boolean;
     readonly loadedBytes?: number;
   };
 }
@@ -61,7 +59,9 @@ export function buildRunRow(
   const { cacheBytes, memoryBytes } = run;
   // A trace defines its own value sizes.
   const isTrace = workload.trace !== undefined;
-  const valueBytes = isTrace ? context.workload.recordBytesMax : workload.valueBytes;
+  // In a sequence all workloads get the same sizes, but some of them define their own.
+  const hasOwnSizes = run.sequence !== undefined && !workload.dbBench && !run.isAged;
+  const valueBytes = isTrace || hasOwnSizes ? context.workload.recordBytesMax : workload.valueBytes;
   const { module, durability = run.durability } = context.target;
   const notes = [...(module.notes ?? []), ...(run.notes ?? []), ...context.storeNotes];
   if (workload.dbBench !== undefined) notes.push(...listFoundKeyNotes(context.workload, outcome));
@@ -86,13 +86,13 @@ export function buildRunRow(
       benchmark: context.benchmark,
       run: repeat,
       durability,
-      records: workload.records,
+      records: hasOwnSizes ? context.workload.recordCount : workload.records,
       concurrency: hasOneClient(context.workload) ? 1 : clients,
       valueBytes,
       cacheBytes,
       notes,
       hasFaults: faults.length > 0,
-      isKept: storeState.isSample,
+      isKept: run.isAged === true,
     },
     outcome,
   );

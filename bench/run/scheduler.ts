@@ -6,7 +6,9 @@
 //     machine. Trials of the same group alternate in time slices, as far as the machine's capacity
 //     allows, and start each run together.
 //  4. Virtual-time trials run last and concurrently, because machine load does not affect them.
-//  5. After an interrupt or a fatal error, the running trials end and no new trials start.
+//  5. Under a deadline, a round begins only if it is expected to end in time. One that does not is
+//     stopped, and counts for no store, because stores are compared round by round.
+//  6. After an interrupt or a fatal error, the running trials end and no new trials start.
 
 import type { Clock } from "../../engines/storage/machine.ts";
 import { addEnvironmentHash } from "../../reports/analysis/provenance.ts";
@@ -14,6 +16,7 @@ import type { Environment, Row } from "../../reports/model/result.ts";
 import type { RunSettings } from "../plan/combinations.ts";
 import { isVirtual } from "../spec/targets.ts";
 import type { BenchContext } from "./context.ts";
+import { type Deadline, UNKNOWN_FRACTION } from "./deadline.ts";
 import { type EstimatedRun, estimatePlanMs, probeEngineRates } from "./estimate.ts";
 import type { ExecuteRun } from "./execute-run.ts";
 import type { Journal, TrialKey } from "./journal.ts";
@@ -83,6 +86,10 @@ export interface Schedule<T extends Trial> {
   readonly onRound?: (results: readonly TrialResult<T>[]) => void;
   /** Whether the error of a trial is fatal. By default the other trials continue. */
   readonly stopsAtError?: boolean;
+  /** Default: no limit. */
+  readonly deadline?: Deadline | undefined;
+  /** The rounds that an answer needs, for advice on a deadline that was too short. Default: 1. */
+  readonly roundsMin?: number;
 }
 
 export interface ScheduleOutcome<T extends Trial> {
@@ -147,22 +154,33 @@ export class Scheduler {
   /** Rejects only if one of the schedule's callbacks fails. Only one schedule may run at a time. */
   async run<T extends Trial>(schedule: Schedule<T>): Promise<ScheduleOutcome<T>> {
     const { signal, clock } = this.#options;
-    const { rule = stopAfter(1), stopsAtError = false } = schedule;
+    const { rule = stopAfter(1), stopsAtError = false, deadline, roundsMin = 1 } = schedule;
     const results: TrialResult<T>[] = [];
     const startNs = clock.now();
+    using expiry = deadline?.watch();
+    const recordCut = (rounds: number) => {
+      const spentMs = (clock.now() - startNs) / 1e6;
+      const roundMs = spentMs / (rounds || UNKNOWN_FRACTION);
+      deadline!.recordCut(deadline!.elapsedMs - spentMs + roundsMin * roundMs);
+      return { results };
+    };
     for (let rounds = 0; rounds === 0 || !signal.aborted; rounds++) {
       const roundMs = rounds === 0 ? 0 : (clock.now() - startNs) / 1e6 / rounds;
-      const needed = rule({ rounds, roundMs });
-      if (needed <= 0) break;
-      const round = new Round(await schedule.planRound(rounds), stopsAtError);
+      const wanted = rule({ rounds, roundMs });
+      if (wanted <= 0) break;
+      const possible = deadline ? Math.floor(deadline.remainingMs / (roundMs || 1)) : wanted;
+      if (possible < 1 || expiry?.signal.aborted) return recordCut(rounds);
+      const stop = expiry ? AbortSignal.any([signal, expiry.signal]) : signal;
+      const round = new Round(await schedule.planRound(rounds), stopsAtError, stop);
       this.#restore(round);
       this.#meter.setScheduled({
         pending: round.listPending().flatMap(({ runs }) => runs),
         round: round.trials.flatMap(({ runs }) => runs),
-        laterRounds: needed - 1,
+        laterRounds: Math.min(wanted, possible) - 1,
         isNew: rounds === 0,
       });
       await this.#runRound(round);
+      if (expiry?.signal.aborted && !signal.aborted) return recordCut(rounds);
       results.push(...round.listResults());
       schedule.onRound?.(round.listResults());
       if (round.failures.length > 0) return { results, failure: round.failures[0] };
@@ -180,10 +198,10 @@ export class Scheduler {
   }
 
   async #runRound<T extends Trial>(round: Round<T>): Promise<void> {
-    const { signal, parallelSimulations, findCapacityBytes } = this.#options;
+    const { parallelSimulations, findCapacityBytes } = this.#options;
     const runBatches = async (batches: Iterable<readonly T[]>): Promise<void> => {
       for (const batch of batches) {
-        if (signal.aborted || round.failures.length > 0) return;
+        if (round.signal.aborted || round.failures.length > 0) return;
         await runInLockstep(batch.map((trial) => this.#runTrial(trial, round)));
       }
     };
@@ -198,7 +216,8 @@ export class Scheduler {
 
   /** Yields after each row, so that the trials of a batch advance in lockstep. Never rejects. */
   async *#runTrial<T extends Trial>(trial: T, round: Round<T>): AsyncGenerator<void, void> {
-    const { signal, emit, onState, environment } = this.#options;
+    const { emit, onState, environment } = this.#options;
+    const { signal } = round;
     const meter = this.#meter.meterTrial(trial.runs, emitPhases(emit));
     const { progress } = meter;
     const onOutput: RunObserver["onOutput"] = (stream, text) =>
@@ -226,14 +245,16 @@ export class Scheduler {
   }
 
   #store<T extends Trial>({ key }: T, rows: readonly Row[], round: Round<T>): void {
+    const hasAllRows = typeof key === "string" ? rows.length > 0 : rows.length === key?.length;
     try {
-      if (key !== undefined && rows.length > 0) this.#options.journal?.add(key, rows);
+      if (hasAllRows) this.#options.journal?.add(key!, rows);
     } catch (error) {
       round.failures.push(error);
     }
   }
 
   #addRow(row: Row): void {
+    if (row.skipped !== undefined) return;
     this.rows.push(row);
     this.#options.emit({ type: "row", row });
   }
@@ -242,10 +263,13 @@ export class Scheduler {
 class Round<T extends Trial> {
   readonly trials: readonly T[];
   readonly stopsAtError: boolean;
+  /** Aborts at an interrupt, or at the deadline. */
+  readonly signal: AbortSignal;
   readonly results = new Map<T, TrialResult<T>>();
   readonly failures: unknown[] = [];
 
-  constructor(trials: readonly T[], stopsAtError: boolean) {
+  constructor(trials: readonly T[], stopsAtError: boolean, signal: AbortSignal) {
+    this.signal = signal;
     this.trials = trials;
     this.stopsAtError = stopsAtError;
   }

@@ -7,7 +7,7 @@ import { checkCompactions } from "../measure/background-failure.ts";
 import { CostMeter, ownProcessCounters } from "../measure/costs.ts";
 import type { Settling } from "../measure/result.ts";
 import { systemTimer } from "../measure/timer.ts";
-import { syncFiles } from "./data-files.ts";
+import { syncFiles } from "../system/data-files.ts";
 import { getDrainableDebtBytes, type ProcessCounters, waitUntilIdle } from "./until-idle.ts";
 
 interface SettleOptions {

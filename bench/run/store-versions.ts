@@ -18,7 +18,8 @@ export async function checkJournalVersions(
 ): Promise<void> {
   const { runs } = benchmark.journal!;
   const recorded = (runs ?? []).flatMap((run) => {
-    return (journal.find(run.index) ?? []).map((row) => ({ run, row }));
+    const rows = journal.find([run.index]) ?? [];
+    return rows.filter(({ skipped }) => skipped === undefined).map((row) => ({ run, row }));
   });
   const change =
     runs === undefined
@@ -40,9 +41,8 @@ interface RecordedRun {
 export async function findEngineChange(
   recorded: readonly RecordedRun[],
 ): Promise<string | undefined> {
-  const local = recorded.filter(({ run, row }) => {
-    return isLocallyOpened(run) && run.target !== "computed" && row.failure === undefined;
-  });
+  const measured = recorded.filter(({ row }) => (row.failure ?? row.skipped) === undefined);
+  const local = measured.filter(({ run }) => isLocallyOpened(run) && run.target !== "computed");
   for (const [name, own] of Map.groupBy(local, ({ run }) => run.engine)) {
     const version = (await loadEngine(name)).version();
     const other = own.find(({ row }) => row.engineVersion !== version);
@@ -114,7 +114,7 @@ async function findChangeByName(
     const version = engine.version();
     stores.push({ name: engine.name, version }, { name: given, version });
   }
-  for (const row of rows) {
+  for (const row of rows.filter(({ skipped }) => skipped === undefined)) {
     const named = stores.filter(({ name }) => `${row.engine} `.startsWith(`${name} `));
     const isChanged = named.every(({ version }) => version !== row.engineVersion);
     if (named.length > 0 && isChanged) return describeChange(row, named[0]!);

@@ -11,6 +11,7 @@ type Raw = Readonly<Record<string, unknown>>;
 const SHORTHAND_KEYS: Readonly<Record<string, string>> = {
   engine: "name",
   store: "address",
+  rival: "command",
   consistency: "level",
   workload: "name",
   placement: "strategy",
@@ -21,6 +22,7 @@ const SHORTHAND_KEYS: Readonly<Record<string, string>> = {
 /** Groups whose defaults are filled in only if the group is present. */
 const OPTIONAL_GROUPS: ReadonlySet<string> = new Set([
   "store",
+  "rival",
   "placement",
   "detection",
   "staleness",

@@ -12,6 +12,7 @@ import { type PartSettings, partSchema } from "./table.ts";
 import type { TargetKind } from "./targets.ts";
 import { findUnusedSettings, hasEffect } from "./unused-settings.ts";
 import {
+  checkDistinctNames,
   findWorkloadKind,
   mergeSizes,
   resolveWorkload,
@@ -150,6 +151,11 @@ function resolveWorkloadFiles(part: RawSettings, locator: PartLocator): RawSetti
     const own = (typeof entry === "string" ? { name: entry } : (entry ?? {})) as RawSettings;
     const names = [own.name].flat();
     if (!names.some(isData)) return [entry];
+    if (own.sequence === true) {
+      const all = names.map((given) => resolveWorkload(String(given)));
+      sources.push(...all);
+      return [joinSequence(own, all)];
+    }
     return names.map((given) => {
       const source = resolveWorkload(String(given));
       sources.push(source);
@@ -172,6 +178,20 @@ function resolveWorkloadFiles(part: RawSettings, locator: PartLocator): RawSetti
     if (!(error instanceof UsageError)) throw error;
     throw createExperimentError(locator, [{ path: ["workload"], message: error.message }]);
   }
+}
+
+/** The workloads of a sequence share one entry, where a property is prefixed with its workload. */
+function joinSequence(own: RawSettings, sources: readonly WorkloadSource[]): RawSettings {
+  checkDistinctNames(sources);
+  const { clients: _, rate: __, ...sizes } = mergeSizes(sources, { ...own, clients: 0, rate: 0 });
+  const prefixed = sources.flatMap(({ name, properties }) => {
+    const kept = Object.entries(properties).filter(([key]) => !(key in Object(own.properties)));
+    return kept.map(([key, value]) => [`${name}.${key}`, value]);
+  });
+  const properties = { ...Object.fromEntries(prefixed), ...own.properties! };
+  const trace = sources.find((source) => source.trace !== undefined)?.trace;
+  const name = sources.map((source) => source.name);
+  return { ...sizes, ...own, name, properties, ...(trace !== undefined && { trace }) };
 }
 
 function parsePart(written: RawSettings, locator: PartLocator): ExperimentPart {

@@ -110,34 +110,44 @@ export async function loadEngineCapabilities(
   { parts }: Experiment,
   dataParent: string,
 ): Promise<LoadedEngines> {
-  const names = new Map<string, string>();
-  const capabilities = new Map<string, Capabilities>();
+  const all = parts.flatMap(({ settings, locator }) => {
+    return settings.engine.map(({ name }, i) => ({ name, locator, path: ["engine", i] }));
+  });
+  const names = all.map(({ name }) => name);
+  return probeEngines(names, dataParent, (error, name) => {
+    const { locator, path } = all.findLast((each) => each.name === name)!;
+    const suggestion = error.code === "ENGINE_UNKNOWN" ? suggestNames(name, engineNames()) : "";
+    const isSimilar = suggestion.startsWith("did you mean");
+    const message = error.message + (isSimilar ? `; ${suggestion}` : "");
+    const located = new ExperimentError([{ position: locator.findPosition(path), message }]);
+    return new UsageError(located.describe(file));
+  });
+}
+
+/**
+ * Opens each engine once. A built-in engine whose package is not installed is absent.
+ *
+ * @param convert returns the error to throw if an engine fails for any other reason
+ */
+export async function probeEngines(
+  given: readonly string[],
+  dataParent: string,
+  convert = (error: EngineError, _name: string): Error => error,
+): Promise<LoadedEngines> {
+  const loaded = { names: new Map<string, string>(), capabilities: new Map() };
   const absent: SkippedEngine[] = [];
-  const positionFinders = new Map(
-    parts.flatMap(({ settings, locator }) =>
-      settings.engine.map(
-        ({ name }, i) => [name, () => locator.findPosition(["engine", i])] as const,
-      ),
-    ),
-  );
-  for (const [name, findPosition] of positionFinders) {
+  for (const name of new Set(given)) {
     try {
       await probeEngine(name, dataParent, {});
       const module = await loadEngine(name);
-      capabilities.set(name, module.supports);
-      names.set(name, module.name);
+      loaded.capabilities.set(name, module.supports);
+      loaded.names.set(name, module.name);
     } catch (error) {
       if (!(error instanceof EngineError)) throw error;
-      if (error.code === "ENGINE_UNAVAILABLE" && engineNames().includes(name)) {
-        absent.push({ engine: name, reason: error.message, isAbsent: true });
-        continue;
-      }
-      const suggestion = error.code === "ENGINE_UNKNOWN" ? suggestNames(name, engineNames()) : "";
-      const isSimilar = suggestion.startsWith("did you mean");
-      const message = error.message + (isSimilar ? `; ${suggestion}` : "");
-      const experimentError = new ExperimentError([{ position: findPosition(), message }]);
-      throw new UsageError(experimentError.describe(file));
+      const isOptional = error.code === "ENGINE_UNAVAILABLE" && engineNames().includes(name);
+      if (!isOptional) throw convert(error, name);
+      absent.push({ engine: name, reason: error.message, isAbsent: true });
     }
   }
-  return { capabilities, names, absent };
+  return { ...loaded, absent };
 }

@@ -169,8 +169,14 @@ const workload = settings({
   as,
   name: setting(oneOrMore(z.string()), {
     text:
-      "The operation mix and key distribution: workloada to workloadf, another workload " +
-      "from docs/reference/workloads.md, or a YCSB file, workload file, trace or model.",
+      "The operation mix and key distribution: workloada, readrandom or another workload from " +
+      "docs/reference/workloads.md, or a YCSB file, workload file, trace or model.",
+  }),
+  sequence: setting(z.boolean("expected true or false").exactOptional(), {
+    text:
+      "Runs the workloads in `name` one after another on one store, instead of each on its " +
+      "own. Stale reads and lost writes are then not checked.",
+    targets: ["engine", "process", "processes", "remote", "store"],
   }),
   records: setting(oneOrMore(count({ min: 1 })).prefault(10_000), {
     flag: "--records <n>",
@@ -181,7 +187,7 @@ const workload = settings({
     text:
       "Operations to measure. If `time` is also set, the run " +
       "ends at whichever limit comes first.",
-    default: "100,000; with `time` alone there is no limit",
+    default: "100,000; `records` for db_bench and in a sequence; no limit with `time` alone",
   }),
   warmup: setting(oneOrMore(count({ min: 0 })).exactOptional(), {
     flag: "--warmup <n>",
@@ -320,6 +326,15 @@ const load = settings({
     text: "Writes wait until no compaction is due, to measure amplification in a steady state.",
     targets: ["engine"],
   }),
+  writeRate: setting(oneOrMore(rate()).exactOptional(), {
+    text: "Puts per second of the extra client in readwhilewriting.",
+    default: "unlimited",
+    targets: ["engine"],
+  }),
+  recordLatency: setting(oneOrMore(z.boolean("expected true or false")).exactOptional(), {
+    text: "With false, only throughput is measured, which saves reading the clock.",
+    default: "true",
+  }),
   highest: setting(highest.exactOptional(), {
     text:
       "Finds the highest rate within a latency limit: {p99: 10ms}, or p50, p95, p999. `from` " +
@@ -387,6 +402,22 @@ const store = settings({
   message: "specify either the `address` of a running database or `start`, but not both",
 });
 
+const rival = settings({
+  as,
+  command: setting(z.string().min(1), {
+    text:
+      "A program that accepts db_bench's flags, compared with the engines " +
+      "(docs/guides/rivals.md). Any but `db_bench` requires --allow-commands.",
+  }),
+  cache: setting(z.union([z.string(), z.number()]).transform(String).exactOptional(), {
+    text: "Size of the program's cache, or `default` for db_bench's own.",
+    default: "`cache`",
+  }),
+}).refine(({ command, cache }) => cache !== "default" || command === "db_bench", {
+  message: "only db_bench reports its default cache size; specify a size",
+  path: ["cache"],
+});
+
 const CLUSTER_TARGETS = ["sim", "process", "processes", "remote"] as const;
 
 /** The settings of one "part": a sub-experiment under `parts`, or a file that has no `parts`. */
@@ -426,6 +457,12 @@ const part = {
         "memtableBytes: [4MiB, 8MiB]}.",
       targets: ["engine", ...CLUSTER_TARGETS],
     },
+  ),
+  rival: setting(
+    oneOrMore(
+      withShorthand(rival, "command", "expected a command, or {command: db_bench, cache: 1GiB}"),
+    ).exactOptional(),
+    { text: "External programs that run the benchmarks of db_bench.", targets: ["engine"] },
   ),
   durability: setting(oneOrMore(choice("durability", DURABILITIES)).prefault("os"), {
     flag: "--durability <level>",
@@ -527,6 +564,7 @@ export const sharedPart = { ...part, workload: part.workload.exactOptional() };
 
 const GROUPS = {
   store,
+  rival,
   cluster,
   keyspace,
   consistency,

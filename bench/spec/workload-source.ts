@@ -208,3 +208,17 @@ function readYcsbFile(file: string, overrides: readonly string[]) {
     throw new UsageError(`${file}, read as a YCSB properties file: ${error.message}`);
   }
 }
+
+/** Throws UsageError for two files that would be the same workload of a sequence. */
+export function checkDistinctNames(sources: readonly WorkloadSource[]): void {
+  for (const { given, name, trace } of sources) {
+    const other = sources.find((each) => each.name === name && each.given !== given);
+    if (other === undefined) continue;
+    const files = `${given} and ${other.given}`;
+    throw new UsageError(
+      trace === undefined
+        ? `${files} would have the same name in the result; rename one of them`
+        : `only one trace can be replayed on a store; run ${files} separately`,
+    );
+  }
+}

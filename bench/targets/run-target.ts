@@ -39,11 +39,6 @@ export interface RunTargetOptions {
   readonly run: PlannedRun;
   /** The engine's data directory, if it is kept after the run. */
   readonly kept?: KeptFolder | undefined;
-  /**
-   * Whether this is a sampling trial of `ringbench choose`, in which flushed data must survive a
-   * power loss. Default: false.
-   */
-  readonly isSample?: boolean;
   readonly clock: Clock;
   readonly timer: Timer;
   readonly dataDir: DataDir;
@@ -174,9 +169,9 @@ export function toSharedWorkload(
   if (workload.core !== undefined) return workload.core;
   if (workload.dbBench !== undefined) {
     // The inserts of a db_bench benchmark may overwrite existing records, so `changes` is ignored.
-    const { records } = workload;
-    const sparse = workload.dbBench.isSparse && { isSparse: true };
-    return { dbBench: { benchmark: name, records, operations, seed, ...values, ...sparse } };
+    const sizes = { records: workload.records, operations, ...values };
+    const { writer: _, ...own } = workload.dbBench;
+    return { dbBench: { benchmark: name, ...sizes, ...own } };
   }
   const { records, properties } = applyRecordChanges(workload, changes);
   // The warm-up also inserts records, so the key generators must be sized to include it.
@@ -239,8 +234,7 @@ export async function createEngineTarget(parts: RunTargetOptions): Promise<RunTa
   };
 }
 
-interface SessionTargetOptions
-  extends Pick<RunTargetOptions, "run" | "isSample" | "clock" | "timer" | "watch"> {
+interface SessionTargetOptions extends Pick<RunTargetOptions, "run" | "clock" | "timer" | "watch"> {
   readonly dir: string;
   readonly isPreloaded?: boolean;
 }
@@ -249,7 +243,7 @@ export function createSessionTarget<S extends MeasuredStore>(
   module: StoreModule<S>,
   parts: SessionTargetOptions,
 ) {
-  const { run, clock, timer, watch, dir, isPreloaded = false, isSample: isKept = false } = parts;
+  const { run, clock, timer, watch, dir, isPreloaded = false } = parts;
   const { durability, cacheBytes, clients, engineSettings: settings, cluster } = run;
   // "tick" commits all writes of an event-loop tick together, and "one" commits each write
   // separately. Cluster nodes always group the writes of their clients.
@@ -260,7 +254,7 @@ export function createSessionTarget<S extends MeasuredStore>(
     dir,
     ...sessionOptions,
     mustExist: isPreloaded,
-    isKept,
+    isKept: run.isAged === true,
   });
   return {
     module,

@@ -21,6 +21,7 @@ import {
   toShortLine,
 } from "./document.ts";
 import { explanationSchema } from "./explanation.ts";
+import { protocolSchema } from "./protocol.ts";
 import { quorumAdviceSchema } from "./quorum-advice.ts";
 
 /** The settings that were varied, by name, with their values. */
@@ -307,6 +308,8 @@ const rowSchema = z.object({
   invalid: z.literal(true).optional(),
   /** Why the metrics cannot be compared with those of other stores; absent if they can. */
   incomparable: z.string().optional(),
+  /** Only in journals: why the store did not run this workload. Results omit such rows. */
+  skipped: z.string().optional(),
   loop: loopSchema,
   /** The wall-clock time of the measured phase, in nanoseconds; the warm-up is excluded. */
   elapsedNs: z.number(),
@@ -492,6 +495,8 @@ export const resultSchema = z.object({
   /** The command that reproduces the result. */
   command: z.array(z.string()),
   seed: z.number(),
+  /** How the trials were measured: one entry for each protocol that the command used. */
+  protocols: z.array(protocolSchema).optional(),
   environment: environmentSchema,
   /** The experiment or command as an experiment file for `run`, with all defaults filled in. */
   experiment: z.record(z.string(), z.unknown()).optional(),

@@ -46,7 +46,15 @@ async function crash(name: string, values: Uint8Array[], level?: Durability, fro
   }
   const dir = makeTempDir();
   const filter = (file: string) => !path.basename(file).startsWith("LOCK");
-  fs.cpSync(from, dir, { recursive: true, filter });
+  for (let isCopied = false; !isCopied; ) {
+    try {
+      fs.cpSync(from, dir, { recursive: true, filter });
+      isCopied = true;
+    } catch (error) {
+      // RocksDB deletes obsolete files in the background, such as its first manifest.
+      if ((error as NodeJS.ErrnoException).code !== "ENOENT") throw error;
+    }
+  }
   await engine.close();
   const file = findFile(dir);
   return { dir, file, ends, bytes: fs.readFileSync(file) };

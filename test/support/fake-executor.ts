@@ -1,7 +1,7 @@
 // Trial executors for tests that depend neither on child processes nor on real measurements.
 //
 // A trial is a sequence of runs on one store. Its `kept` is a store folder that is reused by later
-// trials, and `kept.changes` is set once that store has been loaded. `isSample` marks one of
+// trials, and `kept.changes` is set once that store has been loaded. `isAged` marks one of
 // several trials on a kept store, each of which normally ends with kill -9.
 //
 // The fake replaces only the store and the load generator. Phases, labels, rows and accounting come
@@ -64,11 +64,11 @@ export function createFakeExecutor(options: FakeOptions = {}): FakeExecutor {
   const execute: ExecuteTrial = async function* (trial, observer, host) {
     trials.push(trial);
     if (trial.runs[0]!.target === "computed") return yield* executeTrial(trial, observer, host);
-    const { isSample = false } = trial;
+    const { isAged = false } = trial.runs[0]!;
     let { kept, runs: pending } = trial;
     while (pending.length > 0) {
       if (kept !== undefined) {
-        markStoreOpen(kept, isSample);
+        markStoreOpen(kept, isAged);
         fs.mkdirSync(kept.dir, { recursive: true });
         fs.writeFileSync(path.join(kept.dir, "records"), "fake");
       }
@@ -77,12 +77,12 @@ export function createFakeExecutor(options: FakeOptions = {}): FakeExecutor {
       const isEngine = pending[0]!.target === "engine";
       const settling = isEngine ? { ...observer, settle } : observer;
       let count = 0;
-      for await (const row of executeOnSameDataSet(target, pending, settling, { kept, isSample })) {
+      for await (const row of executeOnSameDataSet(target, pending, settling, kept)) {
         const run = pending[count++]!;
         nowNs += row.elapsedNs + 1e6 * row.warmup.ms;
         yield options.amendRow?.(row, run) ?? row;
       }
-      if (kept !== undefined && !isSample) markStoreClosed(kept);
+      if (kept !== undefined && !isAged) markStoreClosed(kept);
       pending = observer.signal.aborted ? [] : pending.slice(count);
       // `finds` is the state in which a run expects the store.
       kept = kept === undefined || pending[0]?.finds === "empty" ? undefined : { dir: kept.dir };
@@ -99,7 +99,7 @@ export function createFakeExecutor(options: FakeOptions = {}): FakeExecutor {
 export const executeInProcess: ExecuteTrial = async function* (trial, observer, host) {
   if (trial.runs[0]!.target !== "engine") return yield* executeTrial(trial, observer, host);
   const { timeSlices, dataParent } = host;
-  const slicer = new Slicer(trial.kept?.dir ?? dataParent, observer.signal, trial.isSample);
+  const slicer = new Slicer(trial.kept?.dir ?? dataParent, observer.signal, trial.runs[0]!.isAged);
   const realTimeHost = { clock: slicer.time, timer: slicer.time, dataParent };
   // Skip the rehearsal (a warm-up run), which only improves the measured values.
   const withoutRehearsal = { ...trial, rehearsal: [] };

@@ -1,10 +1,13 @@
 // Creates the dependencies of `SideBySide` for tests that use it on its own, outside a benchmark.
 // `SideBySide` compares engines in rounds, with one trial of each engine per round.
 
+import os from "node:os";
 import { systemTimer } from "../../bench/measure/timer.ts";
 import type { SideBySideOptions } from "../../bench/methods/choose/trials.ts";
+import { SettingsValidator } from "../../bench/plan/settings-validator.ts";
 import type { BenchContext } from "../../bench/run/context.ts";
 import { Scheduler } from "../../bench/run/scheduler.ts";
+import { partSchema } from "../../bench/spec/table.ts";
 import { systemClock } from "../../engines/storage/machine.ts";
 
 type Overrides = Partial<Pick<BenchContext, "clock" | "signal" | "emit" | "executeTrial">>;
@@ -33,4 +36,13 @@ export function createHost(
     findCapacityBytes: () => 0,
   });
   return { session, scheduler };
+}
+
+/** Returns the settings that come from the flags, given in the syntax of an experiment file. */
+export function withFlags(
+  load: object,
+  workload = {},
+): Pick<SideBySideOptions, "part" | "validator"> {
+  const part = partSchema.parse({ workload: { name: "any", ...workload }, load });
+  return { part, validator: new SettingsValidator(os.tmpdir()) };
 }

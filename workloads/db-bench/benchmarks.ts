@@ -148,10 +148,7 @@ const BENCHMARKS: Readonly<Record<DbBenchmarkName, Omit<DbBenchmark, "name">>> =
 
 /** Looks up a benchmark; throws WORKLOAD_UNKNOWN. */
 export function findDbBenchmark(name: string): DbBenchmark {
-  if (Object.hasOwn(BENCHMARKS, name)) {
-    const known = name as DbBenchmarkName;
-    return { name: known, ...BENCHMARKS[known] };
-  }
+  if (isDbBenchmark(name)) return { name, ...BENCHMARKS[name] };
   const message = describeUnknownName("benchmark", name, DB_BENCHMARK_NAMES);
   throw new WorkloadError("WORKLOAD_UNKNOWN", message);
 }
@@ -163,4 +160,8 @@ export function findDbBenchmark(name: string): DbBenchmark {
 export function countDbBenchOperations(benchmark: DbBenchmark, operations: number): number {
   if (benchmark.shape === "compaction") return 1;
   return operations === 0 ? 0 : Math.max(1, Math.floor(operations / benchmark.divisor));
+}
+
+export function isDbBenchmark(name: string): name is DbBenchmarkName {
+  return Object.hasOwn(BENCHMARKS, name);
 }

@@ -2,13 +2,8 @@
 
 import { formatRoughly } from "../../../reports/text/format.ts";
 import type { PlannedRun, RunWorkload } from "../../plan/planned-run.ts";
+import type { TrialShape } from "../../plan/protocol.ts";
 import type { EstimatedRun } from "../../run/estimate.ts";
-
-/** How long a trial warms up and measures each workload. */
-export interface TrialShape {
-  readonly warmupSeconds: number;
-  readonly seconds: number;
-}
 
 /** Fewer rounds are not enough to estimate the variance between trials. */
 export const ROUNDS_MIN = 4;

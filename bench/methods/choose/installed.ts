@@ -1,11 +1,12 @@
 // Finds the engines that can take part in a comparison on this machine.
 
-import { EngineError } from "../../../engines/errors.ts";
 import { engineNames, loadEngine } from "../../../engines/registry.ts";
 import { createSingleThreadError, supportsThreads } from "../../agents/generators.ts";
 import { probeEngine } from "../../measure/store.ts";
+import type { SettingsValidator } from "../../plan/settings-validator.ts";
 import type { WarningSink } from "../../system/usage.ts";
-import type { ComparedEngine, TrialSettings } from "./trials.ts";
+import type { SharedSettings } from "./config.ts";
+import { type ComparedEngine, planEngine, type TrialSettings } from "./experiment.ts";
 
 export interface InstalledEngines {
   readonly found: readonly ComparedEngine[];
@@ -13,16 +14,17 @@ export interface InstalledEngines {
 }
 
 interface Conditions {
-  readonly run: Pick<TrialSettings, "durability" | "cacheBytes" | "load">;
+  readonly run: SharedSettings;
   readonly dataParent: string;
-  readonly needsAtomicBatch?: boolean;
+  readonly validator: SettingsValidator;
+  readonly workloads: TrialSettings["workloads"];
 }
 
 /** Skips built-in engines that are not installed or do not support these settings. */
 export async function findInstalled(
   context: WarningSink,
   engines: readonly ComparedEngine[],
-  { run, dataParent, needsAtomicBatch }: Conditions,
+  { run, dataParent, validator, workloads }: Conditions,
 ): Promise<InstalledEngines> {
   const found: ComparedEngine[] = [];
   const skipped: { engine: string; reason: string }[] = [];
@@ -32,15 +34,12 @@ export async function findInstalled(
       if (load.cores !== undefined && !supportsThreads(await loadEngine(compared.engine))) {
         throw createSingleThreadError(compared.engine);
       }
-      if (needsAtomicBatch && !(await loadEngine(compared.engine)).supports.atomicBatch) {
-        const problem = `${compared.engine} lacks the atomic batches that the workload requires`;
-        throw new EngineError("ENGINE_UNSUPPORTED", problem);
-      }
       await probeEngine(compared.engine, dataParent, {
         durability,
         cacheBytes,
         settings: compared.settings,
       });
+      await planEngine({ ...run, workloads, validator }, compared);
       found.push(compared);
     } catch (error) {
       const { code, message } = error as Error & { readonly code?: string };

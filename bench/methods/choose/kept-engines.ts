@@ -3,11 +3,12 @@
 
 import type { KeptStores } from "../../run/kept-stores.ts";
 import type { WarningSink } from "../../system/usage.ts";
-import type { ComparedEngine, ComparedWorkload, SideBySideOptions } from "./trials.ts";
+import type { SharedSettings } from "./config.ts";
+import type { ComparedEngine, ComparedWorkload } from "./experiment.ts";
 
 interface ComparisonSettings {
   readonly engines: readonly ComparedEngine[];
-  readonly run: Pick<SideBySideOptions, "durability" | "cacheBytes" | "load" | "seed">;
+  readonly run: SharedSettings;
   readonly workload: ComparedWorkload;
 }
 

@@ -7,8 +7,8 @@ import { readJobMemory } from "../../system/job-memory.ts";
 import { hasControlGroups } from "../../system/memory-group.ts";
 import { formatMegabytes } from "../../system/quantity.ts";
 import { UsageError } from "../../system/usage.ts";
+import type { ComparedWorkload } from "./experiment.ts";
 import type { Requirement } from "./requirements.ts";
-import type { ComparedWorkload } from "./trials.ts";
 
 /** An engine's memory limit, and the portion of it that is used for caches. */
 interface MemoryBound {

@@ -1,10 +1,11 @@
 // Decides how long `choose` measures the engines, and when it can stop early.
 
 import type { CurvePoint } from "../../../reports/model/choice.ts";
+import type { TrialShape } from "../../plan/protocol.ts";
+import type { Deadline } from "../../run/deadline.ts";
 import { type StoppingRule, stopAfter } from "../../run/scheduler.ts";
 import { buildChoiceRow, toCurvePoints } from "./choice.ts";
-import type { Deadline } from "./deadline.ts";
-import { countRounds, estimateTrialMs, ROUNDS_MIN, type TrialShape } from "./estimate.ts";
+import { countRounds, estimateTrialMs, ROUNDS_MIN } from "./estimate.ts";
 import { type EngineRecord, listRemaining, SideBySide, type SideBySideOptions } from "./trials.ts";
 
 const WARMUP_SECONDS = { min: 0.1, max: 0.5 };

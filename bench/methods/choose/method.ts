@@ -6,8 +6,10 @@ import type { ChooseDocument } from "../../../reports/model/choose.ts";
 import { describeScaleDown } from "../../../reports/text/choice-growth.ts";
 import type { Benchmark, Measurement, PlanDescription, Session } from "../../run/benchmark.ts";
 import { checkColdCacheSupport } from "../../run/cold.ts";
+import type { Deadline } from "../../run/deadline.ts";
 import { openKeptStores, resolveDataFolder } from "../../run/kept-folder.ts";
 import type { KeptStores } from "../../run/kept-stores.ts";
+import { findSeedRule } from "../../run/resume.ts";
 import type { Scheduler } from "../../run/scheduler.ts";
 import { StartedServers } from "../../run/started-servers.ts";
 import { warnIfTooFewCores } from "../../spec/engine-list.ts";
@@ -22,7 +24,7 @@ import {
   type PreparedQuestion,
 } from "./answers.ts";
 import { answerByComparing, checkMemoryBounds } from "./compare.ts";
-import type { Deadline } from "./deadline.ts";
+import { listProtocols, planFirstRound, type TrialSettings } from "./experiment.ts";
 import { findInstalled, type InstalledEngines } from "./installed.ts";
 import { assignKeptStores } from "./kept-engines.ts";
 import { checkDisk, scaleToFitDisk } from "./limits.ts";
@@ -37,7 +39,7 @@ import { clearServers, connectServers, listServerNames } from "./servers.ts";
 import { CHOOSE_FIELDS, type ChooseSpec } from "./spec.ts";
 import { Timetable } from "./timetable.ts";
 import { chooseQuestionShape, computeLowerBoundMs } from "./timing.ts";
-import { isLocal, planFirstRound, type TrialSettings } from "./trials.ts";
+import { isLocal } from "./trials.ts";
 import { answerByTuning, findProfiles } from "./try.ts";
 import { fitToWorkloadFile } from "./workload-file.ts";
 
@@ -104,7 +106,8 @@ export async function prepareChoose(
       return { engine, engineSettings, cacheBytes, workload };
     });
   });
-  const rounds = await Promise.all(prepared.map((each) => planFirstRound(toTrialSettings(each))));
+  const settings = prepared.map((each) => toTrialSettings(each, session));
+  const rounds = await Promise.all(settings.map(planFirstRound));
   return {
     dataParent,
     spec: CHOOSE_FIELDS.record(given, {
@@ -131,6 +134,7 @@ export async function prepareChoose(
         ...metadata,
         kind: "engines",
         seed: run.seed,
+        protocols: listProtocols(settings),
         partial: session.signal.aborted || problems.failure !== undefined || answers.length === 0,
         ...problems,
         details: { document, answers, isAllAnswered },
@@ -148,7 +152,10 @@ async function prepareQuestions(questions: readonly Question[], shared: SharedSt
   const prepared: PreparedQuestion[] = [];
   const allSkipped = new Map<string, InstalledEngines["skipped"][number]>();
   for (const question of questions) {
-    const local = await findInstalled(session, question.engines, question);
+    const local = await findInstalled(session, question.engines, {
+      ...question,
+      workloads: [question.workload],
+    });
     const servers = session.isDryRun ? [] : question.servers;
     const served = await connectServers(session, { ...question, servers }, started);
     // A dry run lists the servers without connecting to them.
@@ -204,10 +211,19 @@ function deriveScale(questions: readonly PreparedQuestion[]) {
   return sizes.length === 0 ? {} : { "scale-to": String(Math.min(...sizes)) };
 }
 
-function toTrialSettings(question: PreparedQuestion): TrialSettings {
-  const { run, engines, workload, bounds } = question;
+function toTrialSettings(question: PreparedQuestion, session: Session): TrialSettings {
+  const { run, engines, workload, bounds, validator } = question;
+  const seeds = findSeedRule(session, "consecutive");
   const shape = chooseQuestionShape(question);
-  return { ...run, engines, workloads: [workload], shape, memoryBytes: bounds[0]?.memoryBytes };
+  return {
+    ...run,
+    engines,
+    workloads: [workload],
+    shape,
+    memoryBytes: bounds[0]?.memoryBytes,
+    seeds,
+    validator,
+  };
 }
 
 function describePlan(
@@ -279,7 +295,7 @@ async function answerOne(
   const { program = "npx ringbench" } = shared.options;
   const { engines, scale } = question;
   const { onLoad } = timetable;
-  const options = { ...toTrialSettings(question), session, scheduler, deadline, onLoad };
+  const options = { ...toTrialSettings(question, session), session, scheduler, deadline, onLoad };
   try {
     if (deadline !== undefined && deadline.remainingMs < computeLowerBoundMs(question)) {
       return undefined;

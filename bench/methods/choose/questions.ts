@@ -8,8 +8,8 @@ import { DEFAULT_COMPRESSION_RATIO } from "../../../workloads/buffers.ts";
 import { YCSB_THETA } from "../../../workloads/generators/zipfian.ts";
 import { quoteInput } from "../../../workloads/nearest.ts";
 import { TRACE } from "../../../workloads/patterns/trace.ts";
-import { UNKNOWN_SIZE_INDEX } from "../../../workloads/traces/operation-trace.ts";
 import type { OperationKind } from "../../../workloads/workload.ts";
+import { SettingsValidator } from "../../plan/settings-validator.ts";
 import { buildTraffic, type Traffic } from "../../plan/traffic.ts";
 import { CACHE_MEMORY_FRACTION } from "../../run/memory-limits.ts";
 import { getStoreAddressFlags, type StoreAddressFlags } from "../../run/store-address.ts";
@@ -23,14 +23,14 @@ import {
   parseWorkloadFlag,
   type WorkloadSource,
 } from "../../spec/workload-source.ts";
-import { openTrace, planDraw, readModelSize } from "../../system/trace-source.ts";
+import { planDraw, readModelSize } from "../../system/trace-source.ts";
 import { parseChoice, parseList, UsageError } from "../../system/usage.ts";
-import { describeWorkloadConfig, readTrialSettings } from "./config.ts";
+import { describeWorkloadConfig, readTrialSettings, type SharedSettings } from "./config.ts";
+import type { ComparedEngine } from "./experiment.ts";
 import { type SizedQuestion, scaleQuestion } from "./limits.ts";
 import { parseRequirements } from "./requirements.ts";
 import { CHOOSE_FIELDS, type ChooseSpec } from "./spec.ts";
-import type { ComparedEngine, SideBySideOptions } from "./trials.ts";
-import { createSample, findTraits, measureLoad, selectWorkload } from "./workload.ts";
+import { createSample, hasWrites, measureLoad, selectWorkload } from "./workload.ts";
 
 /** Fields that apply to all questions, and are not expanded even if they contain commas. */
 const UNEXPANDED_FIELDS: ReadonlySet<string> = new Set([
@@ -59,11 +59,12 @@ export interface Question extends QuestionSettings {
 /** Returns one question per combination of the listed field values. Throws UsageError. */
 export function listQuestions(given: Spec, dataParent: string): Question[] {
   const complete = CHOOSE_FIELDS.withDefaults<ChooseSpec>(given);
+  const validator = new SettingsValidator(dataParent);
   return combineFlags(complete, isList).map(({ flags: spec, differing: factors }) => {
     const source = readSource(spec);
     // The sizes of a YCSB file replace only the defaults.
     const sizes = source?.kind === "ycsb" ? mergeSizes([source], given) : {};
-    const settings = readQuestion({ ...spec, ...sizes }, source, dataParent);
+    const settings = readQuestion({ ...spec, ...sizes }, source, { dataParent, validator });
     const limits = settings.requirements.flatMap(({ warning }) => warning ?? []);
     const question = { ...settings, factors, ambiguities: [...explainBareOnes(spec), ...limits] };
     checkTryOptions(spec, question);
@@ -142,11 +143,10 @@ export interface QuestionSettings extends SizedQuestion {
   readonly notes: readonly string[];
   /** The mean size of the loaded values, if the workload determines it. */
   readonly meanValueBytes?: number;
-  /** Whether engines without atomic batches are skipped. Default: false. */
-  readonly needsAtomicBatch?: boolean;
   /** Compressed size / original size of the values, whether it was given or is the default. */
   readonly compressionRatio: number;
-  readonly run: Pick<SideBySideOptions, "durability" | "cacheBytes" | "cold" | "seed" | "load">;
+  readonly run: SharedSettings;
+  readonly validator: SettingsValidator;
   readonly engines: readonly ComparedEngine[];
   readonly servers: readonly StoreAddressFlags[];
   readonly seconds: number;
@@ -157,7 +157,7 @@ export interface QuestionSettings extends SizedQuestion {
 function readQuestion(
   spec: ChooseSpec,
   source: WorkloadSource | undefined,
-  dataParent: string,
+  { dataParent, validator }: Pick<QuestionSettings, "dataParent" | "validator">,
 ): QuestionSettings {
   const [store] = spec.store;
   const trace = source?.trace ?? spec.trace;
@@ -177,7 +177,7 @@ function readQuestion(
   const { clients } = trialSettings.load;
   const { dataBytes, workload, ...described } =
     trace !== undefined
-      ? readTraceTraffic(spec, trace, clients)
+      ? readTraceTraffic(spec, trace, clients, validator)
       : source === undefined
         ? readMix(spec)
         : readWorkload(spec, source, baseWorkload, clients);
@@ -213,6 +213,7 @@ function readQuestion(
     }),
     seconds: parseTimeIn("s", "--seconds", spec.seconds, { min: 1, max: 7 * 86_400 }),
     dataParent,
+    validator,
     hasGrowth: hasGrowth(spec, trace),
   };
 }
@@ -274,8 +275,7 @@ function readMix(spec: ChooseSpec): TrafficSettings {
   }
   const records = Math.max(1, Math.round(dataBytes / recordBytes));
   const { properties } = traffic;
-  const needsScan = Number(properties.scanproportion) > 0;
-  const workload = { name: "mix", valueBytes, properties, records, needsScan };
+  const workload = { name: "mix", valueBytes, properties, records };
   return { traffic, dataBytes, workload, notes: [] };
 }
 
@@ -299,7 +299,7 @@ function readWorkload(
   const traffic = { properties: {}, isWriting: true, text: `the operations of ${given}` };
   if (kind === "code") return { traffic, dataBytes, workload, notes: [] };
   const sample = createSample(workload, clients);
-  const { isWriting, needsScan } = findTraits(sample.kinds);
+  const isWriting = hasWrites(sample.kinds);
   const load = measureLoad(sample);
   const fitted = ownRecords || Math.max(1, Math.round((records * dataBytes) / load.dataBytes));
   const unused = `${given}: choose ignores operationcount and maxexecutiontime; see --seconds`;
@@ -307,13 +307,18 @@ function readWorkload(
     traffic: { ...traffic, isWriting },
     dataBytes: ownRecords ? load.dataBytes : dataBytes,
     meanValueBytes: load.meanValueBytes,
-    workload: { ...workload, records: fitted, needsScan },
+    workload: { ...workload, records: fitted },
     notes: [...warnings, ...((sizes.operations ?? sizes.time) === undefined ? [] : [unused])],
   };
 }
 
 /** Reads the traffic from a trace file, which determines the operations, keys and sizes. */
-function readTraceTraffic(spec: ChooseSpec, file: string, clients: number): TrafficSettings {
+function readTraceTraffic(
+  spec: ChooseSpec,
+  file: string,
+  clients: number,
+  { traces }: SettingsValidator,
+): TrafficSettings {
   const { like, scanLength, skew, key, data } = spec;
   const others = { ...readPercentages(spec), like, "scan-length": scanLength, skew, key, data };
   const unused = Object.entries({ ...others, property: spec.property[0] }).find(
@@ -325,18 +330,17 @@ function readTraceTraffic(spec: ChooseSpec, file: string, clients: number): Traf
   }
   const model = readModelSize(file);
   const draw = model && planDraw(file, 0, model.records);
-  const trace = openTrace(file, draw);
+  const trace = traces.open(file, draw);
   const { kinds, notes } = trace;
   const records = trace.listKeysToLoad(clients).length;
   const valueBytes = parseBytes("--value", spec.value, { min: 1, max: LOGGED_VALUE_BYTES_MAX });
   const dataBytes = trace.countValueBytes(valueBytes);
-  const { isWriting, needsScan } = findTraits([...new Set(kinds)] as OperationKind[]);
-  const sizedKeys = trace.firstSizes.filter((index) => index !== UNKNOWN_SIZE_INDEX);
+  const isWriting = hasWrites([...new Set(kinds)] as OperationKind[]);
   const text = `the operations of ${path.basename(file)}`;
   return {
     traffic: { properties: {}, isWriting, text },
     dataBytes,
-    meanValueBytes: Math.round(dataBytes / Math.max(1, records, sizedKeys.length)),
+    meanValueBytes: trace.computeMeanValueBytes(valueBytes),
     notes,
     workload: {
       name: TRACE.name,
@@ -344,7 +348,6 @@ function readTraceTraffic(spec: ChooseSpec, file: string, clients: number): Traf
       properties: {},
       records,
       trace: file,
-      needsScan,
       ...(draw && { draw }),
     },
   };
@@ -436,7 +439,7 @@ export function describeConfig({
   // The text of a mix already describes its properties.
   const hasOwnProperties = Object.keys(workload.properties).some((x) => !(x in traffic.properties));
   // The load model is omitted because the rows already record it.
-  const { load, ...others } = run;
+  const { load, part: __, ...others } = run;
   const { offer: _, ...loadSettings } = load;
   return {
     traffic: traffic.text,

@@ -14,8 +14,8 @@ import { clearSpace, createSpaceName } from "../../stores/served/served-store.ts
 import { parseStoreAddress } from "../../stores/served/store-kinds.ts";
 import type { WarningSink } from "../../system/usage.ts";
 import { redactPasswords } from "../../system/without-passwords.ts";
+import type { ComparedEngine } from "./experiment.ts";
 import type { InstalledEngines } from "./installed.ts";
-import type { ComparedEngine } from "./trials.ts";
 
 interface ServerRequest {
   readonly servers: readonly StoreAddressFlags[];

@@ -4,8 +4,9 @@
 import type { DeadlineNote } from "../../../reports/model/choice.ts";
 import { sum } from "../../agents/merge-generators.ts";
 import type { PlanDescription, Session } from "../../run/benchmark.ts";
+import { Deadline } from "../../run/deadline.ts";
 import type { Cuts, PreparedQuestion } from "./answers.ts";
-import { Deadline, formatDeadlineFlag, parseDeadlineSeconds } from "./deadline.ts";
+import { formatDeadlineFlag, parseDeadlineSeconds } from "./deadline.ts";
 import { estimateLoadMs, formatTime } from "./estimate.ts";
 import { buildDeadlineNote, explainDuration, explainFit, formatDuration } from "./format-timing.ts";
 import { estimateShortestMs, estimateTotalMs, fitQuestions } from "./timing.ts";

@@ -3,15 +3,10 @@
 // its `bounds` are its memory limits.
 
 import { sum } from "../../agents/merge-generators.ts";
+import type { TrialShape } from "../../plan/protocol.ts";
 import type { PreparedQuestion } from "./answers.ts";
 import { estimateNeededMs } from "./deadline.ts";
-import {
-  countRounds,
-  estimateLoadMs,
-  estimateTrialMs,
-  ROUNDS_MIN,
-  type TrialShape,
-} from "./estimate.ts";
+import { countRounds, estimateLoadMs, estimateTrialMs, ROUNDS_MIN } from "./estimate.ts";
 import { GROWTH_DATA_BYTES_MIN, GROWTH_ROUNDS, SMALLER_STORE_FRACTION } from "./growth.ts";
 import { CURVE_ROUNDS, chooseShape } from "./measure.ts";
 import { getFixedRate } from "./questions.ts";

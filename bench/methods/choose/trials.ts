@@ -12,28 +12,19 @@
 //  4. Two processes with the same engine and data differ in speed for their entire lifetime, so a
 //     trial yields one value regardless of how many time slices it has.
 //  5. Under a deadline, each engine gets an equal share of the loading time that remains, and is
-//     dropped as not measured if it needs more. A round begins only if it is expected to end in
-//     time, and counts for no engine if it does not.
+//     dropped as not measured if it needs more.
 
 import path from "node:path";
-import type { Capabilities, Durability, EngineOptions } from "../../../engines/engine.ts";
+import type { Capabilities } from "../../../engines/engine.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { scaleCosts } from "../../measure/costs.ts";
 import type { RunProgress } from "../../measure/progress.ts";
 import { countWrites, InvalidRowError, type Settling, withSettling } from "../../measure/result.ts";
-import type {
-  PlannedLoad,
-  PlannedRun,
-  PlannedStore,
-  PlannedTrial,
-  RecordChanges,
-  RunWorkload,
-} from "../../plan/planned-run.ts";
+import type { PlannedTrial, RecordChanges } from "../../plan/planned-run.ts";
 import type { HostContext } from "../../run/context.ts";
-import { measureDiskUsage } from "../../run/data-files.ts";
+import { type Deadline, UNKNOWN_FRACTION } from "../../run/deadline.ts";
 import { stripPlanFields, type TrialExecutor } from "../../run/execute-run.ts";
 import { createExecutor } from "../../run/executor.ts";
-import type { KeptStore } from "../../run/kept-stores.ts";
 import type { RunObserver, StoreActivity } from "../../run/run-observer.ts";
 import {
   type Demand,
@@ -43,50 +34,22 @@ import {
   type Trial,
 } from "../../run/scheduler.ts";
 import { createMemoryGroup } from "../../run/worker/trial-process.ts";
-import { loadMeasuredEngine } from "../../stores/measured-engine.ts";
+import { measureDiskUsage } from "../../system/data-files.ts";
 import type { MemoryGroup } from "../../system/memory-group.ts";
-import { type Deadline, startLoading } from "./deadline.ts";
+import { startLoading } from "./deadline.ts";
 import {
   estimateLoadMs,
   estimateTrialMs,
   formatTime,
   ROUNDS_MIN,
-  type TrialShape,
   toEstimatedRuns,
 } from "./estimate.ts";
-
-export interface ComparedEngine {
-  /** A display name that is unique among the compared engines. */
-  readonly name: string;
-  readonly engine: string;
-  readonly settings: EngineOptions["settings"];
-  /** Present for an external database, which is already running. */
-  readonly server?: { readonly store: PlannedStore; readonly supports: Capabilities };
-  /** The kept store that holds or will hold the records. Default: a temporary folder. */
-  readonly kept?: KeptStore | undefined;
-}
-
-/** A workload without its own length, since the trial determines how long each workload runs. */
-export interface ComparedWorkload
-  extends Omit<RunWorkload, "operations" | "warmupOperations" | "seconds" | "warmupSeconds"> {
-  /** Whether the workload uses range scans, which some engines do not support. */
-  readonly needsScan?: boolean;
-}
-
-export interface TrialSettings {
-  readonly engines: readonly ComparedEngine[];
-  /** All workloads run on the same records; workloads that insert come last. */
-  readonly workloads: readonly ComparedWorkload[];
-  readonly shape: TrialShape;
-  readonly load: PlannedLoad;
-  readonly durability: Durability;
-  readonly cacheBytes: number;
-  /** Whether each trial starts with the files evicted from the page cache. Default: false. */
-  readonly cold?: boolean;
-  readonly seed: number;
-  /** Limits the memory of each engine; the default is no limit. */
-  readonly memoryBytes?: number | undefined;
-}
+import {
+  type ComparedEngine,
+  findCapabilities,
+  planRound,
+  type TrialSettings,
+} from "./experiment.ts";
 
 export interface SideBySideOptions extends TrialSettings {
   /** Folder for the data. */
@@ -150,8 +113,6 @@ interface Labels {
   readonly running: string;
 }
 
-/** Work that was stopped is assumed to have been at most half done. */
-const UNKNOWN_FRACTION = 1 / 2;
 /** The speed of a load is extrapolated only after this time, since its start is not typical. */
 const LOAD_SAMPLE_MS = 5000;
 
@@ -242,36 +203,23 @@ export class SideBySide {
     onSample: (record: EngineRecord, sample: TrialSample) => void,
   ): Promise<void> {
     const { scheduler, session } = this.#options;
-    using expiry = deadline?.watch();
-    const startMs = deadline?.elapsedMs ?? 0;
-    let completed = 0;
-    const limitedRule: StoppingRule = (done) => {
-      // The rule must not analyse a round that was stopped.
-      const wanted = expiry?.signal.aborted && done.rounds > completed ? 1 : rule(done);
-      if (deadline === undefined || wanted <= 0) return wanted;
-      const possible = expiry!.signal.aborted ? 0 : deadline.remainingMs / (done.roundMs || 1);
-      if (possible >= 1) return Math.min(wanted, Math.floor(possible));
-      const roundMs = (deadline.elapsedMs - startMs) / (completed || UNKNOWN_FRACTION);
-      deadline.recordCut(startMs + ROUNDS_MIN * roundMs);
-      return 0;
-    };
     await scheduler.run({
-      rule: limitedRule,
+      rule,
+      deadline,
+      roundsMin: ROUNDS_MIN,
       planRound: () => {
         this.#rounds++;
         const trials = listRemaining(records).map(async (record) => {
           record.changes ??= { inserted: 0, deleted: 0 };
           const label = `trial ${this.#rounds}: ${record.engine.name}`;
           const trial = await this.#createTrial(record, { loading: label, running: label });
-          const execute = stopOn(expiry?.signal, trial.execute);
-          return Object.assign(trial, { execute, demand: SAME_ROUND_DEMAND });
+          return Object.assign(trial, { demand: SAME_ROUND_DEMAND });
         });
         return Promise.all(trials);
       },
       onRound: (results) => {
         // Samples are compared in pairs, so an interrupted round counts for no engine.
-        if (session.signal.aborted || expiry?.signal.aborted) return;
-        completed++;
+        if (session.signal.aborted) return;
         for (const { trial } of results) if (trial.sample) onSample(trial.record, trial.sample);
       },
     });
@@ -321,14 +269,18 @@ export class SideBySide {
     const { engine, changes } = record;
     const { shape, stage } = this.#options;
     record.supports = await findCapabilities(engine);
-    const runs = await planTrialRuns({ ...this.#options, ...this.#memory }, engine, this.#rounds);
+    const settings = { ...this.#options, ...this.#memory };
+    const runs = await planRound(settings, engine, this.#rounds).catch((error: Error) => {
+      record.failure = error.message;
+      return [];
+    });
     const kept = { ...engine.kept, dir: this.#findFolder(record), ...(changes && { changes }) };
     const trial: EngineTrial = {
       record,
       runs: toEstimatedRuns(runs, shape, changes !== undefined),
       execute: (observer) => {
         const progress = labelPhases(observer.progress, labels, stage);
-        return this.#executeTrial(trial, { runs, isSample: true, kept }, { ...observer, progress });
+        return this.#executeTrial(trial, { runs, kept }, { ...observer, progress });
       },
     };
     return trial;
@@ -341,6 +293,7 @@ export class SideBySide {
     observer: RunObserver,
   ): AsyncGenerator<Row, void, undefined> {
     const { record } = trial;
+    if (record.failure !== undefined) return;
     const rows: Row[] = [];
     let activity: StoreActivity | undefined;
     const recordActivity = (reported: StoreActivity) => {
@@ -391,61 +344,6 @@ export function isLocal({ server }: ComparedEngine): boolean {
 /** Returns the engines that have not failed. */
 export function listRemaining(records: readonly EngineRecord[]): EngineRecord[] {
   return records.filter(({ failure }) => failure === undefined);
-}
-
-async function findCapabilities({ engine, server }: ComparedEngine): Promise<Capabilities> {
-  return (server ?? (await loadMeasuredEngine(engine))).supports;
-}
-
-/** Plans one run for each workload that the engine supports. Round 0 is the warm-up. */
-async function planTrialRuns(
-  settings: TrialSettings,
-  compared: ComparedEngine,
-  round: number,
-): Promise<PlannedRun[]> {
-  const { workloads, shape, durability, load, seed, cacheBytes, memoryBytes } = settings;
-  const { engine, settings: engineSettings, server } = compared;
-  const supports = await findCapabilities(compared);
-  const isCold = settings.cold === true && supports.persistent;
-  const supported = workloads.filter(({ needsScan }) => needsScan !== true || supports.scan);
-  return supported.map(({ needsScan: _, ...workload }, index) => {
-    // The first of several workloads gets a longer warm-up, because it would otherwise bear the
-    // cost of warming up the code for the rest.
-    const extraSeconds = index === 0 && supported.length > 1 ? shape.seconds : 0;
-    return {
-      target: server === undefined ? "engine" : "store",
-      engine,
-      engineSettings,
-      durability,
-      ...load,
-      // `isJudged: false` skips the check for stale reads and lost writes, which takes time.
-      ...(server && { store: server.store, isJudged: false }),
-      index,
-      repeat: round,
-      seed: seed + round,
-      cacheBytes,
-      ...(server === undefined && memoryBytes !== undefined && { memoryBytes }),
-      faults: [],
-      // The run starts from whatever earlier runs left in the store.
-      finds: "as-left",
-      // Later workloads do not wait for the compactions that earlier workloads caused.
-      isUnsettled: index > 0,
-      ...(isCold && { cold: true }),
-      workload: {
-        ...workload,
-        operations: 0,
-        warmupOperations: 0,
-        seconds: shape.seconds,
-        warmupSeconds: isCold ? 0 : shape.warmupSeconds + extraSeconds,
-      },
-    };
-  });
-}
-
-/** Plans the first round only, for a dry run; the number of rounds depends on the results. */
-export async function planFirstRound(settings: TrialSettings): Promise<PlannedRun[]> {
-  const trials = settings.engines.map((engine) => planTrialRuns(settings, engine, 1));
-  return (await Promise.all(trials)).flat();
 }
 
 /**

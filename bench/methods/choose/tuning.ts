@@ -25,10 +25,11 @@ import { describePendingCompaction, formatBytes } from "../../../reports/text/fo
 import { formatEngineSetting } from "../../system/quantity.ts";
 import { buildChoice, collectRateSamples } from "./choice.ts";
 import { ROUNDS_MIN } from "./estimate.ts";
+import type { ComparedEngine } from "./experiment.ts";
 import { type MeasureOptions, measureUntilDecided, type Rounds } from "./measure.ts";
 import { type Lead, toLead, toTrialsNeeded } from "./ordering.ts";
 import type { Requirement } from "./requirements.ts";
-import type { ComparedEngine, EngineRecord } from "./trials.ts";
+import type { EngineRecord } from "./trials.ts";
 
 type Settings = EngineOptions["settings"];
 

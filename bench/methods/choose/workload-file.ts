@@ -6,14 +6,14 @@ import { UsageError } from "../../system/usage.ts";
 import { hasWorkloadFile, loadWorkloadFiles } from "../../system/workload-file.ts";
 import type { ProbeResult, ProbeTask } from "./probe-thread.ts";
 import type { Question } from "./questions.ts";
-import { createSample, createUnsteadyError, findTraits } from "./workload.ts";
+import { createSample, createUnsteadyError } from "./workload.ts";
 
 /** The probe's own work between two steps must not count against a short time limit. */
 const GRACE_MS = 2000;
 
 /**
- * A workload file declares neither the size of its records nor
- * whether it writes. Returns other questions unchanged. Rejects with UsageError or WorkloadError.
+ * A workload file declares neither the size of its records nor whether it writes. Returns other
+ * questions unchanged. Rejects with UsageError or WorkloadError.
  */
 export async function fitToWorkloadFile(
   question: Question,
@@ -33,10 +33,8 @@ export async function fitToWorkloadFile(
     );
   }
   await loadWorkloadFiles([name]);
-  const { kinds, requires } = createSample(workload, run.load.clients) as StepWorkload;
-  const { needsScan } = findTraits(kinds);
-  const needsAtomicBatch = requires.includes("atomicBatch");
-  if (needsAtomicBatch && question.servers.length > 0) {
+  const { requires } = createSample(workload, run.load.clients) as StepWorkload;
+  if (requires.includes("atomicBatch") && question.servers.length > 0) {
     throw new UsageError(
       `${name} requires atomic batches, which only engines have; remove --store`,
     );
@@ -52,18 +50,17 @@ export async function fitToWorkloadFile(
     ...question,
     traffic: { ...traffic, isWriting },
     meanValueBytes,
-    needsAtomicBatch,
   };
   if (recordBytes > 0) {
     const records = Math.max(1, Math.round(question.dataBytes / recordBytes));
-    return { ...fitted, workload: { ...workload, records, needsScan } };
+    return { ...fitted, workload: { ...workload, records } };
   }
   if (question.hasGrowth || question.scale !== undefined) {
     throw new UsageError(`${name} loads no data; remove --growth and --scale-to`);
   }
   const note = `${name} loads no data, so --data only sets its \`records\` to ${workload.records}`;
   const empty = { dataBytes: 0, hasGrowth: false, notes: [note] };
-  return { ...fitted, ...empty, workload: { ...workload, needsScan } };
+  return { ...fitted, ...empty };
 }
 
 /** Runs the probe on a thread of its own, which has a fresh module and can be stopped. */

@@ -11,7 +11,7 @@ import { newOperation } from "../../measure/target.ts";
 import type { WorkloadSource } from "../../spec/workload-source.ts";
 import { UsageError } from "../../system/usage.ts";
 import { toSharedWorkload } from "../../targets/run-target.ts";
-import type { ComparedWorkload } from "./trials.ts";
+import type { ComparedWorkload } from "./experiment.ts";
 
 const STEADY_DB_BENCHMARKS = ["readrandom", "readmissing", "seekrandom", "overwrite"];
 const CHANGING_PATTERNS = ["hotspot-shift", "diurnal", "flash-crowd"];
@@ -39,7 +39,7 @@ export function selectWorkload({ given, kind, name, properties }: WorkloadSource
   ) {
     throw new UsageError("more deletes than inserts would empty the store; raise insertproportion");
   }
-  return { name, properties, ...(isDbBench && { dbBench: {} }) };
+  return { name, properties };
 }
 
 export function createUnsteadyError(given: string, problem: string, fix = "use"): UsageError {
@@ -52,14 +52,13 @@ export function createUnsteadyError(given: string, problem: string, fix = "use")
 const SAMPLED_RECORDS = 1000;
 
 export function createSample(workload: ComparedWorkload, clients: number): Workload {
-  const unlimited = { ...workload, operations: 0, warmupOperations: 0 };
+  const dbBench = STEADY_DB_BENCHMARKS.includes(workload.name) && { dbBench: { seed: 1 } };
+  const unlimited = { ...workload, ...dbBench, operations: 0, warmupOperations: 0 };
   return makeWorkload(toSharedWorkload({ workload: unlimited, seed: 1, clients }));
 }
 
-export function findTraits(kinds: readonly OperationKind[]) {
-  const { read, scan } = OperationKind;
-  const isWriting = kinds.some((kind) => kind !== read && kind !== scan);
-  return { isWriting, needsScan: kinds.includes(scan) };
+export function hasWrites(kinds: readonly OperationKind[]): boolean {
+  return kinds.some((kind) => kind !== OperationKind.read && kind !== OperationKind.scan);
 }
 
 /** Estimates the bytes of the loaded keys and values, and the mean size of a value. */

@@ -1,45 +1,38 @@
 // Builds the `config` field of an `engines` result: all settings, including their defaults.
 
+import type { ClusterSettings } from "../../../reports/model/result.ts";
+import { isSteadyWorkload } from "../../../workloads/catalogue.ts";
 import { measureCompression } from "../../../workloads/compression.ts";
 import { getReplaySpeed } from "../../measure/load-model.ts";
-import { describeTimedBenchmarks } from "../../plan/timed-runs.ts";
-import {
-  buildClusterConfig,
-  buildCompressionConfig,
-  mergeConfigs,
-  unwrapSingle,
-} from "../../run/config.ts";
-import {
-  type ComparedStore,
-  getSampleWorkload,
-  planSuite,
-  type Suite,
-  type SuiteSettings,
-} from "../../run/suite.ts";
-import type { PartSettings } from "../../spec/table.ts";
+import { makeWorkload } from "../../measure/shared-workload.ts";
+import type { RunSettings } from "../../plan/combinations.ts";
+import type { PlannedRun } from "../../plan/planned-run.ts";
+import { buildCompressionConfig, mergeConfigs, unwrapSingle } from "../../run/config.ts";
+import { toSharedWorkload } from "../../targets/run-target.ts";
+import type { SuiteRequest } from "./spec.ts";
 
 const DEFAULT_WARMUP = "5 % of the operations, at most 20000";
 
 interface ComparisonSetup {
-  readonly suite: Suite;
-  /** The requested runs: one entry per combination of store and settings. */
-  readonly asked: readonly SuiteSettings[];
-  /** The comparison as one part of an experiment, with a list of values per setting. */
-  readonly part: PartSettings;
+  /** The settings of each requested combination, whether or not it was skipped. */
+  readonly requested: readonly RunSettings[];
+  /** The first run of the first store; absent if all stores were skipped. */
+  readonly first: PlannedRun | undefined;
+  /** The settings of the measured clusters, by the name of the store. */
+  readonly clusters: ReadonlyMap<string, ClusterSettings>;
+  /** Whether time alone limits the steady benchmarks. */
+  readonly isTimed: boolean;
 }
 
-/** @param stores the stores that took part in the comparison */
 export function describeConfig(
-  { suite, asked, part }: ComparisonSetup,
-  stores: readonly ComparedStore[],
+  { suite, part, benchmarks, traces }: SuiteRequest,
+  { requested, first, clusters, isTimed }: ComparisonSetup,
 ): Record<string, unknown> {
-  const [settings] = asked as readonly [SuiteSettings];
-  const sample = getSampleWorkload(settings, planSuite(suite, settings, 1).runs[0]!);
-  const { benchmarks, workload } = settings;
+  const sample = first && makeWorkload(toSharedWorkload(first), undefined, traces.open);
   // A trace defines its own records, regardless of the flags.
-  const traceSizes = { records: sample.recordCount, valueBytes: sample.recordBytesMax };
+  const traceSizes = { records: sample?.recordCount, valueBytes: sample?.recordBytesMax };
   const { warmup } = part.workload[0]!;
-  const defaultWarmup = getReplaySpeed(settings.offer) === undefined ? DEFAULT_WARMUP : "0";
+  const defaultWarmup = getReplaySpeed(first?.offer) === undefined ? DEFAULT_WARMUP : "0";
   // An engine's `own` field holds its engine-specific settings.
   const engineSettings = part.engine.flatMap(({ name, own }) => {
     const lists = Object.entries(own).map(([setting, values]) => [setting, unwrapSingle(values)]);
@@ -49,31 +42,39 @@ export function describeConfig(
     suite: suite.name,
     engines: part.engine.map(({ name }) => name),
     repeat: part.repeat,
-    ...mergeConfigs(asked.map(describeSettings)),
-    ...(workload.trace !== undefined && benchmarks.length === 1 && traceSizes),
-    warmupOperations: settings.cold
+    benchmarks,
+    seed: part.seed,
+    ...mergeConfigs(requested.map(describeSettings)),
+    ...(isTimed && describeTimedBenchmarks(benchmarks, part.workload[0]!.records)),
+    ...(first?.workload.trace !== undefined && benchmarks.length === 1 && traceSizes),
+    warmupOperations: first?.cold
       ? "none: the store is cold"
       : `${warmup?.join(", ") ?? defaultWarmup}: ${suite.warmupScope}`,
     engineSettings: Object.fromEntries(engineSettings),
-    ...buildClusterConfig(stores),
+    ...(clusters.size > 0 && { cluster: Object.fromEntries(clusters) }),
     // A workload file may write any values.
-    ...(sample.stepNames === undefined && {
-      compression: buildCompressionConfig(measureCompression(sample)),
-    }),
+    ...(sample !== undefined &&
+      sample.stepNames === undefined && {
+        compression: buildCompressionConfig(measureCompression(sample)),
+      }),
   };
+}
+
+/** `operations` is then the number for the other benchmarks. */
+function describeTimedBenchmarks(benchmarks: readonly string[], records: readonly number[]) {
+  const operations = benchmarks.every(isSteadyWorkload) ? 0 : unwrapSingle(records);
+  return { timedBenchmarks: benchmarks.filter(isSteadyWorkload), operations };
 }
 
 /** Fields to omit, because the rows have them or the configuration uses another name for them. */
 const OMITTED_FIELDS: ReadonlySet<string> = new Set([
-  ...["target", "engine", "engineSettings", "cluster", "store", "cores", "factors", "faults"],
+  ...["target", "engine", "engineSettings", "cluster", "store", "cores", "rival", "faults"],
   ...["name", "warmupOperations", "conditions"],
 ]);
 
-function describeSettings(given: SuiteSettings): Record<string, unknown> {
-  const { workload, offer, ...settings } = given;
+function describeSettings({ workload, offer, ...settings }: RunSettings): Record<string, unknown> {
   const { seconds: maxSeconds = "none", properties, ...sizes } = workload;
   const propertiesField = Object.keys(properties).length === 0 ? {} : { properties };
   const all = { ...sizes, ...settings, ...propertiesField, maxSeconds, loop: offer };
-  Object.assign(all, describeTimedBenchmarks(given));
   return Object.fromEntries(Object.entries(all).filter(([name]) => !OMITTED_FIELDS.has(name)));
 }

@@ -1,37 +1,36 @@
 // The method of `engines`: compares several stores under the same workload and durability.
 
 import { decodeRowHistogram } from "../../../reports/analysis/latencies.ts";
-import type { Row } from "../../../reports/model/result.ts";
+import type { ClusterSettings, Row } from "../../../reports/model/result.ts";
 import { findDbBenchmark } from "../../../workloads/db-bench/benchmarks.ts";
-import type { BenchmarkProgram } from "../../db-bench/program.ts";
 import { getLatencyBuckets } from "../../measure/latency-buckets.ts";
-import { limitByTime } from "../../plan/timed-runs.ts";
-import { fitToTrace, withModelDraw } from "../../plan/trace-timing.ts";
+import type { RunSettings } from "../../plan/combinations.ts";
+import { type ExperimentPlan, planRepeats } from "../../plan/plan.ts";
+import { SUITE_PROTOCOL } from "../../plan/protocol.ts";
 import { hashCode } from "../../plan/user-modules.ts";
 import type { Benchmark, Session } from "../../run/benchmark.ts";
 import { checkColdCacheSupport } from "../../run/cold.ts";
-import { dbBenchSuite } from "../../run/db-bench-suite.ts";
+import type { TrialExecutor } from "../../run/execute-run.ts";
 import { createExecutor, createRunExecutor } from "../../run/executor.ts";
-import { isLimitedByTime } from "../../run/former-limits.ts";
 import { openKeptStores, resolveDataFolder } from "../../run/kept-folder.ts";
+import { measurePlan } from "../../run/measure-plan.ts";
 import { checkMemoryLimits } from "../../run/memory-limits.ts";
-import { checkResumableFolder, statFiles } from "../../run/resume.ts";
-import { StartedServers } from "../../run/started-servers.ts";
-import { getStoreAddressFlags } from "../../run/store-address.ts";
-import { getSuiteTrace, listSuiteRuns, type SuiteSettings } from "../../run/suite.ts";
-import { checkCores, warnIfTooFewCores } from "../../spec/engine-list.ts";
+import { checkResumableFolder, findSeedRule, statFiles } from "../../run/resume.ts";
+import type { Scheduler } from "../../run/scheduler.ts";
+import { checkCores, type SkippedEngine, warnIfTooFewCores } from "../../spec/engine-list.ts";
 import type { Spec } from "../../spec/fields.ts";
-import type { CommandSettings } from "../../spec/table.ts";
+import { toClusterSettings } from "../../stores/measured-cluster.ts";
 import { checkDataFolder } from "../../system/folders.ts";
 import { UsageError } from "../../system/usage.ts";
 import { loadWorkloadFiles } from "../../system/workload-file.ts";
 import { describeConfig } from "./config.ts";
-import { type Contender, loadContenders } from "./contenders.ts";
-import { findNativeStores } from "./native-stores.ts";
+import { type ComparedStores, listComparedStores } from "./experiment.ts";
+import { isLimitedByTime, withCounts } from "./former-limits.ts";
+import { StoreLabels } from "./labels.ts";
 import { describePlan } from "./plan-text.ts";
-import { connectServedStores } from "./served-stores.ts";
+import { openServedStore, type ServedStore } from "./served-store.ts";
 import { ENGINES_FIELDS, parseSuiteRequest, type SuiteRequest, withTraceDefaults } from "./spec.ts";
-import { compareEngines, planRounds } from "./trials.ts";
+import { dbBenchSuite } from "./suites.ts";
 import { expandWorkloadFlag } from "./workload-flag.ts";
 
 export interface EnginesOptions {
@@ -55,111 +54,133 @@ export async function prepareEngines(
 ): Promise<Benchmark<EnginesDetails>> {
   const spec = withTraceDefaults(expandWorkloadFlag(given, session));
   const request = parseSuiteRequest(spec);
-  const { suite, common } = request;
-  const isTimed = isLimitedByTime(request.part, common.benchmarks, session);
-  await loadWorkloadFiles(common.benchmarks);
-  const { part, asked, contenders, skipped, programs, served, dataParent } = await openStores(
-    { ...request, isTimed },
-    options,
-    session,
+  const { suite, part, benchmarks } = request;
+  await loadWorkloadFiles(benchmarks);
+  const isTimed = isLimitedByTime(part, benchmarks, session);
+  const limited = isTimed ? request : { ...request, part: withCounts(part) };
+  const { stores, plan, served, dataParent, execute } = await openStores(limited, options, session);
+  const { requested, configurations } = stores;
+  const leftOut = stores.skipped.map(
+    ({ engine, reason }) => `skipping engine ${engine}: ${reason}`,
   );
-  const leftOut = skipped.map(({ engine, reason }) => `skipping engine ${engine}: ${reason}`);
+  leftOut.push(...stores.omissions);
   for (const line of leftOut) session.warn(line);
-  const rounds = planRounds(suite, contenders, part.repeat);
-  const engineRuns = asked.filter(({ engine }) => part.engine.some(({ name }) => name === engine));
+  const labels = new StoreLabels(stores);
+  const own = requested.filter(({ store, rival }) => (store ?? rival) === undefined);
   const recorded = ENGINES_FIELDS.record(spec, {
-    targets: engineRuns.map(({ target }) => target),
-    derived: { ...deriveDefaults(part), ...(isTimed && { operations: undefined }) },
+    targets: ["engine", ...own.map(({ target }) => target)],
+    derived: { ...deriveDefaults(request), ...(isTimed && { operations: undefined }) },
   });
-  const inputs = identifyInputs(asked, programs);
+  const rivals = requested.flatMap(({ rival }) => rival?.program ?? []);
   return {
     dataParent,
     spec: recorded,
-    engines: engineRuns,
-    externalStores: [...programs, ...served],
+    engines: own.map((settings) => ({ ...settings, benchmarks })),
+    externalStores: [...rivals, ...(served ? [served] : [])],
     withCode: request.spec.withCode,
-    plan: { runs: rounds.flat().flatMap(({ planned }) => planned), leftOut },
-    journal: { spec: { ...recorded, inputs, ...(isTimed && { isTimed }) } },
-    describe: (scheduler) => describePlan(rounds, scheduler),
+    plan: { runs: plan.runs, leftOut },
+    journal: {
+      spec: {
+        ...recorded,
+        inputs: identifyInputs(requested, benchmarks),
+        ...(isTimed && { isTimed }),
+      },
+      seeds: plan.protocol.seeds,
+    },
+    describe: (scheduler) => describePlan(plan.trials, labels, scheduler),
     async measure(scheduler) {
-      const comparison = { suite, contenders, rounds, dataParent };
-      const { failed, rows, ...outcome } = await compareEngines(comparison, scheduler);
+      const { failed, rows, ...outcome } = await compare(plan, labels, execute, scheduler);
       if (outcome.partial && session.out !== undefined) {
-        const isKept = rounds.flat().map(({ key }) => scheduler.isDone(key));
+        const isKept = plan.trials.map((trial) => scheduler.isDone(labels.identify(trial)));
         session.warn(describeSavedTrials(isKept));
       }
-      const stores = contenders.map(({ store }) => store);
-      const allSkipped = [...skipped, ...failed];
+      const skipped = [...stores.skipped, ...failed];
+      const clusters = listClusters(stores, served);
+      const first = plan.runs.find(({ index }) => index === 0);
+      const others = configurations.filter(({ settings }) => {
+        return settings.rival !== undefined || settings.target !== "engine";
+      });
+      const names = [...part.engine.map(({ name }) => name), ...others.map(labels.getName, labels)];
+      const sorted = labels.sort(rows, benchmarks);
       return {
         ...outcome,
         kind: "engines",
-        title: `${suite.name}: ${listNames(part, contenders).join(", ")}`,
-        seed: common.seed,
-        config: describeConfig({ suite, asked, part }, stores),
-        skipped: allSkipped,
-        rows: (request.spec.histogram ? rows.map(addBuckets) : rows).map(addP9999),
-        warnings: [...stores.flatMap(({ warnings }) => warnings ?? []), ...listWarnings(rows)],
-        details: {
-          isAllAbsent: allSkipped.length > 0 && allSkipped.every(({ isAbsent }) => isAbsent),
-        },
+        title: `${suite.name}: ${[...new Set(names)].join(", ")}`,
+        seed: part.seed,
+        protocols: [plan.protocol],
+        config: describeConfig(request, { requested, first, clusters, isTimed }),
+        skipped,
+        rows: (request.spec.histogram ? sorted.map(addBuckets) : sorted).map(addP9999),
+        warnings: listWarnings(rows),
+        details: { isAllAbsent: skipped.length > 0 && skipped.every(({ isAbsent }) => isAbsent) },
       };
     },
   };
 }
 
-/**
- * Acquires the resources for the trials (except in a dry run), and determines which stores can take
- * part. In the return value, `part` holds the settings in the form of one part of an experiment
- * file, and `asked` has one entry per requested combination of store and settings.
- */
-async function openStores(
-  request: SuiteRequest & { readonly isTimed: boolean },
-  options: EnginesOptions,
-  session: Session,
-) {
-  const { spec, suite, clusters, common } = request;
-  const { isDryRun, timer } = session;
+/** Plans the trials, and acquires their resources except in a dry run. */
+async function openStores(request: SuiteRequest, options: EnginesOptions, session: Session) {
+  const { spec, part } = request;
+  const { isDryRun } = session;
   if (options.keep !== undefined) checkKeepOption(request);
-  const { clients, cores = [1] } = request.part.load[0]!;
+  const { clients, cores = [1] } = part.load[0]!;
   const generators = checkCores(cores, Math.max(...clients), "--clients");
-  await session.allowMemoryLimits(
-    request.part.memory?.map((memoryBytes) => ({ memoryBytes })) ?? [],
-  );
-  const stores = isDryRun ? undefined : openKeptStores(session, options.keep);
+  await session.allowMemoryLimits(part.memory?.map((memoryBytes) => ({ memoryBytes })) ?? []);
+  const kept = isDryRun ? undefined : openKeptStores(session, options.keep);
   const dataParent = chooseDataParent(options, session);
   if (!isDryRun) checkResumableFolder(session.out);
   if (spec.cold) checkColdCacheSupport(dataParent);
-  const native = findNativeStores(spec, request.part.engine);
-  const part = isDryRun ? request.part : await startDatabase(request.part, dataParent, session);
-  const execute = createExecutor(session, { dataParent, seed: common.seed, stores });
-  const served = await connectServedStores(session, getStoreAddressFlags(part), { suite, execute });
-  const externalStores = [...native.stores, ...served];
-  const asked = listSuiteRuns(part, clusters, externalStores).map((counted) => {
-    const hasWarmup = part.workload[0]!.warmup !== undefined;
-    const run = request.isTimed ? limitByTime(counted, hasWarmup) : counted;
-    if (spec.speed === undefined) return { ...withModelDraw(run), ...common };
-    return { ...fitToTrace(run, getSuiteTrace(common.benchmarks, spec.trace!)), ...common };
-  });
-  if (!isDryRun) await checkMemoryLimits(asked, createRunExecutor(session, { dataParent }));
+  const served = await openServedStore(part, dataParent, session);
+  const stores = await listComparedStores(request, served, dataParent);
+  const protocol = { ...SUITE_PROTOCOL, seeds: findSeedRule(session, "constant") };
+  const plan = { ...planRepeats(stores.configurations, protocol, part.seed), leftOut: [] };
+  if (!isDryRun) await checkMemoryLimits(plan.runs, createRunExecutor(session, { dataParent }));
   warnIfTooFewCores(session, generators);
-  const loaded = await loadContenders({
-    suite,
-    asked,
-    others: externalStores,
-    dataParent,
+  const execute = createExecutor(session, { dataParent, seed: part.seed, stores: kept });
+  return { stores, plan, served, dataParent, execute };
+}
+
+/** The first error of a store is the failure of the command. */
+async function compare(
+  plan: ExperimentPlan,
+  labels: StoreLabels,
+  execute: TrialExecutor,
+  scheduler: Scheduler,
+) {
+  const errors: Error[] = [];
+  const failed: SkippedEngine[] = [];
+  const { rows, partial, ...outcome } = await measurePlan(plan, scheduler, {
     execute,
-    timer,
+    identify: labels.identify,
+    label: labels.label,
+    onFailure(error, { configuration }, { progress }) {
+      const engine = labels.getName(configuration);
+      errors.push(error);
+      failed.push({ engine, reason: error.message, isAbsent: false });
+      progress.reportSkipped(`skipping the remaining trials of ${engine}: ${error.message}`);
+    },
   });
-  const skipped = [...loaded.skipped, ...native.skipped];
-  const { contenders } = loaded;
-  return { part, asked, contenders, skipped, programs: native.programs, served, dataParent };
+  const [failure = outcome.failure] = errors;
+  return { rows, partial, failed, ...(failure !== undefined && { failure }) };
+}
+
+function listClusters(
+  { configurations, getName }: ComparedStores,
+  served: ServedStore | undefined,
+): Map<string, ClusterSettings> {
+  const entries = configurations.flatMap(({ settings }) => {
+    const { store, cluster } = settings;
+    const described = store ? served!.cluster : cluster && toClusterSettings(cluster);
+    return described ? [[getName(settings), described] as const] : [];
+  });
+  return new Map(entries);
 }
 
 /**
  * Throws UsageError if the first benchmark starts with an empty store, which leaves no loaded
  * records for `--keep` to save.
  */
-function checkKeepOption({ suite, common: { benchmarks } }: SuiteRequest): void {
+function checkKeepOption({ suite, benchmarks }: SuiteRequest): void {
   if (suite !== dbBenchSuite || findDbBenchmark(benchmarks[0]!).store === "filled") return;
   const problem = `--keep reuses loaded records, but ${benchmarks[0]} starts with an empty store`;
   throw new UsageError(
@@ -174,26 +195,9 @@ function chooseDataParent({ dir, keep }: EnginesOptions, session: Session): stri
   return checkDataFolder(session, usesOutputFolder ? "--out" : "--dir", dir ?? session.out);
 }
 
-/**
- * Starts the database if `--store` gives a kind of database instead of an address. Returns the
- * settings with the address filled in.
- */
-async function startDatabase(
-  part: CommandSettings,
-  dataParent: string,
-  session: Session,
-): Promise<CommandSettings> {
-  const [store] = part.store ?? [];
-  if (store?.address === undefined) return part;
-  const servers = new StartedServers(session, dataParent);
-  session.defer(() => servers.close());
-  const address = await servers.resolveAddress(store.address, part.durability[0]!);
-  return { ...part, store: [{ ...store, address }] };
-}
-
 /** Returns the defaults that depend on other fields. */
-function deriveDefaults({ workload: [workload] }: CommandSettings) {
-  const { name: benchmarks, records, operations, value } = workload!;
+function deriveDefaults({ part, named: benchmarks }: SuiteRequest) {
+  const { records, operations, value } = part.workload[0]!;
   const counts = operations ?? records;
   return {
     benchmarks,
@@ -206,9 +210,12 @@ function deriveDefaults({ workload: [workload] }: CommandSettings) {
  * Fingerprints the external inputs that the spec refers to, so that a resumed run detects changes
  * to them. The journal already does this for engine code and traces.
  */
-function identifyInputs(asked: readonly SuiteSettings[], programs: readonly BenchmarkProgram[]) {
+function identifyInputs(requested: readonly RunSettings[], benchmarks: readonly string[]) {
+  const all = requested.flatMap(({ rival }) => rival?.program ?? []);
+  const programs = [...new Map(all.map((each) => [each.argv.join(), each])).values()];
+  const served = requested.filter(({ target }) => target === "store");
   return {
-    adapters: hashCode(asked.filter(({ target }) => target === "store")),
+    adapters: hashCode(served.map((settings) => ({ ...settings, benchmarks }))),
     programs: programs.map(({ name, version }) => `${name} ${version}`),
     files: statFiles(programs.flatMap(({ argv }) => argv)),
   };
@@ -226,18 +233,6 @@ function describeSavedTrials(isKept: readonly boolean[]): string {
   const remainder =
     "the remaining trials restart from their first benchmark when the run is resumed";
   return `${trials} ${kept === 1 ? "is" : "are"} saved; ${remainder}`;
-}
-
-/** Lists engines by the names that the user gave, and other stores by the names in their rows. */
-function listNames(part: CommandSettings, contenders: readonly Contender[]): string[] {
-  const externalStores = contenders.filter(
-    ({ store, isProgram }) => isProgram || store.cluster !== undefined,
-  );
-  return [
-    ...new Set(
-      [...part.engine, ...externalStores.map(({ store }) => store)].map(({ name }) => name),
-    ),
-  ];
 }
 
 /**

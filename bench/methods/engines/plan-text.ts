@@ -2,22 +2,25 @@
 
 import { formatCount, formatCountWithNoun, formatRoughly } from "../../../reports/text/format.ts";
 import { formatFactors } from "../../plan/format-plan.ts";
+import type { ExperimentTrial } from "../../plan/plan.ts";
 import type { PlanDescription } from "../../run/benchmark.ts";
 import type { Scheduler } from "../../run/scheduler.ts";
-import type { PlannedTrial } from "./trials.ts";
+import type { StoreLabels } from "./labels.ts";
 
 const TRIALS_SHOWN = 50;
 
 export async function describePlan(
-  rounds: readonly (readonly PlannedTrial[])[],
+  all: readonly ExperimentTrial[],
+  labels: StoreLabels,
   scheduler: Scheduler,
 ): Promise<PlanDescription> {
-  const all = rounds.flat();
   if (all.length === 0) return { estimatedMs: 0, runs: 0, summary: [], details: [] };
-  const remaining = all.filter(({ key }) => !scheduler.isDone(key));
+  const remaining = all.filter((trial) => !scheduler.isDone(labels.identify(trial)));
   const estimatedMs = await scheduler.estimateMs(remaining.flatMap(({ runs }) => runs));
-  const { benchmarks } = all[0]!.contender.settings;
-  const times = rounds.length === 1 ? "once" : `${formatCount(rounds.length)} times, interleaved`;
+  const { runs, configuration } = all[0]!;
+  const { repeat } = configuration;
+  const benchmarks = runs[0]!.sequence!.workloads;
+  const times = repeat === 1 ? "once" : `${formatCount(repeat)} times, interleaved`;
   const doneRuns = countRuns(all) - countRuns(remaining);
   const done = `${formatCount(doneRuns)} of them ${doneRuns === 1 ? "is" : "are"} already done`;
   const hidden = all.length - TRIALS_SHOWN;
@@ -27,7 +30,7 @@ export async function describePlan(
     summary: [
       `${formatCountWithNoun(countRuns(all), "run")}: ` +
         `${formatCountWithNoun(benchmarks.length, "benchmark")} on ` +
-        `${formatCountWithNoun(rounds[0]!.length, "store")}, ` +
+        `${formatCountWithNoun(all.length / repeat, "store")}, ` +
         `${times}${formatEstimate(remaining, estimatedMs)}`,
       ...(doneRuns === 0 ? [] : [done]),
     ],
@@ -36,29 +39,27 @@ export async function describePlan(
       "",
       ...all
         .slice(0, TRIALS_SHOWN)
-        .map((trial, i) => `${String(i + 1).padStart(4)}  ${formatTrial(trial)}`),
+        .map((trial, i) => `${String(i + 1).padStart(4)}  ${formatTrial(trial, labels)}`),
       ...(hidden > 0 ? [`      and ${formatCount(hidden)} more`] : []),
     ],
   };
 }
 
-function formatEstimate(remaining: readonly PlannedTrial[], estimatedMs: number): string {
+function formatEstimate(remaining: readonly ExperimentTrial[], estimatedMs: number): string {
   if (estimatedMs === 0) return "";
-  const programs = remaining.flatMap(({ contender }) =>
-    contender.isProgram ? contender.store.name : [],
-  );
+  const programs = remaining.flatMap(({ runs: [first] }) => (first!.rival ? first!.engine : []));
   const unknown =
     programs.length === 0 ? "" : `, plus the time for ${[...new Set(programs)].join(", ")}`;
   return `; about ${formatRoughly(estimatedMs)}${unknown}`;
 }
 
-function formatTrial({ contender: { store, settings }, repeat }: PlannedTrial): string {
-  const { engine: _, ...factors } = settings.factors ?? {};
-  return [store.name, formatFactors(factors), `run ${repeat}`]
+function formatTrial({ configuration, runs }: ExperimentTrial, labels: StoreLabels): string {
+  const { engine: _, ...factors } = configuration.factors;
+  return [labels.getName(configuration), formatFactors(factors), `run ${runs[0]!.repeat}`]
     .filter((part) => part !== "")
     .join(", ");
 }
 
-function countRuns(trials: readonly PlannedTrial[]): number {
-  return trials.reduce((sum, { planned }) => sum + planned.length, 0);
+function countRuns(trials: readonly ExperimentTrial[]): number {
+  return trials.reduce((sum, { runs }) => sum + runs.length, 0);
 }

@@ -1,12 +1,12 @@
 // Declares the fields of `engines`, and parses them into the comparison to run.
 
 import { isCatalogueName } from "../../../workloads/catalogue.ts";
+import { findDbBenchmark } from "../../../workloads/db-bench/benchmarks.ts";
 import { TRACE } from "../../../workloads/patterns/trace.ts";
-import { parseClusters } from "../../plan/parse-clusters.ts";
+import { OperationKind } from "../../../workloads/workload.ts";
+import { DB_BENCH } from "../../db-bench/program.ts";
+import { parseClusters, readClusterSettings } from "../../plan/parse-clusters.ts";
 import { findTimingProblem } from "../../plan/trace-timing.ts";
-import { dbBenchSuite } from "../../run/db-bench-suite.ts";
-import { getSuiteTrace, type Suite, type SuiteSettings } from "../../run/suite.ts";
-import { FILES_SUITE, SUITES } from "../../run/suites.ts";
 import { CLUSTER_SETTINGS, type ClusterSpec } from "../../spec/cluster-fields.ts";
 import { parseEngines, parseSettingLists } from "../../spec/engine-list.ts";
 import {
@@ -17,14 +17,13 @@ import {
   WITH_CODE,
   WORKLOAD,
 } from "../../spec/fields.ts";
-import { parseRate } from "../../spec/numbers.ts";
+import { parseBytes, parseRate } from "../../spec/numbers.ts";
 import type { CommandSettings } from "../../spec/table.ts";
-import type { MeasuredCluster } from "../../stores/measured-cluster.ts";
-import { readModelSize } from "../../system/trace-source.ts";
+import { readModelSize, TraceCache } from "../../system/trace-source.ts";
 import { parseChoice, parseList, UsageError } from "../../system/usage.ts";
 import { isWorkloadFile } from "../../system/workload-file.ts";
 import { COUNT_FLAGS, explainDbBenchBenchmarks, isInteger } from "./db-bench-names.ts";
-import { isDbBenchRequested, type NativeSpec, withReadsAfterWrites } from "./native-stores.ts";
+import { dbBenchSuite, FILES_SUITE, SUITES, type Suite } from "./suites.ts";
 
 const SUITE_NAMES = SUITES.map(({ name }) => name);
 /**
@@ -106,7 +105,11 @@ export const ENGINES_FIELDS = new SpecFields("engines", OWN_FIELDS, {
 export const FIELDS_WITHOUT_CLUSTER = new SpecFields("engines", OWN_FIELDS, SETTINGS);
 
 /** The fields of a spec that are read directly instead of as settings, with defaults applied. */
-export interface EnginesSpec extends NativeSpec, ClusterSpec {
+export interface EnginesSpec extends ClusterSpec {
+  readonly suite: string;
+  readonly dbBench?: true;
+  readonly dbBenchCache?: string;
+  readonly rival: readonly string[];
   /** An array is not split at commas, so a path in it may contain one. */
   readonly engines: string | readonly string[];
   readonly benchmarks?: string;
@@ -136,10 +139,14 @@ export interface SuiteRequest {
   readonly suite: Suite;
   /** The settings, in the form of one part of an experiment file. */
   readonly part: CommandSettings;
-  /** Each cluster is measured with every engine, in addition to the standalone engine. */
-  readonly clusters: readonly MeasuredCluster[];
-  /** The values that all stores and settings share. */
-  readonly common: Pick<SuiteSettings, "benchmarks" | "seed" | "latency" | "writerOpsPerSec">;
+  /** Each of these clusters is measured with every engine, in addition to the engine alone. */
+  readonly clusters: Pick<CommandSettings, "cluster" | "keyspace" | "consistency"> | undefined;
+  /** The workloads that run on each store, in order. */
+  readonly benchmarks: readonly string[];
+  /** The same, without those that `withReadsAfterWrites` has added. */
+  readonly named: readonly string[];
+  /** The traces that have been read so far. */
+  readonly traces: TraceCache;
 }
 
 /** A trace has concurrent requests, which one client would have to send one after another. */
@@ -184,42 +191,78 @@ export function parseSuiteRequest(given: Spec): SuiteRequest {
     const fix = "add --trace FILE and run no other benchmark, or use --rate";
     throw new UsageError(`--speed replays a trace at its recorded times; ${fix}`);
   }
+  const benchmarks = withReadsAfterWrites(spec, named);
+  const isLatencyOn = parseChoice("value of --latency", spec.latency, ["on", "off"]) === "on";
+  const writeRate = spec.writeRate && parseRate("--write-rate", spec.writeRate, { min: 0.001 });
+  const rival = listRivals(spec);
   const part = FIELDS_WITHOUT_CLUSTER.readSettings(spec, {
     engine: engines.map((name) => ({ ...engineSettings.get(name), name })),
-    workload: { name: named, value: suite.defaultValueBytes },
+    ...(rival.length > 0 && { rival }),
+    workload: { name: benchmarks, sequence: true, value: suite.defaultValueBytes },
+    load: { recordLatency: isLatencyOn, ...(writeRate && { writeRate }) },
   });
   checkUnused(spec, suite, named);
   if (named.some(isWorkloadFile) && part.load.some(({ cores }) => cores?.some((n) => n > 1))) {
     throw new UsageError("a workload file supports only one load generator; remove --cores");
   }
-  const common = {
-    benchmarks: withReadsAfterWrites(spec, named),
-    latency: parseChoice("value of --latency", spec.latency, ["on", "off"]) === "on",
-    seed: part.seed,
-    ...(spec.writeRate !== undefined && {
-      writerOpsPerSec: parseRate("--write-rate", spec.writeRate, { min: 0.001 }),
-    }),
-  };
   // The cluster settings must be valid for every durability level.
-  const clusters = part.durability.map((level) => parseClusters(spec, level))[0]!;
-  return { spec, suite, part: withWholeTrace(part, given, common.benchmarks), clusters, common };
+  for (const level of part.durability) parseClusters(spec, level);
+  const { cluster, keyspace, consistency } = readClusterSettings(spec);
+  const clusters = spec.nodes === undefined ? undefined : { cluster, keyspace, consistency };
+  const traces = new TraceCache();
+  const complete = withWholeTrace(part, given, traces);
+  return { spec, suite, part: complete, clusters, benchmarks, named, traces };
+}
+
+function isDbBenchRequested(spec: EnginesSpec): boolean {
+  return spec.dbBench === true || spec.dbBenchCache !== undefined;
+}
+
+/** Returns the entries of the setting `rival`. Throws UsageError. */
+function listRivals(spec: EnginesSpec): { command: string; cache?: string }[] {
+  const hasDbBench = isDbBenchRequested(spec);
+  if ((hasDbBench || spec.rival.length > 0) && spec.suite !== dbBenchSuite.name) {
+    throw new UsageError(`${hasDbBench ? "--db-bench" : "--rival"} requires --suite db_bench`);
+  }
+  const caches = hasDbBench ? parseList("--db-bench-cache", spec.dbBenchCache ?? "same") : [];
+  const own = [...new Set(caches)].map((cache) => {
+    if (cache === "same") return { command: DB_BENCH };
+    if (cache !== "default") parseBytes("--db-bench-cache", cache, { min: 0 });
+    return { command: DB_BENCH, cache };
+  });
+  return [...own, ...spec.rival.map((command) => ({ command }))];
+}
+
+/**
+ * Inserts `readafterwrites` before each `readrandom` that follows writes, if `--rival` is given. An
+ * LSM tree reads more slowly while it is still compacting, so reads are measured both during and
+ * after compaction.
+ */
+function withReadsAfterWrites(
+  { rival, suite }: EnginesSpec,
+  benchmarks: readonly string[],
+): readonly string[] {
+  if (rival.length === 0 || suite !== dbBenchSuite.name) return benchmarks;
+  return benchmarks.flatMap((name, i, all) => {
+    const previous = i === 0 ? undefined : findDbBenchmark(all[i - 1]!);
+    const isWriting =
+      previous?.kind === OperationKind.insert || previous?.kind === OperationKind.update;
+    const isAfterWrites = isWriting && previous.shape !== "compaction";
+    return name === "readrandom" && isAfterWrites ? ["readafterwrites", name] : [name];
+  });
 }
 
 /**
  * Raises the default number of operations to the length of the trace. Throws UsageError if the
  * trace cannot be replayed at the requested speed.
  */
-function withWholeTrace(
-  part: CommandSettings,
-  given: Spec,
-  benchmarks: readonly string[],
-): CommandSettings {
+function withWholeTrace(part: CommandSettings, given: Spec, traces: TraceCache): CommandSettings {
   const workload = part.workload[0]!;
   const [file] = workload.trace ?? [];
-  if (file === undefined || benchmarks.some((name) => name !== TRACE.name)) return part;
+  if (file === undefined || workload.name.some((name) => name !== TRACE.name)) return part;
   const isTimed = given.speed !== undefined;
   if (!isTimed && workload.operations !== undefined) return part;
-  const trace = getSuiteTrace(benchmarks, file);
+  const trace = traces.open(file);
   const problem = isTimed ? findTimingProblem(trace, file) : undefined;
   if (problem !== undefined) throw new UsageError(`--speed: ${problem}`);
   // Without a speed, an explicit `--records` sets the operations, as for every other benchmark.

@@ -2,11 +2,15 @@
 // `trace` and `property`. A result therefore records the content of a YCSB file, not its path.
 
 import { CORE_NAME_PREFIX } from "../../../workloads/catalogue.ts";
-import { dbBenchSuite } from "../../run/db-bench-suite.ts";
-import { SUITES } from "../../run/suites.ts";
 import type { Spec } from "../../spec/fields.ts";
-import { mergeSizes, parseWorkloadFlag, type WorkloadSource } from "../../spec/workload-source.ts";
+import {
+  checkDistinctNames,
+  mergeSizes,
+  parseWorkloadFlag,
+  type WorkloadSource,
+} from "../../spec/workload-source.ts";
 import { parseList, UsageError, type WarningSink } from "../../system/usage.ts";
+import { dbBenchSuite, SUITES } from "./suites.ts";
 
 /** Returns a spec without `workload`. Throws UsageError. */
 export function expandWorkloadFlag({ workload, ...spec }: Spec, sink: WarningSink): Spec {
@@ -36,20 +40,6 @@ export function expandWorkloadFlag({ workload, ...spec }: Spec, sink: WarningSin
     ...(trace !== undefined && { trace }),
     ...(property.length > 0 && { property: [...property, ...overrides] }),
   };
-}
-
-/** Throws UsageError for two files that would be the same benchmark. */
-function checkDistinctNames(sources: readonly WorkloadSource[]): void {
-  for (const { given, name, trace } of sources) {
-    const other = sources.find((each) => each.name === name && each.given !== given);
-    if (other === undefined) continue;
-    const files = `${given} and ${other.given}`;
-    throw new UsageError(
-      trace === undefined
-        ? `${files} would have the same name in the result; rename one of them`
-        : `engines replays one trace at a time; run it once for each of ${files}`,
-    );
-  }
 }
 
 /** Returns undefined for the default suite, which also runs workload files on their own. */

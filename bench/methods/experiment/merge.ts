@@ -40,7 +40,7 @@ export interface MergedShards {
   readonly blockCount: number;
   readonly missingBlockCount: number;
   readonly missingShards: readonly MissingShard[];
-  /** Whether faults run external commands, which a shard must be allowed to do. */
+  /** Whether faults or rivals run external commands, which a shard must be allowed to do. */
   readonly hasCommands: boolean;
 }
 
@@ -80,7 +80,7 @@ export function mergeShards(
     }),
     ...counts,
     missingShards: listMissingShards(journals, blocks, missing),
-    hasCommands: listFaultCommands(runs).length > 0,
+    hasCommands: listFaultCommands(runs).length > 0 || runs.some(({ rival }) => rival),
   };
 }
 
@@ -109,7 +109,7 @@ function readJournals(
 
 /** Native engines and databases are installed on each machine, and may differ within one build. */
 function checkVersions(rows: readonly Row[]): void {
-  const measured = rows.filter(({ failure }) => failure === undefined);
+  const measured = rows.filter((row) => (row.failure ?? row.skipped) === undefined);
   const bySetting = Map.groupBy(measured, ({ engine, target, factors }) => {
     return JSON.stringify([engine, target, factors]);
   });

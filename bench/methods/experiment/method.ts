@@ -7,17 +7,26 @@ import { formatCommand } from "../../../reports/text/format.ts";
 import { findNetworkWarning } from "../../doctor/environment.ts";
 import type { Shard } from "../../plan/blocks.ts";
 import { formatPlanDetails, formatPlanSummary, listFaultCommands } from "../../plan/format-plan.ts";
-import { type ExperimentPlan, type ExperimentRun, planRuns } from "../../plan/plan.ts";
+import { type ExperimentPlan, type ExperimentRun, planRuns, replaceRuns } from "../../plan/plan.ts";
+import { EXPERIMENT_PROTOCOL } from "../../plan/protocol.ts";
 import { buildRecordedExperiment } from "../../plan/recorded-experiment.ts";
+import { listRivalCommands } from "../../plan/rivals.ts";
 import type { Benchmark, Measurement, Session } from "../../run/benchmark.ts";
 import { checkColdCacheSupport } from "../../run/cold.ts";
-import type { ExecuteRun } from "../../run/execute-run.ts";
+import type { TrialExecutor } from "../../run/execute-run.ts";
 import type { LoadSource } from "../../run/execute-trial.ts";
-import { createRunExecutor } from "../../run/executor.ts";
+import { createExecutor, createRunExecutor } from "../../run/executor.ts";
 import { Journal } from "../../run/journal.ts";
 import { openKeptStores } from "../../run/kept-folder.ts";
+import {
+  collectRows,
+  identifyByIndexes,
+  measurePlan,
+  type PlanOutcome,
+} from "../../run/measure-plan.ts";
 import { checkMemoryLimits } from "../../run/memory-limits.ts";
-import { checkResumableFolder } from "../../run/resume.ts";
+import { checkResumableFolder, findSeedRule } from "../../run/resume.ts";
+import type { Scheduler } from "../../run/scheduler.ts";
 import { findEngineChange } from "../../run/store-versions.ts";
 import { warnIfTooFewCores } from "../../spec/engine-list.ts";
 import type { Experiment } from "../../spec/experiment-file.ts";
@@ -33,7 +42,6 @@ import { removeDeadRuns } from "./leftovers.ts";
 import { type MergedShards, mergeShards } from "./merge.ts";
 import { describeBlocks, describeShard, findSharedStore, planShard } from "./shard.ts";
 import { applySplit } from "./split.ts";
-import { type ExperimentOutcome, measureExperiment } from "./trials.ts";
 
 export interface ExperimentOptions {
   /**
@@ -49,7 +57,7 @@ export interface ExperimentOptions {
   readonly keep?: string | undefined;
   /** The part of the experiment to measure. Default: all of it. */
   readonly shard?: Shard | undefined;
-  /** Whether faults may run external commands. */
+  /** Whether faults and rivals may run external commands. */
   readonly allowCommands?: boolean | undefined;
   /** Whether to embed the source of the user's modules in the result. */
   readonly withCode?: boolean | undefined;
@@ -60,10 +68,10 @@ export interface ExperimentOptions {
   readonly connect?: (plan: ExperimentPlan) => Promise<LoadSource>;
   /** Wraps the executor to observe the remaining runs. */
   readonly observe?: (
-    execute: ExecuteRun,
+    execute: TrialExecutor,
     remainingRuns: number,
     title: string,
-  ) => Promise<ExecuteRun>;
+  ) => Promise<TrialExecutor>;
 }
 
 export interface ExperimentDetails {
@@ -90,7 +98,11 @@ export async function prepareExperiment(
   const { runs, journal } = shard
     ? planShard(plan.runs, shard, out)
     : { runs: plan.runs, journal: { runs: plan.runs } };
-  const ownPlan = { ...plan, runs };
+  const ownPlan = replaceRuns(plan, runs);
+  const listRemainingRuns = (scheduler: Scheduler) => {
+    const trials = ownPlan.trials.filter((trial) => !scheduler.isDone(identifyByIndexes(trial)));
+    return trials.flatMap((trial) => trial.runs);
+  };
   await checkMachine(runs, session, keep ?? dataParent);
   const { seed } = experiment;
   const { execute, source } = await openExecutor(
@@ -101,10 +113,10 @@ export async function prepareExperiment(
   return {
     ...describeBenchmark(experiment, plan, options),
     dataParent: keep ?? dataParent,
-    plan: ownPlan,
-    journal,
+    plan: { runs, leftOut: plan.leftOut },
+    journal: { ...journal, seeds: plan.protocol.seeds },
     async describe(scheduler) {
-      const remaining = runs.filter(({ index }) => !scheduler.isDone(index));
+      const remaining = listRemainingRuns(scheduler);
       const estimatedMs = await scheduler.estimateMs(remaining);
       const cores = remaining.map((run) => run.cores ?? 1);
       // Agents use their own cores, so the local core count does not limit them.
@@ -122,9 +134,9 @@ export async function prepareExperiment(
       };
     },
     async measure(scheduler) {
-      const remaining = runs.filter(({ index }) => !scheduler.isDone(index));
+      const remaining = listRemainingRuns(scheduler);
       const observed = (await options.observe?.(execute, remaining.length, title)) ?? execute;
-      const outcome = await measureExperiment(ownPlan, scheduler, observed);
+      const outcome = await measurePlan(ownPlan, scheduler, { execute: observed });
       // Claims are about the whole experiment, so only the merge evaluates them.
       const evaluated = shard ? { ...experiment, claims: undefined } : experiment;
       return createMeasurement(evaluated, planned, outcome, session);
@@ -146,21 +158,22 @@ export async function prepareMerge(
   const described = describeBenchmark(experiment, plan, options);
   const merged = mergeShards({ runs: plan.runs, spec: described.spec }, inputs, session);
   const { rows, runs, provenance, missingBlockCount } = merged;
-  const change = await findEngineChange(rows.map((row, i) => ({ row, run: runs[i]! })));
+  const measured = rows.map((row, i) => ({ row, run: runs[i]! }));
+  const change = await findEngineChange(measured);
   if (change !== undefined) {
     throw new UsageError(
       `the shards measured ${change}; merge them where that version is installed, or measure ` +
         "them again in new folders",
     );
   }
-  const partial = missingBlockCount > 0 || rows.some((row) => row.partial);
+  const outcome = collectRows(plan, measured, missingBlockCount > 0);
   return {
     ...described,
     dataParent,
-    plan,
+    plan: { runs: plan.runs, leftOut: plan.leftOut },
     describe: async () => ({ estimatedMs: 0, runs: 0, summary: [], details: [] }),
     async measure() {
-      const measurement = createMeasurement(experiment, planned, { rows, runs, partial }, session);
+      const measurement = createMeasurement(experiment, planned, outcome, session);
       return { ...measurement, provenance, details: { ...measurement.details, merged } };
     },
   };
@@ -178,7 +191,7 @@ function describeBenchmark(
 function createMeasurement(
   experiment: Experiment,
   { plan, namedRuns, absent, title }: Awaited<ReturnType<typeof planExperiment>>,
-  { runs, ...outcome }: ExperimentOutcome,
+  { runs, ...outcome }: PlanOutcome,
   { earlier }: Session,
 ): Measurement<ExperimentDetails> {
   return {
@@ -186,6 +199,7 @@ function createMeasurement(
     kind: "experiment",
     title,
     seed: experiment.seed,
+    protocols: [plan.protocol],
     config: describeConfig(experiment, plan),
     skipped: absent,
     claims: evaluateExperimentClaims(experiment, namedRuns, outcome.rows, { absent, earlier }),
@@ -200,21 +214,28 @@ function createMeasurement(
  */
 async function planExperiment(
   experiment: Experiment,
-  { file, keep, title }: ExperimentOptions,
-  { warn }: Session,
+  { file, keep, title, allowCommands }: ExperimentOptions,
+  session: Session,
   dataParent: string,
 ) {
-  const { capabilities, names, absent } = await loadEngineCapabilities(
-    file,
-    experiment,
-    dataParent,
-  );
-  for (const { engine, reason } of absent) warn(`skipping engine ${engine}: ${reason}`);
-  const plan = await withFileContext(file, async () => {
-    const { runs, leftOut } = await planRuns(experiment, capabilities, dataParent);
-    return { runs: applySplit(experiment, runs), leftOut };
+  const { warn } = session;
+  // Even a dry run starts each rival, to ask for its name.
+  const rivals = experiment.parts.flatMap(({ settings }) => listRivalCommands(settings));
+  if (!allowCommands) refuseCommands(file, rivals);
+  const engines = await loadEngineCapabilities(file, experiment, dataParent);
+  const protocol = { ...EXPERIMENT_PROTOCOL, seeds: findSeedRule(session, "per-run") };
+  const { plan, absent } = await withFileContext(file, async () => {
+    const { skipped, ...all } = await planRuns(
+      experiment,
+      engines.capabilities,
+      dataParent,
+      protocol,
+    );
+    const absent = [...engines.absent, ...skipped];
+    return { plan: replaceRuns(all, applySplit(experiment, all.runs)), absent };
   });
-  const namedRuns = nameEngines(plan.runs, names);
+  for (const { engine, reason } of absent) warn(`skipping engine ${engine}: ${reason}`);
+  const namedRuns = nameEngines(plan.runs, engines.names);
   const repeatsAdvice = await withFileContext(file, () =>
     checkClaims(experiment, namedRuns, absent),
   );
@@ -251,20 +272,20 @@ async function openExecutor(
   plan: ExperimentPlan,
   options: ExperimentOptions & { readonly dataParent: string; readonly seed: number },
   session: Session,
-): Promise<{ readonly execute: ExecuteRun; readonly source: LoadSource }> {
+): Promise<{ readonly execute: TrialExecutor; readonly source: LoadSource }> {
   const { dataParent, seed, allowCommands = false } = options;
   const { out } = session;
-  const basicExecutor = createRunExecutor(session, { dataParent });
-  if (session.isDryRun) return { execute: basicExecutor, source: {} };
-  if (!allowCommands) refuseCommands(options.file, plan);
+  if (session.isDryRun) return { execute: createExecutor(session, { dataParent }), source: {} };
+  const faults = listFaultCommands(plan.runs).map(({ args }) => formatCommand(redactCommand(args)));
+  if (!allowCommands) refuseCommands(options.file, faults);
   checkResumableFolder(out);
   await session.allowMemoryLimits(plan.runs);
-  await checkMemoryLimits(plan.runs, basicExecutor);
+  await checkMemoryLimits(plan.runs, createRunExecutor(session, { dataParent }));
   if (out === undefined || !Journal.isIn(nodeFileSystem, out)) await probeStores(session, plan);
   const stores = openKeptStores(session, options.keep);
   const source = { ...(await options.connect?.(plan)), allowsCommands: allowCommands };
   session.defer(() => source.agents?.close());
-  return { execute: createRunExecutor(session, { dataParent, seed, source, stores }), source };
+  return { execute: createExecutor(session, { dataParent, seed, source, stores }), source };
 }
 
 /**
@@ -279,13 +300,11 @@ async function probeStores({ warn }: Session, { runs }: ExperimentPlan): Promise
     warn(describeWriteLocation(location, "run-..."));
 }
 
-/** Throws UsageError if the plan runs external commands. */
-function refuseCommands(file: string | undefined, { runs }: ExperimentPlan): void {
-  const commands = listFaultCommands(runs).map(({ args }) => {
-    return `\`${formatCommand(redactCommand(args))}\``;
-  });
+/** Throws UsageError if there are any external commands. */
+function refuseCommands(file: string | undefined, commands: readonly string[]): void {
   if (commands.length === 0) return;
-  const problem = `${file ?? "the experiment"} would run ${[...new Set(commands)].join(", ")}`;
+  const quoted = [...new Set(commands)].map((command) => `\`${command}\``);
+  const problem = `${file ?? "the experiment"} would run ${quoted.join(", ")}`;
   throw new UsageError(`${problem}; use --allow-commands if you trust it`);
 }
 

@@ -23,6 +23,10 @@ export function applySplit(
   const cells = groupIntoCells([], runs);
   const names = split.map(({ name: given, position }) => {
     const name = resolveSettingName(given, cells);
+    if (name === "workload" && runs.some(({ sequence }) => sequence?.position)) {
+      const message = "the workloads of a sequence share a store; split by `sequence` instead";
+      throw new ExperimentError([{ position, message }]);
+    }
     if (typeof name === "string") return name;
     const message = `split must name a setting with several values: ${name.error}`;
     throw new ExperimentError([{ position, message }]);

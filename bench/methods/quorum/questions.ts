@@ -5,7 +5,7 @@ import type { ConflictMode } from "../../../cluster/keyspace.ts";
 import { LEVELS, type Level } from "../../../cluster/replication/consistency.ts";
 import { DEFAULT_CENTRE } from "../../measure/centres.ts";
 import type { Combination } from "../../plan/combinations.ts";
-import { deduplicateRuns, type Factors } from "../../plan/plan.ts";
+import { deduplicateRuns, type Factors } from "../../plan/factors.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
 import { combineFlags } from "../../spec/combine-lists.ts";
 import { loadLatencyModel } from "../../spec/latency-model.ts";

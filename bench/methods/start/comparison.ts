@@ -6,10 +6,11 @@ import type { Row } from "../../../reports/model/result.ts";
 import { createWorkloadByName } from "../../../workloads/catalogue.ts";
 import { measureCompression } from "../../../workloads/compression.ts";
 import type { ResultInputs } from "../../measure/result.ts";
+import type { TrialShape } from "../../plan/protocol.ts";
 import { buildCompressionConfig } from "../../run/config.ts";
 import { buildChoice, isConclusive } from "../choose/choice.ts";
-import { describeWorkloadConfig } from "../choose/config.ts";
-import type { TrialShape } from "../choose/estimate.ts";
+import { describeWorkloadConfig, type SharedSettings } from "../choose/config.ts";
+import type { TrialSettings } from "../choose/experiment.ts";
 import { estimateLongestRoundSeconds, measureUntilDecided } from "../choose/measure.ts";
 import {
   type EngineRecord,
@@ -17,11 +18,10 @@ import {
   listResultRows,
   SideBySide,
   type SideBySideOptions,
-  type TrialSettings,
 } from "../choose/trials.ts";
 
 export interface Comparison {
-  readonly settings: TrialSettings;
+  readonly settings: TrialSettings & SharedSettings;
   /** The values that distinguish this comparison from the others; empty if it is the only one. */
   readonly factors: Readonly<Record<string, string>>;
   /** The factors as text. */
@@ -125,7 +125,10 @@ async function measureEngines(
 }
 
 /** Describes the settings under the same names that `engines` uses. */
-function describeConfig(options: TrialSettings, rows: readonly Row[]): Record<string, unknown> {
+function describeConfig(
+  options: Comparison["settings"],
+  rows: readonly Row[],
+): Record<string, unknown> {
   const { workloads, engines, durability, load, cold, cacheBytes, shape, seed } = options;
   // `offer` is the load model (open or closed loop), and `shape` is the timing of one trial.
   const { offer, ...loadSettings } = load;

@@ -7,13 +7,17 @@
 //  3. Every combination of R and W is measured on a simulated cluster, in virtual time.
 
 import path from "node:path";
+import type { Protocol } from "../../../reports/model/protocol.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { formatRoughly } from "../../../reports/text/format.ts";
 import { formatFactors } from "../../plan/format-plan.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
+import { EXPERIMENT_PROTOCOL } from "../../plan/protocol.ts";
+import { SettingsValidator } from "../../plan/settings-validator.ts";
 import type { Benchmark, Measurement, PlanDescription, Session } from "../../run/benchmark.ts";
 import { checkColdCacheSupport } from "../../run/cold.ts";
 import { mergeConfigs } from "../../run/config.ts";
+import { findSeedRule } from "../../run/resume.ts";
 import type { Scheduler } from "../../run/scheduler.ts";
 import { combineFlags } from "../../spec/combine-lists.ts";
 import { parseEngines, warnIfTooFewCores } from "../../spec/engine-list.ts";
@@ -29,8 +33,8 @@ import {
   estimateTrialMs,
   ROUNDS_MIN,
 } from "../choose/estimate.ts";
+import { listProtocols, planFirstRound } from "../choose/experiment.ts";
 import { findInstalled, type InstalledEngines } from "../choose/installed.ts";
-import { planFirstRound } from "../choose/trials.ts";
 import { measureSweep, type SweepOutcome } from "../quorum/sweep.ts";
 import {
   type Choices,
@@ -81,12 +85,17 @@ export async function prepareStart(
   const dataParent = path.resolve(options.out);
   if (runs[0]!.cold) checkColdCacheSupport(dataParent);
   warnAboutLeftovers(session, path.dirname(dataParent));
-  const sweep = await planSweep(experiment, quorumOperations, dataParent);
+  const protocol = { ...EXPERIMENT_PROTOCOL, seeds: findSeedRule(session, "per-run") };
+  const sweep = await planSweep(experiment, quorumOperations, dataParent, protocol);
+  const validator = new SettingsValidator(dataParent);
+  const seeds = findSeedRule(session, "consecutive");
   const cores = runs.map(({ load }) => load.cores ?? 1);
   const runWithMostCores = runs[cores.indexOf(Math.max(...cores))]!;
   const requested = names.map((engine) => ({ name: engine, engine, settings: {} }));
   const { found, skipped } = await findInstalled(session, requested, {
     run: runWithMostCores,
+    workloads: runWithMostCores.workloads,
+    validator,
     dataParent,
   });
   warnIfTooFewCores(session, cores);
@@ -94,7 +103,8 @@ export async function prepareStart(
   const comparisons = variants.map(({ run, factors }) => {
     // The "shape" of a trial is its warm-up and measurement time.
     const shape = chooseTrialTiming(trialSeconds, run.workloads.length);
-    return { settings: { ...run, engines: found, shape }, factors, name: formatFactors(factors) };
+    const settings = { ...run, engines: found, shape, seeds, validator };
+    return { settings, factors, name: formatFactors(factors) };
   });
   const rounds = await Promise.all(comparisons.map(({ settings }) => planFirstRound(settings)));
   // The preset may change in later releases, so the result records the values taken from it.
@@ -103,7 +113,9 @@ export async function prepareStart(
     clients: String(runWithMostCores.load.clients),
     "quorum-operations": String(sweep[0]?.workload.operations ?? 0),
   };
-  const plan = { experiment, comparisons, sweep, seconds, skipped, dataParent };
+  const protocols = listProtocols(comparisons.map(({ settings }) => settings));
+  if (sweep.length > 0) protocols.push(protocol);
+  const plan = { experiment, comparisons, sweep, seconds, skipped, dataParent, protocols };
   return {
     dataParent,
     spec: START_FIELDS.record(given, { targets: ["engine"], derived }),
@@ -119,8 +131,8 @@ export async function prepareStart(
 }
 
 /** Overrides the settings of the preset with those of the spec. Throws UsageError. */
-function readSettings(spec: StartSpec, { run }: PresetComparison) {
-  const fixed = { workload: { name: "ycsb" }, load: { clients: run.load.clients } };
+function readSettings(spec: StartSpec, { run, clients }: PresetComparison) {
+  const fixed = { workload: { name: "ycsb" }, load: { clients } };
   const part = START_FIELDS.readSettings(spec, fixed);
   const { workload, ...settings } = readTrialSettings(part);
   return {
@@ -137,6 +149,7 @@ interface Plan {
   readonly skipped: InstalledEngines["skipped"];
   readonly comparisons: readonly Comparison[];
   readonly sweep: readonly PlannedRun[];
+  readonly protocols: Protocol[];
   /** The approximate duration of each comparison. */
   readonly seconds: number;
 }
@@ -166,7 +179,7 @@ async function describePlan(
 }
 
 async function measurePlan(
-  { experiment, comparisons, sweep, seconds, skipped, dataParent }: Plan,
+  { experiment, comparisons, sweep, seconds, skipped, dataParent, protocols }: Plan,
   options: StartOptions,
   session: Session,
   scheduler: Scheduler,
@@ -198,6 +211,7 @@ async function measurePlan(
     kind: "engines",
     title: experiment.title!,
     seed: experiment.seed,
+    protocols,
     config: mergeConfigs(outcomes.map(({ config }) => config)),
     skipped: [...skipped, ...failed],
     rows: [...rows, ...quorums.rows.filter((row) => row !== undefined)],

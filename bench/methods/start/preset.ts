@@ -1,6 +1,7 @@
 // Reads the `first-look` preset, which defines the engines, workloads and quorums of `start`.
 
 import assert from "node:assert";
+import type { Protocol } from "../../../reports/model/protocol.ts";
 import { findPreset } from "../../../workloads/ycsb/presets.ts";
 import { listCombinations, makeRun } from "../../plan/combinations.ts";
 import { type ExperimentRun, planRuns } from "../../plan/plan.ts";
@@ -10,7 +11,7 @@ import {
   loadEngineCapabilities,
   readExperiment,
 } from "../../spec/experiment-input.ts";
-import type { TrialSettings } from "../choose/trials.ts";
+import type { TrialSettings } from "../choose/experiment.ts";
 
 const FILE = getPresetPath("first-look");
 const ENGINES_RULE = "only the engine and the workload may have several values";
@@ -22,7 +23,8 @@ export function readPreset(): Promise<Experiment> {
 
 export interface PresetComparison {
   readonly engines: readonly string[];
-  readonly run: Pick<TrialSettings, "workloads" | "durability" | "load" | "cacheBytes" | "seed">;
+  readonly run: Pick<TrialSettings, "workloads" | "durability" | "cacheBytes" | "seed">;
+  readonly clients: number;
 }
 
 /** Size of the data, as a multiple of the caches. */
@@ -45,24 +47,22 @@ export function readComparison(experiment: Experiment, seconds: number): PresetC
     const expected = { ...first, engine: run.engine, engineSettings: {}, workload };
     assert.deepStrictEqual(run, expected, INVALID_PRESET_MESSAGE);
   }
-  // `offer` is the load model: a closed or an open loop.
-  const { durability, clients, offer, cacheBytes } = first;
+  const { durability, clients, cacheBytes } = first;
   const { valueBytes } = first.workload;
   const targetRecords = Math.ceil((DATA_PER_CACHE * cacheBytes) / valueBytes);
   const records = Math.min(targetRecords, Math.ceil(seconds * RECORDS_PER_SECOND));
   const names = [...new Set(runs.map(({ workload }) => workload.name))];
   return {
     engines: [...new Set(runs.map(({ engine }) => engine))],
+    clients,
     run: {
       workloads: sortByWrites(names).map((name) => ({
         name,
         records,
         valueBytes,
         properties: {},
-        needsScan: Number(findPreset(name).properties.scanproportion) > 0,
       })),
       durability,
-      load: { clients, offer },
       cacheBytes,
       seed: experiment.seed,
     },
@@ -92,6 +92,7 @@ export async function planSweep(
   experiment: Experiment,
   operations: number | undefined,
   dataParent: string,
+  protocol: Protocol,
 ): Promise<readonly ExperimentRun[]> {
   if (operations === 0) return [];
   const part = findPart(experiment, "quorums");
@@ -100,7 +101,7 @@ export async function planSweep(
   });
   const sweep = { ...experiment, parts: [{ ...part, settings: { ...part.settings, workload } }] };
   const { capabilities } = await loadEngineCapabilities(FILE, sweep, dataParent);
-  return (await planRuns(sweep, capabilities, dataParent)).runs;
+  return (await planRuns(sweep, capabilities, dataParent, protocol)).runs;
 }
 
 function findPart({ parts }: Experiment, name: string): ExperimentPart {

@@ -8,12 +8,7 @@ import { getWorkloadRequirements } from "../../measure/workload-requirements.ts"
 import type { EngineRun } from "../../plan/engine-defaults.ts";
 import { formatFactors } from "../../plan/format-plan.ts";
 import type { Benchmark, Session } from "../../run/benchmark.ts";
-import {
-  buildClusterConfig,
-  buildCompressionConfig,
-  formatCompressionLine,
-  mergeConfigs,
-} from "../../run/config.ts";
+import { buildCompressionConfig, formatCompressionLine, mergeConfigs } from "../../run/config.ts";
 import type { RunObserver } from "../../run/run-observer.ts";
 import { warnIfTooFewCores } from "../../spec/engine-list.ts";
 import { checkReportFolder } from "../../system/folders.ts";
@@ -139,13 +134,14 @@ function describeConfig(
   runs: readonly OpenedRun[],
   compression: CompressionRatios,
 ): Record<string, unknown> {
+  const { name, cluster } = runs[0]!.module;
   return {
     phase,
     ...mergeConfigs(
       runs.map(({ run: { durability, cacheBytes } }) => ({ durability, cacheBytes })),
     ),
     properties: mergeConfigs(runs.map(({ resolved }) => resolved.inForce)),
-    ...buildClusterConfig([runs[0]!.module]),
+    ...(cluster && { cluster: { [name]: cluster } }),
     compression: buildCompressionConfig(compression),
   };
 }

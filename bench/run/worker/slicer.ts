@@ -15,7 +15,7 @@ import type { RunProgress } from "../../measure/progress.ts";
 import type { Settle } from "../../measure/result.ts";
 import { StoppableClock } from "../../measure/stopwatch.ts";
 import { systemTimer } from "../../measure/timer.ts";
-import { syncFiles } from "../data-files.ts";
+import { syncFiles } from "../../system/data-files.ts";
 import { readWrittenBytes, settle } from "../settle.ts";
 import { getDrainableDebtBytes } from "../until-idle.ts";
 
@@ -35,7 +35,7 @@ export class Slicer {
   readonly time = new PausableTime(systemClock, systemTimer, this.#reference);
   readonly #dir: string;
   readonly #signal: AbortSignal;
-  readonly #isSample: boolean;
+  readonly #isKilled: boolean;
   #isMeasuring = false;
   #isAlone = true;
   #cancel = () => {};
@@ -51,13 +51,13 @@ export class Slicer {
   /**
    * @param dir the directory of the measured store
    * @param signal ends the wait for background work early when it is aborted
-   * @param isSample whether the engine will be killed rather than closed, so that all writes must
+   * @param isKilled whether the engine will be killed rather than closed, so that all writes must
    *        be flushed to its files
    */
-  constructor(dir: string, signal: AbortSignal, isSample = false) {
+  constructor(dir: string, signal: AbortSignal, isKilled = false) {
     this.#dir = dir;
     this.#signal = signal;
-    this.#isSample = isSample;
+    this.#isKilled = isKilled;
   }
 
   /**
@@ -95,7 +95,7 @@ export class Slicer {
     this.#isMeasuring = false;
     this.#resume();
     // At durability `memory`, an engine may not have written anything yet.
-    const isInMemory = this.#isSample && engine.durability === "memory";
+    const isInMemory = this.#isKilled && engine.durability === "memory";
     // A reused directory may have compaction debt from an earlier trial, even without new writes.
     const isWorking =
       hasWrittenSince(this.#settledBytes) || (getDrainableDebtBytes(engine) ?? 0) > 0;
@@ -104,7 +104,7 @@ export class Slicer {
       dir: this.#dir,
       engine,
       onDebt: this.#reportDebt,
-      ...(this.#isSample && { flush: () => engine.flush() }),
+      ...(this.#isKilled && { flush: () => engine.flush() }),
       shouldStop: () => this.#signal.aborted,
     });
     const syncNs = this.#syncNs + settling.syncNs;

@@ -23,8 +23,8 @@ export interface TrialTask {
  * Whether the runner measures the trial's store like an engine: in time slices, and with a wait for
  * its background work.
  */
-export function isEngineLike({ runs, isSample }: PlannedTrial): boolean {
-  return runs[0]!.target === "engine" || isSample === true;
+export function isEngineLike({ runs: [first] }: PlannedTrial): boolean {
+  return first!.target === "engine" || first!.isAged === true;
 }
 
 export interface TrialRequests {

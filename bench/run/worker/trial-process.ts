@@ -47,9 +47,9 @@ export function createMemoryGroup(
 const CHILD_ENTRY = new URL("./trial-entry.ts", import.meta.url);
 
 /**
- * Like `executeRealTimeTrial`, but runs in a child process. If `isSample` is set,
- * the trial must end like a crash, so the process is killed without closing the engine: immediately
- * on an interrupt, and otherwise after the last run.
+ * Like `executeRealTimeTrial`, but runs in a child process. A trial on an aged store must end like
+ * a crash, so the process is killed without closing the engine: immediately on an interrupt, and
+ * otherwise after the last run.
  */
 export async function* executeInChildProcess(
   trial: PlannedTrial,
@@ -57,7 +57,7 @@ export async function* executeInChildProcess(
   { timeSlices, dataParent, group: sharedGroup, limitMs, source }: ChildProcessOptions,
 ): AsyncGenerator<Row, void, undefined> {
   const { signal, onOutput } = observer;
-  const { memoryBytes } = trial.runs[0]!;
+  const { memoryBytes, isAged } = trial.runs[0]!;
   const ownGroup =
     sharedGroup === undefined ? createMemoryGroup(memoryBytes, trial.kept) : undefined;
   // The runner owns the directory, so that it is removed however the child process ends.
@@ -68,8 +68,7 @@ export async function* executeInChildProcess(
     group: sharedGroup ?? ownGroup,
     onOutput,
   });
-  const { isSample = false } = trial;
-  const interrupt = () => (isSample ? void worker.kill() : worker.interrupt());
+  const interrupt = () => (isAged ? void worker.kill() : worker.interrupt());
   signal.addEventListener("abort", interrupt);
   const cancel =
     limitMs === undefined ? undefined : systemTimer.after(limitMs * 1e6, () => void worker.kill());
@@ -81,7 +80,7 @@ export async function* executeInChildProcess(
   });
   const watchdog = new StepWatchdog(signal);
   try {
-    for (let rows = 0; !isSample || rows < trial.runs.length; rows++) {
+    for (let rows = 0; !isAged || rows < trial.runs.length; rows++) {
       const { row } = await timeSlices.runInSlices(async (isAlone) => {
         const args = { isAlone: isAlone || isUnsliced || !isEngineLike(trial) };
         const response = await watchdog.supervise((onNote) => {

@@ -18,7 +18,7 @@ import {
 const { start: trial, dataParent, tls, allowsCommands = false } = readTask<TrialTask>();
 const interrupt = new AbortController();
 const { signal } = interrupt;
-const slicer = new Slicer(trial.kept?.dir ?? dataParent, signal, trial.isSample);
+const slicer = new Slicer(trial.kept?.dir ?? dataParent, signal, trial.runs[0]!.isAged);
 const { time, settle } = slicer;
 const forwarder = createForwardingObserver(sendNote);
 const observer = {

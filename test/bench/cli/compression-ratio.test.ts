@@ -26,7 +26,7 @@ test.each(["workloada", "mix", "queue", "mixgraph", "readrandom"])(
   (name) => {
     for (const compressionRatio of [0.2, 1]) {
       const { workload, clients } = planRun(name, { compressionRatio });
-      const planned = name === "readrandom" ? { ...workload, dbBench: {} } : workload;
+      const planned = name === "readrandom" ? { ...workload, dbBench: { seed: 1 } } : workload;
       const generated = makeWorkload(toSharedWorkload({ workload: planned, clients, seed: 1 }));
       expect(Math.abs(measureCompression(generated).lz4! - compressionRatio)).toBeLessThan(0.1);
     }

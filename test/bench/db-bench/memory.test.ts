@@ -5,11 +5,10 @@ import os from "node:os";
 import path from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { type BenchmarkProgram, findRival } from "../../../bench/db-bench/program.ts";
-import { DbBenchStore } from "../../../bench/db-bench/store.ts";
 import { SILENT_PROGRESS } from "../../../bench/measure/progress.ts";
-import type { SuiteSettings } from "../../../bench/run/suite.ts";
-import { DataDir } from "../../../bench/system/data-dir.ts";
+import type { PlannedRun } from "../../../bench/plan/planned-run.ts";
 import { canLimitMemory } from "../../../bench/system/memory-group.ts";
+import { executeRivalTrial } from "../../../bench/targets/rival-target.ts";
 import { listRowConditions } from "../../../reports/analysis/groups.ts";
 import { type Row, resultSchema } from "../../../reports/model/result.ts";
 import { cli } from "../cli/run-cli.ts";
@@ -26,28 +25,23 @@ afterEach(() => {
 });
 
 const SETTINGS = {
-  benchmarks: ["readrandom"],
-  workload: { records: 1000, operations: 1000, valueBytes: 100 },
+  engine: "mock",
+  workload: { name: "readrandom", records: 1000, operations: 1000, valueBytes: 100 },
   offer: { kind: "closed" },
   clients: 1,
   seed: 1,
-} as unknown as SuiteSettings;
+} as PlannedRun;
 
 /** Runs a trial of the fake rival. In the mode `hangs`, it is interrupted after its first row. */
-async function runTrial(mode: string, settings: Partial<SuiteSettings>): Promise<Row[]> {
+async function runTrial(mode: string, settings: Partial<PlannedRun>): Promise<Row[]> {
   const program = findRival(`"${writeFakeRival(dir)}" ${mode}`) as BenchmarkProgram;
   const interrupt = new AbortController();
-  const dataDir = new DataDir(dir);
-  const run = { run: 1, dataDir, signal: interrupt.signal, progress: SILENT_PROGRESS };
-  const store = new DbBenchStore({ name: "mock", program });
+  const run = { ...SETTINGS, ...settings, rival: { program } };
+  const observer = { signal: interrupt.signal, progress: SILENT_PROGRESS };
   const rows: Row[] = [];
-  try {
-    for await (const row of store.execute({ ...SETTINGS, ...settings }, run)) {
-      rows.push(row);
-      if (mode === "hangs") interrupt.abort();
-    }
-  } finally {
-    dataDir.close();
+  for await (const row of executeRivalTrial({ runs: [run] }, observer, dir)) {
+    rows.push(row);
+    if (mode === "hangs") interrupt.abort();
   }
   return rows;
 }
@@ -80,7 +74,8 @@ describe.runIf(canLimitMemory())("a rival under a memory limit (needs control gr
   });
 
   test("leaves no cgroup behind after an interrupt", async () => {
-    await runTrial("hangs", { benchmarks: ["fillseq"], memoryBytes: 2 ** 30 });
+    const workload = { ...SETTINGS.workload, name: "fillseq" };
+    await runTrial("hangs", { workload, memoryBytes: 2 ** 30 });
     expect(listJoinedGroups().map(isLeftBehind)).toEqual([false]);
   });
 

@@ -6,7 +6,6 @@ import path from "node:path";
 import { afterAll, describe, expect, test } from "vitest";
 import { type NativePacing, readPacing, toPacedRow } from "../../../bench/db-bench/pacing.ts";
 import { planDbBench } from "../../../bench/db-bench/plan.ts";
-import type { SuiteSettings } from "../../../bench/run/suite.ts";
 import { type Row, resultSchema } from "../../../reports/model/result.ts";
 import { cli } from "../cli/run-cli.ts";
 import { writeFakeRival } from "./fake-rival.ts";
@@ -65,13 +64,18 @@ describe("a rival at a fixed rate", () => {
 
   test("is skipped with Poisson arrivals", async () => {
     const { err } = await compare("paces", "--benchmarks", "fillseq", "--arrivals", "poisson");
-    expect(err).toContain("skipping engine mock: it supports only a fixed --rate");
+    expect(err).toContain("skipping engine mock: it supports only a fixed rate");
   });
 });
 
 test("the untimed fill is not paced", () => {
   const workload = { records: 10, operations: 10 };
-  const settings = { benchmarks: ["overwrite"], workload, clients: 1 } as unknown as SuiteSettings;
+  const others = { clients: 1, durability: "os", seed: 1 } as const;
+  const settings = {
+    benchmarks: ["overwrite"],
+    workload: { ...workload, valueBytes: 1 },
+    ...others,
+  };
   const processes = planDbBench({ ...settings, ratePerSec: 5 }, dir, 0);
   expect(processes.map(({ flags }) => flags.includes("--ops_per_sec=5"))).toEqual([false, true]);
 });

@@ -175,9 +175,9 @@ test("only steady benchmarks get --duration, and only if the time is their first
     planProcesses({ benchmarks, workload, acceptsDuration: true, ...change }).flatMap(
       ({ names, flags }) => names.map(() => flags.get("duration") ?? "-"),
     );
-  expect(listDurations({ timedWarmupOperations: 0 }).join("")).toBe("-22-");
+  expect(listDurations({ isTimed: true }).join("")).toBe("-22-");
   expect(listDurations({ workload: { ...workload, operations: 1e9 } }).join("")).toBe("-22-");
   expect(listDurations({ ratePerSec: 1000 }).join("")).toBe("-22-");
   expect(listDurations({}).join("")).toBe("----");
-  expect(listDurations({ timedWarmupOperations: 0, acceptsDuration: false }).join("")).toBe("----");
+  expect(listDurations({ isTimed: true, acceptsDuration: false }).join("")).toBe("----");
 });

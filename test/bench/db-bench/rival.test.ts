@@ -6,11 +6,10 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { type BenchmarkProgram, findRival } from "../../../bench/db-bench/program.ts";
-import { DbBenchStore } from "../../../bench/db-bench/store.ts";
+import { findRival } from "../../../bench/db-bench/program.ts";
 import { SILENT_PROGRESS } from "../../../bench/measure/progress.ts";
-import type { SuiteSettings } from "../../../bench/run/suite.ts";
-import { DataDir } from "../../../bench/system/data-dir.ts";
+import type { PlannedRun } from "../../../bench/plan/planned-run.ts";
+import { executeRivalTrial } from "../../../bench/targets/rival-target.ts";
 import { type Result, resultSchema } from "../../../reports/model/result.ts";
 import { hasProc, listBuiltRivals } from "../../skips/skips.ts";
 import { cli } from "../cli/run-cli.ts";
@@ -70,28 +69,19 @@ test("a rival that times its compaction wait gets a throughput that includes it"
 
 test("a rival's row has its CPU time and peak memory on systems with /proc", async () => {
   const interrupt = new AbortController();
-  const store = new DbBenchStore({
-    name: "mock",
-    program: findRival(`"${program}" large`) as BenchmarkProgram,
-  });
-  const settings = {
-    benchmarks: ["fillseq"],
-    workload: { records: 50_000_000, operations: 1 },
+  const run = {
+    engine: "mock",
+    rival: { program: findRival(`"${program}" large`) },
+    workload: { name: "fillseq", records: 50_000_000, operations: 1 },
     offer: { kind: "closed" },
     seed: 1,
-  };
-  const run = {
-    run: 1,
-    dataDir: new DataDir(dir),
-    signal: interrupt.signal,
-    progress: SILENT_PROGRESS,
-  };
+  } as PlannedRun;
+  const observer = { signal: interrupt.signal, progress: SILENT_PROGRESS };
   const rows: Result["rows"] = [];
-  for await (const row of store.execute(settings as unknown as SuiteSettings, run)) {
+  for await (const row of executeRivalTrial({ runs: [run] }, observer, dir)) {
     rows.push(row);
     interrupt.abort();
   }
-  run.dataDir.close();
   const { cpuNs = 0, peakAnonymousBytes = 0 } = rows[0]!.costs ?? {};
   expect([cpuNs > 0, peakAnonymousBytes > 300e6]).toEqual([hasProc(), hasProc()]);
 });

@@ -2,7 +2,7 @@
 
 import { afterEach, expect, test } from "vitest";
 import { LiveExperiment, type LivePage, openLivePage } from "../../../bench/live/live-page.ts";
-import type { ExecuteRun } from "../../../bench/run/execute-run.ts";
+import { awaitSingleRow, type ExecuteRun } from "../../../bench/run/execute-run.ts";
 import { makeRow } from "../../reports/fixture.ts";
 import { findChromium, openChromium } from "../../reports/page/browser.ts";
 import { createClusterSpec, createTestRun } from "../run/runs.ts";
@@ -25,12 +25,16 @@ async function openTestPage(): Promise<string> {
   const state = new LiveExperiment("quorums", 3);
   page = await openLivePage(state);
   const options = { progress: SILENT_PROGRESS } as unknown as Parameters<ExecuteRun>[1];
-  await state.observe(async () => ROW)(createTestRun(createClusterSpec(1, 1)), options);
-  void state.observe((_, { progress }) => {
+  const finished = state.observe(async function* () {
+    yield ROW;
+  });
+  await awaitSingleRow(finished({ runs: [createTestRun(createClusterSpec(1, 1))] }, options));
+  const running = state.observe(async function* (_, { progress }) {
     progress.begin("memory x3 r2 w2", true);
     progress.update({ finished: 500, total: 2000, elapsedNs: 1e9, opsPerSec: 480 });
-    return new Promise(() => {});
-  })(createTestRun(createClusterSpec(2, 2)), options);
+    yield await new Promise<never>(() => {});
+  });
+  void running({ runs: [createTestRun(createClusterSpec(2, 2))] }, options).next();
   return page.url;
 }
 

@@ -110,10 +110,12 @@ test("a run that ends during its warm-up has zero costs", async () => {
     kind: "open",
     arrivals: "constant",
     ratePerSec: 100,
+    // The warm-up of a ramp is not shortened to fit the time limit.
+    change: { toPerSec: 200, overMs: 1000 },
     schedule: "shared",
   } as const;
-  for (const loadModel of [{}, { offer }]) {
-    const short = { warmupOperations: 5000, maxSeconds: 0.5, ...loadModel };
+  for (const ending of [{ signal: AbortSignal.abort() }, { offer }]) {
+    const short = { warmupOperations: 5000, maxSeconds: 0.5, ...ending };
     const { operations, watched } = await runWatchedPhase(short, store);
     expect(operations).toBe(0);
     expect(watched!.costs?.cpuNs ?? 0).toBe(0);

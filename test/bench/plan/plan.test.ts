@@ -3,7 +3,7 @@ import os from "node:os";
 import path from "node:path";
 import { expect, test } from "vitest";
 import { parseExperiment } from "../../../bench/spec/experiment-file.ts";
-import { planYamlLines } from "./plans.ts";
+import { planWithSeeds, planYamlLines } from "./plans.ts";
 
 // Tests how an experiment file is expanded into runs. A run's `factors` are the settings that vary
 // between runs, and `offer` is its load model. `leftOut` has the reasons for skipped combinations.
@@ -250,13 +250,14 @@ test("each repeat runs every setting once, in a different order", async () => {
   expect([...runs].map(({ index }) => index).sort((a, b) => a - b)).toEqual([...Array(27).keys()]);
 });
 
-test("the file's seed determines the order of the runs and a distinct seed for each", async () => {
+test("the file's seed determines the order of the runs and one seed for each repeat", async () => {
   const { runs } = await planYamlLines("seed: 5", ...SWEEP_LINES);
   expect((await planYamlLines("seed: 5", ...SWEEP_LINES)).runs).toEqual(runs);
-  expect(new Set(runs.map(({ seed }) => seed)).size).toBe(27);
+  expect(new Set(runs.map(({ seed }) => seed)).size).toBe(3);
+  expect(new Set(runs.map(({ seed, repeat }) => `${seed} ${repeat}`)).size).toBe(3);
   const others = (await planYamlLines("seed: 6", ...SWEEP_LINES)).runs;
   expect(others.map(({ index }) => index)).not.toEqual(runs.map(({ index }) => index));
-  expect(others.map(({ seed }) => seed)).not.toEqual(runs.map(({ seed }) => seed));
+  expect(new Set([...runs, ...others].map(({ seed }) => seed)).size).toBe(6);
 });
 
 test("`parts` are sub-experiments of one plan, and inherit top-level settings", async () => {
@@ -281,7 +282,8 @@ test("`parts` are sub-experiments of one plan, and inherit top-level settings", 
 });
 
 test("a run across data centres is serialised as in existing journals", async () => {
-  const plan = await planYamlLines(
+  const plan = await planWithSeeds(
+    "per-run",
     "target: sim",
     "engine: memory",
     "cluster: {nodes: {eu: 3, us: 3}, wan: 40ms}",

@@ -3,6 +3,7 @@
 
 import os from "node:os";
 import { planRuns } from "../../../bench/plan/plan.ts";
+import { EXPERIMENT_PROTOCOL, type SeedRule } from "../../../bench/plan/protocol.ts";
 import { parseExperiment } from "../../../bench/spec/experiment-file.ts";
 import type { Capabilities } from "../../../engines/engine.ts";
 import { LOGGED_CAPABILITIES } from "../../../engines/storage/record.ts";
@@ -17,6 +18,11 @@ const ENGINES = new Map<string, Capabilities>([
   ["null", { ...ALL_CAPABILITIES, persistent: false }],
 ]);
 
-export async function planYamlLines(...lines: readonly string[]) {
-  return planRuns(parseExperiment(lines.join("\n")), ENGINES, os.tmpdir());
+export function planYamlLines(...lines: readonly string[]) {
+  return planWithSeeds("per-repeat", ...lines);
+}
+
+export async function planWithSeeds(seeds: SeedRule, ...lines: readonly string[]) {
+  const protocol = { ...EXPERIMENT_PROTOCOL, seeds };
+  return planRuns(parseExperiment(lines.join("\n")), ENGINES, os.tmpdir(), protocol);
 }

@@ -1,9 +1,6 @@
 import { expect, test } from "vitest";
-import { dbBenchSuite } from "../../../bench/run/db-bench-suite.ts";
 import { estimatePlanMs, probeEngineRates } from "../../../bench/run/estimate.ts";
 import type { ExecuteRun } from "../../../bench/run/execute-run.ts";
-import { listSuiteRuns, planSuite } from "../../../bench/run/suite.ts";
-import { partSchema } from "../../../bench/spec/table.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { planYamlLines } from "../plan/plans.ts";
 
@@ -44,10 +41,8 @@ test("engines are not probed for a short plan", async () => {
 });
 
 test("db_bench benchmarks share one probe per durability level", async () => {
-  const workload = { name: ["fillsync", "readrandom", "overwrite"], records: 1e7 };
-  const experiment = partSchema.parse({ engine: "lsm", workload });
-  const [suiteRun] = listSuiteRuns(experiment);
-  const { runs } = planSuite(dbBenchSuite, { ...suiteRun!, benchmarks: workload.name, seed: 1 }, 1);
+  const names = "name: [fillsync, readrandom, overwrite]";
+  const { runs } = await planYamlLines(`workload: {${names}, sequence: true, records: 1e7}`);
   const probed: string[] = [];
   const execute: ExecuteRun = async ({ durability }) => {
     probed.push(durability);

@@ -73,9 +73,9 @@ test("a fake timed trial has the given speed and latency, store activity and fil
   const dir = path.join(newDir(), "store");
   const timed = { operations: 0, warmupOperations: 0, seconds: 2, warmupSeconds: 1 };
   const runs = [{ ...RUN, workload: { ...RUN.workload, ...timed } }];
-  // `isSample` marks one trial of a comparison of engines. Its store is kept in `dir` for the next
+  // `isAged` marks one trial of a comparison of engines. Its store is kept in `dir` for the next
   // trial.
-  const trial = { runs, isSample: true, kept: { dir } };
+  const trial = { runs: runs.map((run) => ({ ...run, isAged: true })), kept: { dir } };
   const { rows, activities } = await execute(fake.executeTrial, trial);
   expect(rows).toMatchObject([{ opsPerSec: 500, operations: 1000, latencyNs: { p99: 1000 } }]);
   expect(activities).toMatchObject([{ inserted: 0, deleted: 0 }]);

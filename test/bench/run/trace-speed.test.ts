@@ -5,12 +5,10 @@ import os from "node:os";
 import path from "node:path";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
 import { checkMemoryLimits } from "../../../bench/run/memory-limits.ts";
-import { listSuiteRuns, planSuite } from "../../../bench/run/suite.ts";
-import { SUITES } from "../../../bench/run/suites.ts";
-import { partSchema } from "../../../bench/spec/table.ts";
 import { getConditionsKey } from "../../../reports/analysis/groups.ts";
 import { resultSchema } from "../../../reports/model/result.ts";
 import { inProcessCli } from "../cli/run-cli.ts";
+import { planYamlLines } from "../plan/plans.ts";
 
 let dir = "";
 const getPath = (name: string) => path.join(dir, name);
@@ -54,7 +52,7 @@ test("each speed replays the whole trace, and an expired key is a miss", async (
 
 test("the probe for a memory limit has no trace, so it does not inherit the speed", async () => {
   const workload = { name: "trace", trace: getPath("timed.csv") };
-  const [run] = listSuiteRuns(partSchema.parse({ workload, load: { speed: 1 } }));
+  const [run] = (await planYamlLines(JSON.stringify({ workload, load: { speed: 1 } }))).runs;
   const execute = vi.fn().mockResolvedValue({});
   await checkMemoryLimits([{ ...run!, seed: 1, memoryBytes: 2 ** 29 }], execute);
   expect(execute.mock.lastCall![0].offer).toEqual({ kind: "closed" });
@@ -63,17 +61,18 @@ test("the probe for a memory limit has no trace, so it does not inherit the spee
 test.each([
   [20_000, [{ offer: { speed: 4999 }, workload: { operations: 5000 } }]],
   [20_001, []],
-])("a replay of %i records has its rehearsal at a higher speed, or none", (records, expected) => {
-  const trace = getPath(`${records}.csv`);
-  const reads = Array.from({ length: records }, (_, i) => `${i},get,k${i},10\n`);
-  fs.writeFileSync(trace, `timestamp,op,key,size\n${reads.join("")}`);
-  const part = partSchema.parse({ workload: { name: "trace", trace }, load: { speed: 1 } });
-  const [run] = listSuiteRuns(part);
-  const suite = SUITES.find(({ benchmarks }) => benchmarks.includes("trace"))!;
-  const { runs, rehearsal } = planSuite(suite, { ...run!, benchmarks: ["trace"], seed: 1 }, 1);
-  expect(runs).toMatchObject([{ offer: { speed: 1 } }]);
-  expect(rehearsal).toMatchObject(expected);
-});
+])(
+  "a replay of %i records has its rehearsal at a higher speed, or none",
+  async (records, expected) => {
+    const trace = getPath(`${records}.csv`);
+    const reads = Array.from({ length: records }, (_, i) => `${i},get,k${i},10\n`);
+    fs.writeFileSync(trace, `timestamp,op,key,size\n${reads.join("")}`);
+    const file = { workload: { name: "trace", trace }, load: { speed: 1 } };
+    const { runs, rehearsal } = (await planYamlLines(JSON.stringify(file))).trials[0]!;
+    expect(runs).toMatchObject([{ offer: { speed: 1 } }]);
+    expect(rehearsal).toMatchObject(expected);
+  },
+);
 
 test.each([
   ["--trace timed.csv --speed 1 --rate 10", "cannot be combined with a rate"],

@@ -13,7 +13,7 @@ import { settle } from "../../../bench/run/settle.ts";
 import { getDrainableDebtBytes, waitUntilIdle } from "../../../bench/run/until-idle.ts";
 import { hashlogModule } from "../../../engines/hashlog/hashlog.ts";
 import { memoryModule } from "../../../engines/memory/memory.ts";
-import { createHost } from "../../support/side-by-side.ts";
+import { createHost, withFlags } from "../../support/side-by-side.ts";
 import { VirtualTime } from "../virtual-time.ts";
 
 const MB = 1e6;
@@ -180,7 +180,7 @@ test("measurement waits for the compactions that follow a load or a recovery", a
     engines: [{ name: "lazy", engine: file, settings: {} }],
     workloads: [{ name: "workloadc", records: 500, valueBytes: 100, properties: {} }],
     shape: { warmupSeconds: 0, seconds: 0.05 },
-    load: { clients: 1, offer: { kind: "closed" } },
+    ...withFlags({ clients: 1 }),
     durability: "os",
     cacheBytes: 2 ** 20,
     seed: 1,

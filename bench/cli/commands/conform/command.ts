@@ -18,7 +18,7 @@ import {
 } from "../../../../reports/text/format.ts";
 import { toSingleLine } from "../../../../reports/text/plain-text.ts";
 import { prepareEngines } from "../../../methods/engines/method.ts";
-import { dbBenchSuite } from "../../../run/db-bench-suite.ts";
+import { dbBenchSuite } from "../../../methods/engines/suites.ts";
 import { runBenchmark } from "../../../run/lifecycle.ts";
 import { checkEngineFile } from "../../../spec/engine-list.ts";
 import { parseCount, parseTimeIn } from "../../../spec/numbers.ts";

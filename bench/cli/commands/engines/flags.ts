@@ -10,8 +10,7 @@ import {
   FIELDS_WITHOUT_CLUSTER,
   SUITE_FIELDS,
 } from "../../../methods/engines/spec.ts";
-import { dbBenchSuite } from "../../../run/db-bench-suite.ts";
-import { SUITES } from "../../../run/suites.ts";
+import { dbBenchSuite, SUITES } from "../../../methods/engines/suites.ts";
 import { WITH_CODE } from "../../../spec/fields.ts";
 import { UsageError } from "../../../system/usage.ts";
 import { EXPLAIN, EXPLAIN_INLINING } from "../../flags/explain-flags.ts";

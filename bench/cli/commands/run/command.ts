@@ -25,7 +25,7 @@ import { parseShard } from "../../../plan/blocks.ts";
 import { applyEngineDefaults, findChangedDefaults } from "../../../plan/engine-defaults.ts";
 import { isCodePublic, listCodePaths } from "../../../publish/code.ts";
 import type { Session } from "../../../run/benchmark.ts";
-import type { ExecuteRun } from "../../../run/execute-run.ts";
+import type { TrialExecutor } from "../../../run/execute-run.ts";
 import { type Outcome, removeEarlierVerdicts } from "../../../run/lifecycle.ts";
 import { checkRepeatFolder, readSavedResult } from "../../../run/row-origins.ts";
 import { experimentJsonSchema } from "../../../spec/experiment-file.ts";
@@ -112,7 +112,7 @@ export function createRunCommand(
     )
     .option("--tls <ca,cert,key>", "PEM files for agents and a remote cluster, from `certs client`")
     .option("--histories", "record client histories, for check-history")
-    .option("--allow-commands", "allow faults that run shell commands; --dry-run lists them")
+    .option("--allow-commands", "allow rivals, and faults that run shell commands")
     .option(WITH_CODE.flag, WITH_CODE.text)
     .option("--allow-code", "allow the code in a result that is rerun; it is printed first")
     .option(...SAVE)
@@ -242,8 +242,8 @@ async function run(
           return connectLoadSource(flags, plan);
         },
         observe: async (execute, runs, title) => {
-          const recording: ExecuteRun = (run, observer) => {
-            return execute(run, { ...observer, ...histories?.observe(run) });
+          const recording: TrialExecutor = (trial, observer) => {
+            return execute(trial, { ...observer, ...histories?.observe(trial.runs[0]!) });
           };
           return flags.live
             ? showLive(session, new LiveExperiment(title, runs), recording)
@@ -308,8 +308,8 @@ function listPlanArgs(file: string, { repeat }: RunFlags): string[] {
 async function showLive(
   session: Session,
   live: LiveExperiment,
-  execute: ExecuteRun,
-): Promise<ExecuteRun> {
+  execute: TrialExecutor,
+): Promise<TrialExecutor> {
   const page = await openLivePage(live);
   session.defer(() => page.close());
   session.emit({ type: "info", message: `live: ${page.url}` });

@@ -20,9 +20,10 @@ export class RunHistories {
 
   /** Throws UsageError for a workload whose requests are not recorded. */
   check(runs: readonly PlannedRun[]): void {
-    const file = runs.find(hasWorkloadFile)?.workload.name;
-    if (file === undefined) return;
-    throw new UsageError(`the requests of ${file} are not recorded; remove --histories`);
+    const run = runs.find((each) => hasWorkloadFile(each) || each.sequence !== undefined);
+    if (run === undefined) return;
+    const subject = hasWorkloadFile(run) ? run.workload.name : "a sequence";
+    throw new UsageError(`the requests of ${subject} are not recorded; remove --histories`);
   }
 
   /** Writes the history of a run, replacing that of an earlier attempt. */

@@ -7,7 +7,7 @@ import { SideBySide } from "../../../../bench/methods/choose/trials.ts";
 import type { ExecuteTrial } from "../../../../bench/run/execute-trial.ts";
 import { stopAfter } from "../../../../bench/run/scheduler.ts";
 import { createFakeExecutor } from "../../../support/fake-executor.ts";
-import { createHost } from "../../../support/side-by-side.ts";
+import { createHost, withFlags } from "../../../support/side-by-side.ts";
 import { newDir } from "../../cli/new-dir.ts";
 
 function createComparison(host: Parameters<typeof createHost>[0]): SideBySide {
@@ -15,7 +15,7 @@ function createComparison(host: Parameters<typeof createHost>[0]): SideBySide {
     engines: ["hashlog", "lsm"].map((name) => ({ name, engine: name, settings: {} })),
     workloads: [{ name: "workloadc", records: 10, valueBytes: 100, properties: {} }],
     shape: { warmupSeconds: 0, seconds: 0.5 },
-    load: { clients: 1, offer: { kind: "closed" } },
+    ...withFlags({ clients: 1 }),
     durability: "os",
     cacheBytes: 2 ** 20,
     seed: 1,
@@ -37,7 +37,8 @@ test("engines load one at a time, but always run concurrently within a round", a
   await run.load();
   await run.runRounds(stopAfter(2));
   expect(runningAtStart).toEqual([1, 1, 1, 2, 1, 2]);
-  expect(fake.trials.map(({ runs }) => runs[0]!.seed)).toEqual([1, 1, 2, 2, 3, 3]);
+  const seeds = fake.trials.map(({ runs }) => runs[0]!.seed);
+  expect(seeds.map((seed) => seeds.indexOf(seed))).toEqual([0, 0, 2, 2, 4, 4]);
 });
 
 // `isClear` is whether the interim check finds a decisive result. `errorFraction` is the fraction

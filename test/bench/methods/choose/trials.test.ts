@@ -11,13 +11,13 @@ import {
   SideBySide,
   type SideBySideOptions,
 } from "../../../../bench/methods/choose/trials.ts";
-import { measureDiskUsage } from "../../../../bench/run/data-files.ts";
 import { stopAfter } from "../../../../bench/run/scheduler.ts";
+import { measureDiskUsage } from "../../../../bench/system/data-files.ts";
 import { DISK_BYTES } from "../../../../reports/analysis/metrics.ts";
 import { choiceSchema } from "../../../../reports/model/choice.ts";
 import { toPlainText } from "../../../../reports/text/table.ts";
 import { hasGnuDd, hasProc } from "../../../skips/skips.ts";
-import { createHost } from "../../../support/side-by-side.ts";
+import { createHost, withFlags } from "../../../support/side-by-side.ts";
 
 // Tests `SideBySide`, which compares real engines in rounds of one trial each. A record's `starts`
 // are its trials, and a "choice" is the ranking and recommendation that is built from them.
@@ -37,7 +37,7 @@ const OPTIONS: SideBySideOptions = {
   ],
   workloads: [{ name: "mix", records: 500, valueBytes: 100, properties: CHURN }],
   shape: { warmupSeconds: 0.1, seconds: 0.2 },
-  load: { clients: 4, offer: { kind: "closed" } },
+  ...withFlags({ clients: 4 }),
   durability: "os",
   cacheBytes: 2 ** 20,
   seed: 1,
@@ -90,7 +90,7 @@ test("every trial finds the records that two threads inserted at different speed
     engines: [{ name: "shared", engine: "hashlog", settings: {} }],
     workloads: [{ name: "mix", records: 10, valueBytes: 100, properties }],
     // One thread runs two clients, and the other thread runs one.
-    load: { clients: 3, cores: 2, offer: { kind: "closed" } },
+    ...withFlags({ clients: 3, cores: 2 }),
   });
   await shared.load();
   await shared.runRounds(stopAfter(1));
@@ -107,8 +107,8 @@ test.skipIf(!hasGnuDd())("a cold start has no warm-up (needs GNU dd)", async () 
     engine: name,
     settings: {},
   }));
-  const load = { ...OPTIONS.load, waitForCompactions: true };
-  const cold = new SideBySide({ ...OPTIONS, engines, load, cold: true });
+  const flags = withFlags({ clients: 4, waitForCompactions: true }, { cold: true });
+  const cold = new SideBySide({ ...OPTIONS, engines, ...flags });
   await cold.load();
   await cold.runRounds(stopAfter(1));
   cold.close();

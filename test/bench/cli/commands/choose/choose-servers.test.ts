@@ -19,7 +19,7 @@ import { systemClock } from "../../../../../engines/storage/machine.ts";
 import type { Row } from "../../../../../reports/model/result.ts";
 import { hasProgram } from "../../../../skips/skips.ts";
 import { reservePort } from "../../../../support/free-port.ts";
-import { createHost } from "../../../../support/side-by-side.ts";
+import { createHost, withFlags } from "../../../../support/side-by-side.ts";
 import { cli } from "../../run-cli.ts";
 
 const context = { program: "ringbench", warn: () => {} } as unknown as CliContext;
@@ -75,7 +75,7 @@ describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
         run: { durability: "os" },
       } as const;
       const { found } = await connectServers(context, question, new StartedServers(context, dir));
-      // `SideBySide` compares stores in interleaved rounds, and `offer` is its load model.
+      // `SideBySide` compares stores in interleaved rounds.
       const properties = { readproportion: "50", insertproportion: "50" };
       const run = new SideBySide({
         engines: found,
@@ -85,7 +85,7 @@ describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
         dir,
         workloads: [{ name: "mix", records: 500, valueBytes: 100, properties }],
         shape: { warmupSeconds: 0.1, seconds: 0.2 },
-        load: { clients: 4, offer: { kind: "closed" } },
+        ...withFlags({ clients: 4 }),
         ...createHost(),
       });
       await run.load();

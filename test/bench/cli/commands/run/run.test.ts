@@ -255,6 +255,8 @@ test("cluster results are printed with their stale reads and a recommendation", 
       target: "sim",
       engine: "memory",
       repeat: 2,
+      // With this seed, two repeats do not distinguish QUORUM from ALL.
+      seed: 2,
       load: { clients: 8 },
       cluster: { nodes: { eu: 3, us: 3 }, wan: "10ms" },
       consistency: ["ONE", "LOCAL_QUORUM", "QUORUM", "ALL"],

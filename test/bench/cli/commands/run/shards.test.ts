@@ -23,8 +23,9 @@ const TWO_WORKLOADS = TWO_ENGINES.replace("workloadc", "[workloadb, workloadc]")
 const CLAIM = "claims: [hashlog opsPerSec > lsm]";
 
 /** `hashlog` is 15 % faster than the other engines, and each run varies by up to 2 %. */
-function plantSpeed({ engine, seed }: PlannedRun): number {
-  return (engine === "hashlog" ? 1150 : 1000) * (0.98 + 0.04 * new Random(seed).nextDouble());
+function plantSpeed({ engine, seed, index }: PlannedRun): number {
+  const noise = new Random(seed).split(index).nextDouble();
+  return (engine === "hashlog" ? 1150 : 1000) * (0.98 + 0.04 * noise);
 }
 
 function createSweep(text: string) {

@@ -1,16 +1,16 @@
 import path from "node:path";
 import { expect, test } from "vitest";
-import { measureExperiment } from "../../../../bench/methods/experiment/trials.ts";
-import type { ExperimentPlan } from "../../../../bench/plan/plan.ts";
-import type { PlannedRun } from "../../../../bench/plan/planned-run.ts";
-import type { ExecuteRun } from "../../../../bench/run/execute-run.ts";
-import { Journal } from "../../../../bench/run/journal.ts";
-import { Scheduler } from "../../../../bench/run/scheduler.ts";
-import { yieldToEventLoop } from "../../../../engines/storage/machine.ts";
-import { MemoryDisk } from "../../../../engines/storage/memory-disk.ts";
-import type { Row } from "../../../../reports/model/result.ts";
-import { fuzz } from "../../../support/fuzz.ts";
-import { planYamlLines } from "../../plan/plans.ts";
+import type { ExperimentPlan } from "../../../bench/plan/plan.ts";
+import type { PlannedRun } from "../../../bench/plan/planned-run.ts";
+import type { ExecuteRun } from "../../../bench/run/execute-run.ts";
+import { Journal } from "../../../bench/run/journal.ts";
+import { measurePlan } from "../../../bench/run/measure-plan.ts";
+import { Scheduler } from "../../../bench/run/scheduler.ts";
+import { yieldToEventLoop } from "../../../engines/storage/machine.ts";
+import { MemoryDisk } from "../../../engines/storage/memory-disk.ts";
+import type { Row } from "../../../reports/model/result.ts";
+import { fuzz } from "../../support/fuzz.ts";
+import { planYamlLines } from "../plan/plans.ts";
 
 const DIR = "/out";
 const EXPERIMENT_LINES = [
@@ -78,7 +78,11 @@ async function runExperiment({ plan, disk, execute, ...options }: InvocationOpti
       parallelSimulations: 2,
       findCapacityBytes: () => capacityBytes,
     });
-    return await measureExperiment(plan, scheduler, execute);
+    return await measurePlan(plan, scheduler, {
+      async *execute({ runs }, observer) {
+        for (const run of runs) yield execute(run, observer);
+      },
+    });
   } finally {
     disk.kill();
   }

@@ -3,7 +3,7 @@
 // filter, cache and durability. The program is RocksDB's own db_bench, or one that the user passes
 // with --rival.
 //
-// For each planned process (plan.ts):
+// For each planned process (db-bench/plan.ts):
 // 1. Sync the files of the previous process. As with our engines, they stay in the page cache.
 // 2. Start it on the run's directory, and show its progress. Under a memory limit, all processes
 //    of a trial share one cgroup, so every cached page of the store counts towards the limit.
@@ -17,90 +17,97 @@ import path from "node:path";
 import { EngineError } from "../../engines/errors.ts";
 import { nodeFileSystem } from "../../engines/storage/machine.ts";
 import type { Row } from "../../reports/model/result.ts";
+import { ProgramMonitor } from "../db-bench/monitor.ts";
+import { DbBenchOutput, DbBenchProgress, type NativeReport } from "../db-bench/output.ts";
+import { isPaced, toPacedRow } from "../db-bench/pacing.ts";
+import { type PlannedBenchmark, type PlannedProcess, planDbBench } from "../db-bench/plan.ts";
+import { type BenchmarkProgram, runProgram } from "../db-bench/program.ts";
+import { buildNativeRow } from "../db-bench/row.ts";
+import type { RunProgress } from "../measure/progress.ts";
 import { stampMeasuredAt } from "../measure/result.ts";
-import type { RunSettings } from "../plan/combinations.ts";
-import { syncFiles } from "../run/data-files.ts";
-import type { ExternalStore, StoreRun, SuiteSettings } from "../run/suite.ts";
+import type { PlannedRun, PlannedTrial } from "../plan/planned-run.ts";
+import { DataDir } from "../system/data-dir.ts";
+import { syncFiles } from "../system/data-files.ts";
 import { MemoryGroup } from "../system/memory-group.ts";
-import { ProgramMonitor } from "./monitor.ts";
-import { DbBenchOutput, DbBenchProgress, type NativeReport } from "./output.ts";
-import { isPaced, PACING_ADVICE, toPacedRow } from "./pacing.ts";
-import { type PlannedBenchmark, type PlannedProcess, planDbBench } from "./plan.ts";
-import { type BenchmarkProgram, DB_BENCH, runProgram } from "./program.ts";
-import { buildNativeRow } from "./row.ts";
+import { createEmptyRow } from "./empty-row.ts";
+
+/** The settings that all benchmarks of a trial share. */
+interface RivalSettings extends Omit<PlannedRun, "index" | "repeat"> {
+  readonly benchmarks: readonly string[];
+  /** Whether time alone limits the steady benchmarks. The number of operations is for the rest. */
+  readonly isTimed?: boolean;
+}
+
+interface StoreRun {
+  /** 1-based number of the repeat. */
+  readonly run: number;
+  readonly dataDir: Pick<DataDir, "emptyDir">;
+  readonly signal: AbortSignal;
+  readonly progress: RunProgress;
+}
+
+/** Yields one row for each run: a placeholder if the program has skipped its benchmark. */
+export async function* executeRivalTrial(
+  { runs }: PlannedTrial,
+  observer: Pick<StoreRun, "signal" | "progress">,
+  dataParent: string,
+): AsyncGenerator<Row, void, undefined> {
+  const [first] = runs as [PlannedRun];
+  const counts = runs.map(({ workload }) => workload.operations);
+  const settings = {
+    ...first,
+    benchmarks: runs.map(({ workload }) => workload.name),
+    workload: { ...first.workload, operations: Math.max(...counts) || first.workload.records },
+    isTimed: counts.includes(0),
+  };
+  const skip = (run: PlannedRun) => ({ ...createEmptyRow(run), skipped: "not supported" });
+  const dataDir = new DataDir(dataParent);
+  let next = 0;
+  try {
+    for await (const row of runProcesses(settings, { ...observer, run: first.repeat, dataDir })) {
+      while (runs[next]!.workload.name !== row.benchmark) yield skip(runs[next++]!);
+      next++;
+      yield { ...row, target: "engine" };
+    }
+    if (!observer.signal.aborted) yield* runs.slice(next).map(skip);
+  } finally {
+    dataDir.close();
+  }
+}
 
 /** A program may start its own timer a little after that of the limit. */
 const DURATION_FRACTION_MIN = 0.9;
 
-interface DbBenchStoreOptions {
-  /** Engine name for the rows. */
-  readonly name: string;
-  readonly program: BenchmarkProgram;
-  /**
-   * Size of the block cache in bytes. The default is the same as for the engines it is compared
-   * with.
-   */
-  readonly cacheBytes?: number | undefined;
-}
-
-export class DbBenchStore implements ExternalStore {
-  readonly name: string;
-  readonly #options: DbBenchStoreOptions;
-  readonly #warnings = new Set<string>();
-
-  constructor(options: DbBenchStoreOptions) {
-    this.name = options.name;
-    this.#options = options;
-  }
-
-  get warnings(): readonly string[] {
-    return [...this.#warnings];
-  }
-
-  findUnsupportedReason({ offer, clients, waitForCompactions }: RunSettings): string | undefined {
-    if (waitForCompactions) return "it cannot make its writes wait for compactions";
-    if (offer.kind === "closed") {
-      return offer.thinkMs === undefined ? undefined : "it does not support think time";
+async function* runProcesses(
+  settings: RivalSettings,
+  run: StoreRun,
+): AsyncGenerator<Row, void, undefined> {
+  const { engine: name, rival, memoryBytes, offer } = settings;
+  const { program, cacheBytes = settings.cacheBytes } = rival!;
+  const dir = run.dataDir.emptyDir(name.replaceAll(/[^\w.-]+/g, "_"));
+  const ratePerSec = offer.kind === "open" ? offer.ratePerSec : undefined;
+  const requested = { ...settings, ratePerSec, acceptsDuration: program.acceptsDuration };
+  const store = { name, program, cacheBytes };
+  const group = memoryBytes === undefined ? undefined : new MemoryGroup(memoryBytes);
+  try {
+    for (const planned of planDbBench(requested, dir, cacheBytes)) {
+      if (run.signal.aborted) return;
+      // Engines do not start a benchmark with the dirty pages of the previous one either.
+      if (planned.usesExisting) syncFiles(dir);
+      yield* new Invocation({ store, settings, run, planned, dir, group }).rows();
     }
-    const { canPace, name } = this.#options.program;
-    if (!canPace) {
-      const reason = "it does not support open-loop load";
-      return name === DB_BENCH ? reason : `${reason}; ${PACING_ADVICE}`;
-    }
-    const isFixed = offer.arrivals === "constant" && offer.change === undefined && clients === 1;
-    return isFixed
-      ? undefined
-      : "it supports only a fixed --rate, with constant arrivals and one client";
-  }
-
-  async *execute(settings: SuiteSettings, run: StoreRun): AsyncGenerator<Row, void, undefined> {
-    const folder = this.name.replaceAll(/[^\w.-]+/g, "_");
-    const dir = run.dataDir.emptyDir(folder);
-    const { cacheBytes = settings.cacheBytes } = this.#options;
-    const store = { ...this.#options, cacheBytes };
-    const { memoryBytes, offer } = settings;
-    const ratePerSec = offer.kind === "open" ? offer.ratePerSec : undefined;
-    const group = memoryBytes === undefined ? undefined : new MemoryGroup(memoryBytes);
-    try {
-      const requested = { ...settings, ratePerSec, acceptsDuration: store.program.acceptsDuration };
-      for (const planned of planDbBench(requested, dir, cacheBytes)) {
-        if (run.signal.aborted) return;
-        // Engines do not start a benchmark with the dirty pages of the previous one either.
-        if (planned.usesExisting) syncFiles(dir);
-        const invocation = new Invocation({ store, settings, run, planned, dir, group });
-        yield* invocation.rows();
-        for (const warning of invocation.warnings) this.#warnings.add(warning);
-      }
-    } finally {
-      run.dataDir.emptyDir(folder);
-      group?.close();
-    }
+  } finally {
+    group?.close();
   }
 }
 
 interface InvocationOptions {
-  readonly store: DbBenchStoreOptions & { readonly cacheBytes: number };
-  readonly settings: SuiteSettings;
+  readonly store: {
+    readonly name: string;
+    readonly program: BenchmarkProgram;
+    readonly cacheBytes: number;
+  };
+  readonly settings: RivalSettings;
   readonly run: StoreRun;
   readonly planned: PlannedProcess;
   readonly dir: string;
@@ -230,10 +237,10 @@ class Invocation {
 
   #buildRow(report: NativeReport): Row {
     const { benchmark, threads, durationSeconds } = this.#current!;
-    const { workload, durability, memoryBytes, timedWarmupOperations } = this.#options.settings;
+    const { workload, durability, memoryBytes, isTimed } = this.#options.settings;
     // A program that ignores `--duration` runs its count instead.
     const endedByTime = report.seconds >= DURATION_FRACTION_MIN * (durationSeconds ?? Number.NaN);
-    const isCutShort = timedWarmupOperations === undefined && endedByTime;
+    const isCutShort = !isTimed && endedByTime;
     const { records, valueBytes, conditions } = workload;
     const { name, program, cacheBytes } = this.#options.store;
     // The pacer's histograms replace db_bench's coarse ones.

@@ -6,66 +6,69 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterAll, describe, expect, test } from "vitest";
-import { listCombinations, makeRun } from "../../../bench/plan/combinations.ts";
-import { listSuiteRuns, planSuite } from "../../../bench/run/suite.ts";
-import { SUITES } from "../../../bench/run/suites.ts";
-import { partSchema } from "../../../bench/spec/table.ts";
-import { resultSchema } from "../../../reports/model/result.ts";
-import { createFakeExecutor } from "../../support/fake-executor.ts";
-import { cliWith, inProcessCli } from "../cli/run-cli.ts";
+import type { ExperimentRun } from "../../../../../bench/plan/plan.ts";
+import { resultSchema } from "../../../../../reports/model/result.ts";
+import { createFakeExecutor } from "../../../../support/fake-executor.ts";
+import { writeFakeRival } from "../../../db-bench/fake-rival.ts";
+import { planYamlLines } from "../../../plan/plans.ts";
+import { cliWith, fakeCli, inProcessCli } from "../../run-cli.ts";
 
 const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-lists-"));
 afterAll(() => fs.rmSync(dir, { recursive: true, force: true }));
 
-const WORKLOAD = { name: ["workloada", "workloadc"], records: 50 };
+async function plan(...args: readonly string[]): Promise<ExperimentRun[]> {
+  const { out, err, exit } = await fakeCli("engines", ...args, "--dir", dir, "--dry-run", "--json");
+  expect(exit, err).toBe(0);
+  return (JSON.parse(out).runs as ExperimentRun[]).toSorted((a, b) => a.index - b.index);
+}
 
 describe("a plan", () => {
-  const listFactors = (part: object) => {
-    const all = partSchema.parse({ engine: ["lsm", "null"], workload: WORKLOAD, ...part });
-    return listSuiteRuns(all, [], [{ name: "db_bench" }]).map(({ factors }) => factors);
+  const listFactors = async (...args: readonly string[]) => {
+    const stores = ["--engines", "lsm,null", "--rival", `"${writeFakeRival(dir)}" ok`];
+    const runs = await plan(...stores, "--benchmarks", "fillseq", "--records", "50", ...args);
+    return runs.map(({ factors }) => factors);
   };
 
-  test("has every combination of the values in its lists", () => {
-    expect(listFactors({ cache: ["1MiB", "2MiB"], load: { clients: [1, 1, 8] } })).toEqual(
-      ["lsm", "null", "db_bench"].flatMap((engine) =>
-        [2 ** 20, 2 ** 21].flatMap((cacheBytes) =>
+  test("has every combination of the values in its lists", async () => {
+    expect(await listFactors("--cache", "8MiB,16MiB", "--clients", "1, 1, 8")).toEqual(
+      ["lsm", "null", "mock"].flatMap((engine) =>
+        [2 ** 23, 2 ** 24].flatMap((cacheBytes) =>
           [1, 8].map((clients) => ({ engine, cacheBytes, clients })),
         ),
       ),
     );
   });
 
-  test("applies an engine's settings to that engine only", () => {
-    const engine = [{ name: "lsm", memtableBytes: ["1MiB", "2MiB"] }, "null"];
-    expect(listFactors({ engine })).toEqual([
+  test("applies an engine's settings to that engine only", async () => {
+    expect(await listFactors("--setting", "lsm.memtableBytes=1MiB,2MiB")).toEqual([
       { engine: "lsm", "lsm.memtableBytes": 2 ** 20 },
       { engine: "lsm", "lsm.memtableBytes": 2 ** 21 },
-      ...[{ engine: "null" }, { engine: "db_bench" }],
+      ...[{ engine: "null" }, { engine: "mock" }],
     ]);
   });
 
-  test("has no factors if only the engines differ", () => {
-    expect(listFactors({})).toEqual([undefined, undefined, undefined]);
+  test("has no factors if only the engines differ", async () => {
+    expect(await listFactors()).toEqual([{}, {}, {}]);
   });
 
-  test.each(SUITES)("for suite $name has every field of an experiment's run", (suite) => {
-    const [name] = suite.benchmarks;
-    const workload = { name, records: 50, operations: 70, time: "2s", value: 30 };
-    const load = { clients: 3, rate: 50, arrivals: "poisson" };
-    const part = partSchema.parse({ durability: "sync", cache: "1MiB", workload, load });
-    const [run] = listSuiteRuns(part);
-    const { runs } = planSuite(suite, { ...run!, benchmarks: [name!], seed: 1 }, 1);
-    const [combination] = listCombinations({ value: "engine", paths: [] }, part);
-    const { workload: expectedWorkload, ...expectedFields } = makeRun(
-      combination!.value,
-      undefined,
+  test.each([
+    ["db_bench", "fillseq,readrandom"],
+    ["ycsb", "workloada,workloadc"],
+    ["patterns", "queue,mix"],
+  ])("for suite %s has the runs of the equivalent experiment", async (suite, names) => {
+    const flags = await plan(
+      ...["--engines", "lsm", "--suite", suite, "--benchmarks", names, "--repeat", "2"],
+      ...["--records", "50", "--operations", "70", "--time", "2s", "--value", "30"],
+      ...["--durability", "sync", "--clients", "3", "--rate", "50", "--arrivals", "poisson"],
     );
-    expect(runs[0]).toMatchObject(expectedFields);
-    expect(runs[0]!.workload).toMatchObject({
-      name,
-      seconds: expectedWorkload.seconds,
-      valueBytes: 30,
-    });
+    const { runs } = await planYamlLines(
+      "repeat: 2",
+      "durability: sync",
+      `workload: {name: [${names}], sequence: true,`,
+      "  records: 50, operations: 70, time: 2s, value: 30}",
+      "load: {clients: 3, rate: 50, arrivals: poisson, recordLatency: true}",
+    );
+    expect(flags).toEqual(runs.toSorted((a, b) => a.index - b.index));
   });
 });
 

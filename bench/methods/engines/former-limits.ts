@@ -1,10 +1,10 @@
 // In earlier releases, `engines --time` always had a number of operations too, by default that of
 // the records. A benchmark that resumes or repeats one of theirs must do the same work.
 
-import { isSteadyWorkload } from "../../workloads/catalogue.ts";
-import type { CommandSettings } from "../spec/table.ts";
-import type { Session } from "./benchmark.ts";
-import { readJournalSpec } from "./resume.ts";
+import { isSteadyWorkload } from "../../../workloads/catalogue.ts";
+import type { Session } from "../../run/benchmark.ts";
+import { readJournalPlan } from "../../run/resume.ts";
+import type { CommandSettings } from "../../spec/table.ts";
 
 /** Returns whether time alone limits some of the benchmarks. */
 export function isLimitedByTime(
@@ -15,8 +15,16 @@ export function isLimitedByTime(
   if (workload!.time === undefined || workload!.operations !== undefined) return false;
   if (!benchmarks.some(isSteadyWorkload)) return false;
   if (earlier !== undefined) return "timedBenchmarks" in earlier.config;
-  const begun = readJournalSpec(out);
+  const begun = readJournalPlan(out)?.spec;
   if (begun === undefined || "isTimed" in begun) return true;
   warn(`the runs in ${out} were begun with a limit on operations, which therefore still applies`);
   return false;
+}
+
+/** Gives each number of records as many operations. */
+export function withCounts(part: CommandSettings): CommandSettings {
+  const [workload] = part.workload;
+  if (workload!.time === undefined || workload!.operations !== undefined) return part;
+  const counted = workload!.records.map((n) => ({ ...workload!, records: [n], operations: [n] }));
+  return { ...part, workload: counted };
 }

@@ -8,17 +8,17 @@ import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { StoreSession } from "../../../bench/measure/session.ts";
 import { systemTimer } from "../../../bench/measure/timer.ts";
 import { Watch } from "../../../bench/measure/watch.ts";
-import { createSuiteExecutor } from "../../../bench/methods/engines/contenders.ts";
-import { dbBenchSuite } from "../../../bench/run/db-bench-suite.ts";
-import { executeRealTimeTrial, type TrialExecutor } from "../../../bench/run/execute-run.ts";
+import { planRuns } from "../../../bench/plan/plan.ts";
+import { executeRealTimeTrial } from "../../../bench/run/execute-run.ts";
 import type { RunObserver } from "../../../bench/run/run-observer.ts";
-import { planSuite, type SuiteSettings } from "../../../bench/run/suite.ts";
+import { parseExperiment } from "../../../bench/spec/experiment-file.ts";
 import { DataDir } from "../../../bench/system/data-dir.ts";
 import type { Capabilities } from "../../../engines/engine.ts";
 import { systemClock } from "../../../engines/storage/machine.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { DB_BENCHMARK_NAMES } from "../../../workloads/db-bench/benchmarks.ts";
 import { createModelModule } from "../../engines/conformance/model-module.ts";
+import { planYamlLines } from "./plans.ts";
 
 let parent = "";
 let modules = "";
@@ -33,27 +33,6 @@ afterAll(() => {
   for (const dir of [parent, modules]) fs.rmSync(dir, { recursive: true });
 });
 
-const SETTINGS: Omit<SuiteSettings, "engine"> = {
-  target: "engine",
-  engineSettings: {},
-  faults: [],
-  benchmarks: DB_BENCHMARK_NAMES,
-  workload: {
-    name: "fillsync",
-    records: 2000,
-    operations: 2000,
-    valueBytes: 100,
-    warmupOperations: 0,
-    properties: {},
-  },
-  durability: "os",
-  clients: 1,
-  cacheBytes: 1 << 20,
-  // The load model: a closed or an open loop.
-  offer: { kind: "closed" },
-  seed: 1,
-};
-
 interface SuiteOutcome {
   readonly rows: Row[];
   /** The durability levels at which the engine was opened, in order. */
@@ -63,7 +42,7 @@ interface SuiteOutcome {
 }
 
 async function run(
-  overrides: Partial<SuiteSettings>,
+  { benchmarks = DB_BENCHMARK_NAMES }: { readonly benchmarks?: readonly string[] },
   capabilities: Partial<Capabilities> = {},
   settle?: RunObserver["settle"],
 ): Promise<SuiteOutcome> {
@@ -71,23 +50,22 @@ async function run(
   const labels: string[] = [];
   const recordLabel = (label: string) => void labels.push(label);
   const progress = { begin: recordLabel, update() {}, end() {}, reportSkipped: recordLabel };
-  const execute: TrialExecutor = (trial, observer) => {
-    const real = { clock: systemClock, timer: systemTimer, dataParent: parent };
-    return executeRealTimeTrial(trial, { ...observer, ...(settle && { settle }) }, real);
-  };
   const engine = writeInstrumentedModel(supports);
+  const workload = { name: benchmarks, sequence: true, records: 2000, value: 100, warmup: 0 };
+  // `null` supports every benchmark, so the file is valid even if the model skips some.
+  const file = { engine: [engine, "null"], workload, cache: "1MiB", load: { clients: 1 } };
+  const engines = new Map([
+    [engine, supports],
+    ["null", createModelModule("none").supports],
+  ]);
+  const plan = await planRuns(parseExperiment(JSON.stringify(file)), engines, parent);
+  labels.push(...plan.leftOut.map((reason) => reason.replace(engine, "model")));
+  const trial = plan.trials.find(({ runs }) => runs[0]!.engine === engine)!;
+  const observer = { signal: new AbortController().signal, progress, ...(settle && { settle }) };
+  const real = { clock: systemClock, timer: systemTimer, dataParent: parent };
   const rows: Row[] = [];
-  const dataDir = new DataDir(parent);
-  try {
-    const suiteOptions = { suite: dbBenchSuite, execute };
-    const { signal } = new AbortController();
-    const context = { run: 1, dataDir, signal, progress };
-    const executeSuite = createSuiteExecutor({ name: "model", supports }, suiteOptions);
-    for await (const row of executeSuite({ ...SETTINGS, engine, ...overrides }, context))
-      rows.push(row);
-  } finally {
-    dataDir.close();
-  }
+  for await (const row of executeRealTimeTrial({ runs: trial.runs }, observer, real))
+    rows.push(row);
   return { rows, opened: openings.openedLevels.splice(0), labels };
 }
 
@@ -190,9 +168,9 @@ test("benchmarks that the engine does not support are skipped, with the reason",
   expect(skipped).toEqual([
     ...["fillsync", "readseq", "readreverse", "seekrandom", "mixgraph", "compact"],
   ]);
-  expect(labels).toContain("skipping model compact: it does not support compaction");
-  expect(labels).toContain("skipping model mixgraph: it does not support scans");
-  expect(labels).toContain("skipping model fillsync: it does not support durability sync, only os");
+  expect(labels).toContain("compact requires compaction, which model does not support");
+  expect(labels).toContain("mixgraph requires scans, which model does not support");
+  expect(labels).toContain("fillsync requires durability sync, which model does not support");
 });
 
 test("the store is reloaded for reads after fillsync, which writes few keys", async () => {
@@ -236,11 +214,9 @@ test("benchmarks wait for compactions, except right before and after readafterwr
   expect(calls).toEqual(["settled", "unsettled", "unsettled", "settled", "settled", "settled"]);
 });
 
-test("invalid sizes and unknown benchmarks are rejected before anything runs", () => {
-  const settings = { ...SETTINGS, engine: "null" };
-  const workload = { ...SETTINGS.workload, records: 0 };
-  expect(() => planSuite(dbBenchSuite, { ...settings, workload }, 1)).toThrow("records must be");
-  expect(() => planSuite(dbBenchSuite, { ...settings, benchmarks: ["readrandm"] }, 1)).toThrow(
-    'did you mean "readrandom"?',
-  );
+test.each([
+  ["workload: {name: readrandom, records: 0}", "must be at least 1"],
+  ["workload: readrandm", 'did you mean "readrandom"?'],
+])("%s is rejected before anything runs", async (line, message) => {
+  await expect(planYamlLines(line)).rejects.toThrow(message);
 });

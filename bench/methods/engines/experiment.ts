@@ -1,0 +1,165 @@
+// Translates the flags of `engines` into an experiment, and has it planned. An experiment file is
+// refused if one of its stores cannot run. Here such a store is skipped, because the default list
+// of engines must work with every setting.
+
+import { isDeepStrictEqual } from "node:util";
+import { EngineError } from "../../../engines/errors.ts";
+import { createSingleThreadError, supportsThreads } from "../../agents/generators.ts";
+import type { RunSettings } from "../../plan/combinations.ts";
+import {
+  type Configuration,
+  listConfigurations,
+  type PlannedPart,
+  type Rejection,
+} from "../../plan/configurations.ts";
+import { findRivals } from "../../plan/rivals.ts";
+import { SettingsValidator } from "../../plan/settings-validator.ts";
+import type { SkippedEngine } from "../../spec/engine-list.ts";
+import { probeEngines } from "../../spec/experiment-input.ts";
+import type { PartSettings } from "../../spec/table.ts";
+import { formatClusterLabel } from "../../stores/measured-cluster.ts";
+import { withSettings } from "../../targets/run-target.ts";
+import type { ServedStore } from "./served-store.ts";
+import type { SuiteRequest } from "./spec.ts";
+
+export interface ComparedStores {
+  /** In the order of the rows. */
+  readonly configurations: readonly Configuration[];
+  /** The settings of all requested combinations, including those that are skipped. */
+  readonly requested: readonly RunSettings[];
+  readonly skipped: readonly SkippedEngine[];
+  /** The messages about benchmarks that a store does not run. */
+  readonly omissions: readonly string[];
+  /** Returns the name of a store in rows. */
+  readonly getName: (settings: RunSettings) => string;
+}
+
+/**
+ * Rejects with EngineError if an engine is unknown or fails for any reason other than not being
+ * installed, and with ENGINE_UNSUPPORTED if no store supports the workload.
+ */
+export async function listComparedStores(
+  request: SuiteRequest,
+  served: ServedStore | undefined,
+  dataParent: string,
+): Promise<ComparedStores> {
+  const { part, traces } = request;
+  const { rivals, skipped: missingRivals } = findRivals(part, "--rival");
+  const given = part.engine.map(({ name }) => name);
+  const { capabilities, names, absent } = await probeEngines(given, dataParent);
+  const isThreaded = part.load.some(({ cores }) => cores?.some((count) => count > 1));
+  for (const [name, supports] of capabilities) {
+    if (isThreaded && !supportsThreads({ supports })) throw createSingleThreadError(name);
+  }
+  // An engine stands in for the database in the planner, so one of them must be installed.
+  const standIn = capabilities.keys().next().value ?? "null";
+  if (served?.supports) capabilities.set(served.settings.address!, served.supports);
+  const parts = listParts(request, isThreaded, served, standIn);
+  const validator = new SettingsValidator(dataParent, traces);
+  const listed = await listConfigurations(parts, { capabilities, rivals }, validator);
+  const { rejections } = listed;
+  // If only the stores differ, their names are enough to distinguish the rows.
+  const standalone = [...listed.configurations, ...rejections].filter(({ settings }) => {
+    return settings.target === "engine" && settings.rival === undefined;
+  });
+  const isVaried =
+    new Set(standalone.map(({ settings }) => JSON.stringify(settings))).size > names.size;
+  const configurations = listed.configurations.map((each) => {
+    return isVaried ? each : { ...each, factors: {} };
+  });
+  const requested = [...configurations, ...rejections].map(({ settings }) => settings);
+  const getName = (settings: RunSettings) => {
+    return settings.store ? served!.name : nameStore(settings, names, requested);
+  };
+  const others = [...absent, ...missingRivals, ...(served?.skipped ?? [])];
+  const omissions = rejections.flatMap(({ settings, workload, incompatibility }) => {
+    return workload ? `skipping ${getName(settings)} ${workload}: ${incompatibility.reason}` : [];
+  });
+  const skipped = listSkipped(listed, absent.length);
+  return {
+    configurations,
+    requested,
+    skipped: [...others, ...skipped],
+    omissions: [...new Set(omissions)],
+    getName,
+  };
+}
+
+/** Returns a part for the engines and rivals, one for their clusters, and one for the database. */
+function listParts(
+  { part, clusters }: SuiteRequest,
+  isThreaded: boolean,
+  served: ServedStore | undefined,
+  standIn: string,
+): PlannedPart[] {
+  const single = { ...part, load: part.load.map(({ cores: _, ...load }) => load) };
+  const store: PartSettings | undefined = served && {
+    ...single,
+    engine: [{ name: standIn, own: {} }],
+    store: [served.settings],
+    durability: served.durability,
+  };
+  return [
+    // If any run has several load generators, all use generator threads, to be comparable.
+    { targets: ["engine"], settings: isThreaded ? part : single },
+    ...(clusters ? [{ targets: ["process"], settings: { ...single, ...clusters } } as const] : []),
+    ...(store ? [{ targets: ["store"], settings: store } as const] : []),
+  ];
+}
+
+/** The settings for which a store is skipped even if no other store remains. */
+const OPTIONAL_SETTINGS: readonly unknown[] = ["durability", "cores", "rival", "engine"];
+
+function listSkipped(
+  { configurations, rejections }: Awaited<ReturnType<typeof listConfigurations>>,
+  absentCount: number,
+): SkippedEngine[] {
+  const entire = rejections.filter(({ workload }) => workload === undefined);
+  for (const { settings, incompatibility } of entire) {
+    const { error } = incompatibility;
+    // Rejected settings are an error only if no other configuration of the engine works.
+    const isUsed = configurations.some((each) => each.settings.engine === settings.engine);
+    if (error !== undefined && !(error instanceof EngineError && isUsed)) throw error;
+  }
+  const skipped = entire.map(toSkipped);
+  const isOptional = entire.some(({ incompatibility }) => {
+    return OPTIONAL_SETTINGS.includes(incompatibility.at);
+  });
+  const [first] = skipped;
+  if (first !== undefined && configurations.length + absentCount === 0 && !isOptional) {
+    throw new EngineError("ENGINE_UNSUPPORTED", `engine ${first.engine}: ${first.reason}`);
+  }
+  return [...new Map(skipped.map((each) => [`${each.engine} ${each.reason}`, each])).values()];
+}
+
+function toSkipped({ settings, incompatibility: { reason } }: Rejection): SkippedEngine {
+  const { engine, cluster } = settings;
+  return {
+    engine: cluster === undefined ? engine : formatClusterLabel(engine, cluster),
+    // Every message about a skipped store begins with its name.
+    reason: reason.startsWith(`${engine} `) ? `it${reason.slice(engine.length)}` : reason,
+    isAbsent: false,
+  };
+}
+
+/**
+ * Names a store after its module. Appends the requested name if two modules have the same name, and
+ * the settings if one engine was requested with several, or the rows would look like repeats.
+ */
+function nameStore(
+  { engine, engineSettings, cluster, rival }: RunSettings,
+  names: ReadonlyMap<string, string>,
+  requested: readonly RunSettings[],
+): string {
+  if (rival !== undefined) return engine;
+  const own = names.get(engine)!;
+  const label = cluster === undefined ? own : formatClusterLabel(own, cluster);
+  const isShared = requested.some((other) => {
+    return other.engine !== engine && (names.get(other.engine) ?? other.engine) === own;
+  });
+  const isVaried = requested.some((other) => {
+    return other.engine === engine && !isDeepStrictEqual(other.engineSettings, engineSettings);
+  });
+  const name = isShared && engine !== own ? `${label} (${engine})` : label;
+  return isVaried ? withSettings(name, engineSettings) : name;
+}

@@ -1,0 +1,210 @@
+// Validates the settings that only a workload, a trace or an engine can validate.
+
+import { EngineError } from "../../engines/errors.ts";
+import { createWorkloadByName, PATTERNS } from "../../workloads/catalogue.ts";
+import { DB_BENCHMARK_NAMES } from "../../workloads/db-bench/benchmarks.ts";
+import { DbBenchWorkload } from "../../workloads/db-bench/db-bench-workload.ts";
+import { WorkloadError } from "../../workloads/errors.ts";
+import { describeUnknownName } from "../../workloads/nearest.ts";
+import { hasTtls, TRACE } from "../../workloads/patterns/trace.ts";
+import type { OperationTrace } from "../../workloads/traces/operation-trace.ts";
+import type { Workload } from "../../workloads/workload.ts";
+import { PRESETS } from "../../workloads/ycsb/presets.ts";
+import { getReplaySpeed } from "../measure/load-model.ts";
+import { probeEngine } from "../measure/store.ts";
+import type { Path } from "../spec/experiment-error.ts";
+import { hasEffect } from "../spec/unused-settings.ts";
+import { sumCentreCounts } from "../stores/measured-cluster.ts";
+import { readModelSize, TraceCache } from "../system/trace-source.ts";
+import { UsageError } from "../system/usage.ts";
+import { createFileWorkload, isWorkloadFile } from "../system/workload-file.ts";
+import type { Combination, RunSettings } from "./combinations.ts";
+import { isDbBenchRun } from "./db-bench-runs.ts";
+import { findTimingProblem, fitToTrace, withModelDraw } from "./trace-timing.ts";
+
+/** A reason why a combination of settings cannot run. */
+export interface Incompatibility {
+  readonly reason: string;
+  /** The cause: the name of a setting, or the path of a value in the file. */
+  readonly at: string | Path;
+  /** A more precise path, inside `at`, at which to report the error. */
+  readonly within?: Path;
+  /**
+   * Other settings that conflict with `at`. If the value of `at` works in another combination and
+   * one of these never does, the error is reported at that setting instead.
+   */
+  readonly conflictsWith?: readonly string[];
+  /** An alternative cause, which is reported if the file does not set `at` explicitly. */
+  readonly alternativeCause?: string;
+  /** Whether the store lacks only something that this workload needs. Default: false. */
+  readonly isWorkloadUnsupported?: boolean;
+  /** The error of the workload, trace or engine that refused the settings, if one did. */
+  readonly error?: Error;
+}
+
+/**
+ * Caps the records during validation, since the setup time of some key distributions grows with the
+ * record count. The cap does not affect which errors are found.
+ */
+const VALIDATION_RECORDS_MAX = 100_000;
+
+type WorkloadCheck = Incompatibility | Workload;
+type EngineCheck = Promise<Incompatibility | undefined>;
+
+/**
+ * Validates settings by creating each workload once and opening each engine once with the settings
+ * of its run, since only workloads and engines can validate their own settings. Results are cached,
+ * because creating a workload takes 100 ms.
+ */
+export class SettingsValidator {
+  readonly traces: TraceCache;
+  readonly #dataParent: string;
+  readonly #workloads = new Map<string, WorkloadCheck>();
+  readonly #engines = new Map<string, EngineCheck>();
+  readonly #traceProblems = new Map<string, Incompatibility>();
+
+  /** @param dataParent parent of a temporary folder for the engines' data. */
+  constructor(dataParent: string, traces = new TraceCache()) {
+    this.traces = traces;
+    this.#dataParent = dataParent;
+  }
+
+  /** Derives the record and operation counts from the trace, if the workload replays one. */
+  readTrace(combination: Combination): {
+    combination: Combination;
+    incompatibility?: Incompatibility;
+  } {
+    const { trace: file, ...workload } = combination.workload;
+    const { speed, clients } = combination.load;
+    if (workload.name !== TRACE.name) {
+      const reason = `speed requires a trace; use a rate for ${workload.name}`;
+      return {
+        combination: { ...combination, workload },
+        ...(speed !== undefined && { incompatibility: { reason, at: "speed" } }),
+      };
+    }
+    if (file === undefined) {
+      const reason = "the trace workload requires a file: {name: trace, trace: operations.csv}";
+      return { combination, incompatibility: { reason, at: "name" } };
+    }
+    if (!hasEffect("workload.trace", combination.target)) {
+      const reason = `target ${combination.target} cannot replay a trace`;
+      return { combination, incompatibility: { reason, at: "trace" } };
+    }
+    const trace = this.#tryTrace(file);
+    if ("reason" in trace) return { combination, incompatibility: trace };
+    const reason = speed === undefined ? undefined : findTimingProblem(trace, file);
+    if (reason !== undefined) return { combination, incompatibility: { reason, at: "speed" } };
+    const { operations = workload.time === undefined ? trace.kinds.length : undefined } = workload;
+    // With a model, `records` bounds the key space.
+    const isModel = readModelSize(file) !== undefined;
+    const records = isModel ? workload.records : trace.listKeysToLoad(clients).length;
+    const numbers = { records, ...(operations && { operations }) };
+    return { combination: { ...combination, workload: { ...workload, ...numbers, trace: file } } };
+  }
+
+  /** Completes a run of a model, or of a trace in time. `readTrace` must have accepted it. */
+  fitToTrace(run: RunSettings): RunSettings {
+    if (run.workload.trace === undefined) return run;
+    if (getReplaySpeed(run.offer) === undefined) return withModelDraw(run);
+    const trace = this.traces.open(run.workload.trace);
+    const fitted = fitToTrace(run, trace);
+    if (run.target !== "store" || !hasTtls(trace)) return fitted;
+    // The checks would take a record that the store has expired for a lost write.
+    const note = "trace: stale reads and lost writes are not checked, because records expire";
+    return { ...fitted, isJudged: false, notes: [note] };
+  }
+
+  makeWorkload(run: RunSettings): WorkloadCheck {
+    const { workload, clients, cores = 1 } = run;
+    // The remaining sizes are valid for every workload, so they are not part of the cache key.
+    const { name, properties, compressionRatio, records, trace: file = "" } = workload;
+    const key = JSON.stringify([
+      name,
+      properties,
+      compressionRatio,
+      clients > records,
+      cores > 1,
+      isDbBenchRun(run),
+      file,
+    ]);
+    const trace = file === "" ? undefined : this.traces.open(file);
+    const known = this.#workloads.get(key) ?? tryWorkload(run, trace);
+    this.#workloads.set(key, known);
+    return known;
+  }
+
+  /** Resolves to an incompatibility if the engine rejects its settings; rethrows other errors. */
+  async openEngine(run: RunSettings): EngineCheck {
+    const { engine, engineSettings, durability, cacheBytes, cluster } = run;
+    if (Object.keys(engineSettings).length === 0) return;
+    const nodes = cluster === undefined ? 1 : sumCentreCounts(cluster.nodes);
+    const options = { durability, cacheBytes: Math.floor(cacheBytes / nodes) };
+    const key = JSON.stringify([engine, engineSettings, options]);
+    const known = this.#engines.get(key) ?? this.#open(engine, engineSettings, options);
+    this.#engines.set(key, known);
+    return known;
+  }
+
+  #tryTrace(file: string): OperationTrace | Incompatibility {
+    try {
+      return this.#traceProblems.get(file) ?? this.traces.open(file);
+    } catch (error) {
+      if (!(error instanceof UsageError)) throw error;
+      this.#traceProblems.set(file, { reason: error.message, at: "trace", error });
+      return this.#traceProblems.get(file)!;
+    }
+  }
+
+  async #open(
+    name: string,
+    settings: RunSettings["engineSettings"],
+    options: Pick<RunSettings, "durability" | "cacheBytes">,
+  ): EngineCheck {
+    try {
+      await probeEngine(name, this.#dataParent, { ...options, settings });
+      return undefined;
+    } catch (error) {
+      if (!(error instanceof EngineError) || error.code !== "ENGINE_OPTION") throw error;
+      // The first setting that the message names is the cause. Any further settings either conflict
+      // with it or are part of the advice.
+      const tokens = error.message.split(/\W+/);
+      const [at = "engine", ...conflictsWith] = tokens.filter((token) =>
+        Object.hasOwn(settings, token),
+      );
+      return { reason: error.message, at, conflictsWith, error };
+    }
+  }
+}
+
+function tryWorkload(run: RunSettings, trace: OperationTrace | undefined): WorkloadCheck {
+  const { workload, clients, cores = 1 } = run;
+  const { name, records, operations, warmupOperations, valueBytes, properties } = workload;
+  const create = isWorkloadFile(name) ? createFileWorkload : createWorkloadByName;
+  try {
+    if (isDbBenchRun(run)) {
+      const sizes = { records, operations: operations || 1, valueBytes };
+      return new DbBenchWorkload({ benchmark: name, ...sizes, seed: 1 });
+    }
+    return create(name, {
+      records: Math.min(records, VALIDATION_RECORDS_MAX),
+      operations: operations + warmupOperations,
+      valueBytes,
+      properties,
+      clients,
+      seed: 1,
+      // The workload is created for the first of `cores` load generators.
+      lane: { index: 0, count: cores },
+      trace,
+      compressionRatio: workload.compressionRatio,
+    });
+  } catch (error) {
+    if (!(error instanceof WorkloadError)) throw error;
+    if (error.code === "WORKLOAD_UNKNOWN") {
+      const known = [...[...PRESETS, ...PATTERNS].map((each) => each.name), ...DB_BENCHMARK_NAMES];
+      return { reason: describeUnknownName("workload", name, known), at: "name", error };
+    }
+    const at = error.code === "WORKLOAD_VALUE" ? "records" : (error.property ?? "name");
+    return { reason: error.message, at, error };
+  }
+}

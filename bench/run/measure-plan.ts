@@ -1,0 +1,225 @@
+// Measures the trials of a plan, and labels their rows.
+//
+//  1. A trial yields one row for each of its runs. The journal keeps only complete trials, since
+//     each run depends on the store that the earlier ones left.
+//  2. A workload that the store turns out not to support gets a placeholder, which only the journal
+//     keeps.
+//  3. If the protocol retries failed stores, a failure becomes a row with its reason, and resuming
+//     measures the trial again. Otherwise the store takes no part in later repeats.
+
+import type { Row } from "../../reports/model/result.ts";
+import type { Configuration } from "../plan/configurations.ts";
+import { isDbBenchRun } from "../plan/db-bench-runs.ts";
+import { findRate } from "../plan/find-rate.ts";
+import { withFactors } from "../plan/format-plan.ts";
+import type { ExperimentPlan, ExperimentRun, ExperimentTrial } from "../plan/plan.ts";
+import type { PlannedRun, PlannedTrial } from "../plan/planned-run.ts";
+import { createEmptyRow } from "../targets/empty-row.ts";
+import { awaitSingleRow, type TrialExecutor } from "./execute-run.ts";
+import { markFoundKeys } from "./found-keys.ts";
+import type { TrialKey } from "./journal.ts";
+import type { RunObserver } from "./run-observer.ts";
+import { type Demand, estimateDemand, type Scheduler, type Trial } from "./scheduler.ts";
+
+export interface MeasuredRow {
+  readonly run: ExperimentRun;
+  readonly row: Row;
+}
+
+export interface PlanOutcome {
+  /** The rows in their planned order (before shuffling), in which repeats are adjacent. */
+  readonly rows: readonly Row[];
+  /** The planned run of each row. */
+  readonly runs: readonly ExperimentRun[];
+  /** Whether the experiment, or one of its runs, ended early. */
+  readonly partial: boolean;
+  /** The error that prevented storing a row. */
+  readonly failure?: unknown;
+}
+
+export interface PlanOptions {
+  readonly execute: TrialExecutor;
+  /** Returns the key of a trial in the journal. Default: the indexes of its runs. */
+  readonly identify?: (trial: ExperimentTrial) => TrialKey;
+  /** Names a row. Default: by the factors and aliases of its run. */
+  readonly label?: (row: Row, run: ExperimentRun, trial: ExperimentTrial) => Row;
+  /** Called when a store fails, unless the protocol retries it. */
+  readonly onFailure?: (error: Error, trial: ExperimentTrial, observer: RunObserver) => void;
+}
+
+export function identifyByIndexes({ runs }: ExperimentTrial): TrialKey {
+  return runs.map(({ index }) => index);
+}
+
+export async function measurePlan(
+  plan: ExperimentPlan,
+  scheduler: Scheduler,
+  options: PlanOptions,
+): Promise<PlanOutcome> {
+  const failed = new Set<Configuration>();
+  const trials = plan.trials.map((trial) => createTrial(trial, plan, options, failed));
+  const { results, failure } = await scheduler.run({ planRound: () => trials });
+  const measured = results.flatMap(({ trial: { planned }, rows }) => {
+    const { runs, configuration } = planned;
+    return rows.map((row, i) => ({ run: runs[i]!, row, configuration }));
+  });
+  const complete = results.filter(({ isComplete, rows }) => isComplete && rows.length > 0);
+  const marked = measured.map(({ run, row, configuration }) => {
+    if (!failed.has(configuration)) return { run, row };
+    const { length } = measured.filter((each) => {
+      return each.configuration === configuration && each.row.benchmark === row.benchmark;
+    });
+    if (length === configuration.repeat) return { run, row };
+    // The runs that a failed store did finish may be its lucky ones.
+    const incomparable = `the store failed after ${length} of ${configuration.repeat} runs`;
+    return { run, row: { ...row, incomparable } };
+  });
+  return {
+    ...collectRows(plan, marked, complete.length < trials.length || failure !== undefined),
+    ...(failure !== undefined && { failure }),
+  };
+}
+
+/** Sorts rows, drops the placeholders, and marks those that did other work than their peers. */
+export function collectRows(
+  { trials }: ExperimentPlan,
+  measured: readonly MeasuredRow[],
+  isIncomplete: boolean,
+): PlanOutcome {
+  const real = measured.filter(({ row }) => row.skipped === undefined);
+  // Stores find the same keys if they had the same benchmarks and seed.
+  const peers = new Map<number, string>();
+  for (const { runs, configuration } of trials.filter(({ runs }) => isDbBenchRun(runs[0]!))) {
+    const [{ repeat, sequence }] = runs as [ExperimentRun];
+    const key = JSON.stringify([repeat, sequence?.workloads, configuration.settings.workload]);
+    for (const { index } of runs) peers.set(index, key);
+  }
+  const all = [...Map.groupBy(real, ({ run }) => peers.get(run.index))].flatMap(([key, group]) => {
+    if (key === undefined) return group;
+    const rows = markFoundKeys(group.map(({ row }) => row));
+    return group.map(({ run }, i) => ({ run, row: rows[i]! }));
+  });
+  all.sort((a, b) => a.run.index - b.run.index);
+  const rows = all.map(({ row }) => row);
+  const partial = isIncomplete || rows.some((row) => row.partial);
+  return { rows, runs: all.map(({ run }) => run), partial };
+}
+
+function createTrial(
+  planned: ExperimentTrial,
+  { protocol: { stop } }: ExperimentPlan,
+  { execute, identify = identifyByIndexes, label = labelByFactors, onFailure }: PlanOptions,
+  failed: Set<Configuration>,
+): Trial & { readonly planned: ExperimentTrial } {
+  const { runs, configuration } = planned;
+  const { settings, factors } = configuration;
+  return {
+    planned,
+    runs: settings.rival === undefined ? runs : [],
+    key: identify(planned),
+    demand: findDemand(planned),
+    async *execute(given) {
+      if (failed.has(configuration)) return;
+      const progress = withFactors(given.progress, { engine: settings.engine, factors });
+      const observer = { ...given, progress };
+      let count = 0;
+      try {
+        for await (const row of executeRuns(planned, execute, observer)) {
+          // An interrupted run may have no metrics.
+          if (row.operations > 0 || !row.partial) yield label(row, runs[count++]!, planned);
+        }
+      } catch (error) {
+        if (stop.after === "repeats" && stop.retriesFailed) {
+          if (observer.signal.aborted) return;
+          for (const [i, run] of runs.slice(count).entries()) {
+            const cause = i === 0 ? "" : "an earlier workload of the sequence failed: ";
+            const failure = `${cause}${formatError(error)}`;
+            yield label({ ...createEmptyRow(run), failure }, run, planned);
+          }
+          return;
+        }
+        failed.add(configuration);
+        onFailure?.(error as Error, planned, observer);
+        throw error;
+      }
+    },
+  };
+}
+
+/** Engines with the same workloads share the machine in time slices. Other stores run alone. */
+function findDemand({ runs: [first], configuration }: ExperimentTrial): Demand | undefined {
+  const { settings, search } = configuration;
+  if (settings.target !== "engine" || settings.rival || search) return undefined;
+  const { repeat, split, sequence } = first!;
+  return estimateDemand(settings, JSON.stringify([repeat, split, sequence?.workloads]));
+}
+
+async function* executeRuns(
+  { runs, rehearsal = [], configuration: { search } }: ExperimentTrial,
+  execute: TrialExecutor,
+  observer: RunObserver,
+): AsyncGenerator<Row, void, undefined> {
+  const plain = runs.map(({ factors: _, split: __, search: ___, ...run }) => run);
+  const [first] = plain as [PlannedRun];
+  const { offer } = first;
+  if (search === undefined || offer.kind === "closed") {
+    return yield* skipUnsupported({ runs: plain, rehearsal }, execute, observer);
+  }
+  yield findRate(search, (ratePerSec) => {
+    const run = { ...first, offer: { ...offer, ratePerSec } };
+    return awaitSingleRow(execute({ runs: [run], rehearsal }, observer));
+  });
+}
+
+/** Some databases refuse scans only when asked. The rest of a sequence then gets a new store. */
+async function* skipUnsupported(
+  trial: PlannedTrial,
+  execute: TrialExecutor,
+  observer: RunObserver,
+): AsyncGenerator<Row, void, undefined> {
+  let count = 0;
+  try {
+    for await (const row of execute(trial, observer)) {
+      count++;
+      yield row;
+    }
+  } catch (error) {
+    const { code, message } = error as Error & { readonly code?: string };
+    const [run, ...runs] = trial.runs.slice(count);
+    if (code !== "STORE_UNSUPPORTED" || run?.sequence === undefined) throw error;
+    observer.progress.reportSkipped(`skipping ${run.engine} ${run.workload.name}: ${message}`);
+    yield { ...createEmptyRow(run), skipped: message };
+    if (runs.length > 0) yield* skipUnsupported({ runs }, execute, observer);
+  }
+}
+
+function labelByFactors(row: Row, { factors, split, workload, as }: ExperimentRun): Row {
+  const { properties } = workload;
+  const described = {
+    ...row,
+    ...(Object.keys(factors).length > 0 && { factors }),
+    ...(split && { split }),
+    ...(Object.keys(properties).length > 0 && { properties }),
+  };
+  return applyAliases(described, as);
+}
+
+/**
+ * Labels the row with the `as` aliases of its settings.
+ *
+ * @param as the alias of the row's engine
+ */
+function applyAliases(row: Row, as: string | undefined): Row {
+  const { cluster, keyspace, consistency, workload = row.benchmark } = row.factors ?? {};
+  const names = [cluster, keyspace, consistency].filter((name) => name !== undefined);
+  const benchmark = String(workload);
+  if (names.length === 0) return { ...row, benchmark, ...(as !== undefined && { engine: as }) };
+  return { ...row, benchmark, engine: [as ?? row.engine.split(" ")[0], ...names].join(" ") };
+}
+
+function formatError(error: unknown): string {
+  if (!(error instanceof Error)) return String(error);
+  const { code } = error as { readonly code?: unknown };
+  const text = typeof code === "string" ? `${code}: ${error.message}` : error.message;
+  return text.replace(/\s*[\r\n]+\s*/g, "; ");
+}
