@@ -22,7 +22,7 @@ export interface LoadPart {
   readonly phase: Pick<
     RunOptions,
     | ("operations" | "warmupOperations" | "latency" | "notFoundFails" | "maxSeconds" | "offer")
-    | ("spin" | "keepsFailed")
+    | ("spin" | "keepsFailed" | "toleratesPauses")
   >;
 }
 
@@ -54,6 +54,7 @@ export function divideLoad(
         ...(maxSeconds === undefined ? {} : { maxSeconds }),
         ...(spin === true ? { spin } : {}),
         ...(keepsFailed === true ? { keepsFailed } : {}),
+        ...(options.toleratesPauses && { toleratesPauses: true }),
         offer: scaleLoadModel(offer, clients / all),
       },
     };

@@ -124,6 +124,7 @@ const partSchema = z.strictObject({
     maxSeconds: z.number().optional(),
     // Whether an open loop busy-waits instead of using timers.
     spin: z.boolean().optional(),
+    toleratesPauses: z.boolean().optional(),
     // The load model.
     offer: z.looseObject({ kind: z.enum(["closed", "open"]) }),
   }),

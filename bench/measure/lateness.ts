@@ -11,6 +11,10 @@
 //  3. Beyond both, the generator was the bottleneck: the results describe the generator, and the
 //     run is invalid.
 //
+// A shared machine may pause a thread for over 1 % of the time, and so fail this rule at any rate.
+// Stores that are ranked side by side get those pauses alike, and their comparison allows for the
+// noise. For them, rule 3 uses the median lateness, which only a saturated generator raises.
+//
 // A generator that sleeps is woken late when other processes use the core, like any client on that
 // machine. This is part of the response time and gets a note, but is not caused by the generator.
 //
@@ -65,10 +69,12 @@ export interface GeneratorLateness {
  *
  * @param generator the lateness of an open loop; undefined in closed loop
  * @param response the overall response times; undefined if nothing was recorded
+ * @param toleratesPauses whether the store is ranked only against others that ran side by side
  */
 export function evaluateLateness(
   generator: GeneratorLateness | undefined,
   response: Latency | undefined,
+  toleratesPauses = false,
 ): LatenessVerdict {
   if (generator === undefined || generator.lateness.totalCount === 0) return { invalid: false };
   const { lateness, workLateness } = generator;
@@ -77,7 +83,8 @@ export function evaluateLateness(
   if (latenessNs.p99 / response.p99 <= LATENESS_SHARE_MAX) return { latenessNs, invalid: false };
   const workNs = workLateness.valueAtPercentile(99);
   const fraction = workNs / response.p99;
-  if (fraction <= LATENESS_SHARE_MAX || workNs <= RESOLUTION_NS) {
+  const decisiveNs = toleratesPauses ? workLateness.valueAtPercentile(50) : workNs;
+  if (fraction <= LATENESS_SHARE_MAX || decisiveNs <= RESOLUTION_NS) {
     const late = formatNanoseconds(latenessNs.p99);
     const note =
       `response times below about ${late} are not meaningful: that is the load generator's ` +

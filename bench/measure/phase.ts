@@ -85,6 +85,8 @@ export interface RunOptions<S extends MeasuredStore = Engine> {
   readonly sliceNs?: number;
   /** Whether an open loop waits only by spinning, never by a timer. */
   readonly spin?: boolean;
+  /** Whether pauses of the machine leave an open loop valid (lateness.ts). Default: false. */
+  readonly toleratesPauses?: boolean;
   readonly clock: Clock;
   readonly timer: Timer;
   /** Ends the phase early with a partial result; operations in progress are completed. */
@@ -415,11 +417,15 @@ class Phase {
   }
 
   #createLoopResult(recording: Recording): LoopResult {
-    const { offer } = this.#options;
+    const { offer, toleratesPauses } = this.#options;
     const clients = this.#clients.length;
     if (offer.kind === "closed") return { ...offer, clients };
     const { arrivals, ratePerSec, change, speed } = offer;
-    const { note, ...verdict } = evaluateLateness(this.#openLoop, recording.latencyNs);
+    const { note, ...verdict } = evaluateLateness(
+      this.#openLoop,
+      recording.latencyNs,
+      toleratesPauses,
+    );
     if (note !== undefined) this.#notes.push(note);
     const changing = change === undefined ? {} : { change };
     const replayed = speed === undefined ? {} : { speed };

@@ -465,6 +465,7 @@ class Execution {
       ...(isLoad && createInsertRetry(this.#run)),
       ...(keepsFailed && { keepsFailed }),
       ...(spin && { spin }),
+      ...(this.#run.isAged && { toleratesPauses: true }),
       ...(status && { status }),
     };
     // Only engines support special benchmark shapes (shapes.ts) or several load generators.

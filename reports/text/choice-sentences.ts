@@ -68,7 +68,10 @@ export function listRecommendationNotes(choices: readonly Choice[]): string[] {
   return [
     ...new Set(choices.flatMap(({ deadline }) => deadline?.text ?? [])),
     ...(choices.some(({ ratePerSec }) => ratePerSec !== undefined)
-      ? ["Engines that sustain the rate are ranked by their p99 response time at that rate."]
+      ? [
+          "Engines that sustain the rate are ranked by their p99 response time at that rate. " +
+            "It includes this machine's pauses, which (null) shows alone.",
+        ]
       : []),
     // The name of the `memory` engine wrongly suggests that it persists nothing.
     ...(isMemory
