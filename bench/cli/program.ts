@@ -11,6 +11,7 @@ import { getFullCommandName } from "./command-name.ts";
 import { guardCommandOutputs } from "./command-outputs.ts";
 import { type CliContext, createProcessContext, withSanitizedOutput } from "./context.ts";
 import { explainDbBenchFlags } from "./flags/db-bench-names.ts";
+import { explainFlagOfOtherCommand } from "./flags/other-commands.ts";
 import { RepeatedFlags } from "./flags/repeated-flags.ts";
 import { explainBinding, explainYcsbCommand, explainYcsbFlag } from "./flags/ycsb-names.ts";
 import { addSchemaFlag, printSchema, SchemaRequest } from "./schema-flag.ts";
@@ -285,7 +286,8 @@ function explainUnknownFlag(command: Command, flag: string, argv: readonly strin
   const isDbBench = command.parent === null && argv.some((arg) => /^--?benchmarks\b/.test(arg));
   const advice = isDbBench
     ? DB_BENCH_ADVICE
-    : (explainYcsbFlag(getFullCommandName(command), flag, known) ??
+    : (explainFlagOfOtherCommand(getFullCommandName(command), flag) ??
+      explainYcsbFlag(getFullCommandName(command), flag, known) ??
       explainDbBenchFlags(command, flag, argv));
   if (advice !== undefined) return `unknown flag ${quoteInput(flag)}; ${advice}`;
   return describeUnknownName("flag", flag, known, `${formatHelpCommand(command)} --all`);

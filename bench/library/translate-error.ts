@@ -12,8 +12,10 @@ export function translateError(
 ): BenchError {
   if (error instanceof BenchError) return error;
   const { code, exit, line } = toFailure(error);
-  const message = line.replace(/(?<![\w"/-])--([a-z][\w-]*)/g, (flag, name: string) => {
-    const field = name.replace(/-(\w)/g, (_, letter: string) => letter.toUpperCase());
+  // The flags of a suggested command stay as they are.
+  const flags = /`ringbench [^`]*`|(?<![\w"/-])--([a-z][\w-]*)/g;
+  const message = line.replace(flags, (flag, name = "") => {
+    const field = name.replace(/-(\w)/g, (_: string, letter: string) => letter.toUpperCase());
     return names.includes(field) ? `\`${field}\`` : flag;
   });
   // Like the command, use exit code 70 for any error that occurs after measuring has started.

@@ -95,7 +95,8 @@ export class SettingsValidator {
     if ("reason" in trace) return { combination, incompatibility: trace };
     const reason = speed === undefined ? undefined : findTimingProblem(trace, file);
     if (reason !== undefined) return { combination, incompatibility: { reason, at: "speed" } };
-    const { operations = workload.time === undefined ? trace.kinds.length : undefined } = workload;
+    const isOnePass = workload.time === undefined || combination.sequence !== undefined;
+    const { operations = isOnePass ? trace.kinds.length : undefined } = workload;
     // With a model, `records` bounds the key space.
     const isModel = readModelSize(file) !== undefined;
     const records = isModel ? workload.records : trace.listKeysToLoad(clients).length;
@@ -202,7 +203,10 @@ function tryWorkload(run: RunSettings, trace: OperationTrace | undefined): Workl
     if (!(error instanceof WorkloadError)) throw error;
     if (error.code === "WORKLOAD_UNKNOWN") {
       const known = [...[...PRESETS, ...PATTERNS].map((each) => each.name), ...DB_BENCHMARK_NAMES];
-      return { reason: describeUnknownName("workload", name, known), at: "name", error };
+      const reason = name.includes(",")
+        ? `to run several workloads on one store, write {name: [${name}], sequence: true}`
+        : describeUnknownName("workload", name, known);
+      return { reason, at: "name", error };
     }
     const at = error.code === "WORKLOAD_VALUE" ? "records" : (error.property ?? "name");
     return { reason: error.message, at, error };

@@ -21,6 +21,7 @@ import { listLatencyInputs, listTraces } from "../plan/user-code.ts";
 import { collectModules, hashTraces } from "../plan/user-modules.ts";
 import { guardOutputs } from "../system/outputs.ts";
 import { BENCHMARK_ENTRIES, JOURNAL_ENTRIES } from "../system/report-entries.ts";
+import { UsageError } from "../system/usage.ts";
 import type {
   Benchmark,
   Measurement,
@@ -159,9 +160,9 @@ async function measure<Details>(
     repeats,
     machine: benchmark.journal?.machine,
   };
-  const resume = await openOutputFolder(benchmark, session, origin);
   // The files are read now, since the user may edit them while the benchmark runs.
-  const inputs = collectInputs(benchmark);
+  const inputs = collectInputs(benchmark, earlier);
+  const resume = await openOutputFolder(benchmark, session, origin);
   const journal = resume?.journal;
   const scheduler = createScheduler(benchmark, session, { environment, journal, onState });
 
@@ -213,9 +214,17 @@ async function measure<Details>(
   }
 }
 
-function collectInputs({ engines, plan, withCode }: Benchmark<unknown>) {
+/** Throws UsageError if a repeat would replay other traffic than its original. */
+function collectInputs({ engines, plan, withCode }: Benchmark<unknown>, earlier?: Result) {
   const modules = collectModules(engines, withCode === true);
   const traces = hashTraces(plan.runs);
+  const changed = earlier?.traces?.find(({ path, sha256 }) => {
+    return traces.some((each) => each.path === path && each.sha256 !== sha256);
+  });
+  if (changed !== undefined) {
+    const fix = "restore that trace, or measure the new one with the original command";
+    throw new UsageError(`${changed.path} has changed since the result was measured; ${fix}`);
+  }
   return { ...(modules.length > 0 && { modules }), ...(traces.length > 0 && { traces }) };
 }
 

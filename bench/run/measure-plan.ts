@@ -105,6 +105,16 @@ export function collectRows(
   return { rows, runs: all.map(({ run }) => run), partial };
 }
 
+/**
+ * Extracts the warnings of external programs from the rows' notes. For rows restored from the
+ * journal, the notes are the only record of these warnings.
+ */
+export function listRivalWarnings(rows: readonly Row[]): string[] {
+  return rows.flatMap(({ engine, notes }) =>
+    notes.filter((note) => note.startsWith(`${engine} warns: `)),
+  );
+}
+
 function createTrial(
   planned: ExperimentTrial,
   { protocol: { stop } }: ExperimentPlan,

@@ -118,7 +118,8 @@ export async function loadEngineCapabilities(
     const { locator, path } = all.findLast((each) => each.name === name)!;
     const suggestion = error.code === "ENGINE_UNKNOWN" ? suggestNames(name, engineNames()) : "";
     const isSimilar = suggestion.startsWith("did you mean");
-    const message = error.message + (isSimilar ? `; ${suggestion}` : "");
+    const hint = name === "db_bench" ? "; name it as `rival` instead" : "";
+    const message = error.message + (isSimilar ? `; ${suggestion}` : hint);
     const located = new ExperimentError([{ position: locator.findPosition(path), message }]);
     return new UsageError(located.describe(file));
   });

@@ -172,7 +172,7 @@ const workload = settings({
       "The operation mix and key distribution: workloada, readrandom or another workload from " +
       "docs/reference/workloads.md, or a YCSB file, workload file, trace or model.",
   }),
-  sequence: setting(z.boolean("expected true or false").exactOptional(), {
+  sequence: setting(z.boolean("expected true; list the workloads in `name`").exactOptional(), {
     text:
       "Runs the workloads in `name` one after another on one store, instead of each on its " +
       "own. Stale reads and lost writes are then not checked.",

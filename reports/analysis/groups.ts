@@ -179,6 +179,9 @@ function toSet(
   const row = groups[0]!.rows[0]!;
   const conditions = listRowConditions(row);
   const labels = conditions.filter((text, i) => text !== "" && distinguishing.conditions[i]);
+  // Only an experiment with several traces has this factor.
+  const traces = new Set(groups.map(({ rows }) => rows[0]!.factors?.trace));
+  if (traces.size === 1 && row.factors?.trace) labels.unshift(String(row.factors.trace));
   if (distinguishing.machine) labels.push(environment.cpuModel);
   return {
     id: `set-${index + 1}`,

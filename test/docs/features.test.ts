@@ -83,8 +83,11 @@ const FEATURES: Readonly<Record<string, Feature>> = {
   "workload file": createWorkloadFeature(() => files.code, "shop-workload"),
   trace: createWorkloadFeature(() => files.trace, "trace", true),
   "trace model": createWorkloadFeature(() => files.model, "trace", true),
-  "db_bench's benchmarks": createWorkloadFeature(() => "readrandom", "readrandom"),
-  "sequence on one store": {
+  "a steady benchmark of db_bench, such as `readrandom`": createWorkloadFeature(
+    () => "readrandom",
+    "readrandom",
+  ),
+  "fills, and sequences on one store": {
     settings: () => ({ workload: { ...WORKLOAD, name: ["fillseq", "readseq"], sequence: true } }),
     getFlags: () => ["--benchmarks", "fillseq,readseq"],
     isShownBy: (row) => row.benchmark === "readseq" && row.operations === 50,
@@ -231,6 +234,7 @@ describe.each(TABLE.map(([, name, , ...cells]) => ({ name: name!, cells })))("$n
       }
       const { exit, err } = await runCell(name, command);
       expect(exit, err).toBe(64);
+      expect(err).not.toContain("did you mean");
     });
   }
 });

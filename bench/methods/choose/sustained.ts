@@ -36,7 +36,8 @@ export function findShortfall(trials: readonly Row[]): string | undefined {
     const isGeneratorLate = trials.some((row) => row.loop.kind === "open" && row.loop.invalid);
     if (isGeneratorLate && countDue(computeBusyNs) <= completed) return undefined;
     const percent = Math.floor((100 * completed) / due);
-    return `${reached}, and completed ${percent} % of the operations that were due`;
+    const cause = isGeneratorLate ? "; it would be too slow for a faster load generator too" : "";
+    return `${reached}, and completed ${percent} % of the operations that were due${cause}`;
   }
   const problems = trials.flatMap((row) => findRowProblems(row, CHOICE_OPS_PER_SEC));
   const debt = problems.find(({ kind }) => kind === "compactions behind");

@@ -16,7 +16,7 @@ import { findRivals } from "../../plan/rivals.ts";
 import { SettingsValidator } from "../../plan/settings-validator.ts";
 import type { SkippedEngine } from "../../spec/engine-list.ts";
 import { probeEngines } from "../../spec/experiment-input.ts";
-import type { PartSettings } from "../../spec/table.ts";
+import type { CommandSettings, PartSettings } from "../../spec/table.ts";
 import { formatClusterLabel } from "../../stores/measured-cluster.ts";
 import { withSettings } from "../../targets/run-target.ts";
 import type { ServedStore } from "./served-store.ts";
@@ -83,6 +83,14 @@ export async function listComparedStores(
     omissions: [...new Set(omissions)],
     getName,
   };
+}
+
+/** Gives each number of records as many operations, also in a trace, unless there is a number. */
+export function withCounts(part: CommandSettings): CommandSettings {
+  const [workload] = part.workload;
+  if (workload!.operations !== undefined) return part;
+  const counted = workload!.records.map((n) => ({ ...workload!, records: [n], operations: [n] }));
+  return { ...part, workload: counted };
 }
 
 /** Returns a part for the engines and rivals, one for their clusters, and one for the database. */

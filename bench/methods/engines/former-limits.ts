@@ -20,11 +20,3 @@ export function isLimitedByTime(
   warn(`the runs in ${out} were begun with a limit on operations, which therefore still applies`);
   return false;
 }
-
-/** Gives each number of records as many operations. */
-export function withCounts(part: CommandSettings): CommandSettings {
-  const [workload] = part.workload;
-  if (workload!.time === undefined || workload!.operations !== undefined) return part;
-  const counted = workload!.records.map((n) => ({ ...workload!, records: [n], operations: [n] }));
-  return { ...part, workload: counted };
-}

@@ -13,7 +13,7 @@ import { checkColdCacheSupport } from "../../run/cold.ts";
 import type { TrialExecutor } from "../../run/execute-run.ts";
 import { createExecutor, createRunExecutor } from "../../run/executor.ts";
 import { openKeptStores, resolveDataFolder } from "../../run/kept-folder.ts";
-import { measurePlan } from "../../run/measure-plan.ts";
+import { listRivalWarnings, measurePlan } from "../../run/measure-plan.ts";
 import { checkMemoryLimits } from "../../run/memory-limits.ts";
 import { checkResumableFolder, findSeedRule, statFiles } from "../../run/resume.ts";
 import type { Scheduler } from "../../run/scheduler.ts";
@@ -24,8 +24,8 @@ import { checkDataFolder } from "../../system/folders.ts";
 import { UsageError } from "../../system/usage.ts";
 import { loadWorkloadFiles } from "../../system/workload-file.ts";
 import { describeConfig } from "./config.ts";
-import { type ComparedStores, listComparedStores } from "./experiment.ts";
-import { isLimitedByTime, withCounts } from "./former-limits.ts";
+import { type ComparedStores, listComparedStores, withCounts } from "./experiment.ts";
+import { isLimitedByTime } from "./former-limits.ts";
 import { StoreLabels } from "./labels.ts";
 import { describePlan } from "./plan-text.ts";
 import { openServedStore, type ServedStore } from "./served-store.ts";
@@ -111,7 +111,7 @@ export async function prepareEngines(
         config: describeConfig(request, { requested, first, clusters, isTimed }),
         skipped,
         rows: (request.spec.histogram ? sorted.map(addBuckets) : sorted).map(addP9999),
-        warnings: listWarnings(rows),
+        warnings: listRivalWarnings(rows),
         details: { isAllAbsent: skipped.length > 0 && skipped.every(({ isAbsent }) => isAbsent) },
       };
     },
@@ -233,16 +233,6 @@ function describeSavedTrials(isKept: readonly boolean[]): string {
   const remainder =
     "the remaining trials restart from their first benchmark when the run is resumed";
   return `${trials} ${kept === 1 ? "is" : "are"} saved; ${remainder}`;
-}
-
-/**
- * Extracts the warnings of external programs from the rows' notes. For rows restored from the
- * journal, the notes are the only record of these warnings.
- */
-function listWarnings(rows: readonly Row[]): string[] {
-  return rows.flatMap(({ engine, notes }) =>
-    notes.filter((note) => note.startsWith(`${engine} warns: `)),
-  );
 }
 
 /** With fewer operations, the 99.99th percentile is the maximum. */

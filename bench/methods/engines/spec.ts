@@ -313,7 +313,11 @@ function checkUnused(spec: EnginesSpec, suite: Suite, benchmarks: readonly strin
   });
   for (const flag of ["nodes", "store"] as const) {
     if (spec[flag] === undefined || suite !== dbBenchSuite) continue;
-    throw new UsageError(`--${flag} requires suite ycsb or patterns; add --suite ycsb`);
+    const fix =
+      spec.benchmarks === undefined
+        ? "add --suite ycsb"
+        : "db_bench's benchmarks run only on single engines, so use a workload such as workloadc";
+    throw new UsageError(`--${flag} requires suite ycsb or patterns; ${fix}`);
   }
   if (spec.property.length > 0 && suite === dbBenchSuite) {
     throw new UsageError("--property requires suite ycsb or patterns");

@@ -23,7 +23,9 @@ export interface EarlierResult extends Result {
  * result.
  */
 export function readEarlierResult(given: string): EarlierResult | undefined {
-  const file = path.extname(given) === ".json" ? given : path.join(given, "result.json");
+  const isFolder = fs.statSync(given, { throwIfNoEntry: false })?.isDirectory();
+  const file =
+    !isFolder && path.extname(given) === ".json" ? given : path.join(given, "result.json");
   if (!fs.statSync(file, { throwIfNoEntry: false })?.isFile()) return undefined;
   const text = readInput(file);
   // Code in an experiment file runs without --allow-code, so an experiment must not be able to pose

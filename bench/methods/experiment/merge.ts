@@ -10,6 +10,7 @@ import path from "node:path";
 import { nodeFileSystem } from "../../../engines/storage/machine.ts";
 import { getMachineKey } from "../../../reports/analysis/groups.ts";
 import type { Environment, Row } from "../../../reports/model/result.ts";
+import { DB_BENCH } from "../../db-bench/program.ts";
 import { type Block, listBlocks, type Shard, selectBlocks } from "../../plan/blocks.ts";
 import { listFaultCommands } from "../../plan/format-plan.ts";
 import type { ExperimentRun } from "../../plan/plan.ts";
@@ -80,7 +81,9 @@ export function mergeShards(
     }),
     ...counts,
     missingShards: listMissingShards(journals, blocks, missing),
-    hasCommands: listFaultCommands(runs).length > 0 || runs.some(({ rival }) => rival),
+    hasCommands:
+      listFaultCommands(runs).length > 0 ||
+      runs.some(({ rival }) => rival && rival.program.argv[0] !== DB_BENCH),
   };
 }
 

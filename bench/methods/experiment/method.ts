@@ -21,6 +21,7 @@ import { openKeptStores } from "../../run/kept-folder.ts";
 import {
   collectRows,
   identifyByIndexes,
+  listRivalWarnings,
   measurePlan,
   type PlanOutcome,
 } from "../../run/measure-plan.ts";
@@ -202,6 +203,7 @@ function createMeasurement(
     protocols: [plan.protocol],
     config: describeConfig(experiment, plan),
     skipped: absent,
+    warnings: listRivalWarnings(outcome.rows),
     claims: evaluateExperimentClaims(experiment, namedRuns, outcome.rows, { absent, earlier }),
     details: { runs, isAllAbsent: absent.length > 0 && plan.runs.length === 0 },
   };

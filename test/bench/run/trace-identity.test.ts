@@ -97,3 +97,26 @@ test("a journal that has the size and time of its trace resumes if they are the 
   fs.utimesSync(trace, 1, 1);
   expect((await fakeCli(...args)).err).toContain("already done");
 });
+
+test("a result is repeated with the same part of its trace, and only with that trace", async () => {
+  const trace = writeTrace("again.csv", "a");
+  const [first, second, third] = ["first", "second", "third"].map((name) => path.join(dir, name));
+  const args = ["--engines", "memory", "--workload", trace, "--records", "10", "--json"];
+  const original = await fakeCli("engines", ...args, "--out", first!);
+  const repeat = await fakeCli("run", first!, "--json", "--out", second!);
+  const counts = [original, repeat].map(({ out }) => parseResult(out).rows[0]!.operations);
+  expect(counts).toEqual([10, 10]);
+  writeTrace("again.csv", "b");
+  const { exit, err } = await fakeCli("run", first!, "--out", third!);
+  expect({ exit, err }).toEqual({ exit: 64, err: expect.stringContaining("has changed since") });
+});
+
+test("the sets of an experiment with several traces are named after them", async () => {
+  const other = path.join(dir, "other.csv");
+  fs.writeFileSync(other, "op,key,size\nget,a,10\nget,b,10\n");
+  const file = path.join(dir, "two.json");
+  fs.writeFileSync(file, JSON.stringify({ workload: [writeTrace("one.csv", "a"), other] }));
+  const { out } = await fakeCli("run", file, "--out", path.join(dir, "two"));
+  for (const name of ["one", "other"])
+    expect(out).toMatch(new RegExp(`^trace · .*${name}.csv`, "m"));
+});

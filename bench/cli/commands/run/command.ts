@@ -112,7 +112,7 @@ export function createRunCommand(
     )
     .option("--tls <ca,cert,key>", "PEM files for agents and a remote cluster, from `certs client`")
     .option("--histories", "record client histories, for check-history")
-    .option("--allow-commands", "allow rivals, and faults that run shell commands")
+    .option("--allow-commands", "allow the shell commands of faults and rivals")
     .option(WITH_CODE.flag, WITH_CODE.text)
     .option("--allow-code", "allow the code in a result that is rerun; it is printed first")
     .option(...SAVE)

@@ -155,6 +155,8 @@ test.each([
   [{ workload: { ...WORKLOAD, name: ["fillseq", "workloada"] } }, "db_bench has its own keys"],
   [{ workload: { ...WORKLOAD, properties: { skew: 0 } } }, "fillseq has no properties"],
   [{ load: { highest: { p99: "1ms" } } }, "a sequence has no single highest rate"],
+  [{ workload: "fillseq,readseq" }, "write {name: [fillseq,readseq], sequence: true}"],
+  [{ engine: "db_bench" }, "name it as `rival` instead"],
   [{ split: "workload" }, "the workloads of a sequence share a store"],
   [{ workload: "workloada", rival: "MOCK" }, "mock runs only the benchmarks of db_bench"],
   [{ workload: { ...WORKLOAD, cold: true }, rival: "MOCK" }, "mock cannot start on a cold store"],

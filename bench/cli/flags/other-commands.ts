@@ -1,0 +1,40 @@
+// Advice for a flag that one measuring command has and another lacks. The reasons are in
+// docs/reference/features.md.
+
+const IN_EXPERIMENT = "use an experiment file (docs/reference/experiments.md)";
+const ENGINES = "use `ringbench engines`";
+const FIXED_PLAN = "interrupt it instead; the same command with the same --out resumes it";
+
+/** The advice by command, and then by flags, separated by spaces. */
+const ADVICE: Readonly<Record<string, Readonly<Record<string, string>>>> = {
+  choose: {
+    "--time --operations": "use --seconds for the time of the trials, or --deadline for the total",
+    "--records": "use --data, the total size of the records",
+    "--benchmarks --suite": `use --workload for one workload; for a sequence, ${ENGINES}`,
+    "--speed": `its short trials cannot keep the times of a trace; use --rate, or ${ENGINES}`,
+    "--rival --db-bench": `another program cannot run in its time slices; ${ENGINES}`,
+    "--nodes": `it kills each store after a trial; to compare clusters, ${ENGINES}`,
+    "--shard": `each round depends on the last; for shards, ${IN_EXPERIMENT}`,
+  },
+  engines: { "--shard": `for shards, ${IN_EXPERIMENT}`, "--deadline": FIXED_PLAN },
+  quorum: {
+    "--rate --speed --time": `for any load but a closed loop of --operations, ${IN_EXPERIMENT}`,
+    "--store --shard": IN_EXPERIMENT,
+    "--trace --benchmarks": "use --workload",
+    "--deadline": FIXED_PLAN,
+  },
+  run: {
+    "--workload --trace --benchmarks": "set `workload` in the experiment file",
+    "--deadline": FIXED_PLAN,
+  },
+  start: {
+    "--workload --trace --rate --store --deadline":
+      "its comparison is fixed; for your own, use `ringbench choose`",
+    "--benchmarks --speed --rival --nodes": `its comparison is fixed; for your own, ${ENGINES}`,
+  },
+};
+
+export function explainFlagOfOtherCommand(command: string, flag: string): string | undefined {
+  const all = Object.entries(ADVICE[command] ?? {});
+  return all.find(([flags]) => flags.split(" ").includes(flag.split("=")[0]!))?.[1];
+}
