@@ -35,7 +35,12 @@ export function deduplicateRuns<Run extends CombinedRun>(
 
 /** Returns the aliases (`as`) of a combination's entries by group, to distinguish runs. */
 function getAliases(combination: Combination): Factors {
-  const names = NAMED_GROUPS.map((group) => [group, combination[`${group}.as`]] as const);
+  // The alias of a sequence cannot name its workloads, which must stay distinct.
+  const isSequence = (combination.sequence?.workloads.length ?? 0) > 1;
+  const names = NAMED_GROUPS.map((group) => {
+    const name = group === "workload" && isSequence ? "sequence" : group;
+    return [name, combination[`${group}.as`]] as const;
+  });
   return Object.fromEntries(names.filter(([, as]) => as !== undefined)) as Factors;
 }
 

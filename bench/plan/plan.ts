@@ -86,11 +86,8 @@ export function planRepeats(
 function addFactors(run: PlannedRun, { factors, search }: Configuration): ExperimentRun {
   const { workloads = [], position = 0 } = run.sequence ?? {};
   if (workloads.length < 2) return { ...run, factors, ...(search && { search }) };
-  // An alias names the sequence, since the factor `workload` now distinguishes its runs.
-  const isAliased = factors.workload !== undefined && factors.workload !== workloads[0];
-  const alias = isAliased && { sequence: factors.workload! };
   const workload = numberRepeated(workloads)[position]!;
-  return { ...run, factors: { ...factors, ...alias, workload } };
+  return { ...run, factors: { ...factors, workload } };
 }
 
 /** Returns the plan with other runs in its trials, and without the trials that then have none. */

@@ -42,9 +42,14 @@ const DERIVED_DEFAULTS: Readonly<Record<string, (run: PlannedRun) => unknown>> =
     return others.length === 0 ? first : cluster?.replicas;
   },
   "consistency.level": ({ cluster }) => cluster?.read.level,
-  // A run that is limited only by time has `operations` set to 0.
-  "workload.operations": ({ workload }) => workload.operations || undefined,
-  "workload.warmup": ({ workload, cold }) => (cold ? undefined : workload.warmupOperations),
+  // A run that is limited only by time has `operations` set to 0. db_bench's benchmarks derive
+  // their own numbers from these two, and would do so again.
+  "workload.operations": ({ workload: { dbBench, operations } }) => {
+    return dbBench ? undefined : operations || undefined;
+  },
+  "workload.warmup": ({ workload, cold }) => {
+    return cold || workload.dbBench ? undefined : workload.warmupOperations;
+  },
 };
 
 /**

@@ -139,10 +139,18 @@ export function mergeSizes(sources: readonly WorkloadSource[], own: object): Siz
   };
   const entries = sources.flatMap(({ sizes }) => Object.entries(sizes));
   const merged = Object.fromEntries(entries.filter(([name]) => !isOwn(name)));
-  const [name] = entries.find(([name, text]) => (merged[name] ?? text) !== text) ?? [];
+  // A file without a rate is unthrottled, and one without threads has a single one.
+  const isMissing = (name: string) => {
+    const files = sources.filter(({ kind }) => kind === "ycsb");
+    return ["rate", "clients"].includes(name) && files.some(({ sizes }) => !(name in sizes));
+  };
+  const differs = ([name, text]: [string, string]) => merged[name] !== text || isMissing(name);
+  const [name] = entries.find((entry) => entry[0] in merged && differs(entry)) ?? [];
   if (name === undefined) return merged;
-  const values = sources.flatMap(({ given, sizes }) => {
-    return name in sizes ? [`${given} has ${sizes[name as SizeName]}`] : [];
+  const values = sources.flatMap(({ given, kind, sizes }) => {
+    return name in sizes || kind === "ycsb"
+      ? `${given} has ${sizes[name as SizeName] ?? "none"}`
+      : [];
   });
   throw new UsageError(
     `the workloads share the setting ${name}, but ${values.join(" and ")}; set ${name} yourself`,

@@ -64,7 +64,7 @@ export function isBasedOn(choice: Choice, row: ChoiceRow, trials: readonly Row[]
 
 /**
  * Replaces the values in the choices of earlier releases with the medians that the rest of a page
- * shows. The verdicts stay as they were stored.
+ * shows. The verdicts and the answer stay as they were stored.
  */
 export function withMedianChoices(result: Result): Result {
   if (result.choices === undefined) return result;
@@ -73,6 +73,8 @@ export function withMedianChoices(result: Result): Result {
   });
   return { ...result, choices: Object.fromEntries(choices) };
 }
+
+const STORED_RATE_NOTE = "That rate is the geometric mean of the trials; the tables show medians.";
 
 function convertToMedians(choice: Choice, trials: readonly Row[]): Choice {
   const getTrials = ({ engine }: ChoiceRow) => trials.filter((row) => row.engine === engine);
@@ -83,9 +85,8 @@ function convertToMedians(choice: Choice, trials: readonly Row[]): Choice {
     return measured.includes(row) ? { ...row, ...summarizeRuns(getTrials(row)) } : row;
   });
   const findRow = (name?: string) => rows.find(({ engine }) => engine === name);
-  // The only rate that an answer names is that of its first engine.
-  const rate = formatRate(findRow(choice.answer.engines[0])?.opsPerSec);
-  const text = choice.answer.text.replace(/\d[\d.]*(?:\s[kMG])?(?= operations\/s)/, rate);
+  const isRateStated = /\d(?:\s[kMG])? operations\/s/.test(choice.answer.text);
+  const text = choice.answer.text + (isRateStated ? ` ${STORED_RATE_NOTE}` : "");
   // The points under the first memory limit come from the same trials.
   const curve = choice.curve?.map((point, _, [first]) => {
     const row = point.memoryBytes === first!.memoryBytes ? findRow(point.engine) : undefined;

@@ -202,26 +202,27 @@ const LIBRARY_CALLS: Readonly<Record<string, (dir: string) => Promise<Result>>> 
 
 describe.each(TABLE.map(([, name, , ...cells]) => ({ name: name!, cells })))("$name", (feature) => {
   const { name, cells } = feature;
-  const isRedis = name === "database";
   const cases = COMMANDS.map((command, i) => ({ command, cell: cells[i]! }));
   const supported = cases.filter(({ cell }) => cell === "yes");
 
-  test.skipIf(isRedis && !hasProgram(process.env, ["redis-server"])).each(supported)(
-    `works in $command${isRedis ? " (needs redis-server)" : ""}`,
-    async ({ command }) => {
-      if (name === "library") {
-        return expect((await LIBRARY_CALLS[command]!(newDir())).rows).not.toEqual([]);
-      }
-      const { exit, err, file } = await runCell(name, command);
-      // On a busy machine a fixed rate is not kept, which is an answer and not an error.
-      expect(name === "fixed rate" || name.startsWith("replay") ? [0, 1, 2] : [0], err).toContain(
-        exit,
-      );
-      const result = parseResult(fs.readFileSync(file, "utf8"));
-      const rows = result.rows.filter((row) => row.operations > 0 && row.errors === 0);
-      expect(rows.some((row) => FEATURES[name]!.isShownBy(row, result))).toBe(true);
-    },
-  );
+  async function expectFeature({ command }: { readonly command: string }): Promise<void> {
+    if (name === "library") {
+      return expect((await LIBRARY_CALLS[command]!(newDir())).rows).not.toEqual([]);
+    }
+    const { exit, err, file } = await runCell(name, command);
+    // On a busy machine a fixed rate is not kept, which is an answer and not an error.
+    const isOpenLoop = name === "fixed rate" || name.startsWith("replay");
+    expect(isOpenLoop ? [0, 1, 2] : [0], err).toContain(exit);
+    const result = parseResult(fs.readFileSync(file, "utf8"));
+    const rows = result.rows.filter((row) => row.operations > 0 && row.errors === 0);
+    expect(rows.some((row) => FEATURES[name]!.isShownBy(row, result))).toBe(true);
+  }
+
+  if (name === "database") {
+    describe.skipIf(!hasProgram(process.env, ["redis-server"]))("(needs redis-server)", () => {
+      test.each(supported)("works in $command", expectFeature);
+    });
+  } else test.each(supported)("works in $command", expectFeature);
 
   for (const { command, cell } of cases.filter((each) => !supported.includes(each))) {
     test(`is refused by ${command}, for a stated reason`, async () => {

@@ -65,11 +65,11 @@ export class SavedCommand {
     } catch {
       return undefined;
     }
-    return SavedCommand.fromSource(
-      file,
-      source,
-      invoker === undefined ? [] : listGivenFlags(invoker),
-    );
+    // In the files of earlier releases, a time alone did not lift the limit on operations.
+    const { engines } = (source.data ?? {}) as { readonly engines?: FileSpec };
+    const former: GivenFlags = hasOnlyTime(engines) ? [["operations", ["records"]]] : [];
+    const overrides = invoker === undefined ? [] : listGivenFlags(invoker);
+    return SavedCommand.fromSource(file, source, [...former, ...overrides]);
   }
 
   /**
@@ -133,6 +133,12 @@ export class SavedCommand {
   }
 }
 
+/** @param flags those of a saved `engines` */
+function hasOnlyTime(flags: FileSpec | undefined): boolean {
+  const { time, "max-time": olderTime, operations, suite } = flags ?? {};
+  return (time ?? olderTime) !== undefined && operations === undefined && suite !== "faults";
+}
+
 export const SAVED_COMMAND_KIND: FileKind = {
   name: "a saved command",
   matches: (_, file) => SavedCommand.read(file) !== undefined,
@@ -156,7 +162,9 @@ export function writeCommand(
         `${commandName} command: choose another file`,
     );
   }
-  const document = new Document({ [commandName]: flags }, { schema: "failsafe" });
+  const isTimed = commandName === "engines" && hasOnlyTime(flags);
+  const complete = { ...flags, ...(isTimed && { operations: "unlimited" }) };
+  const document = new Document({ [commandName]: complete }, { schema: "failsafe" });
   document.commentBefore = comment && ` ${comment.replaceAll(". ", ".\n ")}`;
   visit(document, {
     Seq(_key, node) {

@@ -5,6 +5,7 @@
 //     that earlier steps left in the module.
 //  3. They also run on an empty store before and after the load, which shows state that it left.
 //  4. A run that continues the sequence of `keys.sequential` shows whether it numbers new keys.
+//  5. A longer run shows whether the steps empty the store.
 
 import type { WorkloadOptions } from "../../../workloads/catalogue.ts";
 import { WorkloadError } from "../../../workloads/errors.ts";
@@ -28,12 +29,18 @@ export interface ProbeResult {
   readonly meanValueBytes: number;
   readonly isWriting: boolean;
   readonly hasState: boolean;
+  /** Whether the steps delete most of the loaded records, without adding others. */
+  readonly isDraining: boolean;
 }
 
 /** The keys are in latin1, which keeps their order. */
 type Records = Map<string, Uint8Array>;
 
 const SAMPLE = { records: 200, steps: 200 };
+
+/** Enough for a rare delete to reach most records. Equal puts and deletes leave half of them. */
+const AGING_STEPS = 25 * SAMPLE.records;
+const DRAINED_FRACTION = 1 / 4;
 
 /** A step may search until it finds a record, which an empty store does not have. */
 const STEP_CALLS_MAX = 1000 * SAMPLE.steps;
@@ -58,10 +65,13 @@ serveTasks<ProbeTask, number, ProbeResult>(async ({ file, options }, { notify })
   const [first, second] = [await runSteps(loaded, workload), await runSteps(loaded)];
   const known = new Set([...log, ...first]);
   const continued = await runSteps(loaded, workload);
+  const aged = new Map(loaded);
+  await execute(workload.runClient(0, options.clients), AGING_STEPS, aged, onCall, STEP_CALLS_MAX);
   const sum = (sizes: Iterable<{ length: number }>) => [...sizes].reduce((n, x) => n + x.length, 0);
   return {
     recordBytes: (sum(loaded.keys()) + sum(loaded.values())) / records,
     meanValueBytes: Math.round(sum(loaded.values()) / loaded.size) || options.valueBytes,
+    isDraining: aged.size < DRAINED_FRACTION * loaded.size,
     isWriting: first.some((call) => !call.startsWith("read")),
     hasState:
       `${first}` !== `${second}` ||

@@ -30,7 +30,13 @@ import type { ComparedEngine } from "./experiment.ts";
 import { type SizedQuestion, scaleQuestion } from "./limits.ts";
 import { parseRequirements } from "./requirements.ts";
 import { CHOOSE_FIELDS, type ChooseSpec } from "./spec.ts";
-import { createSample, hasWrites, measureLoad, selectWorkload } from "./workload.ts";
+import {
+  checkRepeatable,
+  createSample,
+  hasWrites,
+  measureLoad,
+  selectWorkload,
+} from "./workload.ts";
 
 /** Fields that apply to all questions, and are not expanded even if they contain commas. */
 const UNEXPANDED_FIELDS: ReadonlySet<string> = new Set([
@@ -331,6 +337,7 @@ function readTraceTraffic(
   const model = readModelSize(file);
   const draw = model && planDraw(file, 0, model.records);
   const trace = traces.open(file, draw);
+  checkRepeatable(trace, file);
   const { kinds, notes } = trace;
   const records = trace.listKeysToLoad(clients).length;
   const valueBytes = parseBytes("--value", spec.value, { min: 1, max: LOGGED_VALUE_BYTES_MAX });

@@ -40,7 +40,9 @@ export async function fitToWorkloadFile(
     );
   }
   const options = { ...sizes, operations: 0, seed: run.seed, clients: run.load.clients };
-  const { recordBytes, meanValueBytes, isWriting, hasState } = await probe(name, options, signal);
+  const probed = await probe(name, options, signal);
+  const { recordBytes, meanValueBytes, isWriting, hasState } = probed;
+  if (probed.isDraining) throw createUnsteadyError(name, "empties its store");
   if (hasState) {
     const problem =
       "chooses keys by variables of its module, keys.sequential, a clock or Math.random";

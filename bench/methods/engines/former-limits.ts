@@ -4,6 +4,7 @@
 import { isSteadyWorkload } from "../../../workloads/catalogue.ts";
 import type { Session } from "../../run/benchmark.ts";
 import { readJournalPlan } from "../../run/resume.ts";
+import type { Spec } from "../../spec/fields.ts";
 import type { CommandSettings } from "../../spec/table.ts";
 
 /** Returns whether time alone limits some of the benchmarks. */
@@ -19,4 +20,17 @@ export function isLimitedByTime(
   if (begun === undefined || "isTimed" in begun) return true;
   warn(`the runs in ${out} were begun with a limit on operations, which therefore still applies`);
   return false;
+}
+
+/**
+ * A saved command states which meaning its time has (bench/cli/flags/saved-command.ts). Returns the
+ * spec without that keyword, and whether it asks for a count.
+ */
+export function takeLimitKeyword(given: Spec): {
+  readonly spec: Spec;
+  readonly isCounted: boolean;
+} {
+  const { operations, ...spec } = given;
+  const isCounted = operations === "records";
+  return { spec: isCounted || operations === "unlimited" ? spec : given, isCounted };
 }

@@ -25,7 +25,7 @@ import { UsageError } from "../../system/usage.ts";
 import { loadWorkloadFiles } from "../../system/workload-file.ts";
 import { describeConfig } from "./config.ts";
 import { type ComparedStores, listComparedStores, withCounts } from "./experiment.ts";
-import { isLimitedByTime } from "./former-limits.ts";
+import { isLimitedByTime, takeLimitKeyword } from "./former-limits.ts";
 import { StoreLabels } from "./labels.ts";
 import { describePlan } from "./plan-text.ts";
 import { openServedStore, type ServedStore } from "./served-store.ts";
@@ -52,18 +52,17 @@ export async function prepareEngines(
   options: EnginesOptions,
   session: Session,
 ): Promise<Benchmark<EnginesDetails>> {
-  const spec = withTraceDefaults(expandWorkloadFlag(given, session));
+  const { spec: plain, isCounted } = takeLimitKeyword(given);
+  const spec = withTraceDefaults(expandWorkloadFlag(plain, session));
   const request = parseSuiteRequest(spec);
   const { suite, part, benchmarks } = request;
   await loadWorkloadFiles(benchmarks);
-  const isTimed = isLimitedByTime(part, benchmarks, session);
+  const isTimed = !isCounted && isLimitedByTime(part, benchmarks, session);
   const limited = isTimed ? request : { ...request, part: withCounts(part) };
   const { stores, plan, served, dataParent, execute } = await openStores(limited, options, session);
   const { requested, configurations } = stores;
-  const leftOut = stores.skipped.map(
-    ({ engine, reason }) => `skipping engine ${engine}: ${reason}`,
-  );
-  leftOut.push(...stores.omissions);
+  const skips = stores.skipped.map(({ engine, reason }) => `skipping engine ${engine}: ${reason}`);
+  const leftOut = [...skips, ...stores.omissions];
   for (const line of leftOut) session.warn(line);
   const labels = new StoreLabels(stores);
   const own = requested.filter(({ store, rival }) => (store ?? rival) === undefined);

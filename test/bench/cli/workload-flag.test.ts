@@ -192,7 +192,7 @@ test.each([
   ["engines --workload workloda", "workloada"],
   ["engines --workload workloads/workloada", "use --workload workloada"],
   ["engines --workload readrandom,workloada", "separate commands"],
-  ["engines --workload @a.csv,@b.csv", "one trace at a time"],
+  ["engines --workload @a.csv,@b.csv", "only one trace can be replayed"],
   ["engines --workload @orders,@other.properties", "set records yourself"],
   ["engines --workload queue --benchmarks queue", "list all in --workload"],
   ["engines --workload @typo", "readproportion"],
@@ -217,4 +217,13 @@ test.each([
   const { exit, err } = await cliWith(executor, ...toArgs(line));
   expect(err).toContain(message);
   expect([exit, executor.trials]).toEqual([64, []]);
+});
+
+test("the rate of one YCSB file does not throttle another", () => {
+  const dir = newDir();
+  const files = ["recordcount=10\ntarget=200\n", "recordcount=10\n"].map((text, i) => {
+    fs.writeFileSync(path.join(dir, `${i}.properties`), text);
+    return path.join(dir, `${i}.properties`);
+  });
+  expect(() => parseExperiment(JSON.stringify({ workload: files }))).toThrow("has none; set rate");
 });

@@ -5,6 +5,7 @@ import os from "node:os";
 import path from "node:path";
 import { afterAll, expect, test } from "vitest";
 import { makeWorkload } from "../../../bench/measure/shared-workload.ts";
+import type { PlannedRun } from "../../../bench/plan/planned-run.ts";
 import { toSharedWorkload } from "../../../bench/targets/run-target.ts";
 import { OPS_PER_SEC } from "../../../reports/analysis/metrics.ts";
 import { findRowProblems } from "../../../reports/analysis/validity.ts";
@@ -112,4 +113,19 @@ test("the gate compares timed runs with each other, but not with counted ones", 
   expect((await fakeCli("gate", "compare", fast, slow)).err).not.toContain("different conditions");
   const { err } = await fakeCli("gate", "compare", counted, fast);
   expect(err).toContain("give both the same --operations");
+});
+
+test("a saved command lasts its time, but that of an earlier release keeps its count", async () => {
+  const file = path.join(dir, "saved.yaml");
+  const listCounts = async (...args: string[]) => {
+    const { out } = await fakeCli(...args, "--dry-run", "--json");
+    return (JSON.parse(out).runs as PlannedRun[]).map(({ workload }) => workload.operations);
+  };
+  const flags = ["--engines", "memory", "--workload", "readrandom", "--time", "1s"];
+  expect(await listCounts("engines", ...flags, "--records", "50, 70", "--save", file)).toEqual([
+    0, 0,
+  ]);
+  expect(await listCounts("run", file)).toEqual([0, 0]);
+  fs.writeFileSync(file, fs.readFileSync(file, "utf8").replace(/ *operations: unlimited\n/, ""));
+  expect((await listCounts("run", file)).sort()).toEqual([50, 70]);
 });

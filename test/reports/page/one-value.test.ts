@@ -86,7 +86,11 @@ describe.each([
 
   test("has one throughput in its headline, tables and charts, and on a site", () => {
     expect(toText(page)).toContain("Winner lsm 71.7 k operations/s");
-    const stated = toText(page).match(/[\d.]+ k(?= operations\/s)/g);
+    // The stored answer of an earlier release is quoted, and says what its rate is.
+    const quoted = /Recommended: .*? That rate is the geometric mean of the trials/g;
+    const stated = toText(page)
+      .replace(quoted, "")
+      .match(/[\d.]+ k(?= operations\/s)/g);
     expect(new Set(stated)).toEqual(new Set(["71.7 k"]));
     expect(readRow(page, 'class="leaderboard"')).toContain("best 71.7 k");
     expect(readRow(page, 'class="operations"')).toMatch(/ 71(\.7|,700) with compaction/);

@@ -169,3 +169,22 @@ test.each([
   expect({ exit, err }).toEqual({ exit: 64, err: expect.stringContaining(message) });
   expect(fs.existsSync(experiment.at("out/runs.jsonl"))).toBe(false);
 });
+
+test("an alias names its sequence, even if it is the name of a workload in it", async () => {
+  const { runs } = await planYamlLines(
+    "workload:",
+    "  - {as: fillseq, name: [fillseq, readrandom], sequence: true}",
+    "  - {as: fillrandom, name: [fillrandom, readrandom], sequence: true}",
+  );
+  const reads = runs.filter(({ workload }) => workload.name === "readrandom");
+  expect(reads.map(({ factors }) => factors.sequence).sort()).toEqual(["fillrandom", "fillseq"]);
+});
+
+test("a repeat of fillsync does as many operations as its original", async () => {
+  const experiment = createExperiment({ workload: { name: "fillsync", records: 20_000 } });
+  await experiment.runFake("first");
+  const again = ["run", experiment.at("first"), "--out", experiment.at("second")];
+  await cliWith({ executeTrial: createFakeExecutor().executeTrial }, ...again);
+  const counts = ["first", "second"].map((out) => experiment.read(out).rows[0]!.operations);
+  expect(counts).toEqual([20, 20]);
+});
