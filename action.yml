@@ -22,6 +22,9 @@ inputs:
   result-file:
     description: The file to which `benchmark` writes its results, relative to the checkout. If empty, its standard output is read.
     default: ""
+  shared:
+    description: A file or folder that `benchmark` may use in both versions, as it is not the measured code.
+    default: ""
   metrics:
     description: The metrics to check, such as "p99 < 5 ms, opsPerSec within 3 %". If empty, the default metrics are checked.
     default: ""
@@ -83,6 +86,7 @@ runs:
         BENCHMARK: ${{ inputs.benchmark }}
         FORMAT: ${{ inputs.format }}
         RESULT_FILE: ${{ inputs.result-file }}
+        SHARED: ${{ inputs.shared }}
         BENCHER_JSON: ${{ inputs.bencher-json }}
         ACTION_JSON: ${{ inputs.action-json }}
         METRICS: ${{ inputs.metrics }}
@@ -119,6 +123,7 @@ runs:
         [ -z "$BUILD" ] || set -- "$@" --build "$BUILD"
         [ -z "$FORMAT" ] || set -- "$@" --format "$FORMAT"
         [ -z "$RESULT_FILE" ] || set -- "$@" --result-file "$RESULT_FILE"
+        [ -z "$SHARED" ] || set -- "$@" --shared "$SHARED"
         [ -z "$BENCHER_JSON" ] || set -- "$@" --bencher-json "$BENCHER_JSON"
         [ -z "$ACTION_JSON" ] || set -- "$@" --action-json "$ACTION_JSON"
         if [ -n "$BENCHMARK" ]; then

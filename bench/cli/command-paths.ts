@@ -84,6 +84,7 @@ const SHARED_ROLES: PathRoles = {
   "--engines": NAMES,
   "--latency": NAMES,
   "--result-file": INPUT,
+  "--shared": INPUT,
   "--store": NAMES,
   "--tls": NAMES,
   "--trace": INPUT,

@@ -39,6 +39,8 @@ export interface ExternalCommand {
   /** The file that the command writes, relative to the version; the default is standard output. */
   readonly resultFile: string | undefined;
   readonly timeoutMs: number;
+  /** The absolute paths that hold no measured code, according to the user. */
+  readonly shared?: readonly string[] | undefined;
 }
 
 interface MeasurerOptions extends ExternalCommand {

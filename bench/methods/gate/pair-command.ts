@@ -4,6 +4,7 @@
 //  2. Replace each path into another version with a variable, which has a value for each side.
 //  3. If both still share a file that could be the measured code, probe the command without the
 //     version's code (pair-probe.ts).
+//  4. List the shared code that is still in doubt (pair-doubts.ts).
 
 import fs from "node:fs";
 import path from "node:path";
@@ -11,11 +12,12 @@ import { saveDerivedFile } from "../../../engines/storage/save-file.ts";
 import { createExternalMeasurer, type ExternalCommand, isolateCargo } from "./external-command.ts";
 import { GateError } from "./gate-error.ts";
 import { isIgnored, isTracked } from "./git.ts";
-import { findPinnedScripts, isCode, listCommonData } from "./pair-files.ts";
+import { listDoubts, listEditableInstalls } from "./pair-doubts.ts";
+import { findPinnedScripts, isCode, listCommonData, listPrograms } from "./pair-files.ts";
 import { type PreparedCommand, probeCommand, probeSteps, searchStep } from "./pair-probe.ts";
 import { expandTokens, type Replacement, replaceTokens, splitShellText } from "./path-search.ts";
 import type { Side } from "./round.ts";
-import { type Environment, readStamp, type VersionPair, watchFiles } from "./version-pair.ts";
+import { type VersionPair, watchFiles } from "./version-pair.ts";
 import { resolveLinks } from "./version-paths.ts";
 import { isInside } from "./versions.ts";
 
@@ -29,7 +31,7 @@ export async function prepareCommand(
   pair: VersionPair,
   given: ExternalCommand,
   tempDir: string,
-): Promise<PreparedCommand> {
+): Promise<PreparedCommand & { readonly doubts: readonly string[] }> {
   const getCargoEnv = (side: Side) => {
     const { dir, worktree } = pair.checkouts[side];
     // The user's own checkout keeps its configuration, and with it its cached builds.
@@ -45,7 +47,8 @@ export async function prepareCommand(
   ]);
   await pair.build("base", getCargoEnv("base"));
   const overwritten = pair.paths.dirs.base === pair.paths.dirs.head ? [] : listOverwritten();
-  for (const file of overwritten) pair.borrow("base", file, `both builds write to ${file}`);
+  for (const file of overwritten)
+    pair.borrow("base", file, "overwritten", `both builds write to ${file}`);
   const { command, variables } = redirectCommand(pair, given);
   const prepare = (side: Side) => {
     const env = { ...pair.createEnvironment(side, getCargoEnv(side)), ...variables[side] };
@@ -57,8 +60,14 @@ export async function prepareCommand(
   const resultFile = given.resultFile && redirectResultFile(pair, given.resultFile);
   const versions = { base: prepare("base"), head: prepare("head") };
   const prepared = { ...given, command, resultFile, versions };
+  const isStated = (file: string) =>
+    given.shared?.some((stated) => isInside(resolveLinks(stated), resolveLinks(file)));
+  const doubts: string[] = [];
   for (const side of SIDES) {
     const scripts = findPinnedScripts(pair, side, given.command);
+    const probe = { pair, side, prepared, dir: path.join(tempDir, `probe-${side}`) };
+    if (!pair.comparesVariables) doubts.push(...listEditableInstalls(probe));
+    for (const file of pair.borrowed[side]) if (isStated(file)) pair.borrowed[side].delete(file);
     if (pair.borrowed[side].size === 0) continue;
     // No variable can tell the versions apart if one build has replaced the other.
     if (overwritten.length === 0 && pair.comparesVariables) continue;
@@ -67,9 +76,7 @@ export async function prepareCommand(
     const inputs = isBuilt
       ? [pair.paths.dirs[side]]
       : pair.searchCommand(side, given.command).map(({ file }) => file);
-    const dir = path.join(tempDir, `probe-${side}`);
-    fillProbeFolder(pair, side, dir, { inputs, scripts });
-    const probe = { pair, side, prepared, dir };
+    fillProbeFolder(pair, side, probe.dir, { inputs, scripts });
     await probeCommand(probe);
     await checkBuildStep(pair, side, given.command, prepared);
     await probeSteps(probe, (step) => {
@@ -78,8 +85,9 @@ export async function prepareCommand(
       const namesShared = files.some((file) => pair.borrowed[side].has(file));
       return namesShared || findPinnedScripts(pair, side, step).length > 0;
     });
+    doubts.push(...(await listDoubts(probe)));
   }
-  return prepared;
+  return { ...prepared, doubts: [...new Set(doubts)].filter((file) => !isStated(file)) };
 }
 
 function redirectCommand(pair: VersionPair, { command, resultFile }: ExternalCommand) {
@@ -136,15 +144,6 @@ function redirectResultFile(pair: VersionPair, resultFile: string): string {
     return path.relative(pair.paths.dirs[side], counterpart);
   }
   return resultFile;
-}
-
-/** Lists the programs that the words of a command might find on the PATH. */
-function listPrograms(command: string, env: Environment): string[] {
-  const searchPath = env.PATH ?? process.env.PATH ?? "";
-  const dirs = searchPath.split(path.delimiter).filter((dir) => path.isAbsolute(dir));
-  return [...new Set(command.match(/[\w.+-]+/g))].flatMap(
-    (word) => dirs.map((dir) => path.join(dir, word)).find((name) => readStamp(name)) ?? [],
-  );
 }
 
 /**

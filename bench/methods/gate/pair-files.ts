@@ -3,7 +3,7 @@
 import fs from "node:fs";
 import path from "node:path";
 import type { Side } from "./round.ts";
-import { readStamp, type VersionPair } from "./version-pair.ts";
+import { type Environment, readStamp, type VersionPair } from "./version-pair.ts";
 import type { ForeignPath } from "./version-paths.ts";
 
 const CODE_EXTENSIONS = new Set(
@@ -28,8 +28,26 @@ const TASK_FILES: readonly (readonly [program: RegExp, names: readonly string[]]
 export function isCode(file: string): boolean {
   if (readStamp(file) === undefined) return false;
   const extension = path.extname(file).slice(1).toLowerCase();
-  if (extension === "") return (fs.statSync(file).mode & 0o111) !== 0;
-  return CODE_EXTENSIONS.has(extension);
+  if (CODE_EXTENSIONS.has(extension)) return true;
+  // A binary may have any extension, as in store.test or libstore.so.1.
+  const isExecutable = (fs.statSync(file).mode & 0o111) !== 0;
+  return isExecutable && (extension === "" || readScript(file) === undefined);
+}
+
+/** Returns undefined unless the file is a small text. */
+export function readScript(file: string): string | undefined {
+  const bytes = readSmallFile(file, SCRIPT_BYTES_MAX);
+  if (bytes === undefined || bytes.includes("\0")) return undefined;
+  return Buffer.from(bytes, "latin1").toString();
+}
+
+/** Lists the programs that the words of a command might find on the PATH. */
+export function listPrograms(command: string, env: Environment): string[] {
+  const searchPath = env.PATH ?? process.env.PATH ?? "";
+  const dirs = searchPath.split(path.delimiter).filter((dir) => path.isAbsolute(dir));
+  return [...new Set(command.match(/[\w.+-]+/g))].flatMap(
+    (word) => dirs.map((dir) => path.join(dir, word)).find((name) => readStamp(name)) ?? [],
+  );
 }
 
 function readSmallFile(file: string, bytesMax: number): string | undefined {
@@ -83,15 +101,14 @@ export function findPinnedScripts(
   return [...named.filter(isCode), ...taskFiles].flatMap((script) => {
     if (visited.has(script)) return [];
     visited.add(script);
-    const bytes = readSmallFile(script, SCRIPT_BYTES_MAX);
-    if (bytes === undefined || bytes.includes("\0")) return [];
-    const text = Buffer.from(bytes, "latin1").toString();
+    const text = readScript(script);
+    if (text === undefined) return [];
     const pinned = pair.searchCommand(side, text).flatMap(({ foreign, isComplete, isOutput }) => {
       return foreign && isComplete && !isOutput && mayBeMeasured(foreign) ? foreign.source : [];
     });
     for (const source of pinned) {
-      const name = path.basename(script);
-      pair.borrow(side, source, `${name} of ${side} names ${source}, which is in another version`);
+      const note = `${path.basename(script)} of ${side} names ${source}, which is in another version`;
+      pair.borrow(side, source, "named", note);
     }
     const called = findPinnedScripts(pair, side, text, visited);
     return pinned.length + called.length > 0 ? [script, ...called] : [];

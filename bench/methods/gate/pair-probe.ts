@@ -163,6 +163,6 @@ function createSharedError({ pair, side }: Probe, part: string): GateError {
     `both versions would measure ${formatFirstNames([...pair.borrowed[side]])}, since ${part} ` +
       `succeeds without the code of ${side}; make it measure its working directory, or let ` +
       "--build create that file in each version, and name it by a relative path; to compare only " +
-      "variables, use --base .",
+      "variables, use --base .; if it is only a tool or data, name it with --shared",
   );
 }

@@ -2,7 +2,7 @@
 
 import path from "node:path";
 import type { Clock } from "../../../engines/storage/machine.ts";
-import { formatRoughly } from "../../../reports/text/format.ts";
+import { formatFirstNames, formatRoughly } from "../../../reports/text/format.ts";
 import { DataDir } from "../../system/data-dir.ts";
 import type { ExplanationOptions } from "./explanation.ts";
 import {
@@ -47,6 +47,7 @@ interface PreparedTrial {
   readonly profiled?: ExplanationOptions["versions"] | undefined;
   readonly allowNew?: true;
   readonly decidesEach?: true;
+  readonly doubt?: string;
   readonly notes: readonly string[];
 }
 
@@ -95,7 +96,13 @@ async function prepareExternal(command: ExternalCommand, setup: Setup): Promise<
     : [];
   notes.push(...pair.notes);
   const settled = settleLabels(withEstimate(measure, setup));
-  return { measure: settled, decidesEach: true, notes };
+  const trial = { measure: settled, decidesEach: true, notes } as const;
+  if (prepared.doubts.length === 0) return trial;
+  const doubt =
+    `both versions may have measured ${formatFirstNames(prepared.doubts)}; give each version its ` +
+    "own, by a relative path and --build, or name it with --shared if it is only a tool or data";
+  setup.warn(`the gate cannot pass: ${doubt.replace("have measured", "measure")}`);
+  return { ...trial, doubt };
 }
 
 interface MeasureOptions {

@@ -79,6 +79,8 @@ export interface TrialOptions extends GateEvaluationOptions {
   readonly measure: MeasurePair;
   /** Whether each metric is decided on its own, so that decided benchmarks need not run again. */
   readonly decidesEach?: true;
+  /** Why both sides may be one version, in which case no comparison can pass. */
+  readonly doubt?: string;
   readonly onAnalysis?: (analysis: InterimAnalysis) => void;
 }
 

@@ -109,7 +109,16 @@ function findLastCore(): number | undefined {
 /** Returns the combined evaluation of all rounds, or undefined if interrupted. */
 export async function runTrial(options: TrialOptions): Promise<GateEvaluation | undefined> {
   const trial = new Trial(options);
-  return (await trial.run()) ? trial.combineRounds() : undefined;
+  if (!(await trial.run())) return undefined;
+  const evaluation = trial.combineRounds();
+  const { doubt: reason } = options;
+  if (reason === undefined) return evaluation;
+  const metrics = evaluation.metrics.map((metric): MetricVerdict => {
+    if (hasRegressed(metric) || metric.isLimitOnly || metric.isNew) return metric;
+    const { runsNeeded: _, isTooNoisy: __, ...rest } = metric;
+    return { ...rest, verdict: "insufficient", reason };
+  });
+  return { ...evaluation, metrics, verdict: combineVerdicts(metrics, !!evaluation.hasLostRuns) };
 }
 
 class Trial {

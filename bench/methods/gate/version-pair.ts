@@ -16,6 +16,8 @@ import { type Checkout, findCheckoutRoot, isInside } from "./versions.ts";
 
 export type Environment = Readonly<Record<string, string>>;
 
+type FixedCause = "named" | "overwritten";
+
 export interface PairOptions {
   readonly build?: string;
   /** The variables of --base-env and --head-env. */
@@ -26,6 +28,8 @@ export interface PairOptions {
 
 /** These inherited variables describe the user or the way to ringbench, and not a version. */
 const KEPT_VARIABLES = /^(?:HOME|TMPDIR|_|(?:GIT|XDG|RINGBENCH|npm)_.*)$/;
+/** Programs load their libraries from the folders in these variables. */
+const LIBRARY_VARIABLES = /^(?:(?:DY)?LD_LIBRARY_|PYTHON|CLASS|NODE_)PATH$/;
 /** Shells and npm set these, so the user need not hear of them. */
 const IMPLICIT_VARIABLES = ["PWD", "OLDPWD", "INIT_CWD"];
 
@@ -35,6 +39,8 @@ export class VersionPair {
   readonly options: PairOptions;
   /** For each side, the paths without a counterpart that might hold the measured code. */
   readonly borrowed = { base: new Set<string>(), head: new Set<string>() };
+  /** The borrowed paths that the gate cannot replace: a script names them, or both builds write. */
+  readonly fixed = new Map<string, FixedCause>();
   readonly #notes = new Set<string>();
   readonly #warnings = new Set<string>();
   /** The files that the build and the variables named before any build, and their stamps. */
@@ -127,7 +133,8 @@ export class VersionPair {
   }
 
   /** Records a path that might hold the measured code, and that does not belong to the side. */
-  borrow(side: Side, file: string, note: string): void {
+  borrow(side: Side, file: string, cause: FixedCause, note: string): void {
+    if (!this.fixed.has(file)) this.fixed.set(file, cause);
     this.borrowed[side].add(file);
     this.#addNote(note);
   }
@@ -185,7 +192,8 @@ export class VersionPair {
         if (foreign === undefined || !isComplete) return undefined;
         if (foreign.hasCounterpart) return foreign.counterpart;
         // A folder without a counterpart is typically a cache or a toolchain.
-        if (readStamp(foreign.source) !== undefined) borrowed?.add(foreign.source);
+        if (readStamp(foreign.source) !== undefined || LIBRARY_VARIABLES.test(name))
+          borrowed?.add(foreign.source);
         return undefined;
       });
       if (text !== value) changed[name] = text;

@@ -1,14 +1,18 @@
 // The part of `gate ab` that measures the benchmark of another tool, which `--command` names.
 
+import fs from "node:fs";
+import path from "node:path";
 import type { Command } from "commander";
 import type { ExternalCommand } from "../../../methods/gate/external-command.ts";
 import { parseDuration } from "../../../spec/numbers.ts";
 import { UsageError } from "../../../system/usage.ts";
+import { collect } from "../../flags/spec-flags.ts";
 import { addFormatFlag, type FormatFlags, parseFormat } from "./flags.ts";
 
 export interface ExternalFlags extends FormatFlags {
   readonly command?: string;
   readonly resultFile?: string;
+  readonly shared: readonly string[];
   readonly timeout?: string;
   readonly together?: true;
 }
@@ -22,6 +26,13 @@ export function addExternalFlags(command: Command): Command {
   );
   return addFormatFlag(command)
     .option("--result-file <file>", "file that --command writes (default: its standard output)")
+    .option(
+      "--shared <path>",
+      "file or folder that --command may use in both versions, as it is not the measured code; " +
+        "repeatable",
+      collect,
+      [],
+    )
     .option("--timeout <time>", `limit for one run of --command (default: ${DEFAULT_TIMEOUT})`);
 }
 
@@ -30,9 +41,14 @@ export function parseExternalCommand(
   flags: ExternalFlags,
   args: readonly string[],
 ): ExternalCommand | undefined {
-  const { command, format, resultFile, timeout } = flags;
+  const { command, format, resultFile, timeout, shared } = flags;
   if (command === undefined) {
-    const given = { "--format": format, "--result-file": resultFile, "--timeout": timeout };
+    const given = {
+      "--format": format,
+      "--result-file": resultFile,
+      "--timeout": timeout,
+      "--shared": shared[0],
+    };
     const [unused] = Object.entries(given).find(([, value]) => value !== undefined) ?? [];
     if (unused !== undefined) throw new UsageError(`${unused} has no effect without --command`);
     return undefined;
@@ -51,6 +67,15 @@ export function parseExternalCommand(
         "moments in both versions; remove it",
     );
   }
+  const missing = shared.find((file) => !fs.existsSync(file));
+  if (missing !== undefined)
+    throw new UsageError(`--shared ${missing} does not exist; name a file or a folder`);
   const timeoutMs = parseDuration("--timeout", timeout ?? DEFAULT_TIMEOUT, { min: 1 });
-  return { command, format: parseFormat(flags), resultFile, timeoutMs };
+  return {
+    command,
+    format: parseFormat(flags),
+    resultFile,
+    timeoutMs,
+    shared: shared.map((file) => path.resolve(file)),
+  };
 }

@@ -154,15 +154,57 @@ describe("gate ab --command", () => {
     });
   });
 
-  test.each(["sh TOP/link/driver.sh", "sh bench.sh TOP/link/dist"])(
-    "passes %s if the change does not touch what it measures",
-    async (command) => {
-      const expand = enterSlowHead();
-      writeFiles({ "out.json": formatTime(100), "sub/a": "changed" });
-      const { exit, err } = await runGate(expand(command));
-      expect(exit, err).toBe(0);
-    },
-  );
+  test.each([
+    ["sh checked.sh"],
+    ["make checked"],
+    ["cat out.json >&2 && TOP/link/new.sh <<EOF\nEOF"],
+    ["D=$PWD; cat out.json >&2 && TOP/link/new.sh"],
+    ["sh TOP/link/dist/run.sh out.json"],
+    ["cat out.json >&2 && TOP/link/dist/store.test <<EOF\nEOF"],
+    ["sh load.sh TOP/link/lib"],
+    ['sh load.sh "$LD_LIBRARY_PATH"'],
+    ["TOP/venv/bin/python"],
+  ])("does not pass %s, whose probe fails for another reason", async (command) => {
+    const expand = enterSlowHead();
+    const pinned = `cat out.json >&2 && sh "${process.cwd()}/bench.sh"`;
+    writeFiles({
+      "checked.sh": pinned,
+      Makefile: `checked:\n\t@${pinned}\n`,
+      "load.sh": 'cat "$1/store.so"',
+    });
+    runShell("git add checked.sh Makefile load.sh; git commit -qm more");
+    writeFiles({
+      "dist/run.sh": `test -f "$1" && echo '${formatTime(300)}'`,
+      "dist/store.test": `#!/bin/sh\necho '${formatTime(300)}'; exit\n\0`,
+      "lib/store.so": formatTime(300),
+      "../venv/bin/python": '#!/bin/sh\ncat "$(cat "$(dirname "$0")"/../lib/*/*/*.pth)/out.json"',
+      "../venv/lib/python3/site-packages/store.pth": process.cwd(),
+    });
+    if (command.includes("LD_")) vi.stubEnv("LD_LIBRARY_PATH", expand("TOP/link/lib"));
+    expect(await runGate(expand(command))).toMatchObject({
+      exit: 2,
+      out: expect.stringContaining("both versions may have measured"),
+    });
+  });
+
+  test.each([
+    ["sh TOP/link/driver.sh"],
+    ["sh bench.sh TOP/link/dist"],
+    ["cat bench.sh >&2 && sh TOP/link/driver.sh <<EOF\nEOF"],
+    ["sh TOP/link/node_modules/tool.sh"],
+    ["sh logging.sh", "--shared", "."],
+    ["sh TOP/link/dist/tool.sh", "--shared", "dist"],
+  ])("passes %s if the change does not touch what it measures", async (command, ...flags) => {
+    const expand = enterSlowHead();
+    writeFiles({ "out.json": formatTime(100), "sub/a": "changed" });
+    writeFiles({
+      ".gitignore": "dist\nnode_modules",
+      "node_modules/tool.sh": "sh bench.sh",
+      "dist/tool.sh": "sh bench.sh",
+    });
+    const { exit, err } = await runGate(expand(command), ...flags);
+    expect(exit, err).toBe(0);
+  });
 
   test.each(["| tee -a TOP/link/log", '| tee -a "$WORKSPACE/log"', "; pwd >>TOP/link/log"])(
     "lets both versions write to one new file with %s",
