@@ -15,6 +15,8 @@ const TEXT_NAME = /\.(?:txt|log)$/i;
 const NEUTRAL_NAME = /^(?:[^.]+|tmp\.\w{6,})$/;
 /** The summary of every release begins with the icon of its verdict. */
 const OWN_HEADING = /### \p{Extended_Pictographic}/u;
+/** A bot finds its own comment on a pull request by such a mark. */
+const COMMENT_LINE = /^<!--.*-->$/gm;
 const FENCED_CODE = /^```[\s\S]*?^```/gm;
 /** A heading, an item of a list, a quotation, or a row of a table. */
 const MARKUP_LINE = /^(?:#{1,6}|[-*>]|\d+\.) .*|^\|.*/gm;
@@ -29,7 +31,7 @@ export const SUMMARY_KIND: FileKind = {
     const name = path.basename(fs.realpathSync(file));
     if (start.includes("\0")) return false;
     // The text before our first summary decides, so a file that was accepted once stays accepted.
-    const text = start.split(OWN_HEADING, 1)[0]!;
+    const text = start.split(OWN_HEADING, 1)[0]!.replace(COMMENT_LINE, "").trimStart();
     if (text === "" || MARKDOWN_NAME.test(name)) return true;
     const body = text.replace(FENCED_CODE, "").replace(MARKUP_LINE, "");
     if (TEXT_NAME.test(name)) return isProse(body) && !isBenchmarkOutput(text);

@@ -65,7 +65,9 @@ export async function prepareCommand(
   const doubts: string[] = [];
   for (const side of SIDES) {
     const scripts = findPinnedScripts(pair, side, given.command);
-    const probe = { pair, side, prepared, dir: path.join(tempDir, `probe-${side}`) };
+    // The folder is as deep as the version's, so that `cd ../.. && rm -r build` stays in ours.
+    const dir = path.join(tempDir, `probe-${side}`, pair.paths.dirs[side].replace(/[^/]+/g, "_"));
+    const probe = { pair, side, prepared, dir };
     if (!pair.comparesVariables) doubts.push(...listEditableInstalls(probe));
     for (const file of pair.borrowed[side]) if (isStated(file)) pair.borrowed[side].delete(file);
     if (pair.borrowed[side].size === 0) continue;
@@ -76,7 +78,7 @@ export async function prepareCommand(
     const inputs = isBuilt
       ? [pair.paths.dirs[side]]
       : pair.searchCommand(side, given.command).map(({ file }) => file);
-    fillProbeFolder(pair, side, probe.dir, { inputs, scripts });
+    fillProbeFolder(pair, side, dir, { inputs, scripts });
     await probeCommand(probe);
     await checkBuildStep(pair, side, given.command, prepared);
     await probeSteps(probe, (step) => {
@@ -165,7 +167,7 @@ function fillProbeFolder(
       create(path.join(own, name), path.join(dir, name));
     }
   };
-  fs.mkdirSync(dir);
+  fs.mkdirSync(dir, { recursive: true });
   const copied = listNames(scripts);
   const data = listNames(inputs).flatMap((name) => listCommonData(pair, name));
   // A Makefile counts as data too, and its copy must not be written through a link.

@@ -55,7 +55,9 @@ export function listEditableInstalls(probe: Probe): string[] {
       const { source, counterpart } = foreign;
       // A finder names a package, and a .pth file the folder that contains it.
       const isPackage = fs.existsSync(path.join(counterpart, "__init__.py"));
-      return preferred.includes(isPackage ? path.dirname(counterpart) : counterpart) ? [] : source;
+      if (preferred.includes(isPackage ? path.dirname(counterpart) : counterpart)) return [];
+      pair.options.warn(`Python may import ${source} in ${side}; set PYTHONPATH to its own folder`);
+      return source;
     });
 }
 
@@ -76,10 +78,10 @@ function hasCode(file: string): boolean {
 /** Returns whether the command works in its version with copies in place of the scripts. */
 async function runCopies(probe: Probe, scripts: readonly string[]): Promise<boolean> {
   const { pair, side, prepared, dir } = probe;
-  const copiesDir = path.join(fs.mkdtempSync(`${dir}-`), "copies");
-  const toCopy = (file: string) => path.join(copiesDir, path.basename(file));
-  fs.mkdirSync(copiesDir);
+  // A copy keeps its whole path, since a script may clean the folders above it.
+  const toCopy = (file: string) => path.join(`${dir}-copies`, file);
   for (const file of scripts) {
+    fs.mkdirSync(path.dirname(toCopy(file)), { recursive: true });
     saveDerivedFile(toCopy(file), fs.readFileSync(file));
     fs.chmodSync(toCopy(file), fs.statSync(file).mode);
   }
@@ -96,7 +98,7 @@ async function runCopies(probe: Probe, scripts: readonly string[]): Promise<bool
       return [name, replaceTokens(text, splitPlainText(text), listReplacements(found))];
     }),
   );
-  env.PATH = `${copiesDir}:${env.PATH}`;
+  env.PATH = [...scripts.map((file) => path.dirname(toCopy(file))), env.PATH].join(path.delimiter);
   const replacements = listReplacements(searchStep(probe, prepared.command), quoteShellArg);
   const options = {
     ...prepared,

@@ -100,6 +100,8 @@ test.each([
   ["summary", "# Results\n\nAll tests\nhave passed.\n\n- one\n\n| a |\n|---|\n\n```\na=1\n```\n"],
   ["notes.txt", "Results of the nightly job\n"],
   ["job.log", "12:00:01 build started\n12:00:09 build finished\nok\n"],
+  ["comment.txt", "<!-- benchmark-comment -->\n"],
+  ["comment", "<!-- benchmark-comment -->\n## Results\n"],
   ["any.name", ""],
   ["step_summary_1", "<b>passed</b>\n"],
 ])("--summary appends to %s, repeatedly", async (file, text) => {

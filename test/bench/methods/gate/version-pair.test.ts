@@ -216,6 +216,23 @@ describe("gate ab --command", () => {
     },
   );
 
+  test.each(["../..", '"$(dirname "$0")/../../.."'])(
+    "keeps a probe that cleans %s away from the user's files",
+    async (root) => {
+      const expand = enterSlowHead();
+      writeFiles({ "sub/b/a": "" });
+      runShell("git add sub; git commit -qm deeper");
+      writeFiles({
+        "sub/b/c/clean.sh": `set -e; (cd ${root}; rm -rf build); cat ../../out.json`,
+        "../tmp/build/mine": "",
+      });
+      vi.stubEnv("TMPDIR", expand("TOP/tmp"));
+      process.chdir("sub/b");
+      expect(await runGate(expand("sh TOP/link/sub/b/c/clean.sh"))).toMatchObject({ exit: 1 });
+      expect(fs.existsSync(expand("TOP/tmp/build/mine"))).toBe(true);
+    },
+  );
+
   test("says when a folder is compared with itself", async () => {
     enterSlowHead();
     const out = expect.stringContaining("base and head are one folder");
