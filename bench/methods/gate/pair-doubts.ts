@@ -1,7 +1,7 @@
 // Finds the shared code that keeps a gate from passing.
 //
-// A probe (pair-probe.ts) may fail for any reason, so only its success proves something. Shared code
-// therefore stays in doubt, unless it is an installed tool, or a script that still works as a copy
+// A probe (pair-probe.ts) may fail for any reason, so only its success proves something. So shared
+// code stays in doubt, unless it is an installed tool, or a script that still works as a copy
 // outside its version. A doubt does not stop the gate, because a regression is one in any case.
 
 import fs from "node:fs";

@@ -107,7 +107,8 @@ export function findPinnedScripts(
       return foreign && isComplete && !isOutput && mayBeMeasured(foreign) ? foreign.source : [];
     });
     for (const source of pinned) {
-      const note = `${path.basename(script)} of ${side} names ${source}, which is in another version`;
+      const name = path.basename(script);
+      const note = `${name} of ${side} names ${source}, which is in another version`;
       pair.borrow(side, source, "named", note);
     }
     const called = findPinnedScripts(pair, side, text, visited);
