@@ -100,7 +100,8 @@ describe.each([
     const publisher = { makerOf: [], licence: "CC0-1.0" };
     const [ranking] = summariseResult({ result, publisher, isSealed: true }).standings;
     expect(ranking!.stores[0]).toMatchObject({ median: 71_700, min: 40_000, max: 94_000 });
-    expect(ranking!.text).toContain(formatRate(71_700));
+    const isEarlier = result.choices!.mix!.aggregation === undefined;
+    expect(ranking!.text).toContain(isEarlier ? "is the geometric mean" : formatRate(71_700));
   });
 
   test("has the same latencies and costs at the top as in the detailed tables", () => {
