@@ -254,23 +254,23 @@ function checkOperations(
 ): Incompatibility | undefined {
   const { engine, workload, cluster, target } = run;
   const { name } = workload;
-  const refuse = (reason: string) => ({ reason, at: "name", isWorkloadUnsupported: true });
+  const refuse = (missing: string, subject = engine) => {
+    const reason = `${name} requires ${missing}, which ${subject} does not support`;
+    return { reason, at: "name", missing };
+  };
   const store = cluster === undefined ? engine : `a cluster of ${engine} (target ${target})`;
   const batchProblem = findBatchProblem(run, created, supports, store);
-  if (batchProblem !== undefined) return refuse(`${batchProblem}, which ${name} requires`);
+  if (batchProblem !== undefined) {
+    return { ...refuse("atomic batches"), reason: `${batchProblem}, which ${name} requires` };
+  }
   const { shape, synced } = isDbBenchmark(name) ? findDbBenchmark(name) : {};
-  if (shape === "compaction" && !supports.compact) {
-    return refuse(`${name} requires compaction, which ${engine} does not support`);
-  }
-  if (synced && !supports.durability.includes("sync")) {
-    return refuse(`${name} requires durability sync, which ${engine} does not support`);
-  }
+  if (shape === "compaction" && !supports.compact) return refuse("compaction");
+  if (synced && !supports.durability.includes("sync")) return refuse("durability sync");
   const isLinearizable = cluster?.conflicts === "linearizable";
   const isUnknown = target === "remote" || (target === "store" && !isServer);
   const canScan = !isLinearizable && (supports.scan || isUnknown);
   if (canScan || !created.kinds.includes(OperationKind.scan)) return undefined;
-  const subject = isLinearizable ? "a linearizable keyspace" : engine;
-  return refuse(`${name} requires scans, which ${subject} does not support`);
+  return refuse("scans", isLinearizable ? "a linearizable keyspace" : engine);
 }
 
 function checkCluster(

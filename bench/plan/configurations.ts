@@ -83,7 +83,7 @@ export async function listConfigurations(
       const settings = combination.sequence
         ? fitSharedSettings(combination, part, checked, validator)
         : checked[0]!.run;
-      const blocking = checked.find(({ problem }) => problem && !problem.isWorkloadUnsupported);
+      const blocking = checked.find(({ problem }) => problem && !problem.missing);
       const usable = blocking ? [] : checked.filter(({ problem }) => problem === undefined);
       for (const { run, problem, paths } of blocking ? [blocking] : checked) {
         if (problem === undefined) continue;

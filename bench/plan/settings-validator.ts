@@ -36,8 +36,8 @@ export interface Incompatibility {
   readonly conflictsWith?: readonly string[];
   /** An alternative cause, which is reported if the file does not set `at` explicitly. */
   readonly alternativeCause?: string;
-  /** Whether the store lacks only something that this workload needs. Default: false. */
-  readonly isWorkloadUnsupported?: boolean;
+  /** The operation that the store lacks, if it could run other workloads: `scans`. */
+  readonly missing?: string;
   /** The error of the workload, trace or engine that refused the settings, if one did. */
   readonly error?: Error;
 }

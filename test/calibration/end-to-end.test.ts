@@ -36,8 +36,9 @@ test("no output prefers one of two identical entries, and the result is publisha
     claims: ["one opsPerSec > two"],
     workload: { name: "workloada", records: 50, operations: 200, value: [10, 11, 12] },
   });
-  expect(verdicts).toEqual(["undecided"]);
-  expect(out).toContain("inconclusive");
+  // The entries share the seed of each repeat, so their simulated runs are exactly equal.
+  expect(verdicts).toEqual(["fails"]);
+  expect(out).toContain("equivalent");
   expect(out).not.toMatch(/\b[Rr]ecommended: |\b(one|two) (led|won|was fastest)/);
   expect(await cli("publish", dir, "--check")).toMatchObject({ exit: 0 });
 });

@@ -73,7 +73,8 @@ export async function listComparedStores(
   };
   const others = [...absent, ...missingRivals, ...(served?.skipped ?? [])];
   const omissions = rejections.flatMap(({ settings, workload, incompatibility }) => {
-    return workload ? `skipping ${getName(settings)} ${workload}: ${incompatibility.reason}` : [];
+    const reason = `it does not support ${incompatibility.missing}`;
+    return workload ? `skipping ${getName(settings)} ${workload}: ${reason}` : [];
   });
   const skipped = listSkipped(listed, absent.length);
   return {
@@ -131,7 +132,7 @@ function listSkipped(
   }
   const skipped = entire.map(toSkipped);
   const isOptional = entire.some(({ incompatibility }) => {
-    return OPTIONAL_SETTINGS.includes(incompatibility.at);
+    return OPTIONAL_SETTINGS.includes(incompatibility.at) || incompatibility.missing !== undefined;
   });
   const [first] = skipped;
   if (first !== undefined && configurations.length + absentCount === 0 && !isOptional) {
@@ -140,8 +141,10 @@ function listSkipped(
   return [...new Map(skipped.map((each) => [`${each.engine} ${each.reason}`, each])).values()];
 }
 
-function toSkipped({ settings, incompatibility: { reason } }: Rejection): SkippedEngine {
+function toSkipped({ settings, incompatibility }: Rejection): SkippedEngine {
   const { engine, cluster } = settings;
+  const { missing } = incompatibility;
+  const reason = missing ? `it does not support ${missing}` : incompatibility.reason;
   return {
     engine: cluster === undefined ? engine : formatClusterLabel(engine, cluster),
     // Every message about a skipped store begins with its name.

@@ -74,12 +74,14 @@ test("each trial finds the records that the previous trial wrote before kill -9"
   }
 });
 
-test("the choice shows the disk size and reopen time of the measured rows", () => {
+test("the choice shows the median disk size and reopen time of the measured rows", () => {
   const { rows } = buildChoice(run.records, { workload: "mix" });
   const shown = rows.find(({ engine }) => engine === "hashlog")!;
   const measured = listResultRows(run.records.slice(0, 1), ["mix"]);
   expect(DISK_BYTES.read(measured.at(-1)!)).toBe(measureDiskUsage(path.join(dir, "hashlog")));
-  expect(shown.diskBytes).toBe(DISK_BYTES.read(measured.at(-1)!));
+  expect(shown.diskBytes).toBe(
+    (DISK_BYTES.read(measured[0]!)! + DISK_BYTES.read(measured[1]!)!) / 2,
+  );
   expect(shown.reopenMs).toBeCloseTo((measured[0]!.reopenMs! + measured[1]!.reopenMs!) / 2);
 });
 
