@@ -273,10 +273,11 @@ describe("a compaction policy", () => {
   test("that hangs while planning is stopped, and fails only one case", async () => {
     // The policy blocks instead of spinning, so that it does not take CPU time from other tests.
     const plan = "() => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0)";
-    const { exit, document } = await conformJson([policy("endless", plan), "--timeout", "2"]);
+    // The limit also applies to the start of the process, which is slow on a busy machine.
+    const { exit, document } = await conformJson([policy("endless", plan), "--timeout", "15"]);
     expect(exit).toBe(1);
     expect(document).toMatchObject({ failed: 1, passed: 0, brokenRules: ["plan"] });
-    expect(document.cases[0]!.message).toBe("no response within 2 s: the process hangs");
+    expect(document.cases[0]!.message).toBe("no response within 15 s: the process hangs");
   });
 
   test("from the documentation conforms, and has fewer than 50 lines", async () => {

@@ -111,9 +111,7 @@ describe("an in-process cluster", () => {
     expect(rows.map(({ cluster }) => cluster?.r)).toEqual([undefined, undefined, 1, 2]);
     const skippedNames = ["null x3 n3 r1 w1", "null x3 n3 r2 w2"];
     expect(skipped.map(({ engine }) => engine)).toEqual(skippedNames);
-    expect(err).toContain(
-      "skipping engine null x3 n3 r1 w1: engine null cannot be used for cluster nodes",
-    );
+    expect(err).toContain("skipping engine null x3 n3 r1 w1: it cannot be used in a cluster");
   });
 
   test.each([
