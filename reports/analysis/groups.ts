@@ -211,8 +211,10 @@ export function formatValueSize(rows: readonly Row[]): string | undefined {
   const { valueBytes, benchmark, storeCalls } = rows[0]!;
   const mean = computeSpread(rows.map(({ meanValueBytes }) => meanValueBytes))?.median;
   if (mean === valueBytes) return formatBytes(mean);
-  if (mean !== undefined) return `${formatBytes(Math.round(mean))} on average`;
-  if (storeCalls !== undefined) return undefined;
+  const average = mean === undefined ? undefined : `${formatBytes(Math.round(mean))} on average`;
+  // A workload file does not declare its largest value, but a trace does.
+  if (storeCalls !== undefined) return average;
+  if (average !== undefined) return `up to ${formatBytes(valueBytes)}, ${average}`;
   return `${benchmark === "trace" ? "up to " : ""}${formatBytes(valueBytes)}`;
 }
 

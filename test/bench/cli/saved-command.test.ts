@@ -76,7 +76,13 @@ test("a saved file uses the documented flag names, and omits outputs and passwor
   expect(
     await saveAndRead("engines", ...engines, "--dir", "data", "--out", "mine", "--json"),
   ).toEqual({
-    engines: { engines: ["lsm", null], value: 400, time: "3s", cold: true },
+    engines: {
+      engines: ["lsm", null],
+      value: 400,
+      time: "3s",
+      cold: true,
+      operations: "unlimited",
+    },
   });
   // --dry-run is not saved, because the file would then only ever print its plan.
   expect(await saveAndRead("choose", "--data", "1GB", "--dry-run")).toEqual({

@@ -17,5 +17,5 @@ test("the label of a trace has the mean size of its values", async () => {
     "--dir",
     dir,
   );
-  expect(out).toMatch(/values of 40.B on average/);
+  expect(out).toMatch(/values of up to 90.B, 40.B on average/);
 });

@@ -158,7 +158,8 @@ const STORE_CALLS = {
 
 test.each<[string, Partial<Row>, string]>([
   ["a fixed size", {}, "records, values of 1000 B, cache"],
-  ["measured sizes", { meanValueBytes: 61.7 }, "records, values of 62 B on average, cache"],
+  ["a trace", { meanValueBytes: 61.7 }, "records, values of up to 1000 B, 62 B on average, cache"],
+  ["a workload file", { meanValueBytes: 61.7, storeCalls: STORE_CALLS }, "of 62 B on average,"],
   ["an earlier trace", { benchmark: "trace" }, "records, values of up to 1000 B, cache"],
   ["an earlier workload file", { storeCalls: STORE_CALLS }, "records, cache"],
 ])("the conditions of %s do not misstate the size of the values", (_name, over, expected) => {
