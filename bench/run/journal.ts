@@ -146,6 +146,13 @@ export class Journal {
     return [...this.#rows.values()].filter((rows) => rows.every(isCompleteRow)).flat();
   }
 
+  /** Makes the trials of these rows run again. Their lines stay in the file. */
+  discard(discarded: ReadonlySet<Row>): void {
+    for (const [key, rows] of this.#rows) {
+      if (rows.some((row) => discarded.has(row))) this.#rows.delete(key);
+    }
+  }
+
   /**
    * Returns when and where a row was measured; undefined for a row written by an earlier release.
    */

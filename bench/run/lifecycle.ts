@@ -164,7 +164,8 @@ async function measure<Details>(
   };
   // The files are read now, since the user may edit them while the benchmark runs.
   const inputs = collectInputs(benchmark, earlier);
-  const resume = await openOutputFolder(benchmark, session, origin);
+  const labels = { argv: context.argv, repeats, ...inputs };
+  const resume = await openOutputFolder(benchmark, session, origin, labels);
   const journal = resume?.journal;
   const scheduler = createScheduler(benchmark, session, { environment, journal, onState });
 
@@ -175,9 +176,7 @@ async function measure<Details>(
   const measurement = await benchmark.measure(scheduler);
 
   const measured = await assembleResult(benchmark, measurement, session, {
-    argv: context.argv,
-    repeats,
-    ...inputs,
+    ...labels,
     ...(measurement.provenance ??
       resume?.computeProvenance(scheduler.rows) ?? { startedAtMs, environment }),
   });
@@ -237,22 +236,56 @@ function guardReportFolder(dir: string, { journal, plan: { runs } }: Benchmark<u
   guardOutputs([{ label: "--out", dir, entries }], [...inputs]);
 }
 
-/** Returns undefined, or rejects, as `Resume.open` does. Also rejects for an upgraded store. */
+type ResultLabels = Pick<ResultInputs, "argv" | "repeats" | "modules" | "traces">;
+
+/**
+ * Returns undefined, or rejects, as `Resume.open` does. Also rejects for an upgraded store, and for
+ * rows from another machine or other code.
+ */
 async function openOutputFolder(
   benchmark: Benchmark<unknown>,
   session: Session,
   origin: JournalSession,
+  labels: ResultLabels,
 ): Promise<Resume | undefined> {
   const resume = Resume.open(benchmark, session, origin);
-  if (resume !== undefined) await checkJournalVersions(resume.journal, benchmark, session);
+  if (resume === undefined) return undefined;
+  let conflict = resume.findConflict(benchmark.journal!);
+  if (conflict === undefined) {
+    await checkJournalVersions(resume.journal, benchmark, session);
+    // A journal that seemed finished has runs to do if rows were discarded.
+    conflict = resume.findConflict(benchmark.journal!);
+  } else if (resume.hasUnsavedRows()) {
+    await saveJournalRows(benchmark, session, resume, labels);
+    conflict += `. The finished runs were saved in ${path.join(session.out!, "result.json")}`;
+  }
+  if (conflict !== undefined) throw new UsageError(conflict);
   return resume;
+}
+
+/** Writes the report that an interrupt would have left. Nothing is measured. */
+async function saveJournalRows(
+  benchmark: Benchmark<unknown>,
+  session: Session,
+  resume: Resume,
+  labels: ResultLabels,
+): Promise<void> {
+  const stopped = { ...session, signal: AbortSignal.abort(), emit: () => {} };
+  const scheduler = createScheduler(benchmark, stopped, { journal: resume.journal });
+  const measurement = await benchmark.measure(scheduler);
+  const provenance = { ...labels, ...resume.computeProvenance(scheduler.rows)! };
+  // The engines' defaults are left out, because those of this code may not be those of the rows.
+  const described = { ...benchmark, engines: [] };
+  const result = await assembleResult(described, measurement, session, provenance);
+  const { saveReport } = await import("./save-report.ts");
+  await saveReport(session.out!, result);
 }
 
 async function assembleResult(
   { spec, engines }: Benchmark<unknown>,
   measurement: Measurement<unknown>,
   session: Session,
-  provenance: Provenance & Pick<ResultInputs, "argv" | "repeats" | "modules" | "traces">,
+  provenance: Provenance & ResultLabels,
 ): Promise<Result> {
   const { environment } = provenance;
   const warnings = new Set([...environment.warnings, ...(measurement.warnings ?? [])]);

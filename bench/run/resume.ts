@@ -18,8 +18,9 @@ import type { Benchmark, Session } from "./benchmark.ts";
 import { JOURNAL_NAME, Journal, type JournalPlan } from "./journal.ts";
 import type { JournalSession } from "./journal-entry.ts";
 import {
-  checkResume,
+  checkRepeatJournal,
   computeRowProvenance,
+  findOriginConflict,
   type OpenJournal,
   readSavedResult,
 } from "./row-origins.ts";
@@ -104,7 +105,7 @@ export class Resume {
 
   /**
    * Returns undefined if the benchmark is not resumable or has no output directory. Throws
-   * UsageError if the directory has rows that cannot be combined with new ones.
+   * UsageError if the directory has the rows of another benchmark.
    */
   static open(
     { journal: plan, plan: { runs }, engines, spec }: Benchmark<unknown>,
@@ -129,7 +130,7 @@ export class Resume {
     defer(() => resume.#close());
     // Another command may have written its own result to the journal's directory.
     if (!isOwnResult(readSavedResult(out), plan, spec)) checkReportFolder(out);
-    if (plan.shard === undefined) checkResume(open, plan, earlier);
+    if (plan.shard === undefined && earlier !== undefined) checkRepeatJournal(open, earlier);
     journal.beginSession(session, wallClockMs);
     return resume;
   }
@@ -143,6 +144,19 @@ export class Resume {
    */
   get isWorthResuming(): boolean {
     return !this.#isTemporary || this.journal.listRows().length > 0;
+  }
+
+  /** Returns the reason why rows of this invocation cannot join those of the journal, if any. */
+  findConflict(plan: JournalPlan): string | undefined {
+    return plan.shard === undefined ? findOriginConflict(this.#open, plan) : undefined;
+  }
+
+  /** Whether the journal has rows that no result has, because their command was killed. */
+  hasUnsavedRows(): boolean {
+    const { out, journal } = this.#open;
+    const { partial = true, finishedAt = "" } = readSavedResult(out) ?? {};
+    const ends = journal.listRows().flatMap((row) => journal.findOrigin(row)?.at ?? []);
+    return partial && ends.some((at) => at > finishedAt);
   }
 
   /** Returns when and where the rows were measured; undefined if all come from this invocation. */

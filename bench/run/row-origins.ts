@@ -44,28 +44,38 @@ function createForeignRunsError(out: string): UsageError {
   );
 }
 
-/**
- * Throws UsageError if the rows in the journal would violate I1 or I2 (see the top of this file).
- *
- * @param original the result that is being repeated, if any
- */
-export function checkResume(resume: OpenJournal, { runs }: JournalPlan, original?: Result): void {
-  const { out, journal, session } = resume;
+/** Returns the completed rows, the sessions that measured them, and the rows without a session. */
+function readOrigins(journal: Journal) {
   const done = journal.listRows();
   const sessions = [...new Set(done.flatMap((row) => journal.findOrigin(row)?.session ?? []))];
-  const unknown = done.filter((row) => journal.isOfEarlierRelease(row));
-  if (original !== undefined) {
-    const originalFingerprints = new Set(fingerprintRows(original));
-    // Pass kind "engines" so that only real-time rows are fingerprinted: virtual-time rows are
-    // identical in any repeat.
-    const fingerprints = fingerprintRows({ ...original, kind: "engines", rows: unknown });
-    const isForeign = sessions.some(({ repeats }) => repeats !== session.repeats);
-    if (isForeign || fingerprints.some((each) => originalFingerprints.has(each)))
-      throw createForeignRunsError(out);
-  }
+  return { done, sessions, unknown: done.filter((row) => journal.isOfEarlierRelease(row)) };
+}
+
+/**
+ * Throws UsageError if the rows in the journal would violate I2 (see the top of this file).
+ *
+ * @param original the result that is being repeated
+ */
+export function checkRepeatJournal({ out, journal, session }: OpenJournal, original: Result): void {
+  const { sessions, unknown } = readOrigins(journal);
+  const originalFingerprints = new Set(fingerprintRows(original));
+  // Pass kind "engines" so that only real-time rows are fingerprinted: virtual-time rows are
+  // identical in any repeat.
+  const fingerprints = fingerprintRows({ ...original, kind: "engines", rows: unknown });
+  const isForeign = sessions.some(({ repeats }) => repeats !== session.repeats);
+  if (isForeign || fingerprints.some((each) => originalFingerprints.has(each)))
+    throw createForeignRunsError(out);
+}
+
+/** Returns a message for the user if adding rows to the journal would violate I1. */
+export function findOriginConflict(
+  { out, journal, session }: OpenJournal,
+  { runs }: JournalPlan,
+): string | undefined {
+  const { done, sessions, unknown } = readOrigins(journal);
   const isFinished = done.length === runs?.length;
   const [newest, ...others] = isFinished ? sessions : [session, ...sessions];
-  if (newest === undefined) return;
+  if (newest === undefined) return undefined;
   const environments = others.map(({ environment }) => environment);
   // After an upgrade the code always differs, so for rows of an earlier release only the machine is
   // compared.
@@ -77,8 +87,9 @@ export function checkResume(resume: OpenJournal, { runs }: JournalPlan, original
     const list = differences.join("; ");
     const problem = `--out ${out} contains runs from another machine or version (${list})`;
     const fix = "resume where they were measured, or use a new directory to measure all runs here";
-    throw new UsageError(`${problem}, which cannot be compared with new runs; ${fix}`);
+    return `${problem}, which cannot be compared with new runs; ${fix}`;
   }
+  return undefined;
 }
 
 function groupBySession(origins: readonly Origin[]): [JournalSession, Origin[]][] {

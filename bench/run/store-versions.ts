@@ -1,6 +1,7 @@
 // Checks that recorded rows come from the versions of the engines and databases that are installed
 // now. The hash of the user's code does not show this, because it covers no package or server.
 
+import { removeAdapterRevision } from "../../engines/native/package.ts";
 import { loadEngine } from "../../engines/registry.ts";
 import type { Row } from "../../reports/model/result.ts";
 import { isLocallyOpened } from "../plan/engine-defaults.ts";
@@ -10,7 +11,16 @@ import { UsageError } from "../system/usage.ts";
 import type { Benchmark, Session, StoreVersion } from "./benchmark.ts";
 import type { Journal } from "./journal.ts";
 
-/** Rejects with UsageError if the journal has a row of another version. */
+/** A recorded row, and the name and present version of its store. */
+interface VersionChange extends StoreVersion {
+  readonly row: Row;
+}
+
+/**
+ * Rejects with UsageError if the journal has a row of another version. A revision of our own
+ * adapter comes with an upgrade of ringbench, which must open the journal: the engine's rows are
+ * discarded instead, unless the experiment was finished with the earlier revision.
+ */
 export async function checkJournalVersions(
   journal: Journal,
   benchmark: Benchmark<unknown>,
@@ -21,15 +31,24 @@ export async function checkJournalVersions(
     const rows = journal.find([run.index]) ?? [];
     return rows.filter(({ skipped }) => skipped === undefined).map((row) => ({ run, row }));
   });
+  const rows = journal.listRows();
+  const changes = await (runs ? listEngineChanges(recorded) : listChangesByName(rows, benchmark));
   const change =
-    runs === undefined
-      ? await findChangeByName(journal.listRows(), benchmark)
-      : ((await findEngineChange(recorded)) ??
-        (await findDatabaseChange(recorded, benchmark.dataParent, session)));
-  if (change === undefined) return;
-  throw new UsageError(
-    `--out ${session.out} contains runs of ${change}; use a new directory, or restore that version`,
-  );
+    changes.find(({ row, version }) => {
+      return removeAdapterRevision(row.engineVersion) !== removeAdapterRevision(version);
+    }) ?? (await findDatabaseChange(recorded, benchmark.dataParent, session));
+  const describeFolder = (each: VersionChange) => {
+    return `--out ${session.out} contains runs of ${describeChange(each)}`;
+  };
+  if (change !== undefined) {
+    throw new UsageError(`${describeFolder(change)}; use a new directory, or restore that version`);
+  }
+  const versions = new Set(rows.map(({ engineVersion }) => engineVersion));
+  const isKept =
+    rows.length === runs?.length && !changes.some(({ version }) => versions.has(version));
+  if (!isKept) journal.discard(new Set(changes.map(({ row }) => row)));
+  const effect = isKept ? "use a new directory to measure them again" : "they are measured again";
+  for (const text of new Set(changes.map(describeFolder))) session.warn(`${text}; ${effect}`);
 }
 
 interface RecordedRun {
@@ -41,31 +60,35 @@ interface RecordedRun {
 export async function findEngineChange(
   recorded: readonly RecordedRun[],
 ): Promise<string | undefined> {
+  const [change] = await listEngineChanges(recorded);
+  return change && describeChange(change);
+}
+
+async function listEngineChanges(recorded: readonly RecordedRun[]): Promise<VersionChange[]> {
+  const changes: VersionChange[] = [];
   const measured = recorded.filter(({ row }) => (row.failure ?? row.skipped) === undefined);
   const local = measured.filter(({ run }) => isLocallyOpened(run) && run.target !== "computed");
   for (const [name, own] of Map.groupBy(local, ({ run }) => run.engine)) {
     const engine = await loadEngine(name);
     for (const { run, row } of own) {
       const version = engine.version(run.engineSettings);
-      if (row.engineVersion !== version) return describeChange(row, { name, version });
+      if (row.engineVersion !== version) changes.push({ row, name, version });
     }
   }
-  return undefined;
+  return changes;
 }
 
 async function findDatabaseChange(
   recorded: readonly RecordedRun[],
   dataParent: string,
   session: Session,
-): Promise<string | undefined> {
+): Promise<VersionChange | undefined> {
   const byStore = Map.groupBy(recorded, ({ run: { store } }) => store?.address ?? store?.start);
   for (const [store, own] of byStore) {
     if (store === undefined) continue;
     const version = await readDatabaseVersion(store, own[0]!.run, dataParent, session);
     const other = own.find(({ row }) => row.engineVersion !== (version ?? row.engineVersion));
-    if (other !== undefined) {
-      return describeChange(other.row, { name: other.run.engine, version: version! });
-    }
+    if (other !== undefined) return { row: other.row, name: other.run.engine, version: version! };
   }
   return undefined;
 }
@@ -102,11 +125,11 @@ async function readDatabaseVersion(
 }
 
 /** A journal with a spec has no planned runs, but each row's name begins with that of its store. */
-async function findChangeByName(
+async function listChangesByName(
   rows: readonly Row[],
   { engines, externalStores = [] }: Benchmark<unknown>,
-): Promise<string | undefined> {
-  if (rows.length === 0) return undefined;
+): Promise<VersionChange[]> {
+  if (rows.length === 0) return [];
   const stores = [...externalStores];
   const local = engines.filter(isLocallyOpened);
   for (const [given, runs] of Map.groupBy(local, ({ engine }) => engine)) {
@@ -118,14 +141,14 @@ async function findChangeByName(
       stores.push({ name: engine.name, version }, { name: given, version });
     }
   }
-  for (const row of rows.filter(({ skipped }) => skipped === undefined)) {
+  const measured = rows.filter(({ skipped }) => skipped === undefined);
+  return measured.flatMap((row) => {
     const named = stores.filter(({ name }) => `${row.engine} `.startsWith(`${name} `));
     const isChanged = named.every(({ version }) => version !== row.engineVersion);
-    if (named.length > 0 && isChanged) return describeChange(row, named[0]!);
-  }
-  return undefined;
+    return named.length > 0 && isChanged ? { ...named[0]!, row } : [];
+  });
 }
 
-function describeChange({ engineVersion }: Row, { name, version }: StoreVersion): string {
-  return `version ${engineVersion} of ${name}, which now reports ${version}`;
+function describeChange({ row, name, version }: VersionChange): string {
+  return `version ${row.engineVersion} of ${name}, which now reports ${version}`;
 }

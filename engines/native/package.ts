@@ -94,6 +94,11 @@ export function appendAdapterRevision(version: string, revision: number): string
   return version.endsWith(NOT_INSTALLED) ? version : `${version}, adapter ${revision}`;
 }
 
+/** Returns the version of the store itself. */
+export function removeAdapterRevision(version: string): string {
+  return version.replace(/, adapter \d+$/, "");
+}
+
 /** Returns the version in the package's package.json, or "not installed". */
 export function readInstalledVersion(packageName: string): string {
   try {
