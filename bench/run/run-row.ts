@@ -1,4 +1,4 @@
-import type { EngineStats } from "../../engines/engine.ts";
+import type { Engine, EngineStats } from "../../engines/engine.ts";
 import { isBuiltInEngine } from "../../engines/registry.ts";
 import { formatRowFault } from "../../reports/analysis/groups.ts";
 import type { Row, Staleness } from "../../reports/model/result.ts";
@@ -68,6 +68,7 @@ export function buildRunRow(
   if (context.workload instanceof TraceWorkload) notes.push(...context.workload.notes);
   if (unread > 0) notes.push(`${unread} keys could not be read after the run`);
   if (isCheckOmitted(context)) notes.push(UNCHECKED_NOTE);
+  if (run.waitForCompactions) notes.push(...listWaitNotes(store as Engine, metadata.statsBefore));
   if (target !== "sim" && faults.some(({ kind }) => kind === "partition")) {
     const reason =
       "all traffic between nodes goes through a ringbench proxy, so that it can be cut off";
@@ -113,6 +114,11 @@ export function buildRunRow(
   } as Row;
   const isModelled = run.waitForCompactions === true && run.engine === "lsm";
   return isModelled ? { ...full, model: predictTree(full, isUniform(run)) } : full;
+}
+
+function listWaitNotes({ supports }: Engine, { compactionDebtBytes }: EngineStats): string[] {
+  if (compactionDebtBytes !== undefined && !supports.compactsOnWrites) return [];
+  return ["writes did not wait for compactions: the engine reports none in the background"];
 }
 
 function isEndedByTime({ workload, isLoad }: PlannedRun, row: Row): boolean {

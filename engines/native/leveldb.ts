@@ -46,6 +46,7 @@ import { createMemtableProfiles } from "../memtable-profiles.ts";
 import { completeOptions, readSettings } from "../options.ts";
 import { type ScanBounds, toScanBounds } from "../scan.ts";
 import { attachTo } from "../threads/attached-engine.ts";
+import { computeLeveldbDebtBytes } from "./leveldb-debt.ts";
 import { findLeveldbLogDamage } from "./leveldb-log.ts";
 import {
   CHUNK_BYTES,
@@ -306,8 +307,12 @@ class LeveldbEngine extends NativeEngine implements Engine {
   stats(): EngineStats {
     if (this.closed) return this.getCommonStats();
     const bytes = Number(this.#store.getProperty("leveldb.approximate-memory-usage"));
+    // The files are listed first, so that a flush that ends meanwhile is seen in the tables.
+    const fileNames = this.fileSystem.listSync(this.dataDir);
+    const tables = this.#store.getProperty("leveldb.sstables");
     return {
       ...this.getCommonStats(),
+      compactionDebtBytes: computeLeveldbDebtBytes(tables, fileNames),
       ...(Number.isFinite(bytes) ? { memoryBytes: { cacheAndMemtables: bytes } } : {}),
     };
   }

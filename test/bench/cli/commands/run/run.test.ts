@@ -274,6 +274,19 @@ test("cluster results are printed with their stale reads and a recommendation", 
   );
 });
 
+test("a row says so if its writes had no compaction debt to wait for", async () => {
+  const file = writeExperiment(
+    "debt.yaml",
+    "engine: [lsm, sqlite]",
+    "workload: {name: workloada, records: 20, operations: 50}",
+    "load: {waitForCompactions: true}",
+  );
+  const { out } = await inProcessCli("run", file, "--out", path.join(dir, "debt"), "--json");
+  const { rows } = resultSchema.parse(JSON.parse(out));
+  const noted = rows.filter(({ notes }) => notes.join().includes("did not wait for compactions"));
+  expect(noted.map(({ engine }) => engine)).toEqual(["sqlite"]);
+});
+
 test("lsm rows have a predicted write amplification, unless the keys are skewed", async () => {
   const file = writeExperiment(
     "model.yaml",
