@@ -1,14 +1,15 @@
 // The parent's handle on a child process of the fault suite. A busy machine may take a long time to
 // start Node and load an engine, so silence counts as a hang only while the engine itself is
-// running.
+// running, and not while it waits for a processor or the disk.
 
 import { type Child, HangFailure } from "../../engines/conformance/process.ts";
 import { ENGINE_RUNNING, SUITE_RUNNING } from "./messages.ts";
+import { readProcessActivity } from "./process-activity.ts";
 
 export interface FaultSuiteLimits {
   /** Time allowed for Node to start, load the engine and create the first store. */
   readonly startMs: number;
-  /** Time allowed for a running engine to respond. */
+  /** Time that a running engine may sleep, or compute, without responding. */
   readonly hangMs: number;
   /** Number of crashes and hangs after which the remaining cases of a fault are skipped. */
   readonly failuresMax: number;
@@ -19,6 +20,11 @@ export const FAULT_SUITE_LIMITS: FaultSuiteLimits = {
   hangMs: 2000,
   failuresMax: 20,
 };
+
+/** The number of times that a silent process is examined within `hangMs`. */
+const SAMPLES_PER_LIMIT = 20;
+/** After this multiple of `hangMs`, a process hangs whatever it waits for. */
+const DELAY_FACTOR_MAX = 15;
 
 export class EngineChild {
   readonly #child: Child;
@@ -73,12 +79,31 @@ export class EngineChild {
   }
 
   async #nextLine(startMs: number): Promise<string> {
-    if (this.#isEngineRunning) return this.#child.nextLine(this.#limits.hangMs);
+    if (this.#isEngineRunning) return this.#nextEngineLine();
     try {
       return await this.#child.nextLine(startMs);
     } catch (error) {
       throw error instanceof HangFailure ? new StartTimeoutError(startMs) : error;
     }
+  }
+
+  async #nextEngineLine(): Promise<string> {
+    const { hangMs } = this.#limits;
+    let asleep = 0;
+    let startCpuMs: number | undefined;
+    for (let i = 0; i < DELAY_FACTOR_MAX * SAMPLES_PER_LIMIT; i++) {
+      try {
+        return await this.#child.nextLine(hangMs / SAMPLES_PER_LIMIT);
+      } catch (error) {
+        if (!(error instanceof HangFailure)) throw error;
+      }
+      const activity = readProcessActivity(this.#child.pid!);
+      if (activity === undefined) continue;
+      startCpuMs ??= activity.cpuMs;
+      if (activity.isAsleep) asleep++;
+      if (asleep >= SAMPLES_PER_LIMIT || activity.cpuMs - startCpuMs >= hangMs) break;
+    }
+    throw new HangFailure(hangMs);
   }
 }
 

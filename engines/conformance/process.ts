@@ -59,6 +59,8 @@ export interface Child {
   kill(): Promise<void>;
   /** All lines received so far. */
   readonly lines: readonly string[];
+  /** Undefined if the process could not be started. */
+  readonly pid: number | undefined;
 }
 
 /** The process is running but does not respond. */
@@ -161,6 +163,7 @@ export function launchChild(
   });
   return {
     lines,
+    pid: child.pid,
     kill() {
       child.kill(wrapper.length === 0 ? "SIGKILL" : "SIGTERM");
       return exited;

@@ -110,6 +110,26 @@ describe("an engine that hangs or dies when it opens a store that it did not cre
     }
   });
 
+  test.skipIf(!fs.existsSync("/proc/self/task"))(
+    "time in which the machine does not run the engine is no hang (needs /proc)",
+    async () => {
+      // A stopped process stands for one that waits for a processor or for the disk.
+      const pause = '["-c", "kill -STOP $PPID; sleep 3; kill -CONT $PPID"]';
+      const action = `process.getBuiltinModule("node:child_process").spawnSync("sh", ${pause})`;
+      const limits = { ...OPTIONS.limits, hangMs: FAULT_SUITE_LIMITS.hangMs };
+      const options = { limits, faults: ["cut file"], casesMax: 1 } as const;
+      const [row] = await injectFileFaults(writeFailingEngine("paused", action), options);
+      expect(row).toMatchObject({ cases: 1, hang: 0, crash: 0 });
+    },
+  );
+
+  test("an engine that spins hangs", async () => {
+    const limits = { ...OPTIONS.limits, hangMs: 100 };
+    const options = { limits, faults: ["cut file"], casesMax: 1 } as const;
+    const [row] = await injectFileFaults(writeFailingEngine("spinning", "for (;;)"), options);
+    expect(row).toMatchObject({ cases: 1, hang: 1 });
+  });
+
   test("the remaining cases are skipped after several crashes", async () => {
     const failuresMax = isNightly ? FAULT_SUITE_LIMITS.failuresMax : 3;
     const [row] = await injectFileFaults(writeFailingEngine("dying", "process.exit(7)"), {
