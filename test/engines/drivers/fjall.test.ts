@@ -61,4 +61,12 @@ describe.skipIf(!process.env.RINGBENCH_DRIVERS)("fjall (RINGBENCH_DRIVERS)", () 
     expect(await measureTableBytes("lz4")).toBeLessThan(10_000);
     expect(await measureTableBytes("none")).toBeGreaterThan(100_000);
   });
+
+  test("by default, a flush compresses nothing, as in fjall itself", async () => {
+    const engine = await open({ memtableBytes: 1024 * 1024 });
+    await engine.put(Buffer.from("key"), Buffer.alloc(2_000_000));
+    const readTableBytes = () => engine.stats().levels!.reduce((sum, { bytes }) => sum + bytes, 0);
+    await expect.poll(readTableBytes, { timeout: 60_000 }).toBeGreaterThan(0);
+    expect(readTableBytes()).toBeGreaterThan(2_000_000);
+  });
 });

@@ -21,8 +21,8 @@ fn open(flags: &Flags) -> Result<FjallStore> {
         memtable_bytes: flags.write_buffer_size as u64,
         // Level 1 holds four tables, the same number that triggers a compaction of level 0.
         table_bytes: flags.max_bytes_for_level_base.map(|bytes| bytes / 4),
-        bloom_bits: flags.bloom_bits as f32,
-        lz4: flags.lz4,
+        bloom_bits: Some(flags.bloom_bits as f32),
+        lz4: Some(flags.lz4),
     };
     Ok(FjallStore::open(&flags.db, &options)?)
 }

@@ -32,13 +32,14 @@ impl Engine for Fjall {
             0 => (options.cache_bytes / 4).clamp(64 << 10, 64 << 20),
             bytes => bytes,
         };
+        let compression: String = options.read_setting("compression")?;
         let tuning = FjallOptions {
             // One memtable is filled while another is flushed.
             block_cache_bytes: options.cache_bytes.saturating_sub(2 * memtable_bytes),
             memtable_bytes,
             table_bytes: Some(options.read_setting("tableBytes")?),
-            bloom_bits: options.read_setting("bloomBits")?,
-            lz4: options.read_setting::<String>("compression")? == "lz4",
+            bloom_bits: Some(options.read_setting::<f32>("bloomBits")?).filter(|&bits| bits >= 0.0),
+            lz4: (compression != "default").then(|| compression == "lz4"),
         };
         let store = FjallStore::open(options.dir, &tuning).map_err(convert_error)?;
         let monitor = Monitor::new(options.dir, memtable_bytes);

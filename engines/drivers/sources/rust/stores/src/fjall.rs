@@ -12,11 +12,12 @@ use std::time::Duration;
 pub struct FjallOptions {
     pub block_cache_bytes: u64,
     pub memtable_bytes: u64,
-    /// `None` uses fjall's default.
+    /// For this and the next fields, `None` uses fjall's default.
     pub table_bytes: Option<u64>,
-    /// Bits per key. A value below 1 disables the filters.
-    pub bloom_bits: f32,
-    pub lz4: bool,
+    /// Bits per key on every level. A value below 1 disables the filters.
+    pub bloom_bits: Option<f32>,
+    /// Whether every level is compressed, or none.
+    pub lz4: Option<bool>,
 }
 
 pub struct FjallStore {
@@ -58,19 +59,25 @@ impl FjallStore {
     }
 }
 
+/// fjall's defaults differ by level (src/keyspace/options.rs): level 0 has a stronger filter, and
+/// LZ4 begins at level 2.
 fn create_keyspace_options(options: &FjallOptions) -> KeyspaceCreateOptions {
-    let compression = if options.lz4 { CompressionType::Lz4 } else { CompressionType::None };
-    let filter = match options.bloom_bits >= 1.0 {
-        true => FilterPolicyEntry::Bloom(BloomConstructionPolicy::BitsPerKey(options.bloom_bits)),
-        false => FilterPolicyEntry::None,
-    };
     let mut leveled = Leveled::default();
     if let Some(bytes) = options.table_bytes {
         leveled = leveled.with_table_target_size(bytes);
     }
-    KeyspaceCreateOptions::default()
+    let mut keyspace = KeyspaceCreateOptions::default()
         .max_memtable_size(options.memtable_bytes)
-        .compaction_strategy(Arc::new(leveled))
-        .data_block_compression_policy(CompressionPolicy::all(compression))
-        .filter_policy(FilterPolicy::all(filter))
+        .compaction_strategy(Arc::new(leveled));
+    if let Some(lz4) = options.lz4 {
+        let compression = if lz4 { CompressionType::Lz4 } else { CompressionType::None };
+        keyspace = keyspace.data_block_compression_policy(CompressionPolicy::all(compression));
+    }
+    if let Some(bits) = options.bloom_bits {
+        keyspace = keyspace.filter_policy(FilterPolicy::all(match bits >= 1.0 {
+            true => FilterPolicyEntry::Bloom(BloomConstructionPolicy::BitsPerKey(bits)),
+            false => FilterPolicyEntry::None,
+        }));
+    }
+    keyspace
 }
