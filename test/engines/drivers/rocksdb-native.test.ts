@@ -79,6 +79,13 @@ describe.skipIf(!process.env.RINGBENCH_DRIVERS)(`${ENGINE} (needs RINGBENCH_DRIV
     expect(gate.err).toMatch(/different conditions.*options file/);
   });
 
+  test("as many compactions can run at once as in Pebble", () => {
+    const script = `const store = await openEngine("${ENGINE}", { dir });
+      console.log(store.stats().effectiveOptions.max_background_jobs);
+      await store.close();`;
+    expect(runScript(script)).toBe("4");
+  });
+
   test("a filter that RocksDB silently drops is an error", async () => {
     const optionsFile = writeOptionsFile(path.join(newDir(), "OPTIONS"), "bloomfilter");
     await expect(probeEngine(ENGINE, newDir(), { settings: { optionsFile } })).rejects.toThrow(

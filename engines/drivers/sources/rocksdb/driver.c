@@ -146,7 +146,8 @@ static double apply_options(void **options, const char *lines, uint8_t *buffer) 
 // Two memtables take at most half of the memory, and RocksDB's default of 64 MiB each. Level 1 is
 // as large as the four tables of level 0, and has four tables itself, as with the defaults
 // (include/rocksdb/options.h). The filter is set as text, because the C API's wrapper appears in
-// the OPTIONS file without its bits.
+// the OPTIONS file without its bits. options.h advises more than the default of two jobs; four are
+// a flush and up to three compactions (DBImpl::GetBGJobLimits), which is what Pebble's driver has.
 static double apply_defaults(void **options, size_t cache_bytes, uint8_t *buffer) {
   size_t memtable_bytes = cache_bytes / 4;
   if (memtable_bytes < 256 << 10) memtable_bytes = 256 << 10;
@@ -154,7 +155,7 @@ static double apply_defaults(void **options, size_t cache_bytes, uint8_t *buffer
   char text[256];
   snprintf(text, sizeof text,
            "write_buffer_size=%zu;target_file_size_base=%zu;max_bytes_for_level_base=%zu;"
-           "compression=kLZ4Compression;"
+           "compression=kLZ4Compression;max_background_jobs=4;"
            "block_based_table_factory={filter_policy=bloomfilter:10:false}",
            memtable_bytes, memtable_bytes, 4 * memtable_bytes);
   return apply_options(options, text, buffer);
