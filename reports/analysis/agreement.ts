@@ -20,6 +20,7 @@ import { formatCount, formatDigits } from "../text/format.ts";
 import { type Comparison, DEFAULT_ERROR_RATE } from "./compare.ts";
 import { describeRunsNeeded, formatInterval } from "./comparison-text.ts";
 import { findMetric } from "./metrics.ts";
+import { restoreSamples } from "./noise.ts";
 import { rank } from "./ranking.ts";
 
 /** Ratios differ between machines, so one that changes by less than this factor still agrees. */
@@ -71,7 +72,8 @@ function compareSet({ title, metric, entries }: RepeatedSet, errorRate: number) 
   const better = findMetric(metric)?.better ?? "higher";
   const rankRuns = (side: "before" | "now") => {
     const ranked = entries.filter((entry) => entry[side] !== undefined);
-    return rank(new Map(ranked.map((entry) => [entry, new Map(entry[side])])), { better });
+    const restore = (entry: Entry) => restoreSamples(entry[side]!, entry.overheadFactors?.[side]);
+    return rank(new Map(ranked.map((entry) => [entry, restore(entry)])), { better });
   };
   const [originalRanking, rerunRanking] = [rankRuns("before"), rankRuns("now")];
   const common = originalRanking.places.flat().filter((entry) => entry.now !== undefined);

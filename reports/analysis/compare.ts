@@ -105,9 +105,13 @@ export function compare(a: Samples, b: Samples, options: CompareOptions = {}): C
     ? findFiellerInterval(left, right, errorRate)
     : [ratio / halfWidth, ratio * halfWidth];
   const verdict = classify(ratio, interval, better, margin);
+  const widened = allowForOverhead(interval, a, b, better);
+  if (verdict === "equivalent" && classify(ratio, widened, better, margin) !== verdict) {
+    return { verdict: "inconclusive", ratio, interval, runs, isWithinOverhead: true };
+  }
   const [ahead, behind] = ratio > 1 === (better === "higher") ? [a, b] : [b, a];
   const handicap = Math.max(1, (behind.overheadFactor ?? 1) / (ahead.overheadFactor ?? 1));
-  const isExplained = handicap > 1 && Math.max(interval[0], 1 / interval[1]) <= handicap;
+  const isExplained = handicap > 1 && widened[0] <= 1 && widened[1] >= 1;
   if (verdict === "equivalent" || (verdict !== "inconclusive" && !isExplained)) {
     return { verdict, ratio, interval, runs };
   }
@@ -123,6 +127,18 @@ export function compare(a: Samples, b: Samples, options: CompareOptions = {}): C
     runsMin: runs + 1,
   });
   return { verdict: "inconclusive", ratio, interval, runs, runsNeeded };
+}
+
+/** Extends an interval of A / B to where it would be without the adapters of their drivers. */
+export function allowForOverhead(
+  [low, high]: Interval,
+  a: Samples,
+  b: Samples,
+  better: Direction = "higher",
+): Interval {
+  const shift =
+    ((a.overheadFactor ?? 1) / (b.overheadFactor ?? 1)) ** (better === "higher" ? 1 : -1);
+  return [low * Math.min(1, shift), high * Math.max(1, shift)];
 }
 
 function classify(

@@ -3,6 +3,8 @@
 import { formatDigits } from "../text/format.ts";
 import { type Comparison, DEFAULT_ERROR_RATE, DEFAULT_MARGIN, RUNS_NEEDED_MAX } from "./compare.ts";
 
+export const WITHIN_OVERHEAD = "the lead is within the overhead of a driver";
+
 /** Returns `1.98 to 2.10`. */
 export function formatInterval({ interval: [low, high] }: Pick<Comparison, "interval">): string {
   if (!Number.isFinite(high)) return `at least ${formatDigits(low)}`;
@@ -19,9 +21,7 @@ export function describeRunsNeeded(
   comparisons: readonly Pick<Comparison, "runsNeeded" | "isWithinOverhead">[],
   noun = "runs",
 ): string {
-  if (comparisons.some(({ isWithinOverhead }) => isWithinOverhead)) {
-    return "the lead is within the overhead of a driver";
-  }
+  if (comparisons.some(({ isWithinOverhead }) => isWithinOverhead)) return WITHIN_OVERHEAD;
   const needed = Math.max(0, ...comparisons.map(({ runsNeeded = 0 }) => runsNeeded));
   if (needed === 0) return `more ${noun} are needed`;
   if (needed < RUNS_NEEDED_MAX) return `about ${needed} ${noun} of each would decide`;

@@ -7,6 +7,14 @@ export interface Samples extends ReadonlyMap<number, number> {
   readonly overheadFactor?: number;
 }
 
+/** Rebuilds samples that were stored without their rows. */
+export function restoreSamples(
+  runs: Iterable<readonly [repeat: number, value: number]>,
+  overheadFactor = 1,
+): Samples {
+  return Object.assign(new Map(runs), { overheadFactor });
+}
+
 export interface Variance {
   readonly variance: number;
   /** Zero if there are too few values to estimate the variance. */

@@ -19,7 +19,13 @@ const setSchema = z.object({
    * absent if that result does not rank the entry.
    */
   entries: z.array(
-    z.object({ name: z.string(), before: runsSchema.optional(), now: runsSchema.optional() }),
+    z.object({
+      name: z.string(),
+      before: runsSchema.optional(),
+      now: runsSchema.optional(),
+      /** For a driver: how many times better the values would be without its adapter. */
+      overheadFactors: z.object({ before: z.number().min(1), now: z.number().min(1) }).optional(),
+    }),
   ),
 });
 

@@ -183,7 +183,11 @@ export interface ComparedEntry {
 }
 
 /** `runs` alternates repeat numbers and values. `problem` says why the values are unusable. */
-export type ComparedValues = readonly [runs: readonly number[], problem?: string];
+export type ComparedValues = readonly [
+  runs: readonly number[],
+  overheadFactor: number,
+  problem?: string,
+];
 
 export interface CompareChart {
   readonly kind: "compare";

@@ -214,9 +214,11 @@ export function createCompareChart(
 }
 
 function readValues(group: Group, metric: Metric): ComparedValues {
-  const runs = [...readSamples(group.rows, metric)].flatMap(([run, value]) => {
+  const samples = readSamples(group.rows, metric);
+  const { overheadFactor = 1 } = samples;
+  const runs = [...samples].flatMap(([run, value]) => {
     return [run, Number(toChartValue(metric, value).toPrecision(7))];
   });
   const problem = runs.length === 0 ? undefined : findExclusionReason(group, metric);
-  return problem === undefined ? [runs] : [runs, problem];
+  return problem === undefined ? [runs, overheadFactor] : [runs, overheadFactor, problem];
 }

@@ -4,12 +4,17 @@
 // (cells.ts).
 
 import { ACROSS_SPLIT, getBlockKey, isAcrossSplit } from "../../../reports/analysis/blocks.ts";
-import { compare, estimateInterval, type Interval } from "../../../reports/analysis/compare.ts";
-import { describeRunsNeeded } from "../../../reports/analysis/comparison-text.ts";
+import {
+  allowForOverhead,
+  compare,
+  estimateInterval,
+  type Interval,
+} from "../../../reports/analysis/compare.ts";
+import { describeRunsNeeded, WITHIN_OVERHEAD } from "../../../reports/analysis/comparison-text.ts";
 import { quantileOfNormal } from "../../../reports/analysis/distributions.ts";
 import { computeSpread } from "../../../reports/analysis/groups.ts";
 import { type EventCount, type Metric, readSamples } from "../../../reports/analysis/metrics.ts";
-import { type Noise, poolNoise, type Samples } from "../../../reports/analysis/noise.ts";
+import { type Noise, poolNoise, restoreSamples } from "../../../reports/analysis/noise.ts";
 import { findProblem } from "../../../reports/analysis/validity.ts";
 import { type ClaimCase, type ClaimVerdict, UNBOUNDED } from "../../../reports/model/claims.ts";
 import { formatCount, formatDigits } from "../../../reports/text/format.ts";
@@ -79,11 +84,15 @@ export class ClaimChecker {
     const worst = findContraryWorstRatio(check, interval);
     if (worst !== undefined)
       interval = [Math.min(interval[0], worst), Math.max(interval[1], worst)];
-    const verdict = decide(interval, region, allowed);
-    const explainUndecided = () =>
-      worst === undefined
-        ? this.#describeRunsNeeded(check, measured)
-        : `typical runs support it, but the worst runs have a ratio of ${formatDigits(worst)}`;
+    const samples = readSamples(cell.rows, metric);
+    const widened = allowForOverhead(interval, samples, readRivalSamples(check), metric.better);
+    const verdict = decide(widened, region, allowed);
+    const isWithinOverhead = verdict !== decide(interval, region, allowed);
+    const explainUndecided = () => {
+      if (isWithinOverhead) return WITHIN_OVERHEAD;
+      if (worst === undefined) return this.#describeRunsNeeded(check, measured);
+      return `typical runs support it, but the worst runs have a ratio of ${formatDigits(worst)}`;
+    };
     const notes = [
       ...(check.with === undefined ? [] : [`compared with ${check.with}`]),
       ...(note === undefined ? [] : [note]),
@@ -92,7 +101,7 @@ export class ClaimChecker {
     return {
       verdict,
       measured,
-      slack: measureSlack(interval, region),
+      slack: measureSlack(widened, region),
       interval: [Math.min(interval[0], UNBOUNDED), Math.min(interval[1], UNBOUNDED)],
       ...(notes.length > 0 && { reason: notes.join("; ") }),
     };
@@ -171,17 +180,24 @@ export class ClaimChecker {
   }
 
   /** Estimates the runs needed to separate the measured value from the region's nearest bound. */
-  #describeRunsNeeded({ cell, metric, other, region }: Check, measured: number): string {
+  #describeRunsNeeded(check: Check, measured: number): string {
+    const { cell, metric, other, region } = check;
     const { low, high } = region;
     const bound = Math.abs(measured - low) < Math.abs(measured - high) ? low : high;
     const samples = readSamples(cell.rows, metric);
     const base = other && readSamples(other.cell.rows, other.metric);
-    const bounds: Samples = new Map(
+    const bounds = restoreSamples(
       [...(base ?? samples)].map(([repeat, value]) => [repeat, base ? value * bound : bound]),
+      readRivalSamples(check).overheadFactor,
     );
     const pooled = this.#poolNoise(metric, other ? [cell, other.cell] : [cell]);
     const noise = other ? pooled : { ...pooled, pairedDifference: pooled.singleRun };
-    const options = { errorRate: this.#errorRate, margin: 0, noise };
+    const options = {
+      errorRate: this.#errorRate,
+      margin: 0,
+      noise,
+      better: metric.better ?? "higher",
+    };
     return describeRunsNeeded([compare(samples, bounds, options)]);
   }
 
@@ -198,6 +214,17 @@ export class ClaimChecker {
     this.#noises.set(metric.name, noise);
     return noise;
   }
+}
+
+/**
+ * Returns the samples whose overhead counts against that of the check's cell. A limit, or a ratio
+ * within one cell, is about the measured values: the cell's own samples then cancel its overhead.
+ */
+function readRivalSamples(check: Check) {
+  const { other } = check;
+  const isRival = other && other.cell !== check.cell && other.metric.better === check.metric.better;
+  const { cell, metric } = isRival ? other : check;
+  return readSamples(cell.rows, metric);
 }
 
 /**

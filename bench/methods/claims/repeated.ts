@@ -152,7 +152,10 @@ function matchEntries(
     else if (typeof currentRuns === "string") omit(`in the rerun: ${currentRuns}`);
     if (typeof originalRuns === "string" && typeof currentRuns === "string") return [];
     const runs = typeof originalRuns === "string" ? {} : { before: originalRuns };
-    return [{ name, ...runs, ...(typeof currentRuns !== "string" && { now: currentRuns }) }];
+    const now = typeof currentRuns === "string" ? {} : { now: currentRuns };
+    const factors = { before: first.factors.get(name) ?? 1, now: second?.factors.get(name) ?? 1 };
+    const overhead = factors.before * factors.now > 1 && { overheadFactors: factors };
+    return [{ name, ...runs, ...now, ...overhead }];
   });
   if (!entries.some((entry) => entry.before !== undefined)) return { omitted };
   return { set: { title: before.title, metric: first.metric, entries }, omitted };
@@ -162,7 +165,7 @@ function matchEntries(
  * Returns, for each entry (an engine or cluster configuration that the set compares), its runs if
  * the report ranks it, or else the reason why not.
  */
-function readRuns(set: ComparisonSet): { metric: string; entries: Map<string, Runs | string> } {
+function readRuns(set: ComparisonSet) {
   const { places, metric } = computeSetVerdict(set);
   const ranked = new Set(places.flat().map(({ group }) => group));
   const hasFaults = describeFaultSurvival(set) !== undefined;
@@ -181,7 +184,10 @@ function readRuns(set: ComparisonSet): { metric: string; entries: Map<string, Ru
       findExclusionReason(group, metric) ?? tooFewRuns ?? "the report has no ranking",
     ];
   });
-  return { metric: metric.name, entries: new Map(entries) };
+  const factors = groups.map(({ subject, rows }) => {
+    return [subject.name, roundValue(readSamples(rows, metric).overheadFactor ?? 1)] as const;
+  });
+  return { metric: metric.name, entries: new Map(entries), factors: new Map(factors) };
 }
 
 /** Reasons may contain counts, so hundreds of entries can have hundreds of reasons. */

@@ -4,7 +4,7 @@
 import { ACROSS_SPLIT, isAcrossSplit } from "../../analysis/blocks.ts";
 import { type Comparison, compare } from "../../analysis/compare.ts";
 import { describeVerdict, formatInterval } from "../../analysis/comparison-text.ts";
-import type { Samples } from "../../analysis/noise.ts";
+import { restoreSamples, type Samples } from "../../analysis/noise.ts";
 import { rank } from "../../analysis/ranking.ts";
 import { ABSENT, formatDigits } from "../../text/format.ts";
 import type { CompareChart, ComparedEntry, ComparedValues } from "../chart-spec.ts";
@@ -50,7 +50,7 @@ function compareEntries(
   b: ComparedEntry,
   metric: number,
 ): string[] {
-  const problem = b.metrics[metric]![1] ?? a.metrics[metric]![1];
+  const problem = b.metrics[metric]![2] ?? a.metrics[metric]![2];
   if (problem !== undefined) return [ABSENT, problem];
   if (isAcrossSplit(a, b)) return [ABSENT, ACROSS_SPLIT];
   const readRuns = (entry: ComparedEntry) => toSamples(entry.metrics[metric]!);
@@ -67,7 +67,7 @@ function compareEntries(
     // The 5 % significance level is divided among all pairs of stores in the set (the same
     // benchmark and conditions), as it is for the set's verdict elsewhere on the page.
     const rankedEntries = spec.entries.filter(({ set, isRun, metrics }) => {
-      const [runs, unusable] = metrics[metric]!;
+      const [runs, , unusable] = metrics[metric]!;
       return set === a.set && !isRun && runs.length > 0 && unusable === undefined;
     });
     comparison = rank(
@@ -79,8 +79,9 @@ function compareEntries(
   return [ratio, describeVerdict(comparison)];
 }
 
-function toSamples([runs]: ComparedValues): Samples {
-  return new Map(runs.flatMap((run, i) => (i % 2 === 0 ? [[run, runs[i + 1]!] as const] : [])));
+function toSamples([runs, overheadFactor]: ComparedValues): Samples {
+  const pairs = runs.flatMap((run, i) => (i % 2 === 0 ? [[run, runs[i + 1]!] as const] : []));
+  return restoreSamples(pairs, overheadFactor);
 }
 
 /** Returns the median and the range: `12.3 k (12.1 k to 12.6 k)`. */

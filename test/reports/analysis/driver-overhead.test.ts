@@ -1,10 +1,13 @@
 // No engine wins by a lead that the adapter of the loser's driver can explain.
 
 import { expect, test } from "vitest";
+import { groupIntoCells } from "../../../bench/methods/claims/cells.ts";
+import { evaluateClaims } from "../../../bench/methods/claims/evaluate-claims.ts";
+import { evaluateReproduction } from "../../../bench/methods/claims/reevaluate.ts";
 import { compare } from "../../../reports/analysis/compare.ts";
 import { describeVerdict } from "../../../reports/analysis/comparison-text.ts";
 import { OPS_PER_SEC, P99, readSamples } from "../../../reports/analysis/metrics.ts";
-import { makeRow } from "../fixture.ts";
+import { makeResult, makeRow } from "../fixture.ts";
 
 function makeRows(operationNs: number, overheadNs?: number) {
   const costs = { getNs: 0, putNs: 0, scanNs: 0, recordNs: 0 };
@@ -41,4 +44,51 @@ test.each([
     if (verdict === "better") continue;
     expect(describeVerdict(compare(a!, b!, options))).toMatch(/within the overhead of a driver/);
   }
+});
+
+test.each([
+  [460, undefined, "inconclusive"],
+  [10, undefined, "equivalent"],
+  [460, 460, "equivalent"],
+])("equal values with overheads of %s and %s ns are %s", (firstNs, secondNs, verdict) => {
+  for (const metric of [OPS_PER_SEC, P99]) {
+    const [a, b] = [firstNs, secondNs].map((ns) => readSamples(makeRows(1000, ns), metric));
+    const options = { better: metric.better! };
+    for (const comparison of [compare(a!, b!, options), compare(b!, a!, options)]) {
+      expect(comparison.verdict).toBe(verdict);
+      expect(comparison.isWithinOverhead).toBe(verdict === "inconclusive" || undefined);
+    }
+  }
+});
+
+/** The lead is 1.2 times, and 300 ns of overhead can explain 1.33 times. */
+function makeEngines(overheadNs: number) {
+  return [
+    ...makeRows(1000).map((row) => ({ ...row, engine: "hashlog" })),
+    ...makeRows(1200, overheadNs).map((row) => ({ ...row, engine: "pebble" })),
+  ];
+}
+
+test.each([
+  ["hashlog opsPerSec > pebble", 300, "undecided"],
+  ["hashlog opsPerSec > pebble", 100, "holds"],
+  ["hashlog opsPerSec > 1.15x pebble", 100, "undecided"],
+  ["hashlog opsPerSec > 1.25x pebble", 300, "fails"],
+  ["pebble opsPerSec > hashlog", 300, "undecided"],
+  ["hashlog opsPerSec is highest over engine", 300, "undecided"],
+  ["hashlog p99 < pebble", 300, "undecided"],
+  ["hashlog p99 < pebble", 100, "holds"],
+  ["pebble p99 > 1100 ns", 300, "holds"],
+])("the claim %s with %s ns of overhead: %s", (claim, overheadNs, verdict) => {
+  const [evaluated] = evaluateClaims([{ claim }], groupIntoCells(makeEngines(overheadNs)));
+  expect(evaluated!.verdict).toBe(verdict);
+  expect(JSON.stringify(evaluated).includes("overhead")).toBe(verdict === "undecided");
+});
+
+test("a rerun does not confirm a lead within the overhead", () => {
+  const rerun = (overheadNs: number) => {
+    const rows = makeEngines(overheadNs);
+    return evaluateReproduction(makeResult(rows), rows).agreement!.counts.agrees;
+  };
+  expect([rerun(100), rerun(300)]).toEqual([1, 0]);
 });

@@ -51,6 +51,13 @@ describe("the chart that compares any two stores or single runs", () => {
       return (await row.locator("th, td").allTextContents()).join(" | ");
     };
 
+    test("a lead within the overhead of a driver is inconclusive", async () => {
+      const driverOverhead = { operationNs: 6e6, getNs: 0, putNs: 0, scanNs: 0, recordNs: 0 };
+      const driver = makeRuns("pebble", [100, 101, 102], { driverOverhead });
+      await pages.open([makeResult([...makeRuns("lsm", [120, 121, 122]), ...driver])]);
+      expect(await readTableRow(1)).toMatch(/inconclusive; .* within the overhead of a driver$/);
+    });
+
     test("the table shows both values, their ratio and the verdict", async () => {
       const otherConditions = makeRuns("lsm", [50, 60, 70], { records: 5 });
       const rows = [
