@@ -4,7 +4,7 @@
 import { measureInChild } from "../bench/run/driver-overheads.ts";
 import { formatDigits, formatNanoseconds } from "../reports/text/format.ts";
 
-const SIZES = { records: 500_000, pairs: 15, loopNs: 5e7 };
+const SIZES = { records: 500_000, valueBytes: 100, pairs: 15, loopNs: 5e7 };
 
 console.log("| driver | get | put | scan of 50 | full scan, per record |\n|---|---|---|---|---|");
 for (const engine of process.argv.slice(2)) {

@@ -3,7 +3,9 @@
 //  1. Both loops run on one store that fits in the cache, in alternating order.
 //  2. They are compared by processor time, which includes the engine's own threads but not the time
 //     that other processes take.
-//  3. Each value is the median over the pairs, after some pairs in which V8 optimises the adapter.
+//  3. The first pairs do not count, because V8 optimises the adapter during them.
+//  4. The native loop puts 100 bytes, whatever the store holds. So does the adapter's loop, which
+//     also copies the rest of the value: the size of a put costs the adapter nothing else.
 
 import assert from "node:assert";
 import { WriteBatch } from "../batch.ts";
@@ -11,25 +13,19 @@ import type { Engine, ScanOptions } from "../engine.ts";
 import type { Clock } from "../storage/machine.ts";
 import { DriverEngine } from "./driver-engine.ts";
 import { getThreadBuffer } from "./library.ts";
+import { type LoopCost, type LoopPair, summarizePairs } from "./loop-cost.ts";
 
 /** These repeat the constants of `rb_loop` in sources/ringbench_driver.h. */
 const LOOPS = { get: 0, put: 1, scan: 2, record: 3 } as const;
-const [KEY_BYTES, VALUE_BYTES, SCAN_RECORDS] = [16, 100, 50];
+const [KEY_BYTES, PUT_BYTES] = [16, 100];
+export const SCAN_RECORDS = 50;
 
 /** `scan` reads 50 records, and `record` is one record of a full scan. */
 export type LoopKind = keyof typeof LOOPS;
 
-export interface LoopCost {
-  readonly nativeNs: number;
-  /** The time that the adapter adds; noise can make it negative. */
-  readonly addedNs: number;
-  readonly ratio: number;
-  /** Like `addedNs` in elapsed time, which is less if the adapter also costs other threads time. */
-  readonly addedElapsedNs: number;
-}
-
 interface OverheadOptions {
   readonly records: number;
+  readonly valueBytes: number;
   readonly pairs: number;
   /** The processor time of one loop, roughly. */
   readonly loopNs: number;
@@ -45,7 +41,7 @@ export async function measureOverhead(
   options: OverheadOptions,
 ): Promise<Partial<Record<LoopKind, LoopCost>> | undefined> {
   if (!(engine instanceof DriverEngine) || engine.session.functions.loop === undefined) return;
-  const value = await fill(engine, options.records);
+  const value = await fill(engine, options);
   // Puts come last, because they leave work for the engine's threads.
   const kinds: LoopKind[] = engine.supports.scan ? ["get", "scan", "record"] : ["get"];
   const costs = [...kinds, "put" as const].map((kind) => {
@@ -55,14 +51,17 @@ export async function measureOverhead(
 }
 
 /** Returns the last value. Values compress to about half, as those of the workloads do. */
-async function fill(engine: DriverEngine, records: number): Promise<Uint8Array> {
-  const [key, value, batch] = [createKey(), Buffer.alloc(VALUE_BYTES), new WriteBatch()];
+async function fill(
+  engine: DriverEngine,
+  { records, valueBytes }: OverheadOptions,
+): Promise<Uint8Array> {
+  const [key, value, batch] = [createKey(), Buffer.alloc(valueBytes), new WriteBatch()];
   let state = 1;
   for (let record = 0; record < records; record++) {
     key.writeUInt32BE(record, 4);
-    for (let i = 0; i < VALUE_BYTES / 2; i++) {
+    for (let i = 0; i < valueBytes >> 1; i++) {
       state = advance(state);
-      value[i] = value[i + VALUE_BYTES / 2] = state;
+      value[i] = value[i + (valueBytes >> 1)] = state;
     }
     if (batch.put(key, value).count < 1000 && record < records - 1) continue;
     await engine.batch(batch);
@@ -79,14 +78,15 @@ function comparePairs(
   { records, pairs, loopNs, readCpuNs, clock }: OverheadOptions,
 ): LoopCost {
   const { functions, handle } = engine.session;
+  const [head, rest] = [Buffer.concat([value], PUT_BYTES), value.subarray(PUT_BYTES)];
   const runNative = (count: number, seed: number) => {
-    getThreadBuffer().set(value);
+    getThreadBuffer().set(head);
     return engine.check(functions.loop!(handle, LOOPS[kind], count, records, seed), "native loop");
   };
   const runAdapter = (count: number, seed: number) => {
-    return ADAPTER_LOOPS[kind]({ engine, count, records, seed, value });
+    return ADAPTER_LOOPS[kind]({ engine, count, records, seed, head, rest });
   };
-  let [count, seed] = [kind === "record" ? 1 : 100, 1];
+  let [count, seed] = [kind === "record" ? 1 : 10, 1];
   const time = (run: typeof runNative) => {
     seed = advance(seed);
     const [startCpuNs, startNs] = [readCpuNs(), clock.now()];
@@ -96,22 +96,14 @@ function comparePairs(
     const units = kind === "record" ? done : count;
     return { cpuNs: cpuNs / units, elapsedNs: elapsedNs / units };
   };
-  const measured: Record<"native" | "adapter", ReturnType<typeof time>>[] = [];
+  const measured: LoopPair[] = [];
   for (let pair = -WARMUP_PAIRS; pair < pairs; pair++) {
     const before = pair % 2 === 0 ? time(runAdapter) : undefined;
     const [native, adapter] = [time(runNative), before ?? time(runAdapter)];
     if (pair >= 0) measured.push({ native, adapter });
     else count = Math.ceil(loopNs / Math.max(20, native.cpuNs) / (kind === "record" ? records : 1));
   }
-  const median = (read: (pair: (typeof measured)[number]) => number) => {
-    return measured.map(read).sort((a, b) => a - b)[pairs >> 1]!;
-  };
-  return {
-    nativeNs: median(({ native }) => native.cpuNs),
-    addedNs: median(({ native, adapter }) => adapter.cpuNs - native.cpuNs),
-    ratio: median(({ native, adapter }) => adapter.cpuNs / native.cpuNs),
-    addedElapsedNs: median(({ native, adapter }) => adapter.elapsedNs - native.elapsedNs),
-  };
+  return summarizePairs(measured);
 }
 
 interface Loop {
@@ -119,13 +111,19 @@ interface Loop {
   readonly count: number;
   readonly records: number;
   readonly seed: number;
-  readonly value: Uint8Array;
+  /** The part of a value that is put, and (next field) the part that is only copied. */
+  readonly head: Uint8Array;
+  readonly rest: Uint8Array;
 }
 
 /** Each returns the number of records found or written, like `rb_loop`. */
 const ADAPTER_LOOPS: Readonly<Record<LoopKind, (loop: Loop) => number>> = {
   get: (loop) => forEachKey(loop, (key) => Number(loop.engine.get(key) !== undefined)),
-  put: (loop) => forEachKey(loop, (key) => Number(!loop.engine.put(key, loop.value))),
+  put: (loop) =>
+    forEachKey(loop, (key) => {
+      if (loop.rest.length > 0) getThreadBuffer().set(loop.rest, KEY_BYTES + PUT_BYTES);
+      return Number(!loop.engine.put(key, loop.head));
+    }),
   scan: (loop) => forEachKey(loop, (gte) => scan(loop.engine, { gte, limit: SCAN_RECORDS })),
   record: (loop) => forEachKey(loop, () => scan(loop.engine, {})),
 };
@@ -146,7 +144,7 @@ function scan(engine: DriverEngine, options: ScanOptions): number {
   let found = 0;
   for (let chunk = cursor.next(); chunk !== undefined; chunk = cursor.next()) {
     for (let i = 0; i < chunk.count; i++) {
-      if (chunk.key(i).length + chunk.value(i).length === KEY_BYTES + VALUE_BYTES) found++;
+      if (chunk.key(i).length + chunk.value(i).length >= KEY_BYTES) found++;
     }
   }
   cursor.close();

@@ -37,6 +37,15 @@ for (const name of DRIVER_NAMES) {
       }
     });
 
+    test("has a larger overhead for large values", async () => {
+      const sizes = ["--records", "50", "--value", "100,1000000", "--benchmarks", "readrandom"];
+      const rows = await measure("engines", "--engines", name, ...sizes);
+      const [small, large] = [100, 1e6].map((bytes) => {
+        return rows.find(({ valueBytes }) => valueBytes === bytes)!.driverOverhead!.getNs;
+      });
+      expect(large).toBeGreaterThan(small!);
+    });
+
     test("loses no write when one of three nodes is killed and restarted", async () => {
       const file = path.join(newDir(), "kill.yaml");
       const experiment = {
