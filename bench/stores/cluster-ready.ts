@@ -65,6 +65,11 @@ export async function waitForClusterReady(
   return problems;
 }
 
+export async function isNodeResponding(address: string): Promise<boolean> {
+  const admin = new AdminClient(address, wallClockMs);
+  return (await fetchReadiness(admin).finally(() => admin.close())) !== undefined;
+}
+
 /** Returns undefined if the node does not respond. */
 function fetchReadiness(admin: AdminClient): Promise<NodeReadiness | undefined> {
   return admin.status().catch(({ code }: ClusterError) => {

@@ -22,7 +22,7 @@ import {
   parseTimeIn,
 } from "../../../spec/numbers.ts";
 import { isEmpty } from "../../../stores/cluster-folder.ts";
-import { readWanMs, waitForClusterReady } from "../../../stores/cluster-ready.ts";
+import { isNodeResponding, readWanMs, waitForClusterReady } from "../../../stores/cluster-ready.ts";
 import {
   createClusterFolder,
   findNodePid,
@@ -290,7 +290,7 @@ function parseAutoscale({ autoscale, nodeRequests }: UpFlags) {
 }
 
 /** Reports nodes that exit or come back up. It does not restart them. */
-async function watchNodes(
+export async function watchNodes(
   context: CliContext,
   dir: string,
   ids: readonly string[],
@@ -304,11 +304,13 @@ async function watchNodes(
   while (!signal.aborted) {
     await sleepOrAbort(context, WATCH_INTERVAL_MS, signal);
     if (signal.aborted || isStopped(dir)) return;
-    for (const { id } of readNodeList(dir)) {
+    for (const { id, address } of readNodeList(dir)) {
       const known = pids.get(id);
       if (known !== undefined && processExists(known)) continue;
       const pid = findNodePid(dir, id);
       const isDown = pid === undefined;
+      // A process exists before it has opened its store, and its start may still fail.
+      if (!isDown && down.has(id) && !(await isNodeResponding(address))) continue;
       if (!isDown) {
         pids.set(id, pid);
         started.add(id);
