@@ -30,3 +30,15 @@ export function describeMissingTools(tools: readonly Tool[]): string | undefined
   });
   return problems.length === 0 ? undefined : problems.join("; ");
 }
+
+/** Keeps the fix for a missing tool only where the messages first give it. */
+export function omitRepeatedFixes(messages: readonly string[]): string[] {
+  const given = new Set<string>();
+  const keepFirst = (fix: string) => (given.has(fix) ? "" : given.add(fix) && fix);
+  return messages.map((message) => {
+    return Object.values(FIXES).reduce(
+      (text, fix) => text.replaceAll(`; ${fix}`, keepFirst),
+      message,
+    );
+  });
+}

@@ -6,7 +6,8 @@ import { EngineError } from "../../../../engines/errors.ts";
 import type { DriverStatus } from "../../../../reports/model/drivers.ts";
 import { buildDriver } from "../../../drivers/build.ts";
 import { getDriverStatus } from "../../../drivers/status.ts";
-import { Exit, parseChoice } from "../../../system/usage.ts";
+import { omitRepeatedFixes } from "../../../drivers/tools.ts";
+import { Exit, parseChoice, parseList } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
 import { Interrupt } from "../../terminal/interrupt.ts";
 
@@ -26,7 +27,11 @@ export function createDriversCommand(context: CliContext, done: (exit: Exit) => 
     .argument("[names...]", `${DRIVER_NAMES.join(", ")} (default: all that can be built)`)
     .option("--from-source", "compile RocksDB itself, with hardware CRC; this takes long")
     .action(async (given: readonly string[], flags: { readonly fromSource?: true }) => {
-      const names = new Set(given.map((name) => parseChoice("driver", name, DRIVER_NAMES)));
+      const names = new Set(
+        given
+          .flatMap((list) => parseList("drivers build", list))
+          .map((name) => parseChoice("driver", name, DRIVER_NAMES)),
+      );
       done(await buildDrivers(context, [...names], flags.fromSource ?? false));
     });
   const list = new Command("list")
@@ -73,10 +78,13 @@ async function buildDrivers(
     interrupt.close();
   }
   context.out(formatStatuses(ready));
-  const fatal = named.length > 0 || ready.length === 0 ? problems.pop() : undefined;
-  for (const problem of problems) context.warn(problem);
-  if (fatal !== undefined) throw new EngineError("ENGINE_UNAVAILABLE", fatal);
-  return Exit.ok;
+  const lines = omitRepeatedFixes(problems);
+  const isFatal = lines.length > 0 && (named.length > 0 || ready.length === 0);
+  if (isFatal && lines.length === 1) throw new EngineError("ENGINE_UNAVAILABLE", lines[0]!);
+  for (const line of lines) context.warn(line);
+  if (!isFatal) return Exit.ok;
+  const message = `cannot build ${lines.length} drivers; the lines above say what they need`;
+  throw new EngineError("ENGINE_UNAVAILABLE", message);
 }
 
 function formatStatuses(drivers: readonly DriverStatus[]): string {

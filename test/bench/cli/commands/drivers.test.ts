@@ -43,8 +43,16 @@ test("without toolchains, the list and the build say what to install", async () 
   );
   const { exit, err } = await cli("drivers", "build");
   expect(exit).toBe(70);
-  expect(err).toMatch(/cannot build fjall .*install Rust/);
+  expect(err).toMatch(/cargo is not on the PATH; install Rust/);
+  expect(err).toMatch(/cannot build fjall .*cargo is not on the PATH/);
   expect(err).toContain("ENGINE_UNAVAILABLE");
+  expect(err.match(/install a C compiler/g)).toHaveLength(1);
+});
+
+test("names may be separated by commas", async () => {
+  fakeTool("cc");
+  fakeTool("go");
+  expect((await cli("drivers", "build", "pebble,lmdb-native")).out).toMatch(/^pebble.*\nlmdb/);
 });
 
 test("a missing toolchain is an error only for a driver that is named", async () => {
