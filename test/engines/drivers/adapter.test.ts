@@ -5,6 +5,8 @@ import fs from "node:fs";
 import path from "node:path";
 import { describe, expect, test } from "vitest";
 import { DRIVER_SOURCES_DIR } from "../../../engines/drivers/catalog.ts";
+import { readDescription } from "../../../engines/drivers/description.ts";
+import { getThreadBuffer, loadDriver } from "../../../engines/drivers/library.ts";
 import { loadEngine, openEngine } from "../../../engines/registry.ts";
 import type { ConformDocument } from "../../../reports/model/conform.ts";
 import { newDir } from "../../bench/cli/new-dir.ts";
@@ -75,6 +77,18 @@ describe.skipIf(!hasProgram(process.env, ["cc"]))("a driver in C (needs cc)", ()
       source.replace('scanIsolation\\": false', 'compact\\": true'),
     );
     await expect(openEngine(library, { dir: newDir() })).rejects.toThrow(/not export rb_compact/);
+  });
+
+  test("has a native loop, which counts the records that it writes and finds", () => {
+    const functions = loadDriver(readDescription(compile()));
+    const buffer = getThreadBuffer();
+    const session = functions.open(newDir(), Buffer.alloc(2), 0, 0, buffer, buffer.length);
+    // With one record, every operation has the same key.
+    const counts = [0, 1, 0, 2, 3].map((operation) =>
+      functions.loop?.(session, operation, 5, 1, 7),
+    );
+    expect(counts).toEqual([0, 5, 5, 5, 5]);
+    functions.close(session);
   });
 
   test("keeps the chunk of a cursor intact during other calls", async () => {

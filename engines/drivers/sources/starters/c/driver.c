@@ -234,3 +234,32 @@ double rb_end(double session, double handle) {
   free(c);
   return 0;
 }
+
+// The native loop, against which ringbench measures its own overhead. It uses the engine directly.
+double rb_loop(double session, double operation, double count, double records, double seed) {
+  const store *s = rb_from_handle(session);
+  uint8_t key[RB_LOOP_KEY_BYTES + RB_LOOP_VALUE_BYTES];
+  memcpy(key + RB_LOOP_KEY_BYTES, s->buffer, RB_LOOP_VALUE_BYTES);
+  uint32_t state = (uint32_t)seed;
+  size_t done = 0;
+  for (size_t n = 0; n < (size_t)count; n++) {
+    rb_draw_key(&state, (uint32_t)records, key);
+    if (operation == RB_LOOP_PUT) {
+      double result = rb_batch(session, key, &(rb_write){0, RB_LOOP_KEY_BYTES, sizeof key}, 1, 0);
+      if (result < 0) return result;
+      done++;
+      continue;
+    }
+    int is_found = 0;
+    size_t i = operation == RB_LOOP_FULL_SCAN ? 0 : find(s, key, RB_LOOP_KEY_BYTES, &is_found);
+    size_t end = operation == RB_LOOP_GET    ? i + is_found
+                 : operation == RB_LOOP_SCAN ? i + RB_LOOP_SCAN_RECORDS
+                                             : s->count;
+    for (; i < end && i < s->count; i++, done++) {
+      const record *r = s->records[i];
+      size_t start = operation == RB_LOOP_GET ? r->key_bytes : 0;
+      memcpy(s->buffer, r->data + start, r->key_bytes + r->value_bytes - start);
+    }
+  }
+  return (double)done;
+}
