@@ -156,7 +156,7 @@ function describeDurability(
 ): string | undefined {
   if (durability === "os" && osOnceFlushed !== undefined) {
     return (
-      "measured as a scratch store; once flushed, a store syncs " +
+      "a power loss may destroy the file in the measured mode; to prevent that, writes sync " +
       `as at durability ${osOnceFlushed}`
     );
   }

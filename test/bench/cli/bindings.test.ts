@@ -56,7 +56,9 @@ test("choose measures lmdb at the requested level, and says what a kept store do
     const { rows } = JSON.parse(read(`${dir}/new/result.json`)) as Result;
     expect(rows.filter(({ stats }) => stats.durability !== undefined)).toEqual([]);
     expect(out).toMatch(/^lmdb \(binding\) +\d/m);
-    expect(out).toMatch(/^lmdb \(binding\): .*once flushed, a store syncs as at durability group/m);
+    expect(out).toMatch(
+      /^lmdb \(binding\): .*a power loss may destroy the file in the measured mode/m,
+    );
     for (const result of [`${dir}/new`, writeAsOld(`${dir}/new`, `${dir}/old`)]) {
       await cli("report", result);
       const page = read(`${result}/report.html`);

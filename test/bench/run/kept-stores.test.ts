@@ -209,7 +209,7 @@ test("without a boot id, a store that was left open is reloaded, with the reason
 
 test("an engine syncs the same way whether or not its store is kept", async () => {
   const { rows } = await runCommand([{ ...READS, engine: "lmdb" }]);
-  expect(rows[0]!.durabilityNote).toContain("measured as a scratch store");
+  expect(rows[0]!.durabilityNote).toContain("a power loss may destroy the file");
 });
 
 test("a store is reloaded if the engine version has changed", async () => {
