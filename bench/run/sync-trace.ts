@@ -6,6 +6,7 @@
 
 import { LINES_FD } from "../../engines/conformance/parent-pipe.ts";
 import type { RowCheck } from "../../reports/model/checks.ts";
+import { UNSYNCED } from "../system/conform-advice.ts";
 
 /** The number of acknowledged writes that are evaluated. */
 export const TRACED_WRITES = 100;
@@ -60,6 +61,6 @@ export function evaluateSyncs(trace: string, clients: number): RowCheck {
   if (isUnclear) {
     return { verdict: "not checked", reason: "the engine may sync by other means than fsync" };
   }
-  const reason = `${unsyncedCount} of ${TRACED_WRITES} writes were acknowledged without a sync`;
+  const reason = `${unsyncedCount} of ${TRACED_WRITES} writes ${UNSYNCED}`;
   return { verdict: "failed", reason };
 }

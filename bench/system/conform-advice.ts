@@ -1,10 +1,30 @@
-// Points the author of an engine that failed a check to the command that tests engines.
+// Points the author of an engine that failed a check to the command that can find the cause.
 
 import { engineNames } from "../../engines/registry.ts";
 import type { Row } from "../../reports/model/result.ts";
+import { formatCommand } from "../../reports/text/format.ts";
+
+/** The end of the reason that the check of system calls gives. */
+export const UNSYNCED = "were acknowledged without a sync";
+
+/** Returns the arguments that test the syncs of an engine which opens its files itself. */
+export function listPowerLossArgs(engine: string | undefined, durability: string): string[] {
+  const suite = ["--suite", "faults", "--benchmarks", "power loss", "--durability", durability];
+  return ["engines", ...(engine === undefined ? [] : ["--engines", engine]), ...suite];
+}
 
 /** Returns a clause to append, which is empty for clusters and databases. */
-export function suggestConform(row: Row, command = "ringbench conform"): string {
+export function suggestConform(
+  row: Row,
+  engine?: string,
+  format = (args: readonly string[]) => `ringbench ${formatCommand(args)}`,
+): string {
   const isEngine = row.external || engineNames().includes(row.engine.split(" ")[0]!);
-  return isEngine && row.cluster === undefined ? `; \`${command}\` may find the cause` : "";
+  if (!isEngine || row.cluster !== undefined) return "";
+  // The simulated disk of `conform` does not see the files of such an engine.
+  if (row.checks?.durability?.reason?.endsWith(UNSYNCED)) {
+    const command = format(listPowerLossArgs(engine, row.durability));
+    return `; its writes ${UNSYNCED}, and \`${command}\` shows what a power loss destroys`;
+  }
+  return `; \`${format(engine === undefined ? ["conform"] : ["conform", engine])}\` may find the cause`;
 }

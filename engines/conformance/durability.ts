@@ -28,8 +28,8 @@ function requireSimulatedDisk(disk: CrashDisk, dir: string): void {
   const untracked = disk.findUntrackedFile(dir);
   if (untracked === undefined) return;
   throw new InconclusiveError(
-    `inconclusive: the engine writes ${untracked.slice(dir.length + 1)} without using ` +
-      "options.fileSystem",
+    `inconclusive: the engine writes ${untracked.slice(dir.length + 1)} to the real disk, ` +
+      "not to the simulated one",
   );
 }
 

@@ -194,8 +194,8 @@ function reportWrongWork<Details>(
     const total = formatCountWithNoun(rows.filter(({ engine }) => engine === name).length, "run");
     const row = wrong[0] ?? failed[0]!;
     const problem = describeFailedCheck(row) + (wrong[0] ? ` in ${wrong.length} of ${total}` : "");
-    const conform = formatCommandLine(context, ["conform", findEngine(row, outcome)]);
-    const advice = suggestConform(row, conform);
+    const format = (args: readonly string[]) => formatCommandLine(context, args);
+    const advice = suggestConform(row, findEngine(row, outcome), format);
     context.warn(`${name} ${problem}, so its measurements mean nothing${advice}`);
   }
   return stores.size > 0;

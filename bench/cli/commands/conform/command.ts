@@ -8,10 +8,12 @@ import {
   superviseConformance,
 } from "../../../../engines/conformance/supervisor.ts";
 import { EngineError } from "../../../../engines/errors.ts";
-import { loadEngine } from "../../../../engines/registry.ts";
+import { isDriverEngine, loadEngine } from "../../../../engines/registry.ts";
 import type { ConformDocument } from "../../../../reports/model/conform.ts";
 import {
+  formatCommand,
   formatCount,
+  formatCountWithNoun,
   formatNanoseconds,
   formatRate,
   quoteShellArg,
@@ -22,6 +24,7 @@ import { dbBenchSuite } from "../../../methods/engines/suites.ts";
 import { runBenchmark } from "../../../run/lifecycle.ts";
 import { checkEngineFile } from "../../../spec/engine-list.ts";
 import { parseCount, parseTimeIn } from "../../../spec/numbers.ts";
+import { listPowerLossArgs } from "../../../system/conform-advice.ts";
 import { DataDir } from "../../../system/data-dir.ts";
 import { checkDataFolder } from "../../../system/folders.ts";
 import { Exit, UsageError } from "../../../system/usage.ts";
@@ -122,7 +125,7 @@ async function conform(context: CliContext, specifier: string, flags: ConformFla
         : undefined;
     const document = benchmark === undefined ? conformance : { ...conformance, benchmark };
     if (flags.json === true) context.out(`${JSON.stringify(document)}\n`);
-    else context.out(formatConformReport(document, withBench));
+    else context.out(formatConformReport(context.program, document, withBench));
     return reportOutcome(context, document, interrupt.signal.aborted);
   } finally {
     display.clear();
@@ -192,7 +195,9 @@ function reportOutcome(context: CliContext, document: ConformDocument, interrupt
   if (document.failed > 0) {
     const rules = document.brokenRules.join(", ");
     const name = document.policy ?? document.engine;
-    context.warn(`${name} does not conform: ${document.failed} cases failed (${rules})`);
+    context.warn(
+      `${name} does not conform: ${formatCountWithNoun(document.failed, "case")} failed (${rules})`,
+    );
     return Exit.bad;
   }
   if (interrupted) {
@@ -212,7 +217,23 @@ function formatTitle(policy: string | undefined, engine: string, version: string
 
 const OUTCOME_LABELS = { passed: "pass", failed: "FAIL", "not-applicable": " -  " } as const;
 
-function formatConformReport(document: ConformDocument, withBench: boolean): string {
+/** Returns advice if the cases of a power loss could not see the engine's syncs. */
+function adviseOnSyncs(program: string, { module, cases }: ConformDocument): string | undefined {
+  const claims = cases
+    .filter(({ name, reason }) => name.startsWith("power:") && reason?.startsWith("inconclusive"))
+    .flatMap(({ claims }) => claims);
+  const level = ["sync", "group"].find((each) => claims.includes(`durability ${each}`));
+  if (level === undefined) return undefined;
+  const orElse = isDriverEngine(module) ? "" : ", use options.fileSystem for all files, or";
+  const command = `${program} ${formatCommand(listPowerLossArgs(module, level))}`;
+  return `To test its syncs${orElse || ","} replay a power loss, which needs strace:\n  ${command}`;
+}
+
+function formatConformReport(
+  program: string,
+  document: ConformDocument,
+  withBench: boolean,
+): string {
   const { engine, policy, version, passed, failed, notApplicable, partial } = document;
   const title = formatTitle(policy, engine, version);
   const lines = [
@@ -234,12 +255,15 @@ function formatConformReport(document: ConformDocument, withBench: boolean): str
     lines.push(`      to reproduce: ${testCase.repeat}`);
   }
   lines.push("");
-  const verdict = document.conforms ? "conforms" : "does not conform";
+  const syncAdvice = adviseOnSyncs(program, document);
+  const caveat = syncAdvice === undefined ? "" : ", but its syncs were not tested";
+  const verdict = document.conforms ? `conforms${caveat}` : "does not conform";
   const counts = `${passed} passed, ${failed} failed, ${notApplicable} not claimed or not testable`;
   lines.push(
     `${toSingleLine(policy ?? engine)} ` +
       `${partial ? "was only partially tested" : verdict}: ${counts}`,
   );
+  if (syncAdvice !== undefined) lines.push(syncAdvice);
   if (!document.conforms) {
     lines.push("Broken rules:");
     const texts = new Map(document.cases.map(({ rule, ruleText }) => [rule, ruleText]));
