@@ -468,7 +468,7 @@ whenNightly("nightly: as a command", () => {
     });
     expect(stderr).toContain("lmdb");
     expect(stderr).not.toMatch(/^\s+at /m);
-    expect(status).toBe(0);
+    expect(status).toBe(2);
     expect((JSON.parse(stdout) as { rows: unknown[] }).rows).toEqual([]);
   });
 });

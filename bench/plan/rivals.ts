@@ -51,9 +51,9 @@ export function findRivals(
     for (let number = 2; isTaken(); number++) name = `${base}#${number}`;
     taken.add(name);
     const cacheBytes = cache === "default" ? readDbBenchCacheBytes() : parseCache(cache);
-    if (program === undefined) skipped.push({ engine: name, reason: NOT_ON_PATH, isAbsent: true });
+    if (program === undefined) skipped.push({ engine: name, reason: NOT_ON_PATH });
     else if (cache !== undefined && cacheBytes === undefined) {
-      skipped.push({ engine: name, reason: UNKNOWN_CACHE_SIZE, isAbsent: false });
+      skipped.push({ engine: name, reason: UNKNOWN_CACHE_SIZE });
     } else {
       const rival = { program, ...(cacheBytes !== undefined && { cacheBytes }) };
       rivals.push({ name, rival, position });

@@ -19,8 +19,6 @@ import { parseValues } from "./numbers.ts";
 export interface SkippedEngine {
   readonly engine: string;
   readonly reason: string;
-  /** Whether the engine is optional and not installed, which is not an error. */
-  readonly isAbsent: boolean;
 }
 
 /**

@@ -148,7 +148,7 @@ export async function probeEngines(
       if (!(error instanceof EngineError)) throw error;
       const isOptional = error.code === "ENGINE_UNAVAILABLE" && isBuiltInEngine(name);
       if (!isOptional) throw convert(error, name);
-      absent.push({ engine: name, reason: error.message, isAbsent: true });
+      absent.push({ engine: name, reason: error.message });
     }
   }
   return { ...loaded, absent };

@@ -36,8 +36,6 @@ import { formatStatsLine } from "./stats-line.ts";
 import { buildStepTable } from "./step-table.ts";
 
 interface PrintOptions {
-  /** Whether every requested engine is optional and not installed. */
-  readonly isAllAbsent: boolean;
   readonly json: boolean;
   /** Whether to print the latency histogram of each row below the table. */
   readonly histogram?: boolean;
@@ -49,7 +47,7 @@ interface PrintOptions {
 export function printResult(
   context: CliContext,
   { result, failures, isInterrupted }: Outcome<unknown>,
-  { json, advice = [], histogram, isAllAbsent }: PrintOptions,
+  { json, advice = [], histogram }: PrintOptions,
 ): Exit {
   if (json) context.out(`${JSON.stringify(result)}\n`);
   else if (result.rows.length > 0) {
@@ -57,7 +55,7 @@ export function printResult(
     for (const line of advice) context.out(`${line}\n`);
     if (histogram === true) context.out(formatRowHistograms(result));
   }
-  const hasReason = failures.length > 0 || isInterrupted || isAllAbsent;
+  const hasReason = failures.length > 0 || isInterrupted;
   if (result.rows.length > 0 || hasReason) return computeClaimsExitCode(result);
   context.warn("nothing was run, so there is no result");
   return Exit.inconclusive;

@@ -41,10 +41,6 @@ export interface EnginesOptions {
 }
 
 export interface EnginesDetails {
-  /**
-   * Whether at least one store was skipped, and all skipped stores are optional and not installed.
-   */
-  readonly isAllAbsent: boolean;
   readonly labels: StoreLabels;
 }
 
@@ -95,7 +91,6 @@ export async function prepareEngines(
         session.warn(describeSavedTrials(isKept));
       }
       const skipped = [...stores.skipped, ...failed];
-      const isAllAbsent = skipped.length > 0 && skipped.every(({ isAbsent }) => isAbsent);
       const clusters = listClusters(stores, served);
       const first = plan.runs.find(({ index }) => index === 0);
       const others = configurations.filter(({ settings }) => {
@@ -113,7 +108,7 @@ export async function prepareEngines(
         skipped,
         rows: (request.spec.histogram ? sorted.map(addBuckets) : sorted).map(addP9999),
         warnings: listRivalWarnings(rows),
-        details: { isAllAbsent, labels },
+        details: { labels },
       };
     },
   };
@@ -157,7 +152,7 @@ async function compare(
     onFailure(error, { configuration }, { progress }) {
       const engine = labels.getName(configuration);
       errors.push(error);
-      failed.push({ engine, reason: error.message, isAbsent: false });
+      failed.push({ engine, reason: error.message });
       progress.reportSkipped(`skipping the remaining trials of ${engine}: ${error.message}`);
     },
   });

@@ -63,7 +63,7 @@ export async function openServedStore(
     version: store.version,
     settings: { ...levels, address },
     durability: durability.filter((_, i) => reasons[i] === undefined),
-    skipped: reason === undefined ? [] : [{ engine: name, reason, isAbsent: false }],
+    skipped: reason === undefined ? [] : [{ engine: name, reason }],
     supports,
     cluster: cluster!,
   };

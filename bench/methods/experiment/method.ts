@@ -78,8 +78,6 @@ export interface ExperimentOptions {
 export interface ExperimentDetails {
   /** The planned run of each row of the result. */
   readonly runs: readonly ExperimentRun[];
-  /** Whether every engine is optional and not installed. */
-  readonly isAllAbsent: boolean;
   /** Present if the rows come from the journals of shards. */
   readonly merged?: MergedShards;
 }
@@ -205,7 +203,7 @@ function createMeasurement(
     skipped: absent,
     warnings: listRivalWarnings(outcome.rows),
     claims: evaluateExperimentClaims(experiment, namedRuns, outcome.rows, { absent, earlier }),
-    details: { runs, isAllAbsent: absent.length > 0 && plan.runs.length === 0 },
+    details: { runs },
   };
 }
 

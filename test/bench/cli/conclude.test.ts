@@ -18,8 +18,7 @@ function formatRows(rows: readonly Row[]): string {
     failures: [],
     canResume: false,
   };
-  // `isAllAbsent` would mean that none of the requested engines is installed.
-  const exit = printResult(context, outcome, { json: false, isAllAbsent: false });
+  const exit = printResult(context, outcome, { json: false });
   expect(exit).toBe(Exit.ok);
   return text;
 }

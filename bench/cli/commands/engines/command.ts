@@ -45,8 +45,6 @@ async function compare(context: CliContext, command: Command, spec: Spec): Promi
       return printResult(context, outcome, {
         json: flags.json === true,
         histogram: flags.histogram === true,
-        // True if all skipped engines are optional ones that are not installed.
-        isAllAbsent: outcome.details.isAllAbsent,
       });
     },
   });

@@ -284,9 +284,9 @@ function print(
   flags: RunFlags,
 ): Exit {
   const { result, details } = outcome;
-  const { runs, isAllAbsent, merged } = details;
+  const { runs, merged } = details;
   const advice = listRunAdvice(result, (row) => runs[result.rows.indexOf(row)]);
-  const exit = printResult(context, outcome, { json: flags.json === true, advice, isAllAbsent });
+  const exit = printResult(context, outcome, { json: flags.json === true, advice });
   if (merged === undefined || merged.missingBlockCount === 0) return exit;
   const allowed = merged.hasCommands ? ["--allow-commands"] : [];
   printMissingShards(context, merged, [...listPlanArgs(file, flags), ...allowed]);

@@ -53,7 +53,7 @@ function print(rows: readonly Row[][]): string {
   const context = { out: (chunk: string) => void (text += chunk) } as CliContext;
   const result = makeResult(rows.flat());
   const outcome = { result, details: {}, isInterrupted: false, failures: [], canResume: false };
-  printResult(context, outcome, { json: false, isAllAbsent: false });
+  printResult(context, outcome, { json: false });
   return text;
 }
 
