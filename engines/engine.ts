@@ -329,6 +329,8 @@ export interface EngineStats {
   };
   /** The options that a native library says it uses, by its own names, without any paths. */
   readonly effectiveOptions?: Readonly<Record<string, string>>;
+  /** The requested options that the library ignores, and that had their former defaults. */
+  readonly ignoredOptions?: readonly string[];
 }
 
 /** The result of `verify`. Damage is listed here, not thrown. */

@@ -20,6 +20,7 @@ import {
   parseOptionsFile,
   type RocksOption,
 } from "./rocksdb-options.ts";
+import { createDroppedError, createRefusedError, listHarmlessOptions } from "./rocksdb-refusals.ts";
 
 type Settings = EngineOptions["settings"];
 
@@ -54,13 +55,22 @@ export function extendRocksdb({ runtime, ...description }: DriverDescription): E
       claimRuntime(runtime!, library, name);
       const prepared = { ...settings, library, options: formatOptions(requested) };
       const engine = await driver.open({ ...options, settings: prepared }).catch((error) => {
-        const isDefault = settings.library === "" && requested.length === 0;
-        throw isDefault && error.code === "ENGINE_OPTION" ? createBuildError(name, error) : error;
+        if (error.code !== "ENGINE_OPTION") throw error;
+        // The driver's messages about the library begin with this word.
+        const problem = firstLine(error.cause ?? error);
+        if (requested.length > 0 && !/^library /.test(problem))
+          throw createRefusedError(requested, problem);
+        throw createLibraryError(name, library, settings.library !== "", error.cause ?? error);
       });
       try {
         const opened = readOpenedStore(path.join(options.dir, "data"));
-        checkOptionsUsed(requested, opened, options, settings);
-        return addFacts(engine, library, opened, String(settings.optionsFile));
+        const ignoredOptions = checkOptionsUsed(requested, opened, options);
+        return addFacts(
+          engine,
+          library,
+          { ...opened, ignoredOptions },
+          String(settings.optionsFile),
+        );
       } catch (error) {
         await engine.close();
         throw error;
@@ -73,10 +83,16 @@ function checkLibrary(engine: string, file: string, isUsers: boolean): void {
   try {
     const [_firstBlock] = readBlocks(file, 0);
   } catch (cause) {
-    if (!isUsers) throw createBuildError(engine, cause);
-    const fix = "give the path of RocksDB's shared library, relative to the working directory";
-    throw new EngineError("ENGINE_OPTION", `setting library ${file}: ${firstLine(cause)}; ${fix}`);
+    throw createLibraryError(engine, file, isUsers, cause);
   }
+}
+
+function createLibraryError(engine: string, file: string, isUsers: boolean, cause: unknown) {
+  if (!isUsers) return createBuildError(engine, cause);
+  const fix = "give the path of RocksDB's shared library, relative to the working directory";
+  const problem = firstLine(cause);
+  const text = problem.includes("; ") ? problem : `${problem}; ${fix}`;
+  return new EngineError("ENGINE_OPTION", `setting library ${file}: ${text}`);
 }
 
 function createBuildError(engine: string, cause: unknown): EngineError {
@@ -100,14 +116,17 @@ function readRequestedOptions({ optionsFile, options }: Settings): RocksOption[]
   }
   // A structure may be changed in part, so only a plain value is replaced completely.
   const replaced = new Set(changes.filter(({ value }) => !/=/.test(value)).map(({ name }) => name));
-  const kept = parseOptionsFile(text, source).options.filter(({ name }) => !replaced.has(name));
+  const { version, options: all } = parseOptionsFile(text, source);
+  const kept = all.filter(({ name }) => !replaced.has(name));
   checkAllowed(kept, source);
-  return [...kept, ...changes];
+  const named: OptionSource = version ? `${source} (from RocksDB ${version})` : source;
+  return [...kept.map((option) => ({ ...option, source: named })), ...changes];
 }
 
 interface OpenedStore {
   readonly version: string;
   readonly options: ReadonlyMap<string, string>;
+  readonly ignoredOptions?: readonly string[];
   readonly hasHardwareCrc: boolean | undefined;
 }
 
@@ -128,23 +147,20 @@ function readOpenedStore(dataDir: string): OpenedStore {
   return { version, options: flattenOptions(options), hasHardwareCrc };
 }
 
+/** Returns the names of the options that RocksDB ignores without harm. */
 function checkOptionsUsed(
   options: readonly RocksOption[],
   opened: OpenedStore,
   { strictRecovery }: EngineOptions,
-  settings: Settings,
-): void {
+): string[] {
   const requested = flattenOptions(options);
   // Strict recovery replaces this mode with a stricter one.
   if (strictRecovery) requested.delete("wal_recovery_mode");
+  const harmless = listHarmlessOptions(requested, opened.options);
+  for (const name of harmless) requested.delete(name);
   const dropped = listDroppedOptions(requested, opened.options);
-  if (dropped.length === 0) return;
-  const sources = ["optionsFile", "options"].filter((name) => settings[name] !== "");
-  throw new EngineError(
-    "ENGINE_OPTION",
-    `RocksDB ${opened.version} does not apply ${dropped.join(", ")}; correct or remove ` +
-      `${dropped.length === 1 ? "it" : "them"} in the setting ${sources.join(" or ")}`,
-  );
+  if (dropped.length > 0) throw createDroppedError(options, dropped, opened.version);
+  return harmless;
 }
 
 /** The library is read in the first call of `stats`, which keeps it out of the time to open. */
@@ -153,6 +169,8 @@ function addFacts(engine: Engine, file: string, opened: OpenedStore, optionsFile
   const { version, hasHardwareCrc } = opened;
   const effectiveOptions = Object.fromEntries(opened.options);
   const fileHash = optionsFile !== "" && { optionsFileSha256: hashLibrary(optionsFile) };
+  const { ignoredOptions = [] } = opened;
+  const ignored = ignoredOptions.length > 0 && { ignoredOptions };
   let library: EngineStats["library"];
   engine.stats = () => {
     if (library === undefined) {
@@ -160,7 +178,7 @@ function addFacts(engine: Engine, file: string, opened: OpenedStore, optionsFile
       const crc = hasHardwareCrc !== undefined && { hasHardwareCrc };
       library = { version, sha256, hasAssertions, ...crc, ...fileHash };
     }
-    return { ...readStats(), library, effectiveOptions };
+    return { ...readStats(), library, effectiveOptions, ...ignored };
   };
   return engine;
 }

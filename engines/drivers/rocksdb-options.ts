@@ -10,6 +10,9 @@ export interface RocksOption {
   /** An option of the table format has the prefix `block_based_table_factory.`. */
   readonly name: string;
   readonly value: string;
+  /** The file and the line, for messages. They are absent in the setting `options`. */
+  readonly source?: OptionSource;
+  readonly line?: number;
 }
 
 /** Where options come from, as messages name it. */
@@ -108,7 +111,7 @@ export function parseOptionsFile(text: string, source: OptionSource): OptionsFil
       throw createError("is not name=value within a section, such as [DBOptions]");
     }
     if (splitAssignments(option.value) === undefined) throw createError("has unbalanced braces");
-    all.push({ name: prefix + option.name, value: option.value });
+    all.push({ name: prefix + option.name, value: option.value, line: i + 1 });
   }
   const options = all.filter(({ name }) => !/^version\./.test(name) && !FOLDER_OPTIONS.has(name));
   if (options.length === 0) throw createOptionError(source, "it has no options");

@@ -25,6 +25,10 @@ export function getEffectiveOptions({ stats }: Row): Record<string, string> | un
   return z.record(z.string(), z.string()).safeParse(stats.effectiveOptions).data;
 }
 
+export function listIgnoredOptions({ stats }: Row): string[] {
+  return z.array(z.string()).safeParse(stats.ignoredOptions).data ?? [];
+}
+
 /** Returns the library and the options file as conditions, which a gate requires to be equal. */
 export function listLibraryConditions(row: Row): string[] {
   const { sha256, optionsFileSha256 } = getLibraryFacts(row) ?? {};

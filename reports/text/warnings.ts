@@ -7,6 +7,7 @@ import { OPS_PER_SEC } from "../analysis/metrics.ts";
 import { hasSteps } from "../analysis/steps.ts";
 import { findRowProblems, findWrongWork } from "../analysis/validity.ts";
 import { listOmittedChecks } from "../model/checks.ts";
+import { listIgnoredOptions } from "../model/library.ts";
 import type { Result, Row } from "../model/result.ts";
 import { formatCount, formatNanoseconds } from "./format.ts";
 import { listMergeWarnings } from "./merge-warnings.ts";
@@ -59,6 +60,7 @@ export function listReportWarnings(
     add(warnOfUnsteadyRuns(result, names[i]!).map((text) => getPrefix(i) + text));
     add(warnOfTooFewFlushes(result).map((text) => getPrefix(i) + text));
     add(warnOfDurability(result).map((text) => getPrefix(i) + text));
+    add(result.rows.flatMap(warnOfIgnoredOptions).map((text) => getPrefix(i) + text));
     add(listMergeWarnings(result).map((text) => getPrefix(i) + text));
     add(listWorkloadNotes(result).map((text) => getPrefix(i) + text));
   });
@@ -122,6 +124,12 @@ function warnOfDurability(result: Result): string[] {
     byNote.set(durabilityNote, (byNote.get(durabilityNote) ?? new Set()).add(engine));
   }
   return [...byNote].map(([note, engines]) => `${[...engines].join(", ")}: ${note}`);
+}
+
+function warnOfIgnoredOptions(row: Row): string[] {
+  const names = listIgnoredOptions(row).join(", ");
+  const note = "ignores options that are retired and at their former defaults, or db_bench's own";
+  return names === "" ? [] : [`${row.engine} ${note}: ${names}.`];
 }
 
 function warnOfInvalidRuns(result: Result, rowName: RowName): string[] {

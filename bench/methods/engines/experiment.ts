@@ -4,6 +4,7 @@
 
 import { isDeepStrictEqual } from "node:util";
 import { EngineError } from "../../../engines/errors.ts";
+import { isDriverEngine } from "../../../engines/registry.ts";
 import { createSingleThreadError, supportsThreads } from "../../agents/generators.ts";
 import type { RunSettings } from "../../plan/combinations.ts";
 import {
@@ -124,11 +125,13 @@ function listSkipped(
   absentCount: number,
 ): SkippedEngine[] {
   const entire = rejections.filter(({ workload }) => workload === undefined);
-  for (const { settings, incompatibility } of entire) {
+  for (const { settings, incompatibility, unusedPath } of entire) {
     const { error } = incompatibility;
     // Rejected settings are an error only if no other configuration of the engine works.
     const isUsed = configurations.some((each) => each.settings.engine === settings.engine);
-    if (error !== undefined && !(error instanceof EngineError && isUsed)) throw error;
+    // The values of a driver include files and option strings, and one that never works is a typo.
+    const isTypo = isDriverEngine(settings.engine) && unusedPath !== undefined;
+    if (error !== undefined && (isTypo || !(error instanceof EngineError && isUsed))) throw error;
   }
   const skipped = entire.map(toSkipped);
   const isOptional = entire.some(({ incompatibility }) => {
@@ -149,7 +152,6 @@ function toSkipped({ settings, incompatibility }: Rejection): SkippedEngine {
     engine: cluster === undefined ? engine : formatClusterLabel(engine, cluster),
     // Every message about a skipped store begins with its name.
     reason: reason.startsWith(`${engine} `) ? `it${reason.slice(engine.length)}` : reason,
-    isAbsent: false,
   };
 }
 

@@ -8,8 +8,9 @@ import { describe, expect, test } from "vitest";
 import { probeEngine } from "../../../bench/measure/store.ts";
 import { getLibraryFacts } from "../../../reports/model/library.ts";
 import type { Result } from "../../../reports/model/result.ts";
+import { listReportWarnings } from "../../../reports/text/warnings.ts";
 import { newDir } from "../../bench/cli/new-dir.ts";
-import { cli } from "../../bench/cli/run-cli.ts";
+import { cli, fakeCli } from "../../bench/cli/run-cli.ts";
 
 const ENGINE = "rocksdb-native";
 
@@ -19,6 +20,15 @@ function writeOptionsFile(file: string, filter: string): string {
     ...['[TableOptions/BlockBasedTable "default"]', `filter_policy=${filter}`],
   ];
   fs.writeFileSync(file, lines.join("\n"));
+  return file;
+}
+
+function writeOldFile(...options: string[]): string {
+  const file = path.join(newDir(), "old.ini");
+  fs.writeFileSync(
+    file,
+    ["[Version]", "rocksdb_version=7.8.3", "[DBOptions]", ...options].join("\n"),
+  );
   return file;
 }
 
@@ -91,6 +101,50 @@ describe.skipIf(!process.env.RINGBENCH_DRIVERS)(`${ENGINE} (needs RINGBENCH_DRIV
     await expect(probeEngine(ENGINE, newDir(), { settings: { optionsFile } })).rejects.toThrow(
       /does not apply .*filter_policy=bloomfilter \(it uses nullptr\)/,
     );
+  });
+
+  test("retired options at their defaults, and db_bench's listener, only get a note", async () => {
+    const file = writeOldFile(
+      "access_hint_on_compaction_start=NORMAL",
+      "listeners={ErrorHandlerListener:ErrorHandlerListener}",
+    );
+    const { out, err } = await cli(
+      ...["engines", "--engines", ENGINE, "--setting", `${ENGINE}.optionsFile=${file}`, "--json"],
+      ...["--benchmarks", "fillseq", "--records", "50", "--repeat", "1", "--dir", newDir()],
+    );
+    expect(err).not.toContain("ENGINE_OPTION");
+    expect(listReportWarnings([JSON.parse(out)], []).join("\n")).toMatch(
+      /ignores options that .*: access_hint_on_compaction_start, listeners/,
+    );
+  });
+
+  test.each([
+    ["access_hint_on_compaction_start=WILLNEED", "does not apply"],
+    ["listeners={Mine:ErrorHandlerListener}", "does not apply"],
+    ["max_opn_files=1", "refuses"],
+  ])("the error for %s names the file, its line and its version", async (option, verb) => {
+    const settings = { optionsFile: writeOldFile("max_open_files=100", option) };
+    await expect(probeEngine(ENGINE, newDir(), { settings })).rejects.toThrow(
+      new RegExp(
+        `^setting optionsFile .*old.ini \\(from RocksDB 7.8.3\\): .*${verb} .*line 5.*library`,
+      ),
+    );
+  });
+
+  test.each([
+    [{ options: "max_opn_files=1" }, /^setting options: RocksDB refuses .*; correct or remove it/],
+    [{ library: "package.json" }, /^setting library .*; give the path of RocksDB's shared library/],
+  ])("%o is refused with its cause and its fix", async (settings, message) => {
+    await expect(probeEngine(ENGINE, newDir(), { settings })).rejects.toThrow(message);
+  });
+
+  test("a typo in one of two files stops the command", async () => {
+    const files = [writeOldFile("max_open_files=100"), writeOldFile("max_opn_files=100")];
+    const { exit, err } = await fakeCli(
+      ...["engines", "--engines", ENGINE, "--setting", `${ENGINE}.optionsFile=${files.join()}`],
+      ...["--dry-run", "--dir", newDir()],
+    );
+    expect([exit, err]).toEqual([64, expect.stringContaining(files[1]!)]);
   });
 
   test("a process refuses a second library and the binding", () => {
