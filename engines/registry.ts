@@ -74,6 +74,11 @@ export async function loadEngine(nameOrPathOrPackage: string): Promise<EngineMod
   if (isBuiltInDriver(nameOrPathOrPackage)) return loadBuiltInDriver(nameOrPathOrPackage);
   if (isLibrary(nameOrPathOrPackage)) return loadLibrary(nameOrPathOrPackage);
   const exports = await importUserModule(nameOrPathOrPackage, (cause, message) => {
+    if (/\.(?:c|cc|cpp|cxx|h|go|rs)$/.test(nameOrPathOrPackage)) {
+      const fix = "build it as a shared library (C: cc -O2 -shared -fPIC -o driver.so driver.c)";
+      const problem = `engine ${nameOrPathOrPackage} is source code`;
+      return new EngineError("ENGINE_UNKNOWN", `${problem}; ${fix}, and give the path of that`);
+    }
     const detail = `cannot load engine ${nameOrPathOrPackage}: ${message}`;
     return new EngineError("ENGINE_UNAVAILABLE", detail, { cause });
   });

@@ -63,12 +63,15 @@ export function describeMissingFile(specifier: string): string | undefined {
 
 export function isPath(specifier: string): boolean {
   const isUrl = specifier.startsWith("file:");
-  return !isUrl && (/^\.|\.(?:[cm]?[jt]s|so|dylib)$/.test(specifier) || path.isAbsolute(specifier));
+  return (
+    !isUrl &&
+    (/^\.|\.[cm]?[jt]s$/.test(specifier) || isLibrary(specifier) || path.isAbsolute(specifier))
+  );
 }
 
 /** Whether the specifier is the path of a driver, which is a shared library. */
 export function isLibrary(specifier: string): boolean {
-  return /\.(?:so|dylib)$/.test(specifier);
+  return /\.(?:so(?:\.\d+)*|dylib)$/.test(specifier);
 }
 
 export function isInstalledPackage(name: string): boolean {

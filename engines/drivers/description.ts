@@ -46,10 +46,23 @@ const DEFAULT_CAPABILITIES: Capabilities = {
   maxValueBytes: VALUE_BYTES_MIN_SUPPORTED,
 };
 
+const OPTIONAL_CAPABILITIES = ["osOnceFlushed", "weakSyncOn", "compactsOnWrites", "threads"];
+const FIELDS = ["name", "description", "version", "supports", "settings", "runtime"];
+
+/** A misspelled name would leave the default, which claims something else. */
+function checkNames(file: string, given: object, valid: readonly string[], prefix = ""): void {
+  const name = Object.keys(given).find((each) => !valid.includes(each));
+  if (name === undefined) return;
+  const problem = `the description of ${file} has the unknown field "${prefix}${name}"`;
+  throw new EngineError("ENGINE_UNKNOWN", `${problem}; use one of ${valid.join(", ")}`);
+}
+
 /** Throws ENGINE_UNKNOWN if the file is no driver, and ENGINE_UNAVAILABLE for another version. */
 export function readDescription(file: string): DriverDescription {
   const createError = (problem: string) => {
-    const fix = "`ringbench new engine --language c` writes a driver to start from";
+    const fix = /(?:^|\/)librocksdb[^/]*$/.test(file)
+      ? `measure this RocksDB with --engines rocksdb-native --setting rocksdb-native.library=${file}`
+      : "`ringbench new engine --language c` writes a driver to start from";
     return new EngineError("ENGINE_UNKNOWN", `${file} is not a driver: ${problem}; ${fix}`);
   };
   const [, version, json] = findDescription(file) ?? [];
@@ -70,6 +83,9 @@ export function readDescription(file: string): DriverDescription {
   for (const name of ["name", "description", "version"] as const) {
     if (typeof fields[name] !== "string") throw createError(`its description has no "${name}"`);
   }
+  checkNames(file, fields, FIELDS);
+  const capabilities = [...Object.keys(DEFAULT_CAPABILITIES), ...OPTIONAL_CAPABILITIES];
+  checkNames(file, fields.supports ?? {}, capabilities, "supports.");
   // The header has no functions for these.
   const fixed = { synchronous: true, verify: false, checkpoint: false };
   const supports = { ...DEFAULT_CAPABILITIES, ...fields.supports, ...fixed };

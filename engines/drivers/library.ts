@@ -78,6 +78,11 @@ export function loadDriver({ file, name, runtime, supports }: DriverDescription)
     throw createError(`Node ${process.version} has no node:ffi; use Node 26.10 or later`);
   }
   if (runtime !== undefined) claimRuntime(runtime, file, name);
+  const symbol = findUndefinedSymbol(file);
+  if (symbol !== undefined) {
+    const fix = "link the driver with the library or the object file that defines it";
+    throw createError(`${file} has an undefined symbol: ${symbol}; ${fix}`);
+  }
   let library: InstanceType<typeof ffi.DynamicLibrary>;
   try {
     library = new ffi.DynamicLibrary(file);
@@ -105,6 +110,20 @@ export function loadDriver({ file, name, runtime, supports }: DriverDescription)
   return functions;
 }
 
+/** RTLD_NOW and RTLD_NODELETE of Linux, in dlfcn.h. The linker of macOS finds such symbols. */
+const BIND_NOW_AND_STAY = 0x2 | 0x1000;
+
+/** `node:ffi` binds lazily, so an undefined symbol would end the process in its first call. */
+function findUndefinedSymbol(file: string): string | undefined {
+  try {
+    if (process.platform === "linux") process.dlopen({ exports: {} }, file, BIND_NOW_AND_STAY);
+    return undefined;
+  } catch (error) {
+    // A correct driver fails too, since it is no addon of Node.
+    return /undefined symbol: (.*)/.exec(firstLine(error))?.[1];
+  }
+}
+
 /** Holds a full chunk and then the longest record. Pages that are never touched take no memory. */
 const BUFFER_BYTES = NATIVE_VALUE_BYTES_MAX + 256 * 1024;
 
@@ -129,6 +148,10 @@ export function readError(result: number, what: string, dataDir: string): Engine
   const message = text.toString("utf8", 0, Math.max(0, text.indexOf(0)));
   const code = ERROR_CODES[result];
   if (code === undefined) return convertNativeError(new Error(message), what, dataDir);
+  if (code === "ENGINE_OPTION") {
+    // The folder is not the cause, and may be a temporary one that the user has never seen.
+    return new EngineError(code, `the driver refuses its settings: ${message}`, { cause: message });
+  }
   const place = code === "ENGINE_CORRUPTION" && { file: dataDir, offset: 0 };
   return new EngineError(code, `${what}: ${message}`, { ...place });
 }

@@ -48,8 +48,13 @@ export function markSubjects(subjects: readonly Subject[]): Subject[] {
 /** Returns a sentence that explains the mark, or none if there is no engine. */
 export function describeBindings(engines: readonly string[]): string[] {
   if (engines.length === 0) return [];
-  const names = [...new Set(engines.map((engine) => engine.split(" ")[0]))].join(", ");
-  return [`${names} ran through a binding for Node, whose cost is part of every operation.`];
+  const names = [...new Set(engines.map((engine) => engine.split(" ")[0]!))];
+  const drivers = names.flatMap((name) =>
+    /^(?:rocksdb|lmdb)$/.test(name) ? `${name}-native` : [],
+  );
+  const fix = `; use ${drivers.join(" and ")} instead, after \`ringbench drivers build\``;
+  const cost = "ran through a binding for Node, whose cost is part of every operation";
+  return [`${names.join(", ")} ${cost}${drivers.length > 0 ? fix : ""}.`];
 }
 
 export function describeRowBindings(rows: readonly Row[]): string[] {

@@ -14,7 +14,7 @@ import type { FoundPath } from "./version-paths.ts";
 import { measureRun } from "./versions.ts";
 
 const SIDES = ["base", "head"] as const;
-const MODULE_FILE = /\.(?:[cm]?[jt]sx?|node|so|dylib)$/;
+const MODULE_FILE = /\.(?:[cm]?[jt]sx?|node|so(?:\.\d+)*|dylib)$/;
 const WORKLOAD_KEY = /^(?:--)?(?:workloads?|benchmarks)$/;
 
 interface PreparedArgs {

@@ -99,6 +99,9 @@ function parseModuleType({ type }: NewFlags): ModuleType | undefined {
 }
 
 function createDriverProject(context: CliContext, dir: string, flags: NewFlags): void {
+  if (/^(?:c\+\+|cpp|cxx)$/i.test(flags.language!)) {
+    throw new UsageError("there is no starter in C++; use --language c, which also covers C++");
+  }
   const language = parseChoice("--language", flags.language!, LANGUAGES);
   const unused = (["type", "from"] as const).find((name) => flags[name] !== undefined);
   if (unused !== undefined) {
