@@ -22,7 +22,7 @@ import {
   parseTimeIn,
 } from "../../../spec/numbers.ts";
 import { isEmpty } from "../../../stores/cluster-folder.ts";
-import { isNodeResponding, readWanMs, waitForClusterReady } from "../../../stores/cluster-ready.ts";
+import { readWanMs, waitForClusterReady } from "../../../stores/cluster-ready.ts";
 import {
   createClusterFolder,
   findNodePid,
@@ -31,7 +31,6 @@ import {
   openDelayProxies,
   type ProcessClusterLayout,
   parsePort,
-  processExists,
   readNodeList,
   readSharedSettings,
   SETTINGS_NAME,
@@ -51,6 +50,7 @@ import {
   listFolderMembers,
 } from "./folder.ts";
 import { checkPorts, movePorts } from "./ports.ts";
+import { watchNodes } from "./watch-nodes.ts";
 
 const EXAMPLE = `
 Examples:
@@ -66,7 +66,6 @@ const CONFLICTS: readonly ConflictMode[] = ["dvv", "vector-clock", "lww", "linea
 const CALLS = ["stream", "unary"] as const;
 const NODES_MAX = 64;
 const DEFAULT_PORT = 7101;
-const WATCH_INTERVAL_MS = 200;
 
 interface UpFlags {
   readonly nodes?: string;
@@ -287,60 +286,6 @@ function parseAutoscale({ autoscale, nodeRequests }: UpFlags) {
   const requestsPerSecond = parseCount("--node-requests", nodeRequests, { min: 1 });
   const times = { intervalMs: 1000, smoothingMs: 5000, coolDownMs: 15_000 };
   return { autoscale: { ...limits, requestsPerSecond, ...times } };
-}
-
-/** Reports nodes that exit or come back up. It does not restart them. */
-export async function watchNodes(
-  context: CliContext,
-  dir: string,
-  ids: readonly string[],
-  signal: AbortSignal,
-): Promise<void> {
-  const down = new Set<string>();
-  /** Nodes that have been seen running. A node that is being added is listed before it starts. */
-  const started = new Set(ids);
-  /** Process ids of running nodes, cached since looking up a process is slow on some systems. */
-  const pids = new Map<string, number>();
-  while (!signal.aborted) {
-    await sleepOrAbort(context, WATCH_INTERVAL_MS, signal);
-    if (signal.aborted || isStopped(dir)) return;
-    for (const { id, address } of readNodeList(dir)) {
-      const known = pids.get(id);
-      if (known !== undefined && processExists(known)) continue;
-      const pid = findNodePid(dir, id);
-      const isDown = pid === undefined;
-      // A process exists before it has opened its store, and its start may still fail.
-      if (!isDown && down.has(id) && !(await isNodeResponding(address))) continue;
-      if (!isDown) {
-        pids.set(id, pid);
-        started.add(id);
-      }
-      if (isDown === down.has(id) || !started.has(id) || signal.aborted) continue;
-      if (isDown) down.add(id);
-      else down.delete(id);
-      if (!isDown) context.warn(`${id} is running again`);
-      else if (listFolderMembers(dir).some((node) => node.id === id)) {
-        context.warn(`${id} has exited; ${adviseOnLocalNode(context.program, dir, id)}`);
-      } else context.warn(`${id} is out of the ring, and has stopped`);
-    }
-  }
-}
-
-/** Resolves after `ms` milliseconds, or as soon as the signal is aborted. */
-export function sleepOrAbort(
-  { timer }: CliContext,
-  ms: number,
-  signal: AbortSignal,
-): Promise<void> {
-  return new Promise((resolve) => {
-    const end = (): void => {
-      cancel();
-      signal.removeEventListener("abort", end);
-      resolve();
-    };
-    const cancel = timer.after(ms * 1e6, end);
-    signal.addEventListener("abort", end);
-  });
 }
 
 export function createSleepFunction({ timer }: CliContext): (ms: number) => Promise<void> {

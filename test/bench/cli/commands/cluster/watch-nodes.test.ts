@@ -2,7 +2,7 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import fs from "node:fs";
 import { expect, test } from "vitest";
-import { watchNodes } from "../../../../../bench/cli/commands/cluster/up.ts";
+import { watchNodes } from "../../../../../bench/cli/commands/cluster/watch-nodes.ts";
 import type { CliContext } from "../../../../../bench/cli/context.ts";
 import { reservePort } from "../../../../support/free-port.ts";
 import { newDir } from "../../new-dir.ts";
