@@ -44,8 +44,10 @@ export function sumStats(all: readonly EngineStats[]): EngineStats {
     }
   }
   // All nodes have the same library and options.
-  const { library, effectiveOptions } = all.find((stats) => stats.library !== undefined) ?? {};
+  const { library, effectiveOptions, ignoredOptions } =
+    all.find((stats) => stats.library !== undefined) ?? {};
   if (library !== undefined) Object.assign(sums, { library, effectiveOptions });
+  if (ignoredOptions !== undefined) Object.assign(sums, { ignoredOptions });
   const failed = all.find(({ recovery }) => recovery?.backgroundFailure !== undefined);
   if (failed !== undefined) {
     sums.recovery = { backgroundFailure: failed.recovery!.backgroundFailure! };

@@ -26,5 +26,6 @@ export function suggestConform(
     const command = format(listPowerLossArgs(engine, row.durability));
     return `; its writes ${UNSYNCED}, and \`${command}\` shows what a power loss destroys`;
   }
-  return `; \`${format(engine === undefined ? ["conform"] : ["conform", engine])}\` may find the cause`;
+  const args = engine === undefined ? ["conform"] : ["conform", engine];
+  return `; \`${format(args)}\` may find the cause`;
 }

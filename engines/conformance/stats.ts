@@ -49,6 +49,7 @@ const FIELD_TYPES: Readonly<
   recovery: "info",
   library: "info",
   effectiveOptions: "info",
+  ignoredOptions: "info",
 };
 
 function expectNumber(name: string, value: unknown): void {

@@ -61,7 +61,7 @@ function checkNames(file: string, given: object, valid: readonly string[], prefi
 export function readDescription(file: string): DriverDescription {
   const createError = (problem: string) => {
     const fix = /(?:^|\/)librocksdb[^/]*$/.test(file)
-      ? `measure this RocksDB with --engines rocksdb-native --setting rocksdb-native.library=${file}`
+      ? `measure it with --engines rocksdb-native --setting rocksdb-native.library=${file}`
       : "`ringbench new engine --language c` writes a driver to start from";
     return new EngineError("ENGINE_UNKNOWN", `${file} is not a driver: ${problem}; ${fix}`);
   };

@@ -122,11 +122,11 @@ describe.skipIf(!process.env.RINGBENCH_DRIVERS)(`${ENGINE} (needs RINGBENCH_DRIV
     ["access_hint_on_compaction_start=WILLNEED", "does not apply"],
     ["listeners={Mine:ErrorHandlerListener}", "does not apply"],
     ["max_opn_files=1", "refuses"],
-  ])("the error for %s names the file, its line and its version", async (option, verb) => {
+  ])("the error for %s names the file, its line and its version", async (option, problem) => {
     const settings = { optionsFile: writeOldFile("max_open_files=100", option) };
     await expect(probeEngine(ENGINE, newDir(), { settings })).rejects.toThrow(
       new RegExp(
-        `^setting optionsFile .*old.ini \\(from RocksDB 7.8.3\\): .*${verb} .*line 5.*library`,
+        `^setting optionsFile .*old.ini \\(from RocksDB 7.8.3\\): .*${problem} .*line 5.*library`,
       ),
     );
   });

@@ -23,7 +23,7 @@ import { Exit, parseChoice, UsageError } from "../../../system/usage.ts";
 import { redactPasswords } from "../../../system/without-passwords.ts";
 import type { CliContext } from "../../context.ts";
 import { Interrupt } from "../../terminal/interrupt.ts";
-import { sleepOrAbort } from "../cluster/up.ts";
+import { sleepOrAbort } from "../cluster/watch-nodes.ts";
 import { createServerFaultCommands, ServerFaultController } from "./faults.ts";
 
 const EXAMPLE = `
