@@ -1,3 +1,5 @@
+// Watches the node processes of `cluster up`.
+
 import { isNodeResponding } from "../../../stores/cluster-ready.ts";
 import {
   findNodePid,
