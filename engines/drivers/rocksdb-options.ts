@@ -166,6 +166,16 @@ export function flattenOptions(options: readonly RocksOption[]): Map<string, str
 /** RocksDB applies these, but omits them from its file, or writes `-14:3:0` as a structure. */
 const UNVERIFIABLE = /^(?:rate_limiter_bytes_per_sec|(?:bottommost_)?compression_opts)$/;
 
+const PICK_DEFAULT = "18446744073709551614";
+
+/** The values with which RocksDB chooses (include/rocksdb/options.h and advanced_options.h). */
+const AUTOMATIC = new Set([
+  ...["arena_block_size=0", "max_compaction_bytes=0", "max_write_buffer_size_to_maintain=-1"],
+  // A rate limiter sets both of these, and universal compaction takes its period from `ttl`.
+  ...["delayed_write_rate=0", "bytes_per_sync=0", "periodic_compaction_seconds=0"],
+  ...[`ttl=${PICK_DEFAULT}`, `periodic_compaction_seconds=${PICK_DEFAULT}`],
+]);
+
 /** Describes each requested option that is not among the effective ones, or has another value. */
 export function listDroppedOptions(
   requested: ReadonlyMap<string, string>,
@@ -178,6 +188,7 @@ export function listDroppedOptions(
     }
     // A memtable's short name may not resemble its class, but an unknown one leaves the default.
     if (/^memtable(?:_factory)?$/.test(name) && used !== "SkipListFactory") return [];
+    if (AUTOMATIC.has(`${name}=${value}`)) return [];
     return isSameValue(value, used) ? [] : [`${name}=${value} (it uses ${used || "nothing"})`];
   });
 }
@@ -186,11 +197,9 @@ function isSameValue(requested: string, used: string): boolean {
   if (requested === used) return true;
   if (NULL.test(requested) || NULL.test(used)) return NULL.test(requested) && NULL.test(used);
   const [wanted, got] = [parseNumber(requested), parseNumber(used)];
-  if (wanted !== undefined && got !== undefined) {
-    // With 0, -1 or nearly 2^64, an option asks RocksDB to choose. Files have six decimals.
-    const isAutomatic = requested !== "false" && (wanted <= 0 || wanted >= 2 ** 63);
-    return isAutomatic || Math.abs(wanted - got) < 1e-6;
-  }
+  // Files have six decimals. An unsigned option stores -1 as its largest value.
+  if (wanted === -1 && (got === 2 ** 64 || got === 2 ** 32 - 1)) return true;
+  if (wanted !== undefined && got !== undefined) return Math.abs(wanted - got) < 1e-6;
   if (/^k[A-Z]/.test(requested)) return false;
   // RocksDB writes the full name of an object: `fixed:8` becomes `rocksdb.FixedPrefix.8`.
   const simplify = (text: string) => text.toLowerCase().replaceAll(/^rocksdb\.|_/g, "");

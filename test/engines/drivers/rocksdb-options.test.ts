@@ -68,7 +68,10 @@ describe("options of RocksDB", () => {
   });
 
   test.each([
-    ["a=4M;b=1;c=0.5;d=0;e=nullptr", "a=4194304;b=true;c=0.500000;d=1024", []],
+    ["a=4M;b=1;c=0.5;e=nullptr", "a=4194304;b=true;c=0.500000", []],
+    ["arena_block_size=0;ttl=18446744073709551614", "arena_block_size=1024;ttl=2592000", []],
+    ["max_open_files=0", "max_open_files=20", ["max_open_files=0 (it uses 20)"]],
+    ["a=-1;ttl=0", "a=20;ttl=5", ["a=-1 (it uses 20)", "ttl=0 (it uses 5)"]],
     ["a=fixed:8;b={c=2}", "a=rocksdb.FixedPrefix.8;b={c=2;d=3}", []],
     ["a=1;b={c=2}", "b={c=3}", ["a=1 (ignored)", "b.c=2 (it uses 3)"]],
     ["a=bloomfilter", "a=nullptr", ["a=bloomfilter (it uses nullptr)"]],
