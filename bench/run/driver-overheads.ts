@@ -12,7 +12,8 @@ import type { Row } from "../../reports/model/result.ts";
 import { formatNanoseconds } from "../../reports/text/format.ts";
 import type { PlannedRun } from "../plan/planned-run.ts";
 import { DataDir } from "../system/data-dir.ts";
-import { computeRowOverhead, isGathered, type LoopCosts } from "./row-overhead.ts";
+import { listRowWarnings, warnOfOutdatedDriver } from "./driver-warnings.ts";
+import { computeRowOverhead, type LoopCosts } from "./row-overhead.ts";
 import type { RunObserver } from "./run-observer.ts";
 
 export interface OverheadRequest {
@@ -49,7 +50,11 @@ export async function measureInChild(
   }
 }
 
+const NOT_MEASURED =
+  "overhead not measured, because its native loop (rb_loop) is missing or failed";
+
 export class DriverOverheads {
+  readonly #shown = new Set<string>();
   readonly #costs = new Map<string, LoopCosts | undefined>();
 
   async measure(runs: readonly PlannedRun[], dataParent: string, observer: RunObserver) {
@@ -64,22 +69,31 @@ export class DriverOverheads {
       const request = { engine, settings, dataParent, ...SIZES, records, valueBytes };
       const costs = await measureInChild(request, observer.signal).catch(() => undefined);
       this.#costs.set(identify(run), costs);
-      if (costs !== undefined || observer.signal.aborted) continue;
-      const problem = "its native loop (rb_loop) is missing or failed";
-      observer.progress.reportSkipped(`${engine}: overhead not measured, because ${problem}`);
     }
   }
 
-  addTo(row: Row, run: PlannedRun): Row {
-    const costs = this.#costs.get(identify(run));
-    if (costs === undefined) return row;
+  /** Adds the overhead and the warnings to a driver's row. The terminal gets each warning once. */
+  addTo(row: Row, run: PlannedRun, { progress, signal }: RunObserver): Row {
+    const [isMeasured, costs] = [this.#costs.has(identify(run)), this.#costs.get(identify(run))];
+    const warnings = [
+      ...(isMeasured && costs === undefined && !signal.aborted ? [NOT_MEASURED] : []),
+      ...(run.store === undefined ? warnOfOutdatedDriver(run.engine) : []),
+      ...(isMeasured ? listRowWarnings(row) : []),
+    ];
+    for (const line of warnings.map((text) => `${run.engine}: ${text}`)) {
+      if (!this.#shown.has(line)) progress.reportSkipped(line);
+      this.#shown.add(line);
+    }
+    const notes = [...row.notes, ...warnings];
+    if (costs === undefined) return warnings.length === 0 ? row : { ...row, notes };
     const scale = Math.max(1, run.workload.valueBytes / VALUE_BYTES_MAX);
     const driverOverhead = computeRowOverhead(costs, row, scale);
-    const { operationNs } = driverOverhead;
-    const added = `its driver adds ${formatNanoseconds(operationNs)} to an operation`;
-    const gathered = "the concurrent writes of a thread reach it as one batch, not as single calls";
-    const notes = [...row.notes, added, ...(isGathered(row) ? [gathered] : [])];
-    return { ...row, driverOverhead, notes };
+    const added = formatNanoseconds(driverOverhead.operationNs);
+    return {
+      ...row,
+      driverOverhead,
+      notes: [...notes, `its driver adds ${added} to an operation`],
+    };
   }
 }
 

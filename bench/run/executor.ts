@@ -64,7 +64,7 @@ export function createExecutor(context: HostContext, options: ExecutorOptions): 
     onTrial?.({ trial, source: options.source, rows });
     for await (const measured of executeAny(trial, observer)) {
       const run = trial.runs[rows.length]!;
-      const row = overheads.addTo(durability.addTo(measured, run), run);
+      const row = overheads.addTo(durability.addTo(measured, run), run, observer);
       rows.push(row);
       yield row;
     }

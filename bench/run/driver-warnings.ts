@@ -1,0 +1,46 @@
+// The facts about a driver's row that change what its numbers mean.
+
+import { z } from "zod";
+import { isDriverBuilt } from "../../engines/drivers/catalog.ts";
+import { isBuiltInDriver } from "../../engines/registry.ts";
+import { getEffectiveOptions, getLibraryFacts } from "../../reports/model/library.ts";
+import type { Row } from "../../reports/model/result.ts";
+import { formatBytes } from "../../reports/text/format.ts";
+import { findInstalledRecipe } from "../drivers/build.ts";
+import { isGathered } from "./row-overhead.ts";
+
+export function warnOfOutdatedDriver(engine: string): string[] {
+  if (!isBuiltInDriver(engine) || !isDriverBuilt(engine) || findInstalledRecipe(engine)) return [];
+  const fix = `run \`ringbench drivers build ${engine}\``;
+  return [`its driver was built from other sources than this release's; ${fix}`];
+}
+
+export function listRowWarnings(row: Row): string[] {
+  const gathered = "the concurrent writes of a thread's clients were gathered into one commit";
+  return [...(isGathered(row) ? [gathered] : []), ...warnOfLibrary(row), ...warnOfMemtables(row)];
+}
+
+function warnOfLibrary(row: Row): string[] {
+  const { hasAssertions, hasHardwareCrc } = getLibraryFacts(row) ?? {};
+  const flaws = [hasAssertions && "assertions", hasHardwareCrc === false && "software CRC"];
+  const text = flaws.filter(Boolean).join(" and ");
+  const fix = "`ringbench drivers build rocksdb-native --from-source` builds a faster one";
+  return text === "" ? [] : [`its library is slowed by ${text}; ${fix}`];
+}
+
+const recoverySchema = z.object({ blockCacheBytes: z.number() });
+
+/** RocksDB's driver keeps a part of the cache for blocks, however large a user's memtables are. */
+function warnOfMemtables(row: Row): string[] {
+  const options = getEffectiveOptions(row) ?? {};
+  const blockBytes = recoverySchema.safeParse(row.stats.recovery).data?.blockCacheBytes ?? 0;
+  const memtableBytes = Math.min(
+    Number(options.write_buffer_size) * Number(options.max_write_buffer_number),
+    Number(options.db_write_buffer_size) || Infinity,
+  );
+  const budgetBytes = memtableBytes + blockBytes;
+  if (!(budgetBytes > Number(row.cacheBytes))) return [];
+  const [budget, cache] = [budgetBytes, row.cacheBytes].map(formatBytes);
+  const fix = "lower write_buffer_size or raise --cache";
+  return [`its memtables and block cache have ${budget}, not the cache of ${cache}; ${fix}`];
+}

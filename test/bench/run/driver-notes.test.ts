@@ -1,0 +1,62 @@
+// What a user must know about a driver reaches the terminal once, and every row.
+
+import fs from "node:fs";
+import path from "node:path";
+import { afterEach, expect, test, vi } from "vitest";
+import type { PlannedRun } from "../../../bench/plan/planned-run.ts";
+import { DriverOverheads } from "../../../bench/run/driver-overheads.ts";
+import type { RunObserver } from "../../../bench/run/run-observer.ts";
+import { hashDriverSources } from "../../../engines/drivers/catalog.ts";
+import type { Row } from "../../../reports/model/result.ts";
+import { makeRow } from "../../reports/fixture.ts";
+import { newDir } from "../cli/new-dir.ts";
+
+afterEach(() => vi.unstubAllEnvs());
+
+/** Installs a driver that has only a description, so that its native loop cannot run. */
+function installDriver(sources = hashDriverSources("redb")): void {
+  const dir = newDir();
+  const description = JSON.stringify({ name: "redb", description: "a stub", version: "1" });
+  fs.writeFileSync(path.join(dir, "redb.so"), `ringbench-driver/1 ${description}\0`);
+  const record = { sources, origin: "the crates in Cargo.lock" };
+  fs.writeFileSync(path.join(dir, "redb.build.json"), JSON.stringify(record));
+  vi.stubEnv("RINGBENCH_DRIVERS", dir);
+}
+
+async function expectNotes(over: Partial<Row>, ...patterns: RegExp[]): Promise<void> {
+  const lines: string[] = [];
+  const progress = { reportSkipped: (line: string) => void lines.push(line) };
+  const observer = { signal: new AbortController().signal, progress } as RunObserver;
+  const workload = { valueBytes: 100 };
+  const run = { target: "engine", engine: "redb", engineSettings: {}, workload } as PlannedRun;
+  const row = { ...makeRow({ engine: "redb" }), concurrency: 1, notes: [], ...over };
+  const overheads = new DriverOverheads();
+  const expected = [/overhead not measured/, ...patterns].map((each) =>
+    expect.stringMatching(each),
+  );
+  for (let repeat = 0; repeat < 2; repeat++) {
+    await overheads.measure([run], newDir(), observer);
+    expect(overheads.addTo(row, run, observer).notes).toEqual(expected);
+  }
+  expect(lines).toEqual(expected);
+}
+
+test("a driver that was built from other sources is outdated", async () => {
+  installDriver("other");
+  await expectNotes({}, /other sources.*ringbench drivers build redb/);
+});
+
+test("gathered writes, a slow library and memtables beyond the cache are stated", async () => {
+  installDriver();
+  const stats = {
+    library: { version: "1", sha256: "0", hasAssertions: true, hasHardwareCrc: false },
+    effectiveOptions: { write_buffer_size: "67108864", max_write_buffer_number: "2" },
+    recovery: { blockCacheBytes: 8 * 2 ** 20 },
+  };
+  await expectNotes(
+    { stats, cacheBytes: 32 * 2 ** 20, concurrency: 8, durability: "os" },
+    /one commit/,
+    /assertions and software CRC.*drivers build rocksdb-native --from-source/,
+    /136\sMiB.* 32\.0\sMiB/,
+  );
+});
