@@ -33,7 +33,7 @@ export interface ResultInputs {
   readonly protocols?: Result["protocols"];
   readonly environment: Environment;
   readonly config: Readonly<Record<string, unknown>>;
-  readonly skipped: readonly { readonly engine: string; readonly reason: string }[];
+  readonly skipped: Readonly<Result["skipped"]>;
   readonly rows: readonly Row[];
   readonly partial: boolean;
   /** The recommended engine for each workload. */
@@ -77,7 +77,9 @@ export function makeResult(inputs: ResultInputs): Result {
     // The config is plain data that may contain store addresses anywhere, so strip passwords from
     // all of it.
     config: JSON.parse(toRedactedJson(inputs.config)),
-    skipped: inputs.skipped.map(({ engine, reason }) => ({ engine, reason })),
+    skipped: inputs.skipped.map(({ engine, reason, isOnlyLoss }) => {
+      return { engine, reason, ...(isOnlyLoss && { isOnlyLoss }) };
+    }),
     rows: inputs.rows.map((row) => addEnvironmentHash(row, inputs.environment)),
     ...(inputs.choices === undefined ? {} : { choices: inputs.choices }),
     ...(inputs.answer === undefined ? {} : { answer: inputs.answer }),

@@ -33,6 +33,8 @@ export interface PlanOutcome {
   readonly runs: readonly ExperimentRun[];
   /** Whether the experiment, or one of its runs, ended early. */
   readonly partial: boolean;
+  /** Set if stores have failed, and all others have finished. */
+  readonly haveOthersFinished?: true;
   /** The error that prevented storing a row. */
   readonly failure?: unknown;
 }
@@ -74,7 +76,11 @@ export async function measurePlan(
     const incomparable = `the store failed after ${length} of ${configuration.repeat} runs`;
     return { run, row: { ...row, incomparable } };
   });
+  const haveOthersFinished = trials.every((trial) => {
+    return failed.has(trial.planned.configuration) || complete.some((each) => each.trial === trial);
+  });
   return {
+    ...(failed.size > 0 && haveOthersFinished && { haveOthersFinished }),
     ...collectRows(plan, marked, complete.length < trials.length || failure !== undefined),
     ...(failure !== undefined && { failure }),
   };

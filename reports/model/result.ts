@@ -515,7 +515,14 @@ export const resultSchema = z.object({
   /** All settings by name, including defaults. */
   config: z.record(z.string(), z.unknown()),
   /** Engines that were requested but produced no rows, with the reason. */
-  skipped: z.array(z.object({ engine: z.string(), reason: z.string() })),
+  skipped: z.array(
+    z.object({
+      engine: z.string(),
+      reason: z.string(),
+      /** Set if the store failed, and the result is partial only because of such failures. */
+      isOnlyLoss: z.literal(true).optional(),
+    }),
+  ),
   rows: z.array(rowSchema),
   /** The engine recommendation for each workload, by name; absent if none was made. */
   choices: z.record(z.string(), choiceSchema).optional(),

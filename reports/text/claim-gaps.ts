@@ -3,6 +3,7 @@
 
 import type { Result } from "../model/result.ts";
 import { formatCountWithNoun, formatNames } from "./format.ts";
+import { describeEarlyEnd } from "./warnings.ts";
 
 /** Whether the missing runs of a result could still overturn its verdicts. */
 export function isProvisional({ partial, merge }: Result): boolean {
@@ -26,8 +27,9 @@ export function listClaimGaps(result: Result): string[] {
   ].map((gap) => `Not checked: ${gap}.`);
 }
 
-function describeMissingRuns({ merge }: Result): string {
+function describeMissingRuns(result: Result): string {
+  const { merge } = result;
   return merge?.missingBlockCount
     ? `no shard finished ${merge.missingBlockCount} of ${merge.blockCount} blocks`
-    : "the benchmark was stopped early";
+    : describeEarlyEnd(result);
 }

@@ -9,7 +9,7 @@ import { findRowProblems, findWrongWork } from "../analysis/validity.ts";
 import { listOmittedChecks } from "../model/checks.ts";
 import { listIgnoredOptions } from "../model/library.ts";
 import type { Result, Row } from "../model/result.ts";
-import { formatCount, formatNanoseconds } from "./format.ts";
+import { formatCount, formatNames, formatNanoseconds } from "./format.ts";
 import { listMergeWarnings } from "./merge-warnings.ts";
 import { toSingleLine } from "./plain-text.ts";
 import { createRunNamer } from "./run-names.ts";
@@ -101,7 +101,13 @@ function warnOfPartialRuns(result: Result, rowName: RowName): string[] {
   }
   if (rows.length === 0 && (losses.length > 0 || !result.partial)) return losses;
   const interrupted = rows.length === 0 ? "" : ` Interrupted: ${rows.map(rowName).join(", ")}.`;
-  return [`Partial result: the benchmark was stopped early.${interrupted}`, ...losses];
+  return [`Partial result: ${describeEarlyEnd(result)}.${interrupted}`, ...losses];
+}
+
+export function describeEarlyEnd({ skipped }: Result): string {
+  const failed = new Set(skipped.flatMap(({ engine, isOnlyLoss }) => (isOnlyLoss ? engine : [])));
+  if (failed.size === 0) return "the benchmark was stopped early";
+  return `${formatNames([...failed])} failed, but nothing else is missing`;
 }
 
 /** Returns one warning per reason, because a hundred runs may fail for the same reason. */

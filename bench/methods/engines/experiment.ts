@@ -133,7 +133,7 @@ function listSkipped(
     const isTypo = isDriverEngine(settings.engine) && unusedPath !== undefined;
     if (error !== undefined && (isTypo || !(error instanceof EngineError && isUsed))) throw error;
   }
-  const skipped = entire.map(toSkipped);
+  const skipped = entire.map((each) => toSkipped(each, configurations));
   const isOptional = entire.some(({ incompatibility }) => {
     return OPTIONAL_SETTINGS.includes(incompatibility.at) || incompatibility.missing !== undefined;
   });
@@ -144,12 +144,19 @@ function listSkipped(
   return [...new Map(skipped.map((each) => [`${each.engine} ${each.reason}`, each])).values()];
 }
 
-function toSkipped({ settings, incompatibility }: Rejection): SkippedEngine {
-  const { engine, cluster } = settings;
+function toSkipped(
+  { settings, incompatibility }: Rejection,
+  running: readonly Configuration[],
+): SkippedEngine {
+  const { engine, engineSettings, cluster } = settings;
+  const name = cluster === undefined ? engine : formatClusterLabel(engine, cluster);
+  const hasVariant = running.some(({ settings: other }) => {
+    return other.engine === engine && !isDeepStrictEqual(other.engineSettings, engineSettings);
+  });
   const { missing } = incompatibility;
   const reason = missing ? `it does not support ${missing}` : incompatibility.reason;
   return {
-    engine: cluster === undefined ? engine : formatClusterLabel(engine, cluster),
+    engine: hasVariant ? withSettings(name, engineSettings) : name,
     // Every message about a skipped store begins with its name.
     reason: reason.startsWith(`${engine} `) ? `it${reason.slice(engine.length)}` : reason,
   };

@@ -157,7 +157,9 @@ async function compare(
     },
   });
   const [failure = outcome.failure] = errors;
-  return { rows, partial, failed, ...(failure !== undefined && { failure }) };
+  const isOnlyLoss = outcome.haveOthersFinished;
+  const skipped = failed.map((each) => ({ ...each, ...(isOnlyLoss && { isOnlyLoss }) }));
+  return { rows, partial, failed: skipped, ...(failure !== undefined && { failure }) };
 }
 
 function listClusters(
