@@ -95,7 +95,7 @@ describe.skipIf(!hasProgram(process.env, ["cc"]))("a driver in C (needs cc)", ()
     const args = ["engines", "--engines", "./crash.so,memory", ...SMALL, "--json"];
     const { rows, skipped }: Result = JSON.parse(runRingbench(args).stdout);
     const reason = `the worker process crashed in native code: ${signal}`;
-    expect(skipped).toEqual([{ engine: "in-c", reason }]);
+    expect(skipped).toEqual([{ engine: "in-c", reason, isOnlyLoss: true }]);
     expect(rows).toMatchObject([{ engine: "memory", operations: 200 }]);
   });
 });

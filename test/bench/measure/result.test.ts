@@ -62,7 +62,7 @@ test("a row notes pending compaction, both at the start and at the end of a run"
 });
 
 test("a row notes when a durability level means something else for its engine", async () => {
-  expect(await getDurabilityNote("lmdb", "os", "linux")).toContain("syncs as at durability group");
+  expect(await getDurabilityNote("lmdb", "os", "linux")).toContain("a power loss may destroy");
   expect(await getDurabilityNote("leveldb", "group", "linux")).toBeUndefined();
   expect(await getDurabilityNote("leveldb", "os", "darwin")).toBeUndefined();
   expect(await getDurabilityNote("leveldb", "sync", "darwin")).toContain("the drive's cache");

@@ -96,11 +96,11 @@ describe.skipIf(!process.env.RINGBENCH_DRIVERS)(`${ENGINE} (needs RINGBENCH_DRIV
     expect(runScript(script)).toBe("4");
   });
 
-  test("a variant whose options are refused is skipped under its own name", async () => {
+  test("a variant whose options are refused stops the command, and is named", async () => {
     const variants = `${ENGINE}.options=num_levels=5,num_levels=many`;
     const flags = ["--engines", ENGINE, "--setting", variants, "--dry-run"];
-    const { err } = await cli("engines", ...flags);
-    expect(err).toContain(`skipping engine ${ENGINE} options=num_levels=many: `);
+    const { exit, err } = await cli("engines", ...flags);
+    expect([exit, err]).toEqual([64, expect.stringContaining("RocksDB refuses num_levels=many")]);
   });
 
   test("a filter that RocksDB silently drops is an error", async () => {

@@ -107,7 +107,7 @@ test("an invalid combination is skipped, and the other combinations run", async 
   const memtables = ["--setting", "lsm.memtableBytes=64KiB,1MiB", "--cache", "1MiB"];
   const lsm = await runEngines("--engines", "lsm", ...memtables);
   expect(lsm.rows.map(({ engine }) => engine)).toEqual(["lsm memtableBytes=65536"]);
-  expect(lsm.err).toContain("skipping engine lsm: conflicting settings for engine lsm");
+  expect(lsm.err).toContain("skipping engine lsm memtableBytes=1048576: conflicting settings");
 });
 
 test.each([
