@@ -190,3 +190,10 @@ export function listChoiceColumns(rows: readonly ChoiceRow[]): ChoiceColumn[] {
     return rows.some(isInformative);
   });
 }
+
+/** Tables add this column if some engines stopped earlier than others. */
+export const TRIALS_COLUMN: ChoiceColumn = {
+  title: ["Trials"],
+  read: ({ trials }) => trials,
+  format: String,
+};

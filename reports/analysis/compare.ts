@@ -10,11 +10,13 @@
 //     but can only raise the variance of a pair (`estimateVariance`).
 //  5. A value of zero has no logarithm. Such samples get Fieller's interval of the ratio of means.
 //  6. A lead must also exceed what the loser's driver costs it beyond the winner's.
+//  7. If repeats share a store, the interval allows for an assumed difference between stores.
 
 import { quantileOfNormal, quantileOfT } from "./distributions.ts";
 import {
   areAllPositive,
   computeSampleVariance,
+  computeStoreVariance,
   mean,
   type Noise,
   type Samples,
@@ -34,7 +36,9 @@ export const DEFAULT_MARGIN = 0.05;
  * `method`; if that field is absent, the version is 1. Increase it for any change that can alter a
  * verdict. `publish` checks each verdict with the version that produced it.
  */
-export const METHOD_VERSION = 2;
+export const METHOD_VERSION = 3;
+/** Version 3 changed only recommendations, so claims and repeats are evaluated as by version 2. */
+export const CLAIMS_METHOD_VERSION_MIN = 2;
 
 export type Direction = "higher" | "lower";
 export type Verdict = "better" | "worse" | "equivalent" | "inconclusive";
@@ -55,6 +59,11 @@ export interface CompareOptions extends EstimateOptions {
   readonly better?: Direction;
   /** The equivalence margin, as a non-negative fraction. Default: `DEFAULT_MARGIN`. */
   readonly margin?: number;
+  /**
+   * The interval is at least as wide as the pair's own variance requires for this error rate. That
+   * bounds the errors of an entry that is far noisier than `noise`. Default: no such bound.
+   */
+  readonly unpooledErrorRate?: number;
 }
 
 export interface Comparison {
@@ -84,6 +93,7 @@ const UNBOUNDED: Interval = [0, Number.POSITIVE_INFINITY];
 
 export function compare(a: Samples, b: Samples, options: CompareOptions = {}): Comparison {
   const { better = "higher", errorRate = DEFAULT_ERROR_RATE, margin = DEFAULT_MARGIN } = options;
+  const { unpooledErrorRate } = options;
   const repeats = [...a.keys()].filter((repeat) => b.has(repeat));
   const left = repeats.map((repeat) => a.get(repeat)!);
   const right = repeats.map((repeat) => b.get(repeat)!);
@@ -99,8 +109,16 @@ export function compare(a: Samples, b: Samples, options: CompareOptions = {}): C
   if (runs < 2 || Math.min(...left, ...right) < 0)
     return { verdict: "inconclusive", ratio, interval: UNBOUNDED, runs };
   const pooled = hasZero ? undefined : options.noise?.pairedDifference;
-  const { variance, degreesOfFreedom } = estimateVariance(logs, pooled);
-  const halfWidth = Math.exp(quantileOfT(errorRate, degreesOfFreedom) * Math.sqrt(variance / runs));
+  const estimate = estimateVariance(logs, pooled);
+  const storeVariance = computeStoreVariance(a, repeats) + computeStoreVariance(b, repeats);
+  const computeHalfWidth = ({ variance, degreesOfFreedom }: Variance, rate: number) => {
+    const byRuns = quantileOfT(rate, degreesOfFreedom) * Math.sqrt(variance / runs);
+    return Math.exp(Math.hypot(byRuns, quantileOfNormal(rate) * Math.sqrt(storeVariance)));
+  };
+  const halfWidth = Math.max(
+    computeHalfWidth(estimate, errorRate),
+    unpooledErrorRate ? computeHalfWidth(computeSampleVariance(logs), unpooledErrorRate) : 1,
+  );
   const interval: Interval = hasZero
     ? findFiellerInterval(left, right, errorRate)
     : [ratio / halfWidth, ratio * halfWidth];
@@ -119,9 +137,12 @@ export function compare(a: Samples, b: Samples, options: CompareOptions = {}): C
   if (verdict !== "inconclusive" && lead <= 1) {
     return { verdict: "inconclusive", ratio, interval, runs, isWithinOverhead: true };
   }
+  // More runs may share their stores too, so only the rest of the lead can be resolved.
+  const storeSquare = quantileOfNormal(errorRate) ** 2 * storeVariance;
+  const restSquare = Math.log(Math.max(lead, 1 + margin)) ** 2 - storeSquare;
   const runsNeeded = countRunsNeeded({
-    ratio: Math.max(lead, 1 + margin),
-    deviation: Math.sqrt(variance / 2),
+    ratio: Math.exp(Math.sqrt(Math.max(0, restSquare))),
+    deviation: Math.sqrt(estimate.variance / 2),
     errorRate,
     entries: 1 + (pooled?.degreesOfFreedom ?? 0) / (runs - 1),
     runsMin: runs + 1,

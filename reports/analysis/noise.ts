@@ -5,6 +5,36 @@
 export interface Samples extends ReadonlyMap<number, number> {
   /** For a driver: how many times better the values would be without its adapter. Default: 1. */
   readonly overheadFactor?: number;
+  /** Absent if each repeat had a store of its own. */
+  readonly loads?: Loads;
+}
+
+/** Equally loaded stores differ in speed, which the repeats on one store cannot show. */
+export interface Loads {
+  /** The first repeat on each store, in ascending order. */
+  readonly repeats: readonly number[];
+  /** The assumed standard deviation of the logarithm of a store's value; 0.05 is about 5 %. */
+  readonly deviation: number;
+}
+
+export function selectRepeats(samples: Samples, isKept: (repeat: number) => boolean): Samples {
+  // Spreading a map copies its own properties, and none of its entries.
+  return Object.assign(new Map([...samples].filter(([repeat]) => isKept(repeat))), { ...samples });
+}
+
+/**
+ * Returns the variance that the stores add to the mean of these repeats, beyond what the variance
+ * between the repeats accounts for. It is 0 if each repeat had its own store.
+ */
+export function computeStoreVariance({ loads }: Samples, repeats: readonly number[]): number {
+  if (loads === undefined) return 0;
+  const stores = Map.groupBy(repeats, (repeat) => loads.repeats.findLast((at) => at <= repeat));
+  const { length: n } = repeats;
+  const samePairs = [...stores.values()].reduce(
+    (sum, { length }) => sum + length * (length - 1),
+    0,
+  );
+  return (loads.deviation ** 2 * samePairs) / (n * (n - 1));
 }
 
 /** Rebuilds samples that were stored without their rows. */

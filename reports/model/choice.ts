@@ -3,7 +3,7 @@
 
 import { z } from "zod";
 
-/** The allowed probability of ordering any pair wrongly, in total over all interim analyses. */
+/** The allowed probability that any best engine is called slower, in total over all looks. */
 export const CHOICE_ERROR_RATE = 0.01;
 
 export const pairSchema = z.object({
@@ -127,6 +127,12 @@ export const choiceRowSchema = z.object({
   /** For a driver: the time that its adapter adds to an operation. */
   driverOverheadNs: z.number().optional(),
   sustained: sustainedRunSchema.optional(),
+  /** The number of its trials. It is absent before `method` 3, where every engine has `starts`. */
+  trials: z.int().nonnegative().optional(),
+  /** The faster engine that put it out of the race, and the round of that look. */
+  beaten: z.object({ by: z.string(), round: z.int().nonnegative() }).optional(),
+  /** The first round on each store that was loaded for it; absent if `storeDeviation` is. */
+  loadRounds: z.array(z.int().nonnegative()).optional(),
   /** The share of a trace that a trial replayed, 0 to 1. */
   traceShare: z.number().optional(),
   /** Why the engine did not complete the measurement. */
@@ -205,6 +211,12 @@ export const choiceSchema = z.object({
      */
     engines: z.array(z.string()),
     text: z.string(),
+    /**
+     * The first of `engines` is at most this far behind the best engine, in percent of that one's
+     * throughput; at a fixed rate, the lowest p99 is at most this far below its own. Absent if no
+     * bound is known, and before `method` 3.
+     */
+    lossBoundPercent: z.number().min(0).max(100).optional(),
   }),
   /** The fixed rate of `--rate`. With it, "faster" means a lower p99 response time. */
   ratePerSec: z.number().positive().optional(),
@@ -215,6 +227,21 @@ export const choiceSchema = z.object({
    * `--seconds` was too short for one, and absent for `start` and in earlier releases.
    */
   leaders: z.array(z.string()).optional(),
+  /**
+   * The engines that can be the best, in the order of `rows`: those that are neither ruled out nor
+   * beaten. Absent before `method` 3.
+   */
+  candidates: z.array(z.string()).optional(),
+  /** Each analysis of the trials up to a round, with its error rate. Absent before `method` 3. */
+  looks: z
+    .array(z.object({ round: z.int().nonnegative(), errorRate: z.number().positive().max(1) }))
+    .min(1)
+    .optional(),
+  /**
+   * The standard deviation between equally loaded stores that the intervals assume where trials
+   * shared a store; 0.05 is about 5 %. Absent for `--try`, and before `method` 3.
+   */
+  storeDeviation: z.number().nonnegative().optional(),
   /** Pairs whose order is known. */
   pairs: z.array(pairSchema),
   /** Pairs whose difference is too small to matter. */
@@ -232,7 +259,7 @@ export const choiceSchema = z.object({
   aggregation: z.literal("median").optional(),
   /** The overhead of the benchmark harness itself, measured with the `null` engine. */
   harness: choiceRowSchema.optional(),
-  /** The number of trials of each engine. */
+  /** The number of trials of the engines that had the most. */
   starts: z.int().nonnegative(),
   /** Compressed size / original size of the values, 0 to 1; absent for YCSB's own values. */
   compressionRatio: z.number().min(0).max(1).optional(),

@@ -25,8 +25,18 @@ export const protocolSchema = z.object({
       rehearsal: z.enum(["always", "without-warmup"]),
     }),
     // The first trial on each store is discarded too.
-    z.object({ by: z.literal("time"), seconds: z.number() }),
+    z.object({
+      by: z.literal("time"),
+      seconds: z.number(),
+      /** Like the first workload of a trial, these warm up for longer, as their code is new. */
+      longer: z.array(z.string()).optional(),
+    }),
   ]),
+  /**
+   * The workloads that hardly write. They wait for the compactions that others have caused, and two
+   * of three repeats may run in short time slices, without latencies.
+   */
+  lightWorkloads: z.array(z.string()).optional(),
   stop: z.discriminatedUnion("after", [
     z.object({
       after: z.literal("repeats"),

@@ -1,6 +1,7 @@
 // Extracts the ranking that each output of ringbench gives for a result, in one common form.
 
 import { buildChoice } from "../../bench/methods/choose/choice.ts";
+import { STAGE_ERROR_FRACTION } from "../../bench/methods/choose/spending.ts";
 import { groupIntoCells } from "../../bench/methods/claims/cells.ts";
 import { evaluateClaims } from "../../bench/methods/claims/evaluate-claims.ts";
 import { findAgreement } from "../../bench/methods/claims/repeated.ts";
@@ -135,8 +136,8 @@ export function toPublishedResult(result: Result): Result {
 }
 
 /**
- * Returns the ranking of the `choose` and `start` commands at the last check of their sequential
- * test, which is allotted 80 % of the error rate.
+ * Returns the ranking of the `choose` and `start` commands in a race with a single look, in which
+ * each trial has a store of its own. race.test.ts simulates whole races.
  */
 export function queryChoose(result: Result): Answer {
   const records = listStores(result).map((name) => {
@@ -150,7 +151,7 @@ export function queryChoose(result: Result): Answer {
   const { pairs, rows } = buildChoice(records, {
     workload: WORKLOAD,
     ratePerSec,
-    errorFraction: 0.8,
+    errorFraction: STAGE_ERROR_FRACTION,
   });
   return {
     leads: pairs.map(({ faster, slower, ratio }) => makeLead(faster, slower, true, ratio)),
