@@ -80,6 +80,8 @@ export interface RunOptions<S extends MeasuredStore = Engine> {
   readonly maxSeconds?: number;
   /** Whether to record latencies, not only counts. */
   readonly latency: boolean;
+  /** Whether the latencies are timed, so that an operation costs the same, but not kept. */
+  readonly discardsLatencies?: boolean;
   /** Whether a read that finds nothing counts as failed, as in YCSB but not in db_bench. */
   readonly notFoundFails: boolean;
   readonly insertRetry?: InsertRetry;
@@ -231,6 +233,7 @@ class Phase {
     this.#startNs = this.#stopwatch.startNs;
     this.#recorder = createRecorder(options.watch?.profiler, {
       latency: options.latency,
+      discardsLatencies: options.discardsLatencies === true,
       openLoop: options.offer.kind === "open",
       startNs: this.#startNs,
       notFoundFails: options.notFoundFails,

@@ -50,6 +50,8 @@ const NAMES: readonly string[] = [
 export interface RecorderOptions {
   /** Whether to record latencies, not only counts. */
   readonly latency: boolean;
+  /** Whether they are recorded only for the cost of that, and left out of the result. */
+  readonly discardsLatencies?: boolean;
   /** Whether to record response times too. */
   readonly openLoop: boolean;
   readonly startNs: number;
@@ -99,6 +101,8 @@ export class Recorder {
   readonly #isPart: boolean;
   readonly #onMeasurement: RecorderOptions["onMeasurement"];
   readonly #list: SeriesList;
+  /** Gets the new series: `#list`, or one that nothing reads. */
+  readonly #receiving: SeriesList;
   /** Series by kind and outcome; the main series of a kind is at its outcome `ok`. */
   readonly #series: (LatencySeries | undefined)[];
   readonly #stepSeries: (LatencySeries | undefined)[];
@@ -133,6 +137,9 @@ export class Recorder {
     this.#measuredFromNs = options.startNs;
     this.#intervalStartNs = options.startNs;
     this.#list = new SeriesList(options.openLoop, options.status === true);
+    this.#receiving = options.discardsLatencies
+      ? new SeriesList(options.openLoop, false)
+      : this.#list;
     this.#names = [...NAMES, ...(options.stepNames ?? [])];
     const indexCount = this.#names.length * OUTCOME_COUNT;
     this.#returns = new Float64Array(indexCount);
@@ -310,7 +317,7 @@ export class Recorder {
   ): LatencySeries {
     const outcome = index % OUTCOME_COUNT;
     const kind = (index - outcome) / OUTCOME_COUNT;
-    const series = this.#list.findOrCreate(
+    const series = this.#receiving.findOrCreate(
       this.#getSeriesName(this.#names[kind]!, outcome as Outcome),
       isInOverall,
     );

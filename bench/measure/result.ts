@@ -158,8 +158,9 @@ function describeDurability(
 ): string | undefined {
   if (durability === "os" && osOnceFlushed !== undefined) {
     return (
-      "a power loss may destroy the file in the measured mode; to prevent that, writes sync " +
-      `as at durability ${osOnceFlushed}`
+      "the measured writes did not sync, so a power loss may destroy the file; to keep it safe, " +
+      `a real program must sync (durability ${osOnceFlushed}), and will then write more slowly ` +
+      "than shown"
     );
   }
   const isSynced = durability === "group" || durability === "sync";

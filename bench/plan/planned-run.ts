@@ -189,6 +189,10 @@ export interface PlannedRun extends PlannedLoad {
   readonly keepsFailed?: boolean;
   /** Whether compactions pending from earlier writes may overlap with the run. Default: false. */
   readonly isUnsettled?: boolean;
+  /** Whether it waits for pending compactions after its warm-up, despite `isUnsettled`. */
+  readonly isDrained?: boolean;
+  /** Whether it may run in short time slices, and then has no latencies. Default: false. */
+  readonly allowsShortSlices?: boolean;
   /** Whether the run starts on a reopened store with nothing in the page cache. Default: false. */
   readonly cold?: boolean;
   /** Whether to check for stale reads and lost writes, which takes time. Default: true. */
@@ -224,4 +228,6 @@ export interface PlannedTrial {
   readonly rehearsal?: readonly PlannedRun[];
   /** Default: a temporary folder that is removed after the trial, so its data need not persist. */
   readonly kept?: KeptFolder;
+  /** Whether its rows are discarded, so that it can run at the same time as others of its kind. */
+  readonly isUnmeasured?: true;
 }

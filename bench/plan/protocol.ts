@@ -33,18 +33,26 @@ export const SUITE_PROTOCOL: Protocol = {
 export interface TrialShape {
   readonly warmupSeconds: number;
   readonly seconds: number;
+  /** See `Protocol` for both. */
+  readonly lightWorkloads?: readonly string[];
+  readonly longerWarmups?: readonly string[];
 }
 
 /** Returns the protocol of `choose` and `start`. */
 export function createSideBySideProtocol(
-  { warmupSeconds, seconds }: TrialShape,
+  { warmupSeconds, seconds, lightWorkloads = [], longerWarmups = [] }: TrialShape,
   seeds: SeedRule = "per-repeat",
 ): Protocol {
   return {
     seeds,
     order: "together",
     store: "aged",
-    warmup: { by: "time", seconds: warmupSeconds },
+    warmup: {
+      by: "time",
+      seconds: warmupSeconds,
+      ...(longerWarmups.length > 0 && { longer: [...longerWarmups] }),
+    },
+    ...(lightWorkloads.length > 0 && { lightWorkloads: [...lightWorkloads] }),
     stop: { after: "decision", runSeconds: seconds },
   };
 }
@@ -118,12 +126,26 @@ export function orderRepeat(
  * @param isLeading whether the run is the first of several. It warms up for longer, because it
  *        would otherwise bear the cost of compiling the code for the rest.
  */
-function applyLengths(run: PlannedRun, { warmup, stop }: Protocol, isLeading: boolean): PlannedRun {
+function applyLengths(run: PlannedRun, protocol: Protocol, isLeading: boolean): PlannedRun {
+  const { warmup, stop, lightWorkloads = [] } = protocol;
   if (warmup.by !== "time" || stop.after !== "decision") return run;
   const seconds = stop.runSeconds;
-  const warmupSeconds = run.cold ? 0 : warmup.seconds + (isLeading ? seconds : 0);
+  const isLonger = isLeading || warmup.longer?.includes(run.workload.name);
+  const warmupSeconds = run.cold ? 0 : warmup.seconds + (isLonger ? seconds : 0);
   const lengths = { operations: 0, warmupOperations: 0, seconds, warmupSeconds };
-  return { ...run, workload: { ...run.workload, ...lengths } };
+  const isLight = lightWorkloads.includes(run.workload.name);
+  const light = isLight && { isDrained: true, allowsShortSlices: suitsShortSlices(run) };
+  return { ...run, ...light, workload: { ...run.workload, ...lengths } };
+}
+
+/** One of this many repeats has long slices, for its latencies, beginning with the first. */
+const LATENCY_PERIOD = 3;
+
+/** A fixed rate measures latencies, and the other settings make operations wait for the device. */
+function suitsShortSlices({ repeat, offer, cold, memoryBytes, durability }: PlannedRun): boolean {
+  if (repeat % LATENCY_PERIOD === 1) return false;
+  const isBuffered = durability === "memory" || durability === "os";
+  return offer.kind === "closed" && !cold && memoryBytes === undefined && isBuffered;
 }
 
 function applyPasses(run: PlannedRun, passes: TracePasses | undefined): PlannedRun {
@@ -134,7 +156,7 @@ function applyPasses(run: PlannedRun, passes: TracePasses | undefined): PlannedR
   return { ...run, workload: { ...untimed, passOperations, operations: count * passOperations } };
 }
 
-/** Later workloads do not wait for the compactions that earlier ones of the trial caused. */
+/** Later workloads do not wait for the deferred work that earlier ones of the trial caused. */
 function age(run: PlannedRun, position: number): PlannedRun {
   // The checks for stale reads and lost writes must see the load, which later trials lack.
   const unchecked = run.target !== "engine" && { isJudged: false };

@@ -356,7 +356,9 @@ class Execution {
     const outcome = await withProfiler(this.#run, measured, this.#observer, () => {
       statsBefore = store.stats();
       checked?.oracle.reset();
-      return this.#measure(sampled);
+      // Short slices would disturb the latencies.
+      const isShort = this.#run.allowsShortSlices && this.#observer.shortenSlices?.();
+      return this.#measure(sampled, isShort ? { discardsLatencies: true } : {});
     });
     this.failure = outcome.failure;
     this.#target.checkMemory?.();
@@ -451,12 +453,13 @@ class Execution {
     if (warmupSeconds === 0) return;
     const { clients } = this.#run;
     this.#clients = Array.from({ length: clients }, (_, i) => this.#workload.runClient(i, clients));
-    await this.#measure(store, warmupSeconds);
+    await this.#measure(store, { maxSeconds: warmupSeconds });
+    if (this.#run.isDrained) await this.#observer.drain?.(store);
   }
 
   async #measure(
     store: MeasuredStore,
-    maxSeconds = this.#run.workload.seconds,
+    own: Pick<RunOptions, "maxSeconds" | "discardsLatencies">,
   ): Promise<MeasuredOutcome> {
     const { workload, clients, offer, latency = true, isLoad, keepsFailed, spin } = this.#run;
     const { status } = this.#observer;
@@ -474,7 +477,8 @@ class Execution {
       ...splitOperations(workload, this.#workload),
       onBegin: () => this.#target.injectFaults(this.#run.faults),
       ...(this.#clients && { runClients: this.#clients }),
-      ...(maxSeconds === undefined ? {} : { maxSeconds }),
+      ...(workload.seconds !== undefined && { maxSeconds: workload.seconds }),
+      ...own,
       ...(isLoad && createInsertRetry(this.#run)),
       ...(keepsFailed && { keepsFailed }),
       ...(spin && { spin }),

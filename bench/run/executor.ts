@@ -2,7 +2,7 @@
 
 import type { Row } from "../../reports/model/result.ts";
 import { Random } from "../../workloads/random.ts";
-import type { PlannedTrial } from "../plan/planned-run.ts";
+import type { PlannedRun, PlannedTrial } from "../plan/planned-run.ts";
 import { planColdRehearsal } from "../plan/protocol.ts";
 import type { MemoryGroup } from "../system/memory-group.ts";
 import { executeRivalTrial } from "../targets/rival-target.ts";
@@ -12,6 +12,7 @@ import { DurabilityChecks } from "./durability-check.ts";
 import { awaitSingleRow, type ExecuteRun, type TrialExecutor } from "./execute-run.ts";
 import { executeTrial, type LoadSource } from "./execute-trial.ts";
 import type { KeptStores } from "./kept-stores.ts";
+import type { RunObserver } from "./run-observer.ts";
 import { TimeSliceScheduler } from "./worker/time-slices.ts";
 
 export interface ExecutorOptions {
@@ -32,13 +33,24 @@ export interface ExecutorOptions {
   readonly limitMs?: number;
 }
 
+export interface PreparedExecutor extends TrialExecutor {
+  /** Makes the checks that the first trial of a store would otherwise begin with. */
+  prepare(runs: readonly PlannedRun[], observer: RunObserver): Promise<void>;
+}
+
 /** Concurrent trials of one executor alternate in time slices, so they never run simultaneously. */
-export function createExecutor(context: HostContext, options: ExecutorOptions): TrialExecutor {
+export function createExecutor(context: HostContext, options: ExecutorOptions): PreparedExecutor {
   const { clock, timer, executeTrial: execute = executeTrial } = context;
   const { seed = 0, stores, findGroup, ...shared } = options;
   const timeSlices = new TimeSliceScheduler(new Random(seed).split("turns"));
   const durability = new DurabilityChecks();
   const overheads = new DriverOverheads();
+  const prepare: PreparedExecutor["prepare"] = async (runs, observer) => {
+    // The checks start real processes, which a substitute for the trials is there to avoid.
+    if (execute !== executeTrial) return;
+    await durability.check(runs, options.dataParent, observer);
+    await overheads.measure(runs, options.dataParent, observer);
+  };
   const executeAny: TrialExecutor = (trial, observer) => {
     const executeOne = (plannedTrial: PlannedTrial) => {
       return execute(plannedTrial, observer, {
@@ -46,10 +58,7 @@ export function createExecutor(context: HostContext, options: ExecutorOptions): 
         clock,
         timer,
         timeSlices,
-        prepare: async () => {
-          await durability.check(trial.runs, options.dataParent, observer);
-          await overheads.measure(trial.runs, options.dataParent, observer);
-        },
+        prepare: () => prepare(trial.runs, observer),
         group: findGroup?.(trial),
       });
     };
@@ -58,7 +67,7 @@ export function createExecutor(context: HostContext, options: ExecutorOptions): 
     return stores.executeOnKeptStore(trial, { seed, notify }, executeOne);
   };
   const { onTrial } = context;
-  return async function* (trial, observer) {
+  const executeAndAnnotate: TrialExecutor = async function* (trial, observer) {
     if (trial.runs[0]!.rival) return yield* executeRivalTrial(trial, observer, options.dataParent);
     const rows: Row[] = [];
     onTrial?.({ trial, source: options.source, rows });
@@ -69,6 +78,7 @@ export function createExecutor(context: HostContext, options: ExecutorOptions): 
       yield row;
     }
   };
+  return Object.assign(executeAndAnnotate, { prepare });
 }
 
 /** Like `createExecutor`, but for trials with a single run. */

@@ -24,6 +24,10 @@ export interface RunObserver {
    * Waits for the store's background work, such as compactions, before and after the measured part.
    */
   readonly settle?: Settle;
+  /** Like `settle`, but only for pending compactions, which the next `settle` accounts for. */
+  readonly drain?: (store: Parameters<Settle>[0]) => Promise<void>;
+  /** Asks for short time slices after the warm-up, and returns whether the run gets them. */
+  readonly shortenSlices?: () => boolean;
   /**
    * Called after each run on an aged store (see `isAged` in `PlannedRun`). The engine's
    * background work after the run is reported only here and not in a row, because several runs may

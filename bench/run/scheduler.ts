@@ -32,8 +32,8 @@ export interface Trial {
   readonly key?: TrialKey;
   /** The resources that the trial needs. A trial without a demand runs alone. */
   readonly demand?: Demand | undefined;
-  /** Yields the row of each run. */
-  execute(observer: RunObserver): AsyncIterable<Row>;
+  /** Yields the row of each run, or nothing for a step that only other trials of its batch have. */
+  execute(observer: RunObserver): AsyncIterable<Row | undefined>;
 }
 
 export interface Demand {
@@ -225,6 +225,10 @@ export class Scheduler {
     const rows: Row[] = [];
     try {
       for await (const measured of trial.execute({ signal, progress, onState, onOutput })) {
+        if (measured === undefined) {
+          yield;
+          continue;
+        }
         const row =
           environment === undefined ? measured : addEnvironmentHash(measured, environment);
         rows.push(row);

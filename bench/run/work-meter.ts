@@ -129,9 +129,10 @@ export class WorkMeter {
     };
     const finishRuns = (number: number) => {
       this.#chargeTime();
-      this.#activities.delete(progress);
+      // A trial on a loaded store reports all its runs as one phase.
+      isMeasured &&= runs[number]?.isLoaded === true;
+      if (!isMeasured) this.#activities.delete(progress);
       finished = number;
-      isMeasured = false;
       runStartNs = this.#clock.now();
       count(0);
     };

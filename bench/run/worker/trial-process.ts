@@ -82,9 +82,12 @@ export async function* executeInChildProcess(
     return cores !== undefined || store !== undefined || waitForCompactions === true;
   });
   const watchdog = new StepWatchdog(signal);
+  const runInSlices: TimeSliceScheduler["runInSlices"] = trial.isUnmeasured
+    ? async (work) => (await work(true))!
+    : (work) => timeSlices.runInSlices(work);
   try {
     for (let rows = 0; !isAged || rows < trial.runs.length; rows++) {
-      const { row } = await timeSlices.runInSlices(async (isAlone) => {
+      const { row } = await runInSlices(async (isAlone) => {
         await prepare?.();
         const args = { isAlone: isAlone || isUnsliced || !isEngineLike(trial) };
         const response = await watchdog.supervise((onNote) => {

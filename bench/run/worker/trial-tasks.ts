@@ -19,14 +19,15 @@ const { start: trial, dataParent, tls, allowsCommands = false } = readTask<Trial
 const interrupt = new AbortController();
 const { signal } = interrupt;
 const slicer = new Slicer(trial.kept?.dir ?? dataParent, signal, trial.runs[0]!.isAged);
-const { time, settle } = slicer;
+const { time, settle, drain, shortenSlices } = slicer;
 const forwarder = createForwardingObserver(sendNote);
 const observer = {
   ...forwarder,
   signal,
+  shortenSlices,
   progress: slicer.wrapProgress(forwarder.progress),
   // A database server's background work cannot be observed from here, so do not wait for it.
-  ...(isEngineLike(trial) && trial.runs[0]!.store === undefined && { settle }),
+  ...(isEngineLike(trial) && trial.runs[0]!.store === undefined && { settle, drain }),
 };
 const credentials =
   tls === undefined
