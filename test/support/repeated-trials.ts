@@ -16,6 +16,7 @@ export function repeatFirstTrials(): void {
   const { runRounds } = SideBySide.prototype;
   const spy = vi.spyOn(SideBySide.prototype, "runRounds");
   spy.mockImplementation(async function (this: SideBySide, rule) {
+    if (rule({ rounds: 0, roundMs: 0 }) <= 0) return;
     await runRounds.call(this, stopAfter(1));
     for (let rounds = 1; rule({ rounds, roundMs: 1000 }) > 0; rounds++) {
       // `starts` are the trials of one engine so far.

@@ -2,7 +2,9 @@
 // row's `wishes` are the user's requirements with their verdicts; `wish` is the text of one.
 
 import type { Choice, ChoiceRow, EvaluatedRequirement } from "../../../reports/model/choice.ts";
+import { describeCandidates, findLossBound } from "../../../reports/text/choice-candidates.ts";
 import {
+  adviseOnRace,
   describeAdvantage,
   describeLeftOut,
   describeMiss,
@@ -14,7 +16,7 @@ import {
   findFasterUndecided,
   findRivalEngines,
   formatEngineLabel,
-  formatSpeedupRange,
+  formatFactor,
   hasSameDurability,
   isContender,
   isRanked,
@@ -24,7 +26,7 @@ import {
   mayMeetRequirements,
   meetsAllRequirements,
 } from "../../../reports/text/choice-sentences.ts";
-import { formatDigits, formatNanoseconds, formatRate } from "../../../reports/text/format.ts";
+import { formatNanoseconds, formatRate } from "../../../reports/text/format.ts";
 import type { Ordering } from "./ordering.ts";
 import type { Requirement } from "./requirements.ts";
 import { LEADERS_MAX, SUSTAINED_FRACTION, SUSTAINED_SECONDS_MIN } from "./sustained-run.ts";
@@ -39,7 +41,10 @@ export function buildAnswer(
   const { rows, leftOutShare } = ranked;
   if (leftOutShare === undefined || !rows.some(isRanked)) {
     const { engines, text } = recommend(ranked, requirements);
-    return { engines, text: [text, ...describeTraceShares(rows)].join(" ") };
+    const isRace = ranked.candidates !== undefined && engines.length > 0 && rows.length > 1;
+    const percent = isRace ? findLossBound(ranked, engines[0]!).percent : undefined;
+    const bound = percent !== undefined && { lossBoundPercent: percent };
+    return { engines, text: [text, ...describeTraceShares(rows)].join(" "), ...bound };
   }
   const scope = "The measurements cover only the other commands.";
   return { engines: [], text: `${describeLeftOut(leftOutShare)}. ${scope}` };
@@ -54,6 +59,7 @@ function recommend(ranked: RankedRows, requirements: readonly Requirement[]): Ch
   const names = eligible.map(({ engine }) => engine);
   // Engines are compared trial by trial, so the one with the best median may still have lost.
   const unbeaten = eligible.find(({ engine }) => {
+    if (ranked.candidates !== undefined) return ranked.candidates.includes(engine);
     return !ranked.pairs.some(({ faster, slower }) => slower === engine && names.includes(faster));
   });
   const outrunBy = rows.find(({ engine }) => engine === unbeaten?.sustained?.outrunBy);
@@ -92,6 +98,7 @@ function describeRecommendation(
   const { engine: best, opsPerSec, p99Ns, sustained } = bestRow;
   const others = eligible.flatMap(({ engine }) => (engine === best ? [] : engine));
   const equal = others.filter((name) => {
+    if (ranked.candidates?.includes(name) === false) return false;
     return ranked.equal.some((pair) => pair.includes(best) && pair.includes(name));
   });
   const engines = [best, ...equal];
@@ -115,14 +122,20 @@ function describeRecommendation(
     const text = `${labels[0]} reached ${rate}${limitsClause}. No other engine was measured.`;
     return { engines, text: [text, ...confirmation].join(" ") };
   }
+  const known = describeCandidates(ranked, best);
+  const lossBoundPercent = known ? findLossBound(ranked, best).percent : undefined;
+  const answered = { ...ranked, answer: { engines, text: "", lossBoundPercent } };
+  const advice = adviseOnRace(answered);
+  const undecided = known
+    ? `${known} ${labels[0]} reached ${rate}${advice ? `; ${advice}` : ""}.`
+    : `${joinWithConjunction(labels)} ${led} with ${rate}, but ` +
+      `${joinWithConjunction(contenders)} may be as fast: ${explainRivals([answered])}.`;
   const sentences = [
     contenders.length === 0
       ? `Recommended: ${joinWithConjunction(labels, "or")} (${rate}).`
-      : `${joinWithConjunction(labels)} ${led} with ${rate}, but ` +
-        `${joinWithConjunction(contenders)} may be as fast: ` +
-        `${explainRivals([{ answer: { engines, text: "" }, ...ranked }])}.`,
+      : undecided,
     ...(equal.length === 0 ? [] : [`${joinWithConjunction(labels)} are equally fast.`]),
-    ...describeLead(best, eligible, ranked),
+    ...(known ? [] : describeLead(best, eligible, ranked)),
     ...(limits.length === 0
       ? []
       : [
@@ -152,10 +165,18 @@ function describeRuledOut(rows: readonly ChoiceRow[], best: ChoiceRow): string[]
 }
 
 /** @param outrun the leader that the other one's sustained run contradicts, if there is one */
-function describeUnconfirmed({ rows, leaders }: RankedRows, outrun: ChoiceRow | undefined): string {
+function describeUnconfirmed(
+  { rows, leaders, candidates }: RankedRows,
+  outrun: ChoiceRow | undefined,
+): string {
   const label = (engine: string) => formatEngineLabel(engine, rows);
   const ruledOut = rows.filter((row) => leaders!.includes(row.engine) && !isContender(row));
-  const unconfirmed = rows.filter((row) => !leaders!.includes(row.engine) && isContender(row));
+  const unconfirmed = rows.filter(
+    (row) =>
+      !leaders!.includes(row.engine) &&
+      isContender(row) &&
+      candidates?.includes(row.engine) !== false,
+  );
   const faster = rows.find(({ engine }) => engine === outrun?.sustained?.outrunBy);
   const sentences = ruledOut.map(({ engine, sustained, failure, misses }) => {
     const limits = misses && `it does not meet ${joinWithConjunction(misses)}`;
@@ -235,11 +256,8 @@ function describeFasterUndecided(rows: ChoiceRow[], best: string): string[] {
 }
 
 /** Describes the best engine's lead over the next slower engine that offers the same guarantees. */
-function describeLead(
-  best: string,
-  eligible: readonly ChoiceRow[],
-  { pairs, ratePerSec }: RankedRows,
-): string[] {
+function describeLead(best: string, eligible: readonly ChoiceRow[], ranked: RankedRows): string[] {
+  const { pairs, ratePerSec } = ranked;
   const known = pairs.filter((pair) => pair.faster === best && hasSameDurability(pair, eligible));
   const [next] = eligible.flatMap(({ engine }) => known.filter(({ slower }) => slower === engine));
   if (next === undefined) return [];
@@ -247,9 +265,10 @@ function describeLead(
     formatEngineLabel(next.faster, eligible),
     formatEngineLabel(next.slower, eligible),
   ];
-  const times = `${formatDigits(next.ratio)} times`;
+  const [factor, range] = formatFactor(next, ranked);
+  const times = `${factor} times`;
   const lead = ratePerSec
     ? `The p99 of ${slower} was ${times} that of ${faster}`
     : `${faster} was ${times} as fast as ${slower}`;
-  return [`${lead} (${formatSpeedupRange(next)}).`];
+  return [`${lead}${range}.`];
 }

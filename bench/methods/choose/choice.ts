@@ -13,29 +13,32 @@ import {
   readSamples,
 } from "../../../reports/analysis/metrics.ts";
 import type { Samples } from "../../../reports/analysis/noise.ts";
+import { evaluateRace, type Look, type Race } from "../../../reports/analysis/race.ts";
 import { findProblem } from "../../../reports/analysis/validity.ts";
 import {
   CHOICE_ERROR_RATE,
   type Choice,
   type ChoiceRow,
   type CurvePoint,
+  type InconclusivePair,
   type SustainedRun,
 } from "../../../reports/model/choice.ts";
 import type { Row } from "../../../reports/model/result.ts";
-import { isContender, isRanked } from "../../../reports/text/choice-sentences.ts";
+import { isContender, isRanked, isRuledOut } from "../../../reports/text/choice-sentences.ts";
 import { labelProblems } from "../../../reports/text/wrong-work.ts";
 import { sum } from "../../agents/merge-generators.ts";
 import { mergeCosts } from "../../measure/costs.ts";
 import { redactPasswords } from "../../system/without-passwords.ts";
 import { buildAnswer } from "./answer.ts";
+import type { EngineRecord, TrialSample } from "./engine-record.ts";
 import { orderEngines } from "./ordering.ts";
+import { STORE_DEVIATION } from "./reloads.ts";
 import type { Requirement } from "./requirements.ts";
 import { findShortfall } from "./shortfall.ts";
 import { checkTrialSteadiness } from "./steady.ts";
 import { evaluateSustainedRuns, LEADERS_MAX, MAX_LATENCY } from "./sustained-run.ts";
-import type { EngineRecord, TrialSample } from "./trials.ts";
 
-interface ChoiceOptions {
+export interface ChoiceOptions {
   /** The workload that the choice is for. */
   readonly workload: string;
   /** The fixed rate of the trials, at which engines are ranked by p99. Default: a closed loop. */
@@ -43,10 +46,14 @@ interface ChoiceOptions {
   readonly requirements?: readonly Requirement[];
   /** The trials of the no-op engine, which measure the overhead of the harness. */
   readonly harness?: EngineRecord | undefined;
-  /** The fraction of the allowed error rate that this analysis may spend. */
+  /** The looks of a race. Default: one look at all trials, without an allowance for the stores. */
+  readonly looks?: readonly Look[];
+  /** Without `looks`: the fraction of the allowed error rate that the one look spends. */
   readonly errorFraction?: number;
-  /** How much of `--seconds` one more round (a trial of every engine) takes, if known. */
-  readonly roundSeconds?: number;
+  /** The fraction of their error rate that the checks of the requirements spend. */
+  readonly limitErrorFraction?: number;
+  /** How much of `--seconds` one more round of these engines takes, if known. */
+  readonly estimateRoundSeconds?: (engines: number) => number;
   /** See `Choice`. */
   readonly leftOutShare?: number | undefined;
   /** Whether the leaders get sustained runs, which the records have once they are done. */
@@ -60,7 +67,7 @@ interface ChoiceOptions {
  * @param all the engine records, with at least two trials for each engine that has not failed
  */
 export function buildChoice(all: readonly EngineRecord[], options: ChoiceOptions): Choice {
-  const { workload, ratePerSec, requirements = [], errorFraction = 1, roundSeconds } = options;
+  const { workload, ratePerSec, requirements = [], limitErrorFraction } = options;
   const records = all.filter(isPersistent);
   const harness = options.harness ?? all.find((record) => !isPersistent(record));
   const { leftOutShare, hasSustainedRuns } = options;
@@ -71,21 +78,21 @@ export function buildChoice(all: readonly EngineRecord[], options: ChoiceOptions
     if (!isRanked(row) || requirements.length === 0) return row;
     const trialRows = getWorkloadRows(record.starts, workload);
     const run = { row: getSustainedRow(record, workload), isCut: record.sustained?.isCut };
-    const evaluated = requirements.map((requirement) =>
-      requirement.evaluate(trialRows, roundSeconds, hasSustainedRuns ? run : undefined),
-    );
+    const roundSeconds = options.estimateRoundSeconds?.(records.length);
+    const evaluated = requirements.map(({ evaluate }) => {
+      return evaluate(
+        trialRows,
+        roundSeconds,
+        hasSustainedRuns ? run : undefined,
+        limitErrorFraction,
+      );
+    });
     const misses = evaluated
       .filter(({ verdict }) => verdict === "broken")
       .map(({ wish: requirement }) => requirement);
     return { ...row, wishes: evaluated, ...(misses.length > 0 && { misses }) };
   });
-  const ordering = orderEngines(
-    collectRateSamples(records, workload),
-    CHOICE_ERROR_RATE * errorFraction,
-    roundSeconds,
-    ratePerSec === undefined ? "higher" : "lower",
-  );
-  const sorted = sortChoiceRows(rows);
+  const { rows: sorted, ...ordering } = orderRows(records, sortChoiceRows(rows), options);
   const leaders = records.flatMap(({ engine, sustained }) => (sustained ? engine.name : []));
   const confirmed = (hasSustainedRuns === false || leaders.length > 0) && { leaders };
   const ranked = { rows: sorted, ratePerSec, leftOutShare, ...confirmed, ...ordering };
@@ -98,18 +105,73 @@ export function buildChoice(all: readonly EngineRecord[], options: ChoiceOptions
     ...ordering,
     aggregation: "median",
     ...(harness === undefined ? {} : { harness: buildChoiceRow(harness, workload) }),
-    starts: Math.max(0, ...records.map(({ starts: trialRows }) => trialRows.length)),
+    starts: Math.max(0, ...records.map(({ starts }) => getWorkloadRows(starts, workload).length)),
   };
+}
+
+/** Evaluates the race, and adds each engine's part in it to its row. */
+function orderRows(records: readonly EngineRecord[], rows: ChoiceRow[], options: ChoiceOptions) {
+  const { workload, ratePerSec, errorFraction = 1 } = options;
+  const rates = collectRateSamples(records, workload);
+  const lastRound = Math.max(0, ...[...rates.values()].flatMap((samples) => [...samples.keys()]));
+  const { looks = [{ round: lastRound, errorRate: CHOICE_ERROR_RATE * errorFraction }] } = options;
+  const allowance = options.looks && { storeDeviation: STORE_DEVIATION };
+  const counted = rows.map((row) => {
+    if (row.failure !== undefined) return row;
+    const { starts, loadRounds } = records.find(({ engine }) => engine.name === row.engine)!;
+    const loads = allowance && { loadRounds: loadRounds ?? [1] };
+    return { ...row, trials: getWorkloadRows(starts, workload).length, ...loads };
+  });
+  const race = evaluateChoiceRace(rates, {
+    rows: counted,
+    looks: [...looks],
+    ratePerSec,
+    ...allowance,
+  });
+  const roundSeconds = options.estimateRoundSeconds?.(race.candidates.length);
+  return {
+    rows: counted.map((row) => {
+      const beaten = race.defeats.get(row.engine);
+      return beaten === undefined ? row : { ...row, beaten };
+    }),
+    candidates: [...race.candidates],
+    looks: [...looks],
+    ...allowance,
+    ...orderEngines(rates, race, ratePerSec === undefined ? "higher" : "lower", roundSeconds),
+  };
+}
+
+/** Evaluates the race that a choice records, on the samples of its ranked engines. */
+export function evaluateChoiceRace(
+  rates: ReadonlyMap<string, Samples>,
+  choice: Pick<Choice, "rows" | "looks" | "ratePerSec" | "storeDeviation">,
+): Race {
+  const { rows, looks, ratePerSec, storeDeviation: deviation } = choice;
+  const entries = [...rates].map(([name, samples]) => {
+    const repeats = rows.find(({ engine }) => engine === name)?.loadRounds ?? [];
+    const loads = deviation !== undefined && { loads: { repeats, deviation } };
+    return [name, Object.assign(new Map(samples), { ...samples }, loads)] as const;
+  });
+  const isOutrun = ({ sustained }: ChoiceRow) => {
+    return rows.some((other) => other.engine === sustained?.outrunBy && !isRuledOut(other));
+  };
+  return evaluateRace(new Map(entries), {
+    looks: looks!,
+    better: ratePerSec === undefined ? "higher" : "lower",
+    entrants: rows.flatMap((row) => (isRanked(row) && !isRuledOut(row) ? row.engine : [])),
+    contenders: rows.flatMap((row) => (isContender(row) && !isOutrun(row) ? row.engine : [])),
+  });
 }
 
 /** Returns the engines whose sustained runs can confirm the answer of the trials. */
 export function selectLeaders(
   records: readonly EngineRecord[],
-  { rows, pairs, leftOutShare }: Choice,
+  { rows, pairs, leftOutShare, candidates = [] }: Choice,
 ): EngineRecord[] {
   if (leftOutShare !== undefined) return [];
   const names = rows.filter(isContender).map(({ engine }) => engine);
   const countDefeats = (name: string) => {
+    if (candidates.includes(name)) return -1;
     return pairs.filter(({ faster, slower }) => slower === name && names.includes(faster)).length;
   };
   return names
@@ -137,12 +199,15 @@ function getSustainedRow({ sustained }: EngineRecord, workload: string): Row | u
   return sustained?.sample?.rows.get(workload);
 }
 
-/** Whether measuring longer would change nothing: all verdicts are decided and metrics steady. */
-export function isConclusive({ undecided, rows }: Choice): boolean {
-  const isFinal = ({ steady, shortfall, wishes = [] }: ChoiceRow) =>
-    (steady !== false || shortfall !== undefined) &&
-    wishes.every(({ verdict, interval }) => verdict !== "undecided" || !interval);
-  return undecided.length === 0 && rows.every(isFinal);
+/** Whether measuring the candidates for longer would change nothing. */
+export function isConclusive({ candidates = [], inconclusive = [], rows }: Choice): boolean {
+  const isFinal = ({ engine, steady, wishes = [] }: ChoiceRow) =>
+    !candidates.includes(engine) ||
+    (steady !== false &&
+      wishes.every(({ verdict, interval }) => verdict !== "undecided" || !interval));
+  const isOpen = ({ ahead, behind, isWithinOverhead }: InconclusivePair) =>
+    !isWithinOverhead && candidates.includes(ahead) && candidates.includes(behind);
+  return !inconclusive.some(isOpen) && rows.every(isFinal);
 }
 
 function isPersistent({ supports }: EngineRecord): boolean {
@@ -168,7 +233,7 @@ export function collectRateSamples(
 }
 
 function getWorkloadRows(trials: readonly TrialSample[], workload: string): Row[] {
-  return trials.map(({ rows }) => rows.get(workload)!);
+  return trials.flatMap(({ rows }) => rows.get(workload) ?? []);
 }
 
 /** Returns the reason why an engine is not ranked for a workload, or an empty object. */
@@ -212,7 +277,7 @@ export function buildChoiceRow(record: EngineRecord, workload: string): ChoiceRo
     rows.flatMap((row) => row.costs ?? []),
   );
   const medians = summarizeRuns(rows);
-  const { changing, hasEnoughData } = checkTrialSteadiness(starts, workload);
+  const { changing, hasEnoughData } = checkTrialSteadiness(starts, workload, record.loadRounds);
   return omitUndefined({
     ...name,
     address: address === undefined ? undefined : redactPasswords(address),

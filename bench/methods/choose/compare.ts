@@ -10,22 +10,22 @@ import { DataDir } from "../../system/data-dir.ts";
 import { formatMegabytes } from "../../system/quantity.ts";
 import { UsageError } from "../../system/usage.ts";
 import type { AnsweredQuestion, Cuts, PreparedQuestion } from "./answers.ts";
-import { buildChoice, isConclusive, selectLeaders, toCurvePoints } from "./choice.ts";
+import { buildChoice, toCurvePoints } from "./choice.ts";
+import type { EngineRecord } from "./engine-record.ts";
 import { ROUNDS_MIN } from "./estimate.ts";
 import { CURVE_CUT, GROWTH_CUT, listOmissions, listSustainedCuts } from "./format-timing.ts";
 import { listTrialRows, measureGrowth } from "./growth.ts";
 import {
   chooseShape,
-  estimateLongestRoundSeconds,
+  estimateLongestTrialSeconds,
   measureCurve,
   measureHarness,
-  measureUntilDecided,
 } from "./measure.ts";
 import { getFixedRate, type QuestionSettings } from "./questions.ts";
+import { raceEngines } from "./race.ts";
 import type { ChooseSpec } from "./spec.ts";
 import { ANSWER_ROUNDS_MIN, divideSeconds, estimateStages, hasCurve, hasGrowth } from "./timing.ts";
 import {
-  type EngineRecord,
   isLocal,
   listRemaining,
   listResultRows,
@@ -99,11 +99,13 @@ async function measureAnswer(
   const run = new SideBySide(options);
   const { records } = run;
   try {
-    const measured = await measureUntilDecided(run, {
+    const measured = await raceEngines(run, {
+      signal: session.signal,
+      warn: session.warn,
+      asked: [asked],
       seconds: trialSeconds,
       reservedMs: sustainedMs + laterMs,
-      isDecided: (all, errorFraction) =>
-        isConclusive(buildChoice(all, { ...asked, errorFraction })),
+      sustained: hasSustainedRuns ? { seconds: sustainedSeconds, reservedMs: laterMs } : undefined,
     });
     const remaining = listRemaining(records);
     const hasTooFewTrials =
@@ -115,16 +117,15 @@ async function measureAnswer(
       return undefined;
     }
     if (hasTooFewTrials && run.deadline?.hasCut) return undefined;
-    const { errorFraction } = measured;
-    if (hasSustainedRuns) {
-      const leaders = selectLeaders(records, buildChoice(records, { ...asked, errorFraction }));
-      await run.sustain(leaders, sustainedSeconds, laterMs);
-    }
     const harness = await measureHarness(options);
     const longest = chooseShape(question.traffic.isWriting, Number.POSITIVE_INFINITY, ratePerSec);
-    const longestRoundSeconds = estimateLongestRoundSeconds(measured, options, longest);
-    const roundSeconds = (longestRoundSeconds * seconds) / trialSeconds;
-    const choice = buildChoice(records, { ...asked, harness, errorFraction, roundSeconds });
+    const longestSeconds = estimateLongestTrialSeconds(measured.trialSeconds, options, longest);
+    const choice = buildChoice(records, {
+      ...asked,
+      harness,
+      looks: measured.looks,
+      estimateRoundSeconds: (engines) => (engines * longestSeconds * seconds) / trialSeconds,
+    });
     const { curve, isCut } = await measureOtherLimits(run, question, options);
     const cuts = listCuts(choice, records, measured.isShortened, session.signal.aborted);
     const clauses = [...cuts.clauses, ...(isCut ? [CURVE_CUT] : []), ...listOmissions(question)];

@@ -1,18 +1,28 @@
 // Formats a `Choice`, the outcome of `ringbench choose`, as text: the recommendation, a row per
 // engine, and the reason why each other engine was not recommended.
 
-import { type ChoiceColumn, listChoiceColumns } from "../../../reports/analysis/choice-metrics.ts";
+import {
+  type ChoiceColumn,
+  listChoiceColumns,
+  TRIALS_COLUMN,
+} from "../../../reports/analysis/choice-metrics.ts";
 import { P99 } from "../../../reports/analysis/metrics.ts";
 import type { Choice, ChoiceRow } from "../../../reports/model/choice.ts";
+import {
+  BOUND_LEGEND,
+  describeCandidates,
+  listPossibleBest,
+  statesBound,
+  summariseCandidates,
+} from "../../../reports/text/choice-candidates.ts";
 import { buildGrowthTable } from "../../../reports/text/choice-growth.ts";
 import {
-  describeTrialsNeeded,
   findFasterUndecided,
-  findInconclusivePairs,
   findRivalEngines,
   formatEngineLabel,
   listChoiceReasons,
   listRecommendationNotes,
+  listTrialCounts,
 } from "../../../reports/text/choice-sentences.ts";
 import {
   ABSENT,
@@ -51,12 +61,13 @@ export function formatChoice(choice: Choice, width?: number): TextLine[] {
       }),
     ]),
   });
-  const speedTable = buildTable(speeds);
+  const hasEqualTrials = new Set(listTrialCounts(choice)).size <= 1;
+  const speedTable = buildTable(hasEqualTrials ? speeds : [...speeds, TRIALS_COLUMN]);
   const hasGaps = [...speeds, ...costs].some(({ read }) =>
     all.some((row) => read(row) === undefined),
   );
   const notes = [
-    `Each engine ran ${trials} trials.`,
+    ...(hasEqualTrials ? [`Each engine ran ${listTrialCounts(choice)[0] ?? trials} trials.`] : []),
     ...(harness === undefined ? [] : ["(null) is the overhead of the harness alone."]),
     ...(hasGaps ? [`${ABSENT} marks a value that is not available.`] : []),
   ];
@@ -66,10 +77,11 @@ export function formatChoice(choice: Choice, width?: number): TextLine[] {
     "",
     ...formatTable(speedTable, width),
     ...formatLegend([speedTable], describeMarks([choice])),
+    ...(statesBound(choice) ? [BOUND_LEGEND] : []),
     "",
     ...(costs.length === 0 ? [] : [...formatTable(buildTable(costs)), ""]),
     ...listChoiceReasons(choice),
-    notes.join(" "),
+    ...(notes.length === 0 ? [] : [notes.join(" ")]),
     ...formatMemoryCurve(choice),
     ...formatGrowth(choice),
   ];
@@ -87,13 +99,14 @@ function buildRankingCell(choice: Choice, row: ChoiceRow): ValueCell {
 function chooseMark(choice: Choice, engine: string): Mark | undefined {
   const { engines } = choice.answer;
   if (engines.length === 0 || choice.rows.length === 1) return undefined;
-  const rivals = [
-    ...findRivalEngines(choice, engines[0]),
-    ...findFasterUndecided(choice.rows, engines[0]),
-  ];
+  const faster = findFasterUndecided(choice.rows, engines[0]);
+  const rivals = [...findRivalEngines(choice, engines[0]), ...faster];
   if (rivals.length === 0) return engines.includes(engine) ? "best" : undefined;
   if (engine === engines[0]) return "ahead";
-  return [...engines, ...rivals].includes(engine) ? "rival" : undefined;
+  const peers = choice.candidates
+    ? [...listPossibleBest(choice, engines[0]!), ...faster]
+    : [...engines, ...rivals];
+  return peers.includes(engine) ? "rival" : undefined;
 }
 
 function describeMarks(choices: readonly Choice[]): Record<Mark, string> {
@@ -147,8 +160,8 @@ export function formatChoices(
   const tables = all.map(buildWorkloadTable);
   const sections = Object.entries(choices).flatMap(([title, choice], i) => [
     withStyle("bold", title),
+    describeCandidates(choice, choice.answer.engines[0]) ?? choice.answer.text,
     ...formatTable(tables[i]!, width),
-    summarizeAnswer(choice),
     ...choice.rows.flatMap(({ engine, failure }) => {
       return failure === undefined ? [] : [`${engine} is excluded from ${title}: ${failure}`];
     }),
@@ -160,9 +173,12 @@ export function formatChoices(
     const reason = "because a weaker level could lose flushed data";
     return [`${engine} runs at durability ${durability}, ${reason}.`];
   });
+  const summary = summariseCandidates(all);
   return [
     ...sections,
+    ...(summary === undefined ? [] : [withStyle("bold", summary), ""]),
     ...formatLegend(tables, describeMarks(all)),
+    ...(all.some(statesBound) ? [BOUND_LEGEND] : []),
     ...listRecommendationNotes(all),
     ...new Set(durabilityNotes),
   ];
@@ -175,18 +191,12 @@ function buildWorkloadTable(choice: Choice): Table {
     { title: "write p99", values: rows.map(({ writeP99Ns }) => writeP99Ns) },
   ].filter(({ values }) => values.some((value) => value !== undefined));
   return {
-    head: ["engine", "ops/s", ...latencies.map(({ title }) => title)],
+    head: ["engine", "ops/s", ...latencies.map(({ title }) => title), "trials"],
     rows: rows.map((row, i) => [
       formatEngineLabel(row.engine, rows),
       buildRankingCell(choice, row),
       ...latencies.map(({ values }) => formatNanoseconds(values[i])),
+      String(row.trials ?? ABSENT),
     ]),
   };
-}
-
-/** An inconclusive answer is shortened, because the marks show the leader and its rivals. */
-function summarizeAnswer(choice: Choice): string {
-  const [leader] = choice.answer.engines;
-  if (leader === undefined || chooseMark(choice, leader) !== "ahead") return choice.answer.text;
-  return `Inconclusive: ${describeTrialsNeeded(findInconclusivePairs(choice, leader))}.`;
 }

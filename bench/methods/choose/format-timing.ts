@@ -5,6 +5,7 @@ import { joinWithConjunction } from "../../../reports/text/choice-sentences.ts";
 import { sum } from "../../agents/merge-generators.ts";
 import type { Cuts, PreparedQuestion } from "./answers.ts";
 import { formatDeadlineFlag } from "./deadline.ts";
+import type { EngineRecord } from "./engine-record.ts";
 import { formatTime, ROUNDS_MIN } from "./estimate.ts";
 import {
   countStores,
@@ -15,7 +16,6 @@ import {
   hasGrowth,
   type Stages,
 } from "./timing.ts";
-import type { EngineRecord } from "./trials.ts";
 import { PROOF_ROUNDS_MAX } from "./tuning.ts";
 
 const STAGE_NAMES: readonly (readonly [keyof Stages, string])[] = [

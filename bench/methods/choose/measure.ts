@@ -5,32 +5,51 @@ import type { TrialShape } from "../../plan/protocol.ts";
 import type { Deadline } from "../../run/deadline.ts";
 import { type StoppingRule, stopAfter } from "../../run/scheduler.ts";
 import { buildChoiceRow, toCurvePoints } from "./choice.ts";
-import { countRounds, estimateTrialMs, ROUNDS_MIN } from "./estimate.ts";
-import { type EngineRecord, listRemaining, SideBySide, type SideBySideOptions } from "./trials.ts";
+import type { EngineRecord } from "./engine-record.ts";
+import { estimateTrialMs, ROUNDS_MIN } from "./estimate.ts";
+import { listRemaining, SideBySide, type SideBySideOptions } from "./trials.ts";
 
 const WARMUP_SECONDS = { min: 0.1, max: 0.5 };
 const READING_SECONDS = { min: 0.2, max: 1.2 };
 /** Write trials run longer, to amortise the sync and the compactions that follow the writes. */
-const WRITING_SECONDS = 2;
+const WRITING_SECONDS = { min: 1, max: 2 };
+/** With this time for a trial, it has its full length. */
+const FULL_TRIAL_SECONDS = 2;
+/** Processes differ in speed, so a race prefers this many short trials to a few long ones. */
+const RACE_ROUNDS = 12;
+/** It does not shorten them below this fraction for that, since they would not be warm. */
+const RACE_FRACTION_MIN = 0.4;
 /** With fewer operations in a trial, its p99 is merely the slowest one or two. */
 const P99_OPERATIONS_MIN = 300;
 
 /**
  * Chooses how long a trial warms up and measures.
  *
- * @param seconds the time budget for one trial of one engine; only read-only trials are shortened
+ * @param seconds the time for one trial of one engine, if there are `ROUNDS_MIN` rounds
  * @param ratePerSec the fixed rate, if there is one
+ * @param isRace whether more trials are worth shorter ones
  */
-export function chooseShape(isWriting: boolean, seconds: number, ratePerSec?: number): TrialShape {
-  const fraction = Math.min(1, seconds / 2);
-  const reading = Math.max(READING_SECONDS.min, fraction * READING_SECONDS.max);
-  const warmupSeconds = Math.max(WARMUP_SECONDS.min, fraction * WARMUP_SECONDS.max);
-  if (ratePerSec === undefined)
-    return { warmupSeconds, seconds: isWriting ? WRITING_SECONDS : reading };
+export function chooseShape(
+  isWriting: boolean,
+  seconds: number,
+  ratePerSec?: number,
+  isRace = false,
+): TrialShape {
+  const affordable = Math.min(1, seconds / FULL_TRIAL_SECONDS);
+  const wanted = (seconds * ROUNDS_MIN) / RACE_ROUNDS / FULL_TRIAL_SECONDS / (isWriting ? 2 : 1);
+  const fraction = Math.min(affordable, isRace ? Math.max(RACE_FRACTION_MIN, wanted) : 1);
+  const scale = ({ min, max }: typeof WARMUP_SECONDS) => Math.max(min, fraction * max);
+  const writing = isRace ? scale(WRITING_SECONDS) : WRITING_SECONDS.max;
+  if (ratePerSec === undefined) {
+    return {
+      warmupSeconds: scale(WARMUP_SECONDS),
+      seconds: isWriting ? writing : scale(READING_SECONDS),
+    };
+  }
   // Code that is still being compiled would determine the p99.
   return {
     warmupSeconds: WARMUP_SECONDS.max,
-    seconds: Math.max(WRITING_SECONDS, P99_OPERATIONS_MIN / ratePerSec),
+    seconds: Math.max(WRITING_SECONDS.max, P99_OPERATIONS_MIN / ratePerSec),
   };
 }
 
@@ -52,12 +71,6 @@ export async function measureHarness(
   }
 }
 
-/**
- * The engines may already be distinguishable halfway through. That interim analysis may spend this
- * fraction of the allowed error rate, and the final analysis spends the rest.
- */
-const INTERIM_ERROR_FRACTION = 0.2;
-
 export type Rounds = Pick<
   SideBySide,
   "records" | "load" | "runRounds" | "sustain" | "estimateRoundMs"
@@ -65,8 +78,12 @@ export type Rounds = Pick<
   Partial<Pick<SideBySide, "deadline">>;
 
 export interface MeasureOptions {
-  /** Whether the engines are distinguishable, so that the measurement may end early. */
+  /** Returns how much of the error rate the looks may have spent at this progress; both 0 to 1. */
+  readonly spend: (progress: number) => number;
+  /** Takes an interim look, and returns whether the measurement may end. */
   readonly isDecided: (records: readonly EngineRecord[], errorFraction: number) => boolean;
+  /** Called before each round but the first, with the time that the required rounds leave. */
+  readonly beforeRound?: (spareMs: number) => void;
   /** The time budget after loading. The minimum number of rounds may exceed it. */
   readonly seconds: number;
   /** Default: `ROUNDS_MIN`. */
@@ -75,64 +92,79 @@ export interface MeasureOptions {
   readonly reservedMs?: number;
 }
 
-interface Measured {
-  readonly records: readonly EngineRecord[];
-  /** The fraction of the allowed error rate assigned to the analysis that ended the measurement. */
+export interface Measured {
+  /** The fraction of the error rate of the look that decided, or else what the looks have left. */
   readonly errorFraction: number;
-  /** The mean duration of a round. */
-  readonly roundSeconds: number;
+  /** The duration of all rounds. */
+  readonly seconds: number;
+  readonly rounds: number;
   /** Whether the deadline ended the rounds before they were decided or had used `seconds`. */
   readonly isShortened: boolean;
 }
 
-/** Loads the records, and runs rounds until the time is up or the engines are distinguishable. */
-export async function measureUntilDecided(
-  run: Rounds,
-  { isDecided, seconds, roundsMin, reservedMs = 0 }: MeasureOptions,
-): Promise<Measured> {
+/** A look waits until it can add this much to what is spent, so that there are only a few. */
+const LOOK_GROWTH_MIN = 1 / 2;
+
+/** Runs rounds until the time is up or a look has decided. */
+export async function measureRounds(run: Rounds, options: MeasureOptions): Promise<Measured> {
+  const { spend, isDecided, beforeRound, seconds, roundsMin = ROUNDS_MIN } = options;
   const { records, deadline } = run;
-  await run.load();
-  const secondsLeft = ((deadline?.remainingMs ?? Number.POSITIVE_INFINITY) - reservedMs) / 1000;
-  const planRounds = (roundMs: number) => {
-    return Math.min(countRounds(seconds, roundMs, roundsMin), countRounds(secondsLeft, roundMs));
-  };
+  const allowedMs = (deadline?.remainingMs ?? Number.POSITIVE_INFINITY) - (options.reservedMs ?? 0);
+  const done = { rounds: 0, ms: 0, estimatedMs: 0, spent: 0 };
+  let decidingFraction: number | undefined;
   let isComplete = false;
-  let errorFraction = 1 - INTERIM_ERROR_FRACTION;
-  let roundSeconds = 0;
-  let hasRunInterimAnalysis = false;
   const rule: StoppingRule = ({ rounds, roundMs }) => {
-    isComplete = listRemaining(records).length === 0;
-    if (isComplete) return 0;
-    if (rounds === 0) return planRounds(run.estimateRoundMs());
-    roundSeconds = roundMs / 1000;
-    isComplete = rounds >= countRounds(seconds, roundMs, roundsMin);
-    const plannedRounds = planRounds(roundMs);
-    if (rounds >= plannedRounds) return 0;
-    if (hasRunInterimAnalysis || rounds < ROUNDS_MIN || rounds < plannedRounds / 2)
-      return plannedRounds - rounds;
-    hasRunInterimAnalysis = true;
-    if (!isDecided(records, INTERIM_ERROR_FRACTION)) return plannedRounds - rounds;
-    errorFraction = INTERIM_ERROR_FRACTION;
-    isComplete = true;
-    return 0;
+    Object.assign(done, { rounds, ms: rounds * roundMs });
+    // Rounds get shorter as engines stop, so the estimate is scaled by how right it has been.
+    // If all that were racing have failed, others may be about to come back.
+    const estimateNextMs = () => {
+      return run.estimateRoundMs() * (done.ms / done.estimatedMs || 1) || roundMs;
+    };
+    const countLeft = (totalMs: number, least: number) => {
+      return Math.max(least - rounds, Math.floor((totalMs - done.ms) / estimateNextMs() + 1e-9));
+    };
+    const planLeft = () => {
+      const wanted = listRemaining(records).length === 0 ? 0 : countLeft(1000 * seconds, roundsMin);
+      isComplete = wanted <= 0;
+      return isComplete ? 0 : Math.min(wanted, countLeft(allowedMs, ROUNDS_MIN));
+    };
+    const left = planLeft();
+    if (left <= 0) return 0;
+    const fraction = spend(done.ms / (done.ms + left * estimateNextMs())) - done.spent;
+    if (rounds >= ROUNDS_MIN && fraction > LOOK_GROWTH_MIN * done.spent) {
+      done.spent += fraction;
+      if (isDecided(records, fraction)) decidingFraction = fraction;
+    }
+    if (decidingFraction !== undefined) return 0;
+    const neededMs = Math.max(1, roundsMin - rounds) * estimateNextMs();
+    if (rounds > 0) beforeRound?.(Math.min(1000 * seconds, allowedMs) - done.ms - neededMs);
+    // A failure can decide the race without a look.
+    isComplete = run.estimateRoundMs() === 0;
+    const next = isComplete ? 0 : Math.max(1, planLeft());
+    done.estimatedMs += run.estimateRoundMs();
+    return next;
   };
   await run.runRounds(rule);
-  const isShortened = deadline !== undefined && !isComplete;
-  return { records, errorFraction, roundSeconds, isShortened };
+  return {
+    errorFraction: decidingFraction ?? 1 - done.spent,
+    seconds: done.ms / 1000,
+    rounds: done.rounds,
+    isShortened: deadline !== undefined && !isComplete && decidingFraction === undefined,
+  };
 }
 
 /**
- * Estimates the duration of a round in a benchmark with a much larger time budget. Such a benchmark
+ * Estimates the duration of a trial in a benchmark with a much larger time budget. Such a benchmark
  * first lengthens its trials to `longest`, and only then runs more of them.
  */
-export function estimateLongestRoundSeconds(
-  { records, roundSeconds }: Measured,
+export function estimateLongestTrialSeconds(
+  trialSeconds: number,
   { shape, workloads }: Pick<SideBySideOptions, "shape" | "workloads">,
   longest: TrialShape,
 ): number {
   const extraMs =
     estimateTrialMs(longest, workloads.length) - estimateTrialMs(shape, workloads.length);
-  return roundSeconds + (listRemaining(records).length * extraMs) / 1000;
+  return trialSeconds + extraMs / 1000;
 }
 
 /**

@@ -9,7 +9,7 @@ import {
 } from "../../../reports/analysis/compare.ts";
 import { computeSpread } from "../../../reports/analysis/groups.ts";
 import type { Samples } from "../../../reports/analysis/noise.ts";
-import { rank } from "../../../reports/analysis/ranking.ts";
+import type { Race } from "../../../reports/analysis/race.ts";
 import type {
   Choice,
   InconclusivePair,
@@ -17,25 +17,26 @@ import type {
   TrialsNeeded,
 } from "../../../reports/model/choice.ts";
 
-export type Ordering = Pick<Choice, "pairs" | "equal" | "undecided" | "inconclusive" | "method">;
+export type Ordering = Pick<
+  Choice,
+  "pairs" | "equal" | "undecided" | "inconclusive" | "method" | "candidates"
+>;
 
 /** The speed of one store as a multiple of another's; the ratio may be below 1. */
 export type Lead = Pick<OrderedPair, "ratio" | "ciPercent">;
 
 /**
- * Compares every pair of engines.
+ * Lists the outcome of every pair of engines.
  *
  * @param rates positive rates or latencies by engine, with at least two trials in common
- * @param errorRate the probability that any of the pairs is ordered wrongly
  * @param roundSeconds how much of `--seconds` one more round of trials takes, if known
  */
 export function orderEngines(
   rates: ReadonlyMap<string, Samples>,
-  errorRate: number,
+  ranking: Pick<Race, "compare">,
+  better: Direction,
   roundSeconds?: number,
-  better: Direction = "higher",
-): Ordering {
-  const ranking = rank(rates, { errorRate, better });
+): Omit<Ordering, "candidates"> {
   const isHigher = better === "higher";
   const computeLead = (a: string, b: string) =>
     toLead(isHigher ? ranking.compare(a, b) : ranking.compare(b, a));

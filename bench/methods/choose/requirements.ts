@@ -46,11 +46,13 @@ export interface Requirement {
   /**
    * @param rows one row per trial of an engine
    * @param roundSeconds how much of `--seconds` one more round of trials takes, if known
+   * @param errorFraction the fraction of the usual error rate that this check may spend
    */
   evaluate(
     rows: readonly Row[],
     roundSeconds?: number,
     sustained?: Sustained,
+    errorFraction?: number,
   ): EvaluatedRequirement;
 }
 
@@ -113,8 +115,9 @@ function parseRequirement(text: string): Requirement | string {
     metric,
     warning: explainBareShare(bound, metric),
     growsWithData: isSize || (metric.better === undefined && metric.unit === "bytes"),
-    evaluate: (rows, roundSeconds, sustained) => {
-      const options = { metric, sign: condition.sign, limit, roundSeconds };
+    evaluate: (rows, roundSeconds, sustained, errorFraction = 1) => {
+      const errorRate = errorFraction * DEFAULT_ERROR_RATE;
+      const options = { metric, sign: condition.sign, limit, roundSeconds, errorRate };
       const byTrials = checkLimit(rows, options);
       // In results, `wish` is the text of the requirement.
       return { wish: text, ...(sustained ? confirmLimit(byTrials, sustained, options) : byTrials) };
@@ -145,6 +148,7 @@ interface Limit {
   readonly sign: "<" | ">";
   readonly limit: number;
   readonly roundSeconds: number | undefined;
+  readonly errorRate: number;
 }
 
 type LimitVerdict = Omit<EvaluatedRequirement, "wish">;
@@ -179,7 +183,7 @@ function confirmLimit(byTrials: LimitVerdict, sustained: Sustained, options: Lim
 }
 
 function checkLimit(rows: readonly Row[], options: Limit): LimitVerdict {
-  const { metric, sign, limit, roundSeconds } = options;
+  const { metric, sign, limit, roundSeconds, errorRate } = options;
   const problem = findProblem(rows, metric);
   if (problem !== undefined) {
     const advice =
@@ -193,7 +197,7 @@ function checkLimit(rows: readonly Row[], options: Limit): LimitVerdict {
   if (samples.size < 2 && !isViolated) return { verdict: "undecided" };
   // A single event violates a limit of zero, so no confidence interval is used for it.
   const isDecisive = limit === 0 || isViolated;
-  const [low, high] = isDecisive ? [highest, highest] : estimateInterval(samples);
+  const [low, high] = isDecisive ? [highest, highest] : estimateInterval(samples, { errorRate });
   // Include the displayed value, so that a limit is never reported as met next to a value that
   // violates it.
   const values = [readMedian(rows, metric)!, metric.readStrict?.(rows) ?? low];

@@ -4,7 +4,8 @@
 //  - Throughput and latency are checked within trials: intervals at the same offset from the
 //    warm-up are averaged over all trials, each normalised to its trial's mean. The result is the
 //    trend that the trials have in common.
-//  - Size on disk and compaction debt are checked across trials, since they outlive a process.
+//  - Size on disk and compaction debt outlive a process, so they are checked across the trials of
+//    the store that had the most.
 
 import { countSucceeded } from "../../../reports/analysis/latencies.ts";
 import { DISK_BYTES } from "../../../reports/analysis/metrics.ts";
@@ -15,7 +16,7 @@ import {
   hasEnoughValues,
   isCompleteInterval,
 } from "../../measure/steady-state.ts";
-import type { TrialSample } from "./trials.ts";
+import type { TrialSample } from "./engine-record.ts";
 
 interface Steadiness {
   /** The metrics whose last level shift occurred in the second half of the measurement. */
@@ -24,16 +25,23 @@ interface Steadiness {
   readonly hasEnoughData: boolean;
 }
 
-export function checkTrialSteadiness(trials: readonly TrialSample[], workload: string): Steadiness {
-  const rows = trials.map((trial) => trial.rows.get(workload)!);
+/** @param loadRounds the first round on each store */
+export function checkTrialSteadiness(
+  trials: readonly TrialSample[],
+  workload: string,
+  loadRounds: readonly number[] = [],
+): Steadiness {
+  const rows = trials.flatMap((trial) => trial.rows.get(workload) ?? []);
   const computeTrend = (read: (interval: Interval) => number | undefined) =>
     computeCommonTrend(rows.map(({ intervals }) => intervals.filter(isCompleteInterval).map(read)));
   const rates = computeTrend((interval) => countSucceeded(interval) / interval.durationMs);
+  const stores = Map.groupBy(rows, ({ run }) => loadRounds.findLast((round) => round <= run));
+  const [oldest = []] = [...stores.values()].sort((a, b) => b.length - a.length);
   const changing = findUnsteadyMetrics([
     { name: "rate", values: rates },
     { name: "p99 latency", values: computeTrend(({ latencyNs }) => latencyNs?.p99) },
-    { name: "size on disk", values: rows.flatMap((row) => DISK_BYTES.read(row) ?? []) },
-    { name: "compaction debt", values: rows.map(getCompactionDebtBytes) },
+    { name: "size on disk", values: oldest.flatMap((row) => DISK_BYTES.read(row) ?? []) },
+    { name: "compaction debt", values: oldest.map(getCompactionDebtBytes) },
   ]);
   return { changing, hasEnoughData: hasEnoughValues(rates) };
 }

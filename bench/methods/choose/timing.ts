@@ -61,11 +61,17 @@ const TUNING_TRIAL_SECONDS_MIN = 1;
 export function chooseQuestionShape(question: PreparedQuestion): TrialShape {
   const { traffic, profiles } = question;
   const seconds = dividePlannedSeconds(question).trialSeconds / ROUNDS_MIN / countStores(question);
-  return chooseShape(
+  const shape = chooseShape(
     traffic.isWriting,
     profiles ? Math.max(TUNING_TRIAL_SECONDS_MIN, SCREENING_TIME_FRACTION * seconds) : seconds,
     getFixedRate(question),
+    profiles === undefined && question.workload.trace === undefined,
   );
+  const limitsLatency = question.requirements.some(({ metric }) => metric.kind === "latency");
+  // The phases of a trace differ, so its latencies need every trial.
+  const isSteady = question.workload.trace === undefined;
+  if (traffic.isWriting || limitsLatency || profiles || !isSteady) return shape;
+  return { ...shape, lightWorkloads: [question.workload.name] };
 }
 
 export function hasCurve({ bounds, fit }: PreparedQuestion): boolean {

@@ -13,21 +13,24 @@
 //     trial yields one value regardless of how many time slices it has.
 //  5. Under a deadline, each engine gets an equal share of the loading time that remains, and is
 //     dropped as not measured if it needs more.
-//  6. A trial replays a trace in whole passes, whose length follows from the engine's last trial.
+//  6. A round may begin with new loads (reloads.ts), and leaves out what a race has stopped.
+//  7. A trial replays a trace in whole passes, whose length follows from the engine's last trial.
 
+import fs from "node:fs";
 import path from "node:path";
-import type { Capabilities } from "../../../engines/engine.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import type { OperationTrace } from "../../../workloads/traces/operation-trace.ts";
+import { sum } from "../../agents/merge-generators.ts";
 import { scaleCosts } from "../../measure/costs.ts";
-import type { RunProgress } from "../../measure/progress.ts";
+import { type RunProgress, SILENT_PROGRESS } from "../../measure/progress.ts";
 import { countWrites, InvalidRowError, type Settling, withSettling } from "../../measure/result.ts";
-import type { PlannedRun, PlannedTrial, RecordChanges } from "../../plan/planned-run.ts";
-import { planPasses, type TracePasses } from "../../plan/trace-passes.ts";
+import type { PlannedRun, PlannedTrial } from "../../plan/planned-run.ts";
+import type { TrialShape } from "../../plan/protocol.ts";
+import { planPasses } from "../../plan/trace-passes.ts";
 import type { HostContext } from "../../run/context.ts";
 import { type Deadline, UNKNOWN_FRACTION } from "../../run/deadline.ts";
-import { stripPlanFields, type TrialExecutor } from "../../run/execute-run.ts";
-import { createExecutor } from "../../run/executor.ts";
+import { stripPlanFields } from "../../run/execute-run.ts";
+import { createExecutor, type PreparedExecutor } from "../../run/executor.ts";
 import type { RunObserver, StoreActivity } from "../../run/run-observer.ts";
 import {
   type Demand,
@@ -38,8 +41,8 @@ import {
 } from "../../run/scheduler.ts";
 import { createMemoryGroup } from "../../run/worker/trial-process.ts";
 import { measureDiskUsage } from "../../system/data-files.ts";
-import type { MemoryGroup } from "../../system/memory-group.ts";
 import { startLoading } from "./deadline.ts";
+import { type EngineRecord, hasWritten, type TrialSample } from "./engine-record.ts";
 import {
   estimateLoadMs,
   estimateSustainedOverheadMs,
@@ -54,6 +57,8 @@ import {
   planRound,
   type TrialSettings,
 } from "./experiment.ts";
+import { isReloadDue, type RaceTimes, timeLoad } from "./reloads.ts";
+import { replaceStoppedRuns } from "./stopped-workloads.ts";
 import { SUSTAINED_SECONDS_MIN } from "./sustained-run.ts";
 import { toRepeatable } from "./workload.ts";
 
@@ -67,6 +72,8 @@ export interface SideBySideOptions extends TrialSettings {
   readonly stage?: string;
   /** Limits the loads and all rounds. Default: no limit. */
   readonly deadline?: Deadline | undefined;
+  /** How many engines load at once; only without a deadline. Default: 1. */
+  readonly parallelLoads?: number;
   /** Called as a long load progresses, and when a load has ended. */
   readonly onLoad?: (delay: LoadDelay) => void;
 }
@@ -79,38 +86,6 @@ export interface LoadDelay {
   readonly laterLoads: number;
 }
 
-/** The results of one trial of one engine. */
-export interface TrialSample {
-  /** The rows by workload name. Workloads that the engine cannot run are omitted. */
-  readonly rows: ReadonlyMap<string, Row>;
-  /** For a trace: the operations of a pass, their share of the trace, and the number of keys. */
-  readonly trace?: {
-    readonly passOperations: number;
-    readonly share: number;
-    readonly keyCount: number;
-  };
-}
-
-export interface EngineRecord {
-  readonly engine: ComparedEngine;
-  /** One sample per completed trial. */
-  readonly starts: TrialSample[];
-  /** Absent until the engine's module has been loaded. */
-  supports?: Capabilities;
-  /** The reason why the engine was dropped from the comparison. */
-  failure?: string;
-  /** Whether it was dropped only because the deadline stopped its load. */
-  notMeasured?: true;
-  /** The cgroup that limits the engine's memory, if there is a limit. */
-  group?: MemoryGroup | undefined;
-  /** The records that runs have inserted and deleted; absent until the store has been loaded. */
-  changes?: RecordChanges | undefined;
-  /** How the next trial replays a trace; absent until a trial has shown the engine's speed. */
-  passes?: TracePasses;
-  /** Present for a leader. It has no sample if a deadline or an interrupt left none. */
-  sustained?: { readonly sample?: TrialSample | undefined; readonly isCut: boolean };
-}
-
 /**
  * Schedules all trials of a round together, regardless of data size, because engines are comparable
  * only if they run during the same period.
@@ -119,6 +94,8 @@ const SAME_ROUND_DEMAND: Demand = { group: "round", bytes: 0 };
 
 interface EngineTrial extends Trial {
   readonly record: EngineRecord;
+  /** The runs whose rows count. */
+  readonly measured: readonly PlannedRun[];
   /** Present once the trial has completed. */
   sample?: TrialSample;
 }
@@ -129,6 +106,9 @@ interface Labels {
   readonly running: string;
 }
 
+/** Reads do not age a store, so it is only opened once, as it is before a first trial. */
+const REOPENING_SHAPE: TrialShape = { warmupSeconds: 0, seconds: 0.01 };
+
 /** The speed of a load is extrapolated only after this time, since its start is not typical. */
 const LOAD_SAMPLE_MS = 5000;
 
@@ -136,7 +116,7 @@ export class SideBySide {
   readonly records: readonly EngineRecord[];
   readonly deadline: Deadline | undefined;
   readonly #options: SideBySideOptions;
-  readonly #execute: TrialExecutor;
+  readonly #execute: PreparedExecutor;
   readonly #trace: OperationTrace | undefined;
   #rounds = 0;
   #memory: Pick<TrialSettings, "memoryBytes" | "cacheBytes">;
@@ -154,6 +134,7 @@ export class SideBySide {
     this.records = options.engines.map((engine) => ({
       engine,
       starts: [],
+      loadRounds: [1],
       group: engine.server ? undefined : createMemoryGroup(memoryBytes, engine.kept),
     }));
     const findGroup = ({ kept }: PlannedTrial) => {
@@ -162,7 +143,7 @@ export class SideBySide {
     this.#execute = createExecutor(session, { dataParent: dir, seed, findGroup });
   }
 
-  /** Loads the engines one at a time, and runs the warm-up trial of each. */
+  /** Loads the engines, and runs the warm-up trial of each. */
   async load(): Promise<void> {
     const trials: EngineTrial[] = [];
     for (const [i, record] of this.records.entries()) {
@@ -175,12 +156,17 @@ export class SideBySide {
       trials.push(await this.#createTrial(record, { loading, running }));
     }
     const { deadline } = this;
+    const { scheduler, parallelLoads = 1 } = this.#options;
+    // These checks need a quiet machine, and are not part of an engine's time to load.
+    for (const { measured } of trials) await this.#execute.prepare(measured, this.#quietObserver);
     const loading = deadline && startLoading(deadline, ROUNDS_MIN * this.estimateRoundMs());
     const supervised = trials.map((trial, i): EngineTrial => {
       const laterLoads = trials.length - 1 - i;
-      return { ...trial, execute: (observer) => this.#load(trial, observer, loading, laterLoads) };
+      const demand = { group: `loads ${Math.floor(i / parallelLoads)}`, bytes: 0 };
+      const execute = (observer: RunObserver) => this.#load(trial, observer, loading, laterLoads);
+      return { ...trial, demand, execute };
     });
-    await this.#options.scheduler.run({ planRound: () => supervised });
+    await scheduler.run({ planRound: () => supervised });
   }
 
   /** Runs rounds and adds their samples to the records until the stopping rule is satisfied. */
@@ -231,6 +217,7 @@ export class SideBySide {
     for (const { group } of this.records) group?.limit(memory.memoryBytes);
     this.#memory = memory;
     const limited = this.records.filter(({ engine }) => isLocal(engine));
+    for (const record of limited) Object.assign(record, { stopped: undefined, isReloadDue: false });
     const samples = new Map<string, TrialSample[]>();
     await this.#runRounds(limited, stopAfter(rounds), deadline, ({ engine: { name } }, sample) => {
       samples.set(name, [...(samples.get(name) ?? []), sample]);
@@ -240,11 +227,35 @@ export class SideBySide {
 
   estimateRoundMs(): number {
     const { shape, workloads } = this.#options;
-    return listRemaining(this.records).length * estimateTrialMs(shape, workloads.length);
+    const estimates = this.#listRacing(this.records).map((record) => {
+      const count = workloads.filter(({ name }) => !record.stopped?.has(name)).length;
+      return estimateTrialMs(shape, count) + (record.isReloadDue ? record.loadMs! : 0);
+    });
+    return sum(estimates);
+  }
+
+  /** Marks the stores that the next round replaces. */
+  planReloads(times: RaceTimes): void {
+    const { shape, workloads } = this.#options;
+    const trialMs = 1000 * workloads.length * shape.seconds;
+    const racing = this.#listRacing(this.records);
+    const isDue = isReloadDue(racing, trialMs, times);
+    for (const record of this.records) record.isReloadDue = isDue && racing.includes(record);
   }
 
   close(): void {
     for (const { group } of this.records) group?.close();
+  }
+
+  get #quietObserver(): RunObserver {
+    const { signal, warn } = this.#options.session;
+    return { signal, progress: { ...SILENT_PROGRESS, reportSkipped: warn } };
+  }
+
+  #listRacing(records: readonly EngineRecord[]): EngineRecord[] {
+    return listRemaining(records).filter(({ stopped }) => {
+      return this.#options.workloads.some(({ name }) => !stopped?.has(name));
+    });
   }
 
   async #runRounds(
@@ -260,11 +271,20 @@ export class SideBySide {
       roundsMin: ROUNDS_MIN,
       planRound: () => {
         this.#rounds++;
-        const trials = listRemaining(records).map(async (record) => {
+        const trials = this.#listRacing(records).map(async (record) => {
           record.changes ??= { inserted: 0, deleted: 0 };
           const label = `trial ${this.#rounds}: ${record.engine.name}`;
           const trial = await this.#createTrial(record, { loading: label, running: label });
-          return Object.assign(trial, { demand: SAME_ROUND_DEMAND });
+          const { execute } = trial;
+          const reload = (observer: RunObserver) => this.#reload(record, observer);
+          return Object.assign(trial, {
+            demand: SAME_ROUND_DEMAND,
+            async *execute(observer: RunObserver) {
+              // No engine is measured before all have taken this step.
+              yield await reload(observer);
+              yield* execute(observer);
+            },
+          });
         });
         return Promise.all(trials);
       },
@@ -276,6 +296,28 @@ export class SideBySide {
     });
   }
 
+  /** Replaces the engine's store with a newly loaded and aged one, if that is due. */
+  async #reload(record: EngineRecord, observer: RunObserver): Promise<undefined> {
+    if (!record.isReloadDue || record.failure !== undefined) return;
+    record.isReloadDue = false;
+    const dir = this.#findFolder(record);
+    const shape = hasWritten(record) ? this.#options.shape : REOPENING_SHAPE;
+    try {
+      const runs = await planRound({ ...this.#options, shape }, record.engine, 0, record.passes);
+      fs.rmSync(dir, { recursive: true, force: true });
+      const onStoreActivity = ({ inserted, deleted }: StoreActivity) => {
+        record.changes = { inserted, deleted };
+      };
+      const silent = { ...observer, progress: SILENT_PROGRESS, onStoreActivity };
+      for await (const row of this.#execute({ runs, kept: { dir }, isUnmeasured: true }, silent)) {
+        if (row.invalid) throw new InvalidRowError(row);
+      }
+      record.loadRounds!.push(this.#rounds);
+    } catch (error) {
+      if (!observer.signal.aborted) record.failure = (error as Error).message;
+    }
+  }
+
   /**
    * Executes a load with its warm-up trial, and reports how slow it is. It gets an equal share of
    * `loading` among itself and the later loads.
@@ -285,7 +327,7 @@ export class SideBySide {
     observer: RunObserver,
     loading: Deadline | undefined,
     laterLoads: number,
-  ): AsyncGenerator<Row, void, undefined> {
+  ): AsyncGenerator<Row | undefined, void, undefined> {
     const { session, shape, workloads, onLoad } = this.#options;
     const [loadMs, trialMs] = [
       estimateLoadMs(workloads[0]!),
@@ -320,23 +362,33 @@ export class SideBySide {
   async #createTrial(record: EngineRecord, labels: Labels, seconds?: number): Promise<EngineTrial> {
     const { engine, changes } = record;
     const { stage } = this.#options;
-    const shape = { ...this.#options.shape, ...(seconds && { seconds }) };
+    const shape = { ...this.#options.shape, ...(seconds && { seconds, lightWorkloads: [] }) };
     // A sustained run ends on time even if the engine slows down.
     const passes =
       record.passes && seconds ? { ...record.passes, count: undefined } : record.passes;
     record.supports = await findCapabilities(engine);
     const settings = { ...this.#options, ...this.#memory, shape };
-    const runs = await planRound(settings, engine, this.#rounds, passes).catch((error: Error) => {
+    const all = await planRound(settings, engine, this.#rounds, passes).catch((error: Error) => {
       record.failure = error.message;
       return [];
     });
-    const kept = { ...engine.kept, dir: this.#findFolder(record), ...(changes && { changes }) };
+    const stopped = new Map(
+      [...(seconds ? [] : (record.stopped ?? []))].map((name) => {
+        return [name, record.starts.flatMap(({ rows }) => rows.get(name) ?? [])];
+      }),
+    );
+    const runs = replaceStoppedRuns(all, stopped);
+    const measured = runs.filter(({ workload }) => !stopped.has(workload.name));
     const trial: EngineTrial = {
       record,
-      runs: toEstimatedRuns(runs, shape, changes !== undefined),
+      measured,
+      runs: toEstimatedRuns(measured, shape, changes !== undefined),
       execute: (observer) => {
         const progress = labelPhases(observer.progress, labels, stage);
-        return this.#executeTrial(trial, { runs, kept }, { ...observer, progress });
+        const held = record.changes && { changes: record.changes };
+        const kept = { ...engine.kept, dir: this.#findFolder(record), ...held };
+        const unmeasured = this.#rounds === 0 && { isUnmeasured: true as const };
+        return this.#executeTrial(trial, { runs, kept, ...unmeasured }, { ...observer, progress });
       },
     };
     return trial;
@@ -347,7 +399,7 @@ export class SideBySide {
     trial: EngineTrial,
     planned: PlannedTrial,
     observer: RunObserver,
-  ): AsyncGenerator<Row, void, undefined> {
+  ): AsyncGenerator<Row | undefined, void, undefined> {
     const { record } = trial;
     if (record.failure !== undefined) return;
     const rows: Row[] = [];
@@ -355,17 +407,29 @@ export class SideBySide {
     const recordActivity = (reported: StoreActivity) => {
       activity = reported;
     };
+    // An engine waits while the others run a workload that it lacks, so that all run the next one
+    // during the same period.
+    const names = this.#options.workloads.map(({ name }) => name);
+    const steps = planned.runs.map(({ workload }) => names.indexOf(workload.name));
+    const waitFor = (i: number) => {
+      return Array.from({ length: (steps[i] ?? 0) - (steps[i - 1] ?? -1) - 1 }, () => undefined);
+    };
+    const { progress, getLoadMs } = timeLoad(this.#options.session.clock, observer.progress);
     try {
-      for await (const measured of this.#execute(planned, {
-        ...observer,
-        onStoreActivity: recordActivity,
-      })) {
+      yield* waitFor(0);
+      let done = 0;
+      const timed = { ...observer, progress, onStoreActivity: recordActivity };
+      for await (const measured of this.#execute(planned, timed)) {
         if (measured.invalid) throw new InvalidRowError(measured);
         const row = { ...stripPlanFields(measured), engine: record.engine.name };
-        rows.push(row);
-        yield row;
+        const isCounted = trial.measured.includes(planned.runs[done++]!);
+        if (isCounted) rows.push(row);
+        else if (row.errors > 0) throw new Error(`its writes failed: ${row.errorSamples?.[0]}`);
+        yield isCounted ? row : undefined;
+        yield* waitFor(done);
       }
-      const { inserted, deleted } = activity!;
+      const { inserted, deleted, writes } = activity!;
+      if (record.changes === undefined) record.loadMs = getLoadMs(writes > 0);
       record.changes = { inserted, deleted };
       // The folder size includes files that an engine does not count in its own statistics.
       const diskBytes = record.engine.server ? undefined : measureDiskUsage(planned.kept!.dir);

@@ -25,12 +25,13 @@ import type { Choice, ChoiceRow, TrialsNeeded } from "../../../reports/model/cho
 import { describePendingCompaction, formatBytes } from "../../../reports/text/format.ts";
 import { formatEngineSetting } from "../../system/quantity.ts";
 import { buildChoice, collectRateSamples } from "./choice.ts";
+import type { EngineRecord } from "./engine-record.ts";
 import { ROUNDS_MIN } from "./estimate.ts";
 import type { ComparedEngine } from "./experiment.ts";
-import { type MeasureOptions, measureUntilDecided, type Rounds } from "./measure.ts";
+import { type MeasureOptions, measureRounds, type Rounds } from "./measure.ts";
 import { type Lead, toLead, toTrialsNeeded } from "./ordering.ts";
 import { isTailMetric, type Requirement } from "./requirements.ts";
-import type { EngineRecord } from "./trials.ts";
+import { spendHalfway } from "./spending.ts";
 
 type Settings = EngineOptions["settings"];
 
@@ -275,18 +276,22 @@ async function measureStage(
     return { name: [engine, ...formatSettingArgs(settings)].join(" "), engine, settings };
   });
   const measured = await task.withStores(stage, engines, async (run) => {
-    const rounds = await measureUntilDecided(run, {
+    await run.load();
+    const ended = await measureRounds(run, {
       ...plan,
+      spend: spendHalfway,
       reservedMs: (stage === "proof" && task.sustained?.reservedMs) || 0,
       isDecided: (all, errorFraction) =>
         evaluateStage(task, entries, all, errorFraction).candidates.every(isDecided),
     });
+    const rounds = { ...ended, records: run.records };
     if (task.sustained === undefined || run.records.some(lacksTrials)) return rounds;
     const result = evaluateStage(task, entries, run.records, rounds.errorFraction);
     await run.sustain(selectToConfirm(task, stage, result), task.sustained.seconds);
     return rounds;
   });
-  const { records, errorFraction, roundSeconds, isShortened } = measured;
+  const { records, errorFraction, isShortened } = measured;
+  const roundSeconds = measured.seconds / Math.max(1, measured.rounds);
   // Nothing can be said without the defaults, and a proof also needs its challenger.
   const required = stage === "proof" ? records : records.slice(0, 1);
   if (required.some(({ notMeasured }) => notMeasured)) return undefined;
@@ -365,7 +370,7 @@ function evaluateStage(
   roundSeconds = 0,
 ): StageResult {
   const confirmed = records.some(({ sustained }) => sustained) && { hasSustainedRuns: true };
-  const asked = { workload, requirements, errorFraction, roundSeconds };
+  const asked = { workload, requirements, errorFraction, estimateRoundSeconds: () => roundSeconds };
   const choice = buildChoice(records, { ...asked, ...confirmed });
   const samples = collectRateSamples(records, workload);
   const rows = records.map(({ engine }) => choice.rows.find((row) => row.engine === engine.name)!);

@@ -2,7 +2,7 @@
 // claims derived from a result that is being reproduced.
 
 import { findClaimMetric } from "../../../reports/analysis/claim-verdicts.ts";
-import { METHOD_VERSION } from "../../../reports/analysis/compare.ts";
+import { CLAIMS_METHOD_VERSION_MIN, METHOD_VERSION } from "../../../reports/analysis/compare.ts";
 import type { Agreement } from "../../../reports/model/agreement.ts";
 import {
   type EvaluatedClaim,
@@ -63,7 +63,7 @@ export function updateClaims(result: Result): Result {
 }
 
 function isOutdated(claim: EvaluatedClaim): boolean {
-  return (claim.method ?? 1) < METHOD_VERSION || limitsMedian(claim);
+  return (claim.method ?? 1) < CLAIMS_METHOD_VERSION_MIN || limitsMedian(claim);
 }
 
 function limitsMedian({ claim, measured, limitsEachRun }: EvaluatedClaim): boolean {

@@ -1,6 +1,7 @@
 // Runs one comparison of `start`: measures the engines side by side on all workloads, and
 // recommends an engine for each workload.
 
+import os from "node:os";
 import type { Choice } from "../../../reports/model/choice.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { createWorkloadByName } from "../../../workloads/catalogue.ts";
@@ -8,12 +9,13 @@ import { measureCompression } from "../../../workloads/compression.ts";
 import type { ResultInputs } from "../../measure/result.ts";
 import type { TrialShape } from "../../plan/protocol.ts";
 import { buildCompressionConfig } from "../../run/config.ts";
-import { buildChoice, isConclusive } from "../choose/choice.ts";
+import { buildChoice } from "../choose/choice.ts";
 import { describeWorkloadConfig, type SharedSettings } from "../choose/config.ts";
+import type { EngineRecord } from "../choose/engine-record.ts";
 import type { TrialSettings } from "../choose/experiment.ts";
-import { estimateLongestRoundSeconds, measureUntilDecided } from "../choose/measure.ts";
+import { estimateLongestTrialSeconds } from "../choose/measure.ts";
+import { raceEngines } from "../choose/race.ts";
 import {
-  type EngineRecord,
   listRemaining,
   listResultRows,
   SideBySide,
@@ -49,10 +51,12 @@ interface CompareOptions extends Pick<SideBySideOptions, "dir" | "session" | "sc
 }
 
 /**
- * The overhead of one trial: starting a process, opening the store, the engine's pending background
- * work, and a portion of the loading time.
+ * The overhead of one trial: starting a process, opening the store, and the engine's pending
+ * background work.
  */
-const OVERHEAD_SECONDS = 2.2;
+const OVERHEAD_SECONDS = 1.55;
+/** The trials are as long as allows this many rounds of all engines. A race makes more of it. */
+const PLANNED_ROUNDS = 8;
 /** The fraction of a workload's time that is used to warm up code and caches. */
 const WARMUP_FRACTION = 0.25;
 const WORKLOAD_SECONDS = { min: 0.05, max: 2 };
@@ -62,10 +66,10 @@ const SHORT_SECONDS = 0.1;
 /**
  * Divides the time of a trial into warm-up and measurement for each workload.
  *
- * @param seconds the time that one trial of one engine may take
+ * @param seconds the time for all trials of one engine
  */
 export function chooseTrialTiming(seconds: number, workloads: number): TrialShape {
-  const available = (seconds - OVERHEAD_SECONDS) / workloads;
+  const available = (seconds / PLANNED_ROUNDS - OVERHEAD_SECONDS) / workloads;
   const perWorkload = Math.min(WORKLOAD_SECONDS.max, Math.max(WORKLOAD_SECONDS.min, available));
   const warmupSeconds = perWorkload < SHORT_SECONDS ? 0 : perWorkload * WARMUP_FRACTION;
   return { warmupSeconds, seconds: perWorkload - warmupSeconds };
@@ -103,23 +107,20 @@ async function measureEngines(
 ): Promise<{ readonly records: readonly EngineRecord[]; readonly choices: Choices }> {
   if (options.engines.length === 0) return { records: [], choices: {} };
   const workloads = options.workloads.map(({ name }) => name).toSorted();
-  const run = new SideBySide(options);
-  const measured = await measureUntilDecided(run, {
-    seconds,
-    isDecided: (all, errorFraction) =>
-      workloads.every((workload) => isConclusive(buildChoice(all, { workload, errorFraction }))),
-  }).finally(() => run.close());
-  const { records, errorFraction } = measured;
+  const run = new SideBySide({ ...options, parallelLoads: os.availableParallelism() });
+  const { signal, warn } = options.session;
+  const asked = workloads.map((workload) => ({ workload }));
+  const racing = raceEngines(run, { asked, seconds, signal, warn });
+  const { looks, trialSeconds } = await racing.finally(() => run.close());
+  const { records } = run;
   // `starts` lists an engine's trials; a recommendation requires at least two.
   if (listRemaining(records).some(({ starts }) => starts.length < 2))
     return { records, choices: {} };
   const longest = chooseTrialTiming(Number.POSITIVE_INFINITY, workloads.length);
-  const trialSeconds = estimateLongestRoundSeconds(measured, options, longest);
+  const longestSeconds = estimateLongestTrialSeconds(trialSeconds, options, longest);
+  const estimateRoundSeconds = (engines: number) => engines * longestSeconds;
   const choices = workloads.map((workload) => {
-    return [
-      workload,
-      buildChoice(records, { workload, errorFraction, roundSeconds: trialSeconds }),
-    ] as const;
+    return [workload, buildChoice(records, { workload, looks, estimateRoundSeconds })] as const;
   });
   return { records, choices: Object.fromEntries(choices) };
 }

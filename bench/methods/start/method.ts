@@ -1,5 +1,5 @@
 // The method of `npm start`: recommends an engine for each of YCSB's core workloads, and measures
-// the quorums of a cluster, in under three minutes.
+// the quorums of a cluster, in about three minutes.
 //
 //  1. The `first-look` preset defines the engines, workloads and quorums.
 //  2. The engines are measured side by side (choose/trials.ts), on data larger than their caches.
@@ -28,12 +28,7 @@ import { parseCount, parseTimeIn } from "../../spec/numbers.ts";
 import { DataDir } from "../../system/data-dir.ts";
 import { checkFolder, warnAboutLeftovers } from "../../system/folders.ts";
 import { readTrialSettings } from "../choose/config.ts";
-import {
-  estimateComparisonMs,
-  estimateLoadMs,
-  estimateTrialMs,
-  ROUNDS_MIN,
-} from "../choose/estimate.ts";
+import { estimateComparisonMs, estimateLoadMs, estimateTrialMs } from "../choose/estimate.ts";
 import { listProtocols, planFirstRound } from "../choose/experiment.ts";
 import { findInstalled, type InstalledEngines } from "../choose/installed.ts";
 import { measureSweep, type SweepOutcome } from "../quorum/sweep.ts";
@@ -44,7 +39,13 @@ import {
   chooseTrialTiming,
   compareEngines,
 } from "./comparison.ts";
-import { type PresetComparison, planSweep, readComparison, readPreset } from "./preset.ts";
+import {
+  classifyWorkloads,
+  type PresetComparison,
+  planSweep,
+  readComparison,
+  readPreset,
+} from "./preset.ts";
 import { START_FIELDS, type StartSpec } from "./spec.ts";
 
 export interface StartOptions {
@@ -102,10 +103,10 @@ export async function prepareStart(
     dataParent,
   });
   warnIfTooFewCores(session, cores);
-  const trialSeconds = seconds / ROUNDS_MIN / Math.max(1, found.length);
+  const engineSeconds = seconds / Math.max(1, found.length);
   const comparisons = variants.map(({ run, factors }) => {
-    // The "shape" of a trial is its warm-up and measurement time.
-    const shape = chooseTrialTiming(trialSeconds, run.workloads.length);
+    const timing = chooseTrialTiming(engineSeconds, run.workloads.length);
+    const shape = { ...timing, ...classifyWorkloads(run.workloads) };
     const settings = { ...run, engines: found, shape, seeds, validator };
     return { settings, factors, name: formatFactors(factors) };
   });

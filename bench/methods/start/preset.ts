@@ -5,6 +5,7 @@ import type { Protocol } from "../../../reports/model/protocol.ts";
 import { findPreset } from "../../../workloads/ycsb/presets.ts";
 import { listCombinations, makeRun } from "../../plan/combinations.ts";
 import { type ExperimentRun, planRuns } from "../../plan/plan.ts";
+import type { TrialShape } from "../../plan/protocol.ts";
 import type { Experiment, ExperimentPart } from "../../spec/experiment-file.ts";
 import {
   getPresetPath,
@@ -74,12 +75,27 @@ export function readComparison(experiment: Experiment, seconds: number): PresetC
  * writes continue until the end of the time slice and would disturb later workloads.
  */
 function sortByWrites(workloads: readonly string[]): string[] {
-  const getWriteFraction = (name: string) => {
-    const { properties } = findPreset(name);
-    const kinds = ["update", "insert", "readmodifywrite"];
-    return kinds.reduce((sum, kind) => sum + Number(properties[`${kind}proportion`] ?? 0), 0);
-  };
   return workloads.toSorted((a, b) => getWriteFraction(a) - getWriteFraction(b));
+}
+
+/** Lists the workloads that a trial treats specially. */
+export function classifyWorkloads(
+  workloads: readonly { readonly name: string }[],
+): Pick<TrialShape, "lightWorkloads" | "longerWarmups"> {
+  const names = workloads.map(({ name }) => name);
+  return {
+    lightWorkloads: names.filter((name) => getWriteFraction(name) <= LIGHT_WRITE_FRACTION_MAX),
+    longerWarmups: names.filter((name) => Number(findPreset(name).properties.scanproportion) > 0),
+  };
+}
+
+/** Such a workload writes too little in one trial to keep the device busy. */
+const LIGHT_WRITE_FRACTION_MAX = 0.05;
+
+function getWriteFraction(workload: string): number {
+  const { properties } = findPreset(workload);
+  const kinds = ["update", "insert", "readmodifywrite"];
+  return kinds.reduce((sum, kind) => sum + Number(properties[`${kind}proportion`] ?? 0), 0);
 }
 
 /**

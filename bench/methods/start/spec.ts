@@ -1,5 +1,6 @@
 // The fields of the spec of `start`.
 
+import { START_SECONDS } from "../../../reports/text/choice-candidates.ts";
 import { SpecFields, WITH_CODE } from "../../spec/fields.ts";
 import { SIDE_BY_SIDE_SETTINGS } from "../choose/spec.ts";
 
@@ -14,8 +15,8 @@ export const START_FIELDS = new SpecFields(
     },
     {
       flag: "--seconds <n>",
-      text: "approximate duration of each engine comparison",
-      default: "115",
+      text: "approximate time for all six workloads on all engines together",
+      default: String(START_SECONDS),
     },
     {
       flag: "--quorum-operations <n>",

@@ -1,16 +1,16 @@
 import { expect, test } from "vitest";
 import { buildChoice, isConclusive } from "../../../../bench/methods/choose/choice.ts";
+import type { EngineRecord, TrialSample } from "../../../../bench/methods/choose/engine-record.ts";
 import { formatChoice } from "../../../../bench/methods/choose/format-choice.ts";
 import {
   parseRequirements,
   type Requirement,
 } from "../../../../bench/methods/choose/requirements.ts";
-import type { EngineRecord, TrialSample } from "../../../../bench/methods/choose/trials.ts";
 import { loadEngine } from "../../../../engines/registry.ts";
 import { METHOD_VERSION } from "../../../../reports/analysis/compare.ts";
 import { choiceSchema } from "../../../../reports/model/choice.ts";
 import type { Row } from "../../../../reports/model/result.ts";
-import { findRivalEngines, summariseChoices } from "../../../../reports/text/choice-sentences.ts";
+import { findRivalEngines } from "../../../../reports/text/choice-sentences.ts";
 import { toPlainText } from "../../../../reports/text/table.ts";
 import { makeRow } from "../../../reports/fixture.ts";
 
@@ -85,7 +85,7 @@ test("recommends the fastest engine, and states its lead", () => {
     "^Recommended: fast \\(201 operations/s\\)\\. " +
       "fast was 2\\.00 times as fast as slow \\(1\\.9\\d to 2\\.0\\d\\)\\.$",
   );
-  expect(answer).toEqual({ engines: ["fast"], text });
+  expect(answer).toEqual({ engines: ["fast"], text, lossBoundPercent: 0 });
   expect(pairs).toHaveLength(1);
 });
 
@@ -102,16 +102,13 @@ test("if another engine may be as fast, the leader is named but not recommended"
     CHOICE_OPTIONS,
   );
   expect(undecided).toEqual([["shaky", "wild"]]);
-  expect(answer.text).toMatch(/^wild led with 215 operations\/s, but shaky may be as fast: /);
+  expect(answer.text).toMatch(/^wild or shaky\. wild is at most 87 % behind the best; /);
   const requirements = parseRequirements("operations < 600") as readonly Requirement[];
   const all = [shaky, wild, createRecord("over", [900, 900, 900, 900])];
   expect(buildChoice(all, { ...CHOICE_OPTIONS, requirements }).answer.text).toMatch(
-    new RegExp(
-      "^wild led among the engines that meet the limits, with 215 operations/s, " +
-        "but shaky may be as fast: ",
-    ),
+    /^wild or shaky\. wild is at most \d+ % behind the best that qualifies/,
   );
-  expect(answer.text).toMatch(/ wild was 203 times as fast as last \([\d.]+ to [\d.]+\)\.$/);
+  expect(answer.text).toContain("; last is slower.");
 });
 
 test("an engine at another durability is labelled with it, and gets no ratio", () => {
@@ -120,16 +117,19 @@ test("an engine at another durability is labelled with it, and gets no ratio", (
   expect(choice.answer.text).toContain("slow was 10.0 times as fast as last (");
   const text = toPlainText(formatChoice(choice));
   expect(text).toMatch(/^safe \(group\) +50\.5 /m);
-  expect(text).toMatch(/^safe \(group\): slower than slow; runs at durability group/m);
+  expect(text).toMatch(/^safe \(group\): beaten .*: slower than slow; runs at durability group/m);
   const ahead = buildChoice(
     [SLOW, createRecord("safe", [200, 201, 200, 201], { durability: "group" })],
     CHOICE_OPTIONS,
   );
   expect(ahead.answer).toEqual({
     engines: ["safe"],
+    lossBoundPercent: 0,
     text: "Recommended: safe (group) (201 operations/s).",
   });
-  expect(toPlainText(formatChoice(ahead))).toMatch(/^slow: slower than safe \(group\)$/m);
+  expect(toPlainText(formatChoice(ahead))).toMatch(
+    /^slow: beaten .*: slower than safe \(group\)$/m,
+  );
 });
 
 test("a significant lead wins, even if its interval extends below the 5 % margin", () => {
@@ -139,24 +139,24 @@ test("a significant lead wins, even if its interval extends below the 5 % margin
   expect(choice.answer.text).toMatch(/^Recommended: ahead \(108 operations\/s\)\. /);
   // A choice stored by an older version of the statistical method describes such a lead as
   // doubtful, so the slower engine must still be listed as possibly as fast.
-  expect(findRivalEngines({ ...choice, method: undefined }, "ahead")).toEqual(["slow"]);
+  const old = { ...choice, method: undefined, candidates: undefined };
+  expect(findRivalEngines(old, "ahead")).toEqual(["slow"]);
 });
 
 test("an inconclusive pair has its ratio, and the trials and seconds needed to decide", () => {
   const near = createRecord("near", [104, 118, 106, 120]);
-  const choice = buildChoice([SLOW, near], { ...CHOICE_OPTIONS, roundSeconds: 7 });
+  const choice = buildChoice([SLOW, near], { ...CHOICE_OPTIONS, estimateRoundSeconds: () => 7 });
   expect(choiceSchema.parse(choice)).toMatchObject({
     method: METHOD_VERSION,
     undecided: [["slow", "near"]],
     inconclusive: [{ ahead: "near", behind: "slow", ratio: expect.closeTo(1.112, 2) }],
   });
-  const needed = "about 8 trials of each would decide (--seconds 60).";
-  expect(choice.answer.text).toContain(`but slow may be as fast: ${needed}`);
-  expect(summariseChoices(new Map(Object.entries({ a: choice, b: choice })))).toContain(needed);
+  expect(choice.inconclusive).toMatchObject([{ startsNeeded: 8, secondsNeeded: 60 }]);
+  expect(choice.answer.text).toContain("--seconds 60 would probably decide");
   expect(toPlainText(formatChoice(choice))).toMatch(
     /^slow: inconclusive against near, which was 1\.11 times as fast \(0\.9\d to 1\.3\d\)$/m,
   );
-  expect(buildChoice([SLOW, near], CHOICE_OPTIONS).answer.text).toMatch(/would decide\.$/);
+  expect(buildChoice([SLOW, near], CHOICE_OPTIONS).answer.text).not.toContain("--seconds");
 });
 
 test("pending compactions count against an engine if the traffic writes", () => {
@@ -204,6 +204,7 @@ test("the recommended engine meets the user's limits", () => {
   const { answer, rows } = buildChoice([SLOW, fast], { ...CHOICE_OPTIONS, requirements });
   expect(answer).toEqual({
     engines: ["slow"],
+    lossBoundPercent: 0,
     text:
       "Recommended: slow (101 operations/s). slow meets reopen < 1 s and operations < 150. fast " +
       "was faster in the trials, but it does not meet operations < 150: measured 200/s to 201/s.",

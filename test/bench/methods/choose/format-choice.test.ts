@@ -51,7 +51,9 @@ test("only a conclusive leader is marked as best, and the harness gets no mark o
     expect(text).toContain("+ highest in these runs (not a verdict)   ? may be as fast\n");
     expect(text).not.toContain("*");
   }
-  expect(toPlainText(formatChoices({ reads: open }))).toMatch(/^Inconclusive: more trials/m);
+  const pair = { ahead: "a", behind: "b", ratio: 2, ciPercent: [-19.5, 397] as [number, number] };
+  const race = { ...open, candidates: ["a", "b"], inconclusive: [pair] };
+  expect(toPlainText(formatChoices({ reads: race }))).toMatch(/^a or b\. a is at most 20 % /m);
 });
 
 test("shows 0 for no device reads, and omits columns that add no information", () => {

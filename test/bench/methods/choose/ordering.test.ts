@@ -1,10 +1,13 @@
 import { expect, test } from "vitest";
 import { orderEngines as orderSamples } from "../../../../bench/methods/choose/ordering.ts";
+import { evaluateRace } from "../../../../reports/analysis/race.ts";
 import { Random } from "../../../../workloads/random.ts";
 
 function orderRates(rates: ReadonlyMap<string, number[]>, errorRate: number) {
   const byTrial = [...rates].map(([name, values]) => [name, new Map(values.entries())] as const);
-  return orderSamples(new Map(byTrial), errorRate);
+  const samples = new Map(byTrial);
+  const looks = [{ round: Number.POSITIVE_INFINITY, errorRate }];
+  return orderSamples(samples, evaluateRace(samples, { looks, better: "higher" }), "higher");
 }
 
 /** Draws an approximately normal value, as the sum of twelve uniform values. */

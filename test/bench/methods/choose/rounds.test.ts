@@ -2,7 +2,8 @@
 // each round every engine runs one trial, which is recorded in `starts`.
 
 import { expect, test } from "vitest";
-import { measureUntilDecided } from "../../../../bench/methods/choose/measure.ts";
+import { measureRounds } from "../../../../bench/methods/choose/measure.ts";
+import { spendHalfway } from "../../../../bench/methods/choose/spending.ts";
 import { SideBySide } from "../../../../bench/methods/choose/trials.ts";
 import type { ExecuteTrial } from "../../../../bench/run/execute-trial.ts";
 import { stopAfter } from "../../../../bench/run/scheduler.ts";
@@ -47,13 +48,16 @@ test.each([
   { seconds: 12, isClear: true, interimChecks: [6], rounds: 6, errorFraction: 0.2 },
   { seconds: 12, isClear: false, interimChecks: [6], rounds: 12, errorFraction: 0.8 },
   { seconds: 5, isClear: true, interimChecks: [4], rounds: 4, errorFraction: 0.2 },
-  { seconds: 1, isClear: true, interimChecks: [], rounds: 4, errorFraction: 0.8 },
-])("rounds of 1 s get at most one interim check: %j", async ({ seconds, isClear, ...expected }) => {
+  { seconds: 1, isClear: true, interimChecks: [], rounds: 4, errorFraction: 1 },
+])("--try takes at most one interim look: %j", async ({ seconds, isClear, ...expected }) => {
   const { executeTrial, trials } = createFakeExecutor();
   const run = createComparison({ executeTrial, clock: { now: () => trials.length * 0.5e9 } });
   const interimChecks: number[] = [];
-  const { records, errorFraction } = await measureUntilDecided(run, {
+  const { records } = run;
+  await run.load();
+  const { errorFraction } = await measureRounds(run, {
     seconds,
+    spend: spendHalfway,
     isDecided: ([first], fraction) => {
       expect(fraction).toBe(0.2);
       interimChecks.push(first!.starts.length);

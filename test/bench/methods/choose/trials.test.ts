@@ -5,7 +5,7 @@ import path from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { buildChoice } from "../../../../bench/methods/choose/choice.ts";
 import { formatChoice } from "../../../../bench/methods/choose/format-choice.ts";
-import { measureUntilDecided } from "../../../../bench/methods/choose/measure.ts";
+import { measureRounds } from "../../../../bench/methods/choose/measure.ts";
 import {
   listResultRows,
   SideBySide,
@@ -118,7 +118,7 @@ test.skipIf(!hasGnuDd())("a cold start has no warm-up (needs GNU dd)", async () 
   expect(rows.map(({ waitForCompactions }) => waitForCompactions)).toEqual([true, true]);
   expect(rows.map((row) => [row.cold, row.notes])).toEqual([
     [true, [expect.stringMatching(/\bcold\b/)]],
-    [undefined, []],
+    [undefined, [expect.stringContaining("did not wait for compactions")]],
   ]);
 });
 
@@ -174,12 +174,11 @@ test("the choice matches its schema, and its text names each engine", async () =
 
 test("the measurement ends when no engine is left", async () => {
   const failing = new SideBySide({ ...OPTIONS, engines: [OPTIONS.engines[1]!] });
-  const { records } = await measureUntilDecided(failing, {
-    seconds: 60,
-    isDecided: () => false,
-  });
+  await failing.load();
+  const options = { seconds: 60, spend: () => 0, isDecided: () => false };
+  expect((await measureRounds(failing, options)).rounds).toBe(0);
   failing.close();
-  expect(buildChoice(records, { workload: "mix" }).answer.engines).toEqual([]);
+  expect(buildChoice(failing.records, { workload: "mix" }).answer.engines).toEqual([]);
 });
 
 test("no process is left running after close", () => {

@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import type { EngineRecord } from "../../../../bench/methods/choose/engine-record.ts";
 import {
   formatTuning,
   formatTuningAnswer,
@@ -9,7 +10,6 @@ import {
   parseRequirements,
   type Requirement,
 } from "../../../../bench/methods/choose/requirements.ts";
-import type { EngineRecord } from "../../../../bench/methods/choose/trials.ts";
 import {
   findOutcome,
   PROOF_ROUNDS_MAX,
