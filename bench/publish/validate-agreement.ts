@@ -6,7 +6,7 @@ import {
   CLAIM_VERDICT_BY_OUTCOME,
   comparePairs,
 } from "../../reports/analysis/agreement.ts";
-import { METHOD_VERSION } from "../../reports/analysis/compare.ts";
+import { CLAIMS_METHOD_VERSION_MIN, METHOD_VERSION } from "../../reports/analysis/compare.ts";
 import { buildComparisonSets, listReportSubjects } from "../../reports/analysis/groups.ts";
 import { findMetric } from "../../reports/analysis/metrics.ts";
 import { hashJsonValue } from "../../reports/model/digest.ts";
@@ -20,7 +20,7 @@ export function checkAgreement(result: Result): string[] {
   const { agreement, claims = [] } = result;
   if (agreement === undefined) return [];
   const { method, outcome, counts, pairs, sets } = agreement;
-  if (method !== METHOD_VERSION) {
+  if (method < CLAIMS_METHOD_VERSION_MIN || method > METHOD_VERSION) {
     return [
       "it was compared with the original result by an unknown method " +
         `version (${method}): update ringbench`,

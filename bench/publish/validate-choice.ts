@@ -9,8 +9,8 @@ import {
   sortChoiceRows,
 } from "../../reports/analysis/choice-metrics.ts";
 import { METHOD_VERSION } from "../../reports/analysis/compare.ts";
-import { P99, readMedian } from "../../reports/analysis/metrics.ts";
-import { geometricMean } from "../../reports/analysis/ranking.ts";
+import { P99, readMedian, readSamples } from "../../reports/analysis/metrics.ts";
+import { geometricMean, rank } from "../../reports/analysis/ranking.ts";
 import { findProblem } from "../../reports/analysis/validity.ts";
 import type { Choice, ChoiceRow } from "../../reports/model/choice.ts";
 import { CHOICE_ERROR_RATE } from "../../reports/model/choice.ts";
@@ -22,6 +22,7 @@ import { getTrialMetric } from "../methods/choose/choice.ts";
 import { orderEngines } from "../methods/choose/ordering.ts";
 import { findShortfall } from "../methods/choose/shortfall.ts";
 import { orderByMethod1 } from "./method-1/ordering.ts";
+import { findRaceContradictions } from "./validate-race.ts";
 
 /** Relative tolerance: published values are rounded to five significant digits. */
 const ROUNDING = 1e-3;
@@ -56,8 +57,9 @@ function findContradictions(choice: Choice, rows: readonly Row[]): string[] {
   const found = measured.flatMap((row) => {
     const { engine, opsPerSec } = row;
     const rates = samples.get(engine)!;
-    if (rates.length !== choice.starts || rates.length < 2) {
-      return [`${engine} has ${rates.length} rows for ${choice.starts} trials`];
+    const trials = (method > 2 && row.trials) || choice.starts;
+    if (rates.length !== trials || rates.length < 2) {
+      return [`${engine} has ${rates.length} rows for ${trials} trials`];
     }
     const problem = method > 1 && findProblem(getTrials(engine), getTrialMetric(rows));
     if (problem) return [`${engine} is ranked, but its rows cannot be used: ${problem.reason}`];
@@ -70,7 +72,16 @@ function findContradictions(choice: Choice, rows: readonly Row[]): string[] {
         `second, but its rows give ${expectedRate}`,
     ];
   });
-  return found.length > 0 ? found : findOrderContradictions(choice, samples);
+  if (found.length > 0) return found;
+  if (method > 2) {
+    const byRound = measured.map(({ engine }) => {
+      return [engine, readSamples(getTrials(engine), getTrialMetric(rows))] as const;
+    });
+    const contradictions = findRaceContradictions(choice, new Map(byRound));
+    // The answer can only be built again from a complete set of pairs.
+    return contradictions.length > 0 ? contradictions : findAnswerContradictions(choice);
+  }
+  return [...findOrderContradictions(choice, samples), ...findAnswerContradictions(choice)];
 }
 
 /** Checks the rate that an engine is ranked at, and its p99 there. */
@@ -96,21 +107,17 @@ function recomputeOrder(
 ): Pick<Choice, "pairs" | "equal"> {
   if (method === 1) return orderByMethod1(samples);
   const byTrial = [...samples].map(([name, rates]) => [name, new Map(rates.entries())] as const);
-  return orderEngines(
-    new Map(byTrial),
-    CHOICE_ERROR_RATE,
-    undefined,
-    ratePerSec ? "lower" : "higher",
-  );
+  const [rates, better] = [new Map(byTrial), ratePerSec ? "lower" : "higher"] as const;
+  return orderEngines(rates, rank(rates, { errorRate: CHOICE_ERROR_RATE, better }), better);
 }
 
 /**
- * Recomputes the ranking, and compares the stored ranking with it. A result does not record how
- * much of the allowed error probability it used, so the check assumes all of it: the stored
- * conclusions may be weaker than the recomputed ones, but not stronger.
+ * Recomputes a ranking of method 1 or 2, and compares the stored ranking with it. A result does not
+ * record how much of the allowed error probability it used, so the check assumes all of it: the
+ * stored conclusions may be weaker than the recomputed ones, but not stronger.
  */
 function findOrderContradictions(choice: Choice, samples: Rates): string[] {
-  const { pairs, equal, undecided, rows, answer } = choice;
+  const { pairs, equal, undecided } = choice;
   const recomputed = recomputeOrder(choice, samples);
   const found = pairs.flatMap(({ faster, slower, ratio, ciPercent: [lowerPercent] }) => {
     const known = recomputed.pairs.find((each) => each.faster === faster && each.slower === slower);
@@ -146,11 +153,13 @@ function findOrderContradictions(choice: Choice, samples: Rates): string[] {
   const count = pairs.length + equal.length + undecided.length;
   const all = (samples.size * (samples.size - 1)) / 2;
   if (count !== all) found.push(`it compares ${count} pairs of stores, expected ${all}`);
-  const rebuilt = buildAnswer({ ...choice, rows: sortChoiceRows(rows) }, []);
-  const [stored, expected] = [answer, rebuilt].map(({ engines }) => {
+  return found;
+}
+
+function findAnswerContradictions(choice: Choice): string[] {
+  const rebuilt = buildAnswer({ ...choice, rows: sortChoiceRows(choice.rows) }, []);
+  const [stored, expected] = [choice.answer, rebuilt].map(({ engines }) => {
     return engines.join(" or ") || "none";
   });
-  return stored === expected
-    ? found
-    : [...found, `it recommends ${stored}, but its rows support ${expected}`];
+  return stored === expected ? [] : [`it recommends ${stored}, but its rows support ${expected}`];
 }
