@@ -3,11 +3,13 @@
 import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
+import { wallClockMs } from "../../engines/storage/machine.ts";
 import type { Environment } from "../../reports/model/result.ts";
 import { measureClock } from "../measure/clock.ts";
 import { readJobMemory } from "../system/job-memory.ts";
-import { getGitState, getRingbenchVersion } from "../system/package-info.ts";
+import { getGitState, getPackageDir, getRingbenchVersion } from "../system/package-info.ts";
 import { createGoodCheck, createPoorCheck, createUnknownCheck, type DoctorCheck } from "./check.ts";
+import { isBusy, isLoadFromInstall } from "./machine-load.ts";
 
 const GOVERNOR_FILE = "/sys/devices/system/cpu/cpu0/cpufreq/scaling_governor";
 const HUGE_PAGES_FILE = "/sys/kernel/mm/transparent_hugepage/enabled";
@@ -40,7 +42,26 @@ export function captureEnvironment(dataDir: string): Environment {
     clockStepNs: clock.stepNs,
     loadAverage: os.loadavg()[0] ?? 0,
   };
-  return { ...info, warnings: listWarnings(info) };
+  const isOwnLoad = isLoadFromInstall(info, readInstallAgeMs(), measureBusyCores);
+  return { ...info, warnings: listWarnings(isOwnLoad ? { ...info, loadAverage: 0 } : info) };
+}
+
+/** npm writes this file at the end of an installation (see scripts/install-packages.js). */
+function readInstallAgeMs(): number {
+  const file = path.join(getPackageDir(), "node_modules", ".package-lock.json");
+  return wallClockMs() - (fs.statSync(file, { throwIfNoEntry: false })?.mtimeMs ?? 0);
+}
+
+const BUSY_SAMPLE_MS = 300;
+
+/** Blocks for a moment, and returns how many of the machine's cores were not idle on average. */
+function measureBusyCores(): number {
+  const readIdleMs = () => os.cpus().reduce((sum, { times }) => sum + times.idle, 0);
+  const [startMs, startIdleMs] = [wallClockMs(), readIdleMs()];
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, BUSY_SAMPLE_MS);
+  const idleCores = (readIdleMs() - startIdleMs) / (wallClockMs() - startMs);
+  // Where the system reports no cores, the load average stands.
+  return (os.cpus().length || Number.POSITIVE_INFINITY) - idleCores;
 }
 
 /** Returns the bytes available to this user on the file system that contains `dir`. */
@@ -144,7 +165,7 @@ function checkGovernor({ governor }: MachineInfo): DoctorCheck {
 
 function checkLoadAverage({ loadAverage, cores }: MachineInfo): DoctorCheck {
   const found = `load average ${loadAverage.toFixed(1)} on ${cores} cores`;
-  if (loadAverage <= cores / 2) return createGoodCheck("load average", found);
+  if (!isBusy(loadAverage, cores)) return createGoodCheck("load average", found);
   return createPoorCheck(
     "load average",
     `the machine was busy before the run: ${found}`,

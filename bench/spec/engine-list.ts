@@ -170,7 +170,7 @@ function parseSettingValues(
   return hasText && !isBuiltIn ? [text] : values;
 }
 
-function findSelectedEngine(name: string, engines: readonly string[]): string {
+export function findSelectedEngine(name: string, engines: readonly string[]): string {
   if (!engines.includes(name) && isBuiltInEngine(name)) {
     throw new UsageError(
       `--setting refers to ${name}, which is not in this run; the selected engines are ` +

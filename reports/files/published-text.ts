@@ -109,6 +109,8 @@ function trimRow(row: Row, names: readonly string[], hasDetails: boolean): Row {
 function trimChoice({ harness: _, ...choice }: Choice): Choice {
   const rows = choice.rows.map(({ engine, opsPerSec, p99Ns, durability, ...row }) => {
     const { misses, wishes, shortfall, failure, notMeasured } = row;
+    // The race cannot be evaluated again without these, and no row records a sustained run.
+    const { trials, beaten, loadRounds, sustained } = row;
     return {
       engine,
       opsPerSec,
@@ -119,6 +121,7 @@ function trimChoice({ harness: _, ...choice }: Choice): Choice {
       shortfall,
       failure,
       notMeasured,
+      ...{ trials, beaten, loadRounds, sustained },
     };
   });
   return JSON.parse(JSON.stringify({ ...choice, rows }, (_name, value) => roundMeasurement(value)));

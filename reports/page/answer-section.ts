@@ -12,6 +12,12 @@ import {
 } from "../analysis/verdict.ts";
 import type { Choice } from "../model/choice.ts";
 import type { Result } from "../model/result.ts";
+import {
+  adviseOnWorkloads,
+  describeCandidates,
+  readStartFlags,
+  summariseCandidates,
+} from "../text/choice-candidates.ts";
 import { describeScaleDown } from "../text/choice-growth.ts";
 import {
   joinWithConjunction,
@@ -36,6 +42,8 @@ import { renderLeaderboards, renderLegend, renderOtherMetrics } from "./overview
 
 /** The content of the top section, whether or not the result has stored choices. */
 interface Answer {
+  /** Replaces the sentence that the leaderboards would give. */
+  readonly headline?: string | undefined;
   /** The complete verdict. */
   readonly text: string;
   /** What a reader of the headline must also know. It is not repeated in `text` or `notes`. */
@@ -48,7 +56,30 @@ interface Answer {
 /** Returns the stored engine recommendation for a set's workload, if there is one. */
 export function findChoiceForSet(result: Result, { benchmark }: ComparisonSet): Choice | undefined {
   const choices = result.choices ?? {};
-  return Object.hasOwn(choices, benchmark) ? choices[benchmark] : undefined;
+  const choice = Object.hasOwn(choices, benchmark) ? choices[benchmark] : undefined;
+  // `start` advises on all its workloads together, so the advice on one of them is left out.
+  const text =
+    choice && readStartFlags(result) && describeCandidates(choice, choice.answer.engines[0]);
+  return text ? { ...choice, answer: { ...choice.answer, text } } : choice;
+}
+
+/**
+ * Withholds the ranking of a set that merges a race with other results. A race stops engines early
+ * and allows for differences between stores, so a ranking of its rows could contradict its answer.
+ */
+export function deferToRaces(
+  verdict: SetVerdict,
+  results: readonly Result[],
+  labels: readonly string[],
+): SetVerdict {
+  const answers = results.flatMap((result, i) => {
+    const isInSet = verdict.set.groups.some(({ subject }) => subject.resultIndex === i);
+    const choice = isInSet ? findChoiceForSet(result, verdict.set) : undefined;
+    return choice?.looks && !result.answer ? `${labels[i]}: ${choice.answer.text}` : [];
+  });
+  if (results.length === 1 || answers.length === 0) return verdict;
+  const reason = "Not ranked together, because choose and start stop beaten engines early.";
+  return { ...verdict, places: [], compare: () => undefined, text: [reason, ...answers].join(" ") };
 }
 
 /**
@@ -59,16 +90,19 @@ export function renderAnswerSection(
   verdicts: readonly SetVerdict[],
   hasHeadline = true,
 ): { readonly markup: Markup; readonly charts: readonly BarChart[] } {
-  const { text, caveats, notes, reasons, boards } = buildAnswer(results, verdicts);
+  const { headline, text, caveats, notes, reasons, boards } = buildAnswer(results, verdicts);
   const only = boards.length === 1 ? boards[0] : undefined;
-  const { sentence, tiles } = summarizeLeaderboards(boards);
+  const { sentence: ranking, tiles } = summarizeLeaderboards(boards);
+  const sentence = headline ?? ranking;
   const paragraph = (line: string) =>
     line && html`<p class="detail">${preventFlagBreaks(line)}</p>`;
   // Without a lead, the verdict's first sentence is the headline, and the rest explains it.
   const [opening = "", ...explanation] = text.split(/(?<=\.) /);
   const omitCaveats = (line: string) =>
     caveats.reduce((rest, each) => rest.replace(each, ""), line).trim();
-  const [above, below] = sentence === undefined ? [explanation.join(" "), ""] : ["", text];
+  // The text of a race begins with the headline.
+  const detail = (headline ?? only?.lead?.known) && sentence ? text.replace(sentence, "") : text;
+  const [above, below] = sentence === undefined ? [explanation.join(" "), ""] : ["", detail];
   const charts = only === undefined ? [] : createRankingChart(only);
   const lines = reasons.map((line) => html`<li>${line}</li>`);
   const body = html`${renderLeaderboards(boards)}${renderLegend(boards)}
@@ -101,10 +135,12 @@ function buildAnswer(results: readonly Result[], verdicts: readonly SetVerdict[]
   const labelled = Object.entries(choices).map(([title, choice]) => {
     return [labelWorkload(title), choice] as const;
   });
+  const headline = summariseCandidates(all);
   return {
-    text: summariseChoices(new Map(labelled)),
+    headline,
+    text: headline ?? summariseChoices(new Map(labelled)),
     caveats: listChoiceCaveats(all),
-    notes: listRecommendationNotes(all),
+    notes: [...adviseOnWorkloads(results[0]!), ...listRecommendationNotes(all)],
     reasons: all.length === 1 ? listChoiceReasons(all[0]!) : [],
     boards: chosen,
   };

@@ -21,8 +21,14 @@ export function renderHeadline(sentence: string, tiles: readonly Tile[] = []): M
 ${items.length === 0 ? undefined : html`<dl class="tiles">${items}</dl>`}`;
 }
 
-/** Keeps each flag on one line, because a browser may break a line after a hyphen. */
+/**
+ * Keeps each flag on one line, because a browser may break a line after a hyphen. Text in backticks
+ * becomes code.
+ */
 export function preventFlagBreaks(text: string): (Markup | string)[] {
-  const parts = text.split(/(--[\w-]+)/);
-  return parts.map((part, i) => (i % 2 === 1 ? html`<span class="flag">${part}</span>` : part));
+  return text.split(/(`[^`]+`|--[\w-]+)/).map((part, i) => {
+    if (i % 2 === 0) return part;
+    if (part.startsWith("`")) return html`<code>${preventFlagBreaks(part.slice(1, -1))}</code>`;
+    return html`<span class="flag">${part}</span>`;
+  });
 }

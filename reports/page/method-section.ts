@@ -264,7 +264,8 @@ const GLOSSARY: readonly (readonly [string, string])[] = [
     `A ranking needs ${RANKING_RUNS_MIN} runs of each store, and pairs the runs of the same ` +
       "repeat. A store is ahead of another if their ratio is at least 1.05 and its confidence " +
       "interval excludes 1. The intervals of all pairs in a workload hold jointly with 95 % " +
-      "confidence, or 99 % for the choose and start commands.",
+      "confidence. The choose and start commands call a best store slower with a probability " +
+      "of at most 1 %.",
   ],
   ["Equivalent", "The entire confidence interval of the ratio is within 5 % of 1."],
   [

@@ -131,6 +131,7 @@ const CLIENT_MODULES = [
   new URL("../analysis/compare.ts", import.meta.url),
   new URL("../analysis/ranking.ts", import.meta.url),
   new URL("../analysis/comparison-text.ts", import.meta.url),
+  new URL("../text/wrong-work.ts", import.meta.url),
   new URL("./client/page.ts", import.meta.url),
   new URL("./client/label-lines.ts", import.meta.url),
   new URL("./client/axes.ts", import.meta.url),

@@ -29,7 +29,12 @@ import { formatCountWithNoun, formatDuration, formatInstant } from "../text/form
 import { shortenStoreNames } from "../text/store-names.ts";
 import { listReportWarnings } from "../text/warnings.ts";
 import { renderAgreement } from "./agreement-section.ts";
-import { areSimulations, findChoiceForSet, renderAnswerSection } from "./answer-section.ts";
+import {
+  areSimulations,
+  deferToRaces,
+  findChoiceForSet,
+  renderAnswerSection,
+} from "./answer-section.ts";
 import type { ChartSpec } from "./chart-spec.ts";
 import { createMetricBarChart } from "./charts.ts";
 import { renderClaimsSection } from "./claims-section.ts";
@@ -104,7 +109,7 @@ function buildReportParts(all: readonly Result[], options: ReportOptions) {
   const subjects = markSubjects(shortenStoreNames(listReportSubjects(results, labels)));
   const sets = buildComparisonSets(results, subjects);
   const detail = chooseDetailLevel(sets);
-  const verdicts = sets.map(computeSetVerdict);
+  const verdicts = sets.map((set) => deferToRaces(computeSetVerdict(set), results, labels));
   const clusterVerdicts = verdicts.filter(({ set }) => isClusterSet(set));
   const engineVerdicts = verdicts.filter((verdict) => !clusterVerdicts.includes(verdict));
   const explained = renderExplanationSection(all, labels);

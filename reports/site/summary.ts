@@ -38,15 +38,17 @@ import type { Choice } from "../model/choice.ts";
 import { hashJsonValue } from "../model/digest.ts";
 import type { Published } from "../model/published.ts";
 import type { Environment, Result, Row } from "../model/result.ts";
+import { findLossBound, listPossibleBest } from "../text/choice-candidates.ts";
 import {
   explainRivals,
   findDurabilityOverride,
   findRivalEngines,
   formatEngineLabel,
-  formatSpeedupRange,
+  formatFactor,
   listNotMeasured,
+  USELESS_BOUND_PERCENT,
 } from "../text/choice-sentences.ts";
-import { formatBytes, formatDigits } from "../text/format.ts";
+import { formatBytes } from "../text/format.ts";
 
 export interface RankedStore extends Spread {
   /**
@@ -186,11 +188,17 @@ export function buildRanking(result: Result, unmarked: ComparisonSet): QuestionR
   const coversChoice = choice?.rows.every(({ engine, failure }) => {
     return failure !== undefined || groups.some(({ subject }) => subject.engine === engine);
   });
-  const verdict = computeSetVerdict(set);
+  // A race stops engines early, so a ranking of its rows could contradict its answer.
+  const isRace = choice?.candidates !== undefined;
+  const withheld = isRace && { places: [], text: choice.answer.text };
+  const verdict = { ...computeSetVerdict(set), ...withheld };
   // An earlier release may have based its choice on runs that the current checks reject.
   // At a fixed rate, only the choice knows which engines have sustained it.
+  const isExcluded = ({ subject }: Group) =>
+    isRace && choice.rows.some(({ engine, failure }) => failure && engine === subject.engine);
   const isUsable =
-    set.open || groups.every((group) => findGroupProblem(group, verdict.metric) === undefined);
+    set.open ||
+    groups.every((group) => isExcluded(group) || !findGroupProblem(group, verdict.metric));
   const usesChoice = isUsable && coversChoice;
   const metric = chooseRankingMetric(set, usesChoice);
   const rankedNames = usesChoice
@@ -291,14 +299,22 @@ function describeChoiceLead(
     return { leaders: [], sure: "not ranked", text: answer.text };
   }
   const undecidedEngines = findRivalEngines(choice, best);
-  const measured = undecidedEngines.filter((name) => !listNotMeasured(rows).includes(name));
-  const leaders = [...answer.engines, ...measured].map((name) => {
+  const isOpenRace = choice.candidates !== undefined && undecidedEngines.length > 0;
+  const possible = isOpenRace
+    ? listPossibleBest(choice, best)
+    : [...answer.engines, ...undecidedEngines];
+  const measured = possible.filter((name) => !listNotMeasured(rows).includes(name));
+  const leaders = measured.map((name) => {
     const group = set.groups.find(({ subject }) => subject.engine === name);
     return markExternal(formatEngineLabel(name, rows), group?.rows);
   });
   const { text } = answer;
   if (undecidedEngines.length > 0) {
-    const confidence = `inconclusive: ${explainRivals([choice])}`;
+    const bound = isOpenRace ? findLossBound(choice, best) : undefined;
+    const confidence =
+      bound?.percent === undefined || bound.percent >= USELESS_BOUND_PERCENT
+        ? `inconclusive: ${bound?.reason ?? explainRivals([choice])}`
+        : `${formatEngineLabel(best, rows)} is within ${bound.percent} % of the best`;
     return { leaders, sure: confidence, text };
   }
   if (leaders.length > 1) return { leaders, sure: EQUIVALENT, text };
@@ -306,9 +322,8 @@ function describeChoiceLead(
   // The ratio is not meaningful if an engine ran at another durability level than requested.
   if (next === undefined || [best, next.slower].some((name) => findDurabilityOverride(name, rows)))
     return { leaders, sure: "high confidence", text };
-  const confidence =
-    `high confidence: ${formatDigits(next.ratio)} x ${formatEngineLabel(next.slower, rows)} ` +
-    `(${formatSpeedupRange(next)})`;
+  const [factor, range] = formatFactor(next, choice);
+  const confidence = `high confidence: ${factor} x ${formatEngineLabel(next.slower, rows)}${range}`;
   return { leaders, sure: confidence, text };
 }
 

@@ -4,11 +4,11 @@
 // means met), and its `misses` are the requirements that it fails.
 //
 // An engine is "recommended" only if no other engine may be as fast. Otherwise the text only says
-// that it led.
+// that it led, or which engines can be the best (choice-candidates.ts).
 
 import { describeBindings, markBinding } from "../analysis/bindings.ts";
-import { DEFAULT_MARGIN, RUNS_NEEDED_MAX } from "../analysis/compare.ts";
-import { describeRunsNeeded } from "../analysis/comparison-text.ts";
+import { DEFAULT_MARGIN, type Interval, RUNS_NEEDED_MAX } from "../analysis/compare.ts";
+import { describeRunsNeeded, formatInterval } from "../analysis/comparison-text.ts";
 import { formatMetric } from "../analysis/metrics.ts";
 import type {
   Choice,
@@ -59,8 +59,9 @@ export function summariseChoices(choices: ReadonlyMap<string, Choice>): string {
     return `${name} ${led} in each of the ${all.length} workloads, but other ${caveatTail}`;
   }
   const workloads = new Map<string, string[]>();
-  for (const [name, { answer }] of all) {
-    const labels = answer.engines.map((engine) => formatEngineLabel(engine, rows));
+  for (const [name, choice] of all) {
+    const { engines: best } = choice.answer;
+    const labels = best.map((engine) => formatEngineLabel(engine, rows));
     const engines = labels.length === 0 ? "none" : joinWithConjunction(labels, "or");
     workloads.set(engines, [...(workloads.get(engines) ?? []), name]);
   }
@@ -108,6 +109,35 @@ export function listRecommendationNotes(choices: readonly Choice[]): string[] {
       : []),
     ...describeBindings(rows.flatMap(({ engine, binding }) => (binding ? engine : []))),
     ...(ratio === undefined || others.length > 0 ? [] : [describeCompression(ratio)]),
+    ...(choices.some((choice) => new Set(listTrialCounts(choice)).size > 1)
+      ? ["Beaten engines stop early, so their values come from the earlier rounds only."]
+      : []),
+    ...describeSharedStores(choices),
+  ];
+}
+
+/** Returns the number of trials of each ranked engine; none before `method` 3. */
+export function listTrialCounts({ rows }: Pick<Choice, "rows">): number[] {
+  return rows.filter(isRanked).flatMap(({ trials }) => trials ?? []);
+}
+
+/** Returns `3 to 12`, or `3` if all values are equal. */
+export function formatCountRange(values: readonly number[]): string {
+  return [...new Set([Math.min(...values), Math.max(...values)])].join(" to ");
+}
+
+/** States the assumption that the intervals make if several trials ran on one store. */
+function describeSharedStores(choices: readonly Choice[]): string[] {
+  const rows = choices.flatMap((choice) => choice.rows.filter(isRanked));
+  if (!rows.some(({ loadRounds, trials = 0 }) => loadRounds && loadRounds.length < trials))
+    return [];
+  const stores = formatCountRange(rows.flatMap(({ loadRounds }) => loadRounds?.length ?? []));
+  const deviations = choices.flatMap(({ storeDeviation }) => storeDeviation ?? []);
+  const percent = formatCountRange(deviations.map((each) => Math.round(100 * each)));
+  const times = stores === "1" ? "once" : `${stores} times`;
+  return [
+    `Each engine was loaded ${times}, so the verdicts allow for ${percent} % of difference ` +
+      "between one load and another.",
   ];
 }
 
@@ -227,7 +257,7 @@ export function describeNotMeasured(engines: readonly string[]): string {
 }
 
 /** Whether a deadline or an interrupt has left this leader without its sustained run. */
-function lacksSustainedRun(
+export function lacksSustainedRun(
   { rows, leaders }: Pick<Choice, "rows" | "leaders">,
   best = "",
 ): boolean {
@@ -237,7 +267,7 @@ function lacksSustainedRun(
 
 /** Explains why other engines may be as fast as the leaders of these choices. */
 export function explainRivals(
-  choices: readonly Pick<Choice, "answer" | "rows" | "inconclusive" | "leaders">[],
+  choices: readonly Pick<Choice, "answer" | "rows" | "inconclusive" | "leaders" | "candidates">[],
 ): string {
   const pairs = choices.flatMap((each) => findInconclusivePairs(each, each.answer.engines[0]));
   const missing = [...new Set(choices.flatMap(({ rows }) => listNotMeasured(rows)))];
@@ -246,28 +276,82 @@ export function explainRivals(
     ...(missing.length === 0 ? [] : [describeNotMeasured(missing)]),
     ...(unconfirmed ? [`${unconfirmed.answer.engines[0]} had no sustained run`] : []),
   ];
-  if (causes.length === 0) return describeTrialsNeeded(pairs);
-  const others = pairs.length === 0 ? "" : `; for the others, ${describeTrialsNeeded(pairs)}`;
+  const isRace = choices.length === 1 && choices[0]!.candidates !== undefined;
+  const needed = (isRace && adviseOnRace(choices[0]!)) || describeTrialsNeeded(pairs);
+  if (causes.length === 0) return needed;
+  const others = pairs.length === 0 ? "" : `; for the others, ${needed}`;
   return `${causes.join(", and ")}${others}`;
+}
+
+/** A measurement that would take this long is not suggested. */
+export const PRACTICAL_SECONDS_MAX = 3600;
+
+/** Up to this bound on the loss, candidates are close. Above it, the trials are only noisy. */
+const CLOSE_PERCENT_MAX = 20;
+
+/** From this bound on the loss on, an answer says nothing about its candidates. */
+export const USELESS_BOUND_PERCENT = 90;
+
+/** Returns whether the bound on the loss is too large to be an answer. */
+export function decidesNothing({ answer }: Pick<Choice, "answer">): boolean {
+  return (answer.lossBoundPercent ?? 0) >= USELESS_BOUND_PERCENT;
+}
+
+/** Returns a clause that says why no practical run would decide this choice. */
+export function explainImpractical({ answer }: Pick<Choice, "answer">): string {
+  const { lossBoundPercent: percent } = answer;
+  if (percent === undefined) return "a decision would take over an hour";
+  return percent <= CLOSE_PERCENT_MAX
+    ? "the candidates are too close to tell apart within an hour; choose by another column"
+    : "the trials vary too much to decide within an hour";
+}
+
+type OpenChoice = Pick<Choice, "answer" | "rows" | "inconclusive" | "candidates">;
+
+/**
+ * Returns the `--seconds` that would probably decide between the leader and the other candidates,
+ * if only they run. It is infinite if too many trials are needed, and 0 if none are known to help.
+ */
+export function findSecondsToDecide(choice: OpenChoice): number {
+  const pairs = findInconclusivePairs(choice, choice.answer.engines[0]);
+  if (pairs.some(({ isWithinOverhead }) => isWithinOverhead)) return 0;
+  const seconds = pairs.map(({ startsNeeded = 0, secondsNeeded = 0 }) => {
+    return startsNeeded < RUNS_NEEDED_MAX ? secondsNeeded : Number.POSITIVE_INFINITY;
+  });
+  return Math.max(0, ...seconds);
+}
+
+/** Returns a clause that suggests a longer run, or advises against one; undefined if neither. */
+export function adviseOnRace(choice: OpenChoice): string | undefined {
+  const seconds = findSecondsToDecide(choice);
+  if (seconds >= PRACTICAL_SECONDS_MAX)
+    return decidesNothing(choice) ? undefined : explainImpractical(choice);
+  if (seconds === 0) return undefined;
+  return `with only the candidates, --seconds ${seconds} would probably decide`;
 }
 
 /** Returns the other engines that may be as fast as `best`: eligible ones, and unmeasured ones. */
 export function findRivalEngines(
-  choice: Pick<Choice, "rows" | "pairs" | "undecided" | "method" | "leaders">,
+  choice: Pick<
+    Choice,
+    "rows" | "pairs" | "equal" | "undecided" | "method" | "leaders" | "candidates"
+  >,
   best = "",
 ): string[] {
-  const { rows, pairs, undecided, method, leaders = [] } = choice;
+  const { rows, pairs, equal, undecided, method, leaders = [], candidates } = choice;
   const others = rows
     .filter(isContender)
     .map(({ engine }) => engine)
     .filter((engine) => engine !== best);
   const measured = others.filter((engine) => {
     if (leaders.includes(engine) && lacksSustainedRun(choice, best)) return true;
+    const hasBoth = (names: readonly string[]) => names.includes(engine) && names.includes(best);
+    if (candidates !== undefined) return candidates.includes(engine) && !equal.some(hasBoth);
     const pair = pairs.find(({ faster, slower }) => faster === best && slower === engine);
     // A result without `method` was ranked by version 1 of the ranking method, which also treats a
     // lead as inconclusive if its confidence interval reaches below the equivalence margin.
     if (pair !== undefined) return method === undefined && pair.ciPercent[0] < 100 * DEFAULT_MARGIN;
-    return undecided.some((names) => names.includes(engine) && names.includes(best));
+    return undecided.some(hasBoth);
   });
   return [...measured, ...listNotMeasured(rows)];
 }
@@ -276,11 +360,15 @@ export function findRivalEngines(
  * Returns the inconclusive comparisons of the best engine with engines that meet the requirements.
  */
 export function findInconclusivePairs(
-  { rows, inconclusive = [] }: Pick<Choice, "rows" | "inconclusive">,
+  { rows, inconclusive = [], candidates }: Pick<Choice, "rows" | "inconclusive" | "candidates">,
   best: string | undefined,
 ): InconclusivePair[] {
   const eligible = rows.filter(isContender).map(({ engine }) => engine);
-  return inconclusive.filter(({ ahead, behind }) => ahead === best && eligible.includes(behind));
+  const isOpen = (engine: string) => eligible.includes(engine) && candidates!.includes(engine);
+  return inconclusive.filter(({ ahead, behind }) => {
+    if (candidates === undefined) return ahead === best && eligible.includes(behind);
+    return (ahead === best && isOpen(behind)) || (behind === best && isOpen(ahead));
+  });
 }
 
 /**
@@ -309,28 +397,49 @@ function toSpeedup(percent: number): number {
   return 1 + percent / 100;
 }
 
+/** If the ends of an interval differ by more than this factor, only the lower one says anything. */
+const WIDE_FACTOR = 4;
+
+/** Returns the interval of a lead as factors. A very wide one of a race has no upper end. */
+export function toShownInterval(
+  { ciPercent }: Pick<OrderedPair, "ciPercent">,
+  { candidates }: Pick<Choice, "candidates">,
+): Interval {
+  const [low, high] = [toSpeedup(ciPercent[0]), toSpeedup(ciPercent[1])];
+  const isWide = candidates !== undefined && high > WIDE_FACTOR * low;
+  return [low, isWide ? Number.POSITIVE_INFINITY : high];
+}
+
+/** Returns the parts of `2.00 times as fast (1.80 to 2.20)`, or with `(at least 1.80)`. */
+export function formatFactor(
+  pair: Pick<OrderedPair, "ratio" | "ciPercent">,
+  choice: Pick<Choice, "candidates">,
+): [factor: string, range: string] {
+  const interval = toShownInterval(pair, choice);
+  return [formatDigits(pair.ratio), ` (${formatInterval({ interval })})`];
+}
+
 /** Describes a lead, omitting the factor if the two engines ran at different durability levels. */
-function describeLead(pair: OrderedPair, { rows, ratePerSec }: Choice): string {
+function describeLead(pair: OrderedPair, choice: Choice): string {
+  const { rows, ratePerSec } = choice;
   const faster = formatEngineLabel(pair.faster, rows);
   if (!hasSameDurability(pair, rows)) return `slower than ${faster}`;
-  const [ratio, range] = [formatDigits(pair.ratio), formatSpeedupRange(pair)];
-  if (ratePerSec !== undefined) return `its p99 was ${ratio} times that of ${faster} (${range})`;
-  return `${faster} was ${ratio} times as fast (${range})`;
+  const [ratio, range] = formatFactor(pair, choice);
+  if (ratePerSec !== undefined) return `its p99 was ${ratio} times that of ${faster}${range}`;
+  return `${faster} was ${ratio} times as fast${range}`;
 }
 
 /**
  * Describes an inconclusive comparison. Results of version 1 of the ranking method store no ratio
  * for such a pair.
  */
-function describeInconclusiveComparison(
-  { rows, inconclusive, ratePerSec }: Choice,
-  engine: string,
-  best: string,
-): string {
+function describeInconclusiveComparison(choice: Choice, engine: string, best: string): string {
+  const { rows, inconclusive, ratePerSec } = choice;
   const text = `inconclusive against ${formatEngineLabel(best, rows)}`;
   const pair = inconclusive?.find(({ ahead, behind }) => ahead === best && behind === engine);
   if (
     pair === undefined ||
+    !Number.isFinite(toShownInterval(pair, choice)[1]) ||
     findDurabilityOverride(best, rows) !== findDurabilityOverride(engine, rows)
   )
     return text;
@@ -359,10 +468,14 @@ export function listChoiceReasons(choice: Choice): string[] {
   const best = answer.engines[0];
   return rows.flatMap((row) => {
     const { engine, failure, misses = [], wishes = [], unsteady = [] } = row;
-    const { address, durability, compactionLeftBytes, sustained } = row;
-    const pair = pairs.find(({ faster, slower }) => faster === best && slower === engine);
+    const { address, durability, compactionLeftBytes, sustained, beaten, trials = 0 } = row;
+    const winner = beaten?.by ?? best;
+    const pair = pairs.find(({ faster, slower }) => faster === winner && slower === engine);
+    // An engine that has missed rounds has fewer trials, and one that was beaten twice has more.
+    const defeat = beaten ? `beaten after ${Math.min(trials, beaten.round)} trials: ` : "";
     const isUndecidedAgainstBest =
       engine !== best &&
+      (choice.candidates?.includes(engine) ?? true) &&
       undecided.some((names) => names.includes(engine) && names.includes(best ?? ""));
     const reasons = [
       ...(failure === undefined
@@ -374,7 +487,7 @@ export function listChoiceReasons(choice: Choice): string[] {
         : [sustained.problem ?? describeSustainedRun(sustained)]),
       ...misses.map((text) => describeMiss(text, wishes)),
       ...wishes.filter(({ verdict }) => verdict === "undecided").map(describeUndecidedRequirement),
-      ...(pair === undefined ? [] : [describeLead(pair, choice)]),
+      ...(pair === undefined ? [] : [defeat + describeLead(pair, choice)]),
       ...(isUndecidedAgainstBest ? [describeInconclusiveComparison(choice, engine, best!)] : []),
       ...(row.driverOverheadNs === undefined
         ? []
@@ -405,5 +518,7 @@ export function findFasterUndecided(
   best: string | undefined,
 ): string[] {
   const place = rows.findIndex(({ engine }) => engine === best);
-  return rows.filter((row, i) => i < place && mayMeetRequirements(row)).map(({ engine }) => engine);
+  return rows
+    .filter((row, i) => i < place && !row.beaten && mayMeetRequirements(row))
+    .map(({ engine }) => engine);
 }

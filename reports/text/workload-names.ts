@@ -67,6 +67,14 @@ function describeStepMix(rows: readonly Row[]): string {
   return `${shares.slice(0, NAMED_STEPS_MAX).join(", ")}, and ${omitted} more steps`;
 }
 
+/** The shares that YCSB defines. They replace measured ones within three standard errors. */
+const YCSB_SHARES = new Map([
+  ...["workloada", "workloadf"].map((name) => [name, [0.5]] as [string, number[]]),
+  ...["workloadb", "workloadd", "workloade"].map(
+    (name) => [name, [0.95, 0.05]] as [string, number[]],
+  ),
+]);
+
 /** Describes the measured mix, such as `95 % reads, 5 % updates`. Other operations are ignored. */
 export function describeOperationMix({
   groups,
@@ -91,8 +99,14 @@ export function describeOperationMix({
     }
   }
   const all = [...counts.values()].reduce((total, count) => total + count, 0);
+  const defined = YCSB_SHARES.get(rows[0]?.benchmark ?? "") ?? [];
+  // Runs may share their seed, so only the longest one counts as a sample.
+  const sampleSize = Math.max(1, ...rows.map(countMeasuredOperations));
   const shares = OPERATION_LABELS.map(([name, text]) => {
-    return [Math.round((100 * counts.get(name)!) / all), text] as const;
+    const measured = counts.get(name)! / all;
+    const isNear = (p: number) => (p - measured) ** 2 <= (9 * p * (1 - p)) / sampleSize;
+    const share = measured > 0 && measured < 1 ? defined.find(isNear) : undefined;
+    return [Math.round(100 * (share ?? measured)), text] as const;
   });
   const used = shares.filter(([share]) => share > 0).sort((a, b) => b[0] - a[0]);
   return used.map(([share, text]) => `${share} % ${text}`).join(", ");

@@ -4,6 +4,7 @@ import path from "node:path";
 import { describe, expect, test } from "vitest";
 import { formatYcsbStatusLine } from "../../bench/cli/commands/ycsb/files.ts";
 import { captureEnvironment, runEnvironmentChecks } from "../../bench/doctor/environment.ts";
+import { isLoadFromInstall } from "../../bench/doctor/machine-load.ts";
 import { measureClock, SparseClock } from "../../bench/measure/clock.ts";
 import { evaluateLateness } from "../../bench/measure/lateness.ts";
 import { parseBytes, parseCount, parseNumber, parseTimeIn } from "../../bench/spec/numbers.ts";
@@ -107,6 +108,13 @@ describe("environment", () => {
     expect(listWarnings(quiet)).toEqual([]);
     const noisy = { ...quiet, governor: "powersave", fileSystem: "tmpfs", loadAverage: 7 };
     expect(listWarnings(noisy)).toHaveLength(3);
+  });
+
+  test("blames a high load on our installation only if that just ended and the CPU is idle", () => {
+    const loaded = { loadAverage: 1.6, cores: 2 };
+    expect(isLoadFromInstall(loaded, 2000, () => 0.1)).toBe(true);
+    expect(isLoadFromInstall(loaded, 2000, () => 0.95)).toBe(false);
+    expect(isLoadFromInstall(loaded, 600_000, () => 0.1)).toBe(false);
   });
 });
 

@@ -15,6 +15,7 @@ import { summarizeMixedStores } from "../../../reports/analysis/same-work.ts";
 import { findSweeps } from "../../../reports/analysis/sweeps.ts";
 import { computeSetVerdict, countRunsToDecide } from "../../../reports/analysis/verdict.ts";
 import type { Result } from "../../../reports/model/result.ts";
+import { PRACTICAL_SECONDS_MAX } from "../../../reports/text/choice-sentences.ts";
 import { getFullCommandName } from "../command-name.ts";
 import { listGivenFlags } from "../flags/given-flags.ts";
 
@@ -36,9 +37,6 @@ export interface FinishedCommand {
 
 /** New values by flag name. An empty list removes the flag, and a switch takes `["true"]`. */
 export type FlagChanges = Readonly<Record<string, readonly string[]>>;
-
-/** A measurement that would take longer than this is not suggested. */
-export const PRACTICAL_SECONDS_MAX = 3600;
 
 /**
  * Suggests the same command with some flags changed, and with a new folder for its report.

@@ -1,6 +1,7 @@
 // Shows the data of a chart as a table, for readers who cannot see the chart. The table is built
 // from the visible series when it is opened, so the HTML file contains each value only once.
 
+import { labelProblems } from "../../text/wrong-work.ts";
 import type { BarChart, ChartSeries, ChartUnit, LineChart } from "../chart-spec.ts";
 import { buildComparisonRows } from "./compare-table.ts";
 import { formatBarLabel } from "./label-lines.ts";
@@ -75,7 +76,8 @@ function buildSweepRows(
     const range =
       low === high ? "" : ` (${formatChartValue(low!, unit)} to ${formatChartValue(high!, unit)})`;
     const problem = line.problems?.[index];
-    return `${text}${range}${problem === undefined ? "" : `; unusable: ${problem.reason}`}`;
+    const note = problem === undefined ? "" : `; ${labelProblems(problem.reason, "unusable: ")}`;
+    return `${text}${range}${note}`;
   };
   const { ticks, texts } = spec.xScale!;
   const lines = ticks.map((x, i) => [texts[i]!, ...shown.map((line) => formatCell(line, x))]);

@@ -26,15 +26,20 @@ import { poolNoise } from "../../analysis/noise.ts";
 import { findGroupProblem } from "../../analysis/problems.ts";
 import type { SetVerdict } from "../../analysis/verdict.ts";
 import { CHOICE_ERROR_RATE, type Choice, type ChoiceRow } from "../../model/choice.ts";
+import { describeCandidates, statesBound } from "../../text/choice-candidates.ts";
 import {
+  decidesNothing,
   explainRivals,
   findFasterUndecided,
   findInconclusivePairs,
   findRivalEngines,
+  formatCountRange,
   formatEngineLabel,
   isRuledOut,
+  listTrialCounts,
   mayMeetRequirements,
   meetsAllRequirements,
+  toShownInterval,
 } from "../../text/choice-sentences.ts";
 import { formatCountWithNoun } from "../../text/format.ts";
 import { labelWorkload, nameWorkload, type WorkloadName } from "../../text/workload-names.ts";
@@ -85,6 +90,16 @@ export interface Lead {
   readonly errorRate: number | undefined;
   /** What would decide an inconclusive outcome. */
   readonly needed: string;
+  /** The number of trials of each engine, if they were in a race. */
+  readonly trials?: readonly number[];
+  /** What a race has established although it is inconclusive. */
+  readonly known?: KnownOutcome | undefined;
+}
+
+interface KnownOutcome {
+  readonly text: string;
+  /** Absent if the text states no bound. */
+  readonly lossBoundPercent: number | undefined;
 }
 
 interface Margin {
@@ -259,6 +274,7 @@ function markChoiceRow(choice: Choice, row: ChoiceRow): Mark | undefined {
   const [best = "", ...equivalent] = choice.answer.engines;
   if (failure !== undefined) return undefined;
   if (isRuledOut(row)) return "ruled out";
+  if (row.beaten && !equivalent.includes(engine)) return undefined;
   if (mayMeetRequirements(row)) return "undecided";
   if (engine === best) return LEADER_MARKS[findChoiceOutcome(choice)];
   if (equivalent.includes(engine)) return "as fast";
@@ -272,7 +288,9 @@ function findChoiceOutcome(choice: Choice): Lead["outcome"] {
   const isMixed =
     findInconclusivePairs(choice, best).some(({ ratio }) => ratio < 1) ||
     findRivalEngines(choice, best).some((rival) => sorted.indexOf(rival) < sorted.indexOf(best!));
-  if (rivals.length > 0) return isMixed ? "mixed" : "inconclusive";
+  // A race has one leader, which the terminal marks too.
+  if (rivals.length > 0)
+    return isMixed && choice.candidates === undefined ? "mixed" : "inconclusive";
   return equivalent.length > 0 ? "tie" : "win";
 }
 
@@ -290,16 +308,34 @@ function findChoiceLead(choice: Choice, entries: readonly Entry[]): Lead | undef
   // A ratio between different durability levels would be meaningless, and one to a slower store
   // would overstate the lead.
   const isComparable = next !== undefined && next.metrics.durability === leader.metrics.durability;
+  const trials = listTrialCounts(choice);
+  const text = describeCandidates(choice, best);
   return {
     outcome: findChoiceOutcome(choice),
     leader,
-    peers: entries.filter(({ metrics }) => peers.includes(metrics.engine)),
+    peers: entries.filter(
+      ({ metrics }) => peers.includes(metrics.engine) && (!metrics.beaten || !text),
+    ),
     fasterUndecided: findFasterUndecided(choice.rows, best),
     margin: isComparable ? findChoiceMargin(choice, best!, next) : undefined,
-    runs: `${formatCountWithNoun(choice.starts, "trial")} of each`,
+    runs: describeTrialCounts(trials.length === 0 ? [choice.starts] : trials),
     errorRate: choice.method === undefined ? undefined : CHOICE_ERROR_RATE,
-    needed: explainRivals([choice]),
+    needed: decidesNothing(choice) ? "the trials vary too much" : explainRivals([choice]),
+    trials,
+    known:
+      text === undefined
+        ? undefined
+        : {
+            text,
+            lossBoundPercent: statesBound(choice) ? choice.answer.lossBoundPercent : undefined,
+          },
   };
+}
+
+/** Returns `4 trials of each`, or `3 to 12 trials` if some engines stopped early. */
+export function describeTrialCounts(trials: readonly number[]): string {
+  if (new Set(trials).size > 1) return `${formatCountRange(trials)} trials`;
+  return `${formatCountWithNoun(trials[0]!, "trial")} of each`;
 }
 
 /** Returns undefined for an inconclusive pair of an earlier release, which stored no ratio. */
@@ -307,12 +343,14 @@ function findChoiceMargin(choice: Choice, best: string, entry: Entry): Margin | 
   const inconclusive = (choice.inconclusive ?? []).map(({ ahead, behind, ratio, ciPercent }) => {
     return { faster: ahead, slower: behind, ratio, ciPercent };
   });
-  const pair = [...choice.pairs, ...inconclusive].find(({ faster, slower }) => {
-    return faster === best && slower === entry.metrics.engine;
-  });
+  // An engine that another one has beaten is slower, whatever its interval against the leader.
+  const pair = [...choice.pairs, ...(entry.metrics.beaten ? [] : inconclusive)].find(
+    ({ faster, slower }) => {
+      return faster === best && slower === entry.metrics.engine;
+    },
+  );
   if (pair === undefined) return undefined;
-  const [low, high] = pair.ciPercent;
-  return { over: entry.label, ratio: pair.ratio, interval: [1 + low / 100, 1 + high / 100] };
+  return { over: entry.label, ratio: pair.ratio, interval: toShownInterval(pair, choice) };
 }
 
 // Shared

@@ -14,7 +14,7 @@ import {
   formatRate,
 } from "../../text/format.ts";
 import type { Tile } from "../headline.ts";
-import type { Entry, Lead, Leaderboard } from "./leaderboard.ts";
+import { describeTrialCounts, type Entry, type Lead, type Leaderboard } from "./leaderboard.ts";
 
 export interface Summary {
   /** Absent if nothing was ranked; the verdict's own text then explains why. */
@@ -52,7 +52,7 @@ function summarizeLead(board: Leaderboard, lead: Lead): Summary {
     ...describeLatency(leader),
     ...(isShared && { label: `p99 of ${leader.label}` }),
   };
-  const tiles = [leaderTile, describeMargin(board, lead), latency];
+  const tiles = [leaderTile, ...(lead.known ? [] : [describeMargin(board, lead)]), latency];
   return { sentence: stateLead(board, lead), tiles: [...tiles, describeConfidence(lead)] };
 }
 
@@ -79,6 +79,7 @@ function stateLead(board: Leaderboard, lead: Lead): string {
       "and may meet them too."
     );
   }
+  if (lead.known !== undefined) return lead.known.text;
   if (outcome === "mixed") {
     const names = formatNames(listLabels([leader, ...peers]));
     return `No clear winner: any of ${names} may be the best.`;
@@ -94,11 +95,13 @@ function stateLead(board: Leaderboard, lead: Lead): string {
     return `${names} ${best}${scope}, and are ${EQUIVALENT}.`;
   }
   const factor = margin && formatDigits(margin.ratio);
+  const floor =
+    margin?.interval[1] === Number.POSITIVE_INFINITY ? ` (${formatInterval(margin)})` : "";
   if (rankedBy === "p99") {
-    const detail = margin ? `: ${margin.over} takes ${factor} times as long` : "";
+    const detail = margin ? `: ${margin.over} takes ${factor} times as long${floor}` : "";
     return `${leader.label} has the lowest p99 latency${scope}${detail}.`;
   }
-  const detail = margin ? `: ${factor} times as fast as ${margin.over}` : "";
+  const detail = margin ? `: ${factor} times as fast as ${margin.over}${floor}` : "";
   return `${leader.label} is the fastest${scope}${detail}.`;
 }
 
@@ -111,7 +114,8 @@ function describeMargin({ rankedBy }: Leaderboard, lead: Lead): Tile {
     const note = leader.metrics.durability ? "it ran at another durability" : NO_RATIO;
     return { label, value: ABSENT, note };
   }
-  const note = `over ${margin.over}; interval ${formatInterval(margin)}`;
+  const kind = Number.isFinite(margin.interval[1]) ? "interval " : "";
+  const note = `over ${margin.over}; ${kind}${formatInterval(margin)}`;
   return { label, value: `${formatDigits(margin.ratio)}×`, note };
 }
 
@@ -128,8 +132,12 @@ function describeLatency(entry: Entry): Tile {
   return { label, value: formatNanoseconds(p99), note };
 }
 
-function describeConfidence({ outcome, runs, errorRate, needed }: Lead): Tile {
+function describeConfidence({ outcome, runs, errorRate, needed, known }: Lead): Tile {
   const label = "How sure";
+  if (known?.lossBoundPercent !== undefined) {
+    const note = `against the best, by taking the leader; after ${runs}`;
+    return { label: "You can lose", value: `At most ${known.lossBoundPercent} %`, note };
+  }
   if (outcome === "inconclusive" || outcome === "mixed")
     return { label, value: "Not yet", note: `after ${runs}; ${needed}` };
   const level = errorRate === undefined ? "" : `${100 - 100 * errorRate} % confidence, `;
@@ -172,10 +180,12 @@ function summarizeLeads(boards: readonly Leaderboard[]): Summary {
     sentence = `No clear winner: ${led}${scope}, but not conclusively${ending}`;
   } else sentence = `No clear winner in ${total}${ending}`;
   const decided = wins.length + ties.length;
+  const trials = leads.flatMap((lead) => lead.trials ?? []);
+  const runs = trials.length === 0 ? leads[0]!.runs : describeTrialCounts(trials);
   const confidence = {
     label: "How sure",
     value: decided === 0 ? "Not yet" : `${decided} of ${boards.length}`,
-    note: `${decided === 0 ? `0 of ${total} ` : `${noun}s `}conclusive; ${leads[0]!.runs}`,
+    note: `${decided === 0 ? `0 of ${total} ` : `${noun}s `}conclusive; ${runs}`,
   };
   const front =
     wins.length > 0 ? describeFrontRunner(wins, total) : describeFrontRunner(open, total);
@@ -210,17 +220,18 @@ function describeFrontRunner(leads: readonly Lead[], total: string): Tile[] {
   const where = isWin ? "where it wins" : "where it led";
   const ratios = own.flatMap(({ margin }) => margin?.ratio ?? []);
   const latencies = own.flatMap(({ leader }) => readUsableP99(leader) ?? []);
+  const margin = {
+    label: "Its lead",
+    value: formatRange(ratios, (ratio) => `${formatDigits(ratio)}×`),
+    note: ratios.length === 0 ? NO_RATIO : `over its next rival, ${where}`,
+  };
   return [
     {
       label: isWin ? "Most wins" : "Most often ahead",
       value: name,
       note: `in ${own.length} of ${total}`,
     },
-    {
-      label: "Its lead",
-      value: formatRange(ratios, (ratio) => `${formatDigits(ratio)}×`),
-      note: ratios.length === 0 ? NO_RATIO : `over its next rival, ${where}`,
-    },
+    ...(own.some(({ known }) => known) ? [] : [margin]),
     { label: "Its p99 latency", value: formatRange(latencies, formatNanoseconds), note: where },
   ];
 }

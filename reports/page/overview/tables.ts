@@ -5,10 +5,12 @@ import {
   type ChoiceColumn,
   hasRequirementOnColumn,
   listChoiceColumns,
+  TRIALS_COLUMN,
 } from "../../analysis/choice-metrics.ts";
 import { formatInterval } from "../../analysis/comparison-text.ts";
 import { P99 } from "../../analysis/metrics.ts";
 import { SPEED_METRICS } from "../../analysis/problems.ts";
+import { BOUND_LEGEND } from "../../text/choice-candidates.ts";
 import { joinWithConjunction } from "../../text/choice-sentences.ts";
 import { ABSENT, formatDigits, formatNanoseconds, formatRate } from "../../text/format.ts";
 import { html, type Markup, renderPanel, renderSubjectName } from "../markup.ts";
@@ -53,7 +55,10 @@ function renderBoard(board: Leaderboard, isCard: boolean): Markup {
   const hasLatency = entries.some(({ p99 }) => p99 !== undefined);
   const columns: Column[] = hasLatency ? ["rate", "p50", "p99"] : ["rate"];
   const hasBar = (column: Column) => column === rankedBy || (!isCard && column !== "p50");
-  const required = isCard ? [] : listOtherColumns(entries, true);
+  const hasEqualTrials = new Set(board.lead?.trials).size <= 1;
+  const required = isCard
+    ? []
+    : [...listOtherColumns(entries, true), ...(hasEqualTrials ? [] : [TRIALS_COLUMN])];
   const sparklines = entries.map(({ group, subject }) => {
     return group && renderSparkline(group.rows, rankedBy, subject!.slot);
   });
@@ -94,6 +99,7 @@ function renderTitle(board: Leaderboard, isCard: boolean): Markup {
 
 function describeOutcome({ lead }: Leaderboard): string {
   if (lead === undefined) return "No winner is named.";
+  if (lead.known !== undefined) return lead.known.text;
   const { outcome, leader, margin } = lead;
   if (outcome === "tie") return "The best are equivalent.";
   if (outcome === "mixed") return "Inconclusive: the order varied between runs.";
@@ -216,6 +222,7 @@ export function renderLegend(boards: readonly Leaderboard[]): Markup | undefined
   const conditions = first.set?.conditions;
   const hasSameConditions = boards.every(({ set }) => set?.conditions === conditions);
   const sentences = [
+    boards.some(({ lead }) => lead?.known?.lossBoundPercent) && BOUND_LEGEND,
     entries.some(({ rate }) => rate?.interval) &&
       "Whiskers are 95 % intervals of each store alone. Verdicts and factors compare the stores " +
         "run by run, so a factor may differ from the ratio of the values shown.",

@@ -57,7 +57,7 @@ test("choose measures lmdb at the requested level, and says what a kept store do
     expect(rows.filter(({ stats }) => stats.durability !== undefined)).toEqual([]);
     expect(out).toMatch(/^lmdb \(binding\) +\d/m);
     expect(out).toMatch(
-      /^lmdb \(binding\): .*a power loss may destroy the file in the measured mode/m,
+      /^lmdb \(binding\): .*the measured writes did not sync, so a power loss may destroy/m,
     );
     for (const result of [`${dir}/new`, writeAsOld(`${dir}/new`, `${dir}/old`)]) {
       await cli("report", result);

@@ -129,9 +129,11 @@ describe.each([
   });
 });
 
-test("the best median is not called a lead if it is behind trial by trial", () => {
+test("the best median gets no lead tile if it is behind trial by trial", () => {
   const rows = [...makeTrials("a", [400, 1000, 1010]), ...makeTrials("b", [980, 990, 995])];
-  expect(toText(reportHtml([makeChosenResult(rows)]))).toContain("any of a and b may be the best");
+  const text = toText(reportHtml([makeChosenResult(rows)]));
+  expect(text).toContain("a or b. These trials decide nothing between them. Ahead in these runs a");
+  expect(text).not.toContain("Lead in throughput");
 });
 
 test("an engine with the best median is not recommended if it lost conclusively", () => {

@@ -1,17 +1,24 @@
 // Chooses the command that `choose` suggests when it ends: a longer measurement if that would
-// complete the answer or decide it, and otherwise the tuning of the leading engine.
+// complete the answer or decide it, and otherwise the tuning of the recommended engine.
 
 import { RUNS_NEEDED_MAX } from "../../../../reports/analysis/compare.ts";
-import { findInconclusivePairs } from "../../../../reports/text/choice-sentences.ts";
+import {
+  decidesNothing,
+  findRivalEngines,
+  findSecondsToDecide,
+  listNotMeasured,
+  PRACTICAL_SECONDS_MAX,
+} from "../../../../reports/text/choice-sentences.ts";
 import type { AnsweredQuestion } from "../../../methods/choose/answers.ts";
 import { formatDeadline } from "../../../methods/choose/deadline.ts";
 import { findProfiles } from "../../../methods/choose/try.ts";
 import { formatSettingArgs } from "../../../methods/choose/tuning.ts";
+import { findSelectedEngine, SETTING_PATTERN } from "../../../spec/engine-list.ts";
 import { UsageError } from "../../../system/usage.ts";
 import {
   type FinishedCommand,
+  type FlagChanges,
   type NextStep,
-  PRACTICAL_SECONDS_MAX,
   suggestReportStep,
   suggestVariant,
 } from "../../terminal/next-step.ts";
@@ -28,29 +35,69 @@ export async function suggestAfterChoose(
     });
   }
   if (first === undefined || first.tuning !== undefined) return suggestReportStep(finished);
-  const seconds = Math.max(...answers.map(findSecondsToDecide));
-  if (seconds > first.asked.seconds && seconds * answers.length <= PRACTICAL_SECONDS_MAX) {
-    const changes = { seconds: [String(seconds)], deadline: [] };
-    return suggestVariant(finished, "decide with more trials", changes);
-  }
+  const changes = planLongerRun(finished, answers);
+  if (changes !== undefined) return suggestVariant(finished, "decide with more trials", changes);
+  const { defaultValue } = finished.command.options.find((each) => each.name() === "seconds")!;
+  const isShort = first.asked.seconds < Number(defaultValue);
+  if (isShort && answers.some(({ choice }) => decidesNothing(choice)))
+    return suggestVariant(finished, "measure for longer", {
+      seconds: [defaultValue],
+      deadline: [],
+    });
+  // An engine that only led is not worth tuning yet.
+  if (answers.some(({ choice }) => findRivalEngines(choice, choice.answer.engines[0]).length > 0))
+    return suggestReportStep(finished);
   const leaders = new Set(answers.map(({ choice }) => choice.answer.engines[0]));
   const tuning = leaders.size === 1 ? await suggestTuning(finished, first) : undefined;
   return tuning ?? suggestReportStep(finished);
 }
 
+/** Returns the flags of a run with only the remaining engines; undefined if none is practical. */
+function planLongerRun(
+  { command }: FinishedCommand,
+  answers: readonly AnsweredQuestion[],
+): FlagChanges | undefined {
+  const { engines: all, seconds: before } = answers[0]!.asked;
+  const remaining = answers.flatMap(({ choice }) => {
+    return [...choice.candidates!, ...listNotMeasured(choice.rows)];
+  });
+  const isRemaining = ({ name }: { readonly name: string }) => remaining.includes(name);
+  const [local, servers] = [all.filter((each) => !each.server), all.filter((each) => each.server)];
+  // `--engines` cannot be empty, and the names of servers do not identify their flags.
+  const engines = local.some(isRemaining) ? local.filter(isRemaining) : local.slice(0, 1);
+  const hasServers = servers.some(isRemaining);
+  const count = engines.length + (hasServers ? servers.length : 0);
+  const needed = Math.max(...answers.map((each) => estimateSecondsPerEngine(each) * count));
+  const seconds = 10 * Math.ceil(needed / 10 - 1e-9);
+  const isLonger = seconds / count > before / all.length;
+  if (!isLonger || seconds * answers.length >= PRACTICAL_SECONDS_MAX) return undefined;
+  const changes = { seconds: [String(seconds)], deadline: [] };
+  if (count === all.length) return changes;
+  const { setting = [] } = command.opts<{ readonly setting?: readonly string[] }>();
+  const listed = new Set(local.map(({ engine }) => engine));
+  return {
+    // The same engine may be listed twice, and the name of the second then ends in `#2`.
+    engines: [engines.map(({ name }) => name.replace(/#\d+$/, "")).join(",")],
+    setting: setting.filter((text) => {
+      const selected = findSelectedEngine(SETTING_PATTERN.exec(text)![1]!, [...listed]);
+      return engines.some(({ engine }) => engine === selected);
+    }),
+    ...(!hasServers && { store: [] }),
+    ...changes,
+  };
+}
+
 /** Returns 0 if the answer is conclusive, and infinity if no known duration would decide it. */
-function findSecondsToDecide({ choice }: AnsweredQuestion): number {
-  const [leader] = choice.answer.engines;
+function estimateSecondsPerEngine({ choice }: AnsweredQuestion): number {
+  if (choice.answer.engines.length > 0)
+    return findSecondsToDecide(choice) / choice.candidates!.length;
   // `wishes` are the user's requirements. Without a leader, they are what remains undecided.
   const requirements = choice.rows.flatMap(({ wishes = [], misses }) => (misses ? [] : wishes));
-  const undecided =
-    leader === undefined
-      ? requirements.filter(({ verdict }) => verdict === "undecided")
-      : findInconclusivePairs(choice, leader);
+  const undecided = requirements.filter(({ verdict }) => verdict === "undecided");
   const seconds = undecided.map(({ startsNeeded = RUNS_NEEDED_MAX, secondsNeeded }) => {
     return (startsNeeded < RUNS_NEEDED_MAX && secondsNeeded) || Number.POSITIVE_INFINITY;
   });
-  return Math.max(0, ...seconds);
+  return Math.max(0, ...seconds) / choice.rows.length;
 }
 
 /** Returns undefined if there is no leader, or if `--try` cannot tune it. */

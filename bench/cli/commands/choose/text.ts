@@ -3,7 +3,9 @@
 // the engines, and its `tuning` the outcome of `--try`.
 
 import type { Choice } from "../../../../reports/model/choice.ts";
+import { findLossBound, listPossibleBest } from "../../../../reports/text/choice-candidates.ts";
 import {
+  decidesNothing,
   describeCompression,
   findRivalEngines,
   formatEngineLabel,
@@ -56,9 +58,12 @@ function describeConfidence(choice: Choice): [engines: string, confidence: strin
   }
   const labels = (names: readonly string[]) => names.map((name) => formatEngineLabel(name, rows));
   const engines = joinWithConjunction(labels(answer.engines), "or");
-  const contenders = findRivalEngines(choice, best);
-  if (contenders.length > 0)
-    return [engines, `${joinWithConjunction(labels(contenders))} may be as fast`];
+  if (findRivalEngines(choice, best).length > 0) {
+    const possible = joinWithConjunction(labels(listPossibleBest(choice, best)), "or");
+    if (decidesNothing(choice)) return [possible, "the trials decide nothing"];
+    const { percent, reason } = findLossBound(choice, best);
+    return [possible, reason ?? `${labels([best])} is within ${percent} % of the best`];
+  }
   return [engines, rows.length === 1 ? "only engine measured" : "conclusive"];
 }
 

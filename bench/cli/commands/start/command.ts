@@ -4,6 +4,7 @@ import path from "node:path";
 import { Command, Option } from "commander";
 import { wallClockMs } from "../../../../engines/storage/machine.ts";
 import type { Row } from "../../../../reports/model/result.ts";
+import { adviseOnWorkloads } from "../../../../reports/text/choice-candidates.ts";
 import { type TextLine, withStyle } from "../../../../reports/text/table.ts";
 import { describeOperationMix, labelWorkload } from "../../../../reports/text/workload-names.ts";
 import { formatTimestampName } from "../../../measure/result.ts";
@@ -88,6 +89,8 @@ function start(context: CliContext, command: Command): Promise<Exit> {
       return benchmark;
     },
     print: ({ result, details }) => {
+      const advice = adviseOnWorkloads(result, context.program);
+      if (advice.length > 0) printLines(context, [...advice, ""]);
       printLines(context, formatQuorums(details.sweep, width));
       const exit = reportClaims(context, result, false);
       for (const warning of result.environment.warnings) context.warn(warning);

@@ -57,7 +57,7 @@ test("start reports YCSB workloads A to F in order, then each quorum pair R and 
     }
     const tables = [
       ...outcome.out.matchAll(
-        /^\d+ % .* \(YCSB (.)\)\nengine +ops\/s +read p99.*\nmemory .*\nmemory reached /gm,
+        /^\d+ % .* \(YCSB (.)\)\nmemory reached .*\nengine +ops\/s +read p99.*\nmemory /gm,
       ),
     ].map(([, letter]) => letter!.toLowerCase());
     expect(tables).toEqual(letters);

@@ -88,6 +88,32 @@ test("choose leads to tuning the winner with its settings, and that to the chart
   expect(await cli(...charts)).toMatchObject({ exit: 0 });
 });
 
+test("an open choice leads to a longer run of its candidates, with their settings", async () => {
+  const opsPerSec: FakeOptions["opsPerSec"] = ({ engine, repeat }) => {
+    if (engine === "memory") return 10;
+    return engine === "lsm" ? 200 + 20 * (repeat % 2) : 200 - 10 * (repeat % 2);
+  };
+  const args = "choose --engines lsm,memory,hashlog --data 100kB --seconds 1 --growth off";
+  const settings = "--setting lsm.compress=false --setting memory.fileSizeBytes=64MiB";
+  const outcome = await runWith({ opsPerSec }, ...`${args} ${settings}`.split(" "));
+  const next = readNext(outcome);
+  const [, seconds] = /--seconds (\d+) would probably decide/.exec(outcome.out)!;
+  expect(next).toEqual(expect.arrayContaining(["lsm,hashlog", "lsm.compress=false", seconds]));
+  expect(await fakeCli(...next, "--dry-run")).toMatchObject({ exit: 0 });
+});
+
+test("an undecided choice leads to the default duration if useless, never to tuning", async () => {
+  const suggest = async (high: number) => {
+    const opsPerSec: FakeOptions["opsPerSec"] = ({ engine, repeat }) => {
+      return (repeat % 2 === 0) === (engine === "lsm") ? high : 100;
+    };
+    const args = "choose --engines lsm,hashlog --data 100kB --growth off --seconds 1".split(" ");
+    return readNext(await runWith({ opsPerSec }, ...args)).join(" ");
+  };
+  expect(await suggest(400)).toContain("--seconds 120");
+  expect(await suggest(130)).not.toMatch(/--try|--seconds 120/);
+});
+
 test("quorum without limits leads to a recommendation", async () => {
   const next = readNext(await cli(..."quorum --n 1 --operations 100 --records 100".split(" ")));
   const { exit, out } = await cli(...next);

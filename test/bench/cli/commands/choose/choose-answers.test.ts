@@ -80,7 +80,11 @@ test("each answer is headed by its settings, and the summary table shows confide
   const none = { engines: [], text: "No engine meets the requirements." };
   const answers = [
     createAnsweredQuestion("1", {}),
-    createAnsweredQuestion("2", { undecided: [["lmdb", "lsm"]] }),
+    createAnsweredQuestion("2", {
+      candidates: ["lsm", "lmdb"],
+      undecided: [["lmdb", "lsm"]],
+      inconclusive: [{ ahead: "lsm", behind: "lmdb", ratio: 1.1, ciPercent: [-14, 40] }],
+    }),
     createAnsweredQuestion("3", { rows: [{ engine: "lsm" }] }),
     createAnsweredQuestion("4", { answer: none }),
   ];
@@ -89,7 +93,7 @@ test("each answer is headed by its settings, and the summary table shows confide
   expect(lines.map((line) => line.trim().split(/ {2,}/))).toEqual([
     ["value", "answer", "confidence"],
     ["1", "lsm", "conclusive"],
-    ["2", "lsm", "lmdb may be as fast"],
+    ["2", "lsm or lmdb", "lsm is within 14 % of the best"],
     ["3", "lsm", "only engine measured"],
     ["4", "none", "conclusive"],
   ]);

@@ -78,7 +78,7 @@ test.each(["memory,lsm,hashlog", "lsm,hashlog,memory"])(
     const { answer, rows, pairs, starts } = run.json;
     expect(run.exit).toBe(0);
     expect(starts).toBeGreaterThanOrEqual(4);
-    expect(answer.text).toMatch(/^hashlog led .* memory may be as fast: memory was not measured/);
+    expect(answer.text).toMatch(/^hashlog or memory\. hashlog led; .* memory was not measured/);
     expect(rows.at(-1)).toMatchObject({ engine: "memory", notMeasured: true });
     expect(pairs).toMatchObject([{ faster: "hashlog", slower: "lsm" }]);
     // Reports and sites mark a winner only if it has no rivals.
@@ -99,7 +99,7 @@ test.each([
 });
 
 test.each<[string, string, TimedOptions]>([
-  ["too short for the trials", "10s", {}],
+  ["too short for the trials", "8s", {}],
   ["used up by loading", "60s", { loadMs: () => 100_000 }],
   ["used up by the first round", "60s", { overheadMs: ({ repeat }) => (repeat ? 20_000 : 0) }],
 ])("a deadline %s gives exit code 2, and names one that does", async (_, deadline, options) => {
@@ -107,7 +107,7 @@ test.each<[string, string, TimedOptions]>([
   const run = await choose(args, deadline, options);
   expect(run).toMatchObject({ exit: 2, out: "", err: expect.stringContaining("no answer: ") });
   // A deadline that no machine can meet is refused at once.
-  expect(run.seconds === 0).toBe(deadline === "10s");
+  expect(run.seconds === 0).toBe(deadline === "8s");
   const { json } = await choose(args, run.suggested, options);
   expect(json.answer.text).toContain("Recommended: hashlog");
 });

@@ -13,8 +13,8 @@ async function describePlan(args: string): Promise<string[]> {
 test("the total covers every stage, and the reason for exceeding --seconds is given", async () => {
   const args = "--engines lsm,hashlog,memory --seconds 30 --memory 1GB,500MB";
   expect(await describePlan(`${args} --compression-ratio 0.5,1`)).toEqual([
-    "about 7 min in total for 2 configurations x 3 engines: 60 s to load and warm up, 2 min of " +
-      "trials, 40 s of sustained runs, 60 s for the other memory limits, 2 min for a smaller " +
+    "about 5 min in total for 2 configurations x 3 engines: 50 s to load and warm up, 90 s of " +
+      "trials, 40 s of sustained runs, 45 s for the other memory limits, 2 min for a smaller " +
       "store, which shows how costs grow",
     "--seconds 30 covers only the trials and sustained runs of one configuration, and each " +
       "engine needs 4 trials; select fewer --engines, or limit the total with --deadline",
@@ -23,7 +23,7 @@ test("the total covers every stage, and the reason for exceeding --seconds is gi
 
 test("the load time is estimated separately from the requested time", async () => {
   expect(await describePlan("--engines lsm --seconds 60 --data 1GB --growth off")).toEqual([
-    "about 2 min in total for 1 engine: 25 s to load and warm up, 40 s of trials, 25 s of " +
+    "about 90 s in total for 1 engine: 25 s to load and warm up, 40 s of trials, 25 s of " +
       "sustained runs",
     "--seconds 60 covers only the trials and sustained runs; limit the total with --deadline",
   ]);

@@ -100,7 +100,7 @@ test("checks --need for the engines that sustain the rate", async () => {
 
 test("an engine is not recommended if a late load generator hides a rival", async () => {
   const { exit, out } = await choose(["--rate", "200"], markGeneratorLate("lsm"));
-  expect(out).toMatch(/^hashlog led with a p99 .*, but lsm may be as fast: lsm was not measured/);
+  expect(out).toMatch(/^hashlog or lsm\. hashlog led\. No bound .* lsm was not measured/);
   expect(out).toContain("lsm: not measured: invalid: the load generator was the bottleneck");
   expect(exit).toBe(0);
 });

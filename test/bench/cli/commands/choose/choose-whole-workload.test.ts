@@ -82,14 +82,21 @@ describe("the sustained run", () => {
       stall,
       /memory is not .* stalled for 2\.00 s/,
     ],
-    ["both leaders fall", "memory hashlog", slowDown(20, 0), /lsm had no sustained run/],
-    ["both leaders fail", "memory hashlog", () => ({ errors: 1 }), /lsm had no sustained run/],
     ["the runner-up is faster in it", "hashlog", speedUp, /hashlog was faster/],
   ])("withholds the answer if %s", async (_, engines, change, reason) => {
     const { exit, text, folder } = await choose(ALL, inSustainedRun(engines, change));
     expect([exit, text]).toEqual([2, expect.stringMatching(/^Inconclusive/)]);
     expect(text.split("\n\n")[0]!.replaceAll("\n", " ")).toMatch(reason);
     expect(fs.readFileSync(path.join(folder, "report.html"), "utf8")).not.toMatch(/Recommended/);
+    expect(await cli("publish", "--check", folder)).toMatchObject({ exit: 0 });
+  });
+
+  test.each([
+    ["fall", slowDown(20, 0)],
+    ["fail", () => ({ errors: 1 })],
+  ])("is also made for the third engine if both leaders %s", async (_, change) => {
+    const { exit, text, folder } = await choose(ALL, inSustainedRun("memory hashlog", change));
+    expect([exit, text]).toEqual([0, expect.stringMatching(/^Recommended: lsm .* lsm had a sust/)]);
     expect(await cli("publish", "--check", folder)).toMatchObject({ exit: 0 });
   });
 
@@ -140,7 +147,7 @@ describe("the sustained run", () => {
     };
     const options = { opsPerSec, latencyNs: () => 1000 };
     const { text } = await choose("--engines lsm,hashlog,memory --seconds 30", options, ...MAX);
-    expect(text.replaceAll("\n", " ")).toMatch(/^memory led .*lsm may be as fast/);
+    expect(text.replaceAll("\n", " ")).toMatch(/^memory, hashlog or lsm\. These trials/);
   });
   const MAX = ["--need", "max < 1 s"];
 
@@ -160,7 +167,7 @@ describe("the sustained run", () => {
   test("is needed for a recommendation, if the deadline leaves no time for it", async () => {
     const overheadMs = (run: PlannedRun) => (isSustained(run) ? Number.POSITIVE_INFINITY : 1000);
     const { text, folder } = await choose("--engines lsm,memory --deadline 3min", { overheadMs });
-    expect(text).toMatch(/^memory led .*lsm may be as fast: memory had no sustained run/);
+    expect(text).toMatch(/^memory led; lsm is slower\. No bound .* memory had no sustained run/);
     const page = fs.readFileSync(path.join(folder, "report.html"), "utf8");
     expect(page).not.toMatch(/Recommended|Conclusive/);
   });

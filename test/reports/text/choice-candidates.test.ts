@@ -1,0 +1,238 @@
+// Tests what users read about a race: in its answer, in the report and on a site.
+
+import { expect, test } from "vitest";
+import { formatChoices } from "../../../bench/methods/choose/format-choice.ts";
+import { buildComparisonSets, listReportSubjects } from "../../../reports/analysis/groups.ts";
+import type { Choice } from "../../../reports/model/choice.ts";
+import { reportHtml } from "../../../reports/page/report-page.ts";
+import { buildRanking } from "../../../reports/site/summary.ts";
+import {
+  adviseOnWorkloads,
+  findLossBound,
+  summariseCandidates,
+} from "../../../reports/text/choice-candidates.ts";
+import {
+  listChoiceReasons,
+  listRecommendationNotes,
+} from "../../../reports/text/choice-sentences.ts";
+import { makeResult, makeRow } from "../fixture.ts";
+import { makeRace } from "../race-fixture.ts";
+
+const KNOWN =
+  "memory or hashlog. memory is at most 14 % behind the best; the other two are slower.";
+
+const toPlain = (text: string) => text.replaceAll("\u202f", " ");
+const findBound = (choice: Choice) => findLossBound(choice, "memory");
+
+test("the answer begins with the candidates and the bound, and advises on them alone", () => {
+  const { answer } = makeRace();
+  expect({ ...answer, text: toPlain(answer.text) }).toEqual({
+    engines: ["memory"],
+    lossBoundPercent: 14,
+    text:
+      `${KNOWN} memory reached 85.0 k operations/s; ` +
+      "with only the candidates, --seconds 200 would probably decide.",
+  });
+});
+
+test("a sole candidate is recommended, although only another engine has beaten the third", () => {
+  const beaten = { by: "memory", round: 12 };
+  const { answer } = makeRace({ candidates: ["memory"], rows: { hashlog: { beaten } } });
+  expect(answer.text).toMatch(
+    /^Recommended: memory .* 10\.9 times as fast as leveldb \(at least 1\.84\)\.$/,
+  );
+  expect(answer.lossBoundPercent).toBe(0);
+});
+
+test("a leader without its sustained run is not recommended, but the beaten stay slower", () => {
+  const rows = { hashlog: { beaten: { by: "memory", round: 12 } } };
+  const { answer } = makeRace({ candidates: ["memory"], leaders: ["memory", "hashlog"], rows });
+  expect(answer.text).toMatch(/^memory led; the other three are slower\. No bound .* sustained/);
+});
+
+test("the line of a beaten engine names its winner and its trials, without a wide interval", () => {
+  expect(listChoiceReasons(makeRace())).toEqual([
+    "hashlog: inconclusive against memory, which was 1.06 times as fast (0.86 to 1.30)",
+    "lsm: beaten after 5 trials: hashlog was 2.00 times as fast (1.50 to 2.67)",
+    "leveldb: beaten after 3 trials: memory was 10.9 times as fast (at least 1.84)",
+  ]);
+});
+
+test.each<[string, Parameters<typeof makeRace>[0], number]>([
+  ["is rounded up", { open: { ciPercent: [-14.01, 30] } }, 15],
+  ["inverts a pair", { open: { ahead: "hashlog", behind: "memory", ciPercent: [-10, 25] } }, 20],
+  ["is the margin for equal engines", { equal: [["hashlog", "memory"]] }, 5],
+  ["holds for a lead within the margin", { open: { ratio: 1.04, ciPercent: [1, 7] } }, 1],
+])("the bound %s", (_, changes, percent) => {
+  expect(findBound(makeRace(changes))).toEqual({ percent });
+});
+
+test("at a fixed rate, the bound is about the p99", () => {
+  expect(makeRace({ ratePerSec: 1000 }).answer.text).toContain(
+    "The lowest p99 is at most 14 % below that of memory;",
+  );
+});
+
+const LAPSED = { ratio: 1.3, ciPercent: [10, 50] as [number, number] };
+
+test.each<[string, Parameters<typeof makeRace>[0]]>([
+  ["lsm was not measured", { rows: { lsm: { failure: "late", notMeasured: true } } }],
+  ["memory and hashlog had no sustained run", { leaders: ["memory", "hashlog"] }],
+  ["the lead is within the overhead of a driver", { open: { isWithinOverhead: true } }],
+  ["the lead is within the overhead of a driver", { open: LAPSED }],
+  [
+    "memory has slowed down since hashlog stopped",
+    { open: { ...LAPSED, startsNeeded: undefined } },
+  ],
+  [
+    "memory and hashlog ran at different durability levels",
+    { rows: { hashlog: { durability: "group" } } },
+  ],
+])("there is no bound if %s", (reason, changes) => {
+  const { answer } = makeRace(changes);
+  expect(answer.text).toContain(`No bound on its loss is given, because ${reason}.`);
+  expect(answer.text).not.toContain("at most");
+  expect(answer.lossBoundPercent).toBeUndefined();
+});
+
+test.each([{ secondsNeeded: 3600 }, { startsNeeded: 100 }])("%o is not suggested", (open) => {
+  const { text } = makeRace({ open }).answer;
+  expect(text).toContain("too close to tell apart within an hour; choose by another column.");
+  expect(text).not.toContain("--seconds");
+});
+
+const makeNoisyRace = (lossPercent: number) =>
+  makeRace({ open: { ratio: 0.9, ciPercent: [-lossPercent, 300], startsNeeded: 100 } });
+
+test("candidates with a large bound are not called close, and 90 % is no answer", () => {
+  expect(makeNoisyRace(21).answer.text).toMatch(/21 % behind .* trials vary too much to decide/);
+  for (const percent of [90, 99.5]) {
+    expect(toPlain(makeNoisyRace(percent).answer.text)).toBe(
+      "memory or hashlog. These trials decide nothing between them; the other two are slower. " +
+        "memory reached 85.0 k operations/s.",
+    );
+  }
+});
+
+test("short trials that decide nothing lead to the default duration, with the same flags", () => {
+  const advise = (seconds: string) => {
+    const start = { engines: ["memory", "lsm"], seconds, clients: ["1", "4"] };
+    const choices = { "a (1)": makeNoisyRace(95), "a (4)": makeRace({ candidates: ["memory"] }) };
+    return adviseOnWorkloads({ experiment: { start }, choices });
+  };
+  expect(advise("20")).toEqual([
+    "These trials were short; try `ringbench start --engines memory,lsm --seconds 170 " +
+      "--clients 1,4 --quorum-operations 0` (about 6 min).",
+  ]);
+  expect(advise("170")).toEqual(["In a (1), the trials vary too much to decide within an hour."]);
+});
+
+const START = { start: { engines: ["all"], seconds: "170" } };
+
+test("a longer run of several workloads has all their candidates, and takes under an hour", () => {
+  const candidates = ["memory", "hashlog", "lsm"];
+  const three = makeRace({ candidates, rows: { lsm: { beaten: undefined } } });
+  const cheap = three.inconclusive!.map((pair) => {
+    return { ...pair, startsNeeded: 20, secondsNeeded: 90 };
+  });
+  const choices = new Map([
+    ["A", makeRace()],
+    ["B", { ...three, inconclusive: cheap }],
+    // This would take under an hour with its own two engines, but not with three.
+    ["C", makeRace({ open: { secondsNeeded: 3000 } })],
+    ["D", makeRace({ candidates: ["memory"] })],
+  ]);
+  expect(adviseOnWorkloads({ experiment: START, choices: Object.fromEntries(choices) })).toEqual([
+    "In A and B, `ringbench start --engines memory,hashlog,lsm --seconds 300 " +
+      "--quorum-operations 0` (about 5 min) would probably decide.",
+    "In C, a decision needs a run of its own.",
+  ]);
+});
+
+test("a note states the allowance for stores only if trials shared one", () => {
+  const readNotes = (loadRounds: number[]) => {
+    const choice = makeRace({ storeDeviation: 0.1, rows: { leveldb: { loadRounds } } });
+    return listRecommendationNotes([choice]).join(" ");
+  };
+  expect(readNotes([1, 3])).toContain(
+    "loaded 2 times, so the verdicts allow for 10 % of difference between one load and another.",
+  );
+  expect(readNotes([1, 2, 3])).not.toContain("loaded");
+});
+
+/** The rows have no noise, so a ranking of them would name memory as the winner. */
+function makeRaceResult(benchmarks: readonly string[], choice = makeRace()) {
+  const rows = benchmarks.flatMap((benchmark) => {
+    return choice.rows.flatMap(({ engine, opsPerSec, trials }) => {
+      return Array.from({ length: trials! }, (_, i) => {
+        return makeRow({ engine, benchmark, opsPerSec: opsPerSec!, run: i + 1 });
+      });
+    });
+  });
+  const choices = Object.fromEntries(benchmarks.map((benchmark) => [benchmark, choice]));
+  return makeResult(rows, { choices });
+}
+
+function readText(page: string): string {
+  const main = page.slice(page.indexOf("<main"), page.indexOf("</main"));
+  return toPlain(main.replace(/<[^>]*>/g, " ").replace(/\s+/g, " "));
+}
+
+test("the report leads with the candidates, and shows the numbers of trials", () => {
+  const page = reportHtml([makeRaceResult(["workloada"])]);
+  expect(page).toContain(`<p class="answer">${KNOWN}</p>`);
+  expect(readText(page)).toContain("You can lose At most 14 % against the best");
+  expect(readText(page)).not.toContain("Lead in");
+  expect(page.split("99 % confidence")).toHaveLength(2);
+  expect(page).toContain('<th class="n">Trials</th>');
+  expect(readText(page)).not.toMatch(/trials of each|may be as fast/);
+});
+
+test("the report of start has the terminal's summary and leader, and one advice", () => {
+  // The paired ratio is below 1, although memory has the higher median.
+  const choice = makeRace({ open: { ratio: 0.98 } });
+  const result = { ...makeRaceResult(["workloada", "workloadb"], choice), experiment: START };
+  const page = reportHtml([result]);
+  const summary =
+    "memory and hashlog can be the best in both workloads; lsm and leveldb are slower in both.";
+  expect(page).toContain(`<p class="answer">${summary}</p>`);
+  expect(formatChoices(result.choices!)).toContainEqual([{ text: summary, style: "bold" }]);
+  const text = readText(page);
+  expect(text).toContain(`YCSB B ${KNOWN}`);
+  expect(text.match(/memory led /g)).toHaveLength(2);
+  expect(text.match(/can be the best|would probably decide/g)).toHaveLength(2);
+  expect(text).not.toMatch(/`|Its lead/);
+});
+
+test("the summary counts the workloads in which each engine is a candidate", () => {
+  const rows = { hashlog: { beaten: { by: "memory", round: 12 } } };
+  expect(
+    summariseCandidates([makeRace(), makeRace(), makeRace({ candidates: ["memory"], rows })]),
+  ).toBe(
+    "memory can be the best in all three workloads, hashlog in two; " +
+      "lsm and leveldb are slower in all three.",
+  );
+});
+
+test("a report of several results does not rank the rows of a race again", () => {
+  const other = makeResult([1, 2, 3].map((run) => makeRow({ benchmark: "workloada", run })));
+  const text = readText(reportHtml([makeRaceResult(["workloada"]), other]));
+  expect(text).toContain("Not ranked together, because choose and start stop beaten engines");
+  expect(text).toContain(KNOWN);
+  expect(text).not.toMatch(/is the fastest|Winner/);
+});
+
+test("a site names the candidates and the bound, and never ranks a race again", () => {
+  const result = makeRaceResult(["workloada"]);
+  const rank = (rows = result.rows) => {
+    const results = [{ ...result, rows }];
+    const [set] = buildComparisonSets(results, listReportSubjects(results, [""]));
+    return buildRanking(results[0]!, set!);
+  };
+  expect(rank()).toMatchObject({
+    leaders: ["memory", "hashlog"],
+    sure: "memory is within 14 % of the best",
+  });
+  const uncovered = rank(result.rows.filter(({ engine }) => engine !== "lsm"));
+  expect(uncovered).toMatchObject({ leaders: [], sure: "not ranked" });
+});
