@@ -124,5 +124,7 @@ test("an engine whose process dies is reported, and the other engines continue",
   expect(rows.map(({ engine, benchmark }) => `${engine} ${benchmark}`)).toEqual([
     ...["memory readrandom", "memory readseq", "hashlog readrandom", "hashlog readseq"],
   ]);
-  expect(skipped).toEqual([{ engine: "dies", reason: expect.stringContaining("SIGKILL"), isOnlyLoss: true }]);
+  expect(skipped).toEqual([
+    { engine: "dies", reason: expect.stringContaining("SIGKILL"), isOnlyLoss: true },
+  ]);
 });

@@ -91,7 +91,7 @@ test("choose leads to tuning the winner with its settings, and that to the chart
 test("an open choice leads to a longer run of its candidates, with their settings", async () => {
   const opsPerSec: FakeOptions["opsPerSec"] = ({ engine, repeat }) => {
     if (engine === "memory") return 10;
-    return engine === "lsm" ? 200 + 20 * (repeat % 2) : 200 - 10 * (repeat % 2);
+    return engine === "lsm" ? 300 + 150 * (repeat % 2) : 250 - 50 * (repeat % 2);
   };
   const args = "choose --engines lsm,memory,hashlog --data 100kB --seconds 1 --growth off";
   const settings = "--setting lsm.compress=false --setting memory.fileSizeBytes=64MiB";
