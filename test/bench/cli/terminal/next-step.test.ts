@@ -17,7 +17,9 @@ beforeEach(() => process.chdir(newDir()));
 afterEach(() => process.chdir(startDir));
 
 function runWith(options: FakeOptions, ...args: string[]): Promise<CliOutcome> {
-  return cliWith({ executeTrial: createFakeExecutor(options).executeTrial }, ...args);
+  // With the real clock, a race would have as many rounds as the machine manages.
+  const { executeTrial, clock } = createFakeExecutor(options);
+  return cliWith({ executeTrial, clock }, ...args);
 }
 
 /** Returns the arguments of the only suggestion, which must be the last line of its stream. */
