@@ -1,6 +1,7 @@
 // The cases of pebble.test.ts. Each runs in a process of its own, because Go cannot be unloaded.
 
 import assert from "node:assert/strict";
+import { randomBytes } from "node:crypto";
 import fs from "node:fs";
 import path from "node:path";
 import type { DriverEngine } from "../../../engines/drivers/driver-engine.ts";
@@ -78,6 +79,16 @@ const CASES: Readonly<Record<string, () => Promise<void>>> = {
     const { bytesWritten, levels } = engine.stats();
     assert.ok(bytesWritten!.log! > 500_000 && bytesWritten!.table! > 0);
     assert.ok(levels!.some(({ files }) => files > 0));
+    await engine.close();
+  },
+
+  async lastLevel() {
+    // Up to a ninth beyond LBaseMaxBytes, the last level is the only one, and counts as too full.
+    const engine = await open();
+    for (let i = 0; i < 67; i++) await engine.put(createKey(i), randomBytes(1 << 20));
+    await engine.compact!();
+    assert.ok(engine.stats().levels!.at(-1)!.bytes > 64 << 20);
+    while (engine.stats().compactionDebtBytes !== 0) await engine.flush();
     await engine.close();
   },
 

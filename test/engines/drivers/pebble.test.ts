@@ -21,6 +21,7 @@ test.skipIf(!process.env.RINGBENCH_DRIVERS).for([
   ["a log that cannot be created halts the store, which then opens again", "rotation"],
   ["a store without its marker is refused, and keeps its files", "marker"],
   ["the compaction debt is above 0 during a flush, and returns to 0", "debt"],
+  ["a last level that is over its size is no debt", "lastLevel"],
   ["the native loop counts the records that it finds and writes", "loop"],
 ])("pebble: %s (RINGBENCH_DRIVERS)", { timeout: 120_000 }, ([, name]) => {
   const dir = fs.mkdtempSync(path.join(os.tmpdir(), "pebble-"));

@@ -42,7 +42,8 @@ func (silentLogger) Fatalf(format string, args ...any) {
 // IsBusy reports whether a flush or compaction is running or due. EstimatedDebt cannot tell: it
 // counts files in level 0 even if they are too few to be compacted.
 func IsBusy(metrics *pebble.Metrics) bool {
-	for _, level := range metrics.Levels {
+	// The last level can have a score too, but is never compacted for it (compaction_picker.go).
+	for _, level := range metrics.Levels[:len(metrics.Levels)-1] {
 		if level.Score > 0 {
 			return true
 		}
