@@ -46,7 +46,17 @@ export function findLossBound(choice: RankedChoice, leader: string): LossBound {
   const others = candidates.filter((engine) => engine !== leader);
   const bounds = others.map((other) => findPairLossBound(choice, leader, other));
   const unknown = bounds.find(({ reason }) => reason !== undefined);
-  return unknown ?? { percent: Math.max(0, ...bounds.map(({ percent }) => percent!)) };
+  const seen = others.map((other) => computeSustainedLossPercent(choice, leader, other));
+  return unknown ?? { percent: Math.max(0, ...seen, ...bounds.map(({ percent }) => percent!)) };
+}
+
+/** Short trials can understate an engine, so the bound is never below what the long runs showed. */
+function computeSustainedLossPercent(choice: RankedChoice, leader: string, other: string): number {
+  const [own, rival] = [leader, other].map((name) => {
+    const { sustained } = choice.rows.find(({ engine }) => engine === name) ?? {};
+    return choice.ratePerSec ? sustained?.p99Ns && 1 / sustained.p99Ns : sustained?.opsPerSec;
+  });
+  return own && rival ? Math.ceil(100 * (1 - own / rival) - 1e-9) : 0;
 }
 
 function findPairLossBound(choice: RankedChoice, leader: string, other: string): LossBound {

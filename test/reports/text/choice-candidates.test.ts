@@ -236,3 +236,18 @@ test("a site names the candidates and the bound, and never ranks a race again", 
   const uncovered = rank(result.rows.filter(({ engine }) => engine !== "lsm"));
   expect(uncovered).toMatchObject({ leaders: [], sure: "not ranked" });
 });
+
+test("the bound is never below the loss in the sustained runs", () => {
+  const toRow = (engine: string, opsPerSec: number) => {
+    return { engine, opsPerSec: 300, sustained: { seconds: 10, opsPerSec } };
+  };
+  const inconclusive = [
+    { ahead: "a", behind: "b", ratio: 1.2, ciPercent: [-9, 54] as [number, number] },
+  ];
+  const findPercent = (rivalOpsPerSec: number) => {
+    const rows = [toRow("a", 300), toRow("b", rivalOpsPerSec)];
+    const verdicts = { pairs: [], equal: [], undecided: [], inconclusive };
+    return findLossBound({ rows, candidates: ["a", "b"], ...verdicts }, "a").percent;
+  };
+  expect([400, 310, 200].map(findPercent)).toEqual([25, 9, 9]);
+});
