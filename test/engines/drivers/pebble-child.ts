@@ -1,12 +1,12 @@
 // The cases of pebble.test.ts. Each runs in a process of its own, because Go cannot be unloaded.
 
 import assert from "node:assert/strict";
-import { randomBytes } from "node:crypto";
 import fs from "node:fs";
 import path from "node:path";
 import type { DriverEngine } from "../../../engines/drivers/driver-engine.ts";
 import type { Engine, EngineOptions } from "../../../engines/engine.ts";
 import { openEngine } from "../../../engines/registry.ts";
+import { Random } from "../../../workloads/random.ts";
 
 const [name, dir] = process.argv.slice(2) as [string, string];
 const dataDir = path.join(dir, "data");
@@ -85,7 +85,11 @@ const CASES: Readonly<Record<string, () => Promise<void>>> = {
   async lastLevel() {
     // Up to a ninth beyond LBaseMaxBytes, the last level is the only one, and counts as too full.
     const engine = await open();
-    for (let i = 0; i < 67; i++) await engine.put(createKey(i), randomBytes(1 << 20));
+    const random = new Random(1);
+    const incompressible = Buffer.from(
+      Uint8Array.from({ length: 1 << 20 }, () => random.nextBelow(256)),
+    );
+    for (let i = 0; i < 67; i++) await engine.put(createKey(i), incompressible);
     await engine.compact!();
     assert.ok(engine.stats().levels!.at(-1)!.bytes > 64 << 20);
     while (engine.stats().compactionDebtBytes !== 0) await engine.flush();
