@@ -60,7 +60,7 @@ function measureBusyCores(): number {
   const [startMs, startIdleMs] = [wallClockMs(), readIdleMs()];
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, BUSY_SAMPLE_MS);
   const idleCores = (readIdleMs() - startIdleMs) / (wallClockMs() - startMs);
-  // Where the system reports no cores, the load average stands.
+  // If the system reports no cores, the load average alone decides.
   return (os.cpus().length || Number.POSITIVE_INFINITY) - idleCores;
 }
 

@@ -1,4 +1,4 @@
-// What a comparison knows about one of its engines: its trials, stores and part in the race.
+// A comparison keeps one record for each engine, with its trials, stores and part in the race.
 
 import type { Capabilities } from "../../../engines/engine.ts";
 import type { Row } from "../../../reports/model/result.ts";

@@ -18,7 +18,7 @@ import { LEADERS_MAX } from "./sustained-run.ts";
 import { listRemaining, type SideBySide } from "./trials.ts";
 
 export interface RaceOptions extends Pick<MeasureOptions, "seconds" | "reservedMs"> {
-  /** What is asked of each workload. */
+  /** Each workload has its own options, such as the user's limits. */
   readonly asked: readonly ChoiceOptions[];
   /** The time that the first leaders share, and the part of a deadline that they leave. */
   readonly sustained?: { readonly seconds: number; readonly reservedMs: number } | undefined;

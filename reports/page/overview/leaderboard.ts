@@ -92,7 +92,7 @@ export interface Lead {
   readonly needed: string;
   /** The number of trials of each engine, if they were in a race. */
   readonly trials?: readonly number[];
-  /** What a race has established although it is inconclusive. */
+  /** This states what a race has established although it is inconclusive. */
   readonly known?: KnownOutcome | undefined;
 }
 

@@ -1,4 +1,4 @@
-// What a user must know about a driver reaches the terminal once, and every row.
+// Each warning about a driver must appear once in the terminal, and in every row.
 
 import fs from "node:fs";
 import path from "node:path";
