@@ -260,18 +260,15 @@ describe("check-history", () => {
       JSON.stringify({ process, type, f, key: "x", value });
     const quick = path.join(dir, "quick.jsonl");
     fs.writeFileSync(quick, event(0, "invoke", "put", 1));
-    // This history is slow to check: many writes with unknown outcomes, a read of each, and finally
-    // a read of a value that was never written.
-    const writes = Array.from({ length: 40 }, (_, i) => event(i, "invoke", "put", i));
-    const readInvocations = Array.from({ length: 40 }, (_, i) =>
-      event(100 + i, "invoke", "get", null),
-    );
-    const readCompletions = Array.from({ length: 40 }, (_, i) => event(100 + i, "ok", "get", i));
-    const impossibleRead = [event(200, "invoke", "get", null), event(200, "ok", "get", "never")];
+    // The search must try all 2^40 subsets of these concurrent writes, so it cannot end before the
+    // signal arrives. One value is written twice, because unique values need no search.
+    const listWrites = (type: string) =>
+      Array.from({ length: 40 }, (_, i) => event(i, type, "put", i % 39));
+    const impossibleRead = [event(200, "invoke", "get", null), event(200, "ok", "get", 99)];
     const slow = path.join(dir, "slow.jsonl");
     fs.writeFileSync(
       slow,
-      [...writes, ...readInvocations, ...readCompletions, ...impossibleRead].join("\n"),
+      [...listWrites("invoke"), ...impossibleRead, ...listWrites("ok")].join("\n"),
     );
     const flags = ["--model", "register", "--format", "jsonl", "--max-states", "1e12"];
     const child = spawn(process.execPath, [MAIN, "check-history", quick, slow, ...flags], {
