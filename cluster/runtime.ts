@@ -93,6 +93,14 @@ export interface RequestTrace {
 /** Returns a trace for a read or write that begins now, or undefined to ignore the request. */
 export type RequestTracer = (coordinator: NodeId) => RequestTrace | undefined;
 
+/** Observes the frames on the streams of a process. It may block the thread. */
+export interface FrameObserver {
+  /** Called after the datagrams of a frame have been handled. */
+  onReceived(frame: Uint8Array): void;
+  /** Called when a frame has been passed to its stream. */
+  onSent(): void;
+}
+
 /** The environment of one incarnation of a node, from its start until it stops or crashes. */
 export interface Runtime {
   readonly nodeId: NodeId;
@@ -104,4 +112,6 @@ export interface Runtime {
   readonly probes: NodeProbes;
   /** Set only in profiled runs. */
   readonly traceRequest?: RequestTracer | undefined;
+  /** Set only in processes whose CPU time is metered. */
+  readonly frameObserver?: FrameObserver | undefined;
 }

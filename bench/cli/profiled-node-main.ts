@@ -2,6 +2,7 @@
 // recorder of quorum waits, which the parent controls (bench/explain/node-process-observer.ts).
 
 import { systemClock } from "../../engines/storage/machine.ts";
+import { type MeterCommand, serveCpuMeter } from "../costs/cpu-meter.ts";
 import type { NodeCommand, NodeReply } from "../explain/node-process-observer.ts";
 import { ProcessProfiler } from "../explain/profiler.ts";
 import { QuorumRecorder } from "../explain/quorum-recorder.ts";
@@ -44,14 +45,19 @@ async function runCommand({ command, node }: NodeCommand): Promise<void> {
 
 // Commands run in order, because a restarted node receives `begin` while its profiler is starting.
 let lastCommand = Promise.resolve();
-process.on("message", (command: NodeCommand) => {
+process.on("message", (command: NodeCommand | MeterCommand) => {
+  if ("slowness" in command) return;
   lastCommand = lastCommand.then(() => runCommand(command)).catch(recordFailure);
 });
 
+const hooks = {
+  traceRequest: recorder.traceRequest,
+  frameObserver: serveCpuMeter(systemClock, systemTimer),
+};
 await runProgram({
   node: {
     about: "",
-    load: async () => (context, done) => createNodeCommand(context, done, recorder.traceRequest),
+    load: async () => (context, done) => createNodeCommand(context, done, hooks),
   },
 });
 // The node has shut down, and the timers of the recorder and the profiler must not keep it alive.

@@ -349,6 +349,9 @@ function buildCluster({
     wanMs: cluster.wan,
     // Message latency is configurable only in simulation.
     ...(target === "sim" && cluster.latency !== undefined ? { latency: cluster.latency } : {}),
+    ...(target === "sim" && cluster.costs !== "none" && { costs: cluster.costs }),
+    ...(hasEffect("cluster.slow", target) && (cluster.slow ?? 1) > 1 && { slow: cluster.slow! }),
+    ...(conflicts !== "linearizable" && consistency.hedge && { hedge: true }),
   };
 }
 

@@ -10,6 +10,7 @@ import { WorkloadError } from "../../workloads/errors.ts";
 import { describeUnknownName, quoteInput, suggestNames } from "../../workloads/nearest.ts";
 import { OperationKind, type Workload } from "../../workloads/workload.ts";
 import { supportsThreads } from "../agents/generators.ts";
+import { loadCostProfile } from "../costs/profile.ts";
 import { findUnmetRequirement, getWorkloadRequirements } from "../measure/workload-requirements.ts";
 import type { Computation } from "../spec/computed.ts";
 import type { Path } from "../spec/experiment-error.ts";
@@ -27,6 +28,7 @@ import {
   type LocalKind,
   normaliseServerCounts,
 } from "../stores/served/start-local.ts";
+import { UsageError } from "../system/usage.ts";
 import { hasWorkloadFile, loadWorkloadFiles } from "../system/workload-file.ts";
 import type { Combination, RunSettings } from "./combinations.ts";
 import { isDbBenchRun } from "./db-bench-runs.ts";
@@ -41,9 +43,6 @@ import {
 import type { RunFault } from "./planned-run.ts";
 import { checkRival } from "./rivals.ts";
 import type { Incompatibility, SettingsValidator } from "./settings-validator.ts";
-
-/** Engines that can run on a simulated disk. */
-export const SIMULATED_ENGINES: readonly string[] = ["hashlog", "lsm", "memory"];
 
 /**
  * Resolves to undefined when the settings are compatible.
@@ -138,14 +137,20 @@ function checkEngine(run: RunSettings, supports: Capabilities): Incompatibility 
   const coldProblem = findColdStartProblem(run, supports, engine);
   if (coldProblem !== undefined)
     return { reason: coldProblem, at: "cold", alternativeCause: "engine" };
-  if (target === "sim" && !SIMULATED_ENGINES.includes(engine)) {
-    const supported = SIMULATED_ENGINES.join(", ");
-    return {
-      reason: `${engine} cannot run in virtual time; use one of ${supported}`,
-      at: "engine",
-    };
+  return target === "sim" ? checkCosts(cluster!, engine) : undefined;
+}
+
+function checkCosts({ costs, slow }: MeasuredCluster, engine: string): Incompatibility | undefined {
+  if (costs === undefined && slow !== undefined)
+    return { reason: "nodes without costs take no CPU time; remove slow or costs", at: "slow" };
+  try {
+    loadCostProfile(costs, engine);
+    return undefined;
+  } catch (error) {
+    if (!(error instanceof UsageError)) throw error;
+    const isFile = costs !== undefined && costs !== "auto";
+    return { reason: error.message, at: isFile ? "costs" : "engine" };
   }
-  return undefined;
 }
 
 function checkGenerators(run: RunSettings, supports: Capabilities): Incompatibility | undefined {
@@ -288,6 +293,8 @@ function checkCluster(
     if (n > nodeCount)
       return { reason: `N ${n} requires at least ${n} nodes, got ${nodeCount}`, at: "n" };
   }
+  if (cluster.hedge && cluster.fanOut === "all")
+    return { reason: "a read of all replicas cannot be hedged; set fanOut: r", at: "hedge" };
   const centres = Object.keys(nodes).length;
   if (wanMs > 0 && centres === 1) {
     const reason = "WAN delay requires several data centres, such as nodes: {eu: 3, us: 3}";

@@ -51,9 +51,10 @@ export function listTraces(runs: readonly NamedWorkloads[]): string[] {
   return [...new Set(runs.flatMap(({ workload }) => workload?.trace ?? []))];
 }
 
-/** Returns the latency model of a simulated cluster, which may be a file name. */
+/** Returns the latency model and the cost profile of a simulated cluster, which may be files. */
 export function listLatencyInputs({ cluster }: Pick<PlannedRun, "cluster">): string[] {
-  return cluster?.latency === undefined ? [] : [cluster.latency];
+  const { latency, costs } = cluster ?? {};
+  return [latency ?? [], costs === "auto" ? [] : (costs ?? [])].flat();
 }
 
 /** A user-supplied module or input file, with a hash that covers its contents and its imports. */

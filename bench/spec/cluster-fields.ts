@@ -11,6 +11,7 @@ export const CLUSTER_SETTINGS: AcceptedSettings = {
   "cluster.nodes": { defaultDescription: "no cluster" },
   keyspace: {},
   consistency: {},
+  "consistency.hedge": false,
   "consistency.level": LIST,
   "consistency.r": LIST,
   "consistency.w": LIST,

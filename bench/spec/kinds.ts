@@ -99,6 +99,18 @@ export function speed() {
   return quantity({ units: { "": 1 }, text, example: "10", isInteger: false, ...range });
 }
 
+/** How many times as much CPU time a node takes. */
+export function slowness() {
+  const text = "a factor, such as 4 for four times the CPU time";
+  return quantity({ units: { "": 1 }, text, example: "4", isInteger: false, min: 1, max: 100 });
+}
+
+/** A switch, which YAML may also write as a boolean. */
+export function onOrOff() {
+  const given = z.union([z.enum(["off", "on"]), z.boolean()], "expected off or on");
+  return given.transform((value) => value === "on" || value === true);
+}
+
 export function factor() {
   const text = "a factor greater than 1, such as 10";
   const given = quantity({ units: COUNT_UNITS, text, example: "10", isInteger: false, min: 0 });

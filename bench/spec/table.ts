@@ -19,9 +19,11 @@ import {
   duration,
   name,
   oneOrMore,
+  onOrOff,
   rate,
   settings,
   size,
+  slowness,
   speed,
   withShorthand,
 } from "./kinds.ts";
@@ -85,6 +87,19 @@ const cluster = settings({
     default: "lan",
     targets: ["sim"],
   }),
+  costs: setting(oneOrMore(z.string()).prefault("auto"), {
+    flag: "--costs <profile>",
+    text:
+      "CPU costs of simulated nodes: auto for the engine's built-in profile, a file from " +
+      "`quorum --calibrate`, or none for nodes of unlimited speed.",
+    targets: ["sim"],
+  }),
+  slow: setting(oneOrMore(slowness()).exactOptional(), {
+    flag: "--slow <factor>",
+    text: "Multiplies the CPU time of the last node, such as 4.",
+    default: "1",
+    targets: ["sim", "processes"],
+  }),
 });
 
 const keyspace = settings({
@@ -146,6 +161,13 @@ const consistency = settings({
   fanOut: setting(oneOrMore(choice("fan-out", ["all", "r"])).prefault("all"), {
     flag: "--fan-out <who>",
     text: "Replicas that a read is sent to: all, or only r of them.",
+  }),
+  hedge: setting(oneOrMore(onOrOff()).exactOptional(), {
+    flag: "--hedge <off|on>",
+    text:
+      "Speculative reads: a read that is slower than usual goes to one more replica. " +
+      "Requires fan-out r.",
+    default: "off",
   }),
   repair: setting(
     oneOrMore(choice("read repair", ["background", "blocking", "off"])).prefault("background"),

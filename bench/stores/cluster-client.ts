@@ -21,7 +21,7 @@ const READ_ALL_REPLICAS: ReadOptions = {
 };
 
 /** Settings of the requests. */
-export type ClusterRequestSettings = Pick<MeasuredCluster, "read" | "write" | "fanOut" | "repair">;
+export type ClusterRequestSettings = Pick<MeasuredCluster, "read" | "write" | "fanOut" | "repair" | "hedge">;
 
 export class ClusterStoreClient implements StoreClient {
   /** Whether writes must carry the causal context of an earlier read. */
@@ -38,7 +38,7 @@ export class ClusterStoreClient implements StoreClient {
     { conflicts, name }: Keyspace,
     cluster: ClusterRequestSettings,
   ) {
-    const { read, write, fanOut, repair } = cluster;
+    const { read, write, fanOut, repair, hedge = false } = cluster;
     const isLinearizable = conflicts === "linearizable";
     this.#client = client;
     this.#keyspace = name;
@@ -46,7 +46,7 @@ export class ClusterStoreClient implements StoreClient {
     // Digest reads are disabled when read repair is off. On a digest mismatch, a read queries the
     // replicas again and may see newer writes, which would make it slower and less stale than the
     // model for reads without repair predicts.
-    const mode = { fanOut, repair, ...(repair === "off" ? { digests: false } : {}) };
+    const mode = { fanOut, repair, hedge, ...(repair === "off" ? { digests: false } : {}) };
     this.#readOptions = isLinearizable ? {} : { consistency: read, mode };
     this.#readAllOptions = isLinearizable ? {} : READ_ALL_REPLICAS;
     this.#writeOptions = isLinearizable ? {} : { consistency: write };

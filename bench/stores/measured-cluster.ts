@@ -34,6 +34,22 @@ export interface MeasuredCluster {
   readonly wanMs: number;
   /** The name of a latency model or file, for runs in virtual time. The default is a LAN. */
   readonly latency?: string;
+  /** In virtual time: `auto`, or the path of a cost profile. Without it, nodes take no CPU time. */
+  readonly costs?: string;
+  /** The multiplier for the CPU time of the last node; above 1. */
+  readonly slow?: number;
+  /** The multiplier for the CPU time of all nodes, with which they can share few cores. */
+  readonly slowAll?: number;
+  /** Whether a slow read is sent to one more replica. */
+  readonly hedge?: true;
+}
+
+/** Returns the multiplier for the CPU time of a node. */
+export function getNodeSlowness(
+  { nodes, slow = 1, slowAll = 1 }: Pick<MeasuredCluster, "nodes" | "slow" | "slowAll">,
+  id: string,
+): number {
+  return slowAll * (id === `n${sumCentreCounts(nodes)}` ? slow : 1);
 }
 
 /** Sums the counts of all data centres. */
@@ -83,12 +99,14 @@ export function formatClusterLabel(
     ...(pw === undefined ? [] : [`pw${pw}`]),
     ...(conflicts === "dvv" ? [] : [conflicts]),
     ...(fanOut === "all" || isLinearizable ? [] : ["fan-out r"]),
+    ...(cluster.hedge ? ["hedged"] : []),
     ...(repair === "background" || isLinearizable ? [] : [`repair ${repair}`]),
     ...(location === "" ? [] : [location]),
     ...(centres > 1 ? [`${centres} centres`] : []),
     ...(sloppy ? ["sloppy"] : []),
     ...(wanMs > 0 ? [`${wanMs} ms apart`] : []),
     ...(latency === undefined ? [] : [latency]),
+    ...(cluster.slow === undefined ? [] : [`slow ${cluster.slow}`]),
   ].join(" ");
 }
 
@@ -122,6 +140,8 @@ export function toClusterSettings(cluster: MeasuredCluster, clients?: number): C
       : {}),
     ...(wanMs > 0 ? { wanMs } : {}),
     ...(latency === undefined ? {} : { latency }),
+    ...(cluster.slow !== undefined && { slow: cluster.slow }),
+    ...(cluster.hedge && { hedge: true }),
   };
 }
 
@@ -135,14 +155,17 @@ export function toClusterFactors(cluster: MeasuredCluster): Record<string, strin
       : { level };
   const primaries = { pr: read.primaries ?? 0, pw: write.primaries ?? 0 };
   const { fanOut, repair } = cluster;
+  const hedge = cluster.hedge ? "on" : "off";
   return {
     nodes: formatCentreCounts(nodes),
     wanMs,
     ...(latency === undefined ? {} : { latency }),
+    costs: cluster.costs ?? "none",
+    slow: cluster.slow ?? 1,
     n: formatCentreCounts(replicas),
     conflicts,
     quorum: sloppy ? "sloppy" : "strict",
-    ...(conflicts === "linearizable" ? {} : { ...quorum, ...primaries, fanOut, repair }),
+    ...(conflicts === "linearizable" ? {} : { ...quorum, ...primaries, fanOut, hedge, repair }),
   };
 }
 

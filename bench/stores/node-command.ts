@@ -13,6 +13,12 @@ const PROFILED_ENTRY = fileURLToPath(
     import.meta.url,
   ),
 );
+const METERED_ENTRY = fileURLToPath(
+  new URL(
+    IS_SOURCE ? "../cli/metered-node-main.ts" : "../cli/metered-node-main.js",
+    import.meta.url,
+  ),
+);
 /** The default of Node's `--v8-pool-size` (doc/api/cli.md, src/node_options.h). */
 const HELPER_THREADS_MAX = 4;
 
@@ -35,4 +41,9 @@ export function buildNodeCommand(
 export function toProfiledCommand(command: readonly string[], hasInlining: boolean): string[] {
   const flags = hasInlining ? [] : ["--no-turbo-inlining", "--no-maglev-inlining"];
   return command.flatMap((word) => (word === ENTRY ? [...flags, PROFILED_ENTRY] : word));
+}
+
+/** Changes the command of a node so that its parent can meter and slow it over an IPC channel. */
+export function toMeteredCommand(command: readonly string[]): string[] {
+  return command.map((word) => (word === ENTRY ? METERED_ENTRY : word));
 }

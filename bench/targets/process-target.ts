@@ -2,15 +2,12 @@
 // running, or nodes that are started for the run and can have faults injected.
 
 import { ClusterError } from "../../cluster/errors.ts";
-import { AdminClient } from "../../cluster/transport/grpc/admin-client.ts";
 import type { Connection } from "../../cluster/transport/grpc/connect.ts";
 import { completeOptions } from "../../engines/options.ts";
 import { isDriverEngine, loadEngine } from "../../engines/registry.ts";
-import { wallClockMs } from "../../engines/storage/machine.ts";
 import { formatUnreachableNote } from "../../reports/text/unreachable-nodes.ts";
+import { NodeMeters } from "../costs/node-meters.ts";
 import { NodeProcessObserver } from "../explain/node-process-observer.ts";
-import { lockPorts } from "../faults/free-ports.ts";
-import { checkCompactions } from "../measure/background-failure.ts";
 import { DEFAULT_CENTRE } from "../measure/centres.ts";
 import { createProcessCounters } from "../measure/process-costs.ts";
 import type { Timer } from "../measure/timer.ts";
@@ -18,27 +15,16 @@ import type { RunFault } from "../plan/planned-run.ts";
 import { StalenessOracle } from "../staleness/oracle.ts";
 import { ClusterStoreClient } from "../stores/cluster-client.ts";
 import { type ClientConnections, connectClients } from "../stores/cluster-clients.ts";
-import { readWanMs, waitForClusterReady } from "../stores/cluster-ready.ts";
 import {
   createMeasuredKeyspace,
+  getNodeSlowness,
   keepsSiblings,
   listClientCentres,
   type MeasuredCluster,
   sumCentreCounts,
 } from "../stores/measured-cluster.ts";
 import { loadMeasuredEngine } from "../stores/measured-engine.ts";
-import { toProfiledCommand } from "../stores/node-command.ts";
 import { NodeLinks } from "../stores/node-links.ts";
-import {
-  addNodes,
-  createClusterFolder,
-  findNodePid,
-  type ProcessClusterLayout,
-  readNodeList,
-  startNodeProcess,
-  stopAll,
-  wipeNodeData,
-} from "../stores/process-cluster.ts";
 import { createRemoteClusterModule } from "../stores/remote-cluster.ts";
 import { MemoryGroups } from "../system/memory-group.ts";
 import { createCheckedCluster } from "./cluster-target.ts";
@@ -51,34 +37,30 @@ import {
   rejectAllFaults,
 } from "./run-target.ts";
 import { ScheduledFaults } from "./scheduled-faults.ts";
-
-/** First port to try; `cluster up` uses another range. */
-const FIRST_PORT = 7301;
+import { TemporaryCluster } from "./temporary-cluster.ts";
+import { createWarmupKeyspace, warmUpNodes } from "./warm-nodes.ts";
 
 export async function createProcessesTarget(options: RunTargetOptions): Promise<RunTarget> {
   const { run, clock, timer, dataDir, watch } = options;
-  const { nodes, wanMs } = run.cluster!;
+  const cluster = run.cluster!;
+  const { nodes, wanMs, slow, slowAll } = cluster;
   const hasPartitions = run.faults.some(({ kind }) => kind === "partition");
   const config = {
-    cluster: "experiment",
     engine: run.engine,
     engineSettings: run.engineSettings,
     nodes,
-    port: FIRST_PORT,
-    delayMs: 0,
     wanMs,
-    // The data is discarded after the run, so it need not survive a power loss.
-    scratch: true,
     cacheBytes: Math.floor(run.cacheBytes / sumCentreCounts(nodes)),
-    replicaCalls: "stream" as const,
-    keyspaces: [createMeasuredKeyspace("data", run.cluster!, run.durability)],
+    keyspaces: [createMeasuredKeyspace("data", cluster, run.durability), createWarmupKeyspace(run)],
   };
   const { binding } = await loadEngine(run.engine);
   const dir = dataDir.emptyDir("run");
   const links = hasPartitions ? new NodeLinks(dir, { clock, timer }) : undefined;
   const groups = new MemoryGroups(run.memoryBytes);
   const profiling = run.explain && { ...run.explain, observer: new NodeProcessObserver(timer) };
-  const started = await TemporaryCluster.start(dir, config, { timer, links, groups, profiling });
+  const meters = (slow ?? slowAll) === undefined ? undefined : new NodeMeters();
+  const deps = { timer, links, groups, profiling, meters };
+  const started = await TemporaryCluster.start(dir, config, deps);
   // Resource usage is measured only in runs without faults, because the counters of a node are lost
   // when its process exits.
   if (run.faults.length === 0)
@@ -90,12 +72,12 @@ export async function createProcessesTarget(options: RunTargetOptions): Promise<
   };
   try {
     const connected = await connectClients(options, started.addresses);
-    const load = await startClusterLoad(options, started.addresses, run.cluster!, connected);
+    const load = await startClusterLoad(options, started.addresses, cluster, connected);
     const endAll = async () => {
       await load.end();
       await end();
     };
-    const target = await createConnectedTarget(options, connected, run.cluster!, {
+    const target = await createConnectedTarget(options, connected, cluster, {
       ...load,
       end: endAll,
     });
@@ -103,6 +85,11 @@ export async function createProcessesTarget(options: RunTargetOptions): Promise<
       ...target,
       module: { ...target.module, binding },
       beginsEmpty: true,
+      open: async (durability) => {
+        await warmUpNodes(connected.connections, run, options);
+        await meters?.reset((id) => getNodeSlowness(cluster, id));
+        return target.open(durability);
+      },
       ...(profiling && { observeNodes: () => profiling.observer.start() }),
       injectFaults: (planned) => faults.begin(planned),
       checkMemory: () => {
@@ -268,229 +255,3 @@ class ProcessFaults extends ScheduledFaults {
   }
 }
 
-// A temporary cluster for one measurement. Its nodes are local processes that keep their data in a
-// new directory, which is removed afterwards.
-//
-// Invariant: no node outlives `close` or this process, however this process exits.
-
-const POLL_INTERVAL_MS = 20;
-
-interface NodeDeps {
-  readonly timer: Timer;
-  /**
-   * Proxies between the nodes, used to inject partitions; undefined if the nodes connect directly.
-   */
-  readonly links: NodeLinks | undefined;
-  readonly groups: MemoryGroups;
-  /** Undefined unless the run is profiled. */
-  readonly profiling:
-    | { readonly observer: NodeProcessObserver; readonly hasInlining: boolean }
-    | undefined;
-}
-
-class TemporaryCluster {
-  readonly #dir: string;
-  readonly #timer: Timer;
-  readonly #links: NodeLinks | undefined;
-  readonly #groups: MemoryGroups;
-  readonly #observer: NodeProcessObserver | undefined;
-  readonly #processOptions: Parameters<typeof startNodeProcess>[2];
-  /** Process ids of the started nodes, by name. */
-  readonly #pids = new Map<string, number>();
-  #isClosing = false;
-
-  private constructor(dir: string, { timer, links, groups, profiling }: NodeDeps) {
-    this.#dir = dir;
-    this.#timer = timer;
-    this.#links = links;
-    this.#groups = groups;
-    this.#observer = profiling?.observer;
-    this.#processOptions = {
-      exitsWithParent: true,
-      groups,
-      ...(links && { getEnv: (id) => links.getProxyEnv(id) }),
-      ...(profiling && {
-        mapCommand: (command) => toProfiledCommand(command, profiling.hasInlining),
-        onChild: (child, id) => profiling.observer.addNode(id, child),
-      }),
-    };
-  }
-
-  /**
-   * Starts the cluster, and resolves when all nodes are serving. If a node fails to start, stops
-   * all nodes and rejects with ClusterError.
-   */
-  static async start(
-    dir: string,
-    config: ProcessClusterLayout,
-    deps: NodeDeps,
-  ): Promise<TemporaryCluster> {
-    const lock = await lockPorts(deps.timer);
-    try {
-      await createClusterFolder(dir, config);
-      return await TemporaryCluster.#startIn(dir, deps);
-    } finally {
-      lock.release();
-    }
-  }
-
-  static async #startIn(dir: string, deps: NodeDeps): Promise<TemporaryCluster> {
-    const cluster = new TemporaryCluster(dir, deps);
-    try {
-      await cluster.restoreAll();
-      return cluster;
-    } catch (error) {
-      await cluster.close();
-      throw error;
-    }
-  }
-
-  get processIds(): number[] {
-    return [...this.#pids.values()];
-  }
-
-  get addresses(): string[] {
-    return readNodeList(this.#dir).map(({ address }) => address);
-  }
-
-  /** Resolves a list of node names and data centre names to node names. */
-  resolveNodeNames(names: readonly string[]): string[] {
-    const all = readNodeList(this.#dir);
-    return all.filter(({ id, dc }) => names.includes(id) || names.includes(dc)).map(({ id }) => id);
-  }
-
-  /** Starts a node. Rejects with the errors of `startNodeProcess`. */
-  async startNode(id: string): Promise<void> {
-    if (this.#isClosing) return;
-    this.#pids.set(id, (await startNodeProcess(this.#dir, id, this.#processOptions)).pid);
-    // If `close` ran while this node was starting, it stopped only the other nodes.
-    if (this.#isClosing) this.#signal(id, "SIGKILL");
-  }
-
-  /**
-   * Stops a node, gracefully with SIGTERM or immediately with SIGKILL. Resolves when it has exited.
-   */
-  async stopNode(id: string, signal: "SIGTERM" | "SIGKILL"): Promise<void> {
-    this.#signal(id, signal);
-    while (findNodePid(this.#dir, id) !== undefined) await this.#sleep(POLL_INTERVAL_MS);
-    this.#pids.delete(id);
-  }
-
-  /** Suspends the node until `resumeNode` is called. */
-  pauseNode(id: string): void {
-    this.#signal(id, "SIGSTOP");
-    this.#observer?.setPaused(id, true);
-  }
-
-  resumeNode(id: string): void {
-    this.#signal(id, "SIGCONT");
-    this.#observer?.setPaused(id, false);
-  }
-
-  /**
-   * Partitions these nodes from the rest until `heal` is called. Clients can still reach all nodes.
-   */
-  async partition(ids: readonly string[]): Promise<void> {
-    await this.#links!.cut(ids);
-  }
-
-  async heal(ids: readonly string[]): Promise<void> {
-    await this.#links!.heal(ids);
-  }
-
-  /** Removes the data of a stopped node. */
-  removeData(id: string): void {
-    wipeNodeData(this.#dir, id);
-  }
-
-  /**
-   * Adds a node to the first data centre and moves part of the data to it. Rejects with
-   * ClusterError.
-   */
-  async join(): Promise<void> {
-    const [first] = readNodeList(this.#dir);
-    const [node] = await addNodes(
-      this.#dir,
-      1,
-      { dc: first!.dc, racks: [] },
-      this.#processOptions!,
-    );
-    if (node === undefined) return;
-    this.#pids.set(node.id, findNodePid(this.#dir, node.id) ?? 0);
-    const { id, dc: dataCentre, rack, capacity } = node;
-    await this.#changeMembership({ join: [{ id, dataCentre, rack, capacity }] });
-  }
-
-  /** Moves the node's data to the other nodes. Rejects with ClusterError. */
-  leave(id: string): Promise<void> {
-    return this.#changeMembership({ leave: [id] });
-  }
-
-  /**
-   * Heals partitions, resumes suspended nodes and restarts stopped nodes. Resolves when no node is
-   * missing any of its data.
-   */
-  async restoreAll(): Promise<void> {
-    await this.#links?.healAll();
-    for (const id of this.#pids.keys()) this.resumeNode(id);
-    const down = readNodeList(this.#dir).filter(
-      ({ id }) => findNodePid(this.#dir, id) === undefined,
-    );
-    await Promise.all(down.map(({ id }) => this.startNode(id)));
-    const hasExited = (id: string): boolean => findNodePid(this.#dir, id) === undefined;
-    const wanMs = readWanMs(this.#dir);
-    await waitForClusterReady(this.#timer, readNodeList(this.#dir), hasExited, undefined, wanMs);
-  }
-
-  /** Rejects with ENGINE_UNAVAILABLE if a compaction failed on any node. */
-  async checkCompactions(): Promise<void> {
-    for (const address of this.addresses) {
-      const { compactionFailures } = await withAdminClient(address, (admin) => admin.status());
-      const [backgroundFailure] = compactionFailures;
-      if (backgroundFailure !== undefined) checkCompactions({ recovery: { backgroundFailure } });
-    }
-  }
-
-  async close(): Promise<void> {
-    this.#isClosing = true;
-    // Use SIGKILL: the data is about to be removed, and a graceful shutdown would wait for
-    // unresponsive nodes.
-    await stopAll(this.#dir, (ms) => this.#sleep(ms), "SIGKILL");
-    await this.#links?.close();
-    this.#groups.close();
-  }
-
-  /** Sends a membership change to any running node. */
-  async #changeMembership(request: Parameters<AdminClient["change"]>[0]): Promise<void> {
-    const up = readNodeList(this.#dir).find(({ id }) => findNodePid(this.#dir, id) !== undefined);
-    const { address } = up ?? readNodeList(this.#dir)[0]!;
-    const change = { ...request, force: false, dryRun: false };
-    await withAdminClient(address, (admin) => admin.change(change));
-  }
-
-  #signal(id: string, signal: NodeJS.Signals): void {
-    const pid = this.#pids.get(id);
-    if (pid === undefined || pid === 0) return;
-    try {
-      process.kill(pid, signal);
-    } catch {
-      // The node has already exited.
-    }
-  }
-
-  #sleep(ms: number): Promise<void> {
-    return new Promise((resolve) => void this.#timer.after(ms * 1e6, resolve));
-  }
-}
-
-async function withAdminClient<T>(
-  address: string,
-  request: (admin: AdminClient) => Promise<T>,
-): Promise<T> {
-  const admin = new AdminClient(address, wallClockMs);
-  try {
-    return await request(admin);
-  } finally {
-    admin.close();
-  }
-}

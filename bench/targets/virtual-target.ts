@@ -12,17 +12,16 @@ import { SimulatedConnections } from "../../cluster/simulation/world/connections
 import type { DelayModel, DistanceLookup } from "../../cluster/simulation/world/network.ts";
 import type { Scheduler } from "../../cluster/simulation/world/scheduler.ts";
 import { World } from "../../cluster/simulation/world/world.ts";
-import { Kind } from "../../cluster/wire/message.ts";
 import type { Engine, EngineModule } from "../../engines/engine.ts";
 import { completeOptions } from "../../engines/options.ts";
 import type { Clock } from "../../engines/storage/machine.ts";
-import { Histogram } from "../../reports/hdr/histogram.ts";
+import type { CostProfile } from "../../reports/model/cost-profile.ts";
 import { Random } from "../../workloads/random.ts";
+import { describeProfile, findSimulatedEngine, loadCostProfile } from "../costs/profile.ts";
 import type { NonEngineStore } from "../measure/store.ts";
 import type { Timer } from "../measure/timer.ts";
 import type { PlannedRun } from "../plan/planned-run.ts";
 import type { LatencyModel } from "../staleness/latency-model.ts";
-import { type Leg, TableLeg } from "../staleness/leg.ts";
 import { StalenessOracle } from "../staleness/oracle.ts";
 import { createClientTarget } from "../stores/client-backend.ts";
 import type { UserBytes } from "../stores/client-target.ts";
@@ -36,18 +35,23 @@ import {
 import { loadMeasuredEngine } from "../stores/measured-engine.ts";
 import { sumStats } from "../stores/sum-stats.ts";
 import { createCheckedCluster } from "./cluster-target.ts";
+import { MessageLegs } from "./message-legs.ts";
 import { describeClusterForRows } from "./row-names.ts";
 import { keepStoreOpen, type RunTarget } from "./run-target.ts";
 import { VirtualFaults } from "./virtual-faults.ts";
+import { VirtualProcessors } from "./virtual-processors.ts";
 
-/** @param model the latency distributions of messages between nodes */
+/**
+ * @param model the latency distributions of messages between nodes
+ * @param profile the CPU costs of the nodes; by default those that the run names
+ */
 export async function createVirtualTarget(
   run: PlannedRun,
   model: LatencyModel,
+  profile = loadCostProfile(run.cluster!.costs, run.engine),
 ): Promise<RunTarget> {
   const cluster = run.cluster!;
-  const engine = await loadMeasuredEngine(run.engine);
-  await engine.prepare?.(run.engineSettings);
+  const { engine, engineSettings } = await loadSimulatedEngine(run);
   const keyspace = createMeasuredKeyspace("data", cluster, run.durability);
   const ring = planEvenRing(cluster.nodes, cluster.replicas);
   const centres = listClientCentres(cluster.replicas);
@@ -56,18 +60,22 @@ export async function createVirtualTarget(
   const centreById = new Map([...names, ...ring.nodes.map(({ id, dc }) => [id, dc] as const)]);
   const random = new Random(run.seed);
   const oneWayMs = cluster.wanMs + model.remoteMs;
+  const processors = profile && new VirtualProcessors(profile, cluster, legs);
   const { world, connections, engines, ready } = createClusterWorld(run, {
+    engineSettings,
+    processors,
     remoteMs: model.remoteMs,
     engine,
     keyspace,
     ring,
     random,
-    getDelayUs: legs.sampleDelayUs,
+    getDelayUs: processors?.getDelayUs ?? legs.sampleDelayUs,
     getDistance: createWanLookup(cluster.wanMs, centreById),
   });
   const options = scaleTimeouts({ ring, keyspaces: [keyspace] }, oneWayMs);
   const clients = Array.from(names, ([id, dc]) => {
-    const runtime = connections.attach(createSimulatedClientRuntime(world, id, random.split(id)));
+    const plain = createSimulatedClientRuntime(world, id, random.split(id));
+    const runtime = connections.attach(processors?.attachClient(plain) ?? plain);
     // `turns: "drawn"` picks each request's coordinator at random, as quorum models assume.
     const client = new ClusterClient(runtime, { ...options, dc, turns: "drawn" });
     return new ClusterStoreClient(client, keyspace, cluster);
@@ -92,21 +100,37 @@ export async function createVirtualTarget(
   };
   return {
     ...time,
-    module: {
-      ...describeClusterForRows(run, cluster),
-      version: engine.version.bind(engine),
-      notes: ["real node code in virtual time: latencies come from the simulated network"],
-    },
+    module: { ...describeSimulation(run, profile), version: engine.version.bind(engine) },
     checked: createCheckedCluster(() => clients[0]!, oracle, cluster),
     ...keepStoreOpen(measured),
     close: measured.close,
     runInVirtualTime: (work) => runSimulation(world, () => ready.then(work)),
-    injectFaults: (planned) => faults.begin(planned),
+    injectFaults: (planned) => {
+      if (processors !== undefined) processors.isSlowed = true;
+      faults.begin(planned);
+    },
     recover: () => faults.recover(),
     latencies: () => legs.toObservedModel(),
     clientTripMs: MessageLegs.clientTripMs,
     oneWayMs,
   };
+}
+
+/** The settings of an engine do not apply to its stand-in. */
+async function loadSimulatedEngine(run: PlannedRun) {
+  const name = findSimulatedEngine(run.engine);
+  const engine = await loadMeasuredEngine(name);
+  const engineSettings = name === run.engine ? run.engineSettings : {};
+  await engine.prepare?.(engineSettings);
+  return { engine, engineSettings };
+}
+
+function describeSimulation(run: PlannedRun, profile: CostProfile | undefined) {
+  const { name, cluster } = describeClusterForRows(run, run.cluster!);
+  const intro = "real node code in virtual time: latencies come from the simulated network";
+  if (profile === undefined) return { name, cluster, notes: [intro] };
+  const costProfile = describeProfile(run.cluster!.costs!, profile);
+  return { name, cluster: { ...cluster, costProfile }, notes: [`${intro} and processors`] };
 }
 
 function createWanLookup(
@@ -134,6 +158,8 @@ const FOREVER_MS = 1e9;
 
 interface WorldOptions {
   readonly engine: EngineModule;
+  readonly engineSettings: PlannedRun["engineSettings"];
+  readonly processors: VirtualProcessors | undefined;
   readonly ring: Ring;
   readonly keyspace: Keyspace;
   readonly random: Random;
@@ -145,8 +171,8 @@ interface WorldOptions {
 }
 
 function createClusterWorld(
-  { engineSettings, cacheBytes }: PlannedRun,
-  { engine, ring, keyspace, remoteMs, ...parts }: WorldOptions,
+  { cacheBytes }: PlannedRun,
+  { engine, engineSettings, processors, ring, keyspace, remoteMs, ...parts }: WorldOptions,
 ) {
   /** The engines opened since each node's last start, keyed by node and keyspace. */
   const engines = new Map<string, Engine>();
@@ -161,7 +187,9 @@ function createClusterWorld(
     // The model that predicts staleness assumes no clock skew.
     skewMaxMs: 0,
     nodes: ring.nodes.map(({ id }) => id),
-    boot: (runtime, watch) => {
+    syncDelay: processors?.profile.syncUs,
+    boot: (plain, watch) => {
+      const runtime = processors?.attachNode(plain) ?? plain;
       const node = new ClusterNode(connections.attach(runtime), {
         ring,
         keyspaces: [keyspace],
@@ -239,97 +267,3 @@ function createVirtualTime(scheduler: Scheduler): {
   };
 }
 
-// Message latencies. Each leg of a write and of a read has its own distribution, either published
-// or measured. The sampled latencies are recorded, because they are the input of the staleness
-// prediction that is reported next to the measured staleness.
-//
-// The latency between a client and its node is CLIENT_US. All other messages between nodes have the
-// default latency within a rack.
-
-/**
- * The legs of the WARS model (Bailis et al., Probabilistically Bounded Staleness): write,
- * acknowledgement, read, and read response.
- */
-const LEGS = ["W", "A", "R", "S"] as const;
-type LegName = (typeof LEGS)[number];
-
-/** One-way latency between a client and a node. */
-const CLIENT_US = 50;
-
-const LEG_BY_MESSAGE_KIND: ReadonlyMap<number | undefined, LegName> = new Map([
-  [Kind.coordinate, "W"],
-  [Kind.merge, "W"],
-  [Kind.coordinateAnswer, "A"],
-  [Kind.mergeAnswer, "A"],
-  [Kind.read, "R"],
-  [Kind.readAnswer, "S"],
-]);
-
-/**
- * Quantiles at which the sampled latencies are tabulated. They are denser in the tail, which
- * determines how long a quorum waits.
- */
-const QUANTILES = [
-  ...Array.from({ length: 99 }, (_, i) => (i + 1) / 100),
-  ...[0.995, 0.999, 0.9995, 0.9999],
-];
-
-class MessageLegs {
-  /**
-   * Time for an acknowledgement to reach the client plus the time for its next request to arrive.
-   */
-  static readonly clientTripMs = (2 * CLIENT_US) / 1000;
-  readonly #model: LatencyModel;
-  readonly #isClient: (id: string) => boolean;
-  readonly #sampledNs: Readonly<Record<LegName, Histogram>>;
-
-  constructor(model: LatencyModel, isClient: (id: string) => boolean) {
-    this.#model = model;
-    this.#isClient = isClient;
-    const histograms = LEGS.map((name) => [name, new Histogram()] as const);
-    this.#sampledNs = Object.fromEntries(histograms) as Record<LegName, Histogram>;
-  }
-
-  readonly sampleDelayUs: DelayModel = (from, to, datagram, random) => {
-    if (this.#isClient(from) || this.#isClient(to)) return CLIENT_US;
-    const name = LEG_BY_MESSAGE_KIND.get(datagram[0]);
-    if (name === undefined) return undefined;
-    const delayUs = Math.round(1000 * (this.#getLeg(name).drawMs(random) + this.#model.remoteMs));
-    this.#sampledNs[name].record(1000 * delayUs);
-    return delayUs;
-  };
-
-  /** Returns the latencies sampled so far as a model, or undefined if a leg was never used. */
-  toObservedModel(): LatencyModel | undefined {
-    const [w, a, r, s] = LEGS.map((name) => toTableLeg(this.#sampledNs[name]));
-    if (w === undefined || a === undefined || r === undefined || s === undefined) return undefined;
-    return {
-      description: "one-way latencies observed in this run",
-      write: { out: w, back: a },
-      read: { out: r, back: s },
-      remoteMs: 0,
-      isCoordinatorReplica: true,
-    };
-  }
-
-  #getLeg(name: LegName): Leg {
-    const { write, read } = this.#model;
-    switch (name) {
-      case "W":
-        return write.out;
-      case "A":
-        return write.back ?? write.out;
-      case "R":
-        return read.out;
-      case "S":
-        return read.back ?? read.out;
-    }
-  }
-}
-
-function toTableLeg(sampledNs: Histogram): TableLeg | undefined {
-  if (sampledNs.totalCount === 0) return undefined;
-  const inner = sampledNs.valuesAtPercentiles(QUANTILES.map((quantile) => 100 * quantile));
-  const latenciesMs = [sampledNs.min, ...inner, sampledNs.max].map((ns) => ns / 1e6);
-  return new TableLeg([0, ...QUANTILES, 1], latenciesMs);
-}

@@ -2,6 +2,7 @@
 // clients observed.
 
 import { z } from "zod";
+import { usedProfileSchema } from "./cost-profile.ts";
 
 /** The configuration of a cluster and its clients. Fields that do not apply are absent. */
 export const clusterSchema = z.object({
@@ -42,6 +43,12 @@ export const clusterSchema = z.object({
   clients: z.record(z.string(), z.int().nonnegative()).optional(),
   /** Name of the latency model, if the cluster ran in virtual time. */
   latency: z.string().optional(),
+  /** The CPU costs of simulated nodes. Without them, nodes have no capacity limit. */
+  costProfile: usedProfileSchema.optional(),
+  /** The multiplier for the CPU time of the last node; absent if it is 1. */
+  slow: z.number().optional(),
+  /** Whether slow reads were sent to one more replica; the default is false. */
+  hedge: z.boolean().optional(),
 });
 
 /** The result of a linearizability check of the client history of some of the records. */

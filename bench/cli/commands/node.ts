@@ -3,7 +3,7 @@
 import { flushCompileCache } from "node:module";
 import { setFlagsFromString } from "node:v8";
 import { Command } from "commander";
-import type { RequestTracer } from "../../../cluster/runtime.ts";
+import type { Runtime } from "../../../cluster/runtime.ts";
 import {
   type NodeConfig,
   nodeConfigSchema,
@@ -47,11 +47,13 @@ interface NodeFlags {
   readonly untilEof?: true;
 }
 
-/** @param traceRequest set only for the nodes of a profiled run */
+/** The hooks of a node whose run is profiled or metered. */
+type NodeHooks = Pick<Runtime, "traceRequest" | "frameObserver">;
+
 export function createNodeCommand(
   context: CliContext,
   done: (exit: Exit) => void,
-  traceRequest?: RequestTracer,
+  hooks: NodeHooks = {},
 ): Command {
   return new Command("node")
     .option("--config <file>", "the node's settings file, YAML or JSON")
@@ -70,7 +72,7 @@ export function createNodeCommand(
         throw new UsageError("--config is required: pass the node's settings file");
       if (flags.untilEof) exitWhenStdinCloses();
       const config = parseNodeConfig(readInput(flags.config), process.env, flags.config);
-      done(await runNode(context, config, flags.json === true, traceRequest));
+      done(await runNode(context, config, flags.json === true, hooks));
     });
 }
 
@@ -79,7 +81,7 @@ async function runNode(
   context: CliContext,
   config: NodeConfig,
   isJson: boolean,
-  traceRequest: RequestTracer | undefined,
+  hooks: NodeHooks,
 ): Promise<Exit> {
   const { clock, timer } = context;
   const ended = Promise.withResolvers<Exit>();
@@ -93,7 +95,7 @@ async function runNode(
   // Lets the autoscaler start and stop nodes through the parent process, if there is one.
   const provider = createParentProvider();
   const { signal } = interrupt;
-  const runtime = { ...createRuntimeWithoutNetwork(config.id, context), traceRequest };
+  const runtime = { ...createRuntimeWithoutNetwork(config.id, context), ...hooks };
   const starting = NodeProcess.start({
     signal,
     config,

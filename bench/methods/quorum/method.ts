@@ -10,7 +10,7 @@
 
 import { loadEngine } from "../../../engines/registry.ts";
 import type { QuorumDocument } from "../../../reports/model/quorum.ts";
-import { SIMULATED_ENGINES } from "../../plan/compatibility.ts";
+import { loadCostProfile } from "../../costs/profile.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
 import { listTraces } from "../../plan/user-code.ts";
 import { hashInputs } from "../../plan/user-modules.ts";
@@ -147,10 +147,5 @@ async function answerQuestion(
 /** Rejects with UsageError for an engine that the target cannot run. */
 async function checkEngine({ engine, target }: QuorumValues): Promise<void> {
   await loadEngine(engine);
-  if (target !== "sim" || SIMULATED_ENGINES.includes(engine)) return;
-  const supported = SIMULATED_ENGINES.join(", ");
-  throw new UsageError(
-    `--engine ${engine} is not supported in virtual time; use one ` +
-      `of ${supported}, or use --target process`,
-  );
+  if (target === "sim") loadCostProfile("auto", engine);
 }

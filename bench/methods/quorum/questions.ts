@@ -133,7 +133,7 @@ async function planCombination(
       // The prediction that is shown next to the measured staleness assumes these settings.
       fanOut: "all",
       repair: "off",
-      ...(targetSettings.target === "sim" ? { latency: values.latency } : {}),
+      ...(targetSettings.target === "sim" ? { latency: values.latency, costs: "auto" } : {}),
     },
   });
   return { ...planned, planRun };

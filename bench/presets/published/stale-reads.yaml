@@ -15,7 +15,7 @@ parts:
     target: sim
     engine: memory
     durability: group
-    cluster: { nodes: 3, latency: lnkd-disk }
+    cluster: { nodes: 3, latency: lnkd-disk, costs: none } # the model has no queues
     # Last write wins, because with siblings every write is preceded by a read, so half of all reads
     # would be of records that were written long ago.
     keyspace: { n: 3, conflicts: lww }

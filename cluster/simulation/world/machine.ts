@@ -15,7 +15,7 @@ import { MemoryDisk } from "../../../engines/storage/memory-disk.ts";
 import { keyLengthAt, RECORD_HEADER_BYTES } from "../../../engines/storage/record.ts";
 import type { NodeId, NodeProbes, RandomStream, Runtime } from "../../runtime.ts";
 import type { FaultCounts, KeySubset } from "./faults.ts";
-import { drawDelayUs, type SimulatedNetwork, SYNC_DELAY } from "./network.ts";
+import { type DelayTable, drawDelayUs, type SimulatedNetwork, SYNC_DELAY } from "./network.ts";
 import type { Scheduler } from "./scheduler.ts";
 import { hashBytes } from "./trace.ts";
 
@@ -42,6 +42,7 @@ interface MachineOptions {
   readonly counts: FaultCounts;
   readonly boot: Boot;
   readonly skewMaxMs?: number | undefined;
+  readonly syncDelay?: DelayTable | undefined;
   /** Called with each unexpected error of a live process. */
   readonly onError: (error: unknown) => void;
   /** Called with each event for the trace. */
@@ -241,6 +242,7 @@ export class SimulatedMachine {
 
   #createRuntime(): Runtime {
     const { id, scheduler, network, random, probes, counts } = this.#options;
+    const { syncDelay = SYNC_DELAY } = this.#options;
     const generation = this.#generation;
     const processRandom = random.split(this.starts);
     const latency = processRandom.split("disk");
@@ -264,7 +266,7 @@ export class SimulatedMachine {
       files: this.disk.mount({
         onFull: () => counts.add("full-disk"),
         settle: (_kind, bytes, done) => {
-          const delayUs = drawDelayUs(latency, SYNC_DELAY) * this.#diskSlowness;
+          const delayUs = drawDelayUs(latency, syncDelay) * this.#diskSlowness;
           if (this.#diskSlowness > 1) counts.add("slow-disk");
           scheduler.schedule(delayUs, () => {
             if (generation !== this.#generation) return;

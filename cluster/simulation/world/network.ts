@@ -200,7 +200,7 @@ export class SimulatedNetwork {
 }
 
 /** Delay quantiles in microseconds, at equal steps of probability from 0 to 1; at least two. */
-type DelayTable = readonly number[];
+export type DelayTable = readonly number[];
 
 /** Delays within a rack: half are below 0.25 ms, one in ten is above 0.6 ms. */
 export const LAN_DELAY: DelayTable = [80, 140, 170, 195, 220, 250, 290, 340, 420, 600, 4000];

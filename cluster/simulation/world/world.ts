@@ -16,7 +16,7 @@ import { scheduleFaults } from "./fault-injector.ts";
 import { FaultCounts, type SimulatedFault } from "./faults.ts";
 import { runIsolated, runReportingRejections } from "./guard.ts";
 import { type Boot, SimulatedMachine } from "./machine.ts";
-import { type DelayModel, type DistanceLookup, SimulatedNetwork } from "./network.ts";
+import { type DelayModel, type DelayTable, type DistanceLookup, SimulatedNetwork } from "./network.ts";
 import { Probes } from "./probes.ts";
 import { RunWatchPoller } from "./run-watch.ts";
 import { Scheduler } from "./scheduler.ts";
@@ -43,6 +43,8 @@ interface WorldOptions {
   readonly getDelayUs?: DelayModel;
   /** The maximum initial offset of clocks. Default: half a second. */
   readonly skewMaxMs?: number;
+  /** The durations of asynchronous disk operations. Default: those of a solid-state disk. */
+  readonly syncDelay?: DelayTable | undefined;
 }
 
 /** An error that is not explained by a fault. */
@@ -93,6 +95,7 @@ export class World {
         counts: this.counts,
         boot,
         skewMaxMs: options.skewMaxMs,
+        syncDelay: options.syncDelay,
         onError: (error) => this.#onError(id, error),
         onEvent: (kind, payload) => this.trace.add(this.scheduler.nowUs, index, kind, payload),
       });

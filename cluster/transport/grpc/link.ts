@@ -9,7 +9,7 @@
 //      next frame ends the stream.
 
 import { ClusterError, createMessageError } from "../../errors.ts";
-import type { NodeId } from "../../runtime.ts";
+import type { FrameObserver, NodeId } from "../../runtime.ts";
 import { decodeFields, encodeFields, type FrameFields } from "./definition.ts";
 import { QueueDelay } from "./queue-delay.ts";
 
@@ -45,6 +45,7 @@ export interface LinkEvents {
   readonly onFields: (fields: FrameFields, link: Link) => void;
   /** Called when the link had run out of credit and can send again. */
   readonly onCredit: (link: Link) => void;
+  readonly frameObserver?: FrameObserver | undefined;
 }
 
 interface LinkEnds {
@@ -116,6 +117,7 @@ export class Link implements LinkEnds {
       if (!hadCredit && this.#credit > 0) onCredit(this);
       const grant = this.#takeGrant(WINDOW_BYTES / 2);
       if (grant > 0) this.#write(encodeFrame([], 0, grant));
+      this.#events.frameObserver?.onReceived(frame);
     } catch (error) {
       if (!(error instanceof ClusterError) || error.code !== "CLUSTER_MESSAGE") throw error;
       this.end();
@@ -139,6 +141,7 @@ export class Link implements LinkEnds {
     this.#stream.write(frame, () => {
       this.#unreadBytes -= frame.length;
     });
+    this.#events.frameObserver?.onSent();
   }
 
   /**

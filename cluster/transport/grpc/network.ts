@@ -21,6 +21,7 @@ import { ClusterError } from "../../errors.ts";
 import type { NodeId, NodeNetwork, RandomStream } from "../../runtime.ts";
 import { NODE_NAME } from "../../wire/bytes.ts";
 import type { Turns } from "../local.ts";
+import { shouldKeepBatching } from "./batching.ts";
 import type { FrameFields, NodeAddress } from "./definition.ts";
 import { Handshake, type HandshakeParts } from "./handshake.ts";
 import type { Link } from "./link.ts";
@@ -28,17 +29,11 @@ import { Peer } from "./peer.ts";
 
 const RETRY_MS = 50;
 const RETRY_MAX_MS = 2000;
-/**
- * The range of queued datagrams in which sending is delayed to batch more. Fewer than `min` do not
- * indicate load, and `max` already fill their frames well.
- */
-const BATCH_DATAGRAMS = { min: 4, max: 128 };
-const BATCH_TICKS_MAX = 3;
 
 type Handler = Parameters<NodeNetwork["onDatagram"]>[0];
 
 export interface GrpcNetworkParts
-  extends Pick<HandshakeParts, "self" | "timers" | "dial" | "onRefused"> {
+  extends Pick<HandshakeParts, "self" | "timers" | "dial" | "onRefused" | "frameObserver"> {
   readonly clock: { nowMs(): number };
   /** Schedules work for the next tick of the event loop. */
   readonly turns: Pick<Turns, "nextTurn">;
@@ -160,8 +155,7 @@ export class GrpcNetwork implements NodeNetwork {
    */
   readonly #batchOrFlush = (): void => {
     const count = this.#queuedCount;
-    const isGrowing = count >= BATCH_DATAGRAMS.min && count > this.#previousQueuedCount;
-    if (!isGrowing || count >= BATCH_DATAGRAMS.max || this.#batchTicks === BATCH_TICKS_MAX) {
+    if (!shouldKeepBatching(count, this.#previousQueuedCount, this.#batchTicks)) {
       this.#flush();
       return;
     }

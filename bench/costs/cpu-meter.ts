@@ -1,0 +1,115 @@
+// Runs inside a node process. It counts the node's work and CPU time, and can slow the node down.
+//
+// A node that is slowed by a factor k sleeps k - 1 times as long as it has computed, before it sends
+// what it computed. It then acts like a node on a core that is k times slower. If all nodes are
+// slowed enough, they rarely need a core at the same time, and so behave as if each had its own.
+
+import process from "node:process";
+import type { FrameObserver } from "../../cluster/runtime.ts";
+import { decodeFrame } from "../../cluster/transport/grpc/link.ts";
+import type { Clock } from "../../engines/storage/machine.ts";
+import type { Timer } from "../measure/timer.ts";
+import { countMessage, createWork, type Work } from "./work.ts";
+
+/** The work between two pauses of a node, and the CPU time of its main thread for that work. */
+export interface MeteredStep extends Work {
+  cpuUs: number;
+}
+
+/** Sets a node's slowness, at least 1. The node replies with the steps since the last command. */
+export interface MeterCommand {
+  readonly slowness: number;
+  /** Whether the next reply is to have steps, which take memory until then. */
+  readonly keepsSteps: boolean;
+}
+
+export interface MeterReply {
+  readonly steps: readonly MeteredStep[];
+}
+
+/** A sleep that overruns by more than this was a pause of the machine, and earns no more credit. */
+const CREDIT_MS_MAX = 10;
+
+const NEVER_NOTIFIED = new Int32Array(new SharedArrayBuffer(4));
+
+class CpuMeter implements FrameObserver {
+  readonly #clock: Clock;
+  readonly #timer: Timer;
+  #command: MeterCommand = { slowness: 1, keepsSteps: false };
+  #steps: MeteredStep[] = [];
+  #work = createWork();
+  #paidUs = 0;
+  /** Negative after a sleep that lasted too long. */
+  #owedMs = 0;
+  #isSending = false;
+
+  constructor(clock: Clock, timer: Timer) {
+    this.#clock = clock;
+    this.#timer = timer;
+  }
+
+  execute(command: MeterCommand): MeterReply {
+    const steps = this.#steps;
+    this.#command = command;
+    this.#steps = [];
+    this.#work = createWork();
+    this.#paidUs = readThreadCpuUs();
+    this.#owedMs = 0;
+    return { steps };
+  }
+
+  onReceived(frame: Uint8Array): void {
+    const { slowness, keepsSteps } = this.#command;
+    if (slowness === 1 && !keepsSteps) return;
+    this.#work.frames++;
+    if (keepsSteps) decodeFrame(frame, (message) => countMessage(this.#work, message));
+    this.#endStep();
+  }
+
+  onSent(): void {
+    const { slowness, keepsSteps } = this.#command;
+    if (slowness === 1 && !keepsSteps) return;
+    this.#work.frames++;
+    if (this.#isSending) return;
+    this.#isSending = true;
+    // HTTP/2 writes to the socket in the next tick, so the frames leave after this sleep.
+    this.#timer.microtask(() => {
+      this.#isSending = false;
+      this.#endStep();
+    });
+  }
+
+  #endStep(): void {
+    const { slowness, keepsSteps } = this.#command;
+    const nowUs = readThreadCpuUs();
+    const cpuUs = nowUs - this.#paidUs;
+    if (keepsSteps) this.#steps.push({ ...this.#work, cpuUs });
+    this.#work = createWork();
+    this.#paidUs = nowUs;
+    this.#owedMs += (cpuUs * (slowness - 1)) / 1000;
+    if (this.#owedMs <= 0) return;
+    const fromNs = this.#clock.now();
+    Atomics.wait(NEVER_NOTIFIED, 0, 0, this.#owedMs);
+    this.#owedMs = Math.max(-CREDIT_MS_MAX, this.#owedMs - (this.#clock.now() - fromNs) / 1e6);
+  }
+}
+
+/**
+ * On Linux, the time of a running thread advances only at scheduler ticks, unless the time of the
+ * process is read first (`thread_group_cputime` in kernel/sched/cputime.c updates it).
+ */
+function readThreadCpuUs(): number {
+  process.cpuUsage();
+  const { user, system } = process.threadCpuUsage();
+  return user + system;
+}
+
+/** Obeys the commands of the parent process (node-meters.ts). */
+export function serveCpuMeter(clock: Clock, timer: Timer): FrameObserver {
+  const meter = new CpuMeter(clock, timer);
+  process.on("message", (command: Partial<MeterCommand>) => {
+    if (command.slowness !== undefined)
+      process.send?.(meter.execute(command as MeterCommand), () => {});
+  });
+  return meter;
+}

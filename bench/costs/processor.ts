@@ -1,0 +1,185 @@
+// Gives a simulated node, or the load generator, one core. It wraps the node's network, and imitates
+// the event loop of a process with a `GrpcNetwork`:
+//
+//  1. The frames that have arrived are handled socket by socket. A read on one socket can therefore
+//     overtake a write that arrived earlier on another, and be stale.
+//  2. While this queues ever more messages, step 1 is repeated a few times.
+//  3. The queued messages are sent, in one frame to each peer.
+//
+// Each step takes the time that the cost profile gives for its work. A frame costs as much as many
+// messages, so the cost of a request falls as the load rises.
+//
+// Invariants:
+//  I1. At most one step is in progress, and `#isBusy` is true exactly while one is.
+//  I2. The messages of a step are sent no earlier than its end.
+
+import type { NodeId, NodeNetwork, RandomStream, Runtime } from "../../cluster/runtime.ts";
+import { shouldKeepBatching } from "../../cluster/transport/grpc/batching.ts";
+import type { CostProfile } from "../../reports/model/cost-profile.ts";
+import { computeCostUs, countMessage, createWork } from "./work.ts";
+
+type Handler = Parameters<NodeNetwork["onDatagram"]>[0];
+
+/**
+ * The messages of a frame that arrive together. The simulated network carries only byte arrays, so
+ * this is an empty one.
+ */
+export class FramePart extends Uint8Array {
+  readonly messages: Uint8Array[] = [];
+  /** The delay in the network, and in the receiver's disk. */
+  readonly delayUs: number;
+  /** 1 for the part that carries the cost of receiving the frame, and 0 for the others. */
+  readonly frames: number;
+  arrivedMs = 0;
+
+  constructor(delayUs: number, frames: number) {
+    super(0);
+    this.delayUs = delayUs;
+    this.frames = frames;
+  }
+}
+
+interface ProcessorOptions extends Pick<Runtime, "clock" | "timers" | "network"> {
+  readonly profile: CostProfile;
+  readonly random: RandomStream;
+  /** Returns the delay of a message to a peer, at the quantile that was drawn for its frame. */
+  readonly getDelayUs: (to: NodeId, message: Uint8Array, quantile: number) => number;
+  /** Returns the multiplier for all CPU time. */
+  readonly getSlowness: () => number;
+}
+
+export class VirtualProcessor implements NodeNetwork {
+  readonly #options: ProcessorOptions;
+  #handler: Handler = () => {};
+  /** The sockets with unread frames, in the order in which they became readable. */
+  readonly #inbox = new Map<NodeId, FramePart[]>();
+  /** The sockets that the current poll has yet to read, and the frames read from the last one. */
+  #polled: NodeId[] = [];
+  #reading: { from: NodeId; parts: FramePart[] } = { from: "", parts: [] };
+  #outbox = new Map<NodeId, Uint8Array[]>();
+  /** The number of messages queued since the last flush: now, and after the previous poll. */
+  #queuedCount = 0;
+  #previousQueuedCount = 0;
+  #batchTicks = 0;
+  #blockedUs = 0;
+  #isBusy = false;
+
+  constructor(options: ProcessorOptions) {
+    this.#options = options;
+  }
+
+  onDatagram(handler: Handler): void {
+    this.#handler = handler;
+    this.#options.network.onDatagram((from, datagram) => {
+      const part = datagram as FramePart;
+      part.arrivedMs = this.#options.clock.nowMs();
+      append(this.#inbox, from, part);
+      if (this.#isBusy) return;
+      this.#isBusy = true;
+      this.#poll();
+    });
+  }
+
+  send(to: NodeId, message: Uint8Array): void {
+    append(this.#outbox, to, message);
+    this.#queuedCount++;
+    this.#wake();
+  }
+
+  /** Stops the thread for a time, as a synchronous call to the disk does. */
+  block(durationUs: number): void {
+    this.#blockedUs += durationUs;
+    this.#wake();
+  }
+
+  #wake(): void {
+    if (this.#isBusy) return;
+    this.#isBusy = true;
+    this.#spend(0, this.#poll);
+  }
+
+  readonly #poll = (): void => {
+    this.#polled = [...this.#inbox.keys()];
+    this.#receive();
+  };
+
+  /** Handles the next frame of the poll (step 1). */
+  readonly #receive = (): void => {
+    if (this.#reading.parts.length === 0) {
+      const from = this.#polled.shift();
+      if (from === undefined) return this.#batchOrFlush();
+      this.#reading = { from, parts: this.#inbox.get(from)! };
+      this.#inbox.delete(from);
+    }
+    const { from, parts } = this.#reading;
+    const { messages, frames, arrivedMs } = parts.shift()!;
+    const waitedMs = this.#options.clock.nowMs() - arrivedMs;
+    const work = createWork(frames);
+    for (const message of messages) {
+      countMessage(work, message);
+      this.#handler(from, message, waitedMs);
+    }
+    this.#spend(computeCostUs(work, this.#options.profile), this.#receive);
+  };
+
+  /** Performs steps 2 and 3. */
+  #batchOrFlush(): void {
+    const count = this.#queuedCount;
+    if (shouldKeepBatching(count, this.#previousQueuedCount, this.#batchTicks)) {
+      this.#previousQueuedCount = count;
+      this.#batchTicks++;
+      this.#poll();
+      return;
+    }
+    const due = this.#outbox;
+    this.#queuedCount = 0;
+    this.#previousQueuedCount = 0;
+    this.#batchTicks = 0;
+    if (due.size === 0) return this.#continueOrRest();
+    this.#outbox = new Map();
+    this.#spend(due.size * this.#options.profile.frameUs, () => {
+      for (const [to, messages] of due) this.#sendFrame(to, messages);
+      this.#continueOrRest();
+    });
+  }
+
+  #continueOrRest(): void {
+    if (this.#inbox.size + this.#queuedCount > 0) this.#poll();
+    else this.#isBusy = false;
+  }
+
+  /** Messages of different kinds may have different delays, so a frame may arrive in parts. */
+  #sendFrame(to: NodeId, messages: readonly Uint8Array[]): void {
+    const { getDelayUs, network, random } = this.#options;
+    const quantile = random.nextDouble();
+    const parts: FramePart[] = [];
+    for (const message of messages) {
+      const delayUs = getDelayUs(to, message, quantile);
+      let part = parts.find((each) => each.delayUs === delayUs);
+      if (part === undefined) {
+        part = new FramePart(delayUs, parts.length === 0 ? 1 : 0);
+        parts.push(part);
+      }
+      part.messages.push(message);
+    }
+    for (const part of parts) network.send(to, part);
+  }
+
+  /** Calls `next` after the CPU time, and after the syncs that the step has made meanwhile. */
+  #spend(expectedUs: number, next: () => void): void {
+    const { profile, random, timers, getSlowness } = this.#options;
+    const ratio = profile.spread[random.nextBelow(profile.spread.length)]!;
+    timers.after((expectedUs * ratio * getSlowness()) / 1000, () => {
+      const blockedUs = this.#blockedUs;
+      this.#blockedUs = 0;
+      if (blockedUs === 0) next();
+      else timers.after(blockedUs / 1000, next);
+    });
+  }
+}
+
+function append<T>(lists: Map<NodeId, T[]>, peer: NodeId, item: T): void {
+  const list = lists.get(peer);
+  if (list === undefined) lists.set(peer, [item]);
+  else list.push(item);
+}

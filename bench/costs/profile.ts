@@ -1,0 +1,81 @@
+// Finds the cost profile of a simulated cluster. The setting `costs` is `auto` for the built-in
+// profile of the engine, `none` for nodes without a processor, or the path of a profile.
+
+import { parseJson, ReportError } from "../../reports/model/document.ts";
+import {
+  COST_PROFILE_FORMAT,
+  type CostProfile,
+  costProfileSchema,
+  type UsedProfile,
+} from "../../reports/model/cost-profile.ts";
+import { hashJsonValue } from "../../reports/model/digest.ts";
+import { quoteShellArg } from "../../reports/text/format.ts";
+import { readInput } from "../system/input-file.ts";
+import { UsageError } from "../system/usage.ts";
+import { BUILT_IN_PROFILES } from "./built-in-profiles.ts";
+
+/** The engines that can run on a simulated disk. */
+const SIMULATED_ENGINES: readonly string[] = ["hashlog", "lsm", "memory"];
+const STAND_IN_ENGINE = "memory";
+
+/** Returns the engine that stores the data of a simulated node. */
+export function findSimulatedEngine(engine: string): string {
+  return SIMULATED_ENGINES.includes(engine) ? engine : STAND_IN_ENGINE;
+}
+
+/**
+ * Returns the profile with which the engine is simulated, or undefined for none. Throws UsageError
+ * if the file is not a profile of this engine, or if the engine cannot be simulated.
+ *
+ * @param costs `auto`, a path, or undefined for none
+ */
+export function loadCostProfile(costs: string | undefined, engine: string): CostProfile | undefined {
+  const calibrate = `ringbench quorum --calibrate --engine ${quoteShellArg(engine)}`;
+  if (costs === undefined) {
+    if (SIMULATED_ENGINES.includes(engine)) return undefined;
+    const fix = `use one of ${SIMULATED_ENGINES.join(", ")}, or remove costs none`;
+    throw new UsageError(`${engine} cannot run in virtual time without a cost profile; ${fix}`);
+  }
+  if (costs === "auto") {
+    const profile = BUILT_IN_PROFILES.find((each) => each.engine === engine);
+    if (profile !== undefined) return profile;
+    const fix = `fit one with \`${calibrate}\`, or use target processes`;
+    throw new UsageError(`${engine} has no built-in cost profile, which virtual time needs; ${fix}`);
+  }
+  const profile = readProfileFile(costs, calibrate);
+  if (profile.engine === engine) return profile;
+  throw new UsageError(
+    `${costs} is the cost profile of ${profile.engine}, not of ${engine}; ` +
+      `select that engine, or run \`${calibrate}\``,
+  );
+}
+
+function readProfileFile(file: string, calibrate: string): CostProfile {
+  const refuse = (problem: string) => new UsageError(`${problem}; \`${calibrate}\` writes one`);
+  let value: unknown;
+  try {
+    value = parseJson(readInput(file), file);
+  } catch (error) {
+    if (error instanceof ReportError) throw refuse(`invalid cost profile: ${error.message}`);
+    if (!(error instanceof UsageError) || /[./\\]/.test(file)) throw error;
+    throw new UsageError(`costs must be auto, none or the path of a profile, got "${file}"`);
+  }
+  if ((value as Partial<CostProfile> | null)?.format !== COST_PROFILE_FORMAT)
+    throw refuse(`${file} is not a cost profile, whose format is ${COST_PROFILE_FORMAT}`);
+  const { data, error } = costProfileSchema.safeParse(value);
+  if (data !== undefined) return data;
+  const { path, message } = error.issues[0]!;
+  throw refuse(`${file} is not a valid cost profile: ${path.join(".")}: ${message}`);
+}
+
+/** Describes the profile of a run for its row. */
+export function describeProfile(costs: string, profile: CostProfile): UsedProfile {
+  const { engine, error } = profile;
+  const simulatedAs = findSimulatedEngine(engine);
+  return {
+    name: costs === "auto" ? engine : costs,
+    digest: hashJsonValue(profile).slice(0, 12),
+    error,
+    ...(simulatedAs !== engine && { simulatedAs }),
+  };
+}

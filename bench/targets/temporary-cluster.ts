@@ -1,0 +1,269 @@
+// A temporary cluster for one measurement. Its nodes are local processes that keep their data in a
+// new directory, which is removed afterwards.
+//
+// Invariant: no node outlives `close` or this process, however this process exits.
+
+import { AdminClient } from "../../cluster/transport/grpc/admin-client.ts";
+import { wallClockMs } from "../../engines/storage/machine.ts";
+import type { NodeMeters } from "../costs/node-meters.ts";
+import type { NodeProcessObserver } from "../explain/node-process-observer.ts";
+import { lockPorts } from "../faults/free-ports.ts";
+import { checkCompactions } from "../measure/background-failure.ts";
+import type { Timer } from "../measure/timer.ts";
+import { readWanMs, waitForClusterReady } from "../stores/cluster-ready.ts";
+import { toMeteredCommand, toProfiledCommand } from "../stores/node-command.ts";
+import type { NodeLinks } from "../stores/node-links.ts";
+import {
+  addNodes,
+  createClusterFolder,
+  findNodePid,
+  type ProcessClusterLayout,
+  readNodeList,
+  startNodeProcess,
+  stopAll,
+  wipeNodeData,
+} from "../stores/process-cluster.ts";
+import type { MemoryGroups } from "../system/memory-group.ts";
+
+/** First port to try; `cluster up` uses another range. */
+const FIRST_PORT = 7301;
+const POLL_INTERVAL_MS = 20;
+
+interface NodeDeps {
+  readonly timer: Timer;
+  /**
+   * Proxies between the nodes, used to inject partitions; undefined if the nodes connect directly.
+   */
+  readonly links: NodeLinks | undefined;
+  readonly groups: MemoryGroups;
+  /** Undefined unless the run is profiled. */
+  readonly profiling:
+    | { readonly observer: NodeProcessObserver; readonly hasInlining: boolean }
+    | undefined;
+  /** Undefined unless the nodes are slowed down or calibrated. */
+  readonly meters: NodeMeters | undefined;
+}
+
+type TemporaryLayout = Pick<
+  ProcessClusterLayout,
+  "engine" | "engineSettings" | "nodes" | "wanMs" | "cacheBytes" | "keyspaces"
+>;
+
+export class TemporaryCluster {
+  readonly #dir: string;
+  readonly #timer: Timer;
+  readonly #links: NodeLinks | undefined;
+  readonly #groups: MemoryGroups;
+  readonly #observer: NodeProcessObserver | undefined;
+  readonly #processOptions: Parameters<typeof startNodeProcess>[2];
+  /** Process ids of the started nodes, by name. */
+  readonly #pids = new Map<string, number>();
+  #isClosing = false;
+
+  private constructor(dir: string, { timer, links, groups, profiling, meters }: NodeDeps) {
+    this.#dir = dir;
+    this.#timer = timer;
+    this.#links = links;
+    this.#groups = groups;
+    this.#observer = profiling?.observer;
+    this.#processOptions = {
+      exitsWithParent: true,
+      groups,
+      ...(links && { getEnv: (id) => links.getProxyEnv(id) }),
+      ...((profiling ?? meters) && {
+        mapCommand: (command) =>
+          profiling ? toProfiledCommand(command, profiling.hasInlining) : toMeteredCommand(command),
+        onChild: (child, id) => {
+          profiling?.observer.addNode(id, child);
+          meters?.addNode(id, child);
+        },
+      }),
+    };
+  }
+
+  /**
+   * Starts the cluster, and resolves when all nodes are serving. If a node fails to start, stops
+   * all nodes and rejects with ClusterError.
+   */
+  static async start(
+    dir: string,
+    layout: TemporaryLayout,
+    deps: NodeDeps,
+  ): Promise<TemporaryCluster> {
+    const lock = await lockPorts(deps.timer);
+    try {
+      await createClusterFolder(dir, {
+        ...layout,
+        cluster: "experiment",
+        port: FIRST_PORT,
+        delayMs: 0,
+        // The data is discarded after the run, so it need not survive a power loss.
+        scratch: true,
+        replicaCalls: "stream",
+      });
+      return await TemporaryCluster.#startIn(dir, deps);
+    } finally {
+      lock.release();
+    }
+  }
+
+  static async #startIn(dir: string, deps: NodeDeps): Promise<TemporaryCluster> {
+    const cluster = new TemporaryCluster(dir, deps);
+    try {
+      await cluster.restoreAll();
+      return cluster;
+    } catch (error) {
+      await cluster.close();
+      throw error;
+    }
+  }
+
+  get processIds(): number[] {
+    return [...this.#pids.values()];
+  }
+
+  get addresses(): string[] {
+    return readNodeList(this.#dir).map(({ address }) => address);
+  }
+
+  /** Resolves a list of node names and data centre names to node names. */
+  resolveNodeNames(names: readonly string[]): string[] {
+    const all = readNodeList(this.#dir);
+    return all.filter(({ id, dc }) => names.includes(id) || names.includes(dc)).map(({ id }) => id);
+  }
+
+  /** Starts a node. Rejects with the errors of `startNodeProcess`. */
+  async startNode(id: string): Promise<void> {
+    if (this.#isClosing) return;
+    this.#pids.set(id, (await startNodeProcess(this.#dir, id, this.#processOptions)).pid);
+    // If `close` ran while this node was starting, it stopped only the other nodes.
+    if (this.#isClosing) this.#signal(id, "SIGKILL");
+  }
+
+  /**
+   * Stops a node, gracefully with SIGTERM or immediately with SIGKILL. Resolves when it has exited.
+   */
+  async stopNode(id: string, signal: "SIGTERM" | "SIGKILL"): Promise<void> {
+    this.#signal(id, signal);
+    while (findNodePid(this.#dir, id) !== undefined) await this.#sleep(POLL_INTERVAL_MS);
+    this.#pids.delete(id);
+  }
+
+  /** Suspends the node until `resumeNode` is called. */
+  pauseNode(id: string): void {
+    this.#signal(id, "SIGSTOP");
+    this.#observer?.setPaused(id, true);
+  }
+
+  resumeNode(id: string): void {
+    this.#signal(id, "SIGCONT");
+    this.#observer?.setPaused(id, false);
+  }
+
+  /**
+   * Partitions these nodes from the rest until `heal` is called. Clients can still reach all nodes.
+   */
+  async partition(ids: readonly string[]): Promise<void> {
+    await this.#links!.cut(ids);
+  }
+
+  async heal(ids: readonly string[]): Promise<void> {
+    await this.#links!.heal(ids);
+  }
+
+  /** Removes the data of a stopped node. */
+  removeData(id: string): void {
+    wipeNodeData(this.#dir, id);
+  }
+
+  /**
+   * Adds a node to the first data centre and moves part of the data to it. Rejects with
+   * ClusterError.
+   */
+  async join(): Promise<void> {
+    const [first] = readNodeList(this.#dir);
+    const [node] = await addNodes(
+      this.#dir,
+      1,
+      { dc: first!.dc, racks: [] },
+      this.#processOptions!,
+    );
+    if (node === undefined) return;
+    this.#pids.set(node.id, findNodePid(this.#dir, node.id) ?? 0);
+    const { id, dc: dataCentre, rack, capacity } = node;
+    await this.#changeMembership({ join: [{ id, dataCentre, rack, capacity }] });
+  }
+
+  /** Moves the node's data to the other nodes. Rejects with ClusterError. */
+  leave(id: string): Promise<void> {
+    return this.#changeMembership({ leave: [id] });
+  }
+
+  /**
+   * Heals partitions, resumes suspended nodes and restarts stopped nodes. Resolves when no node is
+   * missing any of its data.
+   */
+  async restoreAll(): Promise<void> {
+    await this.#links?.healAll();
+    for (const id of this.#pids.keys()) this.resumeNode(id);
+    const down = readNodeList(this.#dir).filter(
+      ({ id }) => findNodePid(this.#dir, id) === undefined,
+    );
+    await Promise.all(down.map(({ id }) => this.startNode(id)));
+    const hasExited = (id: string): boolean => findNodePid(this.#dir, id) === undefined;
+    const wanMs = readWanMs(this.#dir);
+    await waitForClusterReady(this.#timer, readNodeList(this.#dir), hasExited, undefined, wanMs);
+  }
+
+  /** Rejects with ENGINE_UNAVAILABLE if a compaction failed on any node. */
+  async checkCompactions(): Promise<void> {
+    for (const address of this.addresses) {
+      const { compactionFailures } = await withAdminClient(address, (admin) => admin.status());
+      const [backgroundFailure] = compactionFailures;
+      if (backgroundFailure !== undefined) checkCompactions({ recovery: { backgroundFailure } });
+    }
+  }
+
+  async close(): Promise<void> {
+    this.#isClosing = true;
+    // Use SIGKILL: the data is about to be removed, and a graceful shutdown would wait for
+    // unresponsive nodes.
+    await stopAll(this.#dir, (ms) => this.#sleep(ms), "SIGKILL");
+    await this.#links?.close();
+    this.#groups.close();
+  }
+
+  /** Sends a membership change to any running node. */
+  async #changeMembership(request: Parameters<AdminClient["change"]>[0]): Promise<void> {
+    const up = readNodeList(this.#dir).find(({ id }) => findNodePid(this.#dir, id) !== undefined);
+    const { address } = up ?? readNodeList(this.#dir)[0]!;
+    const change = { ...request, force: false, dryRun: false };
+    await withAdminClient(address, (admin) => admin.change(change));
+  }
+
+  #signal(id: string, signal: NodeJS.Signals): void {
+    const pid = this.#pids.get(id);
+    if (pid === undefined || pid === 0) return;
+    try {
+      process.kill(pid, signal);
+    } catch {
+      // The node has already exited.
+    }
+  }
+
+  #sleep(ms: number): Promise<void> {
+    return new Promise((resolve) => void this.#timer.after(ms * 1e6, resolve));
+  }
+}
+
+async function withAdminClient<T>(
+  address: string,
+  request: (admin: AdminClient) => Promise<T>,
+): Promise<T> {
+  const admin = new AdminClient(address, wallClockMs);
+  try {
+    return await request(admin);
+  } finally {
+    admin.close();
+  }
+}

@@ -1,0 +1,42 @@
+// Warms up nodes that were started for a run. Until V8 has optimised their code, a request costs
+// about three times as much CPU time as it does on a node that has been serving for a while.
+//
+// The requests go to a keyspace of their own, so that the run finds exactly its records, and its
+// workload begins with its first operation.
+
+import type { Keyspace } from "../../cluster/keyspace.ts";
+import type { Connection } from "../../cluster/transport/grpc/connect.ts";
+import type { Clock } from "../../engines/storage/machine.ts";
+import type { PlannedRun } from "../plan/planned-run.ts";
+import { ClusterStoreClient } from "../stores/cluster-client.ts";
+import { createMeasuredKeyspace } from "../stores/measured-cluster.ts";
+import { runPlainLoad } from "../stores/plain-load.ts";
+
+const OPERATIONS_MAX = 40_000;
+/** A very short run is only a trial of its settings, and gets a short warm-up. */
+const OPERATIONS_PER_MEASURED_MAX = 20;
+const DURATION_MS_MAX = 6000;
+const VALUE_BYTES_MAX = 1000;
+const CLIENTS = 64;
+
+export function createWarmupKeyspace({ cluster, durability }: PlannedRun): Keyspace {
+  return createMeasuredKeyspace("warmup", cluster!, durability);
+}
+
+/** Rejects with ClusterError. */
+export async function warmUpNodes(
+  [connection]: readonly Connection[],
+  run: PlannedRun,
+  { clock }: { readonly clock: Clock },
+): Promise<void> {
+  const { operations, valueBytes } = run.workload;
+  const client = new ClusterStoreClient(connection!.client, createWarmupKeyspace(run), run.cluster!);
+  await runPlainLoad(client, {
+    clock,
+    clients: CLIENTS,
+    readFraction: 0.5,
+    valueBytes: Math.min(VALUE_BYTES_MAX, valueBytes),
+    operationsMax: Math.min(OPERATIONS_MAX, OPERATIONS_PER_MEASURED_MAX * operations || Infinity),
+    durationMsMax: DURATION_MS_MAX,
+  });
+}

@@ -1,0 +1,56 @@
+// A cost profile: the CPU time that a node spends on its messages with one engine. It gives
+// simulated nodes their capacity. `quorum --calibrate` writes it, and `--costs` reads it.
+
+import { z } from "zod";
+
+export const COST_PROFILE_FORMAT = "ringbench-costs-1";
+
+/** One second. Larger costs are mistakes, and would make every request time out. */
+const COST_US_MAX = 1e6;
+
+const costSchema = z.number().min(0).max(COST_US_MAX);
+
+/** The median relative errors of the simulation against real nodes; 0.1 is 10 %. */
+const modelErrorSchema = z.object({
+  throughput: z.number().nonnegative(),
+  p50: z.number().nonnegative(),
+  p99: z.number().nonnegative(),
+});
+
+/** This is a public format: only additions are allowed. */
+export const costProfileSchema = z.object({
+  format: z.literal(COST_PROFILE_FORMAT),
+  /** The engine that the nodes ran, as it is named in `--engine`. */
+  engine: z.string().min(1),
+  /** The model of the processor on which they ran. */
+  cpu: z.string(),
+  /** The cost of sending or receiving a frame, which holds all pending messages to one peer. */
+  frameUs: costSchema.positive(),
+  /** The cost of a received message. */
+  messageUs: costSchema,
+  /** The additional cost of a message that makes the engine write. */
+  writeUs: costSchema,
+  /** The cost of 1000 received bytes. */
+  kilobyteUs: costSchema,
+  /** Equally likely ratios of the actual to the expected cost of a step. */
+  spread: z.array(z.number().positive().max(1000)).min(1),
+  /** The durations of a sync, as quantiles at equal steps of probability from 0 to 1. */
+  syncUs: z.array(costSchema).min(2),
+  /** Measured on loads that the costs were not fitted to. */
+  error: modelErrorSchema,
+});
+
+/** The profile of a simulated run, as its row records it. */
+export const usedProfileSchema = z.object({
+  /** The name of a built-in profile, or the path of a file. */
+  name: z.string(),
+  /** A digest of the costs. Rows with different digests come from different models. */
+  digest: z.string(),
+  error: modelErrorSchema,
+  /** The engine that stored the data, if the row's own engine cannot run in virtual time. */
+  simulatedAs: z.string().optional(),
+});
+
+export type CostProfile = z.infer<typeof costProfileSchema>;
+export type UsedProfile = z.infer<typeof usedProfileSchema>;
+export type ModelError = z.infer<typeof modelErrorSchema>;
