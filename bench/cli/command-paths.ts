@@ -80,6 +80,7 @@ const SHARED_ROLES: PathRoles = {
   "--ca-key": MANAGED,
   "--benchmarks": NAMES,
   "--cluster-tls": NAMES,
+  "--costs": NAMES,
   "--engine": NAMES,
   "--engines": NAMES,
   "--latency": NAMES,

@@ -107,7 +107,10 @@ export class VirtualProcessor implements NodeNetwork {
   readonly #receive = (): void => {
     if (this.#reading.parts.length === 0) {
       const from = this.#polled.shift();
-      if (from === undefined) return this.#batchOrFlush();
+      if (from === undefined) {
+        this.#batchOrFlush();
+        return;
+      }
       this.#reading = { from, parts: this.#inbox.get(from)! };
       this.#inbox.delete(from);
     }
@@ -135,7 +138,10 @@ export class VirtualProcessor implements NodeNetwork {
     this.#queuedCount = 0;
     this.#previousQueuedCount = 0;
     this.#batchTicks = 0;
-    if (due.size === 0) return this.#continueOrRest();
+    if (due.size === 0) {
+      this.#continueOrRest();
+      return;
+    }
     this.#outbox = new Map();
     this.#spend(due.size * this.#options.profile.frameUs, () => {
       for (const [to, messages] of due) this.#sendFrame(to, messages);

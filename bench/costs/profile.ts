@@ -1,7 +1,6 @@
 // Finds the cost profile of a simulated cluster. The setting `costs` is `auto` for the built-in
 // profile of the engine, `none` for nodes without a processor, or the path of a profile.
 
-import { parseJson, ReportError } from "../../reports/model/document.ts";
 import {
   COST_PROFILE_FORMAT,
   type CostProfile,
@@ -9,6 +8,7 @@ import {
   type UsedProfile,
 } from "../../reports/model/cost-profile.ts";
 import { hashJsonValue } from "../../reports/model/digest.ts";
+import { parseJson, ReportError } from "../../reports/model/document.ts";
 import { quoteShellArg } from "../../reports/text/format.ts";
 import { readInput } from "../system/input-file.ts";
 import { UsageError } from "../system/usage.ts";
@@ -29,7 +29,10 @@ export function findSimulatedEngine(engine: string): string {
  *
  * @param costs `auto`, a path, or undefined for none
  */
-export function loadCostProfile(costs: string | undefined, engine: string): CostProfile | undefined {
+export function loadCostProfile(
+  costs: string | undefined,
+  engine: string,
+): CostProfile | undefined {
   const calibrate = `ringbench quorum --calibrate --engine ${quoteShellArg(engine)}`;
   if (costs === undefined) {
     if (SIMULATED_ENGINES.includes(engine)) return undefined;
@@ -40,7 +43,9 @@ export function loadCostProfile(costs: string | undefined, engine: string): Cost
     const profile = BUILT_IN_PROFILES.find((each) => each.engine === engine);
     if (profile !== undefined) return profile;
     const fix = `fit one with \`${calibrate}\`, or use target processes`;
-    throw new UsageError(`${engine} has no built-in cost profile, which virtual time needs; ${fix}`);
+    throw new UsageError(
+      `${engine} has no built-in cost profile, which virtual time needs; ${fix}`,
+    );
   }
   const profile = readProfileFile(costs, calibrate);
   if (profile.engine === engine) return profile;

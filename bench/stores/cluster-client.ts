@@ -21,7 +21,10 @@ const READ_ALL_REPLICAS: ReadOptions = {
 };
 
 /** Settings of the requests. */
-export type ClusterRequestSettings = Pick<MeasuredCluster, "read" | "write" | "fanOut" | "repair" | "hedge">;
+export type ClusterRequestSettings = Pick<
+  MeasuredCluster,
+  "read" | "write" | "fanOut" | "repair" | "hedge"
+>;
 
 export class ClusterStoreClient implements StoreClient {
   /** Whether writes must carry the causal context of an earlier read. */

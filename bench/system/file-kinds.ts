@@ -49,6 +49,7 @@ export const FILE_KINDS = {
   claims: defineKind("a table of claims", /^\| claim +\| verdict +\|/),
   gateJunit: defineJunitKind("ringbench gate"),
   claimsJunit: defineJunitKind("ringbench claims"),
+  costProfile: defineKind("a cost profile", /^\{/, /"format":\s*"ringbench-costs-/),
   copyMark: defineKind("the mark of a copied result", /^ringbench report copied /),
   gateHistory: {
     name: "a ringbench history",

@@ -81,12 +81,13 @@ export async function createProcessesTarget(options: RunTargetOptions): Promise<
       ...load,
       end: endAll,
     });
+    const notes = [...(target.module.notes ?? [])];
     return {
       ...target,
-      module: { ...target.module, binding },
+      module: { ...target.module, binding, notes },
       beginsEmpty: true,
       open: async (durability) => {
-        await warmUpNodes(connected.connections, run, options);
+        notes.push(await warmUpNodes(connected.connections, run, options));
         await meters?.reset((id) => getNodeSlowness(cluster, id));
         return target.open(durability);
       },
@@ -254,4 +255,3 @@ class ProcessFaults extends ScheduledFaults {
     else if (kind === "restart" || kind === "disk-loss") await start();
   }
 }
-

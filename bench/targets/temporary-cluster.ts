@@ -34,10 +34,10 @@ interface NodeDeps {
   /**
    * Proxies between the nodes, used to inject partitions; undefined if the nodes connect directly.
    */
-  readonly links: NodeLinks | undefined;
+  readonly links?: NodeLinks | undefined;
   readonly groups: MemoryGroups;
   /** Undefined unless the run is profiled. */
-  readonly profiling:
+  readonly profiling?:
     | { readonly observer: NodeProcessObserver; readonly hasInlining: boolean }
     | undefined;
   /** Undefined unless the nodes are slowed down or calibrated. */

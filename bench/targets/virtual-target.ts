@@ -266,4 +266,3 @@ function createVirtualTime(scheduler: Scheduler): {
     },
   };
 }
-

@@ -23,15 +23,19 @@ export function createWarmupKeyspace({ cluster, durability }: PlannedRun): Keysp
   return createMeasuredKeyspace("warmup", cluster!, durability);
 }
 
-/** Rejects with ClusterError. */
+/** Resolves to the note for the row. Rejects with ClusterError. */
 export async function warmUpNodes(
   [connection]: readonly Connection[],
   run: PlannedRun,
   { clock }: { readonly clock: Clock },
-): Promise<void> {
+): Promise<string> {
   const { operations, valueBytes } = run.workload;
-  const client = new ClusterStoreClient(connection!.client, createWarmupKeyspace(run), run.cluster!);
-  await runPlainLoad(client, {
+  const client = new ClusterStoreClient(
+    connection!.client,
+    createWarmupKeyspace(run),
+    run.cluster!,
+  );
+  const outcome = await runPlainLoad(client, {
     clock,
     clients: CLIENTS,
     readFraction: 0.5,
@@ -39,4 +43,6 @@ export async function warmUpNodes(
     operationsMax: Math.min(OPERATIONS_MAX, OPERATIONS_PER_MEASURED_MAX * operations || Infinity),
     durationMsMax: DURATION_MS_MAX,
   });
+  const count = outcome.operations.toLocaleString("en");
+  return `the nodes were warmed up with ${count} requests to another keyspace`;
 }

@@ -33,9 +33,19 @@ export const costProfileSchema = z.object({
   /** The cost of 1000 received bytes. */
   kilobyteUs: costSchema,
   /** Equally likely ratios of the actual to the expected cost of a step. */
-  spread: z.array(z.number().positive().max(1000)).min(1),
+  spread: z
+    .array(z.number().positive())
+    .min(1)
+    .refine((all) => Math.abs(all.reduce((a, b) => a + b, 0) / all.length - 1) < 0.05, {
+      message: "its mean must be 1",
+    }),
   /** The durations of a sync, as quantiles at equal steps of probability from 0 to 1. */
-  syncUs: z.array(costSchema).min(2),
+  syncUs: z
+    .array(costSchema)
+    .min(2)
+    .refine((all) => all.every((us, i) => us >= (all[i - 1] ?? 0)), {
+      message: "the quantiles must not decrease",
+    }),
   /** Measured on loads that the costs were not fitted to. */
   error: modelErrorSchema,
 });

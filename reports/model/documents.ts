@@ -19,6 +19,7 @@ import {
   startedStoreSchema,
 } from "./cluster.ts";
 import { conformSchema } from "./conform.ts";
+import { costProfileSchema } from "./cost-profile.ts";
 import { doctorSchema } from "./doctor.ts";
 import { driversSchema } from "./drivers.ts";
 import { engineSettingsSchema } from "./engine-settings.ts";
@@ -58,6 +59,7 @@ export const DOCUMENTS = {
     title: "The predictions of ringbench quorum --predict",
     schema: predictionSchema,
   },
+  "quorum --calibrate": { title: "The cost profile of an engine", schema: costProfileSchema },
   trace: { title: "The description of a trace", schema: traceSchema },
   settings: { title: "Engine settings", schema: engineSettingsSchema },
   "drivers list": { title: "The state of the built-in drivers", schema: driversSchema },

@@ -16,7 +16,12 @@ import { scheduleFaults } from "./fault-injector.ts";
 import { FaultCounts, type SimulatedFault } from "./faults.ts";
 import { runIsolated, runReportingRejections } from "./guard.ts";
 import { type Boot, SimulatedMachine } from "./machine.ts";
-import { type DelayModel, type DelayTable, type DistanceLookup, SimulatedNetwork } from "./network.ts";
+import {
+  type DelayModel,
+  type DelayTable,
+  type DistanceLookup,
+  SimulatedNetwork,
+} from "./network.ts";
 import { Probes } from "./probes.ts";
 import { RunWatchPoller } from "./run-watch.ts";
 import { Scheduler } from "./scheduler.ts";

@@ -1,0 +1,79 @@
+// `ringbench quorum --calibrate`: fits the cost profile of an engine, and saves it.
+
+import path from "node:path";
+import { loadEngine } from "../../../../engines/registry.ts";
+import { saveFile } from "../../../../engines/storage/save-file.ts";
+import type { CostProfile } from "../../../../reports/model/cost-profile.ts";
+import { alignCells, formatDigits, quoteShellArg } from "../../../../reports/text/format.ts";
+import { calibrateCosts } from "../../../methods/calibrate/calibrate.ts";
+import { makeFolders } from "../../../system/data-dir.ts";
+import { FILE_KINDS } from "../../../system/file-kinds.ts";
+import { checkDataFolder, checkFolder } from "../../../system/folders.ts";
+import { guardOutputs } from "../../../system/outputs.ts";
+import { Exit, UsageError } from "../../../system/usage.ts";
+import type { CliContext } from "../../context.ts";
+import { Interrupt } from "../../terminal/interrupt.ts";
+import { printLines } from "../../terminal/print-lines.ts";
+import { ProgressDisplay } from "../../terminal/progress-display.ts";
+
+interface CalibrateFlags {
+  readonly engine: string;
+  readonly out?: string;
+  readonly json?: true;
+}
+
+export async function runCalibration(
+  context: CliContext,
+  { engine, out = "results", json }: CalibrateFlags,
+): Promise<Exit> {
+  if (engine.includes(","))
+    throw new UsageError(`--calibrate fits one engine, got ${engine}; run it once for each`);
+  checkFolder("--out", out);
+  const { name } = await loadEngine(engine);
+  const file = path.join(out, `costs-${name.replace(/[^\w.-]/g, "_")}.json`);
+  guardOutputs([{ label: "the cost profile", file, kind: FILE_KINDS.costProfile }]);
+  const dataParent = checkDataFolder(context, "--out", out);
+  const display = new ProgressDisplay(context);
+  const interrupt = new Interrupt({ clock: context.clock, warn: display.warn });
+  context.warn(`calibrating ${engine} on three local nodes for about a minute; run nothing else`);
+  try {
+    const profile = await calibrateCosts({
+      ...{ engine, dataParent, clock: context.clock, timer: context.timer },
+      signal: interrupt.signal,
+      onProgress: (text, fraction) => display.showStatus(text, fraction),
+    }).finally(() => display.clear());
+    if (profile === undefined) {
+      context.warn("interrupted: no profile was written");
+      return Exit.interrupted;
+    }
+    makeFolders(out);
+    saveFile(file, `${JSON.stringify(profile)}\n`);
+    const args = ["quorum", "--engine", engine, "--costs", file].map(quoteShellArg);
+    if (json) context.out(`${JSON.stringify(profile)}\n`);
+    else printLines(context, formatProfile(profile));
+    context.warn(`profile: ${file}`);
+    context.warn(`next, to simulate nodes with it: ${context.program} ${args.join(" ")}`);
+    return Exit.ok;
+  } finally {
+    interrupt.close();
+  }
+}
+
+function formatProfile({ engine, cpu, error, syncUs, ...costs }: CostProfile): string[] {
+  const rows = [
+    ["a frame, sent or received", costs.frameUs],
+    ["a received message", costs.messageUs],
+    ["a write", costs.writeUs],
+    ["1000 received bytes", costs.kilobyteUs],
+    ["a sync (median wait)", syncUs[syncUs.length >> 1]!],
+  ] as const;
+  const [throughput, p50, p99] = [error.throughput, error.p50, error.p99].map((fraction) => {
+    return `${Math.round(100 * fraction)} %`;
+  });
+  return [
+    `Costs of a node with ${engine} on ${cpu}:`,
+    ...alignCells(rows.map(([text, us]) => [`  ${text}`, `${formatDigits(us)} µs`])),
+    "On other loads, the median error of the simulation against these nodes was " +
+      `${throughput} in throughput, ${p50} in p50 and ${p99} in p99.`,
+  ];
+}

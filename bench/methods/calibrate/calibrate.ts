@@ -1,0 +1,193 @@
+// Fits the cost profile of an engine on this machine.
+//
+//  1. Three nodes start as processes, are warmed up, and are then slowed down (cpu-meter.ts).
+//  2. They run the loads to which the costs are fitted (fit.ts), and others that check the fit.
+//     The loads alternate, so that a change in the machine's speed affects all alike.
+//  3. The checks run again on simulated nodes with these costs. The differences are the error.
+
+import os from "node:os";
+import path from "node:path";
+import { type Clock, nodeFileSystem } from "../../../engines/storage/machine.ts";
+import { computeSpread } from "../../../reports/analysis/groups.ts";
+import { COST_PROFILE_FORMAT, type CostProfile } from "../../../reports/model/cost-profile.ts";
+import type { MeteredStep } from "../../costs/cpu-meter.ts";
+import { NodeMeters } from "../../costs/node-meters.ts";
+import type { Timer } from "../../measure/timer.ts";
+import { readLatencies } from "../../staleness/latency-file.ts";
+import { ClusterStoreClient } from "../../stores/cluster-client.ts";
+import { connectClients } from "../../stores/cluster-clients.ts";
+import { createMeasuredKeyspace } from "../../stores/measured-cluster.ts";
+import { type PlainLoad, type PlainLoadOutcome, runPlainLoad } from "../../stores/plain-load.ts";
+import { DataDir } from "../../system/data-dir.ts";
+import { MemoryGroups } from "../../system/memory-group.ts";
+import { TemporaryCluster } from "../../targets/temporary-cluster.ts";
+import { createVirtualTarget } from "../../targets/virtual-target.ts";
+import { LOOPBACK_LATENCIES, planClusterRun, SLOWNESS } from "./cluster-run.ts";
+import { fitCosts, fitSpread, roundToThreeDigits } from "./fit.ts";
+
+interface QuorumLoad extends PlainLoad {
+  readonly r: number;
+  readonly w: number;
+}
+
+const QUORUM = { r: 2, w: 2, valueBytes: 100 };
+const FITTED_LOADS: readonly QuorumLoad[] = [
+  { ...QUORUM, readFraction: 1, clients: 4 },
+  { ...QUORUM, readFraction: 0, clients: 4 },
+  { ...QUORUM, readFraction: 1, clients: 128 },
+  { ...QUORUM, readFraction: 0, clients: 128 },
+  { ...QUORUM, readFraction: 0.5, clients: 32, valueBytes: 4000 },
+];
+const CHECKED_LOADS: readonly QuorumLoad[] = [
+  { ...QUORUM, readFraction: 0.5, clients: 64 },
+  { r: 1, w: 1, readFraction: 0.5, clients: 32, valueBytes: 100 },
+  { r: 3, w: 3, readFraction: 0.5, clients: 16, valueBytes: 1000 },
+  { r: 1, w: 3, readFraction: 0.95, clients: 64, valueBytes: 100 },
+  { r: 3, w: 1, readFraction: 0.8, clients: 8, valueBytes: 1000 },
+];
+const ROUNDS = 2;
+const SYNCS = 200;
+const SYNC_QUANTILES = 20;
+
+export interface CalibrationOptions {
+  readonly engine: string;
+  readonly clock: Clock;
+  readonly timer: Timer;
+  /** The parent of the nodes' temporary folder, on the disk whose syncs are measured. */
+  readonly dataParent: string;
+  readonly signal: AbortSignal;
+  readonly onProgress: (text: string, fraction: number) => void;
+  /** The duration of one load. Default: 1.6 s. */
+  readonly loadMs?: number;
+}
+
+interface MeteredLoad extends PlainLoadOutcome {
+  readonly load: QuorumLoad;
+  readonly steps: readonly MeteredStep[];
+}
+
+/** Resolves to undefined after an interrupt. Rejects with ClusterError or EngineError. */
+export async function calibrateCosts(
+  options: CalibrationOptions,
+): Promise<CostProfile | undefined> {
+  const { engine, signal, onProgress } = options;
+  const dataDir = new DataDir(options.dataParent);
+  try {
+    const syncUs = measureSyncs(options.clock, path.join(dataDir.path, "sync"));
+    const measured = await meterNodes(options, dataDir.emptyDir("nodes"));
+    if (signal.aborted) return undefined;
+    const listRounds = (load: QuorumLoad) => measured.filter((each) => each.load === load);
+    const steps = FITTED_LOADS.map((load) => listRounds(load).flatMap((round) => round.steps));
+    const costs = fitCosts(steps);
+    const profile: CostProfile = {
+      ...{ format: COST_PROFILE_FORMAT, engine, cpu: os.cpus()[0]?.model.trim() ?? "unknown" },
+      ...{ ...costs, error: { throughput: 0, p50: 0, p99: 0 } },
+      ...{ spread: fitSpread(steps.flat(), costs), syncUs },
+    };
+    const pairs: [PlainLoadOutcome, PlainLoadOutcome][] = [];
+    for (const [i, load] of CHECKED_LOADS.entries()) {
+      onProgress("checking the fit in virtual time", 0.85 + (0.15 * i) / CHECKED_LOADS.length);
+      const simulated = await simulateLoad(options, load, profile);
+      if (signal.aborted) return undefined;
+      for (const real of listRounds(load)) pairs.push([simulated, real]);
+    }
+    const computeError = (metric: keyof PlainLoadOutcome) => {
+      const errors = pairs.map(([simulated, real]) => simulated[metric] / real[metric] - 1);
+      if (process.env.CAL_DEBUG) console.error(metric, errors.map((x) => x.toFixed(2)).join(" "));
+      return roundToThreeDigits(computeSpread(errors.map(Math.abs))!.median);
+    };
+    const [throughput, p50, p99] = (["opsPerSec", "p50Ns", "p99Ns"] as const).map(computeError);
+    return { ...profile, error: { throughput: throughput!, p50: p50!, p99: p99! } };
+  } finally {
+    dataDir.close();
+  }
+}
+
+function planLoad(engine: string, load: QuorumLoad, target: "sim" | "processes") {
+  // The run only describes the cluster, so its workload and its time are not used.
+  return planClusterRun({ ...load, engine, workload: "mix" }, target, 0);
+}
+
+function getLimits({ signal, loadMs = 1600 }: CalibrationOptions) {
+  return { signal, durationMsMax: loadMs, operationsMax: Number.POSITIVE_INFINITY };
+}
+
+/** Performs steps 1 and 2. */
+async function meterNodes(options: CalibrationOptions, dir: string): Promise<MeteredLoad[]> {
+  const { engine, clock, timer, signal, onProgress } = options;
+  const { cluster, durability, cacheBytes } = planLoad(engine, FITTED_LOADS[0]!, "processes");
+  const keyspace = createMeasuredKeyspace("data", cluster!, durability);
+  const meters = new NodeMeters();
+  onProgress("starting three nodes", 0);
+  const started = await TemporaryCluster.start(
+    dir,
+    { ...cluster!, engine, engineSettings: {}, cacheBytes: cacheBytes / 3, keyspaces: [keyspace] },
+    { timer, meters, groups: new MemoryGroups(undefined) },
+  );
+  try {
+    const [connection] = (await connectClients(options, started.addresses)).connections;
+    using _closing = { [Symbol.dispose]: connection!.close };
+    const run = (load: QuorumLoad, limits = getLimits(options)) => {
+      const settings = planLoad(engine, load, "processes").cluster!;
+      const client = new ClusterStoreClient(connection!.client, keyspace, settings);
+      return runPlainLoad(client, { ...load, ...limits, clock });
+    };
+    const loads = [...FITTED_LOADS, ...CHECKED_LOADS];
+    const limits = getLimits(options);
+    await meters.reset(() => 1, true);
+    for (const [i, load] of loads.entries()) {
+      onProgress("warming up", 0.03 + (0.17 * i) / loads.length);
+      await run(load, { ...limits, durationMsMax: 0.6 * limits.durationMsMax });
+    }
+    const schedule = Array.from({ length: ROUNDS }, () => loads).flat();
+    const measured: MeteredLoad[] = [];
+    for (const [i, load] of schedule.entries()) {
+      if (signal.aborted) break;
+      onProgress(`load ${i + 1} of ${schedule.length}`, 0.2 + (0.65 * i) / schedule.length);
+      await meters.reset(
+        () => (process.env.CAL_FAST && FITTED_LOADS.includes(load) ? 1 : SLOWNESS),
+        true,
+      );
+      const outcome = await run(load);
+      measured.push({ ...outcome, load, steps: await meters.reset(() => 1) });
+    }
+    return measured;
+  } finally {
+    await started.close();
+  }
+}
+
+async function simulateLoad(
+  options: CalibrationOptions,
+  load: QuorumLoad,
+  profile: CostProfile,
+): Promise<PlainLoadOutcome> {
+  const run = planLoad(options.engine, load, "sim");
+  const target = await createVirtualTarget(run, readLatencies(LOOPBACK_LATENCIES), profile);
+  return target.runInVirtualTime!(() => {
+    target.injectFaults([]);
+    const { clock, checked } = target;
+    return runPlainLoad(checked!.client, { ...load, ...getLimits(options), clock });
+  });
+}
+
+/** Times syncs of a preallocated file, as the engines' logs are. Returns their quantiles. */
+function measureSyncs(clock: Clock, name: string): number[] {
+  const record = new Uint8Array(1024).fill(1);
+  const file = nodeFileSystem.openSync(name, "create");
+  try {
+    file.expectAppends?.(true, true);
+    const durationsUs = Array.from({ length: SYNCS }, (_, i) => {
+      file.writeSync(record, 0, record.length, i * record.length);
+      const startNs = clock.now();
+      file.syncSync();
+      return Math.round((clock.now() - startNs) / 1000);
+    }).sort((a, b) => a - b);
+    // The last quantile is the 99th percentile, since interpolation would inflate a lone maximum.
+    return Array.from({ length: SYNC_QUANTILES + 1 }, (_, i) => {
+      return durationsUs[Math.floor(SYNCS * Math.min(0.99, i / SYNC_QUANTILES))]!;
+    });
+  } finally {
+    file.closeSync();
+  }
+}

@@ -1,0 +1,56 @@
+// Plans the same load for simulated and for real nodes, so that the two can be compared.
+
+import { DEFAULT_CENTRE } from "../../measure/centres.ts";
+import type { PlannedRun } from "../../plan/planned-run.ts";
+import type { MeasuredCluster } from "../../stores/measured-cluster.ts";
+
+/**
+ * The factor by which all nodes are slowed. Six nodes then need less than one core together, so
+ * each behaves as if it had its own.
+ */
+export const SLOWNESS = 10;
+
+/** The latencies between the processes of one machine, as a file for `--latency`. */
+export const LOOPBACK_LATENCIES = [
+  "leg,quantile,latencyMs",
+  ...["W", "A", "R", "S"].flatMap((leg) => [`${leg},0,0.05`, `${leg},1,0.05`]),
+].join("\n");
+
+export interface ClusterLoad {
+  readonly engine: string;
+  readonly r: number;
+  readonly w: number;
+  readonly workload: string;
+  readonly valueBytes: number;
+  readonly clients: number;
+  /** The rate of Poisson arrivals. Default: a closed loop. */
+  readonly ratePerSec?: number;
+  /** Default: three nodes with the settings of `quorum`. */
+  readonly cluster?: Partial<MeasuredCluster>;
+}
+
+const THREE_NODES = { [DEFAULT_CENTRE]: 3 };
+
+export function planClusterRun(
+  { engine, r, w, workload, valueBytes, clients, ratePerSec, cluster }: ClusterLoad,
+  target: "sim" | "processes",
+  seconds: number,
+): PlannedRun {
+  const sizes = { records: 1000, operations: 0, warmupOperations: 0, seconds, valueBytes };
+  return {
+    ...{ index: 0, repeat: 1, seed: 1, target, engine, engineSettings: {} },
+    ...{ durability: "os", cacheBytes: 96 * 2 ** 20, faults: [], clients },
+    offer:
+      ratePerSec === undefined
+        ? { kind: "closed" }
+        : { kind: "open", arrivals: "poisson", ratePerSec, schedule: "shared" },
+    workload: { name: workload, ...sizes, properties: {} },
+    cluster: {
+      ...{ nodes: THREE_NODES, replicas: THREE_NODES, read: { count: r }, write: { count: w } },
+      ...{ conflicts: "lww", sloppy: false, fanOut: "all", repair: "off", wanMs: 0 },
+      ...(target === "sim" && { costs: "auto" }),
+      slowAll: SLOWNESS,
+      ...cluster,
+    },
+  };
+}

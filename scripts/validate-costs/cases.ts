@@ -1,0 +1,41 @@
+// The loads on which simulated nodes are compared with real ones. They were chosen before any
+// profile was fitted, and none of them is a load of the calibration. Do not change a case because
+// of its result.
+
+import type { ClusterLoad } from "../../bench/methods/calibrate/cluster-run.ts";
+
+type Group = Omit<ClusterLoad, "r" | "w"> & {
+  /** The pairs of R and W. In a closed loop, the others are compared with the first, QUORUM. */
+  readonly quorums: readonly (readonly [r: number, w: number])[];
+};
+
+const QUORUM = [2, 2] as const;
+const ONE = [1, 1] as const;
+const ALL = [3, 3] as const;
+const A = { workload: "workloada", valueBytes: 100, clients: 64 };
+const B = { ...A, workload: "workloadb" };
+const WRITE_READ = { ...A, workload: "write-read" };
+const SIX_NODES = { nodes: { dc1: 6 } };
+const THREE_CENTRES = { eu: 1, us: 1, ap: 1 };
+
+export const GROUPS: readonly Group[] = [
+  { engine: "lsm", ...A, quorums: [QUORUM, ONE, ALL, [1, 3]] },
+  { engine: "rocksdb", ...B, valueBytes: 1000, clients: 32, quorums: [QUORUM, [1, 3], [3, 1]] },
+  { engine: "memory", ...WRITE_READ, clients: 16, quorums: [QUORUM, ONE, [1, 2]] },
+  {
+    ...{ engine: "hashlog", ...A, valueBytes: 4000, quorums: [QUORUM, ONE] },
+    cluster: { ...SIX_NODES, conflicts: "dvv", repair: "background" },
+  },
+  {
+    ...{ engine: "sqlite", ...A, workload: "workloadc", clients: 128, quorums: [QUORUM, ONE] },
+    cluster: { fanOut: "r" },
+  },
+  { engine: "lsm", ...A, cluster: { slow: 3 }, quorums: [QUORUM, ALL] },
+  {
+    ...{ engine: "lmdb", ...A, quorums: [QUORUM] },
+    cluster: { nodes: THREE_CENTRES, replicas: THREE_CENTRES, wanMs: 10 },
+  },
+  { engine: "lsm", ...A, ratePerSec: 300, quorums: [QUORUM] },
+  { engine: "hashlog", ...WRITE_READ, ratePerSec: 800, quorums: [ONE] },
+  { engine: "leveldb", ...B, ratePerSec: 1200, cluster: SIX_NODES, quorums: [QUORUM] },
+];
