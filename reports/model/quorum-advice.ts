@@ -17,13 +17,15 @@ const checkedSettingSchema = z.object({
   /** The requirements that the setting is not certain to meet. */
   misses: z.array(
     z.object({
-      kind: z.enum(["read-p99", "write-p99", "staleness", "survival", "durability"]),
+      kind: z.enum(["read-p99", "write-p99", "staleness", "survival", "durability", "overload"]),
       text: z.string(),
     }),
   ),
-  /** The latencies that were checked: those of all reads, and of all other operations. */
+  /** The latencies that were checked: those of all reads, and of all writes. */
   readLatencyNs: latencySchema,
   writeLatencyNs: latencySchema,
+  /** The weight of the reads' median, 0 to 1. Earlier releases weighted both equally. */
+  readShare: z.number().optional(),
   /** Whether every read is guaranteed to see all writes acknowledged before it. */
   promisesFresh: z.boolean(),
   /** Whether acknowledged writes survive the losses that requests must survive. */

@@ -1,6 +1,7 @@
 // The measurements of one setting in the output of `quorum --json`.
 
 import { z } from "zod";
+import { usedProfileSchema } from "./cost-profile.ts";
 import { costsSchema } from "./result.ts";
 
 const intervalSchema = z.tuple([z.number(), z.number()]);
@@ -16,6 +17,18 @@ const latenciesSchema = z.object({
  */
 const staleDurationsSchema = z.object({ p50: z.number(), p99: z.number(), max: z.number() });
 const failureToleranceSchema = z.object({ nodes: z.int(), centres: z.int() });
+
+const speedSchema = z.object({
+  opsPerSec: z.number(),
+  readLatencyNs: latenciesSchema,
+  writeLatencyNs: latenciesSchema,
+  /** Present if a fixed rate was beyond capacity. Latencies then grow with the run's length. */
+  overloaded: z.literal(true).optional(),
+  /** The number of operations that failed, which the latencies leave out; absent if it is 0. */
+  failedRequests: z.int().optional(),
+});
+
+export type QuorumSpeed = z.infer<typeof speedSchema>;
 
 export const quorumRowSchema = z.object({
   /** Number of replicas per key, over all data centres. */
@@ -34,14 +47,23 @@ export const quorumRowSchema = z.object({
   faults: z.array(z.string()),
   /** How many replicas a read is sent to: `all`, or `r` for only as many as it waits for. */
   fanout: z.string(),
-  opsPerSec: z.number(),
+  ...speedSchema.shape,
+  /** The CPU costs of the simulated nodes, and the error of that model. */
+  costProfile: usedProfileSchema.optional(),
+  /** Present if simulated nodes took no CPU time. `opsPerSec` then says nothing about real ones. */
+  hasNoCapacity: z.literal(true).optional(),
   /**
    * Present for a workload file. Its steps mix reads and writes, so both latencies are those of
    * whole steps. Its reads and writes are not checked, so the counts of anomalies are null.
    */
   hasSteps: z.literal(true).optional(),
-  readLatencyNs: latenciesSchema,
-  writeLatencyNs: latenciesSchema,
+  /** The share of reads among the requests, from 0 to 1; absent for a workload file. */
+  readShare: z.number().optional(),
+  /**
+   * One entry for each loss in `--survive` that was measured: a separate run with the same load,
+   * after the nodes or data centres in `of` were killed and the others had detected that.
+   */
+  duringLoss: z.array(speedSchema.extend({ of: z.array(z.string()) })).optional(),
   /**
    * The fraction of reads that missed a write acknowledged before they began, from 0 to 1; null if
    * no read was checked.

@@ -18,9 +18,9 @@ import { renderProblemNote } from "./problem-note.ts";
 import { createTradeoffChart, formatTradeoffCaption, MISS_LABELS } from "./quorum-chart.ts";
 import {
   type QuorumHeadline,
-  sumMedians,
   summarizeAdvice,
   summarizeLeader,
+  weighMedians,
 } from "./quorum-headline.ts";
 import { renderSettingRow } from "./quorum-section.ts";
 
@@ -130,7 +130,9 @@ function renderOverviewTable(candidates: readonly QuorumCandidate[]): Markup {
   };
   const sorted = candidates.toSorted((a, b) => {
     const byRate = (b.opsPerSec ?? 0) - (a.opsPerSec ?? 0);
-    return rank(a) - rank(b) || isStale(a) - isStale(b) || sumMedians(a) - sumMedians(b) || byRate;
+    return (
+      rank(a) - rank(b) || isStale(a) - isStale(b) || weighMedians(a) - weighMedians(b) || byRate
+    );
   });
   const rows = sorted.map((candidate) => {
     const { line, checked, opsPerSec, readP99Ns, writeP99Ns, stale } = candidate;

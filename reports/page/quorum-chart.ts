@@ -15,6 +15,7 @@ export const MISS_LABELS: Readonly<Record<MissKind, string>> = {
   staleness: "stale reads",
   survival: "fails in an outage",
   durability: "can lose writes",
+  overload: "overloaded",
 };
 
 const SUM_P99 = "Read + write p99";

@@ -3,6 +3,7 @@
 
 import { DEFAULT_MARGIN } from "../analysis/compare.ts";
 import type { QuorumCandidate } from "../analysis/quorum-candidates.ts";
+import { computeWeightedLatencyNs } from "../analysis/quorum-latency.ts";
 import type { FreshLeader } from "../analysis/quorum-leader.ts";
 import type { CheckedSetting } from "../model/quorum-advice.ts";
 import {
@@ -30,7 +31,7 @@ export function summarizeAdvice(all: readonly QuorumCandidate[]): QuorumHeadline
     const closest = all.find(({ checked }) => checked?.isClosest);
     return closest && { sentence: describeClosest(closest), tiles: listTiles(closest, undefined) };
   }
-  const [next] = select("near-tie", "qualifies").sort((a, b) => sumMedians(a) - sumMedians(b));
+  const [next] = select("near-tie", "qualifies").sort((a, b) => weighMedians(a) - weighMedians(b));
   const ties = select("near-tie").length;
   const undecided = select("undecided").map(({ name }) => name);
   let why =
@@ -42,7 +43,7 @@ export function summarizeAdvice(all: readonly QuorumCandidate[]): QuorumHeadline
       `It is one of ${ties + 1} settings that meet all requirements with the lowest median ` +
       `latency (within ${100 * DEFAULT_MARGIN} %).`;
   } else if (next !== undefined) {
-    const percent = Math.round(100 * (1 - sumMedians(best) / sumMedians(next)));
+    const percent = Math.round(100 * (1 - weighMedians(best) / weighMedians(next)));
     why = `It meets all requirements, with ${percent} % lower median latency than the runner-up.`;
   }
   if (undecided.length > 0) why += ` ${formatNames(undecided)} may meet them too.`;
@@ -75,9 +76,9 @@ function describeClosest({ name, checked }: QuorumCandidate): string {
     : `No setting meets all requirements. The closest is ${name}, but ${misses}.`;
 }
 
-/** Returns the latency by which settings are recommended: the median of a read and of a write. */
-export function sumMedians({ checked }: QuorumCandidate): number {
-  return checked === undefined ? 0 : checked.readLatencyNs.p50 + checked.writeLatencyNs.p50;
+/** Returns the latency by which settings are recommended; 0 without stored advice. */
+export function weighMedians({ checked }: QuorumCandidate): number {
+  return checked === undefined ? 0 : computeWeightedLatencyNs(checked);
 }
 
 /** Shows what the requirements cost. */

@@ -1,151 +1,11 @@
-// Summarizes the measurements for each N, R and W, and recommends the cheapest choice that meets
-// the user's requirements. A "loss" is a failure of replicas or of entire data centres.
+// Recommends the cheapest quorum setting that meets the user's requirements. A "loss" is a failure
+// of replicas or of entire data centres.
 
-import { DEFAULT_MARGIN } from "../../../reports/analysis/compare.ts";
-import { hasSteps } from "../../../reports/analysis/steps.ts";
-import { decodeBase64 } from "../../../reports/hdr/codec.ts";
-import { Histogram } from "../../../reports/hdr/histogram.ts";
+import { computeWeightedLatencyNs, isNearTie } from "../../../reports/analysis/quorum-latency.ts";
 import type { QuorumRow } from "../../../reports/model/quorum.ts";
-import type { Row, Staleness } from "../../../reports/model/result.ts";
-import { isFarFromPrediction } from "../../../reports/text/quorum-warnings.ts";
-import { DEFAULT_CENTRE } from "../../measure/centres.ts";
-import type { PlannedRun } from "../../plan/planned-run.ts";
-import { computePercentileRange } from "../../staleness/confidence.ts";
-import {
-  countAwaitedReplicas,
-  countDurableLosses,
-  countTolerableLosses,
-  type Losses,
-  quorumsAlwaysOverlap,
-} from "../../stores/measured-cluster.ts";
-
-const MAJORITY_LEVELS = { read: { level: "QUORUM" }, write: { level: "QUORUM" } } as const;
-
-const READ_OPERATIONS: ReadonlySet<string> = new Set(["READ", "SCAN"]);
-
-const UNCHECKED_READS = { staleReadFraction: null, staleReadInterval: [0, 1] as [number, number] };
-
-/** Summarizes a run on a cluster. It has no `staleness` if its workload is a file. */
-export function summarizeRun(row: Row, run: PlannedRun): QuorumRow {
-  const { cluster, staleness } = row;
-  // `withLoss` is the staleness measured while the nodes in `withLoss.of` were partitioned away.
-  // `pacedRun` describes a second, slower run (pacing.ts). A fault's `of` lists the nodes it hit.
-  const { predicted, lostUpdates, withLoss, pacedRun } = staleness ?? {};
-  const isSteps = hasSteps(row);
-  return {
-    n: cluster!.n,
-    ...computeGuarantees(row, run),
-    level: cluster!.level ?? null,
-    sloppy: cluster!.sloppy ?? false,
-    faults: (row.faults ?? []).map(({ kind, of }) => `${kind} ${of.join("+")}`),
-    fanout: cluster!.fanOut ?? "all",
-    opsPerSec: row.opsPerSec,
-    ...(isSteps && { hasSteps: true }),
-    readLatencyNs: summarizeLatencies(row, (name) => isSteps || READ_OPERATIONS.has(name)),
-    writeLatencyNs: summarizeLatencies(row, (name) => isSteps || !READ_OPERATIONS.has(name)),
-    ...(staleness?.reads ? summarizeStaleReads(staleness) : UNCHECKED_READS),
-    ...summarizeCentres(row),
-    ...(withLoss && { withLoss: { of: withLoss.of, ...summarizeStaleReads(withLoss) } }),
-    ...(pacedRun && { pacedRun }),
-    ...(staleness && isFarFromPrediction(staleness) && { farFromPrediction: true }),
-    predictedStaleFraction: predicted?.staleFraction ?? null,
-    lostUpdates: lostUpdates ?? null,
-    availability: row.availability ?? 1,
-    ...(row.costs === undefined ? {} : { costs: row.costs }),
-  };
-}
-
-function summarizeStaleReads({
-  reads,
-  staleReads,
-  interval,
-  behindMs,
-}: Pick<Staleness, "reads" | "staleReads" | "interval" | "behindMs">) {
-  return {
-    staleReadFraction: reads === 0 ? 0 : staleReads / reads,
-    staleReadInterval: interval,
-    // `behindMs` is how far out of date the stale reads were.
-    ...(behindMs === undefined ? {} : { staleForMs: behindMs }),
-  };
-}
-
-/**
- * Summarizes each run that produced a row.
- *
- * @param rows indexed by run; undefined for a run that produced no row
- */
-export function summarizeQuorumRuns(
-  rows: readonly (Row | undefined)[],
-  runs: readonly PlannedRun[],
-): QuorumRow[] {
-  const byIndex = runs.toSorted((a, b) => a.index - b.index);
-  return byIndex.flatMap((run) => {
-    const row = rows[run.index];
-    return row === undefined ? [] : [summarizeRun(row, run)];
-  });
-}
-
-/**
- * Computes how many replicas reads and writes wait for, and the guarantees that follow. For
- * consistency levels, it also computes the losses that requests survive.
- */
-function computeGuarantees(
-  { cluster }: Row,
-  { target, cluster: planned }: PlannedRun,
-): Pick<QuorumRow, "r" | "w"> & Partial<QuorumRow> {
-  const { n, conflicts, sloppy = false } = cluster!;
-  // A running cluster reports its replicas; without data centres they are all in a single one.
-  const usesPlannedReplicas = target !== "remote" && cluster!.replicas === undefined;
-  const replicas =
-    cluster!.replicas ?? (usesPlannedReplicas ? planned!.replicas : { [DEFAULT_CENTRE]: n });
-  // A linearizable keyspace needs a majority for each key.
-  const isLinearizable = conflicts === "linearizable";
-  const { read, write } = isLinearizable ? MAJORITY_LEVELS : planned!;
-  const guarantees = {
-    r: countAwaitedReplicas(replicas, read, "read"),
-    w: countAwaitedReplicas(replicas, write, "write"),
-    // Whether every read is guaranteed to see all acknowledged writes.
-    promisesFresh: quorumsAlwaysOverlap(replicas, { read, write, sloppy }),
-    // The largest losses that acknowledged writes survive.
-    durableAgainst: countDurableLosses(replicas, write, sloppy),
-  };
-  if (isLinearizable || read.level === undefined || write.level === undefined) return guarantees;
-  const readsSurvive = countTolerableLosses(replicas, read, "read");
-  const writesSurvive = countTolerableLosses(replicas, write, "write");
-  const survives = {
-    nodes: Math.min(readsSurvive.nodes, writesSurvive.nodes),
-    centres: Math.min(readsSurvive.centres, writesSurvive.centres),
-  };
-  const levels = { readLevel: read.level, writeLevel: write.level };
-  return { ...guarantees, ...levels, survives, readsSurvive, writesSurvive };
-}
-
-function summarizeCentres({ cluster, staleness }: Row): Pick<QuorumRow, "centres"> {
-  const counts = Object.entries(staleness?.centres ?? {});
-  if (counts.length === 0) return {};
-  const centres = counts.map(([dc, { reads, staleReads }]) => {
-    const staleReadFraction = reads === 0 ? 0 : staleReads / reads;
-    return [dc, { clients: cluster!.clients![dc]!, reads, staleReads, staleReadFraction }];
-  });
-  return { centres: Object.fromEntries(centres) };
-}
-
-/** Merges the latencies of the selected operations. In an open loop, these are response times. */
-function summarizeLatencies(
-  row: Row,
-  isSelected: (operation: string) => boolean,
-): QuorumRow["readLatencyNs"] {
-  const all = new Histogram();
-  for (const { operation, responseHistogram, serviceHistogram } of row.perOperation) {
-    const text = responseHistogram ?? serviceHistogram;
-    if (text !== undefined && isSelected(operation)) all.add(decodeBase64(text));
-  }
-  const [p50, p99, p999] = all.valuesAtPercentiles([50, 99, 99.9]);
-  const [low, high] = all.valuesAtPercentiles(computePercentileRange(99, all.totalCount));
-  return { p50: p50!, p99: p99!, p999: p999!, p99Interval: [low!, high!] };
-}
-
-// Choosing the recommended quorum
+import type { QuorumSpeed } from "../../../reports/model/quorum-row.ts";
+import type { Losses } from "../../stores/measured-cluster.ts";
+import type { Guarantees } from "./summary.ts";
 
 /** Requirements for a quorum; absent ones are not checked. */
 export interface QuorumRequirements {
@@ -184,11 +44,11 @@ export function toleratesLosses({ nodes, centres }: Losses, required: QuorumRequ
 }
 
 /** Returns whether acknowledged writes survive every loss in the requirements. */
-export function isDurable(row: QuorumRow, required: QuorumRequirements): boolean {
+export function isDurable(row: Guarantees, required: QuorumRequirements): boolean {
   return toleratesLosses(getDurableLosses(row), required);
 }
 
-export function getDurableLosses({ w, durableAgainst }: QuorumRow): Losses {
+export function getDurableLosses({ w, durableAgainst }: Guarantees): Losses {
   return durableAgainst ?? { nodes: Math.max(0, w - 1), centres: 0 };
 }
 
@@ -205,6 +65,14 @@ export type Shortfall =
       readonly of: "reads" | "writes" | "steps";
       readonly ns: number;
       readonly atMost?: number;
+      /** The nodes or data centres that were down during the measurement. */
+      readonly without?: readonly string[];
+    }
+  /** Without `failedRequests`, the cluster did not keep up with a fixed rate. */
+  | {
+      readonly kind: "overloaded";
+      readonly failedRequests?: number;
+      readonly without?: readonly string[];
     }
   | {
       readonly kind: "staleness";
@@ -255,21 +123,14 @@ export function isUndecided(
   });
 }
 
-/**
- * Recommends the row with the lowest latency: the sum of the medians of a read and a write. Each
- * row is one run, whose noise is unknown, so among near ties the smallest quorum (R + W) wins.
- */
+/** Recommends the row with the lowest weighted latency, or the cheapest of its near ties. */
 export function recommendQuorum(
   rows: readonly QuorumRow[],
   requirements: QuorumRequirements,
 ): QuorumAdvice {
   const checked = rows.map((row) => ({ row, shortfalls: findShortfalls(row, requirements) }));
   const qualifying = checked.filter(({ shortfalls }) => shortfalls.length === 0);
-  const lowestNs = Math.min(...qualifying.map(({ row }) => sumLatencies(row, "p50")));
-  const [best, ...nearTies] = qualifying
-    .map(({ row }) => row)
-    .filter((row) => sumLatencies(row, "p50") <= lowestNs * (1 + DEFAULT_MARGIN))
-    .sort((a, b) => a.r + a.w - (b.r + b.w) || compareByCost(a, b));
+  const [best, ...nearTies] = listNearTies(qualifying.map(({ row }) => row));
   if (best !== undefined) return { checked, best, nearTies, nearest: undefined };
   const sumShortfalls = ({ shortfalls }: CheckedQuorum) => {
     return shortfalls.reduce((sum, shortfall) => sum + scoreShortfall(shortfall, requirements), 0);
@@ -300,15 +161,34 @@ export function recommendDurableQuorum(
   );
 }
 
-/** Returns the latency of a read plus that of a write, in nanoseconds. */
-export function sumLatencies(row: QuorumRow, percentile: "p50" | "p99"): number {
-  return row.readLatencyNs[percentile] + row.writeLatencyNs[percentile];
+/** Shares are rounded to this step, so that 49.8 % reads do not decide a tie. */
+const READ_SHARE_STEP = 0.05;
+
+/**
+ * Returns the rows whose latency cannot be told from the lowest. Waiting for more replicas is never
+ * faster, so those that wait for the fewest in an average request come first.
+ */
+function listNearTies(rows: readonly QuorumRow[]): QuorumRow[] {
+  const estimate = (row: QuorumRow) => {
+    return { value: computeWeightedLatencyNs(row), error: row.costProfile?.error.p50 };
+  };
+  const sorted = rows.toSorted(compareByCost);
+  const [fastest] = sorted;
+  if (fastest === undefined) return [];
+  // A side without requests keeps a small weight, so that its smaller quorum wins.
+  const weigh = (share: number) => Math.max(1, Math.round(share / READ_SHARE_STEP));
+  const { readShare = 0.5 } = fastest;
+  const countReplicas = ({ r, w }: QuorumRow) => weigh(readShare) * r + weigh(1 - readShare) * w;
+  return sorted
+    .filter((row) => isNearTie(estimate(row), estimate(fastest)))
+    .sort((a, b) => countReplicas(a) - countReplicas(b));
 }
 
 function compareByCost(a: QuorumRow, b: QuorumRow): number {
+  const sumP99s = (row: QuorumRow) => row.readLatencyNs.p99 + row.writeLatencyNs.p99;
   return (
-    sumLatencies(a, "p50") - sumLatencies(b, "p50") ||
-    sumLatencies(a, "p99") - sumLatencies(b, "p99") ||
+    computeWeightedLatencyNs(a) - computeWeightedLatencyNs(b) ||
+    sumP99s(a) - sumP99s(b) ||
     (a.staleReadFraction ?? 0) - (b.staleReadFraction ?? 0)
   );
 }
@@ -338,6 +218,8 @@ function scoreShortfall(shortfall: Shortfall, requirements: QuorumRequirements):
   const { staleness = 0, surviveNodes = 0, surviveCentres = 0 } = requirements;
   const sides = "of" in shortfall && shortfall.of === "requests" ? 2 : 1;
   switch (shortfall.kind) {
+    case "overloaded":
+      return 2;
     case "durable":
       return 1;
     case "p99":
@@ -356,18 +238,58 @@ function scoreShortfall(shortfall: Shortfall, requirements: QuorumRequirements):
 }
 
 function findShortfalls(row: QuorumRow, requirements: QuorumRequirements): Shortfall[] {
-  const sides = row.hasSteps ? (["steps"] as const) : (["reads", "writes"] as const);
   return [
-    ...sides.flatMap((side) => {
-      const latencyNs = side === "reads" ? row.readLatencyNs : row.writeLatencyNs;
-      return findLatencyShortfalls(side, latencyNs, getP99LimitNs(side, requirements));
+    ...findSpeedShortfalls(row, row, requirements),
+    ...(row.duringLoss ?? []).flatMap((loss) => {
+      const shortfalls = findSpeedShortfalls(row, loss, requirements);
+      return shortfalls.map((shortfall) => ({ ...shortfall, without: loss.of }));
     }),
-    ...findSurvivalShortfalls(row, requirements),
-    ...(requirements.durable === true && !isDurable(row, requirements)
-      ? [{ kind: "durable", ...getDurableLosses(row) } as const]
-      : []),
+    ...findComputedShortfalls(row, requirements),
     ...findStalenessShortfalls(row, requirements),
   ];
+}
+
+/** Finds the shortfalls that follow from the setting, without a measurement. */
+export function findComputedShortfalls(
+  setting: Guarantees & Pick<QuorumRow, "n" | "level">,
+  requirements: QuorumRequirements,
+): Shortfall[] {
+  return [
+    ...findSurvivalShortfalls(setting, requirements),
+    ...(requirements.durable === true && !isDurable(setting, requirements)
+      ? [{ kind: "durable", ...getDurableLosses(setting) } as const]
+      : []),
+  ];
+}
+
+/** Whether the row would miss a p99 limit if the simulation were too fast by its usual error. */
+export function isWithinErrorOfLimit(row: QuorumRow, requirements: QuorumRequirements): boolean {
+  const error = row.costProfile?.error.p99;
+  if (error === undefined) return false;
+  return [row, ...(row.duringLoss ?? [])].some((speed) => {
+    return listSides(row, speed).some(([side, { p99 }]) => {
+      return p99 * (1 + error) > getP99LimitNs(side, requirements);
+    });
+  });
+}
+
+function listSides({ hasSteps }: QuorumRow, { readLatencyNs, writeLatencyNs }: QuorumSpeed) {
+  if (hasSteps) return [["steps", writeLatencyNs] as const];
+  return [["reads", readLatencyNs] as const, ["writes", writeLatencyNs] as const];
+}
+
+/** The latencies of an overloaded run are not checked, since they describe no steady state. */
+function findSpeedShortfalls(
+  row: QuorumRow,
+  speed: QuorumSpeed,
+  requirements: QuorumRequirements,
+): Shortfall[] {
+  const { overloaded, failedRequests } = speed;
+  if (overloaded) return [{ kind: "overloaded" }];
+  if (failedRequests !== undefined) return [{ kind: "overloaded", failedRequests }];
+  return listSides(row, speed).flatMap(([side, latencyNs]) => {
+    return findLatencyShortfalls(side, latencyNs, getP99LimitNs(side, requirements));
+  });
 }
 
 function findLatencyShortfalls(
@@ -379,7 +301,10 @@ function findLatencyShortfalls(
   return [{ kind: "p99", of, ns, ...(low <= limit && { atMost }) }];
 }
 
-function findSurvivalShortfalls(row: QuorumRow, requirements: QuorumRequirements): Shortfall[] {
+function findSurvivalShortfalls(
+  row: Guarantees & Pick<QuorumRow, "n" | "level">,
+  requirements: QuorumRequirements,
+): Shortfall[] {
   const { n, r, w, survives, readsSurvive = survives, writesSurvive = survives } = row;
   const { surviveNodes = 0, surviveCentres = 0 } = requirements;
   if (survives === undefined) {

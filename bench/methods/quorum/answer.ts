@@ -7,6 +7,7 @@ import { DEFAULT_MARGIN } from "../../../reports/analysis/compare.ts";
 import type { QuorumRow } from "../../../reports/model/quorum.ts";
 import type { Result, Row } from "../../../reports/model/result.ts";
 import {
+  formatCountWithNoun,
   formatDuration,
   formatNames,
   formatNanoseconds,
@@ -26,9 +27,9 @@ import {
   recommendDurableQuorum,
   requiresLossTolerance,
   type Shortfall,
-  summarizeRun,
 } from "./advice.ts";
 import { acceptsWrites, listDurableLevels } from "./pairs.ts";
+import { summarizeRun } from "./summary.ts";
 
 export const ONE_RUN_NOTE =
   "Each setting was measured once, so the run-to-run variation is unknown.";
@@ -236,6 +237,10 @@ function describePartition(names: readonly string[] | undefined): string {
   return names === undefined ? "" : ` with ${names.join(", ")} partitioned away`;
 }
 
+function describeOutage(names: readonly string[] | undefined): string {
+  return names === undefined ? "" : ` with ${names.join(", ")} down`;
+}
+
 function describeSurvival({ n, r, w, readsSurvive, writesSurvive }: QuorumRow): string {
   const describe = (nodes: number, centres: number) => {
     const lost = describeLoss(nodes, centres);
@@ -282,15 +287,23 @@ export function formatQuorumName({ r, w, level, readLevel, writeLevel }: QuorumR
  */
 export function describeShortfall(shortfall: Shortfall, requirements: QuorumRequirements): string {
   const { staleness = 0 } = requirements;
+  if (shortfall.kind === "overloaded") {
+    const { failedRequests, without } = shortfall;
+    const when = describeOutage(without);
+    if (failedRequests === undefined) return `it is overloaded at this rate${when}`;
+    const failed = formatCountWithNoun(failedRequests, "request");
+    return `it is overloaded or unavailable${when}: ${failed} failed`;
+  }
   if (shortfall.kind === "p99") {
     const { atMost, ns } = shortfall;
+    const when = describeOutage(shortfall.without);
     const [value, limitText] = [atMost ?? ns, getP99LimitNs(shortfall.of, requirements)].map(
       formatNanoseconds,
     );
     const limit = `${value === limitText ? "just above the limit of" : "above"} ${limitText}`;
-    if (atMost === undefined) return `p99 of ${shortfall.of} is ${value}, ${limit}`;
+    if (atMost === undefined) return `p99 of ${shortfall.of} is ${value}${when}, ${limit}`;
     return (
-      `p99 of ${shortfall.of} may be up to ${value}, ${limit} ` +
+      `p99 of ${shortfall.of} may be up to ${value}${when}, ${limit} ` +
       "(increase --operations for a conclusive result)"
     );
   }

@@ -25,6 +25,7 @@ import {
   type Metric,
   readSamples,
 } from "../../../reports/analysis/metrics.ts";
+import { computeWeightedLatencyNs } from "../../../reports/analysis/quorum-latency.ts";
 import { rank } from "../../../reports/analysis/ranking.ts";
 import { findProblem } from "../../../reports/analysis/validity.ts";
 import type { QuorumRow } from "../../../reports/model/quorum.ts";
@@ -32,7 +33,8 @@ import type { Result, Row } from "../../../reports/model/result.ts";
 import { formatNames } from "../../../reports/text/format.ts";
 import { listQuorumWarnings } from "../../../reports/text/quorum-warnings.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
-import { recommendQuorum, sumLatencies, summarizeRun } from "./advice.ts";
+import { recommendQuorum } from "./advice.ts";
+import { summarizeRun } from "./summary.ts";
 
 interface Setting {
   readonly name: string;
@@ -83,7 +85,7 @@ function summarize(
 function recommend(settings: readonly Setting[]): string {
   const fresh = settings.filter(({ summaries }) => {
     const { checked } = recommendQuorum([...summaries.values()], { staleness: 0 });
-    return checked.every(({ shortfalls }) => shortfalls.length === 0);
+    return checked.every(({ shortfalls }) => shortfalls.every(({ kind }) => kind !== "staleness"));
   });
   const [candidates, metric, describe] =
     fresh.length > 0
@@ -102,8 +104,8 @@ function describeFastest(settings: readonly Setting[]): string {
   const among = "among the settings without stale reads";
   if (settings.length === 1)
     return `Recommended: ${settings[0]!.name}, the only candidate ${among}`;
-  const lead = findLead(settings, MEDIAN_LATENCY, (summary) => sumLatencies(summary, "p50"));
-  if ("tie" in lead) return `${among}, the lowest latency (median read plus write) ${lead.tie}`;
+  const lead = findLead(settings, MEDIAN_LATENCY, computeWeightedLatencyNs);
+  if ("tie" in lead) return `${among}, the lowest latency (weighted medians) ${lead.tie}`;
   return `Recommended: ${lead.best.name}; ${among}, it has the lowest latency, ${lead.ratio}`;
 }
 

@@ -31,6 +31,7 @@ export function toStoredAdvice(
       }),
       readLatencyNs: { p50: row.readLatencyNs.p50, p99: row.readLatencyNs.p99 },
       writeLatencyNs: { p50: row.writeLatencyNs.p50, p99: row.writeLatencyNs.p99 },
+      ...(row.readShare !== undefined && { readShare: row.readShare }),
       promisesFresh: row.promisesFresh === true,
       isDurable: isDurable(row, required),
     };
@@ -61,6 +62,8 @@ function classifyShortfall(shortfall: Shortfall): CheckedSetting["misses"][numbe
   switch (shortfall.kind) {
     case "p99":
       return shortfall.of === "reads" ? "read-p99" : "write-p99";
+    case "overloaded":
+      return "overload";
     case "staleness":
       return "staleness";
     case "durable":

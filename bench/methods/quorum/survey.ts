@@ -25,7 +25,6 @@ import {
   recommendQuorum,
   requiresLossTolerance,
   type Shortfall,
-  summarizeRun,
 } from "./advice.ts";
 import { mergePacedRun, planPacedRun } from "./pacing.ts";
 import {
@@ -37,6 +36,7 @@ import {
   walkStalenessBoundary,
 } from "./pairs.ts";
 import type { GivenLevels, Question } from "./questions.ts";
+import { summarizeRun } from "./summary.ts";
 import type { SweepOutcome } from "./sweep.ts";
 
 interface SurveyOptions {

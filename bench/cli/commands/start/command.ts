@@ -9,8 +9,9 @@ import { type TextLine, withStyle } from "../../../../reports/text/table.ts";
 import { describeOperationMix, labelWorkload } from "../../../../reports/text/workload-names.ts";
 import { formatTimestampName } from "../../../measure/result.ts";
 import { formatChoices } from "../../../methods/choose/format-choice.ts";
-import { recommendQuorum, summarizeQuorumRuns } from "../../../methods/quorum/advice.ts";
+import { recommendQuorum } from "../../../methods/quorum/advice.ts";
 import { listWarnings, ONE_RUN_NOTE } from "../../../methods/quorum/answer.ts";
+import { summarizeQuorumRuns } from "../../../methods/quorum/summary.ts";
 import {
   prepareStart,
   type StartDetails,

@@ -168,3 +168,62 @@ test("among quorums with nearly equal latency, the smallest is recommended", () 
   expect(recommendQuorum([large, near], {})).toMatchObject({ best: near, nearTies: [large] });
   expect(recommendQuorum([large, far], {})).toMatchObject({ best: large, nearTies: [] });
 });
+
+const withError = (row: QuorumRow, error: number): QuorumRow => {
+  const costProfile = { name: "x", digest: "0", error: { throughput: 0, p50: error, p99: error } };
+  return { ...row, costProfile };
+};
+
+test.each([
+  [0.95, 0, "1 3"],
+  [0.05, 0, "3 1"],
+  [0.95, 0.5, "1 3"],
+  [0.05, 0.5, "3 1"],
+])("with a read share of %f and a model error of %f, %s is best", (readShare, error, expected) => {
+  // The unweighted sum is lowest where the frequent request waits for all replicas.
+  const rows = ROWS.map((row) => {
+    const rare = readShare > 0.5 ? "writeLatencyNs" : "readLatencyNs";
+    const slower = { ...row[rare], p50: 2 * row[rare].p50 };
+    return withError({ ...row, [rare]: slower, readShare }, error);
+  });
+  const { best } = recommendQuorum(rows, { staleness: 0 });
+  expect(`${best!.r} ${best!.w}`).toBe(expected);
+});
+
+test("a lead within the errors of the model is a tie, which the fewest replicas win", () => {
+  const createTimedRow = (r: number, w: number, p50: number, readShare: number) => {
+    const latency = { p50, p99: p50, p999: p50 };
+    const row = { ...createRow(r, w), readLatencyNs: latency, writeLatencyNs: latency, readShare };
+    return withError(row, 0.1);
+  };
+  const fastest = createTimedRow(3, 1, 100, 0.95);
+  const [near, far] = [createTimedRow(1, 3, 122, 0.95), createTimedRow(1, 3, 123, 0.95)];
+  expect(recommendQuorum([fastest, near], {})).toMatchObject({ best: near, nearTies: [fastest] });
+  expect(recommendQuorum([fastest, far], {})).toMatchObject({ best: fastest, nearTies: [] });
+  // A share that differs from a half only by chance leaves the decision to the latency.
+  const even = [createTimedRow(1, 3, 110, 0.502), createTimedRow(3, 1, 100, 0.502)];
+  expect(recommendQuorum(even, {}).best).toBe(even[1]);
+});
+
+test("an overloaded setting is never recommended, nor is one whose requests failed", () => {
+  const [row, other] = [ROWS[0]!, ROWS[1]!];
+  const findShortfalls = (changed: Partial<QuorumRow>) => {
+    const { best, checked } = recommendQuorum([{ ...row, ...changed }, other], {});
+    expect(best).toBe(other);
+    return checked[0]!.shortfalls;
+  };
+  expect(findShortfalls({ overloaded: true })).toEqual([{ kind: "overloaded" }]);
+  expect(findShortfalls({ failedRequests: 3 })).toEqual([
+    { kind: "overloaded", failedRequests: 3 },
+  ]);
+  expect(findShortfalls({ duringLoss: [{ ...row, overloaded: true, of: ["n3"] }] })).toEqual([
+    { kind: "overloaded", without: ["n3"] },
+  ]);
+});
+
+test("latency limits also apply during a loss", () => {
+  const row = { ...ROWS[0]!, duringLoss: [{ ...ROWS[1]!, of: ["n3"] }] };
+  expect(recommendQuorum([row], { p99Ns: 3e6 }).checked[0]!.shortfalls).toEqual([
+    { kind: "p99", of: "writes", ns: 4e6, without: ["n3"] },
+  ]);
+});

@@ -1,0 +1,168 @@
+// Summarizes the run of one quorum setting as a row of `quorum --json`. A "loss" is a failure of
+// replicas or of entire data centres.
+
+import { isOverloaded } from "../../../reports/analysis/overload.ts";
+import { computeReadShare, OPERATIONS_BY_SIDE } from "../../../reports/analysis/quorum-latency.ts";
+import { hasSteps } from "../../../reports/analysis/steps.ts";
+import { decodeBase64 } from "../../../reports/hdr/codec.ts";
+import { Histogram } from "../../../reports/hdr/histogram.ts";
+import type { QuorumRow } from "../../../reports/model/quorum.ts";
+import type { QuorumSpeed } from "../../../reports/model/quorum-row.ts";
+import type { Row, Staleness } from "../../../reports/model/result.ts";
+import { isFarFromPrediction } from "../../../reports/text/quorum-warnings.ts";
+import { DEFAULT_CENTRE } from "../../measure/centres.ts";
+import type { PlannedRun } from "../../plan/planned-run.ts";
+import { computePercentileRange } from "../../staleness/confidence.ts";
+import {
+  type ByCentre,
+  countAwaitedReplicas,
+  countDurableLosses,
+  countTolerableLosses,
+  type MeasuredCluster,
+  quorumsAlwaysOverlap,
+} from "../../stores/measured-cluster.ts";
+
+const MAJORITY_LEVELS = { read: { level: "QUORUM" }, write: { level: "QUORUM" } } as const;
+
+const UNCHECKED_READS = { staleReadFraction: null, staleReadInterval: [0, 1] as [number, number] };
+
+/** Summarizes a run on a cluster. It has no `staleness` if its workload is a file. */
+export function summarizeRun(row: Row, run: PlannedRun): QuorumRow {
+  const { cluster, staleness } = row;
+  // `withLoss` is the staleness measured while the nodes in `withLoss.of` were partitioned away.
+  // `pacedRun` describes a second, slower run (pacing.ts). A fault's `of` lists the nodes it hit.
+  const { predicted, lostUpdates, withLoss, pacedRun } = staleness ?? {};
+  const { costProfile } = cluster!;
+  const readShare = computeReadShare(row);
+  return {
+    n: cluster!.n,
+    ...computeRunGuarantees(row, run),
+    level: cluster!.level ?? null,
+    sloppy: cluster!.sloppy ?? false,
+    faults: (row.faults ?? []).map(({ kind, of }) => `${kind} ${of.join("+")}`),
+    fanout: cluster!.fanOut ?? "all",
+    ...summarizeSpeed(row),
+    ...(hasSteps(row) && { hasSteps: true }),
+    ...(readShare !== undefined && { readShare }),
+    ...(costProfile && { costProfile }),
+    ...(row.target === "sim" && costProfile === undefined && { hasNoCapacity: true }),
+    ...(staleness?.reads ? summarizeStaleReads(staleness) : UNCHECKED_READS),
+    ...summarizeCentres(row),
+    ...(withLoss && { withLoss: { of: withLoss.of, ...summarizeStaleReads(withLoss) } }),
+    ...(pacedRun && { pacedRun }),
+    ...(staleness && isFarFromPrediction(staleness) && { farFromPrediction: true }),
+    predictedStaleFraction: predicted?.staleFraction ?? null,
+    lostUpdates: lostUpdates ?? null,
+    availability: row.availability ?? 1,
+    ...(row.costs === undefined ? {} : { costs: row.costs }),
+  };
+}
+
+export function summarizeSpeed(row: Row): QuorumSpeed {
+  return {
+    opsPerSec: row.opsPerSec,
+    readLatencyNs: summarizeLatencies(row, OPERATIONS_BY_SIDE.reads),
+    writeLatencyNs: summarizeLatencies(row, OPERATIONS_BY_SIDE.writes),
+    ...(isOverloaded(row) && { overloaded: true }),
+    ...(row.errors > 0 && { failedRequests: row.errors }),
+  };
+}
+
+function summarizeStaleReads({
+  reads,
+  staleReads,
+  interval,
+  behindMs,
+}: Pick<Staleness, "reads" | "staleReads" | "interval" | "behindMs">) {
+  return {
+    staleReadFraction: reads === 0 ? 0 : staleReads / reads,
+    staleReadInterval: interval,
+    // `behindMs` is how far out of date the stale reads were.
+    ...(behindMs === undefined ? {} : { staleForMs: behindMs }),
+  };
+}
+
+/**
+ * Summarizes each run that produced a row.
+ *
+ * @param rows indexed by run; undefined for a run that produced no row
+ */
+export function summarizeQuorumRuns(
+  rows: readonly (Row | undefined)[],
+  runs: readonly PlannedRun[],
+): QuorumRow[] {
+  const byIndex = runs.toSorted((a, b) => a.index - b.index);
+  return byIndex.flatMap((run) => {
+    const row = rows[run.index];
+    return row === undefined ? [] : [summarizeRun(row, run)];
+  });
+}
+
+/** What follows from a setting without a measurement. */
+export type Guarantees = Pick<QuorumRow, "r" | "w"> & Partial<QuorumRow>;
+
+function computeRunGuarantees(
+  { cluster }: Row,
+  { target, cluster: planned }: PlannedRun,
+): Guarantees {
+  const { n, conflicts, sloppy = false } = cluster!;
+  // A running cluster reports its replicas; without data centres they are all in a single one.
+  const usesPlannedReplicas = target !== "remote" && cluster!.replicas === undefined;
+  const replicas =
+    cluster!.replicas ?? (usesPlannedReplicas ? planned!.replicas : { [DEFAULT_CENTRE]: n });
+  return computeGuarantees(replicas, planned!, sloppy, conflicts === "linearizable");
+}
+
+/**
+ * Computes how many replicas reads and writes wait for, and the guarantees that follow. For
+ * consistency levels, it also computes the losses that requests survive.
+ */
+export function computeGuarantees(
+  replicas: ByCentre,
+  quorum: Pick<MeasuredCluster, "read" | "write">,
+  sloppy = false,
+  isLinearizable = false,
+): Guarantees {
+  // A linearizable keyspace needs a majority for each key.
+  const { read, write } = isLinearizable ? MAJORITY_LEVELS : quorum;
+  const guarantees = {
+    r: countAwaitedReplicas(replicas, read, "read"),
+    w: countAwaitedReplicas(replicas, write, "write"),
+    // Whether every read is guaranteed to see all acknowledged writes.
+    promisesFresh: quorumsAlwaysOverlap(replicas, { read, write, sloppy }),
+    // The largest losses that acknowledged writes survive.
+    durableAgainst: countDurableLosses(replicas, write, sloppy),
+  };
+  if (isLinearizable || read.level === undefined || write.level === undefined) return guarantees;
+  const readsSurvive = countTolerableLosses(replicas, read, "read");
+  const writesSurvive = countTolerableLosses(replicas, write, "write");
+  const survives = {
+    nodes: Math.min(readsSurvive.nodes, writesSurvive.nodes),
+    centres: Math.min(readsSurvive.centres, writesSurvive.centres),
+  };
+  const levels = { readLevel: read.level, writeLevel: write.level };
+  return { ...guarantees, ...levels, survives, readsSurvive, writesSurvive };
+}
+
+function summarizeCentres({ cluster, staleness }: Row): Pick<QuorumRow, "centres"> {
+  const counts = Object.entries(staleness?.centres ?? {});
+  if (counts.length === 0) return {};
+  const centres = counts.map(([dc, { reads, staleReads }]) => {
+    const staleReadFraction = reads === 0 ? 0 : staleReads / reads;
+    return [dc, { clients: cluster!.clients![dc]!, reads, staleReads, staleReadFraction }];
+  });
+  return { centres: Object.fromEntries(centres) };
+}
+
+/** Merges the latencies of the operations, or of all steps. An open loop has response times. */
+function summarizeLatencies(row: Row, names: readonly string[]): QuorumRow["readLatencyNs"] {
+  const isSelected = (operation: string) => hasSteps(row) || names.includes(operation);
+  const all = new Histogram();
+  for (const { operation, responseHistogram, serviceHistogram } of row.perOperation) {
+    const text = responseHistogram ?? serviceHistogram;
+    if (text !== undefined && isSelected(operation)) all.add(decodeBase64(text));
+  }
+  const [p50, p99, p999] = all.valuesAtPercentiles([50, 99, 99.9]);
+  const [low, high] = all.valuesAtPercentiles(computePercentileRange(99, all.totalCount));
+  return { p50: p50!, p99: p99!, p999: p999!, p99Interval: [low!, high!] };
+}
