@@ -144,7 +144,7 @@ export interface QuorumSpec {
    * --workload <name,...>: a name, YCSB file, workload file, trace or model (default: write-read)
    */
   readonly workload?: OneOrMore<string | number> | undefined;
-  /** --engine <name>: storage engine of every node (default: memory) */
+  /** --engine <name,...>: storage engine of every node (default: memory) */
   readonly engine?: OneOrMore<string | number> | undefined;
   /** --conflicts <mode>: lww, dvv or vector-clock (default: lww) */
   readonly conflicts?: OneOrMore<string | number> | undefined;
@@ -170,9 +170,23 @@ export interface QuorumSpec {
    * none)
    */
   readonly memory?: OneOrMore<string | number> | undefined;
+  /** --nodes <n>: number of nodes in the cluster (default: --n) */
+  readonly nodes?: OneOrMore<string | number> | undefined;
+  /**
+   * --costs <profile>: CPU costs of simulated nodes: auto for the engine's built-in profile, a
+   * file from `quorum --calibrate`, or none for nodes of unlimited speed (default: auto)
+   */
+  readonly costs?: OneOrMore<string | number> | undefined;
+  /** --slow <factor>: multiplies the CPU time of the last node, such as 4 (default: 1) */
+  readonly slow?: OneOrMore<string | number> | undefined;
+  /**
+   * --hedge <off|on>: speculative reads: a read that is slower than usual goes to one more replica
+   * (default: off)
+   */
+  readonly hedge?: OneOrMore<string | number> | undefined;
   /** --records <n>: records to load before measuring (not timed) (default: 1000) */
   readonly records?: OneOrMore<string | number> | undefined;
-  /** --operations <n>: operations to measure (default: 20000) */
+  /** --operations <n>: operations to measure (default: 20000, or more if --rate needs it) */
   readonly operations?: OneOrMore<string | number> | undefined;
   /** --cold: measure without warm-up, and with the store's files evicted from the page cache */
   readonly cold?: boolean | undefined;
@@ -188,13 +202,21 @@ export interface QuorumSpec {
    * workload file
    */
   readonly property?: OneOrMore<string | number> | undefined;
-  /** --clients <n>: logical clients (default: 64) */
+  /** --clients <n>: logical clients (default: 64, or more if --rate needs it) */
   readonly clients?: OneOrMore<string | number> | undefined;
   /**
    * --think-time <time>: pause between a response and the client's next operation, such as 5ms
    * (default: none)
    */
   readonly thinkTime?: OneOrMore<string | number> | undefined;
+  /**
+   * --rate <ops>: operations per second, regardless of how fast the store responds (default: none)
+   */
+  readonly rate?: OneOrMore<string | number> | undefined;
+  /**
+   * --arrivals <law>: arrival process when a rate is set: constant or poisson (default: constant)
+   */
+  readonly arrivals?: OneOrMore<string | number> | undefined;
   /**
    * --wait-for-compactions: writes wait until no compaction is due, to measure amplification in a
    * steady state

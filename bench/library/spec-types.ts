@@ -100,6 +100,13 @@ interface ClusterSettings {
    * Default: lan.
    */
   readonly latency?: OneOrMore<string> | undefined;
+  /**
+   * CPU costs of simulated nodes: auto for the engine's built-in profile, a file from `quorum
+   * --calibrate`, or none for nodes of unlimited speed. Default: auto.
+   */
+  readonly costs?: OneOrMore<string> | undefined;
+  /** Multiplies the CPU time of the last node, such as 4. Default: 1. */
+  readonly slow?: OneOrMore<number | string> | undefined;
 }
 
 interface KeyspaceSettings {
@@ -186,6 +193,11 @@ interface ConsistencySettings {
   readonly pw?: OneOrMore<number | string> | undefined;
   /** Replicas that a read is sent to: all, or only r of them. Default: all. */
   readonly fanOut?: OneOrMore<"all" | "r"> | undefined;
+  /**
+   * Speculative reads: a read that is slower than usual goes to one more replica. Requires fan-out
+   * r. Default: off.
+   */
+  readonly hedge?: OneOrMore<"off" | "on" | boolean> | undefined;
   /** Read repair of stale replicas: background, blocking, off. Default: background. */
   readonly repair?: OneOrMore<"background" | "blocking" | "off"> | undefined;
 }

@@ -29,8 +29,11 @@ export interface OpenLoadModel {
   readonly ratePerSec: number;
   /** Change of the rate, only with a shared schedule; the default is a constant rate. */
   readonly change?: RateChange;
-  /** One schedule for all clients, or one for each (YCSB's -target; constant rate only). */
-  readonly schedule: "shared" | "client";
+  /**
+   * One schedule for all clients, or one for each (YCSB's -target; constant rate only). A `pool` is
+   * shared too, but reuses the client that became free last, so that spare clients have no effect.
+   */
+  readonly schedule: "shared" | "pool" | "client";
   /**
    * If present, operations arrive at the recorded times of a trace, this many times as fast.
    * `ratePerSec` is then their mean rate, and `arrivals` does not apply.
@@ -79,9 +82,10 @@ export function createDispatch(model: OpenLoadModel, options: DispatchOptions): 
   const { ratePerSec } = model;
   const { startNs, quotas, seed } = options;
   const count = quotas.length;
-  if (model.schedule === "shared") {
+  if (model.schedule !== "client") {
     const total = quotas.reduce((sum, quota) => sum + quota, 0);
-    return new SharedQueue(createArrivals(model, startNs, seed), count, total);
+    const arrivals = createArrivals(model, startNs, seed);
+    return new SharedQueue(arrivals, count, total, model.schedule === "pool");
   }
   // YCSB starts throttled clients at a random time within their first period. Spacing them evenly
   // instead gives the requested total rate from the start.

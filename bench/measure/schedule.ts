@@ -67,6 +67,11 @@ export class ClientQueue {
     this.size--;
     return client;
   }
+
+  takeLast(): number {
+    assert(this.size > 0, "no client is free");
+    return this.#clients[(this.#head + --this.size) % this.#clients.length]!;
+  }
 }
 
 /** One schedule for all clients, which are taken in the order in which they became free. */
@@ -74,11 +79,16 @@ export class SharedQueue implements Dispatch {
   readonly #arrivals: ArrivalTimes;
   readonly #limit: number;
   readonly #free: ClientQueue;
+  readonly #isPool: boolean;
   #nextNs: number;
   taken = 0;
 
-  /** @param limit total number of operations; Infinity if unlimited */
-  constructor(arrivals: ArrivalTimes, clients: number, limit: number) {
+  /**
+   * @param limit total number of operations; Infinity if unlimited
+   * @param isPool whether the client that became free last is taken first instead
+   */
+  constructor(arrivals: ArrivalTimes, clients: number, limit: number, isPool = false) {
+    this.#isPool = isPool;
     this.#arrivals = arrivals;
     this.#limit = limit;
     this.#free = new ClientQueue(clients);
@@ -91,7 +101,7 @@ export class SharedQueue implements Dispatch {
   }
 
   take(): number {
-    const client = this.#free.take();
+    const client = this.#isPool ? this.#free.takeLast() : this.#free.take();
     this.taken++;
     this.#nextNs = this.taken < this.#limit ? this.#arrivals.next() : Number.POSITIVE_INFINITY;
     return client;

@@ -76,6 +76,8 @@ interface RealTimeEnvironment
 
 const REPLICATION_WAIT_NS = 1e9;
 const LOADING_CLIENTS = 64;
+/** A fixed rate may have far more clients, whose simultaneous inserts would time out. */
+const LOADING_CLIENTS_MAX = 1024;
 
 /** Cluster and server targets are imported lazily, so virtual-time threads never load them. */
 const TARGETS = {
@@ -439,7 +441,7 @@ class Execution {
       operations: 0,
       warmupOperations: 0,
       latency: false,
-      clients: target === "engine" ? 1 : clients,
+      clients: target === "engine" ? 1 : Math.min(LOADING_CLIENTS_MAX, clients),
       offer: { kind: "closed" },
       insertRetry: { limit: 3, delayNs: () => 1e8, keepGoing: false },
       // An earlier run may have left records that still carry its staleness-check stamps.

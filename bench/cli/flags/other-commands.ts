@@ -18,7 +18,7 @@ const ADVICE: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   },
   engines: { "--shard": `for shards, ${IN_EXPERIMENT}`, "--deadline": FIXED_PLAN },
   quorum: {
-    "--rate --speed --time": `for any load but a closed loop of --operations, ${IN_EXPERIMENT}`,
+    "--speed --time": `its runs end after --operations; for other loads, ${IN_EXPERIMENT}`,
     "--store --shard": IN_EXPERIMENT,
     "--trace --benchmarks": "use --workload",
     "--deadline": FIXED_PLAN,

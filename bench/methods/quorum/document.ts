@@ -47,7 +47,8 @@ export function createDocument(answers: readonly Findings[]): QuorumDocument {
           : summarizeDurability(advice, requirements))),
       ...(warnings.length > 0 && { warnings: [...warnings] }),
       ...(answer === undefined ? {} : { answer }),
-      ...(dc === undefined ? {} : { centres: cluster.nodes, wanMs, leftOut: [...leftOut] }),
+      ...(dc === undefined ? {} : { centres: cluster.nodes, wanMs }),
+      ...((dc !== undefined || leftOut.length > 0) && { leftOut: [...leftOut] }),
     };
     return { ...document, factors };
   });

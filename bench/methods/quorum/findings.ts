@@ -8,6 +8,7 @@ import { formatFactors } from "../../plan/format-plan.ts";
 import { type QuorumAdvice, recommendQuorum } from "./advice.ts";
 import { composeAnswer, listWarnings } from "./answer.ts";
 import type { Question } from "./questions.ts";
+import { listRateWarnings } from "./rate.ts";
 import type { QuorumSurvey } from "./survey.ts";
 
 export interface Findings {
@@ -37,9 +38,12 @@ export function collectFindings(
   const { requirements, cluster } = question;
   const partial = survey.isPartial();
   const advice = partial ? undefined : recommendQuorum(survey.summarize(), requirements);
-  const warnings = partial ? [] : listWarnings(survey.listRuns());
+  const rows = survey.listRuns().map(({ row }) => row);
+  const warnings = partial
+    ? []
+    : [...listRateWarnings(rows, question.clientsNeeded), ...listWarnings(survey.listRuns())];
   const findings = { question, partial, survey, leftOut, warnings };
-  const text = explainWithheldVerdict([{ rows: survey.listRuns().map(({ row }) => row) }]);
+  const text = explainWithheldVerdict([{ rows }]);
   if (advice !== undefined && text !== undefined) {
     const about = ["The measurements cover only the other commands.", ...warnings];
     const none = { ...advice, best: undefined, nearTies: [], nearest: undefined };

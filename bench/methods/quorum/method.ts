@@ -10,7 +10,6 @@
 
 import { loadEngine } from "../../../engines/registry.ts";
 import type { QuorumDocument } from "../../../reports/model/quorum.ts";
-import { loadCostProfile } from "../../costs/profile.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
 import { listTraces } from "../../plan/user-code.ts";
 import { hashInputs } from "../../plan/user-modules.ts";
@@ -23,12 +22,13 @@ import type { Spec } from "../../spec/fields.ts";
 import { omitFileSizes } from "../../spec/workload-source.ts";
 import { checkDataFolder } from "../../system/folders.ts";
 import { UsageError } from "../../system/usage.ts";
+import { continuesWithoutCosts } from "./costs.ts";
 import { createDocument } from "./document.ts";
 import { collectFindings, type Findings, formatQuestionLabel } from "./findings.ts";
 import { describePlan, type PlannedQuestion, planQuestion } from "./plan.ts";
-import { parseQuestions } from "./questions.ts";
+import { parseQuestions, type Question } from "./questions.ts";
 import { summarizeAnswers } from "./result.ts";
-import { completeSpec, QUORUM_FIELDS, type QuorumValues } from "./spec.ts";
+import { completeSpec, QUORUM_FIELDS } from "./spec.ts";
 import { QuorumSurvey, surveyQuestion } from "./survey.ts";
 import { measureSweep, type SweepOptions } from "./sweep.ts";
 
@@ -58,7 +58,8 @@ export async function prepareQuorum(
   { dir, outputFlags, source, onAnswer }: QuorumOptions,
   session: Session,
 ): Promise<Benchmark<QuorumDetails>> {
-  const values = completeSpec(spec);
+  const isFormer = continuesWithoutCosts(spec, session);
+  const values = completeSpec(isFormer ? { ...spec, costs: "none" } : spec);
   const questions = await parseQuestions(values);
   const sources = questions.map((question) => question.source);
   for (const line of new Set(sources.flatMap(({ warnings }) => warnings))) session.warn(line);
@@ -73,18 +74,14 @@ export async function prepareQuorum(
     );
   }
   await session.allowMemoryLimits(representativeRuns);
-  await checkEngine(values);
+  if (target !== "sim") for (const { engine } of representativeRuns) await loadEngine(engine);
   if (!session.isDryRun) checkResumableFolder(session.out);
   // A simulation has no data on disk.
   const dataParent = target === "sim" ? process.cwd() : checkDataFolder(session, "--dir", dir);
   if (cold) checkColdCacheSupport(dataParent);
   const sweepOptions = { dataParent, source };
   const planned = await Promise.all(questions.map(planQuestion));
-  const recorded = QUORUM_FIELDS.record(spec, {
-    targets: [target],
-    // Only simulated runs have a latency model.
-    derived: { ...omitFileSizes(sources), ...(target !== "sim" && { latency: undefined }) },
-  });
+  const recorded = recordSpec(spec, questions, isFormer);
   return {
     dataParent,
     spec: recorded,
@@ -124,6 +121,21 @@ export async function prepareQuorum(
   };
 }
 
+function recordSpec(spec: Spec, questions: readonly Question[], isFormer: boolean) {
+  const { target } = questions[0]!.run;
+  return QUORUM_FIELDS.record(spec, {
+    targets: [target],
+    derived: {
+      ...omitFileSizes(questions.map(({ source }) => source)),
+      // Only simulated runs have a latency model.
+      ...(target !== "sim" && { latency: undefined }),
+      ...(spec.rate && { clients: undefined, operations: undefined, records: undefined }),
+    },
+    // A journal resumes only with the spec that it has recorded.
+    replaced: isFormer ? { costs: undefined } : {},
+  });
+}
+
 /** A resumed run must not mix the rows of two recordings that had the same file name. */
 function identifyTraces(runs: readonly PlannedRun[]) {
   const traces = hashInputs(runs).filter(({ path }) => listTraces(runs).includes(path));
@@ -142,10 +154,4 @@ async function answerQuestion(
   const survey = new QuorumSurvey({ ...question, sweep, signal: session.signal });
   await surveyQuestion(survey, question);
   return collectFindings(question, survey, leftOut);
-}
-
-/** Rejects with UsageError for an engine that the target cannot run. */
-async function checkEngine({ engine, target }: QuorumValues): Promise<void> {
-  await loadEngine(engine);
-  if (target === "sim") loadCostProfile("auto", engine);
 }

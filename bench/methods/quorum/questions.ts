@@ -4,7 +4,6 @@
 import type { ConflictMode } from "../../../cluster/keyspace.ts";
 import { LEVELS, type Level } from "../../../cluster/replication/consistency.ts";
 import { DEFAULT_CENTRE } from "../../measure/centres.ts";
-import type { Combination } from "../../plan/combinations.ts";
 import { deduplicateRuns, type Factors } from "../../plan/factors.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
 import { combineFlags } from "../../spec/combine-lists.ts";
@@ -15,6 +14,7 @@ import {
   parseDuration,
   parseNumber,
   parseTimeIn,
+  parseValues,
 } from "../../spec/numbers.ts";
 import { findWorkloadKind, type WorkloadSource } from "../../spec/workload-source.ts";
 import { LATENCY_MODEL_NAMES } from "../../staleness/latency-model.ts";
@@ -22,11 +22,14 @@ import { type MeasuredCluster, sumCentreCounts } from "../../stores/measured-clu
 import { TraceCache } from "../../system/trace-source.ts";
 import { parseChoice, parseList, UsageError } from "../../system/usage.ts";
 import type { QuorumRequirements } from "./advice.ts";
+import { assignCosts } from "./costs.ts";
 import { explainImpossibleLevel, type Quorum, sortLevels } from "./pairs.ts";
 import { QUORUM_FIELDS, type QuorumValues } from "./spec.ts";
 import { planWorkload } from "./workload.ts";
 
 const REPLICAS_MAX = 9;
+/** At the default sizes, this many combinations take hours. */
+const COMBINATIONS_MAX = 256;
 /** The range of `cluster.wan` in an experiment file, in milliseconds. */
 const WAN_RANGE = { min: 0, max: 60_000 };
 const CONFLICTS: readonly ConflictMode[] = ["lww", "dvv", "vector-clock"];
@@ -52,14 +55,21 @@ export interface Question {
   /** Undefined if R and W are replica counts instead of levels. */
   readonly levels: GivenLevels | undefined;
   readonly requirements: QuorumRequirements;
+  /** At a fixed rate: the number of clients that would not limit the load. */
+  readonly clientsNeeded: number | undefined;
 }
 
 /** Returns one question for each combination of field values. Rejects with UsageError. */
 export async function parseQuestions(values: QuorumValues): Promise<Question[]> {
+  checkCombinationCount(values);
   const traces = new TraceCache();
+  const engines = parseList("--engine", values.engine);
+  const costs =
+    values.target === "sim" ? await assignCosts(values.costs ?? "auto", engines) : undefined;
   const names = new Set(parseList("--workload", values.workload));
   const hasFiles = names.size > 1 && [...names].some((name) => findWorkloadKind(name) !== "name");
-  const parsing = combineFlags(values, isList).map(async ({ flags: values }) => {
+  const parsing = combineFlags(values, isList).map(async ({ flags }) => {
+    const values = { ...flags, ...(costs && { costs: costs.get(flags.engine)! }) };
     const planned = await planCombination(values, traces);
     const run = planned.planRun(R1_W1);
     const cluster = run.cluster!;
@@ -73,14 +83,45 @@ export async function parseQuestions(values: QuorumValues): Promise<Question[]> 
     return { ...planned, combination, values, run, cluster, levels, requirements };
   });
   const all = deduplicateRuns(await Promise.all(parsing));
-  // The number of nodes follows from --n or --dc, so it is not a separate factor.
-  return all.map(({ factors: { nodes: _, ...factors }, ...question }) => ({
-    ...question,
-    factors,
-  }));
+  const derived = listDerivedFactors(values);
+  return all.map((question) => {
+    const own = Object.entries(question.factors).filter(([name]) => !derived.includes(name));
+    return { ...question, factors: Object.fromEntries(own) };
+  });
 }
 
-const LIST_FIELDS: ReadonlySet<string> = new Set(["n", "workload", "conflicts"]);
+/** Returns the settings that vary only as a consequence of others. */
+function listDerivedFactors(values: QuorumValues): string[] {
+  const lists = findLists(values).map(([name]) => name);
+  const hasClients = lists.some((name) => ["clients", "concurrency", "threads"].includes(name));
+  const sizes = ["operations", "records", ...(hasClients ? [] : ["clients"])];
+  const unlisted = ["nodes", ...(values.rate === undefined ? [] : sizes)];
+  return ["costs", ...unlisted.filter((name) => !lists.includes(name))];
+}
+
+/** Returns the name and the number of values of each field that has several. */
+function findLists(values: QuorumValues): (readonly [string, number])[] {
+  return Object.entries(values).flatMap(([name, text]) => {
+    if (typeof text !== "string" || !isList(name, text)) return [];
+    const { size } = new Set(parseValues(`--${name}`, text));
+    return size > 1 ? [[name, size] as const] : [];
+  });
+}
+
+function checkCombinationCount(values: QuorumValues): void {
+  const lists = findLists(values);
+  const count = lists.reduce((product, [, size]) => product * size, 1);
+  if (count <= COMBINATIONS_MAX) return;
+  const flags = lists.map(([name, size]) => {
+    return `${size} of --${name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`;
+  });
+  throw new UsageError(
+    `the lists make ${count} combinations (${flags.join(" × ")}), but at most ` +
+      `${COMBINATIONS_MAX} are allowed; shorten a list, or run several commands`,
+  );
+}
+
+const LIST_FIELDS: ReadonlySet<string> = new Set(["n", "workload", "engine", "conflicts"]);
 
 function isList(name: string, text: string): boolean {
   // A file name may contain a comma.
@@ -95,12 +136,9 @@ const MODELS: ReadonlySet<string> = new Set(LATENCY_MODEL_NAMES);
 const R1_W1: Quorum = { read: { count: 1 }, write: { count: 1 } };
 
 /** Plans the runs of a question, whose fields have one value each. */
-async function planCombination(
-  values: QuorumValues,
-  traces: TraceCache,
-): Promise<Pick<Question, "planRun" | "source"> & { readonly combination: Combination }> {
+async function planCombination(values: QuorumValues, traces: TraceCache) {
   const targetSettings = parseTarget(values);
-  const { baseRun, seed, ...planned } = await planWorkload(values, targetSettings.target, traces);
+  const { target } = targetSettings;
   if (values.dc !== undefined && values.latency === "wan") {
     throw new UsageError(
       "--latency wan already models distant nodes and cannot be " +
@@ -108,13 +146,26 @@ async function planCombination(
     );
   }
   // Rejects an invalid model before the first run.
-  loadLatencyModel(values.latency);
+  const { remoteMs } = loadLatencyModel(values.latency);
+  const wanMs = values.wan === undefined ? 0 : parseDuration("--wan", values.wan, WAN_RANGE);
+  const limitsMs = Object.values(parseLimits(values)).map((ns) => ns / 1e6);
+  const expectedMs = Math.max(2 * (wanMs + remoteMs), ...limitsMs);
+  const context = { target, traces, expectedMs };
+  const { baseRun, seed, part, ...planned } = await planWorkload(values, context);
   const n = parseCount("--n", values.n, { min: 1, max: REPLICAS_MAX });
-  const nodes = values.dc === undefined ? { [DEFAULT_CENTRE]: n } : parseDataCentres(values.dc);
+  const [{ nodes: counts, slow: [slow = 1] = [] }] = part.cluster as [(typeof part.cluster)[0]];
+  const nodeCount = values.nodes === undefined ? n : (counts[0] as number);
+  if (nodeCount < n) {
+    throw new UsageError(
+      `--nodes ${nodeCount} is fewer than the ${n} replicas of a key; add nodes, or lower --n`,
+    );
+  }
+  const nodes =
+    values.dc === undefined ? { [DEFAULT_CENTRE]: nodeCount } : parseDataCentres(values.dc);
   const replicas = Object.fromEntries(
     Object.entries(nodes).map(([dc, count]) => [dc, Math.min(n, count)]),
   );
-  const wanMs = values.wan === undefined ? 0 : parseDuration("--wan", values.wan, WAN_RANGE);
+  const { costs = "none" } = values;
   const conflicts = parseChoice("value of --conflicts", values.conflicts, CONFLICTS);
   const planRun = (quorum: Quorum): PlannedRun => ({
     ...baseRun,
@@ -130,10 +181,14 @@ async function planCombination(
       conflicts,
       sloppy: false,
       wanMs,
-      // The prediction that is shown next to the measured staleness assumes these settings.
-      fanOut: "all",
+      // The prediction that is shown next to the measured staleness assumes a read of all replicas
+      // without repair. Such a read cannot be hedged.
+      fanOut: values.hedge === undefined ? "all" : "r",
       repair: "off",
-      ...(targetSettings.target === "sim" ? { latency: values.latency, costs: "auto" } : {}),
+      ...(target === "sim" && { latency: values.latency }),
+      ...(costs !== "none" && { costs }),
+      ...(slow > 1 && { slow }),
+      ...(part.consistency[0]!.hedge?.[0] && { hedge: true }),
     },
   });
   return { ...planned, planRun };
@@ -174,7 +229,17 @@ function parseTarget({ target }: QuorumValues): Pick<PlannedRun, "target" | "add
 
 /** Parses the requirements; absent fields require nothing. */
 function parseRequirements(values: QuorumValues, cluster: MeasuredCluster): QuorumRequirements {
-  const { p99, readP99, writeP99, staleness, durable } = values;
+  const { staleness, durable } = values;
+  return {
+    ...parseLimits(values),
+    ...(staleness === undefined ? {} : { staleness: parseStaleness(staleness) }),
+    ...parseLosses(values, cluster),
+    ...(durable && { durable }),
+  };
+}
+
+/** Parses the limits on the p99, in nanoseconds. */
+function parseLimits({ p99, readP99, writeP99 }: QuorumValues): Record<string, number> {
   const limits = [
     ["p99Ns", "--p99", p99],
     ["readP99Ns", "--read-p99", readP99],
@@ -183,12 +248,7 @@ function parseRequirements(values: QuorumValues, cluster: MeasuredCluster): Quor
   const given = limits.flatMap(([name, flag, text]) => {
     return text === undefined ? [] : [[name, 1e6 * parseTimeIn("ms", flag, text, { min: 0 })]];
   });
-  return {
-    ...Object.fromEntries(given),
-    ...(staleness === undefined ? {} : { staleness: parseStaleness(staleness) }),
-    ...parseLosses(values, cluster),
-    ...(durable && { durable }),
-  };
+  return Object.fromEntries(given);
 }
 
 /** Each `--survive` must hold separately, so the largest loss of each kind decides. */

@@ -2,9 +2,14 @@
 
 import { type Spec, SpecFields, WITH_CODE, WORKLOAD } from "../../spec/fields.ts";
 import { LATENCY_MODEL_NAMES } from "../../staleness/latency-model.ts";
-import { UsageError } from "../../system/usage.ts";
+import { parseList, UsageError } from "../../system/usage.ts";
+import { DEFAULT_CLIENTS, DEFAULT_OPERATIONS } from "./rate.ts";
 
 const LIST = { isList: true } as const;
+
+function declareRateDefault(count: number) {
+  return { default: `${count}`, defaultDescription: `${count}, or more if --rate needs it` };
+}
 
 export const QUORUM_FIELDS = new SpecFields(
   "quorum",
@@ -34,7 +39,7 @@ export const QUORUM_FIELDS = new SpecFields(
       default: "lnkd-ssd",
     },
     { ...WORKLOAD, default: "write-read" },
-    { flag: "--engine <name>", text: "storage engine of every node", default: "memory" },
+    { flag: "--engine <name,...>", text: "storage engine of every node", default: "memory" },
     { flag: "--conflicts <mode>", text: "lww, dvv or vector-clock", default: "lww" },
     { flag: "--p99 <ms>", text: "limit for the 99th percentile of reads and writes" },
     { flag: "--read-p99 <ms>", text: "the same limit, for reads only" },
@@ -51,19 +56,21 @@ export const QUORUM_FIELDS = new SpecFields(
   {
     seed: {},
     memory: LIST,
+    "cluster.nodes": { ...LIST, defaultDescription: "--n" },
+    "cluster.costs": {},
+    "cluster.slow": LIST,
+    "consistency.hedge": LIST,
     workload: LIST,
     "workload.warmup": false,
     "workload.time": false,
     "workload.trace": false,
     "workload.records": { default: "1000" },
-    "workload.operations": { default: "20000" },
+    "workload.operations": declareRateDefault(DEFAULT_OPERATIONS),
     "workload.value": { default: "100" },
     load: LIST,
-    "load.rate": false,
-    "load.arrivals": false,
     "load.speed": false,
     "load.cores": false,
-    "load.clients": { default: "64" },
+    "load.clients": declareRateDefault(DEFAULT_CLIENTS),
   },
 );
 
@@ -80,6 +87,11 @@ export interface QuorumValues {
   readonly workload: string;
   readonly property: readonly string[];
   readonly engine: string;
+  readonly nodes?: string;
+  readonly costs?: string;
+  readonly slow?: string;
+  readonly hedge?: string;
+  readonly rate?: string;
   readonly conflicts: string;
   readonly readLevel?: string;
   readonly writeLevel?: string;
@@ -123,5 +135,20 @@ export function completeSpec(spec: Spec): QuorumValues {
       `--latency is not supported on target ${target}, which has real latencies; use --target sim`,
     );
   }
+  checkClusterFlags(values);
+  if (spec.arrivals !== undefined && spec.rate === undefined)
+    throw new UsageError("--arrivals spaces the operations of a fixed rate; add --rate");
   return values;
+}
+
+function checkClusterFlags({ target, dc, engine, nodes, slow, costs }: QuorumValues): void {
+  if (nodes !== undefined && dc !== undefined)
+    throw new UsageError("--dc already sets the nodes of each data centre; remove --nodes");
+  if (slow !== undefined && costs === "none")
+    throw new UsageError("nodes without costs take no CPU time; remove --slow or --costs none");
+  const hasEngines = parseList("--engine", engine).length > 1;
+  if (target.includes(":") && (nodes !== undefined || hasEngines)) {
+    const flag = hasEngines ? "--engine" : "--nodes";
+    throw new UsageError(`${flag} cannot change a running cluster; remove it, or --target`);
+  }
 }

@@ -1,6 +1,8 @@
 // Plans the workload of one question of `quorum`, and refuses those that cannot answer it.
 
 import { isCatalogueName } from "../../../workloads/catalogue.ts";
+import { WorkloadError } from "../../../workloads/errors.ts";
+import { WRITE_READ } from "../../../workloads/patterns/steady.ts";
 import { makeWorkload } from "../../measure/shared-workload.ts";
 import { getSingleCombination, getSingleRun } from "../../plan/combinations.ts";
 import { findBatchProblem } from "../../plan/engine-limits.ts";
@@ -11,14 +13,49 @@ import type { TraceCache } from "../../system/trace-source.ts";
 import { UsageError } from "../../system/usage.ts";
 import { loadWorkloadFiles } from "../../system/workload-file.ts";
 import { toSharedWorkload } from "../../targets/run-target.ts";
+import { computeRateDefaults } from "./rate.ts";
 import { QUORUM_FIELDS, type QuorumValues } from "./spec.ts";
 
+interface WorkloadContext {
+  readonly target: TargetKind;
+  readonly traces: TraceCache;
+  /** The longest latency that the limits allow, or that the network causes. */
+  readonly expectedMs: number;
+}
+
 /** Rejects with UsageError or WorkloadError. */
-export async function planWorkload(values: QuorumValues, target: TargetKind, traces: TraceCache) {
+export async function planWorkload(values: QuorumValues, context: WorkloadContext) {
+  const planned = await planWithDefaults(values, context, {});
+  const { offer, workload } = planned.baseRun;
+  if (offer.kind === "closed") return { ...planned, clientsNeeded: undefined };
+  const needed = computeRateDefaults(offer.ratePerSec, context.expectedMs, context.target);
+  const { clients, operations } = needed;
+  // In some workloads each client owns records, so there must be more of them, or fewer clients.
+  const records = Math.max(workload.records, clients);
+  const fewer = Math.min(workload.records, clients);
+  for (const sizes of [{ clients }, { clients, records }, { clients: fewer }]) {
+    try {
+      const fitted = await planWithDefaults(values, context, { operations, ...sizes });
+      return { ...fitted, clientsNeeded: clients };
+    } catch (error) {
+      if (!(error instanceof WorkloadError)) throw error;
+    }
+  }
+  return { ...(await planWithDefaults(values, context, { operations })), clientsNeeded: clients };
+}
+
+/** @param defaults sizes that apply unless the user or the workload's file sets them */
+async function planWithDefaults(
+  values: QuorumValues,
+  { target, traces }: WorkloadContext,
+  defaults: Readonly<Record<string, number>>,
+) {
   const source = withTraceSizes(parseWorkloadFlag(values.workload, values.property), traces);
   checkSource(source, values, target);
   const { given, name, trace, properties } = source;
-  const { time, rate, ...sizes } = mergeSizes([source], values);
+  const texts = Object.fromEntries(Object.entries(defaults).map(([key, n]) => [key, `${n}`]));
+  const withDefaults = { ...source, sizes: { ...texts, ...source.sizes } };
+  const { time, rate, ...sizes } = mergeSizes([withDefaults], values);
   const workload = { name, ...(trace !== undefined && { trace }) };
   const property = Object.entries(properties).map((entry) => entry.join("="));
   const part = QUORUM_FIELDS.readSettings({ ...sizes, ...values, property }, { workload }, target);
@@ -28,6 +65,9 @@ export async function planWorkload(values: QuorumValues, target: TargetKind, tra
   const records = loaded ? loaded.length : run.workload.records;
   const baseRun = withModelDraw({
     ...run,
+    // If clients took turns, their number would decide how soon each reads its own write.
+    ...(run.offer.kind === "open" &&
+      name === WRITE_READ.name && { offer: { ...run.offer, schedule: "pool" as const } }),
     workload: { ...run.workload, records, warmupOperations: 0 },
   });
   await loadWorkloadFiles([name]);
@@ -44,6 +84,7 @@ export async function planWorkload(values: QuorumValues, target: TargetKind, tra
   return {
     baseRun,
     seed,
+    part,
     source: { ...source, warnings },
     combination: getSingleCombination(part),
   };

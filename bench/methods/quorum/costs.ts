@@ -1,0 +1,64 @@
+// Decides which cost profile each engine of `quorum` is simulated with.
+
+import { loadEngine } from "../../../engines/registry.ts";
+import { loadCostProfile } from "../../costs/profile.ts";
+import type { Session } from "../../run/benchmark.ts";
+import { readJournalPlan } from "../../run/resume.ts";
+import type { Spec } from "../../spec/fields.ts";
+import { parseList, UsageError } from "../../system/usage.ts";
+
+/**
+ * Returns `auto`, `none` or a file for each engine. Rejects with UsageError if a file is not the
+ * profile of one of the engines, or if an engine cannot be simulated.
+ *
+ * @param costs the value of `--costs`
+ */
+export async function assignCosts(
+  costs: string,
+  engines: readonly string[],
+): Promise<Map<string, string>> {
+  const items = [...new Set(parseList("--costs", costs))];
+  const files = items.filter((item) => item !== "auto" && item !== "none");
+  if (items.length > 1 && files.length < items.length)
+    throw new UsageError(`--costs ${costs}: a list may have only files; other engines get auto`);
+  const assigned = new Map<string, string>();
+  for (const file of files) {
+    const errors = engines.map((engine) => findProfileError(file, engine));
+    const engine = engines[errors.indexOf(undefined)];
+    if (engine === undefined) throw errors[0];
+    if (assigned.has(engine)) {
+      const both = `${assigned.get(engine)} and ${file} are both profiles of ${engine}`;
+      throw new UsageError(`--costs: ${both}; remove one of them`);
+    }
+    assigned.set(engine, file);
+  }
+  const others = items[0] === "none" ? "none" : "auto";
+  for (const engine of engines.filter((each) => !assigned.has(each))) {
+    const error = findProfileError(others === "none" ? undefined : others, engine);
+    // An engine with a profile need not be installed, but a misspelled name deserves its own error.
+    if (error !== undefined) await loadEngine(engine).then(() => Promise.reject(error));
+    assigned.set(engine, others);
+  }
+  return assigned;
+}
+
+function findProfileError(costs: string | undefined, engine: string): UsageError | undefined {
+  try {
+    loadCostProfile(costs, engine);
+    return undefined;
+  } catch (error) {
+    if (error instanceof UsageError) return error;
+    throw error;
+  }
+}
+
+/**
+ * Whether the command resumes the journal, or repeats the result, of a release whose simulated
+ * nodes had no costs. Later releases record `costs` for every simulation.
+ */
+export function continuesWithoutCosts(spec: Spec, { out, earlier }: Session): boolean {
+  const recorded = readJournalPlan(out)?.spec ?? earlier?.experiment;
+  const { quorum } = (recorded ?? {}) as { readonly quorum?: Spec };
+  const isSimulated = [quorum?.target, spec.target ?? "sim"].every((target) => target === "sim");
+  return isSimulated && quorum!.costs === undefined && (spec.costs ?? "none") === "none";
+}
