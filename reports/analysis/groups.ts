@@ -21,6 +21,7 @@ import {
   formatRate,
 } from "../text/format.ts";
 import { isAllFailed } from "./latencies.ts";
+import { labelDifferingProfiles, listModelConditions } from "./model-conditions.ts";
 
 /** The repeats of one benchmark of one subject, sorted by run; never empty. */
 export interface Group {
@@ -164,9 +165,11 @@ function toGroup(found: { subject: Subject; rows: Row[] }, failed: readonly Row[
  * Whether a failed row is a repeat of another row. A run that failed before measuring is missing
  * some conditions, so it is matched by its factors.
  */
-function isFailedRepeat(row: Row, reference: Row): boolean {
+export function isFailedRepeat(row: Row, reference: Row): boolean {
   const hasSameFactors = formatSettings(row.factors) === formatSettings(reference.factors);
-  const completed = row.operations === 0 && hasSameFactors ? { ...reference, ...row } : row;
+  const cluster = row.cluster && { ...row.cluster, costProfile: reference.cluster?.costProfile };
+  const completed =
+    row.operations === 0 && hasSameFactors ? { ...reference, ...row, cluster } : row;
   return getConditionsKey(completed) === getConditionsKey(reference);
 }
 
@@ -358,7 +361,9 @@ export function createSettingDescriber(results: readonly Result[]): (row: Row) =
 function createStoreNamer(results: readonly Result[]): (row: Row) => string {
   const rows = results.flatMap((result) => result.rows);
   const factors = listHiddenFactors(results);
-  const labels = new Map(rows.map((row) => [row, listSettingLabels(row, factors)]));
+  const labelProfile = labelDifferingProfiles(rows);
+  const listLabels = (row: Row) => [...listSettingLabels(row, factors), labelProfile(row)];
+  const labels = new Map(rows.map((row) => [row, listLabels(row)]));
   const byEngine = Map.groupBy(labels, ([{ engine }]) => engine);
   const distinguishing = new Map(
     [...byEngine].map(([engine, all]) => [
@@ -418,6 +423,7 @@ function listSettingLabels(row: Row, factors: readonly string[]): string[] {
     formatLabel("fan-out ", cluster?.fanOut),
     formatLabel("repair ", cluster?.repair),
     cluster?.sloppy === true ? "sloppy" : "",
+    cluster?.hedge === true ? "hedged" : "",
     ...factors.map((name) =>
       formatLabel(SELF_DESCRIBING_FACTORS.has(name) ? "" : `${name} `, row.factors?.[name]),
     ),
@@ -484,6 +490,7 @@ export function listRowConditions(row: Row, cacheBytes = getKnownCacheBytes(row)
     row.waitForCompactions ? "writes wait for compactions" : "",
     row.memoryBytes === undefined ? "" : `memory ${formatBytes(row.memoryBytes)}`,
     formatSettings({ ...row.conditions, ...omitListedFactors(row.split) }),
+    ...listModelConditions(row),
   ];
 }
 
@@ -543,6 +550,7 @@ function getKeyWithoutLoad(row: Row): string {
       ...(row.memoryBytes === undefined ? [] : [row.memoryBytes]),
       ...(row.conditions === undefined ? [] : [formatSettings(row.conditions)]),
       ...(row.split === undefined ? [] : [row.split]),
+      ...listModelConditions(row).filter(Boolean),
     ],
   ]);
 }

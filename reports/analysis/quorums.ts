@@ -55,7 +55,11 @@ export function buildQuorumLines(
   const subjectIndexByRow = new Map(
     subjects.flatMap(({ rows }, i) => [...rows].map((row) => [row, i])),
   );
-  const getSettingKey = (row: Row) => `${subjectIndexByRow.get(row)} ${getConditionsKey(row)}`;
+  const getSettingKey = (row: Row) => {
+    // A run that failed has not recorded its profile.
+    const key = getConditionsKey({ ...row, cluster: { ...row.cluster!, costProfile: undefined } });
+    return `${subjectIndexByRow.get(row)} ${row.factors?.costs} ${key}`;
+  };
   const failedBySetting = Map.groupBy(failed, getSettingKey);
   const linesWithFailures = lines.map((line) => {
     const key = getSettingKey(line.rows[0]!);

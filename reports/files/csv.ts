@@ -35,6 +35,7 @@ import type {
   RowFault,
   Staleness,
 } from "../model/result.ts";
+import { lacksCostProfile } from "../text/simulated-values.ts";
 import { listAddedMetricColumns, METRIC_COLUMNS, toMetricCells } from "./csv-metrics.ts";
 import { formatCsv } from "./csv-text.ts";
 
@@ -146,6 +147,7 @@ const INTERVAL_COLUMNS: readonly string[] = [
   "clock",
   ...listLatencyColumns(""),
   ...SETTING_COLUMNS,
+  "withoutCostProfile",
 ];
 
 /** The columns for which medians.csv also has the minimum and maximum over the runs. */
@@ -213,7 +215,13 @@ function toCsvWithComputed(
   const computedColumns = computed.flatMap((line) => Object.keys(line));
   const isMeasured = lines.length > 0 || computed.length === 0;
   const all = isMeasured
-    ? [...columns, ...computedColumns, "binding", ...listAddedMetricColumns()]
+    ? [
+        ...columns,
+        ...computedColumns,
+        "binding",
+        ...Object.keys(toModelCells({})),
+        ...listAddedMetricColumns(),
+      ]
     : computedColumns;
   return toCsv([...lines, ...computed], [...new Set(all)]);
 }
@@ -395,6 +403,7 @@ function buildRowLines(row: Row, label: string, result: Result): Line[] {
     memoryBytes: row.memoryBytes,
     engineSettings: formatPairs(row.engineSettings),
     ...toClusterCells(row),
+    ...toModelCells(row),
     loop: row.loop.kind,
     arrivals: open?.speed === undefined ? open?.arrivals : "recorded",
     ratePerSec: open?.ratePerSec,
@@ -469,6 +478,7 @@ function buildIntervalLines(row: Row, commonCells: Line): Line[] {
       opsPerSec: durationMs > 0 ? (countSucceeded(interval) * 1000) / durationMs : undefined,
       clock: latencyNs === undefined ? undefined : getRowClock(row),
       ...toLatencyCells("", latencyNs),
+      withoutCostProfile: lacksCostProfile(row) || undefined,
     };
   });
 }
@@ -509,6 +519,18 @@ function toClusterCells({ cluster }: Pick<Row, "cluster">): Line {
     clusterCentres: formatPairs(cluster?.centres),
     clusterReplicas: formatPairs(cluster?.replicas),
     clusterClients: formatPairs(cluster?.clients),
+  };
+}
+
+/** `withoutCostProfile` marks a simulated run whose `opsPerSec` is not a capacity. */
+function toModelCells(row: Partial<Row>): Line {
+  const { costProfile, slow, hedge } = row.cluster ?? {};
+  return {
+    costProfile: costProfile?.name,
+    costProfileDigest: costProfile?.digest,
+    clusterSlow: slow,
+    clusterHedge: hedge,
+    withoutCostProfile: lacksCostProfile(row) || undefined,
   };
 }
 

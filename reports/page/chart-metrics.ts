@@ -3,6 +3,7 @@
 import { computeSpread, type Spread } from "../analysis/groups.ts";
 import type { Metric, MetricUnit } from "../analysis/metrics.ts";
 import type { Row } from "../model/result.ts";
+import { showsMetric } from "../text/simulated-values.ts";
 import type { ChartUnit } from "./chart-spec.ts";
 
 const CHART_UNITS: Readonly<Record<MetricUnit, ChartUnit>> = {
@@ -30,7 +31,8 @@ export function toChartValue({ unit }: Metric, value: number): number {
 
 /** Returns the median and the range of a metric in the unit of its chart. */
 export function summarizeForChart(rows: readonly Row[], metric: Metric): Spread | undefined {
+  const shown = rows.filter((row) => showsMetric([row], metric));
   return computeSpread(
-    rows.flatMap((row) => metric.read(row) ?? []).map((x) => toChartValue(metric, x)),
+    shown.flatMap((row) => metric.read(row) ?? []).map((x) => toChartValue(metric, x)),
   );
 }

@@ -28,6 +28,7 @@ import {
   type SetVerdict,
 } from "../analysis/verdict.ts";
 import { ABSENT, formatDigits } from "../text/format.ts";
+import { showsMetric, showsValue } from "../text/simulated-values.ts";
 import { renderChart } from "./chart-markup.ts";
 import { getChartLabel, toChartValue } from "./chart-metrics.ts";
 import type {
@@ -89,7 +90,7 @@ function renderSetRows(set: ComparisonSet, count: number): Markup | undefined {
       if (byResult.filter((group) => group !== undefined).length < 2) return [];
       return metrics.flatMap((metric, i) => {
         const measured = byResult.map((group) => {
-          return group?.rows.some((row) => metric.read(row) !== undefined) ? group : undefined;
+          return group?.rows.some((row) => showsValue(row, metric)) ? group : undefined;
         });
         const first = measured.find((group) => group !== undefined);
         if (first === undefined) return [];
@@ -163,8 +164,8 @@ export function createCompareChart(
 ): CompareChart | undefined {
   const sets = verdicts.map(({ set }) => set);
   const rows = sets.flatMap(({ groups }) => groups.flatMap((group) => group.rows));
-  const metrics = listSelectableMetrics(rows).filter(({ read }) => {
-    return rows.some((row) => read(row) !== undefined);
+  const metrics = listSelectableMetrics(rows).filter((metric) => {
+    return rows.some((row) => showsValue(row, metric));
   });
   const entries: ComparedEntry[] = [];
   const series: ChartSeries[] = [];
@@ -214,7 +215,7 @@ export function createCompareChart(
 }
 
 function readValues(group: Group, metric: Metric): ComparedValues {
-  const samples = readSamples(group.rows, metric);
+  const samples = readSamples(showsMetric(group.rows, metric) ? group.rows : [], metric);
   const { overheadFactor = 1 } = samples;
   const runs = [...samples].flatMap(([run, value]) => {
     return [run, Number(toChartValue(metric, value).toPrecision(7))];

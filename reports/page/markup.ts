@@ -51,6 +51,11 @@ export function renderPanel(id: string, title: string, summary: string, body: Ma
 </summary>${body}</details>`;
 }
 
+/** Renders a note on a table or a chart, if there is one. */
+export function renderNote(text: string | undefined): Markup | undefined {
+  return text === undefined ? undefined : html`<p class="legend-text">${text}</p>`;
+}
+
 /** Renders the name of a store with a swatch of its chart colour. */
 export function renderSubjectName(subject: Subject): Markup {
   const swatch = html`<span class="swatch c${subject.slot}"></span>`;

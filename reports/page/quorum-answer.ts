@@ -10,10 +10,16 @@ import { formatOverallVerdict, type SetVerdict } from "../analysis/verdict.ts";
 import type { Result } from "../model/result.ts";
 import { ABSENT, formatDigits, formatNanoseconds, formatRate } from "../text/format.ts";
 import { describePacedRuns, listQuorumWarnings } from "../text/quorum-warnings.ts";
+import {
+  describeCostProfiles,
+  OVERLOADED,
+  showsOverload,
+  showsThroughput,
+} from "../text/simulated-values.ts";
 import { renderChart } from "./chart-markup.ts";
 import type { ChartSpec } from "./chart-spec.ts";
 import { preventFlagBreaks, renderHeadline } from "./headline.ts";
-import { html, type Markup } from "./markup.ts";
+import { html, type Markup, renderNote, renderPanel } from "./markup.ts";
 import { renderProblemNote } from "./problem-note.ts";
 import { createTradeoffChart, formatTradeoffCaption, MISS_LABELS } from "./quorum-chart.ts";
 import {
@@ -32,11 +38,16 @@ interface QuorumAnswer {
 /** The order of the table. Within a status, the faster setting comes first. */
 const STATUS_ORDER = ["recommended", "near-tie", "qualifies", "undecided", "rejected", undefined];
 
-/** Renders the answer as the first screen of the report. */
+/**
+ * Renders the answer as the first screen of the report.
+ *
+ * @param grid follows the answer, and the chart and the table are then folded
+ */
 export function renderQuorumAnswer(
   candidates: readonly QuorumCandidate[],
   results: readonly Result[],
   verdicts: readonly SetVerdict[],
+  grid?: Markup,
 ): QuorumAnswer {
   const only = results.length === 1 ? results[0] : undefined;
   const advice = only?.quorumAdvice?.length === 1 ? summarizeAdvice(candidates) : undefined;
@@ -53,7 +64,13 @@ export function renderQuorumAnswer(
   const fallback = { sentence: formatOverallVerdict(verdicts), tiles: [] };
   // Screen readers need a level between the title of the page and that of the chart.
   const heading = html`<h2 class="visually-hidden">Quorum settings</h2>`;
-  const { markup, charts } = renderAnswerBody(candidates, headline ?? fallback, only, heading);
+  const { markup, charts } = renderAnswerBody(
+    candidates,
+    headline ?? fallback,
+    only,
+    heading,
+    grid,
+  );
   return { markup: html`<div class="verdict" id="verdict">${markup}</div>`, charts };
 }
 
@@ -79,6 +96,7 @@ function renderAnswerBody(
   headline: QuorumHeadline | undefined,
   result: Result | undefined,
   heading?: Markup,
+  grid?: Markup,
 ): QuorumAnswer {
   const { answer, quorumAdvice = [] } = result ?? {};
   const advice = quorumAdvice[0];
@@ -96,13 +114,21 @@ function renderAnswerBody(
   const notes =
     answer === undefined ? [ranking, paced] : isList ? [paced] : [answer.text, ...stored!];
   const details = notes.filter((text) => text !== undefined && text !== headline?.sentence);
+  const overview = html`<div class="quorum-overview">${heading}
+${chart && renderChart(chart, formatTradeoffCaption(chart, candidates))}
+${renderOverviewTable(candidates)}</div>`;
+  const values =
+    grid === undefined
+      ? [overview, renderNote(describeCostProfiles(runs.map(({ row }) => row)))]
+      : [
+          grid,
+          renderPanel("tradeoff", "Latency against stale reads", "chart and ranking", overview),
+        ];
   const markup = html`${headline && renderHeadline(headline.sentence, headline.tiles)}
 ${isList ? renderLines("reasons", stored!) : undefined}
 ${required && html`<p class="required">${required}</p>`}
 ${renderLines("quorum-warnings", warnings)}
-<div class="quorum-overview">${heading}
-${chart && renderChart(chart, formatTradeoffCaption(chart, candidates))}
-${renderOverviewTable(candidates)}</div>
+${values}
 ${renderDetails(details as string[], answer?.others ?? [])}`;
   return { markup, charts: chart === undefined ? [] : [chart] };
 }
@@ -140,8 +166,11 @@ function renderOverviewTable(candidates: readonly QuorumCandidate[]): Markup {
     const labels = [...new Set(misses.map(({ kind }) => MISS_LABELS[kind]))].join(", ");
     const notes = html`${labels && html`<small>${labels}</small>`}
 ${renderProblemNote(line, SPEED_METRICS)}`;
-    const cells = html`<td>${formatRate(opsPerSec)}</td><td>${formatNanoseconds(readP99Ns)}</td>
-<td>${formatNanoseconds(writeP99Ns)}</td><td>${renderStaleness(stale)}</td>`;
+    const latencies = [readP99Ns, writeP99Ns].map((ns) => {
+      return html`<td>${showsOverload(line.rows) ? OVERLOADED : formatNanoseconds(ns)}</td>`;
+    });
+    const rate = formatRate(showsThroughput(line.rows) ? opsPerSec : undefined);
+    const cells = html`<td>${rate}</td>${latencies}<td>${renderStaleness(stale)}</td>`;
     return renderSettingRow(candidate, notes, cells);
   });
   const head = ["ops/s", "Read p99", "Write p99", "Stale reads"].map((name) => {

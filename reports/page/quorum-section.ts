@@ -5,7 +5,6 @@
 
 import { findQuorumOverlap } from "../analysis/acknowledgements.ts";
 import { computeSpread, formatRowFault, formatRowTarget, type Spread } from "../analysis/groups.ts";
-import { getRowRate } from "../analysis/latencies.ts";
 import { SPEED_METRICS } from "../analysis/problems.ts";
 import {
   computePartitionedStalePercent,
@@ -28,10 +27,18 @@ import {
   formatNanoseconds,
   formatRate,
 } from "../text/format.ts";
+import { explainLostUpdates } from "../text/lost-updates.ts";
+import {
+  describeCostProfiles,
+  getShownRate,
+  OVERLOADED,
+  showsOverload,
+  showsThroughput,
+} from "../text/simulated-values.ts";
 import { isExternalDatabase } from "../text/store-names.ts";
 import { renderChart } from "./chart-markup.ts";
 import type { ChartSpec } from "./chart-spec.ts";
-import { html, type Markup } from "./markup.ts";
+import { html, type Markup, renderNote, renderPanel } from "./markup.ts";
 import { renderProblemNote } from "./problem-note.ts";
 
 interface ParameterColumn {
@@ -151,10 +158,11 @@ interface MetricColumn {
   readonly name: string;
   readonly read: (row: Row) => number | undefined;
   readonly format: (value: number) => string;
+  readonly isLatency?: true;
 }
 
-const COST_COLUMNS: readonly MetricColumn[] = [
-  { name: "ops/s", read: getRowRate, format: formatRate },
+const THROUGHPUT: MetricColumn = { name: "ops/s", read: getShownRate, format: formatRate };
+const LATENCY_COLUMNS: readonly MetricColumn[] = [
   ...createLatencyColumns("Read", QUORUM_READ_OPERATIONS, ["p50", "p99", "p999"]),
   ...createLatencyColumns("Write", QUORUM_WRITE_OPERATIONS, ["p50", "p99"]),
 ];
@@ -236,12 +244,18 @@ function listDataCentreColumns(lines: readonly QuorumLine[]): MetricColumn[] {
   }));
 }
 
-/** Returns undefined if no cluster had its reads checked for staleness. */
+/**
+ * Returns undefined if no cluster had its reads checked for staleness.
+ *
+ * @param isFolded whether a grid already shows the main values
+ */
 export function renderQuorumSection(
   candidates: readonly QuorumCandidate[],
+  isFolded = false,
 ): { readonly markup: Markup; readonly charts: readonly ChartSpec[] } | undefined {
   if (candidates.length === 0) return undefined;
   const lines = candidates.map(({ line }) => line);
+  const rows = lines.flatMap((line) => line.rows);
   const chart = createStalenessChart(lines);
   const chartMarkup = chart && renderChart(chart, formatChartCaption(lines));
   const constantColumns = PARAMETER_COLUMNS.filter((column) => !isVarying(column, lines));
@@ -264,8 +278,11 @@ export function renderQuorumSection(
 <p class="legend-text">Each cell shows the median over the runs, with the min–max range below it.
 For stale reads, the range spans the 95 % confidence intervals. A read is stale if it missed a write
 that was acknowledged before the read began.</p>
-${renderCostTable(candidates)}</div>${renderStalenessTable(candidates)}${chartMarkup}`;
-  return { markup, charts: chart === undefined ? [] : [chart] };
+${renderCostTable(candidates)}
+${[explainLostUpdates(rows), describeCostProfiles(rows)].map(renderNote)}
+</div>${renderStalenessTable(candidates)}${chartMarkup}`;
+  const panel = renderPanel("all-settings", "All settings", "latencies and staleness", markup);
+  return { markup: isFolded ? panel : markup, charts: chart === undefined ? [] : [chart] };
 }
 
 /** Renders the row of a setting, which is marked with the outcome of its requirements. */
@@ -317,7 +334,8 @@ function renderCostTable(candidates: readonly QuorumCandidate[]): Markup {
   ].filter(({ read }) => {
     return lines.some(({ rows }) => rows.some((row) => read(row) !== undefined));
   });
-  const costs = [...COST_COLUMNS, ...stalenessColumns];
+  const rate = lines.some(({ rows }) => showsThroughput(rows)) ? [THROUGHPUT] : [];
+  const costs = [...rate, ...LATENCY_COLUMNS, ...stalenessColumns];
   const metricNames = [...costs.map(({ name }) => name), "Stale reads"];
   const after = [...(isPredicted ? ["Predicted"] : []), LOST_UPDATES.name, AVAILABILITY.name];
   const head = [
@@ -369,7 +387,8 @@ function renderStalenessTable(candidates: readonly QuorumCandidate[]): Markup {
 <tbody>${rows}</tbody></table></div></details>`;
 }
 
-function renderMetricCell({ rows }: QuorumLine, { read, format }: MetricColumn): Markup {
+function renderMetricCell({ rows }: QuorumLine, { read, format, isLatency }: MetricColumn): Markup {
+  if (isLatency && showsOverload(rows)) return html`<td>${OVERLOADED}</td>`;
   return renderSpreadCell(computeSpread(rows.map(read)), format);
 }
 
@@ -393,6 +412,7 @@ function createLatencyColumns(
     name: `${label} ${name === "p999" ? "p99.9" : name}`,
     read: (row) => findDominantLatency(row, operations)?.[name],
     format: formatNanoseconds,
+    isLatency: true,
   }));
 }
 

@@ -16,6 +16,7 @@ import {
   labelResults,
   listReportSubjects,
 } from "../analysis/groups.ts";
+import { buildLevelGrids } from "../analysis/level-grid.ts";
 import type { Metric } from "../analysis/metrics.ts";
 import { listQuorumCandidates } from "../analysis/quorum-candidates.ts";
 import { buildQuorumLines } from "../analysis/quorums.ts";
@@ -26,6 +27,7 @@ import { listResumeTimes } from "../model/published.ts";
 import type { Result, Row } from "../model/result.ts";
 import { type ConsistencySummary, summariseConsistency } from "../text/consistency-summary.ts";
 import { formatCountWithNoun, formatDuration, formatInstant } from "../text/format.ts";
+import { explainLostUpdates } from "../text/lost-updates.ts";
 import { shortenStoreNames } from "../text/store-names.ts";
 import { listReportWarnings } from "../text/warnings.ts";
 import { renderAgreement } from "./agreement-section.ts";
@@ -43,8 +45,9 @@ import { renderComputedSection } from "./computed-section.ts";
 import { renderCostTable } from "./cost-table.ts";
 import { renderEngineStatistics } from "./engine-statistics.ts";
 import { renderExplanationSection } from "./explanation-section.ts";
+import { renderLevelGrids } from "./level-grid.ts";
 import { renderLibraries } from "./library-section.ts";
-import { html, type Markup, renderPanel } from "./markup.ts";
+import { html, type Markup, renderNote, renderPanel } from "./markup.ts";
 import { renderMemorySections } from "./memory-section.ts";
 import { renderMethodSection } from "./method-section.ts";
 import { renderModelTable } from "./model-section.ts";
@@ -115,12 +118,16 @@ function buildReportParts(all: readonly Result[], options: ReportOptions) {
   const explained = renderExplanationSection(all, labels);
   const context = { results, labels, detail, panelIds: explained?.panelIds };
   const candidates = listQuorumCandidates(buildQuorumLines(results, sets, subjects), results);
-  const quorums = renderQuorumSection(candidates);
   const isOnlyClusters = engineVerdicts.length === 0;
   const hasRecommendation = results.some(hasStoredAnswer);
   // Defined if different kinds of store (engines, clusters, databases) ran the same workload.
   const mixed = hasRecommendation ? undefined : summarizeMixedStores(sets);
   const hasChoices = results.some(({ choices }) => choices !== undefined);
+  // The report of `start` is about engines, and its cluster is only an example.
+  const isAboutEngines = hasChoices || (!isOnlyClusters && mixed === undefined);
+  const grids = isAboutEngines ? [] : buildLevelGrids(sets.filter(isClusterSet), subjects);
+  const grid = renderLevelGrids(grids, clusterVerdicts, candidates);
+  const quorums = renderQuorumSection(candidates, grid !== undefined);
   const answerVerdicts = isOnlyClusters ? clusterVerdicts : engineVerdicts;
   const swept = isMeasured ? subjects : listReportSubjects(all, labels);
   const sweeps = renderSweepSection(swept);
@@ -129,34 +136,33 @@ function buildReportParts(all: readonly Result[], options: ReportOptions) {
       ? renderStudySection(results, answerVerdicts, findSweeps(swept), sweeps.markup)
       : undefined;
   const isQuorumTableOnTop = isOnlyClusters && (mixed ?? study) === undefined && !hasChoices;
-  const summary = quorums && !isQuorumTableOnTop ? renderQuorumSummary(candidates) : undefined;
+  const hasSummary = quorums && !isQuorumTableOnTop && grid === undefined;
+  const summary = hasSummary ? renderQuorumSummary(candidates) : undefined;
   const engines = renderTargetSection("engines", "Engines", engineVerdicts, context);
   const memory = renderMemorySections(subjects, results[0]!.choices);
-  const clusters = renderTargetSection(
-    "clusters",
-    getClustersTitle(clusterVerdicts),
-    clusterVerdicts,
-    context,
-    [summary?.markup, quorums?.markup],
-  );
+  const heading = getClustersTitle(clusterVerdicts);
+  const leading = [summary?.markup, quorums?.markup];
+  const clusters = renderTargetSection("clusters", heading, clusterVerdicts, context, leading);
   const title = options.title ?? getReportTitle(results);
   const answer =
     mixed !== undefined
       ? { markup: renderSameWorkloadSection(mixed, results[0]!.environment.cores), charts: [] }
       : isQuorumTableOnTop && quorums !== undefined
-        ? renderQuorumAnswer(candidates, results, clusterVerdicts)
+        ? renderQuorumAnswer(candidates, results, clusterVerdicts, grid)
         : renderAnswerSection(results, answerVerdicts, study === undefined);
   const computed = renderComputedSection(all);
   const answerMarkup = isMeasured || computed === undefined ? answer.markup : undefined;
   const warnings = listReportWarnings(results, labels);
   const agreements = results.map(renderAgreement);
   const claims = renderClaimsSection(results);
-  const opening = hasRecommendation ? [answerMarkup, sweeps.markup] : [sweeps.markup, answerMarkup];
+  const ownGrid = isQuorumTableOnTop && quorums ? [] : grid && html`<section>${grid}</section>`;
+  const opening = [answerMarkup, ownGrid, sweeps.markup];
+  if (!hasRecommendation && grid === undefined) opening.reverse();
   const body = html`<main>
 ${renderHeader(title, results, warnings.length)}
-${study ? [study.markup, claims, agreements, answerMarkup] : [opening, agreements, claims]}
+${study ? [study.markup, ownGrid, claims, agreements, answerMarkup] : [opening, agreements, claims]}
 ${computed}${renderStepSection(sets)}
-${renderConsistencyChecks(results)}
+${renderConsistencyChecks(results, grid !== undefined)}
 ${renderWarnings(warnings)}
 ${memory.markup}
 ${engines.markup}
@@ -272,8 +278,13 @@ function renderHeader(title: string, results: readonly Result[], caveats: number
 /**
  * Renders the consistency checks. Runs without anomalies are collapsed, because there may be many
  * and their text is the same.
+ *
+ * @param isExplained whether an earlier section explains lost updates
  */
-function renderConsistencyChecks(results: readonly Result[]): Markup | undefined {
+function renderConsistencyChecks(
+  results: readonly Result[],
+  isExplained: boolean,
+): Markup | undefined {
   const checks = results.flatMap(summariseConsistency);
   if (checks.length === 0) return undefined;
   const renderList = (entries: readonly ConsistencySummary[]) => {
@@ -285,12 +296,13 @@ function renderConsistencyChecks(results: readonly Result[]): Markup | undefined
   };
   const clean = checks.filter(({ isSound }) => isSound);
   const runs = clean.length === 1 ? "1 run" : `${clean.length} runs`;
+  const lostUpdates = explainLostUpdates(results.flatMap(({ rows }) => rows));
   const summary = "no acknowledged write was lost, and no read was stale";
   const cleanPanel =
     clean.length === 0 ? undefined : renderPanel("judged-sound", runs, summary, renderList(clean));
   return html`<section id="judged"><h2>Promised and observed consistency</h2>
 ${renderList(checks.filter(({ isSound }) => !isSound))}
-${cleanPanel}</section>`;
+${cleanPanel}${renderNote(isExplained ? undefined : lostUpdates)}</section>`;
 }
 
 function renderWarnings(warnings: readonly string[]): Markup | undefined {

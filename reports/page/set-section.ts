@@ -13,7 +13,6 @@ import {
 import {
   computeOperationRate,
   countMeasuredOperations,
-  getRowRate,
   getSettledRate,
   getTotalLatencies,
   isAllFailed,
@@ -38,12 +37,19 @@ import {
   formatPercent,
   formatRate,
 } from "../text/format.ts";
+import {
+  describeCostProfiles,
+  getShownRate,
+  OVERLOADED,
+  showsOverload,
+  showsThroughput,
+} from "../text/simulated-values.ts";
 import { nameWorkload } from "../text/workload-names.ts";
 import { renderChart } from "./chart-markup.ts";
 import type { ChartSpec } from "./chart-spec.ts";
 import { createPercentileChart, createRankingBarChart } from "./charts.ts";
 import { renderEventTables } from "./event-tables.ts";
-import { html, type Markup, renderPanel, renderSubjectName } from "./markup.ts";
+import { html, type Markup, renderNote, renderPanel, renderSubjectName } from "./markup.ts";
 import { renderProblemNote } from "./problem-note.ts";
 import {
   createCpuChart,
@@ -82,6 +88,7 @@ export function renderSetSection(
   detail: Detail,
   panelIds: ReadonlyMap<Row, string> = new Map(),
 ): SetSection {
+  const rows = set.groups.flatMap((group) => group.rows);
   const downsampled = thinSet(set, detail);
   // A store is marked for problems in any of its runs, even if the chart shows only the median run.
   const markProblems = (shown: ComparisonSet, metric: Metric): ComparisonSet => {
@@ -93,7 +100,7 @@ export function renderSetSection(
     });
     return { ...shown, groups };
   };
-  const markedForThroughput = markProblems(downsampled, OPS_PER_SEC);
+  const markedForThroughput = markProblems(downsampled, showsThroughput(rows) ? OPS_PER_SEC : P99);
   const markedForAmplification = markProblems(downsampled, WRITE_AMPLIFICATION);
   const charts: ChartSpec[] = [];
   const addChart = (spec: ChartSpec | undefined, caption: string | Markup): Markup | undefined => {
@@ -134,7 +141,7 @@ export function renderSetSection(
 <p class="set-verdict">${choice?.answer.text ?? text}</p>
 ${reasons && html`<ul class="reasons">${reasons}</ul>`}
 ${renderOperationsTable(set, expectsErrors)}
-${renderNotes(set)}
+${renderNote(describeCostProfiles(rows))}${renderNotes(set)}
 <div class="charts">${chartMarkup || undefined}${renderEventTables(set, detail.listedMax)}</div>`;
   return { markup: renderSetPanel(set, body), charts };
 }
@@ -401,9 +408,11 @@ function renderLine(
 <small>${line.group.engineVersion}</small>${problemNote}</th>`
       : undefined;
   const clock = set.open ? html`<td class="t">${line.clock}</td>` : undefined;
-  const latencyCells = LATENCY_COLUMNS.map(([name]) =>
-    renderSpreadCell(computeSpread(line.latencies.map((latency) => latency?.[name])), time),
-  );
+  const latencyCells = showsOverload(line.group.rows)
+    ? html`<td colspan="${LATENCY_COLUMNS.length}">${OVERLOADED}</td>`
+    : LATENCY_COLUMNS.map(([name]) =>
+        renderSpreadCell(computeSpread(line.latencies.map((latency) => latency?.[name])), time),
+      );
   const total = index === 0 ? html` class="total"` : undefined;
   const settled = index === 0 ? computeSpread(line.group.rows.map(getSettledRate)) : undefined;
   const short = isTooShort(line.group) ? html`<small class="range">too short</small>` : undefined;
@@ -499,7 +508,7 @@ interface OperationLine {
 
 function buildOverallLine(row: Row): OperationLine {
   return {
-    opsPerSec: getRowRate(row),
+    opsPerSec: getShownRate(row),
     count: countMeasuredOperations(row),
     latencies: getTotalLatencies(row),
   };
@@ -508,7 +517,7 @@ function buildOverallLine(row: Row): OperationLine {
 function buildOperationLine(row: Row, operation: OperationResult): OperationLine {
   const { service, response, count } = operation;
   return {
-    opsPerSec: computeOperationRate(row, operation),
+    opsPerSec: showsThroughput([row]) ? computeOperationRate(row, operation) : undefined,
     count,
     latencies: { ...(service && { service }), ...(response && { response }) },
   };

@@ -217,6 +217,24 @@ table.works tbody th[colspan] { color: var(--muted); }
   table.figures td, table.figures th, table.figures th.n { min-width: 0; padding: 5px; }
   table.figures .mark { display: table; margin-left: 17px; }
 }
+.level-grids { display: flex; flex-wrap: wrap; gap: 14px 32px; margin-top: 14px; }
+.level-grids .board { flex: 1 1 auto; }
+.level-grids .board p { contain: inline-size; max-width: none; }
+.level-grid { width: 100%; font-size: 13px; }
+.level-grid thead th { white-space: normal; color: var(--text); font-weight: 600; }
+.level-grid th:first-child { position: sticky; left: 0; background: var(--card); padding-left: 0; }
+.level-grid tbody th { min-width: 6.5em; overflow-wrap: anywhere; }
+.level-grid td { text-align: left; color: var(--muted); }
+.level-grid td:not(.rejected) b { color: var(--text); }
+.level-grid b { font-weight: 600; }
+.level-grid small { display: block; padding: 0; white-space: normal; }
+.level-grid .recommended { background: color-mix(in srgb, var(--accent) 11%, var(--card)); }
+#grid { margin-bottom: 12px; }
+@media (max-width: 700px) {
+  .level-grid { font-size: 11.5px; }
+  .level-grid th, .level-grid td { padding: 5px 4px; }
+  .level-grid tbody th { min-width: 4.8em; }
+}
 .external { overflow-wrap: anywhere; }
 .external table { width: 100%; overflow-wrap: normal; }
 .external table.quorums tbody th { min-width: 12em; overflow-wrap: anywhere; }

@@ -18,6 +18,7 @@ import {
   type SweepLine,
 } from "../analysis/sweeps.ts";
 import type { Row } from "../model/result.ts";
+import { showsValue } from "../text/simulated-values.ts";
 import { renderChart, renderChartControls } from "./chart-markup.ts";
 import { getChartLabel, summarizeForChart } from "./chart-metrics.ts";
 import type { ChartProblem, ChartSeries, ChartUnit, LineChart } from "./chart-spec.ts";
@@ -39,8 +40,11 @@ export function renderSweepSection(
   // Rows that were calculated from a model rather than measured have only the metrics in `figures`,
   // although their error count reads as 0.
   const isComputed = rows.some(({ figures }) => figures !== undefined);
-  const metrics = (selectable ?? listSelectableMetrics(rows)).filter(({ read, computedBy }) => {
-    return isComputed === (computedBy !== undefined) && rows.some((row) => read(row) !== undefined);
+  const metrics = (selectable ?? listSelectableMetrics(rows)).filter((metric) => {
+    return (
+      isComputed === (metric.computedBy !== undefined) &&
+      rows.some((row) => showsValue(row, metric))
+    );
   });
   if (metrics.length === 0) return { markup: undefined, charts: [] };
   const isOpen = rows.every(({ loop }) => loop.kind === "open");

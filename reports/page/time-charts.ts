@@ -18,6 +18,7 @@ import {
   mergeEncoded,
 } from "../analysis/latencies.ts";
 import type { Interval, Latency, Loop, Row, RowEvent } from "../model/result.ts";
+import { showsThroughput } from "../text/simulated-values.ts";
 import type {
   ChartChoice,
   ChartSeries,
@@ -34,6 +35,7 @@ import { listStoreGroups, roundForChart } from "./charts.ts";
  * intervals.
  */
 export function createThroughputChart(set: ComparisonSet): LineChart | undefined {
+  if (!set.groups.every(({ rows }) => showsThroughput(rows))) return undefined;
   const read = (interval: Interval) =>
     interval.durationMs > 0 ? (countSucceeded(interval) * 1000) / interval.durationMs : undefined;
   return createTimeChart(

@@ -49,7 +49,7 @@ export function renderVersionChart(
     .filter(({ ranking }) => ranking.metric === metric)
     .sort(compareByVersions);
   const all = entries.flatMap(({ listed, ranking }, at) => {
-    const usable = ranking.stores.filter(({ problem }) => problem === undefined);
+    const usable = ranking.stores.filter(({ problem, placeholder }) => !problem && !placeholder);
     return usable.map(({ name, median: value, version }) => {
       return { name, at, value, version, day: listed.startedAt.slice(0, 10) };
     });

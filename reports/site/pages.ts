@@ -6,8 +6,9 @@ import type { SiteSettings } from "../model/publish.ts";
 import type { Result } from "../model/result.ts";
 import { renderAgreement } from "../page/agreement-section.ts";
 import { renderClaimsSection } from "../page/claims-section.ts";
-import { html, type Markup, renderPanel } from "../page/markup.ts";
+import { html, type Markup, renderNote, renderPanel } from "../page/markup.ts";
 import { formatCommand, formatInstant, formatNanoseconds, formatRate } from "../text/format.ts";
+import { NO_THROUGHPUT_NOTE, showsThroughput } from "../text/simulated-values.ts";
 import { labelWorkload } from "../text/workload-names.ts";
 import {
   createOutdatedPredicate,
@@ -44,7 +45,8 @@ ${renderRankingTable(ranking, listed)}</section>\n`;
   });
   const answerParagraphs =
     answer && [answer.text, ...answer.about].map((line) => html`<p>${line}</p>`);
-  const caveats = environment.warnings.map((line) => html`<li>${line}</li>`);
+  const hidden = showsThroughput(result.rows) ? [] : [NO_THROUGHPUT_NOTE];
+  const caveats = [...environment.warnings, ...hidden].map((line) => html`<li>${line}</li>`);
   const claims = renderClaimsSection([result]);
   const badges = renderTrustBadges(listed);
   const verdict = answerParagraphs && html`<div class="verdict">${answerParagraphs}</div>`;
@@ -134,12 +136,12 @@ function renderRepeatNote({ address, outcome }: NonNullable<ListedResult["repeat
 }
 
 /** A bar invites a comparison, so unusable runs get none. */
-function getBarLength({ median, problem }: RankedStore): number {
-  return problem === undefined ? median : 0;
+function getBarLength({ median, problem, placeholder }: RankedStore): number {
+  return (problem ?? placeholder) === undefined ? median : 0;
 }
 
 function renderRankingTable(
-  { stores, leaders, isLatency, metric }: QuestionRanking,
+  { stores, leaders, isLatency, metric, note }: QuestionRanking,
   { makerOf }: ListedResult,
   isOld: (store: RankedStore) => boolean = () => false,
 ): Markup {
@@ -159,12 +161,13 @@ function renderRankingTable(
 <th scope="row">${name}${marks.map(renderBadge)}
 <small>${version}${isOld(each) ? ", old" : ""}</small></th>
 <td class="bars"><span style="width:${percent.toFixed(1)}%"></span></td>
-<td>${format(median)}<small class="range">${range}</small></td>
+<td>${each.placeholder ?? html`${format(median)}<small class="range">${range}</small>`}</td>
 ${hasP99 ? html`<td>${formatNanoseconds(p99Ns)}</td>` : ""}</tr>\n`;
   });
   return html`<div class="scroll" tabindex="0"><table class="standing"><thead><tr><th>Store</th>
 <td class="bars"></td><th class="n">${isLatency ? "Response p99" : metric}</th>
-${hasP99 ? html`<th class="n">p99</th>` : ""}</tr></thead><tbody>${rows}</tbody></table></div>`;
+${hasP99 ? html`<th class="n">p99</th>` : ""}</tr></thead>
+<tbody>${rows}</tbody></table></div>${renderNote(note)}`;
 }
 
 /**

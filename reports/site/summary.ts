@@ -48,7 +48,13 @@ import {
   listNotMeasured,
   USELESS_BOUND_PERCENT,
 } from "../text/choice-sentences.ts";
-import { formatBytes } from "../text/format.ts";
+import { ABSENT, formatBytes } from "../text/format.ts";
+import {
+  describeCostProfiles,
+  OVERLOADED,
+  showsMetric,
+  showsOverload,
+} from "../text/simulated-values.ts";
 
 export interface RankedStore extends Spread {
   /**
@@ -64,6 +70,8 @@ export interface RankedStore extends Spread {
   readonly p99Ns: number | undefined;
   /** The reason why the store's runs cannot be compared; undefined if they can. */
   readonly problem: string | undefined;
+  /** What pages show in place of values that would mislead. */
+  readonly placeholder?: string;
 }
 
 export interface QuestionRanking {
@@ -84,6 +92,8 @@ export interface QuestionRanking {
   readonly leaders: readonly string[];
   /** The confidence in the leaders, as a short label. The field name is stored in `.built.json`. */
   readonly sure: string;
+  /** Describes the model of a simulation. */
+  readonly note?: string | undefined;
   /** The full text of the verdict. */
   readonly text: string;
 }
@@ -215,15 +225,13 @@ export function buildRanking(result: Result, unmarked: ComparisonSet): QuestionR
   const traffic = typeof config.traffic === "string" ? config.traffic : undefined;
   return {
     question: hashJsonValue(key).slice(0, 12),
-    traffic:
-      set.benchmark === "mix"
-        ? (traffic ?? "mix")
-        : [traffic ?? [], set.benchmark].flat().join(": "),
+    traffic: nameTraffic(set.benchmark, traffic),
     size: formatBytes(computeDataBytes(row, Number(config.dataBytes))),
     durability: row.durability,
     conditions: set.conditions.replace(/^durability \w+ · /, ""),
     isLatency: set.open,
     metric: metric.title,
+    note: describeCostProfiles(groups.flatMap(({ rows }) => rows)),
     stores: stores.sort((a, b) => {
       return (
         Number(a.problem !== undefined) - Number(b.problem !== undefined) ||
@@ -233,6 +241,10 @@ export function buildRanking(result: Result, unmarked: ComparisonSet): QuestionR
     }),
     ...(usesChoice ? describeChoiceLead(result, set, choice!) : describeSetLead(verdict)),
   };
+}
+
+function nameTraffic(benchmark: string, traffic: string | undefined): string {
+  return benchmark === "mix" ? (traffic ?? "mix") : [traffic ?? [], benchmark].flat().join(": ");
 }
 
 /**
@@ -252,7 +264,11 @@ function buildRankedStore(metric: Metric, group: Group, environment: Environment
   const version = formatVersion(group, environment);
   const committedAt = version === group.engineVersion ? undefined : environment.gitCommittedAt;
   const problem = findGroupProblem(group, metric)?.reason;
-  return [{ name: formatStoreName(group), store, version, committedAt, ...values, p99Ns, problem }];
+  const name = formatStoreName(group);
+  const hidden = !showsMetric(group.rows, metric) && ABSENT;
+  const placeholder = showsOverload(group.rows) ? OVERLOADED : hidden;
+  const ranked = { name, store, version, committedAt, ...values, p99Ns, problem };
+  return [placeholder ? { ...ranked, placeholder } : ranked];
 }
 
 function formatStoreName(group: Group): string {

@@ -7,6 +7,7 @@ import { countStepErrors } from "../analysis/steps.ts";
 import { findRowProblems } from "../analysis/validity.ts";
 import type { Row } from "../model/result.ts";
 import { ABSENT, formatCount, formatNanoseconds, formatRate } from "./format.ts";
+import { OVERLOADED, showsOverload, showsThroughput } from "./simulated-values.ts";
 
 export const STEP_COLUMNS = ["count", "steps/s", "p50", "p99", "p99.9", "errors"] as const;
 
@@ -15,7 +16,7 @@ const PERCENTILES = ["p50", "p99", "p999"] as const;
 /** Returns a cell for each of `STEP_COLUMNS`. */
 export function formatStepCells(rows: readonly Row[], step: string): string[] {
   const counts = rows.map((row) => countStepErrors(row, step));
-  const rates = rows.map(getStepMetric(step, "opsPerSec").read);
+  const rates = showsThroughput(rows) ? rows.map(getStepMetric(step, "opsPerSec").read) : [];
   return [
     formatCount(computeSpread(counts.map(({ total }) => total))?.median),
     formatRate(computeSpread(rates)?.median),
@@ -28,6 +29,7 @@ function formatLatency(rows: readonly Row[], step: string, statistic: StepStatis
   const metric = getStepMetric(step, statistic);
   const median = computeSpread(rows.map(metric.read))?.median;
   if (median === undefined) return ABSENT;
+  if (showsOverload(rows)) return OVERLOADED;
   const problems = rows.flatMap((row) => findRowProblems(row, metric));
   const isRare = problems.some(({ kind }) => kind === "too few samples");
   return isRare ? "too few" : formatNanoseconds(median);

@@ -11,12 +11,16 @@
 import type { Subject } from "../analysis/groups.ts";
 import type { Row } from "../model/result.ts";
 
-/** Splits a name into tokens. The two-word settings `repair X` and `fan-out X` stay one token. */
-const TOKEN_SEPARATOR = /(?<!\b(?:repair|fan-out)) /;
+/** Splits a name into tokens. Two-word settings such as `repair X` and `slow X` stay one token. */
+const TOKEN_SEPARATOR = /(?<!\b(?:repair|fan-out|slow)) /;
 
 /** A consistency level that applies only to reads or only to writes, as in `rLOCAL_ONE`. */
 const ONE_SIDED_LEVEL = /^([rw])([A-Z_]+)$/;
 const SIDES: Readonly<Record<string, string>> = { r: "reads", w: "writes" };
+
+export function splitStoreName(name: string): string[] {
+  return name.split(TOKEN_SEPARATOR);
+}
 
 export function shortenStoreNames(all: readonly Subject[]): Subject[] {
   const subjects = shortenVariantNames(all);

@@ -13,6 +13,7 @@ import { formatCount, formatNames, formatNanoseconds } from "./format.ts";
 import { listMergeWarnings } from "./merge-warnings.ts";
 import { toSingleLine } from "./plain-text.ts";
 import { createRunNamer } from "./run-names.ts";
+import { NO_THROUGHPUT_NOTE, showsThroughput } from "./simulated-values.ts";
 import { warnOfUnreachableNodes } from "./unreachable-nodes.ts";
 
 type RowName = ReturnType<typeof createRunNamer>;
@@ -309,6 +310,7 @@ function listClusterNotes(results: readonly Result[]): string[] {
         "models and do not reflect this machine.",
     );
   }
+  if (!showsThroughput(rows)) notes.push(NO_THROUGHPUT_NOTE);
   return notes;
 }
 

@@ -16,6 +16,9 @@ export interface QuorumOptions {
   readonly over?: Partial<Row>;
 }
 
+/** Without errors, so that the model decides no comparison. */
+const EXACT_PROFILE = { name: "memory", digest: "0", error: { throughput: 0, p50: 0, p99: 0 } };
+
 const base = makeRow({
   engine: "memory",
   benchmark: "write-read",
@@ -44,7 +47,16 @@ export function makeQuorumRow(options: QuorumOptions): Row {
     perOperation,
     target: "sim",
     stats: {},
-    cluster: { nodes: 5, n: 3, r, w, conflicts: "dvv", fanOut: "all", latency: "wan" },
+    cluster: {
+      nodes: 5,
+      n: 3,
+      r,
+      w,
+      conflicts: "dvv",
+      fanOut: "all",
+      latency: "wan",
+      costProfile: EXACT_PROFILE,
+    },
     factors: { r, w },
     staleness: makeStaleness(staleReads, predicted),
     availability: 1,

@@ -9,12 +9,15 @@ import {
   labelResults,
   listReportSubjects,
 } from "../../../reports/analysis/groups.ts";
+import { METRICS } from "../../../reports/analysis/metrics.ts";
 import { describeProblems } from "../../../reports/analysis/problems.ts";
 import { summarizeMixedStores } from "../../../reports/analysis/same-work.ts";
 import { computeSetVerdict, formatOverallVerdict } from "../../../reports/analysis/verdict.ts";
 import type { Result } from "../../../reports/model/result.ts";
 import { summariseConsistency } from "../../../reports/text/consistency-summary.ts";
+import { explainLostUpdates } from "../../../reports/text/lost-updates.ts";
 import { toSingleLine } from "../../../reports/text/plain-text.ts";
+import { describeCostProfiles, listShownMetrics } from "../../../reports/text/simulated-values.ts";
 import { formatOmittedTokens, shortenStoreNames } from "../../../reports/text/store-names.ts";
 import {
   formatLegend,
@@ -95,6 +98,7 @@ function formatResult(fullResult: Result, width: number): TextLine[] {
   const legend = formatLegend(tables, describeMarks(sets));
   const commonSettings = formatOmittedTokens(subjects);
   const clusters = commonSettings === "" ? [] : [`Settings of all clusters: ${commonSettings}`, ""];
+  const profiles = describeCostProfiles(result.rows);
   const hasOpenLoop = result.rows.some((row) => row.loop.kind === "open");
   const latencyNote = hasOpenLoop
     ? ["Latencies are response times, measured from each operation's intended start.", ""]
@@ -105,6 +109,7 @@ function formatResult(fullResult: Result, width: number): TextLine[] {
       ...example.map((line) => `  ${toSingleLine(line)}`),
     ];
   });
+  if (checkLines.length > 0) checkLines.push(...[explainLostUpdates(result.rows) ?? []].flat());
   // The example of a failed check stands below its table.
   const warnings = listReportWarnings([result], labels)
     .filter((text) => !text.startsWith(FAILED_CHECK_PREFIX))
@@ -117,6 +122,7 @@ function formatResult(fullResult: Result, width: number): TextLine[] {
     ...sections,
     ...legend.flatMap((line) => [line, ""]),
     ...clusters,
+    ...(profiles === undefined ? [] : [toSingleLine(profiles), ""]),
     ...latencyNote,
     ...checkLines,
     ...warnings,
@@ -147,7 +153,8 @@ function formatSteps(set: ComparisonSet, width: number): TextLine[] {
 /** Formats the statistics and problems of each store, which are too long for a column. */
 function formatRemarks(set: ComparisonSet): TextLine[] {
   return sortGroups(set).flatMap((group) => {
-    const [stats, problems] = [formatStatsLine(group), describeProblems(group)];
+    const stats = formatStatsLine(group);
+    const problems = describeProblems(group, listShownMetrics(group.rows, METRICS));
     const label = (text: string) => toSingleLine(`  ${group.subject.name}: ${text}`);
     return [
       ...(stats === "" ? [] : [withStyle("dim", label(stats))]),

@@ -14,6 +14,11 @@ import {
   formatRate,
   formatRoughly,
 } from "../../../reports/text/format.ts";
+import {
+  OVERLOADED,
+  showsOverload,
+  showsThroughput,
+} from "../../../reports/text/simulated-values.ts";
 import type { Progress } from "../../measure/progress.ts";
 import type { LiveState } from "../../measure/watch.ts";
 import type { BenchEvent } from "../../run/events.ts";
@@ -275,10 +280,15 @@ export class ProgressDisplay {
     if (row.figures !== undefined) return sanitizeTerminalLine(formatComputedValues(row));
     if (row.invalid) return this.#red(sanitizeTerminalLine(row.failure!));
     if (isAllFailed(row)) return this.#red(`all ${formatCount(row.operations)} operations failed`);
-    const latency =
-      row.latencyNs === undefined ? "" : `, p99 ${formatNanoseconds(row.latencyNs.p99)}`;
-    const errors = row.errors === 0 ? "" : `, ${this.#red(`${formatCount(row.errors)} errors`)}`;
-    return `${formatRate(row.opsPerSec)} ops/s${latency}${errors}${row.partial ? ", partial" : ""}`;
+    const parts = [
+      showsThroughput([row]) && `${formatRate(row.opsPerSec)} ops/s`,
+      showsOverload([row])
+        ? OVERLOADED
+        : row.latencyNs && `p99 ${formatNanoseconds(row.latencyNs.p99)}`,
+      row.errors > 0 && this.#red(`${formatCount(row.errors)} errors`),
+      row.partial && "partial",
+    ];
+    return parts.filter(Boolean).join(", ") || "done";
   }
 
   /** Draws a single line with the cursor at its end, or a block with the cursor below it. */

@@ -20,11 +20,19 @@ import {
 } from "../../../reports/analysis/verdict.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import {
+  ABSENT,
   formatCount,
   formatNanoseconds,
   formatPercent,
   formatRate,
 } from "../../../reports/text/format.ts";
+import {
+  getShownRate,
+  listShownMetrics,
+  OVERLOADED,
+  showsOverload,
+  showsThroughput,
+} from "../../../reports/text/simulated-values.ts";
 import { describeFaultSurvival } from "../../../reports/text/survival.ts";
 import type { Mark, Table } from "../../../reports/text/table.ts";
 
@@ -42,6 +50,7 @@ const COLUMNS: readonly Column[] = [
     title: "ops/s",
     metric: OPS_PER_SEC,
     format: (group) => formatRate(findMedian(group, getRowRate)),
+    isNeeded: ({ rows }) => showsThroughput(rows),
   },
   { title: "range", format: formatRange, isNeeded: (group) => formatRange(group) !== "" },
   {
@@ -161,20 +170,23 @@ function sumRows({ rows }: Group, read: (row: Row) => number): number {
 
 function formatRuns(group: Group, ranking: Metric): string {
   const remarks = [
-    findGroupProblem(group, ranking)?.kind ?? [],
+    listShownMetrics(group.rows, [ranking]).flatMap(
+      (shown) => findGroupProblem(group, shown)?.kind ?? [],
+    ),
     isTooShort(group) ? "too short" : [],
   ];
   return [group.rows.length, ...remarks.flat().map((remark) => `(${remark})`)].join(" ");
 }
 
 function formatRange({ rows }: Group): string {
-  const rates = computeSpread(rows.map(getRowRate));
+  const rates = computeSpread(rows.map(getShownRate));
   if (rates === undefined || rates.count === 1) return "";
   return `${formatRate(rates.min)} to ${formatRate(rates.max)}`;
 }
 
 /** Formats the response time of an open loop, or else the service time. */
 function formatLatency(group: Group, name: "p50" | "p99" | "p999" | "p9999" | "max"): string {
+  if (showsOverload(group.rows)) return name === "p99" ? OVERLOADED : ABSENT;
   const read = (row: Row) => (isAllFailed(row) ? undefined : row.latencyNs?.[name]);
   return formatNanoseconds(findMedian(group, read));
 }

@@ -42,6 +42,7 @@ import {
   toShownInterval,
 } from "../../text/choice-sentences.ts";
 import { formatCountWithNoun } from "../../text/format.ts";
+import { showsMetric } from "../../text/simulated-values.ts";
 import { labelWorkload, nameWorkload, type WorkloadName } from "../../text/workload-names.ts";
 import type { ChartProblem } from "../chart-spec.ts";
 
@@ -359,7 +360,7 @@ function findChoiceMargin(choice: Choice, best: string, entry: Entry): Margin | 
 function estimate(set: ComparisonSet, group: Group, metric: Metric): Estimate | undefined {
   const samples = readSamples(group.rows, metric);
   const value = readMedian(group.rows, metric);
-  if (value === undefined) return undefined;
+  if (value === undefined || !showsMetric(group.rows, metric)) return undefined;
   if (samples.size < 2 || findGroupProblem(group, metric) !== undefined) return { value };
   const usable = set.groups.filter((each) => findGroupProblem(each, metric) === undefined);
   const noise = poolNoise(usable.map(({ rows }) => readSamples(rows, metric)));

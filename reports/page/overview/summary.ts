@@ -46,7 +46,9 @@ function summarizeLead(board: Leaderboard, lead: Lead): Summary {
   const leaderTile = {
     label: lead.fasterUndecided?.length ? "Best that qualifies so far" : LEADER_TITLES[outcome],
     value: isShared ? formatNames(listLabels([leader, ...lead.peers])) : leader.label,
-    note: `${isShared ? `${leader.label}: ` : ""}${formatRate(leader.rate?.value)} operations/s`,
+    note:
+      leader.rate &&
+      `${isShared ? `${leader.label}: ` : ""}${formatRate(leader.rate.value)} operations/s`,
   };
   const latency = {
     ...describeLatency(leader),

@@ -13,6 +13,12 @@ import { SPEED_METRICS } from "../../analysis/problems.ts";
 import { BOUND_LEGEND } from "../../text/choice-candidates.ts";
 import { joinWithConjunction } from "../../text/choice-sentences.ts";
 import { ABSENT, formatDigits, formatNanoseconds, formatRate } from "../../text/format.ts";
+import {
+  describeCostProfiles,
+  OVERLOADED,
+  showsOverload,
+  showsThroughput,
+} from "../../text/simulated-values.ts";
 import { html, type Markup, renderPanel, renderSubjectName } from "../markup.ts";
 import { renderProblemNote } from "../problem-note.ts";
 import type { Entry, Estimate, Leaderboard, Mark } from "./leaderboard.ts";
@@ -60,7 +66,8 @@ function renderBoard(board: Leaderboard, isCard: boolean): Markup {
     ? []
     : [...listOtherColumns(entries, true), ...(hasEqualTrials ? [] : [TRIALS_COLUMN])];
   const sparklines = entries.map(({ group, subject }) => {
-    return group && renderSparkline(group.rows, rankedBy, subject!.slot);
+    const isShown = group !== undefined && (rankedBy === "p99" || showsThroughput(group.rows));
+    return isShown ? renderSparkline(group.rows, rankedBy, subject!.slot) : undefined;
   });
   const hasSparklines = sparklines.some((each) => each !== undefined);
   const head = columns.map((column) => {
@@ -71,6 +78,8 @@ function renderBoard(board: Leaderboard, isCard: boolean): Markup {
   });
   const rows = entries.map((entry, i) => {
     const cells = columns.map((column) => {
+      if (column !== "rate" && showsOverload(entry.group?.rows ?? []))
+        return html`<td class="${column}">${OVERLOADED}</td>`;
       return hasBar(column)
         ? renderBarCell(entries, entry, column, isCard)
         : html`<td class="${column}">${COLUMNS[column].format(entry[column]?.value)}</td>`;
@@ -238,6 +247,7 @@ export function renderLegend(boards: readonly Leaderboard[]): Markup | undefined
     entries.some(({ isHarness }) => isHarness) &&
       "The null engine stores nothing, so it shows the overhead of the harness.",
     conditions && hasSameConditions && `Measured with ${conditions.replaceAll(" · ", ", ")}.`,
+    describeCostProfiles(entries.flatMap(({ group }) => group?.rows ?? [])),
   ];
   return html`<p class="legend-text">${marks}${sentences.filter(Boolean).join(" ")}</p>`;
 }

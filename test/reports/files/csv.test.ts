@@ -174,7 +174,9 @@ test("the last columns of every CSV file distinguish runs with the same number",
   ]) {
     const text = write([makeResult(list)], ["label"]);
     const hasBinding = write === formatRowsCsv || write === formatMediansCsv;
-    const ending = hasBinding ? /,conditions,binding$/ : /,conditions$/;
+    const ending = hasBinding
+      ? /,conditions,binding,costProfile,/
+      : /,conditions(,withoutCostProfile)?$/;
     expect(text.split("\n")[0], write.name).toMatch(ending);
     const names = parseCsv(text).map(({ setting, conditions }) => `${setting}: ${conditions}`);
     expect([...new Set(names)].sort(), write.name).toEqual([

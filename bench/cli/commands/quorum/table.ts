@@ -2,13 +2,21 @@
 // `start`.
 
 import type { QuorumRow } from "../../../../reports/model/quorum.ts";
-import type { Result } from "../../../../reports/model/result.ts";
+import type { Result, Row } from "../../../../reports/model/result.ts";
 import {
   formatDuration,
   formatNanoseconds,
   formatPercent,
   formatRate,
 } from "../../../../reports/text/format.ts";
+import { explainLostUpdates } from "../../../../reports/text/lost-updates.ts";
+import { toSingleLine } from "../../../../reports/text/plain-text.ts";
+import {
+  describeCostProfiles,
+  NO_THROUGHPUT_NOTE,
+  OVERLOADED,
+  showsThroughput,
+} from "../../../../reports/text/simulated-values.ts";
 import {
   formatLegend,
   formatTable,
@@ -25,18 +33,33 @@ interface Column {
   readonly text: (row: QuorumRow) => TableCell;
 }
 
-const COST_COLUMNS: readonly Column[] = [
-  { name: "ops/s", text: ({ opsPerSec }) => ({ text: formatRate(opsPerSec), bar: opsPerSec }) },
-  { name: ["read", "p50"], text: ({ readLatencyNs }) => formatNanoseconds(readLatencyNs.p50) },
-  { name: ["read", "p99"], text: ({ readLatencyNs }) => formatNanoseconds(readLatencyNs.p99) },
-  { name: ["write", "p50"], text: ({ writeLatencyNs }) => formatNanoseconds(writeLatencyNs.p50) },
-  { name: ["write", "p99"], text: ({ writeLatencyNs }) => formatNanoseconds(writeLatencyNs.p99) },
-];
-const STEP_COLUMNS: readonly Column[] = [
-  { ...COST_COLUMNS[0]!, name: "steps/s" },
-  { ...COST_COLUMNS[1]!, name: ["step", "p50"] },
-  { ...COST_COLUMNS[2]!, name: ["step", "p99"] },
-];
+const THROUGHPUT: Column = {
+  name: "ops/s",
+  text: ({ opsPerSec }) => ({ text: formatRate(opsPerSec), bar: opsPerSec }),
+};
+
+function defineLatencyColumn(kind: "read" | "write" | "step", percentile: "p50" | "p99"): Column {
+  const text = ({ overloaded, readLatencyNs, writeLatencyNs }: QuorumRow) => {
+    if (overloaded) return percentile === "p99" ? OVERLOADED : "–";
+    return formatNanoseconds((kind === "write" ? writeLatencyNs : readLatencyNs)[percentile]);
+  };
+  return { name: [kind, percentile], text };
+}
+
+function selectSpeedColumns(rows: readonly QuorumRow[]): Column[] {
+  const { hasSteps, hasNoCapacity, readLevel } = rows[0] ?? {};
+  const kinds = hasSteps ? (["step"] as const) : (["read", "write"] as const);
+  return [
+    ...(hasNoCapacity ? [] : [{ ...THROUGHPUT, ...(hasSteps && { name: "steps/s" }) }]),
+    ...kinds.flatMap((kind) => [
+      defineLatencyColumn(kind, "p50"),
+      defineLatencyColumn(kind, "p99"),
+    ]),
+    ...(rows.some(({ duringLoss }) => duringLoss?.length) ? [P99_IN_OUTAGE] : []),
+    ...(readLevel === undefined || hasSteps ? [] : [FRESHNESS_GUARANTEE]),
+  ];
+}
+
 const STALE_READS: Column = {
   name: ["stale", "reads"],
   text: ({ staleReadFraction: fraction }) => (fraction === null ? "–" : formatPercent(fraction)),
@@ -75,6 +98,15 @@ const STALE_IN_OUTAGE: Column = {
     const { staleReadFraction, staleForMs } = withLoss;
     const age = staleForMs === undefined ? "" : `, for ${formatDuration(staleForMs.p50)}`;
     return `${formatPercent(staleReadFraction)}${age}`;
+  },
+};
+/** `duringLoss` has a separate run for each loss that the setting must survive. */
+const P99_IN_OUTAGE: Column = {
+  name: ["p99 in", "an outage"],
+  text: ({ duringLoss = [] }) => {
+    if (duringLoss.some(({ overloaded }) => overloaded)) return OVERLOADED;
+    const all = duringLoss.flatMap((run) => [run.readLatencyNs.p99, run.writeLatencyNs.p99]);
+    return formatNanoseconds(all.length === 0 ? undefined : Math.max(...all));
   },
 };
 
@@ -120,18 +152,25 @@ function hasFailures(rows: readonly QuorumRow[]): boolean {
  * @param width the number of characters that a table may take
  * @param answer the recommendation, printed before the table with its details (`about`) and the
  *        rejected alternatives (`others`); absent if the user set no requirements.
+ * @param runs the rows of the result that the table summarizes, for its notes
  */
 export function formatSweep(
   { checked, best }: QuorumAdvice,
   warnings: readonly string[],
   width: number,
   answer?: Result["answer"],
+  runs: readonly Row[] = [],
 ): TextLine[] {
   const rows = checked.map(({ row }) => row);
-  if (answer === undefined)
-    return [...warnings, ...(warnings.length > 0 ? [""] : []), ...formatSettings(rows, width)];
+  const table = [...formatSettings(rows, width, answer && best), ...listNotes(runs)];
+  if (answer === undefined) return [...warnings, ...(warnings.length > 0 ? [""] : []), ...table];
   const more = [...answer.about, ...answer.others].map((line) => `  ${line}`);
-  return [withStyle("bold", answer.text), ...more, "", ...formatSettings(rows, width, best)];
+  return [withStyle("bold", answer.text), ...more, "", ...table];
+}
+
+function listNotes(runs: readonly Row[]): string[] {
+  const model = showsThroughput(runs) ? describeCostProfiles(runs) : NO_THROUGHPUT_NOTE;
+  return [explainLostUpdates(runs), model].flatMap((note) => (note ? toSingleLine(note) : []));
 }
 
 /** Formats an interrupted sweep. `rows` are the settings whose measurement completed. */
@@ -139,8 +178,9 @@ export function formatPartialSweep(
   rows: readonly QuorumRow[],
   settings: number,
   width: number,
+  runs: readonly Row[] = [],
 ): TextLine[] {
-  const table = rows.length === 0 ? [] : [...formatSettings(rows, width), ""];
+  const table = rows.length === 0 ? [] : [...formatSettings(rows, width), ...listNotes(runs), ""];
   const consequence = "too few for a recommendation";
   return [...table, `only ${rows.length} of ${settings} settings were measured: ${consequence}`];
 }
@@ -164,10 +204,8 @@ function formatSettings(
       ...columns.map(({ text }) => text(row)),
     ]),
   });
-  const hasLevels = rows[0]?.readLevel !== undefined;
   const { hasSteps } = rows[0] ?? {};
-  const costs = hasLevels ? [...COST_COLUMNS, FRESHNESS_GUARANTEE] : COST_COLUMNS;
-  const speed = hasSteps ? STEP_COLUMNS : costs;
+  const speed = selectSpeedColumns(rows);
   const consistency = selectConsistencyColumns(rows);
   const single = buildTable([...speed, ...consistency]);
   const scope = rows.some(({ withLoss }) => withLoss) ? " in the runs without an outage" : "";

@@ -129,6 +129,8 @@ function formatQuorums({ runs, rows }: StartDetails["sweep"], width: number): Te
     recommendQuorum(summarizeQuorumRuns(rows, runs), {}),
     listWarnings(measured),
     width,
+    undefined,
+    measured.map(({ row }) => row),
   );
   const title = `Every R and W in virtual time, with the latencies of ${description}:`;
   return [withStyle("bold", title), ...table, ONE_RUN_NOTE, QUORUM_HINT, ""];

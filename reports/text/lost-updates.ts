@@ -1,0 +1,25 @@
+// Explains lost updates under last-write-wins, which readers take for a fault of weak levels.
+
+import type { Row } from "../model/result.ts";
+import { isExternalDatabase } from "./store-names.ts";
+
+/** Counts the updates that other clients overwrote, as opposed to writes that the store lost. */
+export function countOverwrittenUpdates({ staleness }: Row): number {
+  const { lostUpdates = 0, gone = 0, goneEarlier = 0 } = staleness ?? {};
+  return Math.max(0, lostUpdates - gone - goneEarlier);
+}
+
+/** Returns undefined unless a row lost updates under `lww`. */
+export function explainLostUpdates(rows: readonly Row[]): string | undefined {
+  const affected = rows.filter((row) => {
+    return row.cluster?.conflicts === "lww" && countOverwrittenUpdates(row) > 0;
+  });
+  if (affected.length === 0) return undefined;
+  const fix = affected.every(isExternalDatabase)
+    ? "Conditional writes or transactions prevent this."
+    : "Set conflicts to dvv, which keeps both versions, to prevent this.";
+  return (
+    "Under last-write-wins (lww), clients that read and change one record at the same time " +
+    `overwrite each other's updates, at any consistency level. ${fix}`
+  );
+}

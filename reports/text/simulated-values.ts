@@ -1,0 +1,87 @@
+// Decides which values of a simulated run text and charts show, and describes its model. JSON and
+// CSV have all values.
+
+import { getRowRate } from "../analysis/latencies.ts";
+import type { Metric } from "../analysis/metrics.ts";
+import { isOverloaded } from "../analysis/overload.ts";
+import type { ModelError, UsedProfile } from "../model/cost-profile.ts";
+import type { Row } from "../model/result.ts";
+import { joinWithConjunction } from "./choice-sentences.ts";
+
+/** Replaces latencies that grow for as long as the run lasts. */
+export const OVERLOADED = "overloaded";
+
+export const NO_THROUGHPUT_NOTE =
+  "No throughput is shown for simulations without a cost profile: their nodes take no CPU time, " +
+  "so it would only be the number of clients divided by the latency.";
+
+export function lacksCostProfile({ target, cluster, failure }: Partial<Row>): boolean {
+  return target === "sim" && cluster?.costProfile === undefined && failure === undefined;
+}
+
+/** Whether the rows, which are repeats or share a table, show their values of the metric. */
+export function showsMetric(rows: readonly Row[], { kind }: Pick<Metric, "kind">): boolean {
+  return kind !== "rate" || !rows.some(lacksCostProfile);
+}
+
+export function showsValue(row: Row, metric: Metric): boolean {
+  return showsMetric([row], metric) && metric.read(row) !== undefined;
+}
+
+export function showsThroughput(rows: readonly Row[]): boolean {
+  return showsMetric(rows, { kind: "rate" });
+}
+
+export function getShownRate(row: Row): number | undefined {
+  return lacksCostProfile(row) ? undefined : getRowRate(row);
+}
+
+/** Leaves out the metrics whose values a table replaces, so that it need not call them unusable. */
+export function listShownMetrics(rows: readonly Row[], metrics: readonly Metric[]): Metric[] {
+  const isOverload = showsOverload(rows);
+  return metrics.filter(
+    (each) => showsMetric(rows, each) && !(isOverload && each.kind === "latency"),
+  );
+}
+
+/** Whether tables show `OVERLOADED` instead of the latencies of these repeats. */
+export function showsOverload(rows: readonly Row[]): boolean {
+  return rows.some((row) => row.cluster !== undefined && isOverloaded(row));
+}
+
+/** Returns the note for a table of these rows, or undefined if none of them was simulated. */
+export function describeCostProfiles(rows: readonly Row[]): string | undefined {
+  const used = rows.flatMap(({ cluster }) => cluster?.costProfile ?? []);
+  const hasNone = rows.some(lacksCostProfile);
+  if (used.length === 0) return hasNone ? "Simulated without a cost profile." : undefined;
+  const names = new Set(used.map(({ name }) => name));
+  const profiles = `${names.size > 1 ? "profiles" : "profile"} ${joinWithConjunction([...names])}`;
+  const error = (key: keyof ModelError) => formatErrorRange(used, key);
+  const hasScans = rows.some(({ perOperation, storeCalls }) => {
+    return storeCalls?.scan || perOperation.some(({ operation }) => operation === "SCAN");
+  });
+  const scans = hasScans ? ["the engine's work in scans"] : [];
+  const omitted = joinWithConjunction(["compactions", "data beyond the cache", ...scans]);
+  return (
+    `Simulated with the cost ${profiles}${hasNone ? ", or with none" : ""} (median error: ` +
+    `throughput ${error("throughput")}, p50 ${error("p50")}, p99 ${error("p99")}). ` +
+    `The model leaves out ${omitted}.${describeStandIns(rows)}`
+  );
+}
+
+function formatErrorRange(profiles: readonly UsedProfile[], key: keyof ModelError): string {
+  const percents = profiles.map(({ error }) => Math.round(100 * error[key]));
+  return `${[...new Set([Math.min(...percents), Math.max(...percents)])].join(" to ")} %`;
+}
+
+function describeStandIns(rows: readonly Row[]): string {
+  const replaced = rows.filter(({ cluster }) => cluster?.costProfile?.simulatedAs !== undefined);
+  const engines = [...new Set(replaced.map(({ engine }) => engine.split(" ")[0]!))];
+  if (engines.length === 0) return "";
+  const [are, their] = engines.length > 1 ? ["are", "their"] : ["is", "its"];
+  const { simulatedAs } = replaced[0]!.cluster!.costProfile!;
+  return (
+    ` ${joinWithConjunction(engines)} ${are} simulated as ${simulatedAs} with ${their} own ` +
+    `costs, so ${their} settings have no effect.`
+  );
+}

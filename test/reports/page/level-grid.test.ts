@@ -1,0 +1,226 @@
+import { describe, expect, test } from "vitest";
+import { buildComparisonSets, listReportSubjects } from "../../../reports/analysis/groups.ts";
+import { formatRowsCsv } from "../../../reports/files/csv.ts";
+import type { ClusterSettings, Row } from "../../../reports/model/result.ts";
+import { reportCharts, reportHtml } from "../../../reports/page/report-page.ts";
+import { renderResultPage } from "../../../reports/site/pages.ts";
+import { summariseResult } from "../../../reports/site/summary.ts";
+import { describeCostProfiles } from "../../../reports/text/simulated-values.ts";
+import { makeResult } from "../fixture.ts";
+import { makeQuorumRow } from "../quorum-fixture.ts";
+
+const ERROR = { throughput: 0.12, p50: 0.1, p99: 0.2 };
+const RATES: Record<string, number> = { ONE: 77_700, QUORUM: 33_300, ALL: 11_100 };
+const THROUGHPUT = /\b(77\.7\sk|77700\b).{0,40}/g;
+
+function makeCell(
+  engine: string,
+  level: string,
+  settings: Partial<ClusterSettings> = {},
+  over: Partial<Row> = {},
+): Row {
+  const costProfile = { name: engine, digest: `digest-${engine}`, error: ERROR };
+  const cluster = { nodes: 3, n: 3, level, conflicts: "lww", costProfile, ...settings };
+  const name = `${engine} x${cluster.nodes} n3 ${level} lww${cluster.hedge ? " hedged" : ""} sim`;
+  const row = makeQuorumRow({ r: 1, w: 1, staleReads: level === "ONE" ? 2500 : 0 });
+  return { ...row, engine: name, cluster, factors: undefined, opsPerSec: RATES[level]!, ...over };
+}
+
+function makeCells(engine: string, settings?: Partial<ClusterSettings>, over?: Partial<Row>) {
+  return ["ALL", "ONE", "QUORUM"].map((level) => makeCell(engine, level, settings, over));
+}
+
+function toText(markup: string): string {
+  const text = markup.replaceAll(/<(script|style)\b.*?<\/\1>/gs, "").replaceAll(/<[^>]*>/g, "");
+  return text.replaceAll(/\s+/g, " ").trim();
+}
+
+/** Returns the text of each cell, by grid and line. */
+function readGrids(rows: Row[]): string[][][] {
+  const tables = reportHtml([makeResult(rows)]).match(/<table class="level-grid">.*?<\/table>/gs);
+  return (tables ?? []).map((table) => {
+    return table
+      .match(/<tr>.*?<\/tr>/gs)!
+      .map((line) => line.match(/<t[hd]\b.*?<\/t[hd]>/gs)!.map(toText));
+  });
+}
+
+const listLabels = (rows: Row[]) =>
+  readGrids(rows)[0]!
+    .slice(1)
+    .map(([label]) => label);
+
+describe("the grid of engines by levels", () => {
+  test("each workload has one, before every chart and other table", () => {
+    const rows = ["workloada", "workloadb"].flatMap((benchmark) => {
+      return ["lsm", "hashlog"].flatMap((engine) => makeCells(engine, {}, { benchmark }));
+    });
+    const grids = readGrids(rows);
+    expect(grids).toHaveLength(2);
+    expect(grids[1]!.map(([label]) => label)).toEqual(["Engine", "lsm", "hashlog"]);
+    expect(grids[1]![0]).toEqual(["Engine", "ONE", "QUORUM", "ALL"]);
+    expect(grids[1]![1]![1]).toMatch(/^77.7 k ops\/s [\d.]+ ms p99 2.50 % stale$/);
+    expect(/<(table|figure)[^>]*>/.exec(reportHtml([makeResult(rows)]))![0]).toContain(
+      "level-grid",
+    );
+  });
+
+  test("other factors become lines", () => {
+    const base = makeCells("lsm");
+    expect(listLabels([...base, ...makeCells("lsm", { nodes: 6 })])).toEqual([
+      "lsm · 3 nodes",
+      "lsm · 6 nodes",
+    ]);
+    expect(listLabels([...base, ...makeCells("lsm", { hedge: true })])).toEqual([
+      "lsm",
+      "lsm hedged",
+    ]);
+    expect(listLabels([...base, ...makeCells("lsm", { slow: 4 })])).toEqual([
+      "lsm",
+      "lsm one node 4 times as slow",
+    ]);
+    expect(listLabels([...base, ...makeCells("lsm", {}, { concurrency: 2 })])).toEqual([
+      "lsm 8 clients",
+      "lsm 2 clients",
+    ]);
+  });
+
+  test("repeats give the median, and only a conclusive lead is marked", () => {
+    const repeat = (factors: number[]) => {
+      return factors.flatMap((factor, i) => {
+        return makeCells("lsm").map((row) => ({
+          ...row,
+          run: i + 1,
+          opsPerSec: factor * row.opsPerSec,
+        }));
+      });
+    };
+    const [, one, quorum] = readGrids(repeat([0.99, 1.02, 1]))[0]![1]!;
+    expect(one).toMatch(/^77.7 k .* fastest$/);
+    expect(quorum).not.toContain("fastest");
+    expect(readGrids(repeat([1])).join()).not.toContain("fastest");
+  });
+
+  test("Cassandra's levels are columns", () => {
+    const rows = [
+      ["QUORUM", "QUORUM"],
+      ["ONE", "ALL"],
+      ["ONE", "ONE"],
+    ].map(([reads, writes]) => {
+      const cluster = { nodes: 3, n: 3, reads, writes, conflicts: "lww" };
+      return makeCell("cassandra", "ONE", {}, { engine: "cassandra", target: "store", cluster });
+    });
+    const [head, ...lines] = readGrids(rows)[0]!;
+    expect(head).toEqual(["Engine", "ONE", "ONE reads + ALL writes", "QUORUM"]);
+    expect(lines.map(([label]) => label)).toEqual(["cassandra"]);
+  });
+
+  test("unusable and failed cells say why, as text", () => {
+    const failed = { failure: "<i>no disk</i>", operations: 0, staleness: undefined };
+    const rows = [
+      makeCell("<u>lsm", "ONE", {}, { partial: true }),
+      makeCell("<u>lsm", "ALL", { costProfile: undefined }, failed),
+    ];
+    const [label, one, all] = readGrids(rows)[0]![1]!;
+    expect(label).toBe("&lt;u&gt;lsm");
+    expect(one).toContain("Unusable: interrupted");
+    expect(all).toBe("failed: &lt;i&gt;no disk&lt;/i&gt;");
+  });
+
+  test("a rate beyond capacity reads overloaded", () => {
+    const loop = {
+      kind: "open",
+      arrivals: "poisson",
+      ratePerSec: 33_300,
+      clients: 8,
+      invalid: false,
+    } as const;
+    const rows = makeCells("lsm", {}, { loop }).filter(({ opsPerSec }) => opsPerSec < 40_000);
+    const [, quorum, all] = readGrids(rows)[0]![1]!;
+    expect(quorum).toContain("p99");
+    expect(all).toContain("overloaded");
+    expect(all).not.toMatch(/s p99/);
+  });
+
+  test("lost updates are explained only under lww", () => {
+    const staleness = { ...makeCell("lsm", "ALL").staleness!, lostUpdates: 7 };
+    const render = (conflicts: string) =>
+      toText(reportHtml([makeResult(makeCells("lsm", { conflicts }, { staleness }))]));
+    expect(render("lww")).toMatch(/7 lost updates.*at any consistency level/);
+    expect(render("dvv")).not.toContain("last-write-wins");
+  });
+});
+
+describe("cost profiles", () => {
+  test("several share one note, with what the model leaves out", () => {
+    const costProfile = {
+      name: "r.json",
+      digest: "r",
+      error: { ...ERROR, p99: 0.3 },
+      simulatedAs: "memory",
+    };
+    const rocksdb = makeCell("rocksdb", "ONE", { costProfile });
+    const perOperation = [{ ...rocksdb.perOperation[0]!, operation: "SCAN" }];
+    expect(describeCostProfiles([makeCell("lsm", "ONE"), { ...rocksdb, perOperation }])).toBe(
+      "Simulated with the cost profiles lsm and r.json (median error: throughput 12 %, p50 10 %, " +
+        "p99 20 to 30 %). The model leaves out compactions, data beyond the cache and the " +
+        "engine's work in scans. rocksdb is simulated as memory with its own costs, so its " +
+        "settings have no effect.",
+    );
+  });
+
+  test.each([1])("without one, only CSV has the throughput of %i runs", (runs) => {
+    const rows = [1, 2, 3].slice(0, runs).flatMap((run) => {
+      return [2, 4, 8].flatMap((concurrency) =>
+        makeCells("lsm", { costProfile: undefined }, { run, concurrency }),
+      );
+    });
+    for (const shown of [rows, rows.map((row) => ({ ...row, staleness: undefined }))]) {
+      const result = makeResult(shown);
+      const page = reportHtml([result]);
+      expect(page.match(THROUGHPUT)).toBeNull();
+      expect(toText(page).match(/No throughput is shown/g)).toHaveLength(1);
+      expect(reportCharts([result]).filter((chart) => "y" in chart && chart.y === "rate")).toEqual(
+        [],
+      );
+      const summary = summariseResult({ result, publisher: { makerOf: [] } } as never);
+      const site = renderResultPage(
+        { title: "" } as never,
+        { ...summary, repeatedBy: [] } as never,
+        result,
+      );
+      expect(site.match(THROUGHPUT)).toBeNull();
+      expect(toText(site)).toMatch(/No throughput is shown.*QUORUM/);
+    }
+    expect(formatRowsCsv([makeResult(rows)], [""])).toMatch(/,77700,.*,(true|1)\r?\n/);
+  });
+
+  test("runs with other profiles or a slow node are no repeats, but engines are compared", () => {
+    const other = { name: "lsm", digest: "other", error: ERROR };
+    const result = makeResult([
+      makeCell("lsm", "ONE"),
+      makeCell("hashlog", "ONE"),
+      makeCell("lsm", "ONE", { costProfile: other }),
+      makeCell("lsm", "ONE", { costProfile: undefined }),
+      makeCell("lsm", "ONE", { slow: 2 }),
+      makeCell("lsm", "ONE", { slow: 4 }),
+    ]);
+    const sets = buildComparisonSets([result], listReportSubjects([result], [""]));
+    expect(sets.map(({ groups }) => groups.map(({ rows }) => rows.length))).toEqual([
+      [1, 1, 1],
+      [1],
+      [1],
+      [1],
+    ]);
+  });
+
+  test("a failed run, which records no profile, stays with its repeats", () => {
+    const failed = { run: 2, failure: "crashed", operations: 0 };
+    const result = makeResult([
+      makeCell("lsm", "ONE"),
+      makeCell("lsm", "ONE", { costProfile: undefined }, failed),
+    ]);
+    const [set] = buildComparisonSets([result], listReportSubjects([result], [""]));
+    expect(set!.groups[0]!.failed).toHaveLength(1);
+  });
+});
