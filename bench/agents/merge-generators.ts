@@ -62,6 +62,7 @@ export function mergeGenerators(
     ...first,
     // All generators begin measuring at the same time, and the run ends when the last one finishes.
     elapsedNs: Math.max(...outcomes.map(({ elapsedNs }) => elapsedNs)),
+    rateNs: Math.max(...outcomes.map(({ elapsedNs, rateNs = elapsedNs }) => rateNs)),
     operations: done,
     errors: sum(outcomes.map(({ errors }) => errors)),
     failedNs: sum(outcomes.map(({ failedNs = 0 }) => failedNs)),
@@ -100,8 +101,10 @@ function mergeLoops(loops: readonly Loop[], clients: number): Loop {
     (a, b) =>
       Number(b.invalid) - Number(a.invalid) || (b.latenessNs?.p99 ?? 0) - (a.latenessNs?.p99 ?? 0),
   );
+  const behind = open.find(({ backlog = "steady" }) => backlog !== "steady");
   return {
     ...worst!,
+    ...(behind && { backlog: behind.backlog! }),
     clients,
     ratePerSec: sum(open.map(({ ratePerSec }) => ratePerSec)),
     ...(first.change && { change: { ...first.change, toPerSec } }),
@@ -109,12 +112,12 @@ function mergeLoops(loops: readonly Loop[], clients: number): Loop {
 }
 
 function summarizeGenerator({ outcome, busy, isElsewhere }: GeneratorPart) {
-  const { elapsedNs, perOperation } = outcome;
+  const { elapsedNs, rateNs = elapsedNs, perOperation } = outcome;
   const inStoreNs = sum(perOperation.map(({ count, service }) => count * (service?.mean ?? 0)));
   const isTimed = perOperation.some(({ service }) => service !== undefined);
   const isOutside = isElsewhere || (isTimed && inStoreNs < STORE_FRACTION_MIN * elapsedNs);
   const isBottleneck = busy >= BUSY_MIN && isOutside;
-  const opsPerSec = elapsedNs > 0 ? (countSucceeded(outcome) * 1e9) / elapsedNs : 0;
+  const opsPerSec = rateNs > 0 ? (countSucceeded(outcome) * 1e9) / rateNs : 0;
   return { opsPerSec, busy, isBottleneck };
 }
 

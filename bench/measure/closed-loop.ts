@@ -26,6 +26,7 @@ import {
   SleepingClients,
   WaitingClients,
 } from "./loop.ts";
+import type { ClosedRateTime } from "./rate-time.ts";
 import type { Recorder } from "./recorder.ts";
 import { isMultiStep, newOperation, type Outcome, PENDING, type Target } from "./target.ts";
 import type { Timer } from "./timer.ts";
@@ -50,13 +51,14 @@ export class ClosedLoop implements OperationLoop {
   readonly #waiting: WaitingClients;
   readonly #sleeping: SleepingClients;
   readonly #thinkNs: number;
+  readonly #rateTime: ClosedRateTime | undefined;
   readonly #scheduler: StepScheduler;
   #stopping = false;
   #finished = 0;
   #resolve: (() => void) | undefined;
   #reject: ((error: unknown) => void) | undefined;
 
-  constructor(options: LoopOptions) {
+  constructor(options: LoopOptions, rateTime?: ClosedRateTime) {
     const count = options.clients.length;
     assert(count > 0 && options.quotas.length === count, "each client must have exactly one quota");
     this.#clock = options.clock;
@@ -75,6 +77,7 @@ export class ClosedLoop implements OperationLoop {
     this.#spare = new Int32Array(count);
     this.#sleeping = new SleepingClients(options.timer);
     this.#thinkNs = options.thinkNs ?? 0;
+    this.#rateTime = rateTime;
     this.#waiting = new WaitingClients(count, this.#onSettled);
     const { clock, timer, sliceNs } = options;
     const waiting = this.#waiting;
@@ -91,6 +94,8 @@ export class ClosedLoop implements OperationLoop {
   }
 
   stop(): void {
+    const idleClients = this.#stopping ? 0 : this.#readyCount + this.#sleeping.size;
+    for (let i = 0; i < idleClients; i++) this.#rateTime?.onClientFinished(this.#clock.now(), 0);
     this.#stopping = true;
     if (this.#sleeping.size === 0) return;
     this.#sleeping.cancelAll();
@@ -249,6 +254,7 @@ export class ClosedLoop implements OperationLoop {
     this.#quotas[client] = this.#quotas[client]! - 1;
     this.#finished++;
     const hasMore = this.#hasMore(client);
+    if (!hasMore || this.#stopping) this.#rateTime?.onClientFinished(doneNs, this.#thinkNs);
     if (this.#thinkNs === 0 || !hasMore) return hasMore;
     this.#sleep(client, this.#thinkNs);
     return false;

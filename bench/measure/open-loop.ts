@@ -20,6 +20,7 @@ import assert from "node:assert/strict";
 import type { Clock } from "../../engines/storage/machine.ts";
 import type { Histogram } from "../../reports/hdr/histogram.ts";
 import type { Operation, WorkloadClient } from "../../workloads/workload.ts";
+import type { BacklogDetector } from "./backlog.ts";
 import { Lateness } from "./lateness.ts";
 import {
   type LoopOptions,
@@ -28,9 +29,10 @@ import {
   SleepingClients,
   WaitingClients,
 } from "./loop.ts";
+import type { OpenRateTime } from "./rate-time.ts";
 import { ExtraMeasurement, type Recorder } from "./recorder.ts";
 import { type Dispatch, NO_CLIENT } from "./schedule.ts";
-import { isMultiStep, newOperation, type Outcome, PENDING, type Target } from "./target.ts";
+import { isMultiStep, newOperation, Outcome, PENDING, type Target } from "./target.ts";
 import type { Timer } from "./timer.ts";
 
 /** Length of a time slice: how long the loop sends before it yields to the event loop. */
@@ -57,6 +59,8 @@ export interface OpenLoopOptions extends Omit<LoopOptions, "quotas"> {
    * after them.
    */
   readonly warmup?: { readonly operations: number; readonly ended: (nowNs: number) => void };
+  /** Absent for an embedded engine. */
+  readonly observers?: { readonly rateTime: OpenRateTime; readonly backlog: BacklogDetector };
 }
 
 export class OpenLoop implements OperationLoop {
@@ -76,6 +80,7 @@ export class OpenLoop implements OperationLoop {
    */
   readonly #sleeps: boolean;
   readonly #warmup: OpenLoopOptions["warmup"];
+  readonly #observers: OpenLoopOptions["observers"];
   readonly #operations: Operation[];
   readonly #dueNs: Float64Array;
   readonly #sentNs: Float64Array;
@@ -108,6 +113,7 @@ export class OpenLoop implements OperationLoop {
     this.#sleeps = options.target.isElsewhere === true && !this.#spin;
     this.#workLateness = this.#sleeps ? new Lateness() : this.#lateness;
     this.#warmup = options.warmup;
+    this.#observers = options.observers;
     this.#operations = Array.from({ length: count }, newOperation);
     this.#dueNs = new Float64Array(count);
     this.#sentNs = new Float64Array(count);
@@ -143,6 +149,7 @@ export class OpenLoop implements OperationLoop {
     if (this.#stopping) return;
     this.#stopping = true;
     this.#backlog = this.#dispatch.backlog(this.#clock.now());
+    if (this.#backlog > 0) this.#observers?.rateTime.onOffered(this.#clock.now());
     this.#sleeping.cancelAll();
     this.#wake();
   }
@@ -199,6 +206,8 @@ export class OpenLoop implements OperationLoop {
     this.#lateness.add(turnNs, earliestNs, sentNs);
     if (this.#sleeps) this.#workLateness.add(turnNs, Math.max(earliestNs, this.#wokenNs), sentNs);
     this.#dueNs[client] = dueNs;
+    this.#observers?.rateTime.onOffered(sentNs);
+    this.#observers?.backlog.onSent(sentNs);
     return this.#start(client, sentNs);
   }
 
@@ -233,6 +242,12 @@ export class OpenLoop implements OperationLoop {
       target.finish(client, operation, outcome, dueNs, sentNs, doneNs);
     }
     this.#finished++;
+    if (this.#observers !== undefined) {
+      const isMeasured = this.#finished > (this.#warmup?.operations ?? 0);
+      this.#observers.rateTime.onResponse(doneNs);
+      if (outcome === Outcome.error) this.#observers.backlog.onFailure(sentNs, isMeasured);
+      this.#observers.backlog.onResponse(dueNs, sentNs, doneNs, isMeasured);
+    }
     this.#release(client, doneNs, hasWaited);
     if (this.#finished === this.#warmup?.operations) {
       this.lateness.reset();

@@ -19,6 +19,7 @@ import {
   type Workload,
   type WorkloadClient,
 } from "../../workloads/workload.ts";
+import { BacklogDetector } from "./backlog.ts";
 import type { KeySample } from "./checks/key-sample.ts";
 import type { TakeTurn } from "./checks/thread-turns.ts";
 import { SparseClock } from "./clock.ts";
@@ -29,6 +30,7 @@ import { computeQuotas, divideOperations, type OperationLoop } from "./loop.ts";
 import { createRecorder } from "./observed-recorder.ts";
 import { OpenLoop } from "./open-loop.ts";
 import type { Progress } from "./progress.ts";
+import { ClosedRateTime, OpenRateTime, type RateTime } from "./rate-time.ts";
 import type { Recorder, Recording } from "./recorder.ts";
 import type { Dispatch } from "./schedule.ts";
 import type { OperationStatus } from "./series.ts";
@@ -126,6 +128,8 @@ export interface StatusProgress extends Progress {
 
 export interface RunOutcome extends Recording {
   readonly loop: LoopResult;
+  /** See `Row`. */
+  readonly rateNs?: number;
   /** Whether the phase was interrupted or failed before its end. */
   readonly partial: boolean;
   /** The fatal error that ended the phase; set only if `keepsFailed` is true. */
@@ -205,6 +209,9 @@ class Phase {
   readonly #notes: string[] = [];
   #loop: OperationLoop | undefined;
   #openLoop: OpenLoop | undefined;
+  /** An embedded engine has neither this nor the next. */
+  #rateTime: RateTime | undefined;
+  #backlog: BacklogDetector | undefined;
   /** Number of operations that a closed loop finished during its warm-up. */
   #warmupFinished = 0;
   #timeIsUp = false;
@@ -289,14 +296,23 @@ class Phase {
     if (isWarmingUp) this.#recorder.beginMeasurement(this.#options.clock.now());
     if (isWarmingUp) this.#timeIsUp = false;
     if (this.#isOver()) return;
-    const { take } = this.#options;
-    await this.#drive(new ClosedLoop({ ...this.#createLoopOptions(this.#quotas), take }));
+    const { take, engine } = this.#options;
+    const count = this.#clients.length;
+    const rateTime = "newTarget" in engine ? new ClosedRateTime(this.#recorder, count) : undefined;
+    this.#rateTime = rateTime;
+    await this.#drive(new ClosedLoop({ ...this.#createLoopOptions(this.#quotas), take }, rateTime));
   }
 
   async #runOpen(): Promise<void> {
     if (this.#isOver()) return;
+    const observers = "newTarget" in this.#options.engine && {
+      rateTime: new OpenRateTime(this.#recorder),
+      backlog: new BacklogDetector(this.#clients.length),
+    };
+    if (observers) [this.#rateTime, this.#backlog] = [observers.rateTime, observers.backlog];
     const loop = new OpenLoop({
       ...this.#createLoopOptions(this.#quotas),
+      ...(observers && { observers }),
       dispatch: this.#createSchedule(),
       spin: this.#options.spin === true,
       warmup: {
@@ -409,6 +425,7 @@ class Phase {
     }
     this.#notes.push(...(this.#replay?.listNotes() ?? []));
     const loop = this.#createLoopResult(recording);
+    const rateNs = this.#rateTime?.computeNs(recording.elapsedNs) ?? recording.elapsedNs;
     const failure = this.#target.fatal;
     const unfinished = this.#total === 0 || recording.operations < this.#total;
     const { workload } = this.#options;
@@ -418,6 +435,7 @@ class Phase {
       ...recording,
       ...this.#stopwatch.check(recording),
       loop,
+      ...(rateNs < recording.elapsedNs && { rateNs: Math.ceil(rateNs) }),
       partial: failure !== undefined || (interrupted && unfinished),
       ...(failure === undefined ? {} : { failure }),
       ...(isCutShort ? { cutShortOf: this.#total } : {}),
@@ -442,6 +460,8 @@ class Phase {
     if (note !== undefined) this.#notes.push(note);
     const changing = change === undefined ? {} : { change };
     const replayed = speed === undefined ? {} : { speed };
-    return { kind: "open", arrivals, ratePerSec, ...changing, ...replayed, clients, ...verdict };
+    const backlog = !change && speed === undefined && this.#backlog?.evaluate(ratePerSec);
+    const load = { arrivals, ratePerSec, ...changing, ...replayed, clients };
+    return { kind: "open", ...load, ...verdict, ...(backlog && { backlog }) };
   }
 }

@@ -176,7 +176,7 @@ export function makeRow(
   outcome: RunOutcome & Pick<Row, "generators" | "lostAgents">,
   platform: string = process.platform,
 ): Row {
-  const { elapsedNs, operations, loop, generators, lostAgents = [] } = outcome;
+  const { elapsedNs, rateNs = elapsedNs, operations, loop, generators, lostAgents = [] } = outcome;
   const succeeded = countSucceeded(outcome);
   const isChanging =
     inputs.hasFaults === true || (loop.kind === "open" && ("change" in loop || "speed" in loop));
@@ -204,7 +204,8 @@ export function makeRow(
     ...(generators && { cores: generators.length + lostAgents.length, generators }),
     ...(lostAgents.length === 0 ? {} : { lostAgents }),
     elapsedNs,
-    opsPerSec: elapsedNs > 0 ? (succeeded * 1e9) / elapsedNs : 0,
+    ...(rateNs < elapsedNs && { rateNs }),
+    opsPerSec: rateNs > 0 ? (succeeded * 1e9) / rateNs : 0,
     ...toLatencyFields(outcome),
     errors: outcome.errors,
     ...(outcome.errorSamples.length === 0 ? {} : { errorSamples: outcome.errorSamples }),
@@ -321,13 +322,13 @@ export function countWrites(row: Pick<Row, "perOperation" | "storeCalls">): numb
 }
 
 function toSettledFields(settling: Settling | undefined, row: Row): Pick<Row, "settled" | "costs"> {
-  const { elapsedNs, costs } = row;
+  const { elapsedNs, rateNs = elapsedNs, costs } = row;
   // A concurrent writer's puts are not among the row's operations, so check the written bytes too.
   const wrote = countWrites(row) > 0 || (costs?.userBytesWritten ?? 0) > 0;
   if (settling === undefined || !wrote) return {};
   const ns = settling.syncNs + settling.compactionNs;
   return {
-    settled: { ms: ns / 1e6, opsPerSec: (countSucceeded(row) * 1e9) / (elapsedNs + ns) },
+    settled: { ms: ns / 1e6, opsPerSec: (countSucceeded(row) * 1e9) / (rateNs + ns) },
     costs: mergeCosts([costs ?? [], settling.costs].flat()),
   };
 }

@@ -8,6 +8,7 @@
 // all limits hold and no operation failed. Latencies include any delay in the load generator; if
 // that delay caused a limit to be exceeded, a note is added to the row.
 
+import { findBacklogProblem } from "../../reports/analysis/overload.ts";
 import type { Row } from "../../reports/model/result.ts";
 import { formatNanoseconds, formatRate } from "../../reports/text/format.ts";
 
@@ -68,8 +69,10 @@ export async function findRate(
   return { ...worst!, failure: `no rate achieved ${limits}; tried ${tried.join(", ")}` };
 }
 
-function meetsLimits(search: RateSearch, { latencyNs, errors }: Row): boolean {
-  if (latencyNs === undefined || errors > 0) return false;
+function meetsLimits(search: RateSearch, row: Row): boolean {
+  const { latencyNs, errors } = row;
+  // A short try can end before a growing backlog reaches the limit.
+  if (latencyNs === undefined || errors > 0 || findBacklogProblem(row)) return false;
   return PERCENTILES.every(
     (name) => latencyNs[name] <= (search[name] ?? Number.POSITIVE_INFINITY) * 1e6,
   );

@@ -89,8 +89,9 @@ function checkRow(row: Row): string[] {
     const done = `${succeeded} operations in ${formatDigits(ns / 1e9)} s`;
     found.push(`${name} is ${stored}, but ${done} is ${Math.round(expected)} per second`);
   };
-  checkRate("opsPerSec", opsPerSec, elapsedNs);
-  if (settled) checkRate("settled.opsPerSec", settled.opsPerSec, elapsedNs + settled.ms * 1e6);
+  const rateNs = Math.min(elapsedNs, row.rateNs ?? elapsedNs);
+  checkRate("opsPerSec", opsPerSec, rateNs);
+  if (settled) checkRate("settled.opsPerSec", settled.opsPerSec, rateNs + settled.ms * 1e6);
   const { writeAmplification: stored, userBytesWritten, bytesWritten } = stats;
   if (
     typeof stored === "number" &&

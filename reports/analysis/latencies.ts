@@ -77,13 +77,13 @@ export function getRowRate(row: Row): number | undefined {
  * succeeded, and for YCSB's `-FAILED` entries.
  */
 export function computeOperationRate(
-  { elapsedNs }: Row,
+  { elapsedNs, rateNs = elapsedNs }: Row,
   { operation, count, returns }: OperationResult,
 ): number | undefined {
   const failed = Object.entries(returns).filter(([outcome]) => !SUCCESS_OUTCOMES.has(outcome));
   const successful = count - failed.reduce((sum, [, failures]) => sum + failures, 0);
   if (elapsedNs <= 0 || successful <= 0 || isFailedOperationName(operation)) return undefined;
-  return (successful * 1e9) / elapsedNs;
+  return (successful * 1e9) / rateNs;
 }
 
 /**

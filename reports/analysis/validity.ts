@@ -6,6 +6,7 @@ import { formatBytes, formatCount } from "../text/format.ts";
 import { explainPartialRow } from "./groups.ts";
 import { findMissingTime, isAllFailed, NOT_FOUND } from "./latencies.ts";
 import { DISK_BYTES, type Metric } from "./metrics.ts";
+import { findBacklogProblem } from "./overload.ts";
 import { countStepErrors, hasSteps } from "./steps.ts";
 
 export const PROBLEM_KINDS = [
@@ -18,12 +19,22 @@ export const PROBLEM_KINDS = [
   "not comparable",
   "compactions behind",
   "too few samples",
+  "overloaded",
+  "too few clients",
+  "no cost profile",
 ] as const;
 
 export interface RowProblem {
   readonly kind: (typeof PROBLEM_KINDS)[number];
   /** A phrase without a subject or a full stop: `interrupted`, `12 operations failed`. */
   readonly reason: string;
+}
+
+export const NO_COST_PROFILE = "simulated without a cost profile";
+
+/** Whether the row's nodes took no CPU time, as in all simulations of earlier releases. */
+export function isSimulatedWithoutCosts({ target, cluster }: Row): boolean {
+  return target === "sim" && cluster?.costProfile === undefined;
 }
 
 /** Returns all reasons not to use a row for a metric, the most serious first. */
@@ -49,6 +60,8 @@ export function findRowProblems(row: Row, metric: Metric): RowProblem[] {
   if (metric.kind !== "cost" && row.loop.kind === "open" && row.loop.invalid) {
     add("invalid", "invalid: the load generator was the bottleneck");
   }
+  const backlog = metric.kind === "latency" && findBacklogProblem(row);
+  if (backlog) problems.push(backlog);
   if (row.errors > 0) add(...describeErrors(row, metric));
   const incomparableReason = !wrongWork && (row.incomparable ?? findMissedReads(row));
   add("not comparable", incomparableReason && `not comparable: ${incomparableReason}`);
@@ -62,6 +75,8 @@ export function findRowProblems(row: Row, metric: Metric): RowProblem[] {
   );
   if (metric.name === "settledOpsPerSec") add("compactions behind", findRemainingDebt(row));
   add("too few samples", findSampleShortage(row, metric));
+  // The rows of earlier releases lack the mark, and keep their verdicts.
+  add("no cost profile", metric.kind === "rate" && row.withoutCosts && NO_COST_PROFILE);
   return problems;
 }
 

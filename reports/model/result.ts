@@ -23,6 +23,7 @@ import {
 } from "./document.ts";
 import { driverOverheadSchema } from "./driver-overhead.ts";
 import { explanationSchema } from "./explanation.ts";
+import { latencySchema, loopSchema } from "./loop.ts";
 import { protocolSchema } from "./protocol.ts";
 import { quorumAdviceSchema } from "./quorum-advice.ts";
 import { traceIdentitySchema } from "./trace.ts";
@@ -30,15 +31,6 @@ import { treeModelSchema } from "./tree-model.ts";
 
 /** The settings that were varied, by name, with their values. */
 export const factorsSchema = z.record(z.string(), z.union([z.string(), z.number()]));
-
-const latencySchema = z.object({
-  mean: z.number(),
-  p50: z.number(),
-  p95: z.number(),
-  p99: z.number(),
-  p999: z.number(),
-  max: z.number(),
-});
 
 /** The metrics of one kind of operation within a row. */
 const operationSchema = z.object({
@@ -153,40 +145,6 @@ export const costsSchema = z.object({
   /** Bytes of keys and values written during the measured phase, if the engine counts them. */
   userBytesWritten: z.number().nonnegative().optional(),
 });
-
-const loopSchema = z.discriminatedUnion("kind", [
-  z.object({
-    kind: z.literal("closed"),
-    clients: z.int().positive(),
-    /** How long each client pauses before its next operation; absent if clients do not pause. */
-    thinkMs: z.number().positive().optional(),
-  }),
-  z.object({
-    kind: z.literal("open"),
-    arrivals: z.enum(["constant", "poisson"]),
-    ratePerSec: z.number().positive(),
-    /** How the rate changes, beginning at the start of the row; absent for a constant rate. */
-    change: z
-      .object({
-        toPerSec: z.number().positive(),
-        overMs: z.number().positive(),
-        /** Number of equal steps; without it, the rate changes linearly. */
-        steps: z.int().positive().optional(),
-      })
-      .optional(),
-    /**
-     * If present, operations arrived at the recorded times of a trace, this many times as fast.
-     * `ratePerSec` is then their mean rate, and `arrivals` does not apply.
-     */
-    speed: z.number().positive().optional(),
-    clients: z.int().positive(),
-    /** How late the load generator itself was, excluding waits for a free client. */
-    latenessNs: latencySchema.optional(),
-    /** Whether the generator was the bottleneck, so that the metrics do not describe the store. */
-    invalid: z.boolean(),
-    invalidReason: z.string().optional(),
-  }),
-]);
 
 /** A fault that was injected into a cluster. */
 const faultSchema = z.object({
@@ -308,8 +266,18 @@ const rowSchema = z.object({
   loop: loopSchema,
   /** The wall-clock time of the measured phase, in nanoseconds; the warm-up is excluded. */
   elapsedNs: z.number(),
+  /**
+   * The time on which the throughput of a cluster or database is based, which leaves out the wait
+   * for the last responses. Absent if it is `elapsedNs`, as in all rows of earlier releases.
+   */
+  rateNs: z.number().positive().optional(),
   /** Successful operations per second; the warm-up is excluded. */
   opsPerSec: z.number(),
+  /**
+   * Set if the nodes were simulated without CPU costs, so that `opsPerSec` is not that of any real
+   * cluster. Earlier releases always simulated them so, and did not set it.
+   */
+  withoutCosts: z.literal(true).optional(),
   /**
    * The time after the run until all writes were synced and compacted, and the throughput with that
    * time included. Absent if nothing was written, for clusters, and for stores that do not report
