@@ -72,7 +72,8 @@ function compareSet({ title, metric, entries }: RepeatedSet, errorRate: number) 
   const better = findMetric(metric)?.better ?? "higher";
   const rankRuns = (side: "before" | "now") => {
     const ranked = entries.filter((entry) => entry[side] !== undefined);
-    const restore = (entry: Entry) => restoreSamples(entry[side]!, entry.overheadFactors?.[side]);
+    const restore = (entry: Entry) =>
+      restoreSamples(entry[side]!, entry.overheadFactors?.[side], entry.modelErrors?.[side]);
     return rank(new Map(ranked.map((entry) => [entry, restore(entry)])), { better });
   };
   const [originalRanking, rerunRanking] = [rankRuns("before"), rankRuns("now")];

@@ -11,6 +11,7 @@
 //  5. A value of zero has no logarithm. Such samples get Fieller's interval of the ratio of means.
 //  6. A lead must also exceed what the loser's driver costs it beyond the winner's.
 //  7. If repeats share a store, the interval allows for an assumed difference between stores.
+//  8. A lead of or over a simulated entry must also exceed the errors of the models.
 
 import { quantileOfNormal, quantileOfT } from "./distributions.ts";
 import {
@@ -87,11 +88,22 @@ export interface Comparison {
   readonly runsNeeded?: number;
   /** The verdict is `inconclusive` because the overhead of a driver can explain the lead. */
   readonly isWithinOverhead?: true;
+  /** The verdict is `inconclusive` because the error of a simulation can explain the difference. */
+  readonly isWithinModelError?: true;
 }
 
 const UNBOUNDED: Interval = [0, Number.POSITIVE_INFINITY];
 
 export function compare(a: Samples, b: Samples, options: CompareOptions = {}): Comparison {
+  const comparison = compareRuns(a, b, options);
+  const { ratio, interval, runs } = comparison;
+  const [low, high] = allowForModelError([ratio, ratio], a, b);
+  const isWithin = low < high && low <= 1 && high >= 1;
+  if (!isWithin) return comparison;
+  return { verdict: "inconclusive", ratio, interval, runs, isWithinModelError: true };
+}
+
+function compareRuns(a: Samples, b: Samples, options: CompareOptions): Comparison {
   const { better = "higher", errorRate = DEFAULT_ERROR_RATE, margin = DEFAULT_MARGIN } = options;
   const { unpooledErrorRate } = options;
   const repeats = [...a.keys()].filter((repeat) => b.has(repeat));
@@ -123,12 +135,14 @@ export function compare(a: Samples, b: Samples, options: CompareOptions = {}): C
     ? findFiellerInterval(left, right, errorRate)
     : [ratio / halfWidth, ratio * halfWidth];
   const verdict = classify(ratio, interval, better, margin);
-  const widened = allowForOverhead(interval, a, b, better);
+  const widened = allowForModelError(allowForOverhead(interval, a, b, better), a, b);
   if (verdict === "equivalent" && classify(ratio, widened, better, margin) !== verdict) {
     return { verdict: "inconclusive", ratio, interval, runs, isWithinOverhead: true };
   }
   const [ahead, behind] = ratio > 1 === (better === "higher") ? [a, b] : [b, a];
-  const handicap = Math.max(1, (behind.overheadFactor ?? 1) / (ahead.overheadFactor ?? 1));
+  const [shrunk, grown] = allowForModelError([1, 1], a, b);
+  const overhead = Math.max(1, (behind.overheadFactor ?? 1) / (ahead.overheadFactor ?? 1));
+  const handicap = overhead * (ratio > 1 ? 1 / shrunk : grown);
   const isExplained = handicap > 1 && widened[0] <= 1 && widened[1] >= 1;
   if (verdict === "equivalent" || (verdict !== "inconclusive" && !isExplained)) {
     return { verdict, ratio, interval, runs };
@@ -160,6 +174,12 @@ export function allowForOverhead(
   const shift =
     ((a.overheadFactor ?? 1) / (b.overheadFactor ?? 1)) ** (better === "higher" ? 1 : -1);
   return [low * Math.min(1, shift), high * Math.max(1, shift)];
+}
+
+/** Extends an interval of A / B to all ratios of the ranges value × (1 ± the model's error). */
+export function allowForModelError([low, high]: Interval, a: Samples, b: Samples): Interval {
+  const [errorA, errorB] = [a.modelError ?? 0, b.modelError ?? 0];
+  return [(low * (1 - errorA)) / (1 + errorB), (high * (1 + errorA)) / (1 - errorB)];
 }
 
 function classify(

@@ -4,6 +4,7 @@ import { formatDigits } from "../text/format.ts";
 import { type Comparison, DEFAULT_ERROR_RATE, DEFAULT_MARGIN, RUNS_NEEDED_MAX } from "./compare.ts";
 
 export const WITHIN_OVERHEAD = "the lead is within the overhead of a driver";
+export const WITHIN_MODEL_ERROR = "the difference is within the model's error";
 
 /** Returns `1.98 to 2.10`. */
 export function formatInterval({ interval: [low, high] }: Pick<Comparison, "interval">): string {
@@ -18,10 +19,14 @@ export function formatInterval({ interval: [low, high] }: Pick<Comparison, "inte
  * @param noun the command's term for its runs, in the plural
  */
 export function describeRunsNeeded(
-  comparisons: readonly Pick<Comparison, "runsNeeded" | "isWithinOverhead">[],
+  comparisons: readonly Pick<
+    Comparison,
+    "runsNeeded" | "isWithinOverhead" | "isWithinModelError"
+  >[],
   noun = "runs",
 ): string {
   if (comparisons.some(({ isWithinOverhead }) => isWithinOverhead)) return WITHIN_OVERHEAD;
+  if (comparisons.some(({ isWithinModelError }) => isWithinModelError)) return WITHIN_MODEL_ERROR;
   const needed = Math.max(0, ...comparisons.map(({ runsNeeded = 0 }) => runsNeeded));
   if (needed === 0) return `more ${noun} are needed`;
   if (needed < RUNS_NEEDED_MAX) return `about ${needed} ${noun} of each would decide`;

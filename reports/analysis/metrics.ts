@@ -455,7 +455,23 @@ export function readSamples(rows: readonly Row[], metric: Metric): Samples {
     samples.set(repeat, value);
   }
   const overheadFactor = readMedian(rows, { read: (row) => readOverheadFactor(row, metric) });
-  return overheadFactor === undefined ? samples : Object.assign(samples, { overheadFactor });
+  const modelError = readMedian(rows, { read: (row) => readModelError(row, metric) });
+  const allowances = {
+    ...(overheadFactor && { overheadFactor }),
+    ...(modelError && { modelError }),
+  };
+  return Object.assign(samples, allowances);
+}
+
+/** An error of 100 % would leave no lower bound. */
+const MODEL_ERROR_MAX = 0.9;
+
+/** A profile has the errors of three metrics, and every other speed takes that of the nearest. */
+function readModelError({ cluster }: Row, { kind, name }: Metric): number | undefined {
+  const error = cluster?.costProfile?.error;
+  if (error === undefined || (kind !== "rate" && kind !== "latency")) return undefined;
+  const latency = /(?:^|\.)(?:p50|mean)$/.test(name) ? error.p50 : error.p99;
+  return Math.min(MODEL_ERROR_MAX, kind === "rate" ? error.throughput : latency);
 }
 
 /** The overhead is measured on another store, so it may seem to be all of an operation's time. */

@@ -5,6 +5,8 @@
 export interface Samples extends ReadonlyMap<number, number> {
   /** For a driver: how many times better the values would be without its adapter. Default: 1. */
   readonly overheadFactor?: number;
+  /** For a simulation: the relative error of its model, 0 to below 1. Default: 0. */
+  readonly modelError?: number;
   /** Absent if each repeat had a store of its own. */
   readonly loads?: Loads;
 }
@@ -41,8 +43,9 @@ export function computeStoreVariance({ loads }: Samples, repeats: readonly numbe
 export function restoreSamples(
   runs: Iterable<readonly [repeat: number, value: number]>,
   overheadFactor = 1,
+  modelError = 0,
 ): Samples {
-  return Object.assign(new Map(runs), { overheadFactor });
+  return Object.assign(new Map(runs), { overheadFactor }, modelError > 0 ? { modelError } : {});
 }
 
 export interface Variance {

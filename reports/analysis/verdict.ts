@@ -34,9 +34,12 @@ import {
 } from "./metrics.ts";
 import { findGroupProblem } from "./problems.ts";
 import { type Ranking, rank } from "./ranking.ts";
+import { isSimulatedWithoutCosts, NO_COST_PROFILE } from "./validity.ts";
 
 /** Number of runs that each group needs for a ranking. */
 export const RANKING_RUNS_MIN = 3;
+
+const NO_THROUGHPUT = `Throughput is not ranked, because the nodes were ${NO_COST_PROFILE}.`;
 
 /** The groups that share one rank, best first. */
 export type Place = readonly RankedGroup[];
@@ -120,6 +123,8 @@ export function computeMetricVerdict(set: ComparisonSet, metric: Metric): SetVer
   // In a run with faults, the verdict is about what survived, not about speed.
   const survival = describeFaultSurvival(set);
   if (survival !== undefined) return { ...unranked, text: survival, notRanked: "" };
+  if (set.groups.every((group) => findExclusionReason(group, metric) === NO_COST_PROFILE))
+    return { ...unranked, text: NO_THROUGHPUT, notRanked: "" };
   const kept: Group[] = [];
   const excluded: string[] = [];
   for (const group of set.groups) {
@@ -183,6 +188,7 @@ export function countRunsToDecide(verdict: SetVerdict): number {
   if (explainWithheldVerdict(set.groups) !== undefined) return 0;
   if (places.length > 0) {
     const undecided = findInconclusive(compareWithFirst(verdict));
+    if (undecided.some(({ isWithinModelError }) => isWithinModelError)) return 0;
     return Math.max(0, ...undecided.map(({ runsNeeded = RUNS_NEEDED_MAX }) => runsNeeded));
   }
   const usable = set.groups.filter((group) => findExclusionReason(group, metric) === undefined);
@@ -264,9 +270,12 @@ function describeRunsNeededForSets(
   undecided: readonly SetVerdict[],
   findUndecidedPairs: (verdict: SetVerdict) => readonly Comparison[],
 ): string {
-  const sorted = undecided.toSorted((a, b) => countRunsToDecide(a) - countRunsToDecide(b));
+  const decidable = undecided.filter((verdict) => countRunsToDecide(verdict) > 0);
+  if (decidable.length === 0) return describeRunsNeeded(findUndecidedPairs(undecided[0]!));
+  const sorted = decidable.toSorted((a, b) => countRunsToDecide(a) - countRunsToDecide(b));
   const [fewest, most] = [countRunsToDecide(sorted[0]!), countRunsToDecide(sorted.at(-1)!)];
   const easiestText = describeRunsNeeded(findUndecidedPairs(sorted[0]!));
+  if (decidable.length < undecided.length) return `for ${sorted[0]!.set.title}, ${easiestText}`;
   if (fewest === most) return easiestText;
   const runsForAll = most < RUNS_NEEDED_MAX ? `about ${most}` : `${most} or more`;
   return (
@@ -276,6 +285,7 @@ function describeRunsNeededForSets(
 }
 
 function explainNoRanking(verdicts: readonly SetVerdict[]): string {
+  if (verdicts.every(({ text }) => text === NO_THROUGHPUT)) return NO_THROUGHPUT;
   const groups = verdicts.flatMap((verdict) => verdict.set.groups);
   const runs = Math.max(...groups.map((group) => group.rows.length));
   if (new Set(groups.map((group) => group.subject.name)).size === 1) {
@@ -367,9 +377,11 @@ function describeRanking(ranked: Ranked): string {
   const format = (value: number) => {
     return isLatency ? formatNanoseconds(value) : `${formatRate(value)} ops/s`;
   };
+  // The rows of earlier releases keep their order, but their rates are those of no real cluster.
+  const isShown = ({ rows }: Group) => isLatency || !isSimulatedWithoutCosts(rows[0]!);
   const formatPlace = (place: Place) => {
     const parts = place.map(({ group, summary }) => {
-      return `${group.subject.name} at ${format(summary.median)}`;
+      return `${group.subject.name}${isShown(group) ? ` at ${format(summary.median)}` : ""}`;
     });
     return parts.join(", ");
   };
@@ -392,7 +404,7 @@ function describeRanking(ranked: Ranked): string {
     );
   }
   const lead = describeRatio(compare(leader, second)!, next);
-  return `${first} was fastest${settled}: ${value}, ${lead}.${runnersUp}`;
+  return `${first} was fastest${settled}: ${isShown(leader) ? `${value}, ` : ""}${lead}.${runnersUp}`;
 }
 
 function describeSharedPlace(ranked: Ranked, place: Place): string {

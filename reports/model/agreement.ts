@@ -25,6 +25,8 @@ const setSchema = z.object({
       now: runsSchema.optional(),
       /** For a driver: how many times better the values would be without its adapter. */
       overheadFactors: z.object({ before: z.number().min(1), now: z.number().min(1) }).optional(),
+      /** For a simulation: the relative error of its model. */
+      modelErrors: z.object({ before: z.number(), now: z.number() }).optional(),
     }),
   ),
 });

@@ -5,17 +5,22 @@
 
 import { ACROSS_SPLIT, getBlockKey, isAcrossSplit } from "../../../reports/analysis/blocks.ts";
 import {
+  allowForModelError,
   allowForOverhead,
   compare,
   estimateInterval,
   type Interval,
 } from "../../../reports/analysis/compare.ts";
-import { describeRunsNeeded, WITHIN_OVERHEAD } from "../../../reports/analysis/comparison-text.ts";
+import {
+  describeRunsNeeded,
+  WITHIN_MODEL_ERROR,
+  WITHIN_OVERHEAD,
+} from "../../../reports/analysis/comparison-text.ts";
 import { quantileOfNormal } from "../../../reports/analysis/distributions.ts";
 import { computeSpread } from "../../../reports/analysis/groups.ts";
 import { type EventCount, type Metric, readSamples } from "../../../reports/analysis/metrics.ts";
 import { type Noise, poolNoise, restoreSamples } from "../../../reports/analysis/noise.ts";
-import { findProblem } from "../../../reports/analysis/validity.ts";
+import { findRowProblems, NO_COST_PROFILE } from "../../../reports/analysis/validity.ts";
 import { type ClaimCase, type ClaimVerdict, UNBOUNDED } from "../../../reports/model/claims.ts";
 import { formatCount, formatDigits } from "../../../reports/text/format.ts";
 import { computeWilsonInterval } from "../../staleness/confidence.ts";
@@ -85,17 +90,26 @@ export class ClaimChecker {
     if (worst !== undefined)
       interval = [Math.min(interval[0], worst), Math.max(interval[1], worst)];
     const samples = readSamples(cell.rows, metric);
-    const widened = allowForOverhead(interval, samples, readRivalSamples(check), metric.better);
+    const rival = readRivalSamples(check);
+    const withOverhead = allowForOverhead(interval, samples, rival, metric.better);
+    const allowForModel = (bounds: Interval) =>
+      hasRival(check) ? allowForModelError(bounds, samples, rival) : bounds;
+    const widened = allowForModel(withOverhead);
     const verdict = decide(widened, region, allowed);
-    const isWithinOverhead = verdict !== decide(interval, region, allowed);
+    const isWithinOverhead =
+      decide(withOverhead, region, allowed) !== decide(interval, region, allowed);
     const explainUndecided = () => {
       if (isWithinOverhead) return WITHIN_OVERHEAD;
+      const [low, high] = allowForModel([measured, measured]);
+      if (low < high && decide([low, high], region, allowed) === "undecided")
+        return WITHIN_MODEL_ERROR;
       if (worst === undefined) return this.#describeRunsNeeded(check, measured);
       return `typical runs support it, but the worst runs have a ratio of ${formatDigits(worst)}`;
     };
     const notes = [
       ...(check.with === undefined ? [] : [`compared with ${check.with}`]),
       ...(note === undefined ? [] : [note]),
+      ...(metric.kind === "rate" && cell.rows[0]!.withoutCosts ? [NO_COST_PROFILE] : []),
       ...(verdict === "undecided" ? [explainUndecided()] : []),
     ];
     return {
@@ -189,7 +203,9 @@ export class ClaimChecker {
     const bounds = restoreSamples(
       [...(base ?? samples)].map(([repeat, value]) => [repeat, base ? value * bound : bound]),
       readRivalSamples(check).overheadFactor,
+      hasRival(check) ? base!.modelError : 0,
     );
+    const own = hasRival(check) ? samples : restoreSamples(samples, samples.overheadFactor);
     const pooled = this.#poolNoise(metric, other ? [cell, other.cell] : [cell]);
     const noise = other ? pooled : { ...pooled, pairedDifference: pooled.singleRun };
     const options = {
@@ -198,7 +214,7 @@ export class ClaimChecker {
       noise,
       better: metric.better ?? "higher",
     };
-    return describeRunsNeeded([compare(samples, bounds, options)]);
+    return describeRunsNeeded([compare(own, bounds, options)]);
   }
 
   #poolNoise(metric: Metric, compared: readonly Cell[]): Noise {
@@ -221,10 +237,12 @@ export class ClaimChecker {
  * within one cell, is about the measured values: the cell's own samples then cancel its overhead.
  */
 function readRivalSamples(check: Check) {
-  const { other } = check;
-  const isRival = other && other.cell !== check.cell && other.metric.better === check.metric.better;
-  const { cell, metric } = isRival ? other : check;
+  const { cell, metric } = hasRival(check) ? check.other! : check;
   return readSamples(cell.rows, metric);
+}
+
+function hasRival({ cell, metric, other }: Check): boolean {
+  return other !== undefined && other.cell !== cell && other.metric.better === metric.better;
 }
 
 /**
@@ -247,7 +265,9 @@ export function isMaximum(metric: Metric | undefined): boolean {
 /** Returns the reason why a cell's runs cannot be used for a metric, or undefined. */
 function findObstacle({ rows }: Cell, metric: Metric): string | undefined {
   if (rows.length === 0) return "not run yet";
-  const problem = findProblem(rows, metric);
+  // Claims about throughput without costs were valid in earlier releases, and only get a note.
+  const problems = rows.flatMap((row) => findRowProblems(row, metric));
+  const problem = problems.find(({ kind }) => kind !== "no cost profile");
   if (problem !== undefined) return problem.reason;
   const isMissing = rows.some((row) => !Number.isFinite(metric.read(row)));
   return isMissing ? `${NO_METRIC}${metric.name}` : undefined;

@@ -24,6 +24,7 @@ import {
   measuresHarness,
 } from "../../../reports/analysis/groups.ts";
 import { findMetric, readSamples } from "../../../reports/analysis/metrics.ts";
+import type { Samples } from "../../../reports/analysis/noise.ts";
 import {
   computeSetVerdict,
   findExclusionReason,
@@ -109,7 +110,10 @@ export function findAgreement(
   rows: readonly Row[],
   others: readonly Omission[] = [],
 ): Agreement {
-  const [before, now] = [original, { ...original, rows: [...rows] }].map((result) => {
+  // A result of an earlier release ranked throughput without costs, and so must its rerun.
+  const isMarked = original.rows.some(({ withoutCosts }) => withoutCosts);
+  const repeated = isMarked ? [...rows] : rows.map(({ withoutCosts: _, ...row }) => row);
+  const [before, now] = [original, { ...original, rows: repeated }].map((result) => {
     return buildComparisonSets([result], listReportSubjects([result], [""]));
   }) as [ComparisonSet[], ComparisonSet[]];
   const getKey = ({ groups }: ComparisonSet) => getConditionsKey(groups[0]!.rows[0]!);
@@ -155,7 +159,9 @@ function matchEntries(
     const now = typeof currentRuns === "string" ? {} : { now: currentRuns };
     const factors = { before: first.factors.get(name) ?? 1, now: second?.factors.get(name) ?? 1 };
     const overhead = factors.before * factors.now > 1 && { overheadFactors: factors };
-    return [{ name, ...runs, ...now, ...overhead }];
+    const errors = { before: first.errors.get(name) ?? 0, now: second?.errors.get(name) ?? 0 };
+    const model = errors.before + errors.now > 0 && { modelErrors: errors };
+    return [{ name, ...runs, ...now, ...overhead, ...model }];
   });
   if (!entries.some((entry) => entry.before !== undefined)) return { omitted };
   return { set: { title: before.title, metric: first.metric, entries }, omitted };
@@ -184,10 +190,11 @@ function readRuns(set: ComparisonSet) {
       findExclusionReason(group, metric) ?? tooFewRuns ?? "the report has no ranking",
     ];
   });
-  const factors = groups.map(({ subject, rows }) => {
-    return [subject.name, roundValue(readSamples(rows, metric).overheadFactor ?? 1)] as const;
-  });
-  return { metric: metric.name, entries: new Map(entries), factors: new Map(factors) };
+  const readAll = (read: (samples: Samples) => number) =>
+    new Map(groups.map(({ subject, rows }) => [subject.name, read(readSamples(rows, metric))]));
+  const factors = readAll(({ overheadFactor = 1 }) => roundValue(overheadFactor));
+  const errors = readAll(({ modelError = 0 }) => modelError);
+  return { metric: metric.name, entries: new Map(entries), factors, errors };
 }
 
 /** Reasons may contain counts, so hundreds of entries can have hundreds of reasons. */

@@ -295,6 +295,9 @@ export function mergeRuns(sets: readonly RunSet[]): RunSet {
   return { ...sets[0]!, leftOut: sets.flatMap(({ leftOut }) => leftOut), metrics };
 }
 
+/** Begins the condition that identifies a cost profile. Baselines and histories store it. */
+export const COSTS_CONDITION = "cost profile";
+
 const CHECKED_METRICS: readonly string[] = ["lostWrites", "staleReads"];
 
 function explainUnchecked(row: Row): string | undefined {
@@ -306,6 +309,8 @@ function readGroup(subject: string, metrics: readonly Metric[], group: Group): M
   const { rows } = group;
   // Saved baselines and histories include the cache size for every row, even where reports omit it.
   const all = [...listRowConditions(rows[0]!, rows[0]!.cacheBytes), formatOperations(group)];
+  const profile = rows[0]!.cluster?.costProfile;
+  if (profile !== undefined) all.push(`${COSTS_CONDITION} ${profile.digest}`);
   const conditions = [...all.filter((text) => text !== ""), ...listLibraryConditions(rows[0]!)];
   const rowsWithSpeed = rows.filter((row) => findExclusion(row, OPS_PER_SEC) === undefined);
   const wrongWork = rows.map(findWrongWork).find(Boolean);
@@ -366,9 +371,12 @@ function combineFailureCounting(all: readonly FailedOperations[]): Pick<MetricRu
 
 /**
  * The row problems that do not exclude a run. The gate compares a store with itself under the same
- * time limit and the same faults, so these affect both sides equally.
+ * time limit, faults and model, so these affect both sides equally, or are the regression itself.
  */
-const TOLERATED: readonly RowProblem["kind"][] = ["time limit", "errors under faults"];
+const TOLERATED: readonly RowProblem["kind"][] = [
+  ...(["time limit", "errors under faults"] as const),
+  ...(["no cost profile", "overloaded", "too few clients"] as const),
+];
 
 function findExclusion(row: Row, metric: Metric): RowProblem | undefined {
   return findRowProblems(row, metric).find(({ kind }) => !TOLERATED.includes(kind));
