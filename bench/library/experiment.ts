@@ -7,6 +7,7 @@ import {
   prepareExperiment,
 } from "../methods/experiment/method.ts";
 import type { Method } from "../run/benchmark.ts";
+import { findFormerCosts } from "../run/resume.ts";
 import { parseExperiment } from "../spec/experiment-file.ts";
 import { withFileContext } from "../spec/experiment-input.ts";
 import { UsageError } from "../system/usage.ts";
@@ -18,7 +19,11 @@ export function createMethod(
   { dir, keep, allowCommands }: Pick<ExperimentOptions, "dir" | "keep" | "allowCommands">,
 ): Method<ExperimentDetails> {
   return async (session) => {
-    const experiment = await withFileContext(undefined, () => parseExperiment(serialize(spec)));
+    const experiment = await withFileContext(undefined, () => {
+      return parseExperiment(serialize(spec), undefined, {
+        defaultCosts: findFormerCosts(session),
+      });
+    });
     // Check before planning, which loads the modules even if it later fails.
     checkCodeUnchanged(listCodeAndAddresses(experiment).code.map((engine) => ({ engine })));
     const options = { title: "Experiment", dir, keep, allowCommands };

@@ -57,6 +57,11 @@ export function listLatencyInputs({ cluster }: Pick<PlannedRun, "cluster">): str
   return [latency ?? [], costs === "auto" ? [] : (costs ?? [])].flat();
 }
 
+/** Returns the name under which journals store the digest of a built-in cost profile. */
+export function nameBuiltInProfile({ engine, cluster }: Pick<PlannedRun, "engine" | "cluster">) {
+  return cluster?.costs === "auto" ? `the cost profile of ${engine}` : undefined;
+}
+
 /** A user-supplied module or input file, with a hash that covers its contents and its imports. */
 export interface CodeFile {
   readonly path: string;
@@ -77,6 +82,7 @@ export function listCodeHashes(
     ...listOptionsFiles(run),
     ...listStoreAdapters(run),
     ...listLatencyInputs(run),
+    nameBuiltInProfile(run),
     ...listWorkloadFiles(run),
     run.workload?.trace,
   ];

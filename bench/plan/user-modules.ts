@@ -7,7 +7,9 @@ import { stripTypeScriptTypes } from "node:module";
 import path from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { initSync, parse } from "es-module-lexer";
+import { hashJsonValue } from "../../reports/model/digest.ts";
 import type { Result } from "../../reports/model/result.ts";
+import { loadCostProfile } from "../costs/profile.ts";
 import { computeSha256 } from "../system/package-info.ts";
 import { locateTrace } from "../system/piped-traces.ts";
 import { findMapping } from "../system/trace-source.ts";
@@ -21,6 +23,7 @@ import {
   listUserCode,
   listWorkloadFiles,
   type NamedWorkloads,
+  nameBuiltInProfile,
 } from "./user-code.ts";
 
 export type UserModule = NonNullable<Result["modules"]>[number];
@@ -48,7 +51,7 @@ export function hashCode(runs: readonly CodeRun[]): CodeFile[] {
 }
 
 /**
- * Returns the hashes of the user's code, latency and options files, and traces that the runs use.
+ * Returns the hashes of the user's code, models, options files and traces that the runs use.
  *
  * @param replays the runs whose traces are hashed
  */
@@ -56,8 +59,15 @@ export function hashInputs(
   runs: readonly CodeRun[],
   replays: readonly NamedWorkloads[] = runs,
 ): CodeFile[] {
-  const latencies = hashFiles(runs.flatMap(listLatencyInputs));
-  return [...hashCode(runs), ...latencies, ...hashOptionsFiles(runs), ...hashTraces(replays)];
+  const models = [...hashFiles(runs.flatMap(listLatencyInputs)), ...hashBuiltInProfiles(runs)];
+  return [...hashCode(runs), ...models, ...hashOptionsFiles(runs), ...hashTraces(replays)];
+}
+
+function hashBuiltInProfiles(runs: readonly CodeRun[]): CodeFile[] {
+  const engines = new Map(runs.map((run) => [nameBuiltInProfile(run), run.engine]));
+  return [...engines].flatMap(([path, engine]) => {
+    return path ? { path, sha256: hashJsonValue(loadCostProfile("auto", engine)) } : [];
+  });
 }
 
 export function hashOptionsFiles(runs: readonly CodeRun[]): CodeFile[] {

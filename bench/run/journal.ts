@@ -45,6 +45,7 @@ import type { JournalEntry, JournalSession, Origin } from "./journal-entry.ts";
 
 export const JOURNAL_NAME = "runs.jsonl";
 const NEWLINE = 10;
+const NEW_HEADER = { knowsCosts: true } as const;
 
 /** The indexes of a trial's runs in an experiment's plan or, in a journal with a spec, its name. */
 export type TrialKey = readonly number[] | string;
@@ -61,6 +62,9 @@ export type JournalPlan = (
   /** Earlier releases had other rules, and did not record them. Their plans must stay the same. */
   readonly seeds?: SeedRule;
 };
+
+/** The first line of a journal. Releases that simulated no CPU costs did not set `knowsCosts`. */
+export type JournalHeader = Partial<JournalPlan> & { readonly knowsCosts?: true };
 
 export class Journal {
   readonly #file: File;
@@ -108,13 +112,14 @@ export class Journal {
       const origin = { ringbench: getRingbenchVersion(), schemaVersion: RESULT_SCHEMA_VERSION };
       const files = code.length > 0 && { code };
       const rule = seeds === "per-repeat" && { seeds };
-      const header = { experiment: 1, ...origin, ...rule, ...files };
-      const plan = toRedactedJson({ ...header, runs, spec, shard });
       const lines = splitLines(text);
       // A command that was killed before its first row must not block the directory. A command that
       // left a partial result does block it, so that no other command overwrites that result.
       const isBlank = lines.length === 1 && !fileSystem.existsSync(path.join(dir, "result.json"));
       if (isBlank && "spec" in JSON.parse(lines[0]!.text)) lines.pop();
+      const { knowsCosts }: JournalHeader = lines[0] ? JSON.parse(lines[0].text) : NEW_HEADER;
+      const header = { experiment: 1, ...origin, ...rule, knowsCosts, ...files };
+      const plan = toRedactedJson({ ...header, runs, spec, shard });
       if (lines[0] !== undefined && !isFromSameVersion(lines[0], origin)) return undefined;
       const isSame = spec || shard ? lines[0]?.text === plan : hasCommonRun(lines, runs);
       if (lines.length > 0 && !isSame) return undefined;

@@ -15,7 +15,7 @@ import { findMapping } from "../system/trace-source.ts";
 import { UsageError } from "../system/usage.ts";
 import { toRedactedJson } from "../system/without-passwords.ts";
 import type { Benchmark, Session } from "./benchmark.ts";
-import { JOURNAL_NAME, Journal, type JournalPlan } from "./journal.ts";
+import { JOURNAL_NAME, Journal, type JournalHeader, type JournalPlan } from "./journal.ts";
 import type { JournalSession } from "./journal-entry.ts";
 import {
   checkRepeatJournal,
@@ -31,12 +31,12 @@ export function checkResumableFolder(out: string | undefined): void {
 }
 
 /** Returns the first line of the journal that a command would resume in this directory, if any. */
-export function readJournalPlan(out: string | undefined): Partial<JournalPlan> | undefined {
+export function readJournalPlan(out: string | undefined): JournalHeader | undefined {
   if (out === undefined || !Journal.isIn(nodeFileSystem, out)) return undefined;
   const bytes = nodeFileSystem.readFileSync(path.join(out, JOURNAL_NAME));
   const [first = "", ...rows] = new TextDecoder().decode(bytes).split("\n").slice(0, -1);
   try {
-    const plan: Partial<JournalPlan> = JSON.parse(first);
+    const plan: JournalHeader = JSON.parse(first);
     // A temporary journal without rows and without a result is replaced.
     const isBlank = rows.length === 0 && !nodeFileSystem.existsSync(path.join(out, "result.json"));
     return isBlank && plan.spec !== undefined ? undefined : plan;
@@ -79,6 +79,19 @@ export function findSeedRule({ earlier, out }: Session, former: SeedRule): SeedR
   if (begun !== undefined) return begun.seeds ?? former;
   const isFormer = earlier && !earlier.protocols?.some(({ seeds }) => seeds === "per-repeat");
   return isFormer ? former : "per-repeat";
+}
+
+/**
+ * Returns `none` if that replaces the default of `costs`, because the benchmark continues one of a
+ * release without costs. Newer results record their costs, so the default does not affect them.
+ */
+export function findFormerCosts({ earlier, out }: Pick<Session, "earlier" | "out">) {
+  const begun = readJournalPlan(out);
+  const mayBeSimulated = begun?.spec ?? begun?.runs?.some(({ target }) => target === "sim");
+  const isResumed = mayBeSimulated && !begun?.knowsCosts;
+  // The gate sets the variable if its other version is such a release.
+  const isFormer = isResumed || earlier !== undefined || process.env.RINGBENCH_COSTS === "none";
+  return isFormer ? "none" : undefined;
 }
 
 /** Returns whether the benchmark may replace the saved result; true if there is no saved result. */

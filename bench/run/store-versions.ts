@@ -67,7 +67,9 @@ export async function findEngineChange(
 async function listEngineChanges(recorded: readonly RecordedRun[]): Promise<VersionChange[]> {
   const changes: VersionChange[] = [];
   const measured = recorded.filter(({ row }) => (row.failure ?? row.skipped) === undefined);
-  const local = measured.filter(({ run }) => isLocallyOpened(run) && run.target !== "computed");
+  const local = measured.filter(({ run, row }) => {
+    return isLocallyOpened(run) && run.target !== "computed" && !hasStandIn(row);
+  });
   for (const [name, own] of Map.groupBy(local, ({ run }) => run.engine)) {
     const engine = await loadEngine(name);
     for (const { run, row } of own) {
@@ -141,12 +143,17 @@ async function listChangesByName(
       stores.push({ name: engine.name, version }, { name: given, version });
     }
   }
-  const measured = rows.filter(({ skipped }) => skipped === undefined);
+  const measured = rows.filter((row) => row.skipped === undefined && !hasStandIn(row));
   return measured.flatMap((row) => {
     const named = stores.filter(({ name }) => `${row.engine} `.startsWith(`${name} `));
     const isChanged = named.every(({ version }) => version !== row.engineVersion);
     return named.length > 0 && isChanged ? { ...named[0]!, row } : [];
   });
+}
+
+/** Such a row has the version of the engine that was simulated instead of its own. */
+function hasStandIn({ cluster }: Row): boolean {
+  return cluster?.costProfile?.simulatedAs !== undefined;
 }
 
 function describeChange({ row, name, version }: VersionChange): string {

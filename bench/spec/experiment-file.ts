@@ -52,13 +52,21 @@ export interface ExperimentPart {
   readonly locator: PartLocator;
 }
 
+/** The costs of the simulated parts. */
+export interface CostOptions {
+  /** Replaces the costs in the file. */
+  readonly costs?: string | undefined;
+  /** Applies where the file has none. Default: `auto`. */
+  readonly defaultCosts?: string | undefined;
+}
+
 /**
  * Parses and validates an experiment file.
  *
  * @param store the address of a database to use instead of the target in the file
  * @throws ExperimentError with all errors that can be detected before planning
  */
-export function parseExperiment(text: string, store?: string): Experiment {
+export function parseExperiment(text: string, store?: string, costs: CostOptions = {}): Experiment {
   const source = new YamlSource(text);
   if (typeof source.data !== "object" || source.data === null || Array.isArray(source.data)) {
     const message = "the file contains no settings; start with `workload: workloada`";
@@ -78,14 +86,14 @@ export function parseExperiment(text: string, store?: string): Experiment {
     parts: named,
     ...common
   } = source.data as RawSettings;
-  const applyStoreOverride = (data: RawSettings) =>
-    store === undefined ? data : withStore(store, data);
+  const applyOverrides = (data: RawSettings) =>
+    store === undefined ? withCosts(costs, data) : withStore(store, data);
   const parts =
     named === undefined
-      ? [parsePart(applyStoreOverride(common), new PartLocator(source, []))]
+      ? [parsePart(applyOverrides(common), new PartLocator(source, []))]
       : Object.entries(named as Record<string, RawSettings>).map(([name, own]) => {
           const locator = new PartLocator(source, ["parts", name]);
-          return { name, ...parsePart(applyStoreOverride({ ...common, ...own }), locator) };
+          return { name, ...parsePart(applyOverrides({ ...common, ...own }), locator) };
         });
   if (parts.length === 0) {
     const position = source.findPosition(["parts"]);
@@ -114,6 +122,17 @@ function withStore(address: string, data: RawSettings): RawSettings {
   const { start: _, replicas: __, nodes: ___, ...levels } = (data.store ?? {}) as RawSettings;
   const isSettings = typeof data.store === "object" && !Array.isArray(data.store);
   return { ...Object.fromEntries(kept), store: { ...(isSettings ? levels : {}), address } };
+}
+
+function withCosts({ costs, defaultCosts }: CostOptions, data: RawSettings): RawSettings {
+  if ((costs ?? defaultCosts) === undefined || ![data.target].flat().includes("sim")) return data;
+  const { cluster = {} } = data;
+  // The schema reports an entry that is not a mapping.
+  const complete = (entry: unknown) =>
+    entry instanceof Object
+      ? { costs: defaultCosts, ...entry, ...(costs !== undefined && { costs }) }
+      : entry;
+  return { ...data, cluster: Array.isArray(cluster) ? cluster.map(complete) : complete(cluster) };
 }
 
 /** The schema for editors, printed by `ringbench run --schema`. */

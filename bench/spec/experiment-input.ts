@@ -12,7 +12,7 @@ import { readInput } from "../system/input-file.ts";
 import { UsageError } from "../system/usage.ts";
 import type { SkippedEngine } from "./engine-list.ts";
 import { ExperimentError } from "./experiment-error.ts";
-import { type Experiment, parseExperiment } from "./experiment-file.ts";
+import { type CostOptions, type Experiment, parseExperiment } from "./experiment-file.ts";
 import { explainWorkloadArgument } from "./workload-source.ts";
 
 const PRESETS = fileURLToPath(new URL("../presets/", import.meta.url));
@@ -72,7 +72,7 @@ export async function withFileContext<T>(
   }
 }
 
-interface ExperimentInput {
+interface ExperimentInput extends CostOptions {
   /** Replaces the number of repeats in the file. */
   readonly repeat?: number | undefined;
   /** The address of a database to use instead of the target in the file. */
@@ -83,9 +83,9 @@ interface ExperimentInput {
 
 export async function readExperiment(
   file: string,
-  { repeat, store, text = readExperimentText(file) }: ExperimentInput,
+  { repeat, store, text = readExperimentText(file), ...costs }: ExperimentInput,
 ): Promise<Experiment> {
-  const experiment = await withFileContext(file, () => parseExperiment(text, store));
+  const experiment = await withFileContext(file, () => parseExperiment(text, store, costs));
   if (repeat === undefined) return experiment;
   const parts = experiment.parts.map((part) => {
     const { settings, written } = part;

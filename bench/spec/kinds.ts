@@ -180,3 +180,6 @@ function quantity({
     return reject(`${shown} must be at least ${min}${unit}${upperBound}`);
   });
 }
+
+/** The optional alias that an entry of any group can have. */
+export const as = name.exactOptional().describe("Name of the entry in results, claims and charts.");

@@ -8,11 +8,12 @@ import { z } from "zod";
 import { LEVELS } from "../../cluster/replication/consistency.ts";
 import { DURABILITIES } from "../../engines/engine.ts";
 import { TRACE } from "../../workloads/patterns/trace.ts";
-import { LOCAL_STORES } from "../stores/served/start-local.ts";
 import { BYTE_UNITS, explainSeparators, isAmbiguous } from "../system/quantity.ts";
 import { detection, placement, staleness } from "./computed.ts";
+import { rival, store } from "./external-stores.ts";
 import { timeline } from "./faults.ts";
 import {
+  as,
   choice,
   compressionRatio,
   count,
@@ -55,9 +56,6 @@ const engineSetting = z
   .refine((value) => typeof value !== "string" || !isAmbiguous(value), {
     error: ({ input }) => explainSeparators(input as string, BYTE_UNITS, false)!,
   });
-
-/** The optional alias that an entry of any group can have. */
-const as = name.exactOptional().describe("Name of the entry in results, claims and charts.");
 
 /** An engine and its engine-specific settings (`own`), which the engine itself validates. */
 const engine = z
@@ -387,58 +385,6 @@ const load = settings({
     message: "waiting for compactions is not supported with several load generators; remove cores",
     path: ["waitForCompactions"],
   });
-
-const store = settings({
-  as,
-  address: setting(z.string().exactOptional(), {
-    flag: "--store <address>",
-    text:
-      "Address of a running database, such as redis://HOST:PORT " +
-      "(docs/guides/stores.md). Passwords are not stored.",
-  }),
-  start: setting(choice("store", LOCAL_STORES).exactOptional(), {
-    text: "Database to start on this machine for each run: redis, etcd, postgres, cassandra.",
-  }),
-  nodes: setting(oneOrMore(count({ min: 1, max: 10 })).exactOptional(), {
-    text:
-      "With `start`: the number of servers that accept writes. 3 or " +
-      "more Redis servers form a cluster.",
-    default: "1",
-  }),
-  replicas: setting(oneOrMore(count({ min: 0, max: 6 })).prefault(0), {
-    text: "With `start`: the number of replicas of each of those servers.",
-  }),
-  reads: setting(oneOrMore(z.string()).exactOptional(), {
-    flag: "--read-level <level>",
-    older: ["--reads"],
-    text: "Consistency level of reads, using the database's own name for it.",
-    default: "the first level that the database supports",
-  }),
-  writes: setting(oneOrMore(z.string()).exactOptional(), {
-    flag: "--write-level <level>",
-    older: ["--writes"],
-    text: "Consistency level of writes, using the database's own name for it.",
-    default: "the first level that the database supports",
-  }),
-}).refine(({ address, start }) => (address === undefined) !== (start === undefined), {
-  message: "specify either the `address` of a running database or `start`, but not both",
-});
-
-const rival = settings({
-  as,
-  command: setting(z.string().min(1), {
-    text:
-      "A program that accepts db_bench's flags, compared with the engines " +
-      "(docs/guides/rivals.md). Any but `db_bench` requires --allow-commands.",
-  }),
-  cache: setting(z.union([z.string(), z.number()]).transform(String).exactOptional(), {
-    text: "Size of the program's cache, or `default` for db_bench's own.",
-    default: "`cache`",
-  }),
-}).refine(({ command, cache }) => cache !== "default" || command === "db_bench", {
-  message: "only db_bench reports its default cache size; specify a size",
-  path: ["cache"],
-});
 
 const CLUSTER_TARGETS = ["sim", "process", "processes", "remote"] as const;
 

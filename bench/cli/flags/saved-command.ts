@@ -9,6 +9,7 @@ import path from "node:path";
 import type { Command } from "commander";
 import { Document, visit } from "yaml";
 import { saveFile } from "../../../engines/storage/save-file.ts";
+import { findSimulatedEngine } from "../../costs/profile.ts";
 import { createExperimentError } from "../../spec/experiment-file.ts";
 import { explainIssues } from "../../spec/explain.ts";
 import type { FileSpec } from "../../spec/fields.ts";
@@ -68,8 +69,13 @@ export class SavedCommand {
     // In the files of earlier releases, a time alone did not lift the limit on operations.
     const { engines } = (source.data ?? {}) as { readonly engines?: FileSpec };
     const former: GivenFlags = hasOnlyTime(engines) ? [["operations", ["records"]]] : [];
+    // Those releases also simulated nodes without costs.
+    const isFree = Object.entries(source.data ?? {}).some(([name, flags]) =>
+      lacksCosts(name, flags),
+    );
+    const costs: GivenFlags = isFree ? [["costs", ["none"]]] : [];
     const overrides = invoker === undefined ? [] : listGivenFlags(invoker);
-    return SavedCommand.fromSource(file, source, [...former, ...overrides]);
+    return SavedCommand.fromSource(file, source, [...former, ...costs, ...overrides]);
   }
 
   /**
@@ -139,6 +145,18 @@ function hasOnlyTime(flags: FileSpec | undefined): boolean {
   return (time ?? olderTime) !== undefined && operations === undefined && suite !== "faults";
 }
 
+/** The flags of `quorum` that came with the costs, or that simulate nothing. */
+const FLAGS_WITHOUT_FORMER_COSTS = ["rate", "nodes", "slow", "hedge", "calibrate", "predict"];
+
+/** Whether a release without costs could have simulated the command. */
+function lacksCosts(commandName: string, flags: FileSpec | null): boolean {
+  const { costs, target = "sim", engine = "memory", ...others } = flags ?? {};
+  if (commandName !== "quorum") return commandName === "start" && costs === undefined;
+  const isFormer = FLAGS_WITHOUT_FORMER_COSTS.every((name) => !(name in others));
+  const isSimulated = String(target) === "sim" && findSimulatedEngine(String(engine)) === engine;
+  return costs === undefined && isFormer && isSimulated;
+}
+
 export const SAVED_COMMAND_KIND: FileKind = {
   name: "a saved command",
   matches: (_, file) => SavedCommand.read(file) !== undefined,
@@ -163,7 +181,8 @@ export function writeCommand(
     );
   }
   const isTimed = commandName === "engines" && hasOnlyTime(flags);
-  const complete = { ...flags, ...(isTimed && { operations: "unlimited" }) };
+  const costs = lacksCosts(commandName, flags) && { costs: "auto" };
+  const complete = { ...flags, ...(isTimed && { operations: "unlimited" }), ...costs };
   const document = new Document({ [commandName]: complete }, { schema: "failsafe" });
   document.commentBefore = comment && ` ${comment.replaceAll(". ", ".\n ")}`;
   visit(document, {

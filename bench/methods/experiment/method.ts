@@ -3,6 +3,7 @@
 
 import fs from "node:fs";
 import { nodeFileSystem } from "../../../engines/storage/machine.ts";
+import type { Row } from "../../../reports/model/result.ts";
 import { formatCommand } from "../../../reports/text/format.ts";
 import { findNetworkWarning } from "../../doctor/environment.ts";
 import type { Shard } from "../../plan/blocks.ts";
@@ -201,10 +202,17 @@ function createMeasurement(
     protocols: [plan.protocol],
     config: describeConfig(experiment, plan),
     skipped: absent,
-    warnings: listRivalWarnings(outcome.rows),
+    warnings: [...listRivalWarnings(outcome.rows), ...listCostWarnings(outcome.rows, earlier)],
     claims: evaluateExperimentClaims(experiment, namedRuns, outcome.rows, { absent, earlier }),
     details: { runs },
   };
+}
+
+function listCostWarnings(rows: readonly Row[], earlier: Session["earlier"]): string[] {
+  const getDigest = ({ cluster }: Row) => cluster?.costProfile?.digest;
+  const known = new Set((earlier?.rows ?? rows).map(getDigest));
+  if (rows.every((row) => row.failure !== undefined || known.has(getDigest(row)))) return [];
+  return ["the original result was simulated with other costs, which may explain differences"];
 }
 
 /**

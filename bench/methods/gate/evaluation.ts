@@ -18,6 +18,7 @@ import { describeSource } from "./external-run-set.ts";
 import { GateError } from "./gate-error.ts";
 import { explainInvalidMetric, type MetricRequest, parseMetricRequest } from "./metric-request.ts";
 import {
+  COSTS_CONDITION,
   describeWorkDifference,
   FOUND_READS,
   getMetric,
@@ -101,16 +102,7 @@ export function evaluateRunSets(
   if (chosen.length === 0) throw new GateError("GATE_INCOMPARABLE", describeNoOverlap(base, head));
   const setDifferences = listDifferences(base, head, pairs);
   if (setDifferences.length > 0 && !options.allowDifferent) {
-    const remedy = setDifferences.every((text) => text.startsWith(WORKLOAD_FILE_SETTING))
-      ? "the work may differ, so measure both with the same workload file"
-      : "measure both the same way on one machine (as `gate ab` does)";
-    const limit = pairs.some((pair) => isCounted(pair.base) !== isCounted(pair.head))
-      ? "only one had a limit on operations, so give both the same --operations"
-      : undefined;
-    const content = setDifferences.find((text) => text.startsWith(TRACE_SETTING));
-    const release = content?.includes(MAPPING_LABEL) ? ", with the same release of ringbench" : "";
-    const trace = content && `replay the same trace in both${release}`;
-    const advice = `${trace ?? limit ?? remedy}, or use --allow-different`;
+    const advice = `${suggestEqualConditions(setDifferences, pairs)}, or use --allow-different`;
     throw new GateError(
       "GATE_INCOMPARABLE",
       "the base and head versions were measured under different conditions: " +
@@ -309,6 +301,25 @@ function isSame(base: string | undefined, head: string | undefined): boolean {
   } catch {
     return false;
   }
+}
+
+function suggestEqualConditions(
+  differences: readonly string[],
+  pairs: readonly Record<"base" | "head", MetricRuns>[],
+): string {
+  const remedy = differences.every((text) => text.startsWith(WORKLOAD_FILE_SETTING))
+    ? "the work may differ, so measure both with the same workload file"
+    : "measure both the same way on one machine (as `gate ab` does)";
+  const limit = pairs.some((pair) => isCounted(pair.base) !== isCounted(pair.head))
+    ? "only one had a limit on operations, so give both the same --operations"
+    : undefined;
+  const content = differences.find((text) => text.startsWith(TRACE_SETTING));
+  const release = content?.includes(MAPPING_LABEL) ? ", with the same release of ringbench" : "";
+  const trace = content && `replay the same trace in both${release}`;
+  const costs = differences.some((text) => text.includes(COSTS_CONDITION))
+    ? "simulate both with the same --costs, which is `none` for earlier releases"
+    : undefined;
+  return trace ?? costs ?? limit ?? remedy;
 }
 
 function listChangedConditions(base: MetricRuns, head: MetricRuns): string[] {

@@ -1,5 +1,6 @@
 // Checks out and builds the two versions of a trial, and creates the function that measures them.
 
+import fs from "node:fs";
 import path from "node:path";
 import type { Clock } from "../../../engines/storage/machine.ts";
 import { formatFirstNames, formatRoughly } from "../../../reports/text/format.ts";
@@ -123,15 +124,23 @@ function createRunOptions(
   const { args, baseArgs, env, signal } = options;
   const programs = [versions.base, versions.head].map(({ dir }) => findRingbenchEntry(dir));
   const hasOwnProgram = programs.every((program) => program !== undefined);
+  // A release without cost profiles has no --costs, so the other version follows it.
+  const isFormer = hasOwnProgram && programs.some((program) => !knowsCosts(program));
+  const costs = isFormer && { RINGBENCH_COSTS: "none" };
   const create = (side: Side) => {
     const { dir } = versions[side];
     const program = hasOwnProgram ? findRingbenchEntry(dir) : undefined;
-    return { dir, program, args, env: env[side], signal, side };
+    return { dir, program, args, env: { ...env[side], ...costs }, signal, side };
   };
   // If base has none of the engines, a second copy of head runs in its place, so that head is
   // measured under the same machine load as in later comparisons.
   const base = baseArgs === undefined ? create("head") : { ...create("base"), args: baseArgs };
   return { base, head: create("head") };
+}
+
+/** @param program the path of ringbench's entry point in bench/cli */
+function knowsCosts(program: string): boolean {
+  return fs.existsSync(path.join(program, "../../costs"));
 }
 
 function createPairMeasurer(

@@ -17,7 +17,7 @@ import { SettingsValidator } from "../../plan/settings-validator.ts";
 import type { Benchmark, Measurement, PlanDescription, Session } from "../../run/benchmark.ts";
 import { checkColdCacheSupport } from "../../run/cold.ts";
 import { mergeConfigs } from "../../run/config.ts";
-import { findSeedRule } from "../../run/resume.ts";
+import { findFormerCosts, findSeedRule } from "../../run/resume.ts";
 import type { Scheduler } from "../../run/scheduler.ts";
 import { combineFlags } from "../../spec/combine-lists.ts";
 import { preferDrivers } from "../../spec/default-engines.ts";
@@ -69,17 +69,15 @@ export async function prepareStart(
   session: Session,
 ): Promise<Benchmark<StartDetails>> {
   const spec = START_FIELDS.withDefaults<StartSpec>(given);
-  const experiment = await readPreset();
+  const costs = spec.costs ?? findFormerCosts(session) ?? "auto";
+  const experiment = await readPreset(costs);
   const seconds = parseTimeIn("s", "--seconds", spec.seconds, { min: 1, max: 86_400 });
   const preset = readComparison(experiment, seconds);
   const names =
     spec.engines === undefined
       ? preferDrivers(preset.engines)
       : parseEngines("--engines", spec.engines);
-  const quorumOperations =
-    spec.quorumOperations === undefined
-      ? undefined
-      : parseCount("--quorum-operations", spec.quorumOperations, { min: 0 });
+  const quorumOperations = readQuorumOperations(spec);
   checkFolder("--out", options.out);
   const variants = combineFlags(spec, (name) => START_FIELDS.isList(name)).map((variant) => {
     return { run: readSettings(variant.flags, preset), factors: variant.differing };
@@ -114,6 +112,7 @@ export async function prepareStart(
   // The preset may change in later releases, so the result records the values taken from it.
   const derived = {
     engines: names,
+    costs,
     clients: String(runWithMostCores.load.clients),
     "quorum-operations": String(sweep[0]?.workload.operations ?? 0),
   };
@@ -132,6 +131,10 @@ export async function prepareStart(
     describe: (scheduler) => describePlan(plan, scheduler),
     measure: (scheduler) => measurePlan(plan, options, session, scheduler),
   };
+}
+
+function readQuorumOperations({ quorumOperations: text }: StartSpec): number | undefined {
+  return text === undefined ? undefined : parseCount("--quorum-operations", text, { min: 0 });
 }
 
 /** Overrides the settings of the preset with those of the spec. Throws UsageError. */

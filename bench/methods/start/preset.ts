@@ -18,8 +18,8 @@ const FILE = getPresetPath("first-look");
 const ENGINES_RULE = "only the engine and the workload may have several values";
 const INVALID_PRESET_MESSAGE = `${FILE}: in the part "engines", ${ENGINES_RULE}`;
 
-export function readPreset(): Promise<Experiment> {
-  return readExperiment(FILE, {});
+export function readPreset(costs?: string): Promise<Experiment> {
+  return readExperiment(FILE, { costs });
 }
 
 export interface PresetComparison {

@@ -26,6 +26,7 @@ export const START_FIELDS = new SpecFields(
   ],
   {
     ...SIDE_BY_SIDE_SETTINGS,
+    "cluster.costs": {},
     workload: LIST,
     load: LIST,
     memory: LIST,
@@ -39,6 +40,7 @@ export interface StartSpec {
   readonly engines?: string;
   readonly seconds: string;
   readonly quorumOperations?: string;
+  readonly costs?: string;
   /** Whether to embed the source of the user's modules in the result. */
   readonly withCode?: true;
 }

@@ -9,7 +9,7 @@
 title: Coordinated omission
 target: sim
 engine: memory
-cluster: { nodes: 1 }
+cluster: { nodes: 1, costs: none } # in the example, a request takes no time
 consistency: { r: 1, w: 1 }
 workload: { name: workloadc, records: 100, time: 2s, warmup: 0 }
 load: { clients: 1000, rate: 200 }

@@ -28,6 +28,7 @@ import { isCodePublic, listCodePaths } from "../../../publish/code.ts";
 import type { Session } from "../../../run/benchmark.ts";
 import type { TrialExecutor } from "../../../run/execute-run.ts";
 import { type Outcome, removeEarlierVerdicts } from "../../../run/lifecycle.ts";
+import { findFormerCosts } from "../../../run/resume.ts";
 import { checkRepeatFolder, readSavedResult } from "../../../run/row-origins.ts";
 import { experimentJsonSchema } from "../../../spec/experiment-file.ts";
 import {
@@ -71,10 +72,12 @@ To resume an interrupted run, repeat the command with the same --out.
 Format of the file: docs/reference/experiments.md.
 Shards under Slurm, Kubernetes, SSH or in CI: docs/guides/many-machines.md.`;
 
-const FIELDS = new SpecFields("run", [], { repeat: { defaultDescription: "as set in the file" } });
+const AS_IN_FILE = { defaultDescription: "as set in the file" };
+const FIELDS = new SpecFields("run", [], { repeat: AS_IN_FILE, "cluster.costs": AS_IN_FILE });
 
 interface RunFlags extends LoadFlags, ShardFlags {
   readonly repeat?: string;
+  readonly costs?: string;
   readonly dir?: string;
   readonly keep?: string;
   readonly live?: true;
@@ -150,6 +153,8 @@ async function dispatch(
   }
   if (file === PUBLISHED_PRESETS_DIR && !fs.existsSync(file)) {
     checkShardFlags(flags, "all published presets");
+    if (flags.costs !== undefined)
+      throw new UsageError("the published presets set their own costs; remove --costs");
     return runPublished(context, flags, command);
   }
   const out = chooseOutFolder(flags);
@@ -212,18 +217,7 @@ async function run(
 ): Promise<Exit> {
   const out = chooseOutFolder(flags);
   const shard = flags.shard === undefined ? undefined : parseShard(flags.shard);
-  // The schema requires a workload, so a placeholder is passed; only `repeat` is read here.
-  const { repeat } = FIELDS.readSettings(flags, { workload: { name: "of the file" } });
-  const experiment = await readExperiment(file, {
-    ...(flags.repeat === undefined ? {} : { repeat }),
-    store: flags.store,
-    ...(earlier && { text: await restoreExperiment(earlier) }),
-  });
-  if (earlier !== undefined) {
-    const { code, addresses } = listCodeAndAddresses(experiment);
-    if (flags.store === undefined) refuseAddresses(file, addresses);
-    if (flags.allowCode !== true) refuseCode(code);
-  }
+  const experiment = await loadExperiment(file, { ...flags, out }, earlier);
   const histories = flags.histories === true ? new RunHistories(out) : undefined;
   return runMeasuringCommand({ ...context, ...(earlier && { earlier }) }, command, {
     out,
@@ -273,6 +267,31 @@ async function run(
   });
 }
 
+/** Reads the experiment of a file or a result, and applies the flags that override it. */
+async function loadExperiment(file: string, flags: RunFlags, earlier: EarlierResult | undefined) {
+  // The schema requires a workload, so a placeholder is passed; only `repeat` is read here.
+  const { repeat } = FIELDS.readSettings(flags, { workload: { name: "of the file" } });
+  const experiment = await readExperiment(file, {
+    ...(flags.repeat === undefined ? {} : { repeat }),
+    store: flags.store,
+    costs: flags.costs,
+    defaultCosts: findFormerCosts({ earlier, out: flags.out }),
+    ...(earlier && { text: await restoreExperiment(earlier) }),
+  });
+  const isSimulated = experiment.parts.some(({ targets }) => targets.includes("sim"));
+  if (flags.costs !== undefined && !isSimulated) {
+    throw new UsageError(
+      `--costs applies only to target sim, which ${file} does not use; remove it`,
+    );
+  }
+  if (earlier !== undefined) {
+    const { code, addresses } = listCodeAndAddresses(experiment);
+    if (flags.store === undefined) refuseAddresses(file, addresses);
+    if (flags.allowCode !== true) refuseCode(code);
+  }
+  return experiment;
+}
+
 function findEngine(row: Row, { result, details }: Outcome<ExperimentDetails>): string {
   return details.runs[result.rows.indexOf(row)]?.engine ?? row.engine;
 }
@@ -307,8 +326,9 @@ function shouldKeepCode({ warn }: Session, out: string): boolean {
 }
 
 /** Returns the arguments that determine the plan, which all shards and their merge share. */
-function listPlanArgs(file: string, { repeat }: RunFlags): string[] {
-  return ["run", file, ...(repeat === undefined ? [] : ["--repeat", repeat])];
+function listPlanArgs(file: string, { repeat, costs }: RunFlags): string[] {
+  const costArgs = costs === undefined ? [] : ["--costs", costs];
+  return ["run", file, ...(repeat === undefined ? [] : ["--repeat", repeat]), ...costArgs];
 }
 
 /** Serves the live page until the benchmark ends, and returns an executor that updates it. */
@@ -324,8 +344,8 @@ async function showLive(
 }
 
 function listResumeArgs(file: string, flags: RunFlags, out: string): string[] {
-  const { repeat, store, agents, tls, dir, keep, shard } = flags;
-  const given = Object.entries({ repeat, store, agents, tls, dir, keep, shard }).flatMap(
+  const { repeat, costs, store, agents, tls, dir, keep, shard } = flags;
+  const given = Object.entries({ repeat, costs, store, agents, tls, dir, keep, shard }).flatMap(
     ([name, value]) => {
       return value === undefined ? [] : [`--${name}`, value];
     },
