@@ -1,7 +1,7 @@
 // Runs inside a node process. It counts the node's work and CPU time, and can slow the node down.
 //
-// A node that is slowed by a factor k sleeps k - 1 times as long as it has computed, before it sends
-// what it computed. It then acts like a node on a core that is k times slower. If all nodes are
+// A node that is slowed by a factor k sleeps k - 1 times as long as it has computed, before it
+// sends the results. It then acts like a node on a core that is k times slower. If all nodes are
 // slowed enough, they rarely need a core at the same time, and so behave as if each had its own.
 
 import process from "node:process";
@@ -91,6 +91,8 @@ class CpuMeter implements FrameObserver {
     const fromNs = this.#clock.now();
     Atomics.wait(NEVER_NOTIFIED, 0, 0, this.#owedMs);
     this.#owedMs = Math.max(-CREDIT_MS_MAX, this.#owedMs - (this.#clock.now() - fromNs) / 1e6);
+    // Falling asleep and waking up take CPU time, which is not the node's work.
+    this.#paidUs = readThreadCpuUs();
   }
 }
 

@@ -1,4 +1,4 @@
-// Controls the CPU meters of nodes that are child processes (cpu-meter.ts), over their IPC channels.
+// Controls the CPU meters of nodes that are child processes (cpu-meter.ts), over IPC.
 
 import type { MeterCommand, MeteredStep, MeterReply } from "./cpu-meter.ts";
 

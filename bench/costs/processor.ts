@@ -1,5 +1,5 @@
-// Gives a simulated node, or the load generator, one core. It wraps the node's network, and imitates
-// the event loop of a process with a `GrpcNetwork`:
+// Gives a simulated node, or the load generator, one core. It wraps the node's network, and
+// imitates the event loop of a process with a `GrpcNetwork`:
 //
 //  1. The frames that have arrived are handled socket by socket. A read on one socket can therefore
 //     overtake a write that arrived earlier on another, and be stale.
@@ -46,6 +46,8 @@ interface ProcessorOptions extends Pick<Runtime, "clock" | "timers" | "network">
   readonly getDelayUs: (to: NodeId, message: Uint8Array, quantile: number) => number;
   /** Returns the multiplier for all CPU time. */
   readonly getSlowness: () => number;
+  /** Called with the time for which a message has waited for the processor. */
+  readonly onWait: (waitedMs: number) => void;
 }
 
 export class VirtualProcessor implements NodeNetwork {
@@ -120,6 +122,7 @@ export class VirtualProcessor implements NodeNetwork {
     const work = createWork(frames);
     for (const message of messages) {
       countMessage(work, message);
+      this.#options.onWait(waitedMs);
       this.#handler(from, message, waitedMs);
     }
     this.#spend(computeCostUs(work, this.#options.profile), this.#receive);

@@ -1,6 +1,7 @@
 // Finds the cost profile of a simulated cluster. The setting `costs` is `auto` for the built-in
 // profile of the engine, `none` for nodes without a processor, or the path of a profile.
 
+import { fileURLToPath } from "node:url";
 import {
   COST_PROFILE_FORMAT,
   type CostProfile,
@@ -12,7 +13,9 @@ import { parseJson, ReportError } from "../../reports/model/document.ts";
 import { quoteShellArg } from "../../reports/text/format.ts";
 import { readInput } from "../system/input-file.ts";
 import { UsageError } from "../system/usage.ts";
-import { BUILT_IN_PROFILES } from "./built-in-profiles.ts";
+
+/** One profile on each line; `npm run costs:record` writes it. */
+const BUILT_IN_FILE = fileURLToPath(new URL("./built-in-profiles.jsonl", import.meta.url));
 
 /** The engines that can run on a simulated disk. */
 const SIMULATED_ENGINES: readonly string[] = ["hashlog", "lsm", "memory"];
@@ -40,7 +43,7 @@ export function loadCostProfile(
     throw new UsageError(`${engine} cannot run in virtual time without a cost profile; ${fix}`);
   }
   if (costs === "auto") {
-    const profile = BUILT_IN_PROFILES.find((each) => each.engine === engine);
+    const profile = listBuiltInProfiles().find((each) => each.engine === engine);
     if (profile !== undefined) return profile;
     const fix = `fit one with \`${calibrate}\`, or use target processes`;
     throw new UsageError(
@@ -53,6 +56,16 @@ export function loadCostProfile(
     `${costs} is the cost profile of ${profile.engine}, not of ${engine}; ` +
       `select that engine, or run \`${calibrate}\``,
   );
+}
+
+let builtInProfiles: readonly CostProfile[] | undefined;
+
+function listBuiltInProfiles(): readonly CostProfile[] {
+  builtInProfiles ??= readInput(BUILT_IN_FILE)
+    .trim()
+    .split("\n")
+    .map((line) => JSON.parse(line));
+  return builtInProfiles;
 }
 
 function readProfileFile(file: string, calibrate: string): CostProfile {

@@ -99,7 +99,8 @@ export async function createProcessesTarget(options: RunTargetOptions): Promise<
       },
       recover: async () => {
         await faults.end();
-        await started.restoreAll();
+        // A paused node replies only after it has been restored.
+        await Promise.all([meters?.reset(() => 1), started.restoreAll()]);
         const [first] = faults.failures;
         if (first !== undefined) throw first;
         await started.checkCompactions();

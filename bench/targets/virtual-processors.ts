@@ -6,20 +6,39 @@ import { type DelayModel, drawDelayUs } from "../../cluster/simulation/world/net
 import type { FileSystem } from "../../engines/storage/filesystem.ts";
 import type { CostProfile } from "../../reports/model/cost-profile.ts";
 import { type FramePart, VirtualProcessor } from "../costs/processor.ts";
+import type { LatencyModel } from "../staleness/latency-model.ts";
 import { getNodeSlowness, type MeasuredCluster } from "../stores/measured-cluster.ts";
 import type { MessageLegs } from "./message-legs.ts";
+
+/**
+ * The model that predicts staleness has no queues. It applies while the mean wait for a processor
+ * is at most this fraction of the median time that a write travels.
+ */
+const PREDICTABLE_WAIT_FRACTION = 0.15;
 
 export class VirtualProcessors {
   readonly profile: CostProfile;
   readonly #cluster: MeasuredCluster;
   readonly #legs: MessageLegs;
-  /** Nodes load their records at full speed, as processes do. */
-  isSlowed = false;
+  #isMeasuring = false;
+  #waits = { count: 0, totalMs: 0 };
 
   constructor(profile: CostProfile, cluster: MeasuredCluster, legs: MessageLegs) {
     this.profile = profile;
     this.#cluster = cluster;
     this.#legs = legs;
+  }
+
+  /** Called after the records were loaded, which nodes do at full speed, as processes do. */
+  beginMeasurement(): void {
+    this.#isMeasuring = true;
+    this.#waits = { count: 0, totalMs: 0 };
+  }
+
+  /** Whether the model that predicts staleness from these latencies applies to the run. */
+  isPredictable({ write }: LatencyModel): boolean {
+    const medianMs = write.out.parts[0]!.quantileMs(0.5);
+    return this.#waits.totalMs <= PREDICTABLE_WAIT_FRACTION * medianMs * this.#waits.count;
   }
 
   /** The sender of a frame has drawn its delay. */
@@ -33,7 +52,7 @@ export class VirtualProcessors {
 
   attachNode(runtime: Runtime): Runtime {
     const slowness = getNodeSlowness(this.#cluster, runtime.nodeId);
-    const network = this.#create(runtime, this.profile, () => (this.isSlowed ? slowness : 1));
+    const network = this.#create(runtime, this.profile, () => (this.#isMeasuring ? slowness : 1));
     const random = runtime.random.split("blocking syncs");
     const block = () => network.block(drawDelayUs(random, this.profile.syncUs));
     return { ...runtime, network, files: observeBlockingSyncs(runtime.files, block) };
@@ -44,6 +63,10 @@ export class VirtualProcessors {
       ...runtime,
       profile,
       getSlowness,
+      onWait: (waitedMs) => {
+        this.#waits.count++;
+        this.#waits.totalMs += waitedMs;
+      },
       random: runtime.random.split("processor"),
       getDelayUs: (to, message, quantile) =>
         this.#legs.getFramedDelayUs(runtime.nodeId, to, message, quantile),

@@ -106,12 +106,16 @@ export async function createVirtualTarget(
     close: measured.close,
     runInVirtualTime: (work) => runSimulation(world, () => ready.then(work)),
     injectFaults: (planned) => {
-      if (processors !== undefined) processors.isSlowed = true;
+      processors?.beginMeasurement();
       faults.begin(planned);
     },
     recover: () => faults.recover(),
-    latencies: () => legs.toObservedModel(),
-    clientTripMs: MessageLegs.clientTripMs,
+    latencies: () => {
+      const observed = legs.toObservedModel();
+      return observed && processors?.isPredictable(observed) === false ? undefined : observed;
+    },
+    // The client receives the acknowledgement in one frame, and sends its read in another.
+    clientTripMs: MessageLegs.clientTripMs + (2 * (profile?.frameUs ?? 0)) / 1000,
     oneWayMs,
   };
 }

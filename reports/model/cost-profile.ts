@@ -46,6 +46,11 @@ export const costProfileSchema = z.object({
     .refine((all) => all.every((us, i) => us >= (all[i - 1] ?? 0)), {
       message: "the quantiles must not decrease",
     }),
+  /**
+   * How many times as much CPU time the same work took on nodes that were slowed down by sleeping.
+   * It is used only to compare the simulation with such nodes.
+   */
+  sleepFactor: z.number().positive().optional(),
   /** Measured on loads that the costs were not fitted to. */
   error: modelErrorSchema,
 });

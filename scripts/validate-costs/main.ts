@@ -5,12 +5,14 @@
 // sides all nodes are slowed down, so that the processes behave as if each had a core.
 
 import path from "node:path";
+import { loadCostProfile } from "../../bench/costs/profile.ts";
 import { SILENT_PROGRESS } from "../../bench/measure/progress.ts";
 import { systemTimer } from "../../bench/measure/timer.ts";
 import {
   type ClusterLoad,
   LOOPBACK_LATENCIES,
   planClusterRun,
+  toSimulatedRun,
 } from "../../bench/methods/calibrate/cluster-run.ts";
 import { createRunExecutor } from "../../bench/run/executor.ts";
 import { DataDir } from "../../bench/system/data-dir.ts";
@@ -44,9 +46,10 @@ async function measureAll(target: "sim" | "processes", seed: number): Promise<Me
   const rows: Row[] = [];
   for (const { load } of cases) {
     console.error(`${target}, seed ${seed}: ${describeLoad(load)}`);
-    const cluster = { ...load.cluster, ...(target === "sim" && { latency }) };
-    const run = { ...planClusterRun({ ...load, cluster }, target, SECONDS), seed };
-    const row = await execute(run, observer);
+    const real = { ...planClusterRun(load, SECONDS), seed };
+    const withLatency = { ...real, cluster: { ...real.cluster!, latency } };
+    const simulated = toSimulatedRun(withLatency, loadCostProfile("auto", load.engine)!);
+    const row = await execute(target === "sim" ? simulated : real, observer);
     if (row.errors > 0 || isOverloaded(row)) console.error("  had errors, or was overloaded");
     rows.push(row);
   }

@@ -1,9 +1,12 @@
 // Fits the cost profile of an engine on this machine.
 //
-//  1. Three nodes start as processes, are warmed up, and are then slowed down (cpu-meter.ts).
-//  2. They run the loads to which the costs are fitted (fit.ts), and others that check the fit.
-//     The loads alternate, so that a change in the machine's speed affects all alike.
-//  3. The checks run again on simulated nodes with these costs. The differences are the error.
+//  1. Three nodes start as processes, and are warmed up.
+//  2. They run the loads to which the costs are fitted (fit.ts).
+//  3. They are slowed down (cpu-meter.ts), and run these loads again. A node that sleeps loses its
+//     caches, so it now takes more CPU time for the same work: the sleep factor.
+//  4. They run other loads, still slowed. Steps 2 to 4 are repeated, so that a change in the
+//     machine's speed affects all alike.
+//  5. The other loads run on simulated nodes that are as slow. The differences are the error.
 
 import os from "node:os";
 import path from "node:path";
@@ -22,8 +25,8 @@ import { DataDir } from "../../system/data-dir.ts";
 import { MemoryGroups } from "../../system/memory-group.ts";
 import { TemporaryCluster } from "../../targets/temporary-cluster.ts";
 import { createVirtualTarget } from "../../targets/virtual-target.ts";
-import { LOOPBACK_LATENCIES, planClusterRun, SLOWNESS } from "./cluster-run.ts";
-import { fitCosts, fitSpread, roundToThreeDigits } from "./fit.ts";
+import { LOOPBACK_LATENCIES, planClusterRun, SLOWNESS, toSimulatedRun } from "./cluster-run.ts";
+import { fitCosts, fitFactor, fitSpread, roundToThreeDigits } from "./fit.ts";
 
 interface QuorumLoad extends PlainLoad {
   readonly r: number;
@@ -45,7 +48,16 @@ const CHECKED_LOADS: readonly QuorumLoad[] = [
   { r: 1, w: 3, readFraction: 0.95, clients: 64, valueBytes: 100 },
   { r: 3, w: 1, readFraction: 0.8, clients: 8, valueBytes: 1000 },
 ];
-const ROUNDS = 2;
+const ALL_LOADS = [...FITTED_LOADS, ...CHECKED_LOADS];
+const ROUND = [
+  ...FITTED_LOADS.map((load) => ({ load, isSlowed: false, isWarmup: false })),
+  ...ALL_LOADS.map((load) => ({ load, isSlowed: true, isWarmup: false })),
+];
+const SCHEDULE = [
+  ...ALL_LOADS.map((load) => ({ load, isSlowed: false, isWarmup: true })),
+  ...ROUND,
+  ...ROUND,
+];
 const SYNCS = 200;
 const SYNC_QUANTILES = 20;
 
@@ -57,12 +69,13 @@ export interface CalibrationOptions {
   readonly dataParent: string;
   readonly signal: AbortSignal;
   readonly onProgress: (text: string, fraction: number) => void;
-  /** The duration of one load. Default: 1.6 s. */
+  /** The duration of one load. Default: 1.2 s. */
   readonly loadMs?: number;
 }
 
 interface MeteredLoad extends PlainLoadOutcome {
   readonly load: QuorumLoad;
+  readonly isSlowed: boolean;
   readonly steps: readonly MeteredStep[];
 }
 
@@ -76,24 +89,32 @@ export async function calibrateCosts(
     const syncUs = measureSyncs(options.clock, path.join(dataDir.path, "sync"));
     const measured = await meterNodes(options, dataDir.emptyDir("nodes"));
     if (signal.aborted) return undefined;
-    const listRounds = (load: QuorumLoad) => measured.filter((each) => each.load === load);
-    const steps = FITTED_LOADS.map((load) => listRounds(load).flatMap((round) => round.steps));
+    const listSteps = (load: QuorumLoad, isSlowed: boolean) => {
+      const rounds = measured.filter((each) => each.load === load && each.isSlowed === isSlowed);
+      return rounds.flatMap(({ steps }) => steps);
+    };
+    const steps = FITTED_LOADS.map((load) => listSteps(load, false));
     const costs = fitCosts(steps);
+    const slowedSteps = FITTED_LOADS.map((load) => listSteps(load, true));
     const profile: CostProfile = {
-      ...{ format: COST_PROFILE_FORMAT, engine, cpu: os.cpus()[0]?.model.trim() ?? "unknown" },
-      ...{ ...costs, error: { throughput: 0, p50: 0, p99: 0 } },
-      ...{ spread: fitSpread(steps.flat(), costs), syncUs },
+      format: COST_PROFILE_FORMAT,
+      engine,
+      cpu: os.cpus()[0]?.model.trim() ?? "unknown",
+      ...costs,
+      sleepFactor: fitFactor(slowedSteps, costs),
+      error: { throughput: 0, p50: 0, p99: 0 },
+      spread: fitSpread(steps.flat(), costs),
+      syncUs,
     };
     const pairs: [PlainLoadOutcome, PlainLoadOutcome][] = [];
     for (const [i, load] of CHECKED_LOADS.entries()) {
-      onProgress("checking the fit in virtual time", 0.85 + (0.15 * i) / CHECKED_LOADS.length);
+      onProgress("checking the fit in virtual time", 0.9 + (0.1 * i) / CHECKED_LOADS.length);
       const simulated = await simulateLoad(options, load, profile);
       if (signal.aborted) return undefined;
-      for (const real of listRounds(load)) pairs.push([simulated, real]);
+      for (const real of measured) if (real.load === load) pairs.push([simulated, real]);
     }
     const computeError = (metric: keyof PlainLoadOutcome) => {
       const errors = pairs.map(([simulated, real]) => simulated[metric] / real[metric] - 1);
-      if (process.env.CAL_DEBUG) console.error(metric, errors.map((x) => x.toFixed(2)).join(" "));
       return roundToThreeDigits(computeSpread(errors.map(Math.abs))!.median);
     };
     const [throughput, p50, p99] = (["opsPerSec", "p50Ns", "p99Ns"] as const).map(computeError);
@@ -103,53 +124,42 @@ export async function calibrateCosts(
   }
 }
 
-function planLoad(engine: string, load: QuorumLoad, target: "sim" | "processes") {
+function planLoad(engine: string, load: QuorumLoad) {
   // The run only describes the cluster, so its workload and its time are not used.
-  return planClusterRun({ ...load, engine, workload: "mix" }, target, 0);
+  return planClusterRun({ ...load, engine, workload: "mix" }, 0);
 }
 
-function getLimits({ signal, loadMs = 1600 }: CalibrationOptions) {
+function getLimits({ signal, loadMs = 1200 }: CalibrationOptions) {
   return { signal, durationMsMax: loadMs, operationsMax: Number.POSITIVE_INFINITY };
 }
 
-/** Performs steps 1 and 2. */
+/** Performs steps 1 to 4. */
 async function meterNodes(options: CalibrationOptions, dir: string): Promise<MeteredLoad[]> {
   const { engine, clock, timer, signal, onProgress } = options;
-  const { cluster, durability, cacheBytes } = planLoad(engine, FITTED_LOADS[0]!, "processes");
+  const { cluster, durability, cacheBytes } = planLoad(engine, FITTED_LOADS[0]!);
   const keyspace = createMeasuredKeyspace("data", cluster!, durability);
+  const layout = { nodes: cluster!.nodes, wanMs: 0, cacheBytes: cacheBytes / 3 };
   const meters = new NodeMeters();
   onProgress("starting three nodes", 0);
   const started = await TemporaryCluster.start(
     dir,
-    { ...cluster!, engine, engineSettings: {}, cacheBytes: cacheBytes / 3, keyspaces: [keyspace] },
+    { ...layout, engine, engineSettings: {}, keyspaces: [keyspace] },
     { timer, meters, groups: new MemoryGroups(undefined) },
   );
   try {
     const [connection] = (await connectClients(options, started.addresses)).connections;
     using _closing = { [Symbol.dispose]: connection!.close };
-    const run = (load: QuorumLoad, limits = getLimits(options)) => {
-      const settings = planLoad(engine, load, "processes").cluster!;
-      const client = new ClusterStoreClient(connection!.client, keyspace, settings);
-      return runPlainLoad(client, { ...load, ...limits, clock });
-    };
-    const loads = [...FITTED_LOADS, ...CHECKED_LOADS];
-    const limits = getLimits(options);
-    await meters.reset(() => 1, true);
-    for (const [i, load] of loads.entries()) {
-      onProgress("warming up", 0.03 + (0.17 * i) / loads.length);
-      await run(load, { ...limits, durationMsMax: 0.6 * limits.durationMsMax });
-    }
-    const schedule = Array.from({ length: ROUNDS }, () => loads).flat();
     const measured: MeteredLoad[] = [];
-    for (const [i, load] of schedule.entries()) {
+    for (const [i, { load, isSlowed, isWarmup }] of SCHEDULE.entries()) {
       if (signal.aborted) break;
-      onProgress(`load ${i + 1} of ${schedule.length}`, 0.2 + (0.65 * i) / schedule.length);
-      await meters.reset(
-        () => (process.env.CAL_FAST && FITTED_LOADS.includes(load) ? 1 : SLOWNESS),
-        true,
-      );
-      const outcome = await run(load);
-      measured.push({ ...outcome, load, steps: await meters.reset(() => 1) });
+      const text = isWarmup ? "warming up" : "measuring real nodes";
+      onProgress(text, 0.04 + (0.86 * i) / SCHEDULE.length);
+      const settings = planLoad(engine, load).cluster!;
+      const client = new ClusterStoreClient(connection!.client, keyspace, settings);
+      await meters.reset(() => (isSlowed ? SLOWNESS : 1), true);
+      const outcome = await runPlainLoad(client, { ...load, ...getLimits(options), clock });
+      const steps = await meters.reset(() => 1);
+      if (!isWarmup) measured.push({ ...outcome, load, isSlowed, steps });
     }
     return measured;
   } finally {
@@ -162,7 +172,7 @@ async function simulateLoad(
   load: QuorumLoad,
   profile: CostProfile,
 ): Promise<PlainLoadOutcome> {
-  const run = planLoad(options.engine, load, "sim");
+  const run = toSimulatedRun(planLoad(options.engine, load), profile);
   const target = await createVirtualTarget(run, readLatencies(LOOPBACK_LATENCIES), profile);
   return target.runInVirtualTime!(() => {
     target.injectFaults([]);

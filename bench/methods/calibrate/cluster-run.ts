@@ -1,5 +1,6 @@
 // Plans the same load for simulated and for real nodes, so that the two can be compared.
 
+import type { CostProfile } from "../../../reports/model/cost-profile.ts";
 import { DEFAULT_CENTRE } from "../../measure/centres.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
 import type { MeasuredCluster } from "../../stores/measured-cluster.ts";
@@ -33,12 +34,11 @@ const THREE_NODES = { [DEFAULT_CENTRE]: 3 };
 
 export function planClusterRun(
   { engine, r, w, workload, valueBytes, clients, ratePerSec, cluster }: ClusterLoad,
-  target: "sim" | "processes",
   seconds: number,
 ): PlannedRun {
   const sizes = { records: 1000, operations: 0, warmupOperations: 0, seconds, valueBytes };
   return {
-    ...{ index: 0, repeat: 1, seed: 1, target, engine, engineSettings: {} },
+    ...{ index: 0, repeat: 1, seed: 1, target: "processes", engine, engineSettings: {} },
     ...{ durability: "os", cacheBytes: 96 * 2 ** 20, faults: [], clients },
     offer:
       ratePerSec === undefined
@@ -48,9 +48,14 @@ export function planClusterRun(
     cluster: {
       ...{ nodes: THREE_NODES, replicas: THREE_NODES, read: { count: r }, write: { count: w } },
       ...{ conflicts: "lww", sloppy: false, fanOut: "all", repair: "off", wanMs: 0 },
-      ...(target === "sim" && { costs: "auto" }),
       slowAll: SLOWNESS,
       ...cluster,
     },
   };
+}
+
+/** Returns the same run for simulated nodes that are as slow as the slowed processes. */
+export function toSimulatedRun(run: PlannedRun, { sleepFactor = 1 }: CostProfile): PlannedRun {
+  const cluster = { ...run.cluster!, costs: "auto", slowAll: SLOWNESS * sleepFactor };
+  return { ...run, target: "sim", cluster };
 }

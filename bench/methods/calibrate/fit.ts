@@ -2,11 +2,12 @@
 //
 //  1. The steps of each load are added up. Loads differ in how many messages share a frame, in
 //     their writes and in their bytes, which separates the four costs.
-//  2. The costs minimise the squared relative errors of these sums, and are not negative. Coordinate
-//     descent finds them (Franc, Hlavac and Navara, "Sequential Coordinate-wise Algorithm for the
-//     Non-negative Least Squares Problem", CAIP 2005).
+//  2. The costs minimise the squared relative errors of these sums, and are not negative.
+//     Coordinate descent finds them (Franc, Hlavac and Navara, "Sequential Coordinate-wise
+//     Algorithm for the Non-negative Least Squares Problem", CAIP 2005).
 //  3. The ratios of actual to expected time of the single steps give the spread.
 
+import { geometricMean } from "../../../reports/analysis/ranking.ts";
 import { sum } from "../../agents/merge-generators.ts";
 import type { MeteredStep } from "../../costs/cpu-meter.ts";
 import { computeCostUs, type WorkCosts } from "../../costs/work.ts";
@@ -34,6 +35,14 @@ export function fitCosts(loads: readonly (readonly MeteredStep[])[]): WorkCosts 
   }
   const [frameUs, messageUs, writeUs, kilobyteUs] = costs.map(roundToThreeDigits) as Four;
   return { frameUs, messageUs, writeUs, kilobyteUs };
+}
+
+/** Returns how many times as much CPU time as the costs predict the loads took on average. */
+export function fitFactor(loads: readonly (readonly MeteredStep[])[], costs: WorkCosts): number {
+  const ratios = loads.map((steps) => {
+    return sum(steps.map((step) => step.cpuUs)) / sum(steps.map((s) => computeCostUs(s, costs)));
+  });
+  return roundToThreeDigits(geometricMean(ratios));
 }
 
 type Four = [number, number, number, number];

@@ -19,14 +19,14 @@ const { signal } = new AbortController();
 const CALIBRATION = { engine: "memory", clock, timer, dataParent, loadMs: 100, onProgress() {} };
 
 test("a slow node delays requests at ALL, and the warm-up is not in the row", async () => {
-  const base = createTestRun(createClusterSpec(3, 3, { slow: 100 }), { target: "processes" });
+  const base = createTestRun(createClusterSpec(3, 3, { slow: 30 }), { target: "processes" });
   const workload = { ...base.workload, name: "workloadc", records: 10, operations: 100 };
   const run = { ...base, clients: 1, workload };
   const observer = { signal, progress: SILENT_PROGRESS };
   const row = await executeRun(run, observer, { clock, timer, dataParent });
   // No machine receives and sends a frame of HTTP/2 in less than 20 µs.
-  expect(row.elapsedNs / row.operations).toBeGreaterThan(100 * 20_000);
-  expect(row).toMatchObject({ operations: 100, errors: 0, cluster: { slow: 100 } });
+  expect(row.elapsedNs / row.operations).toBeGreaterThan(30 * 20_000);
+  expect(row).toMatchObject({ operations: 100, errors: 0, cluster: { slow: 30 } });
   expect(row.staleness).toMatchObject({ reads: 100, writes: 0 });
   expect(row.notes).toContainEqual(expect.stringMatching(/warmed up with 2,0\d\d requests/));
 }, 60_000);
@@ -41,7 +41,7 @@ test("a calibration gives a valid profile, and leaves nothing behind", async () 
 
 test("an interrupted calibration gives no profile", async () => {
   const stop = new AbortController();
-  const onProgress = (text: string) => text.startsWith("load 2") && stop.abort();
+  const onProgress = (text: string) => text.startsWith("measuring") && stop.abort();
   expect(await calibrateCosts({ ...CALIBRATION, signal: stop.signal, onProgress })).toBeUndefined();
   expect(fs.readdirSync(dataParent)).toEqual([]);
 }, 60_000);

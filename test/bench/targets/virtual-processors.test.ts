@@ -52,7 +52,7 @@ describe("a lone request takes the sum of its steps", () => {
     expect(getMedianUs(row)).toBeCloseTo(8 * 50 + 4 * 50 + 3 * 2, -0.3);
   });
 
-  test("slowed nodes multiply their own time, and neither the client's nor the network's", async () => {
+  test("slowed nodes multiply only their own time", async () => {
     const cluster = { fanOut: "r", slowAll: 10 } as const;
     const row = await execute(1, { ...lone, workload: reads, cluster });
     expect(getMedianUs(row)).toBeCloseTo(2 * 50 + 2 * 50 + 10 * (2 * 50 + 2), -0.7);
@@ -78,11 +78,11 @@ describe("the capacity of a cluster", () => {
     expect(await getRate(2, { ...load, workload: large })).toBeLessThan(0.7 * three);
   });
 
-  test("with one slow node falls at ALL by nearly its factor", async () => {
+  test("at ALL is that of its slowest node", async () => {
     const load = { workload: { properties: WRITES }, profile: { writeUs: 500 } };
-    const ratio = (await getRate(3, load)) / (await getRate(3, { ...load, cluster: { slow: 4 } }));
-    expect(ratio).toBeGreaterThan(3);
-    expect(ratio).toBeLessThan(4.2);
+    const rate = await getRate(3, { ...load, cluster: { slow: 4 } });
+    expect(rate).toBeLessThan(1e6 / (4 * 500));
+    expect(rate).toBeGreaterThan(0.8e6 / (4 * 500));
   });
 });
 
@@ -102,6 +102,16 @@ describe("the disk", () => {
     expect(sync).toBeLessThan(1.2e6 / 500);
     expect(await getRate(2, { ...writes, durability: "group" })).toBeGreaterThan(3 * sync);
   });
+});
+
+test("staleness is predicted only while messages hardly wait for a processor", async () => {
+  const measure = async (clients: number, latency: string) => {
+    const workload = { name: "write-read", records: 640, operations: 3000 };
+    return (await execute(1, { clients, workload, cluster: { latency } })).staleness!;
+  };
+  const { staleReads, reads, predicted } = await measure(16, "lnkd-disk");
+  expect(Math.abs(predicted!.staleFraction - staleReads / reads)).toBeLessThan(0.05);
+  expect((await measure(64, "lnkd-ssd")).predicted).toBeUndefined();
 });
 
 test("a native engine is simulated as memory, without its settings", async () => {

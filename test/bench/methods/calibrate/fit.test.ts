@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import type { MeteredStep } from "../../../../bench/costs/cpu-meter.ts";
-import { fitCosts, fitSpread } from "../../../../bench/methods/calibrate/fit.ts";
+import { fitCosts, fitFactor, fitSpread } from "../../../../bench/methods/calibrate/fit.ts";
 
 const COSTS = { frameUs: 49, messageUs: 2, writeUs: 15, kilobyteUs: 11 };
 /** Frames, messages, writes and kilobytes of 100 operations, as the loads of a calibration have. */
@@ -21,6 +21,8 @@ test("the fit recovers the costs that produced the times", () => {
     return [createStep(load, 49 * load[0] + 2 * load[1] + 15 * load[2] + 11 * load[3])];
   });
   expect(fitCosts(loads)).toEqual(COSTS);
+  const slower = loads.map(([step]) => [{ ...step!, cpuUs: 1.5 * step!.cpuUs }]);
+  expect(fitFactor(slower, COSTS)).toBe(1.5);
 });
 
 test("writes that appear to save time cost nothing", () => {
