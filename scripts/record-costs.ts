@@ -20,6 +20,7 @@ for (const engine of listBuiltInEngines().filter((name) => name !== "null")) {
   const errors = Object.values(error).map((fraction) => Math.round(100 * fraction));
   const cells = [frameUs, messageUs, writeUs, kilobyteUs, sleepFactor, errors.join("; ")];
   console.log(`| \`${engine}\` | ${cells.join(" | ")} |`);
-  profiles.push(profile);
+  // All engines have the same disk, so the noise of its measurement must not separate them.
+  profiles.push({ ...profile, syncUs: (profiles[0] ?? profile).syncUs });
 }
 saveFile(FILE, profiles.map((profile) => `${JSON.stringify(profile)}\n`).join(""));

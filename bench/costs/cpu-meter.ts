@@ -11,7 +11,7 @@ import type { Clock } from "../../engines/storage/machine.ts";
 import type { Timer } from "../measure/timer.ts";
 import { countMessage, createWork, type Work } from "./work.ts";
 
-/** The work between two pauses of a node, and the CPU time of its main thread for that work. */
+/** One received frame, or the frames of one flush, and the CPU time of the main thread for it. */
 export interface MeteredStep extends Work {
   cpuUs: number;
 }
@@ -42,6 +42,7 @@ class CpuMeter implements FrameObserver {
   /** Negative after a sleep that lasted too long. */
   #owedMs = 0;
   #isSending = false;
+  #isSleepDue = false;
 
   constructor(clock: Clock, timer: Timer) {
     this.#clock = clock;
@@ -64,6 +65,13 @@ class CpuMeter implements FrameObserver {
     this.#work.frames++;
     if (keepsSteps) decodeFrame(frame, (message) => countMessage(this.#work, message));
     this.#endStep();
+    if (this.#isSleepDue) return;
+    this.#isSleepDue = true;
+    // Every sleep cools the caches, so the frames of one poll share one, before the next poll.
+    this.#timer.nextTurn(() => {
+      this.#isSleepDue = false;
+      this.#sleep();
+    });
   }
 
   onSent(): void {
@@ -76,6 +84,7 @@ class CpuMeter implements FrameObserver {
     this.#timer.microtask(() => {
       this.#isSending = false;
       this.#endStep();
+      this.#sleep();
     });
   }
 
@@ -87,6 +96,9 @@ class CpuMeter implements FrameObserver {
     this.#work = createWork();
     this.#paidUs = nowUs;
     this.#owedMs += (cpuUs * (slowness - 1)) / 1000;
+  }
+
+  #sleep(): void {
     if (this.#owedMs <= 0) return;
     const fromNs = this.#clock.now();
     Atomics.wait(NEVER_NOTIFIED, 0, 0, this.#owedMs);

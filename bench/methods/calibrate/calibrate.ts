@@ -193,9 +193,9 @@ function measureSyncs(clock: Clock, name: string): number[] {
       file.syncSync();
       return Math.round((clock.now() - startNs) / 1000);
     }).sort((a, b) => a - b);
-    // The last quantile is the 99th percentile, since interpolation would inflate a lone maximum.
-    return Array.from({ length: SYNC_QUANTILES + 1 }, (_, i) => {
-      return durationsUs[Math.floor(SYNCS * Math.min(0.99, i / SYNC_QUANTILES))]!;
+    // The extremes are left out, because interpolation would make a rare pause a frequent one.
+    return Array.from({ length: SYNC_QUANTILES }, (_, i) => {
+      return durationsUs[Math.floor((SYNCS * (i + 0.5)) / SYNC_QUANTILES)]!;
     });
   } finally {
     file.closeSync();

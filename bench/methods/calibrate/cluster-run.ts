@@ -6,10 +6,10 @@ import type { PlannedRun } from "../../plan/planned-run.ts";
 import type { MeasuredCluster } from "../../stores/measured-cluster.ts";
 
 /**
- * The factor by which all nodes are slowed. Six nodes then need less than one core together, so
- * each behaves as if it had its own.
+ * The factor by which all nodes are slowed. Six nodes then need little more than one core together.
+ * With longer sleeps, their CPU time would depend on what else has used the caches meanwhile.
  */
-export const SLOWNESS = 10;
+export const SLOWNESS = 5;
 
 /** The latencies between the processes of one machine, as a file for `--latency`. */
 export const LOOPBACK_LATENCIES = [
