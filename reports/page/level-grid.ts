@@ -45,6 +45,7 @@ export function renderLevelGrids(
     groups.some((group) => group.rows.length > 1) ? "Medians over the runs." : "One run each.",
     "A stale read missed a write that was acknowledged before the read began.",
     showsOverload(rows) && "An overloaded cluster did not sustain the rate.",
+    hasAdvice && grids.some(({ lines }) => lines.length > 1) && "Marks compare the levels of one line.",
     marks.size > 0 && "A mark compares the cells under equal conditions, and ignores stale reads.",
   ];
   const notes = [legend.filter(Boolean).join(" "), explainLostUpdates(rows)];
@@ -100,7 +101,8 @@ function renderCell(
   const { status, isClosest, misses = [] } = candidate?.checked ?? {};
   const isBest = status === "recommended";
   const mark = isClosest ? `${status}, closest` : (status ?? leadMark);
-  const missed = status === "rejected" ? misses.map(({ kind }) => MISS_LABELS[kind]) : [];
+  const labels = status === "rejected" ? misses.map(({ kind }) => MISS_LABELS[kind]) : [];
+  const missed = labels.filter((label) => label !== OVERLOADED || !showsOverload(rows));
   const rate = formatRate(readMedian(rows, OPS_PER_SEC));
   const values = [
     ...(showsThroughput(rows) ? [html`<b>${rate}</b> ops/s`] : []),

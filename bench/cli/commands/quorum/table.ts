@@ -134,12 +134,12 @@ function selectConsistencyColumns(rows: readonly QuorumRow[]): readonly Column[]
   const failures = hasFailures(rows) ? FAILURE_COLUMNS : [];
   const [first] = rows;
   if (first?.hasSteps) return [FRESHNESS_GUARANTEE, ...failures];
-  if (first?.readLevel === undefined) return [STALE_READS, PREDICTED, ...observed, ...failures];
+  const predicted = rows.some((row) => row.predictedStaleFraction !== null) ? [PREDICTED] : [];
+  if (first?.readLevel === undefined) return [STALE_READS, ...predicted, ...observed, ...failures];
   const centres = Object.keys(first.centres ?? {}).map((dc) => ({
     name: `in ${dc}`,
     text: (row: QuorumRow) => formatPercent(row.centres![dc]!.staleReadFraction),
   }));
-  const predicted = rows.some((row) => row.predictedStaleFraction !== null) ? [PREDICTED] : [];
   return [STALE_READS, ...predicted, ...centres, ...observed, ...failures];
 }
 
