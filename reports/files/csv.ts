@@ -35,7 +35,7 @@ import type {
   RowFault,
   Staleness,
 } from "../model/result.ts";
-import { lacksCostProfile } from "../text/simulated-values.ts";
+import { showsThroughput } from "../text/simulated-values.ts";
 import { listAddedMetricColumns, METRIC_COLUMNS, toMetricCells } from "./csv-metrics.ts";
 import { formatCsv } from "./csv-text.ts";
 
@@ -219,7 +219,7 @@ function toCsvWithComputed(
         ...columns,
         ...computedColumns,
         "binding",
-        ...Object.keys(toModelCells({})),
+        ...Object.keys(toModelCells()),
         ...listAddedMetricColumns(),
       ]
     : computedColumns;
@@ -478,7 +478,7 @@ function buildIntervalLines(row: Row, commonCells: Line): Line[] {
       opsPerSec: durationMs > 0 ? (countSucceeded(interval) * 1000) / durationMs : undefined,
       clock: latencyNs === undefined ? undefined : getRowClock(row),
       ...toLatencyCells("", latencyNs),
-      withoutCostProfile: lacksCostProfile(row) || undefined,
+      withoutCostProfile: showsThroughput([row]) ? undefined : true,
     };
   });
 }
@@ -523,14 +523,14 @@ function toClusterCells({ cluster }: Pick<Row, "cluster">): Line {
 }
 
 /** `withoutCostProfile` marks a simulated run whose `opsPerSec` is not a capacity. */
-function toModelCells(row: Partial<Row>): Line {
-  const { costProfile, slow, hedge } = row.cluster ?? {};
+function toModelCells(row?: Row): Line {
+  const { costProfile, slow, hedge } = row?.cluster ?? {};
   return {
     costProfile: costProfile?.name,
     costProfileDigest: costProfile?.digest,
     clusterSlow: slow,
     clusterHedge: hedge,
-    withoutCostProfile: lacksCostProfile(row) || undefined,
+    withoutCostProfile: row && !showsThroughput([row]) ? true : undefined,
   };
 }
 

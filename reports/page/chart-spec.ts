@@ -180,6 +180,8 @@ export interface ComparedEntry {
   readonly isRun?: true;
   /** The values of each metric, in the order of the chart's `metrics`. */
   readonly metrics: readonly ComparedValues[];
+  /** For a simulation with costs: the relative error of its model, for each metric. */
+  readonly modelErrors?: readonly number[];
 }
 
 /** `runs` alternates repeat numbers and values. `problem` says why the values are unusable. */

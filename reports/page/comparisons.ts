@@ -186,6 +186,9 @@ export function createCompareChart(
           ...(group.rows[0]!.split && { split: group.rows[0]!.split }),
           ...(index > 0 && { isRun: true }),
           metrics: metrics.map((metric) => readValues(entryGroup, metric)),
+          ...(group.rows[0]!.cluster?.costProfile && {
+            modelErrors: metrics.map((metric) => readSamples(group.rows, metric).modelError ?? 0),
+          }),
         });
       });
     }

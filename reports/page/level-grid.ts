@@ -45,7 +45,9 @@ export function renderLevelGrids(
     groups.some((group) => group.rows.length > 1) ? "Medians over the runs." : "One run each.",
     "A stale read missed a write that was acknowledged before the read began.",
     showsOverload(rows) && "An overloaded cluster did not sustain the rate.",
-    hasAdvice && grids.some(({ lines }) => lines.length > 1) && "Marks compare the levels of one line.",
+    hasAdvice &&
+      grids.some(({ lines }) => lines.length > 1) &&
+      "Marks compare the levels of one line.",
     marks.size > 0 && "A mark compares the cells under equal conditions, and ignores stale reads.",
   ];
   const notes = [legend.filter(Boolean).join(" "), explainLostUpdates(rows)];

@@ -4,6 +4,7 @@
 import { getRowRate } from "../analysis/latencies.ts";
 import type { Metric } from "../analysis/metrics.ts";
 import { isOverloaded } from "../analysis/overload.ts";
+import { isSimulatedWithoutCosts } from "../analysis/validity.ts";
 import type { ModelError, UsedProfile } from "../model/cost-profile.ts";
 import type { Row } from "../model/result.ts";
 import { joinWithConjunction } from "./choice-sentences.ts";
@@ -15,8 +16,9 @@ export const NO_THROUGHPUT_NOTE =
   "No throughput is shown for simulations without a cost profile: their nodes take no CPU time, " +
   "so it would only be the number of clients divided by the latency.";
 
-export function lacksCostProfile({ target, cluster, failure }: Partial<Row>): boolean {
-  return target === "sim" && cluster?.costProfile === undefined && failure === undefined;
+/** A run that failed has not recorded whether it had a profile. */
+function lacksCostProfile(row: Row): boolean {
+  return isSimulatedWithoutCosts(row) && row.failure === undefined;
 }
 
 /** Whether the rows, which are repeats or share a table, show their values of the metric. */

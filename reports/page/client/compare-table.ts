@@ -53,7 +53,9 @@ function compareEntries(
   const problem = b.metrics[metric]![2] ?? a.metrics[metric]![2];
   if (problem !== undefined) return [ABSENT, problem];
   if (isAcrossSplit(a, b)) return [ABSENT, ACROSS_SPLIT];
-  const readRuns = (entry: ComparedEntry) => toSamples(entry.metrics[metric]!);
+  const readRuns = ({ metrics, modelErrors }: ComparedEntry) => {
+    return toSamples(metrics[metric]!, modelErrors?.[metric]);
+  };
   const unrankedReason = a.set === b.set ? spec.unranked[a.set]! : "";
   if (Math.min(readRuns(a).size, readRuns(b).size) < spec.runsMin) {
     // Too few runs cannot be paired by repeat, so this is the ratio of the values that are shown.
@@ -79,9 +81,9 @@ function compareEntries(
   return [ratio, describeVerdict(comparison)];
 }
 
-function toSamples([runs, overheadFactor]: ComparedValues): Samples {
+function toSamples([runs, overheadFactor]: ComparedValues, modelError = 0): Samples {
   const pairs = runs.flatMap((run, i) => (i % 2 === 0 ? [[run, runs[i + 1]!] as const] : []));
-  return restoreSamples(pairs, overheadFactor);
+  return restoreSamples(pairs, overheadFactor, modelError);
 }
 
 /** Returns the median and the range: `12.3 k (12.1 k to 12.6 k)`. */

@@ -2,6 +2,7 @@ import { describe, expect, test } from "vitest";
 import { buildComparisonSets, listReportSubjects } from "../../../reports/analysis/groups.ts";
 import { formatRowsCsv } from "../../../reports/files/csv.ts";
 import type { ClusterSettings, Row } from "../../../reports/model/result.ts";
+import type { LineChart } from "../../../reports/page/chart-spec.ts";
 import { reportCharts, reportHtml } from "../../../reports/page/report-page.ts";
 import { renderResultPage } from "../../../reports/site/pages.ts";
 import { summariseResult } from "../../../reports/site/summary.ts";
@@ -142,6 +143,28 @@ describe("the grid of engines by levels", () => {
     expect(all).not.toMatch(/s p99/);
   });
 
+  test("a load curve keeps its overloaded points, and marks them", () => {
+    const rows = [10_000, 11_000, 40_000].map((ratePerSec) => {
+      const backlog = ratePerSec > 20_000 ? "growing" : "steady";
+      const loop = {
+        kind: "open",
+        arrivals: "constant",
+        ratePerSec,
+        clients: 8,
+        invalid: false,
+        backlog,
+      } as const;
+      return makeCell("lsm", "ALL", {}, { loop, factors: { rate: ratePerSec } });
+    });
+    const chart = reportCharts([makeResult(rows)]).find(
+      ({ kind }) => kind === "sweep",
+    ) as LineChart;
+    const line = chart.series[chart.views[chart.choices[0]!.initial]![0]!]!;
+    expect(line.points).toHaveLength(6);
+    expect(line.gapsAt).toBeUndefined();
+    expect(line.problems).toMatchObject({ 2: { kind: "overloaded" } });
+  });
+
   test("lost updates are explained only under lww", () => {
     const staleness = { ...makeCell("lsm", "ALL").staleness!, lostUpdates: 7 };
     const render = (conflicts: string) =>
@@ -169,7 +192,7 @@ describe("cost profiles", () => {
     );
   });
 
-  test.each([1])("without one, only CSV has the throughput of %i runs", (runs) => {
+  test.each([1, 3])("without one, only CSV has the throughput of %i runs", (runs) => {
     const rows = [1, 2, 3].slice(0, runs).flatMap((run) => {
       return [2, 4, 8].flatMap((concurrency) =>
         makeCells("lsm", { costProfile: undefined }, { run, concurrency }),
@@ -212,6 +235,13 @@ describe("cost profiles", () => {
       [1],
       [1],
     ]);
+  });
+
+  test("the page compares any two entries with the errors of their models", () => {
+    const compared = reportCharts([makeResult(makeCells("lsm"))]).find((chart) => {
+      return chart.kind === "compare";
+    });
+    expect(compared!.entries[0]!.modelErrors![0]).toBe(ERROR.throughput);
   });
 
   test("a failed run, which records no profile, stays with its repeats", () => {

@@ -7,6 +7,7 @@ import { printResult } from "../../../../bench/cli/terminal/print-result.ts";
 import type { Row, Staleness } from "../../../../reports/model/result.ts";
 import { formatTable, type Table, toPlainText } from "../../../../reports/text/table.ts";
 import { makeResult, makeRow } from "../../../reports/fixture.ts";
+import { makeQuorumRow } from "../../../reports/quorum-fixture.ts";
 
 const TABLE: Table = {
   head: ["name", "ops/s", ["read", "p99"]],
@@ -102,4 +103,26 @@ test("a store whose writes were not checked does not show 0 lost writes", () => 
   expect(text).toMatch(/^lossy .* 7$/m);
   expect(text).toMatch(/^safe .* 0$/m);
   expect(text).toMatch(/^slow .* not checked$/m);
+});
+
+test("a simulated table names its profile, and has no throughput without one", () => {
+  const row = makeQuorumRow({ r: 1, w: 1, over: { opsPerSec: 77_700 } });
+  expect(print([[row]])).toMatch(/77\.7 k.*Simulated with the cost profile memory \(median/s);
+  const cluster = { ...row.cluster!, costProfile: undefined };
+  const text = print([[{ ...row, cluster, withoutCosts: true }]]);
+  expect(text).not.toMatch(/77\.7|ops\/s|unusable/);
+  expect(text.match(/No throughput is shown/g)).toHaveLength(1);
+});
+
+test("an overloaded cluster has no latencies", () => {
+  const loop = {
+    kind: "open",
+    arrivals: "constant",
+    ratePerSec: 1e6,
+    clients: 8,
+    invalid: false,
+    backlog: "growing",
+  } as const;
+  const text = print([[makeQuorumRow({ r: 1, w: 1, over: { loop } })]]);
+  expect(text).toMatch(/^memory +1 +[\d.]+ k +– +overloaded +– /m);
 });
