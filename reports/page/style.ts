@@ -229,7 +229,6 @@ table.works tbody th[colspan] { color: var(--muted); }
 .level-grid b { font-weight: 600; }
 .level-grid small { display: block; padding: 0; white-space: normal; }
 .level-grid .recommended { background: color-mix(in srgb, var(--accent) 11%, var(--card)); }
-@media (min-width: 701px) { .level-grid div > small:not(:first-child) { display: inline; } }
 #grid { margin-bottom: 12px; }
 @media (max-width: 700px) {
   .level-grid { font-size: 11.5px; }
