@@ -351,6 +351,7 @@ class Execution {
     this.#storeState.activity.openMs ||= (clock.now() - startNs) / 1e6;
     const before = await settle?.(opened, this.#run.isUnsettled);
     const store = await this.#reopenIfCold(opened);
+    await this.#injectFaultsEarly();
     const sampled = check.begin(store);
     progress.begin(this.#label, true);
     let statsBefore: EngineStats = {};
@@ -418,6 +419,13 @@ class Execution {
     return this.#run.isLoad === true ? "load" : this.#workload.name;
   }
 
+  async #injectFaultsEarly(): Promise<void> {
+    const { faults, detectionMs } = this.#run;
+    if (detectionMs === undefined) return;
+    this.#target.injectFaults(faults);
+    await new Promise<void>((resolve) => void this.#target.timer.after(1e6 * detectionMs, resolve));
+  }
+
   /** Waits for writes to reach the replicas that were not part of the write quorum. */
   #waitForReplication(): Promise<void> {
     return new Promise((resolve) => this.#target.timer.after(REPLICATION_WAIT_NS, resolve));
@@ -477,7 +485,7 @@ class Execution {
       offer,
       latency,
       ...splitOperations(workload, this.#workload),
-      onBegin: () => this.#target.injectFaults(this.#run.faults),
+      onBegin: () => this.#target.injectFaults(this.#run.detectionMs ? [] : this.#run.faults),
       ...(this.#clients && { runClients: this.#clients }),
       ...(workload.seconds !== undefined && { maxSeconds: workload.seconds }),
       ...own,

@@ -179,7 +179,8 @@ async function createConnectedTarget(
   // Stale reads can be detected only if this process sends all the requests.
   const oracle =
     measure === undefined ? new StalenessOracle(clock, keepsSiblings(cluster), centres) : undefined;
-  const module = createRemoteClusterModule(connections, keyspace, cluster, peers, oracle);
+  const senders = connections.filter((_, i) => run.clientCentres?.includes(centres[i]!) ?? true);
+  const module = createRemoteClusterModule(senders, keyspace, cluster, peers, oracle);
   const client = new ClusterStoreClient(connections[0]!.client, keyspace, cluster);
   const options = completeOptions({ dir: dataDir.path, onEvent: watch.createEventListener() });
   const store = await module.open(options);
@@ -207,6 +208,7 @@ async function createConnectedTarget(
     oneWayMs: wanMs,
     close: async () => {
       await store.close();
+      for (const connection of connections) if (!senders.includes(connection)) connection.close();
       await end();
     },
     injectFaults: rejectAllFaults(run),

@@ -80,6 +80,7 @@ export async function createVirtualTarget(
     const client = new ClusterClient(runtime, { ...options, dc, turns: "drawn" });
     return new ClusterStoreClient(client, keyspace, cluster);
   });
+  const senders = clients.filter((_, i) => run.clientCentres?.includes(centres[i]!) ?? true);
   const time = createVirtualTime(world.scheduler);
   const faults = new VirtualFaults({ world, ring, connections, timer: time.timer });
   const oracle = new StalenessOracle(time.clock, keepsSiblings(cluster), centres);
@@ -87,7 +88,7 @@ export async function createVirtualTarget(
   const measured: NonEngineStore = {
     durability: keyspace.durability,
     supports: { ...engine.supports, scan: keyspace.conflicts !== "linearizable" },
-    newTarget: (parts) => createClientTarget(parts, { clients, oracle, userBytes }),
+    newTarget: (parts) => createClientTarget(parts, { clients: senders, oracle, userBytes }),
     stats: () => ({
       ...sumStats([...engines.values()].map((nodeEngine) => nodeEngine.stats())),
       userBytesWritten: userBytes.written,

@@ -31,7 +31,7 @@ export function describeWriteLossCondition({ cluster, durability }: Row): string
   if (cluster === undefined || cluster.n === 1) return `its ${component.singular} fails`;
   // Only external databases have `reads` and `writes`, the names of their consistency levels.
   if (cluster.reads === undefined)
-    return describeFailures(countAwaitedReplicas(cluster, "w"), component);
+    return describeFailures(countRequiredReplies(cluster, "w"), component);
   return describeExternalLossCondition(cluster, component);
 }
 
@@ -86,7 +86,7 @@ export function findQuorumOverlap({ cluster, staleness }: Row): "yes" | "no" | u
   const { n, pr = 0, pw = 0, sloppy, alwaysMeet } = cluster;
   if (pr + pw > n) return "yes";
   if (alwaysMeet !== undefined) return alwaysMeet ? "yes" : "no";
-  const [r, w] = [countAwaitedReplicas(cluster, "r"), countAwaitedReplicas(cluster, "w")];
+  const [r, w] = [countRequiredReplies(cluster, "r"), countRequiredReplies(cluster, "w")];
   if (r === undefined || w === undefined) return undefined;
   // In a sloppy quorum, only the responses of primary replicas are certain to overlap.
   return sloppy !== true && Math.max(r, pr) + Math.max(w, pw) > n ? "yes" : "no";
@@ -96,7 +96,10 @@ export function findQuorumOverlap({ cluster, staleness }: Row): "yes" | "no" | u
  * Returns the number of replicas that must respond. If that varies by data centre, returns the
  * lowest.
  */
-function countAwaitedReplicas(cluster: ClusterSettings, quorum: "r" | "w"): number | undefined {
+export function countRequiredReplies(
+  cluster: ClusterSettings,
+  quorum: "r" | "w",
+): number | undefined {
   const { n, conflicts, centres, replicas } = cluster;
   const { level = quorum === "r" ? cluster.readLevel : cluster.writeLevel } = cluster;
   // In a linearizable keyspace, a majority must agree on each write.

@@ -7,6 +7,8 @@ import { isFarFromPrediction } from "../text/quorum-warnings.ts";
 import { findQuorumOverlap } from "./acknowledgements.ts";
 import { computeSpread } from "./groups.ts";
 import { getRowRate } from "./latencies.ts";
+import { isOverloaded } from "./overload.ts";
+import { computeRowLatencyNs } from "./quorum-latency.ts";
 import {
   findDominantLatency,
   formatLineName,
@@ -14,13 +16,17 @@ import {
   QUORUM_WRITE_OPERATIONS,
   type QuorumLine,
 } from "./quorums.ts";
+import { isSimulatedWithoutCosts } from "./validity.ts";
 
 export interface QuorumCandidate {
   readonly line: QuorumLine;
   readonly name: string;
   /** Undefined without requirements, and in the results of earlier releases. */
   readonly checked: CheckedSetting | undefined;
+  /** Undefined for a simulation without a cost profile. */
   readonly opsPerSec: number | undefined;
+  /** An overloaded setting has no p99. */
+  readonly isOverloaded: boolean;
   readonly readP99Ns: number | undefined;
   readonly writeP99Ns: number | undefined;
   /** Undefined if no read was checked. */
@@ -44,17 +50,22 @@ export function listQuorumCandidates(
   const checkedByRow = new Map(settings.map((setting) => [all[setting.row], setting]));
   return lines.map((line) => {
     const checked = line.rows.length === 1 ? checkedByRow.get(line.rows[0]) : undefined;
-    const findP99 = (operations: readonly string[]) => {
-      return computeMedian(line, (row) => findDominantLatency(row, operations)?.p99);
+    const hasOverload = line.rows.some(isOverloaded);
+    const findP99 = (stored: { p99: number } | undefined, operations: readonly string[]) => {
+      if (hasOverload) return undefined;
+      // The stored p99 is 0 if the workload has no such operation.
+      return stored?.p99 || computeMedian(line, (row) => findDominantLatency(row, operations)?.p99);
     };
-    // The stored p99 is 0 if the workload has no such operation.
     return {
       line,
       name: formatLineName(line, lines),
       checked,
-      opsPerSec: computeMedian(line, getRowRate),
-      readP99Ns: checked?.readLatencyNs.p99 || findP99(QUORUM_READ_OPERATIONS),
-      writeP99Ns: checked?.writeLatencyNs.p99 || findP99(QUORUM_WRITE_OPERATIONS),
+      opsPerSec: line.rows.some(isSimulatedWithoutCosts)
+        ? undefined
+        : computeMedian(line, getRowRate),
+      isOverloaded: hasOverload,
+      readP99Ns: findP99(checked?.readLatencyNs, QUORUM_READ_OPERATIONS),
+      writeP99Ns: findP99(checked?.writeLatencyNs, QUORUM_WRITE_OPERATIONS),
       stale: findWorstStaleness(line, checked),
     };
   });
@@ -64,6 +75,10 @@ export function listQuorumCandidates(
 export function computePartitionedStalePercent({ staleness }: Row): number | undefined {
   const { withLoss } = staleness ?? {};
   return withLoss?.reads ? (100 * withLoss.staleReads) / withLoss.reads : undefined;
+}
+
+export function computeLineLatencyNs(line: QuorumLine): number | undefined {
+  return computeMedian(line, computeRowLatencyNs);
 }
 
 export function isContradictedByModel({ rows }: QuorumLine): boolean {

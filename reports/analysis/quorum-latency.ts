@@ -63,3 +63,10 @@ export function isNearTie(a: ModelledValue, b: ModelledValue): boolean {
     high.value * (1 - (high.error ?? 0)) <= low.value * (1 + (low.error ?? 0))
   );
 }
+
+/** Says what `isNearTie` tolerates, for a model with this error: `within 5 %`. */
+export function describeTieMargin(error = 0): string {
+  return isNearTie({ value: 1, error }, { value: 1.001 + DEFAULT_MARGIN, error })
+    ? `within the model's error (±${Math.round(100 * error)} %)`
+    : `within ${100 * DEFAULT_MARGIN} %`;
+}

@@ -1,14 +1,17 @@
-// Finds the fastest quorum setting without stale reads or lost writes. This is the answer of a
-// report whose result has no requirements.
+// Finds the quorum setting with the lowest latency and without stale reads or lost writes. This is
+// the answer of a report whose result has no requirements.
 
 import { joinWithConjunction } from "../text/choice-sentences.ts";
-import { formatCount, formatDigits, formatDuration, formatRate } from "../text/format.ts";
+import { formatCount, formatDigits, formatDuration, formatNanoseconds } from "../text/format.ts";
+import { findQuorumOverlap } from "./acknowledgements.ts";
 import { describeRunsNeeded, EQUIVALENT } from "./comparison-text.ts";
 import { computeSpread } from "./groups.ts";
-import { getRowRate } from "./latencies.ts";
 import { explainWithheldVerdict } from "./left-out.ts";
-import { OPS_PER_SEC } from "./metrics.ts";
-import { isContradictedByModel } from "./quorum-candidates.ts";
+import { findMetric } from "./metrics.ts";
+import { findNodeLossEffect, survivesNodeLoss } from "./node-loss.ts";
+import { isOverloaded } from "./overload.ts";
+import { computeLineLatencyNs, isContradictedByModel } from "./quorum-candidates.ts";
+import { computeRowLatencyNs } from "./quorum-latency.ts";
 import { formatLineName, type QuorumLine } from "./quorums.ts";
 import { RANKING_RUNS_MIN, rankGroups } from "./verdict.ts";
 
@@ -28,34 +31,53 @@ function countLostWrites({ rows }: QuorumLine): number {
   return rows.reduce((sum, { staleness }) => sum + (staleness?.gone ?? 0), 0);
 }
 
-/** Returns undefined if there is no such setting, or if the settings are not comparable. */
-export function findFreshLeader(lines: readonly QuorumLine[]): FreshLeader | undefined {
+const WEIGHTED_LATENCY = { ...findMetric("p50")!, read: computeRowLatencyNs };
+
+function isClean(line: QuorumLine): boolean {
+  return line.stale!.median === 0 && countLostWrites(line) === 0 && !isContradictedByModel(line);
+}
+
+function isSafe({ rows: [row] }: QuorumLine): boolean {
+  return findQuorumOverlap(row!) === "yes" && survivesNodeLoss(findNodeLossEffect(row!));
+}
+
+/**
+ * Returns undefined if there is no such setting, or if the settings are not comparable.
+ *
+ * @param prefersSafe whether only settings that survive the loss of a node compete, if any does
+ */
+export function findFreshLeader(
+  lines: readonly QuorumLine[],
+  prefersSafe = false,
+): FreshLeader | undefined {
   const checked = lines.filter(({ stale }) => stale !== undefined);
   if (new Set(checked.map(({ set }) => set)).size !== 1) return undefined;
   if (explainWithheldVerdict(checked) !== undefined) return undefined;
-  const rate = ({ rows }: QuorumLine) => computeSpread(rows.map(getRowRate))?.median ?? 0;
-  const { groups } = checked[0]!.set!;
-  const ranking = rankGroups(groups, OPS_PER_SEC);
+  const groups = checked[0]!.set!.groups.filter(({ rows }) => !rows.some(isOverloaded));
+  const ranking = rankGroups(groups, WEIGHTED_LATENCY);
   const sorted = ranking.places.flat().flatMap((group) => {
     return checked
       .filter(({ rows }) => rows === group.rows)
       .map((line) => ({ ...line, line, group }));
   });
-  const [fastestClean, ...otherClean] = sorted.filter((line) => {
-    return line.stale!.median === 0 && countLostWrites(line) === 0 && !isContradictedByModel(line);
-  });
+  const clean = sorted.filter(isClean);
+  const safe = prefersSafe ? clean.filter(isSafe) : [];
+  const [fastestClean, ...otherClean] = safe.length > 0 ? safe : clean;
   if (fastestClean === undefined) return undefined;
   const fastest = sorted[0]!;
   const isRanked = sorted.every(({ rows }) => rows.length >= RANKING_RUNS_MIN);
   const describeLine = (line: QuorumLine) =>
-    `${formatLineName(line, lines)}, ${formatRate(rate(line))} ops/s`;
+    `${formatLineName(line, lines)}, median ${formatNanoseconds(computeLineLatencyNs(line))}`;
   const isAhead = ranking.compare(fastest.group, fastestClean.group).verdict === "better";
   const isFaster = isRanked ? isAhead : fastestClean !== fastest;
   const more = isFaster
     ? ` Fastest overall: ${describeLine(fastest)}, but ${describeDrawbacks(fastest)}.`
     : "";
   const lost = checked.some((line) => countLostWrites(line) > 0) ? " or lost writes" : "";
-  const criterion = `without stale reads${lost}`;
+  const criterion =
+    safe.length > 0
+      ? "able to survive a lost node without stale reads or lost writes"
+      : `without stale reads${lost}`;
   const leader = { line: fastestClean.line, runnerUp: otherClean[0]?.line, criterion };
   const conclude = (lead: FreshLeader["lead"], text: string): FreshLeader => {
     return { ...leader, lead: otherClean.length === 0 ? "only" : lead, text };
@@ -83,6 +105,10 @@ export function findFreshLeader(lines: readonly QuorumLine[]): FreshLeader | und
 function describeDrawbacks(line: QuorumLine): string {
   const stale = line.stale!.median;
   const lostWrites = countLostWrites(line);
+  if (isClean(line)) {
+    const survives = survivesNodeLoss(findNodeLossEffect(line.rows[0]!));
+    return survives ? "its reads may be stale" : "one lost node can stop it or lose its writes";
+  }
   return [
     ...(stale > 0
       ? [`${formatDigits(stale)} % of its reads were stale${describeStaleness(line)}`]

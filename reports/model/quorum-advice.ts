@@ -42,6 +42,8 @@ export const quorumAdviceSchema = z.object({
     staleFraction: z.number().optional(),
   }),
   settings: z.array(checkedSettingSchema),
+  /** Sentences that go with the recommendation, such as what the loss of a node does to it. */
+  caveats: z.array(z.string()).optional(),
 });
 
 export type StoredQuorumAdvice = z.infer<typeof quorumAdviceSchema>;

@@ -50,7 +50,8 @@ export function renderQuorumAnswer(
   grid?: Markup,
 ): QuorumAnswer {
   const only = results.length === 1 ? results[0] : undefined;
-  const advice = only?.quorumAdvice?.length === 1 ? summarizeAdvice(candidates) : undefined;
+  const stored = only?.quorumAdvice ?? [];
+  const advice = stored.length === 1 ? summarizeAdvice(candidates, stored[0]!.caveats) : undefined;
   // Real clusters and databases in an experiment are compared as stores, by the overall verdict.
   const isAboutQuorums = candidates.every(({ line: { rows } }) => {
     return only?.kind === "quorum" || rows.every(({ target }) => target === "sim");
@@ -74,16 +75,19 @@ export function renderQuorumAnswer(
   return { markup: html`<div class="verdict" id="verdict">${markup}</div>`, charts };
 }
 
-/** Renders the answer as a part of the section on clusters. */
+/** Renders the answer as a part of the section on clusters. As for `start`, a safe one leads. */
 export function renderQuorumSummary(candidates: readonly QuorumCandidate[]): QuorumAnswer {
-  return renderAnswerBody(candidates, summarizeRanking(candidates), undefined);
+  return renderAnswerBody(candidates, summarizeRanking(candidates, true), undefined);
 }
 
-function summarizeRanking(candidates: readonly QuorumCandidate[]): QuorumHeadline | undefined {
+function summarizeRanking(
+  candidates: readonly QuorumCandidate[],
+  prefersSafe = false,
+): QuorumHeadline | undefined {
   const lines = candidates.map(({ line }) => line);
   const withheld = explainWithheldVerdict(lines);
   if (withheld !== undefined) return { sentence: withheld, tiles: [] };
-  const leader = findFreshLeader(lines);
+  const leader = findFreshLeader(lines, prefersSafe);
   if (leader !== undefined) return summarizeLeader(leader, candidates);
   const areAllStale = candidates.every(({ line }) => (line.stale?.median ?? 0) > 0);
   return areAllStale
@@ -110,13 +114,13 @@ function renderAnswerBody(
   const stored = answer?.about.filter((text) => text !== required && !warnings.includes(text));
   // With several questions, `answer.text` only introduces the answers in `answer.about`.
   const isList = answer?.text.endsWith(":") === true;
-  const ranking = findFreshLeader(candidates.map(({ line }) => line))?.text;
+  const ranking = (headline?.leader ?? findFreshLeader(candidates.map(({ line }) => line)))?.text;
   const notes =
     answer === undefined ? [ranking, paced] : isList ? [paced] : [answer.text, ...stored!];
   const details = notes.filter((text) => text !== undefined && text !== headline?.sentence);
   const overview = html`<div class="quorum-overview">${heading}
 ${chart && renderChart(chart, formatTradeoffCaption(chart, candidates))}
-${renderOverviewTable(candidates)}</div>`;
+${renderOverviewTable(candidates, headline)}</div>`;
   const values =
     grid === undefined
       ? [overview, renderNote(describeCostProfiles(runs.map(({ row }) => row)))]
@@ -147,18 +151,19 @@ function renderLines(className: string, lines: readonly string[]): Markup | unde
   return items.length === 0 ? undefined : html`<ul class="${className}">${items}</ul>`;
 }
 
-function renderOverviewTable(candidates: readonly QuorumCandidate[]): Markup {
-  const rank = ({ checked }: QuorumCandidate) => {
-    return checked?.isClosest ? 0 : STATUS_ORDER.indexOf(checked?.status);
+function renderOverviewTable(
+  candidates: readonly QuorumCandidate[],
+  headline: QuorumHeadline | undefined,
+): Markup {
+  const rank = ({ checked, line }: QuorumCandidate) => {
+    const isFirst = checked?.isClosest || line === headline?.leader?.line;
+    return isFirst ? 0 : STATUS_ORDER.indexOf(checked?.status);
   };
   const isStale = ({ checked, stale }: QuorumCandidate) => {
     return Number(checked === undefined && stale?.percent !== 0);
   };
   const sorted = candidates.toSorted((a, b) => {
-    const byRate = (b.opsPerSec ?? 0) - (a.opsPerSec ?? 0);
-    return (
-      rank(a) - rank(b) || isStale(a) - isStale(b) || weighMedians(a) - weighMedians(b) || byRate
-    );
+    return rank(a) - rank(b) || isStale(a) - isStale(b) || weighMedians(a) - weighMedians(b);
   });
   const rows = sorted.map((candidate) => {
     const { line, checked, opsPerSec, readP99Ns, writeP99Ns, stale } = candidate;

@@ -1,9 +1,9 @@
 // The sentence and the tiles with which a comparison of quorum settings begins. They restate the
 // recommendation that the result has stored or, without requirements, the ranking of the settings.
 
-import { DEFAULT_MARGIN } from "../analysis/compare.ts";
-import type { QuorumCandidate } from "../analysis/quorum-candidates.ts";
-import { computeWeightedLatencyNs } from "../analysis/quorum-latency.ts";
+import { describeNodeLoss, findNodeLossEffect } from "../analysis/node-loss.ts";
+import { computeLineLatencyNs, type QuorumCandidate } from "../analysis/quorum-candidates.ts";
+import { computeWeightedLatencyNs, describeTieMargin } from "../analysis/quorum-latency.ts";
 import type { FreshLeader } from "../analysis/quorum-leader.ts";
 import type { CheckedSetting } from "../model/quorum-advice.ts";
 import {
@@ -19,10 +19,19 @@ import type { Tile } from "./headline.ts";
 export interface QuorumHeadline {
   readonly sentence: string;
   readonly tiles: readonly Tile[];
+  /** The ranking that the sentence restates, if there is no stored recommendation. */
+  readonly leader?: FreshLeader;
 }
 
-/** Returns undefined if the result has no stored recommendation for its settings. */
-export function summarizeAdvice(all: readonly QuorumCandidate[]): QuorumHeadline | undefined {
+/**
+ * Returns undefined if the result has no stored recommendation for its settings.
+ *
+ * @param caveats those of the stored advice, which earlier releases did not write
+ */
+export function summarizeAdvice(
+  all: readonly QuorumCandidate[],
+  caveats: readonly string[] | undefined,
+): QuorumHeadline | undefined {
   const select = (...statuses: CheckedSetting["status"][]) => {
     return all.filter(({ checked }) => checked !== undefined && statuses.includes(checked.status));
   };
@@ -39,34 +48,37 @@ export function summarizeAdvice(all: readonly QuorumCandidate[]): QuorumHeadline
       ? "No other measured setting meets all requirements."
       : "It meets all requirements.";
   if (ties > 0) {
+    const error = best.line.rows[0]!.cluster?.costProfile?.error.p50;
     why =
       `It is one of ${ties + 1} settings that meet all requirements with the lowest median ` +
-      `latency (within ${100 * DEFAULT_MARGIN} %).`;
+      `latency (${describeTieMargin(error)}).`;
   } else if (next !== undefined) {
     const percent = Math.round(100 * (1 - weighMedians(best) / weighMedians(next)));
     why = `It meets all requirements, with ${percent} % lower median latency than the runner-up.`;
   }
   if (undecided.length > 0) why += ` ${formatNames(undecided)} may meet them too.`;
-  const risk = best.checked!.isDurable ? "" : " It can lose acknowledged writes.";
+  const risks = caveats ?? (best.checked!.isDurable ? [] : ["It can lose acknowledged writes."]);
   const rival = next === undefined ? findFastestRejected(select("rejected"), best) : undefined;
-  const note = next ? `runner-up ${formatThroughput(next)}` : rival;
-  return { sentence: `Recommended: ${best.name}. ${why}${risk}`, tiles: listTiles(best, note) };
+  const sentence = [`Recommended: ${best.name}.`, why, ...risks].join(" ");
+  return { sentence, tiles: listTiles(best, next ? describeRunnerUp(next) : rival) };
 }
 
 export function summarizeLeader(
-  { line, runnerUp, lead, criterion }: FreshLeader,
+  found: FreshLeader,
   all: readonly QuorumCandidate[],
 ): QuorumHeadline {
+  const { line, runnerUp, lead, criterion } = found;
   const [leader, next] = [line, runnerUp].map((each) => all.find((one) => one.line === each));
   const { name } = leader!;
   const sentences = {
     only: `${name} is the only measured setting ${criterion}.`,
-    clear: `${name} has the highest throughput of the settings ${criterion}.`,
+    clear: `${name} has the lowest latency of the settings ${criterion}.`,
     unranked: `${name} led among the settings ${criterion}, but this may be due to chance.`,
     tied: `No clear winner among the settings ${criterion}. The values below are of ${name}.`,
   };
-  const note = next && `runner-up ${formatThroughput(next)}`;
-  return { sentence: sentences[lead], tiles: listTiles(leader!, note) };
+  const effect = findNodeLossEffect(line.rows[0]!);
+  const sentence = sentences[lead] + (effect === undefined ? "" : ` ${describeNodeLoss(effect)}`);
+  return { sentence, tiles: listTiles(leader!, next && describeRunnerUp(next)), leader: found };
 }
 
 function describeClosest({ name, checked }: QuorumCandidate): string {
@@ -76,9 +88,9 @@ function describeClosest({ name, checked }: QuorumCandidate): string {
     : `No setting meets all requirements. The closest is ${name}, but ${misses}.`;
 }
 
-/** Returns the latency by which settings are recommended; 0 without stored advice. */
-export function weighMedians({ checked }: QuorumCandidate): number {
-  return checked === undefined ? 0 : computeWeightedLatencyNs(checked);
+/** Returns the latency by which settings are ranked. */
+export function weighMedians({ checked, line }: QuorumCandidate): number {
+  return checked ? computeWeightedLatencyNs(checked) : (computeLineLatencyNs(line) ?? 0);
 }
 
 /** Shows what the requirements cost. */
@@ -91,8 +103,8 @@ function findFastestRejected(
   return `rejected settings reach ${formatRate(highest)} ops/s`;
 }
 
-function formatThroughput({ name, opsPerSec }: QuorumCandidate): string {
-  return `${name}: ${formatRate(opsPerSec)} ops/s`;
+function describeRunnerUp({ name, opsPerSec }: QuorumCandidate): string {
+  return `runner-up ${name}: ${formatRate(opsPerSec)} ops/s`;
 }
 
 function listTiles(candidate: QuorumCandidate, throughputNote: string | undefined): Tile[] {
@@ -101,8 +113,11 @@ function listTiles(candidate: QuorumCandidate, throughputNote: string | undefine
   const isVirtual = first!.target === "sim";
   const runs = formatCountWithNoun(line.rows.length, "run");
   const spread = line.rows.length === 1 ? "; variation unknown" : "";
+  const throughput = `${formatRate(opsPerSec)} ops/s`;
   return [
-    { label: "Throughput", value: `${formatRate(opsPerSec)} ops/s`, note: throughputNote },
+    opsPerSec === undefined
+      ? createMedianTile(candidate)
+      : { label: "Throughput", value: throughput, note: throughputNote },
     createLatencyTile(candidate),
     createStalenessTile(candidate),
     {
@@ -113,8 +128,14 @@ function listTiles(candidate: QuorumCandidate, throughputNote: string | undefine
   ];
 }
 
+function createMedianTile(candidate: QuorumCandidate): Tile {
+  const value = formatNanoseconds(weighMedians(candidate));
+  return { label: "Median latency", value, note: "reads and writes, weighted by their shares" };
+}
+
 /** The slower operation gets the large number. */
-function createLatencyTile({ readP99Ns, writeP99Ns }: QuorumCandidate): Tile {
+function createLatencyTile({ readP99Ns, writeP99Ns, isOverloaded }: QuorumCandidate): Tile {
+  if (isOverloaded) return { label: "p99", value: "Overloaded" };
   const reads = { name: "reads", p99: formatNanoseconds(readP99Ns) };
   const writes = { name: "writes", p99: formatNanoseconds(writeP99Ns) };
   const [slower, faster] = (writeP99Ns ?? 0) > (readP99Ns ?? 0) ? [writes, reads] : [reads, writes];

@@ -71,6 +71,7 @@ export type Shortfall =
   /** Without `failedRequests`, the cluster did not keep up with a fixed rate. */
   | {
       readonly kind: "overloaded";
+      readonly opsPerSec: number;
       readonly failedRequests?: number;
       readonly without?: readonly string[];
     }
@@ -284,9 +285,9 @@ function findSpeedShortfalls(
   speed: QuorumSpeed,
   requirements: QuorumRequirements,
 ): Shortfall[] {
-  const { overloaded, failedRequests } = speed;
-  if (overloaded) return [{ kind: "overloaded" }];
-  if (failedRequests !== undefined) return [{ kind: "overloaded", failedRequests }];
+  const { overloaded, failedRequests, opsPerSec } = speed;
+  if (failedRequests !== undefined) return [{ kind: "overloaded", opsPerSec, failedRequests }];
+  if (overloaded) return [{ kind: "overloaded", opsPerSec }];
   return listSides(row, speed).flatMap(([side, latencyNs]) => {
     return findLatencyShortfalls(side, latencyNs, getP99LimitNs(side, requirements));
   });

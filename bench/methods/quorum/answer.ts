@@ -3,8 +3,10 @@
 // centres) it survives. The answer has a headline (`text`), details (`about`) and the rejected
 // settings (`others`).
 
-import { DEFAULT_MARGIN } from "../../../reports/analysis/compare.ts";
+import { describeNodeLoss } from "../../../reports/analysis/node-loss.ts";
+import { describeTieMargin } from "../../../reports/analysis/quorum-latency.ts";
 import type { QuorumRow } from "../../../reports/model/quorum.ts";
+import type { QuorumSpeed } from "../../../reports/model/quorum-row.ts";
 import type { Result, Row } from "../../../reports/model/result.ts";
 import {
   formatCountWithNoun,
@@ -12,6 +14,7 @@ import {
   formatNames,
   formatNanoseconds,
   formatPercent,
+  formatRate,
 } from "../../../reports/text/format.ts";
 import { listQuorumWarnings } from "../../../reports/text/quorum-warnings.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
@@ -22,6 +25,7 @@ import {
   getP99LimitNs,
   isDurable,
   isUndecided,
+  isWithinErrorOfLimit,
   type QuorumAdvice,
   type QuorumRequirements,
   recommendDurableQuorum,
@@ -34,14 +38,16 @@ import { summarizeRun } from "./summary.ts";
 export const ONE_RUN_NOTE =
   "Each setting was measured once, so the run-to-run variation is unknown.";
 
-const NEAR_TIE_TEXT = `within ${100 * DEFAULT_MARGIN} % of the lowest latency`;
-
-/** @param warnings warnings about the measurement, which are listed first in the details */
+/**
+ * @param warnings warnings about the measurement, which are listed first in the details
+ * @param leftOut why settings were not measured
+ */
 export function composeAnswer(
   { checked, best, nearTies, nearest }: QuorumAdvice,
   requirements: QuorumRequirements,
   { replicas, latency }: Pick<MeasuredCluster, "replicas" | "latency">,
   warnings: readonly string[],
+  leftOut: readonly string[] = [],
 ): Result["answer"] {
   const row = best ?? nearest?.row;
   if (row === undefined) return undefined;
@@ -63,6 +69,8 @@ export function composeAnswer(
       `Required: ${describeRequirements(requirements).join("; ")}.`,
       `A read waits for R=${row.r} and a write for W=${row.w} of N=${row.n} replicas${where}.`,
       times[0]!.toUpperCase() + times.slice(1),
+      ...(best === undefined && !row.duringLoss ? [] : describeLossLatencies(row, requirements)),
+      ...describeWeights(row),
       ...describeNearTies(row, nearTies),
       ONE_RUN_NOTE,
       describeFreshness(row, requirements),
@@ -70,11 +78,14 @@ export function composeAnswer(
       ...describeDurability(row, requirements),
       ...(isDurable(row, requirements) ? [] : [suggestDurable(rows, requirements, replicas)]),
     ],
-    others: rejected.map(
-      (candidate) =>
-        `rejected ${formatQuorumName(candidate.row)}: ` +
-        `${describeShortfalls(candidate, requirements)}`,
-    ),
+    others: [
+      ...rejected.map(
+        (candidate) =>
+          `rejected ${formatQuorumName(candidate.row)}: ` +
+          `${describeShortfalls(candidate, requirements)}`,
+      ),
+      ...leftOut.map((reason) => `skipped ${reason}`),
+    ],
   };
 }
 
@@ -151,12 +162,36 @@ function describeFatalLoss({ nodes, centres }: Losses, required: QuorumRequireme
   ].join(" or ");
 }
 
+function describeLossLatencies(row: QuorumRow, required: QuorumRequirements): string[] {
+  if (!requiresLossTolerance(required)) return [];
+  if (row.duringLoss === undefined) {
+    return [
+      "The latency during the loss was not measured, so the limits were checked only with all " +
+        "nodes up. ringbench kills nodes only with --target sim or processes.",
+    ];
+  }
+  return row.duringLoss.map((loss) => {
+    return `With ${loss.of.join(", ")} down, once that is detected, ${describeLatencies(row, loss)}.`;
+  });
+}
+
+function describeWeights({ readShare }: QuorumRow): string[] {
+  if (readShare === undefined) return [];
+  const reads = Math.round(100 * readShare);
+  const shares = `${reads} % reads and ${100 - reads} % writes`;
+  return [`Settings are ranked by their median latencies, weighted for ${shares}.`];
+}
+
+function describeLowest({ costProfile }: QuorumRow): string {
+  return `${describeTieMargin(costProfile?.error.p50)} of the lowest latency`;
+}
+
 function describeNearTies(best: QuorumRow, nearTies: readonly QuorumRow[]): string[] {
   if (nearTies.length === 0) return [];
   const names = formatNames([best, ...nearTies].map(formatQuorumName));
   return [
-    `Near ties, ${NEAR_TIE_TEXT}: ${names}. Ties are broken by the ` +
-      "smallest R + W, then by the lower latency.",
+    `Near ties, ${describeLowest(best)}: ${names}. Ties are broken by the fewest replicas that ` +
+      "an average request waits for, then by the lower latency.",
   ];
 }
 
@@ -167,10 +202,42 @@ function describeBest(
 ): string {
   const replicaText = row.readLevel === undefined ? ` with N=${row.n}` : "";
   const lead =
-    nearTies.length === 0 ? "has the lowest latency" : `is the smallest quorum ${NEAR_TIE_TEXT}`;
-  const why = `Of the settings that meet all requirements, it ${lead}`;
-  const risk = isDurable(row, requirements) ? "" : " It can lose acknowledged writes.";
-  return `Recommended: ${formatQuorumName(row)}${replicaText}. ${why}.${risk}`;
+    nearTies.length === 0
+      ? "has the lowest latency"
+      : `is the smallest quorum ${describeLowest(row)}`;
+  return [
+    `Recommended: ${formatQuorumName(row)}${replicaText}.`,
+    `Of the settings that meet all requirements, it ${lead}.`,
+    ...listQuorumCaveats(row, requirements),
+  ].join(" ");
+}
+
+/** Returns the sentences that go with every recommendation of the row. */
+export function listQuorumCaveats(row: QuorumRow, required: QuorumRequirements): string[] {
+  const margin = describeNarrowMargin(row, required);
+  return [...(margin === undefined ? [] : [margin]), describeRowNodeLoss(row, required)];
+}
+
+export function describeRowNodeLoss(row: QuorumRow, required: QuorumRequirements): string {
+  const { n, r, w, readsSurvive, writesSurvive } = row;
+  const keepsWrites = isDurable(row, { surviveNodes: 1 });
+  const servesReads = (readsSurvive?.nodes ?? n - r) > 0;
+  const servesWrites = (writesSurvive?.nodes ?? n - w) > 0;
+  const isAtRisk = keepsWrites && !isDurable(row, required);
+  const risk = isAtRisk ? " It can lose acknowledged writes in a larger loss." : "";
+  return describeNodeLoss({ servesReads, servesWrites, keepsWrites }) + risk;
+}
+
+export function describeNarrowMargin(
+  row: QuorumRow,
+  required: QuorumRequirements,
+): string | undefined {
+  if (!isWithinErrorOfLimit(row, required)) return undefined;
+  const percent = Math.round(100 * row.costProfile!.error.p99);
+  return (
+    `Its p99 is below the limit by less than the model's error (${percent} %), so it needs ` +
+    "confirming with --target processes."
+  );
 }
 
 function describeClosest(nearest: CheckedQuorum, requirements: QuorumRequirements): string {
@@ -183,15 +250,17 @@ function describeClosest(nearest: CheckedQuorum, requirements: QuorumRequirement
   return `No ${settingKind} meets all requirements. The closest is ${name}, but ${misses}.`;
 }
 
-function describeShortfalls(
-  { shortfalls }: CheckedQuorum,
+export function describeShortfalls(
+  { shortfalls }: Pick<CheckedQuorum, "shortfalls">,
   requirements: QuorumRequirements,
 ): string {
   return shortfalls.map((shortfall) => describeShortfall(shortfall, requirements)).join("; ");
 }
 
-function describeLatencies({ hasSteps, readLatencyNs, writeLatencyNs }: QuorumRow): string {
-  if (hasSteps) return `steps take ${formatLatency(readLatencyNs)}`;
+function describeLatencies(row: QuorumRow, speed: QuorumSpeed = row): string {
+  const { readLatencyNs, writeLatencyNs } = speed;
+  if (speed.overloaded) return "it is overloaded, so its latencies keep growing";
+  if (row.hasSteps) return `steps take ${formatLatency(readLatencyNs)}`;
   return `reads take ${formatLatency(readLatencyNs)}, writes ${formatLatency(writeLatencyNs)}`;
 }
 
@@ -274,7 +343,10 @@ export function listWarnings(runs: readonly { run: PlannedRun; row: Row }[]): st
   return runs.some(({ row }) => row.staleness === undefined) ? [unchecked, ...warnings] : warnings;
 }
 
-export function formatQuorumName({ r, w, level, readLevel, writeLevel }: QuorumRow): string {
+export function formatQuorumName(
+  setting: Pick<QuorumRow, "r" | "w" | "level" | "readLevel" | "writeLevel">,
+): string {
+  const { r, w, level, readLevel, writeLevel } = setting;
   if (level !== null) return level;
   return readLevel === undefined
     ? `R=${r} W=${w}`
@@ -290,7 +362,8 @@ export function describeShortfall(shortfall: Shortfall, requirements: QuorumRequ
   if (shortfall.kind === "overloaded") {
     const { failedRequests, without } = shortfall;
     const when = describeOutage(without);
-    if (failedRequests === undefined) return `it is overloaded at this rate${when}`;
+    if (failedRequests === undefined)
+      return `it is overloaded${when}, and completes only ${formatRate(shortfall.opsPerSec)} ops/s`;
     const failed = formatCountWithNoun(failedRequests, "request");
     return `it is overloaded or unavailable${when}: ${failed} failed`;
   }

@@ -25,7 +25,8 @@ export function planPacedRun(run: PlannedRun, row: Row): PlannedRun | undefined 
   const { workload, offer } = run;
   const stepMs = oneWayMs / OPERATIONS_PER_CROSSING;
   const meanStepMs = ((row.elapsedNs / 1e6) * run.clients) / row.operations;
-  if (meanStepMs >= stepMs && !isTooShort(row)) return undefined;
+  // A fixed rate is the load in question, so only its length matters.
+  if ((offer.kind === "open" || meanStepMs >= stepMs) && !isTooShort(row)) return undefined;
   // If few operations were requested, use fewer clients, so that this run takes no longer to
   // simulate.
   const maxClients = Math.max(OPERATIONS_MIN, workload.operations) / OPERATIONS_PER_CLIENT;

@@ -9,16 +9,13 @@
 
 import { ClusterError } from "../../../cluster/errors.ts";
 import type { Level } from "../../../cluster/replication/consistency.ts";
-import type { RunFault } from "../../plan/planned-run.ts";
 import {
   type ByCentre,
   computeQuorumNeedInCentre,
   countAwaitedReplicas,
   countDurableLosses,
   countTolerableLosses,
-  listClientCentres,
   type MeasuredCluster,
-  planEvenRing,
 } from "../../stores/measured-cluster.ts";
 import { type QuorumRequirements, toleratesLosses } from "./advice.ts";
 
@@ -122,26 +119,4 @@ export async function walkStalenessBoundary(
     if (await isFreshEnough(quorum)) w--;
     else r++;
   }
-}
-
-/**
- * Returns the faults for one run per loss in the requirements. Each run partitions the given number
- * of nodes or data centres, each from all others. Clients can still reach the isolated nodes, just
- * as clients inside an isolated data centre can.
- *
- * @param forMs the duration of the partition, from the start of the measured phase
- */
-export function planLosses(
-  { nodes, replicas }: MeasuredCluster,
-  { surviveNodes = 0, surviveCentres = 0 }: QuorumRequirements,
-  forMs: number,
-): RunFault[][] {
-  const ids = planEvenRing(nodes, replicas).nodes.map(({ id }) => id);
-  const losses = [
-    ...(surviveCentres > 0 ? [listClientCentres(replicas).slice(-surviveCentres)] : []),
-    ...(surviveNodes > 0 ? [ids.slice(-surviveNodes)] : []),
-  ];
-  return losses.map((names) => {
-    return names.map((name) => ({ kind: "partition", atMs: 0, forMs, of: [name] }));
-  });
 }

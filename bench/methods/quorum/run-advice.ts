@@ -1,10 +1,11 @@
 // Builds the quorum advice that `run` prints: one line for each set of clusters that were measured
 // under the same conditions.
 //
-//  1. A setting with an unusable run is excluded, and listed with the reason.
+//  1. A setting with an unusable or overloaded run is excluded, and listed with the reason.
 //  2. The settings that guarantee fresh reads (advice.ts) are ranked by latency. If there are none,
 //     all settings are ranked by their fraction of stale reads.
-//  3. A setting is recommended only if it is better than every other one.
+//  3. A setting is recommended only if it is better than every other one, and with what the loss
+//     of a node does to it.
 
 import {
   describeRatio,
@@ -25,6 +26,8 @@ import {
   type Metric,
   readSamples,
 } from "../../../reports/analysis/metrics.ts";
+import { describeNodeLoss, findNodeLossEffect } from "../../../reports/analysis/node-loss.ts";
+import { isOverloaded } from "../../../reports/analysis/overload.ts";
 import { computeWeightedLatencyNs } from "../../../reports/analysis/quorum-latency.ts";
 import { rank } from "../../../reports/analysis/ranking.ts";
 import { findProblem } from "../../../reports/analysis/validity.ts";
@@ -91,34 +94,46 @@ function recommend(settings: readonly Setting[]): string {
     fresh.length > 0
       ? [fresh, MEDIAN_LATENCY, describeFastest]
       : [settings, STALE_READS, describeFreshest];
-  const usable = candidates.filter(({ rows }) => findProblem(rows, metric) === undefined);
-  const excluded = candidates.flatMap(({ name, rows }) => {
-    const problem = findProblem(rows, metric);
-    return problem === undefined ? [] : [`${name} (${problem.reason})`];
+  const findReason = ({ rows }: Setting) => {
+    return rows.some(isOverloaded) ? "overloaded" : findProblem(rows, metric)?.reason;
+  };
+  const usable = candidates.filter((setting) => findReason(setting) === undefined);
+  const excluded = candidates.flatMap((setting) => {
+    const reason = findReason(setting);
+    return reason === undefined ? [] : [`${setting.name} (${reason})`];
   });
-  const advice = usable.length === 0 ? "no setting can be recommended" : describe(usable);
-  return `${advice}.${excluded.length === 0 ? "" : ` Not compared: ${formatNames(excluded)}.`}`;
+  const advice = usable.length === 0 ? "no setting can be recommended." : describe(usable);
+  return `${advice}${excluded.length === 0 ? "" : ` Not compared: ${formatNames(excluded)}.`}`;
 }
 
 function describeFastest(settings: readonly Setting[]): string {
   const among = "among the settings without stale reads";
-  if (settings.length === 1)
-    return `Recommended: ${settings[0]!.name}, the only candidate ${among}`;
+  if (settings.length === 1) {
+    const only = settings[0]!;
+    return `Recommended: ${only.name}, the only candidate ${among}.${describeLoss(only)}`;
+  }
   const lead = findLead(settings, MEDIAN_LATENCY, computeWeightedLatencyNs);
-  if ("tie" in lead) return `${among}, the lowest latency (weighted medians) ${lead.tie}`;
-  return `Recommended: ${lead.best.name}; ${among}, it has the lowest latency, ${lead.ratio}`;
+  if ("tie" in lead) return `${among}, the lowest latency (weighted medians) ${lead.tie}.`;
+  const why = `${among}, it has the lowest latency, ${lead.ratio}`;
+  return `Recommended: ${lead.best.name}; ${why}.${describeLoss(lead.best)}`;
+}
+
+/** Returns sentences to append. */
+function describeLoss({ summaries }: Setting): string {
+  const effect = findNodeLossEffect([...summaries.keys()][0]!);
+  return effect === undefined ? "" : ` ${describeNodeLoss(effect)}`;
 }
 
 function describeFreshest(settings: readonly Setting[]): string {
   const intro = "every setting allows stale reads";
-  if (settings.length === 1) return intro;
+  if (settings.length === 1) return `${intro}.`;
   const lead = findLead(settings, STALE_READS, estimateStaleFraction);
-  if ("tie" in lead) return `${intro}, and the lowest stale fraction ${lead.tie}`;
+  if ("tie" in lead) return `${intro}, and the lowest stale fraction ${lead.tie}.`;
   const isMeasured = [...lead.best.summaries.values()].every((summary) => {
     return estimateStaleFraction(summary) === summary.staleReadFraction;
   });
   const source = isMeasured ? "measured" : "predicted";
-  return `${intro}; ${lead.best.name} has the fewest, at ${lead.median} (${source})`;
+  return `${intro}; ${lead.best.name} has the fewest, at ${lead.median} (${source}).`;
 }
 
 type Lead =

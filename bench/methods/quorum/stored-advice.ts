@@ -10,7 +10,7 @@ import {
   type QuorumRequirements,
   type Shortfall,
 } from "./advice.ts";
-import { describeRequirements, describeShortfall } from "./answer.ts";
+import { describeRequirements, describeShortfall, listQuorumCaveats } from "./answer.ts";
 
 /** @param rowIndexes for each checked setting, the index of its run in the rows of the result */
 export function toStoredAdvice(
@@ -44,6 +44,7 @@ export function toStoredAdvice(
       ...(required.staleness !== undefined && { staleFraction: required.staleness }),
     },
     settings,
+    ...(advice.best && { caveats: listQuorumCaveats(advice.best, required) }),
   };
 }
 

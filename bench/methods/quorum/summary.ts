@@ -4,6 +4,7 @@
 import { isOverloaded } from "../../../reports/analysis/overload.ts";
 import { computeReadShare, OPERATIONS_BY_SIDE } from "../../../reports/analysis/quorum-latency.ts";
 import { hasSteps } from "../../../reports/analysis/steps.ts";
+import { isSimulatedWithoutCosts } from "../../../reports/analysis/validity.ts";
 import { decodeBase64 } from "../../../reports/hdr/codec.ts";
 import { Histogram } from "../../../reports/hdr/histogram.ts";
 import type { QuorumRow } from "../../../reports/model/quorum.ts";
@@ -33,19 +34,21 @@ export function summarizeRun(row: Row, run: PlannedRun): QuorumRow {
   // `pacedRun` describes a second, slower run (pacing.ts). A fault's `of` lists the nodes it hit.
   const { predicted, lostUpdates, withLoss, pacedRun } = staleness ?? {};
   const { costProfile } = cluster!;
+  // An external store has its levels under these names.
+  const { reads, writes } = run.store ?? {};
   const readShare = computeReadShare(row);
   return {
     n: cluster!.n,
     ...computeRunGuarantees(row, run),
-    level: cluster!.level ?? null,
+    level: cluster!.level ?? (reads === writes ? reads : undefined) ?? null,
     sloppy: cluster!.sloppy ?? false,
     faults: (row.faults ?? []).map(({ kind, of }) => `${kind} ${of.join("+")}`),
-    fanout: cluster!.fanOut ?? "all",
+    fanout: cluster!.fanOut ?? (run.store && run.cluster?.fanOut) ?? "all",
     ...summarizeSpeed(row),
     ...(hasSteps(row) && { hasSteps: true }),
     ...(readShare !== undefined && { readShare }),
     ...(costProfile && { costProfile }),
-    ...(row.target === "sim" && costProfile === undefined && { hasNoCapacity: true }),
+    ...(isSimulatedWithoutCosts(row) && { hasNoCapacity: true }),
     ...(staleness?.reads ? summarizeStaleReads(staleness) : UNCHECKED_READS),
     ...summarizeCentres(row),
     ...(withLoss && { withLoss: { of: withLoss.of, ...summarizeStaleReads(withLoss) } }),

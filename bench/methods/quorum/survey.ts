@@ -7,36 +7,43 @@
 //     replicas, it is measured again at a slower pace (pacing.ts).
 //  3. If it then appears to meet the staleness limit, it is measured once more under each loss that
 //     it must survive, because an isolated node or data centre serves stale reads.
-//  4. With a staleness limit, the levels along the boundary of that limit are tried (pairs.ts).
-//     Otherwise, commonly used levels are tried.
-//  5. If the best pair can lose acknowledged writes during a loss, the cheapest pairs that cannot
+//  4. If it still meets all requirements, it is measured with the lost nodes killed (losses.ts).
+//  5. With a staleness limit, the levels along the boundary of that limit are tried (pairs.ts).
+//     Otherwise, commonly used levels or all counts are tried, except those that cannot survive.
+//  6. If the best pair can lose acknowledged writes during a loss, the cheapest pairs that cannot
 //     are added.
 
 import { LEVELS, type Level } from "../../../cluster/replication/consistency.ts";
 import type { QuorumRow } from "../../../reports/model/quorum.ts";
 import type { Row } from "../../../reports/model/result.ts";
-import { ROUND_TRIPS_MIN } from "../../../reports/text/quorum-warnings.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
 import { loadLatencyModel } from "../../spec/latency-model.ts";
-import { type ByCentre, quorumsAlwaysOverlap } from "../../stores/measured-cluster.ts";
 import {
+  type ByCentre,
+  quorumsAlwaysOverlap,
+  sumCentreCounts,
+} from "../../stores/measured-cluster.ts";
+import {
+  findComputedShortfalls,
+  getP99LimitNs,
   isDurable,
   type QuorumRequirements,
   recommendQuorum,
   requiresLossTolerance,
   type Shortfall,
 } from "./advice.ts";
+import { describeShortfalls, formatQuorumName } from "./answer.ts";
+import { canKillNodes, planKillRuns, planPartitionRuns } from "./losses.ts";
 import { mergePacedRun, planPacedRun } from "./pacing.ts";
 import {
   explainImpossibleLevel,
   listDurableLevels,
   listSurvivingLevels,
-  planLosses,
   type Quorum,
   walkStalenessBoundary,
 } from "./pairs.ts";
 import type { GivenLevels, Question } from "./questions.ts";
-import { summarizeRun } from "./summary.ts";
+import { computeGuarantees, summarizeRun, summarizeSpeed } from "./summary.ts";
 import type { SweepOutcome } from "./sweep.ts";
 
 interface SurveyOptions {
@@ -47,22 +54,11 @@ interface SurveyOptions {
   readonly planRun: (quorum: Quorum) => PlannedRun;
 }
 
-/**
- * The minimum duration of a loss. Requests to an isolated node take a second to time out before
- * they are retried elsewhere.
- */
-const LOSS_MS_MIN = 3000;
-
-/**
- * Each client keeps the pace that it had without the loss. Otherwise isolated clients, whose writes
- * fail quickly, would finish almost at once, before there are many writes for their reads to miss.
- */
-const PACED_LOAD = { kind: "open", arrivals: "constant", schedule: "client" } as const;
-
 interface MeasuredSetting {
   readonly run: PlannedRun;
   /** Undefined if the run produced no row. */
   readonly row: Row | undefined;
+  readonly duringLoss?: QuorumRow["duringLoss"];
 }
 
 interface CompletedRun extends MeasuredSetting {
@@ -85,11 +81,19 @@ export class QuorumSurvey {
   /** Measures the settings concurrently in virtual time. Does nothing once the survey has ended. */
   async measure(quorums: readonly Quorum[]): Promise<void> {
     const first = await this.#run(quorums.map(this.#options.planRun));
-    const paced = await this.#followUp(first, planPacing, (row, second) => {
-      return mergePacedRun(row, second.row);
+    const paced = await this.#followUp(first, planPacing, (setting, second) => {
+      return { ...setting, row: mergePacedRun(setting.row, second.row) };
     });
-    const planLossRuns = (run: PlannedRun, row: Row) => this.#planLossRuns(run, row);
-    this.#measured.push(...(await this.#followUp(paced, planLossRuns, mergeLoss)));
+    const { requirements } = this.#options;
+    const planPartitions = ({ run, row }: CompletedRun) => {
+      return this.#needsPartitionRun(run, row) ? planPartitionRuns(run, row, requirements) : [];
+    };
+    const partitioned = await this.#followUp(paced, planPartitions, mergePartitionRun);
+    const candidates = this.#selectForKillRuns(partitioned);
+    const planKills = ({ run }: CompletedRun) => {
+      return candidates.includes(run) ? planKillRuns(run, requirements) : [];
+    };
+    this.#measured.push(...(await this.#followUp(partitioned, planKills, mergeKillRun)));
   }
 
   /** Measures those pairs of levels that have not been measured yet. */
@@ -101,8 +105,9 @@ export class QuorumSurvey {
    * Summarizes the settings that produced rows. With `isCompleteOnly`, partial rows are skipped.
    */
   summarize(isCompleteOnly = false): QuorumRow[] {
-    return this.#measured.flatMap(({ run, row }) => {
-      return row === undefined || (isCompleteOnly && row.partial) ? [] : [summarizeRun(row, run)];
+    return this.#measured.flatMap(({ run, row, duringLoss }) => {
+      if (row === undefined || (isCompleteOnly && row.partial)) return [];
+      return [{ ...summarizeRun(row, run), ...(duringLoss && { duringLoss }) }];
     });
   }
 
@@ -139,11 +144,11 @@ export class QuorumSurvey {
    */
   async #followUp(
     settings: readonly MeasuredSetting[],
-    plan: (run: PlannedRun, row: Row) => PlannedRun[],
-    merge: (row: Row, further: CompletedRun) => Row,
+    plan: (setting: CompletedRun) => PlannedRun[],
+    merge: (setting: CompletedRun, further: CompletedRun) => CompletedRun,
   ): Promise<MeasuredSetting[]> {
     const planned = settings.flatMap(({ run, row }, setting) => {
-      return row?.partial === false ? plan(run, row).map((next) => ({ setting, next })) : [];
+      return row?.partial === false ? plan({ run, row }).map((next) => ({ setting, next })) : [];
     });
     const executed = await this.#run(planned.map(({ next }) => next));
     const merged = [...settings];
@@ -151,18 +156,22 @@ export class QuorumSurvey {
       this.#hasMissingFollowUps ||= row?.partial !== false;
       if (row === undefined) continue;
       const { setting } = planned[i]!;
-      merged[setting] = { ...merged[setting]!, row: merge(merged[setting]!.row!, { run, row }) };
+      merged[setting] = merge(merged[setting] as CompletedRun, { run, row });
     }
     return merged;
   }
 
-  #planLossRuns(run: PlannedRun, row: Row): PlannedRun[] {
-    if (!this.#needsLossRun(run, row)) return [];
-    const roundTripsMs = ROUND_TRIPS_MIN * 2 * (row.staleness!.oneWayMs ?? 0);
-    const forMs = Math.ceil(Math.max(LOSS_MS_MIN, row.elapsedNs / 1e6, roundTripsMs));
-    const loadModel = { ...PACED_LOAD, ratePerSec: (1000 * row.operations) / forMs };
-    const losses = planLosses(run.cluster!, this.#options.requirements, forMs);
-    return losses.map((faults) => ({ ...run, faults, offer: loadModel }));
+  /** Without a limit on latency or a rate, only the best setting's latency is of interest. */
+  #selectForKillRuns(settings: readonly MeasuredSetting[]): PlannedRun[] {
+    const { requirements } = this.#options;
+    const complete = settings.filter(({ row }) => row?.partial === false);
+    const rows = complete.map(({ run, row }) => summarizeRun(row!, run));
+    const { checked, best } = recommendQuorum(rows, requirements);
+    const limitsNs = [getP99LimitNs("reads", requirements), getP99LimitNs("writes", requirements)];
+    return complete.flatMap(({ run }, i) => {
+      const hasLimit = run.offer.kind === "open" || limitsNs.some(Number.isFinite);
+      return (hasLimit ? checked[i]!.shortfalls.length === 0 : rows[i] === best) ? [run] : [];
+    });
   }
 
   async #run(runs: readonly PlannedRun[]): Promise<MeasuredSetting[]> {
@@ -181,36 +190,42 @@ export class QuorumSurvey {
   }
 
   /**
-   * Whether the setting must be measured under a loss to decide if it meets the staleness limit.
+   * Whether the setting must be measured in a partition to decide if it meets the staleness limit.
    * This is unnecessary if its quorums guarantee fresh reads (`promisesFresh`).
    */
-  #needsLossRun(run: PlannedRun, row: Row): boolean {
+  #needsPartitionRun(run: PlannedRun, row: Row): boolean {
     const { staleness } = this.#options.requirements;
     if (run.target !== "sim" || staleness === undefined) return false;
     const { promisesFresh, staleReadFraction } = summarizeRun(row, run);
     if (promisesFresh || staleReadFraction === null || staleReadFraction > staleness) return false;
-    const shortfalls = this.#findShortfalls(run, row);
-    return shortfalls.every(({ kind }) => kind !== "survive" && kind !== "surviveCentres");
+    const decisive = ["survive", "surviveCentres", "overloaded"];
+    return this.#findShortfalls(run, row).every(({ kind }) => !decisive.includes(kind));
   }
 }
 
-function planPacing(run: PlannedRun, row: Row): PlannedRun[] {
+function planPacing({ run, row }: CompletedRun): PlannedRun[] {
   const paced = summarizeRun(row, run).promisesFresh === true ? undefined : planPacedRun(run, row);
   return paced === undefined ? [] : [paced];
 }
 
 /**
- * Merges a loss run into a row, as `withLoss`. Of several losses, the row keeps the one with the
+ * Merges a partition run into a row, as `withLoss`. Of several, the row keeps the one with the
  * highest upper bound on stale reads. `of` lists the isolated nodes or data centres, and `behindMs`
  * is how far out of date the stale reads were.
  */
-function mergeLoss(row: Row, loss: CompletedRun): Row {
+function mergePartitionRun(setting: CompletedRun, loss: CompletedRun): CompletedRun {
+  const { row } = setting;
   const { reads, staleReads, interval, behindMs } = loss.row.staleness!;
   const earlier = row.staleness!.withLoss;
-  if (earlier !== undefined && earlier.interval[1] >= interval[1]) return row;
+  if (earlier !== undefined && earlier.interval[1] >= interval[1]) return setting;
   const of = loss.run.faults.flatMap((fault) => fault.of);
   const withLoss = { of, reads, staleReads, interval, ...(behindMs && { behindMs }) };
-  return { ...row, staleness: { ...row.staleness!, withLoss } };
+  return { ...setting, row: { ...row, staleness: { ...row.staleness!, withLoss } } };
+}
+
+function mergeKillRun(setting: CompletedRun, { run, row }: CompletedRun): CompletedRun {
+  const loss = { of: run.faults.flatMap((fault) => fault.of), ...summarizeSpeed(row) };
+  return { ...setting, duringLoss: [...(setting.duringLoss ?? []), loss] };
 }
 
 /** Measures all settings that the answer to a question needs. */
@@ -231,7 +246,7 @@ export async function surveyQuestion(survey: QuorumSurvey, question: Question): 
 export interface SurveyPlan {
   /** The settings that are measured whatever the results are. */
   readonly quorums: readonly Quorum[];
-  /** Why some consistency levels are skipped. */
+  /** Why some settings are skipped. */
   readonly leftOut: readonly string[];
   /** Descriptions of the runs that may follow, depending on the results. */
   readonly possibleRuns: readonly string[];
@@ -245,10 +260,19 @@ export async function planSurvey(question: Question): Promise<SurveyPlan> {
     requirements,
   } = question;
   const further = describeFurtherRuns(question);
-  if (levels === undefined)
-    return { quorums: listCounts(Number(values.n)), leftOut: [], possibleRuns: further };
-  if (requirements.staleness === undefined)
-    return { ...listUsualPairs(replicas, levels), possibleRuns: further };
+  if (levels === undefined) {
+    const counts = skipExcluded(listCounts(Number(values.n)), replicas, requirements);
+    return { ...counts, possibleRuns: further };
+  }
+  if (requirements.staleness === undefined) {
+    const usual = listUsualPairs(replicas, levels);
+    // Whether the search for durable pairs is needed depends on the best of the other pairs.
+    const { quorums, leftOut } = skipExcluded(usual.quorums, replicas, {
+      ...requirements,
+      durable: false,
+    });
+    return { quorums, leftOut: [...usual.leftOut, ...leftOut], possibleRuns: further };
+  }
   // The search path is known in advance only up to the first pair whose staleness must be measured.
   const surviving = listSurvivingLevels(replicas, requirements);
   const quorums: Quorum[] = [];
@@ -260,6 +284,27 @@ export async function planSurvey(question: Question): Promise<SurveyPlan> {
     return isFresh;
   });
   return { quorums, leftOut: [], possibleRuns: further };
+}
+
+/**
+ * Skips the settings that cannot survive the losses, whatever a measurement shows. If none can, all
+ * are measured, so that the answer can name the closest.
+ */
+function skipExcluded(
+  quorums: readonly Quorum[],
+  replicas: ByCentre,
+  required: QuorumRequirements,
+): Pick<SurveyPlan, "quorums" | "leftOut"> {
+  const reasons = quorums.map((quorum) => {
+    const level = quorum.read.level === quorum.write.level ? (quorum.read.level ?? null) : null;
+    const setting = { ...computeGuarantees(replicas, quorum), n: sumCentreCounts(replicas), level };
+    const shortfalls = findComputedShortfalls(setting, required);
+    if (shortfalls.length === 0) return undefined;
+    return `${formatQuorumName(setting)}: ${describeShortfalls({ shortfalls }, required)}`;
+  });
+  const kept = quorums.filter((_, i) => reasons[i] === undefined);
+  if (kept.length === 0) return { quorums, leftOut: [] };
+  return { quorums: kept, leftOut: reasons.filter((reason) => reason !== undefined) };
 }
 
 function describeFurtherRuns({ run, cluster, levels, requirements }: Question): string[] {
@@ -280,6 +325,9 @@ function describeFurtherRuns({ run, cluster, levels, requirements }: Question): 
       hasLimit &&
       hasLoss &&
       "a run under each loss, for each setting that meets the staleness limit without a guarantee",
+    canKillNodes(run) &&
+      hasLoss &&
+      "a run with the lost nodes killed, for each setting that meets all other requirements",
   ].filter((text) => text !== false);
 }
 

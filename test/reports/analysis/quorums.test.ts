@@ -125,18 +125,19 @@ describe("the quorum panel of the HTML report", () => {
     ];
     const text = reportHtml([makeResult(rows)]).replaceAll("\u202f", " ");
     expect(text).toMatch(
-      /Fastest setting without stale reads or lost writes: R=2 W=2, [\d.]+ k ops\/s\./,
+      /Fastest setting without stale reads or lost writes: R=2 W=2, median [\d.]+ ms\./,
     );
     expect(text).toMatch(/Fastest overall: R=1 W=1, .*, but 258 acknowledged writes were lost/);
   });
 
   test("names no fastest setting if the settings are equally fast", () => {
     const rows = [1, 2, 3].flatMap((run) => {
-      return [2, 3].map((r) => ({ ...makeQuorumRow({ r, w: 2 }), run, opsPerSec: 1000 + r }));
+      const { perOperation } = makeQuorumRow({ r: 2, w: 2 });
+      return [2, 3].map((r) => makeQuorumRow({ r, w: 2, run, over: { perOperation } }));
     });
     const text = reportHtml([makeResult(rows)]);
     expect(text).toMatch(
-      /No clear winner without stale reads: R=3, .* is equivalent \(within 5 %\) to R=2/,
+      /No clear winner without stale reads: R=2, .* is equivalent \(within 5 %\) to R=3/,
     );
     expect(reportHtml([makeResult(rows.slice(0, 2))])).toContain("This order may be due to chance");
   });

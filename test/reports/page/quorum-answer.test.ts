@@ -56,7 +56,8 @@ describe("with requirements", () => {
     // 3 + 2 ms against 2 + 4 ms.
     expect(headline).toBe(
       "Recommended: R=3 W=1. It meets all requirements, with 17 % lower median latency than " +
-        "the runner-up.",
+        "the runner-up. If one node is lost, it still serves writes, but reads fail. It can lose " +
+        "acknowledged writes.",
     );
     expect(tiles).toEqual([
       expect.stringMatching(/^Throughput 1\d\.\d k ops\/s runner-up R=2 W=2: 1\d\.\d k ops\/s$/),
@@ -65,6 +66,16 @@ describe("with requirements", () => {
       "How sure Simulated 1 run in virtual time; variation unknown",
     ]);
     expect(marked, "in all three tables").toEqual(Array(3).fill("R=3 W=1 recommended"));
+  });
+
+  test("without a cost profile, the median latency replaces the throughput", () => {
+    const result = advise({ staleness: 0 });
+    const rows = result.rows.map((row) => {
+      return { ...row, cluster: { ...row.cluster!, costProfile: undefined } };
+    });
+    expect(readAnswer({ ...result, rows }).tiles[0]).toBe(
+      "Median latency 2.50 ms reads and writes, weighted by their shares",
+    );
   });
 
   test("every line of the stored answer is on the page", () => {
@@ -126,11 +137,18 @@ describe("with requirements", () => {
 });
 
 describe("without requirements", () => {
-  test("one run of each setting names no winner, also below the engines of `start`", () => {
+  test("one run of each setting names no winner", () => {
     const chance = /^R=\d W=\d led among the settings without stale reads, but this may be due/;
     expect(readAnswer(makeQuorumResult(1)).headline).toMatch(chance);
-    expect(readAnswer(makeStartResult(), 'id="clusters"').headline).toMatch(chance);
-    expect(readAnswer(makeQuorumResult(3)).headline).toMatch(/^No clear winner among the settings/);
+    const { rows } = makeQuorumResult(3);
+    const equal = rows.map((row) => ({ ...row, perOperation: rows[0]!.perOperation }));
+    expect(readAnswer(makeResult(equal)).headline).toMatch(/^No clear winner among the settings/);
+  });
+
+  test("`start` leads with the setting that survives a lost node", () => {
+    const { headline, text } = readAnswer(makeStartResult(), 'id="clusters"');
+    expect(headline).toMatch(/^R=2 W=2 is the only .* It keeps all acknowledged writes\.$/);
+    expect(text).toMatch(/Stale reads R=2 W=2 .* Fastest overall: R=1 W=1, /);
   });
 
   test("stale reads that were only not observed are not shown as guaranteed", () => {

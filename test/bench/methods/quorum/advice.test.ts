@@ -212,12 +212,12 @@ test("an overloaded setting is never recommended, nor is one whose requests fail
     expect(best).toBe(other);
     return checked[0]!.shortfalls;
   };
-  expect(findShortfalls({ overloaded: true })).toEqual([{ kind: "overloaded" }]);
+  expect(findShortfalls({ overloaded: true })).toEqual([{ kind: "overloaded", opsPerSec: 1 }]);
   expect(findShortfalls({ failedRequests: 3 })).toEqual([
-    { kind: "overloaded", failedRequests: 3 },
+    { kind: "overloaded", opsPerSec: 1, failedRequests: 3 },
   ]);
   expect(findShortfalls({ duringLoss: [{ ...row, overloaded: true, of: ["n3"] }] })).toEqual([
-    { kind: "overloaded", without: ["n3"] },
+    { kind: "overloaded", opsPerSec: 1, without: ["n3"] },
   ]);
 });
 

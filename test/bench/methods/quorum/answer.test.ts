@@ -2,8 +2,14 @@
 // measured value, followed by the required one. "ap" is the name of a data centre.
 
 import { expect, test } from "vitest";
-import type { QuorumRequirements, Shortfall } from "../../../../bench/methods/quorum/advice.ts";
-import { describeShortfall } from "../../../../bench/methods/quorum/answer.ts";
+import {
+  type QuorumRequirements,
+  recommendQuorum,
+  type Shortfall,
+} from "../../../../bench/methods/quorum/advice.ts";
+import { composeAnswer, describeShortfall } from "../../../../bench/methods/quorum/answer.ts";
+import { adviseOnStart } from "../../../../bench/methods/quorum/start-advice.ts";
+import type { QuorumRow } from "../../../../reports/model/quorum.ts";
 
 /**
  * Describes a shortfall, with ordinary spaces in place of the non-breaking ones between a value and
@@ -35,4 +41,47 @@ test("a missed staleness limit is shown too, unless it is zero", () => {
   const seen = "21.01 % of the reads are stale with ap partitioned away";
   expect(describePlainly(stale, { staleness: 0.001 })).toBe(`${seen}, above 0.10 %`);
   expect(describePlainly(stale, { staleness: 0 })).toBe(seen);
+});
+
+test("an overloaded setting reads as such", () => {
+  const overloaded = { kind: "overloaded", opsPerSec: 900, without: ["n3"] } as const;
+  expect(describePlainly(overloaded, {})).toBe(
+    "it is overloaded with n3 down, and completes only 900 ops/s",
+  );
+});
+
+/** A request takes 10 ms, and 1 ms more for each replica. The model is off by 10 and 20 %. */
+const ROWS = [1, 2, 3].flatMap((r) => {
+  const toLatency = (count: number) => ({ p50: (10 + count) * 1e6, p99: 20e6, p999: 30e6 });
+  return [1, 2, 3].map((w) => {
+    return {
+      ...{ n: 3, r, w, level: null, staleReadFraction: r + w > 3 ? 0 : 0.1 },
+      staleReadInterval: r + w > 3 ? [0, 0] : [0.1, 0.1],
+      readLatencyNs: toLatency(r),
+      writeLatencyNs: toLatency(w),
+      readShare: 0.9,
+      costProfile: { error: { p50: 0.1, p99: 0.2 } },
+    } as QuorumRow;
+  });
+});
+
+test("the answer names a tie and a limit that lie within the error of the model", () => {
+  const getText = (required: QuorumRequirements) => {
+    return composeAnswer(recommendQuorum(ROWS, required), required, { replicas: {} }, [])!.text;
+  };
+  expect(getText({ p99Ns: 25e6 })).toBe(
+    "Recommended: R=1 W=1 with N=3. Of the settings that meet all requirements, it is the " +
+      "smallest quorum within the model's error (±10 %) of the lowest latency. If one node is " +
+      "lost, it still serves reads and writes. It can lose acknowledged writes.",
+  );
+  expect(getText({ p99Ns: 23e6 })).toContain("model's error (20 %), so it needs confirming");
+});
+
+test("`start` leads with the setting that survives a lost node, and then lists faster ones", () => {
+  const { text, others } = adviseOnStart(ROWS, []).answer!;
+  expect(text).toMatch(/^Recommended: R=2 W=2 .* It keeps all acknowledged writes\.$/);
+  expect(others.map((line) => line.split(":")[0])).toEqual([
+    ...["R=1 W=1", "R=1 W=2", "R=1 W=3", "R=2 W=1"],
+  ]);
+  expect(others[2]).toBe("R=1 W=3: writes fail when a replica is lost");
 });

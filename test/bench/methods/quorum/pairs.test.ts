@@ -2,13 +2,11 @@ import { describe, expect, test } from "vitest";
 import {
   listDurableLevels,
   listSurvivingLevels,
-  planLosses,
   sortLevels,
   walkStalenessBoundary,
 } from "../../../../bench/methods/quorum/pairs.ts";
 import type { Level } from "../../../../cluster/replication/consistency.ts";
 import { Random } from "../../../../workloads/random.ts";
-import { createClusterSpec } from "../../run/runs.ts";
 
 const THREE_CENTRES = { eu: 3, us: 3, ap: 3 };
 const LEVEL_ORDER: readonly Level[] = ["LOCAL_ONE", "LOCAL_QUORUM", "QUORUM", "EACH_QUORUM", "ALL"];
@@ -62,20 +60,6 @@ describe("the consistency levels to try", () => {
       expect(tried.length).toBeLessThan(2 * LEVEL_ORDER.length);
     }
   });
-});
-
-test("each failure to tolerate gets its own run, which partitions the nodes away", () => {
-  const cluster = createClusterSpec(1, 1, { nodes: THREE_CENTRES, replicas: THREE_CENTRES });
-  const createPartition = (name: string) => ({ kind: "partition", atMs: 0, forMs: 70, of: [name] });
-  expect(planLosses(cluster, { surviveCentres: 1 }, 70)).toEqual([[createPartition("ap")]]);
-  expect(planLosses(cluster, { surviveNodes: 2 }, 70)).toEqual([
-    [createPartition("n8"), createPartition("n9")],
-  ]);
-  expect(planLosses(cluster, { surviveNodes: 2, surviveCentres: 1 }, 70)).toEqual([
-    [createPartition("ap")],
-    [createPartition("n8"), createPartition("n9")],
-  ]);
-  expect(planLosses(cluster, { staleness: 0 }, 70)).toEqual([]);
 });
 
 test("the levels that preserve acknowledged writes are listed cheapest first", () => {

@@ -14,7 +14,7 @@ interface Setting {
   readonly last?: Partial<Row>;
 }
 
-function getAdvice(settings: Readonly<Record<string, Setting>>): string {
+function getAdvice(settings: Readonly<Record<string, Setting>>, all: Partial<Row> = {}): string {
   const rows = Object.entries(settings).flatMap(([engine, { micros, stale, last }]) => {
     return micros.map((us, i) => {
       const count = stale === undefined ? 2 : 1;
@@ -23,7 +23,7 @@ function getAdvice(settings: Readonly<Record<string, Setting>>): string {
       const row = makeRow({ medianNs: 1000 * us, intervals: 2 });
       const cluster = { nodes: 3, n: 3, r: count, w: count };
       const over = i === micros.length - 1 ? last : {};
-      return { ...row, engine, run: i + 1, cluster, staleness, ...over } as Row;
+      return { ...row, engine, run: i + 1, cluster, staleness, ...all, ...over } as Row;
     });
   });
   const findRun = ({ cluster }: Row) => {
@@ -40,7 +40,7 @@ test("a setting is recommended if it is significantly faster than all others", (
   expect(
     getAdvice({ slow: { micros: [200, 204, 198] }, fast: { micros: [100, 99, 102] } }),
   ).toMatch(
-    /: Recommended: fast; .* 0\.5\d* times that of slow \(95 % interval: 0\.4\d* to 0\.5\d*\)\.$/,
+    /: Recommended: fast; .* 0\.5\d* times that of slow \(95 % interval: 0\.4\d* to 0\.5\d*\)\. If one /,
   );
 });
 
@@ -63,6 +63,23 @@ test("equal settings are equivalent, and neither is recommended", () => {
 test("a single run per setting is inconclusive", () => {
   expect(getAdvice({ one: { micros: [100] }, two: { micros: [200] } })).toMatch(
     /inconclusive between .*: more runs are needed/,
+  );
+});
+
+test("a recommendation says what the loss of a node does", () => {
+  const cluster = { nodes: 3, n: 3, r: 3, w: 1, conflicts: "lww" };
+  const stale = { micros: [50], stale: [5] };
+  expect(getAdvice({ stale, all: { micros: [100], last: { cluster } } })).toMatch(
+    /Recommended: all, .* it still serves writes, but reads fail\. It can lose acknowledged/,
+  );
+});
+
+test("an overloaded setting is excluded", () => {
+  const loop = { kind: "open", arrivals: "constant", ratePerSec: 100, clients: 1, invalid: false };
+  const growing = { opsPerSec: 1, loop: { ...loop, backlog: "growing" } } as Partial<Row>;
+  const settings = { behind: { micros: [10], last: growing }, steady: { micros: [100] } };
+  expect(getAdvice(settings, { loop } as Partial<Row>)).toMatch(
+    /Recommended: steady, .* Not compared: behind \(overloaded\)\.$/,
   );
 });
 

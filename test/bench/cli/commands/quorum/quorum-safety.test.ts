@@ -48,8 +48,7 @@ describe("a short run with few clients", () => {
       const { exit, rows, warnings } = await runQuorum(
         ...LEVEL_ONE,
         ...sizes,
-        "--staleness",
-        "0.01",
+        ...["--staleness", "0.01", "--costs", "none"],
       );
       const [{ staleReadFraction, predictedStaleFraction }] = rows;
       expect(staleReadFraction).toBeGreaterThan(0.2);

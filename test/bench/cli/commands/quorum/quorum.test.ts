@@ -38,7 +38,7 @@ describe("a sweep over quorums", () => {
   test("has a row for each R and W, and recommends the cheapest adequate setting", async () => {
     const out = path.join(dir, "report");
     const requirements = ["--staleness", "0", "--survive", "nodes=0", "--out", out];
-    const run = await cli("quorum", ...TWO_REPLICAS, ...requirements, "--json");
+    const run = await cli("quorum", ...TWO_REPLICAS, "--costs", "none", ...requirements, "--json");
     expect(run.exit).toBe(0);
     const document = JSON.parse(run.out);
     await expectAsRecorded("quorum", { exit: run.exit, document });
@@ -210,7 +210,7 @@ describe("a sweep over quorums", () => {
   test("reports the levels that are impossible, and why others do not qualify", async () => {
     const few = ["--operations", "200", "--records", "100", "--clients", "4"];
     const topology = ["--dc", "a:1,b:1", "--wan", "5ms", "--survive", "dc=1"];
-    const { exit, out, err } = await cli("quorum", ...topology, ...few);
+    const { exit, out, err } = await cli("quorum", ...topology, ...few, "--costs", "none");
     expect(exit).toBe(0);
     expect(err).toContain("skipped: level THREE requires 3 replicas, but N is 2");
     expect(out).toMatch(
@@ -222,7 +222,7 @@ describe("a sweep over quorums", () => {
     expect(out).toMatch(/^ +stale .*\nreads +writes +reads +in a +in b /m);
     expect(out).toMatch(/^ONE +ONE \* .*^\* recommended$/ms);
     expect(out).toContain("No operation failed and no update was lost.");
-    expect(out).toContain("  rejected ALL: requests can fail while a data centre is down");
+    expect(err).toContain("skipped: ALL: requests can fail while a data centre is down");
   });
 
   test("answers once for each combination of the listed values", async () => {
@@ -269,7 +269,6 @@ describe("a sweep over quorums", () => {
       [["--latency", "mine,1.csv"], "mine,1.csv"],
       [["--target", "process"], "--latency is not supported on target process"],
       [["--predict"], "--operations has no effect with --predict"],
-      [["--engine", "sqlite"], "--target process"],
       [["--wan", "10ms"], "--dc eu:3,us:3"],
       [["--survive", "dc=1"], "less than --n"],
       [["--read-level", "ANY"], "--read-level ANY: level ANY is valid only for writes"],
