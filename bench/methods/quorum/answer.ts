@@ -171,7 +171,8 @@ function describeLossLatencies(row: QuorumRow, required: QuorumRequirements): st
     ];
   }
   return row.duringLoss.map((loss) => {
-    return `With ${loss.of.join(", ")} down, once that is detected, ${describeLatencies(row, loss)}.`;
+    const latencies = describeLatencies(row, loss);
+    return `With ${loss.of.join(", ")} down, once that is detected, ${latencies}.`;
   });
 }
 

@@ -43,7 +43,7 @@ interface Loss {
 }
 
 /** Chooses the worst case of each loss: the largest data centres, and never the slow last node. */
-export function listLosses(
+function listLosses(
   { nodes, replicas, slow }: MeasuredCluster,
   { surviveNodes = 0, surviveCentres = 0 }: QuorumRequirements,
 ): Loss[] {

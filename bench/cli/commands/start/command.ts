@@ -9,8 +9,8 @@ import { type TextLine, withStyle } from "../../../../reports/text/table.ts";
 import { describeOperationMix, labelWorkload } from "../../../../reports/text/workload-names.ts";
 import { formatTimestampName } from "../../../measure/result.ts";
 import { formatChoices } from "../../../methods/choose/format-choice.ts";
-import { recommendQuorum } from "../../../methods/quorum/advice.ts";
 import { listWarnings, ONE_RUN_NOTE } from "../../../methods/quorum/answer.ts";
+import { adviseOnStart } from "../../../methods/quorum/start-advice.ts";
 import { summarizeQuorumRuns } from "../../../methods/quorum/summary.ts";
 import {
   prepareStart,
@@ -125,11 +125,13 @@ function formatQuorums({ runs, rows }: StartDetails["sweep"], width: number): Te
   });
   if (measured.length === 0) return [];
   const { description } = loadLatencyModel(runs[0]!.cluster!.latency);
+  const warnings = listWarnings(measured);
+  const { advice, answer } = adviseOnStart(summarizeQuorumRuns(rows, runs), warnings);
   const table = formatSweep(
-    recommendQuorum(summarizeQuorumRuns(rows, runs), {}),
-    listWarnings(measured),
+    advice,
+    warnings,
     width,
-    undefined,
+    answer,
     measured.map(({ row }) => row),
   );
   const title = `Every R and W in virtual time, with the latencies of ${description}:`;

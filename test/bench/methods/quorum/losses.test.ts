@@ -1,9 +1,5 @@
 import { expect, test } from "vitest";
-import {
-  listLosses,
-  planKillRuns,
-  planPartitionRuns,
-} from "../../../../bench/methods/quorum/losses.ts";
+import { planKillRuns, planPartitionRuns } from "../../../../bench/methods/quorum/losses.ts";
 import { planPacedRun } from "../../../../bench/methods/quorum/pacing.ts";
 import type { PlannedRun } from "../../../../bench/plan/planned-run.ts";
 import type { MeasuredCluster } from "../../../../bench/stores/measured-cluster.ts";
@@ -41,7 +37,8 @@ test("a run with killed nodes keeps the load, which only the remaining data cent
 
 test("the slow node is never lost, and the largest data centre is", () => {
   const listNames = (changes: Partial<MeasuredCluster>) => {
-    return listLosses({ ...CLUSTER, ...changes }, BOTH).map(({ of }) => of.join());
+    const runs = planKillRuns({ ...RUN, cluster: { ...CLUSTER, ...changes } }, BOTH);
+    return runs.map(({ faults }) => faults[0]!.of.join());
   };
   expect(listNames({ slow: 4 })).toEqual(["us", "n7,n8"]);
   expect(listNames({ nodes: { ...CENTRES, eu: 5 } })).toEqual(["eu", "n10,n11"]);

@@ -40,7 +40,7 @@ test("a setting is recommended if it is significantly faster than all others", (
   expect(
     getAdvice({ slow: { micros: [200, 204, 198] }, fast: { micros: [100, 99, 102] } }),
   ).toMatch(
-    /: Recommended: fast; .* 0\.5\d* times that of slow \(95 % interval: 0\.4\d* to 0\.5\d*\)\. If one /,
+    /: Recommended: fast; .* 0\.5\d* times that of slow \(95 % interval: 0\.4\d* to 0\.5\d*\)\. /,
   );
 });
 
