@@ -102,7 +102,7 @@ export function buildRunRow(
     target,
     engineSettings,
     ...(!isVirtual(run) && stampMeasuredAt()),
-    ...(target === "sim" && !row.cluster?.costProfile && { withoutCosts: true }),
+    ...(target === "sim" && run.cluster!.costs === undefined && { withoutCosts: true }),
     ...(isExternal(run) && { external: true }),
     ...(context.isCold && { cold: true }),
     ...(memoryBytes !== undefined && { memoryBytes }),

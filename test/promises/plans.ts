@@ -23,6 +23,8 @@ const OMITTED_FIELDS = new Set([
   "checks",
   // The source of the test engine contains a temp directory, so its hash varies.
   "sha256",
+  // These follow from the timing, or from the measured values of a built-in cost profile.
+  ...["rateNs", "backlog", "costProfile"],
   // Fields of the rows of `quorum`.
   ...["readLatencyNs", "writeLatencyNs", "staleForMs", "staleReadFraction", "staleReadInterval"],
   "predictedStaleFraction",

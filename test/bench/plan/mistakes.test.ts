@@ -6,6 +6,7 @@ import { planYamlLines } from "./plans.ts";
 // `sim` (a simulated cluster), `process` (a cluster in one process), `processes` (one process per
 // node), `remote` (a running cluster), `store` (an external database) or `computed` (a model).
 
+const NO_COSTS = "cluster: {costs: none}";
 const WORKLOAD_A = "workload: workloada";
 const SIM = "target: sim";
 
@@ -208,11 +209,11 @@ test.each<[string[], string]>([
   ],
   [[WORKLOAD_A, "engine: lmdb"], "2:9: lmdb does not support durability os, only memory, group"],
   [
-    [WORKLOAD_A, "target: sim", "engine: [lsm, lmdb]", "durability: group"],
+    [WORKLOAD_A, "target: sim", "engine: [lsm, lmdb]", "durability: group", NO_COSTS],
     "3:15: lmdb cannot run in",
   ],
   [
-    [WORKLOAD_A, "target: sim", "engine: lmdb", "durability: group"],
+    [WORKLOAD_A, "target: sim", "engine: lmdb", "durability: group", NO_COSTS],
     "3:9: lmdb cannot run in virtual time",
   ],
   [

@@ -258,7 +258,7 @@ test("cluster results are printed with their stale reads and a recommendation", 
       // With this seed, two repeats do not distinguish QUORUM from ALL.
       seed: 2,
       load: { clients: 8 },
-      cluster: { nodes: { eu: 3, us: 3 }, wan: "10ms" },
+      cluster: { nodes: { eu: 3, us: 3 }, wan: "10ms", costs: "none" },
       consistency: ["ONE", "LOCAL_QUORUM", "QUORUM", "ALL"],
       workload: { name: "write-read", records: 100, operations: 500, value: 100 },
     }),
