@@ -15,6 +15,8 @@ export interface Progress {
   readonly elapsedNs: number;
   /** Rate since the last report. */
   readonly opsPerSec: number;
+  /** Set if the nodes are simulated without CPU costs, so that the rate must not be shown. */
+  readonly withoutCosts?: true;
   /** Additional status text, for metrics that only some kinds of load have. */
   readonly more?: string;
 }

@@ -26,7 +26,7 @@ import { GeneratorThreads } from "../agents/generators.ts";
 import { checkCompactions } from "../measure/background-failure.ts";
 import { loadInBatches } from "../measure/load.ts";
 import { type RunOptions, runPhase } from "../measure/phase.ts";
-import { SILENT_PROGRESS } from "../measure/progress.ts";
+import { type Progress, SILENT_PROGRESS } from "../measure/progress.ts";
 import { countRowOperations, countWrites } from "../measure/result.ts";
 import {
   type MeasuredOutcome,
@@ -523,6 +523,7 @@ class Execution {
     const { signal, progress, watch } = this.#observer;
     const { clock, timer } = this.#target;
     const { kinds } = this.#workload;
+    const withoutCosts = this.#run.target === "sim" && this.#run.cluster?.costs === undefined;
     return {
       engine: store,
       workload: this.#workload,
@@ -536,7 +537,7 @@ class Execution {
         !kinds.includes(OperationKind.delete) &&
         !(this.#workload instanceof TraceWorkload && this.#workload.expectsMisses) &&
         !this.#run.isAged,
-      onProgress: progress.update.bind(progress),
+      onProgress: (now: Progress) => progress.update(withoutCosts ? { ...now, withoutCosts } : now),
       onMeasurement: () => this.#target.checked?.oracle.reset(),
       ...(watch && { watch }),
     };

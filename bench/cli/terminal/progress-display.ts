@@ -76,6 +76,8 @@ export class ProgressDisplay {
   /** The labels of the phases in progress. */
   readonly #labels = new Map<number, string>();
   #shown = { phase: 0, sinceNs: 0 };
+  /** From the last progress report, since the states of `--watch` do not have the mark. */
+  #withoutCosts = false;
   #runs: number | undefined;
   #startedRuns = 0;
   #remainingMs: number | undefined;
@@ -112,9 +114,13 @@ export class ProgressDisplay {
   readonly onState = (state: LiveState): void => {
     const label = this.#labels.get(this.#shown.phase);
     if (label === undefined || !this.#options.isWatching) return;
-    const { progress } = state;
-    if (this.#hasBar) this.#draw([this.#formatBar(label, progress), ...formatWatchLines(state)]);
-    else this.printLine(`${label}: ${formatDone(progress)}, ${formatWatchLine(state)}`);
+    const progress = {
+      ...state.progress,
+      ...(this.#withoutCosts && { withoutCosts: true as const }),
+    };
+    const shown = { ...state, progress };
+    if (this.#hasBar) this.#draw([this.#formatBar(label, progress), ...formatWatchLines(shown)]);
+    else this.printLine(`${label}: ${formatDone(progress)}, ${formatWatchLine(shown)}`);
   };
 
   /**
@@ -227,6 +233,7 @@ export class ProgressDisplay {
   #update(phase: number, progress: Progress): void {
     const label = this.#labels.get(phase);
     if (label === undefined) return;
+    this.#withoutCosts = progress.withoutCosts === true;
     const nowNs = this.#terminal.clock.now();
     if (phase !== this.#shown.phase) {
       const isRecent = nowNs - this.#shown.sinceNs < SWITCH_AFTER_NS;
@@ -368,7 +375,8 @@ function formatPercentDone(fraction: number): string {
 }
 
 /** `more` is optional text that the phase appends to its throughput. */
-function formatSpeed({ opsPerSec, more }: Progress): string {
+function formatSpeed({ opsPerSec, more, withoutCosts }: Progress): string {
+  if (withoutCosts) return more ?? "simulated";
   return `${formatRate(opsPerSec)} ops/s${more === undefined ? "" : `, ${more}`}`;
 }
 

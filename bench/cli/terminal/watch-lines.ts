@@ -65,6 +65,7 @@ function joinNonEmpty(texts: readonly string[], separator: string): string {
 }
 
 function formatRates({ progress, meanOpsPerSec }: LiveState): string {
+  if (progress.withoutCosts) return "";
   return `${formatRate(progress.opsPerSec)} ops/s now, ${formatRate(meanOpsPerSec)} mean`;
 }
 

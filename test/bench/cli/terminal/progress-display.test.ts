@@ -251,3 +251,12 @@ test("brief plain output has one line every ten seconds, however many phases beg
   }
   expect(screen().filter((line) => line !== "")).toEqual(["c", "e"]);
 });
+
+test("a simulation without a cost profile leaves no throughput in a log", () => {
+  const { screen, begin, wait } = setUp({ isTTY: false });
+  const phase = begin("sim");
+  wait(10);
+  phase.update({ ...HALF, withoutCosts: true });
+  phase.end({ ...ROW, target: "sim" });
+  expect(screen()).toEqual(["sim ...", "sim: 50 %, simulated", "sim: done"]);
+});
