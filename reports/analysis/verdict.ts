@@ -404,7 +404,8 @@ function describeRanking(ranked: Ranked): string {
     );
   }
   const lead = describeRatio(compare(leader, second)!, next);
-  return `${first} was fastest${settled}: ${isShown(leader) ? `${value}, ` : ""}${lead}.${runnersUp}`;
+  const rate = isShown(leader) ? `${value}, ` : "";
+  return `${first} was fastest${settled}: ${rate}${lead}.${runnersUp}`;
 }
 
 function describeSharedPlace(ranked: Ranked, place: Place): string {

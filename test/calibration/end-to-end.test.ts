@@ -9,6 +9,7 @@ import type { Result } from "../../reports/model/result.ts";
 import { newDir } from "../bench/cli/new-dir.ts";
 import { cli } from "../bench/cli/run-cli.ts";
 import { writeEngineVariant } from "../support/changed-engine.ts";
+import { writeCostProfile } from "../support/cost-profile.ts";
 
 async function runExperiment(experiment: object) {
   const dir = newDir();
@@ -30,8 +31,11 @@ const IDENTICAL_ENTRIES = {
 };
 
 test("no output prefers one of two identical entries, and the result is publishable", async () => {
+  // With an error, the model would prevent any verdict.
+  const costs = writeCostProfile(newDir(), { error: { throughput: 0, p50: 0, p99: 0 } });
   const { out, dir, verdicts } = await runExperiment({
     ...IDENTICAL_ENTRIES,
+    cluster: { costs },
     repeat: 3,
     claims: ["one opsPerSec > two"],
     workload: { name: "workloada", records: 50, operations: 200, value: [10, 11, 12] },

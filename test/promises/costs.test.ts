@@ -70,7 +70,7 @@ test("a result records its costs, and a journal the digest of a built-in profile
   expect(countLines()).toBe(4);
 });
 
-test("a changed profile is measured again, noticed by a rerun, and refused by the gate", async () => {
+test("a changed profile is measured again, and reruns and the gate notice it", async () => {
   const { dir, file, out } = prepare();
   const costs = writeCostProfile(dir);
   const before = await run(file, "--costs", costs, "--out", out);

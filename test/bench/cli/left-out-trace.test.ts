@@ -7,7 +7,8 @@ import { newDir } from "./new-dir.ts";
 import { inProcessCli } from "./run-cli.ts";
 
 const SENTENCE = /^Inconclusive: 11\s% of the trace's data commands are left out/;
-const WINNER = /Recommended|\* recommended|Conclusive|\bwins\b|(is|was) (the )?fastest|Fastest/;
+const WINNER =
+  /Recommended|\* recommended|Conclusive|(?<!write-)\bwins\b|(is|was) (the )?fastest|Fastest/;
 
 /** Of its 100 data commands, `leftOut` are on a stream. */
 function writeCapture(leftOut: number): string {
