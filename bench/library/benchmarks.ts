@@ -3,7 +3,7 @@
 
 import type { Choice } from "../../reports/model/choice.ts";
 import type { TuningDocument } from "../../reports/model/choose.ts";
-import type { QuorumSweep } from "../../reports/model/quorum.ts";
+import type { QuorumSizing, QuorumSweep } from "../../reports/model/quorum.ts";
 import type { Result } from "../../reports/model/result.ts";
 import type { BenchEvent } from "../run/events.ts";
 import type { ChooseSpec, QuorumSpec } from "./command-types.ts";
@@ -66,6 +66,8 @@ export interface ChooseOutput {
 export interface QuorumOutput {
   /** The measured quorums and the recommendation, in the format of `quorum --json`. */
   readonly sweeps: Answers<QuorumSweep>;
+  /** With requirements and `rate`, `nodes` or several engines: the answers across those. */
+  readonly sizing: readonly QuorumSizing[];
   /** The underlying runs, which can be passed to `writeReport`. */
   readonly result: Result;
 }
@@ -143,9 +145,9 @@ export async function quorum(spec: QuorumSpec, options: BenchOptions = {}): Prom
   const { result, details } = await call.measure((session) => {
     return prepareQuorum(QUORUM_FIELDS.parse(spec), { dir: options.dir }, session);
   });
-  const { document } = details;
+  const { sizing = [], ...document } = details.document;
   const sweeps = "answers" in document ? document.answers : [{ ...document, factors: {} }];
-  return { sweeps, result };
+  return { sweeps, sizing, result };
 }
 
 /** Copies the arguments, because the caller may modify them while the call is still queued. */

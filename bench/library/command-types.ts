@@ -134,8 +134,8 @@ export interface QuorumSpec {
   /** --wan <time>: one-way latency between data centres, on sim and processes (default: 0) */
   readonly wan?: OneOrMore<string | number> | undefined;
   /**
-   * --target <target>: sim (virtual time), process, processes, or HOST:PORT,... of a running
-   * cluster (default: sim)
+   * --target <target>: sim (virtual time), process, processes, HOST:PORT,..., or
+   * cassandra://HOST:PORT (default: sim)
    */
   readonly target?: OneOrMore<string | number> | undefined;
   /** --latency <name|file>: lan, lnkd-ssd, lnkd-disk, ymmr, wan, or a file (default: lnkd-ssd) */
@@ -144,7 +144,7 @@ export interface QuorumSpec {
    * --workload <name,...>: a name, YCSB file, workload file, trace or model (default: write-read)
    */
   readonly workload?: OneOrMore<string | number> | undefined;
-  /** --engine <name,...>: storage engine of every node (default: memory) */
+  /** --engine <name>: storage engine of every node; a list compares them (default: memory) */
   readonly engine?: OneOrMore<string | number> | undefined;
   /** --conflicts <mode>: lww, dvv or vector-clock (default: lww) */
   readonly conflicts?: OneOrMore<string | number> | undefined;

@@ -13,6 +13,25 @@ const adviceSchema = z.object({
   writeLevel: z.string().optional(),
 });
 
+/** The answer across engines and numbers of nodes, for one value of each other listed setting. */
+const sizingSchema = z.object({
+  /** Those values, such as the workload. */
+  factors: factorsSchema,
+  /** Whether some combination meets the requirements. A longer run may settle `undecided`. */
+  status: z.enum(["met", "undecided", "unmet"]),
+  /** The recommended engine and its quorum; several if they differ by less than the error. */
+  engines: z.array(z.object({ engine: z.string(), advice: adviceSchema })),
+  /** The fewest nodes that meet the requirements; null if the measurements cannot show that. */
+  nodes: z.int().nullable(),
+  text: z.string(),
+  about: z.array(z.string()),
+  /** The arguments of the command that repeats a simulated answer on processes. */
+  confirm: z.array(z.string()).optional(),
+});
+
+/** Present with requirements and `--rate`, `--nodes` or several engines. */
+const sizingField = { sizing: z.array(sizingSchema).optional() };
+
 const sweepSchema = z.object({
   schemaVersion: z.literal(1),
   /** Where the cluster ran, as in `--target`. */
@@ -45,11 +64,12 @@ const sweepSchema = z.object({
   /** The recommendation as prose; absent if no requirements were given. */
   answer: answerSchema.optional(),
   /**
-   * With `--dc`: the number of nodes in each data centre (`centres`), the one-way latency between
-   * data centres (`wanMs`), and the levels that were skipped as impossible (`leftOut`).
+   * With `--dc`: the number of nodes in each data centre (`centres`), and the one-way latency
+   * between data centres (`wanMs`).
    */
   centres: z.record(z.string(), z.int()).optional(),
   wanMs: z.number().optional(),
+  /** Why some settings were skipped. Without `--dc`, it is absent if none was. */
   leftOut: z.array(z.string()).optional(),
 });
 
@@ -58,11 +78,12 @@ const sweepSchema = z.object({
  * values that distinguish it.
  */
 const answersSchema = z.object({
+  ...sizingField,
   answers: z.array(sweepSchema.extend({ factors: factorsSchema })),
 });
 
 /** The output of `quorum --json`. This is a public format: only additions are allowed. */
-export const quorumSchema = z.union([sweepSchema, answersSchema]);
+export const quorumSchema = z.union([sweepSchema.extend(sizingField), answersSchema]);
 
 /** The output of `--predict --json`. This is a public format: only additions are allowed. */
 export const predictionSchema = z.object({
@@ -95,6 +116,7 @@ export const predictionSchema = z.object({
 
 export type QuorumRow = z.infer<typeof quorumRowSchema>;
 export type AdvisedQuorum = z.infer<typeof adviceSchema>;
+export type QuorumSizing = z.infer<typeof sizingSchema>;
 export type QuorumSweep = z.infer<typeof sweepSchema>;
 /** One sweep over R and W, or `answers` with a sweep for each combination of the listed values. */
 export type QuorumDocument = z.infer<typeof quorumSchema>;

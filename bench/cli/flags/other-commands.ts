@@ -19,7 +19,8 @@ const ADVICE: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   engines: { "--shard": `for shards, ${IN_EXPERIMENT}`, "--deadline": FIXED_PLAN },
   quorum: {
     "--speed --time": `its runs end after --operations; for other loads, ${IN_EXPERIMENT}`,
-    "--store --shard": IN_EXPERIMENT,
+    "--store": `use --target cassandra://HOST:PORT; for other databases, ${IN_EXPERIMENT}`,
+    "--shard": IN_EXPERIMENT,
     "--trace --benchmarks": "use --workload",
     "--deadline": FIXED_PLAN,
   },

@@ -3,7 +3,7 @@
 import { loadEngine } from "../../../engines/registry.ts";
 import { loadCostProfile } from "../../costs/profile.ts";
 import type { Session } from "../../run/benchmark.ts";
-import { readJournalPlan } from "../../run/resume.ts";
+import { findFormerCosts } from "../../run/resume.ts";
 import type { Spec } from "../../spec/fields.ts";
 import { parseList, UsageError } from "../../system/usage.ts";
 
@@ -52,13 +52,8 @@ function findProfileError(costs: string | undefined, engine: string): UsageError
   }
 }
 
-/**
- * Whether the command resumes the journal, or repeats the result, of a release whose simulated
- * nodes had no costs. Later releases record `costs` for every simulation.
- */
-export function continuesWithoutCosts(spec: Spec, { out, earlier }: Session): boolean {
-  const recorded = readJournalPlan(out)?.spec ?? earlier?.experiment;
-  const { quorum } = (recorded ?? {}) as { readonly quorum?: Spec };
-  const isSimulated = [quorum?.target, spec.target ?? "sim"].every((target) => target === "sim");
-  return isSimulated && quorum!.costs === undefined && (spec.costs ?? "none") === "none";
+/** Replaces the default of `costs` if the command continues one of a release without costs. */
+export function withFormerCosts(spec: Spec, session: Session): Spec {
+  const costs = (spec.target ?? "sim") === "sim" ? findFormerCosts(session) : undefined;
+  return costs === undefined ? spec : { costs, ...spec };
 }

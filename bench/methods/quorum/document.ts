@@ -6,6 +6,7 @@ import type {
   AdvisedQuorum,
   QuorumDocument,
   QuorumRow,
+  QuorumSizing,
   QuorumSweep,
 } from "../../../reports/model/quorum.ts";
 import {
@@ -22,7 +23,10 @@ import { type Findings, hasRequirements } from "./findings.ts";
  * Returns a single answer as it is. Several answers are listed in `answers`, each with the settings
  * that distinguish it.
  */
-export function createDocument(answers: readonly Findings[]): QuorumDocument {
+export function createDocument(
+  answers: readonly Findings[],
+  sizing: QuorumSizing[],
+): QuorumDocument {
   const all = answers.map((findings) => {
     const { question, partial, survey, leftOut, warnings, advice, answer } = findings;
     const { values, run, cluster, requirements, factors } = question;
@@ -54,7 +58,7 @@ export function createDocument(answers: readonly Findings[]): QuorumDocument {
   });
   const [{ factors, ...first }] = all as [(typeof all)[0]];
   const isSingleAnswer = Object.keys(factors).length === 0;
-  return isSingleAnswer ? first : { answers: all };
+  return { ...(sizing.length > 0 && { sizing }), ...(isSingleAnswer ? first : { answers: all }) };
 }
 
 function summarizeChoice(
@@ -79,7 +83,7 @@ function summarizeDurability(
   };
 }
 
-function identifyQuorum({ r, w, level, readLevel, writeLevel }: QuorumRow): AdvisedQuorum {
+export function identifyQuorum({ r, w, level, readLevel, writeLevel }: QuorumRow): AdvisedQuorum {
   if (level !== null) return { r, w, level };
   return readLevel === undefined ? { r, w } : { r, w, readLevel, writeLevel };
 }

@@ -51,7 +51,7 @@ export function collectFindings(
   }
   const answer =
     advice && hasRequirements(question)
-      ? composeAnswer(advice, requirements, cluster, warnings)
+      ? composeAnswer(advice, requirements, cluster, warnings, leftOut)
       : undefined;
   return { ...findings, advice, answer, isWithheld: false };
 }

@@ -4,33 +4,39 @@
 //  2. For each question, a survey measures every 1 <= R, W <= N, or pairs of consistency levels
 //     (survey.ts). All runs of a question have the same seed.
 //  3. Each question is answered as soon as its survey has ended.
+//  4. Questions that differ only in the engine and the nodes get one common answer (sizing.ts).
 //
 // A survey chooses its next runs only from the rows measured so far. After an interruption it
 // therefore plans the same runs again, and finds the finished ones in the journal.
 
 import { loadEngine } from "../../../engines/registry.ts";
 import type { QuorumDocument } from "../../../reports/model/quorum.ts";
+import { formatFactors } from "../../plan/format-plan.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
 import { listTraces } from "../../plan/user-code.ts";
 import { hashInputs } from "../../plan/user-modules.ts";
 import type { Benchmark, Session } from "../../run/benchmark.ts";
 import { checkColdCacheSupport } from "../../run/cold.ts";
 import type { LoadSource } from "../../run/execute-trial.ts";
-import { checkResumableFolder } from "../../run/resume.ts";
+import { checkResumableFolder, readJournalPlan } from "../../run/resume.ts";
 import type { Scheduler } from "../../run/scheduler.ts";
 import type { Spec } from "../../spec/fields.ts";
 import { omitFileSizes } from "../../spec/workload-source.ts";
 import { checkDataFolder } from "../../system/folders.ts";
 import { UsageError } from "../../system/usage.ts";
-import { continuesWithoutCosts } from "./costs.ts";
+import { redactPasswords } from "../../system/without-passwords.ts";
+import { CASSANDRA, describeCassandra, inspectCassandra, isCassandraAddress } from "./cassandra.ts";
+import { describeSharedCores } from "./confirm.ts";
+import { withFormerCosts } from "./costs.ts";
 import { createDocument } from "./document.ts";
 import { collectFindings, type Findings, formatQuestionLabel } from "./findings.ts";
 import { describePlan, type PlannedQuestion, planQuestion } from "./plan.ts";
-import { parseQuestions, type Question } from "./questions.ts";
+import { countNodes, getSharedFactors, parseQuestions, type Question } from "./questions.ts";
 import { summarizeAnswers } from "./result.ts";
-import { completeSpec, QUORUM_FIELDS } from "./spec.ts";
+import { decideSizing, needsSizing, type Sizing } from "./sizing.ts";
+import { completeSpec, QUORUM_FIELDS, type QuorumValues } from "./spec.ts";
 import { QuorumSurvey, surveyQuestion } from "./survey.ts";
-import { measureSweep, type SweepOptions } from "./sweep.ts";
+import { runWithSharedSweeps, type Sweep, type SweepOptions, type SweepOutcome } from "./sweep.ts";
 
 export interface QuorumOptions {
   /** The parent of the temporary folders for data. Default: `results`. */
@@ -42,7 +48,9 @@ export interface QuorumOptions {
   readonly outputFlags?: Readonly<Record<string, unknown>>;
   /** The credentials of `--tls`, for a running cluster. */
   readonly source?: LoadSource | undefined;
-  /** Receives the answer to each question before the next one is measured. */
+  /** Replaces the connection to a server, in tests. */
+  readonly inspectCassandra?: typeof inspectCassandra;
+  /** Receives the answer to each question as soon as it is known, unless there are `sizings`. */
   readonly onAnswer?: ((findings: Findings) => void) | undefined;
 }
 
@@ -51,21 +59,31 @@ export interface QuorumDetails {
   readonly document: QuorumDocument;
   /** One entry for each question that was started; never empty. */
   readonly answers: readonly Findings[];
+  /** The complete answers across engines and nodes; undefined if the spec asks for none. */
+  readonly sizings: readonly Sizing[] | undefined;
 }
 
 export async function prepareQuorum(
   spec: Spec,
-  { dir, outputFlags, source, onAnswer }: QuorumOptions,
+  {
+    dir,
+    outputFlags,
+    source,
+    onAnswer,
+    inspectCassandra: inspect = inspectCassandra,
+  }: QuorumOptions,
   session: Session,
 ): Promise<Benchmark<QuorumDetails>> {
-  const isFormer = continuesWithoutCosts(spec, session);
-  const values = completeSpec(isFormer ? { ...spec, costs: "none" } : spec);
-  const questions = await parseQuestions(values);
-  const sources = questions.map((question) => question.source);
-  for (const line of new Set(sources.flatMap(({ warnings }) => warnings))) session.warn(line);
-  if (Number(values.staleness) === 1) {
-    session.warn(`--staleness ${values.staleness} means 100 % of the reads; write 1%, or 100%`);
-  }
+  spec = withFormerCosts(spec, session);
+  const given = completeSpec(spec);
+  const cassandra = isCassandraAddress(given.target)
+    ? await inspect(given.target, session.isDryRun)
+    : undefined;
+  const values = cassandra
+    ? { ...given, ...describeCassandra(cassandra), ...spec, target: redactPasswords(given.target) }
+    : given;
+  const questions = await parseQuestions(values, cassandra);
+  for (const line of listWarnings(values, questions)) session.warn(line);
   const representativeRuns = questions.map(({ run }) => run);
   const { seed, target, cold } = representativeRuns[0]!;
   if (source !== undefined && target !== "remote") {
@@ -74,18 +92,19 @@ export async function prepareQuorum(
     );
   }
   await session.allowMemoryLimits(representativeRuns);
-  if (target !== "sim") for (const { engine } of representativeRuns) await loadEngine(engine);
+  if (target !== "sim" && !cassandra)
+    for (const { engine } of representativeRuns) await loadEngine(engine);
   if (!session.isDryRun) checkResumableFolder(session.out);
   // A simulation has no data on disk.
   const dataParent = target === "sim" ? process.cwd() : checkDataFolder(session, "--dir", dir);
   if (cold) checkColdCacheSupport(dataParent);
-  const sweepOptions = { dataParent, source };
   const planned = await Promise.all(questions.map(planQuestion));
-  const recorded = recordSpec(spec, questions, isFormer);
+  const recorded = recordSpec(spec, questions, session);
   return {
     dataParent,
     spec: recorded,
     engines: representativeRuns,
+    externalStores: cassandra ? [{ name: CASSANDRA, version: cassandra.version }] : [],
     withCode: values.withCode,
     plan: {
       runs: planned.flatMap(({ runs }) => runs).map((run, index) => ({ ...run, index })),
@@ -95,33 +114,34 @@ export async function prepareQuorum(
     journal: { spec: { ...recorded, ...identifyTraces(representativeRuns) } },
     describe: (scheduler) => describePlan(planned, scheduler),
     async measure(scheduler) {
-      const answers: Findings[] = [];
-      let failure: unknown;
-      for (const plannedQuestion of planned) {
-        if (planned.length > 1)
-          session.warn(`measuring ${formatQuestionLabel(plannedQuestion.question)}`);
-        const findings = await answerQuestion(plannedQuestion, scheduler, session, sweepOptions);
-        answers.push(findings);
-        onAnswer?.(findings);
-        failure = findings.survey.failure;
-        if (session.signal.aborted || failure !== undefined) break;
-      }
-      const summary = summarizeAnswers(values, answers);
-      return {
-        ...summary,
-        config: { ...summary.config, ...outputFlags },
-        kind: "quorum",
-        seed,
-        skipped: [],
-        partial: answers.length < planned.length || answers.some(({ partial }) => partial),
-        failure,
-        details: { document: createDocument(answers), answers },
-      };
+      const isSized = needsSizing(questions);
+      const options = { dataParent, source, onAnswer: isSized ? undefined : onAnswer };
+      const groups = await answerQuestions(planned, scheduler, session, options);
+      const { config, ...summary } = summarizeGroups(values, groups, isSized);
+      const { answers } = summary.details;
+      const partial = answers.length < planned.length || answers.some((each) => each.partial);
+      return { ...summary, config: { ...config, ...outputFlags }, seed, partial };
     },
   };
 }
 
-function recordSpec(spec: Spec, questions: readonly Question[], isFormer: boolean) {
+function summarizeGroups(values: QuorumValues, groups: readonly Findings[][], isSized: boolean) {
+  const answers = groups.flat();
+  const complete = groups.filter((group) => group.every(({ partial }) => !partial));
+  const sizings = isSized ? complete.map(decideSizing) : undefined;
+  const sizing = (sizings ?? []).map(({ document }) => document);
+  return {
+    ...summarizeAnswers(values, answers, sizing),
+    kind: "quorum" as const,
+    skipped: [],
+    failure: findFailure(answers),
+    details: { document: createDocument(answers, sizing), answers, sizings },
+  };
+}
+
+function recordSpec(spec: Spec, questions: readonly Question[], { out }: Session) {
+  const begun = readJournalPlan(out);
+  const isFormer = begun !== undefined && !begun.knowsCosts && spec.costs === "none";
   const { target } = questions[0]!.run;
   return QUORUM_FIELDS.record(spec, {
     targets: [target],
@@ -129,9 +149,10 @@ function recordSpec(spec: Spec, questions: readonly Question[], isFormer: boolea
       ...omitFileSizes(questions.map(({ source }) => source)),
       // Only simulated runs have a latency model.
       ...(target !== "sim" && { latency: undefined }),
+      ...(target === "store" && { engine: undefined, n: undefined, conflicts: undefined }),
       ...(spec.rate && { clients: undefined, operations: undefined, records: undefined }),
     },
-    // A journal resumes only with the spec that it has recorded.
+    // The journal of a release without costs resumes only with the spec that it has recorded.
     replaced: isFormer ? { costs: undefined } : {},
   });
 }
@@ -142,16 +163,54 @@ function identifyTraces(runs: readonly PlannedRun[]) {
   return traces.length === 0 ? {} : { traces };
 }
 
-async function answerQuestion(
-  { question, leftOut }: PlannedQuestion,
+/** Returns the findings in groups that differ only in their engine and their number of nodes. */
+async function answerQuestions(
+  planned: readonly PlannedQuestion[],
   scheduler: Scheduler,
   session: Session,
-  sweepOptions: SweepOptions,
+  options: SweepOptions & Pick<QuorumOptions, "onAnswer">,
+): Promise<Findings[][]> {
+  for (const reason of new Set(planned.flatMap(({ leftOut }) => leftOut)))
+    session.warn(`skipped: ${reason}`);
+  const groups = Map.groupBy(planned, ({ question }) => formatFactors(getSharedFactors(question)));
+  const answered: Findings[][] = [];
+  for (const [label, group] of groups) {
+    if (groups.size > 1) session.warn(`measuring ${label}`);
+    const tasks = group.map((each) => answerQuestion.bind(undefined, each, session.signal));
+    const answers = await runWithSharedSweeps(tasks, scheduler, session, options);
+    answered.push(answers);
+    for (const findings of answers) options.onAnswer?.(findings);
+    if (session.signal.aborted || findFailure(answers) !== undefined) break;
+  }
+  return answered;
+}
+
+async function answerQuestion(
+  { question, leftOut }: PlannedQuestion,
+  signal: AbortSignal,
+  measure: (sweep: Sweep) => Promise<SweepOutcome>,
 ): Promise<Findings> {
-  for (const reason of leftOut) session.warn(`skipped: ${reason}`);
-  const options = { ...sweepOptions, scope: formatQuestionLabel(question) };
-  const sweep = (runs: readonly PlannedRun[]) => measureSweep(runs, scheduler, session, options);
-  const survey = new QuorumSurvey({ ...question, sweep, signal: session.signal });
+  const scope = formatQuestionLabel(question);
+  const survey = new QuorumSurvey({
+    ...question,
+    sweep: (runs) => measure({ runs, scope }),
+    signal,
+  });
   await surveyQuestion(survey, question);
   return collectFindings(question, survey, leftOut);
+}
+
+function findFailure(answers: readonly Findings[]): unknown {
+  return answers.find(({ survey }) => survey.failure !== undefined)?.survey.failure;
+}
+
+function listWarnings({ staleness, target }: QuorumValues, questions: readonly Question[]) {
+  const shared = describeSharedCores(Math.max(...questions.map(countNodes)));
+  return new Set([
+    ...questions.flatMap(({ source }) => source.warnings),
+    ...(Number(staleness) === 1
+      ? [`--staleness ${staleness} means 100 % of the reads; write 1%, or 100%`]
+      : []),
+    ...(target === "processes" && shared ? [`${shared}, so more nodes add no capacity`] : []),
+  ]);
 }

@@ -3,6 +3,7 @@
 
 import type { ConflictMode } from "../../../cluster/keyspace.ts";
 import { LEVELS, type Level } from "../../../cluster/replication/consistency.ts";
+import { formatCountWithNoun } from "../../../reports/text/format.ts";
 import { DEFAULT_CENTRE } from "../../measure/centres.ts";
 import { deduplicateRuns, type Factors } from "../../plan/factors.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
@@ -21,7 +22,9 @@ import { LATENCY_MODEL_NAMES } from "../../staleness/latency-model.ts";
 import { type MeasuredCluster, sumCentreCounts } from "../../stores/measured-cluster.ts";
 import { TraceCache } from "../../system/trace-source.ts";
 import { parseChoice, parseList, UsageError } from "../../system/usage.ts";
+import { redactPasswords } from "../../system/without-passwords.ts";
 import type { QuorumRequirements } from "./advice.ts";
+import { type CassandraCluster, isCassandraAddress, planOnCassandra } from "./cassandra.ts";
 import { assignCosts } from "./costs.ts";
 import { explainImpossibleLevel, type Quorum, sortLevels } from "./pairs.ts";
 import { QUORUM_FIELDS, type QuorumValues } from "./spec.ts";
@@ -60,7 +63,10 @@ export interface Question {
 }
 
 /** Returns one question for each combination of field values. Rejects with UsageError. */
-export async function parseQuestions(values: QuorumValues): Promise<Question[]> {
+export async function parseQuestions(
+  values: QuorumValues,
+  cassandra?: CassandraCluster,
+): Promise<Question[]> {
   checkCombinationCount(values);
   const traces = new TraceCache();
   const engines = parseList("--engine", values.engine);
@@ -71,7 +77,11 @@ export async function parseQuestions(values: QuorumValues): Promise<Question[]> 
   const parsing = combineFlags(values, isList).map(async ({ flags }) => {
     const values = { ...flags, ...(costs && { costs: costs.get(flags.engine)! }) };
     const planned = await planCombination(values, traces);
-    const run = planned.planRun(R1_W1);
+    const planRun = (quorum: Quorum) => {
+      const run = planned.planRun(quorum);
+      return cassandra === undefined ? run : planOnCassandra(run, cassandra);
+    };
+    const run = planRun(R1_W1);
     const cluster = run.cluster!;
     const [levels, requirements] = [
       parseLevels(values, cluster),
@@ -80,7 +90,7 @@ export async function parseQuestions(values: QuorumValues): Promise<Question[]> 
     // The name of a file stands for all the settings that come from it.
     const alias = hasFiles && { "workload.as": values.workload };
     const combination = { ...planned.combination, ...alias };
-    return { ...planned, combination, values, run, cluster, levels, requirements };
+    return { ...planned, planRun, combination, values, run, cluster, levels, requirements };
   });
   const all = deduplicateRuns(await Promise.all(parsing));
   const derived = listDerivedFactors(values);
@@ -88,6 +98,16 @@ export async function parseQuestions(values: QuorumValues): Promise<Question[]> 
     const own = Object.entries(question.factors).filter(([name]) => !derived.includes(name));
     return { ...question, factors: Object.fromEntries(own) };
   });
+}
+
+/** Returns the factors that the questions of one answer share (sizing.ts). */
+export function getSharedFactors({ factors }: Question): Factors {
+  const { engine: _, nodes: __, ...shared } = factors;
+  return shared;
+}
+
+export function countNodes({ cluster }: Question): number {
+  return sumCentreCounts(cluster.nodes);
 }
 
 /** Returns the settings that vary only as a consequence of others. */
@@ -218,12 +238,14 @@ function parseLevels(
 
 /** Parses `--target`: the name of a target, or the addresses of a running cluster. */
 function parseTarget({ target }: QuorumValues): Pick<PlannedRun, "target" | "addresses"> {
+  if (isCassandraAddress(target)) return { target: "store" };
   const addresses = target.split(",").map((part) => part.trim());
   if (addresses.every((part) => ADDRESS.test(part))) return { target: "remote", addresses };
   const name = TARGETS.find((candidate) => candidate === target);
   if (name !== undefined) return { target: name };
   throw new UsageError(
-    `--target must be ${TARGETS.join(", ")}, or node addresses (HOST:PORT,...), got "${target}"`,
+    `--target must be ${TARGETS.join(", ")}, node addresses (HOST:PORT,...) or ` +
+      `cassandra://HOST:PORT, got "${redactPasswords(target)}"`,
   );
 }
 
@@ -270,7 +292,7 @@ function parseStaleness(text: string): number {
 
 function parseLoss(
   survive: string,
-  { dc }: QuorumValues,
+  { dc, target }: QuorumValues,
   { replicas }: MeasuredCluster,
 ): QuorumRequirements {
   if (survive.includes(",")) {
@@ -285,6 +307,14 @@ function parseLoss(
   const totalReplicas = sumCentreCounts(replicas);
   if (kind === "nodes" && count < totalReplicas) return { surviveNodes: count };
   if (kind === "dc" && dc !== undefined && count < counts.length) return { surviveCentres: count };
+  if (kind !== undefined && isCassandraAddress(target)) {
+    const replicaCount = formatCountWithNoun(totalReplicas, "replica");
+    const centres = formatCountWithNoun(counts.length, "data centre");
+    throw new UsageError(
+      `--survive ${survive}: Cassandra keeps only ${replicaCount} of a key, in ${centres}; ` +
+        "lower or remove it",
+    );
+  }
   const fix =
     dc === undefined
       ? "use nodes=K, where K is at least 1 and less than --n, or dc=K together with --dc"

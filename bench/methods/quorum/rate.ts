@@ -42,8 +42,9 @@ export function listRateWarnings(rows: readonly Row[], clientsNeeded = 0): strin
   ].filter((text) => text !== undefined);
 }
 
-/** A late generator also delays requests, but leaves most clients free. */
+/** Even waits that build no backlog raise the p99. A late generator leaves most clients free. */
 function waitsForClients({ loop, concurrency, perOperation }: Row): boolean {
+  if (loop.kind === "open" && loop.backlog === "too few clients") return true;
   return perOperation.some(({ service, response }) => {
     if (loop.kind !== "open" || !service || !response) return false;
     const inFlight = (loop.ratePerSec * service.p99) / 1e9;

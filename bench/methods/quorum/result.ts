@@ -2,8 +2,11 @@
 // question, that is, per combination of the settings that the user listed (questions.ts). An answer
 // has a headline (`text`), details (`about`) and the rejected settings (`others`).
 
+import type { QuorumSizing } from "../../../reports/model/quorum.ts";
 import type { Row } from "../../../reports/model/result.ts";
+import { formatCommand } from "../../../reports/text/format.ts";
 import type { ResultInputs } from "../../measure/result.ts";
+import { formatFactors } from "../../plan/format-plan.ts";
 import { mergeConfigs } from "../../run/config.ts";
 import { toClusterFactors } from "../../stores/measured-cluster.ts";
 import { type Findings, formatQuestionLabel, hasRequirements } from "./findings.ts";
@@ -14,6 +17,7 @@ import { toStoredAdvice } from "./stored-advice.ts";
 export function summarizeAnswers(
   values: QuorumValues,
   answers: readonly Findings[],
+  sizing: readonly QuorumSizing[],
 ): Pick<ResultInputs, "title" | "config" | "rows" | "answer" | "quorumAdvice"> {
   const configs = answers.map(({ question: { values, run } }) => {
     const { workload, clients, seed } = run;
@@ -31,7 +35,7 @@ export function summarizeAnswers(
     title: formatTitle(values),
     config: mergeConfigs(configs),
     rows: answers.flatMap(labelRows),
-    answer: answers.length === 1 ? answers[0]!.answer : combineAnswers(answers),
+    answer: addSizing(answers.length === 1 ? answers[0]!.answer : combineAnswers(answers), sizing),
     quorumAdvice: listStoredAdvice(answers),
   };
 }
@@ -58,6 +62,24 @@ function labelRows({ question: { factors }, survey }: Findings): Row[] {
     const quorum = level === undefined ? { r: r!, w: w! } : { level };
     return { ...row, factors: { ...factors, ...quorum } };
   });
+}
+
+export function formatSizing({ factors, text }: QuorumSizing): string {
+  const label = formatFactors(factors);
+  return label === "" ? text : `${label}: ${text}`;
+}
+
+/** The answers across engines and nodes come first, and replace a mere introduction. */
+function addSizing(answer: ResultInputs["answer"], sizing: readonly QuorumSizing[]) {
+  if (answer === undefined || sizing.length === 0) return answer;
+  const lines = sizing.flatMap((each) => {
+    const command = each.confirm && `To confirm: ringbench ${formatCommand(each.confirm)}`;
+    return [formatSizing(each), ...each.about, ...(command ? [command] : [])];
+  });
+  const names = Object.keys(sizing[0]!.factors).join(" and ");
+  const [text, ...about] = names === "" ? lines : [`The answer for each ${names}:`, ...lines];
+  if (answer.text.endsWith(":")) return { text: text!, about, others: answer.about };
+  return { ...answer, text: text!, about: [...new Set([...about, ...answer.about])] };
 }
 
 function combineAnswers(answers: readonly Findings[]): ResultInputs["answer"] {

@@ -3,6 +3,7 @@
 import { type Spec, SpecFields, WITH_CODE, WORKLOAD } from "../../spec/fields.ts";
 import { LATENCY_MODEL_NAMES } from "../../staleness/latency-model.ts";
 import { parseList, UsageError } from "../../system/usage.ts";
+import { checkCassandraSpec, isCassandraAddress } from "./cassandra.ts";
 import { DEFAULT_CLIENTS, DEFAULT_OPERATIONS } from "./rate.ts";
 
 const LIST = { isList: true } as const;
@@ -30,7 +31,7 @@ export const QUORUM_FIELDS = new SpecFields(
     },
     {
       flag: "--target <target>",
-      text: "sim (virtual time), process, processes, or HOST:PORT,... of a running cluster",
+      text: "sim (virtual time), process, processes, HOST:PORT,..., or cassandra://HOST:PORT",
       default: "sim",
     },
     {
@@ -39,7 +40,11 @@ export const QUORUM_FIELDS = new SpecFields(
       default: "lnkd-ssd",
     },
     { ...WORKLOAD, default: "write-read" },
-    { flag: "--engine <name,...>", text: "storage engine of every node", default: "memory" },
+    {
+      flag: "--engine <name>",
+      text: "storage engine of every node; a list compares them",
+      default: "memory",
+    },
     { flag: "--conflicts <mode>", text: "lww, dvv or vector-clock", default: "lww" },
     { flag: "--p99 <ms>", text: "limit for the 99th percentile of reads and writes" },
     { flag: "--read-p99 <ms>", text: "the same limit, for reads only" },
@@ -109,6 +114,7 @@ export interface QuorumValues {
 export function completeSpec(spec: Spec): QuorumValues {
   const values = QUORUM_FIELDS.withDefaults<QuorumValues>(spec);
   const { target, dc, wan, durable, survive } = values;
+  if (isCassandraAddress(target)) checkCassandraSpec(spec);
   if (durable && survive.length === 0) {
     throw new UsageError(
       "--durable requires a loss that writes must survive; add --survive nodes=1 or --survive dc=1",

@@ -3,6 +3,7 @@
 import { isCatalogueName } from "../../../workloads/catalogue.ts";
 import { WorkloadError } from "../../../workloads/errors.ts";
 import { WRITE_READ } from "../../../workloads/patterns/steady.ts";
+import { OperationKind } from "../../../workloads/workload.ts";
 import { makeWorkload } from "../../measure/shared-workload.ts";
 import { getSingleCombination, getSingleRun } from "../../plan/combinations.ts";
 import { findBatchProblem } from "../../plan/engine-limits.ts";
@@ -74,6 +75,8 @@ async function planWithDefaults(
   const sample = makeWorkload(toSharedWorkload({ ...baseRun, seed }), undefined, traces.open);
   const problem = findBatchProblem({ target }, sample, { atomicBatch: false }, "a cluster");
   if (problem !== undefined) throw new UsageError(`${problem}, which ${given} requires`);
+  if (target === "store" && sample.kinds.includes(OperationKind.scan))
+    throw new UsageError(`Cassandra cannot scan keys in order, which ${given} requires`);
   const unused = `${given}: quorum ignores target and maxexecutiontime; --operations ends its runs`;
   const notes = source.kind === "trace" ? traces.open(given).notes : [];
   const warnings = [

@@ -165,6 +165,7 @@ async function openStore(connection: CassandraConnection): Promise<ServedStore> 
     clients: [new CassandraClient(client, hostPort, use)],
     version,
     copies: countReplicas(replicas),
+    replication,
     durability,
     // The consistency guarantee. "fresh" means that a read sees the last acknowledged write.
     promise: usesPaxos ? "linearizable" : isFresh ? "fresh" : "eventual",

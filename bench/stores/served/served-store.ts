@@ -83,6 +83,8 @@ export interface ServedStore extends ServedSpace {
   readonly version: string;
   /** The number of servers that hold each record when all servers are healthy. */
   readonly copies: number;
+  /** Those copies by data centre, if the store has data centres. */
+  readonly replication?: Readonly<Record<string, number>>;
   /** The total number of servers, if not every server holds every record. Default: `copies`. */
   readonly servers?: number;
   /** The durability of an acknowledged write on each replica, given the server's configuration. */

@@ -25,8 +25,10 @@ import {
   type QuorumFlags,
   readQuorumSpec,
 } from "./flags.ts";
-import { formatAnswer, formatOverview } from "./output.ts";
+import { formatAnswer, formatOverview, formatSizings } from "./output.ts";
 import { printPrediction } from "./predict.ts";
+
+const EXIT_BY_STATUS = { met: Exit.ok, unmet: Exit.bad, undecided: Exit.inconclusive };
 
 export function createQuorumCommand(context: CliContext, done: (exit: Exit) => void): Command {
   return defineQuorumFlags().action(async (flags: QuorumFlags, command: Command) => {
@@ -57,11 +59,15 @@ function measure(
       const options = { outputFlags, source, onAnswer: json ? undefined : onAnswer };
       return prepareQuorum(spec, options, session);
     },
-    print: ({ result, details: { document, answers } }) => {
+    print: ({ result, details: { document, answers, sizings } }) => {
       if (json) context.out(`${JSON.stringify(document)}\n`);
-      else printLines(context, formatOverview(answers));
+      else if (sizings === undefined) printLines(context, formatOverview(answers));
+      else printLines(context, formatSizings(sizings, answers, context));
       const exit = reportClaims(context, result, json);
-      return exit === Exit.ok ? (Math.max(...answers.map(chooseExitCode)) as Exit) : exit;
+      const codes =
+        sizings?.map(({ document }) => EXIT_BY_STATUS[document.status]) ??
+        answers.map(chooseExitCode);
+      return exit === Exit.ok ? (Math.max(Exit.ok, ...codes) as Exit) : exit;
     },
     suggest: (finished, { answers }) => suggestAfterQuorum(finished, answers),
   });

@@ -15,6 +15,8 @@ const EXAMPLE = `
 Examples:
   $ ringbench quorum --latency wan
   $ ringbench quorum --n 3 --latency lnkd-disk --p99 50 --staleness 0.001 --survive nodes=1
+  $ ringbench quorum --engine lsm,rocksdb --workload workloada --rate 20k --nodes 3,6 --p99 20
+  $ ringbench quorum --slow 4 --hedge off,on --rate 5k --p99 20
   $ ringbench quorum --n 5 --target process --engine lsm --workload workloada --out results/quorum
   $ ringbench quorum --dc eu:3,us:3,ap:3 --wan 40ms --staleness 0 --survive dc=1
   $ ringbench quorum --dc eu:3,us:3,ap:3 --wan 40ms --survive dc=1 --survive nodes=2 --durable
@@ -29,8 +31,9 @@ Real nodes are measured at every R and W, in virtual time unless --target is set
 counted, and shown next to the model's prediction for the same latencies.
 With --dc, clients run in every data centre, and consistency levels replace R and W; pairs of
 levels that cannot be the best are skipped.
-Lists of values, such as --clients 16,64, produce one recommendation for each combination.
-How to choose: docs/guides/quorums.md. The model: docs/concepts/pbs.md.
+Lists of values, such as --clients 16,64, produce one recommendation for each combination;
+lists of engines and nodes are compared instead, and --costs then takes a list of files.
+How to choose: docs/guides/quorums.md and sizing.md. The model: docs/concepts/pbs.md.
 
 Latencies:
   lan        machines in a rack

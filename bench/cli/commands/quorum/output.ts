@@ -1,7 +1,9 @@
 // Formats the output of `quorum`: one recommendation for each "question", which is a combination of
 // the listed flag values. A question's `survey` holds its measurements of the quorum settings.
 
-import { formatTable, type TextLine } from "../../../../reports/text/table.ts";
+import { formatCommand, formatNanoseconds } from "../../../../reports/text/format.ts";
+import { explainLostUpdates } from "../../../../reports/text/lost-updates.ts";
+import { formatTable, type TextLine, withStyle } from "../../../../reports/text/table.ts";
 import {
   isDurable,
   type QuorumAdvice,
@@ -13,6 +15,10 @@ import {
   formatQuestionLabel,
   hasRequirements,
 } from "../../../methods/quorum/findings.ts";
+import { formatSizing } from "../../../methods/quorum/result.ts";
+import type { Sizing } from "../../../methods/quorum/sizing.ts";
+import type { CliContext } from "../../context.ts";
+import { getOutputWidth } from "../../terminal/print-lines.ts";
 import { formatPartialSweep, formatSweep } from "./table.ts";
 
 const QUORUM_HINT = "For a recommendation, add limits: --p99 MS --staleness P --survive nodes=1";
@@ -22,11 +28,42 @@ export function formatAnswer(
   width: number,
 ): TextLine[] {
   const name = formatQuestionLabel(question);
+  const runs = survey.listRuns().map(({ row }) => row);
   const lines =
     advice === undefined
-      ? formatPartialSweep(survey.summarize(true), survey.settings, width)
-      : formatSweep(advice, warnings, width, answer);
+      ? formatPartialSweep(survey.summarize(true), survey.settings, width, runs)
+      : formatSweep(advice, warnings, width, answer, runs);
   return name === "" ? lines : [`${name}:`, ...lines, ""];
+}
+
+/**
+ * Formats the answers across engines and nodes, and then the combinations. Only a recommended
+ * combination keeps its details, which would bury the answer if all had them.
+ */
+export function formatSizings(
+  sizings: readonly Sizing[],
+  answers: readonly Findings[],
+  context: CliContext,
+): TextLine[] {
+  const top = sizings.flatMap(({ document }) => {
+    const { about, confirm } = document;
+    const command = confirm && `  ${context.program} ${formatCommand(confirm)}`;
+    const details = [...about, ...(command ? ["To confirm it on processes:", command] : [])];
+    return [withStyle("bold", formatSizing(document)), ...details.map((line) => `  ${line}`), ""];
+  });
+  const tables = answers.flatMap((findings) => {
+    const hasDetails = answers.length === 1 || sizings.some(({ leader }) => leader === findings);
+    const { advice, answer, warnings } = findings;
+    const best = advice?.best && `The best setting here is ${formatQuorumName(advice.best)}.`;
+    const brief = answer && { text: best ?? answer.text, about: [...warnings], others: [] };
+    const shown = hasDetails ? findings : { ...findings, answer: brief };
+    return formatAnswer(shown, getOutputWidth(context));
+  });
+  // Each table names its profile, but lost updates need to be explained only once.
+  const runs = answers.map(({ survey }) => survey.listRuns().map(({ row }) => row));
+  const explanations = new Set<TextLine | undefined>(runs.map(explainLostUpdates));
+  const once = tables.filter((line, i) => !explanations.has(line) || tables.indexOf(line) === i);
+  return [...top, ...(answers.length > 1 ? [...formatOverview(answers), ""] : []), ...once];
 }
 
 /**
@@ -45,9 +82,11 @@ export function formatOverview(answers: readonly Findings[]): TextLine[] {
     return [
       ...names.map((name) => String(factors[name] ?? "")),
       formatAdvice(advice, requirements),
+      formatNanoseconds(advice?.best?.readLatencyNs.p99 || undefined),
+      formatNanoseconds(advice?.best?.writeLatencyNs.p99 || undefined),
     ];
   });
-  return formatTable({ head: [...names, "answer"], rows: lines });
+  return formatTable({ head: [...names, "answer", "read p99", "write p99"], rows: lines });
 }
 
 function formatAdvice(advice: QuorumAdvice | undefined, requirements: QuorumRequirements): string {

@@ -120,7 +120,7 @@ describe("the nodes of earlier releases had no costs", () => {
   const SMALL = ["--n", "2", "--operations", "100"];
   const removeCosts = (file: string) => {
     const text = fs.readFileSync(file, "utf8");
-    fs.writeFileSync(file, text.replace(/,\s*"costs": ?"none"/g, ""));
+    fs.writeFileSync(file, text.replace(/,\s*("costs": ?"none"|"knowsCosts":true)/g, ""));
   };
   async function listCosts(...args: string[]) {
     const fake = createFakeExecutor();
@@ -145,5 +145,14 @@ describe("the nodes of earlier releases had no costs", () => {
     await listCosts("quorum", ...SMALL, "--costs", "none", "--out", out);
     removeCosts(file);
     expect(await listCosts("run", file, "--out", `${out}-2`)).toEqual(Array(4).fill("none"));
+  });
+
+  test("so their saved command runs without, unlike one of today", async () => {
+    const dir = newDir();
+    const file = path.join(dir, "saved.yaml");
+    await listCosts("quorum", "--n", "1", "--operations", "100", "--save", file);
+    expect(await listCosts("run", file, "--out", path.join(dir, "new"))).toEqual(["auto"]);
+    fs.writeFileSync(file, "quorum: {n: 1, operations: 100}");
+    expect(await listCosts("run", file, "--out", path.join(dir, "old"))).toEqual(["none"]);
   });
 });

@@ -1,0 +1,68 @@
+// Writes the command that repeats a simulated answer of `quorum` on real processes.
+
+import os from "node:os";
+import type { QuorumRow } from "../../../reports/model/quorum.ts";
+import { formatCountWithNoun } from "../../../reports/text/format.ts";
+import { getFlagName, getSpecName, type Spec } from "../../spec/fields.ts";
+import { isPipe } from "../../system/piped-traces.ts";
+import type { Findings } from "./findings.ts";
+import { countNodes } from "./questions.ts";
+import { QUORUM_FIELDS } from "./spec.ts";
+
+/** Returns undefined if each node and the load generator have a core of their own. */
+export function describeSharedCores(nodes: number): string | undefined {
+  const cores = os.availableParallelism();
+  if (nodes + 1 <= cores) return undefined;
+  const [busy, available] = [
+    formatCountWithNoun(nodes, "node"),
+    formatCountWithNoun(cores, "core"),
+  ];
+  return `${busy} and the load generator share the ${available} of this machine`;
+}
+
+/**
+ * Returns the arguments of the command, and what it cannot confirm. Returns undefined if the answer
+ * is not simulated, or if its trace came from a pipe, which cannot be read again.
+ *
+ * @param tied the recommended combinations, which differ only in their engine
+ */
+export function planConfirmation(tied: readonly Findings[]) {
+  const { question } = tied[0]!;
+  const { values, run } = question;
+  if (run.target !== "sim" || (run.workload.trace && isPipe(run.workload.trace))) return undefined;
+  const rows = tied.map(({ advice }) => advice!.best!);
+  const engine = tied.map((each) => each.question.run.engine).join();
+  const flags: Partial<Spec> = {
+    ...(values as unknown as Spec),
+    ...{ engine, latency: undefined, costs: undefined, target: undefined },
+    readLevel: joinLevels(rows, (row) => row.readLevel ?? findLevel(row.r, row)),
+    writeLevel: joinLevels(rows, (row) => row.writeLevel ?? findLevel(row.w, row)),
+  };
+  const args = QUORUM_FIELDS.all.flatMap((field) => {
+    const [flag, value] = [`--${getFlagName(field)}`, flags[getSpecName(field)]];
+    if (value === undefined || value === field.default) return [];
+    return value === true ? [flag] : [value].flat().flatMap((each) => [flag, each]);
+  });
+  const shared = describeSharedCores(countNodes(question));
+  const notes = [
+    values.latency !== "lan" &&
+      `Processes have this machine's network and disk, not the latencies of ${values.latency}.`,
+    shared &&
+      `On processes, ${shared}, so the command below may miss the limits, and will give no node ` +
+        `count. Run it on ${countNodes(question) + 1} cores or more.`,
+  ].filter((note) => typeof note === "string");
+  return { args: ["quorum", "--target", "processes", ...args], notes };
+}
+
+/** Returns undefined, which stands for all levels, if a row has none. */
+function joinLevels(rows: readonly QuorumRow[], getLevel: (row: QuorumRow) => string | undefined) {
+  const levels = new Set(rows.map(getLevel));
+  return levels.has(undefined) ? undefined : [...levels].join();
+}
+
+/** Returns the level that waits for this many replicas in one data centre, if there is one. */
+function findLevel(count: number, { n }: QuorumRow): string | undefined {
+  if (count === 1) return "ONE";
+  if (count === Math.floor(n / 2) + 1) return "QUORUM";
+  return count === n ? "ALL" : ["TWO", "THREE"][count - 2];
+}

@@ -1,0 +1,165 @@
+// Tests the one answer that `quorum` gives across engines and numbers of nodes. The speeds are
+// planted, except where a printed command is run.
+
+import { execFileSync } from "node:child_process";
+import fs from "node:fs";
+import os from "node:os";
+import path from "node:path";
+import { describe, expect, test } from "vitest";
+import type { PlannedRun } from "../../../../../bench/plan/planned-run.ts";
+import { sumCentreCounts } from "../../../../../bench/stores/measured-cluster.ts";
+import type { QuorumSizing } from "../../../../../reports/model/quorum.ts";
+import { parseResult, type Row } from "../../../../../reports/model/result.ts";
+import { makeCostProfile } from "../../../../support/cost-profile.ts";
+import { createFakeExecutor, type FakeOptions } from "../../../../support/fake-executor.ts";
+import { newDir } from "../../new-dir.ts";
+import { cli, cliWith } from "../../run-cli.ts";
+
+const SMALL = "--operations 2000 --read-level QUORUM --write-level QUORUM";
+const ASKED = "--engine lsm,hashlog --nodes 6,3 --rate 1000 --p99 20";
+
+/** Latencies in ms by `engine nodes`, or by `engine nodes workload`. The default is 100. */
+type Latencies = Readonly<Record<string, number>>;
+
+const countNodes = ({ cluster }: PlannedRun) => sumCentreCounts(cluster!.nodes);
+
+/** The profile's errors are 10 %, and 20 % in p99. */
+function plant(latencies: Latencies, options: FakeOptions = {}) {
+  const costProfile = { name: "planted", digest: "0", error: makeCostProfile().error };
+  return createFakeExecutor({
+    latencyNs: (run) => {
+      const key = `${run.engine} ${countNodes(run)}`;
+      return 1e6 * (latencies[`${key} ${run.workload.name}`] ?? latencies[key] ?? 100);
+    },
+    amendRow: (row: Row, { cluster }) => {
+      return cluster!.costs ? { ...row, cluster: { ...row.cluster!, costProfile } } : row;
+    },
+    ...options,
+  });
+}
+
+async function size(line: string, latencies: Latencies, options?: FakeOptions) {
+  const args = `quorum ${SMALL} ${line} --json`.split(" ");
+  const { exit, out, err } = await cliWith(plant(latencies, options), ...args);
+  expect(out, err).not.toBe("");
+  const all: QuorumSizing[] = JSON.parse(out).sizing ?? [];
+  return { exit, err, all, ...all[0]!, names: all[0]?.engines.map(({ engine }) => engine) };
+}
+
+describe("the answer", () => {
+  test("has the fewest nodes that meet the limits, although more are faster", async () => {
+    const answer = await size(ASKED, { "hashlog 3": 10, "lsm 6": 1, "hashlog 6": 2 });
+    expect(answer).toMatchObject({ exit: 0, status: "met", nodes: 3, names: ["hashlog"] });
+    expect(answer.text).toMatch(/^Recommended: hashlog on 3 nodes, with QUORUM\. /);
+    expect(answer.text).not.toContain("error");
+  });
+
+  test("says if its reads may be stale", async () => {
+    const weak = SMALL.replaceAll("QUORUM", "ONE");
+    const { out } = await cliWith(plant({ "lsm 3": 5 }), ...`quorum ${weak} ${ASKED}`.split(" "));
+    expect(out).toMatch(/^Recommended: lsm on 3 nodes, with ONE\..* Reads may be stale/);
+  });
+
+  test("names no winner within the model's error, and one beyond it", async () => {
+    const tie = await size(ASKED, { "lsm 3": 5.9, "hashlog 3": 5 });
+    expect(tie.text).toMatch(/^Recommended: lsm or hashlog on 3 nodes/);
+    expect(await size(ASKED, { "lsm 3": 6.5, "hashlog 3": 5 })).toMatchObject({
+      names: ["hashlog"],
+    });
+  });
+
+  test("names no winner from a small lead in one real run", async () => {
+    const line = `${ASKED} --target processes`;
+    expect((await size(line, { "lsm 3": 5.9, "hashlog 3": 5 })).names).toEqual(["lsm", "hashlog"]);
+    expect((await size(line, { "lsm 3": 10, "hashlog 3": 5 })).names).toEqual(["hashlog"]);
+  });
+
+  test("says if fewer nodes, or another engine, miss only within the error", async () => {
+    const doubt = /lsm on 3 nodes misses the limits only within the model's error/;
+    expect((await size(ASKED, { "lsm 3": 23, "lsm 6": 5 })).text).toMatch(doubt);
+    expect((await size(ASKED, { "lsm 3": 23, "hashlog 3": 5 })).text).toMatch(doubt);
+    expect((await size(ASKED, { "lsm 3": 27, "lsm 6": 5 })).text).not.toMatch(doubt);
+    const overload = async (capacity: number) => {
+      const opsPerSec = (run: PlannedRun) => (countNodes(run) === 3 ? capacity : 2000);
+      return size(ASKED.replace(",hashlog", ""), { "lsm 3": 5, "lsm 6": 5 }, { opsPerSec });
+    };
+    expect(await overload(920)).toMatchObject({ nodes: 6, text: expect.stringMatching(doubt) });
+    expect((await overload(800)).text).not.toMatch(doubt);
+  });
+
+  test("is given for each workload, and the exit code is 0 only if all are met", async () => {
+    const line = `${ASKED} --workload workloada,workloadb`;
+    const both = await size(line, { "lsm 3 workloadb": 5, "hashlog 6": 5 });
+    expect(both.exit).toBe(0);
+    expect(both.all.map(({ factors, nodes }) => [factors, nodes])).toEqual([
+      [{ workload: "workloada" }, 6],
+      [{ workload: "workloadb" }, 3],
+    ]);
+    const one = await size(line, { "lsm 3 workloadb": 5, "hashlog 6 workloada": 50 });
+    expect(one).toMatchObject({ exit: 1, status: "unmet", nodes: null, names: [] });
+    expect(one.text).toMatch(/^Nothing meets all .* closest is hashlog on 6 nodes, with QUORUM/);
+  });
+
+  test("opens the output and the result", async () => {
+    const out = path.join(newDir(), "out");
+    const args = `quorum ${SMALL} ${ASKED} --workload workloada,workloadb --out ${out}`;
+    const ran = await cliWith(plant({ "lsm 6": 5 }), ...args.split(" "));
+    const first = "workload workloada: Recommended: lsm on 6 nodes, with QUORUM.";
+    expect(ran.out.startsWith(first), ran.out).toBe(true);
+    const { answer } = parseResult(fs.readFileSync(path.join(out, "result.json"), "utf8"));
+    expect(answer!.about[0]).toContain(first);
+    expect(answer!.about.join()).toContain("ringbench quorum --target processes");
+  });
+});
+
+describe("there is no node count", () => {
+  const FAST = { "lsm 3": 5, "lsm 6": 5 };
+
+  test.each([
+    ["--nodes 3,6 --p99 20", "without --rate"],
+    ["--nodes 3,6 --p99 20 --rate 1000 --costs none", "nodes without costs"],
+    ["--nodes 3,6 --p99 20 --rate 1000 --target process", "share one thread"],
+  ])("with %s", async (line, reason) => {
+    const answer = await size(`--engine lsm ${line}`, FAST);
+    expect(answer).toMatchObject({ exit: 0, nodes: null });
+    expect(answer.text).toMatch(new RegExp(`^Recommended: lsm, with QUORUM\\..*${reason}`));
+  });
+
+  test("if the nodes and the load generator outnumber the cores", async () => {
+    const nodes = os.availableParallelism();
+    const line = `--engine lsm --n 1 --nodes ${nodes} --rate 1000 --p99 200`;
+    const real = await size(`${line} --target processes`, {});
+    expect(real).toMatchObject({ nodes: null, text: expect.stringContaining("share") });
+    expect(real.err).toContain("and the load generator share");
+    expect((await size(line, {})).about.join()).toContain("will give no node count");
+  });
+
+  test("and no answer without limits", async () => {
+    expect(await size("--nodes 3,6 --rate 1000", FAST)).toMatchObject({ exit: 0, all: [] });
+  });
+});
+
+test("the printed command confirms the answer on processes", async () => {
+  const workload = path.join(newDir(), "my $own 'mix'");
+  fs.writeFileSync(workload, "recordcount=20\nreadproportion=0.5\nupdateproportion=0.5\n");
+  const asked = "--n 1 --nodes 1,2 --rate 500 --p99 1min --operations 50 --latency lan --seed 7";
+  const flags = [...asked.split(" "), "--workload", workload, "--property", "fieldcount=2"];
+  const { out } = await cliWith(plant({}), "quorum", ...flags);
+  const [, printed] = /^ +ringbench (quorum .*)$/m.exec(out)!;
+  const args = execFileSync("sh", ["-c", `printf '%s\\n' ${printed}`], { encoding: "utf8" });
+  const confirmed = await cli(...args.trimEnd().split("\n"), "--json");
+  // A busy machine may not keep the rate, which is an answer and not an error.
+  expect([0, 1], confirmed.err).toContain(confirmed.exit);
+  expect(JSON.parse(confirmed.out)).toMatchObject({
+    ...{ target: "processes", workload, seed: 7, partial: false },
+    rows: [{ n: 1, level: "ONE" }],
+  });
+}, 60_000);
+
+test("the combinations of one answer are simulated side by side", async () => {
+  if (os.availableParallelism() < 2) return;
+  const second = Promise.withResolvers<void>();
+  // The first run ends only after that of another combination has begun.
+  const onRun = (run: PlannedRun) => (countNodes(run) === 3 ? second.promise : second.resolve());
+  expect((await size("--nodes 3,6 --p99 200", {}, { onRun })).exit).toBe(0);
+});
