@@ -31,8 +31,9 @@ const IDENTICAL_ENTRIES = {
 };
 
 test("no output prefers one of two identical entries, and the result is publishable", async () => {
-  // With an error, the model would prevent any verdict.
-  const costs = writeCostProfile(newDir(), { error: { throughput: 0, p50: 0, p99: 0 } });
+  // An error of the model would prevent any verdict, and costs of bytes would add pooled noise.
+  const error = { throughput: 0, p50: 0, p99: 0 };
+  const costs = writeCostProfile(newDir(), { error, kilobyteUs: 0 });
   const { out, dir, verdicts } = await runExperiment({
     ...IDENTICAL_ENTRIES,
     cluster: { costs },
