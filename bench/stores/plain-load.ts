@@ -29,7 +29,8 @@ export interface PlainLoadOutcome {
 }
 
 /**
- * Each client has its own key, which it writes first. Rejects with the first error of a request.
+ * Each client has its own key, which it writes first. A client ends at its first error, with which
+ * the load rejects when all have ended.
  */
 export async function runPlainLoad(
   client: Pick<StoreClient, "get" | "put" | "wantsContext">,
@@ -44,7 +45,7 @@ export async function runPlainLoad(
     const found = client.wantsContext ? await client.get(key) : undefined;
     await client.put(key, value, found?.context);
   };
-  await Promise.all(keys.map(write));
+  await awaitAll(keys.map(write));
   const latencies = new Histogram();
   const startNs = clock.now();
   const isOver = (nowNs: number) =>
@@ -62,8 +63,13 @@ export async function runPlainLoad(
     } while (!isOver(sentNs));
     busyNs += sentNs - startNs;
   };
-  await Promise.all(keys.map(runClient));
+  await awaitAll(keys.map(runClient));
   const [p50Ns, p99Ns] = latencies.valuesAtPercentiles([50, 99]) as [number, number];
   const operations = latencies.totalCount;
   return { operations, opsPerSec: (1e9 * operations * clients) / busyNs, p50Ns, p99Ns };
+}
+
+async function awaitAll(promises: readonly Promise<void>[]): Promise<void> {
+  await Promise.allSettled(promises);
+  await Promise.all(promises);
 }

@@ -40,12 +40,10 @@ import { ScheduledFaults } from "./scheduled-faults.ts";
 import { TemporaryCluster } from "./temporary-cluster.ts";
 import { createWarmupKeyspace, warmUpNodes } from "./warm-nodes.ts";
 
-export async function createProcessesTarget(options: RunTargetOptions): Promise<RunTarget> {
-  const { run, clock, timer, dataDir, watch } = options;
+async function startNodes({ run, clock, timer, dataDir }: RunTargetOptions) {
   const cluster = run.cluster!;
   const { nodes, wanMs, slow, slowAll } = cluster;
-  const hasPartitions = run.faults.some(({ kind }) => kind === "partition");
-  const config = {
+  const layout = {
     engine: run.engine,
     engineSettings: run.engineSettings,
     nodes,
@@ -53,14 +51,23 @@ export async function createProcessesTarget(options: RunTargetOptions): Promise<
     cacheBytes: Math.floor(run.cacheBytes / sumCentreCounts(nodes)),
     keyspaces: [createMeasuredKeyspace("data", cluster, run.durability), createWarmupKeyspace(run)],
   };
-  const { binding } = await loadEngine(run.engine);
   const dir = dataDir.emptyDir("run");
-  const links = hasPartitions ? new NodeLinks(dir, { clock, timer }) : undefined;
-  const groups = new MemoryGroups(run.memoryBytes);
-  const profiling = run.explain && { ...run.explain, observer: new NodeProcessObserver(timer) };
-  const meters = (slow ?? slowAll) === undefined ? undefined : new NodeMeters();
-  const deps = { timer, links, groups, profiling, meters };
-  const started = await TemporaryCluster.start(dir, config, deps);
+  const hasPartitions = run.faults.some(({ kind }) => kind === "partition");
+  const deps = {
+    timer,
+    links: hasPartitions ? new NodeLinks(dir, { clock, timer }) : undefined,
+    groups: new MemoryGroups(run.memoryBytes),
+    profiling: run.explain && { ...run.explain, observer: new NodeProcessObserver(timer) },
+    meters: (slow ?? slowAll) === undefined ? undefined : new NodeMeters(),
+  };
+  return { ...deps, started: await TemporaryCluster.start(dir, layout, deps) };
+}
+
+export async function createProcessesTarget(options: RunTargetOptions): Promise<RunTarget> {
+  const { run, timer, watch } = options;
+  const cluster = run.cluster!;
+  const { binding } = await loadEngine(run.engine);
+  const { started, groups, profiling, meters } = await startNodes(options);
   // Resource usage is measured only in runs without faults, because the counters of a node are lost
   // when its process exits.
   if (run.faults.length === 0)
@@ -82,12 +89,14 @@ export async function createProcessesTarget(options: RunTargetOptions): Promise<
       end: endAll,
     });
     const notes = [...(target.module.notes ?? [])];
+    let isWarm = false;
     return {
       ...target,
       module: { ...target.module, binding, notes },
       beginsEmpty: true,
       open: async (durability) => {
-        notes.push(await warmUpNodes(connected.connections, run, options));
+        if (!isWarm) notes.push(await warmUpNodes(connected.connections, run, options));
+        isWarm = true;
         await meters?.reset((id) => getNodeSlowness(cluster, id));
         return target.open(durability);
       },

@@ -111,12 +111,7 @@ export async function createVirtualTarget(
       faults.begin(planned);
     },
     recover: () => faults.recover(),
-    latencies: () => {
-      const observed = legs.toObservedModel();
-      return observed && processors?.isPredictable(observed) === false ? undefined : observed;
-    },
-    // The client receives the acknowledgement in one frame, and sends its read in another.
-    clientTripMs: MessageLegs.clientTripMs + (2 * (profile?.frameUs ?? 0)) / 1000,
+    ...getPredictionInputs(legs, processors),
     oneWayMs,
   };
 }
@@ -128,6 +123,18 @@ async function loadSimulatedEngine(run: PlannedRun) {
   const engineSettings = name === run.engine ? run.engineSettings : {};
   await engine.prepare?.(engineSettings);
   return { engine, engineSettings };
+}
+
+function getPredictionInputs(legs: MessageLegs, processors: VirtualProcessors | undefined) {
+  const frameUs = processors?.profile.frameUs ?? 0;
+  return {
+    latencies: () => {
+      const observed = legs.toObservedModel();
+      return observed && processors?.isPredictable(observed) === false ? undefined : observed;
+    },
+    // The client receives the acknowledgement in one frame, and sends its read in another.
+    clientTripMs: MessageLegs.clientTripMs + (2 * frameUs) / 1000,
+  };
 }
 
 function describeSimulation(run: PlannedRun, profile: CostProfile | undefined) {

@@ -4,6 +4,7 @@
 // The requests go to a keyspace of their own, so that the run finds exactly its records, and its
 // workload begins with its first operation.
 
+import { ClusterError } from "../../cluster/errors.ts";
 import type { Keyspace } from "../../cluster/keyspace.ts";
 import type { Connection } from "../../cluster/transport/grpc/connect.ts";
 import type { Clock } from "../../engines/storage/machine.ts";
@@ -23,7 +24,7 @@ export function createWarmupKeyspace({ cluster, durability }: PlannedRun): Keysp
   return createMeasuredKeyspace("warmup", cluster!, durability);
 }
 
-/** Resolves to the note for the row. Rejects with ClusterError. */
+/** Resolves to the note for the row. */
 export async function warmUpNodes(
   [connection]: readonly Connection[],
   run: PlannedRun,
@@ -35,14 +36,21 @@ export async function warmUpNodes(
     createWarmupKeyspace(run),
     run.cluster!,
   );
-  const outcome = await runPlainLoad(client, {
-    clock,
-    clients: CLIENTS,
-    readFraction: 0.5,
-    valueBytes: Math.min(VALUE_BYTES_MAX, valueBytes),
-    operationsMax: Math.min(OPERATIONS_MAX, OPERATIONS_PER_MEASURED_MAX * operations || Infinity),
-    durationMsMax: DURATION_MS_MAX,
-  });
-  const count = outcome.operations.toLocaleString("en");
-  return `the nodes were warmed up with ${count} requests to another keyspace`;
+  const wanted = OPERATIONS_PER_MEASURED_MAX * operations || OPERATIONS_MAX;
+  try {
+    const outcome = await runPlainLoad(client, {
+      clock,
+      clients: CLIENTS,
+      readFraction: 0.5,
+      valueBytes: Math.min(VALUE_BYTES_MAX, valueBytes),
+      operationsMax: Math.min(OPERATIONS_MAX, wanted),
+      durationMsMax: DURATION_MS_MAX,
+    });
+    const count = outcome.operations.toLocaleString("en");
+    return `the nodes were warmed up with ${count} requests to another keyspace`;
+  } catch (error) {
+    // The run may be meant to show that requests fail with its settings.
+    if (!(error instanceof ClusterError)) throw error;
+    return `the nodes may be cold, because their warm-up failed with ${error.code}`;
+  }
 }
