@@ -21,6 +21,7 @@ const ADVICE: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     "--speed --time": `its runs end after --operations; for other loads, ${IN_EXPERIMENT}`,
     "--store": `use --target cassandra://HOST:PORT; for other databases, ${IN_EXPERIMENT}`,
     "--shard": IN_EXPERIMENT,
+    "--rival": `another program has no replicas; ${ENGINES}`,
     "--trace --benchmarks": "use --workload",
     "--deadline": FIXED_PLAN,
   },
