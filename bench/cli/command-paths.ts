@@ -115,7 +115,10 @@ const COMMAND_ROLES: Readonly<Record<string, PathRoles>> = {
     "--merge": MANAGED,
     "--out": { type: "folder", listEntries: listRunEntries },
   },
-  quorum: { "--out": declareFolder(...RESUMABLE_ENTRIES) },
+  quorum: {
+    // The name of a cost profile depends on the engine, so `--calibrate` guards its file itself.
+    "--out": { type: "folder", listEntries: ({ calibrate }) => (calibrate ? [] : RESUMABLE_ENTRIES) },
+  },
   trace: {
     "<file>": INPUT,
     "--save-model": declareFile(FILE_KINDS.traceModel),

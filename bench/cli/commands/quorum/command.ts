@@ -20,7 +20,7 @@ import {
 } from "../../terminal/next-step.ts";
 import { getOutputWidth, printLines } from "../../terminal/print-lines.ts";
 import {
-  checkPredictionFlags,
+  checkModeFlags,
   defineQuorumFlags,
   type QuorumFlags,
   readQuorumSpec,
@@ -32,8 +32,15 @@ const EXIT_BY_STATUS = { met: Exit.ok, unmet: Exit.bad, undecided: Exit.inconclu
 
 export function createQuorumCommand(context: CliContext, done: (exit: Exit) => void): Command {
   return defineQuorumFlags().action(async (flags: QuorumFlags, command: Command) => {
-    const { predict, schema } = flags;
-    if (predict) checkPredictionFlags(command);
+    const { calibrate, predict, schema } = flags;
+    if (predict) checkModeFlags(command, "predict");
+    if (calibrate) {
+      checkModeFlags(command, "calibrate");
+      if (schema) return printSchema(context, "quorum --calibrate");
+      // Imports gRPC only now, because virtual time does not need it.
+      const { runCalibration } = await import("./calibrate.ts");
+      return done(await runCalibration(context, flags));
+    }
     if (schema) return printSchema(context, predict ? "quorum --predict" : "quorum");
     const spec = readQuorumSpec(command);
     if (!predict) return done(await measure(context, command, spec, flags));

@@ -24,16 +24,18 @@ Examples:
   $ ringbench quorum --dc eu:1,us:1,ap:1 --wan 40ms --staleness 0 --target processes
   $ ringbench quorum --target 10.0.0.1:7101 --tls ca.pem,alice.pem,alice-key.pem
   $ ringbench quorum --clients 16,64 --value 100,10KiB --p99 50
+  $ ringbench quorum --calibrate --engine lsm
   $ ringbench quorum --predict --latency lnkd-ssd
   $ ringbench quorum --predict --latency measured.csv --seed 7
 
 Real nodes are measured at every R and W, in virtual time unless --target is set. Stale reads are
-counted, and shown next to the model's prediction for the same latencies.
+counted, and shown next to the model's prediction where nodes hardly queue.
 With --dc, clients run in every data centre, and consistency levels replace R and W; pairs of
 levels that cannot be the best are skipped.
 Lists of values, such as --clients 16,64, produce one recommendation for each combination;
 lists of engines and nodes are compared instead, and --costs then takes a list of files.
-How to choose: docs/guides/quorums.md and sizing.md. The model: docs/concepts/pbs.md.
+How to choose: docs/guides/quorums.md and sizing.md.
+The models: docs/concepts/node-costs.md and pbs.md.
 
 Latencies:
   lan        machines in a rack
@@ -50,6 +52,8 @@ The legs WA and RS are round trips, which are halved.`;
 export interface QuorumFlags {
   readonly tls?: string;
   readonly out?: string;
+  readonly engine: string;
+  readonly calibrate?: true;
   readonly predict?: true;
   readonly samples?: string;
   readonly json?: true;
@@ -68,6 +72,7 @@ export function defineQuorumFlags(): Command {
     .option("--tls <ca,cert,key>", "PEM files for a running cluster, from `certs client`")
     .option("--out <dir>", "write the report to this folder")
     .option(...DRY_RUN)
+    .option("--calibrate", "fit the CPU costs of --engine on this machine, and save them for --costs")
     .option("--predict", "use only the model, without a cluster")
     .option(
       "--samples <n>",
@@ -88,17 +93,23 @@ export function readQuorumSpec(command: Command): Spec {
   return Object.fromEntries(names.map((name) => [name, spec[name]!]));
 }
 
-const PREDICTION_FLAGS = ["predict", "n", "latency", "samples", "seed", "save", "json", "schema"];
+/** The flags that replace the benchmark: what they do, and the flags that they accept. */
+const MODES = {
+  predict: {
+    purpose: "uses only the model and measures nothing",
+    flags: ["n", "latency", "samples", "seed", "save", "json", "schema"],
+  },
+  calibrate: { purpose: "runs its own loads", flags: ["engine", "out", "json", "schema"] },
+};
 
-/** Throws UsageError for a flag that would have no effect with `--predict`. */
-export function checkPredictionFlags(command: Command): void {
+/** Throws UsageError for a flag that would have no effect in this mode. */
+export function checkModeFlags(command: Command, mode: keyof typeof MODES): void {
+  const { purpose, flags } = MODES[mode];
   const unused = command.options.find((option) => {
     const isGiven = command.getOptionValueSource(option.attributeName()) === "cli";
-    return isGiven && !PREDICTION_FLAGS.includes(option.name());
+    return isGiven && ![mode, ...flags].includes(option.name());
   });
   if (unused === undefined) return;
-  throw new UsageError(
-    `--${unused.name()} has no effect with --predict, which uses ` +
-      "only the model and measures nothing",
-  );
+  const fix = unused.name() === "costs" && mode === "calibrate" ? "; choose a folder with --out" : "";
+  throw new UsageError(`--${unused.name()} has no effect with --${mode}, which ${purpose}${fix}`);
 }

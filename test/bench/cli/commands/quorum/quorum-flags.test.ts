@@ -156,3 +156,26 @@ describe("the nodes of earlier releases had no costs", () => {
     expect(await listCosts("run", file, "--out", path.join(dir, "old"))).toEqual(["none"]);
   });
 });
+
+describe("--calibrate", () => {
+  test.each([
+    ["--rate 5k", "--rate has no effect with --calibrate"],
+    ["--costs mine.json", "choose a folder with --out"],
+    ["--engine lsm,memory", "--calibrate fits one engine"],
+    ["--engine lms", "lsm"],
+    ["--predict", "--calibrate has no effect with --predict"],
+  ])("refuses %s before it starts", async (line, message) => {
+    const { exit, err } = await cli("quorum", "--calibrate", ...line.split(" "));
+    expect(exit).toBe(64);
+    expect(err).toContain(message);
+  });
+
+  test("does not replace a file that is not a profile", async () => {
+    const dir = newDir();
+    fs.mkdirSync(dir, { recursive: true });
+    fs.writeFileSync(path.join(dir, "costs-lsm.json"), '{"mine": true}');
+    const { exit, err } = await cli("quorum", "--calibrate", "--engine", "lsm", "--out", dir);
+    expect(exit).toBe(64);
+    expect(err).toContain("not a cost profile");
+  });
+});
