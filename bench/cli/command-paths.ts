@@ -117,7 +117,10 @@ const COMMAND_ROLES: Readonly<Record<string, PathRoles>> = {
   },
   quorum: {
     // The name of a cost profile depends on the engine, so `--calibrate` guards its file itself.
-    "--out": { type: "folder", listEntries: ({ calibrate }) => (calibrate ? [] : RESUMABLE_ENTRIES) },
+    "--out": {
+      type: "folder",
+      listEntries: ({ calibrate }) => (calibrate ? [] : RESUMABLE_ENTRIES),
+    },
   },
   trace: {
     "<file>": INPUT,

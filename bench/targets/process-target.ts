@@ -89,14 +89,19 @@ export async function createProcessesTarget(options: RunTargetOptions): Promise<
       end: endAll,
     });
     const notes = [...(target.module.notes ?? [])];
-    let isWarm = false;
+    let warming: Promise<unknown> | undefined;
+    const warmUp = () => {
+      warming ??= warmUpNodes(connected.connections, run, options).then((note) => notes.push(note));
+      return warming;
+    };
     return {
       ...target,
       module: { ...target.module, binding, notes },
       beginsEmpty: true,
+      // Loading is not measured, and ends with a wait for the replicas, so the two can overlap.
+      fill: async (load) => void (await Promise.all([target.fill(load), warmUp()])),
       open: async (durability) => {
-        if (!isWarm) notes.push(await warmUpNodes(connected.connections, run, options));
-        isWarm = true;
+        await warmUp();
         await meters?.reset((id) => getNodeSlowness(cluster, id));
         return target.open(durability);
       },

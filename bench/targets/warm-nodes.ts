@@ -13,10 +13,10 @@ import { ClusterStoreClient } from "../stores/cluster-client.ts";
 import { createMeasuredKeyspace } from "../stores/measured-cluster.ts";
 import { runPlainLoad } from "../stores/plain-load.ts";
 
-const OPERATIONS_MAX = 40_000;
-/** A very short run is only a trial of its settings, and gets a short warm-up. */
-const OPERATIONS_PER_MEASURED_MAX = 20;
-const DURATION_MS_MAX = 6000;
+const OPERATIONS_MAX = 200_000;
+/** A short run gets a shorter warm-up. After 40,000 requests, a node is still a fifth slower. */
+const OPERATIONS_PER_MEASURED_MAX = 10;
+const DURATION_MS_MAX = 10_000;
 const VALUE_BYTES_MAX = 1000;
 const CLIENTS = 64;
 

@@ -34,11 +34,12 @@ interface QuorumLoad extends PlainLoad {
 }
 
 const QUORUM = { r: 2, w: 2, valueBytes: 100 };
+/** Each has reads and writes, because a node that runs the code of only one of them is faster. */
 const FITTED_LOADS: readonly QuorumLoad[] = [
-  { ...QUORUM, readFraction: 1, clients: 4 },
-  { ...QUORUM, readFraction: 0, clients: 4 },
-  { ...QUORUM, readFraction: 1, clients: 128 },
-  { ...QUORUM, readFraction: 0, clients: 128 },
+  { ...QUORUM, readFraction: 0.8, clients: 4 },
+  { ...QUORUM, readFraction: 0.4, clients: 24 },
+  { ...QUORUM, readFraction: 0.9, clients: 96 },
+  { ...QUORUM, readFraction: 0.2, clients: 96 },
   { ...QUORUM, readFraction: 0.5, clients: 32, valueBytes: 4000 },
 ];
 const CHECKED_LOADS: readonly QuorumLoad[] = [

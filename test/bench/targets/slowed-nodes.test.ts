@@ -28,7 +28,7 @@ test("a slow node delays requests at ALL, and the warm-up is not in the row", as
   expect(row.elapsedNs / row.operations).toBeGreaterThan(30 * 20_000);
   expect(row).toMatchObject({ operations: 100, errors: 0, cluster: { slow: 30 } });
   expect(row.staleness).toMatchObject({ reads: 100, writes: 0 });
-  expect(row.notes).toContainEqual(expect.stringMatching(/warmed up with 2,0\d\d requests/));
+  expect(row.notes).toContainEqual(expect.stringMatching(/warmed up with 1,0\d\d requests/));
 }, 60_000);
 
 test("a calibration gives a valid profile, and leaves nothing behind", async () => {

@@ -19,12 +19,7 @@ import {
   suggestVariant,
 } from "../../terminal/next-step.ts";
 import { getOutputWidth, printLines } from "../../terminal/print-lines.ts";
-import {
-  checkModeFlags,
-  defineQuorumFlags,
-  type QuorumFlags,
-  readQuorumSpec,
-} from "./flags.ts";
+import { checkModeFlags, defineQuorumFlags, type QuorumFlags, readQuorumSpec } from "./flags.ts";
 import { formatAnswer, formatOverview, formatSizings } from "./output.ts";
 import { printPrediction } from "./predict.ts";
 

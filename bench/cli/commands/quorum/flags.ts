@@ -72,7 +72,10 @@ export function defineQuorumFlags(): Command {
     .option("--tls <ca,cert,key>", "PEM files for a running cluster, from `certs client`")
     .option("--out <dir>", "write the report to this folder")
     .option(...DRY_RUN)
-    .option("--calibrate", "fit the CPU costs of --engine on this machine, and save them for --costs")
+    .option(
+      "--calibrate",
+      "fit the CPU costs of --engine on this machine, and save them for --costs",
+    )
     .option("--predict", "use only the model, without a cluster")
     .option(
       "--samples <n>",
@@ -110,6 +113,7 @@ export function checkModeFlags(command: Command, mode: keyof typeof MODES): void
     return isGiven && ![mode, ...flags].includes(option.name());
   });
   if (unused === undefined) return;
-  const fix = unused.name() === "costs" && mode === "calibrate" ? "; choose a folder with --out" : "";
+  const fix =
+    unused.name() === "costs" && mode === "calibrate" ? "; choose a folder with --out" : "";
   throw new UsageError(`--${unused.name()} has no effect with --${mode}, which ${purpose}${fix}`);
 }
