@@ -98,7 +98,7 @@ export interface FrameObserver {
   /** Called after the datagrams of a frame have been handled. */
   onReceived(frame: Uint8Array): void;
   /** Called when a frame has been passed to its stream. */
-  onSent(): void;
+  onSent(frame: Uint8Array): void;
 }
 
 /** The environment of one incarnation of a node, from its start until it stops or crashes. */

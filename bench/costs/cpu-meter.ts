@@ -9,7 +9,7 @@ import type { FrameObserver } from "../../cluster/runtime.ts";
 import { decodeFrame } from "../../cluster/transport/grpc/link.ts";
 import type { Clock } from "../../engines/storage/machine.ts";
 import type { Timer } from "../measure/timer.ts";
-import { countMessage, createWork, type Work } from "./work.ts";
+import { countMessage, countSentBytes, createWork, type Work } from "./work.ts";
 
 /** One received frame, or the frames of one flush, and the CPU time of the main thread for it. */
 export interface MeteredStep extends Work {
@@ -74,10 +74,11 @@ class CpuMeter implements FrameObserver {
     });
   }
 
-  onSent(): void {
+  onSent(frame: Uint8Array): void {
     const { slowness, keepsSteps } = this.#command;
     if (slowness === 1 && !keepsSteps) return;
     this.#work.frames++;
+    countSentBytes(this.#work, frame);
     if (this.#isSending) return;
     this.#isSending = true;
     // HTTP/2 writes to the socket in the next tick, so the frames leave after this sleep.

@@ -16,7 +16,7 @@
 import type { NodeId, NodeNetwork, RandomStream, Runtime } from "../../cluster/runtime.ts";
 import { shouldKeepBatching } from "../../cluster/transport/grpc/batching.ts";
 import type { CostProfile } from "../../reports/model/cost-profile.ts";
-import { computeCostUs, countMessage, createWork } from "./work.ts";
+import { computeCostUs, countMessage, countSentBytes, createWork } from "./work.ts";
 
 type Handler = Parameters<NodeNetwork["onDatagram"]>[0];
 
@@ -146,7 +146,9 @@ export class VirtualProcessor implements NodeNetwork {
       return;
     }
     this.#outbox = new Map();
-    this.#spend(due.size * this.#options.profile.frameUs, () => {
+    const work = createWork(due.size);
+    for (const messages of due.values()) for (const sent of messages) countSentBytes(work, sent);
+    this.#spend(computeCostUs(work, this.#options.profile), () => {
       for (const [to, messages] of due) this.#sendFrame(to, messages);
       this.#continueOrRest();
     });

@@ -31,6 +31,11 @@ export function countMessage(work: Work, message: Uint8Array): void {
   work.kilobytes += message.length / 1000;
 }
 
+/** Adds a sent message to the work. Otherwise a response to a client would be free of charge. */
+export function countSentBytes(work: Work, bytes: Uint8Array): void {
+  work.kilobytes += bytes.length / 1000;
+}
+
 export function computeCostUs(work: Work, costs: WorkCosts): number {
   return (
     work.frames * costs.frameUs +

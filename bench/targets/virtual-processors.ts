@@ -44,7 +44,7 @@ export class VirtualProcessors {
   /** The sender of a frame has drawn its delay. */
   readonly getDelayUs: DelayModel = (_from, _to, datagram) => (datagram as FramePart).delayUs;
 
-  /** The load generator batches its requests like a node, and has no engine. */
+  /** The load generator pays only for its frames, so that it never limits the capacity. */
   attachClient(runtime: ClientRuntime): ClientRuntime {
     const profile = { ...this.profile, writeUs: 0, messageUs: 0, kilobyteUs: 0 };
     return { ...runtime, network: this.#create(runtime, profile, () => 1) };

@@ -51,7 +51,7 @@ export async function createVirtualTarget(
   profile = loadCostProfile(run.cluster!.costs, run.engine),
 ): Promise<RunTarget> {
   const cluster = run.cluster!;
-  const { engine, engineSettings } = await loadSimulatedEngine(run);
+  const { engine, engineSettings, isStandIn } = await loadSimulatedEngine(run);
   const keyspace = createMeasuredKeyspace("data", cluster, run.durability);
   const ring = planEvenRing(cluster.nodes, cluster.replicas);
   const centres = listClientCentres(cluster.replicas);
@@ -90,7 +90,7 @@ export async function createVirtualTarget(
     supports: { ...engine.supports, scan: keyspace.conflicts !== "linearizable" },
     newTarget: (parts) => createClientTarget(parts, { clients: senders, oracle, userBytes }),
     stats: () => ({
-      ...sumStats([...engines.values()].map((nodeEngine) => nodeEngine.stats())),
+      ...sumStats(isStandIn ? [] : [...engines.values()].map((each) => each.stats())),
       userBytesWritten: userBytes.written,
       userBytesRead: userBytes.read,
     }),
@@ -116,13 +116,15 @@ export async function createVirtualTarget(
   };
 }
 
-/** The settings of an engine do not apply to its stand-in. */
+/** A stand-in has neither the settings nor the statistics of the engine that it replaces. */
 async function loadSimulatedEngine(run: PlannedRun) {
   const name = findSimulatedEngine(run.engine);
   const engine = await loadMeasuredEngine(name);
-  const engineSettings = name === run.engine ? run.engineSettings : {};
+  const isStandIn = name !== run.engine;
+  const engineSettings = isStandIn ? {} : run.engineSettings;
   await engine.prepare?.(engineSettings);
-  return { engine, engineSettings };
+  const standIn = { ...engine, version: () => `simulated as ${name}` };
+  return { engine: isStandIn ? standIn : engine, engineSettings, isStandIn };
 }
 
 function getPredictionInputs(legs: MessageLegs, processors: VirtualProcessors | undefined) {

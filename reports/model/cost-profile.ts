@@ -5,16 +5,18 @@ import { z } from "zod";
 
 export const COST_PROFILE_FORMAT = "ringbench-costs-1";
 
-/** One second. Larger costs are mistakes, and would make every request time out. */
-const COST_US_MAX = 1e6;
+/** With larger costs, a few dozen requests at once would time out. */
+const COST_US_MAX = 10_000;
+const SYNC_US_MAX = 1e6;
 
 const costSchema = z.number().min(0).max(COST_US_MAX);
+const errorSchema = z.number().min(0).lt(1, "an error is a fraction below 1, such as 0.1 for 10 %");
 
 /** The median relative errors of the simulation against real nodes; 0.1 is 10 %. */
 const modelErrorSchema = z.object({
-  throughput: z.number().nonnegative(),
-  p50: z.number().nonnegative(),
-  p99: z.number().nonnegative(),
+  throughput: errorSchema,
+  p50: errorSchema,
+  p99: errorSchema,
 });
 
 /** This is a public format: only additions are allowed. */
@@ -30,7 +32,7 @@ export const costProfileSchema = z.object({
   messageUs: costSchema,
   /** The additional cost of a message that makes the engine write. */
   writeUs: costSchema,
-  /** The cost of 1000 received bytes. */
+  /** The cost of 1000 bytes that are sent or received. */
   kilobyteUs: costSchema,
   /** Equally likely ratios of the actual to the expected cost of a step. */
   spread: z
@@ -41,7 +43,7 @@ export const costProfileSchema = z.object({
     }),
   /** The durations of a sync, as quantiles at equal steps of probability from 0 to 1. */
   syncUs: z
-    .array(costSchema)
+    .array(z.number().min(0).max(SYNC_US_MAX))
     .min(2)
     .refine((all) => all.every((us, i) => us >= (all[i - 1] ?? 0)), {
       message: "the quantiles must not decrease",

@@ -59,6 +59,8 @@ const SCHEDULE = [
   ...ROUND,
   ...ROUND,
 ];
+/** An error of 100 % or more would allow any lead, and is stored as this. */
+const ERROR_MAX = 0.99;
 const SYNCS = 200;
 const SYNC_QUANTILES = 20;
 
@@ -116,7 +118,7 @@ export async function calibrateCosts(
     }
     const computeError = (metric: keyof PlainLoadOutcome) => {
       const errors = pairs.map(([simulated, real]) => simulated[metric] / real[metric] - 1);
-      return roundToThreeDigits(computeSpread(errors.map(Math.abs))!.median);
+      return Math.min(ERROR_MAX, roundToThreeDigits(computeSpread(errors.map(Math.abs))!.median));
     };
     const [throughput, p50, p99] = (["opsPerSec", "p50Ns", "p99Ns"] as const).map(computeError);
     return { ...profile, error: { throughput: throughput!, p50: p50!, p99: p99! } };

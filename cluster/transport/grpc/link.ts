@@ -141,7 +141,7 @@ export class Link implements LinkEnds {
     this.#stream.write(frame, () => {
       this.#unreadBytes -= frame.length;
     });
-    this.#events.frameObserver?.onSent();
+    this.#events.frameObserver?.onSent(frame);
   }
 
   /**

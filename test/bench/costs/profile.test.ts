@@ -28,6 +28,8 @@ test("a file is read, also with a byte-order mark", () => {
 test.each([
   ["a negative cost", { writeUs: -1 }, "is not a valid cost profile: writeUs"],
   ["frames that cost nothing", { frameUs: 0 }, "is not a valid cost profile: frameUs"],
+  ["a frame of a second", { frameUs: 900_000 }, "is not a valid cost profile: frameUs"],
+  ["errors in percent", { error: { throughput: 8, p50: 11, p99: 12 } }, "a fraction below 1"],
   ["no spread", { spread: [] }, "is not a valid cost profile: spread"],
   ["a spread that changes the costs", { spread: [5, 7] }, "spread: its mean must be 1"],
   ["unsorted syncs", { syncUs: [500, 100] }, "syncUs: the quantiles must not decrease"],

@@ -78,6 +78,12 @@ describe("the capacity of a cluster", () => {
     expect(await getRate(2, { ...load, workload: large })).toBeLessThan(0.7 * three);
   });
 
+  test("falls with the bytes that nodes send to clients", async () => {
+    const workload = { properties: READS, records: 30, operations: 600, valueBytes: 100_000 };
+    // Each of three nodes takes 1 ms to send a value.
+    expect(await getRate(1, { workload, cluster: { fanOut: "r" } })).toBeLessThan(3000);
+  });
+
   test("at ALL is that of its slowest node", async () => {
     const load = { workload: { properties: WRITES }, profile: { writeUs: 500 } };
     const rate = await getRate(3, { ...load, cluster: { slow: 4 } });
@@ -120,6 +126,8 @@ test("a native engine is simulated as memory, without its settings", async () =>
   expect(row.engine).toMatch(/^sqlite x3/);
   expect(row.errors).toBe(0);
   expect(row.cluster!.costProfile).toMatchObject({ name: "costs.json", simulatedAs: "memory" });
+  expect(row.engineVersion).toBe("simulated as memory");
+  expect(Object.keys(row.stats ?? {}).filter((name) => !name.startsWith("userBytes"))).toEqual([]);
 });
 
 test("a killed node sends nothing more, and serves again after its restart", async () => {

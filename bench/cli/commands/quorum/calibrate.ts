@@ -16,6 +16,8 @@ import { Interrupt } from "../../terminal/interrupt.ts";
 import { printLines } from "../../terminal/print-lines.ts";
 import { ProgressDisplay } from "../../terminal/progress-display.ts";
 
+const NOISY_ERROR = 0.3;
+
 interface CalibrateFlags {
   readonly engine: string;
   readonly out?: string;
@@ -30,8 +32,12 @@ export async function runCalibration(
     throw new UsageError(`--calibrate fits one engine, got ${engine}; run it once for each`);
   checkFolder("--out", out);
   const { name } = await loadEngine(engine);
-  const file = path.join(out, `costs-${name.replace(/[^\w.-]/g, "_")}.json`);
-  guardOutputs([{ label: "the cost profile", file, kind: FILE_KINDS.costProfile }]);
+  const entry = {
+    name: `costs-${name.replace(/[^\w.-]/g, "_")}.json`,
+    kind: FILE_KINDS.costProfile,
+  };
+  const file = path.join(out, entry.name);
+  guardOutputs([{ label: "--out", dir: out, entries: [entry] }]);
   const dataParent = checkDataFolder(context, "--out", out);
   const display = new ProgressDisplay(context);
   const interrupt = new Interrupt({ clock: context.clock, warn: display.warn });
@@ -49,6 +55,8 @@ export async function runCalibration(
     makeFolders(out);
     saveFile(file, `${JSON.stringify(profile)}\n`);
     const args = ["quorum", "--engine", engine, "--costs", file].map(quoteShellArg);
+    if (profile.error.throughput > NOISY_ERROR)
+      context.warn("the error is large; if the machine was busy, calibrate again when it is idle");
     if (json) context.out(`${JSON.stringify(profile)}\n`);
     else printLines(context, formatProfile(profile));
     context.warn(`profile: ${file}`);
@@ -64,7 +72,7 @@ function formatProfile({ engine, cpu, error, syncUs, ...costs }: CostProfile): s
     ["a frame, sent or received", costs.frameUs],
     ["a received message", costs.messageUs],
     ["a write", costs.writeUs],
-    ["1000 received bytes", costs.kilobyteUs],
+    ["1000 bytes, sent or received", costs.kilobyteUs],
     ["a sync (median wait)", syncUs[syncUs.length >> 1]!],
   ] as const;
   const [throughput, p50, p99] = [error.throughput, error.p50, error.p99].map((fraction) => {
