@@ -386,7 +386,8 @@ const COMMON_FLAGS: Readonly<Record<string, readonly string[]>> = {
   ],
   quorum: [
     ...["--n", "--dc", "--wan", "--target", "--latency", "--workload", "--p99", "--staleness"],
-    ...["--survive", "--durable", "--predict", "--dry-run", "--save", "--out", "--json"],
+    ...["--survive", "--durable", "--engine", "--nodes", "--rate"],
+    ...["--dry-run", "--save", "--out", "--json"],
   ],
   run: [
     ...["--out", "--repeat", "--store", "--dry-run", "--keep", "--live", "--explain"],

@@ -1,6 +1,7 @@
 // Writes the command that repeats a simulated answer of `quorum` on real processes.
 
 import os from "node:os";
+import { hashJsonValue } from "../../../reports/model/digest.ts";
 import type { QuorumRow } from "../../../reports/model/quorum.ts";
 import { formatCountWithNoun } from "../../../reports/text/format.ts";
 import { getFlagName, getSpecName, type Spec } from "../../spec/fields.ts";
@@ -32,11 +33,14 @@ export function planConfirmation(tied: readonly Findings[]) {
   if (run.target !== "sim" || (run.workload.trace && isPipe(run.workload.trace))) return undefined;
   const rows = tied.map(({ advice }) => advice!.best!);
   const engine = tied.map((each) => each.question.run.engine).join();
+  const readLevel = joinLevels(rows, (row) => row.readLevel ?? findLevel(row.r, row));
+  const writeLevel = joinLevels(rows, (row) => row.writeLevel ?? findLevel(row.w, row));
+  // One level flag would make the command compare levels on both sides, and so skip the count.
+  const hasLevels = readLevel !== undefined && writeLevel !== undefined;
   const flags: Partial<Spec> = {
     ...(values as unknown as Spec),
     ...{ engine, latency: undefined, costs: undefined, target: undefined },
-    readLevel: joinLevels(rows, (row) => row.readLevel ?? findLevel(row.r, row)),
-    writeLevel: joinLevels(rows, (row) => row.writeLevel ?? findLevel(row.w, row)),
+    ...(hasLevels && { readLevel, writeLevel }),
   };
   const args = QUORUM_FIELDS.all.flatMap((field) => {
     const [flag, value] = [`--${getFlagName(field)}`, flags[getSpecName(field)]];
@@ -45,16 +49,20 @@ export function planConfirmation(tied: readonly Findings[]) {
   });
   const shared = describeSharedCores(countNodes(question));
   const notes = [
+    !hasLevels &&
+      "No level stands for the recommended count, so the command below compares every R and W.",
     values.latency !== "lan" &&
       `Processes have this machine's network and disk, not the latencies of ${values.latency}.`,
     shared &&
       `On processes, ${shared}, so the command below may miss the limits, and will give no node ` +
         `count. Run it on ${countNodes(question) + 1} cores or more.`,
   ].filter((note) => typeof note === "string");
-  return { args: ["quorum", "--target", "processes", ...args], notes };
+  // Each answer needs a folder of its own.
+  const out = `results/confirm-${hashJsonValue(args).slice(0, 6)}`;
+  return { args: ["quorum", "--target", "processes", ...args, "--out", out], notes };
 }
 
-/** Returns undefined, which stands for all levels, if a row has none. */
+/** Returns undefined if a row has no level. */
 function joinLevels(rows: readonly QuorumRow[], getLevel: (row: QuorumRow) => string | undefined) {
   const levels = new Set(rows.map(getLevel));
   return levels.has(undefined) ? undefined : [...levels].join();

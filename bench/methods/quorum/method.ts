@@ -33,7 +33,7 @@ import { collectFindings, type Findings, formatQuestionLabel } from "./findings.
 import { describePlan, type PlannedQuestion, planQuestion } from "./plan.ts";
 import { countNodes, getSharedFactors, parseQuestions, type Question } from "./questions.ts";
 import { summarizeAnswers } from "./result.ts";
-import { decideSizing, needsSizing, type Sizing } from "./sizing.ts";
+import { decideSizing, limitToThisMachine, needsSizing, type Sizing } from "./sizing.ts";
 import { completeSpec, QUORUM_FIELDS, type QuorumValues } from "./spec.ts";
 import { QuorumSurvey, surveyQuestion } from "./survey.ts";
 import { runWithSharedSweeps, type Sweep, type SweepOptions, type SweepOutcome } from "./sweep.ts";
@@ -126,12 +126,12 @@ export async function prepareQuorum(
 }
 
 function summarizeGroups(values: QuorumValues, groups: readonly Findings[][], isSized: boolean) {
-  const answers = groups.flat();
+  const answers = groups.flat().map(limitToThisMachine);
   const complete = groups.filter((group) => group.every(({ partial }) => !partial));
   const sizings = isSized ? complete.map(decideSizing) : undefined;
   const sizing = (sizings ?? []).map(({ document }) => document);
   return {
-    ...summarizeAnswers(values, answers, sizing),
+    ...summarizeAnswers(values, answers, sizings ?? []),
     kind: "quorum" as const,
     skipped: [],
     failure: findFailure(answers),

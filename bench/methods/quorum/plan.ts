@@ -33,6 +33,9 @@ export async function describePlan(
   const done = total - remaining.length;
   const estimatedMs = await scheduler.estimateMs(remaining);
   const further = [...new Set(planned.flatMap((plan) => plan.possibleRuns))];
+  const common = planned[0]!.leftOut.filter((reason) => {
+    return planned.every(({ leftOut }) => leftOut.includes(reason));
+  });
   const mayAddRuns = further.length > 0;
   const settings = `${total} ${total === 1 ? "setting" : "settings"}, each measured once`;
   const time = remaining.length === 0 ? "" : `; about ${formatRoughly(estimatedMs)}`;
@@ -44,7 +47,9 @@ export async function describePlan(
       ...(done === 0 ? [] : [`${done} of them ${done === 1 ? "is" : "are"} already done`]),
     ],
     details: [
-      ...planned.flatMap(listSettings),
+      ...planned.flatMap((plan) => listSettings(plan, common)),
+      ...(planned.length > 1 && common.length > 0 ? ["in every combination:"] : []),
+      ...common.map((reason) => `  skipped: ${reason}`),
       ...(mayAddRuns
         ? ["runs that may follow, depending on the results:", ...further.map((text) => `  ${text}`)]
         : []),
@@ -52,7 +57,8 @@ export async function describePlan(
   };
 }
 
-function listSettings({ question, quorums, leftOut: skipReasons }: PlannedQuestion): string[] {
+function listSettings({ question, quorums, leftOut }: PlannedQuestion, common: string[]): string[] {
+  const skipReasons = leftOut.filter((reason) => !common.includes(reason));
   const name = formatQuestionLabel(question);
   return [
     ...(name === "" ? [] : [`${name}:`]),

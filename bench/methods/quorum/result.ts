@@ -10,6 +10,8 @@ import { formatFactors } from "../../plan/format-plan.ts";
 import { mergeConfigs } from "../../run/config.ts";
 import { toClusterFactors } from "../../stores/measured-cluster.ts";
 import { type Findings, formatQuestionLabel, hasRequirements } from "./findings.ts";
+import { describeHedging } from "./hedging.ts";
+import type { Sizing } from "./sizing.ts";
 import type { QuorumValues } from "./spec.ts";
 import { toStoredAdvice } from "./stored-advice.ts";
 
@@ -17,7 +19,7 @@ import { toStoredAdvice } from "./stored-advice.ts";
 export function summarizeAnswers(
   values: QuorumValues,
   answers: readonly Findings[],
-  sizing: readonly QuorumSizing[],
+  sizings: readonly Sizing[],
 ): Pick<ResultInputs, "title" | "config" | "rows" | "answer" | "quorumAdvice"> {
   const configs = answers.map(({ question: { values, run } }) => {
     const { workload, clients, seed } = run;
@@ -31,11 +33,13 @@ export function summarizeAnswers(
       ...(survive.length > 0 && { survive: survive.length === 1 ? survive[0] : survive }),
     };
   });
+  const combined = answers.length === 1 ? answers[0]!.answer : combineAnswers(answers);
+  const answer = addSizing(combined, sizings);
   return {
     title: formatTitle(values),
     config: mergeConfigs(configs),
     rows: answers.flatMap(labelRows),
-    answer: addSizing(answers.length === 1 ? answers[0]!.answer : combineAnswers(answers), sizing),
+    answer: answer && { ...answer, about: [...answer.about, ...describeHedging(answers)] },
     quorumAdvice: listStoredAdvice(answers),
   };
 }
@@ -64,13 +68,14 @@ function labelRows({ question: { factors }, survey }: Findings): Row[] {
   });
 }
 
-export function formatSizing({ factors, text }: QuorumSizing): string {
+export function formatSizing({ factors, text }: Pick<QuorumSizing, "factors" | "text">): string {
   const label = formatFactors(factors);
   return label === "" ? text : `${label}: ${text}`;
 }
 
 /** The answers across engines and nodes come first, and replace a mere introduction. */
-function addSizing(answer: ResultInputs["answer"], sizing: readonly QuorumSizing[]) {
+function addSizing(answer: ResultInputs["answer"], sizings: readonly Sizing[]) {
+  const sizing = sizings.map(({ document }) => document);
   if (answer === undefined || sizing.length === 0) return answer;
   const lines = sizing.flatMap((each) => {
     const command = each.confirm && `To confirm: ringbench ${formatCommand(each.confirm)}`;
@@ -78,7 +83,10 @@ function addSizing(answer: ResultInputs["answer"], sizing: readonly QuorumSizing
   });
   const names = Object.keys(sizing[0]!.factors).join(" and ");
   const [text, ...about] = names === "" ? lines : [`The answer for each ${names}:`, ...lines];
-  if (answer.text.endsWith(":")) return { text: text!, about, others: answer.about };
+  const others = sizings.flatMap(({ document: { factors }, others }) => {
+    return others.map((text) => formatSizing({ factors, text }));
+  });
+  if (answer.text.endsWith(":")) return { text: text!, about, others };
   return { ...answer, text: text!, about: [...new Set([...about, ...answer.about])] };
 }
 

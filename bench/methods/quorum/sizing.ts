@@ -12,7 +12,9 @@ import { formatCountWithNoun, formatNames } from "../../../reports/text/format.t
 import {
   type CheckedQuorum,
   getP99LimitNs,
+  isDurable,
   isUndecided,
+  recommendDurableQuorum,
   recommendQuorum,
   requiresLossTolerance,
 } from "./advice.ts";
@@ -35,6 +37,8 @@ export interface Sizing {
   readonly document: QuorumSizing;
   /** The combination whose details describe the answer; undefined if there is no answer. */
   readonly leader?: Findings;
+  /** One reason against each combination that is not recommended. */
+  readonly others: readonly string[];
 }
 
 /** Whether the questions of a command get an answer across engines and numbers of nodes. */
@@ -48,23 +52,19 @@ export function needsSizing(questions: readonly Question[]): boolean {
 /** @param group complete findings, whose questions have the same shared factors */
 export function decideSizing(group: readonly Findings[]): Sizing {
   const factors = getSharedFactors(group[0]!.question);
-  const met = group.filter(({ advice }) => advice!.best !== undefined);
-  if (met.length === 0) {
-    const none = { engines: [], nodes: null, about: [] };
-    return { document: { factors, ...none, ...describeFailure(group) } };
-  }
-  const nodes = Math.min(...met.map(({ question }) => countNodes(question)));
-  const smallest = met.filter(({ question }) => countNodes(question) === nodes);
-  const leader = smallest.reduce((a, b) => (estimate(b).value < estimate(a).value ? b : a));
-  const { question, advice } = leader;
-  const tied = smallest.filter((each) => {
-    // Without costs, no engine takes any time.
-    return advice!.best!.hasNoCapacity || isNearTie(estimate(each), estimate(leader));
+  const { nodes, leader, tied } = chooseCombinations(group);
+  const others = group.flatMap((each) => {
+    if (tied.includes(each) || each.isWithheld) return [];
+    return [`${formatAll([each])}: ${explainRejection(each, leader)}`];
   });
+  if (leader === undefined) {
+    const none = { engines: [], nodes: null, about: [] };
+    return { document: { factors, ...none, ...describeFailure(group) }, others };
+  }
+  const { question } = leader;
   const obstacle = explainMissingCount(question, group);
   const hasCount = obstacle === undefined && question.run.offer.kind === "open";
-  const where = hasCount ? ` on ${formatCountWithNoun(nodes, "node")}` : "";
-  const isRival = (each: Findings) => countNodes(each.question) <= nodes && !met.includes(each);
+  const rivals = group.filter((each) => countNodes(each.question) <= nodes && !tied.includes(each));
   const engines = tied.map((each) => {
     return { engine: each.question.run.engine, advice: identifyQuorum(each.advice!.best!) };
   });
@@ -72,15 +72,16 @@ export function decideSizing(group: readonly Findings[]): Sizing {
     question.requirements.staleness === undefined &&
     tied.some((each) => !each.advice!.best!.promisesFresh);
   const text = [
-    `Recommended: ${formatChoices(tied, where)}.`,
+    `Recommended: ${formatChoices(tied, hasCount)}.`,
     tied.length > 1 ? `The engines differ by less than ${nameError(question)}.` : undefined,
     obstacle,
-    describeNarrowMargin(advice!.best!, question.requirements),
-    ...describeNearMisses(group.filter(isRival)),
-    ...describeNodeLosses(tied),
+    ...describeEach(tied, describeNarrowMargin),
+    ...describeNearMisses(rivals.filter(({ advice }) => !advice!.best)),
+    ...describeEach(tied, describeRowNodeLoss),
+    suggestDurable(group, tied, hasCount),
     mayBeStale ? "Reads may be stale; --staleness limits that." : undefined,
   ];
-  const slower = smallest.filter((each) => !tied.includes(each));
+  const slower = rivals.filter(({ advice }) => advice!.best);
   const confirmation = planConfirmation(tied);
   const about = [
     ...(slower.length === 0 ? [] : [`Also within the limits, but slower: ${formatAll(slower)}.`]),
@@ -92,7 +93,74 @@ export function decideSizing(group: readonly Findings[]): Sizing {
     ...{ text: text.filter(Boolean).join(" "), about },
     ...(confirmation && { confirm: confirmation.args }),
   };
-  return { document, leader };
+  return { document, leader, others };
+}
+
+/** Performs steps 2 and 3. There is no leader if no combination has a recommendation. */
+function chooseCombinations(group: readonly Findings[]) {
+  const met = group.filter(({ advice }) => advice!.best !== undefined);
+  const nodes = Math.min(...met.map(({ question }) => countNodes(question)));
+  const smallest = met.filter(({ question }) => countNodes(question) === nodes);
+  const [leader] = smallest.toSorted((a, b) => estimate(a).value - estimate(b).value);
+  const tied = smallest.filter((each) => {
+    // Without costs, no engine takes any time.
+    return leader!.advice!.best!.hasNoCapacity || isNearTie(estimate(each), estimate(leader!));
+  });
+  return { nodes, leader, tied };
+}
+
+function explainRejection(findings: Findings, leader: Findings | undefined): string {
+  const { question, advice } = findings;
+  const { nearest } = advice!;
+  if (nearest !== undefined) {
+    const misses = describeShortfalls(nearest, question.requirements);
+    return `its closest setting is ${formatQuorumName(nearest.row)}, but ${misses}`;
+  }
+  if (countNodes(question) > countNodes(leader!.question)) return "it has more nodes than needed";
+  const percent = Math.round(100 * (estimate(findings).value / estimate(leader!).value - 1));
+  return `its median latency is ${percent} % higher than that of ${formatEngines([leader!])}`;
+}
+
+/** Says how to rule out the loss of acknowledged writes, if the answer allows it. */
+function suggestDurable(group: readonly Findings[], tied: readonly Findings[], hasCount: boolean) {
+  const { requirements } = tied[0]!.question;
+  const rows = tied.map(({ advice }) => advice!.best!);
+  if (!requiresLossTolerance(requirements)) {
+    const isAvoidable = rows.some((row) => row.n > 2 && !isDurable(row, { surviveNodes: 1 }));
+    return isAvoidable ? "--survive nodes=1 --durable rules that out." : undefined;
+  }
+  if (rows.every((row) => isDurable(row, requirements))) return undefined;
+  const durable = group.map((each) => {
+    const measured = each.advice!.checked.map(({ row }) => row);
+    return { ...each, advice: recommendDurableQuorum(measured, requirements) };
+  });
+  const chosen = chooseCombinations(durable).tied;
+  if (chosen.length === 0) return "--durable rules that out, but no measured setting meets it.";
+  return `--durable rules that out, and gives ${formatChoices(chosen, hasCount)}.`;
+}
+
+/** Returns the closest setting that may be too slow only because real nodes share cores. */
+function findUnconfirmed({ question, advice }: Findings): CheckedQuorum | undefined {
+  const { run, values, requirements } = question;
+  // Without these flags, earlier releases answered for the machine at hand.
+  if (run.target !== "processes" || (values.rate ?? values.nodes) === undefined) return undefined;
+  if (!advice?.nearest || !describeSharedCores(countNodes(question))) return undefined;
+  const slow = advice.checked.flatMap(({ row, shortfalls }) => {
+    const rest = shortfalls.filter(({ kind }) => kind !== "p99" && kind !== "overloaded");
+    return rest.length < shortfalls.length && isUndecided({ row, shortfalls: rest }, requirements)
+      ? [row]
+      : [];
+  });
+  return recommendQuorum(slow, requirements).nearest;
+}
+
+/** Replaces the statement that no setting qualifies, if this machine cannot show that. */
+export function limitToThisMachine(findings: Findings): Findings {
+  const closest = findUnconfirmed(findings);
+  if (closest === undefined) return findings;
+  const misses = describeShortfalls(closest, findings.question.requirements);
+  const text = `On shared cores, ${formatQuorumName(closest.row)} is too slow: ${misses}.`;
+  return { ...findings, answer: { ...findings.answer!, text } };
 }
 
 function estimate({ question, advice }: Findings) {
@@ -100,11 +168,11 @@ function estimate({ question, advice }: Findings) {
   return { value: computeWeightedLatencyNs(best), error: getError(best, question).p50 };
 }
 
-function getError({ costProfile }: QuorumRow, { run }: Question): ModelError {
+export function getError({ costProfile }: QuorumRow, { run }: Question): ModelError {
   return run.target === "sim" ? (costProfile?.error ?? NO_ERROR) : SINGLE_RUN_ERROR;
 }
 
-function nameError({ run }: Question): string {
+export function nameError({ run }: Question): string {
   return run.target === "sim" ? "the model's error" : "the noise of a single run";
 }
 
@@ -125,7 +193,8 @@ function explainMissingCount(question: Question, group: readonly Findings[]): st
 }
 
 /** Formats `lsm or rocksdb on 3 nodes, with QUORUM`, or each engine with its own setting. */
-function formatChoices(tied: readonly Findings[], where: string): string {
+function formatChoices(tied: readonly Findings[], hasCount: boolean): string {
+  const where = hasCount ? ` on ${formatCountWithNoun(countNodes(tied[0]!.question), "node")}` : "";
   const bySetting = Map.groupBy(tied, ({ advice }) => formatQuorumName(advice!.best!));
   const choices = [...bySetting].map(([setting, same]) => {
     return `${formatEngines(same)}${where}, with ${setting}`;
@@ -133,13 +202,13 @@ function formatChoices(tied: readonly Findings[], where: string): string {
   return choices.join("; or ");
 }
 
-/** Says what one lost node does, for each setting if they differ in that. */
-function describeNodeLosses(tied: readonly Findings[]): string[] {
+/** Describes the recommended settings at once, or for each engine if they differ. */
+function describeEach(tied: readonly Findings[], describe: typeof describeNarrowMargin) {
   const byText = Map.groupBy(tied, ({ advice, question }) => {
-    return describeRowNodeLoss(advice!.best!, question.requirements);
+    return describe(advice!.best!, question.requirements);
   });
   return [...byText].map(([text, same]) => {
-    return byText.size === 1 ? text : `With ${formatEngines(same)}: ${text}`;
+    return byText.size === 1 ? text : text && `With ${formatEngines(same)}: ${text}`;
   });
 }
 
@@ -158,6 +227,14 @@ function formatAll(all: readonly Findings[]): string {
 function describeFailure(group: readonly Findings[]): Pick<QuorumSizing, "status" | "text"> {
   const [{ question, isWithheld, answer }] = group as [Findings];
   if (isWithheld) return { status: "undecided", text: answer!.text };
+  const unconfirmed = group.find(findUnconfirmed);
+  if (unconfirmed !== undefined) {
+    const nodes = countNodes(unconfirmed.question);
+    const text =
+      `Undecided: the limits cannot be confirmed here, because ${describeSharedCores(nodes)}. ` +
+      `Run this command on ${nodes + 1} cores or more.`;
+    return { status: "undecided", text };
+  }
   const { requirements } = question;
   const rows = group.flatMap(({ advice }) => advice!.nearest?.row ?? []);
   const nearest = recommendQuorum(rows, requirements).nearest!;
@@ -166,12 +243,9 @@ function describeFailure(group: readonly Findings[]): Pick<QuorumSizing, "status
   const misses = describeShortfalls(nearest, requirements);
   if (isUndecided(nearest, requirements))
     return { status: "undecided", text: `Undecided: ${name}, may qualify, but ${misses}.` };
-  const isReal = question.run.target === "processes";
-  const shared = isReal && describeSharedCores(countNodes(owner.question));
   const text = [
     `Nothing meets all requirements. The closest is ${name}, but ${misses}.`,
     ...describeNearMisses(group),
-    ...(shared ? [`Separate machines may do better, because here ${shared}.`] : []),
   ];
   return { status: "unmet", text: text.join(" ") };
 }
@@ -200,6 +274,15 @@ function missesWithinError({ row, shortfalls }: CheckedQuorum, question: Questio
       return shortfall.ns * (1 - error.p99) <= getP99LimitNs(shortfall.of, requirements);
     if (shortfall.kind !== "overloaded" || run.offer.kind === "closed") return false;
     const { failedRequests, opsPerSec } = shortfall;
-    return !failedRequests && opsPerSec * (1 + error.throughput) >= run.offer.ratePerSec;
+    const { ratePerSec } = run.offer;
+    if (failedRequests || opsPerSec * (1 + error.throughput) < ratePerSec) return false;
+    // One saturated node hardly lowers the completed rate, so its queue must be short too. A load
+    // that is 10 % beyond its capacity delays the last requests by 10 % of the run.
+    const queueNs = (1e9 * error.throughput * run.workload.operations!) / ratePerSec;
+    const speed = row.duringLoss?.find(({ of }) => of === shortfall.without) ?? row;
+    const isNear = (side: "reads" | "writes", { p99 }: { p99: number }) => {
+      return p99 <= queueNs && p99 * (1 - error.p99) <= getP99LimitNs(side, requirements);
+    };
+    return isNear("reads", speed.readLatencyNs) && isNear("writes", speed.writeLatencyNs);
   });
 }

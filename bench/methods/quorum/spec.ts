@@ -15,10 +15,10 @@ function declareRateDefault(count: number) {
 export const QUORUM_FIELDS = new SpecFields(
   "quorum",
   [
-    { flag: "--n <n>", text: "replicas per key (in each data centre, with --dc)", default: "3" },
+    { flag: "--n <n>", text: "replicas per key and data centre", default: "3" },
     {
       flag: "--dc <name:n,...>",
-      text: "data centres and their node counts; compares levels, not R and W",
+      text: "nodes in each data centre; compares levels",
     },
     {
       flag: "--read-level <level,...>",
@@ -41,8 +41,8 @@ export const QUORUM_FIELDS = new SpecFields(
     },
     { ...WORKLOAD, default: "write-read" },
     {
-      flag: "--engine <name>",
-      text: "storage engine of every node; a list compares them",
+      flag: "--engine <name,...>",
+      text: "storage engine of every node",
       default: "memory",
     },
     { flag: "--conflicts <mode>", text: "lww, dvv or vector-clock", default: "lww" },
@@ -55,7 +55,7 @@ export const QUORUM_FIELDS = new SpecFields(
       text: "failed replicas, or data centres, that requests must tolerate; repeatable",
       isRepeatable: true,
     },
-    { flag: "--durable", text: "acknowledged writes must also survive the failures in --survive" },
+    { flag: "--durable", text: "acknowledged writes must survive those failures too" },
     WITH_CODE,
   ],
   {

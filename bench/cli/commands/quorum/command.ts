@@ -3,7 +3,9 @@
 import type { Command } from "commander";
 import { isUndecided } from "../../../methods/quorum/advice.ts";
 import { type Findings, hasRequirements } from "../../../methods/quorum/findings.ts";
-import { prepareQuorum } from "../../../methods/quorum/method.ts";
+import { describeHedging } from "../../../methods/quorum/hedging.ts";
+import { prepareQuorum, type QuorumDetails } from "../../../methods/quorum/method.ts";
+import { countNodes } from "../../../methods/quorum/questions.ts";
 import type { LoadSource } from "../../../run/execute-trial.ts";
 import type { Spec } from "../../../spec/fields.ts";
 import { Exit } from "../../../system/usage.ts";
@@ -63,7 +65,8 @@ function measure(
     },
     print: ({ result, details: { document, answers, sizings } }) => {
       if (json) context.out(`${JSON.stringify(document)}\n`);
-      else if (sizings === undefined) printLines(context, formatOverview(answers));
+      else if (sizings === undefined)
+        printLines(context, [...describeHedging(answers), ...formatOverview(answers)]);
       else printLines(context, formatSizings(sizings, answers, context));
       const exit = reportClaims(context, result, json);
       const codes =
@@ -71,7 +74,7 @@ function measure(
         answers.map(chooseExitCode);
       return exit === Exit.ok ? (Math.max(Exit.ok, ...codes) as Exit) : exit;
     },
-    suggest: (finished, { answers }) => suggestAfterQuorum(finished, answers),
+    suggest: suggestAfterQuorum,
   });
 }
 
@@ -83,8 +86,17 @@ async function readTlsSource(tls: string): Promise<LoadSource> {
 
 function suggestAfterQuorum(
   finished: FinishedCommand,
-  answers: readonly Findings[],
+  { answers, sizings }: QuorumDetails,
 ): NextStep | Promise<NextStep> {
+  const { dc, rate, target } = answers[0]!.question.values;
+  const nodes = Math.max(...answers.map(({ question }) => countNodes(question)));
+  const isOverloaded = answers.some(({ question, advice }) => {
+    const shortfalls = countNodes(question) === nodes ? advice?.nearest?.shortfalls : undefined;
+    return shortfalls?.some(({ kind }) => kind === "overloaded");
+  });
+  const canGrow = rate !== undefined && dc === undefined && ["sim", "processes"].includes(target);
+  if (canGrow && isOverloaded && sizings?.some(({ document }) => document.status === "unmet"))
+    return suggestVariant(finished, "try more nodes", { nodes: [`${2 * nodes}`] });
   if (answers.some(({ question, isWithheld }) => isWithheld || hasRequirements(question)))
     return suggestReportStep(finished);
   return suggestVariant(finished, "find the fastest setting without stale reads", {

@@ -60,9 +60,17 @@ export interface QuorumFlags {
   readonly schema?: true;
 }
 
+/** Other commands accept only one value of these shared flags. */
+const LIST_FLAGS: Readonly<Record<string, string>> = {
+  "--nodes <n>": "--nodes <n,...>",
+  "--hedge <off|on>": "--hedge <off|on,...>",
+};
+
 /** Declares the command without its action. */
 export function defineQuorumFlags(): Command {
-  const { all } = QUORUM_FIELDS;
+  const all = QUORUM_FIELDS.all.map((field) => {
+    return field.flag in LIST_FLAGS ? { ...field, flag: LIST_FLAGS[field.flag]! } : field;
+  });
   const withCodeIndex = all.indexOf(WITH_CODE);
   const command = addFields(new Command("quorum"), all.slice(0, withCodeIndex))
     .option(...SAVE)

@@ -15,6 +15,7 @@ import {
   formatQuestionLabel,
   hasRequirements,
 } from "../../../methods/quorum/findings.ts";
+import { describeHedging } from "../../../methods/quorum/hedging.ts";
 import { formatSizing } from "../../../methods/quorum/result.ts";
 import type { Sizing } from "../../../methods/quorum/sizing.ts";
 import type { CliContext } from "../../context.ts";
@@ -52,7 +53,8 @@ export function formatSizings(
     return [withStyle("bold", formatSizing(document)), ...details.map((line) => `  ${line}`), ""];
   });
   const tables = answers.flatMap((findings) => {
-    const hasDetails = answers.length === 1 || sizings.some(({ leader }) => leader === findings);
+    const hasDetails =
+      answers.length === 1 || sizings.some(({ leader }) => leader?.question === findings.question);
     const { advice, answer, warnings } = findings;
     const best = advice?.best && `The best setting here is ${formatQuorumName(advice.best)}.`;
     const brief = answer && { text: best ?? answer.text, about: [...warnings], others: [] };
@@ -63,7 +65,8 @@ export function formatSizings(
   const runs = answers.map(({ survey }) => survey.listRuns().map(({ row }) => row));
   const explanations = new Set<TextLine | undefined>(runs.map(explainLostUpdates));
   const once = tables.filter((line, i) => !explanations.has(line) || tables.indexOf(line) === i);
-  return [...top, ...(answers.length > 1 ? [...formatOverview(answers), ""] : []), ...once];
+  const overview = [...formatOverview(answers), ...describeHedging(answers), ""];
+  return [...top, ...(answers.length > 1 ? overview : []), ...once];
 }
 
 /**
@@ -75,18 +78,26 @@ export function formatOverview(answers: readonly Findings[]): TextLine[] {
   const names = Object.keys(question.factors);
   if (!hasRequirements(question)) {
     if (advice === undefined || isWithheld) return [];
+    if (names.includes("engine") || names.includes("nodes"))
+      return ["One answer across engines and nodes needs at least one limit.", QUORUM_HINT];
     return names.length === 0 ? ["", QUORUM_HINT] : [QUORUM_HINT];
   }
   if (names.length === 0) return [];
+  const hasLoss = answers.some(({ advice }) => advice?.best?.duringLoss);
   const lines = answers.map(({ question: { factors, requirements }, advice }) => {
+    const lossP99s = (advice?.best?.duringLoss ?? []).flatMap((loss) => {
+      return [loss.readLatencyNs.p99, loss.writeLatencyNs.p99];
+    });
     return [
       ...names.map((name) => String(factors[name] ?? "")),
       formatAdvice(advice, requirements),
       formatNanoseconds(advice?.best?.readLatencyNs.p99 || undefined),
       formatNanoseconds(advice?.best?.writeLatencyNs.p99 || undefined),
+      ...(hasLoss ? [formatNanoseconds(Math.max(0, ...lossP99s) || undefined)] : []),
     ];
   });
-  return formatTable({ head: [...names, "answer", "read p99", "write p99"], rows: lines });
+  const p99s = ["read p99", "write p99", ...(hasLoss ? ["p99 during the loss"] : [])];
+  return formatTable({ head: [...names, "answer", ...p99s], rows: lines });
 }
 
 function formatAdvice(advice: QuorumAdvice | undefined, requirements: QuorumRequirements): string {

@@ -15,6 +15,7 @@ import { createFakeExecutor, type FakeOptions } from "../../../../support/fake-e
 import { newDir } from "../../new-dir.ts";
 import { cli, cliWith } from "../../run-cli.ts";
 
+const CORES = os.availableParallelism();
 const SMALL = "--operations 2000 --read-level QUORUM --write-level QUORUM";
 const ASKED = "--engine lsm,hashlog --nodes 6,3 --rate 1000 --p99 20";
 
@@ -87,6 +88,82 @@ describe("the answer", () => {
     expect((await overload(800)).text).not.toMatch(doubt);
   });
 
+  test.each([ASKED, "--engine lsm --nodes 3,6 --rate 1000 --staleness 0"])(
+    "calls no long queue a near miss, although the rate is nearly kept: %s",
+    async (line) => {
+      const opsPerSec = (run: PlannedRun) => (countNodes(run) === 3 ? 920 : 2000);
+      const { nodes, text } = await size(line, { "lsm 3": 1000, "lsm 6": 5 }, { opsPerSec });
+      expect([nodes, text]).toEqual([6, expect.not.stringContaining("only within")]);
+    },
+  );
+
+  test("warns of the narrow margin of a tied engine that does not lead", async () => {
+    const { text } = await size(ASKED, { "lsm 3": 15, "hashlog 3": 17.5 });
+    expect(text).toMatch(/^Recommended: lsm or hashlog .*With hashlog: Its p99 /);
+  });
+
+  test("names the setting that --durable gives, and the p99 during the loss", async () => {
+    const args = `quorum ${ASKED} --operations 2000 --survive nodes=1`.split(" ");
+    const { out } = await cliWith(plant({ "lsm 3": 5 }), ...args);
+    expect(out).toMatch(/^Recommended: .* --durable .* lsm on 3 nodes, with R=1 W=2\./);
+    expect(out).toMatch(/write p99 +p99 during the loss\n(.*\n)*lsm +3 .*( +5\.\d+ ms){3}\n/);
+    const plan = await cli(...args, "--dry-run");
+    expect(plan.out.match(/skipped: R=1 W=3/g)).toHaveLength(1);
+  });
+
+  test("gives one reason against each other combination", async () => {
+    const out = path.join(newDir(), "out");
+    const args = `quorum ${SMALL} ${ASKED} --out ${out}`.split(" ");
+    await cliWith(plant({ "lsm 3": 5, "hashlog 3": 10, "lsm 6": 5 }), ...args);
+    const { answer } = parseResult(fs.readFileSync(path.join(out, "result.json"), "utf8"));
+    expect(answer!.others.toSorted()).toEqual([
+      expect.stringMatching(/^hashlog on 3 nodes: .* 100 % higher/),
+      expect.stringMatching(/^hashlog on 6 nodes: .*p99 of reads is 100\sms/),
+      "lsm on 6 nodes: it has more nodes than needed",
+    ]);
+  });
+
+  test("is undecided if processes that share cores are too slow", async () => {
+    const line = `quorum ${SMALL} --target processes --p99 20 --n ${Math.min(9, CORES)}`;
+    const run = (flags: string) => cliWith(plant({}), ...`${line} ${flags}`.split(" "));
+    const { exit, out } = await run(`--nodes ${CORES}`);
+    expect([exit, out]).toEqual([2, expect.stringMatching(/^Undecided: .* cannot be confirmed/)]);
+    expect(out).not.toContain("meets all");
+    expect((await run("--engine lsm,hashlog")).exit).toBe(1);
+  });
+
+  test("suggests more nodes after an overload, and a limit if there is none", async () => {
+    const run = (line: string) => {
+      return cliWith(plant({}, { opsPerSec: () => 500 }), ...`quorum ${SMALL} ${line}`.split(" "));
+    };
+    const { out, err } = await run(ASKED);
+    expect(out + err).toMatch(/next, to try more nodes.* --nodes 12 /);
+    expect((await run("--nodes 3,6")).out).toContain("One answer across engines and nodes needs");
+  });
+
+  test.each([
+    [5, "lowers the p99 of reads"],
+    [9, "changes the p99 of reads"],
+    [19, "raises the p99 of reads"],
+  ])("says whether hedging helps, with %i ms instead of 10", async (ms, verdict) => {
+    const latencyNs = ({ cluster }: PlannedRun) => 1e6 * (cluster!.hedge ? ms : 10);
+    const args = "quorum --operations 2000 --hedge off,on".split(" ");
+    const { out } = await cliWith(plant({}, { latencyNs }), ...args);
+    expect(out).toContain(`At R=2 W=1, hedging ${verdict}`);
+  });
+
+  test("is confirmed by comparing counts if one of them has no level", async () => {
+    const latencyNs = ({ cluster }: PlannedRun) => {
+      return cluster!.read.count === 4 && cluster!.write.count === 2 ? 1e6 : 1e8;
+    };
+    const args = "quorum --operations 500 --n 5 --nodes 5 --p99 20 --json".split(" ");
+    const [{ confirm, about }] = JSON.parse(
+      (await cliWith(plant({}, { latencyNs }), ...args)).out,
+    ).sizing;
+    expect(confirm.join(" ")).toMatch(/^(?!.*-level).* --out results\/confirm-\w+$/);
+    expect(about.join()).toContain("compares every R and W");
+  });
+
   test("is given for each workload, and the exit code is 0 only if all are met", async () => {
     const line = `${ASKED} --workload workloada,workloadb`;
     const both = await size(line, { "lsm 3 workloadb": 5, "hashlog 6": 5 });
@@ -147,9 +224,9 @@ test("the printed command confirms the answer on processes", async () => {
   const { out } = await cliWith(plant({}), "quorum", ...flags);
   const [, printed] = /^ +ringbench (quorum .*)$/m.exec(out)!;
   const args = execFileSync("sh", ["-c", `printf '%s\\n' ${printed}`], { encoding: "utf8" });
-  const confirmed = await cli(...args.trimEnd().split("\n"), "--json");
+  const confirmed = await cli(...args.trimEnd().split("\n").with(-1, newDir()), "--json");
   // A busy machine may not keep the rate, which is an answer and not an error.
-  expect([0, 1], confirmed.err).toContain(confirmed.exit);
+  expect([0, 1, 2], confirmed.err).toContain(confirmed.exit);
   expect(JSON.parse(confirmed.out)).toMatchObject({
     ...{ target: "processes", workload, seed: 7, partial: false },
     rows: [{ n: 1, level: "ONE" }],
