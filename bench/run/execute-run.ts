@@ -412,7 +412,10 @@ class Execution {
 
   get #label(): string {
     const { name, cluster } = this.#target.module;
-    return `${name}${formatExternalLevels(cluster)} ${this.#benchmark}`;
+    const faults = new Set(this.#run.faults.map(({ kind, of }) => [`, ${kind}`, ...of].join(" ")));
+    // Faults from the start belong to a run that otherwise repeats a healthy one.
+    const suffix = this.#run.faults.every(({ atMs }) => atMs === 0) ? [...faults].join("") : "";
+    return `${name}${formatExternalLevels(cluster)} ${this.#benchmark}${suffix}`;
   }
 
   get #benchmark(): string {

@@ -1,10 +1,16 @@
 // Formats comparisons as text, so that all outputs state a verdict in the same way.
 
-import { formatDigits } from "../text/format.ts";
+import { formatCountWithNoun, formatDigits } from "../text/format.ts";
 import { type Comparison, DEFAULT_ERROR_RATE, DEFAULT_MARGIN, RUNS_NEEDED_MAX } from "./compare.ts";
 
 export const WITHIN_OVERHEAD = "the lead is within the overhead of a driver";
 export const WITHIN_MODEL_ERROR = "the difference is within the model's error";
+
+interface OpenComparison
+  extends Pick<Comparison, "runsNeeded" | "isWithinOverhead" | "isWithinModelError"> {
+  /** The rival, if one entry is compared with several. */
+  readonly name?: string;
+}
 
 /** Returns `1.98 to 2.10`. */
 export function formatInterval({ interval: [low, high] }: Pick<Comparison, "interval">): string {
@@ -14,19 +20,25 @@ export function formatInterval({ interval: [low, high] }: Pick<Comparison, "inte
 
 /**
  * Describes how many runs would decide inconclusive comparisons, such as `about 12 runs of each
- * would decide`.
+ * would decide`. If their reasons differ, each reason says to which of them it applies.
  *
  * @param noun the command's term for its runs, in the plural
  */
-export function describeRunsNeeded(
-  comparisons: readonly Pick<
-    Comparison,
-    "runsNeeded" | "isWithinOverhead" | "isWithinModelError"
-  >[],
-  noun = "runs",
-): string {
-  if (comparisons.some(({ isWithinOverhead }) => isWithinOverhead)) return WITHIN_OVERHEAD;
-  if (comparisons.some(({ isWithinModelError }) => isWithinModelError)) return WITHIN_MODEL_ERROR;
+export function describeRunsNeeded(comparisons: readonly OpenComparison[], noun = "runs"): string {
+  const byReason = Map.groupBy(comparisons, ({ isWithinOverhead, isWithinModelError }) => {
+    return isWithinOverhead ? WITHIN_OVERHEAD : isWithinModelError ? WITHIN_MODEL_ERROR : undefined;
+  });
+  const parts = [...byReason].map(([reason, same]) => {
+    const text = reason ?? describeMissingRuns(same, noun);
+    if (byReason.size === 1) return text;
+    const names = same.flatMap(({ name }) => name ?? []);
+    if (names.length === same.length) return `against ${names.join(" and ")}, ${text}`;
+    return `for ${formatCountWithNoun(same.length, "pair")}, ${text}`;
+  });
+  return parts.join("; ") || describeMissingRuns([], noun);
+}
+
+function describeMissingRuns(comparisons: readonly OpenComparison[], noun: string): string {
   const needed = Math.max(0, ...comparisons.map(({ runsNeeded = 0 }) => runsNeeded));
   if (needed === 0) return `more ${noun} are needed`;
   if (needed < RUNS_NEEDED_MAX) return `about ${needed} ${noun} of each would decide`;

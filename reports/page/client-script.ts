@@ -3,13 +3,14 @@
 import { readFileSync } from "node:fs";
 import { stripTypeScriptTypes } from "node:module";
 
-/** Concatenates the modules into one script, without types, imports and exports. */
+/** Concatenates the modules into one script, without types, imports, exports, comments and indentation. */
 export function bundleClientScript(modules: readonly URL[]): string {
   const source = modules.map((url) => readFileSync(url, "utf8")).join("\n");
   const script = stripTypes(source)
+    .replace(/^[ \t]*(?:\/\/.*|\/\*\*[\s\S]*?\*\/)/gm, "")
     .replace(/^import [^;]*;$/gm, "")
     .replace(/^export (?:\{\};$)?/gm, "")
-    .replace(/^\s*\n|[ \t]+$/gm, "");
+    .replace(/^\s+|[ \t]+$/gm, "");
   return `"use strict";\n(() => {\n${script}})();\n`;
 }
 

@@ -16,6 +16,7 @@ import {
   showsThroughput,
 } from "../text/simulated-values.ts";
 import { describeOperationMix, labelWorkload } from "../text/workload-names.ts";
+import { formatAdviceMark } from "./advice-marks.ts";
 import { html, type Markup, renderNote } from "./markup.ts";
 import { buildVerdictLeaderboard } from "./overview/leaderboard.ts";
 import { renderProblemNote } from "./problem-note.ts";
@@ -44,6 +45,7 @@ export function renderLevelGrids(
   const legend = [
     groups.some((group) => group.rows.length > 1) ? "Medians over the runs." : "One run each.",
     "A stale read missed a write that was acknowledged before the read began.",
+    describeClosedLoop(rows),
     showsOverload(rows) && "An overloaded cluster did not sustain the rate.",
     hasAdvice &&
       grids.some(({ lines }) => lines.length > 1) &&
@@ -53,6 +55,17 @@ export function renderLevelGrids(
   const notes = [legend.filter(Boolean).join(" "), explainLostUpdates(rows)];
   return html`<div id="grid"><div class="level-grids">${tables}</div>
 ${[...notes, describeCostProfiles(rows)].map(renderNote)}</div>`;
+}
+
+function describeClosedLoop(rows: readonly Row[]): string | undefined {
+  const closed = rows.filter((row) => row.loop.kind === "closed" && showsThroughput([row]));
+  const counts = [...new Set(closed.map(({ concurrency }) => concurrency))];
+  if (counts.length === 0) return undefined;
+  const clients = counts.length === 1 ? formatCountWithNoun(counts[0]!, "client") : "clients";
+  return (
+    `The throughput is the rate of ${clients} that wait${counts.join() === "1" ? "s" : ""} for ` +
+    "each response, not the capacity. To find that, raise --rate until the cluster is overloaded."
+  );
 }
 
 /** Marks only what the comparison has established: a win, or a tie of equivalent settings. */
@@ -100,9 +113,9 @@ function renderCell(
   const { rows, failed } = group;
   if (rows.length === 0)
     return html`<td><small class="failed">failed: ${failed[0]!.failure}</small></td>`;
-  const { status, isClosest, misses = [] } = candidate?.checked ?? {};
+  const { status, misses = [] } = candidate?.checked ?? {};
   const isBest = status === "recommended";
-  const mark = isClosest ? `${status}, closest` : (status ?? leadMark);
+  const mark = (candidate && formatAdviceMark(candidate)) ?? leadMark;
   const labels = status === "rejected" ? misses.map(({ kind }) => MISS_LABELS[kind]) : [];
   const missed = labels.filter((label) => label !== OVERLOADED || !showsOverload(rows));
   const rate = formatRate(readMedian(rows, OPS_PER_SEC));
@@ -137,7 +150,7 @@ function formatStaleReads(rows: readonly Row[], candidate: QuorumCandidate | und
   const { source = "observed", percent = 0 } = candidate?.stale ?? {};
   const worst = formatMetric("share", percent / 100);
   const note = {
-    guaranteed: "guaranteed",
+    guaranteed: "guaranteed fresh",
     // The median is 0 even if a minority of the runs had stale reads.
     observed: share === 0 && rows.some(STALE_READS.read) ? "but some in one run" : undefined,
     partition: `${worst} in a partition`,

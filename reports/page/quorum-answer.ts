@@ -130,11 +130,18 @@ ${renderOverviewTable(candidates, headline)}</div>`;
         ];
   const markup = html`${headline && renderHeadline(headline.sentence, headline.tiles)}
 ${isList ? renderLines("reasons", stored!) : undefined}
-${required && html`<p class="required">${required}</p>`}
+${required && html`<p class="required">${required}${describeRate(result!)}</p>`}
 ${renderLines("quorum-warnings", warnings)}
 ${values}
 ${renderDetails(details as string[], answer?.others ?? [])}`;
   return { markup, charts: chart === undefined ? [] : [chart] };
+}
+
+/** The rate is a requirement too, but the stored advice does not list it. */
+function describeRate({ rows }: Result): string {
+  const rates = rows.map(({ loop }) => (loop.kind === "open" ? loop.ratePerSec : undefined));
+  if (rates.includes(undefined)) return "";
+  return ` The cluster must sustain ${[...new Set(rates)].map(formatRate).join(" or ")} ops/s.`;
 }
 
 function renderDetails(notes: readonly string[], rejected: readonly string[]): Markup {

@@ -36,6 +36,7 @@ import {
   showsThroughput,
 } from "../text/simulated-values.ts";
 import { isExternalDatabase } from "../text/store-names.ts";
+import { formatAdviceMark } from "./advice-marks.ts";
 import { renderChart } from "./chart-markup.ts";
 import type { ChartSpec } from "./chart-spec.ts";
 import { html, type Markup, renderNote, renderPanel } from "./markup.ts";
@@ -287,12 +288,13 @@ ${[explainLostUpdates(rows), describeCostProfiles(rows)].map(renderNote)}
 
 /** Renders the row of a setting, which is marked with the outcome of its requirements. */
 export function renderSettingRow(
-  { name, checked }: QuorumCandidate,
+  candidate: QuorumCandidate,
   notes: Markup | undefined,
   cells: Markup,
 ): Markup {
+  const { name, checked } = candidate;
   const isBest = checked?.status === "recommended";
-  const text = checked?.isClosest ? `${checked.status}, closest` : checked?.status;
+  const text = formatAdviceMark(candidate);
   const mark = text && html` <span class="mark${isBest ? " best" : ""}">${text}</span>`;
   return html`<tr${isBest ? html` class="recommended"` : undefined}>
 <th scope="row"><span class="subject">${name}</span>${mark}${notes}</th>${cells}</tr>`;

@@ -30,6 +30,7 @@ import { formatCountWithNoun, formatDuration, formatInstant } from "../text/form
 import { explainLostUpdates } from "../text/lost-updates.ts";
 import { shortenStoreNames } from "../text/store-names.ts";
 import { listReportWarnings } from "../text/warnings.ts";
+import { weakenContestedAdvice } from "./advice-marks.ts";
 import { renderAgreement } from "./agreement-section.ts";
 import {
   areSimulations,
@@ -117,7 +118,9 @@ function buildReportParts(all: readonly Result[], options: ReportOptions) {
   const engineVerdicts = verdicts.filter((verdict) => !clusterVerdicts.includes(verdict));
   const explained = renderExplanationSection(all, labels);
   const context = { results, labels, detail, panelIds: explained?.panelIds };
-  const candidates = listQuorumCandidates(buildQuorumLines(results, sets, subjects), results);
+  const candidates = weakenContestedAdvice(
+    listQuorumCandidates(buildQuorumLines(results, sets, subjects), results),
+  );
   const isOnlyClusters = engineVerdicts.length === 0;
   const hasRecommendation = results.some(hasStoredAnswer);
   // Defined if different kinds of store (engines, clusters, databases) ran the same workload.

@@ -224,6 +224,7 @@ table.works tbody th[colspan] { color: var(--muted); }
 .level-grid thead th { white-space: normal; color: var(--text); font-weight: 600; }
 .level-grid th:first-child { position: sticky; left: 0; background: var(--card); padding-left: 0; }
 .level-grid tbody th { min-width: 6.5em; overflow-wrap: anywhere; }
+.level-grid:has(th:nth-child(9)) td { white-space: normal; padding-inline: 5px; }
 .level-grid td { text-align: left; color: var(--muted); }
 .level-grid td:not(.rejected) b { color: var(--text); }
 .level-grid b { font-weight: 600; }

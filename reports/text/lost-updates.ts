@@ -17,7 +17,7 @@ export function explainLostUpdates(rows: readonly Row[]): string | undefined {
   if (affected.length === 0) return undefined;
   const fix = affected.every(isExternalDatabase)
     ? "Conditional writes or transactions prevent this."
-    : "Set conflicts to dvv, which keeps both versions, to prevent this.";
+    : "--conflicts dvv (in an experiment, keyspace.conflicts) keeps both versions instead.";
   return (
     "Under last-write-wins (lww), clients that read and change one record at the same time " +
     `overwrite each other's updates, at any consistency level. ${fix}`

@@ -10,6 +10,7 @@
 
 import type { Subject } from "../analysis/groups.ts";
 import type { Row } from "../model/result.ts";
+import { formatCountWithNoun } from "./format.ts";
 
 /** Splits a name into tokens. Two-word settings such as `repair X` and `slow X` stay one token. */
 const TOKEN_SEPARATOR = /(?<!\b(?:repair|fan-out|slow)) /;
@@ -37,7 +38,13 @@ export function shortenStoreNames(all: readonly Subject[]): Subject[] {
     if (!isCluster(subject) || (isExternal && clusterTokens !== undefined)) return subject;
     const shared = isExternal ? externalTokens : clusterTokens;
     const tokens = subject.store.split(TOKEN_SEPARATOR);
-    const distinguishing = tokens.filter((token) => !shared!.has(token)).map(formatToken);
+    const distinguishing = tokens
+      .filter((token) => !shared!.has(token))
+      .map((token) =>
+        formatToken(token).replace(/^x(\d+)$/, (_, count) =>
+          formatCountWithNoun(Number(count), "node"),
+        ),
+      );
     const suffix = subject.name.slice(subject.store.length);
     if (isExternal || !isMixed || getFirstRow(subject).target === "sim") {
       return {

@@ -109,7 +109,7 @@ function formatResult(fullResult: Result, width: number): TextLine[] {
       ...example.map((line) => `  ${toSingleLine(line)}`),
     ];
   });
-  if (checkLines.length > 0) checkLines.push(...[explainLostUpdates(result.rows) ?? []].flat());
+  checkLines.push(...[explainLostUpdates(result.rows) ?? []].flat());
   // The example of a failed check stands below its table.
   const warnings = listReportWarnings([result], labels)
     .filter((text) => !text.startsWith(FAILED_CHECK_PREFIX))

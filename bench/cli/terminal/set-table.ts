@@ -26,6 +26,7 @@ import {
   formatPercent,
   formatRate,
 } from "../../../reports/text/format.ts";
+import { countOverwrittenUpdates } from "../../../reports/text/lost-updates.ts";
 import {
   getShownRate,
   listShownMetrics,
@@ -75,6 +76,7 @@ const COLUMNS: readonly Column[] = [
     format: formatStaleReads,
     isNeeded: (group) => formatStaleReads(group) !== "",
   },
+  defineCountColumn("lost updates", countOverwrittenUpdates),
   // `gone` counts the acknowledged writes that the store lost.
   defineCountColumn("lost writes", (row) => row.staleness?.gone),
 ];

@@ -169,7 +169,7 @@ function findLead(
     [best, ...unbeaten].map((item) => `${item.name} (${formatMedian(item)})`),
   );
   const inconclusive = unbeaten
-    .map((item) => compare(best, item))
+    .map((item) => ({ ...compare(best, item), name: item.name }))
     .filter((item) => item.verdict !== "equivalent");
   if (inconclusive.length > 0) {
     return { tie: `is inconclusive between ${names}: ${describeRunsNeeded(inconclusive)}` };

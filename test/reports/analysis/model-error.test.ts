@@ -57,6 +57,14 @@ test("the verdict names the model's error, and asks for no more runs", () => {
   expect(countRunsToDecide(verdict)).toBe(0);
 });
 
+test("the verdict does not blame the model's error for a pair that only lacks runs", () => {
+  const noisy = makeRows("c", 700).map((row, i) => ({ ...row, opsPerSec: [300, 700, 1500][i]! }));
+  const { text } = computeVerdict([...makeRows("a", 1200), ...makeRows("b", 1100), ...noisy]);
+  expect(text).toMatch(
+    /for 1 pair, the difference is within the model's error; for 1 pair, .*runs/,
+  );
+});
+
 test("claims allow for the error between stores, but not against a limit", () => {
   const cells = groupIntoCells([...makeRows("a", 1200), ...makeRows("b", 1000)]);
   const claims = ["a opsPerSec > b", "a opsPerSec > 0.9x b", "a opsPerSec > 1150"];

@@ -165,11 +165,57 @@ describe("the grid of engines by levels", () => {
     expect(line.problems).toMatchObject({ 2: { kind: "overloaded" } });
   });
 
+  test("the throughput of a closed loop is not presented as the capacity", () => {
+    expect(toText(reportHtml([makeResult(makeCells("lsm"))]))).toMatch(
+      /rate of 8 clients that wait for each response, not the capacity\..*--rate/,
+    );
+  });
+
+  test("the best setting of a line is not recommended if another engine competes", () => {
+    const loop = {
+      kind: "open",
+      arrivals: "poisson",
+      ratePerSec: 9000,
+      clients: 8,
+      invalid: false,
+    } as const;
+    const rows = ["lsm", "hashlog"].map((engine) =>
+      makeCell(engine, "ALL", {}, { loop, factors: { engine } }),
+    );
+    const latency = { p50: 1e6, p99: 2e6 };
+    const setting = {
+      misses: [],
+      readLatencyNs: latency,
+      writeLatencyNs: latency,
+      promisesFresh: true,
+      isDurable: true,
+    };
+    const quorumAdvice = [0, 1].map((row) => {
+      const settings = [{ ...setting, row, status: "recommended" as const }];
+      return { requirements: ["no stale reads"], limits: {}, settings };
+    });
+    const answer = { text: "Recommended: lsm.", about: [], others: [] };
+    const text = toText(reportHtml([makeResult(rows, { kind: "quorum", quorumAdvice, answer })]));
+    expect(text).toContain("best of its line");
+    expect(text).not.toContain("recommended");
+    expect(text).toContain("must sustain 9.00 k ops/s");
+  });
+
+  test("a guarantee names what it guarantees", () => {
+    expect(readGrids(makeCells("lsm"))[0]![1]![2]).toContain("0 % stale (guaranteed fresh)");
+  });
+
+  test("other tables and charts also count nodes in words", () => {
+    const page = reportHtml([makeResult([...makeCells("lsm"), ...makeCells("lsm", { nodes: 6 })])]);
+    expect(page).toContain("6 nodes QUORUM");
+    expect(page).not.toContain("x6 QUORUM");
+  });
+
   test("lost updates are explained only under lww", () => {
     const staleness = { ...makeCell("lsm", "ALL").staleness!, lostUpdates: 7 };
     const render = (conflicts: string) =>
       toText(reportHtml([makeResult(makeCells("lsm", { conflicts }, { staleness }))]));
-    expect(render("lww")).toMatch(/7 lost updates.*at any consistency level/);
+    expect(render("lww")).toMatch(/7 lost updates.*at any consistency level.*--conflicts dvv/);
     expect(render("dvv")).not.toContain("last-write-wins");
   });
 });

@@ -33,10 +33,14 @@ interface Column {
   readonly text: (row: QuorumRow) => TableCell;
 }
 
-const THROUGHPUT: Column = {
-  name: "ops/s",
-  text: ({ opsPerSec }) => ({ text: formatRate(opsPerSec), bar: opsPerSec }),
-};
+/** At a fixed rate, bars would all have the same length. */
+function defineThroughputColumn(name: string, runs: readonly Row[]): Column {
+  const hasBars = !runs.some(({ loop }) => loop.kind === "open");
+  const text = ({ opsPerSec }: QuorumRow) => {
+    return { text: formatRate(opsPerSec), bar: hasBars ? opsPerSec : undefined };
+  };
+  return { name, text };
+}
 
 function defineLatencyColumn(kind: "read" | "write" | "step", percentile: "p50" | "p99"): Column {
   const text = ({ overloaded, readLatencyNs, writeLatencyNs }: QuorumRow) => {
@@ -46,11 +50,11 @@ function defineLatencyColumn(kind: "read" | "write" | "step", percentile: "p50" 
   return { name: [kind, percentile], text };
 }
 
-function selectSpeedColumns(rows: readonly QuorumRow[]): Column[] {
+function selectSpeedColumns(rows: readonly QuorumRow[], runs: readonly Row[]): Column[] {
   const { hasSteps, hasNoCapacity, readLevel } = rows[0] ?? {};
   const kinds = hasSteps ? (["step"] as const) : (["read", "write"] as const);
   return [
-    ...(hasNoCapacity ? [] : [{ ...THROUGHPUT, ...(hasSteps && { name: "steps/s" }) }]),
+    ...(hasNoCapacity ? [] : [defineThroughputColumn(hasSteps ? "steps/s" : "ops/s", runs)]),
     ...kinds.flatMap((kind) => [
       defineLatencyColumn(kind, "p50"),
       defineLatencyColumn(kind, "p99"),
@@ -162,7 +166,7 @@ export function formatSweep(
   runs: readonly Row[] = [],
 ): TextLine[] {
   const rows = checked.map(({ row }) => row);
-  const table = [...formatSettings(rows, width, answer && best), ...listNotes(runs)];
+  const table = [...formatSettings(rows, runs, width, answer && best), ...listNotes(runs)];
   if (answer === undefined) return [...warnings, ...(warnings.length > 0 ? [""] : []), ...table];
   const more = [...answer.about, ...answer.others].map((line) => `  ${line}`);
   return [withStyle("bold", answer.text), ...more, "", ...table];
@@ -180,7 +184,8 @@ export function formatPartialSweep(
   width: number,
   runs: readonly Row[] = [],
 ): TextLine[] {
-  const table = rows.length === 0 ? [] : [...formatSettings(rows, width), ...listNotes(runs), ""];
+  const table =
+    rows.length === 0 ? [] : [...formatSettings(rows, runs, width), ...listNotes(runs), ""];
   const consequence = "too few for a recommendation";
   return [...table, `only ${rows.length} of ${settings} settings were measured: ${consequence}`];
 }
@@ -192,6 +197,7 @@ export function formatPartialSweep(
  */
 function formatSettings(
   rows: readonly QuorumRow[],
+  runs: readonly Row[],
   width: number,
   recommended?: QuorumRow,
 ): TextLine[] {
@@ -205,7 +211,7 @@ function formatSettings(
     ]),
   });
   const { hasSteps } = rows[0] ?? {};
-  const speed = selectSpeedColumns(rows);
+  const speed = selectSpeedColumns(rows, runs);
   const consistency = selectConsistencyColumns(rows);
   const single = buildTable([...speed, ...consistency]);
   const scope = rows.some(({ withLoss }) => withLoss) ? " in the runs without an outage" : "";

@@ -126,3 +126,10 @@ test("an overloaded cluster has no latencies", () => {
   const text = print([[makeQuorumRow({ r: 1, w: 1, over: { loop } })]]);
   expect(text).toMatch(/^memory +1 +[\d.]+ k +– +overloaded +– /m);
 });
+
+test("lost updates are counted and explained", () => {
+  const row = makeQuorumRow({ r: 2, w: 2, staleReads: 0 });
+  const cluster = { ...row.cluster!, conflicts: "lww" };
+  const text = print([[{ ...row, cluster, staleness: { ...row.staleness!, lostUpdates: 391 } }]]);
+  expect(text).toMatch(/lost.updates.* 391\n.*last-write-wins/s);
+});

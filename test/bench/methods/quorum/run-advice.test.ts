@@ -106,3 +106,12 @@ test("if all settings are stale, one is called freshest only with a significant 
     /allows stale reads; one has the fewest, at 5\.00 % \(measured\)\.$/,
   );
 });
+
+test("the model's error is given as the reason only for the settings within it", () => {
+  const costProfile = { name: "x", digest: "1a", error: { throughput: 0.1, p50: 0.1, p99: 0.1 } };
+  const cluster = { nodes: 3, n: 3, r: 2, w: 2, conflicts: "lww", costProfile };
+  const settings = { one: { micros: [100] }, near: { micros: [102] }, far: { micros: [200] } };
+  expect(getAdvice(settings, { target: "sim", cluster })).toMatch(
+    /: against near, the difference is within the model's error; against far, more runs are needed/,
+  );
+});
