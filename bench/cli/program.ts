@@ -357,6 +357,10 @@ function normalizeYcsbArgs(argv: readonly string[]): string[] {
 
 /** Flags in the short help, by command. Commands not listed here show all flags. */
 const COMMON_FLAGS: Readonly<Record<string, readonly string[]>> = {
+  start: [
+    ...["--engines", "--seconds", "--quorum-operations", "--memory", "--clients", "--cores"],
+    ...["--explain", "--dry-run", "--save", "--out"],
+  ],
   choose: [
     ...["--reads", "--updates", "--inserts", "--scans", "--value", "--data", "--memory"],
     ...["--clients", "--durability", "--workload", "--need", "--engines"],
