@@ -3,7 +3,7 @@
 import { readFileSync } from "node:fs";
 import { stripTypeScriptTypes } from "node:module";
 
-/** Concatenates the modules into one script, without types, imports, exports, comments and indentation. */
+/** Joins the modules into a script without types, imports, exports, comments and indentation. */
 export function bundleClientScript(modules: readonly URL[]): string {
   const source = modules.map((url) => readFileSync(url, "utf8")).join("\n");
   const script = stripTypes(source)

@@ -118,9 +118,8 @@ function buildReportParts(all: readonly Result[], options: ReportOptions) {
   const engineVerdicts = verdicts.filter((verdict) => !clusterVerdicts.includes(verdict));
   const explained = renderExplanationSection(all, labels);
   const context = { results, labels, detail, panelIds: explained?.panelIds };
-  const candidates = weakenContestedAdvice(
-    listQuorumCandidates(buildQuorumLines(results, sets, subjects), results),
-  );
+  const quorumLines = buildQuorumLines(results, sets, subjects);
+  const candidates = weakenContestedAdvice(listQuorumCandidates(quorumLines, results));
   const isOnlyClusters = engineVerdicts.length === 0;
   const hasRecommendation = results.some(hasStoredAnswer);
   // Defined if different kinds of store (engines, clusters, databases) ran the same workload.
