@@ -44,6 +44,6 @@ export function describeNodeLoss(effect: NodeLossEffect): string {
   let requests = `it still serves ${served}, but ${failing} fail`;
   if (servesReads === servesWrites)
     requests = servesReads ? "it still serves reads and writes" : "its reads and writes fail";
-  const writes = keepsWrites ? "It keeps all" : "It can lose";
+  const writes = keepsWrites ? "That loss destroys no" : "It can lose";
   return `If one node is lost, ${requests}. ${writes} acknowledged writes.`;
 }

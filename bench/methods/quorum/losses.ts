@@ -5,11 +5,7 @@
 import type { Row } from "../../../reports/model/result.ts";
 import { ROUND_TRIPS_MIN } from "../../../reports/text/quorum-warnings.ts";
 import type { PlannedRun, RunFault } from "../../plan/planned-run.ts";
-import {
-  listClientCentres,
-  type MeasuredCluster,
-  sumCentreCounts,
-} from "../../stores/measured-cluster.ts";
+import { listClientCentres, type MeasuredCluster } from "../../stores/measured-cluster.ts";
 import type { QuorumRequirements } from "./advice.ts";
 
 /** Requests to an isolated node take a second to time out before they are retried elsewhere. */
@@ -42,22 +38,34 @@ interface Loss {
   readonly of: readonly string[];
 }
 
-/** Chooses the worst case of each loss: the largest data centres, and never the slow last node. */
+/**
+ * Lists the losses that may be the worst. Data centres with as many nodes and replicas are alike,
+ * so only the last of them is lost first. The slow last node is never lost.
+ */
 function listLosses(
   { nodes, replicas, slow }: MeasuredCluster,
   { surviveNodes = 0, surviveCentres = 0 }: QuorumRequirements,
 ): Loss[] {
-  const ids = Array.from({ length: sumCentreCounts(nodes) }, (_, i) => `n${i + 1}`);
-  if (slow !== undefined) ids.pop();
-  const spared = slow === undefined ? undefined : Object.keys(nodes).at(-1);
+  const homes = Object.entries(nodes).flatMap(([dc, count]) => Array<string>(count).fill(dc));
+  const slowCentre = slow === undefined ? undefined : homes.pop();
+  const describe = (dc: string) => `${nodes[dc]} ${replicas[dc]} ${dc === slowCentre}`;
+  // Each choice takes all that it can from one data centre, and the rest from the largest others.
+  const choose = (all: readonly { name: string; dc: string }[], count: number) => {
+    if (count === 0) return [];
+    const bySize = all.toSorted((a, b) => nodes[a.dc]! - nodes[b.dc]!);
+    const choices = [...new Map(all.map(({ dc }) => [describe(dc), dc])).values()].map((first) => {
+      const lost = bySize.toSorted((a, b) => Number(a.dc === first) - Number(b.dc === first));
+      return all.filter((each) => lost.slice(-count).includes(each)).map(({ name }) => name);
+    });
+    return [...new Map(choices.map((of) => [of.join(), of])).values()];
+  };
   const centres = listClientCentres(replicas)
-    .filter((dc) => dc !== spared)
-    .sort((a, b) => nodes[a]! - nodes[b]!);
+    .filter((dc) => dc !== slowCentre)
+    .map((dc) => ({ name: dc, dc }));
+  const members = homes.map((dc, i) => ({ name: `n${i + 1}`, dc }));
   return [
-    ...(surviveCentres > 0
-      ? [{ kind: "dc-loss", of: centres.slice(-surviveCentres) } as const]
-      : []),
-    ...(surviveNodes > 0 ? [{ kind: "kill", of: ids.slice(-surviveNodes) } as const] : []),
+    ...choose(centres, surviveCentres).map((of) => ({ kind: "dc-loss", of }) as const),
+    ...choose(members, surviveNodes).map((of) => ({ kind: "kill", of }) as const),
   ];
 }
 

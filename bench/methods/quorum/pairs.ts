@@ -71,6 +71,9 @@ export function listDurableLevels(
     if (explainImpossibleLevel(replicas, level, "write") !== undefined) return false;
     return toleratesLosses(countDurableLosses(replicas, { level }), required);
   });
+  // With one data centre, a local level is only another name for a level without that prefix.
+  if (Object.keys(replicas).length === 1)
+    durable.sort((a, b) => Number(a.startsWith("LOCAL_")) - Number(b.startsWith("LOCAL_")));
   const available = durable.filter((level) => acceptsWrites(replicas, level, required));
   const countCopies = (level: Level) => countAwaitedReplicas(replicas, { level }, "write");
   const byCopies = Map.groupBy(available.length > 0 ? available : durable, countCopies);

@@ -79,7 +79,7 @@ test("the answer names a tie and a limit that lie within the error of the model"
 
 test("`start` leads with the setting that survives a lost node, and then lists faster ones", () => {
   const { text, others } = adviseOnStart(ROWS, []).answer!;
-  expect(text).toMatch(/^Recommended: R=2 W=2 .* It keeps all acknowledged writes\.$/);
+  expect(text).toMatch(/^Recommended: R=2 W=2 .* That loss destroys no acknowledged writes\.$/);
   expect(others.map((line) => line.split(":")[0])).toEqual([
     ...["R=1 W=1", "R=1 W=2", "R=1 W=3", "R=2 W=1"],
   ]);

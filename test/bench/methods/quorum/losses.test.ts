@@ -35,13 +35,13 @@ test("a run with killed nodes keeps the load, which only the remaining data cent
   expect(planKillRuns({ ...RUN, target: "remote" }, BOTH)).toEqual([]);
 });
 
-test("the slow node is never lost, and the largest data centre is", () => {
+test("the slow node is never lost, and data centres that differ each have their losses", () => {
   const listNames = (changes: Partial<MeasuredCluster>) => {
     const runs = planKillRuns({ ...RUN, cluster: { ...CLUSTER, ...changes } }, BOTH);
     return runs.map(({ faults }) => faults[0]!.of.join());
   };
-  expect(listNames({ slow: 4 })).toEqual(["us", "n7,n8"]);
-  expect(listNames({ nodes: { ...CENTRES, eu: 5 } })).toEqual(["eu", "n10,n11"]);
+  expect(listNames({ slow: 4 })).toEqual(["us", "n5,n6", "n7,n8"]);
+  expect(listNames({ nodes: { ...CENTRES, eu: 5 } })).toEqual(["eu", "ap", "n4,n5", "n10,n11"]);
 });
 
 test("a fixed rate is slowed down only if its run was too short", () => {

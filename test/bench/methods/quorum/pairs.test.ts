@@ -70,3 +70,7 @@ test("the levels that preserve acknowledged writes are listed cheapest first", (
   expect(listDurableLevels({ a: 3, b: 3 }, { surviveCentres: 1 })).toEqual(["QUORUM", "ALL"]);
   expect(listDurableLevels(THREE_CENTRES, { surviveCentres: 1 }, ["ANY", "ONE"])).toEqual([]);
 });
+
+test("with one data centre, the level that preserves writes is not a local one", () => {
+  expect(listDurableLevels({ dc1: 3 }, { surviveNodes: 1 })).toEqual(["TWO"]);
+});
