@@ -9,6 +9,8 @@
 //     the number of arrivals. The rise must exceed that, and the uncertainty of the percentiles.
 //  4. If the store answered as fast as it did when idle, the backlog only waited for free clients.
 //  5. Timeouts and shed requests put a limit on the backlog. They count if the idle store had none.
+//  6. So does the number of clients. Such a queue no longer grows, but for most of the run it keeps
+//     the slower operations far above all of the first ones.
 
 import { mean } from "../../reports/analysis/noise.ts";
 import type { Backlog } from "../../reports/model/loop.ts";
@@ -25,6 +27,12 @@ const WANDERING_FACTOR = 1.5;
 const IDLE_OPERATIONS_MAX = 8;
 const IDLE_SLOWDOWN_MAX = 1.2;
 const FAILED_FRACTION_MAX = 0.01;
+/** The slowest of this many first operations stands for the tail of a store without a queue. */
+const FIRST_OPERATIONS = 100;
+const STANDING_QUANTILE = 0.95;
+/** Below capacity, batching adds some tens of milliseconds. */
+const STANDING_NS_MIN = 100e6;
+const STANDING_SLICES = 24;
 
 interface Timing {
   readonly dueNs: number;
@@ -36,6 +44,8 @@ export class BacklogDetector {
   readonly #idleOperations: number;
   readonly #idleServiceNs: number[] = [];
   #idleUntilNs = 0;
+  #firstUntilNs = 0;
+  #firstServiceMaxNs = 0;
   #sent = 0;
   #samples: Timing[] = [];
   #measured = 0;
@@ -48,6 +58,7 @@ export class BacklogDetector {
   }
 
   onSent(sentNs: number): void {
+    if (this.#sent < FIRST_OPERATIONS) this.#firstUntilNs = sentNs;
     if (this.#sent++ < this.#idleOperations) this.#idleUntilNs = sentNs;
   }
 
@@ -58,6 +69,8 @@ export class BacklogDetector {
 
   onResponse(dueNs: number, sentNs: number, doneNs: number, isMeasured: boolean): void {
     if (sentNs <= this.#idleUntilNs) this.#idleServiceNs.push(doneNs - sentNs);
+    if (sentNs <= this.#firstUntilNs)
+      this.#firstServiceMaxNs = Math.max(this.#firstServiceMaxNs, doneNs - sentNs);
     if (!isMeasured || this.#measured++ % this.#stride !== 0) return;
     this.#samples.push({ dueNs, serviceNs: doneNs - sentNs, responseNs: doneNs - dueNs });
     if (this.#samples.length < SAMPLES_MAX) return;
@@ -84,10 +97,21 @@ export class BacklogDetector {
     });
     const isFailing =
       !this.#hasFailedWhenIdle && this.#failed > FAILED_FRACTION_MAX * this.#measured;
-    if (!isGrowing) return isFailing ? "failing" : "steady";
+    const limitNs = this.#firstServiceMaxNs + Math.max(STANDING_NS_MIN, 2 * wanderingNs);
+    if (!isGrowing) return isFailing || isStanding(sorted.slice(size), limitNs) ? "failing" : "steady";
     const serviceNs = mean(quarters[3]!.map((timing) => timing.serviceNs));
     const isAsFastAsIdle = serviceNs <= IDLE_SLOWDOWN_MAX * mean(this.#idleServiceNs);
     const isWaiting = read(3, 0.5) > IDLE_SLOWDOWN_MAX * serviceNs;
     return isAsFastAsIdle && isWaiting ? "too few clients" : "growing";
   }
+}
+
+/** Whether the slower operations exceed the limit in two thirds of the time, unlike in stalls. */
+function isStanding(timings: readonly Timing[], limitNs: number): boolean {
+  const size = Math.floor(timings.length / STANDING_SLICES);
+  const slices = Array.from({ length: STANDING_SLICES }, (_, i) => {
+    return timings.slice(i * size, (i + 1) * size).filter(({ serviceNs }) => serviceNs > limitNs);
+  });
+  const delayed = slices.filter(({ length }) => length > (1 - STANDING_QUANTILE) * size);
+  return delayed.length >= (2 / 3) * STANDING_SLICES;
 }

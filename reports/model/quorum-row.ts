@@ -24,6 +24,8 @@ const speedSchema = z.object({
   writeLatencyNs: latenciesSchema,
   /** Present if a fixed rate was beyond capacity. Latencies then grow with the run's length. */
   overloaded: z.literal(true).optional(),
+  /** Present if the run was too short to tell that overload from the rise to a steady queue. */
+  isOverloadUncertain: z.literal(true).optional(),
   /** The number of operations that failed, which the latencies leave out; absent if it is 0. */
   failedRequests: z.int().optional(),
 });
@@ -50,6 +52,11 @@ export const quorumRowSchema = z.object({
   ...speedSchema.shape,
   /** The CPU costs of the simulated nodes, and the error of that model. */
   costProfile: usedProfileSchema.optional(),
+  /**
+   * A further run at a rate that is higher by the model's error, during the worst loss if there is
+   * one to survive. Only a setting that would be recommended has it.
+   */
+  atHigherRate: speedSchema.extend({ ratePerSec: z.number() }).optional(),
   /** Present if simulated nodes took no CPU time. `opsPerSec` then says nothing about real ones. */
   hasNoCapacity: z.literal(true).optional(),
   /**

@@ -73,6 +73,8 @@ export type Shortfall =
       readonly kind: "overloaded";
       readonly opsPerSec: number;
       readonly failedRequests?: number;
+      /** Present if a longer run may keep up. */
+      readonly isUncertain?: true;
       readonly without?: readonly string[];
     }
   | {
@@ -117,6 +119,7 @@ export function isUndecided(
   { staleness }: QuorumRequirements,
 ): boolean {
   return shortfalls.every((shortfall) => {
+    if (shortfall.kind === "overloaded") return shortfall.isUncertain === true;
     // No finite number of reads can prove that reads are never stale.
     const canDecide =
       shortfall.kind === "p99" || (shortfall.kind === "staleness" && staleness !== 0);
@@ -287,6 +290,7 @@ function findSpeedShortfalls(
 ): Shortfall[] {
   const { overloaded, failedRequests, opsPerSec } = speed;
   if (failedRequests !== undefined) return [{ kind: "overloaded", opsPerSec, failedRequests }];
+  if (speed.isOverloadUncertain) return [{ kind: "overloaded", opsPerSec, isUncertain: true }];
   if (overloaded) return [{ kind: "overloaded", opsPerSec }];
   return listSides(row, speed).flatMap(([side, latencyNs]) => {
     return findLatencyShortfalls(side, latencyNs, getP99LimitNs(side, requirements));

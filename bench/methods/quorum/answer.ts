@@ -233,11 +233,24 @@ export function describeNarrowMargin(
   row: QuorumRow,
   required: QuorumRequirements,
 ): string | undefined {
-  if (!isWithinErrorOfLimit(row, required)) return undefined;
+  const headroom = describeHeadroom(row);
+  if (!isWithinErrorOfLimit(row, required)) return headroom;
   const percent = Math.round(100 * row.costProfile!.error.p99);
   return (
     `Its p99 is below the limit by less than the model's error (${percent} %), so it needs ` +
-    "confirming with --target processes."
+    `confirming with --target processes.${headroom === undefined ? "" : ` ${headroom}`}`
+  );
+}
+
+function describeHeadroom({ atHigherRate, costProfile }: QuorumRow): string | undefined {
+  if (atHigherRate === undefined) return undefined;
+  const percent = Math.round(100 * costProfile!.error.throughput);
+  const rate = `${formatRate(atHigherRate.ratePerSec)} ops/s`;
+  if (!atHigherRate.overloaded && atHigherRate.failedRequests === undefined)
+    return `It also keeps up with ${rate}, which covers the model's error (${percent} %).`;
+  return (
+    `It falls behind at ${rate}, so the rate is within the model's error (${percent} %) of its ` +
+    "capacity, and needs confirming with --target processes."
   );
 }
 
@@ -260,6 +273,7 @@ export function describeShortfalls(
 
 function describeLatencies(row: QuorumRow, speed: QuorumSpeed = row): string {
   const { readLatencyNs, writeLatencyNs } = speed;
+  if (speed.isOverloadUncertain) return "its latencies were still rising when the run ended";
   if (speed.overloaded) return "it is overloaded, so its latencies keep growing";
   if (row.hasSteps) return `steps take ${formatLatency(readLatencyNs)}`;
   return `reads take ${formatLatency(readLatencyNs)}, writes ${formatLatency(writeLatencyNs)}`;
@@ -363,6 +377,8 @@ export function describeShortfall(shortfall: Shortfall, requirements: QuorumRequ
   if (shortfall.kind === "overloaded") {
     const { failedRequests, without } = shortfall;
     const when = describeOutage(without);
+    if (shortfall.isUncertain)
+      return `it may be overloaded${when} (increase --operations for a conclusive result)`;
     if (failedRequests === undefined)
       return `it is overloaded${when}, and completes only ${formatRate(shortfall.opsPerSec)} ops/s`;
     const failed = formatCountWithNoun(failedRequests, "request");

@@ -22,6 +22,7 @@ import {
   type MeasuredCluster,
   quorumsAlwaysOverlap,
 } from "../../stores/measured-cluster.ts";
+import { DEFAULT_OPERATIONS } from "./rate.ts";
 
 const MAJORITY_LEVELS = { read: { level: "QUORUM" }, write: { level: "QUORUM" } } as const;
 
@@ -62,13 +63,24 @@ export function summarizeRun(row: Row, run: PlannedRun): QuorumRow {
 }
 
 export function summarizeSpeed(row: Row): QuorumSpeed {
+  // Killed nodes were detected before the run, so they do not explain a backlog at its limit.
+  const overloaded = isOverloaded(row.loop.kind === "open" && row.loop.backlog ? { ...row, faults: [] } : row);
   return {
     opsPerSec: row.opsPerSec,
     readLatencyNs: summarizeLatencies(row, OPERATIONS_BY_SIDE.reads),
     writeLatencyNs: summarizeLatencies(row, OPERATIONS_BY_SIDE.writes),
-    ...(isOverloaded(row) && { overloaded: true }),
+    ...(overloaded && { overloaded }),
+    ...(overloaded && isTooShortToTell(row) && { isOverloadUncertain: true }),
     ...(row.errors > 0 && { failedRequests: row.errors }),
   };
+}
+
+/** While the queue rises to its steady length, a short run completes up to this share too few. */
+const SETTLING_SHARE_MAX = 0.05;
+
+function isTooShortToTell({ loop, operations, opsPerSec }: Row): boolean {
+  if (loop.kind !== "open" || operations >= DEFAULT_OPERATIONS) return false;
+  return opsPerSec > (1 - SETTLING_SHARE_MAX) * loop.ratePerSec;
 }
 
 function summarizeStaleReads({

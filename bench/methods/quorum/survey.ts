@@ -12,6 +12,7 @@
 //     Otherwise, commonly used levels or all counts are tried, except those that cannot survive.
 //  6. If the best pair can lose acknowledged writes during a loss, the cheapest pairs that cannot
 //     are added.
+//  7. At a simulated rate, the best setting runs again at a rate higher by the model's error.
 
 import { LEVELS, type Level } from "../../../cluster/replication/consistency.ts";
 import type { QuorumRow } from "../../../reports/model/quorum.ts";
@@ -59,6 +60,7 @@ interface MeasuredSetting {
   /** Undefined if the run produced no row. */
   readonly row: Row | undefined;
   readonly duringLoss?: QuorumRow["duringLoss"];
+  readonly atHigherRate?: QuorumRow["atHigherRate"];
 }
 
 interface CompletedRun extends MeasuredSetting {
@@ -96,6 +98,27 @@ export class QuorumSurvey {
     this.#measured.push(...(await this.#followUp(partitioned, planKills, mergeKillRun)));
   }
 
+  /** Measures whether the best setting has the capacity to cover the model's error. */
+  async measureHeadroom(): Promise<void> {
+    const { requirements } = this.#options;
+    if (this.isPartial() || Object.keys(requirements).length === 0) return;
+    const rows = this.summarize();
+    const { best } = recommendQuorum(rows, requirements);
+    if (best?.costProfile === undefined) return;
+    const [index, factor] = [rows.indexOf(best), 1 + best.costProfile.error.throughput];
+    const { run } = this.#measured[index]!;
+    if (run.offer.kind === "closed" || run.offer.speed !== undefined) return;
+    const ratePerSec = Math.round(factor * run.offer.ratePerSec);
+    const faster = { ...run, offer: { ...run.offer, ratePerSec } };
+    const kills = planKillRuns(faster, requirements);
+    const plan = () => (kills.length > 0 ? kills : [faster]);
+    const [merged] = await this.#followUp([this.#measured[index]!], plan, (setting, { row }) => {
+      if (setting.atHigherRate?.overloaded || setting.atHigherRate?.failedRequests) return setting;
+      return { ...setting, atHigherRate: { ratePerSec, ...summarizeSpeed(row) } };
+    });
+    this.#measured[index] = merged!;
+  }
+
   /** Measures those pairs of levels that have not been measured yet. */
   measureNew(quorums: readonly Quorum[]): Promise<void> {
     return this.measure(quorums.filter((quorum) => this.#find(quorum) === undefined));
@@ -105,9 +128,9 @@ export class QuorumSurvey {
    * Summarizes the settings that produced rows. With `isCompleteOnly`, partial rows are skipped.
    */
   summarize(isCompleteOnly = false): QuorumRow[] {
-    return this.#measured.flatMap(({ run, row, duringLoss }) => {
+    return this.#measured.flatMap(({ run, row, ...further }) => {
       if (row === undefined || (isCompleteOnly && row.partial)) return [];
-      return [{ ...summarizeRun(row, run), ...(duringLoss && { duringLoss }) }];
+      return [{ ...summarizeRun(row, run), ...further }];
     });
   }
 
@@ -241,6 +264,7 @@ export async function surveyQuestion(survey: QuorumSurvey, question: Question): 
     await survey.measure((await planSurvey(question)).quorums);
   }
   if (levels !== undefined) await surveyDurableLevels(survey, replicas, requirements, levels);
+  await survey.measureHeadroom();
 }
 
 export interface SurveyPlan {
@@ -328,6 +352,9 @@ function describeFurtherRuns({ run, cluster, levels, requirements }: Question): 
     canKillNodes(run) &&
       hasLoss &&
       "a run with the lost nodes killed, for each setting that meets all other requirements",
+    run.offer.kind === "open" &&
+      cluster.costs !== undefined &&
+      "a run of the recommended setting at a rate that is higher by the model's error",
   ].filter((text) => text !== false);
 }
 

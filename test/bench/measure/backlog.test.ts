@@ -51,6 +51,19 @@ test("a backlog that delays only every fifth operation is found in a long run", 
   expect(detector.evaluate(1000)).toBe("growing");
 });
 
+test.each<[string, string, (i: number) => number]>([
+  ["a queue that has levelled off", "failing", (i) => (i % 8 === 0 ? Math.min(i / 5, 400) : 2)],
+  ["a slow tail from the start", "steady", (i) => (i % 8 === 0 ? 400 : 2)],
+  ["a stall in every second", "steady", (i) => Math.max(2, i % 5000 < 3500 ? 0 : 300)],
+])("with %s, the backlog is %s", (_, expected, getLatencyMs) => {
+  const detector = new BacklogDetector(500);
+  for (let i = 0; i < 20_000; i++) {
+    detector.onSent(2e5 * i);
+    detector.onResponse(2e5 * i, 2e5 * i, 2e5 * i + 1e6 * getLatencyMs(i), true);
+  }
+  expect(detector.evaluate(5000)).toBe(expected);
+});
+
 test("too few clients are no overload, but their latencies do not count either", async () => {
   const load = { profile, clients: 16, offer: offerRate(1000), workload: { operations: 400 } };
   const row = await simulate({ ...load, cluster: DISTANT });

@@ -65,7 +65,7 @@ describe("the consistency levels to try", () => {
 test("the levels that preserve acknowledged writes are listed cheapest first", () => {
   expect(listDurableLevels(THREE_CENTRES, { surviveCentres: 1 })).toEqual(["QUORUM"]);
   expect(listDurableLevels({ a: 1, b: 1, c: 1 }, { surviveCentres: 1 })).toEqual(["TWO"]);
-  expect(listDurableLevels({ a: 5 }, { surviveNodes: 1 })).toEqual(["TWO", "LOCAL_QUORUM"]);
+  expect(listDurableLevels({ a: 5 }, { surviveNodes: 1 })).toEqual(["TWO", "THREE"]);
   // If one of two data centres fails, no level both preserves earlier writes and accepts new ones.
   expect(listDurableLevels({ a: 3, b: 3 }, { surviveCentres: 1 })).toEqual(["QUORUM", "ALL"]);
   expect(listDurableLevels(THREE_CENTRES, { surviveCentres: 1 }, ["ANY", "ONE"])).toEqual([]);

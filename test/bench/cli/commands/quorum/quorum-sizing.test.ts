@@ -52,7 +52,7 @@ describe("the answer", () => {
     const answer = await size(ASKED, { "hashlog 3": 10, "lsm 6": 1, "hashlog 6": 2 });
     expect(answer).toMatchObject({ exit: 0, status: "met", nodes: 3, names: ["hashlog"] });
     expect(answer.text).toMatch(/^Recommended: hashlog on 3 nodes, with QUORUM\. /);
-    expect(answer.text).not.toContain("error");
+    expect(answer.text).not.toMatch(/(less than|only within) the model's error/);
   });
 
   test("says if its reads may be stale", async () => {
@@ -162,6 +162,27 @@ describe("the answer", () => {
     ).sizing;
     expect(confirm.join(" ")).toMatch(/^(?!.*-level).* --out results\/confirm-\w+$/);
     expect(about.join()).toContain("compares every R and W");
+  });
+
+  test.each([
+    [1020, /falls behind at 1\.10\sk.* needs confirming/],
+    [2000, /also keeps up with 1\.10\sk/],
+  ])("says whether a capacity of %i covers the model's error", async (capacity, text) => {
+    const options = { opsPerSec: () => capacity };
+    expect((await size(ASKED, { "lsm 3": 5 }, options)).text).toMatch(text);
+  });
+
+  test("is undecided if a short run falls only slightly behind", async () => {
+    const amendRow = (row: Row): Row => {
+      if (row.loop.kind !== "open") return row;
+      const costProfile = { name: "planted", digest: "0", error: makeCostProfile().error };
+      const cluster = { ...row.cluster!, costProfile };
+      return { ...row, cluster, loop: { ...row.loop, backlog: "growing" } };
+    };
+    expect(await size(ASKED, {}, { opsPerSec: () => 980, amendRow })).toMatchObject({
+      status: "undecided",
+      text: expect.stringContaining("increase --operations"),
+    });
   });
 
   test("is given for each workload, and the exit code is 0 only if all are met", async () => {
