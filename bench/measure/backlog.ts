@@ -28,8 +28,8 @@ const IDLE_OPERATIONS_MAX = 8;
 const IDLE_SLOWDOWN_MAX = 1.2;
 const FAILED_FRACTION_MAX = 0.01;
 /** The slowest of this many first operations stands for the tail of a store without a queue. */
-const FIRST_OPERATIONS = 100;
-const STANDING_QUANTILE = 0.95;
+const FIRST_OPERATIONS = 50;
+const STANDING_QUANTILE = 0.9;
 /** Below capacity, batching adds some tens of milliseconds. */
 const STANDING_NS_MIN = 100e6;
 const STANDING_SLICES = 24;
@@ -98,7 +98,8 @@ export class BacklogDetector {
     const isFailing =
       !this.#hasFailedWhenIdle && this.#failed > FAILED_FRACTION_MAX * this.#measured;
     const limitNs = this.#firstServiceMaxNs + Math.max(STANDING_NS_MIN, 2 * wanderingNs);
-    if (!isGrowing) return isFailing || isStanding(sorted.slice(size), limitNs) ? "failing" : "steady";
+    if (!isGrowing)
+      return isFailing || isStanding(sorted.slice(size), limitNs) ? "failing" : "steady";
     const serviceNs = mean(quarters[3]!.map((timing) => timing.serviceNs));
     const isAsFastAsIdle = serviceNs <= IDLE_SLOWDOWN_MAX * mean(this.#idleServiceNs);
     const isWaiting = read(3, 0.5) > IDLE_SLOWDOWN_MAX * serviceNs;

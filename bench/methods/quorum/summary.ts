@@ -64,7 +64,9 @@ export function summarizeRun(row: Row, run: PlannedRun): QuorumRow {
 
 export function summarizeSpeed(row: Row): QuorumSpeed {
   // Killed nodes were detected before the run, so they do not explain a backlog at its limit.
-  const overloaded = isOverloaded(row.loop.kind === "open" && row.loop.backlog ? { ...row, faults: [] } : row);
+  const overloaded = isOverloaded(
+    row.loop.kind === "open" && row.loop.backlog ? { ...row, faults: [] } : row,
+  );
   return {
     opsPerSec: row.opsPerSec,
     readLatencyNs: summarizeLatencies(row, OPERATIONS_BY_SIDE.reads),

@@ -147,7 +147,9 @@ describe("without requirements", () => {
 
   test("`start` leads with the setting that survives a lost node", () => {
     const { headline, text } = readAnswer(makeStartResult(), 'id="clusters"');
-    expect(headline).toMatch(/^R=2 W=2 is the only .* That loss destroys no acknowledged writes\.$/);
+    expect(headline).toMatch(
+      /^R=2 W=2 is the only .* That loss destroys no acknowledged writes\.$/,
+    );
     expect(text).toMatch(/Stale reads R=2 W=2 .* Fastest overall: R=1 W=1, /);
   });
 
