@@ -29,10 +29,10 @@ const IDLE_SLOWDOWN_MAX = 1.2;
 const FAILED_FRACTION_MAX = 0.01;
 /** The slowest of this many first operations stands for the tail of a store without a queue. */
 const FIRST_OPERATIONS = 50;
-const STANDING_QUANTILE = 0.9;
+const QUEUED_QUANTILE = 0.9;
 /** Below capacity, batching adds some tens of milliseconds. */
-const STANDING_NS_MIN = 100e6;
-const STANDING_SLICES = 24;
+const QUEUED_NS_MIN = 100e6;
+const QUEUED_SLICES = 24;
 
 interface Timing {
   readonly dueNs: number;
@@ -97,9 +97,9 @@ export class BacklogDetector {
     });
     const isFailing =
       !this.#hasFailedWhenIdle && this.#failed > FAILED_FRACTION_MAX * this.#measured;
-    const limitNs = this.#firstServiceMaxNs + Math.max(STANDING_NS_MIN, 2 * wanderingNs);
+    const limitNs = this.#firstServiceMaxNs + Math.max(QUEUED_NS_MIN, 2 * wanderingNs);
     if (!isGrowing)
-      return isFailing || isStanding(sorted.slice(size), limitNs) ? "failing" : "steady";
+      return isFailing || isQueued(sorted.slice(size), limitNs) ? "failing" : "steady";
     const serviceNs = mean(quarters[3]!.map((timing) => timing.serviceNs));
     const isAsFastAsIdle = serviceNs <= IDLE_SLOWDOWN_MAX * mean(this.#idleServiceNs);
     const isWaiting = read(3, 0.5) > IDLE_SLOWDOWN_MAX * serviceNs;
@@ -108,11 +108,11 @@ export class BacklogDetector {
 }
 
 /** Whether the slower operations exceed the limit in two thirds of the time, unlike in stalls. */
-function isStanding(timings: readonly Timing[], limitNs: number): boolean {
-  const size = Math.floor(timings.length / STANDING_SLICES);
-  const slices = Array.from({ length: STANDING_SLICES }, (_, i) => {
+function isQueued(timings: readonly Timing[], limitNs: number): boolean {
+  const size = Math.floor(timings.length / QUEUED_SLICES);
+  const slices = Array.from({ length: QUEUED_SLICES }, (_, i) => {
     return timings.slice(i * size, (i + 1) * size).filter(({ serviceNs }) => serviceNs > limitNs);
   });
-  const delayed = slices.filter(({ length }) => length > (1 - STANDING_QUANTILE) * size);
-  return delayed.length >= (2 / 3) * STANDING_SLICES;
+  const delayed = slices.filter(({ length }) => length > (1 - QUEUED_QUANTILE) * size);
+  return delayed.length >= (2 / 3) * QUEUED_SLICES;
 }

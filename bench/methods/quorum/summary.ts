@@ -72,7 +72,7 @@ export function summarizeSpeed(row: Row): QuorumSpeed {
     readLatencyNs: summarizeLatencies(row, OPERATIONS_BY_SIDE.reads),
     writeLatencyNs: summarizeLatencies(row, OPERATIONS_BY_SIDE.writes),
     ...(overloaded && { overloaded }),
-    ...(overloaded && isTooShortToTell(row) && { isOverloadUncertain: true }),
+    ...(overloaded && mayBeSettling(row) && { isOverloadUncertain: true }),
     ...(row.errors > 0 && { failedRequests: row.errors }),
   };
 }
@@ -80,7 +80,7 @@ export function summarizeSpeed(row: Row): QuorumSpeed {
 /** While the queue rises to its steady length, a short run completes up to this share too few. */
 const SETTLING_SHARE_MAX = 0.05;
 
-function isTooShortToTell({ loop, operations, opsPerSec }: Row): boolean {
+function mayBeSettling({ loop, operations, opsPerSec }: Row): boolean {
   if (loop.kind !== "open" || operations >= DEFAULT_OPERATIONS) return false;
   return opsPerSec > (1 - SETTLING_SHARE_MAX) * loop.ratePerSec;
 }
