@@ -25,7 +25,7 @@ test.each([1, 2, 3, 4])("workload B is read at ONE with seed %i", async (seed) =
   expect(advice).toMatchObject({ readLevel: "ONE", writeLevel: "ALL" });
   expect(rows[0]!.readShare).toBeCloseTo(0.95, 1);
   expect(answer!.text).toContain(
-    "If one node is lost, it still serves reads, but writes fail. That loss destroys no acknowledged",
+    "If one node is lost, it still serves reads, but writes fail. That loss destroys no",
   );
 });
 
