@@ -14,6 +14,10 @@ const checkedSettingSchema = z.object({
   status: z.enum(["recommended", "near-tie", "qualifies", "undecided", "rejected"]),
   /** Present on the setting that comes closest, if none is recommended. */
   isClosest: z.literal(true).optional(),
+  /** Present on the settings that the answer across engines and numbers of nodes recommends. */
+  isOverallChoice: z.literal(true).optional(),
+  /** The worst of the runs with killed nodes: the highest p99 of reads or writes. */
+  outage: z.object({ p99Ns: z.number(), isOverloaded: z.boolean() }).optional(),
   /** The requirements that the setting is not certain to meet. */
   misses: z.array(
     z.object({

@@ -18,12 +18,9 @@ export function weakenContestedAdvice(all: readonly QuorumCandidate[]): MarkedCa
     const factors = Object.entries(line.rows[0]!.factors ?? {});
     return JSON.stringify(factors.filter(([name]) => !COMPETING_FACTORS.includes(name)));
   });
-  const contested = [...byQuestion.values()].flatMap((rivals) => {
-    const met = rivals.filter(({ checked }) => !checked!.isClosest);
-    return rivals.filter((each) => rivals.length > 1 && !(met.length === 1 && met[0] === each));
-  });
+  const contested = [...byQuestion.values()].filter((rivals) => rivals.length > 1).flat();
   return all.map((candidate) => {
-    if (!contested.includes(candidate)) return candidate;
+    if (!contested.includes(candidate) || candidate.checked!.isOverallChoice) return candidate;
     const { isClosest, ...checked } = candidate.checked!;
     const status = isClosest ? checked.status : "qualifies";
     const weakMark = `${status}, ${isClosest ? "nearest" : "best"} of its line`;

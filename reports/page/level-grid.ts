@@ -122,6 +122,7 @@ function renderCell(
   const values = [
     ...(showsThroughput(rows) ? [html`<b>${rate}</b> ops/s`] : []),
     ...(showsOverload(rows) ? [html`<b>${OVERLOADED}</b>`] : listLatencies(rows, candidate)),
+    ...formatOutage(candidate),
     formatStaleReads(rows, candidate),
     ...formatLosses(rows, "lost update", countOverwrittenUpdates),
     ...formatLosses(rows, "lost write", ({ staleness }) => staleness?.gone ?? 0),
@@ -142,6 +143,13 @@ function listLatencies(rows: readonly Row[], candidate: QuorumCandidate | undefi
   return Object.entries(named).flatMap(([name, ns]) => {
     return ns === undefined ? [] : html`<b>${formatNanoseconds(ns)}</b> ${name}`;
   });
+}
+
+function formatOutage(candidate: QuorumCandidate | undefined): Markup[] {
+  const { outage } = candidate?.checked ?? {};
+  if (outage === undefined) return [];
+  if (outage.isOverloaded) return [html`<b>${OVERLOADED}</b> in an outage`];
+  return [html`<b>${formatNanoseconds(outage.p99Ns)}</b> p99 in an outage`];
 }
 
 function formatStaleReads(rows: readonly Row[], candidate: QuorumCandidate | undefined): Markup {

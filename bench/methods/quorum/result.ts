@@ -40,21 +40,25 @@ export function summarizeAnswers(
     config: mergeConfigs(configs),
     rows: answers.flatMap(labelRows),
     answer: answer && { ...answer, about: [...answer.about, ...describeHedging(answers)] },
-    quorumAdvice: listStoredAdvice(answers),
+    quorumAdvice: listStoredAdvice(answers, sizings),
   };
 }
 
 /** Returns undefined unless every question has an answer, and separate reads and writes. */
-function listStoredAdvice(answers: readonly Findings[]): ResultInputs["quorumAdvice"] {
+function listStoredAdvice(
+  answers: readonly Findings[],
+  sizings: readonly Sizing[],
+): ResultInputs["quorumAdvice"] {
   if (answers.some(({ answer, question }) => !answer || question.source.kind === "code"))
     return undefined;
   if (!hasRequirements(answers[0]!.question)) return undefined;
   let firstRow = 0;
+  const chosen = sizings.flatMap(({ tied = [] }) => tied.map(({ question }) => question));
   return answers.map(({ question, survey, advice }) => {
     const runs = survey.listRuns();
     const rowIndexes = runs.map((_, index) => firstRow + index);
     firstRow += runs.length;
-    return toStoredAdvice(advice!, question.requirements, rowIndexes);
+    return toStoredAdvice(advice!, question.requirements, rowIndexes, chosen.includes(question));
   });
 }
 

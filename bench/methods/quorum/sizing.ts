@@ -37,6 +37,8 @@ export interface Sizing {
   readonly document: QuorumSizing;
   /** The combination whose details describe the answer; undefined if there is no answer. */
   readonly leader?: Findings;
+  /** All combinations that the answer recommends. */
+  readonly tied?: readonly Findings[];
   /** One reason against each combination that is not recommended. */
   readonly others: readonly string[];
 }
@@ -93,7 +95,7 @@ export function decideSizing(group: readonly Findings[]): Sizing {
     ...{ text: text.filter(Boolean).join(" "), about },
     ...(confirmation && { confirm: confirmation.args }),
   };
-  return { document, leader, others };
+  return { document, leader, tied, others };
 }
 
 /** Performs steps 2 and 3. There is no leader if no combination has a recommendation. */

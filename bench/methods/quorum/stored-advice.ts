@@ -1,5 +1,6 @@
 // Converts the recommendation for one question into the data that a result stores for its report.
 
+import type { QuorumRow } from "../../../reports/model/quorum.ts";
 import type { CheckedSetting, StoredQuorumAdvice } from "../../../reports/model/quorum-advice.ts";
 import {
   type CheckedQuorum,
@@ -17,6 +18,7 @@ export function toStoredAdvice(
   advice: QuorumAdvice,
   required: QuorumRequirements,
   rowIndexes: readonly number[],
+  isOverallChoice = false,
 ): StoredQuorumAdvice {
   const readP99Ns = getP99LimitNs("reads", required);
   const writeP99Ns = getP99LimitNs("writes", required);
@@ -26,6 +28,8 @@ export function toStoredAdvice(
       row: rowIndexes[index]!,
       status: findStatus(checked, advice, required),
       ...(row === advice.nearest?.row && { isClosest: true }),
+      ...(isOverallChoice && row === advice.best && { isOverallChoice }),
+      ...(row.duringLoss?.length && { outage: summarizeOutage(row.duringLoss) }),
       misses: shortfalls.map((shortfall) => {
         return { kind: classifyShortfall(shortfall), text: describeShortfall(shortfall, required) };
       }),
@@ -46,6 +50,11 @@ export function toStoredAdvice(
     settings,
     ...(advice.best && { caveats: listQuorumCaveats(advice.best, required) }),
   };
+}
+
+export function summarizeOutage(runs: NonNullable<QuorumRow["duringLoss"]>) {
+  const p99s = runs.flatMap((run) => [run.readLatencyNs.p99, run.writeLatencyNs.p99]);
+  return { p99Ns: Math.max(...p99s), isOverloaded: runs.some(({ overloaded }) => overloaded) };
 }
 
 function findStatus(

@@ -27,6 +27,7 @@ import {
   withStyle,
 } from "../../../../reports/text/table.ts";
 import type { QuorumAdvice } from "../../../methods/quorum/advice.ts";
+import { summarizeOutage } from "../../../methods/quorum/stored-advice.ts";
 
 interface Column {
   readonly name: string | readonly string[];
@@ -108,9 +109,9 @@ const STALE_IN_OUTAGE: Column = {
 const P99_IN_OUTAGE: Column = {
   name: ["p99 in", "an outage"],
   text: ({ duringLoss = [] }) => {
-    if (duringLoss.some(({ overloaded }) => overloaded)) return OVERLOADED;
-    const all = duringLoss.flatMap((run) => [run.readLatencyNs.p99, run.writeLatencyNs.p99]);
-    return formatNanoseconds(all.length === 0 ? undefined : Math.max(...all));
+    if (duringLoss.length === 0) return "–";
+    const { p99Ns, isOverloaded } = summarizeOutage(duringLoss);
+    return isOverloaded ? OVERLOADED : formatNanoseconds(p99Ns);
   },
 };
 

@@ -1,9 +1,11 @@
 import fs from "node:fs";
 import path from "node:path";
 import { expect, test } from "vitest";
+import { makeQuorumRow } from "../../../../reports/quorum-fixture.ts";
 import { makeCostProfile } from "../../../../support/cost-profile.ts";
+import { createFakeExecutor } from "../../../../support/fake-executor.ts";
 import { newDir } from "../../new-dir.ts";
-import { cli } from "../../run-cli.ts";
+import { cli, cliWith } from "../../run-cli.ts";
 
 test("a fixed rate gets no bars, and the progress names a killed node", async () => {
   const profile = path.join(newDir(), "costs.json");
@@ -15,4 +17,27 @@ test("a fixed rate gets no bars, and the progress names a killed node", async ()
   expect(out).toContain("ops/s");
   expect(out).not.toContain("█");
   expect(err.match(/write-read, kill n3: /g)).toHaveLength(1);
+});
+
+test("the grid recommends only the overall answer, and has the p99 during the loss", async () => {
+  const out = newDir();
+  const levels = "--read-level QUORUM,ONE --write-level QUORUM --operations 2000";
+  const line = `quorum ${levels} --nodes 3,6 --rate 1000 --p99 20 --survive nodes=1 --out`;
+  const { staleness } = makeQuorumRow({ r: 2, w: 2, staleReads: 0 });
+  const executor = createFakeExecutor({
+    latencyNs: () => 1e6,
+    amendRow: (row) => ({ ...row, staleness }),
+  });
+  await cliWith(executor, ...line.split(" "), out);
+  const page = fs.readFileSync(path.join(out, "report.html"), "utf8");
+  const marks = [
+    .../<table class="level-grid">.*?<\/table>/s
+      .exec(page)![0]
+      .matchAll(/class="mark[^>]*>([^<]*)/g),
+  ].map(([, text]) => text);
+  expect(marks.filter((text) => /recommended|best/.test(text!))).toEqual([
+    "recommended",
+    "qualifies, best of its line",
+  ]);
+  expect(page).toContain("p99 in an outage");
 });
