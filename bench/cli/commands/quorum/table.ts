@@ -44,8 +44,9 @@ function defineThroughputColumn(name: string, runs: readonly Row[]): Column {
 }
 
 function defineLatencyColumn(kind: "read" | "write" | "step", percentile: "p50" | "p99"): Column {
-  const text = ({ overloaded, readLatencyNs, writeLatencyNs }: QuorumRow) => {
-    if (overloaded) return percentile === "p99" ? OVERLOADED : "–";
+  const text = ({ overloaded, isOverloadUncertain, readLatencyNs, writeLatencyNs }: QuorumRow) => {
+    if (overloaded && percentile === "p50") return "–";
+    if (overloaded) return isOverloadUncertain ? `${OVERLOADED}?` : OVERLOADED;
     return formatNanoseconds((kind === "write" ? writeLatencyNs : readLatencyNs)[percentile]);
   };
   return { name: [kind, percentile], text };
