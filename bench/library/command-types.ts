@@ -123,9 +123,9 @@ export interface ChooseSpec {
 
 /** The flags of `ringbench quorum`, in camel case. */
 export interface QuorumSpec {
-  /** --n <n>: replicas per key (in each data centre, with --dc) (default: 3) */
+  /** --n <n>: replicas per key and data centre (default: 3) */
   readonly n?: OneOrMore<string | number> | undefined;
-  /** --dc <name:n,...>: data centres and their node counts; compares levels, not R and W */
+  /** --dc <name:n,...>: nodes in each data centre; compares levels */
   readonly dc?: OneOrMore<string | number> | undefined;
   /** --read-level <level,...>: measure only these read levels, such as LOCAL_QUORUM */
   readonly readLevel?: OneOrMore<string | number> | undefined;
@@ -144,7 +144,7 @@ export interface QuorumSpec {
    * --workload <name,...>: a name, YCSB file, workload file, trace or model (default: write-read)
    */
   readonly workload?: OneOrMore<string | number> | undefined;
-  /** --engine <name>: storage engine of every node; a list compares them (default: memory) */
+  /** --engine <name>: engine of the nodes, or a list (default: memory) */
   readonly engine?: OneOrMore<string | number> | undefined;
   /** --conflicts <mode>: lww, dvv or vector-clock (default: lww) */
   readonly conflicts?: OneOrMore<string | number> | undefined;
@@ -161,7 +161,7 @@ export interface QuorumSpec {
    * repeatable
    */
   readonly survive?: OneOrMore<string | number> | undefined;
-  /** --durable: acknowledged writes must also survive the failures in --survive */
+  /** --durable: acknowledged writes must survive those failures too */
   readonly durable?: boolean | undefined;
   /** --with-code: embed your engines, policies and workloads in the result; publish shows them */
   readonly withCode?: boolean | undefined;

@@ -41,8 +41,9 @@ export const QUORUM_FIELDS = new SpecFields(
     },
     { ...WORKLOAD, default: "write-read" },
     {
-      flag: "--engine <name,...>",
-      text: "storage engine of every node",
+      // With `<name,...>`, a repeated flag would add an engine; earlier releases keep the last.
+      flag: "--engine <name>",
+      text: "engine of the nodes, or a list",
       default: "memory",
     },
     { flag: "--conflicts <mode>", text: "lww, dvv or vector-clock", default: "lww" },

@@ -74,9 +74,10 @@ describe("an open loop", () => {
 
   test("does not reach a rate beyond capacity, however many clients send it", async () => {
     const load = { profile: makeCostProfile({ messageUs: 100 }), workload: { operations: 600 } };
-    const capacity = (await simulate({ ...load, clients: 128 })).opsPerSec;
+    // A request makes the three nodes receive five messages, and an update takes two requests.
+    const capacity = 3e6 / (1.5 * 5 * 100);
     const row = await simulate({ ...load, clients: 600, offer: offerRate(2 * capacity) });
-    expect(row.opsPerSec).toBeLessThan(1.1 * capacity);
+    expect(row.opsPerSec).toBeLessThan(capacity);
   });
 
   test("counts an outage that lasts beyond the time limit", async () => {

@@ -26,6 +26,11 @@ describe("the cluster", () => {
     );
   });
 
+  test("has only the last engine if the flag is repeated, as in earlier releases", async () => {
+    const runs = await plan("--engine lsm --engine hashlog");
+    expect(runs.map(({ engine }) => engine)).toEqual(["hashlog"]);
+  });
+
   test("is hedged or not at the same fan-out, and may have a slow node", async () => {
     const runs = await plan("--hedge off,on --slow 4");
     expect(runs.map(({ cluster }) => [cluster!.fanOut, cluster!.hedge, cluster!.slow])).toEqual([
