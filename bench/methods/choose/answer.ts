@@ -130,10 +130,12 @@ function describeRecommendation(
     ? `${known} ${labels[0]} reached ${rate}${advice ? `; ${advice}` : ""}.`
     : `${joinWithConjunction(labels)} ${led} with ${rate}, but ` +
       `${joinWithConjunction(contenders)} may be as fast: ${explainRivals([answered])}.`;
-  const sentences = [
-    contenders.length === 0
+  const decided =
+    findFasterUndecided(rows, best).length === 0
       ? `Recommended: ${joinWithConjunction(labels, "or")} (${rate}).`
-      : undecided,
+      : `No clear winner: ${labels[0]} reached ${rate}.`;
+  const sentences = [
+    contenders.length === 0 ? decided : undecided,
     ...(equal.length === 0 ? [] : [`${joinWithConjunction(labels)} are equally fast.`]),
     ...(known ? [] : describeLead(best, eligible, ranked)),
     ...(limits.length === 0

@@ -250,6 +250,7 @@ test("an engine that may or may not meet a limit is neither recommended nor reje
     requirements,
   });
   expect(sure.answer.engines).toEqual(["sure"]);
+  expect(sure.answer.text).toMatch(/^No clear winner: sure reached/);
   expect(sure.answer.text).toContain(
     "sure meets operations > 150. shaky had higher throughput and may also meet",
   );
