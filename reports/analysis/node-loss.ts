@@ -1,5 +1,5 @@
-// What the loss of one node does to a quorum setting. It follows from the setting, and holds
-// whichever node is lost.
+// Describes the effect of one lost node on a quorum setting. The effect follows from the setting,
+// and is the same whichever node is lost.
 
 import type { ClusterSettings, Row } from "../model/result.ts";
 import { countRequiredReplies } from "./acknowledgements.ts";

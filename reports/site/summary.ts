@@ -70,7 +70,7 @@ export interface RankedStore extends Spread {
   readonly p99Ns: number | undefined;
   /** The reason why the store's runs cannot be compared; undefined if they can. */
   readonly problem: string | undefined;
-  /** What pages show in place of values that would mislead. */
+  /** Pages show this text in place of values that would mislead. */
   readonly placeholder?: string;
 }
 

@@ -115,7 +115,7 @@ export function summarizeQuorumRuns(
   });
 }
 
-/** What follows from a setting without a measurement. */
+/** These fields are computed from the setting, without a measurement. */
 export type Guarantees = Pick<QuorumRow, "r" | "w"> & Partial<QuorumRow>;
 
 function computeRunGuarantees(
