@@ -83,7 +83,6 @@ export async function prepareQuorum(
     ? { ...given, ...describeCassandra(cassandra), ...spec, target: redactPasswords(given.target) }
     : given;
   const questions = await parseQuestions(values, cassandra);
-  for (const line of listWarnings(values, questions)) session.warn(line);
   const representativeRuns = questions.map(({ run }) => run);
   const { seed, target, cold } = representativeRuns[0]!;
   if (source !== undefined && target !== "remote") {
@@ -98,6 +97,7 @@ export async function prepareQuorum(
   // A simulation has no data on disk.
   const dataParent = target === "sim" ? process.cwd() : checkDataFolder(session, "--dir", dir);
   if (cold) checkColdCacheSupport(dataParent);
+  for (const line of listWarnings(values, questions)) session.warn(line);
   const planned = await Promise.all(questions.map(planQuestion));
   const recorded = recordSpec(spec, questions, session);
   return {
