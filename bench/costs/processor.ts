@@ -16,7 +16,7 @@
 import type { NodeId, NodeNetwork, RandomStream, Runtime } from "../../cluster/runtime.ts";
 import { shouldKeepBatching } from "../../cluster/transport/grpc/batching.ts";
 import type { CostProfile } from "../../reports/model/cost-profile.ts";
-import { computeCostUs, countMessage, countSentBytes, createWork } from "./work.ts";
+import { computeCostUs, countMessage, countSentBytes, createWork, type Work } from "./work.ts";
 
 type Handler = Parameters<NodeNetwork["onDatagram"]>[0];
 
@@ -51,6 +51,8 @@ interface ProcessorOptions extends Pick<Runtime, "clock" | "timers" | "network">
 }
 
 export class VirtualProcessor implements NodeNetwork {
+  /** The time of all work except sending frames, which alone the node can reduce by batching. */
+  demandUs = 0;
   readonly #options: ProcessorOptions;
   #handler: Handler = () => {};
   /** The sockets with unread frames, in the order in which they became readable. */
@@ -91,13 +93,14 @@ export class VirtualProcessor implements NodeNetwork {
   /** Stops the thread for a time, as a synchronous call to the disk does. */
   block(durationUs: number): void {
     this.#blockedUs += durationUs;
+    this.demandUs += durationUs;
     this.#wake();
   }
 
   #wake(): void {
     if (this.#isBusy) return;
     this.#isBusy = true;
-    this.#spend(0, this.#poll);
+    this.#spend(createWork(), 0, this.#poll);
   }
 
   readonly #poll = (): void => {
@@ -125,7 +128,7 @@ export class VirtualProcessor implements NodeNetwork {
       this.#options.onWait(waitedMs);
       this.#handler(from, message, waitedMs);
     }
-    this.#spend(computeCostUs(work, this.#options.profile), this.#receive);
+    this.#spend(work, 0, this.#receive);
   };
 
   /** Performs steps 2 and 3. */
@@ -148,7 +151,7 @@ export class VirtualProcessor implements NodeNetwork {
     this.#outbox = new Map();
     const work = createWork(due.size);
     for (const messages of due.values()) for (const sent of messages) countSentBytes(work, sent);
-    this.#spend(computeCostUs(work, this.#options.profile), () => {
+    this.#spend(work, due.size, () => {
       for (const [to, messages] of due) this.#sendFrame(to, messages);
       this.#continueOrRest();
     });
@@ -177,10 +180,12 @@ export class VirtualProcessor implements NodeNetwork {
   }
 
   /** Calls `next` after the CPU time, and after the syncs that the step has made meanwhile. */
-  #spend(expectedUs: number, next: () => void): void {
+  #spend(work: Work, sentFrames: number, next: () => void): void {
     const { profile, random, timers, getSlowness } = this.#options;
     const ratio = profile.spread[random.nextBelow(profile.spread.length)]!;
-    timers.after((expectedUs * ratio * getSlowness()) / 1000, () => {
+    const costUs = computeCostUs(work, profile) * ratio * getSlowness();
+    this.demandUs += costUs - sentFrames * profile.frameUs * ratio * getSlowness();
+    timers.after(costUs / 1000, () => {
       const blockedUs = this.#blockedUs;
       this.#blockedUs = 0;
       if (blockedUs === 0) next();

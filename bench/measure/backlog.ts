@@ -11,6 +11,8 @@
 //  5. Timeouts and shed requests put a limit on the backlog. They count if the idle store had none.
 //  6. So does the number of clients. Such a queue no longer grows, but for most of the run it keeps
 //     the slower operations far above all of the first ones.
+//  7. Simulated nodes account for their time, so no trend is needed. By the utilization law, a node
+//     is saturated if its time per operation, multiplied by the rate, leaves it no idle time.
 
 import { mean } from "../../reports/analysis/noise.ts";
 import type { Backlog } from "../../reports/model/loop.ts";
@@ -33,6 +35,10 @@ const QUEUED_QUANTILE = 0.9;
 /** Below capacity, batching adds some tens of milliseconds. */
 const QUEUED_NS_MIN = 100e6;
 const QUEUED_SLICES = 24;
+/** A node whose clients turn to others stays just below 1, because it must also send frames. */
+const UTILIZATION_MAX = 0.99;
+/** Too few clients leave a node idle. Its batches are then small, so they overstate its demand. */
+const BUSY_FRACTION_MIN = 0.9;
 
 interface Timing {
   readonly dueNs: number;
@@ -47,6 +53,8 @@ export class BacklogDetector {
   #firstUntilNs = 0;
   #firstServiceMaxNs = 0;
   #sent = 0;
+  #firstSentNs = 0;
+  #lastSentNs = 0;
   #samples: Timing[] = [];
   #measured = 0;
   #stride = 1;
@@ -58,6 +66,8 @@ export class BacklogDetector {
   }
 
   onSent(sentNs: number): void {
+    if (this.#sent === 0) this.#firstSentNs = sentNs;
+    this.#lastSentNs = sentNs;
     if (this.#sent < FIRST_OPERATIONS) this.#firstUntilNs = sentNs;
     if (this.#sent++ < this.#idleOperations) this.#idleUntilNs = sentNs;
   }
@@ -79,9 +89,12 @@ export class BacklogDetector {
     this.#stride *= 3;
   }
 
-  evaluate(ratePerSec: number): Backlog {
+  /** @param demandNs the time that the operations took on the busiest node, if that is known */
+  evaluate(ratePerSec: number, demandNs = 0): Backlog {
     const sorted = this.#samples.toSorted((a, b) => a.dueNs - b.dueNs);
     if (sorted.length < SAMPLES_MIN) return "steady";
+    const isBusy = demandNs > BUSY_FRACTION_MIN * (this.#lastSentNs - this.#firstSentNs);
+    if (isBusy && (demandNs / this.#sent) * ratePerSec > 1e9 * UTILIZATION_MAX) return "saturated";
     const size = Math.floor(sorted.length / 4);
     const quarters = [0, 1, 2, 3].map((i) => sorted.slice(i * size, (i + 1) * size));
     const responsesNs = quarters.map((all) => Float64Array.from(all, (t) => t.responseNs).sort());

@@ -108,6 +108,8 @@ export interface RunOptions<S extends MeasuredStore = Engine> {
   readonly warmupFinished?: () => Promise<void>;
   /** Called before the first operation, when all load generators are ready. */
   readonly onBegin?: () => void;
+  /** Returns the busiest node's time since `onBegin`, without the part that batching reduces. */
+  readonly getDemandNs?: (() => number) | undefined;
   /** Called at the end of the warm-up, if there is one. */
   readonly onMeasurement?: () => void;
   /** Collects the engine's events, and samples its statistics during the phase. */
@@ -460,7 +462,8 @@ class Phase {
     if (note !== undefined) this.#notes.push(note);
     const changing = change === undefined ? {} : { change };
     const replayed = speed === undefined ? {} : { speed };
-    const backlog = !change && speed === undefined && this.#backlog?.evaluate(ratePerSec);
+    const isFixed = !change && speed === undefined;
+    const backlog = isFixed && this.#backlog?.evaluate(ratePerSec, this.#options.getDemandNs?.());
     const load = { arrivals, ratePerSec, ...changing, ...replayed, clients };
     return { kind: "open", ...load, ...verdict, ...(backlog && { backlog }) };
   }

@@ -489,6 +489,7 @@ class Execution {
       latency,
       ...splitOperations(workload, this.#workload),
       onBegin: () => this.#target.injectFaults(this.#run.detectionMs ? [] : this.#run.faults),
+      getDemandNs: this.#target.getDemandNs,
       ...(this.#clients && { runClients: this.#clients }),
       ...(workload.seconds !== undefined && { maxSeconds: workload.seconds }),
       ...own,

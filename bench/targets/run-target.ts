@@ -146,6 +146,8 @@ export interface RunTarget {
   readonly temporarySpace?: string | undefined;
   /** Durability of a running cluster, which overrides that of the run. */
   readonly durability?: Durability;
+  /** See `RunOptions`. Present only for simulated nodes with processors. */
+  readonly getDemandNs?: (() => number) | undefined;
   /** Measured latencies between nodes; undefined if unknown. */
   latencies?(): LatencyModel | undefined;
   /** Time from an acknowledgement to the client's next request: one client round trip. */

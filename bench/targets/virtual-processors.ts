@@ -20,6 +20,7 @@ export class VirtualProcessors {
   readonly profile: CostProfile;
   readonly #cluster: MeasuredCluster;
   readonly #legs: MessageLegs;
+  readonly #nodes: VirtualProcessor[] = [];
   #isMeasuring = false;
   #waits = { count: 0, totalMs: 0 };
 
@@ -33,7 +34,11 @@ export class VirtualProcessors {
   beginMeasurement(): void {
     this.#isMeasuring = true;
     this.#waits = { count: 0, totalMs: 0 };
+    for (const node of this.#nodes) node.demandUs = 0;
   }
+
+  /** Returns the demand of the busiest node since `beginMeasurement`. */
+  readonly getDemandNs = (): number => 1000 * Math.max(...this.#nodes.map((each) => each.demandUs));
 
   /** Whether the model that predicts staleness from these latencies applies to the run. */
   isPredictable({ write }: LatencyModel): boolean {
@@ -53,6 +58,7 @@ export class VirtualProcessors {
   attachNode(runtime: Runtime): Runtime {
     const slowness = getNodeSlowness(this.#cluster, runtime.nodeId);
     const network = this.#create(runtime, this.profile, () => (this.#isMeasuring ? slowness : 1));
+    this.#nodes.push(network);
     const random = runtime.random.split("blocking syncs");
     const block = () => network.block(drawDelayUs(random, this.profile.syncUs));
     return { ...runtime, network, files: observeBlockingSyncs(runtime.files, block) };

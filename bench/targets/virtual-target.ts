@@ -111,7 +111,7 @@ export async function createVirtualTarget(
       faults.begin(planned);
     },
     recover: () => faults.recover(),
-    ...getPredictionInputs(legs, processors),
+    ...getModelInputs(legs, processors),
     oneWayMs,
   };
 }
@@ -127,9 +127,10 @@ async function loadSimulatedEngine(run: PlannedRun) {
   return { engine: isStandIn ? standIn : engine, engineSettings, isStandIn };
 }
 
-function getPredictionInputs(legs: MessageLegs, processors: VirtualProcessors | undefined) {
+function getModelInputs(legs: MessageLegs, processors: VirtualProcessors | undefined) {
   const frameUs = processors?.profile.frameUs ?? 0;
   return {
+    getDemandNs: processors?.getDemandNs,
     latencies: () => {
       const observed = legs.toObservedModel();
       return observed && processors?.isPredictable(observed) === false ? undefined : observed;

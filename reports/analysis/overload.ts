@@ -10,6 +10,7 @@ export function isOverloaded(row: Row): boolean {
   // Nodes without costs have no capacity to exceed.
   if (target === "sim" && cluster?.costProfile === undefined) return false;
   if (loop.backlog === undefined) return faults.length === 0 && isShortOfRate(row, loop.ratePerSec);
+  if (loop.backlog === "saturated") return true;
   if (loop.backlog === "failing") return faults.length === 0;
   // In real time the first operations are slow for other reasons, and so say nothing about load.
   return loop.backlog === "growing" || (loop.backlog === "too few clients" && target !== "sim");

@@ -11,7 +11,7 @@ export const latencySchema = z.object({
   max: z.number(),
 });
 
-const backlogSchema = z.enum(["steady", "growing", "too few clients", "failing"]);
+const backlogSchema = z.enum(["steady", "growing", "too few clients", "failing", "saturated"]);
 
 export const loopSchema = z.discriminatedUnion("kind", [
   z.object({
@@ -46,8 +46,9 @@ export const loopSchema = z.discriminatedUnion("kind", [
     invalidReason: z.string().optional(),
     /**
      * Whether response times rose through the run; `too few clients` if they did although service
-     * times did not, and `failing` if operations began to fail instead. Absent for an embedded
-     * engine, a changing rate, and in earlier releases.
+     * times did not, and `failing` if operations began to fail instead. `saturated` means that
+     * a simulated node needed all of its time. Absent for an embedded engine, a changing rate, and
+     * in earlier releases.
      */
     backlog: backlogSchema.optional(),
   }),

@@ -80,6 +80,8 @@ const sweepSchema = z.object({
 const answersSchema = z.object({
   ...sizingField,
   answers: z.array(sweepSchema.extend({ factors: factorsSchema })),
+  /** One sentence for each pair of answers that differ only in `--hedge`. */
+  hedging: z.array(z.string()).optional(),
 });
 
 /** The output of `quorum --json`. This is a public format: only additions are allowed. */

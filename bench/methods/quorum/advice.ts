@@ -2,7 +2,7 @@
 // of replicas or of entire data centres.
 
 import { computeWeightedLatencyNs, isNearTie } from "../../../reports/analysis/quorum-latency.ts";
-import type { QuorumRow } from "../../../reports/model/quorum.ts";
+import type { AdvisedQuorum, QuorumRow } from "../../../reports/model/quorum.ts";
 import type { QuorumSpeed } from "../../../reports/model/quorum-row.ts";
 import type { Losses } from "../../stores/measured-cluster.ts";
 import type { Guarantees } from "./summary.ts";
@@ -361,4 +361,9 @@ function findStalenessShortfalls(row: QuorumRow, { staleness }: QuorumRequiremen
     );
   }
   return found.toSorted((a, b) => b.fraction - a.fraction).slice(0, 1);
+}
+
+export function identifyQuorum({ r, w, level, readLevel, writeLevel }: QuorumRow): AdvisedQuorum {
+  if (level !== null) return { r, w, level };
+  return readLevel === undefined ? { r, w } : { r, w, readLevel, writeLevel };
 }

@@ -2,14 +2,9 @@
 // question, that is, per combination of the settings that the user listed (questions.ts). `leftOut`
 // explains which consistency levels were skipped, and `misses` which requirements are not met.
 
-import type {
-  AdvisedQuorum,
-  QuorumDocument,
-  QuorumRow,
-  QuorumSizing,
-  QuorumSweep,
-} from "../../../reports/model/quorum.ts";
+import type { QuorumDocument, QuorumSizing, QuorumSweep } from "../../../reports/model/quorum.ts";
 import {
+  identifyQuorum,
   isDurable,
   type QuorumAdvice,
   type QuorumRequirements,
@@ -18,6 +13,7 @@ import {
 } from "./advice.ts";
 import { describeShortfall } from "./answer.ts";
 import { type Findings, hasRequirements } from "./findings.ts";
+import { describeHedging } from "./hedging.ts";
 
 /**
  * Returns a single answer as it is. Several answers are listed in `answers`, each with the settings
@@ -58,7 +54,9 @@ export function createDocument(
   });
   const [{ factors, ...first }] = all as [(typeof all)[0]];
   const isSingleAnswer = Object.keys(factors).length === 0;
-  return { ...(sizing.length > 0 && { sizing }), ...(isSingleAnswer ? first : { answers: all }) };
+  const hedging = describeHedging(answers);
+  const several = { answers: all, ...(hedging.length > 0 && { hedging }) };
+  return { ...(sizing.length > 0 && { sizing }), ...(isSingleAnswer ? first : several) };
 }
 
 function summarizeChoice(
@@ -81,9 +79,4 @@ function summarizeDurability(
     ...(best && { durable: isDurable(best, required) }),
     durableAdvice: cheapest === undefined ? null : identifyQuorum(cheapest),
   };
-}
-
-export function identifyQuorum({ r, w, level, readLevel, writeLevel }: QuorumRow): AdvisedQuorum {
-  if (level !== null) return { r, w, level };
-  return readLevel === undefined ? { r, w } : { r, w, readLevel, writeLevel };
 }

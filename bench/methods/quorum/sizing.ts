@@ -12,6 +12,7 @@ import { formatCountWithNoun, formatNames } from "../../../reports/text/format.t
 import {
   type CheckedQuorum,
   getP99LimitNs,
+  identifyQuorum,
   isDurable,
   isUndecided,
   recommendDurableQuorum,
@@ -25,13 +26,14 @@ import {
   formatQuorumName,
 } from "./answer.ts";
 import { describeSharedCores, planConfirmation } from "./confirm.ts";
-import { identifyQuorum } from "./document.ts";
 import { type Findings, hasRequirements } from "./findings.ts";
 import { countNodes, getSharedFactors, type Question } from "./questions.ts";
 
 /** One real run does not show its own variation, so this much is assumed. */
 const SINGLE_RUN_ERROR: ModelError = { throughput: 0.1, p50: 0.1, p99: 0.3 };
 const NO_ERROR: ModelError = { throughput: 0, p50: 0, p99: 0 };
+/** Clients turn away from a late node, so a longer queue no longer shows the excess load. */
+const GROWING_QUEUE_NS_MAX = 250e6;
 
 export interface Sizing {
   readonly document: QuorumSizing;
@@ -280,7 +282,8 @@ function missesWithinError({ row, shortfalls }: CheckedQuorum, question: Questio
     if (failedRequests || opsPerSec * (1 + error.throughput) < ratePerSec) return false;
     // One saturated node hardly lowers the completed rate, so its queue must be short too. A load
     // that is 10 % beyond its capacity delays the last requests by 10 % of the run.
-    const queueNs = (1e9 * error.throughput * run.workload.operations!) / ratePerSec;
+    const excessNs = (1e9 * error.throughput * run.workload.operations!) / ratePerSec;
+    const queueNs = Math.min(excessNs, GROWING_QUEUE_NS_MAX);
     const speed = row.duringLoss?.find(({ of }) => of === shortfall.without) ?? row;
     const isNear = (side: "reads" | "writes", { p99 }: { p99: number }) => {
       return p99 <= queueNs && p99 * (1 - error.p99) <= getP99LimitNs(side, requirements);

@@ -81,7 +81,8 @@ export function summarizeSpeed(row: Row): QuorumSpeed {
 const SETTLING_SHARE_MAX = 0.05;
 
 function mayBeSettling({ loop, operations, opsPerSec }: Row): boolean {
-  if (loop.kind !== "open" || operations >= DEFAULT_OPERATIONS) return false;
+  if (loop.kind !== "open" || loop.backlog === "saturated") return false;
+  if (operations >= DEFAULT_OPERATIONS) return false;
   return opsPerSec > (1 - SETTLING_SHARE_MAX) * loop.ratePerSec;
 }
 

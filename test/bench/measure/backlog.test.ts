@@ -33,6 +33,14 @@ test.each([
   expect(findRowProblems(row, OPS_PER_SEC)).toEqual([]);
 });
 
+// Clients turn to other nodes while the slow one is late, so its queue levels off.
+test.each([1000, 6000])("one saturated node is found in %s operations", async (operations) => {
+  const slow = { profile: makeCostProfile({ frameUs: 50 }), cluster: { slow: 4 }, clients: 500 };
+  const offer = (rate: number) => ({ ...slow, offer: offerRate(rate), workload: { operations } });
+  expect(isOverloaded(await simulate(offer(2000)))).toBe(false);
+  expect((await simulate(offer(5000))).loop).toMatchObject({ backlog: "saturated" });
+});
+
 test.each<[string, Simulation]>([
   ["a slow tail", { network: "ymmr", cluster: { write: { count: 3 } } }],
   ["a distant data centre", { cluster: DISTANT }],
@@ -64,8 +72,8 @@ test.each<[string, string, (i: number) => number]>([
   expect(detector.evaluate(5000)).toBe(expected);
 });
 
-test("too few clients are no overload, but their latencies do not count either", async () => {
-  const load = { profile, clients: 16, offer: offerRate(1000), workload: { operations: 400 } };
+test.each([1000, 20_000])("too few clients for %s ops/s are no overload", async (rate) => {
+  const load = { profile, clients: 16, offer: offerRate(rate), workload: { operations: 400 } };
   const row = await simulate({ ...load, cluster: DISTANT });
   expect(isOverloaded(row)).toBe(false);
   expect(findRowProblems(row, P99)).toMatchObject([{ kind: "too few clients" }]);

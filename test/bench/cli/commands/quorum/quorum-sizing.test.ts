@@ -88,14 +88,15 @@ describe("the answer", () => {
     expect((await overload(800)).text).not.toMatch(doubt);
   });
 
-  test.each([ASKED, "--engine lsm --nodes 3,6 --rate 1000 --staleness 0"])(
-    "calls no long queue a near miss, although the rate is nearly kept: %s",
-    async (line) => {
-      const opsPerSec = (run: PlannedRun) => (countNodes(run) === 3 ? 920 : 2000);
-      const { nodes, text } = await size(line, { "lsm 3": 1000, "lsm 6": 5 }, { opsPerSec });
-      expect([nodes, text]).toEqual([6, expect.not.stringContaining("only within")]);
-    },
-  );
+  test.each([
+    ASKED,
+    "--engine lsm --nodes 3,6 --rate 1000 --staleness 0",
+    "--engine lsm --nodes 3,6 --rate 1000 --staleness 0 --operations 15000",
+  ])("calls no long queue a near miss, although the rate is nearly kept: %s", async (line) => {
+    const opsPerSec = (run: PlannedRun) => (countNodes(run) === 3 ? 920 : 2000);
+    const { nodes, text } = await size(line, { "lsm 3": 1000, "lsm 6": 5 }, { opsPerSec });
+    expect([nodes, text]).toEqual([6, expect.not.stringContaining("only within")]);
+  });
 
   test("warns of the narrow margin of a tied engine that does not lead", async () => {
     const { text } = await size(ASKED, { "lsm 3": 15, "hashlog 3": 17.5 });
@@ -150,6 +151,10 @@ describe("the answer", () => {
     const args = "quorum --operations 2000 --hedge off,on".split(" ");
     const { out } = await cliWith(plant({}, { latencyNs }), ...args);
     expect(out).toContain(`At R=2 W=1, hedging ${verdict}`);
+    const { hedging } = JSON.parse(
+      (await cliWith(plant({}, { latencyNs }), ...args, "--json")).out,
+    );
+    expect(hedging).toEqual([expect.stringContaining(verdict)]);
   });
 
   test("is confirmed by comparing counts if one of them has no level", async () => {
