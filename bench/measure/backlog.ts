@@ -18,7 +18,8 @@ import { mean } from "../../reports/analysis/noise.ts";
 import type { Backlog } from "../../reports/model/loop.ts";
 
 const SAMPLES_MAX = 8192;
-const SAMPLES_MIN = 40;
+/** With fewer operations, no backlog is found. */
+export const SAMPLES_MIN = 40;
 const QUANTILES = [0.5, 0.9];
 /** The rise is measured between quantiles that are this much less in its favour. */
 const QUANTILE_MARGIN = 0.04;
@@ -35,8 +36,8 @@ const QUEUED_QUANTILE = 0.9;
 /** Below capacity, batching adds some tens of milliseconds. */
 const QUEUED_NS_MIN = 100e6;
 const QUEUED_SLICES = 24;
-/** A node whose clients turn to others stays just below 1, because it must also send frames. */
-const UTILIZATION_MAX = 0.99;
+/** If its queue holds up all clients, a node stays at 0.97 or more: it must also send frames. */
+const UTILIZATION_MAX = 0.96;
 /** Too few clients leave a node idle. Its batches are then small, so they overstate its demand. */
 const BUSY_FRACTION_MIN = 0.9;
 

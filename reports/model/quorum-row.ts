@@ -24,8 +24,10 @@ const speedSchema = z.object({
   writeLatencyNs: latenciesSchema,
   /** Present if a fixed rate was beyond capacity. Latencies then grow with the run's length. */
   overloaded: z.literal(true).optional(),
-  /** Present if the run was too short to tell that overload from the rise to a steady queue. */
+  /** Present if the run was too short, or had too few clients, to show whether it can keep up. */
   isOverloadUncertain: z.literal(true).optional(),
+  /** `loop.backlog`, if it explains one of those two fields. */
+  backlog: z.enum(["saturated", "too few clients"]).optional(),
   /** The number of operations that failed, which the latencies leave out; absent if it is 0. */
   failedRequests: z.int().optional(),
 });

@@ -75,6 +75,7 @@ export type Shortfall =
       readonly failedRequests?: number;
       /** Present if a longer run may keep up. */
       readonly isUncertain?: true;
+      readonly backlog?: QuorumSpeed["backlog"];
       readonly without?: readonly string[];
     }
   | {
@@ -288,10 +289,11 @@ function findSpeedShortfalls(
   speed: QuorumSpeed,
   requirements: QuorumRequirements,
 ): Shortfall[] {
-  const { overloaded, failedRequests, opsPerSec } = speed;
+  const { overloaded, failedRequests, opsPerSec, backlog } = speed;
   if (failedRequests !== undefined) return [{ kind: "overloaded", opsPerSec, failedRequests }];
-  if (speed.isOverloadUncertain) return [{ kind: "overloaded", opsPerSec, isUncertain: true }];
-  if (overloaded) return [{ kind: "overloaded", opsPerSec }];
+  const overload = { kind: "overloaded", opsPerSec, ...(backlog && { backlog }) } as const;
+  if (speed.isOverloadUncertain) return [{ ...overload, isUncertain: true }];
+  if (overloaded) return [overload];
   return listSides(row, speed).flatMap(([side, latencyNs]) => {
     return findLatencyShortfalls(side, latencyNs, getP99LimitNs(side, requirements));
   });

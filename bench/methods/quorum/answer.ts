@@ -246,12 +246,20 @@ function describeHeadroom({ atHigherRate, costProfile }: QuorumRow): string | un
   if (atHigherRate === undefined) return undefined;
   const percent = Math.round(100 * costProfile!.error.throughput);
   const rate = `${formatRate(atHigherRate.ratePerSec)} ops/s`;
+  if (atHigherRate.isOverloadUncertain) {
+    const flag = nameDecidingFlag(atHigherRate);
+    return `It may not keep up with ${percent} % more, the model's error; increase ${flag} to see.`;
+  }
   if (!atHigherRate.overloaded && atHigherRate.failedRequests === undefined)
     return `It also keeps up with ${rate}, which covers the model's error (${percent} %).`;
   return (
-    `It falls behind at ${rate}, so the rate is within the model's error (${percent} %) of its ` +
+    `It is overloaded at ${rate}, so the rate is within the model's error (${percent} %) of its ` +
     "capacity, and needs confirming with --target processes."
   );
+}
+
+function nameDecidingFlag({ backlog }: Pick<QuorumSpeed, "backlog">): string {
+  return backlog === "too few clients" ? "--clients" : "--operations";
 }
 
 function describeClosest(nearest: CheckedQuorum, requirements: QuorumRequirements): string {
@@ -273,8 +281,8 @@ export function describeShortfalls(
 
 function describeLatencies(row: QuorumRow, speed: QuorumSpeed = row): string {
   const { readLatencyNs, writeLatencyNs } = speed;
-  if (speed.isOverloadUncertain) return "its latencies were still rising when the run ended";
-  if (speed.overloaded) return "it is overloaded, so its latencies keep growing";
+  if (speed.isOverloadUncertain) return "the run does not show its latencies at a steady load";
+  if (speed.overloaded) return "it is overloaded, so its latencies only reflect its queues";
   if (row.hasSteps) return `steps take ${formatLatency(readLatencyNs)}`;
   return `reads take ${formatLatency(readLatencyNs)}, writes ${formatLatency(writeLatencyNs)}`;
 }
@@ -377,8 +385,10 @@ export function describeShortfall(shortfall: Shortfall, requirements: QuorumRequ
   if (shortfall.kind === "overloaded") {
     const { failedRequests, without } = shortfall;
     const when = describeOutage(without);
+    const flag = nameDecidingFlag(shortfall);
     if (shortfall.isUncertain)
-      return `it may be overloaded${when} (increase --operations for a conclusive result)`;
+      return `it may be overloaded${when} (increase ${flag} for a conclusive result)`;
+    if (shortfall.backlog === "saturated") return `it is overloaded${when}: a node is saturated`;
     if (failedRequests === undefined)
       return `it is overloaded${when}, and completes only ${formatRate(shortfall.opsPerSec)} ops/s`;
     const failed = formatCountWithNoun(failedRequests, "request");

@@ -10,7 +10,7 @@ import type { TargetKind } from "../../spec/targets.ts";
 export const DEFAULT_CLIENTS = 64;
 export const DEFAULT_OPERATIONS = 20_000;
 const CLIENTS_MAX = 100_000;
-const HORIZON_MS_MIN = 100;
+export const HORIZON_MS_MIN = 100;
 /** Clients abandon an attempt after this time (cluster/client/options.ts). */
 const HORIZON_MS_MAX = 1000;
 /** In this many horizons, a rate 5 % beyond capacity builds a queue as long as the limit. */
@@ -36,7 +36,7 @@ export function listRateWarnings(rows: readonly Row[], clientsNeeded = 0): strin
   return [
     limited &&
       `Requests waited for one of the ${formatCount(limited.concurrency)} clients, so the ` +
-        "latencies are too high, and an overload may be false. This rate needs " +
+        "latencies are too high, and the capacity is unknown. This rate needs " +
         `--clients ${clientsNeeded}.`,
     late && "The load generator could not keep to the rate, so some latencies are too high.",
   ].filter((text) => text !== undefined);

@@ -11,6 +11,7 @@ import type { QuorumRow } from "../../../reports/model/quorum.ts";
 import type { QuorumSpeed } from "../../../reports/model/quorum-row.ts";
 import type { Row, Staleness } from "../../../reports/model/result.ts";
 import { isFarFromPrediction } from "../../../reports/text/quorum-warnings.ts";
+import { SAMPLES_MIN } from "../../measure/backlog.ts";
 import { DEFAULT_CENTRE } from "../../measure/centres.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
 import { computePercentileRange } from "../../staleness/confidence.ts";
@@ -22,7 +23,7 @@ import {
   type MeasuredCluster,
   quorumsAlwaysOverlap,
 } from "../../stores/measured-cluster.ts";
-import { DEFAULT_OPERATIONS } from "./rate.ts";
+import { DEFAULT_OPERATIONS, HORIZON_MS_MIN } from "./rate.ts";
 
 const MAJORITY_LEVELS = { read: { level: "QUORUM" }, write: { level: "QUORUM" } } as const;
 
@@ -67,12 +68,15 @@ export function summarizeSpeed(row: Row): QuorumSpeed {
   const overloaded = isOverloaded(
     row.loop.kind === "open" && row.loop.backlog ? { ...row, faults: [] } : row,
   );
+  const backlog = row.loop.kind === "open" ? row.loop.backlog : undefined;
+  const isExplained = backlog === "saturated" || backlog === "too few clients";
   return {
     opsPerSec: row.opsPerSec,
     readLatencyNs: summarizeLatencies(row, OPERATIONS_BY_SIDE.reads),
     writeLatencyNs: summarizeLatencies(row, OPERATIONS_BY_SIDE.writes),
     ...(overloaded && { overloaded }),
-    ...(overloaded && mayBeSettling(row) && { isOverloadUncertain: true }),
+    ...((overloaded ? mayBeSettling(row) : isRateUntested(row)) && { isOverloadUncertain: true }),
+    ...(isExplained && { backlog }),
     ...(row.errors > 0 && { failedRequests: row.errors }),
   };
 }
@@ -81,9 +85,18 @@ export function summarizeSpeed(row: Row): QuorumSpeed {
 const SETTLING_SHARE_MAX = 0.05;
 
 function mayBeSettling({ loop, operations, opsPerSec }: Row): boolean {
-  if (loop.kind !== "open" || loop.backlog === "saturated") return false;
-  if (operations >= DEFAULT_OPERATIONS) return false;
+  if (loop.kind !== "open") return false;
+  // A run that lasts only as long as a few requests measures how the load sets in.
+  if ((1000 * operations) / loop.ratePerSec < HORIZON_MS_MIN) return true;
+  if (loop.backlog === "saturated" || operations >= DEFAULT_OPERATIONS) return false;
   return opsPerSec > (1 - SETTLING_SHARE_MAX) * loop.ratePerSec;
+}
+
+/** Whether nodes that have a capacity never got the rate, or too briefly to fall behind. */
+function isRateUntested(row: Row): boolean {
+  const { loop, operations } = row;
+  if (loop.kind !== "open" || isSimulatedWithoutCosts(row)) return false;
+  return loop.backlog === "too few clients" || operations < SAMPLES_MIN;
 }
 
 function summarizeStaleReads({

@@ -98,6 +98,18 @@ describe("the answer", () => {
     expect([nodes, text]).toEqual([6, expect.not.stringContaining("only within")]);
   });
 
+  test.each([
+    ["--rate 200k --clients 16", "--clients"],
+    ["--rate 50k --slow 20 --operations 39", "--operations"],
+    ["--rate 60k --operations 1000", "--operations"],
+  ])("is undecided if the run does not test the rate: %s", async (line, flag) => {
+    const costs = path.join(newDir(), "costs.json");
+    fs.writeFileSync(costs, JSON.stringify(makeCostProfile({ frameUs: 50, messageUs: 20 })));
+    const args = `quorum ${SMALL} ${line} --workload workloadb --staleness 0 --costs ${costs}`;
+    const { exit, out } = await cli(...args.split(" "), "--out", newDir());
+    expect([exit, out]).toEqual([2, expect.stringMatching(`^Undecided: .*increase ${flag} for`)]);
+  });
+
   test("warns of the narrow margin of a tied engine that does not lead", async () => {
     const { text } = await size(ASKED, { "lsm 3": 15, "hashlog 3": 17.5 });
     expect(text).toMatch(/^Recommended: lsm or hashlog .*With hashlog: Its p99 /);
@@ -170,7 +182,7 @@ describe("the answer", () => {
   });
 
   test.each([
-    [1020, /falls behind at 1\.10\sk.* needs confirming/],
+    [1020, /is overloaded at 1\.10\sk.* needs confirming/],
     [2000, /also keeps up with 1\.10\sk/],
   ])("says whether a capacity of %i covers the model's error", async (capacity, text) => {
     const options = { opsPerSec: () => capacity };
