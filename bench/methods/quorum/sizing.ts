@@ -277,6 +277,8 @@ function missesWithinError({ row, shortfalls }: CheckedQuorum, question: Questio
     if (shortfall.kind === "p99")
       return shortfall.ns * (1 - error.p99) <= getP99LimitNs(shortfall.of, requirements);
     if (shortfall.kind !== "overloaded" || run.offer.kind === "closed") return false;
+    // Clients turn away from a slow node, so the completed rate does not show its capacity.
+    if (question.cluster.slow !== undefined) return false;
     const { failedRequests, opsPerSec } = shortfall;
     const { ratePerSec } = run.offer;
     if (failedRequests || opsPerSec * (1 + error.throughput) < ratePerSec) return false;
